@@ -1,6 +1,6 @@
 package api
 
-import "github.com/ipfs-cluster/ipfs-cluster/api"
+import clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 // BulkResult is the response to one line of POST /pins.
 type BulkResult struct {
@@ -13,13 +13,13 @@ type BulkResult struct {
 // Claim is one owner's claim on a CID, in the response to GET /pins/{cid}/claims.
 type Claim struct {
 	Owner string `json:"owner"`
-	api.PinOptions
+	clusterapi.PinOptions
 	Created string `json:"created"`
 }
 
 // Added describes an added file or folder, or the root of a CAR file.
 type Added struct {
-	api.AddedOutput
+	clusterapi.AddedOutput
 	// Incomplete: the CAR file lacks blocks below its root. The pin waits until a peer finds them.
 	Incomplete bool `json:"incomplete,omitempty"`
 }

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/test/itest"
@@ -53,7 +53,7 @@ func (c twoCopies) setCopies(b *testing.B, n int) {
 	b.Helper()
 	itest.Eventually(b, time.Minute, func() error {
 		_, err := c.api.ChangeReplication(b.Context(),
-			wire.ReplicationChange{Copies: &wire.CopyRange{Min: n, Max: n}, Balance: new(false)})
+			api.ReplicationChange{Copies: &api.CopyRange{Min: n, Max: n}, Balance: new(false)})
 		return err
 	})
 }
@@ -208,7 +208,7 @@ func (c twoCopies) drain(b *testing.B, files, size int) float64 {
 	for left := moving; len(left) > 0; left = c.listing(b, leaving) {
 		closely(b, func() error {
 			pin, err := c.Peers[0].Allocation(left[len(left)-1])
-			if err == nil && slices.Contains(api.PeersToStrings(pin.Allocations), leaving.ID) {
+			if err == nil && slices.Contains(clusterapi.PeersToStrings(pin.Allocations), leaving.ID) {
 				return fmt.Errorf("%s still lists the peer", pin.Cid)
 			}
 			return err

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	pinner "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/boxo/pinning/pinner/dspinner"
 	"github.com/ipfs/go-cid"
@@ -107,11 +107,12 @@ func writeState(b *testing.B, cids []string) string {
 	enc := json.NewEncoder(out)
 	now := time.Now()
 	for _, s := range cids {
-		c, err := api.DecodeCid(s)
+		c, err := clusterapi.DecodeCid(s)
 		if err != nil {
 			b.Fatal(err)
 		}
-		pin := api.PinWithOpts(c, api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
+		pin := clusterapi.PinWithOpts(c,
+			clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
 		pin.Timestamp = now
 		if err := enc.Encode(pin); err != nil {
 			b.Fatal(fmt.Errorf("write state: %w", err))

@@ -16,7 +16,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
@@ -162,11 +162,11 @@ func (o *ourStore) fetch(started func(pid int), done func()) {
 }
 
 func (o *ourStore) backUp() {
-	api, err := client.New(client.Options{URL: o.peer.API})
+	rest, err := client.New(client.Options{URL: o.peer.API})
 	o.check(err)
-	defer api.Close()
-	job, err := api.RunBackupJob(o.b.Context(),
-		wire.BackupRequest{Kind: wire.JobBackup, TakeOver: true}, nil)
+	defer rest.Close()
+	job, err := rest.RunBackupJob(o.b.Context(),
+		api.BackupRequest{Kind: api.JobBackup, TakeOver: true}, nil)
 	if err != nil || job.Snapshot == nil || !job.Snapshot.Complete {
 		o.b.Fatalf("the backup has ended as %+v: %v", job, err)
 	}

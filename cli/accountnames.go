@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // AccountNames returns a function that maps account IDs to names. That function returns the ID
 // itself if the caller is not allowed to see the account's name.
-func (s *Session) AccountNames(ctx context.Context) wire.AccountNames {
+func (s *Session) AccountNames(ctx context.Context) api.AccountNames {
 	names := make(map[string]string)
 	all, err := s.API.Directory(ctx)
 	for _, a := range all {
@@ -30,14 +30,14 @@ func (s *Session) AccountNames(ctx context.Context) wire.AccountNames {
 			names[self.Account] = self.Name
 		}
 	}
-	return wire.AccountNames(func(id string) string { return cmp.Or(names[id], id) }).Of
+	return api.AccountNames(func(id string) string { return cmp.Or(names[id], id) }).Of
 }
 
 // AccountCell returns an account's name for a table. For the operator it returns the ID, because
 // the display name has spaces and scripts split rows at spaces.
-func AccountCell(accounts wire.AccountNames, id string) string {
-	if id == "" || id == wire.OperatorID {
-		return wire.OperatorID
+func AccountCell(accounts api.AccountNames, id string) string {
+	if id == "" || id == api.OperatorID {
+		return api.OperatorID
 	}
 	return accounts(id)
 }

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -27,7 +27,7 @@ func (shown CopiesColumn) Cells(all ...string) []string {
 }
 
 // OwnCopies formats the number of copies of a bucket or a name.
-func OwnCopies(copies *wire.CopyRange) string {
+func OwnCopies(copies *api.CopyRange) string {
 	if copies == nil {
 		return FollowDefault
 	}
@@ -36,7 +36,7 @@ func OwnCopies(copies *wire.CopyRange) string {
 
 // RemovedBlocks returns the CIDs of the blocks that one peer's garbage collection has removed, and
 // the text of its first error.
-func RemovedBlocks(one api.RepoGC) (cids []string, fault string) {
+func RemovedBlocks(one clusterapi.RepoGC) (cids []string, fault string) {
 	fault = ShortenDialError(one.Error)
 	for _, key := range one.Keys {
 		if key.Error == "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -61,7 +61,7 @@ func ExitCode(err error) int {
 	}
 	// The peer refuses to renew a certificate too soon. The HTTP status of that refusal would map to
 	// ExitUnreachable, although the peer has answered.
-	if client.CodeOf(err) == wire.CodeRenewalLimit {
+	if client.CodeOf(err) == api.CodeRenewalLimit {
 		return ExitFailed
 	}
 	if answer, ok := errors.AsType[*client.Error](err); ok {

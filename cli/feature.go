@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Feature is the part of the command line that belongs to one feature, or to the core.
@@ -14,7 +14,7 @@ type Feature struct {
 	AddCommands func(root *cobra.Command, g *Globals)
 	// Status returns the feature's part of "underlay status". It returns no error, because the rest of
 	// the status is still useful. The function may be nil.
-	Status func(context.Context, *Session, wire.Overview) Status
+	Status func(context.Context, *Session, api.Overview) Status
 	// AfterNewSecret runs at the end of "underlay secret rotate". It may be nil.
 	AfterNewSecret func(context.Context, *Session)
 }

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 )
 
 // ShowLink prints a link to added content on standard error.
-func (s *Session) ShowLink(ctx context.Context, root api.AddedOutput, dir bool) {
+func (s *Session) ShowLink(ctx context.Context, root clusterapi.AddedOutput, dir bool) {
 	if !s.ForPeople() {
 		return
 	}
@@ -57,21 +57,21 @@ func (s *Session) gatewayURL(ctx context.Context) string {
 }
 
 // gatewayOf returns the URL of the gateway for links to a name.
-func (s *Session) gatewayOf(n wire.Name) string { return s.linkTo(cmp.Or(s.gateway, n.Gateway)) }
+func (s *Session) gatewayOf(n api.Name) string { return s.linkTo(cmp.Or(s.gateway, n.Gateway)) }
 
 // AddressOf returns the link to a name for the user.
-func (s *Session) AddressOf(n wire.Name) string {
+func (s *Session) AddressOf(n api.Name) string {
 	return cmp.Or(s.forBrowser(n, n.LocalURL), n.Address(s.gatewayOf(n)))
 }
 
 // AddressOfVersion returns the link to one version of a name for the user.
-func (s *Session) AddressOfVersion(n wire.Name, v wire.Version) string {
+func (s *Session) AddressOfVersion(n api.Name, v api.Version) string {
 	return cmp.Or(s.forBrowser(n, v.LocalURL), v.Address(s.gatewayOf(n)))
 }
 
 // forBrowser returns the argument local, a name's localhost URL, if a person reads the output and
 // can reach the gateway at its reported address. Otherwise it returns "".
-func (s *Session) forBrowser(n wire.Name, local string) string {
+func (s *Session) forBrowser(n api.Name, local string) string {
 	if !IsTerminal(s.Stdout) || !s.ForPeople() || s.gatewayOf(n) != n.Gateway {
 		return ""
 	}

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/parse"
 )
 
@@ -15,17 +15,17 @@ import (
 
 // published looks up a published name by its label, custom domain or IPNS name. It returns the zero
 // Name if the caller sees no such name, or if the command changes the cluster.
-func (s *Session) published(ctx context.Context, address string) (wire.Name, error) {
+func (s *Session) published(ctx context.Context, address string) (api.Name, error) {
 	_, isHost := parse.Host(address)
 	if s.changes || address == "" || !isHost && address != parse.Label(address) {
-		return wire.Name{}, nil
+		return api.Name{}, nil
 	}
 	n, err := s.API.Name(ctx, address)
 	switch {
 	case IsStatus(err, http.StatusNotFound), IsStatus(err, http.StatusForbidden):
-		return wire.Name{}, nil
+		return api.Name{}, nil
 	case err != nil:
-		return wire.Name{}, fmt.Errorf("look for the published name %q: %w", address, err)
+		return api.Name{}, fmt.Errorf("look for the published name %q: %w", address, err)
 	}
 	return n, nil
 }
@@ -34,7 +34,7 @@ func (s *Session) published(ctx context.Context, address string) (wire.Name, err
 // Name. The argument label selects a preview; if none matches, the current version is used. The
 // argument below is a path inside that version. If the version is a single file, below may also be
 // the file's name.
-func pathIn(n wire.Name, label, below string) string {
+func pathIn(n api.Name, label, below string) string {
 	shown := n.Current()
 	for _, v := range n.Versions {
 		if v.Label == label { // only previews have labels of their own

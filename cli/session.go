@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 )
 
@@ -121,10 +121,10 @@ func (s *Session) explain(err error) error {
 			"\"underlay dev\", or set the address of another with --api or %s", err, envAPI)
 	case errors.Is(err, client.ErrUnreachable):
 		return fmt.Errorf("%w (address from %s)", err, s.source)
-	case client.CodeOf(err) == wire.CodeUnknownRoute:
+	case client.CodeOf(err) == api.CodeUnknownRoute:
 		return fmt.Errorf("%s does not support this command; it may run another version, or not be a "+
 			"peer: unknown API route", s.API.URL())
-	case client.CodeOf(err) == wire.CodeCredentialUnchecked:
+	case client.CodeOf(err) == api.CodeCredentialUnchecked:
 		return &client.Error{Status: answer.Status, Code: answer.Code,
 			Message: fmt.Sprintf(withoutLeader, s.API.URL())}
 	case answer != nil && answer.Status == http.StatusConflict:

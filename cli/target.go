@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/parse"
@@ -96,7 +96,7 @@ func (s *Session) pinNamed(ctx context.Context, name string) (string, error) {
 		return "", nil
 	}
 	var found []string
-	err := s.API.Allocations(ctx, client.Selection{NamePrefix: name}, func(pin api.Pin) error {
+	err := s.API.Allocations(ctx, client.Selection{NamePrefix: name}, func(pin clusterapi.Pin) error {
 		if pin.Name == name {
 			found = append(found, pin.Cid.String())
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
 
 	"github.com/underlay/underlay/internal/human"
@@ -19,20 +19,22 @@ import (
 // that get a pin, even after an error.
 func (s *Session) Upload(ctx context.Context, content files.Directory, total uint64,
 	query url.Values,
-	each func(added api.AddedOutput, root bool) error) (roots []api.AddedOutput, err error) {
+	each func(added clusterapi.AddedOutput, root bool) error) (roots []clusterapi.AddedOutput,
+	err error) {
 	defer content.Close()
 	wrapped := query.Get("wrap-with-directory") == "true"
-	err = s.API.Add(ctx, content, query, meter(s.Progress, total), func(added api.AddedOutput) error {
-		if !added.Cid.Defined() {
-			return nil // a message without a CID only reports progress
-		}
-		root := added.Name == "" || !wrapped && !strings.Contains(added.Name, "/")
-		if root {
-			roots = append(roots, added)
-			defer s.Progress.Show("waiting for the peers to store it", 0, 0, "")
-		}
-		return each(added, root)
-	})
+	err = s.API.Add(ctx, content, query, meter(s.Progress, total),
+		func(added clusterapi.AddedOutput) error {
+			if !added.Cid.Defined() {
+				return nil // a message without a CID only reports progress
+			}
+			root := added.Name == "" || !wrapped && !strings.Contains(added.Name, "/")
+			if root {
+				roots = append(roots, added)
+				defer s.Progress.Show("waiting for the peers to store it", 0, 0, "")
+			}
+			return each(added, root)
+		})
 	if err != nil {
 		err = fmt.Errorf("add: %w", err)
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Credentials is a kind of credential: [Tokens], [Users] or [S3Keys].
@@ -23,8 +23,8 @@ func (c *Client) Grant(ctx context.Context, kind Credentials, r GrantRequest) (G
 }
 
 // CreateS3Key creates an S3 API key.
-func (c *Client) CreateS3Key(ctx context.Context, r wire.S3KeyRequest) (wire.S3Key, error) {
-	return call[wire.S3Key](ctx, c, route("POST "+string(S3Keys)).with(r))
+func (c *Client) CreateS3Key(ctx context.Context, r api.S3KeyRequest) (api.S3Key, error) {
+	return call[api.S3Key](ctx, c, route("POST "+string(S3Keys)).with(r))
 }
 
 // Grants lists the credentials of a kind.
@@ -44,45 +44,45 @@ func (c *Client) Revoke(ctx context.Context, kind Credentials, id string, force 
 }
 
 // Self returns the identity that the peer derives from the client's credentials.
-func (c *Client) Self(ctx context.Context) (wire.Self, error) {
-	return call[wire.Self](ctx, c, route("GET /access/self"))
+func (c *Client) Self(ctx context.Context) (api.Self, error) {
+	return call[api.Self](ctx, c, route("GET /access/self"))
 }
 
 // Accounts lists all accounts.
-func (c *Client) Accounts(ctx context.Context) ([]wire.Account, error) {
-	return call[[]wire.Account](ctx, c, route("GET /access/accounts"))
+func (c *Client) Accounts(ctx context.Context) ([]api.Account, error) {
+	return call[[]api.Account](ctx, c, route("GET /access/accounts"))
 }
 
 // ChangeAccount updates the account with the given name or ID.
 func (c *Client) ChangeAccount(ctx context.Context, account string,
-	r wire.AccountRequest) (wire.Account, error) {
-	return call[wire.Account](ctx, c, route("PUT /access/accounts/{}", account).with(r))
+	r api.AccountRequest) (api.Account, error) {
+	return call[api.Account](ctx, c, route("PUT /access/accounts/{}", account).with(r))
 }
 
 // Give transfers everything an account owns to another. After an error, a retry moves the rest.
-func (c *Client) Give(ctx context.Context, from, to string) (wire.Given, error) {
-	return call[wire.Given](ctx, c,
-		route("POST /access/accounts/{}/give", from).with(wire.GiveRequest{To: to}))
+func (c *Client) Give(ctx context.Context, from, to string) (api.Given, error) {
+	return call[api.Given](ctx, c,
+		route("POST /access/accounts/{}/give", from).with(api.GiveRequest{To: to}))
 }
 
 // Tenants reports whether the cluster isolates its accounts.
-func (c *Client) Tenants(ctx context.Context) (wire.Tenants, error) {
-	return call[wire.Tenants](ctx, c, route("GET /access/tenants"))
+func (c *Client) Tenants(ctx context.Context) (api.Tenants, error) {
+	return call[api.Tenants](ctx, c, route("GET /access/tenants"))
 }
 
 // SetTenants changes whether the cluster isolates its accounts.
-func (c *Client) SetTenants(ctx context.Context, on bool) (wire.Tenants, error) {
-	return call[wire.Tenants](ctx, c, route("PUT /access/tenants").with(wire.Tenants{On: on}))
+func (c *Client) SetTenants(ctx context.Context, on bool) (api.Tenants, error) {
+	return call[api.Tenants](ctx, c, route("PUT /access/tenants").with(api.Tenants{On: on}))
 }
 
 // AuditLog returns the audit log entries matching a query, oldest first.
-func (c *Client) AuditLog(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error) {
+func (c *Client) AuditLog(ctx context.Context, q api.AuditQuery) ([]api.AuditEntry, error) {
 	r := route("GET /audit").param("since", q.Since).flag("no-pins", q.NoPins)
 	if q.Limit != 0 {
 		r.param("limit", strconv.Itoa(q.Limit))
 	}
-	var all []wire.AuditEntry
-	err := stream(ctx, c, r, func(e wire.AuditEntry) error {
+	var all []api.AuditEntry
+	err := stream(ctx, c, r, func(e api.AuditEntry) error {
 		all = append(all, e)
 		return nil
 	})

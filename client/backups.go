@@ -3,25 +3,25 @@ package client
 import (
 	"context"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Backups describes the cluster's backups with content, without reading their destination.
-func (c *Client) Backups(ctx context.Context) (wire.Backups, error) {
-	return call[wire.Backups](ctx, c, route("GET /backups"))
+func (c *Client) Backups(ctx context.Context) (api.Backups, error) {
+	return call[api.Backups](ctx, c, route("GET /backups"))
 }
 
 // Snapshots lists the snapshots in a destination.
-func (c *Client) Snapshots(ctx context.Context, at wire.BackupPlace) (wire.Snapshots, error) {
-	return call[wire.Snapshots](ctx, c, route("POST /backups/snapshots").with(at))
+func (c *Client) Snapshots(ctx context.Context, at api.BackupPlace) (api.Snapshots, error) {
+	return call[api.Snapshots](ctx, c, route("POST /backups/snapshots").with(at))
 }
 
 // RunBackupJob runs a backup, a check, a prune or a restore, and returns its last state, which may
 // be a failure. It calls progress meanwhile, unless that is nil. If the call fails after the job
 // has started, the job continues.
-func (c *Client) RunBackupJob(ctx context.Context, r wire.BackupRequest,
-	progress func(wire.BackupJob)) (last wire.BackupJob, err error) {
-	err = stream(ctx, c, route("POST /backups/jobs").with(r), func(j wire.BackupJob) error {
+func (c *Client) RunBackupJob(ctx context.Context, r api.BackupRequest,
+	progress func(api.BackupJob)) (last api.BackupJob, err error) {
+	err = stream(ctx, c, route("POST /backups/jobs").with(r), func(j api.BackupJob) error {
 		if last = j; progress != nil {
 			progress(j)
 		}
@@ -41,6 +41,6 @@ func (c *Client) StopBackupJob(ctx context.Context) error {
 }
 
 // BackupProblems calls f for each problem of the latest job.
-func (c *Client) BackupProblems(ctx context.Context, f func(wire.BackupProblem) error) error {
+func (c *Client) BackupProblems(ctx context.Context, f func(api.BackupProblem) error) error {
 	return stream(ctx, c, route("GET /backups/problems"), f)
 }

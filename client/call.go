@@ -13,7 +13,7 @@ import (
 	"net/url"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Error is an error response from the API.
@@ -22,11 +22,11 @@ type Error struct {
 	Message string `json:"Message"` // for people; its wording may change in any release
 	// Code is the kind of the error, for programs. It follows from Status if the response names
 	// none, like those of the RPC API and of load balancers.
-	Code wire.ErrorCode `json:"error_code"`
+	Code api.ErrorCode `json:"error_code"`
 }
 
 // CodeOf returns the code of the [*Error] in the chain of err, or "" if there is none.
-func CodeOf(err error) wire.ErrorCode {
+func CodeOf(err error) api.ErrorCode {
 	if answer, ok := errors.AsType[*Error](err); ok {
 		return answer.Code
 	}
@@ -36,7 +36,7 @@ func CodeOf(err error) wire.ErrorCode {
 // withCode returns e, after giving it a code if the response to a request for path has named none.
 func (e *Error) withCode(path string) *Error {
 	if e.Code == "" {
-		e.Code = cmp.Or(codeByText(path, e), wire.CodeOfStatus(e.Status))
+		e.Code = cmp.Or(codeByText(path, e), api.CodeOfStatus(e.Status))
 	}
 	return e
 }

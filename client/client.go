@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -71,15 +71,15 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // These REST API types are aliased here, so that most programs need to import only one package.
 type (
-	Alert        = wire.Alert
-	BulkResult   = wire.BulkResult
-	Consensus    = wire.Consensus
-	Event        = wire.Event
-	Grant        = wire.Grant
-	GrantRequest = wire.GrantRequest
-	PeerOverview = wire.PeerOverview
-	Quota        = wire.Quota
+	Alert        = api.Alert
+	BulkResult   = api.BulkResult
+	Consensus    = api.Consensus
+	Event        = api.Event
+	Grant        = api.Grant
+	GrantRequest = api.GrantRequest
+	PeerOverview = api.PeerOverview
+	Quota        = api.Quota
 )
 
 // TypeStart is the type of the first event of a stream, which carries the stream's position.
-const TypeStart = wire.EventStart
+const TypeStart = api.EventStart

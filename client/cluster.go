@@ -5,24 +5,24 @@ import (
 	"io"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // ID returns the identity of the peer.
-func (c *Client) ID(ctx context.Context) (api.ID, error) {
-	return call[api.ID](ctx, c, route("GET /id"))
+func (c *Client) ID(ctx context.Context) (clusterapi.ID, error) {
+	return call[clusterapi.ID](ctx, c, route("GET /id"))
 }
 
 // Peers calls f for each member. Unreachable members have their Error set.
-func (c *Client) Peers(ctx context.Context, f func(api.ID) error) error {
+func (c *Client) Peers(ctx context.Context, f func(clusterapi.ID) error) error {
 	return stream(ctx, c, route("GET /peers"), f)
 }
 
 // AddPeer readmits a removed peer.
-func (c *Client) AddPeer(ctx context.Context, id string) (api.ID, error) {
-	return call[api.ID](ctx, c, route("POST /peers").with(wire.PeerRequest{PeerID: id}))
+func (c *Client) AddPeer(ctx context.Context, id string) (clusterapi.ID, error) {
+	return call[clusterapi.ID](ctx, c, route("POST /peers").with(api.PeerRequest{PeerID: id}))
 }
 
 // RemovePeer removes a member from the cluster. It returns an [*Error] with status 409 if the
@@ -48,29 +48,29 @@ func (c *Client) Consensus(ctx context.Context) (Consensus, error) {
 }
 
 // Alerts returns the alerts of the peer's monitor.
-func (c *Client) Alerts(ctx context.Context) ([]api.Alert, error) {
-	return call[[]api.Alert](ctx, c, route("GET /health/alerts"))
+func (c *Client) Alerts(ctx context.Context) ([]clusterapi.Alert, error) {
+	return call[[]clusterapi.Alert](ctx, c, route("GET /health/alerts"))
 }
 
 // Overview returns the state of all peers.
-func (c *Client) Overview(ctx context.Context) (wire.Overview, error) {
-	return call[wire.Overview](ctx, c, route("GET /overview"))
+func (c *Client) Overview(ctx context.Context) (api.Overview, error) {
+	return call[api.Overview](ctx, c, route("GET /overview"))
 }
 
 // CollectGarbage removes unpinned blocks from all peers, or only the responding one if local.
-func (c *Client) CollectGarbage(ctx context.Context, local bool) (api.GlobalRepoGC, error) {
-	return call[api.GlobalRepoGC](ctx, c, route("POST /ipfs/gc").flag("local", local))
+func (c *Client) CollectGarbage(ctx context.Context, local bool) (clusterapi.GlobalRepoGC, error) {
+	return call[clusterapi.GlobalRepoGC](ctx, c, route("POST /ipfs/gc").flag("local", local))
 }
 
 // RotateSecret sets a new cluster secret of 64 hexadecimal digits, or a random one if it is empty.
-func (c *Client) RotateSecret(ctx context.Context, secret string) (wire.NewSecret, error) {
-	return call[wire.NewSecret](ctx, c, route("POST /secret").with(wire.NewSecret{Secret: secret}))
+func (c *Client) RotateSecret(ctx context.Context, secret string) (api.NewSecret, error) {
+	return call[api.NewSecret](ctx, c, route("POST /secret").with(api.NewSecret{Secret: secret}))
 }
 
 // Verify checks all blocks of the peer with this ID, and calls f with the progress. With repair it
 // also waits until damaged blocks are replaced by copies from other peers.
 func (c *Client) Verify(ctx context.Context, peer string, repair bool,
-	f func(wire.BlockCheck) error) error {
+	f func(api.BlockCheck) error) error {
 	r := route("POST /ipfs/verify").flag("repair", repair)
 	r.header.Set("X-Underlay-Peer", peer)
 	return stream(ctx, c, r, f)

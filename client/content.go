@@ -7,10 +7,10 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Entry is an entry of a directory.
@@ -108,7 +108,7 @@ func (c *Client) copy(ctx context.Context, command, path string, f func(io.Reade
 // It calls sent, which may be nil, with the size of each part that it has sent, and f for each
 // added file and directory. When it returns nil, the roots are pinned.
 func (c *Client) Add(ctx context.Context, content files.Directory, options url.Values,
-	sent func(int), f func(api.AddedOutput) error) error {
+	sent func(int), f func(clusterapi.AddedOutput) error) error {
 	form := files.NewMultiFileReader(content, true, false)
 	r := route("POST /add").params(options).with(&counter{form, sent})
 	r.header.Set("Content-Type", "multipart/form-data; boundary="+form.Boundary())
@@ -155,11 +155,11 @@ func (c *Client) PinAbove(ctx context.Context, cid string) (string, error) {
 }
 
 // Announcements returns when members announced a pin or a block to the public network.
-func (c *Client) Announcements(ctx context.Context, cid string) ([]wire.Announcement, error) {
-	return call[[]wire.Announcement](ctx, c, route("GET /pins/{}/announcements", cid))
+func (c *Client) Announcements(ctx context.Context, cid string) ([]api.Announcement, error) {
+	return call[[]api.Announcement](ctx, c, route("GET /pins/{}/announcements", cid))
 }
 
 // Check makes the peer look for a CID or a name from outside the cluster.
-func (c *Client) Check(ctx context.Context, target string) (wire.Check, error) {
-	return call[wire.Check](ctx, c, route("GET /check").param("name", target))
+func (c *Client) Check(ctx context.Context, target string) (api.Check, error) {
+	return call[api.Check](ctx, c, route("GET /check").param("name", target))
 }

@@ -3,20 +3,20 @@ package client
 import (
 	"context"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Deny adds a rule to the cluster's denylist. The status is 410, or 451 for legal reasons; 0 means
 // the status in each peer's settings.
 func (c *Client) Deny(ctx context.Context, rule string, status int,
-	reason string) (wire.DenyRule, error) {
-	return call[wire.DenyRule](ctx, c,
-		route("POST /deny").with(wire.DenyRequest{Rule: rule, Status: status, Reason: reason}))
+	reason string) (api.DenyRule, error) {
+	return call[api.DenyRule](ctx, c,
+		route("POST /deny").with(api.DenyRequest{Rule: rule, Status: status, Reason: reason}))
 }
 
 // Denied returns the cluster's denylist.
-func (c *Client) Denied(ctx context.Context) ([]wire.DenyRule, error) {
-	return call[[]wire.DenyRule](ctx, c, route("GET /deny"))
+func (c *Client) Denied(ctx context.Context) ([]api.DenyRule, error) {
+	return call[[]api.DenyRule](ctx, c, route("GET /deny"))
 }
 
 // Allow removes a rule from the cluster's denylist.
@@ -26,6 +26,6 @@ func (c *Client) Allow(ctx context.Context, rule string) error {
 
 // DenyRuleFor returns the rule that Deny would make of a text, such as a web address.
 func (c *Client) DenyRuleFor(ctx context.Context, text string) (string, error) {
-	answer, err := call[wire.DenyRequest](ctx, c, route("GET /deny/rule").param("rule", text))
+	answer, err := call[api.DenyRequest](ctx, c, route("GET /deny/rule").param("rule", text))
 	return answer.Rule, err
 }

@@ -6,7 +6,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Every error response has a code, whoever has sent it.
@@ -14,20 +14,20 @@ func TestErrorCodes(t *testing.T) {
 	for _, c := range []struct {
 		status int
 		body   string
-		want   wire.ErrorCode
+		want   api.ErrorCode
 	}{
-		{503, `{"code":503,"message":"other words","error_code":"no_leader"}`, wire.CodeNoLeader},
-		{404, `{"code":404,"message":"not found","error_code":"not_found"}`, wire.CodeNotFound},
+		{503, `{"code":503,"message":"other words","error_code":"no_leader"}`, api.CodeNoLeader},
+		{404, `{"code":404,"message":"not found","error_code":"not_found"}`, api.CodeNotFound},
 		{418, `{"code":418,"message":"new","error_code":"of_a_later_release"}`, "of_a_later_release"},
-		{504, "<h1>Gateway Timeout</h1>", wire.CodeTimeout},
-		{400, `{"Message":"from kubo","Code":1,"Type":"error"}`, wire.CodeInvalid},
+		{504, "<h1>Gateway Timeout</h1>", api.CodeTimeout},
+		{400, `{"Message":"from kubo","Code":1,"Type":"error"}`, api.CodeInvalid},
 		// Release 0.4:
-		{404, `{"code":404,"message":"not found"}`, wire.CodeUnknownRoute},
-		{404, `{"code":404,"message":"pin not found"}`, wire.CodeNotFound},
-		{503, `{"message":"pin: the cluster has no leader"}`, wire.CodeNoLeader},
+		{404, `{"code":404,"message":"not found"}`, api.CodeUnknownRoute},
+		{404, `{"code":404,"message":"pin not found"}`, api.CodeNotFound},
+		{503, `{"message":"pin: the cluster has no leader"}`, api.CodeNoLeader},
 		{503, `{"message":"this peer cannot check the credential now: the cluster has no leader"}`,
-			wire.CodeCredentialUnchecked},
-		{507, `{"message":"over quota: ann has 2 of 2 pins"}`, wire.CodeOverQuota},
+			api.CodeCredentialUnchecked},
+		{507, `{"message":"over quota: ann has 2 of 2 pins"}`, api.CodeOverQuota},
 	} {
 		err := failure(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(c.status)
@@ -40,8 +40,8 @@ func TestErrorCodes(t *testing.T) {
 }
 
 func TestCodeOfALateError(t *testing.T) {
-	for sent, want := range map[string]wire.ErrorCode{
-		"over_quota": wire.CodeOverQuota, "": wire.CodeNoRoom,
+	for sent, want := range map[string]api.ErrorCode{
+		"over_quota": api.CodeOverQuota, "": api.CodeNoRoom,
 	} {
 		err := failure(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Trailer", streamError+","+streamStatus+","+streamCode)

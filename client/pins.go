@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // pinRoute returns the request for a CID, or for an IPFS path such as /ipfs/CID/a/b.
@@ -26,18 +26,18 @@ func pinRoute(method, name string) *request {
 
 // Pin pins a CID or an IPFS path. It returns when the pin is committed. [Client.Status] reports
 // each peer's progress.
-func (c *Client) Pin(ctx context.Context, name string, options url.Values) (api.Pin, error) {
-	return call[api.Pin](ctx, c, pinRoute("POST", name).params(options))
+func (c *Client) Pin(ctx context.Context, name string, options url.Values) (clusterapi.Pin, error) {
+	return call[clusterapi.Pin](ctx, c, pinRoute("POST", name).params(options))
 }
 
 // Unpin removes the pin of a CID or an IPFS path.
-func (c *Client) Unpin(ctx context.Context, name string) (api.Pin, error) {
-	return call[api.Pin](ctx, c, pinRoute("DELETE", name))
+func (c *Client) Unpin(ctx context.Context, name string) (clusterapi.Pin, error) {
+	return call[clusterapi.Pin](ctx, c, pinRoute("DELETE", name))
 }
 
 // Allocation returns one pin of the pinset.
-func (c *Client) Allocation(ctx context.Context, cid string) (api.Pin, error) {
-	return call[api.Pin](ctx, c, route("GET /allocations/{}", cid))
+func (c *Client) Allocation(ctx context.Context, cid string) (clusterapi.Pin, error) {
+	return call[clusterapi.Pin](ctx, c, route("GET /allocations/{}", cid))
 }
 
 // Selection selects pins by name and metadata. The zero value selects all.
@@ -55,7 +55,7 @@ func (s Selection) request(pattern string) *request {
 }
 
 // Allocations calls f for each selected pin.
-func (c *Client) Allocations(ctx context.Context, s Selection, f func(api.Pin) error) error {
+func (c *Client) Allocations(ctx context.Context, s Selection, f func(clusterapi.Pin) error) error {
 	return stream(ctx, c, s.request("GET /allocations"), f)
 }
 
@@ -85,12 +85,12 @@ func (s Status) Failed() bool { return strings.HasSuffix(string(s), "error") }
 
 // PeerStatus is the status of a pin on one peer, with details.
 type PeerStatus struct {
-	Name     string        `json:"peername"`
-	Status   Status        `json:"status"`
-	Since    time.Time     `json:"timestamp"`
-	Error    string        `json:"error"`
-	Tries    int           `json:"attempt_count"`
-	Progress wire.Progress `json:"progress"` // while the peer fetches the pin
+	Name     string       `json:"peername"`
+	Status   Status       `json:"status"`
+	Since    time.Time    `json:"timestamp"`
+	Error    string       `json:"error"`
+	Tries    int          `json:"attempt_count"`
+	Progress api.Progress `json:"progress"` // while the peer fetches the pin
 }
 
 // PinStatus is the status of a pin on all peers. It decodes only some of the fields, because the

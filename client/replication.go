@@ -3,19 +3,19 @@ package client
 import (
 	"context"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Replication returns the cluster's default number of copies, and the pace of its transfers.
-func (c *Client) Replication(ctx context.Context) (wire.Replication, error) {
-	return call[wire.Replication](ctx, c, route("GET /replication"))
+func (c *Client) Replication(ctx context.Context) (api.Replication, error) {
+	return call[api.Replication](ctx, c, route("GET /replication"))
 }
 
 // ChangeReplication changes the default number of copies or the pace of transfers, and returns the
 // result. Existing content follows in the background; Overview has the progress.
 func (c *Client) ChangeReplication(ctx context.Context,
-	change wire.ReplicationChange) (wire.Replication, error) {
-	return call[wire.Replication](ctx, c, route("POST /replication").with(change))
+	change api.ReplicationChange) (api.Replication, error) {
+	return call[api.Replication](ctx, c, route("POST /replication").with(change))
 }
 
 // Drain makes a member give its pins to the others. It does not wait; Overview has the progress.
@@ -30,6 +30,6 @@ func (c *Client) CancelDrain(ctx context.Context, id string) error {
 
 // Rebalance evens out the members' disk usage now, and calls f with each transfer. With dry it only
 // lists them.
-func (c *Client) Rebalance(ctx context.Context, dry bool, f func(wire.Move) error) error {
+func (c *Client) Rebalance(ctx context.Context, dry bool, f func(api.Move) error) error {
 	return stream(ctx, c, route("POST /pins/rebalance").flag("dry-run", dry), f)
 }

@@ -4,21 +4,21 @@ import (
 	"context"
 	"io"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // RestoreOptions configure a restore.
 type RestoreOptions struct {
-	Force    bool             // replace existing pins
-	PinsOnly bool             // keep the cluster's keys, names and settings
-	DryRun   bool             // change nothing, and return the plan
-	Only     wire.RestorePart // restore only the selected item
+	Force    bool            // replace existing pins
+	PinsOnly bool            // keep the cluster's keys, names and settings
+	DryRun   bool            // change nothing, and return the plan
+	Only     api.RestorePart // restore only the selected item
 }
 
 // Restore restores a file of Backup, which holds no content, or imports a state export of IPFS
 // Cluster. A peer of a release before 0.4 refuses DryRun and Only with the status 404.
 func (c *Client) Restore(ctx context.Context, file io.Reader,
-	o RestoreOptions) (wire.Restored, error) {
+	o RestoreOptions) (api.Restored, error) {
 	// Releases before 0.4 ignore unknown parameters and would restore everything. They lack these
 	// routes.
 	pattern := "POST /restore"
@@ -28,7 +28,7 @@ func (c *Client) Restore(ctx context.Context, file io.Reader,
 	case !o.Only.IsZero():
 		pattern += "/part"
 	}
-	return call[wire.Restored](ctx, c, o.addTo(route(pattern)).with(file))
+	return call[api.Restored](ctx, c, o.addTo(route(pattern)).with(file))
 }
 
 // addTo adds the options to the query of a request.

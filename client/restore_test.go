@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // A peer of an earlier release ignores the newer options, so they must not reach its route.
@@ -22,8 +22,8 @@ func TestRestoreOnAnEarlierRelease(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	for _, o := range []RestoreOptions{{DryRun: true}, {Only: wire.RestorePart{Name: "a"}},
-		{Only: wire.RestorePart{Bucket: "a"}}, {Only: wire.RestorePart{Pin: "a"}, DryRun: true}} {
+	for _, o := range []RestoreOptions{{DryRun: true}, {Only: api.RestorePart{Name: "a"}},
+		{Only: api.RestorePart{Bucket: "a"}}, {Only: api.RestorePart{Pin: "a"}, DryRun: true}} {
 		o.Force = true
 		if _, err := c.Restore(t.Context(), strings.NewReader("backup"), o); err == nil {
 			t.Errorf("%+v: no error", o)

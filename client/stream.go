@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"strconv"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 const (
@@ -112,7 +112,7 @@ func (c *Client) parse(line []byte, item any) (err error) {
 func trailer(resp *http.Response) error {
 	if status, err := strconv.Atoi(resp.Trailer.Get(streamStatus)); err == nil {
 		late := &Error{Status: status, Message: resp.Trailer.Get(streamError),
-			Code: wire.ErrorCode(resp.Trailer.Get(streamCode))}
+			Code: api.ErrorCode(resp.Trailer.Get(streamCode))}
 		return late.withCode("")
 	}
 	var faults []error

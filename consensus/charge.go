@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
 )
@@ -199,7 +199,7 @@ func (c pinChange) depth(claims []pinset.Claim) (depth int) {
 	for _, claim := range claims {
 		switch {
 		case AccountOf(claim) != c.account:
-		case claim.Pin.Mode == api.PinModeRecursive:
+		case claim.Pin.Mode == clusterapi.PinModeRecursive:
 			return 2
 		default:
 			depth = 1

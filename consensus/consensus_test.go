@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -141,14 +141,14 @@ func TestConcurrentUnpinsSucceedOnce(t *testing.T) {
 // Peers restart in between, and there is a snapshot.
 func TestPinsStayExactThroughRestartsAndSnapshots(t *testing.T) {
 	tc := startCluster(t, 3, func(o *Options) { o.TrailingEntries = 1 })
-	want := make(map[api.Cid]api.Pin)
-	commit := func(m *member, pins ...api.Pin) {
+	want := make(map[clusterapi.Cid]clusterapi.Pin)
+	commit := func(m *member, pins ...clusterapi.Pin) {
 		t.Helper()
 		var ops []pinset.Op
 		for _, p := range pins {
 			ops = append(ops, pinset.PinOp(p))
 			if p.Origins == nil {
-				p.Origins = []api.Multiaddr{}
+				p.Origins = []clusterapi.Multiaddr{}
 			}
 			want[p.Cid] = p
 		}
@@ -171,7 +171,7 @@ func TestPinsStayExactThroughRestartsAndSnapshots(t *testing.T) {
 	named, expiring, direct := plainPin(1), plainPin(2), plainPin(3)
 	named.Name, named.Metadata = "first", map[string]string{"a": "1"}
 	expiring.ExpireAt = time.Unix(2_000_000_000, 0).UTC()
-	direct.Mode, direct.MaxDepth = api.PinModeDirect, 0
+	direct.Mode, direct.MaxDepth = clusterapi.PinModeDirect, 0
 	commit(tc.peers[0], named, plainPin(10), expiring, plainPin(11), direct, plainPin(12), fullPin(t),
 		plainPin(13))
 	commit(tc.peers[1], named)
@@ -199,13 +199,13 @@ func TestPinsStayExactThroughRestartsAndSnapshots(t *testing.T) {
 }
 
 // statePins reads all pins after a barrier.
-func statePins(t *testing.T, m *member) map[api.Cid]api.Pin {
+func statePins(t *testing.T, m *member) map[clusterapi.Cid]clusterapi.Pin {
 	t.Helper()
 	st, err := m.Pins(limit(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	pins := make(map[api.Cid]api.Pin)
+	pins := make(map[clusterapi.Cid]clusterapi.Pin)
 	for _, p := range listPins(t, st) {
 		pins[p.Cid] = p
 	}
@@ -297,7 +297,7 @@ func TestNext(t *testing.T) {
 	tc := startCluster(t, 3, nil)
 	mustCommit(t, tc.peers[0], pinset.PinOp(plainPin(1)), pinset.PinOp(plainPin(2)))
 	for i, m := range tc.peers {
-		seen := make(map[api.Cid]bool)
+		seen := make(map[clusterapi.Cid]bool)
 		for len(seen) < 2 {
 			ch, err := m.Next(limit(t))
 			if err != nil || ch.All {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
 )
@@ -63,7 +63,7 @@ func TestReallyFullDisk(t *testing.T) {
 			return false
 		})
 		fillDisk(t, ballast)
-		acked := map[api.Cid]bool{}
+		acked := map[clusterapi.Cid]bool{}
 		for i := range 150 {
 			var ops []pinset.Op
 			for j := range 40 {

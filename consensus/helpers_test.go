@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"go.uber.org/goleak"
@@ -23,11 +23,11 @@ func TestMain(m *testing.M) {
 
 func testPeer(n int) peer.ID { return pintest.Peer(n) }
 
-func fullPin(t testing.TB) api.Pin { return pintest.Full(t) }
+func fullPin(t testing.TB) clusterapi.Pin { return pintest.Full(t) }
 
-func plainPin(n int) api.Pin { return pintest.Plain(n) }
+func plainPin(n int) clusterapi.Pin { return pintest.Plain(n) }
 
-func listPins(t testing.TB, s pintest.Lister) []api.Pin { return pintest.List(t, s) }
+func listPins(t testing.TB, s pintest.Lister) []clusterapi.Pin { return pintest.List(t, s) }
 
 func testLogger(testing.TB) *slog.Logger { return pintest.Logger() }
 

@@ -7,7 +7,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -31,7 +31,7 @@ const interimKeys = space.Quota + "/interim/"
 var errStaleLimit = errors.New("the interim pins of the account have changed")
 
 // InterimPins are the interim pins that are charged to an account, before and after a call.
-type InterimPins struct{ Before, After map[api.Cid]bool }
+type InterimPins struct{ Before, After map[clusterapi.Cid]bool }
 
 // InterimFinder reads the interim pins of an account from this peer's state. The result's After
 // assumes that the operations in ops, which may be empty, have been applied.

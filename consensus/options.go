@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"go.opentelemetry.io/otel/trace"
@@ -55,7 +55,7 @@ type Options struct {
 	// PinSize returns the size of a pin if it is known immediately. It may stop counting once the size
 	// exceeds the parameter most. It is called for pins charged to an account with a byte quota. nil:
 	// no size is known.
-	PinSize func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool)
+	PinSize func(ctx context.Context, pin clusterapi.Pin, most uint64) (bytes uint64, known bool)
 	// Fatal is called when this peer can no longer apply committed entries; nil: a panic. It should
 	// exit the process, because the peer refuses all work afterwards.
 	Fatal func(error)

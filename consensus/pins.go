@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -16,9 +16,9 @@ import (
 type PinReader interface {
 	state.ReadOnly
 	// Entry returns a pin with its claims. If the CID is not pinned, the entry has no claims.
-	Entry(context.Context, api.Cid) (pinset.Entry, error)
+	Entry(context.Context, clusterapi.Cid) (pinset.Entry, error)
 	// Scan calls a function with each pin that matches a query.
-	Scan(context.Context, pinset.Query, func(api.Pin) error) (next string, err error)
+	Scan(context.Context, pinset.Query, func(clusterapi.Pin) error) (next string, err error)
 	// Len returns the number of pins, from a counter.
 	Len(context.Context) (uint64, error)
 }
@@ -28,12 +28,12 @@ var _ PinReader = (*pinset.Store)(nil)
 // EachPage calls f with all pins for which keep returns true, page by page. The parameter size is
 // the number of pins read for one page. EachPage holds no view of the state while f runs, so it may
 // miss pins that are added or removed meanwhile. It stops with f's error when f fails.
-func EachPage(ctx context.Context, pins PinReader, size int, keep func(api.Pin) bool,
-	f func([]api.Pin) error) error {
+func EachPage(ctx context.Context, pins PinReader, size int, keep func(clusterapi.Pin) bool,
+	f func([]clusterapi.Pin) error) error {
 	query := pinset.Query{Limit: size}
 	for {
-		var page []api.Pin
-		next, err := pins.Scan(ctx, query, func(pin api.Pin) error {
+		var page []clusterapi.Pin
+		next, err := pins.Scan(ctx, query, func(pin clusterapi.Pin) error {
 			if keep(pin) {
 				page = append(page, pin)
 			}
@@ -50,19 +50,19 @@ func EachPage(ctx context.Context, pins PinReader, size int, keep func(api.Pin) 
 }
 
 // Every selects all pins, for EachPage.
-func Every(api.Pin) bool { return true }
+func Every(clusterapi.Pin) bool { return true }
 
 // appliedState reads this peer's applied state, which may lag behind the cluster. Consensus embeds
 // this interface, and pinset.Machine documents them.
 type appliedState interface {
 	Applied() uint64
 	Len(context.Context) (uint64, error)
-	Entries(ctx context.Context, after api.Cid, limit int) ([]pinset.Entry, error)
-	ExpiredPins(ctx context.Context, now time.Time, limit int) ([]api.Cid, error)
-	CountedEntries(ctx context.Context, after api.Cid, limit int) ([]pinset.Entry,
+	Entries(ctx context.Context, after clusterapi.Cid, limit int) ([]pinset.Entry, error)
+	ExpiredPins(ctx context.Context, now time.Time, limit int) ([]clusterapi.Cid, error)
+	CountedEntries(ctx context.Context, after clusterapi.Cid, limit int) ([]pinset.Entry,
 		[][]pinset.Counted, error)
-	Counted(context.Context, api.Cid) ([]pinset.Counted, error)
-	Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.Cid, error)
+	Counted(context.Context, clusterapi.Cid) ([]pinset.Counted, error)
+	Unsettled(ctx context.Context, after clusterapi.Cid, limit int) ([]clusterapi.Cid, error)
 	Members(context.Context) ([]pinset.MemberRecord, error)
 	Next(context.Context) (pinset.Changes, error)
 	Unhandled() pinset.Changes
@@ -72,7 +72,7 @@ type appliedState interface {
 	NextValuesIn(ctx context.Context, spaces []string, seen uint64) (uint64, error)
 	Sums(prefix string) (map[string]space.Sum, error)
 	WatchValues(prefix string) *pinset.Watch
-	Removed(seen uint64) (cids []api.Cid, now uint64, ok bool)
+	Removed(seen uint64) (cids []clusterapi.Cid, now uint64, ok bool)
 	Remembers(pinset.Position) bool
 	Recent(limit int) []pinset.Event
 	Events(ctx context.Context, after pinset.Position, limit int) ([]pinset.Event, error)

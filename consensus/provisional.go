@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -30,7 +30,7 @@ const (
 
 // Provisional is a charge that may lack the size of its pin.
 type Provisional struct {
-	Cid     api.Cid
+	Cid     clusterapi.Cid
 	Account string
 	note    pinset.Value
 }
@@ -54,7 +54,7 @@ func (q *Quotas) Provisionals(ctx context.Context, after Provisional,
 	all := make([]Provisional, len(notes))
 	for i, note := range notes {
 		text, account, _ := strings.Cut(string(note.Data), " ")
-		pinned, err := api.DecodeCid(text)
+		pinned, err := clusterapi.DecodeCid(text)
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", note.Key, err)
 		}
@@ -64,12 +64,12 @@ func (q *Quotas) Provisionals(ctx context.Context, after Provisional,
 }
 
 // noteProvisional returns the operation that marks an account's charge for a pin as provisional.
-func noteProvisional(c api.Cid, account string) pinset.Op {
+func noteProvisional(c clusterapi.Cid, account string) pinset.Op {
 	data := []byte(c.String() + " " + account)
 	return pinset.SetValueOp(fmt.Sprintf("%s%x", provisionalKeys, sha256.Sum256(data)), data)
 }
 
-func (q *Quotas) isProvisional(ctx context.Context, pinned api.Cid,
+func (q *Quotas) isProvisional(ctx context.Context, pinned clusterapi.Cid,
 	account string) (bool, error) {
 	_, err := q.machine.Value(ctx, noteProvisional(pinned, account).Value.Key)
 	if errors.Is(err, state.ErrNotFound) {
@@ -80,7 +80,8 @@ func (q *Quotas) isProvisional(ctx context.Context, pinned api.Cid,
 
 // provisionalOps returns the operations that mark the unsettled charges of a pin as provisional,
 // for accounts with a limit on bytes.
-func (q *Quotas) provisionalOps(pinned api.Cid, counted []pinset.Counted) ([]pinset.Op, error) {
+func (q *Quotas) provisionalOps(pinned clusterapi.Cid,
+	counted []pinset.Counted) ([]pinset.Op, error) {
 	var ops []pinset.Op
 	for _, charge := range counted {
 		if charge.Settled {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
@@ -19,7 +19,7 @@ import (
 // commits nothing, and its reads may lag, because the state machine checks every charge.
 type Quotas struct {
 	machine     *pinset.Machine
-	pinSize     func(context.Context, api.Pin, uint64) (uint64, bool) // see Options.PinSize
+	pinSize     func(context.Context, clusterapi.Pin, uint64) (uint64, bool) // see Options.PinSize
 	accountName func(id string) string
 	waitApplied func(ctx context.Context, index uint64) error
 	findInterim atomic.Pointer[InterimFinder]

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
@@ -224,7 +224,7 @@ func (c *simClient) scan(l *life, limit time.Duration) bool {
 	if l.crashed.Load() {
 		return false
 	}
-	known := make(map[api.Cid]bool)
+	known := make(map[clusterapi.Cid]bool)
 	for g := range simGroups {
 		var out simOutput
 		for slot := range simSlots {

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -18,10 +18,10 @@ import (
 // mirror is the pinset as a consumer of Next sees it.
 type mirror struct {
 	mu    sync.Mutex
-	names map[api.Cid]string
+	names map[clusterapi.Cid]string
 }
 
-func newMirror() *mirror { return &mirror{names: make(map[api.Cid]string)} }
+func newMirror() *mirror { return &mirror{names: make(map[clusterapi.Cid]string)} }
 
 // follow keeps the mirror up to date until the consensus closes.
 func (l *life) follow(w *world) {
@@ -58,7 +58,7 @@ func (l *life) reload() error {
 	return err
 }
 
-func (l *life) refresh(c api.Cid) error {
+func (l *life) refresh(c clusterapi.Cid) error {
 	p, err := l.Local().Get(context.Background(), c)
 	l.mirror.mu.Lock()
 	defer l.mirror.mu.Unlock()
@@ -87,12 +87,13 @@ func (l *life) checkMirror() error {
 	return nil
 }
 
-func pinNames(pins PinReader) (map[api.Cid]string, error) {
-	names := make(map[api.Cid]string)
-	_, err := pins.Scan(AsOperator(context.Background()), pinset.Query{}, func(p api.Pin) error {
-		names[p.Cid] = p.Name
-		return nil
-	})
+func pinNames(pins PinReader) (map[clusterapi.Cid]string, error) {
+	names := make(map[clusterapi.Cid]string)
+	_, err := pins.Scan(AsOperator(context.Background()), pinset.Query{},
+		func(p clusterapi.Pin) error {
+			names[p.Cid] = p.Name
+			return nil
+		})
 	return names, err
 }
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs-cluster/ipfs-cluster/version"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -37,20 +37,20 @@ func (a API) Members(ctx context.Context) ([]peer.ID, error) {
 }
 
 // PinPath resolves an IPFS or IPNS path and pins its CID.
-func (a API) PinPath(ctx context.Context, w pins.Write, path string, opts api.PinOptions) (api.Pin,
-	error) {
+func (a API) PinPath(ctx context.Context, w pins.Write, path string,
+	opts clusterapi.PinOptions) (clusterapi.Pin, error) {
 	c, err := a.peer.connector.Resolve(ctx, path)
 	if err != nil {
-		return api.Pin{}, err
+		return clusterapi.Pin{}, err
 	}
 	return a.PinWith(ctx, w, c, opts)
 }
 
 // UnpinPath resolves an IPFS or IPNS path and unpins its CID.
-func (a API) UnpinPath(ctx context.Context, path string) (api.Pin, error) {
+func (a API) UnpinPath(ctx context.Context, path string) (clusterapi.Pin, error) {
 	c, err := a.peer.connector.Resolve(ctx, path)
 	if err != nil {
-		return api.Pin{}, err
+		return clusterapi.Pin{}, err
 	}
 	return a.Unpin(ctx, c)
 }
@@ -58,7 +58,7 @@ func (a API) UnpinPath(ctx context.Context, path string) (api.Pin, error) {
 // PeerAdd adds a member at an operator's request, even if it was removed before. An unreachable
 // peer is added too, and takes part once it runs; the result's Error field then says why it could
 // not be reached.
-func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
+func (a API) PeerAdd(ctx context.Context, id peer.ID) (*clusterapi.ID, error) {
 	// A change of raft's membership cannot carry an audit log entry, so commit that entry separately,
 	// with a no-op.
 	consensus.Describe(ctx, "add the member %s", id)
@@ -78,22 +78,22 @@ func (a API) PeerAdd(ctx context.Context, id peer.ID) (*api.ID, error) {
 	}
 	added, err := a.peer.questions.id.Ask(ctx, id, struct{}{})
 	if err != nil {
-		added = api.ID{ID: id, Error: fmt.Sprintf("a member, but not reached: %v", err)}
+		added = clusterapi.ID{ID: id, Error: fmt.Sprintf("a member, but not reached: %v", err)}
 	}
 	added.ClusterPeers = members
 	return &added, nil
 }
 
 // ID describes this peer.
-func (a API) ID(ctx context.Context) api.ID {
+func (a API) ID(ctx context.Context) clusterapi.ID {
 	p := a.peer
 	// Outside a cluster Peers fails, and the description lists no members.
 	members, _ := p.consensus.RaftConfig.Peers(ctx)
-	id := api.ID{
+	id := clusterapi.ID{
 		ID: p.ID(), Peername: p.opts.Name, Addresses: ipfs.FullAddrs(p.ID(), p.host.Addrs()),
-		ClusterPeers: members, ClusterPeersAddresses: []api.Multiaddr{},
+		ClusterPeers: members, ClusterPeersAddresses: []clusterapi.Multiaddr{},
 		Version: version.Version.String(), RPCProtocolVersion: version.RPCProtocol,
-		IPFS: api.IPFSID{ID: p.node.Identity, Addresses: ipfs.Addrs(p.node)},
+		IPFS: clusterapi.IPFSID{ID: p.node.Identity, Addresses: ipfs.Addrs(p.node)},
 	}
 	if members == nil {
 		id.ClusterPeers = []peer.ID{}
@@ -112,19 +112,19 @@ func (a API) Version() string { return version.Version.String() }
 
 // BandwidthByProtocol returns the traffic of each protocol on the private network. HTTP calls that
 // replace IPFS Cluster's RPC calls are reported under the name of its RPC protocol.
-func (a API) BandwidthByProtocol() api.BandwidthByProtocol {
-	all := make(api.BandwidthByProtocol)
+func (a API) BandwidthByProtocol() clusterapi.BandwidthByProtocol {
+	all := make(clusterapi.BandwidthByProtocol)
 	traffic := a.peer.bandwidth.GetBandwidthByProtocol()
 	a.peer.calls.MoveClusterTraffic(traffic, version.RPCProtocol)
 	for id, s := range traffic {
-		all[id] = api.Bandwidth{TotalIn: s.TotalIn, TotalOut: s.TotalOut, RateIn: s.RateIn,
+		all[id] = clusterapi.Bandwidth{TotalIn: s.TotalIn, TotalOut: s.TotalOut, RateIn: s.RateIn,
 			RateOut: s.RateOut}
 	}
 	return all
 }
 
 // Status returns the status of a CID on every member, pinned or not.
-func (a API) Status(ctx context.Context, c api.Cid) (pinstatus.Status, error) {
+func (a API) Status(ctx context.Context, c clusterapi.Cid) (pinstatus.Status, error) {
 	pin, err := a.PinGet(ctx, c)
 	if errors.Is(err, state.ErrNotFound) {
 		return a.Unpinned(ctx, c)
@@ -132,7 +132,7 @@ func (a API) Status(ctx context.Context, c api.Cid) (pinstatus.Status, error) {
 	if err != nil {
 		return pinstatus.Status{}, err
 	}
-	found, err := a.StatusOf(ctx, []api.Pin{pin}, api.TrackerStatusUndefined)
+	found, err := a.StatusOf(ctx, []clusterapi.Pin{pin}, clusterapi.TrackerStatusUndefined)
 	if err != nil {
 		return pinstatus.Status{}, err
 	}

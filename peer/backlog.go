@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/reconcile"
@@ -16,7 +16,7 @@ import (
 func (a API) Totals() (_ pinset.Totals, counted bool) { return a.peer.consensus.Totals() }
 
 // AppliedEntry returns a pin from this peer's copy of the pinset, whichever account owns it.
-func (a API) AppliedEntry(ctx context.Context, c api.Cid) (pinset.Entry, error) {
+func (a API) AppliedEntry(ctx context.Context, c clusterapi.Cid) (pinset.Entry, error) {
 	return a.peer.consensus.Local().Entry(ctx, c)
 }
 

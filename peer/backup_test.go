@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -120,8 +120,8 @@ func TestEachKept(t *testing.T) {
 	p.awaitReady()
 	ctx := consensus.AsOperator(t.Context())
 	p.consensus.NameAccounts(func(id string) string { return strings.TrimPrefix(id, "user ") })
-	direct := api.PinWithOpts(pintest.Cid(1), api.PinOptions{Name: "one", Mode: api.PinModeDirect})
-	shared := api.PinWithOpts(pintest.Cid(2), api.PinOptions{Name: "two"})
+	direct := clusterapi.PinWithOpts(pintest.Cid(1), clusterapi.PinOptions{Name: "one", Mode: clusterapi.PinModeDirect})
+	shared := clusterapi.PinWithOpts(pintest.Cid(2), clusterapi.PinOptions{Name: "two"})
 	entry := pinset.Entry{Cid: shared.Cid}.With(pinset.Claim{Owner: "user ann", Pin: shared}).
 		With(pinset.Claim{Owner: "user bob", Pin: shared})
 	trees := records.NewTable[map[string]any](p.consensus, "files/tree")

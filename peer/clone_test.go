@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -171,13 +171,13 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 				return member.consensus.RaftConfig.IsMember(original.ID())
 			})
 			root, _ := original.addTree("only on the original")
-			pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: -1,
-				ReplicationFactorMax: -1})
+			pin := clusterapi.PinWithOpts(clusterapi.NewCid(root.Cid()),
+				clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
 			if _, err := member.consensus.Commit(operator, consensus.CommitOptions{},
 				pinset.PinOp(pin)); err != nil {
 				t.Fatal(err)
 			}
-			member.awaitLocal(root.Cid(), api.IPFSPinStatusRecursive)
+			member.awaitLocal(root.Cid(), clusterapi.IPFSPinStatusRecursive)
 		})
 	}
 }

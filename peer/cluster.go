@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -19,11 +19,11 @@ const memberTimeout = 15 * time.Second
 
 // questions are the typed calls to other members that implement IPFS Cluster's API.
 type questions struct {
-	id         *link.Question[struct{}, api.ID]
-	collect    *link.Question[struct{}, api.RepoGC]
-	recover    *link.Question[api.Cid, api.PinInfo]
-	recoverAll *link.Question[struct{}, []api.PinInfo]
-	size       *link.Question[api.Cid, uint64]
+	id         *link.Question[struct{}, clusterapi.ID]
+	collect    *link.Question[struct{}, clusterapi.RepoGC]
+	recover    *link.Question[clusterapi.Cid, clusterapi.PinInfo]
+	recoverAll *link.Question[struct{}, []clusterapi.PinInfo]
+	size       *link.Question[clusterapi.Cid, uint64]
 }
 
 func (p *Peer) openQuestions(context.Context) error {
@@ -31,13 +31,13 @@ func (p *Peer) openQuestions(context.Context) error {
 	a, rpc := p.API(), p.calls.ForClusterRPC(p)
 	p.questions = questions{
 		link.NewQuestion(rpc, path+"id", memberTimeout,
-			func(ctx context.Context, _ struct{}) (api.ID, error) { return a.ID(ctx), nil }),
+			func(ctx context.Context, _ struct{}) (clusterapi.ID, error) { return a.ID(ctx), nil }),
 		link.NewQuestion(rpc, path+"gc", 0,
-			func(ctx context.Context, _ struct{}) (api.RepoGC, error) { return a.RepoGCLocal(ctx) }),
+			func(ctx context.Context, _ struct{}) (clusterapi.RepoGC, error) { return a.RepoGCLocal(ctx) }),
 		link.NewQuestion(rpc, path+"recover", memberTimeout, a.RecoverLocal),
 		link.NewQuestion(rpc, path+"recover/all", 0,
-			func(ctx context.Context, _ struct{}) (all []api.PinInfo, err error) {
-				err = a.RecoverAllLocal(ctx, func(info api.PinInfo) error {
+			func(ctx context.Context, _ struct{}) (all []clusterapi.PinInfo, err error) {
+				err = a.RecoverAllLocal(ctx, func(info clusterapi.PinInfo) error {
 					all = append(all, info)
 					return nil
 				})
@@ -59,11 +59,11 @@ func askAll[Q, A any](ctx context.Context, p *Peer, q *link.Question[Q, A],
 
 // Peers calls f with the description of each member. The description of a member that does not
 // answer has its Error field set.
-func (a API) Peers(ctx context.Context, f func(api.ID) error) error {
+func (a API) Peers(ctx context.Context, f func(clusterapi.ID) error) error {
 	answers, err := askAll(ctx, a.peer, a.peer.questions.id, struct{}{})
 	for _, answer := range answers {
 		if answer.Err != nil {
-			answer.Value = api.ID{ID: answer.ID, Peername: answer.Name, Error: answer.Err.Error()}
+			answer.Value = clusterapi.ID{ID: answer.ID, Peername: answer.Name, Error: answer.Err.Error()}
 		}
 		if err := f(answer.Value); err != nil {
 			return err
@@ -73,22 +73,22 @@ func (a API) Peers(ctx context.Context, f func(api.ID) error) error {
 }
 
 // RepoGC collects garbage on the nodes of all members.
-func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
+func (a API) RepoGC(ctx context.Context) (clusterapi.GlobalRepoGC, error) {
 	// Calling done records that all members have collected garbage, so that buckets can clear their
 	// marks for leftover unencrypted blocks. If Collecting fails, the collection still runs, and the
 	// error is logged.
 	done, recordErr := a.peer.pinset.Resources.Collecting(ctx)
 	answers, err := askAll(ctx, a.peer, a.peer.questions.collect, struct{}{})
 	complete := err == nil
-	all := api.GlobalRepoGC{PeerMap: make(map[string]api.RepoGC, len(answers))}
+	all := clusterapi.GlobalRepoGC{PeerMap: make(map[string]clusterapi.RepoGC, len(answers))}
 	for _, answer := range answers {
 		if answer.Err != nil {
-			answer.Value = api.RepoGC{Peer: answer.ID, Peername: answer.Name, Keys: []api.IPFSRepoGC{},
-				Error: answer.Err.Error()}
+			answer.Value = clusterapi.RepoGC{Peer: answer.ID, Peername: answer.Name,
+				Keys: []clusterapi.IPFSRepoGC{}, Error: answer.Err.Error()}
 		}
 		all.PeerMap[answer.ID.String()] = answer.Value
 		complete = complete && answer.Value.Error == "" && !slices.ContainsFunc(answer.Value.Keys,
-			func(key api.IPFSRepoGC) bool { return key.Error != "" })
+			func(key clusterapi.IPFSRepoGC) bool { return key.Error != "" })
 	}
 	if complete && recordErr == nil {
 		recordErr = done()
@@ -100,10 +100,10 @@ func (a API) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
 }
 
 // Recover retries a failed pin on its holders. Their errors appear in the returned status.
-func (a API) Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error) {
+func (a API) Recover(ctx context.Context, c clusterapi.Cid) (clusterapi.GlobalPinInfo, error) {
 	members, err := a.Members(ctx)
 	if err != nil {
-		return api.GlobalPinInfo{}, err
+		return clusterapi.GlobalPinInfo{}, err
 	}
 	// If the pin cannot be read, no holder is asked to retry, and Recover only returns the status.
 	if pin, err := a.PinGet(ctx, c); err == nil {
@@ -119,9 +119,9 @@ func (a API) Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error) 
 }
 
 // RecoverAll retries all failed pins on every member, and calls f with the status of each.
-func (a API) RecoverAll(ctx context.Context, f func(api.GlobalPinInfo) error) error {
+func (a API) RecoverAll(ctx context.Context, f func(clusterapi.GlobalPinInfo) error) error {
 	answers, err := askAll(ctx, a.peer, a.peer.questions.recoverAll, struct{}{})
-	all := make(map[api.Cid]api.GlobalPinInfo)
+	all := make(map[clusterapi.Cid]clusterapi.GlobalPinInfo)
 	for _, answer := range answers {
 		if answer.Err != nil {
 			a.peer.logger.Warn("a member failed to retry its pins", "peer", answer.ID, "error", answer.Err)
@@ -142,27 +142,27 @@ func (a API) RecoverAll(ctx context.Context, f func(api.GlobalPinInfo) error) er
 
 // RepoGCLocal collects garbage on this peer's node. The collection covers every unpin that any peer
 // has acknowledged before the call.
-func (a API) RepoGCLocal(ctx context.Context) (api.RepoGC, error) {
+func (a API) RepoGCLocal(ctx context.Context) (clusterapi.RepoGC, error) {
 	p := a.peer
 	if err := p.DropUnwanted(ctx); err != nil {
-		return api.RepoGC{}, err
+		return clusterapi.RepoGC{}, err
 	}
-	found := api.RepoGC{Peer: p.ID(), Peername: p.opts.Name, Keys: []api.IPFSRepoGC{}}
+	found := clusterapi.RepoGC{Peer: p.ID(), Peername: p.opts.Name, Keys: []clusterapi.IPFSRepoGC{}}
 	err := p.Collect(ctx, func(c cid.Cid) error {
-		found.Keys = append(found.Keys, api.IPFSRepoGC{Key: api.NewCid(c)})
+		found.Keys = append(found.Keys, clusterapi.IPFSRepoGC{Key: clusterapi.NewCid(c)})
 		return nil
 	})
 	// IPFS Cluster reports a failed collection as an item of Keys, and not as an error of the call.
 	if err != nil {
-		found.Keys = append(found.Keys, api.IPFSRepoGC{Error: err.Error()})
+		found.Keys = append(found.Keys, clusterapi.IPFSRepoGC{Error: err.Error()})
 	}
 	return found, ctx.Err()
 }
 
 // RecoverLocal retries a failed pin on this peer.
-func (a API) RecoverLocal(ctx context.Context, c api.Cid) (api.PinInfo, error) {
+func (a API) RecoverLocal(ctx context.Context, c clusterapi.Cid) (clusterapi.PinInfo, error) {
 	if _, err := a.PinGet(ctx, c); err != nil {
-		return api.PinInfo{}, err
+		return clusterapi.PinInfo{}, err
 	}
 	return a.peer.reconciler.Recover(ctx, c)
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
@@ -58,7 +58,7 @@ func TestCollectionWhileContentIsStored(t *testing.T) {
 			return err
 		},
 	} {
-		err := run(func(ctx context.Context, _ pins.Write, _ ipld.DAGService) ([]api.Cid, error) {
+		err := run(func(ctx context.Context, _ pins.Write, _ ipld.DAGService) ([]clusterapi.Cid, error) {
 			root, leaf := r.addTree(name)
 			collected := make(chan error, 1)
 			go func() {
@@ -69,7 +69,7 @@ func TestCollectionWhileContentIsStored(t *testing.T) {
 			if has, err := r.Node().Blockstore.Has(ctx, leaf.Cid()); !has {
 				t.Fatalf("%s: the collection has removed a new block: %v", name, err)
 			}
-			return []api.Cid{api.NewCid(root.Cid())}, <-collected
+			return []clusterapi.Cid{clusterapi.NewCid(root.Cid())}, <-collected
 		})
 		if err != nil {
 			t.Errorf("%s: %v", name, err)

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
@@ -129,7 +129,7 @@ func (s *staging) meet(t *testing.T, copies []*running, reached int) {
 		root, _ := tree(t, t.Name()+who)
 		eventually(t, who+" commit a pin", func() bool {
 			_, err := p.consensus.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
-				pinset.PinOp(api.PinCid(api.NewCid(root.Cid()))))
+				pinset.PinOp(clusterapi.PinCid(clusterapi.NewCid(root.Cid()))))
 			return err == nil
 		})
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/go-cid"
@@ -54,7 +54,7 @@ func (d Directory) Holders(ctx context.Context, c cid.Cid) ([]peer.ID, error) {
 func (d Directory) isPrivate(ctx context.Context, c cid.Cid) (bool, error) {
 	var claims []pinset.Claim
 	for _, codec := range []uint64{cid.Raw, cid.DagProtobuf} {
-		entry, err := d.p.consensus.Local().Entry(ctx, api.NewCid(cid.NewCidV1(codec, c.Hash())))
+		entry, err := d.p.consensus.Local().Entry(ctx, clusterapi.NewCid(cid.NewCidV1(codec, c.Hash())))
 		if err != nil && !errors.Is(err, state.ErrNotFound) {
 			return false, fmt.Errorf("read the claims on %s: %w", c, err)
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	kuboconfig "github.com/ipfs/kubo/config"
@@ -46,8 +46,8 @@ func TestDirectory(t *testing.T) {
 	if err := a.Node().DAG.Add(ctx, object); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.API().Pin(ctx, api.NewCid(object.Cid()),
-		api.PinOptions{Name: consensus.PrivatePin + "s3://vault"}); err != nil {
+	if _, err := a.API().Pin(ctx, clusterapi.NewCid(object.Cid()),
+		clusterapi.PinOptions{Name: consensus.PrivatePin + "s3://vault"}); err != nil {
 		t.Fatal(err)
 	}
 	if err := a.consensus.Barrier(ctx); err != nil { // the directory reads the applied state

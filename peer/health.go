@@ -13,10 +13,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -25,8 +25,8 @@ import (
 )
 
 // Vitals returns this peer's state for the overview. It calls no other peer, so it needs no leader.
-func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
-	v := wire.Vitals{
+func (p *Peer) Vitals(ctx context.Context) (api.Vitals, error) {
+	v := api.Vitals{
 		ID: p.ID().String(), Name: p.opts.Name, Version: p.opts.Version, Tags: p.opts.Tags,
 		Edge: p.opts.Edge, Started: p.started,
 		Memory:    memory(),
@@ -37,7 +37,7 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 		Unmet:     p.members.UnreachableNodes(ctx),
 		Public:    p.publicVitals(),
 	}
-	v.CopiesSetting = new(wire.CopyRange(p.opts.copies()))
+	v.CopiesSetting = new(api.CopyRange(p.opts.copies()))
 	var err error
 	v.Consensus, err = p.consensusVitals(ctx)
 	if err != nil {
@@ -59,7 +59,7 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 	if err != nil {
 		return v, err
 	}
-	v.Disk = wire.DiskVitals{
+	v.Disk = api.DiskVitals{
 		Used: repo.RepoSize, Free: repo.StorageMax - min(repo.RepoSize, repo.StorageMax),
 		Garbage: min(repo.RepoSize, p.keeper.Garbage()),
 		Cached:  uint64(space.Cached), Repaired: uint64(space.Repaired),
@@ -68,9 +68,9 @@ func (p *Peer) Vitals(ctx context.Context) (wire.Vitals, error) {
 	return v, nil
 }
 
-func (p *Peer) consensusVitals(ctx context.Context) (v wire.ConsensusVitals, err error) {
+func (p *Peer) consensusVitals(ctx context.Context) (v api.ConsensusVitals, err error) {
 	status := p.consensus.Status()
-	v = wire.ConsensusVitals{Term: status.Term, Voter: status.Voter, Applied: status.Applied,
+	v = api.ConsensusVitals{Term: status.Term, Voter: status.Voter, Applied: status.Applied,
 		LastContactMs: status.LastContact.Milliseconds(), StepDowns: p.consensus.Leadership.StepDowns()}
 	if status.Leader != "" {
 		v.Leader = status.Leader.String()
@@ -91,8 +91,8 @@ func (p *Peer) consensusVitals(ctx context.Context) (v wire.ConsensusVitals, err
 
 // memory returns the resident memory reported by the kernel, matching the metrics and system tools.
 // If that is unavailable, it uses the Go runtime's count.
-func memory() wire.MemoryVitals {
-	m := wire.MemoryVitals{Used: resident()}
+func memory() api.MemoryVitals {
+	m := api.MemoryVitals{Used: resident()}
 	if m.Used == 0 {
 		samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"},
 			{Name: "/memory/classes/heap/released:bytes"}}
@@ -176,8 +176,8 @@ func (p *Peer) isFetching(id peer.ID) bool {
 }
 
 // Links lists the current connections of this peer and of its node. It calls no other peer.
-func (p *Peer) Links(ctx context.Context) (wire.Links, error) {
-	found := wire.Links{Node: p.node.Identity.String(), Peers: []string{}, Swarm: []string{}}
+func (p *Peer) Links(ctx context.Context) (api.Links, error) {
+	found := api.Links{Node: p.node.Identity.String(), Peers: []string{}, Swarm: []string{}}
 	names, err := p.MemberNames(ctx)
 	if err != nil {
 		return found, err
@@ -208,7 +208,7 @@ type Stats struct {
 	// Disk is the space of the file system that has the data directory.
 	Disk disk.Space
 	// Public describes the node in the public IPFS network. It is nil if the node does not join it.
-	Public      *wire.PublicVitals
+	Public      *api.PublicVitals
 	Collections CollectionCount
 	// Traffic on the private network, in bytes.
 	Received, Sent int64
@@ -250,16 +250,16 @@ func (p *Peer) Stats() Stats {
 }
 
 // RepoStat returns the size of the node's repository without cached blocks, and its maximum size.
-func (p *Peer) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
+func (p *Peer) RepoStat(ctx context.Context) (clusterapi.IPFSRepoStat, error) {
 	return p.connector.RepoStat(ctx)
 }
 
 // Verify checks all blocks of this peer, and reports its progress. If repair is set, it then waits
 // until the damaged blocks have been fetched from other peers, or until the fetching stalls.
-func (p *Peer) Verify(ctx context.Context, repair bool, report func(wire.BlockCheck)) error {
+func (p *Peer) Verify(ctx context.Context, repair bool, report func(api.BlockCheck)) error {
 	id := p.ID().String()
 	return p.keeper.Verify(ctx, repair, func(v ipfs.Verification) {
-		report(wire.BlockCheck{Peer: id, Checked: v.Checked, Total: v.Total, Damaged: v.Damaged,
+		report(api.BlockCheck{Peer: id, Checked: v.Checked, Total: v.Total, Damaged: v.Damaged,
 			Repaired: v.Repaired})
 	})
 }

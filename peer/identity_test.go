@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/datadir"
@@ -73,15 +73,15 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 	}
 	old := peers[2].ID()
 	root, _ := peers[2].addTree("only on three")
-	pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
-		ReplicationFactorMax: 1})
+	pin := clusterapi.PinWithOpts(clusterapi.NewCid(root.Cid()),
+		clusterapi.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1})
 	pin.Allocations = []peer.ID{old}
 	if _, err := peers[0].consensus.Commit(consensus.AsOperator(t.Context()),
 		consensus.CommitOptions{},
 		pinset.PinOp(pin)); err != nil {
 		t.Fatal(err)
 	}
-	peers[2].awaitLocal(root.Cid(), api.IPFSPinStatusRecursive)
+	peers[2].awaitLocal(root.Cid(), clusterapi.IPFSPinStatusRecursive)
 	peers[2].stop()
 	damageLog(t, options[2].Dir)
 	next := replaceOnly(t, options[2])
@@ -101,7 +101,7 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 		now, err := again.committed(root.Cid())
 		return err == nil && slices.Equal(now.Allocations, []peer.ID{again.ID()})
 	})
-	again.awaitLocal(root.Cid(), api.IPFSPinStatusRecursive)
+	again.awaitLocal(root.Cid(), clusterapi.IPFSPinStatusRecursive)
 	if v, err := again.Vitals(consensus.AsOperator(t.Context())); err != nil || len(v.SetAside) != 1 {
 		t.Errorf("set aside: %v, %v", v.SetAside, err)
 	}
@@ -153,7 +153,7 @@ func TestCopyJoinsAnew(t *testing.T) {
 	anew := awaitReplaced(t, startPeer(t, copied))
 	anew.awaitReady()
 	v, err := anew.Vitals(consensus.AsOperator(t.Context()))
-	if err != nil || len(v.SetAside) != 2 || !strings.Contains(v.SetAside[1], wire.ForeignMark) ||
+	if err != nil || len(v.SetAside) != 2 || !strings.Contains(v.SetAside[1], api.ForeignMark) ||
 		anew.ID() == again.ID() {
 		t.Errorf("peer %s, set aside: %v, %v", anew.ID(), v.SetAside, err)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/httperr"
@@ -163,7 +163,7 @@ func (p *Peer) openOutages(context.Context) (err error) {
 
 // Outages lists the periods, as logged by this peer, in which a member was absent or there was no
 // leader.
-func (p *Peer) Outages(context.Context) ([]wire.Outage, error) { return p.outages.All(), nil }
+func (p *Peer) Outages(context.Context) ([]api.Outage, error) { return p.outages.All(), nil }
 
 // watchOutages records absent members until ctx ends.
 func (p *Peer) watchOutages(ctx context.Context) error {

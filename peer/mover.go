@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins/mover"
 )
@@ -20,8 +20,8 @@ const rebalancePath = "/node/rebalance"
 
 // rebalanceLine is one JSON line in the response to a rebalance: a transfer, or the final result.
 type rebalanceLine struct {
-	Transfer *wire.Move `json:"transfer,omitempty"`
-	Error    string     `json:"error,omitempty"`
+	Transfer *api.Move `json:"transfer,omitempty"`
+	Error    string    `json:"error,omitempty"`
 	// Status is the HTTP status code of the failure, if Error is set.
 	Status int `json:"status,omitempty"`
 }
@@ -37,7 +37,7 @@ func (p *Peer) openMover(context.Context) error {
 }
 
 // transfers returns the progress of the transfers of pins if this peer leads, and otherwise nil.
-func (p *Peer) transfers() *wire.Transfers {
+func (p *Peer) transfers() *api.Transfers {
 	if !p.consensus.Leads() {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (p *Peer) MoverExhausted(since time.Time) bool { return p.mover.Exhausted(s
 func (p *Peer) Moved() mover.Totals { return p.mover.Totals() }
 
 // Rebalance asks the leader to even out the members' disk usage now, see [mover.Mover.Rebalance].
-func (a API) Rebalance(ctx context.Context, dry bool, each func(wire.Move) error) error {
+func (a API) Rebalance(ctx context.Context, dry bool, each func(api.Move) error) error {
 	p := a.peer
 	// The barrier waits until there is a leader to send the request to.
 	if err := p.consensus.Barrier(ctx); err != nil {
@@ -72,7 +72,7 @@ func (a API) Rebalance(ctx context.Context, dry bool, each func(wire.Move) error
 	return readRebalance(response.Body, each)
 }
 
-func readRebalance(body io.Reader, each func(wire.Move) error) error {
+func readRebalance(body io.Reader, each func(api.Move) error) error {
 	for lines := json.NewDecoder(body); ; {
 		var line rebalanceLine
 		if err := lines.Decode(&line); err != nil {
@@ -102,7 +102,7 @@ func (p *Peer) serveRebalance(w http.ResponseWriter, r *http.Request) {
 	err := p.adoptCopies(r.Context())
 	if err == nil {
 		err = p.mover.Rebalance(r.Context(), p.consensus.Leads, r.URL.Query().Get("dry") == "true",
-			func(transfer wire.Move) error { return send(rebalanceLine{Transfer: &transfer}) })
+			func(transfer api.Move) error { return send(rebalanceLine{Transfer: &transfer}) })
 	}
 	var last rebalanceLine
 	if err != nil {

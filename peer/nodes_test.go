@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/path"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -16,9 +16,9 @@ import (
 )
 
 // summaryOf returns the status of a pin on its holders, as r reports it.
-func summaryOf(t *testing.T, r *running, c api.Cid) pinstatus.Summary {
+func summaryOf(t *testing.T, r *running, c clusterapi.Cid) pinstatus.Summary {
 	t.Helper()
-	pins, err := r.API().Summaries(consensus.AsOperator(t.Context()), []api.Cid{c})
+	pins, err := r.API().Summaries(consensus.AsOperator(t.Context()), []clusterapi.Cid{c})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,13 +33,13 @@ func TestSummaries(t *testing.T) {
 	a.awaitReady()
 	b.awaitReady()
 	root, _ := a.addTree("held by both")
-	a.pinned(root.Cid(), api.PinModeRecursive, "", false)
-	held := api.NewCid(root.Cid())
+	a.pinned(root.Cid(), clusterapi.PinModeRecursive, "", false)
+	held := clusterapi.NewCid(root.Cid())
 	nowhere, _ := tree(t, "to be had nowhere")
-	lost := api.NewCid(nowhere.Cid())
+	lost := clusterapi.NewCid(nowhere.Cid())
 	one, _ := b.addTree("held by one")
-	single := api.NewCid(one.Cid())
-	for c, o := range map[api.Cid]api.PinOptions{
+	single := clusterapi.NewCid(one.Cid())
+	for c, o := range map[clusterapi.Cid]clusterapi.PinOptions{
 		lost:   {ReplicationFactorMin: -1, ReplicationFactorMax: -1},
 		single: {ReplicationFactorMin: 1, ReplicationFactorMax: 1, UserAllocations: []peer.ID{b.ID()}},
 	} {
@@ -56,14 +56,14 @@ func TestSummaries(t *testing.T) {
 		eventually(t, "both look for the blocks", func() bool {
 			p := summaryOf(t, r, lost)
 			return p.Pinned && !p.Safe() && len(p.Holders) == 2 &&
-				p.Holders[0].Status == api.TrackerStatusPinning &&
-				p.Holders[1].Status == api.TrackerStatusPinning
+				p.Holders[0].Status == clusterapi.TrackerStatusPinning &&
+				p.Holders[1].Status == clusterapi.TrackerStatusPinning
 		})
 		eventually(t, "one holds it", func() bool {
 			p := summaryOf(t, r, single)
 			return p.Safe() && len(p.Holders) == 1 && p.Holders[0].ID == b.ID().String()
 		})
-		if p := summaryOf(t, r, api.NewCid(absent.Cid())); p.Pinned || p.Safe() {
+		if p := summaryOf(t, r, clusterapi.NewCid(absent.Cid())); p.Pinned || p.Safe() {
 			t.Errorf("an unpinned CID has %+v", p)
 		}
 		for _, other := range []*running{a, b} {

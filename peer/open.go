@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/host"
@@ -195,7 +195,7 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		Draining:  members.Draining,
 		Gone:      members.Gone(p.opts.Machines),
 		Replaced:  members.Replaced,
-		PinSize: func(ctx context.Context, pin api.Pin, most uint64) (bytes uint64, known bool) {
+		PinSize: func(ctx context.Context, pin clusterapi.Pin, most uint64) (bytes uint64, known bool) {
 			bytes, known, err := p.localPins.Size(ctx, pin, most)
 			return bytes, known && err == nil
 		},
@@ -260,7 +260,7 @@ func (p *Peer) openReconciler(context.Context) error {
 	p.reconciler = reconcile.New(reconcile.Options{
 		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.localPins, Feed: p.consensus,
 		Edge: p.opts.Edge, Workers: p.opts.PinWorkers, Released: p.keeper.Release, Logger: p.logger,
-		Confirmed: func(ctx context.Context, pin api.Pin, index uint64) bool {
+		Confirmed: func(ctx context.Context, pin clusterapi.Pin, index uint64) bool {
 			return p.holdings.Confirmed(ctx, pin, index)
 		},
 	})
@@ -282,7 +282,7 @@ func (p *Peer) openPins(context.Context) error {
 	p.onClose("questions about pins", p.holdings.Close)
 	p.pinset = pins.New(pins.Options{
 		ID: p.ID(), Consensus: p.consensus, Node: p.localPins, DAG: p.node.DAG, Reconciler: p.reconciler,
-		SizeOn: func(ctx context.Context, member peer.ID, c api.Cid) (uint64, error) {
+		SizeOn: func(ctx context.Context, member peer.ID, c clusterapi.Cid) (uint64, error) {
 			ctx, stop := link.UntilSilent(ctx, member, p.members.Contacts.Alive)
 			defer stop()
 			return p.questions.size.Ask(ctx, member, c)

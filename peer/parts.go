@@ -3,7 +3,7 @@ package peer
 import (
 	"context"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/keystore"
 	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/kubo/core"
@@ -115,7 +115,7 @@ func (p *Peer) Events() *events.Feed {
 
 // UnfinishedPins lists the CIDs whose pinning or unpinning on this peer has not finished; see
 // reconcile.Reconciler.
-func (p *Peer) UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool,
-	limit int) (cids []api.Cid, scanning bool) {
+func (p *Peer) UnfinishedPins(filter clusterapi.TrackerStatus, from clusterapi.Cid, backward bool,
+	limit int) (cids []clusterapi.Cid, scanning bool) {
 	return p.reconciler.UnfinishedPins(filter, from, backward, limit)
 }

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/go-cid"
 	"go.uber.org/goleak"
@@ -26,7 +26,7 @@ import (
 )
 
 // pinned pins like package proxy, and waits for the holders.
-func (r *running) pinned(c cid.Cid, mode api.PinMode, name string, fetch bool) {
+func (r *running) pinned(c cid.Cid, mode clusterapi.PinMode, name string, fetch bool) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), patience)
 	defer cancel()
@@ -42,16 +42,16 @@ func (r *running) pinned(c cid.Cid, mode api.PinMode, name string, fetch bool) {
 }
 
 // committed reads a pin of the pinset.
-func (r *running) committed(c cid.Cid) (api.Pin, error) {
+func (r *running) committed(c cid.Cid) (clusterapi.Pin, error) {
 	r.t.Helper()
 	st, err := r.API().ForNode().State(consensus.AsOperator(r.t.Context()))
 	if err != nil {
 		r.t.Fatalf("read the pinset: %v", err)
 	}
-	return st.Get(consensus.AsOperator(r.t.Context()), api.NewCid(c))
+	return st.Get(consensus.AsOperator(r.t.Context()), clusterapi.NewCid(c))
 }
 
-func (r *running) local(c cid.Cid) api.IPFSPinStatus {
+func (r *running) local(c cid.Cid) clusterapi.IPFSPinStatus {
 	r.t.Helper()
 	status, err := r.localPins.Status(consensus.AsOperator(r.t.Context()), c)
 	if err != nil {
@@ -60,7 +60,7 @@ func (r *running) local(c cid.Cid) api.IPFSPinStatus {
 	return status
 }
 
-func (r *running) awaitLocal(c cid.Cid, want api.IPFSPinStatus) {
+func (r *running) awaitLocal(c cid.Cid, want clusterapi.IPFSPinStatus) {
 	r.t.Helper()
 	eventually(r.t, "the local pin is "+want.ToTrackerStatus().String(),
 		func() bool { return r.local(c) == want })
@@ -100,15 +100,15 @@ func TestOnePeer(t *testing.T) {
 	}
 	kept, _ := r.addTree("kept")
 	dropped, _ := r.addTree("dropped")
-	r.pinned(kept.Cid(), api.PinModeRecursive, "kept", false)
-	r.pinned(dropped.Cid(), api.PinModeDirect, "dropped", true)
-	if got := r.local(dropped.Cid()); got != api.IPFSPinStatusDirect {
+	r.pinned(kept.Cid(), clusterapi.PinModeRecursive, "kept", false)
+	r.pinned(dropped.Cid(), clusterapi.PinModeDirect, "dropped", true)
+	if got := r.local(dropped.Cid()); got != clusterapi.IPFSPinStatusDirect {
 		t.Errorf("the direct pin is %v on the node", got)
 	}
 	if err := r.API().ForNode().Unpin(consensus.AsOperator(t.Context()), dropped.Cid()); err != nil {
 		t.Errorf("unpin: %v", err)
 	}
-	r.awaitLocal(dropped.Cid(), api.IPFSPinStatusUnpinned)
+	r.awaitLocal(dropped.Cid(), clusterapi.IPFSPinStatusUnpinned)
 	if err := r.API().ForNode().Unpin(consensus.AsOperator(t.Context()),
 		dropped.Cid()); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("unpin what is not pinned: %v", err)
@@ -130,7 +130,7 @@ func TestOnePeer(t *testing.T) {
 	if _, err := again.committed(dropped.Cid()); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("the removed pin gives %v", err)
 	}
-	if got := again.local(kept.Cid()); got != api.IPFSPinStatusRecursive {
+	if got := again.local(kept.Cid()); got != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("the local pin is %v", got)
 	}
 }
@@ -140,14 +140,15 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 	r.awaitReady()
 	from, _ := r.addTree("from")
 	to, _ := r.addTree("to")
-	_, err := r.API().Pin(consensus.AsOperator(t.Context()), api.NewCid(from.Cid()), api.PinOptions{
-		Name: "old", Metadata: map[string]string{"k": "v"}, ExpireAt: time.Now().Add(time.Hour),
-		ReplicationFactorMin: -1, ReplicationFactorMax: -1,
-	})
+	_, err := r.API().Pin(consensus.AsOperator(t.Context()), clusterapi.NewCid(from.Cid()),
+		clusterapi.PinOptions{
+			Name: "old", Metadata: map[string]string{"k": "v"}, ExpireAt: time.Now().Add(time.Hour),
+			ReplicationFactorMin: -1, ReplicationFactorMax: -1,
+		})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.pinned(from.Cid(), api.PinModeRecursive, "new", false)
+	r.pinned(from.Cid(), clusterapi.PinModeRecursive, "new", false)
 	pin, err := r.committed(from.Cid())
 	if err != nil || pin.Name != "new" || pin.Metadata["k"] != "v" || !pin.ExpireAt.IsZero() {
 		t.Errorf("pinned again: %+v, %v", pin, err)
@@ -168,15 +169,15 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 	if _, err := r.committed(from.Cid()); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("the old pin gives %v", err)
 	}
-	r.awaitLocal(from.Cid(), api.IPFSPinStatusUnpinned)
+	r.awaitLocal(from.Cid(), clusterapi.IPFSPinStatusUnpinned)
 	if _, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
 		false); !errors.Is(err,
 		state.ErrNotFound) {
 		t.Errorf("update of what is not pinned: %v", err)
 	}
-	expired := api.PinWithOpts(api.NewCid(from.Cid()),
-		api.PinOptions{ExpireAt: time.Now().Add(-time.Second)})
-	if err := r.restorePin(expired, api.NewCid(to.Cid())); err != nil {
+	expired := clusterapi.PinWithOpts(clusterapi.NewCid(from.Cid()),
+		clusterapi.PinOptions{ExpireAt: time.Now().Add(-time.Second)})
+	if err := r.restorePin(expired, clusterapi.NewCid(to.Cid())); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
@@ -192,21 +193,21 @@ func TestFailedCommitLeavesNoLocalPin(t *testing.T) {
 	r.awaitReady()
 	root, _ := r.addTree("not committed")
 	from, _ := r.addTree("from")
-	r.pinned(from.Cid(), api.PinModeRecursive, "", false)
+	r.pinned(from.Cid(), clusterapi.PinModeRecursive, "", false)
 	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 	cancel()
-	if _, err := r.API().ForNode().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "",
+	if _, err := r.API().ForNode().PinAndCommit(ctx, root.Cid(), clusterapi.PinModeRecursive, "",
 		true); !errors.Is(err,
 		context.Canceled) {
 		t.Errorf("a cancelled pin: %v", err)
 	}
-	r.awaitLocal(root.Cid(), api.IPFSPinStatusUnpinned)
+	r.awaitLocal(root.Cid(), clusterapi.IPFSPinStatusUnpinned)
 	if _, err := r.API().ForNode().Update(ctx, from.Cid(), root.Cid(), true); !errors.Is(err,
 		context.Canceled) {
 		t.Errorf("a cancelled update: %v", err)
 	}
-	r.awaitLocal(root.Cid(), api.IPFSPinStatusUnpinned)
-	r.awaitLocal(from.Cid(), api.IPFSPinStatusRecursive)
+	r.awaitLocal(root.Cid(), clusterapi.IPFSPinStatusUnpinned)
+	r.awaitLocal(from.Cid(), clusterapi.IPFSPinStatusRecursive)
 	if pin, err := r.committed(root.Cid()); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("committed: %+v, %v", pin, err)
 	}
@@ -229,10 +230,10 @@ func TestPinOfUnknownOutcomeKeepsItsBlocks(t *testing.T) {
 		b.stop() // it leaves a, which leads, without a majority
 		ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), 200*time.Millisecond)
 		lock := a.Node().Blockstore.PinLock(ctx)
-		_, err := a.API().ForNode().PinAndCommit(ctx, root.Cid(), api.PinModeRecursive, "", true)
+		_, err := a.API().ForNode().PinAndCommit(ctx, root.Cid(), clusterapi.PinModeRecursive, "", true)
 		lock.Unlock(ctx)
 		cancel()
-		a.awaitLocal(root.Cid(), api.IPFSPinStatusUnpinned)
+		a.awaitLocal(root.Cid(), clusterapi.IPFSPinStatusUnpinned)
 		if err := a.Collect(t.Context(), func(cid.Cid) error { return nil }); err != nil {
 			t.Fatal(err)
 		}
@@ -246,8 +247,8 @@ func TestPinOfUnknownOutcomeKeepsItsBlocks(t *testing.T) {
 			t.Errorf("the leaf is here: %t, %v", has, err)
 		}
 		if _, err := a.committed(root.Cid()); err == nil {
-			a.awaitLocal(root.Cid(), api.IPFSPinStatusRecursive)
-			b.awaitLocal(root.Cid(), api.IPFSPinStatusRecursive)
+			a.awaitLocal(root.Cid(), clusterapi.IPFSPinStatusRecursive)
+			b.awaitLocal(root.Cid(), clusterapi.IPFSPinStatusRecursive)
 		}
 		return
 	}
@@ -274,8 +275,8 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 		t.Errorf("two leaders: %s and %s", la, lb)
 	}
 	root, leaf := a.addTree("on one")
-	a.pinned(root.Cid(), api.PinModeRecursive, "shared", false)
-	if got := b.local(root.Cid()); got != api.IPFSPinStatusRecursive {
+	a.pinned(root.Cid(), clusterapi.PinModeRecursive, "shared", false)
+	if got := b.local(root.Cid()); got != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("acknowledged, but the other one has %v", got)
 	}
 	if has, err := b.Node().Blockstore.Has(t.Context(), leaf.Cid()); err != nil || !has {
@@ -290,10 +291,10 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 	if _, err := a.committed(root.Cid()); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("the removed pin gives %v", err)
 	}
-	a.awaitLocal(root.Cid(), api.IPFSPinStatusUnpinned)
-	b.awaitLocal(root.Cid(), api.IPFSPinStatusUnpinned)
-	gone := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
-		ReplicationFactorMax: 1})
+	a.awaitLocal(root.Cid(), clusterapi.IPFSPinStatusUnpinned)
+	b.awaitLocal(root.Cid(), clusterapi.IPFSPinStatusUnpinned)
+	gone := clusterapi.PinWithOpts(clusterapi.NewCid(root.Cid()),
+		clusterapi.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1})
 	gone.Allocations = append(gone.Allocations, b.ID())
 	if err := a.holdings.WaitForCopies(consensus.AsOperator(t.Context()), holdings.Receipt{Pin: gone},
 		1); err != nil {
@@ -364,7 +365,7 @@ func TestOpenDialsNobody(t *testing.T) {
 }
 
 // restorePin commits a pin as if from a backup, and removes others.
-func (r *running) restorePin(pin api.Pin, remove ...api.Cid) error {
+func (r *running) restorePin(pin clusterapi.Pin, remove ...clusterapi.Cid) error {
 	return r.pinset.BeginRestore(nil).Commit(consensus.AsOperator(r.t.Context()), pintest.Unowned(pin),
 		remove, func(context.Context, pinset.Claim, uint64, bool) bool { return false })
 }

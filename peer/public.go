@@ -4,12 +4,12 @@ import (
 	"context"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/logging"
@@ -42,7 +42,7 @@ func (p *Peer) servePublic(ctx context.Context) error {
 	g.Go(func() error {
 		// Follow returns only when ctx ends, so its error is not a failure.
 		_ = p.reconciler.Follow(ctx, func(c reconcile.Change) error {
-			if c.Status == api.TrackerStatusPinned {
+			if c.Status == clusterapi.TrackerStatusPinned {
 				p.public.Pinned(c.Cid.Cid)
 			}
 			return nil
@@ -73,7 +73,7 @@ func (p *Peer) selectAnnounced(ctx context.Context) error {
 
 // publicVitals describes the node in the public IPFS network. It returns nil if the node does not
 // join that network.
-func (p *Peer) publicVitals() *wire.PublicVitals {
+func (p *Peer) publicVitals() *api.PublicVitals {
 	if !p.opts.Public {
 		return nil
 	}
@@ -84,7 +84,7 @@ func (p *Peer) publicVitals() *wire.PublicVitals {
 
 // publicHolders lists the holders of a pin. It returns none if the pin has no public claim.
 func (p *Peer) publicHolders(ctx context.Context, c cid.Cid) ([]peer.ID, error) {
-	entry, err := p.consensus.Local().Entry(ctx, api.NewCid(c))
+	entry, err := p.consensus.Local().Entry(ctx, clusterapi.NewCid(c))
 	if err != nil || !slices.ContainsFunc(entry.Claims, isPublic) {
 		return nil, err
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -20,37 +20,37 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 	r.awaitReady()
 	limited := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token limited", MaxBytes: 1000})
 	other := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token other", MaxBytes: 5000})
-	add := func(c api.Cid) error {
+	add := func(c clusterapi.Cid) error {
 		_, err := r.API().PinUploaded(consensus.AsOperator(t.Context()),
-			pins.Write{Merge: true}, c, api.PinOptions{}, nil)
+			pins.Write{Merge: true}, c, clusterapi.PinOptions{}, nil)
 		return err
 	}
 	for name, test := range map[string]struct {
-		again func(api.Cid) error
+		again func(clusterapi.Cid) error
 		stays bool
 	}{
-		"nobody": {func(api.Cid) error { return nil }, false},
-		"the same": {func(c api.Cid) error {
-			_, err := r.API().Pin(limited, c, api.PinOptions{})
+		"nobody": {func(clusterapi.Cid) error { return nil }, false},
+		"the same": {func(c clusterapi.Cid) error {
+			_, err := r.API().Pin(limited, c, clusterapi.PinOptions{})
 			return err
 		}, false},
-		"one without a quota": {func(c api.Cid) error {
-			_, err := r.API().Pin(consensus.AsOperator(t.Context()), c, api.PinOptions{})
+		"one without a quota": {func(c clusterapi.Cid) error {
+			_, err := r.API().Pin(consensus.AsOperator(t.Context()), c, clusterapi.PinOptions{})
 			return err
 		}, true},
-		"one with another": {func(c api.Cid) error {
-			_, err := r.API().Pin(other, c, api.PinOptions{})
+		"one with another": {func(c clusterapi.Cid) error {
+			_, err := r.API().Pin(other, c, clusterapi.PinOptions{})
 			return err
 		}, true},
 		"one who adds by REST": {add, true},
-		"many at once": {func(c api.Cid) error {
+		"many at once": {func(c clusterapi.Cid) error {
 			return r.API().ChangePins(consensus.AsOperator(t.Context()),
-				[]pinset.Op{pinset.PinOp(api.PinCid(c))})[0]
+				[]pinset.Op{pinset.PinOp(clusterapi.PinCid(c))})[0]
 		}, true},
-		"an import": {func(c api.Cid) error {
-			return r.restorePin(api.PinCid(c))
+		"an import": {func(c clusterapi.Cid) error {
+			return r.restorePin(clusterapi.PinCid(c))
 		}, true},
-		"only the cluster, for other holders,": {func(c api.Cid) error {
+		"only the cluster, for other holders,": {func(c clusterapi.Cid) error {
 			ctx := consensus.AsOperator(t.Context())
 			entry, err := r.consensus.Local().Entry(ctx, c)
 			if err != nil {
@@ -62,8 +62,8 @@ func TestQuotaRemovesOnlyItsOwnPins(t *testing.T) {
 		}, false},
 	} {
 		root, _ := tree(t, name) // not stored, so that nobody knows the size
-		c := api.NewCid(root.Cid())
-		if _, err := r.API().Pin(limited, c, api.PinOptions{}); err != nil {
+		c := clusterapi.NewCid(root.Cid())
+		if _, err := r.API().Pin(limited, c, clusterapi.PinOptions{}); err != nil {
 			t.Fatal(err)
 		}
 		if err := test.again(c); err != nil {

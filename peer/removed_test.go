@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
@@ -21,18 +21,18 @@ func TestRemovalsAreUndone(t *testing.T) {
 	r.awaitReady()
 	a, ctx := r.API(), consensus.AsOperator(t.Context())
 	alice := consensus.WithOwner(ctx, consensus.Owner{Name: "user alice", Confined: true})
-	var cids []api.Cid
+	var cids []clusterapi.Cid
 	for i := range 3 {
 		root, _ := r.addTree(fmt.Sprint("removed ", i))
-		c := api.NewCid(root.Cid())
+		c := clusterapi.NewCid(root.Cid())
 		cids = append(cids, c)
-		o := api.PinOptions{Name: fmt.Sprint("pin ", i), Metadata: map[string]string{"project": "p"},
+		o := clusterapi.PinOptions{Name: fmt.Sprint("pin ", i), Metadata: map[string]string{"project": "p"},
 			ExpireAt: time.Now().Add(time.Hour).UTC().Truncate(time.Second)}
 		if _, err := a.Pin(ctx, c, o); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := a.Pin(alice, cids[0], api.PinOptions{Name: "hers"}); err != nil {
+	if _, err := a.Pin(alice, cids[0], clusterapi.PinOptions{Name: "hers"}); err != nil {
 		t.Fatal(err)
 	}
 	before, err := a.Claims(ctx, cids[0])
@@ -51,7 +51,7 @@ func TestRemovalsAreUndone(t *testing.T) {
 	if _, err := a.PinGet(ctx, cids[0]); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("after the removal: %v", err)
 	}
-	if _, err := a.Pin(ctx, cids[1], api.PinOptions{Name: "again"}); err != nil {
+	if _, err := a.Pin(ctx, cids[1], clusterapi.PinOptions{Name: "again"}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := a.BeginRemoval(ctx, pins.Removal{Title: "refused", Pins: 1}); err != nil {
@@ -79,23 +79,23 @@ func TestRemovalsAreUndone(t *testing.T) {
 		t.Errorf("the second undo: %v", err)
 	}
 	root, _ := r.addTree("edited")
-	editsAddNoClaim(t, r.API(), api.NewCid(root.Cid()))
+	editsAddNoClaim(t, r.API(), clusterapi.NewCid(root.Cid()))
 }
 
 // editsAddNoClaim checks that an administrator edits the owner's claim, and that others cannot.
-func editsAddNoClaim(t *testing.T, a API, c api.Cid) {
+func editsAddNoClaim(t *testing.T, a API, c clusterapi.Cid) {
 	as := func(o consensus.Owner) context.Context { return consensus.WithOwner(t.Context(), o) }
 	ann := as(consensus.Owner{Name: "user ann", Confined: true, MaxPins: 5})
 	bob := as(consensus.Owner{Name: "user bob", Confined: true})
 	admin := as(consensus.Owner{Name: "user ada", MaxPins: 5})
-	if _, err := a.Pin(ann, c, api.PinOptions{Name: "hers"}); err != nil {
+	if _, err := a.Pin(ann, c, clusterapi.PinOptions{Name: "hers"}); err != nil {
 		t.Fatal(err)
 	}
 	edit := func(ctx context.Context) error {
 		for { // measuring the pin may change its revision
 			_, revision, err := a.PinRevision(ctx, c)
 			if err == nil {
-				_, err = a.RepinAt(ctx, c, api.PinOptions{Name: "edited"}, revision)
+				_, err = a.RepinAt(ctx, c, clusterapi.PinOptions{Name: "edited"}, revision)
 			}
 			if !errors.Is(err, consensus.ErrConflict) {
 				return err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/internal/httperr"
@@ -19,16 +19,16 @@ import (
 
 // Replication returns the cluster's default number of copies, and the rate limits for transfers of
 // pins.
-func (p *Peer) Replication(ctx context.Context) (wire.Replication, error) {
+func (p *Peer) Replication(ctx context.Context) (api.Replication, error) {
 	rules, err := p.pinset.Policy.Default(ctx)
 	if err != nil {
-		return wire.Replication{}, err
+		return api.Replication{}, err
 	}
 	pace, err := p.pinset.Policy.Pace(ctx)
 	if err != nil {
-		return wire.Replication{}, err
+		return api.Replication{}, err
 	}
-	return wire.Replication{Copies: wire.CopyRange(rules.Default), Balance: pace.Balance,
+	return api.Replication{Copies: api.CopyRange(rules.Default), Balance: pace.Balance,
 		BalanceRate: pace.BalanceRate, DrainRate: pace.DrainRate}, nil
 }
 
@@ -39,7 +39,7 @@ func (p *Peer) CopyRules(ctx context.Context) (replication.Rules, error) {
 
 // ChangeReplication atomically changes the default number of copies and the rate limits for
 // transfers of pins.
-func (p *Peer) ChangeReplication(ctx context.Context, change wire.ReplicationChange) error {
+func (p *Peer) ChangeReplication(ctx context.Context, change api.ReplicationChange) error {
 	var copies replication.Copies
 	if change.Copies != nil {
 		copies = replication.Copies(*change.Copies)
@@ -61,7 +61,7 @@ func setFrom[T any](field, value *T) {
 	}
 }
 
-func describeChange(c wire.ReplicationChange) string {
+func describeChange(c api.ReplicationChange) string {
 	var parts []string
 	if c.Copies != nil {
 		parts = append(parts, "the copies to "+human.Copies(c.Copies.Min, c.Copies.Max))

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
@@ -35,7 +35,7 @@ func (p *Peer) HandOver(ctx context.Context, from string,
 		n, err := r.HandOver(ctx, from, to)
 		if err != nil {
 			return nil, fmt.Errorf("hand over the %s of %s: %w; repeat the request to move the rest",
-				r.Kind().Name, wire.AccountNames(p.consensus.AccountName).Of(from), err)
+				r.Kind().Name, api.AccountNames(p.consensus.AccountName).Of(from), err)
 		}
 		counts[r.Kind().Name] = n
 	}
@@ -52,7 +52,7 @@ func (fileTrees) Needs(context.Context, pinset.Claim) error { return nil }
 
 func (t fileTrees) Roots(ctx context.Context, f func(pins.Root) error) error {
 	return t.EachTree(ctx, func(account string, root cid.Cid) error {
-		return f(pins.Root{Cid: api.NewCid(root), Account: account, Name: "files"})
+		return f(pins.Root{Cid: clusterapi.NewCid(root), Account: account, Name: "files"})
 	})
 }
 

@@ -3,7 +3,7 @@ package peer
 import (
 	"context"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/restore"
 	"github.com/underlay/underlay/peer/shared/denylist"
 )
@@ -16,7 +16,7 @@ type Accounts = restore.Accounts
 
 // Restore restores a backup, or one item in it such as a bucket. It can also add the pins of an
 // export from IPFS Cluster, see [restore.Run]. After an error it may be repeated.
-func (p *Peer) Restore(ctx context.Context, r RestoreRequest) (wire.Restored, error) {
+func (p *Peer) Restore(ctx context.Context, r RestoreRequest) (api.Restored, error) {
 	return restore.Run(ctx, restore.Cluster{State: p.consensus, Pins: p.pinset, Secrets: p.secrets,
 		Keepers:  []restore.Keeper{denylist.Keeper{}, p.ipns, p.settings},
 		Revealer: backupOpener, Now: p.Now}, r)

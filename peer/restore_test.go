@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/consensus"
@@ -37,9 +37,9 @@ func (plainAccounts) HasAccount(string) bool                         { return tr
 
 // inlinePin returns the n-th pin whose CID contains its content. Thousands of fetches of missing
 // content would starve a peer under the race detector.
-func inlinePin(n int) api.Pin {
+func inlinePin(n int) clusterapi.Pin {
 	pin := pintest.Plain(n)
-	pin.Cid = api.NewCid(testkit.RawBlock(multihash.IDENTITY, fmt.Appendf(nil, "%032d", n)).Cid())
+	pin.Cid = clusterapi.NewCid(testkit.RawBlock(multihash.IDENTITY, fmt.Appendf(nil, "%032d", n)).Cid())
 	return pin
 }
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
@@ -16,15 +16,15 @@ func TestConditionalChanges(t *testing.T) {
 	r := startPeer(t, testOptions(t.TempDir(), addr))
 	r.awaitReady()
 	root, _ := r.addTree("conditional")
-	a, c, ctx := r.API(), api.NewCid(root.Cid()), consensus.AsOperator(t.Context())
+	a, c, ctx := r.API(), clusterapi.NewCid(root.Cid()), consensus.AsOperator(t.Context())
 	if _, _, err := a.PinRevision(ctx, c); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("the revision of no pin: %v", err)
 	}
-	if _, err := a.RepinAt(ctx, c, api.PinOptions{}, 1); !errors.Is(err, state.ErrNotFound) {
+	if _, err := a.RepinAt(ctx, c, clusterapi.PinOptions{}, 1); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("repin of no pin: %v", err)
 	}
 	if _, err := a.Pin(ctx, c,
-		api.PinOptions{Name: "first", Metadata: map[string]string{"k": "v"}}); err != nil {
+		clusterapi.PinOptions{Name: "first", Metadata: map[string]string{"k": "v"}}); err != nil {
 		t.Fatal(err)
 	}
 	pin, old, err := a.PinRevision(ctx, c)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -56,7 +56,7 @@ func TestPlaceOfAnUpload(t *testing.T) {
 		fails     bool
 	}{{0, 0, 1, false}, {-1, -1, 1, false}, {1, 1, 1, false}, {2, 3, 0, true}} {
 		holders, err := p.API().Place(consensus.AsOperator(t.Context()),
-			api.PinOptions{ReplicationFactorMin: c.low,
+			clusterapi.PinOptions{ReplicationFactorMin: c.low,
 				ReplicationFactorMax: c.high})
 		if len(holders) != c.want || (err != nil) != c.fails {
 			t.Errorf("%d to %d copies: %v, %v", c.low, c.high, holders, err)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 )
 
@@ -56,7 +56,7 @@ func TestClusterSecretChanges(t *testing.T) {
 	peers[1].awaitReady()
 	wantSecret("all peers have the secret of the settings", options[1].Secret, self)
 	entries, err := peers[0].Audit().Entries(consensus.AsOperator(t.Context()),
-		wire.AuditQuery{Limit: 10})
+		api.AuditQuery{Limit: 10})
 	if err != nil || len(entries) != 1 || !strings.Contains(entries[0].What, "cluster.secret") ||
 		entries[0].Via != peers[1].ID().String() {
 		t.Errorf("the audit log has %+v, %v, want the change by the settings", entries, err)

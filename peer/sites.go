@@ -7,7 +7,7 @@ import (
 	boxoipns "github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/path"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 )
@@ -15,7 +15,7 @@ import (
 // Sites is the feature for published names, which adds labels and versions to IPNS names.
 type Sites interface {
 	// Get looks up a name by its label, host name or key.
-	Get(ctx context.Context, address string) (wire.Name, error)
+	Get(ctx context.Context, address string) (api.Name, error)
 	// Follow commits ops, which store a new IPNS record. If the name's target changes, the same commit
 	// adds the new target as a version of the published name.
 	Follow(ctx context.Context, name boxoipns.Name, to path.Path, ops []pinset.Op) error
@@ -37,9 +37,9 @@ func (p *Peer) followName(ctx context.Context, name boxoipns.Name, to path.Path,
 
 // lookUpName finds a published name by its label, host name or key. It fails unless UseSites was
 // called.
-func (p *Peer) lookUpName(ctx context.Context, address string) (wire.Name, error) {
+func (p *Peer) lookUpName(ctx context.Context, address string) (api.Name, error) {
 	if p.sites == nil {
-		return wire.Name{}, errors.New("this peer has no published names")
+		return api.Name{}, errors.New("this peer has no published names")
 	}
 	return p.sites.Get(ctx, address)
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/duty"
@@ -13,20 +13,20 @@ import (
 )
 
 // FinishUpgrade ends the period in which a rollback works, see [members.Membership.FinishUpgrade].
-func (p *Peer) FinishUpgrade(ctx context.Context) (wire.Upgrade, error) {
+func (p *Peer) FinishUpgrade(ctx context.Context) (api.Upgrade, error) {
 	consensus.Describe(ctx, "finish the upgrade to release %s", capability.CurrentRelease)
 	if err := p.members.FinishUpgrade(ctx); err != nil {
-		return wire.Upgrade{}, err
+		return api.Upgrade{}, err
 	}
 	// Wait until this peer has applied the finish of the upgrade, so that the result shows it.
 	if err := p.consensus.Barrier(ctx); err != nil {
-		return wire.Upgrade{}, err
+		return api.Upgrade{}, err
 	}
 	return p.members.Upgrade(ctx)
 }
 
 // upgrade returns the progress of the upgrade, or nil if it is unknown, as outside a cluster.
-func (p *Peer) upgrade(ctx context.Context) *wire.Upgrade {
+func (p *Peer) upgrade(ctx context.Context) *api.Upgrade {
 	u, err := p.members.Upgrade(ctx)
 	if err != nil {
 		return nil

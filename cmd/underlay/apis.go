@@ -12,7 +12,7 @@ import (
 
 	"github.com/ipfs/boxo/blockservice"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/accounts"
@@ -43,7 +43,7 @@ type apis struct {
 	uploads  *upload.Budget
 	expiry   *expiry
 	overview *overview.Collector
-	links    *link.Survey[wire.Links]
+	links    *link.Survey[api.Links]
 }
 
 // errEnding makes load balancers stop sending requests while the peer still serves them.
@@ -159,7 +159,7 @@ type vitals struct {
 }
 
 // Vitals implements overview.Self.
-func (s vitals) Vitals(ctx context.Context) (wire.Vitals, error) {
+func (s vitals) Vitals(ctx context.Context) (api.Vitals, error) {
 	v, err := s.Peer.Vitals(ctx)
 	v.Purges = s.d.purgeVitals()
 	v.Gateway = gatewayURL(s.d.conf.Gateway)
@@ -175,9 +175,9 @@ func (s vitals) Cluster(ctx context.Context) (placement.Cluster, error) {
 }
 
 // leadersOverview returns the latest overview if this peer leads, and otherwise the zero value.
-func (d *daemon) leadersOverview() wire.Overview {
+func (d *daemon) leadersOverview() api.Overview {
 	if !d.peer.Replicated().Leads() {
-		return wire.Overview{}
+		return api.Overview{}
 	}
 	return d.overview.Latest()
 }

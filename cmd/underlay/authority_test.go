@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/s3/buckets"
@@ -39,7 +39,7 @@ func TestContextWithoutOwnerIsRefused(t *testing.T) {
 	testkit.Eventually(t, time.Minute, "the peer is ready",
 		func() bool { return d.peer.Ready() == nil })
 	root, _ := peertest.AddTree(t, d.peer, "content")
-	content := api.NewCid(root.Cid())
+	content := clusterapi.NewCid(root.Cid())
 	for _, kind := range []struct {
 		name string
 		uses []resourceUse
@@ -80,13 +80,13 @@ func TestPreflightsNeedNoOwner(t *testing.T) {
 	}
 }
 
-func usesOfPins(d *daemon, c api.Cid) []resourceUse {
+func usesOfPins(d *daemon, c clusterapi.Cid) []resourceUse {
 	p := d.peer.Pinset()
 	return []resourceUse{
 		{"dry adoption", func(ctx context.Context) error {
-			return errOf(p.Adopt(ctx, pins.Write{}, []api.Pin{api.PinCid(c)}, true))
+			return errOf(p.Adopt(ctx, pins.Write{}, []clusterapi.Pin{clusterapi.PinCid(c)}, true))
 		}},
-		{"pin", func(ctx context.Context) error { return errOf(p.Pin(ctx, c, api.PinOptions{})) }},
+		{"pin", func(ctx context.Context) error { return errOf(p.Pin(ctx, c, clusterapi.PinOptions{})) }},
 		{"get", func(ctx context.Context) error { return errOf(p.PinGet(ctx, c)) }},
 		{"list", func(ctx context.Context) error { return errOf(p.State(ctx)) }},
 		{"claims", func(ctx context.Context) error { return errOf(p.Claims(ctx, c)) }},
@@ -96,12 +96,12 @@ func usesOfPins(d *daemon, c api.Cid) []resourceUse {
 		}},
 		{"unpin", func(ctx context.Context) error { return errOf(p.Unpin(ctx, c)) }},
 		{"bulk", func(ctx context.Context) error {
-			return p.ChangePins(ctx, []pinset.Op{pinset.PinOp(api.PinCid(c))})[0]
+			return p.ChangePins(ctx, []pinset.Op{pinset.PinOp(clusterapi.PinCid(c))})[0]
 		}},
 	}
 }
 
-func usesOfRequests(d *daemon, c api.Cid) []resourceUse {
+func usesOfRequests(d *daemon, c clusterapi.Cid) []resourceUse {
 	var made string // the path of the request
 	send := func(ctx context.Context, method, path, body string) error {
 		r := httptest.NewRequestWithContext(ctx, method, path, strings.NewReader(body))
@@ -131,11 +131,11 @@ func usesOfRequests(d *daemon, c api.Cid) []resourceUse {
 	}
 }
 
-func usesOfNames(d *daemon, c api.Cid) []resourceUse {
+func usesOfNames(d *daemon, c clusterapi.Cid) []resourceUse {
 	s := d.sites
 	return []resourceUse{
 		{"publish", func(ctx context.Context) error {
-			return errOf(s.Change(ctx, "site", wire.NameRequest{Cid: c.String()}))
+			return errOf(s.Change(ctx, "site", api.NameRequest{Cid: c.String()}))
 		}},
 		{"get", func(ctx context.Context) error { return errOf(s.Get(ctx, "site")) }},
 		{"list", func(ctx context.Context) error { return errOf(s.List(ctx)) }},
@@ -209,13 +209,13 @@ func usesOfCluster(d *daemon) []resourceUse {
 	p := d.peer
 	uses := []resourceUse{
 		{"events", func(ctx context.Context) error {
-			return p.Events().EventsBefore(ctx, time.Now(), func(wire.Event) bool { return false })
+			return p.Events().EventsBefore(ctx, time.Now(), func(api.Event) bool { return false })
 		}},
 		{"audit log", func(ctx context.Context) error {
-			return errOf(p.Audit().Entries(ctx, wire.AuditQuery{Limit: 1}))
+			return errOf(p.Audit().Entries(ctx, api.AuditQuery{Limit: 1}))
 		}},
 		{"deny", func(ctx context.Context) error {
-			return errOf(d.denylist.Add(ctx, wire.DenyRule{Rule: "/ipns/example.org"}))
+			return errOf(d.denylist.Add(ctx, api.DenyRule{Rule: "/ipns/example.org"}))
 		}},
 		{"add a member", func(ctx context.Context) error { return p.Replicated().AddPeer(ctx, p.ID()) }},
 	}

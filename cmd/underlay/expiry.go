@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/internal/tlsfiles"
 )
@@ -22,16 +22,16 @@ const (
 // the gateway that lack one.
 type expiry struct {
 	files    *tlsfiles.Watched // nil: none
-	problems func(context.Context) (late []wire.Certificate, missing []string, err error)
+	problems func(context.Context) (late []api.Certificate, missing []string, err error)
 	logger   *slog.Logger
 
 	mu      sync.Mutex
-	gateway []wire.Certificate // cached, because reading decrypts every certificate
+	gateway []api.Certificate // cached, because reading decrypts every certificate
 	missing []string
 }
 
 // all returns the watched certificates.
-func (e *expiry) all() (all []wire.Certificate) {
+func (e *expiry) all() (all []api.Certificate) {
 	if e.files != nil {
 		all = e.files.Certificates()
 	}
@@ -48,14 +48,14 @@ func (e *expiry) uncertified() []string {
 }
 
 // soon returns the certificates that need a warning.
-func (e *expiry) soon() []wire.Certificate {
+func (e *expiry) soon() []api.Certificate {
 	return slices.DeleteFunc(e.all(),
-		func(c wire.Certificate) bool { return time.Until(c.End) > expiryWarning })
+		func(c api.Certificate) bool { return time.Until(c.End) > expiryWarning })
 }
 
 // Serve logs the certificates that expire soon, until ctx ends.
 func (e *expiry) Serve(ctx context.Context) error {
-	logged := make(map[wire.Certificate]time.Time)
+	logged := make(map[api.Certificate]time.Time)
 	for ok := true; ok; ok = syncs.Sleep(ctx, expiryInterval) {
 		if late, missing, err := e.problems(ctx); err == nil { // the leader logs any error
 			e.mu.Lock()

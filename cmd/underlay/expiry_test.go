@@ -7,17 +7,17 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 func TestExpiringCertificatesAreLogged(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	var log strings.Builder
 	e := expiry{logger: slog.New(slog.NewTextHandler(&log, nil))}
-	e.problems = func(context.Context) ([]wire.Certificate, []string, error) {
+	e.problems = func(context.Context) ([]api.Certificate, []string, error) {
 		stop()
 		in := func(days time.Duration) time.Time { return time.Now().Add(days * 24 * time.Hour) }
-		return []wire.Certificate{{Name: "past", End: in(-1)}, {Name: "tomorrow", End: in(1)},
+		return []api.Certificate{{Name: "past", End: in(-1)}, {Name: "tomorrow", End: in(1)},
 			{Name: "later", End: in(15)}}, nil, nil
 	}
 	if err := e.Serve(ctx); err != nil {

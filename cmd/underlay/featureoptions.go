@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"slices"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/accounts"
@@ -113,7 +113,7 @@ func (d *daemon) backupsOptions() (backups.Options, error) {
 
 func backupSettings(c config.Backup) backups.Settings {
 	s := backups.Settings{To: c.To, Every: c.Every, CheckEvery: c.CheckEvery,
-		S3: wire.S3Access{Endpoint: string(c.S3Endpoint), Region: c.S3Region, Key: c.S3Key,
+		S3: api.S3Access{Endpoint: string(c.S3Endpoint), Region: c.S3Region, Key: c.S3Key,
 			Secret: string(c.S3Secret)},
 		Keep: vault.Retention{Last: c.KeepLast, Daily: c.KeepDaily, Monthly: c.KeepMonthly}}
 	s.ScheduledRate, s.RequestedRate = c.Rates()

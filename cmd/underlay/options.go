@@ -14,7 +14,7 @@ import (
 	"github.com/ipfs/go-cid"
 	kuboconfig "github.com/ipfs/kubo/config"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/gateway"
 	"github.com/underlay/underlay/gateway/policy"
@@ -179,7 +179,7 @@ func (d *daemon) useGateways(c config.Config) {
 }
 
 // deny applies the cluster's own list.
-func (d *daemon) deny(rules []wire.DenyRule) error {
+func (d *daemon) deny(rules []api.DenyRule) error {
 	entries := make([]policy.Entry, len(rules))
 	for i, r := range rules {
 		entries[i] = policy.Entry{Rule: r.Rule, Status: r.Status}

@@ -1,7 +1,7 @@
 package main
 
 import (
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/peer/shared/cdn"
 )
@@ -25,7 +25,7 @@ func (d *daemon) listsChanged() func(tags []string) {
 }
 
 // purgeVitals returns the state of the purges if this peer leads and has a CDN, and otherwise nil.
-func (d *daemon) purgeVitals() *wire.PurgeVitals {
+func (d *daemon) purgeVitals() *api.PurgeVitals {
 	if !d.conf.Gateway.HasCDN() || !d.peer.Replicated().Leads() {
 		return nil
 	}

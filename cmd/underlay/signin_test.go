@@ -18,7 +18,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/accounts/accountstest"
@@ -80,7 +80,7 @@ func serveSignInWith(t *testing.T, conf config.OIDC, issuer string, logger *slog
 		accounts.Options{Terms: accounts.Terms{AdminToken: matrixAdmin}, OIDC: provider})
 	pages := console.New(console.Sources{Options: console.Options{Sessions: guard,
 		Logger:   logger,
-		Overview: func(context.Context) (wire.Overview, error) { return wire.Overview{}, nil }}})
+		Overview: func(context.Context) (api.Overview, error) { return api.Overview{}, nil }}})
 	if err := guard.UseRoutes(append(guard.Feature().Routes, pages.Feature().Routes...)); err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func signIn(t *testing.T, base string, form url.Values) string {
 	if form != nil {
 		resp, page = read(browser.PostForm(resp.Request.URL.String(), form))
 	}
-	var self wire.Self
+	var self api.Self
 	if _, body := read(browser.Get(base + "/access/self")); json.Unmarshal(body, &self) != nil {
 		t.Fatalf("the session is %s", body)
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -21,7 +21,7 @@ type Changes struct {
 	// behind.
 	All bool
 	// CIDs were pinned, changed or unpinned. Each appears once, in no order.
-	CIDs []api.Cid
+	CIDs []clusterapi.Cid
 }
 
 // dirtySet collects changed CIDs for one consumer. It never blocks the state machine.
@@ -30,15 +30,15 @@ type dirtySet struct {
 
 	mu    sync.Mutex
 	all   bool
-	set   map[api.Cid]struct{}
+	set   map[clusterapi.Cid]struct{}
 	taken Changes // last result of take; the consumer may still be handling it
 }
 
 func newDirtySet() *dirtySet {
-	return &dirtySet{set: make(map[api.Cid]struct{}), wake: make(chan struct{}, 1)}
+	return &dirtySet{set: make(map[clusterapi.Cid]struct{}), wake: make(chan struct{}, 1)}
 }
 
-func (d *dirtySet) add(cids []api.Cid) {
+func (d *dirtySet) add(cids []clusterapi.Cid) {
 	if len(cids) == 0 {
 		return
 	}
@@ -50,7 +50,7 @@ func (d *dirtySet) add(cids []api.Cid) {
 		d.set[c] = struct{}{}
 		if len(d.set) > maxDirty {
 			d.all = true
-			d.set = make(map[api.Cid]struct{})
+			d.set = make(map[clusterapi.Cid]struct{})
 		}
 	}
 	d.mu.Unlock()
@@ -60,7 +60,7 @@ func (d *dirtySet) add(cids []api.Cid) {
 func (d *dirtySet) addAll() {
 	d.mu.Lock()
 	d.all = true
-	d.set = make(map[api.Cid]struct{})
+	d.set = make(map[clusterapi.Cid]struct{})
 	d.mu.Unlock()
 	syncs.Notify(d.wake)
 }
@@ -75,7 +75,7 @@ func (d *dirtySet) take() (Changes, bool) {
 	}
 	d.taken = Changes{All: d.all, CIDs: slices.Collect(maps.Keys(d.set))}
 	d.all = false
-	d.set = make(map[api.Cid]struct{})
+	d.set = make(map[clusterapi.Cid]struct{})
 	return d.taken, true
 }
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // charge counts a pin toward its account's quota, or returns the code of the quota that it exceeds.
@@ -89,12 +89,12 @@ func (a *application) admit(want *Charge, before Counted, known bool) (byte, err
 }
 
 // becomesRecursive reports whether a direct pin becomes recursive.
-func becomesRecursive(stored []byte, pin api.Pin) (bool, error) {
+func becomesRecursive(stored []byte, pin clusterapi.Pin) (bool, error) {
 	old, err := decodeStored(stored)
 	if err != nil {
 		return false, err
 	}
-	return old.Mode == api.PinModeDirect && pin.Mode != api.PinModeDirect, nil
+	return old.Mode == clusterapi.PinModeDirect && pin.Mode != clusterapi.PinModeDirect, nil
 }
 
 // settle sets the size of a pin charged to an account, or removes the pin if the size exceeds the
@@ -122,7 +122,7 @@ func (a *application) settle(op *Op, s *slot) (byte, error) {
 }
 
 // countFor charges a pin to exactly these accounts.
-func (a *application) countFor(c api.Cid, next ...Counted) error {
+func (a *application) countFor(c clusterapi.Cid, next ...Counted) error {
 	before, err := a.counted(c)
 	if err != nil || len(before) == 0 && len(next) == 0 {
 		return err
@@ -183,7 +183,7 @@ func (a *application) set(key, value []byte) error {
 }
 
 // counted returns the accounts that a pin is charged to.
-func (a *application) counted(c api.Cid) ([]Counted, error) {
+func (a *application) counted(c clusterapi.Cid) ([]Counted, error) {
 	s, err := a.slot(chargeKey(c))
 	if err != nil || s.value == nil {
 		return nil, err
@@ -209,7 +209,7 @@ func (s *Store) Account(name string) (Account, error) {
 }
 
 // Counted returns the accounts that a pin is charged to.
-func (s *Store) Counted(ctx context.Context, c api.Cid) ([]Counted, error) {
+func (s *Store) Counted(ctx context.Context, c clusterapi.Cid) ([]Counted, error) {
 	stored, err := s.lookUp(s.at(ctx), chargeKey(c))
 	if err != nil || stored == nil {
 		return nil, err
@@ -218,8 +218,9 @@ func (s *Store) Counted(ctx context.Context, c api.Cid) ([]Counted, error) {
 }
 
 // Unsettled returns up to limit CIDs, in byte order, whose pins are charged to an account but have
-// no known size yet. The list starts after the given CID, or at the beginning for api.CidUndef.
-func (s *Store) Unsettled(ctx context.Context, after api.Cid, limit int) ([]api.Cid, error) {
+// no known size yet. The list starts after the given CID, or at the beginning for CidUndef.
+func (s *Store) Unsettled(ctx context.Context, after clusterapi.Cid,
+	limit int) ([]clusterapi.Cid, error) {
 	from := []byte{keyUnsettled}
 	if after.Defined() {
 		from = append(unsettledKey(after), 0)

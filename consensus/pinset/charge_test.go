@@ -10,7 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -61,10 +61,10 @@ func (b *teller) has(name string, pins, bytes uint64) {
 	}
 }
 
-func (b *teller) unsettled(want ...api.Cid) {
+func (b *teller) unsettled(want ...clusterapi.Cid) {
 	b.Helper()
-	got, err := b.machine.Unsettled(b.Context(), api.CidUndef, 100)
-	slices.SortFunc(want, func(x, y api.Cid) int { return bytes.Compare(x.Bytes(), y.Bytes()) })
+	got, err := b.machine.Unsettled(b.Context(), clusterapi.CidUndef, 100)
+	slices.SortFunc(want, func(x, y clusterapi.Cid) int { return bytes.Compare(x.Bytes(), y.Bytes()) })
 	if err != nil || !slices.Equal(got, want) {
 		b.Errorf("without a size are %v (%v), want %v", got, err, want)
 	}
@@ -115,7 +115,7 @@ func TestChangedPinsCountAsBefore(t *testing.T) {
 	b.has("b", 0, 0)
 
 	direct := plainPin(3)
-	direct.Mode, direct.MaxDepth = api.PinModeDirect, 0
+	direct.Mode, direct.MaxDepth = clusterapi.PinModeDirect, 0
 	b.gives(nil, PinOp(direct).WithCharge(Charge{"c", 1, 100, 5, true}))
 	b.gives(ErrOverBytes, ofSize("d", 3, 60, 1, 50))
 	b.has("c", 1, 5)
@@ -141,7 +141,8 @@ func TestPinsOfUnknownSize(t *testing.T) {
 	if _, err := b.machine.Get(t.Context(), pintest.Cid(2)); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("a pin that is too large: %v", err)
 	}
-	if cids, _, ok := b.machine.Removed(0); !ok || !slices.Equal(cids, []api.Cid{pintest.Cid(2)}) {
+	if cids, _, ok := b.machine.Removed(0); !ok ||
+		!slices.Equal(cids, []clusterapi.Cid{pintest.Cid(2)}) {
 		t.Errorf("removed are %v, %v", cids, ok)
 	}
 	b.gives(nil, SettleOp(pintest.Cid(3), 30))

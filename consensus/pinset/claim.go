@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -19,16 +19,16 @@ type Claim struct {
 	// Account is the account that the claim is charged to; empty: none.
 	Account string `json:"Account"`
 	// Pin has the owner's options, without holders.
-	Pin    api.Pin `json:"Pin"`
-	Copies Copies  `json:"Copies"`
+	Pin    clusterapi.Pin `json:"Pin"`
+	Copies Copies         `json:"Copies"`
 }
 
 // Entry is a pin with its claims. Its methods return changed copies. [Entry.Op] stores it with a
 // compare-and-swap on Revision.
 type Entry struct {
-	Cid api.Cid
+	Cid clusterapi.Cid
 	// Pin is the pin that results from the claims. It is undefined if there are none.
-	Pin      api.Pin
+	Pin      clusterapi.Pin
 	Claims   []Claim // the cluster's claim first, then the others in order of creation
 	Revision uint64  // revision of the stored pin; 0: the CID is not pinned
 	Layout
@@ -44,7 +44,7 @@ type Entry struct {
 const maxOrigins = 20
 
 // Of returns the pin with an owner's options, undefined if the owner has no claim.
-func (e Entry) Of(owner string) api.Pin { return e.ClaimOf(owner).Pin }
+func (e Entry) Of(owner string) clusterapi.Pin { return e.ClaimOf(owner).Pin }
 
 // ClaimOf returns an owner's claim. Its Pin is undefined if there is none.
 func (e Entry) ClaimOf(owner string) Claim {
@@ -58,7 +58,7 @@ func (e Entry) ClaimOf(owner string) Claim {
 
 // As returns the pin as an owner sees it. If the owner has an unexpired claim, the result has that
 // claim's options and the pin's holders.
-func (e Entry) As(owner string, now time.Time) api.Pin {
+func (e Entry) As(owner string, now time.Time) clusterapi.Pin {
 	own := e.Of(owner)
 	if !own.Defined() || own.ExpiredAt(now) {
 		return e.Pin
@@ -104,7 +104,7 @@ func (e Entry) withClaims(claims []Claim) Entry {
 		slices.ContainsFunc(claims, counted))
 	holders := e.Pin.Allocations
 	e.Claims = claims
-	e.Pin = api.Pin{}
+	e.Pin = clusterapi.Pin{}
 	for _, c := range claims {
 		e.Pin = Strictest(e.Pin, c.Pin)
 	}
@@ -176,14 +176,14 @@ func (o Op) Recharging(account string) (drop, add Op) {
 
 // Strictest returns a pin that satisfies both a and b, with the larger number of copies. It takes
 // name and metadata from a. An undefined pin asks for nothing.
-func Strictest(a, b api.Pin) api.Pin {
+func Strictest(a, b clusterapi.Pin) clusterapi.Pin {
 	switch {
 	case !a.Defined():
 		return b
 	case !b.Defined():
 		return a
 	}
-	if a.Mode != api.PinModeRecursive && b.Mode == api.PinModeRecursive {
+	if a.Mode != clusterapi.PinModeRecursive && b.Mode == clusterapi.PinModeRecursive {
 		a.Mode = b.Mode
 		a.MaxDepth = b.MaxDepth
 	}
@@ -198,7 +198,7 @@ func Strictest(a, b api.Pin) api.Pin {
 	}
 	a.UserAllocations = union(a.UserAllocations, b.UserAllocations,
 		func(x, y peer.ID) bool { return x == y })
-	origins := union(a.Origins, b.Origins, func(x, y api.Multiaddr) bool {
+	origins := union(a.Origins, b.Origins, func(x, y clusterapi.Multiaddr) bool {
 		return x.Value().Equal(y.Value())
 	})
 	a.Origins = origins[:min(len(origins), max(len(a.Origins), maxOrigins))]

@@ -5,11 +5,11 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // Entry returns a pin with its claims. If c is not pinned, the entry has no claims.
-func (s *Store) Entry(ctx context.Context, c api.Cid) (Entry, error) {
+func (s *Store) Entry(ctx context.Context, c clusterapi.Cid) (Entry, error) {
 	stored, err := s.lookUp(s.at(ctx), pinKey(c))
 	if err != nil || stored == nil {
 		return Entry{Cid: c}, err
@@ -30,13 +30,13 @@ func (s *Store) Entry(ctx context.Context, c api.Cid) (Entry, error) {
 
 // Entries returns the first limit entries after a CID, ordered by the bytes of their CIDs. An
 // undefined CID is the beginning.
-func (s *Store) Entries(ctx context.Context, after api.Cid, limit int) ([]Entry, error) {
+func (s *Store) Entries(ctx context.Context, after clusterapi.Cid, limit int) ([]Entry, error) {
 	page, _, err := s.CountedEntries(ctx, after, limit)
 	return page, err
 }
 
 // CountedEntries is Entries, and also returns the result of Counted for each entry.
-func (s *Store) CountedEntries(ctx context.Context, after api.Cid,
+func (s *Store) CountedEntries(ctx context.Context, after clusterapi.Cid,
 	limit int) (page []Entry, counted [][]Counted, err error) {
 	bounds := keysOf(keyPin)
 	if after.Defined() {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/varint"
@@ -225,7 +225,7 @@ func (op *Op) decode(payload []byte) (err error) {
 		op.claims, op.layout, op.implied = more.Claims, more.Layout, more.implied
 		return err
 	case OpUnpin:
-		op.Pin.Cid, err = api.CastCid(payload)
+		op.Pin.Cid, err = clusterapi.CastCid(payload)
 		if err != nil {
 			return fmt.Errorf("%w: CID: %w", ErrCorrupt, err)
 		}
@@ -237,7 +237,7 @@ func (op *Op) decode(payload []byte) (err error) {
 		if err := r.End(); err != nil {
 			return fmt.Errorf("size: %w", err)
 		}
-		op.Pin.Cid, err = api.CastCid(raw)
+		op.Pin.Cid, err = clusterapi.CastCid(raw)
 		if err != nil {
 			return fmt.Errorf("%w: CID: %w", ErrCorrupt, err)
 		}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -20,33 +20,33 @@ import (
 
 func TestPinKeepsEveryField(t *testing.T) {
 	full := fullPin(t)
-	with := func(f func(*api.Pin)) api.Pin {
+	with := func(f func(*clusterapi.Pin)) clusterapi.Pin {
 		p := full
 		f(&p)
 		return p
 	}
-	for name, p := range map[string]api.Pin{
+	for name, p := range map[string]clusterapi.Pin{
 		"full": full,
-		"recursive": with(func(p *api.Pin) {
-			p.Mode, p.MaxDepth = api.PinModeRecursive, -1
+		"recursive": with(func(p *clusterapi.Pin) {
+			p.Mode, p.MaxDepth = clusterapi.PinModeRecursive, -1
 		}),
-		"direct with contrary depth": with(func(p *api.Pin) { p.MaxDepth = -1 }),
-		"odd depth":                  with(func(p *api.Pin) { p.MaxDepth = 5 }),
-		"no type":                    with(func(p *api.Pin) { p.Type = 0 }),
-		"bad type":                   with(func(p *api.Pin) { p.Type = api.BadType }),
-		"all types":                  with(func(p *api.Pin) { p.Type = api.AllType }),
-		"no expiry":                  with(func(p *api.Pin) { p.ExpireAt = time.Time{} }),
-		"expired long ago":           with(func(p *api.Pin) { p.ExpireAt = time.Unix(-5, 0).UTC() }),
-		"no timestamp":               with(func(p *api.Pin) { p.Timestamp = time.Time{} }),
-		"everywhere": with(func(p *api.Pin) {
+		"direct with contrary depth": with(func(p *clusterapi.Pin) { p.MaxDepth = -1 }),
+		"odd depth":                  with(func(p *clusterapi.Pin) { p.MaxDepth = 5 }),
+		"no type":                    with(func(p *clusterapi.Pin) { p.Type = 0 }),
+		"bad type":                   with(func(p *clusterapi.Pin) { p.Type = clusterapi.BadType }),
+		"all types":                  with(func(p *clusterapi.Pin) { p.Type = clusterapi.AllType }),
+		"no expiry":                  with(func(p *clusterapi.Pin) { p.ExpireAt = time.Time{} }),
+		"expired long ago":           with(func(p *clusterapi.Pin) { p.ExpireAt = time.Unix(-5, 0).UTC() }),
+		"no timestamp":               with(func(p *clusterapi.Pin) { p.Timestamp = time.Time{} }),
+		"everywhere": with(func(p *clusterapi.Pin) {
 			p.ReplicationFactorMin, p.ReplicationFactorMax = -1, -1
 		}),
-		"no reference":        with(func(p *api.Pin) { p.Reference = nil }),
-		"no update":           with(func(p *api.Pin) { p.PinUpdate = api.CidUndef }),
-		"no user allocations": with(func(p *api.Pin) { p.UserAllocations = nil }),
-		"no metadata":         with(func(p *api.Pin) { p.Metadata = nil }),
-		"no origins":          with(func(p *api.Pin) { p.Origins = []api.Multiaddr{} }),
-		"no name":             with(func(p *api.Pin) { p.Name = "" }),
+		"no reference":        with(func(p *clusterapi.Pin) { p.Reference = nil }),
+		"no update":           with(func(p *clusterapi.Pin) { p.PinUpdate = clusterapi.CidUndef }),
+		"no user allocations": with(func(p *clusterapi.Pin) { p.UserAllocations = nil }),
+		"no metadata":         with(func(p *clusterapi.Pin) { p.Metadata = nil }),
+		"no origins":          with(func(p *clusterapi.Pin) { p.Origins = []clusterapi.Multiaddr{} }),
+		"no name":             with(func(p *clusterapi.Pin) { p.Name = "" }),
 		"plain":               plainPin(1),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -59,7 +59,7 @@ func TestPinKeepsEveryField(t *testing.T) {
 				t.Fatal(err)
 			}
 			if p.Origins == nil {
-				p.Origins = []api.Multiaddr{} // the library's form of none
+				p.Origins = []clusterapi.Multiaddr{} // the library's form of none
 			}
 			if !reflect.DeepEqual(got, p) {
 				t.Errorf("got  %+v\nwant %+v", got, p)
@@ -69,14 +69,14 @@ func TestPinKeepsEveryField(t *testing.T) {
 }
 
 func TestUnstorableOpsAreRefused(t *testing.T) {
-	with := func(f func(*api.Pin)) Op {
+	with := func(f func(*clusterapi.Pin)) Op {
 		p := plainPin(1)
 		f(&p)
 		return PinOp(p)
 	}
 	for name, op := range map[string]Op{
-		"no CID":                   with(func(p *api.Pin) { p.Cid = api.CidUndef }),
-		"unpin without CID":        UnpinOp(api.CidUndef),
+		"no CID":                   with(func(p *clusterapi.Pin) { p.Cid = clusterapi.CidUndef }),
+		"unpin without CID":        UnpinOp(clusterapi.CidUndef),
 		"no kind":                  {Pin: plainPin(1)},
 		"member without ID":        SetMemberOp("", nil),
 		"garbage member ID":        DelMemberOp("garbage"),
@@ -87,14 +87,14 @@ func TestUnstorableOpsAreRefused(t *testing.T) {
 		"long key":                 DelValueOp(strings.Repeat("k", MaxKeyBytes+1)),
 		"large value":              SetValueOp("key", make([]byte, MaxValueBytes+1)),
 		"unknown kind":             {Kind: 9, Pin: plainPin(1)},
-		"empty allocation":         with(func(p *api.Pin) { p.Allocations = []peer.ID{""} }),
-		"empty user allocation":    with(func(p *api.Pin) { p.UserAllocations = []peer.ID{""} }),
-		"garbage user allocation":  with(func(p *api.Pin) { p.UserAllocations = []peer.ID{"garbage"} }),
-		"empty origin":             with(func(p *api.Pin) { p.Origins = []api.Multiaddr{{}} }),
-		"name that is not UTF-8":   with(func(p *api.Pin) { p.Name = "\xff" }),
-		"replication out of range": with(func(p *api.Pin) { p.ReplicationFactorMin = math.MaxInt32 + 1 }),
-		"negative mode":            with(func(p *api.Pin) { p.Mode = -1 }),
-		"too large":                with(func(p *api.Pin) { p.Name = strings.Repeat("x", MaxCallBytes) }),
+		"empty allocation":         with(func(p *clusterapi.Pin) { p.Allocations = []peer.ID{""} }),
+		"empty user allocation":    with(func(p *clusterapi.Pin) { p.UserAllocations = []peer.ID{""} }),
+		"garbage user allocation":  with(func(p *clusterapi.Pin) { p.UserAllocations = []peer.ID{"garbage"} }),
+		"empty origin":             with(func(p *clusterapi.Pin) { p.Origins = []clusterapi.Multiaddr{{}} }),
+		"name that is not UTF-8":   with(func(p *clusterapi.Pin) { p.Name = "\xff" }),
+		"replication out of range": with(func(p *clusterapi.Pin) { p.ReplicationFactorMin = math.MaxInt32 + 1 }),
+		"negative mode":            with(func(p *clusterapi.Pin) { p.Mode = -1 }),
+		"too large":                with(func(p *clusterapi.Pin) { p.Name = strings.Repeat("x", MaxCallBytes) }),
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := EncodeCall(false, PinOp(plainPin(2)), op); !errors.Is(err, ErrInvalid) {

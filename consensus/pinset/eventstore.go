@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // Each peer stores the events that it has applied:
@@ -88,7 +88,7 @@ func decodeEvent(key, value []byte) (e Event, err error) {
 		e.Kind = OpKind(kind[0])
 		e.At = Position{binary.BigEndian.Uint64(key[1:]),
 			binary.BigEndian.Uint64(key[9:])}
-		e.Cid, err = api.CastCid(raw)
+		e.Cid, err = clusterapi.CastCid(raw)
 	}
 	if err != nil {
 		return e, fmt.Errorf("decode event: %w", err)

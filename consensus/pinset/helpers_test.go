@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -18,11 +18,11 @@ func TestMain(m *testing.M) { pintest.VerifyNoLeaks(m) }
 
 func testPeer(n int) peer.ID { return pintest.Peer(n) }
 
-func fullPin(t testing.TB) api.Pin { return pintest.Full(t) }
+func fullPin(t testing.TB) clusterapi.Pin { return pintest.Full(t) }
 
-func plainPin(n int) api.Pin { return pintest.Plain(n) }
+func plainPin(n int) clusterapi.Pin { return pintest.Plain(n) }
 
-func listPins(t testing.TB, s pintest.Lister) []api.Pin { return pintest.List(t, s) }
+func listPins(t testing.TB, s pintest.Lister) []clusterapi.Pin { return pintest.List(t, s) }
 
 // testMachine opens a machine in dir. Its failures fail the test.
 func testMachine(t testing.TB, dir string) *Machine {

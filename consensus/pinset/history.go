@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // maxRemoved is the most events that Removed reads. Reading more would be no faster than a scan of
@@ -29,7 +29,7 @@ func EndOf(index uint64) Position { return Position{index, math.MaxUint64} }
 type Event struct {
 	At   Position // the position after this event
 	Kind OpKind   // OpPin or OpUnpin
-	Cid  api.Cid
+	Cid  clusterapi.Cid
 	Name string    // the pin's name; empty for OpUnpin
 	Time time.Time // when the leader appended the entry, by its clock
 	By   string    // the acting account; empty: the cluster, or unknown
@@ -79,7 +79,7 @@ func (m *Machine) Events(ctx context.Context, after Position, limit int) ([]Even
 // Removed returns the CIDs that were unpinned after the given log index, oldest first, and the
 // index to pass to the next call. Some of the CIDs may have been pinned again. ok is false if the
 // changes after that index are too many or no longer kept.
-func (m *Machine) Removed(seen uint64) (cids []api.Cid, applied uint64, ok bool) {
+func (m *Machine) Removed(seen uint64) (cids []clusterapi.Cid, applied uint64, ok bool) {
 	// Read the applied index before the events. The next call may then repeat a CID, but misses none.
 	applied = m.Applied()
 	events, err := m.EventsAfter(context.Background(), EndOf(seen), maxRemoved)

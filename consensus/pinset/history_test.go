@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -117,7 +117,7 @@ func TestRemoved(t *testing.T) {
 		index++
 		m.Apply(command(t, index, 1, index, ops...))
 	}
-	expect := func(what string, ok bool, want ...api.Cid) {
+	expect := func(what string, ok bool, want ...clusterapi.Cid) {
 		t.Helper()
 		cids, now, known := m.Removed(seen)
 		if known != ok || !slices.Equal(cids, want) || now != index {

@@ -6,7 +6,7 @@ import (
 	"hash/crc64"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // The keys of the indexes have no values:
@@ -33,7 +33,7 @@ func appendText(b []byte, s string) []byte {
 func appendTerm(b []byte, s string) []byte { return append(appendText(b, s), 0, 0) }
 
 // indexKeys returns the sorted keys of a pin in the indexes, without duplicates.
-func indexKeys(p api.Pin) [][]byte {
+func indexKeys(p clusterapi.Pin) [][]byte {
 	if p.Name == "" && len(p.Metadata) == 0 {
 		return nil
 	}

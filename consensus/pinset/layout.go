@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
@@ -17,7 +17,7 @@ type Layout struct {
 	Family string
 	// Previous, if defined, is the CID of the content's previous version. Holders of that version
 	// fetch only the difference.
-	Previous api.Cid
+	Previous clusterapi.Cid
 }
 
 // Copies says whether a claim's number of copies is the cluster's default or the owner's choice.
@@ -88,6 +88,6 @@ func decodeLayout(field []byte) (l Layout, copies []byte, err error) {
 		return Layout{}, nil, fmt.Errorf("layout: %w", r.Err)
 	}
 	// Previous stays undefined if the field has no valid CID.
-	l.Previous, _ = api.CastCid(r.Bytes())
+	l.Previous, _ = clusterapi.CastCid(r.Bytes())
 	return l, copies, nil
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // Each peer builds its own local indexes. They are not in snapshots, because release 0.1 does not
@@ -29,26 +29,26 @@ func timeKey(space byte, t time.Time) []byte {
 }
 
 // allKeys returns the sorted keys of a pin in all indexes.
-func allKeys(p api.Pin, claims []Claim) [][]byte {
+func allKeys(p clusterapi.Pin, claims []Claim) [][]byte {
 	return slices.Concat(timeKeys(p, claims), indexKeys(p), claimKeys(claims))
 }
 
 // timeKeys returns the keys of a pin in the date and expiry indexes.
-func timeKeys(p api.Pin, claims []Claim) [][]byte {
+func timeKeys(p clusterapi.Pin, claims []Claim) [][]byte {
 	if end := endKey(p, claims); end != nil {
 		return [][]byte{dateKey(p), end}
 	}
 	return [][]byte{dateKey(p)}
 }
 
-func dateKey(p api.Pin) []byte {
+func dateKey(p clusterapi.Pin) []byte {
 	return append(timeKey(keyDate, p.Timestamp), p.Cid.KeyString()...)
 }
 
 // endKey returns a pin's key in the expiry index, or nil if none of its claims expires.
-func endKey(p api.Pin, claims []Claim) []byte {
+func endKey(p clusterapi.Pin, claims []Claim) []byte {
 	// A shard of a sharded pin has no expiry key, because it expires with that pin.
-	if p.Type != api.DataType && p.Type != api.MetaType {
+	if p.Type != clusterapi.DataType && p.Type != clusterapi.MetaType {
 		return nil
 	}
 	first := p.ExpireAt
@@ -80,7 +80,8 @@ func claimKeys(claims []Claim) (keys [][]byte) {
 func claimsOf(owner string) []byte { return appendTerm([]byte{keyClaim}, owner) }
 
 // ExpiredPins returns the CIDs of the first limit pins on which a claim has expired by now.
-func (s *Store) ExpiredPins(ctx context.Context, now time.Time, limit int) ([]api.Cid, error) {
+func (s *Store) ExpiredPins(ctx context.Context, now time.Time,
+	limit int) ([]clusterapi.Cid, error) {
 	until := timeKey(keyEnd, now)
 	return s.firstCids(ctx, between([]byte{keyEnd}, until), len(until), limit)
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -107,7 +107,7 @@ func TestFieldsDoNotLeakBetweenPins(t *testing.T) {
 	dir := t.TempDir()
 	m := testMachine(t, dir)
 	full, again := fullPin(t), plainPin(1000) // the same CID
-	want := map[api.Cid]api.Pin{full.Cid: again, pintest.Cid(1): plainPin(1),
+	want := map[clusterapi.Cid]clusterapi.Pin{full.Cid: again, pintest.Cid(1): plainPin(1),
 		pintest.Cid(2): plainPin(2),
 		pintest.Cid(3): plainPin(3)}
 	m.ApplyBatch([]*raft.Log{
@@ -123,7 +123,7 @@ func TestFieldsDoNotLeakBetweenPins(t *testing.T) {
 		t.Helper()
 		for _, p := range listPins(t, m) {
 			w := want[p.Cid]
-			w.Origins = []api.Multiaddr{}
+			w.Origins = []clusterapi.Multiaddr{}
 			if !reflect.DeepEqual(p, w) {
 				t.Errorf("got %+v, want %+v", p, w)
 			}
@@ -290,7 +290,7 @@ func TestReads(t *testing.T) {
 		t.Errorf("%d pins, want 20", len(pins))
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	out := make(chan api.Pin)
+	out := make(chan clusterapi.Pin)
 	errs := make(chan error, 1)
 	go func() { errs <- m.List(ctx, out) }()
 	<-out
@@ -299,7 +299,7 @@ func TestReads(t *testing.T) {
 		t.Errorf("cancelled list: %v", err)
 	}
 	// Closing ends a list without a reader.
-	out = make(chan api.Pin)
+	out = make(chan clusterapi.Pin)
 	go func() { errs <- m.List(context.Background(), out) }()
 	<-out
 	if err := m.Close(); err != nil {
@@ -317,13 +317,13 @@ func TestChanges(t *testing.T) {
 	m := testMachine(t, t.TempDir())
 	done := make(chan struct{})
 	m.done = done
-	next := func() map[api.Cid]bool {
+	next := func() map[clusterapi.Cid]bool {
 		t.Helper()
 		ch, err := m.Next(t.Context())
 		if err != nil || ch.All {
 			t.Fatalf("got %+v, %v", ch, err)
 		}
-		set := make(map[api.Cid]bool)
+		set := make(map[clusterapi.Cid]bool)
 		for _, cid := range ch.CIDs {
 			set[cid] = true
 		}
@@ -331,17 +331,17 @@ func TestChanges(t *testing.T) {
 	}
 	m.Apply(command(t, 1, 1, 1, PinOp(plainPin(1)), UnpinOp(pintest.Cid(7)), PinOp(plainPin(2))))
 	m.Apply(command(t, 2, 1, 2, UnpinOp(pintest.Cid(1))))
-	if got, want := next(), (map[api.Cid]bool{pintest.Cid(1): true,
+	if got, want := next(), (map[clusterapi.Cid]bool{pintest.Cid(1): true,
 		pintest.Cid(2): true}); !maps.Equal(
 		got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	m.Apply(command(t, 3, 1, 1, PinOp(plainPin(1)))) // repeated: no change
 	m.Apply(command(t, 4, 1, 3, PinOp(plainPin(3))))
-	if got, want := next(), (map[api.Cid]bool{pintest.Cid(3): true}); !maps.Equal(got, want) {
+	if got, want := next(), (map[clusterapi.Cid]bool{pintest.Cid(3): true}); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	many := make([]api.Cid, maxDirty+1)
+	many := make([]clusterapi.Cid, maxDirty+1)
 	for i := range many {
 		many[i] = pintest.Cid(i)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 )
 
@@ -55,16 +55,17 @@ func verify(ctx context.Context, t testing.TB, m *Machine) {
 
 // model is the state machine in a few lines, as a reference.
 type model struct {
-	pins      map[api.Cid]api.Pin
-	revisions map[api.Cid]uint64
+	pins      map[clusterapi.Cid]clusterapi.Pin
+	revisions map[clusterapi.Cid]uint64
 	members   map[string]string
 	values    map[string]Value
 }
 
 func newModel() model {
 	return model{
-		pins: map[api.Cid]api.Pin{}, revisions: map[api.Cid]uint64{}, members: map[string]string{},
-		values: map[string]Value{},
+		pins: map[clusterapi.Cid]clusterapi.Pin{}, revisions: map[clusterapi.Cid]uint64{},
+		members: map[string]string{},
+		values:  map[string]Value{},
 	}
 }
 
@@ -150,7 +151,7 @@ func (m *model) randomOp(r *rand.Rand) Op {
 // compare fails the test unless the machine's content equals the model's.
 func (m *model) compare(t *testing.T, got *Machine) {
 	t.Helper()
-	pins := map[api.Cid]api.Pin{}
+	pins := map[clusterapi.Cid]clusterapi.Pin{}
 	for _, p := range listPins(t, got) {
 		pins[p.Cid] = p
 		if e, err := got.Entry(t.Context(), p.Cid); err != nil || e.Revision != m.revisions[p.Cid] {
@@ -159,7 +160,7 @@ func (m *model) compare(t *testing.T, got *Machine) {
 	}
 	want := maps.Clone(m.pins)
 	for c, p := range want {
-		p.Origins = []api.Multiaddr{} // the library's form of none
+		p.Origins = []clusterapi.Multiaddr{} // the library's form of none
 		want[c] = p
 	}
 	if !reflect.DeepEqual(pins, want) {

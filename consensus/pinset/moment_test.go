@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -20,12 +20,12 @@ func readAll(ctx context.Context, m *Machine) (results string, errs []error) {
 	note(m.Has(ctx, pintest.Cid(2)))
 	note(m.Get(ctx, pintest.Cid(1)))
 	note(m.Entry(ctx, pintest.Cid(1)))
-	note(m.Entries(ctx, api.CidUndef, 10))
+	note(m.Entries(ctx, clusterapi.CidUndef, 10))
 	note(m.Counted(ctx, pintest.Cid(1)))
 	note(m.Len(ctx))
 	note(m.Value(ctx, "key/a"))
 	note(m.Values(ctx, "key/"))
-	note(m.Scan(ctx, Query{}, func(p api.Pin) error { results += p.Cid.String(); return nil }))
+	note(m.Scan(ctx, Query{}, func(p clusterapi.Pin) error { results += p.Cid.String(); return nil }))
 	return results, errs
 }
 

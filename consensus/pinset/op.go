@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/space"
@@ -60,7 +60,7 @@ type MemberRecord struct {
 // OpRequire only Value.Key.
 type Op struct {
 	Kind   OpKind
-	Pin    api.Pin
+	Pin    clusterapi.Pin
 	Member MemberRecord
 	Value  Value
 	Bytes  uint64 // size of the pin, for OpSettle
@@ -80,14 +80,14 @@ type Op struct {
 }
 
 // PinOp returns the operation that pins p.
-func PinOp(p api.Pin) Op { return Op{Kind: OpPin, Pin: p} }
+func PinOp(p clusterapi.Pin) Op { return Op{Kind: OpPin, Pin: p} }
 
 // UnpinOp returns the operation that unpins c.
-func UnpinOp(c api.Cid) Op { return Op{Kind: OpUnpin, Pin: api.Pin{Cid: c}} }
+func UnpinOp(c clusterapi.Cid) Op { return Op{Kind: OpUnpin, Pin: clusterapi.Pin{Cid: c}} }
 
 // SettleOp returns the operation that sets the size of the pin of c.
-func SettleOp(c api.Cid, bytes uint64) Op {
-	return Op{Kind: OpSettle, Pin: api.Pin{Cid: c}, Bytes: bytes}
+func SettleOp(c clusterapi.Cid, bytes uint64) Op {
+	return Op{Kind: OpSettle, Pin: clusterapi.Pin{Cid: c}, Bytes: bytes}
 }
 
 // SetMemberOp returns the operation that sets the record of a peer.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/test/testkit"
@@ -153,8 +153,9 @@ func (s *ownersSim) pin(owner string, p, n int) {
 			Known: true}
 	}
 	err := s.change(p, n, func(e Entry) (Entry, *Charge) {
-		claim.Pin = api.PinWithOpts(pintest.Cid(n),
-			api.PinOptions{Name: w.name, ReplicationFactorMin: w.copies, ReplicationFactorMax: w.copies})
+		claim.Pin = clusterapi.PinWithOpts(pintest.Cid(n),
+			clusterapi.PinOptions{Name: w.name, ReplicationFactorMin: w.copies,
+				ReplicationFactorMax: w.copies})
 		if w.end != 0 {
 			claim.Pin.ExpireAt = time.Unix(w.end, 0).UTC()
 		}

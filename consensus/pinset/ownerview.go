@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 )
 
@@ -21,16 +21,16 @@ type OwnerView struct {
 var _ state.ReadOnly = OwnerView{}
 
 // Get implements state.ReadOnly as Store does.
-func (s OwnerView) Get(ctx context.Context, c api.Cid) (api.Pin, error) {
+func (s OwnerView) Get(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
 	e, err := s.Entry(ctx, c)
 	if err == nil && (!e.Pin.Defined() || !s.Sees(e)) {
-		return api.Pin{}, state.ErrNotFound
+		return clusterapi.Pin{}, state.ErrNotFound
 	}
 	return s.of(e), err
 }
 
 // Has implements state.ReadOnly.
-func (s OwnerView) Has(ctx context.Context, c api.Cid) (bool, error) {
+func (s OwnerView) Has(ctx context.Context, c clusterapi.Cid) (bool, error) {
 	_, err := s.Get(ctx, c)
 	if errors.Is(err, state.ErrNotFound) {
 		return false, nil
@@ -39,18 +39,18 @@ func (s OwnerView) Has(ctx context.Context, c api.Cid) (bool, error) {
 }
 
 // List implements state.ReadOnly as Store does.
-func (s OwnerView) List(ctx context.Context, out chan<- api.Pin) error {
+func (s OwnerView) List(ctx context.Context, out chan<- clusterapi.Pin) error {
 	return s.list(ctx, &s, out)
 }
 
 // Scan selects pins as Store does, by the names, metadata and dates that the owner sees.
 func (s OwnerView) Scan(ctx context.Context, q Query,
-	f func(api.Pin) error) (next string, err error) {
+	f func(clusterapi.Pin) error) (next string, err error) {
 	return s.scan(ctx, q, &s, f)
 }
 
 // of returns a pin as the owner sees it.
-func (s OwnerView) of(e Entry) api.Pin {
+func (s OwnerView) of(e Entry) clusterapi.Pin {
 	if s.Mask != nil {
 		e = s.Mask(e)
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
@@ -56,7 +56,7 @@ func encodePin(o Op) ([]byte, error) {
 }
 
 // checkPin refuses values that the protobuf form would change silently.
-func checkPin(p api.Pin) error {
+func checkPin(p clusterapi.Pin) error {
 	if !p.Cid.Defined() {
 		return fmt.Errorf("%w: pin without CID", ErrInvalid)
 	}
@@ -77,8 +77,8 @@ func checkPin(p api.Pin) error {
 }
 
 // decodePin decodes a pin. The result shares no memory with b. Errors match ErrCorrupt.
-func decodePin(b []byte) (api.Pin, error) {
-	var p api.Pin
+func decodePin(b []byte) (clusterapi.Pin, error) {
+	var p clusterapi.Pin
 	r := newReader(b)
 	proto := r.Bytes()
 	typ := r.Uvarint()
@@ -88,24 +88,24 @@ func decodePin(b []byte) (api.Pin, error) {
 	for range count {
 		id, err := peer.IDFromBytes(r.Bytes())
 		if err != nil && r.Err == nil {
-			return api.Pin{}, fmt.Errorf("%w: user allocation: %w", ErrCorrupt, err)
+			return clusterapi.Pin{}, fmt.Errorf("%w: user allocation: %w", ErrCorrupt, err)
 		}
 		users = append(users, id)
 	}
 	if err := r.End(); err != nil {
-		return api.Pin{}, fmt.Errorf("decode pin: %w", err)
+		return clusterapi.Pin{}, fmt.Errorf("decode pin: %w", err)
 	}
 	if mode > math.MaxInt32 {
-		return api.Pin{}, fmt.Errorf("decode pin: %w: mode %d", ErrCorrupt, mode)
+		return clusterapi.Pin{}, fmt.Errorf("decode pin: %w: mode %d", ErrCorrupt, mode)
 	}
 	if err := p.ProtoUnmarshal(proto); err != nil {
-		return api.Pin{}, fmt.Errorf("decode pin: %w: %w", ErrCorrupt, err)
+		return clusterapi.Pin{}, fmt.Errorf("decode pin: %w: %w", ErrCorrupt, err)
 	}
 	if !p.Cid.Defined() {
-		return api.Pin{}, fmt.Errorf("decode pin: %w: no CID", ErrCorrupt)
+		return clusterapi.Pin{}, fmt.Errorf("decode pin: %w: no CID", ErrCorrupt)
 	}
-	p.Type = api.PinType(typ)
-	p.Mode = api.PinMode(mode)
+	p.Type = clusterapi.PinType(typ)
+	p.Mode = clusterapi.PinMode(mode)
 	p.UserAllocations = users
 	// ipfs-cluster's decoder returns local times. Convert them to UTC, so that peers in different
 	// time zones print the pin alike.
@@ -132,10 +132,10 @@ func splitStored(b []byte) (revision uint64, data []byte, err error) {
 }
 
 // decodeStored decodes a stored pin without its claims.
-func decodeStored(b []byte) (api.Pin, error) {
+func decodeStored(b []byte) (clusterapi.Pin, error) {
 	_, data, err := splitStored(b)
 	if err != nil {
-		return api.Pin{}, fmt.Errorf("decode pin: %w", err)
+		return clusterapi.Pin{}, fmt.Errorf("decode pin: %w", err)
 	}
 	return decodePin(data)
 }

@@ -7,7 +7,7 @@ import (
 	"math"
 	"unicode/utf8"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // A pin may count toward the pin and byte quotas of accounts. It stays charged to the account that
@@ -130,8 +130,8 @@ type Counted struct {
 	Settled bool
 }
 
-func chargeKey(c api.Cid) []byte    { return append([]byte{keyCharge}, c.Bytes()...) }
-func unsettledKey(c api.Cid) []byte { return append([]byte{keyUnsettled}, c.Bytes()...) }
+func chargeKey(c clusterapi.Cid) []byte    { return append([]byte{keyCharge}, c.Bytes()...) }
+func unsettledKey(c clusterapi.Cid) []byte { return append([]byte{keyUnsettled}, c.Bytes()...) }
 
 func (c Counted) encode() []byte {
 	b := appendBytes(nil, []byte(c.Account))

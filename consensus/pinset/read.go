@@ -7,26 +7,26 @@ import (
 	"math"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 var _ state.ReadOnly = (*Store)(nil)
 
-func pinKey(c api.Cid) []byte {
+func pinKey(c clusterapi.Cid) []byte {
 	return append(append(make([]byte, 0, 1+c.ByteLen()), keyPin), c.KeyString()...)
 }
 
 // List implements state.ReadOnly. It sends a consistent view of all pins, ordered by the bytes of
 // their CIDs, and closes out. It stops when ctx ends.
-func (s *Store) List(ctx context.Context, out chan<- api.Pin) error {
+func (s *Store) List(ctx context.Context, out chan<- clusterapi.Pin) error {
 	return s.list(ctx, nil, out)
 }
 
-func (s *Store) list(ctx context.Context, as *OwnerView, out chan<- api.Pin) error {
+func (s *Store) list(ctx context.Context, as *OwnerView, out chan<- clusterapi.Pin) error {
 	defer close(out)
-	_, err := s.scan(ctx, Query{}, as, func(p api.Pin) error {
+	_, err := s.scan(ctx, Query{}, as, func(p clusterapi.Pin) error {
 		select {
 		case out <- p:
 			return nil
@@ -40,7 +40,7 @@ func (s *Store) list(ctx context.Context, as *OwnerView, out chan<- api.Pin) err
 }
 
 // Has implements state.ReadOnly.
-func (s *Store) Has(ctx context.Context, c api.Cid) (bool, error) {
+func (s *Store) Has(ctx context.Context, c clusterapi.Cid) (bool, error) {
 	stored, err := s.lookUp(s.at(ctx), pinKey(c))
 	if err != nil {
 		return false, err
@@ -50,17 +50,17 @@ func (s *Store) Has(ctx context.Context, c api.Cid) (bool, error) {
 
 // Get implements state.ReadOnly. If c is not pinned, the error is state.ErrNotFound itself, because
 // callers in ipfs-cluster compare it.
-func (s *Store) Get(ctx context.Context, c api.Cid) (api.Pin, error) {
+func (s *Store) Get(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
 	stored, err := s.lookUp(s.at(ctx), pinKey(c))
 	if err != nil {
-		return api.Pin{}, err
+		return clusterapi.Pin{}, err
 	}
 	if stored == nil {
-		return api.Pin{}, state.ErrNotFound
+		return clusterapi.Pin{}, state.ErrNotFound
 	}
 	p, err := decodeStored(stored)
 	if err != nil {
-		return api.Pin{}, fmt.Errorf("read pin %s: %w", c, err)
+		return clusterapi.Pin{}, fmt.Errorf("read pin %s: %w", c, err)
 	}
 	return p, nil
 }
@@ -126,9 +126,9 @@ func collect[T any](ctx context.Context, s *Store, bounds *pebble.IterOptions, l
 // firstCids returns the CIDs in the first keys of an index range, at most limit of them. The
 // parameter skip is the number of bytes that precede the CID in a key.
 func (s *Store) firstCids(ctx context.Context, bounds *pebble.IterOptions, skip,
-	limit int) ([]api.Cid, error) {
-	return collect(ctx, s, bounds, limit, func(key, _ []byte) (api.Cid, error) {
-		c, err := api.CastCid(bytes.Clone(key[skip:]))
+	limit int) ([]clusterapi.Cid, error) {
+	return collect(ctx, s, bounds, limit, func(key, _ []byte) (clusterapi.Cid, error) {
+		c, err := clusterapi.CastCid(bytes.Clone(key[skip:]))
 		if err != nil {
 			return c, fmt.Errorf("%w: key %x: %w", ErrCorrupt, key, err)
 		}

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -83,7 +83,7 @@ func grow(b *testing.B, end int, named bool) {
 	}
 	count := 0
 	if _, err := m.Scan(b.Context(), Query{},
-		func(api.Pin) error { count++; return nil }); err != nil || count != n {
+		func(clusterapi.Pin) error { count++; return nil }); err != nil || count != n {
 		b.Errorf("scanned %d pins, %v", count, err)
 	}
 	b.Logf("scan of all: %.0f pins/s, resident %d MiB", float64(n)/time.Since(begin).Seconds(),

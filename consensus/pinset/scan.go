@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // Query selects pins that meet all conditions that are set. The zero value selects all. Pins are
@@ -54,7 +54,7 @@ func (q Query) keyPrefix() []byte {
 
 // selects reports whether a pin meets the query's conditions. The index alone cannot tell, because
 // it truncates texts and covers only one condition.
-func (q Query) selects(p api.Pin) bool {
+func (q Query) selects(p clusterapi.Pin) bool {
 	if !strings.HasPrefix(p.Name, q.NamePrefix) {
 		return false
 	}
@@ -66,7 +66,7 @@ func (q Query) selects(p api.Pin) bool {
 }
 
 // CursorAfter returns the cursor that continues a scan of q after p, one of its pins.
-func (q Query) CursorAfter(p api.Pin) string {
+func (q Query) CursorAfter(p clusterapi.Pin) string {
 	key := []byte{keyPin}
 	switch {
 	case q.MetaKey != "":
@@ -111,13 +111,14 @@ func (q Query) bounds() (*pebble.IterOptions, error) {
 // that f accepted, and is empty at the end. It stays valid when the pinset changes: pins that
 // remain are returned once. f must not close the state. Other errors match ErrInvalid, ErrClosed or
 // ErrCorrupt, or come from ctx or the disk.
-func (s *Store) Scan(ctx context.Context, q Query, f func(api.Pin) error) (next string, err error) {
+func (s *Store) Scan(ctx context.Context, q Query,
+	f func(clusterapi.Pin) error) (next string, err error) {
 	return s.scan(ctx, q, nil, f)
 }
 
 // scan is Scan with the pins as an OwnerView shows them. With a nil view they are as stored.
 func (s *Store) scan(ctx context.Context, q Query, as *OwnerView,
-	f func(api.Pin) error) (next string, err error) {
+	f func(clusterapi.Pin) error) (next string, err error) {
 	bounds, err := q.bounds()
 	if err != nil {
 		return "", fmt.Errorf("scan pins: %w", err)
@@ -190,7 +191,8 @@ func (c *cursor) close() (err error) {
 	return err
 }
 
-func (c *cursor) run(ctx context.Context, q Query, f func(api.Pin) error) (next string, err error) {
+func (c *cursor) run(ctx context.Context, q Query,
+	f func(clusterapi.Pin) error) (next string, err error) {
 	var last []byte // the key of the last pin that f accepted
 	here := func(err error) (string, error) {
 		if last == nil {
@@ -256,7 +258,7 @@ func (s *Store) interrupted(ctx context.Context) error {
 // pin reads the pin at the current key of a range. found is false if the viewer may not see the
 // pin. It is also false for a duplicate: a pin may be indexed both for itself and for the viewer's
 // claim, and the scan returns it under only one of those keys.
-func (c *cursor) pin(r *keyRange) (p api.Pin, found bool, err error) {
+func (c *cursor) pin(r *keyRange) (p clusterapi.Pin, found bool, err error) {
 	stored := r.Iterator
 	if c.pins != nil {
 		raw, err := indexedCid(r.key())

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -18,8 +18,8 @@ func scanNames(t *testing.T, m *Machine, q Query) (names []string, pages int) {
 	t.Helper()
 	for {
 		pages++
-		var last api.Pin
-		next, err := m.Scan(t.Context(), q, func(p api.Pin) error {
+		var last clusterapi.Pin
+		next, err := m.Scan(t.Context(), q, func(p clusterapi.Pin) error {
 			names, last = append(names, p.Name), p
 			return nil
 		})
@@ -114,11 +114,11 @@ func TestCursorsSurviveChanges(t *testing.T) {
 			ops = append(ops, pin(n))
 		}
 		m.Apply(command(t, 1, 1, 1, ops...))
-		seen := make(map[api.Cid]int)
+		seen := make(map[clusterapi.Cid]int)
 		q.Limit = 7
 		for index := uint64(2); ; index++ {
-			var last api.Cid
-			next, err := m.Scan(t.Context(), q, func(p api.Pin) error {
+			var last clusterapi.Cid
+			next, err := m.Scan(t.Context(), q, func(p clusterapi.Pin) error {
 				seen[p.Cid]++
 				last = p.Cid
 				return nil
@@ -164,8 +164,8 @@ func TestScanBackward(t *testing.T) {
 			}
 		}
 	}
-	var first []api.Pin
-	take := func(p api.Pin) error { first = append(first, p); return nil }
+	var first []clusterapi.Pin
+	take := func(p clusterapi.Pin) error { first = append(first, p); return nil }
 	cursor, err := m.Scan(t.Context(), Query{Limit: 3}, take)
 	if err == nil {
 		_, err = m.Scan(t.Context(), Query{Backward: true, Limit: 1, After: cursor}, take)
@@ -179,7 +179,7 @@ func TestScanStops(t *testing.T) {
 	m := scanned(t)
 	stop := errors.New("enough")
 	n := 0
-	next, err := m.Scan(t.Context(), Query{}, func(api.Pin) error {
+	next, err := m.Scan(t.Context(), Query{}, func(clusterapi.Pin) error {
 		if n++; n == 4 {
 			return stop
 		}
@@ -190,21 +190,21 @@ func TestScanStops(t *testing.T) {
 	}
 	rest := 0
 	if _, err := m.Scan(t.Context(), Query{After: next},
-		func(api.Pin) error { rest++; return nil }); err != nil || rest != 12-3 {
+		func(clusterapi.Pin) error { rest++; return nil }); err != nil || rest != 12-3 {
 		t.Errorf("the scan went on with %d pins, %v, want %d", rest, err, 12-3)
 	}
 	for what, q := range map[string]Query{
 		"nonsense": {After: "?"}, "of another query": {After: next, NamePrefix: "b"},
 		"of no query": {After: "eA"},
 	} {
-		if _, err := m.Scan(t.Context(), q, func(api.Pin) error { return nil }); !errors.Is(err,
+		if _, err := m.Scan(t.Context(), q, func(clusterapi.Pin) error { return nil }); !errors.Is(err,
 			ErrInvalid) {
 			t.Errorf("cursor %s: got error %v, want ErrInvalid", what, err)
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := m.Scan(ctx, Query{}, func(api.Pin) error { return nil }); !errors.Is(err,
+	if _, err := m.Scan(ctx, Query{}, func(clusterapi.Pin) error { return nil }); !errors.Is(err,
 		context.Canceled) {
 		t.Errorf("cancelled: %v", err)
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -94,14 +94,14 @@ func cursorBytes(t *testing.T, line string) []byte {
 	return raw
 }
 
-func describe(p api.Pin) string { return fmt.Sprintf("%s %q %v", p.Cid, p.Name, p.Metadata) }
+func describe(p clusterapi.Pin) string { return fmt.Sprintf("%s %q %v", p.Cid, p.Name, p.Metadata) }
 
 // pages returns what a query finds, page by page.
 func pages(t *testing.T, s OwnerView, q Query) (found []string) {
 	t.Helper()
 	for {
 		on := 0
-		next, err := s.Scan(context.Background(), q, func(p api.Pin) error {
+		next, err := s.Scan(context.Background(), q, func(p clusterapi.Pin) error {
 			on++
 			found = append(found, q.CursorAfter(p)+" "+describe(p))
 			return nil

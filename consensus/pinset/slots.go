@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -23,8 +23,8 @@ type version struct {
 	value    []byte // nil if the key is absent
 	revision uint64 // set only for the key of a pin or a Value
 	index    [][]byte
-	pin      *api.Pin // the decoded pin, if an operation of the batch has stored it
-	touched  bool     // an operation of the batch has changed the slot
+	pin      *clusterapi.Pin // the decoded pin, if an operation of the batch has stored it
+	touched  bool            // an operation of the batch has changed the slot
 }
 
 type undo struct {
@@ -65,7 +65,7 @@ func (a *application) commit() error {
 		return nil
 	}
 	count := a.count
-	var cids []api.Cid
+	var cids []clusterapi.Cid
 	var values []string
 	for _, s := range a.slots {
 		if !s.touched {
@@ -79,7 +79,7 @@ func (a *application) commit() error {
 			}
 		case keyMember, keyAccount, keyCharge, keyUnsettled:
 		default:
-			c, err := api.CastCid(s.key[1:])
+			c, err := clusterapi.CastCid(s.key[1:])
 			if err != nil {
 				return fmt.Errorf("%w: pin key %x: %w", ErrCorrupt, s.key, err)
 			}

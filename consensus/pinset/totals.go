@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/database"
 	"github.com/underlay/underlay/internal/syncs"
@@ -25,7 +25,7 @@ type Totals struct {
 
 // Group counts the pins with the same type, holders and number of copies.
 type Group struct {
-	Like api.Pin // a read-only pin with only the group's type, holders and copies
+	Like clusterapi.Pin // a read-only pin with only the group's type, holders and copies
 	Pins int
 }
 
@@ -33,7 +33,7 @@ type Group struct {
 // between two totals, Pins may be negative.
 type groups map[string]Group
 
-func (g groups) add(pin api.Pin, pins int) {
+func (g groups) add(pin clusterapi.Pin, pins int) {
 	holders := slices.Sorted(slices.Values(pin.Allocations))
 	key := binary.AppendUvarint(nil, uint64(pin.Type))
 	key = binary.AppendVarint(key, int64(pin.ReplicationFactorMin))
@@ -41,7 +41,7 @@ func (g groups) add(pin api.Pin, pins int) {
 	for _, id := range holders {
 		key = appendBytes(key, []byte(id))
 	}
-	like := api.Pin{Type: pin.Type, Allocations: holders}
+	like := clusterapi.Pin{Type: pin.Type, Allocations: holders}
 	like.ReplicationFactorMin = pin.ReplicationFactorMin
 	like.ReplicationFactorMax = pin.ReplicationFactorMax
 	g.addGroup(string(key), Group{like, pins})

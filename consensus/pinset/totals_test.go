@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
@@ -37,13 +37,13 @@ func randomPlacement(r *rand.Rand) Op {
 		p.ReplicationFactorMax = 3
 	}
 	if r.IntN(10) == 0 {
-		p.Type = api.MetaType
+		p.Type = clusterapi.MetaType
 	}
 	// The last one mostly fails, which undoes an atomic call.
 	return []Op{PinOp(p), PinOp(p), PinOp(p), UnpinOp(p.Cid), PinOp(p).IfRevision(0)}[r.IntN(5)]
 }
 
-func groupName(p api.Pin) string {
+func groupName(p clusterapi.Pin) string {
 	return fmt.Sprint(p.Type, p.ReplicationFactorMin, p.ReplicationFactorMax,
 		slices.Sorted(slices.Values(p.Allocations)))
 }
@@ -135,7 +135,7 @@ func TestUnhandledChanges(t *testing.T) {
 		if _, err := m.Next(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := m.Unhandled().CIDs; !slices.Equal(got, []api.Cid{pintest.Cid(n)}) {
+		if got := m.Unhandled().CIDs; !slices.Equal(got, []clusterapi.Cid{pintest.Cid(n)}) {
 			t.Errorf("after Next: %v", got)
 		}
 	}

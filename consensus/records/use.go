@@ -3,12 +3,12 @@ package records
 import (
 	"strconv"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // Use adds or removes one reference from an owner's records to content.
 type Use struct {
-	Cid     api.Cid
+	Cid     clusterapi.Cid
 	Name    string // of the pin
 	Release bool   // removes the reference
 	// Relabel adds no reference. It gives the claim this name, and charges it to the current payer.
@@ -21,7 +21,7 @@ type Use struct {
 	Supersedes bool
 	// Previous, if defined, is the preceding version of this content. The two share most of their
 	// blocks, so they stay with the same holders.
-	Previous api.Cid
+	Previous clusterapi.Cid
 	// CopiesOf, if set, names the owner of a resource's claims. If that owner has its own number of
 	// copies, a new claim gets that number too.
 	CopiesOf string
@@ -31,7 +31,7 @@ type Use struct {
 const UsesKey = "uses"
 
 // Uses returns how many references the owner of a claim has to its content.
-func Uses(claimed api.Pin) int {
+func Uses(claimed clusterapi.Pin) int {
 	if !claimed.Defined() {
 		return 0
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -88,8 +88,8 @@ func (b *snapshot) knownAccount(name string) (*account, error) {
 	switch len(found) {
 	case 0:
 		// Lists show the operator's account under OperatorName, so no new account may take that name.
-		if name == wire.OperatorName {
-			return nil, invalid("name the operator's account by its ID, %q", wire.OperatorID)
+		if name == api.OperatorName {
+			return nil, invalid("name the operator's account by its ID, %q", api.OperatorID)
 		}
 		return nil, nil
 	case 1:
@@ -105,7 +105,7 @@ func (b *snapshot) knownAccount(name string) (*account, error) {
 
 // store stores a credential and its account, with the quota from the request. It fills in the
 // credential's account and limits.
-func (e *edit) store(c *credential, w wire.GrantRequest, now time.Time) error {
+func (e *edit) store(c *credential, w api.GrantRequest, now time.Time) error {
 	if e.byKey[c.key] == nil && len(e.byKey) >= maxCredentials {
 		return refuse(http.StatusInsufficientStorage, "the limit of %d credentials is reached",
 			maxCredentials)
@@ -218,8 +218,8 @@ func (c *credential) owner() consensus.Owner {
 
 // quota returns the limits of a credential, and the usage if there are limits. It queries the
 // leader unless ctx allows stale reads.
-func (r *Registry) quota(ctx context.Context, c *credential) (wire.Quota, error) {
-	q := wire.Quota{MaxPins: c.MaxPins, MaxBytes: c.MaxBytes}
+func (r *Registry) quota(ctx context.Context, c *credential) (api.Quota, error) {
+	q := api.Quota{MaxPins: c.MaxPins, MaxBytes: c.MaxBytes}
 	owner := c.owner()
 	if !owner.Limited() {
 		return q, nil
@@ -228,7 +228,7 @@ func (r *Registry) quota(ctx context.Context, c *credential) (wire.Quota, error)
 	if err != nil {
 		return q, fmt.Errorf("look up the usage of %s: %w", owner.Name, err)
 	}
-	q.Used = &wire.Usage{Pins: used.Pins, Bytes: used.Bytes}
+	q.Used = &api.Usage{Pins: used.Pins, Bytes: used.Bytes}
 	return q, nil
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -14,7 +14,7 @@ import (
 )
 
 // grant creates a token or user with a JSON object.
-func (r *rig) grant(kind, body string) (made wire.Grant) {
+func (r *rig) grant(kind, body string) (made api.Grant) {
 	r.t.Helper()
 	if err := json.Unmarshal([]byte(r.want(201, "POST", "/access/"+kind, adminToken, body)),
 		&made); err != nil {
@@ -188,7 +188,7 @@ func TestOperatorIsNamedByID(t *testing.T) {
 		{"PUT", "accounts/the%20operator", `{"max_pins": 1}`},
 	} {
 		got := r.want(400, c.method, "/access/"+c.path, adminToken, c.body)
-		if !strings.Contains(got, wire.OperatorID) {
+		if !strings.Contains(got, api.OperatorID) {
 			t.Errorf("%s %s: got %s, want the operator's ID", c.method, c.path, got)
 		}
 	}

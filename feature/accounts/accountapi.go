@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 )
@@ -46,7 +46,7 @@ func (b *snapshot) actors(now time.Time) (map[string]*credential, map[string][]s
 
 // showAccounts describes the accounts that match, sorted by name.
 func (g *Guard) showAccounts(ctx context.Context,
-	matches func(*account) bool) (list []wire.Account, err error) {
+	matches func(*account) bool) (list []api.Account, err error) {
 	b, err := g.registry.refresh(ctx)
 	if err != nil {
 		return nil, err
@@ -57,10 +57,10 @@ func (g *Guard) showAccounts(ctx context.Context,
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, wire.Account{ID: one.id, Name: one.Name, Credentials: names[one.id],
+		list = append(list, api.Account{ID: one.id, Name: one.Name, Credentials: names[one.id],
 			Quota: quota})
 	}
-	slices.SortStableFunc(list, func(x, y wire.Account) int { return cmp.Compare(x.Name, y.Name) })
+	slices.SortStableFunc(list, func(x, y api.Account) int { return cmp.Compare(x.Name, y.Name) })
 	return list, nil
 }
 
@@ -69,7 +69,7 @@ func (g *Guard) accounts(r *http.Request) (any, error) {
 }
 
 // changeAccount changes the name or the quota of an account.
-func (g *Guard) changeAccount(r *http.Request, w wire.AccountRequest) (any, error) {
+func (g *Guard) changeAccount(r *http.Request, w api.AccountRequest) (any, error) {
 	var next account
 	err := g.registry.change(r.Context(), func(e *edit) error {
 		old, err := e.existing(r.PathValue("id"))
@@ -95,7 +95,7 @@ func (g *Guard) changeAccount(r *http.Request, w wire.AccountRequest) (any, erro
 }
 
 // changed returns a copy of an account with the name and quota from the request.
-func (b *snapshot) changed(old *account, w wire.AccountRequest) (account, error) {
+func (b *snapshot) changed(old *account, w api.AccountRequest) (account, error) {
 	next := *old
 	switch {
 	case b.accounts[old.id] == nil:
@@ -116,15 +116,15 @@ func (b *snapshot) changed(old *account, w wire.AccountRequest) (account, error)
 }
 
 // give transfers all of an account's resources to another account. Credentials do not move.
-func (g *Guard) give(r *http.Request, w wire.GiveRequest) (any, error) {
+func (g *Guard) give(r *http.Request, w api.GiveRequest) (any, error) {
 	from, to, err := g.parties(r.Context(), r.PathValue("id"), w.To)
 	if err != nil {
 		return nil, err
 	}
-	given := wire.Given{From: cmp.Or(from, consensus.ByCluster),
+	given := api.Given{From: cmp.Or(from, consensus.ByCluster),
 		To: cmp.Or(to.Name, consensus.ByCluster)}
-	consensus.Describe(r.Context(), "give all things of %s to %s", cmp.Or(from, wire.OperatorName),
-		cmp.Or(to.Name, wire.OperatorName))
+	consensus.Describe(r.Context(), "give all things of %s to %s", cmp.Or(from, api.OperatorName),
+		cmp.Or(to.Name, api.OperatorName))
 	// The transfer runs with an owner that has no limits, so the caller's own quota cannot block it.
 	ctx := consensus.WithOwner(r.Context(), consensus.Owner{Name: consensus.OwnerOf(r.Context()).Name})
 	if err := records.Commit(ctx, g.registry.values, consensus.NoOp()); err != nil {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
@@ -120,8 +120,8 @@ func refusalOf(err error) *refusal {
 }
 
 // show describes a credential, with its usage according to this peer's local state.
-func (g *Guard) show(ctx context.Context, c *credential) (shown wire.Grant, err error) {
-	shown = wire.Grant{Name: c.Name, Scopes: c.scopeNames(), Created: c.Created,
+func (g *Guard) show(ctx context.Context, c *credential) (shown api.Grant, err error) {
+	shown = api.Grant{Name: c.Name, Scopes: c.scopeNames(), Created: c.Created,
 		CreatedBy: c.CreatedBy, Expires: c.Expires, Account: c.Account}
 	if kind, id := c.kindAndID(); kind == KindToken || kind == KindS3 {
 		shown.ID, shown.Bucket = id, c.Bucket
@@ -136,7 +136,7 @@ func (g *Guard) show(ctx context.Context, c *credential) (shown wire.Grant, err 
 
 func (g *Guard) self(r *http.Request) (any, error) {
 	who := IdentityOf(r.Context())
-	s := wire.Self{Kind: who.Kind, ID: who.ID, Name: who.Name, Scopes: who.Scopes.Names()}
+	s := api.Self{Kind: who.Kind, ID: who.ID, Name: who.Name, Scopes: who.Scopes.Names()}
 	if who.credential == nil {
 		return s, nil
 	}
@@ -152,7 +152,7 @@ func (k collection) list(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	list := []wire.Grant{}
+	list := []api.Grant{}
 	for key := range b.byKey {
 		if c := b.find(key); c != nil && strings.HasPrefix(key, k.prefix) {
 			s, err := k.show(r.Context(), c)
@@ -162,7 +162,7 @@ func (k collection) list(r *http.Request) (any, error) {
 			list = append(list, s)
 		}
 	}
-	slices.SortFunc(list, func(x, y wire.Grant) int {
+	slices.SortFunc(list, func(x, y api.Grant) int {
 		return cmp.Or(x.Created.Compare(y.Created), strings.Compare(x.ID+x.Name, y.ID+y.Name))
 	})
 	return list, nil
@@ -204,7 +204,7 @@ func withBody[T any](call func(*http.Request, T) (any, error)) fault.Call {
 }
 
 // apply sets the scopes, expiry, password and S3 options that the request specifies.
-func (c *credential) apply(w wire.GrantRequest, now time.Time, p *passwords) error {
+func (c *credential) apply(w api.GrantRequest, now time.Time, p *passwords) error {
 	if w.Scopes != nil {
 		if err := c.setScopes(w.Scopes); err != nil {
 			return invalid("%s", err)
@@ -232,7 +232,7 @@ func (c *credential) apply(w wire.GrantRequest, now time.Time, p *passwords) err
 	return c.applyS3Terms(w)
 }
 
-func (c *credential) applyEnd(w wire.GrantRequest, now time.Time) error {
+func (c *credential) applyEnd(w api.GrantRequest, now time.Time) error {
 	switch {
 	case w.Expires != nil && w.ExpireIn != nil:
 		return invalid("expires and expire_in exclude each other")

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -101,7 +101,7 @@ func TestCredentialsAreListed(t *testing.T) {
 	second, _ := rigs[1].token(admin, `"read"`)
 	rigs[1].want(http.StatusOK, "POST", "/token", "alice:correct horse", "")
 	for _, r := range rigs {
-		var tokens, users []wire.Grant
+		var tokens, users []api.Grant
 		list := r.want(http.StatusOK, "GET", "/access/tokens", admin, "")
 		if err := json.Unmarshal([]byte(list), &tokens); err != nil {
 			t.Fatal(err)
@@ -195,7 +195,7 @@ func TestIssuedTokensAreBounded(t *testing.T) {
 	}
 	r.ahead.Store(int64(issuedLifetime + expiredRetention + time.Minute))
 	r.want(http.StatusOK, "POST", "/token", parent, "")
-	var left []wire.Grant
+	var left []api.Grant
 	if err := json.Unmarshal([]byte(r.want(http.StatusOK, "GET", "/access/tokens", adminToken, "")),
 		&left); err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 )
@@ -18,13 +18,13 @@ import (
 // directory lists the IDs and names of the accounts, sorted by name. A tenant sees only itself.
 func (g *Guard) directory(r *http.Request) (any, error) {
 	who := consensus.OwnerOf(r.Context())
-	list := []wire.AccountName{}
+	list := []api.AccountName{}
 	for _, a := range g.registry.cached().accountsWhere(func(a *account) bool {
 		return !who.Apart || a.id == cmp.Or(who.Name, consensus.ByCluster)
 	}) {
-		list = append(list, wire.AccountName{ID: a.id, Name: a.Name})
+		list = append(list, api.AccountName{ID: a.id, Name: a.Name})
 	}
-	slices.SortStableFunc(list, func(x, y wire.AccountName) int {
+	slices.SortStableFunc(list, func(x, y api.AccountName) int {
 		return cmp.Compare(strings.ToLower(x.Name), strings.ToLower(y.Name))
 	})
 	return list, nil

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -15,9 +15,9 @@ func TestDirectoryNamesAPerson(t *testing.T) {
 	p.Claims = map[string]any{"sub": "4f2a", "groups": "staff", "email": "anna@example.org"}
 	r.useProvider(p, "groups", map[string]access.Scopes{"staff": access.Read})
 	session, _ := r.logIn()
-	var all []wire.AccountName
+	var all []api.AccountName
 	r.decode(r.browse("GET", "/access/directory", session).Body.String(), &all)
-	if !slices.Contains(all, wire.AccountName{ID: "oidc 4f2a", Name: "anna@example.org"}) {
+	if !slices.Contains(all, api.AccountName{ID: "oidc 4f2a", Name: "anna@example.org"}) {
 		t.Errorf("the directory is %+v", all)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -27,7 +27,7 @@ const (
 	sweptAtOnce = 100
 )
 
-func (g *Guard) makeToken(r *http.Request, w wire.GrantRequest) (any, error) {
+func (g *Guard) makeToken(r *http.Request, w api.GrantRequest) (any, error) {
 	if err := checkName(w.Name, tokenNames); err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func (g *Guard) makeToken(r *http.Request, w wire.GrantRequest) (any, error) {
 	return s, err
 }
 
-func (g *Guard) makeUser(r *http.Request, w wire.GrantRequest) (any, error) {
+func (g *Guard) makeUser(r *http.Request, w api.GrantRequest) (any, error) {
 	if err := checkName(w.Name, "._-@"); err != nil {
 		return nil, err
 	}
@@ -65,9 +65,9 @@ func (g *Guard) mintToken(r *http.Request, name string) (c *credential, secret s
 }
 
 // add completes a new credential from a request, commits it, and describes it.
-func (g *Guard) add(ctx context.Context, c *credential, w wire.GrantRequest) (wire.Grant, error) {
+func (g *Guard) add(ctx context.Context, c *credential, w api.GrantRequest) (api.Grant, error) {
 	if err := c.apply(w, g.now(), g.passwords); err != nil {
-		return wire.Grant{}, err
+		return api.Grant{}, err
 	}
 	consensus.Describe(ctx, "create %s %q: %s%s", c, c.Name, strings.Join(c.scopeNames(), " and "),
 		c.s3Terms)
@@ -85,7 +85,7 @@ func (g *Guard) add(ctx context.Context, c *credential, w wire.GrantRequest) (wi
 		return e.store(c, w, g.now())
 	})
 	if err != nil {
-		return wire.Grant{}, err
+		return api.Grant{}, err
 	}
 	return g.show(ctx, c)
 }
@@ -136,7 +136,7 @@ func (g *Guard) derive(r *http.Request, parent *credential,
 }
 
 // change updates a credential with the fields that a request sets. Some fields are immutable.
-func (k collection) change(r *http.Request, w wire.GrantRequest) (any, error) {
+func (k collection) change(r *http.Request, w api.GrantRequest) (any, error) {
 	id := r.PathValue("id")
 	switch {
 	case k.prefix == userKeys && w.Name != "" && w.Name != id:
@@ -156,7 +156,7 @@ func (k collection) change(r *http.Request, w wire.GrantRequest) (any, error) {
 }
 
 func (g *Guard) update(r *http.Request, key string,
-	w wire.GrantRequest) (changed *credential, err error) {
+	w api.GrantRequest) (changed *credential, err error) {
 	err = g.registry.change(r.Context(), func(e *edit) error {
 		old := e.byKey[key]
 		switch {
@@ -255,7 +255,7 @@ func (g *Guard) checkLastAdmin(b *snapshot, c *credential, r *http.Request) erro
 	}
 	f := refuse(http.StatusConflict, "%s is the last credential with the scope admin; %s%s", c,
 		advice, ForceAdvice)
-	f.code = wire.CodeNeedsForce
+	f.code = api.CodeNeedsForce
 	return f
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -79,7 +79,7 @@ func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error
 		}
 		c.Name, c.Scopes, c.Expires = who.name, who.scopes, now.Add(sessionFor)
 		c.issuer = who.issuer
-		return e.store(c, wire.GrantRequest{}, now)
+		return e.store(c, api.GrantRequest{}, now)
 	})
 	return c, err
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/access"
@@ -27,13 +27,13 @@ func (r *rig) useProvider(p *oidctest.Provider, groupsClaim string,
 }
 
 // logIn signs in the person whom the provider describes.
-func (r *rig) logIn() (*http.Cookie, wire.Self) {
+func (r *rig) logIn() (*http.Cookie, api.Self) {
 	r.t.Helper()
 	_, session, err := r.guard.FinishLogin(r.beginLogin())
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	var self wire.Self
+	var self api.Self
 	r.decode(r.browse("GET", "/access/self", session).Body.String(), &self)
 	return session, self
 }

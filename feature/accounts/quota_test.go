@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
@@ -74,7 +74,7 @@ func TestUsageIsShown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pin := pinset.PinOp(api.PinCid(api.NewCid(c))).WithCharge(pinset.Charge{Account: "token " + id,
+	pin := pinset.PinOp(clusterapi.PinCid(clusterapi.NewCid(c))).WithCharge(pinset.Charge{Account: "token " + id,
 		MaxPins: 3, Bytes: 12, Known: true})
 	if done, err := r[0].values.Commit(consensus.AsOperator(t.Context()),
 		consensus.CommitOptions{Atomic: true},

@@ -11,7 +11,7 @@ import (
 
 	cmds "github.com/ipfs/go-ipfs-cmds"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
@@ -20,7 +20,7 @@ import (
 // refusal is an error with a status.
 type refusal struct {
 	status  int
-	code    wire.ErrorCode // the API's error code; empty: derived from the status
+	code    api.ErrorCode // the API's error code; empty: derived from the status
 	text    string
 	wait    time.Duration // the value of the header Retry-After
 	kubo    bool          // the refusal is sent as plain text, as kubo does
@@ -33,7 +33,7 @@ func (f *refusal) Error() string { return f.text }
 func (f *refusal) HTTPStatus() int { return f.status }
 
 // ErrorCode is the specific code of the response, if it has one.
-func (f *refusal) ErrorCode() wire.ErrorCode { return f.code }
+func (f *refusal) ErrorCode() api.ErrorCode { return f.code }
 
 func refuse(status int, format string, args ...any) *refusal {
 	return &refusal{status: status, text: fmt.Sprintf(format, args...)}
@@ -51,7 +51,7 @@ func unavailable(err error) *refusal {
 	f := refuse(http.StatusServiceUnavailable, "this peer cannot check the credential now: %s", err)
 	f.wait = unavailableWait
 	if errors.Is(err, consensus.ErrNoLeader) {
-		f.code = wire.CodeCredentialUnchecked
+		f.code = api.CodeCredentialUnchecked
 	}
 	return f
 }

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/proxy/access"
@@ -60,7 +60,7 @@ func (g *Guard) S3Key(ctx context.Context, id string) (S3Key, error) {
 		Kind: c.Kind, ObjectsOnly: c.ObjectsOnly, NoDelete: c.NoDelete}, err
 }
 
-func (g *Guard) makeS3Key(r *http.Request, w wire.S3KeyRequest) (any, error) {
+func (g *Guard) makeS3Key(r *http.Request, w api.S3KeyRequest) (any, error) {
 	if w.ID == "" && w.Secret == "" {
 		w.ID, w.Secret = "UL"+rand.Text()[:18], (rand.Text() + rand.Text())[:40]
 		w.For = cmp.Or(w.For, IdentityOf(r.Context()).Owner().Name, consensus.ByCluster)
@@ -72,11 +72,11 @@ func (g *Guard) makeS3Key(r *http.Request, w wire.S3KeyRequest) (any, error) {
 	c.Scopes, c.Bucket = access.Add|access.Pin, w.Bucket
 	c.Sealed = s3.Sealer.Seal(c.key, []byte(w.Secret))
 	shown, err := g.add(r.Context(), c, w.GrantRequest)
-	return wire.S3Key{Grant: shown, Secret: w.Secret, Endpoint: s3.Endpoint, Region: s3.Region,
+	return api.S3Key{Grant: shown, Secret: w.Secret, Endpoint: s3.Endpoint, Region: s3.Region,
 		DefaultKind: s3.DefaultKind}, err
 }
 
-func checkS3Key(w wire.S3KeyRequest) error {
+func checkS3Key(w api.S3KeyRequest) error {
 	switch {
 	case !isName(w.ID, "._-") || w.ID == consensus.ByCluster ||
 		strings.HasPrefix(w.ID, "ASIA"):

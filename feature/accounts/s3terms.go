@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -23,7 +23,7 @@ type s3Terms struct {
 
 // version returns the record version in which an S3 key with these options is stored.
 func (t s3Terms) version() int {
-	if t.Kind == wire.Private || t.ObjectsOnly {
+	if t.Kind == api.Private || t.ObjectsOnly {
 		return strictVersion
 	}
 	return version
@@ -59,12 +59,12 @@ func (c *credential) createsBuckets() bool {
 	return c.Scopes.Allows(access.Add|access.Pin) && !c.ObjectsOnly
 }
 
-func hasS3Terms(w wire.GrantRequest) bool {
+func hasS3Terms(w api.GrantRequest) bool {
 	return w.Kind != "" || w.ObjectsOnly != nil || w.NoDelete != nil
 }
 
 // applyS3Terms copies the terms that a request sets. The scopes must be set first.
-func (c *credential) applyS3Terms(w wire.GrantRequest) error {
+func (c *credential) applyS3Terms(w api.GrantRequest) error {
 	if !hasS3Terms(w) {
 		return nil
 	}
@@ -83,8 +83,8 @@ func (c *credential) applyS3Terms(w wire.GrantRequest) error {
 		return invalid("kind, objects_only, no_delete: only an S3 key has them")
 	case c.NoDelete && !c.ObjectsOnly:
 		return invalid("objects_only: a key that may not delete needs it; turn no_delete off too")
-	case w.Kind != "" && w.Kind != wire.Private && w.Kind != wire.OnIPFS:
-		return invalid("kind: must be %s or %s", wire.Private, wire.OnIPFS)
+	case w.Kind != "" && w.Kind != api.Private && w.Kind != api.OnIPFS:
+		return invalid("kind: must be %s or %s", api.Private, api.OnIPFS)
 	case w.Kind != "" && !c.createsBuckets():
 		return invalid("kind: it is for new buckets, and this key cannot create any; leave it out")
 	}

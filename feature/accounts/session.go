@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/peerstate"
@@ -107,7 +107,7 @@ func (g *Guard) ChangePassword(r *http.Request, old, password string) (*http.Coo
 	if password == "" {
 		return nil, invalid("password: must not be empty")
 	}
-	changed, err := g.update(r, userKeys+who.Name, wire.GrantRequest{Password: password})
+	changed, err := g.update(r, userKeys+who.Name, api.GrantRequest{Password: password})
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
@@ -127,7 +127,7 @@ func (g *Guard) tenants(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return wire.Tenants{On: g.registry.tenants(),
+	return api.Tenants{On: g.registry.tenants(),
 		Peers: g.registry.peerNames(r.Context(), b.tenancy.Peers)}, nil
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/backups/vault"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -47,7 +47,7 @@ func (l *ledger) knows(place string, s vault.Snapshot) bool {
 // mayHaveMade reports whether a job is a backup that was running when a snapshot was taken. The job
 // may be nil.
 func (j *job) mayHaveMade(s vault.Snapshot) bool {
-	return j != nil && j.Kind == wire.JobBackup && s.Taken.After(j.Started) &&
+	return j != nil && j.Kind == api.JobBackup && s.Taken.After(j.Started) &&
 		s.Taken.Before(j.Updated)
 }
 
@@ -58,7 +58,7 @@ func (l *ledger) checkOwn(place string, all []vault.Snapshot) error {
 		if l.knows(place, s) {
 			return nil
 		}
-		if s.Error == "" && s.Authentication != wire.Forged {
+		if s.Error == "" && s.Authentication != api.Forged {
 			break
 		}
 	}
@@ -85,7 +85,7 @@ func (l *ledger) proven() vault.Proven {
 	for _, rank := range l.Heads {
 		p.To = max(p.To, rank)
 	}
-	if s := l.Latest; s != nil && (s.Authentication == wire.Authentic || s.Suspect()) {
+	if s := l.Latest; s != nil && (s.Authentication == api.Authentic || s.Suspect()) {
 		p.ID = s.ID
 	}
 	return p

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -16,7 +16,7 @@ import (
 func (b *Backups) StartBackup(ctx context.Context) error {
 	r, err := b.read(ctx)
 	if err == nil {
-		err = b.start(ctx, r.ledger, newJob(ctx, wire.BackupRequest{Kind: wire.JobBackup}), nil)
+		err = b.start(ctx, r.ledger, newJob(ctx, api.BackupRequest{Kind: api.JobBackup}), nil)
 	}
 	if errors.Is(err, errBusy) {
 		err = fault.Errorf(http.StatusConflict,

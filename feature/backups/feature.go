@@ -40,7 +40,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/jobs"
 	"github.com/underlay/underlay/consensus/records"
@@ -80,7 +80,7 @@ type Buckets interface {
 // Settings are this peer's settings for backups.
 type Settings struct {
 	To string // the destination; empty: none
-	S3 wire.S3Access
+	S3 api.S3Access
 	// Every is the interval of scheduled backups. CheckEvery is the interval at which each pack is
 	// verified. Zero disables either.
 	Every, CheckEvery time.Duration

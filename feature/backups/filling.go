@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
@@ -239,7 +239,7 @@ func (b *Backups) unfinished(ctx context.Context) (cids []cid.Cid, known bool, e
 	if v.Scanning || v.Queued+v.Pinning+v.Failed < manyUnfinished {
 		return nil, false, nil
 	}
-	all, scanning := self.UnfinishedPins(api.TrackerStatusUndefined, api.CidUndef, false,
+	all, scanning := self.UnfinishedPins(clusterapi.TrackerStatusUndefined, clusterapi.CidUndef, false,
 		2*(v.Queued+v.Pinning+v.Failed))
 	for _, c := range all {
 		cids = append(cids, c.Cid)

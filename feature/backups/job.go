@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/vault"
 	"github.com/underlay/underlay/feature/moves/folder"
@@ -88,8 +88,8 @@ type restored struct {
 }
 
 // newJob returns the job for a request of the caller in ctx.
-func newJob(ctx context.Context, r wire.BackupRequest) *job {
-	j := &job{ID: strings.ToLower(rand.Text()[:12]), State: wire.JobRunning,
+func newJob(ctx context.Context, r api.BackupRequest) *job {
+	j := &job{ID: strings.ToLower(rand.Text()[:12]), State: api.JobRunning,
 		Starter: consensus.OwnerOf(ctx).Name,
 		request: request{Kind: r.Kind, Where: locationOf(ctx, r.BackupPlace), TakeOver: r.TakeOver,
 			DryRun: r.DryRun, Wanted: r.Snapshot, Force: r.Force, PinsOnly: r.PinsOnly,
@@ -100,7 +100,7 @@ func newJob(ctx context.Context, r wire.BackupRequest) *job {
 	return j
 }
 
-func (j *job) ended() bool { return j.State != wire.JobRunning }
+func (j *job) ended() bool { return j.State != api.JobRunning }
 
 // warn adds a line to the job's warning, unless the warning already contains it.
 func (j *job) warn(line string) {
@@ -116,18 +116,18 @@ func (j *job) finish(state string, now time.Time) {
 }
 
 // shown returns the job as the API describes it.
-func (j *job) shown() wire.BackupJob {
-	shown := wire.BackupJob{ID: j.ID, Kind: j.Kind, Scheduled: j.Scheduled, Place: j.Place,
+func (j *job) shown() api.BackupJob {
+	shown := api.BackupJob{ID: j.ID, Kind: j.Kind, Scheduled: j.Scheduled, Place: j.Place,
 		Peer: j.Peer, PeerName: j.PeerName, State: j.State, Started: j.Started, Updated: j.Updated,
 		Step: j.Step, Read: j.Read, Written: j.Written, Error: j.Error, Status: j.Status,
-		Snapshot: shownSnapshot(j.Snapshot), Pruned: (*wire.Pruned)(j.Pruned),
-		Check: (*wire.BackupCheck)(j.Check), ProblemCount: j.ProblemCount, Warning: j.Warning}
+		Snapshot: shownSnapshot(j.Snapshot), Pruned: (*api.Pruned)(j.Pruned),
+		Check: (*api.BackupCheck)(j.Check), ProblemCount: j.ProblemCount, Warning: j.Warning}
 	if r := j.Restored; r != nil {
-		shown.Restored = &wire.Restored{Values: r.Values, Pins: r.Pins, Removed: r.Removed,
+		shown.Restored = &api.Restored{Values: r.Values, Pins: r.Pins, Removed: r.Removed,
 			Warning: r.Warning}
 	}
 	for _, p := range j.Problems {
-		shown.Problems = append(shown.Problems, wire.BackupProblem(p))
+		shown.Problems = append(shown.Problems, api.BackupProblem(p))
 	}
 	return shown
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/backups/vault"
 	"github.com/underlay/underlay/feature/moves/folder"
 )
@@ -21,9 +21,9 @@ func chain(words string) (all []vault.Snapshot) {
 		case "u":
 			s.Cluster, s.Error = "", "damaged"
 		case "f":
-			s.Authentication = wire.Forged
+			s.Authentication = api.Forged
 		case "s":
-			s.Authentication = wire.Stripped
+			s.Authentication = api.Stripped
 		case "i":
 			s.Lacking = 1
 		}
@@ -48,7 +48,7 @@ func TestAWriterContinuesOnlyItsOwnChain(t *testing.T) {
 	elsewhere.announce("/other", "5")
 	elsewhere.Latest, of04.Heads = &vault.Summary{ID: "5"}, nil
 	interrupted := of04
-	interrupted.Job = &job{request: request{Kind: wire.JobBackup}, Updated: time.Now()}
+	interrupted.Job = &job{request: request{Kind: api.JobBackup}, Updated: time.Now()}
 	for name, row := range map[string]struct {
 		l         ledger
 		snapshots string
@@ -125,7 +125,7 @@ func TestWhichRequestsResumeARestore(t *testing.T) {
 		"another place":                  {func(_ *stored, j *job) { j.Where.From = "s3://b" }, false},
 		"one bucket":                     {func(_ *stored, j *job) { j.Only.Bucket = "photos" }, false},
 		"with force":                     {func(_ *stored, j *job) { j.Force = true }, false},
-		"a check":                        {func(_ *stored, j *job) { j.Kind = wire.JobCheck }, false},
+		"a check":                        {func(_ *stored, j *job) { j.Kind = api.JobCheck }, false},
 		"half a state":                   {func(r *stored, _ *job) { r.Job.Restored = nil }, false},
 		"nothing wrong":                  {func(_ *stored, j *job) { j.Where = at("old") }, false},
 		"the same key after an error": {func(r *stored, j *job) {
@@ -133,13 +133,13 @@ func TestWhichRequestsResumeARestore(t *testing.T) {
 		}, true},
 		"after later jobs": {func(r *stored, _ *job) {
 			for range 3 {
-				r.push(&job{State: wire.JobDone})
+				r.push(&job{State: api.JobDone})
 			}
 		}, true},
 	} {
-		asked := request{Kind: wire.JobRestore, Where: at("new")}
+		asked := request{Kind: api.JobRestore, Where: at("new")}
 		r := stored{sources: []source{{ID: "first", Where: at("old"), Snapshot: "20261230"}}}
-		r.Job = &job{ID: "first", request: asked, State: wire.JobDone, Began: true,
+		r.Job = &job{ID: "first", request: asked, State: api.JobDone, Began: true,
 			Restored: &restored{}}
 		again := &job{request: asked}
 		if row.edit(&r, again); (r.resumedBy(again) != nil) != row.resumes {
@@ -152,7 +152,7 @@ func TestFailedBackupsAreRepeatedLessAndLessOften(t *testing.T) {
 	r, began := stored{}, time.Now()
 	var pauses []time.Duration
 	for now := began; now.Sub(began) < time.Hour; now = r.NotBefore {
-		r.Job = &job{request: request{Kind: wire.JobBackup}}
+		r.Job = &job{request: request{Kind: api.JobBackup}}
 		r.end(errors.New("full"), now)
 		pauses = append(pauses, r.NotBefore.Sub(now))
 	}
@@ -165,16 +165,16 @@ func TestFailedBackupsAreRepeatedLessAndLessOften(t *testing.T) {
 }
 
 func TestRequestsThatWouldBeIgnoredAreRefused(t *testing.T) {
-	place := func(from string) wire.BackupPlace { return wire.BackupPlace{From: from} }
-	for r, valid := range map[wire.BackupRequest]bool{
-		{Kind: wire.JobRestore, Unverified: true, BackupPlace: place("/to")}: true,
-		{Kind: wire.JobBackup, TakeOver: true}:                               true,
-		{Kind: "copy"}:                                                       false,
-		{Kind: wire.JobCheck, Unverified: true}:                              false,
-		{Kind: wire.JobBackup, BackupPlace: place("/to")}:                    false,
-		{Kind: wire.JobRestore, TakeOver: true}:                              false,
-		{Kind: wire.JobCheck, BackupPlace: place("relative")}:                false,
-		{Kind: wire.JobCheck, BackupPlace: place("s3://key:secret@to/")}:     false,
+	place := func(from string) api.BackupPlace { return api.BackupPlace{From: from} }
+	for r, valid := range map[api.BackupRequest]bool{
+		{Kind: api.JobRestore, Unverified: true, BackupPlace: place("/to")}: true,
+		{Kind: api.JobBackup, TakeOver: true}:                               true,
+		{Kind: "copy"}:                                                      false,
+		{Kind: api.JobCheck, Unverified: true}:                              false,
+		{Kind: api.JobBackup, BackupPlace: place("/to")}:                    false,
+		{Kind: api.JobRestore, TakeOver: true}:                              false,
+		{Kind: api.JobCheck, BackupPlace: place("relative")}:                false,
+		{Kind: api.JobCheck, BackupPlace: place("s3://key:secret@to/")}:     false,
 	} {
 		if err := checkRequest(r); (err == nil) != valid {
 			t.Errorf("%+v: got %v", r, err)

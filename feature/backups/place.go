@@ -12,7 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/vault"
 	"github.com/underlay/underlay/feature/moves/folder"
@@ -35,7 +35,7 @@ type location struct {
 	Anywhere bool          `json:"anywhere,omitempty"` // the caller may reach any address
 }
 
-func locationOf(ctx context.Context, p wire.BackupPlace) location {
+func locationOf(ctx context.Context, p api.BackupPlace) location {
 	return location{p.From, folder.Access(p.S3), access.DialsAnywhere(ctx)}
 }
 
@@ -48,7 +48,7 @@ func (b *Backups) isSetting(at location) bool {
 // waiting is called when the destination asks to slow down.
 func (b *Backups) open(ctx context.Context, at location,
 	waiting func(error)) (_ folder.Folder, place string, _ error) {
-	o := folder.Options{S3: wire.S3Access(at.S3), Client: b.web, Data: b.peer.Options().Dir,
+	o := folder.Options{S3: api.S3Access(at.S3), Client: b.web, Data: b.peer.Options().Dir,
 		Waiting: waiting}
 	s := b.o.Settings()
 	place = cmp.Or(at.From, s.To)
@@ -103,13 +103,13 @@ func (b *Backups) reach(ctx context.Context, q snapshotQuery) (folder.Folder, si
 
 // snapshots lists the snapshots at a place. If the place is the cluster's own destination, it also
 // updates the ledger.
-func (b *Backups) snapshots(ctx context.Context, at location) (wire.Snapshots, error) {
+func (b *Backups) snapshots(ctx context.Context, at location) (api.Snapshots, error) {
 	able, silent, err := b.witnesses(ctx, snapshotQuery{Where: at})
 	if err != nil {
-		return wire.Snapshots{}, err
+		return api.Snapshots{}, err
 	}
 	w := able[0]
-	found := wire.Snapshots{Place: w.Value.Place, All: []wire.Snapshot{}}
+	found := api.Snapshots{Place: w.Value.Place, All: []api.Snapshot{}}
 	if w.Value.OwnDisk {
 		found.OwnDisk = w.Label()
 	}
@@ -132,7 +132,7 @@ func (b *Backups) snapshots(ctx context.Context, at location) (wire.Snapshots, e
 		return found, missingError(found.Place)
 	}
 	for _, s := range all {
-		found.All = append(found.All, wire.Snapshot(s.Summary))
+		found.All = append(found.All, api.Snapshot(s.Summary))
 	}
 	return found, nil
 }

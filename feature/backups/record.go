@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -193,12 +193,12 @@ func (b *Backups) sourcesOp(r records.Record[sourceList], edited []source) pinse
 
 // Status describes the backups, including all acknowledged changes unless ctx allows stale reads.
 // It does not read the destination.
-func (b *Backups) Status(ctx context.Context) (wire.Backups, error) {
+func (b *Backups) Status(ctx context.Context) (api.Backups, error) {
 	r, err := b.read(ctx)
 	settings := b.o.Settings()
-	status := wire.Backups{To: settings.To, Every: settings.Every.Seconds(),
+	status := api.Backups{To: settings.To, Every: settings.Every.Seconds(),
 		Latest: shownSnapshot(r.Latest), Place: r.Place, OwnDisk: r.OwnDisk, Failure: r.Failure,
-		FailingSince: r.FailingSince, Check: (*wire.BackupCheck)(r.Check),
+		FailingSince: r.FailingSince, Check: (*api.BackupCheck)(r.Check),
 		OldSecret: b.hasRotated(r.ledger)}
 	if s := shownSnapshot(r.Complete); s != nil && s.Complete {
 		status.Complete, status.OldSecret = s, status.OldSecret || b.isOld(s.SecretMark)
@@ -214,11 +214,11 @@ func (b *Backups) Status(ctx context.Context) (wire.Backups, error) {
 
 // shownSnapshot converts a stored summary for the API. It recomputes whether the snapshot is
 // complete, because release 0.4 judges that less strictly.
-func shownSnapshot(s *vault.Summary) *wire.Snapshot {
+func shownSnapshot(s *vault.Summary) *api.Snapshot {
 	if s == nil {
 		return nil
 	}
-	return new(wire.Snapshot(s.Judged()))
+	return new(api.Snapshot(s.Judged()))
 }
 
 // hasRotated reports whether the secret has changed since the last backup.
@@ -233,7 +233,7 @@ func (b *Backups) isOld(mark string) bool {
 	return cmp.Or(mark, link.Mark(secrets.First())) != secrets.Mark()
 }
 
-func (s source) shown() wire.Filling {
-	return wire.Filling{Snapshot: s.Snapshot, Place: s.Place, Since: s.Since, Waiting: s.Waiting,
+func (s source) shown() api.Filling {
+	return api.Filling{Snapshot: s.Snapshot, Place: s.Place, Since: s.Since, Waiting: s.Waiting,
 		Error: s.Error, Lost: s.Lost}
 }

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/rest"
@@ -39,7 +39,7 @@ func (b *Backups) serveStatus(r *http.Request) (any, error) { return b.Status(r.
 func (b *Backups) serveStop(r *http.Request) error { return b.stop(r.Context()) }
 
 func (b *Backups) serveSnapshots(r *http.Request) (any, error) {
-	var at wire.BackupPlace
+	var at api.BackupPlace
 	if err := fault.ReadJSON(r, maxRequest, &at); err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func (b *Backups) serveSnapshots(r *http.Request) (any, error) {
 // serveJob starts a job, and streams its progress. Polling would not work, because a restore may
 // bring back credentials that lock the client out. The job continues if the client disconnects.
 func (b *Backups) serveJob(w http.ResponseWriter, r *http.Request) error {
-	var body wire.BackupRequest
+	var body api.BackupRequest
 	if err := fault.ReadJSON(r, maxRequest, &body); err != nil {
 		return err
 	}
@@ -60,8 +60,8 @@ func (b *Backups) serveJob(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	j := newJob(r.Context(), body)
-	produce := func(ctx context.Context, emit func(wire.BackupJob) error) error {
-		if body.Kind == wire.JobRestore && body.DryRun {
+	produce := func(ctx context.Context, emit func(api.BackupJob) error) error {
+		if body.Kind == api.JobRestore && body.DryRun {
 			planned, err := b.plan(ctx, j)
 			if err != nil {
 				return err

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/vault"
 	"github.com/underlay/underlay/internal/human"
@@ -84,7 +84,7 @@ func choose(ctx context.Context, v *vault.Vault, j *job) (all []vault.Snapshot, 
 	case s.Suspect():
 		return nil, 0, fault.Errorf(http.StatusConflict, "snapshot %s: %s; choose another with "+
 			"--snapshot, or trust it with --unverified", s.ID, human.Authentication(s.Authentication))
-	case s.Authentication == wire.OtherSecret && !j.PinsOnly && j.Only.Pin == "":
+	case s.Authentication == api.OtherSecret && !j.PinsOnly && j.Only.Pin == "":
 		return nil, 0, fault.Errorf(http.StatusConflict, "snapshot %s: %s; start the cluster with "+
 			"that secret, choose another with --snapshot, or use --pins-only", s.ID,
 			human.Authentication(s.Authentication))
@@ -130,55 +130,55 @@ func (r *run) begin(ctx context.Context, snapshot vault.Snapshot) error {
 }
 
 func (b *Backups) restoreRequest(r request) peer.RestoreRequest {
-	return peer.RestoreRequest{Force: r.Force, PinsOnly: r.PinsOnly, Only: wire.RestorePart(r.Only),
+	return peer.RestoreRequest{Force: r.Force, PinsOnly: r.PinsOnly, Only: api.RestorePart(r.Only),
 		DryRun: r.DryRun, Accounts: b.o.Accounts}
 }
 
 // restoreState downloads the state in the snapshot from[0], checks it, and restores it. The rest of
 // the slice are all later snapshots. Warnings are emitted before the first change.
 func (b *Backups) restoreState(ctx context.Context, v *vault.Vault, from []vault.Snapshot,
-	how peer.RestoreRequest, warn func(string)) (wire.Restored, error) {
+	how peer.RestoreRequest, warn func(string)) (api.Restored, error) {
 	snapshot := from[0]
 	state, err := v.State(ctx, snapshot, !how.DryRun)
 	if err != nil {
-		return wire.Restored{}, fmt.Errorf("snapshot %s is unusable: %w; \"underlay backup ls\" lists "+
+		return api.Restored{}, fmt.Errorf("snapshot %s is unusable: %w; \"underlay backup ls\" lists "+
 			"others for --snapshot", snapshot.ID, err)
 	}
 	defer state.Close()
 	how.Open = state.Open
 	if how.Summary, err = backup.Read(state.Open(), backup.Visitor{}); err != nil {
-		return wire.Restored{}, fmt.Errorf("read the state of snapshot %s: %w", snapshot.ID, err)
+		return api.Restored{}, fmt.Errorf("read the state of snapshot %s: %w", snapshot.ID, err)
 	}
 	if err := b.warnOf(ctx, from, how, warn); err != nil {
-		return wire.Restored{}, err
+		return api.Restored{}, err
 	}
 	return b.peer.Restore(ctx, how)
 }
 
 // plan is the dry run of a restore. It changes nothing, so it is no job of the cluster.
-func (b *Backups) plan(ctx context.Context, j *job) (wire.BackupJob, error) {
+func (b *Backups) plan(ctx context.Context, j *job) (api.BackupJob, error) {
 	now, err := b.read(ctx)
 	if err != nil {
-		return wire.BackupJob{}, err
+		return api.BackupJob{}, err
 	}
 	// A request that resumes an earlier restore changes no state, so its plan is empty.
 	if earlier := now.resumedBy(j); earlier != nil {
 		planned := earlier.shown()
-		planned.State, planned.Error, planned.Warning = wire.JobDone, "", ""
-		planned.Restored = &wire.Restored{Plan: new(wire.RestorePlan)}
+		planned.State, planned.Error, planned.Warning = api.JobDone, "", ""
+		planned.Restored = &api.Restored{Plan: new(api.RestorePlan)}
 		return planned, nil
 	}
 	f, seen, err := b.reach(ctx, snapshotQuery{j.Where, j.Wanted})
 	if err != nil {
-		return wire.BackupJob{}, err
+		return api.BackupJob{}, err
 	}
 	v := b.vaultOf(f, seen.Place, "", now.ledger)
 	all, chosen, err := choose(ctx, v, j)
 	if err != nil {
-		return wire.BackupJob{}, explain(seen.Place, err)
+		return api.BackupJob{}, explain(seen.Place, err)
 	}
 	done, err := b.restoreState(ctx, v, all[chosen:], b.restoreRequest(j.request), j.warn)
-	j.State, j.Place, j.Snapshot = wire.JobDone, seen.Place, &all[chosen].Summary
+	j.State, j.Place, j.Snapshot = api.JobDone, seen.Place, &all[chosen].Summary
 	j.Peer, j.PeerName = b.peer.ID().String(), b.peer.Options().Name
 	j.Started, j.Updated = b.peer.Now().UTC(), b.peer.Now().UTC()
 	planned := j.shown()

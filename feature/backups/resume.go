@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 )
 
@@ -12,7 +12,7 @@ import (
 // have committed its state. In addition, it must have failed to read its content, or j must have a
 // different access key.
 func (r *stored) resumedBy(j *job) *job {
-	if j.Kind != wire.JobRestore || j.Force {
+	if j.Kind != api.JobRestore || j.Force {
 		return nil
 	}
 	for _, s := range r.sources {
@@ -22,7 +22,7 @@ func (r *stored) resumedBy(j *job) *job {
 		}
 		same := samePlace(s.Where.From, j.Where.From) && strings.HasPrefix(s.Snapshot, j.Wanted) &&
 			(j.Wanted != "" || !earlier.Older) && earlier.PinsOnly == j.PinsOnly && earlier.Only == j.Only
-		if same && (s.Where.S3 != j.Where.S3 || s.Error != "" || earlier.State == wire.JobFailed) {
+		if same && (s.Where.S3 != j.Where.S3 || s.Error != "" || earlier.State == api.JobFailed) {
 			return earlier
 		}
 	}
@@ -43,7 +43,7 @@ func (b *Backups) resume(ctx context.Context, earlier *job, at location) error {
 	return b.change(ctx, func(r *stored) error {
 		r.renewKey(earlier.Place, at)
 		if j := r.jobByID(earlier.ID); j != nil {
-			j.State, j.Error, j.Status = wire.JobDone, "", 0
+			j.State, j.Error, j.Status = api.JobDone, "", 0
 		}
 		return nil
 	})

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/jobs"
 	"github.com/underlay/underlay/feature/backups/vault"
@@ -88,13 +88,13 @@ func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
 		}
 	}()
 	switch r.job.Kind {
-	case wire.JobBackup:
+	case api.JobBackup:
 		err = explain(place, r.backUp(ctx, v))
-	case wire.JobPrune:
+	case api.JobPrune:
 		err = explain(place, r.pruneOwn(ctx, v))
-	case wire.JobCheck:
+	case api.JobCheck:
 		err = explain(place, r.checkAll(ctx, v))
-	case wire.JobRestore:
+	case api.JobRestore:
 		err = r.restore(ctx, v)
 	default:
 		return fmt.Errorf("this release knows no job of the kind %q", r.job.Kind)
@@ -113,7 +113,7 @@ func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
 // review updates the ledger's summaries of the snapshots, after a job in the cluster's own
 // destination.
 func (r *run) review(ctx context.Context, v *vault.Vault) error {
-	flawless := r.job.Kind == wire.JobBackup && r.job.Snapshot != nil && r.job.Snapshot.Complete &&
+	flawless := r.job.Kind == api.JobBackup && r.job.Snapshot != nil && r.job.Snapshot.Complete &&
 		(r.job.Check == nil || r.job.Check.Incomplete == 0)
 	if flawless || !r.isSetting(r.job.Where) {
 		return nil

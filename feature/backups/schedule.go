@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/syncs"
@@ -111,7 +111,7 @@ func (b *Backups) startDue(ctx context.Context, l ledger, patient bool) error {
 		}
 		return nil
 	}
-	j := newJob(ctx, wire.BackupRequest{Kind: wire.JobBackup})
+	j := newJob(ctx, api.BackupRequest{Kind: api.JobBackup})
 	j.Scheduled = true
 	failure := b.start(ctx, l, j, stillDue)
 	if failure == nil || errors.Is(failure, errBusy) || errors.Is(failure, errOvertaken) ||
@@ -162,16 +162,16 @@ func (b *Backups) reassign(ctx context.Context, l ledger) error {
 // end finishes the current job, as failed if err is not nil.
 func (r *stored) end(err error, now time.Time) {
 	j := r.Job
-	j.finish(wire.JobDone, now)
+	j.finish(api.JobDone, now)
 	if s := r.sourceByID(j.ID); s != nil {
 		// Even a failed restore may have committed pins, which need the blocks of the source.
 		s.Committed = true
 	}
 	if err != nil {
-		j.State, j.Error, j.Status = wire.JobFailed, err.Error(), fault.Status(err)
+		j.State, j.Error, j.Status = api.JobFailed, err.Error(), fault.Status(err)
 	}
 	switch {
-	case j.Kind != wire.JobBackup:
+	case j.Kind != api.JobBackup:
 	case err != nil:
 		r.fail(j.Error, now)
 	default:

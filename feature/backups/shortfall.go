@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/human"
@@ -31,8 +31,8 @@ type shortfall struct {
 }
 
 // apply makes a restore fail for the request that waits for its copies. The stored job stays done.
-func (s shortfall) apply(j *wire.BackupJob) {
-	j.State, j.Status, j.Filling = wire.JobFailed, s.Status, nil
+func (s shortfall) apply(j *api.BackupJob) {
+	j.State, j.Status, j.Filling = api.JobFailed, s.Status, nil
 	j.Error = "the state is restored, but " + s.Error
 }
 
@@ -66,11 +66,11 @@ func (b *Backups) unplaced(ctx context.Context, id string) (text string, err err
 	if err != nil {
 		return "", err
 	}
-	holders := func(pin api.Pin) int {
+	holders := func(pin clusterapi.Pin) int {
 		return len(slices.DeleteFunc(slices.Clone(stores), pin.IsRemotePin))
 	}
-	short := func(pin api.Pin) bool {
-		return pin.Type != api.MetaType && holders(pin) < pin.ReplicationFactorMin
+	short := func(pin clusterapi.Pin) bool {
+		return pin.Type != clusterapi.MetaType && holders(pin) < pin.ReplicationFactorMin
 	}
 	if totals, counted := b.state.Totals(); counted &&
 		!slices.ContainsFunc(totals.Groups, func(g pinset.Group) bool { return short(g.Like) }) {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/moves/folder"
@@ -24,16 +24,16 @@ import (
 var errBusy = errors.New("another job is running")
 
 // checkRequest refuses a request with a field that the requested kind of job does not use.
-func checkRequest(r wire.BackupRequest) error {
-	used := wire.BackupRequest{Kind: r.Kind}
+func checkRequest(r api.BackupRequest) error {
+	used := api.BackupRequest{Kind: r.Kind}
 	switch r.Kind {
-	case wire.JobBackup:
+	case api.JobBackup:
 		used.TakeOver, used.Purge = r.TakeOver, r.Purge
-	case wire.JobPrune:
+	case api.JobPrune:
 		used.DryRun = r.DryRun
-	case wire.JobCheck:
+	case api.JobCheck:
 		used.BackupPlace = r.BackupPlace
-	case wire.JobRestore:
+	case api.JobRestore:
 		used = r
 		used.TakeOver, used.Purge = false, false
 	default:
@@ -47,9 +47,9 @@ func checkRequest(r wire.BackupRequest) error {
 	return checkPlace(r.BackupPlace)
 }
 
-func checkPlace(p wire.BackupPlace) error {
+func checkPlace(p api.BackupPlace) error {
 	switch bucket := folder.IsBucket(p.From); {
-	case !bucket && p.S3 != (wire.S3Access{}):
+	case !bucket && p.S3 != (api.S3Access{}):
 		return fault.Errorf(http.StatusBadRequest,
 			"s3 applies only if from is s3://BUCKET/PREFIX")
 	case !bucket && p.From != "" && !filepath.IsAbs(p.From), bucket && strings.Contains(
@@ -63,7 +63,7 @@ func checkPlace(p wire.BackupPlace) error {
 // assign chooses the member that runs a job.
 func (b *Backups) assign(ctx context.Context, l ledger, j *job) (err error) {
 	var w witness
-	if j.Kind == wire.JobBackup || j.Kind == wire.JobPrune {
+	if j.Kind == api.JobBackup || j.Kind == api.JobPrune {
 		w, err = b.writer(ctx, l, j.TakeOver)
 	} else {
 		var all []witness
@@ -97,7 +97,7 @@ func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) 
 	consensus.Describe(ctx, "start a %s at %s", j.Kind, j.Place)
 	return b.change(ctx, func(r *stored) error {
 		if r.running() && j.displaces(r.Job) {
-			r.Job.finish(wire.JobStopped, j.Started)
+			r.Job.finish(api.JobStopped, j.Started)
 		}
 		if r.running() {
 			return errBusy
@@ -112,13 +112,13 @@ func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) 
 	})
 }
 
-func (j *job) displaces(other *job) bool { return j.Kind == wire.JobRestore && other.Scheduled }
+func (j *job) displaces(other *job) bool { return j.Kind == api.JobRestore && other.Scheduled }
 
 // startWhenFree waits for the running job, emitting its progress, and then starts j and returns its
 // ID. If j repeats the running restore or check, or resumes an earlier restore, it returns the ID
 // of that job instead.
 func (b *Backups) startWhenFree(ctx context.Context, j *job,
-	emit func(wire.BackupJob) error) (id string, err error) {
+	emit func(api.BackupJob) error) (id string, err error) {
 	waitFor := func(what string) error {
 		waiting := j.shown()
 		waiting.Step = "waiting " + what
@@ -141,7 +141,7 @@ func (b *Backups) startWhenFree(ctx context.Context, j *job,
 			default:
 				return j.ID, err
 			}
-		case r.Job.request == j.request && j.Kind != wire.JobBackup:
+		case r.Job.request == j.request && j.Kind != api.JobBackup:
 			return r.Job.ID, nil
 		default:
 			err = b.watch(ctx, func(now stored) (bool, error) {
@@ -186,8 +186,8 @@ func (b *Backups) watch(ctx context.Context, f func(stored) (done bool, err erro
 // follow emits the progress of a job until it ends. If fill is set, it also waits until the pins of
 // a restore have their copies, or cannot get more.
 func (b *Backups) follow(ctx context.Context, id string, fill bool,
-	emit func(wire.BackupJob) error) error {
-	var last wire.BackupJob
+	emit func(api.BackupJob) error) error {
+	var last api.BackupJob
 	var short shortfall
 	return b.watch(ctx, func(r stored) (bool, error) {
 		if j := r.jobByID(id); j != nil {
@@ -196,11 +196,11 @@ func (b *Backups) follow(ctx context.Context, id string, fill bool,
 			return true, fmt.Errorf("job %s has ended, and later jobs have replaced its result", id)
 		}
 		last.Filling = nil
-		if s := r.sourceByID(id); s != nil && fill && last.State == wire.JobDone {
+		if s := r.sourceByID(id); s != nil && fill && last.State == api.JobDone {
 			last.Filling = new(s.shown())
 		}
 		damaged := last.Filling != nil && last.Filling.Settled()
-		if fill && last.State == wire.JobDone && short.Error != "" && !damaged {
+		if fill && last.State == api.JobDone && short.Error != "" && !damaged {
 			short.apply(&last)
 		}
 		return last.Ended() && (last.Filling == nil || damaged), emit(last)
@@ -214,7 +214,7 @@ func (b *Backups) stop(ctx context.Context) error {
 	return b.change(ctx, func(r *stored) error {
 		switch {
 		case r.running():
-			r.Job.finish(wire.JobStopped, b.peer.Now())
+			r.Job.finish(api.JobStopped, b.peer.Now())
 			r.NotBefore = b.peer.Now().Add(cmp.Or(b.o.Settings().Every, lastRetry))
 			r.sources = slices.DeleteFunc(r.sources, func(s source) bool { return s.ID == r.Job.ID })
 		case len(r.sources) > 0:

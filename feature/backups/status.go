@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/overview"
 )
@@ -12,12 +12,12 @@ import (
 // section returns the backups' section of the cluster overview.
 func (b *Backups) section() overview.Section {
 	return overview.Section{Summarize: summarizeVitals, Explain: explainFilling,
-		Report: func(ctx context.Context, v *wire.Vitals) { v.Backup = b.Vitals(ctx) }}
+		Report: func(ctx context.Context, v *api.Vitals) { v.Backup = b.Vitals(ctx) }}
 }
 
 // summarizeVitals merges the members' reports on backups into o.Backup, clears the individual
 // reports, and returns the alerts about backups.
-func summarizeVitals(o *wire.Overview) []wire.Alert {
+func summarizeVitals(o *api.Overview) []api.Alert {
 	o.Backup = mergeVitals(o)
 	for i := range o.Peers {
 		o.Peers[i].Backup = nil
@@ -28,8 +28,8 @@ func summarizeVitals(o *wire.Overview) []wire.Alert {
 // mergeVitals merges the members' reports on backups. The results come from the member that has
 // applied the most log entries. The merged report has Destination set if any member has a
 // destination, even a member that is down.
-func mergeVitals(o *wire.Overview) *wire.BackupVitals {
-	var best wire.PeerOverview
+func mergeVitals(o *api.Overview) *api.BackupVitals {
+	var best api.PeerOverview
 	for _, p := range o.Peers {
 		if p.Answers() && p.Backup != nil &&
 			(best.Backup == nil || p.Consensus.Applied > best.Consensus.Applied) {
@@ -53,13 +53,13 @@ func mergeVitals(o *wire.Overview) *wire.BackupVitals {
 
 // explainFilling makes the cluster overview name a restore as the cause of missing copies, while
 // the holders are still fetching the restored content.
-func explainFilling(o *wire.Overview) {
+func explainFilling(o *api.Overview) {
 	if o.Backup == nil || !o.Backup.Filling {
 		return
 	}
 	o.Verdict.Text += " " + human.Filling(o.Backup)
 	for i := range o.Alerts {
-		if a := &o.Alerts[i]; a.Kind == wire.AlertCopies {
+		if a := &o.Alerts[i]; a.Kind == api.AlertCopies {
 			a.Text += " The holders are still filling up after a restore."
 			a.Repair = "Wait, and keep the backup readable. \"underlay backup ls\" names the peers that " +
 				"still need it. Start those that are down, and make room on the full ones."
@@ -69,13 +69,13 @@ func explainFilling(o *wire.Overview) {
 
 // alertsOf lists the problems of backups and restores. A missing destination is no problem, because
 // many clusters need no backup.
-func alertsOf(o *wire.Overview) (found []wire.Alert) {
+func alertsOf(o *api.Overview) (found []api.Alert) {
 	b := o.Backup
 	if b == nil {
 		return nil
 	}
 	add := func(text, repair string) {
-		found = append(found, wire.Alert{Kind: wire.AlertBackup, Text: text, Repair: repair})
+		found = append(found, api.Alert{Kind: api.AlertBackup, Text: text, Repair: repair})
 	}
 	if b.Unreadable {
 		add("The backup of a restore is damaged or archived, or a member cannot read it.",
@@ -114,7 +114,7 @@ func alertsOf(o *wire.Overview) (found []wire.Alert) {
 }
 
 // overdue reports whether the schedule should have made a newer complete backup by now.
-func overdue(b wire.BackupVitals, now time.Time) bool {
+func overdue(b api.BackupVitals, now time.Time) bool {
 	every := time.Duration(b.Every * float64(time.Second))
 	switch {
 	case every == 0, b.Advancing(now):

@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
 // withBackups returns the overview of three members with these reports. The last ones are down.
-func withBackups(now time.Time, down int, reports ...*wire.BackupVitals) wire.Overview {
-	o := wire.Overview{At: now, Peers: make([]wire.PeerOverview, 3)}
+func withBackups(now time.Time, down int, reports ...*api.BackupVitals) api.Overview {
+	o := api.Overview{At: now, Peers: make([]api.PeerOverview, 3)}
 	for i := range down {
 		o.Peers[2-i].Error = "no route"
 	}
@@ -23,7 +23,7 @@ func withBackups(now time.Time, down int, reports ...*wire.BackupVitals) wire.Ov
 }
 
 func TestBackupAlerts(t *testing.T) {
-	type report = wire.BackupVitals
+	type report = api.BackupVitals
 	now := time.Now()
 	ago := func(hours time.Duration) time.Time { return now.Add(-hours * time.Hour) }
 	for _, row := range []struct {
@@ -74,22 +74,22 @@ func TestUnknownBackupsAreNotMissing(t *testing.T) {
 	if o := withBackups(now, 0); o.Backup != nil || human.Backup(o) != "" {
 		t.Errorf("without reports: got %+v, want nil", o.Backup)
 	}
-	none := &wire.BackupVitals{}
+	none := &api.BackupVitals{}
 	o := withBackups(now, 1, none, none)
 	if got := human.Backup(o); !strings.Contains(got, "no peer that answers") {
 		t.Errorf("with a silent member: got %q", got)
 	}
 	// The last report of a member that is down has the destination, but outdated results.
-	o = withBackups(now, 2, &wire.BackupVitals{Complete: now}, none,
-		&wire.BackupVitals{Destination: true, Failing: true})
-	if want := (wire.BackupVitals{Destination: true, Complete: now}); *o.Backup != want {
+	o = withBackups(now, 2, &api.BackupVitals{Complete: now}, none,
+		&api.BackupVitals{Destination: true, Failing: true})
+	if want := (api.BackupVitals{Destination: true, Complete: now}); *o.Backup != want {
 		t.Errorf("without a leader: got %+v, want %+v", o.Backup, want)
 	}
 }
 
 func TestMissingCopiesMentionTheRestore(t *testing.T) {
-	o := withBackups(time.Now(), 0, &wire.BackupVitals{Filling: true})
-	o.Alerts = append(o.Alerts, wire.Alert{Kind: wire.AlertCopies})
+	o := withBackups(time.Now(), 0, &api.BackupVitals{Filling: true})
+	o.Alerts = append(o.Alerts, api.Alert{Kind: api.AlertCopies})
 	explainFilling(&o)
 	for _, text := range []string{o.Verdict.Text, o.Alerts[0].Text} {
 		if !strings.Contains(text, "filling up after a restore") {
@@ -100,7 +100,7 @@ func TestMissingCopiesMentionTheRestore(t *testing.T) {
 
 // A restore is refused once the cluster has pins.
 func TestOnlyAnEmptyClusterSuggestsARestore(t *testing.T) {
-	o := withBackups(time.Now(), 0, &wire.BackupVitals{Destination: true, Every: 3600})
+	o := withBackups(time.Now(), 0, &api.BackupVitals{Destination: true, Every: 3600})
 	for o.Pins = range 2 {
 		if got := human.Backup(o); strings.Contains(got, "underlay restore") != (o.Pins == 0) {
 			t.Errorf("with %d pins: got %q", o.Pins, got)

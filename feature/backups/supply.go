@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
@@ -161,7 +161,7 @@ func (s *supply) open(ready func()) (err error) {
 
 // retryPins retries this peer's failed pins now, instead of after their backoff.
 func (s *supply) retryPins() {
-	_ = s.b.peer.API().RecoverAllLocal(s.ctx, func(api.PinInfo) error { return nil })
+	_ = s.b.peer.API().RecoverAllLocal(s.ctx, func(clusterapi.PinInfo) error { return nil })
 }
 
 // awaitChange returns when damage is found, a missing pack is back, or the supply is cancelled.
@@ -238,7 +238,7 @@ func (s *supply) admit(reader *vault.Reader) error {
 // the root's pin has changed since the restore began, or is assigned to this peer but not yet held.
 func (s *supply) restored(r vault.Root) (bool, error) {
 	self := s.b.peer.API()
-	entry, err := self.AppliedEntry(s.ctx, api.NewCid(r.Cid))
+	entry, err := self.AppliedEntry(s.ctx, clusterapi.NewCid(r.Cid))
 	switch {
 	case err != nil || r.Tree || !entry.Pin.Defined():
 		return false, err

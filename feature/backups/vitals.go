@@ -5,18 +5,18 @@ import (
 	"sync"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 )
 
 // Vitals returns this peer's report on the backups from its own copy of the state, so it needs no
 // leader. It returns nil if the records are unreadable.
-func (b *Backups) Vitals(ctx context.Context) *wire.BackupVitals {
+func (b *Backups) Vitals(ctx context.Context) *api.BackupVitals {
 	s, err := b.Status(consensus.WithStale(ctx))
 	if err != nil {
 		return nil
 	}
-	v := &wire.BackupVitals{Destination: s.To != "", Failing: s.Failure != "",
+	v := &api.BackupVitals{Destination: s.To != "", Failing: s.Failure != "",
 		OwnDisk: s.OwnDisk, OldSecret: s.OldSecret}
 	if v.Destination {
 		v.Every = s.Every
@@ -28,9 +28,9 @@ func (b *Backups) Vitals(ctx context.Context) *wire.BackupVitals {
 	if s.Check != nil {
 		v.Lost = s.Check.Lost
 	}
-	if j := s.Job; j != nil && j.Kind == wire.JobBackup {
+	if j := s.Job; j != nil && j.Kind == api.JobBackup {
 		v.Running = !j.Ended()
-		if v.Running || j.State == wire.JobDone {
+		if v.Running || j.State == api.JobDone {
 			v.Advanced = b.headway.of(j)
 		}
 	}
@@ -55,7 +55,7 @@ type position struct {
 	read, written   uint64
 }
 
-func (h *headway) of(j *wire.BackupJob) time.Time {
+func (h *headway) of(j *api.BackupJob) time.Time {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if now := (position{j.ID, j.State, j.Step, j.Read, j.Written}); now != h.seen {

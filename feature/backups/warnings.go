@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/backups/vault"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer"
@@ -20,7 +20,7 @@ import (
 func (b *Backups) warnOf(ctx context.Context, from []vault.Snapshot, how peer.RestoreRequest,
 	warn func(string)) error {
 	s := from[0]
-	if s.Authentication != wire.Authentic {
+	if s.Authentication != api.Authentic {
 		admins, err := b.administrators(how)
 		if err != nil {
 			return err
@@ -30,7 +30,7 @@ func (b *Backups) warnOf(ctx context.Context, from []vault.Snapshot, how peer.Re
 	}
 	if s.Damaged > 0 {
 		warn(fmt.Sprintf("snapshot %s is %s; the restore may lack content", s.ID,
-			human.Snapshot(wire.Snapshot(s.Summary))))
+			human.Snapshot(api.Snapshot(s.Summary))))
 	}
 	if s.Archived > 0 {
 		warn(fmt.Sprintf("snapshot %s has %s in an archive class of storage; thaw the destination, "+

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"net/url"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // accountsRoot is the path of the page with all accounts.
@@ -27,7 +27,7 @@ func accountRoutes() []route {
 }
 
 // Names returns the function that maps account IDs to names, for templates.
-func (c *call) Names() wire.AccountNames { return c.accountName }
+func (c *call) Names() api.AccountNames { return c.accountName }
 
 // Who returns the display name of an account.
 func (c *call) Who(account string) string { return c.Names().Of(account) }
@@ -35,7 +35,7 @@ func (c *call) Who(account string) string { return c.Names().Of(account) }
 // AccountChoices returns the accounts visible to the user, as the options of a form field. Accounts
 // with the same name also show their IDs.
 func (c *call) AccountChoices() (choices []option, err error) {
-	var all []wire.AccountName
+	var all []api.AccountName
 	if err := c.callAPI(http.MethodGet, directoryRoute, nil, &all); err != nil {
 		return nil, err
 	}
@@ -66,8 +66,8 @@ func accountsPage(c *call) error { return showAccounts(c, noticeOf(c.r)) }
 func showAccounts(c *call, done notice) error {
 	d := struct {
 		Done     notice
-		Accounts []wire.Account
-		Tenants  wire.Tenants
+		Accounts []api.Account
+		Tenants  api.Tenants
 	}{Done: done}
 	for route, into := range map[string]any{accountsRoute: &d.Accounts, tenantsRoute: &d.Tenants} {
 		if err := c.callAPI(http.MethodGet, route, nil, into); err != nil {
@@ -84,18 +84,18 @@ func changeAccounts(c *call) (err error) {
 	route := accountsRoute + "/" + url.PathEscape(form.Get("id"))
 	switch {
 	case form.Get("tenants") == "on", form.Get("tenants") == "off":
-		wanted := wire.Tenants{On: form.Get("tenants") == "on"}
+		wanted := api.Tenants{On: form.Get("tenants") == "on"}
 		err = c.callAPI(http.MethodPut, tenantsRoute, wanted, nil)
 	case form.Get("id") == "":
 		err = badRequest("the form names no account")
 	case form.Has("to"):
-		var given wire.Given
-		err = c.callAPI(http.MethodPost, route+"/give", wire.GiveRequest{To: form.Get("to")}, &given)
+		var given api.Given
+		err = c.callAPI(http.MethodPost, route+"/give", api.GiveRequest{To: form.Get("to")}, &given)
 		if err == nil {
 			return showAccounts(c, notice{Text: "Handed over (" + given.Summary() + ")."})
 		}
 	default:
-		wanted := wire.AccountRequest{Name: c.field("name")}
+		wanted := api.AccountRequest{Name: c.field("name")}
 		err = c.callAPI(http.MethodPut, route, wanted, nil)
 	}
 	if err != nil {

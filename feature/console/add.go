@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipld/go-ipld-prime/datamodel"
 
 	"github.com/underlay/underlay/consensus"
@@ -61,11 +61,11 @@ type addData struct {
 	Link         *sharedUpload // the new share link, if the upload has one
 
 	CanPin bool
-	Halted string            // the error text if the cluster has no leader, or else ""
-	Stored int               // the number of stored files and folders
-	Roots  []row             // the first maxAddedShown pinned roots of the upload
-	More   int               // the number of pinned roots beyond those in Roots
-	Files  []api.AddedOutput // the first maxAddedShown stored files and folders
+	Halted string                   // the error text if the cluster has no leader, or else ""
+	Stored int                      // the number of stored files and folders
+	Roots  []row                    // the first maxAddedShown pinned roots of the upload
+	More   int                      // the number of pinned roots beyond those in Roots
+	Files  []clusterapi.AddedOutput // the first maxAddedShown stored files and folders
 
 	folder string // the name of the uploaded top-level folder that was seen last
 }
@@ -106,7 +106,7 @@ func (pg *addPages) add(c *call) error {
 	}
 	var d addData
 	c.failed = pg.uploader.feedAdder(c, options, mergeOptions,
-		func(o api.AddedOutput) { d.addStored(c, o) })
+		func(o clusterapi.AddedOutput) { d.addStored(c, o) })
 	// A failed upload may have pinned some of its content. List only those pins.
 	if c.failed != nil {
 		// Read local state, because the upload may have failed for lack of a leader.
@@ -160,7 +160,7 @@ func nameAndProject(c *call) url.Values {
 }
 
 // addStored adds a stored file or folder to the result of an upload.
-func (d *addData) addStored(c *call, o api.AddedOutput) {
+func (d *addData) addStored(c *call, o clusterapi.AddedOutput) {
 	d.Stored++
 	top, _, inFolder := strings.Cut(o.Name, "/")
 	if inFolder {

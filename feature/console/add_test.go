@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
 
 	"github.com/underlay/underlay/consensus"
@@ -34,18 +34,18 @@ type adder struct {
 const exampleCID = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"
 
 // examplePin returns the pin of an upload.
-func examplePin(t *testing.T) api.Pin {
+func examplePin(t *testing.T) clusterapi.Pin {
 	t.Helper()
-	c, err := api.DecodeCid(exampleCID)
+	c, err := clusterapi.DecodeCid(exampleCID)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return api.PinCid(c)
+	return clusterapi.PinCid(c)
 }
 
 // Add is the option Add.
 func (a *adder) Add(ctx context.Context, options url.Values, merge bool, form *multipart.Reader,
-	added func(api.AddedOutput)) error {
+	added func(clusterapi.AddedOutput)) error {
 	a.options, a.isAdd = options, merge
 	dir, err := files.NewFileFromPartReader(form, "multipart/form-data")
 	if err != nil {
@@ -58,8 +58,8 @@ func (a *adder) Add(ctx context.Context, options url.Values, merge bool, form *m
 			if err != nil {
 				return err
 			}
-			c, err := api.DecodeCid(exampleCID)
-			added(api.AddedOutput{Name: path, Cid: c, Size: uint64(n)})
+			c, err := clusterapi.DecodeCid(exampleCID)
+			added(clusterapi.AddedOutput{Name: path, Cid: c, Size: uint64(n)})
 			return err
 		}
 		if path != "" {

@@ -5,16 +5,16 @@ import (
 	"net/netip"
 	"net/url"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // addressOf returns the link to a name for the user's browser.
-func (c *call) addressOf(n wire.Name) string {
+func (c *call) addressOf(n api.Name) string {
 	return cmp.Or(c.ifLocal(n.LocalURL), n.Address(c.Gateway()))
 }
 
 // AddressOfVersion returns the link to one version of a name for the user's browser.
-func (c *call) AddressOfVersion(v wire.Version) string {
+func (c *call) AddressOfVersion(v api.Version) string {
 	return cmp.Or(c.ifLocal(v.LocalURL), v.Address(c.Gateway()))
 }
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer"
@@ -51,16 +51,16 @@ type adminData struct {
 	Backups     backupData
 	Rights      []option
 	Credentials []credential
-	NewToken    *wire.Grant // a token that was just created; it is never shown again
-	Snippet     string      // commands that use NewToken
-	NewAccount  string      // a note on which account NewToken belongs to; may be empty
+	NewToken    *api.Grant // a token that was just created; it is never shown again
+	Snippet     string     // commands that use NewToken
+	NewAccount  string     // a note on which account NewToken belongs to; may be empty
 	Collected   []collectionResult
 	Deleted     int // the number of blocks that garbage collection removed, over all peers
 }
 
 // credential is a token or a user, as the Admin page lists it.
 type credential struct {
-	wire.Grant
+	api.Grant
 	Kind      string
 	Remaining string // a text about the access that the account keeps if this is revoked
 }
@@ -77,7 +77,7 @@ func (pg *adminPages) showAdmin(c *call, d adminData) error {
 		return err
 	}
 	for kind, route := range map[string]string{"token": tokensRoute, "user": usersRoute} {
-		var found []wire.Grant
+		var found []api.Grant
 		if err := c.callAPI(http.MethodGet, route, nil, &found); err != nil {
 			return err
 		}
@@ -112,12 +112,12 @@ func (pg *adminPages) showAdmin(c *call, d adminData) error {
 }
 
 // accountsByID returns all accounts.
-func accountsByID(c *call) (map[string]wire.Account, error) {
-	var all []wire.Account
+func accountsByID(c *call) (map[string]api.Account, error) {
+	var all []api.Account
 	if err := c.callAPI(http.MethodGet, accountsRoute, nil, &all); err != nil {
 		return nil, err
 	}
-	byID := make(map[string]wire.Account, len(all))
+	byID := make(map[string]api.Account, len(all))
 	for _, a := range all {
 		byID[a.ID] = a
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/console"
 )
 
@@ -44,19 +44,19 @@ func (a *clusterAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, answer)
 }
 
-func withLeader(api *clusterAPI) *fake {
-	return &fake{api: api, overview: wire.Overview{Leader: "p", At: noon(),
-		Peers: []wire.PeerOverview{{Vitals: wire.Vitals{ID: "p", Name: "peer1"}}}}}
+func withLeader(backend *clusterAPI) *fake {
+	return &fake{api: backend, overview: api.Overview{Leader: "p", At: noon(),
+		Peers: []api.PeerOverview{{Vitals: api.Vitals{ID: "p", Name: "peer1"}}}}}
 }
 
 // A new token has the options of the form. The page shows it once, with commands that use it.
 func TestCreateToken(t *testing.T) {
-	api := &clusterAPI{t: t, answers: map[string]string{
+	backend := &clusterAPI{t: t, answers: map[string]string{
 		"POST /access/tokens": `{"id": "77", "name": "ci", "scopes": ["add"], "token": "ul_secret"}`,
 		"GET /access/tokens": `[{"id": "77", "name": "ci", "scopes": ["add"], "max_bytes": 1000,
 			"used": {"bytes": 400}}, {"id": "78", "name": "child", "parent": "token 77"}]`,
 	}}
-	c := newConsole(t, withLeader(api))
+	c := newConsole(t, withLeader(backend))
 	w := postForm(c, "/ui/admin/tokens", url.Values{"name": {" ci "}, "may": {"add"},
 		"bytes": {"50 GB"},
 		"pins":  {""}, "days": {"30"}})
@@ -72,8 +72,8 @@ func TestCreateToken(t *testing.T) {
 		t.Error("the page lists a token that was derived from another one")
 	}
 	const want = `POST /access/tokens {"name":"ci","scopes":["add"],"expire_in":"30d","max_bytes":50000000000}`
-	if len(api.asked) != 1 || api.asked[0] != want {
-		t.Errorf("asked %q, want %q", api.asked, want)
+	if len(backend.asked) != 1 || backend.asked[0] != want {
+		t.Errorf("asked %q, want %q", backend.asked, want)
 	}
 	if strings.Contains(get(c, "/ui/admin").Body.String(), "ul_secret") {
 		t.Error("the token is shown again")
@@ -82,12 +82,12 @@ func TestCreateToken(t *testing.T) {
 
 // Behind a proxy that ends TLS, the commands must not send the token in plain text.
 func TestCommandsUseSchemeOfBrowser(t *testing.T) {
-	api := &clusterAPI{t: t, answers: map[string]string{"POST /access/tokens": `{"name": "ci"}`}}
+	backend := &clusterAPI{t: t, answers: map[string]string{"POST /access/tokens": `{"name": "ci"}`}}
 	r := newRequest(http.MethodPost, "/ui/admin/tokens", strings.NewReader("name=ci&may=add"))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("X-Forwarded-Proto", "https")
 	w := httptest.NewRecorder()
-	newConsole(t, withLeader(api)).ServeHTTP(w, r)
+	newConsole(t, withLeader(backend)).ServeHTTP(w, r)
 	if page := w.Body.String(); !strings.Contains(page, "export UNDERLAY_API=https://example.com") {
 		t.Errorf("%d: %s", w.Code, text(page))
 	}
@@ -144,21 +144,21 @@ func TestButtons(t *testing.T) {
 		"/ui/admin/members": {url.Values{"id": {"q"}, "name": {"peer2"}}, "DELETE /peers/q",
 			"/ui/admin?done=left#members"},
 	} {
-		api := &clusterAPI{t: t}
-		w := postForm(newConsole(t, withLeader(api)), path, test.form)
+		backend := &clusterAPI{t: t}
+		w := postForm(newConsole(t, withLeader(backend)), path, test.form)
 		if w.Code != http.StatusSeeOther || w.Header().Get("Location") != test.leads ||
-			!slices.Equal(api.asked, []string{test.asks}) {
-			t.Errorf("%s: %d to %q, asked %q", path, w.Code, w.Header().Get("Location"), api.asked)
+			!slices.Equal(backend.asked, []string{test.asks}) {
+			t.Errorf("%s: %d to %q, asked %q", path, w.Code, w.Header().Get("Location"), backend.asked)
 		}
 	}
 }
 
 // The page sums up the deleted blocks of all peers, and shows the error of each peer.
 func TestCollect(t *testing.T) {
-	api := &clusterAPI{t: t, answers: map[string]string{"POST /ipfs/gc": `{"peer_map": {
+	backend := &clusterAPI{t: t, answers: map[string]string{"POST /ipfs/gc": `{"peer_map": {
 		"p": {"peer": "", "peername": "peer1", "keys": [{"key": {"/": "bafkqaaa"}}, {"key": {"/": "bafkqaba"}}]},
 		"q": {"peer": "", "peername": "peer2", "error": "it is away"}}}`}}
-	page := text(postForm(newConsole(t, withLeader(api)), "/ui/admin/collect", nil).Body.String())
+	page := text(postForm(newConsole(t, withLeader(backend)), "/ui/admin/collect", nil).Body.String())
 	if !strings.Contains(page, "Deleted 2 blocks. peer2 : it is away.") {
 		t.Error(page)
 	}
@@ -185,7 +185,7 @@ func TestAdminPages(t *testing.T) {
 			"created": "2026-03-11T11:00:00Z", "expires": "2026-03-11T14:00:00Z"}]`,
 		"GET /moves": `[{"id": "m", "state": "done"}]`,
 	}})
-	f.audit = []wire.AuditEntry{{At: noon().Add(-time.Hour), What: "first", Credential: "token 7"},
+	f.audit = []api.AuditEntry{{At: noon().Add(-time.Hour), What: "first", Credential: "token 7"},
 		{At: noon().Add(-time.Minute), What: "x", Detail: "second", Account: "ada", Via: "p"}}
 	c := newConsole(t, f)
 	for path, want := range map[string]string{

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -14,14 +14,14 @@ import (
 type foundData struct {
 	CID       string
 	Announced []string
-	Check     *wire.Check
+	Check     *api.Check
 }
 
 // announcementsPage shows the announcements of a pin to the public IPFS network. With ?check, it
 // also tests whether an outside node can find the pin.
 func announcementsPage(c *call) error {
 	d := foundData{CID: c.r.PathValue("cid")}
-	var all []wire.Announcement
+	var all []api.Announcement
 	err := c.callAPI(http.MethodGet, "/pins/"+url.PathEscape(d.CID)+"/announcements", nil, &all)
 	if err == nil && c.r.URL.Query().Has("check") {
 		err = c.callAPI(http.MethodGet, "/check?name="+url.QueryEscape(d.CID), nil, &d.Check)

@@ -3,20 +3,20 @@ package console
 import (
 	"context"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 const backupRoot = adminRoot + "/backup"
 
 // Backups starts backups of the cluster and reports their status. backups.Backups implements it.
 type Backups interface {
-	Status(ctx context.Context) (wire.Backups, error)
+	Status(ctx context.Context) (api.Backups, error)
 	StartBackup(ctx context.Context) error
 }
 
 // backupData is the input of the template for the backup card, a section of the Admin page.
 type backupData struct {
-	wire.Backups
+	api.Backups
 	Fault         string // the error of reading the backup status, if any
 	Elsewhere     bool   // this peer has no backup destination, but another peer has one
 	NoDestination bool   // no responding peer has a backup destination
@@ -38,7 +38,7 @@ func (pg *adminPages) readBackups(c *call) backupData {
 		d.Warnings = append(d.Warnings, j.Warning)
 	}
 	for _, a := range c.cluster.Alerts {
-		if a.Kind == wire.AlertSecret { // the configured secret could not decrypt a backup
+		if a.Kind == api.AlertSecret { // the configured secret could not decrypt a backup
 			d.Warnings = append(d.Warnings, a.Text+" "+a.Repair)
 		}
 	}

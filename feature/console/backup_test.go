@@ -10,19 +10,19 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
 // backups implements console.Backups.
 type backups struct {
-	status             wire.Backups
+	status             api.Backups
 	unreadable, refuse error
 	started            int
 }
 
-func (b *backups) Status(context.Context) (wire.Backups, error) { return b.status, b.unreadable }
+func (b *backups) Status(context.Context) (api.Backups, error) { return b.status, b.unreadable }
 
 func (b *backups) StartBackup(context.Context) error {
 	if b.refuse == nil {
@@ -34,26 +34,26 @@ func (b *backups) StartBackup(context.Context) error {
 // The card shows the state of the backups, and offers its button unless that can only fail.
 func TestBackupCard(t *testing.T) {
 	const to, offered, disabled, absent = "/mnt/b", `class="main">Back up now`, " disabled>Back", ""
-	set := &wire.BackupVitals{Destination: true}
-	latest := wire.Snapshot{ID: "s1", Taken: noon().Add(-time.Hour), Roots: 2, Bytes: 9, Lacking: 1}
+	set := &api.BackupVitals{Destination: true}
+	latest := api.Snapshot{ID: "s1", Taken: noon().Add(-time.Hour), Roots: 2, Bytes: 9, Lacking: 1}
 	for name, test := range map[string]struct {
-		vitals       *wire.BackupVitals
+		vitals       *api.BackupVitals
 		backups      backups
 		says, button string
 	}{
-		"no destination":  {&wire.BackupVitals{}, backups{}, "A backup needs a destination", absent},
+		"no destination":  {&api.BackupVitals{}, backups{}, "A backup needs a destination", absent},
 		"on another peer": {set, backups{}, "Destination set on another peer", offered},
 		"unknown": {nil, backups{unreadable: errors.New("it is sealed")},
 			"Cannot read the state of the backups: it is sealed", offered},
-		"a snapshot": {set, backups{status: wire.Backups{To: to, Latest: &latest}},
+		"a snapshot": {set, backups{status: api.Backups{To: to, Latest: &latest}},
 			to + " Latest snapshot 1h ago: " + human.Snapshot(latest) + " 2 roots, 9 B", offered},
-		"running": {set, backups{status: wire.Backups{To: to, Job: &wire.BackupJob{Kind: "check",
-			State: wire.JobRunning, Step: "reading packs", Read: 7}}},
+		"running": {set, backups{status: api.Backups{To: to, Job: &api.BackupJob{Kind: "check",
+			State: api.JobRunning, Step: "reading packs", Read: 7}}},
 			"check running reading packs 7 B read", disabled},
-		"another cluster's destination": {set, backups{status: wire.Backups{To: to,
+		"another cluster's destination": {set, backups{status: api.Backups{To: to,
 			Failure: "it is foreign; take it over"}}, "has failed: it is foreign; take it over", offered},
-		"a warning": {set, backups{status: wire.Backups{To: to, Job: &wire.BackupJob{
-			State: wire.JobDone, Warning: "same disk"}}}, "Warning: same disk", offered},
+		"a warning": {set, backups{status: api.Backups{To: to, Job: &api.BackupJob{
+			State: api.JobDone, Warning: "same disk"}}}, "Warning: same disk", offered},
 	} {
 		f := withLeader(&clusterAPI{t: t})
 		f.overview.Backup, f.backups = test.vitals, test.backups

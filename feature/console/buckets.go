@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/internal/human"
@@ -49,13 +49,13 @@ type bucketsData struct {
 	Rows                   []objectRow
 
 	Bucket        *buckets.Bucket // the open bucket; nil on the list of buckets
-	Copies        *wire.CopyRange // the bucket's own number of copies; nil for the cluster's default
+	Copies        *api.CopyRange  // the bucket's own number of copies; nil for the cluster's default
 	Prefix        string
 	Above         []anchor
 	Website, Next string
 	TakenDown     string // the console path of the bucket's website if it is taken down, or else ""
 
-	State     wire.Bucket   // the bucket as the API describes it, with its kind and who may read it
+	State     api.Bucket    // the bucket as the API describes it, with its kind and who may read it
 	Links     []shares.Link // the bucket's share links; set only for its root folder
 	NewLink   *shares.Link  // a share link that was just created; it is never shown again
 	Lifetimes []option
@@ -204,7 +204,7 @@ func (pg *bucketPages) changeBucket(c *call) error {
 			return err
 		}
 		return c.done(next, "unshared")
-	case wire.Private, wire.OnIPFS:
+	case api.Private, api.OnIPFS:
 		act.Action = buckets.SetKind
 		kind := buckets.Kind(c.r.FormValue("do"))
 		do = func(ctx context.Context) error { return b.SetKind(ctx, kind) }

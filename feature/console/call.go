@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/internal/human"
@@ -32,7 +32,7 @@ const (
 type frame struct {
 	// templates has the template of each page, by file name without the extension.
 	templates   map[string]func() *template.Template
-	overview    func(context.Context) (wire.Overview, error)
+	overview    func(context.Context) (api.Overview, error)
 	api         http.Handler // the REST API and the credentials API
 	commands    commandRunner
 	clock       interface{ Now() time.Time } // returns the cluster's time
@@ -51,7 +51,7 @@ type call struct {
 	ctx context.Context
 
 	// cluster is the cluster's overview, set by withOverview and withLeader.
-	cluster wire.Overview
+	cluster api.Overview
 	form    url.Values // the form's fields, set by withForm and withUpload
 	upload  *upload    // the form's files, set by withUpload
 	failed  error      // the error that the page shows
@@ -162,7 +162,7 @@ func withLeader(handle handler) handler {
 }
 
 // noLeader is the error of requests that need a leader while there is none.
-func noLeader(o wire.Overview) error {
+func noLeader(o api.Overview) error {
 	return fault.Errorf(http.StatusServiceUnavailable, "the cluster has no leader, so this "+
 		"is not possible now. %d of %s answer; a leader needs more than half of them", o.Answering(),
 		human.Plural(len(o.Peers), "peer"))

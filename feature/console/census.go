@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -54,7 +54,7 @@ type objectRun struct {
 
 // keyOf returns the key of a pin in an index, which is the pin's cursor decoded from base64. Unlike
 // cursors, keys sort in the order of the index.
-func keyOf(index pinset.Query, p api.Pin) string {
+func keyOf(index pinset.Query, p clusterapi.Pin) string {
 	// CursorAfter always returns valid base64.
 	key, _ := base64.RawURLEncoding.DecodeString(index.CursorAfter(p))
 	return string(key)
@@ -62,7 +62,7 @@ func keyOf(index pinset.Query, p api.Pin) string {
 
 // endOfRun returns the cursor at which a scan continues after the run of objects that contains p.
 // ok is false if p is in no run.
-func (t censusResult) endOfRun(q pinset.Query, p api.Pin) (cursor string, ok bool) {
+func (t censusResult) endOfRun(q pinset.Query, p clusterapi.Pin) (cursor string, ok bool) {
 	if len(t.runs) == 0 {
 		return "", false
 	}
@@ -103,7 +103,7 @@ func (pf *pinFinder) censusOf(c *call, s *census, index pinset.Query) censusResu
 func (ps pinStore) hasObjects(c *call) (found bool) {
 	for _, prefix := range []string{objectPin, consensus.PrivatePin + objectPin} {
 		_, err := ps.ScanPins(c.ctx, pinset.Query{NamePrefix: prefix, Limit: 1},
-			func(api.Pin) error { found = true; return nil })
+			func(clusterapi.Pin) error { found = true; return nil })
 		found = found || err != nil
 	}
 	return found
@@ -119,7 +119,7 @@ func (s *census) advance(c *call, pins pinStore, index pinset.Query) censusResul
 	for begin := time.Now(); time.Now().After(s.until) && time.Since(begin) < censusTimePerRequest; {
 		index.After = s.after
 		scanning := time.Now()
-		next, err := pins.ScanPins(consensus.WithStale(c.ctx), index, func(p api.Pin) error {
+		next, err := pins.ScanPins(consensus.WithStale(c.ctx), index, func(p clusterapi.Pin) error {
 			isObject := pins.isObject(c, p)
 			// After a cancellation, isObject may be wrong because the claims could not be read.
 			if err := c.ctx.Err(); err != nil {

@@ -8,9 +8,9 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
@@ -34,14 +34,14 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 // Options has the console's dependencies on other features and on the daemon. All fields are
 // required.
 type Options struct {
-	Overview func(context.Context) (wire.Overview, error)
+	Overview func(context.Context) (api.Overview, error)
 	Sites    Sites
 	Backups  Backups
 	Buckets  *buckets.Store
 	Shares   *shares.Store
 	Commands http.Handler // the IPFS RPC API, under /api/v0/
 	API      http.Handler // the cluster's REST API, and the credentials under /access/
-	Links    Survey[wire.Links]
+	Links    Survey[api.Links]
 	Hours    Survey[metrics.Hour]
 	Settings func() ([]Setting, error) // the effective settings of this peer
 	Gateway  Gateway
@@ -64,28 +64,28 @@ type Sources struct {
 	Unfinished UnfinishedFunc
 	Add        AddFunc
 	Events     Events
-	Outages    Survey[[]wire.Outage]
+	Outages    Survey[[]api.Outage]
 	Audit      rest.Audit
 }
 
 // ContentsFunc returns the sizes and kinds of content. It omits unknown CIDs.
-type ContentsFunc func(context.Context, []api.Cid) map[api.Cid]ContentInfo
+type ContentsFunc func(context.Context, []clusterapi.Cid) map[clusterapi.Cid]ContentInfo
 
 // UnfinishedFunc lists the pins that some peer still has to fetch or remove.
 type UnfinishedFunc func(context.Context, PendingQuery) (PendingList, error)
 
 // AddFunc stores and pins the files of a form, like [rest.Adder.Add].
 type AddFunc func(ctx context.Context, options url.Values, merge bool, form *multipart.Reader,
-	added func(api.AddedOutput)) error
+	added func(clusterapi.AddedOutput)) error
 
 // Sites reads and changes the published names. sites.Sites implements it.
 type Sites interface {
-	List(ctx context.Context) ([]wire.Name, error)
-	Get(ctx context.Context, address string) (wire.Name, error)
-	Change(ctx context.Context, address string, r wire.NameRequest) (wire.Name, error)
-	Check(ctx context.Context, address string, r wire.NameRequest) ([]wire.Warning, error)
-	History(ctx context.Context, address string, limit int) ([]wire.NameChange, error)
-	Domains(ctx context.Context, address string) ([]wire.Domain, error)
+	List(ctx context.Context) ([]api.Name, error)
+	Get(ctx context.Context, address string) (api.Name, error)
+	Change(ctx context.Context, address string, r api.NameRequest) (api.Name, error)
+	Check(ctx context.Context, address string, r api.NameRequest) ([]api.Warning, error)
+	History(ctx context.Context, address string, limit int) ([]api.NameChange, error)
+	Domains(ctx context.Context, address string) ([]api.Domain, error)
 	Remove(ctx context.Context, address string) error
 }
 

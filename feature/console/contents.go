@@ -6,7 +6,7 @@ import (
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/peer/link"
 )
@@ -29,7 +29,7 @@ type ContentInfo struct {
 
 // describer describes content whose root block is on this peer. known is false if the block is
 // absent.
-type describer func(ctx context.Context, c api.Cid) (bytes uint64, kind string, known bool)
+type describer func(ctx context.Context, c clusterapi.Cid) (bytes uint64, kind string, known bool)
 
 // contentIndex finds the size and the kind of content, such as a file, a folder or a website, and
 // caches them. It reads only the root block, on this peer or on another member. It is safe for
@@ -37,8 +37,8 @@ type describer func(ctx context.Context, c api.Cid) (bytes uint64, kind string, 
 type contentIndex struct {
 	describe describer
 	peers    link.Members
-	question *link.Question[[]api.Cid, map[api.Cid]ContentInfo]
-	cache    *lru.Cache[api.Cid, ContentInfo]
+	question *link.Question[[]clusterapi.Cid, map[clusterapi.Cid]ContentInfo]
+	cache    *lru.Cache[clusterapi.Cid, ContentInfo]
 }
 
 // newContentIndex returns an index with an empty cache. The index also answers other members'
@@ -46,20 +46,21 @@ type contentIndex struct {
 func newContentIndex(describe describer, peers link.Members) *contentIndex {
 	s := &contentIndex{describe: describe, peers: peers}
 	// lru.New fails only for a size below 1.
-	s.cache, _ = lru.New[api.Cid, ContentInfo](maxCachedContents)
+	s.cache, _ = lru.New[clusterapi.Cid, ContentInfo](maxCachedContents)
 	s.question = link.NewQuestion(peers, "/node/contents", contentsTimeout, s.answer)
 	return s
 }
 
 func (s *contentIndex) answer(ctx context.Context,
-	cids []api.Cid) (map[api.Cid]ContentInfo, error) {
+	cids []clusterapi.Cid) (map[clusterapi.Cid]ContentInfo, error) {
 	found, _ := s.local(ctx, cids)
 	return found, nil
 }
 
 // Describe describes the content of the CIDs, and omits unknown ones. It waits at most a second for
 // other members.
-func (s *contentIndex) Describe(ctx context.Context, cids []api.Cid) map[api.Cid]ContentInfo {
+func (s *contentIndex) Describe(ctx context.Context,
+	cids []clusterapi.Cid) map[clusterapi.Cid]ContentInfo {
 	found, missing := s.local(ctx, cids)
 	missing = missing[:min(len(missing), maxCids)]
 	if len(missing) == 0 {
@@ -71,8 +72,8 @@ func (s *contentIndex) Describe(ctx context.Context, cids []api.Cid) map[api.Cid
 
 // askOthers asks the other members to describe the missing CIDs, and adds their answers to the map
 // found. It stops waiting as soon as all CIDs are described.
-func (s *contentIndex) askOthers(ctx context.Context, missing []api.Cid,
-	found map[api.Cid]ContentInfo) {
+func (s *contentIndex) askOthers(ctx context.Context, missing []clusterapi.Cid,
+	found map[clusterapi.Cid]ContentInfo) {
 	// If listing the members fails, nobody is asked and the CIDs stay unknown.
 	members, _ := s.peers.MemberNames(ctx)
 	delete(members, s.peers.ID())
@@ -96,8 +97,8 @@ func (s *contentIndex) askOthers(ctx context.Context, missing []api.Cid,
 
 // learn adds a member's descriptions to the map found and to the cache. It reports whether all
 // requested CIDs now have a description.
-func (s *contentIndex) learn(answer map[api.Cid]ContentInfo, asked []api.Cid,
-	found map[api.Cid]ContentInfo) (complete bool) {
+func (s *contentIndex) learn(answer map[clusterapi.Cid]ContentInfo, asked []clusterapi.Cid,
+	found map[clusterapi.Cid]ContentInfo) (complete bool) {
 	complete = true
 	for _, c := range asked {
 		if about, ok := answer[c]; ok {
@@ -113,8 +114,8 @@ func (s *contentIndex) learn(answer map[api.Cid]ContentInfo, asked []api.Cid,
 // local describes CIDs from the cache and from this peer's blocks. It also returns the CIDs that it
 // cannot describe.
 func (s *contentIndex) local(ctx context.Context,
-	cids []api.Cid) (found map[api.Cid]ContentInfo, missing []api.Cid) {
-	found = make(map[api.Cid]ContentInfo, len(cids))
+	cids []clusterapi.Cid) (found map[clusterapi.Cid]ContentInfo, missing []clusterapi.Cid) {
+	found = make(map[clusterapi.Cid]ContentInfo, len(cids))
 	for _, c := range cids {
 		about, ok := s.cache.Get(c)
 		if !ok {

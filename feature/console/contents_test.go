@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 
@@ -18,11 +18,12 @@ import (
 
 // roots has the root blocks on a peer, with the sizes of their content.
 type roots struct {
-	sizes map[api.Cid]uint64
+	sizes map[clusterapi.Cid]uint64
 	asked int
 }
 
-func (r *roots) describe(_ context.Context, c api.Cid) (bytes uint64, kind string, known bool) {
+func (r *roots) describe(_ context.Context,
+	c clusterapi.Cid) (bytes uint64, kind string, known bool) {
 	r.asked++
 	bytes, known = r.sizes[c]
 	return bytes, "file", known
@@ -31,14 +32,14 @@ func (r *roots) describe(_ context.Context, c api.Cid) (bytes uint64, kind strin
 // Describe asks other members only for content without a local root block, and caches their
 // answers.
 func TestContentIndexAsksOtherMembers(t *testing.T) {
-	var cids []api.Cid
+	var cids []clusterapi.Cid
 	for i := range 4 {
-		cids = append(cids, api.NewCid(merkledag.NewRawNode(fmt.Appendf(nil, "%d", i)).Cid()))
+		cids = append(cids, clusterapi.NewCid(merkledag.NewRawNode(fmt.Appendf(nil, "%d", i)).Cid()))
 	}
 	network := proxytest.NewNetwork()
-	held := []*roots{{sizes: map[api.Cid]uint64{cids[0]: 10}},
-		{sizes: map[api.Cid]uint64{cids[1]: 11}},
-		{sizes: map[api.Cid]uint64{cids[2]: 12}}}
+	held := []*roots{{sizes: map[clusterapi.Cid]uint64{cids[0]: 10}},
+		{sizes: map[clusterapi.Cid]uint64{cids[1]: 11}},
+		{sizes: map[clusterapi.Cid]uint64{cids[2]: 12}}}
 	var here *contentIndex
 	for i, r := range held {
 		m := network.Join(t, fmt.Sprint("peer", i))
@@ -79,7 +80,7 @@ func TestContentsRefuses(t *testing.T) {
 func TestContentsAnswerKeepsItsForm(t *testing.T) {
 	for _, c := range []cid.Cid{merkledag.NewRawNode(nil).Cid(), merkledag.NodeWithData(nil).Cid()} {
 		h, w := proxytest.NewNetwork().Join(t, "alone"), httptest.NewRecorder()
-		newContentIndex((&roots{sizes: map[api.Cid]uint64{api.NewCid(c): 7}}).describe, h)
+		newContentIndex((&roots{sizes: map[clusterapi.Cid]uint64{clusterapi.NewCid(c): 7}}).describe, h)
 		h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/node/contents",
 			strings.NewReader(fmt.Sprintf("[%q]", c))))
 		if want := fmt.Sprintf(`{%q:{"bytes":7,"kind":"file"}}`, c); w.Body.String() != want {

@@ -5,14 +5,14 @@ import (
 	"strconv"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/rest"
 )
 
 // copiesOptions lists the choices for the number of copies in this cluster. They always include the
 // current value, even if that is a range.
-func copiesOptions(o wire.Overview, current string) []option {
+func copiesOptions(o api.Overview, current string) []option {
 	options := []option{{"0", "Default"}, {"-1", "All peers"}}
 	for n := range o.Peers {
 		options = append(options, option{strconv.Itoa(n + 1), human.Plural(n+1, "peer")})

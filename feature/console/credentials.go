@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -22,8 +22,8 @@ type quotaData struct {
 	Bar  bar
 }
 
-func quotasOf(c wire.Quota) (all []quotaData) {
-	used := cmp.Or(c.Used, new(wire.Usage))
+func quotasOf(c api.Quota) (all []quotaData) {
+	used := cmp.Or(c.Used, new(api.Usage))
 	if c.MaxBytes > 0 {
 		all = append(all, quotaData{human.Size(used.Bytes) + " of " +
 			human.Size(c.MaxBytes), barOf(used.Bytes, c.MaxBytes)})
@@ -57,7 +57,7 @@ func rightsText(scopes []string) string {
 }
 
 // createCredential creates the token or user that the form describes.
-func createCredential(c *call, route string) (created wire.Grant, err error) {
+func createCredential(c *call, route string) (created api.Grant, err error) {
 	wanted, err := grantRequest(c)
 	if err != nil {
 		return created, err
@@ -68,22 +68,22 @@ func createCredential(c *call, route string) (created wire.Grant, err error) {
 }
 
 // grantRequest returns the credential that the form describes, without its scopes.
-func grantRequest(c *call) (wire.GrantRequest, error) {
-	wanted := wire.GrantRequest{Name: c.field("name"), Password: c.form.Get("password"),
+func grantRequest(c *call) (api.GrantRequest, error) {
+	wanted := api.GrantRequest{Name: c.field("name"), Password: c.form.Get("password"),
 		For: c.field("for")}
 	if text := c.field("bytes"); text != "" {
 		bytes, err := human.ParseSize(text)
 		if err != nil {
 			return wanted, badRequest("the size %s", err)
 		}
-		wanted.MaxBytes = wire.Limit(bytes)
+		wanted.MaxBytes = api.Limit(bytes)
 	}
 	if text := c.field("pins"); text != "" {
 		pins, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
 			return wanted, badRequest("the number of pins must be a whole number, not %q", text)
 		}
-		wanted.MaxPins = wire.Limit(pins)
+		wanted.MaxPins = api.Limit(pins)
 	}
 	if text := c.field("days"); text != "" {
 		days, err := strconv.Atoi(text)
@@ -96,7 +96,7 @@ func grantRequest(c *call) (wire.GrantRequest, error) {
 }
 
 // snippet returns shell commands that use a new token.
-func snippet(r *http.Request, c wire.Grant) string {
+func snippet(r *http.Request, c api.Grant) string {
 	text := fmt.Sprintf("export UNDERLAY_API=%s://%s\nexport UNDERLAY_TOKEN=%s\n", access.Scheme(r),
 		r.Host, c.Token)
 	if slices.Contains(c.Scopes, "add") || slices.Contains(c.Scopes, "admin") {

@@ -3,7 +3,7 @@ package console
 import (
 	"context"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	blocks "github.com/ipfs/go-block-format"
@@ -14,7 +14,7 @@ import (
 // "website" (a folder with an index.html) or "data". Describe reads only the root block; known is
 // false if this peer lacks that block.
 func (s nodeBlocks) Describe(ctx context.Context,
-	c api.Cid) (bytes uint64, kind string, known bool) {
+	c clusterapi.Cid) (bytes uint64, kind string, known bool) {
 	block, err := s.node.Blockstore.Get(ctx, c.Cid)
 	if err != nil {
 		return 0, "", false

@@ -22,7 +22,7 @@
 //   - A census records the runs of consecutive objects in an index of the pinset, so that the
 //     content list can skip them.
 //   - The content list is the page that lists and searches names and pins.
-//   - The overview is a [wire.Overview], the cluster's status as this peer sees it. The page
+//   - The overview is a [api.Overview], the cluster's status as this peer sees it. The page
 //     Overview shows it.
 //   - The credentials API is the part of the REST API under /access/. The adder is the [AddFunc],
 //     which stores and pins uploads. A page's script is its JavaScript in the folder static.

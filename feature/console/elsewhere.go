@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 )
@@ -28,7 +28,7 @@ func bucketNamed(name string) (bucket string, ok bool) {
 
 // isObject reports whether a pin holds an object of a bucket and no user has pinned it directly. It
 // checks the pin's claims, because anybody can give a pin the name of an object.
-func (ps pinStore) isObject(c *call, p api.Pin) bool {
+func (ps pinStore) isObject(c *call, p clusterapi.Pin) bool {
 	if _, ok := bucketNamed(p.Name); !ok {
 		return false
 	}
@@ -43,13 +43,13 @@ func (ps pinStore) isObject(c *call, p api.Pin) bool {
 // versions and uploads. A search for unfinished pins omits nothing, so that the user can repair any
 // pin.
 func (pg *listPages) hideListedElsewhere(c *call,
-	s *pinSearch) (names []wire.Name, versions int, err error) {
+	s *pinSearch) (names []api.Name, versions int, err error) {
 	if s.State != "" && s.State != storedFilter {
 		return nil, 0, nil
 	}
 	names, err = pg.sites.List(c.ctx)
 	only := pg.pins.versionPins(c, names)
-	s.hides = func(p api.Pin) bool { return only[p.Cid] || pg.pins.isObject(c, p) }
+	s.hides = func(p clusterapi.Pin) bool { return only[p.Cid] || pg.pins.isObject(c, p) }
 	err = cmp.Or(err, pg.pins.addWaiting(c, only))
 	return names, len(only), err
 }

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 )
@@ -18,8 +18,8 @@ import (
 // amongObjects returns a cluster whose pins are mostly objects, and the CIDs of the others. The
 // latest 4,500 are all objects, which is more than a page scans.
 func amongObjects() (f *fake, others []string) {
-	f = &fake{pins: somePins(6000), overview: wire.Overview{Pins: 6000}}
-	f.pins.claims = make(map[api.Cid][]pinset.Claim)
+	f = &fake{pins: somePins(6000), overview: api.Overview{Pins: 6000}}
+	f.pins.claims = make(map[clusterapi.Cid][]pinset.Claim)
 	bucket := pinset.Claim{Owner: consensus.ForBucket + "b~1"}
 	for i := range f.pins.all {
 		p := &f.pins.all[i]
@@ -75,11 +75,11 @@ func TestObjectsAreNotContent(t *testing.T) {
 // The history names the bucket, and not its objects.
 func TestHistoryOfObjects(t *testing.T) {
 	now := time.Now()
-	f := &fake{overview: wire.Overview{At: now}, recent: []wire.Event{
-		{Type: wire.EventPinned, Cid: "one", Name: "s3://trips/one", By: "user anna", At: now},
-		{Type: wire.EventPinned, Cid: "two", Name: consensus.PrivatePin + "s3://trips", By: "user anna",
+	f := &fake{overview: api.Overview{At: now}, recent: []api.Event{
+		{Type: api.EventPinned, Cid: "one", Name: "s3://trips/one", By: "user anna", At: now},
+		{Type: api.EventPinned, Cid: "two", Name: consensus.PrivatePin + "s3://trips", By: "user anna",
 			At: now},
-		{Type: wire.EventUnpinned, Cid: "one", By: "user anna", At: now},
+		{Type: api.EventUnpinned, Cid: "one", By: "user anna", At: now},
 	}}
 	page := get(newConsole(t, f), "/ui/history").Body.String()
 	if strings.Contains(page, "s3://") || strings.Contains(page, "unpinned") ||
@@ -90,8 +90,8 @@ func TestHistoryOfObjects(t *testing.T) {
 
 // Names and pins are found by the same rules.
 func TestSearchIgnoresAccentsAndOrder(t *testing.T) {
-	f := &fake{pins: somePins(2), names: names{all: []wire.Name{{IPNS: "k", Label: "offer",
-		Title: "Angebot Mu\u0308ller", Versions: []wire.Version{{Cid: exampleCID}}}}}}
+	f := &fake{pins: somePins(2), names: names{all: []api.Name{{IPNS: "k", Label: "offer",
+		Title: "Angebot Mu\u0308ller", Versions: []api.Version{{Cid: exampleCID}}}}}}
 	f.pins.all[0].Name, f.pins.all[0].Metadata = "Müller", map[string]string{"Größe": "Angebot"}
 	for search, want := range map[string]int{"muller angebot": 2, "GROSSE=angebot": 1,
 		"muller x": 0} {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 )
 
@@ -16,21 +16,21 @@ const recentEvents = 50
 type Events interface {
 	// RecentEvents returns up to limit of the latest changes, the oldest first. It also returns a
 	// cursor, which GET /events takes to stream the changes that follow.
-	RecentEvents(limit int) (recent []wire.Event, since string)
+	RecentEvents(limit int) (recent []api.Event, since string)
 	// EventsBefore calls f with the changes before a time, the latest first, until f returns false.
-	EventsBefore(ctx context.Context, until time.Time, f func(wire.Event) bool) error
+	EventsBefore(ctx context.Context, until time.Time, f func(api.Event) bool) error
 }
 
 // eventsData is the input of the template for live events.
 type eventsData struct {
-	Recent []wire.Event // the recent events, the latest first
+	Recent []api.Event // the recent events, the latest first
 	Since  string
 	Kinds  []string
 }
 
 // IsObject reports whether an event is about an object of a bucket. The page hides such events by
 // default.
-func (eventsData) IsObject(e wire.Event) bool {
+func (eventsData) IsObject(e api.Event) bool {
 	_, ok := bucketNamed(e.Name)
 	return ok
 }
@@ -43,8 +43,8 @@ func (eventsData) ObjectPrefixes() string {
 
 // eventsPage shows the latest events. The page's script adds new ones.
 func (pg *historyPages) eventsPage(c *call) error {
-	d := eventsData{Kinds: []string{wire.EventPinned, wire.EventUnpinned, wire.EventStatus,
-		wire.EventMembership}}
+	d := eventsData{Kinds: []string{api.EventPinned, api.EventUnpinned, api.EventStatus,
+		api.EventMembership}}
 	recent, since := pg.events.RecentEvents(recentEvents)
 	d.Recent = slices.Clone(recent)
 	d.Since = since

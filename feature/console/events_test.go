@@ -4,18 +4,18 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Without JavaScript, the page lists the latest changes, the newest first. Names are escaped.
 func TestEvents(t *testing.T) {
 	const hostile = `"><script src=//evil.example></script>`
 	f := &fake{
-		overview: wire.Overview{
-			Peers: []wire.PeerOverview{{Vitals: wire.Vitals{ID: "p", Name: hostile}}}},
-		recent: []wire.Event{
-			{ID: "6-1", Type: wire.EventPinned, Cid: "cidA", Name: hostile},
-			{ID: "7-1", Type: wire.EventUnpinned,
+		overview: api.Overview{
+			Peers: []api.PeerOverview{{Vitals: api.Vitals{ID: "p", Name: hostile}}}},
+		recent: []api.Event{
+			{ID: "6-1", Type: api.EventPinned, Cid: "cidA", Name: hostile},
+			{ID: "7-1", Type: api.EventUnpinned,
 				Cid: "cidB"},
 		},
 	}

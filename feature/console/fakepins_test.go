@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
@@ -27,29 +27,29 @@ import (
 // fakePins is a fake pinset with the states of its pins.
 type fakePins struct {
 	away      bool // no peer with content answers
-	all       []api.Pin
-	revisions map[api.Cid]uint64
-	status    map[api.Cid]api.TrackerStatus // on the only peer; default: pinned
-	fetched   pinstatus.Progress            // of every pin
-	fails     error                         // error of every change
-	mu        sync.Mutex                    // guards asked during parallel changes
+	all       []clusterapi.Pin
+	revisions map[clusterapi.Cid]uint64
+	status    map[clusterapi.Cid]clusterapi.TrackerStatus // on the only peer; default: pinned
+	fetched   pinstatus.Progress                          // of every pin
+	fails     error                                       // error of every change
+	mu        sync.Mutex                                  // guards asked during parallel changes
 	asked     []string
 	scanned   int
-	owner     string                     // of all pins
-	claims    map[api.Cid][]pinset.Claim // replaces the owner
-	resource  string                     // that owner's kind, if it is no account
-	stays     bool                       // an unpin would be refused
+	owner     string                            // of all pins
+	claims    map[clusterapi.Cid][]pinset.Claim // replaces the owner
+	resource  string                            // that owner's kind, if it is no account
+	stays     bool                              // an unpin would be refused
 }
 
 // scanKey returns the position of a pin in the order of a query.
-func scanKey(q pinset.Query, p api.Pin) []byte {
+func scanKey(q pinset.Query, p clusterapi.Pin) []byte {
 	key, _ := base64.RawURLEncoding.DecodeString(q.CursorAfter(p))
 	return key
 }
 
 // ScanPins implements pinAPI.
 func (f *fakePins) ScanPins(_ context.Context, q pinset.Query,
-	take func(api.Pin) error) (string, error) {
+	take func(clusterapi.Pin) error) (string, error) {
 	after, err := base64.RawURLEncoding.DecodeString(q.After)
 	if err != nil {
 		return "", fmt.Errorf("cursor: %w", consensus.ErrInvalid)
@@ -70,7 +70,7 @@ func (f *fakePins) ScanPins(_ context.Context, q pinset.Query,
 
 // keyedPin is a pin with its scanKey.
 type keyedPin struct {
-	*api.Pin
+	*clusterapi.Pin
 	key []byte
 }
 
@@ -97,17 +97,18 @@ func (f *fakePins) matches(q pinset.Query, after []byte) []keyedPin {
 }
 
 // PinRevision implements pinAPI.
-func (f *fakePins) PinRevision(_ context.Context, c api.Cid) (api.Pin, uint64, error) {
+func (f *fakePins) PinRevision(_ context.Context,
+	c clusterapi.Cid) (clusterapi.Pin, uint64, error) {
 	for _, p := range f.all {
 		if p.Cid.Equals(c) {
 			return p, max(f.revisions[c], 1), nil
 		}
 	}
-	return api.Pin{}, 0, state.ErrNotFound
+	return clusterapi.Pin{}, 0, state.ErrNotFound
 }
 
 // AskedCopies implements pinAPI.
-func (f *fakePins) AskedCopies(ctx context.Context, c api.Cid) (low, high int, err error) {
+func (f *fakePins) AskedCopies(ctx context.Context, c clusterapi.Cid) (low, high int, err error) {
 	pin, _, err := f.PinRevision(ctx, c)
 	return pin.ReplicationFactorMin, pin.ReplicationFactorMax, err
 }
@@ -115,12 +116,12 @@ func (f *fakePins) AskedCopies(ctx context.Context, c api.Cid) (low, high int, e
 const peerID = "12D3KooWFta2AE7oiK1ioqjVAKajUJauZWfeM7R413K7ARtHRDAu"
 
 // StatusOf implements pinAPI.
-func (f *fakePins) StatusOf(_ context.Context, pins []api.Pin,
-	_ api.TrackerStatus) ([]*pinstatus.Status, error) {
+func (f *fakePins) StatusOf(_ context.Context, pins []clusterapi.Pin,
+	_ clusterapi.TrackerStatus) ([]*pinstatus.Status, error) {
 	var all []*pinstatus.Status
 	for _, p := range pins {
-		s := &pinstatus.Status{GlobalPinInfo: api.GlobalPinInfo{Cid: p.Cid,
-			PeerMap: map[string]api.PinInfoShort{
+		s := &pinstatus.Status{GlobalPinInfo: clusterapi.GlobalPinInfo{Cid: p.Cid,
+			PeerMap: map[string]clusterapi.PinInfoShort{
 				peerID: {PeerName: script, Status: f.at(p.Cid), Error: script, TS: time.Now()},
 			}}, Progress: map[string]pinstatus.Progress{peerID: f.fetched}}
 		all = append(all, s)
@@ -128,16 +129,17 @@ func (f *fakePins) StatusOf(_ context.Context, pins []api.Pin,
 	return all, nil
 }
 
-func (f *fakePins) at(c api.Cid) api.TrackerStatus {
+func (f *fakePins) at(c clusterapi.Cid) clusterapi.TrackerStatus {
 	if s, ok := f.status[c]; ok {
 		return s
 	}
-	return api.TrackerStatusPinned
+	return clusterapi.TrackerStatusPinned
 }
 
 // Describe is the option Contents.
-func (f *fakePins) Describe(_ context.Context, cids []api.Cid) map[api.Cid]console.ContentInfo {
-	all := make(map[api.Cid]console.ContentInfo)
+func (f *fakePins) Describe(_ context.Context,
+	cids []clusterapi.Cid) map[clusterapi.Cid]console.ContentInfo {
+	all := make(map[clusterapi.Cid]console.ContentInfo)
 	if f.away {
 		return all
 	}
@@ -148,7 +150,7 @@ func (f *fakePins) Describe(_ context.Context, cids []api.Cid) map[api.Cid]conso
 }
 
 // Owners implements pinAPI.
-func (f *fakePins) Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error) {
+func (f *fakePins) Owners(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, error) {
 	if claims, ok := f.claims[c]; ok {
 		return claims, nil
 	}
@@ -162,7 +164,7 @@ func (f *fakePins) Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error
 func (f *fakePins) KindOf(pinset.Claim) pins.Kind { return pins.Kind{One: f.resource} }
 
 // MayUnpin implements pinAPI.
-func (f *fakePins) MayUnpin(context.Context, api.Cid) error {
+func (f *fakePins) MayUnpin(context.Context, clusterapi.Cid) error {
 	if f.stays {
 		return errors.New("the pin must stay")
 	}
@@ -190,7 +192,7 @@ func (f *fakePins) List(_ context.Context,
 			l.Cids = append(l.Cids, p.Cid)
 		}
 	}
-	slices.SortFunc(l.Cids, func(a, b api.Cid) int {
+	slices.SortFunc(l.Cids, func(a, b clusterapi.Cid) int {
 		return strings.Compare(a.KeyString(), b.KeyString())
 	})
 	if q.Backward {
@@ -208,26 +210,26 @@ func (f *fakePins) record(change string) {
 }
 
 // Recover implements pinAPI.
-func (f *fakePins) Recover(_ context.Context, c api.Cid) (api.GlobalPinInfo, error) {
+func (f *fakePins) Recover(_ context.Context, c clusterapi.Cid) (clusterapi.GlobalPinInfo, error) {
 	f.record("recover " + c.String())
-	return api.GlobalPinInfo{}, f.fails
+	return clusterapi.GlobalPinInfo{}, f.fails
 }
 
 // RepinAt implements pinAPI.
-func (f *fakePins) RepinAt(_ context.Context, c api.Cid, o api.PinOptions,
-	revision uint64) (api.Pin, error) {
+func (f *fakePins) RepinAt(_ context.Context, c clusterapi.Cid, o clusterapi.PinOptions,
+	revision uint64) (clusterapi.Pin, error) {
 	if revision != max(f.revisions[c], 1) {
-		return api.Pin{}, consensus.ErrConflict
+		return clusterapi.Pin{}, consensus.ErrConflict
 	}
 	f.record(fmt.Sprintf("repin %s %q %d-%d %v %s %v", c, o.Name,
 		o.ReplicationFactorMin, o.ReplicationFactorMax,
-		api.PeersToStrings(o.UserAllocations), o.ExpireAt.UTC().Format(time.DateTime), o.Metadata))
-	return api.Pin{}, f.fails
+		clusterapi.PeersToStrings(o.UserAllocations), o.ExpireAt.UTC().Format(time.DateTime), o.Metadata))
+	return clusterapi.Pin{}, f.fails
 }
 
 // PinPath implements pinAPI.
-func (f *fakePins) PinPath(_ context.Context, _ pins.Write, path string, o api.PinOptions) (api.Pin,
-	error) {
+func (f *fakePins) PinPath(_ context.Context, _ pins.Write, path string,
+	o clusterapi.PinOptions) (clusterapi.Pin, error) {
 	f.record(fmt.Sprintf("pin %s %q %v", path, o.Name, o.Metadata))
 	return f.all[0], f.fails
 }
@@ -239,7 +241,7 @@ func (f *fakePins) BeginRemoval(_ context.Context, r pins.Removal) (string, erro
 }
 
 // Remove implements pinAPI.
-func (f *fakePins) Remove(_ context.Context, id string, c api.Cid, revision uint64) error {
+func (f *fakePins) Remove(_ context.Context, id string, c clusterapi.Cid, revision uint64) error {
 	if revision != 0 && revision != max(f.revisions[c], 1) {
 		return consensus.ErrConflict
 	}
@@ -263,10 +265,11 @@ const script = `"><script src=//evil.example></script><!--`
 
 // somePins returns n pins, alternately named even and odd.
 func somePins(n int) *fakePins {
-	f := &fakePins{revisions: make(map[api.Cid]uint64), status: make(map[api.Cid]api.TrackerStatus)}
+	f := &fakePins{revisions: make(map[clusterapi.Cid]uint64),
+		status: make(map[clusterapi.Cid]clusterapi.TrackerStatus)}
 	for i := range n {
-		c := api.NewCid(merkledag.NewRawNode(fmt.Appendf(nil, "pin %d", i)).Cid())
-		p := api.PinWithOpts(c, api.PinOptions{
+		c := clusterapi.NewCid(merkledag.NewRawNode(fmt.Appendf(nil, "pin %d", i)).Cid())
+		p := clusterapi.PinWithOpts(c, clusterapi.PinOptions{
 			Name: fmt.Sprintf("%s %04d", []string{"even", "odd"}[i%2], i), ReplicationFactorMin: -1,
 			ReplicationFactorMax: -1,
 			Metadata:             map[string]string{"third": fmt.Sprint(i % 3)},

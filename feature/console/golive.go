@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"slices"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/proxy/fault"
@@ -24,29 +24,29 @@ const asNewName, asVersion, cancelAnswer = "new", "replace", "cancel"
 // blockingWarnings checks a change of a name without applying it. It returns only the warnings
 // about a broken website, which the user must confirm before publishing.
 func (pub *publisher) blockingWarnings(c *call, address string,
-	req wire.NameRequest) ([]wire.Warning, error) {
+	req api.NameRequest) ([]api.Warning, error) {
 	warnings, err := pub.sites.Check(c.ctx, address, req)
 	if err != nil && fault.Status(err) == http.StatusServiceUnavailable {
-		return []wire.Warning{{Text: err.Error(), Breaks: true}}, nil
+		return []api.Warning{{Text: err.Error(), Breaks: true}}, nil
 	}
-	return slices.DeleteFunc(warnings, func(w wire.Warning) bool { return !w.Breaks }), err
+	return slices.DeleteFunc(warnings, func(w api.Warning) bool { return !w.Breaks }), err
 }
 
 // publishChecked publishes content at an address. If the website would be broken, it returns a
 // prompt instead, unless the user has already confirmed. The argument do is the form value of the
 // prompt's button "Publish anyway".
-func (pub *publisher) publishChecked(c *call, address string, req wire.NameRequest,
-	do string) (wire.Name, error) {
+func (pub *publisher) publishChecked(c *call, address string, req api.NameRequest,
+	do string) (api.Name, error) {
 	if c.form.Get("checked") != do {
 		warnings, err := pub.blockingWarnings(c, address, req)
 		if err != nil {
-			return wire.Name{}, err
+			return api.Name{}, err
 		}
 		if len(warnings) > 0 {
 			q := pub.questionFor(c, address, req, do)
 			q.Title, q.Text = "This website may not work", "Nothing is published yet."
 			q.Warnings, q.Answers = warnings, []promptButton{{do, "Publish anyway", false}}
-			return wire.Name{}, q
+			return api.Name{}, q
 		}
 	}
 	return pub.sites.Change(c.ctx, address, req)
@@ -55,7 +55,7 @@ func (pub *publisher) publishChecked(c *call, address string, req wire.NameReque
 // questionFor returns a prompt whose hidden fields carry the publish request req. The argument
 // checked is the form value of one of the prompt's buttons. That button publishes without checking
 // the website for warnings again.
-func (pub *publisher) questionFor(c *call, address string, req wire.NameRequest,
+func (pub *publisher) questionFor(c *call, address string, req api.NameRequest,
 	checked string) *prompt {
 	fields := url.Values{"name": {address}, "cid": {req.Cid}, "file": {req.File},
 		"title": {req.Title}, "over": {req.Over}, "checked": {checked}, leftOutField: leftOut(c)}
@@ -72,35 +72,35 @@ func (pub *publisher) questionFor(c *call, address string, req wire.NameRequest,
 // similarName finds an existing name whose label, title or file name matches an upload, and which
 // the user may replace. It prefers the user's own names, and then a matching label.
 func (pub *publisher) similarName(c *call,
-	req wire.NameRequest) (_ wire.Name, found bool, _ error) {
+	req api.NameRequest) (_ api.Name, found bool, _ error) {
 	all, err := pub.sites.List(c.ctx)
 	label := parse.Label(req.Title)
-	all = slices.DeleteFunc(all, func(n wire.Name) bool {
+	all = slices.DeleteFunc(all, func(n api.Name) bool {
 		file := n.Current().File
 		return n.Plain || (file == "") != (req.File == "") ||
 			n.Label != label && fold(n.Title) != fold(req.Title) && (file == "" || file != req.File) ||
 			!pub.mayReplace(c, n)
 	})
 	if len(all) == 0 {
-		return wire.Name{}, false, err
+		return api.Name{}, false, err
 	}
-	if slices.ContainsFunc(all, func(n wire.Name) bool { return owns(c, n) }) {
-		all = slices.DeleteFunc(all, func(n wire.Name) bool { return !owns(c, n) })
+	if slices.ContainsFunc(all, func(n api.Name) bool { return owns(c, n) }) {
+		all = slices.DeleteFunc(all, func(n api.Name) bool { return !owns(c, n) })
 	}
-	return all[max(0, slices.IndexFunc(all, func(n wire.Name) bool { return n.Label == label }))],
+	return all[max(0, slices.IndexFunc(all, func(n api.Name) bool { return n.Label == label }))],
 		true, err
 }
 
 // mayReplace reports whether the user may add a version to a name. The website of a bucket gets its
 // versions only from that bucket.
-func (pub *publisher) mayReplace(c *call, n wire.Name) bool {
+func (pub *publisher) mayReplace(c *call, n api.Name) bool {
 	return mayEdit(c, n) && pub.bucketOf(c, n) == ""
 }
 
 // offerToReplace returns the prompt that asks whether an upload is the next version of a name.
-func (pub *publisher) offerToReplace(c *call, n wire.Name, req wire.NameRequest) error {
+func (pub *publisher) offerToReplace(c *call, n api.Name, req api.NameRequest) error {
 	current := n.Current()
-	req.Over = cmp.Or(current.Cid, current.Path, wire.OverNothing)
+	req.Over = cmp.Or(current.Cid, current.Path, api.OverNothing)
 	q := pub.questionFor(c, n.IPNS, req, asVersion)
 	q.Title = "“" + human.Visible(n.Called()) + "” is already published"
 	replace := promptButton{asVersion, "Replace", true}
@@ -122,7 +122,7 @@ func (pub *publisher) offerToReplace(c *call, n wire.Name, req wire.NameRequest)
 	}
 	q.Text = "It was last changed " + human.Ago(current.At, c.clock.Now()) + ". If you replace " +
 		"it, its link stays the same, and you can restore the earlier version."
-	if req.Over == wire.OverNothing {
+	if req.Over == api.OverNothing {
 		q.Text = "It has only previews. If you replace it, your upload goes live at its link."
 	}
 	if len(q.Warnings) > 0 {
@@ -134,7 +134,7 @@ func (pub *publisher) offerToReplace(c *call, n wire.Name, req wire.NameRequest)
 
 // answerQuestion publishes or discards an upload, as the user has answered the prompt.
 func (pub *publisher) answerQuestion(c *call) error {
-	req := wire.NameRequest{Cid: c.form.Get("cid"), File: c.form.Get("file"),
+	req := api.NameRequest{Cid: c.form.Get("cid"), File: c.form.Get("file"),
 		Title: c.form.Get("title"), Over: c.form.Get("over"), Uploaded: c.form.Has("uploaded"),
 		Preview: c.form.Has("preview")}
 	content, err := parseCID(req.Cid)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 )
 
@@ -35,8 +35,8 @@ func TestPrivateUploadsAreNeverPublic(t *testing.T) {
 func TestAsksBeforeBreaking(t *testing.T) {
 	for _, path := range []string{"/ui/upload", "/ui/names", "/ui/names/k/replace?path=/"} {
 		for _, breaks := range []bool{true, false} {
-			f := &fake{names: names{warnings: []wire.Warning{{Text: "a <b>problem", Breaks: breaks}},
-				all: []wire.Name{{IPNS: "k", Versions: []wire.Version{{Cid: exampleCID}}}}}}
+			f := &fake{names: names{warnings: []api.Warning{{Text: "a <b>problem", Breaks: breaks}},
+				all: []api.Name{{IPNS: "k", Versions: []api.Version{{Cid: exampleCID}}}}}}
 			kind, body := form(sent{field: "who", content: "anybody"},
 				sent{field: "file", name: "dist/index.html", content: "x"})
 			w := post(newConsole(t, f), path, kind, body)
@@ -52,8 +52,8 @@ func TestAsksBeforeBreaking(t *testing.T) {
 func TestUploadsKeepExistingPins(t *testing.T) {
 	for _, to := range [][2]string{{"/ui/upload", "anybody"}, {"/ui/upload", "cid"},
 		{"/ui/names", ""}, {"/ui/names/k/replace?path=/", ""}} {
-		f := &fake{names: names{all: []wire.Name{{IPNS: "k",
-			Versions: []wire.Version{{Cid: exampleCID}}}}}}
+		f := &fake{names: names{all: []api.Name{{IPNS: "k",
+			Versions: []api.Version{{Cid: exampleCID}}}}}}
 		kind, body := form(sent{field: "who", content: to[1]},
 			sent{field: "file", name: "d/f", content: "x"})
 		if post(newConsole(t, f), to[0], kind, body); !f.adder.isAdd {
@@ -73,11 +73,11 @@ func TestLeftOutShowsOnlyNames(t *testing.T) {
 
 // The offer to replace a name holds only for the version that the user was told about.
 func TestReplaceExpectsTheShownVersion(t *testing.T) {
-	for over, v := range map[string]wire.Version{exampleCID: {Cid: exampleCID},
+	for over, v := range map[string]api.Version{exampleCID: {Cid: exampleCID},
 		"/ipns/example.org": {Path: "/ipns/example.org"},
-		wire.OverNothing:    {Cid: exampleCID, Preview: true}} {
-		f := &fake{names: names{all: []wire.Name{{IPNS: "k", Label: "dist",
-			Versions: []wire.Version{v}}}}}
+		api.OverNothing:     {Cid: exampleCID, Preview: true}} {
+		f := &fake{names: names{all: []api.Name{{IPNS: "k", Label: "dist",
+			Versions: []api.Version{v}}}}}
 		kind, body := form(sent{field: "who", content: "anybody"},
 			sent{field: "file", name: "dist/index.html", content: "x"})
 		page := post(newConsole(t, f), "/ui/upload", kind, body).Body.String()
@@ -90,8 +90,8 @@ func TestReplaceExpectsTheShownVersion(t *testing.T) {
 
 // Add offers the user's own name first, and names the owner of any other.
 func TestReplacePrefersTheOwnName(t *testing.T) {
-	versions := []wire.Version{{Cid: "earlier", File: "Prices.txt"}}
-	all := []wire.Name{{IPNS: "annas", Label: "prices", Title: "Prices", Account: "user anna",
+	versions := []api.Version{{Cid: "earlier", File: "Prices.txt"}}
+	all := []api.Name{{IPNS: "annas", Label: "prices", Title: "Prices", Account: "user anna",
 		Editors: []string{"user ben", "user cy"}, Versions: versions},
 		{IPNS: "bens", Label: "prices-2", Title: "Prices", Account: "user ben", Versions: versions}}
 	annas := []string{`value="annas"`, "belongs to anna", `value="replace">Replace anna’s`}
@@ -112,8 +112,8 @@ func TestReplacePrefersTheOwnName(t *testing.T) {
 func TestChosenHiddenFiles(t *testing.T) {
 	hidden := sent{field: "file", name: ".env", content: "x"}
 	send := func(path, who string, files ...sent) (*fake, *httptest.ResponseRecorder) {
-		f := &fake{names: names{all: []wire.Name{{IPNS: "k",
-			Versions: []wire.Version{{Cid: exampleCID}}}}}}
+		f := &fake{names: names{all: []api.Name{{IPNS: "k",
+			Versions: []api.Version{{Cid: exampleCID}}}}}}
 		kind, body := form(append([]sent{{field: "who", content: who}}, files...)...)
 		return f, post(newConsole(t, f), path, kind, body)
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	uio "github.com/ipfs/boxo/ipld/unixfs/io"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -34,7 +34,7 @@ func (s nodeBlocks) Graft(ctx context.Context, root cid.Cid, path string,
 	child cid.Cid) (_ cid.Cid, release func(), err error) {
 	var changed cid.Cid
 	release, err = s.pinset.Stage(ctx,
-		func(ctx context.Context, _ pins.Write, dag ipld.DAGService) ([]api.Cid, error) {
+		func(ctx context.Context, _ pins.Write, dag ipld.DAGService) ([]clusterapi.Cid, error) {
 			ctx, cancel := context.WithTimeout(ctx, graftTimeout)
 			defer cancel()
 			folder, err := dag.Get(ctx, root)
@@ -46,7 +46,7 @@ func (s nodeBlocks) Graft(ctx context.Context, root cid.Cid, path string,
 				return nil, err
 			}
 			changed = folder.Cid()
-			return []api.Cid{api.NewCid(changed)}, nil
+			return []clusterapi.Cid{clusterapi.NewCid(changed)}, nil
 		})
 	if err != nil {
 		return cid.Undef, nil, fmt.Errorf("change %s in %s: %w", path, root, err)

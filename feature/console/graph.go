@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -55,7 +55,7 @@ const (
 )
 
 // newGraph draws the links between all pairs of peers, and between all pairs of nodes.
-func newGraph(links link.Answers[wire.Links]) graphData {
+func newGraph(links link.Answers[api.Links]) graphData {
 	g := graphData{Width: graphWidth, Height: graphHeight}
 	for i := range links.All {
 		g.Peers = append(g.Peers, positioned(newGraphPeer(links, i), i, len(links.All)))
@@ -95,7 +95,7 @@ func newGraph(links link.Answers[wire.Links]) graphData {
 }
 
 // newGraphPeer describes a peer and its connections.
-func newGraphPeer(links link.Answers[wire.Links], i int) graphPeer {
+func newGraphPeer(links link.Answers[api.Links], i int) graphPeer {
 	a := links.All[i]
 	p := graphPeer{ID: a.ID.String(), Label: a.Label(), Short: a.Label(), Node: a.Value.Node,
 		Answers: a.Err == nil, Others: unknown, Nodes: unknown}
@@ -134,13 +134,13 @@ func connectionText(others int, missing []string) string {
 }
 
 // peerHas reports whether a peer says that it is connected to another.
-func peerHas(links link.Answers[wire.Links], i, other int) bool {
+func peerHas(links link.Answers[api.Links], i, other int) bool {
 	return links.All[i].Err == nil && slices.Contains(links.All[i].Value.Peers,
 		links.All[other].ID.String())
 }
 
 // nodeHas reports whether a peer says that its node is connected to another peer's node.
-func nodeHas(links link.Answers[wire.Links], i, other int) bool {
+func nodeHas(links link.Answers[api.Links], i, other int) bool {
 	node := links.All[other].Value.Node
 	return links.All[i].Err == nil && node != "" && slices.Contains(links.All[i].Value.Swarm, node)
 }

@@ -9,14 +9,14 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/metrics"
 	"github.com/underlay/underlay/peer/link"
 )
 
 // healthPages is the area Health, which shows the connections and metrics of all peers.
 type healthPages struct {
-	links Survey[wire.Links]
+	links Survey[api.Links]
 	hours Survey[metrics.Hour]
 }
 

@@ -11,16 +11,16 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/metrics"
 	"github.com/underlay/underlay/peer/link"
 )
 
 // connected returns n peers that are all connected, named peer1 and so on.
-func connected(n int) (all link.Answers[wire.Links]) {
+func connected(n int) (all link.Answers[api.Links]) {
 	for i := range n {
-		a := link.Answer[wire.Links]{ID: peer.ID(fmt.Sprint("id", i)), Name: fmt.Sprint("peer", i+1),
-			Value: wire.Links{Node: fmt.Sprint("node", i)}}
+		a := link.Answer[api.Links]{ID: peer.ID(fmt.Sprint("id", i)), Name: fmt.Sprint("peer", i+1),
+			Value: api.Links{Node: fmt.Sprint("node", i)}}
 		for j := range n {
 			if j != i {
 				a.Value.Peers = append(a.Value.Peers, peer.ID(fmt.Sprint("id", j)).String())
@@ -62,7 +62,7 @@ func TestGraphWithFaults(t *testing.T) {
 	all := f.links.All
 	all[0].Value.Peers = all[0].Value.Peers[1:] // only peer2 reports this connection
 	all[0].Value.Swarm = append(all[0].Value.Swarm, "stranger")
-	all[3] = link.Answer[wire.Links]{ID: all[3].ID, Name: "<b>peer4",
+	all[3] = link.Answer[api.Links]{ID: all[3].ID, Name: "<b>peer4",
 		Err: errors.New("no route")}
 	page := get(newConsole(t, f), "/ui/health").Body.String()
 	// The others report their connections to peer4. Its node is unknown.

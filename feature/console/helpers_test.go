@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/console"
@@ -22,13 +22,13 @@ import (
 
 // fake is a cluster with the state that a test sets.
 type fake struct {
-	overview wire.Overview
-	links    link.Answers[wire.Links]
+	overview api.Overview
+	links    link.Answers[api.Links]
 	hours    link.Answers[metrics.Hour]
-	recent   []wire.Event
-	outages  link.Answers[[]wire.Outage]
+	recent   []api.Event
+	outages  link.Answers[[]api.Outage]
 	settings []console.Setting
-	audit    []wire.AuditEntry
+	audit    []api.AuditEntry
 	err      error
 	pins     *fakePins
 
@@ -40,9 +40,9 @@ type fake struct {
 }
 
 // Overview is the option Overview.
-func (f *fake) Overview(context.Context) (wire.Overview, error) {
+func (f *fake) Overview(context.Context) (api.Overview, error) {
 	o := f.overview
-	o.Verdict.Grade = cmp.Or(o.Verdict.Grade, wire.Good)
+	o.Verdict.Grade = cmp.Or(o.Verdict.Grade, api.Good)
 	if len(o.Peers) == 0 {
 		o.Leader = cmp.Or(o.Leader, "somebody")
 	}
@@ -50,10 +50,10 @@ func (f *fake) Overview(context.Context) (wire.Overview, error) {
 }
 
 // RecentEvents implements console.Events.
-func (f *fake) RecentEvents(int) ([]wire.Event, string) { return f.recent, "7-1" }
+func (f *fake) RecentEvents(int) ([]api.Event, string) { return f.recent, "7-1" }
 
 // EventsBefore implements console.Events.
-func (f *fake) EventsBefore(_ context.Context, until time.Time, each func(wire.Event) bool) error {
+func (f *fake) EventsBefore(_ context.Context, until time.Time, each func(api.Event) bool) error {
 	for _, e := range slices.Backward(f.recent) {
 		if e.At.Before(until) && !each(e) {
 			break
@@ -63,7 +63,7 @@ func (f *fake) EventsBefore(_ context.Context, until time.Time, each func(wire.E
 }
 
 // Entries implements rest.Audit.
-func (f *fake) Entries(context.Context, wire.AuditQuery) ([]wire.AuditEntry, error) {
+func (f *fake) Entries(context.Context, api.AuditQuery) ([]api.AuditEntry, error) {
 	return slices.Clone(f.audit), nil
 }
 

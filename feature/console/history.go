@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/link"
@@ -30,7 +30,7 @@ type historyPages struct {
 	sites   Sites
 	history nameHistory
 	events  Events
-	outages Survey[[]wire.Outage]
+	outages Survey[[]api.Outage]
 }
 
 func (pg *historyPages) routes() []route {
@@ -140,11 +140,11 @@ type nameHistory struct{ sites Sites }
 
 // changeLines converts changes of names to history lines. Only the latest change of each name
 // offers an undo.
-func (nh nameHistory) changeLines(c *call, changes []wire.NameChange) (lines []*historyLine) {
-	icons := map[string]string{wire.DidPublish: "link", wire.DidReplace: "upload",
-		wire.DidPreview: "open", wire.DidReturn: "undo", wire.DidRename: "rename",
-		wire.DidHandOver: "user", wire.DidShare: "user", wire.DidUnshare: "user",
-		wire.DidTakeDown: "bad", wire.DidRestore: "good", wire.DidRemove: "remove"}
+func (nh nameHistory) changeLines(c *call, changes []api.NameChange) (lines []*historyLine) {
+	icons := map[string]string{api.DidPublish: "link", api.DidReplace: "upload",
+		api.DidPreview: "open", api.DidReturn: "undo", api.DidRename: "rename",
+		api.DidHandOver: "user", api.DidShare: "user", api.DidUnshare: "user",
+		api.DidTakeDown: "bad", api.DidRestore: "good", api.DidRemove: "remove"}
 	now := c.clock.Now()
 	seen := make(map[string]bool)
 	for _, did := range changes {
@@ -164,14 +164,14 @@ func (nh nameHistory) changeLines(c *call, changes []wire.NameChange) (lines []*
 
 // mergeOutages merges the outages that the members have recorded. Members notice the same outage at
 // slightly different times.
-func mergeOutages(seen link.Answers[[]wire.Outage], o wire.Overview) (all []wire.Outage) {
+func mergeOutages(seen link.Answers[[]api.Outage], o api.Overview) (all []api.Outage) {
 	for _, a := range seen.All {
 		for _, outage := range a.Value {
 			if p, ok := o.Peer(outage.Peer); ok && outage.To.IsZero() && p.Answers() {
 				// The recorded outage has no end yet, but the peer responds again, so end it now.
 				outage.To = o.At
 			}
-			i := slices.IndexFunc(all, func(m wire.Outage) bool { return isSameOutage(m, outage) })
+			i := slices.IndexFunc(all, func(m api.Outage) bool { return isSameOutage(m, outage) })
 			if i < 0 {
 				all = append(all, outage)
 				continue
@@ -189,7 +189,7 @@ func mergeOutages(seen link.Answers[[]wire.Outage], o wire.Overview) (all []wire
 }
 
 // isSameOutage reports whether two records are of the same peer and overlap, or nearly do.
-func isSameOutage(a, b wire.Outage) bool {
+func isSameOutage(a, b api.Outage) bool {
 	const slack = 30 * time.Second
 	return a.Peer == b.Peer && (a.To.IsZero() || b.From.Before(a.To.Add(slack))) &&
 		(b.To.IsZero() || a.From.Before(b.To.Add(slack)))

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -20,21 +20,21 @@ func noon() time.Time { return time.Date(2026, 3, 11, 12, 0, 0, 0, time.UTC) }
 func past() *fake {
 	at := func(ago time.Duration) time.Time { return noon().Add(-ago) }
 	const day = 24 * time.Hour
-	f := &fake{overview: wire.Overview{At: noon(), Leader: "p", Peers: []wire.PeerOverview{
-		{Vitals: wire.Vitals{ID: "p", Name: "peer1"}}, {Vitals: wire.Vitals{ID: "q", Name: "<b>"}}}}}
-	f.recent = []wire.Event{
-		{Type: wire.EventPinned, Cid: "cidOld", Name: "old", At: at(3 * day)},
-		{Type: wire.EventPinned, Cid: "cidGone", Name: "gone", By: "user eve", At: at(day + time.Minute)},
-		{Type: wire.EventUnpinned, Cid: "cidGone", By: "user eve", At: at(day)},
+	f := &fake{overview: api.Overview{At: noon(), Leader: "p", Peers: []api.PeerOverview{
+		{Vitals: api.Vitals{ID: "p", Name: "peer1"}}, {Vitals: api.Vitals{ID: "q", Name: "<b>"}}}}}
+	f.recent = []api.Event{
+		{Type: api.EventPinned, Cid: "cidOld", Name: "old", At: at(3 * day)},
+		{Type: api.EventPinned, Cid: "cidGone", Name: "gone", By: "user eve", At: at(day + time.Minute)},
+		{Type: api.EventUnpinned, Cid: "cidGone", By: "user eve", At: at(day)},
 	}
 	for i := range 40 {
-		f.recent = append(f.recent, wire.Event{Type: wire.EventPinned, Cid: fmt.Sprint("cid", i/2),
+		f.recent = append(f.recent, api.Event{Type: api.EventPinned, Cid: fmt.Sprint("cid", i/2),
 			Name: fmt.Sprint("photo ", i/2), By: "token 7",
 			At: at(time.Hour - time.Duration(i)*time.Second)})
 	}
-	f.outages.All = []link.Answer[[]wire.Outage]{
-		{Value: []wire.Outage{{Peer: "q", From: at(2 * time.Hour), To: at(time.Hour)}}},
-		{Value: []wire.Outage{{Peer: "q", From: at(2*time.Hour - time.Second), To: at(time.Hour)},
+	f.outages.All = []link.Answer[[]api.Outage]{
+		{Value: []api.Outage{{Peer: "q", From: at(2 * time.Hour), To: at(time.Hour)}}},
+		{Value: []api.Outage{{Peer: "q", From: at(2*time.Hour - time.Second), To: at(time.Hour)},
 			{From: at(day), To: at(day - 10*time.Second)}}},
 	}
 	return f
@@ -89,13 +89,13 @@ func TestHistoryInATimeZone(t *testing.T) {
 
 // A long history has several pages, and no event is lost between them.
 func TestHistoryPages(t *testing.T) {
-	f := &fake{overview: wire.Overview{At: noon()}}
+	f := &fake{overview: api.Overview{At: noon()}}
 	for i := range 250 {
-		f.recent = append(f.recent, wire.Event{Type: wire.EventPinned, Cid: fmt.Sprint("cid", i),
+		f.recent = append(f.recent, api.Event{Type: api.EventPinned, Cid: fmt.Sprint("cid", i),
 			Name: fmt.Sprintf("pin-%03d", i), At: noon().Add(time.Duration(i-250) * time.Hour)})
 	}
 	for i := range 250 {
-		f.names.changes = append(f.names.changes, wire.NameChange{Title: fmt.Sprint("pin-", 500+i),
+		f.names.changes = append(f.names.changes, api.NameChange{Title: fmt.Sprint("pin-", 500+i),
 			At: noon().Add(-time.Duration(i) * 40 * time.Minute)})
 	}
 	c, seen := newConsole(t, f), make(map[string]int)

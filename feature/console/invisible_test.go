@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/console"
 )
@@ -23,10 +23,10 @@ func TestInvisibleCharactersOnAllPages(t *testing.T) {
 	f.pins = somePins(1)
 	pin := &f.pins.all[0]
 	pin.Name, pin.Metadata = name, map[string]string{name: name}
-	f.pins.status[pin.Cid] = api.TrackerStatusPinning
+	f.pins.status[pin.Cid] = clusterapi.TrackerStatusPinning
 	f.overview.Peers[0].Name = name
-	f.recent = []wire.Event{{Type: wire.EventPinned, Cid: "cid", Name: name, By: name, At: noon()}}
-	f.audit = []wire.AuditEntry{{Detail: name, Account: name}}
+	f.recent = []api.Event{{Type: api.EventPinned, Cid: "cid", Name: name, By: name, At: noon()}}
+	f.audit = []api.AuditEntry{{Detail: name, Account: name}}
 	f.settings = []console.Setting{{Path: "name", Value: name}}
 	c := newConsole(t, f)
 	refused := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"net/url"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -36,12 +36,12 @@ type keysData struct {
 	Done    notice
 	Keys    []keyRow
 	Rights  []option
-	New     *wire.S3Key // a key that was just created; its secret is never shown again
-	Snippet string      // environment variables for using the new key
+	New     *api.S3Key // a key that was just created; its secret is never shown again
+	Snippet string     // environment variables for using the new key
 }
 
 type keyRow struct {
-	wire.Grant
+	api.Grant
 	Owner, Can string
 }
 
@@ -56,7 +56,7 @@ func keyRights() []option {
 }
 
 // keyRightsText describes the permissions of an S3 key in words.
-func keyRightsText(key wire.Grant) string {
+func keyRightsText(key api.Grant) string {
 	scopes, _ := access.ParseScopes(key.Scopes) // stored scopes are always valid
 	switch {
 	case !scopes.Allows(access.Pin):
@@ -73,8 +73,8 @@ func keyRightsText(key wire.Grant) string {
 	return "manage buckets and objects"
 }
 
-func showKeys(c *call, created *wire.S3Key) error {
-	var all []wire.Grant
+func showKeys(c *call, created *api.S3Key) error {
+	var all []api.Grant
 	if err := c.callAPI(http.MethodGet, keysRoute, nil, &all); err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func showKeys(c *call, created *wire.S3Key) error {
 
 // keySnippet returns the environment variables with which S3 clients use a key. They always name an
 // endpoint, because clients would otherwise send their data to Amazon.
-func keySnippet(r *http.Request, key wire.S3Key) string {
+func keySnippet(r *http.Request, key api.S3Key) string {
 	endpoint := "http://127.0.0.1:9098"
 	if at, err := url.Parse(key.Endpoint); err == nil && at.Host != "" {
 		if net.ParseIP(at.Hostname()).IsUnspecified() {
@@ -110,7 +110,7 @@ func (pg *keyPages) createKey(c *call) error {
 	if err != nil {
 		return err
 	}
-	wanted := wire.S3KeyRequest{GrantRequest: common, Bucket: c.field("bucket")}
+	wanted := api.S3KeyRequest{GrantRequest: common, Bucket: c.field("bucket")}
 	switch c.form.Get("may") {
 	case "buckets":
 		wanted.Kind = c.form.Get("kind")
@@ -132,7 +132,7 @@ func (pg *keyPages) createKey(c *call) error {
 			return err
 		}
 	}
-	var created wire.S3Key
+	var created api.S3Key
 	if err := c.callAPI(http.MethodPost, keysRoute, wanted, &created); err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 )
@@ -280,7 +280,7 @@ func TestPinIsReplaced(t *testing.T) {
 // An upload of missing content must have the right CID.
 func TestMissingFileIsUploaded(t *testing.T) {
 	f := &fake{pins: somePins(1)}
-	f.pins.status[f.pins.all[0].Cid] = api.TrackerStatusPinError
+	f.pins.status[f.pins.all[0].Cid] = clusterapi.TrackerStatusPinError
 	id := f.pins.all[0].Cid.String()
 	c := newConsole(t, f)
 	if page := get(c, "/ui/pins/"+id).Body.String(); !strings.Contains(page, `id="repair"`) {

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"net/url"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -30,7 +30,7 @@ func removeMember(c *call) error {
 }
 
 // mustDrain reports whether a member has pins that others can take over.
-func mustDrain(o wire.Overview, p wire.PeerOverview) bool {
+func mustDrain(o api.Overview, p api.PeerOverview) bool {
 	drain, _ := o.Drain(p.ID)
 	return p.Answers() && !drain.Done && p.Counts.Assigned > drain.NoPeer
 }
@@ -48,7 +48,7 @@ func changeDrain(c *call, method, action string) error {
 
 // drainText describes the progress of a member's drain. It also works before the leader has counted
 // the member's pins.
-func drainText(o wire.Overview, id string) string {
+func drainText(o api.Overview, id string) string {
 	drain, _ := o.Drain(id)
 	return "It is " + human.Drain(drain) + "."
 }

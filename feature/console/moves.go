@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -25,7 +25,7 @@ func moveRoutes() []route {
 
 // movesPage shows the jobs that import or export content.
 func movesPage(c *call) error {
-	var moves []wire.MoveStatus
+	var moves []api.MoveStatus
 	if err := c.callAPI(http.MethodGet, "/moves", nil, &moves); err != nil {
 		return err
 	}
@@ -47,19 +47,19 @@ func startMove(c *call) error {
 	return c.seeOther(movesRoot + "#live")
 }
 
-func readMove(c *call) (m wire.MoveRequest, err error) {
-	c.r.Body = http.MaxBytesReader(nil, c.r.Body, wire.MoveListBytes)
-	if err := c.r.ParseMultipartForm(wire.MoveListBytes); err != nil {
+func readMove(c *call) (m api.MoveRequest, err error) {
+	c.r.Body = http.MaxBytesReader(nil, c.r.Body, api.MoveListBytes)
+	if err := c.r.ParseMultipartForm(api.MoveListBytes); err != nil {
 		return m, badRequest("cannot read the form: %w", err)
 	}
 	c.form = c.r.PostForm
 	field := c.field
-	m = wire.MoveRequest{From: field("from"), To: field("to"), Kind: field("kind"),
+	m = api.MoveRequest{From: field("from"), To: field("to"), Kind: field("kind"),
 		DryRun: field("dry") != "", Token: field("token"),
 		Gateways: strings.Fields(field("gateways")), Nodes: strings.Fields(field("nodes")),
 		BlocksOnly: field("repo") == "blocks", Release: field("repo") == "release",
 		Name: field("name"), Label: field("label"), Account: field("account"),
-		S3: wire.S3Access{Endpoint: field("endpoint"), Region: field("region"), Key: field("key"),
+		S3: api.S3Access{Endpoint: field("endpoint"), Region: field("region"), Key: field("key"),
 			Secret: field("secret")}}
 	if file, _, err := c.r.FormFile("list"); err == nil {
 		defer file.Close()

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
 )
 
@@ -22,7 +22,7 @@ func namePath(address string) string { return namesRoot + "/" + address }
 
 // nameData is the additional template input for the root page of a published name.
 type nameData struct {
-	wire.Name
+	api.Name
 	State              pinState
 	KeptFor            string                 // the number of days for which old versions are kept
 	About              map[string]ContentInfo // the size and kind of each version, by CID
@@ -50,23 +50,23 @@ func (d nameData) Asks(action string) bool {
 // problem is a group of warnings about a website, under one heading.
 type problem struct {
 	Kind, Title string
-	Warnings    []wire.Warning
+	Warnings    []api.Warning
 }
 
 // Suggests reports whether the problem is no error, but only the suggestion to serve the website as
 // a single-page app.
-func (p problem) Suggests() bool { return p.Kind == wire.WarnSPA }
+func (p problem) Suggests() bool { return p.Kind == api.WarnSPA }
 
 // problemsOf groups the warnings of a name, the worst first. It returns none for a name that is
 // taken down.
-func problemsOf(n wire.Name) (found []problem) {
+func problemsOf(n api.Name) (found []problem) {
 	if n.Gone != nil {
 		return nil
 	}
 	all := []problem{
-		{Kind: wire.WarnAbsolutePaths, Title: "At this link the page may stay blank, or lack its styles"},
+		{Kind: api.WarnAbsolutePaths, Title: "At this link the page may stay blank, or lack its styles"},
 		{Title: "This website has errors"},
-		{Kind: wire.WarnSPA, Title: "Is this a single-page app?"},
+		{Kind: api.WarnSPA, Title: "Is this a single-page app?"},
 	}
 	const others = 1
 	for _, w := range n.Warnings {
@@ -80,18 +80,18 @@ func problemsOf(n wire.Name) (found []problem) {
 }
 
 // onlineState returns the status label of a name that is online, such as "online" or "has errors".
-func onlineState(n wire.Name) state {
+func onlineState(n api.Name) state {
 	switch problems := problemsOf(n); {
 	case len(problems) == 0 || problems[0].Suggests():
 		return state{"good", "online"}
-	case problems[0].Kind == wire.WarnAbsolutePaths:
+	case problems[0].Kind == api.WarnAbsolutePaths:
 		return state{"warn", "may look broken"}
 	}
 	return state{"warn", "has errors"}
 }
 
 // describeName adds the versions and changes of a name to a page.
-func (pg *placePages) describeName(c *call, d *itemData, n wire.Name) error {
+func (pg *placePages) describeName(c *call, d *itemData, n api.Name) error {
 	changes, err := pg.sites.History(c.ctx, n.IPNS, changesShown)
 	if err != nil {
 		return err
@@ -178,7 +178,7 @@ func (pg *placePages) checkLatest(c *call, pl place, undo string) error {
 }
 
 // nameRequest converts the action and the value in a name's form to a request for Sites.Change.
-func nameRequest(n wire.Name, do, value string, form url.Values) (req wire.NameRequest, err error) {
+func nameRequest(n api.Name, do, value string, form url.Values) (req api.NameRequest, err error) {
 	switch do {
 	case "delete":
 	case "down", "deny", "up":

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
@@ -20,13 +20,13 @@ const searchedPins = 200
 // nameRow is the row of a published name in the content list.
 type nameRow struct {
 	row
-	Published wire.Name
+	Published api.Name
 	State     pinState
 }
 
 // addNames adds the matching published names to the first page of the content list. For a text
 // search, it also adds the matching files inside folders.
-func (pg *listPages) addNames(c *call, d *pinsData, all []wire.Name) {
+func (pg *listPages) addNames(c *call, d *pinsData, all []api.Name) {
 	if d.After+d.Before+d.Project+d.CID+d.Name+d.Meta != "" {
 		return
 	}
@@ -42,7 +42,7 @@ func (pg *listPages) addNames(c *call, d *pinsData, all []wire.Name) {
 			d.Notes = append(d.Notes, "The search did not cover all folders, so there may be more files.")
 		}
 	}
-	all, d.Pager = pageOf(c.r, slices.DeleteFunc(all, func(n wire.Name) bool {
+	all, d.Pager = pageOf(c.r, slices.DeleteFunc(all, func(n api.Name) bool {
 		return !words.matches(append([]string{n.Title, n.Label, n.Current().File}, n.Hosts...)...)
 	}), d.url())
 	states := pg.pins.nameStates(c, all...)
@@ -53,7 +53,7 @@ func (pg *listPages) addNames(c *call, d *pinsData, all []wire.Name) {
 
 // rootsOfNames returns the root entry of each name's current version. An entry's CID is empty if
 // the version points to a path rather than a CID.
-func (pf *placeFinder) rootsOfNames(c *call, names []wire.Name) (tops []placedEntry) {
+func (pf *placeFinder) rootsOfNames(c *call, names []api.Name) (tops []placedEntry) {
 	for _, n := range names {
 		top := placedEntry{place: pf.namePlace(c, n), path: "/"}
 		if v := n.Current(); v.Path == "" {
@@ -66,11 +66,11 @@ func (pf *placeFinder) rootsOfNames(c *call, names []wire.Name) (tops []placedEn
 }
 
 // versionPins returns the CIDs that are pinned only as versions of names.
-func (ps pinStore) versionPins(c *call, names []wire.Name) map[api.Cid]bool {
-	only := make(map[api.Cid]bool)
+func (ps pinStore) versionPins(c *call, names []api.Name) map[clusterapi.Cid]bool {
+	only := make(map[clusterapi.Cid]bool)
 	for _, n := range names {
 		for _, v := range n.Versions {
-			cid, err := api.DecodeCid(v.Cid)
+			cid, err := clusterapi.DecodeCid(v.Cid)
 			if err != nil || n.Plain {
 				continue
 			}
@@ -86,12 +86,12 @@ func (ps pinStore) versionPins(c *call, names []wire.Name) map[api.Cid]bool {
 func isOwnClaim(c pinset.Claim) bool { return !strings.HasPrefix(c.Owner, consensus.ForName) }
 
 // sortNames sorts names in one of the orders of pinSorts.
-func (pg *listPages) sortNames(c *call, names []wire.Name, sort string) {
+func (pg *listPages) sortNames(c *call, names []api.Name, sort string) {
 	var known map[string]ContentInfo
 	if sort == bySize {
 		known = pg.reader.describe(c.ctx, hashes(pg.places.rootsOfNames(c, names))...)
 	}
-	slices.SortStableFunc(names, func(a, b wire.Name) int {
+	slices.SortStableFunc(names, func(a, b api.Name) int {
 		if sort == byName {
 			return cmp.Compare(strings.ToLower(a.Called()), strings.ToLower(b.Called()))
 		}
@@ -104,11 +104,11 @@ func (pg *listPages) sortNames(c *call, names []wire.Name, sort string) {
 
 // foldersToSearch returns the root folders in which a search looks for files. complete is false if
 // a read has failed.
-func (pg *listPages) foldersToSearch(c *call, names []wire.Name,
-	hides func(api.Pin) bool) (tops []placedEntry, complete bool) {
+func (pg *listPages) foldersToSearch(c *call, names []api.Name,
+	hides func(clusterapi.Pin) bool) (tops []placedEntry, complete bool) {
 	tops = pg.places.rootsOfNames(c, names)
 	q := pins.Query{ByDate: true, Backward: true, Limit: searchedPins,
-		Keep: func(p api.Pin) bool { return !hides(p) },
+		Keep: func(p clusterapi.Pin) bool { return !hides(p) },
 		Stop: func(scanned int) bool { return scanned >= maxScanned }}
 	latest, _, err := pins.CollectMatches(c.ctx, pg.finder.listScanner(c), q)
 	complete = err == nil
@@ -130,10 +130,10 @@ func (pg *listPages) foldersToSearch(c *call, names []wire.Name,
 
 // nameStates returns the status label of each name, with the number of peers that store its current
 // version.
-func (ps pinStore) nameStates(c *call, names ...wire.Name) []pinState {
-	var pins []api.Pin
+func (ps pinStore) nameStates(c *call, names ...api.Name) []pinState {
+	var pins []clusterapi.Pin
 	for _, n := range names {
-		if cid, err := api.DecodeCid(n.Current().Cid); err == nil {
+		if cid, err := clusterapi.DecodeCid(n.Current().Cid); err == nil {
 			if pin, _, err := ps.PinRevision(consensus.WithStale(c.ctx), cid); err == nil {
 				pins = append(pins, pin)
 			}

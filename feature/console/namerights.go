@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -25,16 +25,16 @@ func mayManage(c *call, account string) bool {
 }
 
 // owns reports whether a name belongs to the user's own account.
-func owns(c *call, n wire.Name) bool { return n.Account == consensus.OwnerOf(c.ctx).Name }
+func owns(c *call, n api.Name) bool { return n.Account == consensus.OwnerOf(c.ctx).Name }
 
 // mayEdit reports whether the user may change the content of a name now.
-func mayEdit(c *call, n wire.Name) bool {
+func mayEdit(c *call, n api.Name) bool {
 	isEditor := mayPublish(c) && slices.Contains(n.Editors, consensus.OwnerOf(c.ctx).Name)
 	return n.Gone == nil && (isEditor || mayManage(c, n.Account))
 }
 
 // mayUndo reports whether the user may revert the latest change of a name.
-func (nh nameHistory) mayUndo(c *call, did wire.NameChange) bool {
+func (nh nameHistory) mayUndo(c *call, did api.NameChange) bool {
 	switch {
 	case did.Undo == nil || !mayPublish(c):
 		return false
@@ -98,17 +98,17 @@ type sharingData struct {
 }
 
 // sharingOf returns the accounts that a name can be shared with, or handed over to.
-func (pg *placePages) sharingOf(c *call, n wire.Name) (d sharingData) {
+func (pg *placePages) sharingOf(c *call, n api.Name) (d sharingData) {
 	all, err := c.AccountChoices()
 	if err != nil { // show the error in the sharing section, so that the rest of the page still works
 		return sharingData{Fault: "cannot list the accounts: " + err.Error()}
 	}
 	for _, a := range all {
-		if a.Value == n.Account || a.Value == wire.OperatorID && n.Account == "" {
+		if a.Value == n.Account || a.Value == api.OperatorID && n.Account == "" {
 			continue
 		}
 		d.PossibleOwners = append(d.PossibleOwners, a)
-		if a.Value != wire.OperatorID && !slices.Contains(n.Editors, a.Value) {
+		if a.Value != api.OperatorID && !slices.Contains(n.Editors, a.Value) {
 			if pg.cannotPublish(a.Value) {
 				a.Title += " (may not make changes)"
 			}
@@ -123,7 +123,7 @@ func (pg *placePages) sharingOf(c *call, n wire.Name) (d sharingData) {
 	// Names cannot be shared in tenant mode. Look that mode up only for administrators, because
 	// tenants cannot open this page. Skip the lookup without a leader, when sharing fails anyway.
 	if c.can(adminRoot, access.Admin) && !consensus.IsStale(c.ctx) {
-		var tenants wire.Tenants
+		var tenants api.Tenants
 		d.Tenants = c.callAPI(http.MethodGet, tenantsRoute, nil, &tenants) == nil && tenants.On
 	}
 	return d

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 )
 
@@ -28,7 +28,7 @@ func TestRightsOnThePageOfAName(t *testing.T) {
 	const replace, down, share, undo = `id="replace"`, `id="down"`, `id="colleague"`, `value="undo"`
 	for _, c := range []struct {
 		user  string
-		gone  *wire.Takedown
+		gone  *api.Takedown
 		parts []string
 	}{
 		{"ada", nil, []string{replace, down, share, undo, `id="spa"`, `!id="limits"`,
@@ -36,16 +36,16 @@ func TestRightsOnThePageOfAName(t *testing.T) {
 			`<option value="cluster">the operator</option>`, `!<option value="user ada"`}},
 		{"bob", nil, []string{replace, "!" + down, "!" + share, undo, `id="spa"`, `!id="add-domain"`,
 			`!id="delete"`, "shared with you", "administrator to rename"}},
-		{"bob", &wire.Takedown{}, []string{"!" + replace, `!id="up"`, "!" + undo,
+		{"bob", &api.Takedown{}, []string{"!" + replace, `!id="up"`, "!" + undo,
 			"Ask ada or an administrator to bring"}},
 		{"cy", nil, []string{"!" + replace, "!" + share, "!" + undo, `!id="spa"`,
 			"Ask ada or an administrator to share"}},
 	} {
 		f := &fake{api: directory, names: names{
-			all: []wire.Name{{IPNS: "k", Account: "user ada", Editors: []string{"user bob"}, SPA: true,
-				Gone: c.gone, Versions: []wire.Version{{Cid: exampleCID}}}},
-			changes: []wire.NameChange{{IPNS: "k", Account: "user ada",
-				Undo: &wire.NameRequest{Return: exampleCID}}}}}
+			all: []api.Name{{IPNS: "k", Account: "user ada", Editors: []string{"user bob"}, SPA: true,
+				Gone: c.gone, Versions: []api.Version{{Cid: exampleCID}}}},
+			changes: []api.NameChange{{IPNS: "k", Account: "user ada",
+				Undo: &api.NameRequest{Return: exampleCID}}}}}
 		h := as(consensus.Owner{Name: "user " + c.user, Confined: true}, newConsole(t, f))
 		checkPage(t, c.user, get(h, "/ui/names/k").Body.String(), c.parts...)
 	}
@@ -54,25 +54,25 @@ func TestRightsOnThePageOfAName(t *testing.T) {
 // A name is called online only if visitors get the website as it was built.
 func TestWarningsOnThePageOfAName(t *testing.T) {
 	for _, c := range []struct {
-		warning wire.Warning
+		warning api.Warning
 		parts   []string
 	}{
-		{wire.Warning{Kind: wire.WarnAbsolutePaths, File: "index.html", Text: "set a domain"},
+		{api.Warning{Kind: api.WarnAbsolutePaths, File: "index.html", Text: "set a domain"},
 			[]string{"!>online<", "may stay blank", "index.html: set a domain"}},
-		{wire.Warning{Kind: wire.WarnEmpty, Text: "the folder is empty"},
+		{api.Warning{Kind: api.WarnEmpty, Text: "the folder is empty"},
 			[]string{"!>online<", "<li>The folder is empty.</li>"}},
-		{wire.Warning{File: "_headers", Line: 2, Text: hostile},
+		{api.Warning{File: "_headers", Line: 2, Text: hostile},
 			[]string{"!>online<", "_headers, line 2: ", "!<img src=x"}},
-		{wire.Warning{Kind: wire.WarnSPA}, []string{">online<", `value="spa-on"`, "!has errors"}},
+		{api.Warning{Kind: api.WarnSPA}, []string{">online<", `value="spa-on"`, "!has errors"}},
 	} {
-		f := &fake{names: names{all: []wire.Name{{IPNS: "k", Warnings: []wire.Warning{c.warning},
-			Versions: []wire.Version{{Path: "/ipns/other"}}}}}}
+		f := &fake{names: names{all: []api.Name{{IPNS: "k", Warnings: []api.Warning{c.warning},
+			Versions: []api.Version{{Path: "/ipns/other"}}}}}}
 		checkPage(t, c.warning.Kind, get(newConsole(t, f), "/ui/names/k").Body.String(), c.parts...)
 	}
 }
 
 func TestAuditLogNamesPeople(t *testing.T) {
-	f := &fake{audit: []wire.AuditEntry{{Account: "user team", Credential: "user anna"},
+	f := &fake{audit: []api.AuditEntry{{Account: "user team", Credential: "user anna"},
 		{Account: "user bob", Credential: "token 5f0c"}, {Account: "user cy", Credential: "user cy"},
 		{Credential: "settings"}}}
 	checkPage(t, "audit", get(newConsole(t, f), "/ui/admin/audit").Body.String(),

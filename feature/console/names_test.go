@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/console"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -21,36 +21,36 @@ import (
 // names has fixed names and records changes. The browser tests use real ones.
 type names struct {
 	console.Sites
-	all      []wire.Name
-	changes  []wire.NameChange
-	warnings []wire.Warning
+	all      []api.Name
+	changes  []api.NameChange
+	warnings []api.Warning
 	taken    int      // how many changes fail because of their label
 	asked    []string // addresses of changes
 }
 
-func (n *names) List(context.Context) ([]wire.Name, error) {
-	return append([]wire.Name{}, n.all...), nil
+func (n *names) List(context.Context) ([]api.Name, error) {
+	return append([]api.Name{}, n.all...), nil
 }
 
-func (n *names) Get(context.Context, string) (wire.Name, error) {
+func (n *names) Get(context.Context, string) (api.Name, error) {
 	if len(n.all) == 0 {
-		return wire.Name{}, fault.With(http.StatusNotFound, errors.New("no such name"))
+		return api.Name{}, fault.With(http.StatusNotFound, errors.New("no such name"))
 	}
 	return n.all[0], nil
 }
 
-func (n *names) History(context.Context, string, int) ([]wire.NameChange, error) {
+func (n *names) History(context.Context, string, int) ([]api.NameChange, error) {
 	return n.changes, nil
 }
 
-func (n *names) Change(_ context.Context, address string, _ wire.NameRequest) (wire.Name, error) {
+func (n *names) Change(_ context.Context, address string, _ api.NameRequest) (api.Name, error) {
 	if n.asked = append(n.asked, address); len(n.asked) <= n.taken {
-		return wire.Name{}, fault.With(http.StatusConflict, errors.New("taken"))
+		return api.Name{}, fault.With(http.StatusConflict, errors.New("taken"))
 	}
-	return wire.Name{IPNS: address}, nil
+	return api.Name{IPNS: address}, nil
 }
 
-func (n *names) Check(context.Context, string, wire.NameRequest) ([]wire.Warning, error) {
+func (n *names) Check(context.Context, string, api.NameRequest) ([]api.Warning, error) {
 	return slices.Clone(n.warnings), nil
 }
 
@@ -89,10 +89,10 @@ func TestHiddenFilesStayPrivate(t *testing.T) {
 
 // Names without content have pages too. Titles are escaped, and bad forms change nothing.
 func TestUnusualNames(t *testing.T) {
-	for what, v := range map[string]wire.Version{"only a preview": {Cid: exampleCID, Preview: true},
+	for what, v := range map[string]api.Version{"only a preview": {Cid: exampleCID, Preview: true},
 		"another name": {Path: "/ipns/other"}, "a file": {Cid: exampleCID, File: hostile}} {
-		f := &fake{names: names{all: []wire.Name{{IPNS: "k", Title: hostile,
-			Versions: []wire.Version{v}}}}}
+		f := &fake{names: names{all: []api.Name{{IPNS: "k", Title: hostile,
+			Versions: []api.Version{v}}}}}
 		c := newConsole(t, f)
 		for _, path := range []string{"/ui/pins", "/ui/pins?q=img&sort=size", "/ui/names/k"} {
 			w := get(c, path)
@@ -112,9 +112,9 @@ func TestUnusualNames(t *testing.T) {
 
 // Forms of a page that was opened before a name was taken down do not bring it back.
 func TestOutdatedFormsOfAName(t *testing.T) {
-	f := &fake{names: names{all: []wire.Name{{IPNS: "k", Gone: &wire.Takedown{},
-		Versions: []wire.Version{{Cid: exampleCID}}}},
-		changes: []wire.NameChange{{IPNS: "k", Undo: &wire.NameRequest{Gone: new(false)}}}}}
+	f := &fake{names: names{all: []api.Name{{IPNS: "k", Gone: &api.Takedown{},
+		Versions: []api.Version{{Cid: exampleCID}}}},
+		changes: []api.NameChange{{IPNS: "k", Undo: &api.NameRequest{Gone: new(false)}}}}}
 	c := newConsole(t, f)
 	kind, body := form(sent{field: "file", name: "new/file", content: "x"})
 	for what, w := range map[string]*httptest.ResponseRecorder{
@@ -135,10 +135,10 @@ func TestOutdatedFormsOfAName(t *testing.T) {
 
 // Only the latest change of a name can be undone.
 func TestUndoInHistory(t *testing.T) {
-	f := &fake{overview: wire.Overview{At: noon()}}
+	f := &fake{overview: api.Overview{At: noon()}}
 	for i := range 5 {
-		f.names.changes = append(f.names.changes, wire.NameChange{IPNS: fmt.Sprint(i % 2),
-			At: noon().Add(-time.Duration(i) * time.Hour), Undo: &wire.NameRequest{Title: "x"}})
+		f.names.changes = append(f.names.changes, api.NameChange{IPNS: fmt.Sprint(i % 2),
+			At: noon().Add(-time.Duration(i) * time.Hour), Undo: &api.NameRequest{Title: "x"}})
 	}
 	if n := strings.Count(get(newConsole(t, f), "/ui/history").Body.String(), "Undo"); n != 2 {
 		t.Errorf("%d changes of two names can be undone", n)
@@ -147,8 +147,8 @@ func TestUndoInHistory(t *testing.T) {
 
 // The page of a name shows its versions, its owner and its earlier links.
 func TestNameDetails(t *testing.T) {
-	c := newConsole(t, &fake{names: names{all: []wire.Name{{IPNS: "k", Title: "Prices",
-		Account: "user ada", Former: []string{"old-prices"}, Versions: []wire.Version{
+	c := newConsole(t, &fake{names: names{all: []api.Name{{IPNS: "k", Title: "Prices",
+		Account: "user ada", Former: []string{"old-prices"}, Versions: []api.Version{
 			{Cid: exampleCID, At: noon(), By: "user bob", File: "may.txt"}, {Path: "/ipns/other"}}}}}})
 	page := text(get(c, "/ui/names/k").Body.String())
 	for _, want := range []string{"11 Mar 2026, 12:00 current bob &middot; may.txt &middot; 5.0 MiB",

@@ -7,7 +7,7 @@ import (
 	"path"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/internal/human"
@@ -18,8 +18,8 @@ import (
 type objectRow struct {
 	Name, Note, Page, Key, Kind, Link, Download string
 
-	Private bool         // the object has no CID, so its Link works only in the user's session
-	Bucket  *wire.Bucket // the bucket's details; nil in rows of folders and objects
+	Private bool        // the object has no CID, so its Link works only in the user's session
+	Bucket  *api.Bucket // the bucket's details; nil in rows of folders and objects
 }
 
 // rowOfObject returns the row of an object. It has links only if the user may read the object.

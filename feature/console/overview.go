@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins"
@@ -100,14 +100,14 @@ func (pg *overviewPages) overviewPage(c *call) error {
 // actions lists the links and buttons that the overview shows beside alerts.
 func actions() []action {
 	return []action{
-		{pinsRoot + "?state=error", "Show pins", false, access.Read, []string{wire.AlertPins}},
-		{Root + "retry", "Retry now", true, access.Pin, []string{wire.AlertPins}},
+		{pinsRoot + "?state=error", "Show pins", false, access.Read, []string{api.AlertPins}},
+		{Root + "retry", "Retry now", true, access.Pin, []string{api.AlertPins}},
 		{adminRoot + "#members", "Members", false, access.Admin,
-			[]string{wire.AlertDown, wire.AlertDrain}},
+			[]string{api.AlertDown, api.AlertDrain}},
 		{adminRoot + "#upkeep", "Maintenance", false, access.Admin,
-			[]string{wire.AlertDisk, wire.AlertBlocks}},
+			[]string{api.AlertDisk, api.AlertBlocks}},
 		{Root + "health", "Connections", false, access.Read,
-			[]string{wire.AlertLeader, wire.AlertBehind}},
+			[]string{api.AlertLeader, api.AlertBehind}},
 	}
 }
 
@@ -122,7 +122,7 @@ func retryAll(c *call) error {
 // unknown is the placeholder for a value that a peer has not reported.
 const unknown = "–"
 
-func newDiskData(disk wire.DiskVitals) diskData {
+func newDiskData(disk api.DiskVitals) diskData {
 	all := disk.Used + disk.Free
 	if all == 0 {
 		return diskData{Use: unknown}
@@ -165,10 +165,10 @@ type fetcher struct{ Name, Progress string }
 func (pg *overviewPages) copiesInProgress(c *call) (list []fetchedPin) {
 	ctx, cancel := context.WithTimeout(consensus.WithStale(c.ctx), statusTimeout)
 	defer cancel()
-	var listed []api.Pin
-	for _, filter := range []api.TrackerStatus{api.TrackerStatusPinning,
-		api.TrackerStatusPinQueued} {
-		q := pins.Query{Limit: fetchingShown - len(listed), Keep: func(p api.Pin) bool {
+	var listed []clusterapi.Pin
+	for _, filter := range []clusterapi.TrackerStatus{clusterapi.TrackerStatusPinning,
+		clusterapi.TrackerStatusPinQueued} {
+		q := pins.Query{Limit: fetchingShown - len(listed), Keep: func(p clusterapi.Pin) bool {
 			return !slices.Contains(cidsOf(listed), p.Cid)
 		}}
 		from := pg.finder.scannerFor(c, filter, &q, new([]string))
@@ -177,7 +177,8 @@ func (pg *overviewPages) copiesInProgress(c *call) (list []fetchedPin) {
 			listed = append(listed, more...)
 		}
 	}
-	found, err := pg.pins.StatusOf(ctx, listed, api.TrackerStatusPinning|api.TrackerStatusPinQueued)
+	found, err := pg.pins.StatusOf(ctx, listed,
+		clusterapi.TrackerStatusPinning|clusterapi.TrackerStatusPinQueued)
 	if err != nil {
 		return nil
 	}
@@ -188,9 +189,9 @@ func (pg *overviewPages) copiesInProgress(c *call) (list []fetchedPin) {
 		}
 		for _, p := range c.cluster.Peers {
 			switch found[i].PeerMap[p.ID].Status {
-			case api.TrackerStatusPinning:
+			case clusterapi.TrackerStatusPinning:
 				f.Peers = append(f.Peers, fetcher{p.Label(), human.Size(found[i].Progress[p.ID].Bytes)})
-			case api.TrackerStatusPinQueued:
+			case clusterapi.TrackerStatusPinQueued:
 				f.Peers = append(f.Peers, fetcher{p.Label(), "waiting"})
 			}
 		}

@@ -6,17 +6,17 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Names of peers are escaped.
 func TestOverviewShowsNamesAsText(t *testing.T) {
 	const hostile = `"><script src=//evil.example></script><!--`
-	peer := wire.PeerOverview{Vitals: wire.Vitals{ID: `x" onclick="y`, Name: hostile, Version: hostile,
+	peer := api.PeerOverview{Vitals: api.Vitals{ID: `x" onclick="y`, Name: hostile, Version: hostile,
 		Tags: map[string]string{"zone": hostile}}}
-	w := get(newConsole(t, &fake{overview: wire.Overview{
-		Leader: peer.ID, Asked: peer.ID, Peers: []wire.PeerOverview{peer},
-		Alerts: []wire.Alert{{Grave: true, Text: hostile}},
+	w := get(newConsole(t, &fake{overview: api.Overview{
+		Leader: peer.ID, Asked: peer.ID, Peers: []api.PeerOverview{peer},
+		Alerts: []api.Alert{{Grave: true, Text: hostile}},
 	}}), "/ui/")
 	page := w.Body.String()
 	if strings.Contains(page, "<script src=//") || strings.Contains(page, `" onclick="`) ||
@@ -31,19 +31,19 @@ func TestOverviewShowsNamesAsText(t *testing.T) {
 // Without a leader, the overview shows the last known state of all peers.
 func TestOverviewWithoutLeader(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	here := wire.PeerOverview{Seen: now, Vitals: wire.Vitals{
-		ID: "a", Name: "here", Consensus: wire.ConsensusVitals{Voter: true},
-		Disk: wire.DiskVitals{Used: 1 << 30,
+	here := api.PeerOverview{Seen: now, Vitals: api.Vitals{
+		ID: "a", Name: "here", Consensus: api.ConsensusVitals{Voter: true},
+		Disk: api.DiskVitals{Used: 1 << 30,
 			Free: 3 << 30, FullIn: 12 * 24 * 3600},
-		Memory: wire.MemoryVitals{Used: 64 << 20, Limit: 1 << 30}, Pins: wire.PinVitals{Total: 1234567,
+		Memory: api.MemoryVitals{Used: 64 << 20, Limit: 1 << 30}, Pins: api.PinVitals{Total: 1234567,
 			Failed: 2},
 	}}
-	away := wire.PeerOverview{Vitals: wire.Vitals{ID: "b", Name: "away"}, Error: "no route",
+	away := api.PeerOverview{Vitals: api.Vitals{ID: "b", Name: "away"}, Error: "no route",
 		Seen: now.Add(-90 * time.Second)}
-	w := get(newConsole(t, &fake{overview: wire.Overview{
-		At: now, Asked: "a", Term: 7, Pins: 1234567, Peers: []wire.PeerOverview{here, away},
-		Alerts:  []wire.Alert{{Grave: true, Text: "Peer away does not answer.", Since: away.Seen}},
-		Verdict: wire.Verdict{Grade: wire.Bad, Text: "Nothing can be changed."},
+	w := get(newConsole(t, &fake{overview: api.Overview{
+		At: now, Asked: "a", Term: 7, Pins: 1234567, Peers: []api.PeerOverview{here, away},
+		Alerts:  []api.Alert{{Grave: true, Text: "Peer away does not answer.", Since: away.Seen}},
+		Verdict: api.Verdict{Grade: api.Bad, Text: "Nothing can be changed."},
 	}}), "/ui/")
 	if w.Code != http.StatusOK {
 		t.Fatalf("%d %s", w.Code, w.Body)

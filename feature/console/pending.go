@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/peer/link"
 )
@@ -23,22 +23,22 @@ const (
 type pendingSource interface {
 	// UnfinishedPins returns up to limit CIDs of pins whose status matches the filter, in byte order.
 	// The CIDs follow the CID from, or precede it if backward is set.
-	UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool, limit int) (cids []api.Cid,
-		scanning bool)
+	UnfinishedPins(filter clusterapi.TrackerStatus, from clusterapi.Cid, backward bool,
+		limit int) (cids []clusterapi.Cid, scanning bool)
 }
 
 // PendingQuery selects the unfinished pins after the CID From, or before it if Backward is set. If
 // From is undefined, the list begins at its start.
 type PendingQuery struct {
-	Filter   api.TrackerStatus
-	From     api.Cid
+	Filter   clusterapi.TrackerStatus
+	From     clusterapi.Cid
 	Backward bool
 	Limit    int
 }
 
 // PendingList is a page of pins, sorted by the bytes of the CIDs.
 type PendingList struct {
-	Cids     []api.Cid
+	Cids     []clusterapi.Cid
 	More     bool     // there is another page
 	Scanning bool     // a peer is still searching for its unfinished pins
 	Away     []string // the names of peers that did not answer
@@ -46,16 +46,16 @@ type PendingList struct {
 
 // pendingQuestion is a PendingQuery as it is sent to a member.
 type pendingQuestion struct {
-	Filter   int     `json:"filter,string"`
-	From     api.Cid `json:"from,omitzero"`
-	Backward bool    `json:"backward,string"`
-	Limit    int     `json:"limit,string"`
+	Filter   int            `json:"filter,string"`
+	From     clusterapi.Cid `json:"from,omitzero"`
+	Backward bool           `json:"backward,string"`
+	Limit    int            `json:"limit,string"`
 }
 
 // pendingAnswer is one member's page of its unfinished pins.
 type pendingAnswer struct {
-	Cids     []api.Cid `json:"cids"`
-	Scanning bool      `json:"scanning"`
+	Cids     []clusterapi.Cid `json:"cids"`
+	Scanning bool             `json:"scanning"`
 }
 
 // pendingLister asks all members for the pins that they do not hold yet, or failed to fetch. Each
@@ -72,7 +72,8 @@ func newPendingLister(self pendingSource, peers link.Members) *pendingLister {
 		if q.Limit < 1 || q.Limit > maxPending+1 {
 			return a, fmt.Errorf("limit: %d is not a number from 1 to %d", q.Limit, maxPending+1)
 		}
-		a.Cids, a.Scanning = self.UnfinishedPins(api.TrackerStatus(q.Filter), q.From, q.Backward, q.Limit)
+		a.Cids, a.Scanning = self.UnfinishedPins(clusterapi.TrackerStatus(q.Filter), q.From, q.Backward,
+			q.Limit)
 		return a, nil
 	}
 	return &pendingLister{link.NewQuestion(peers, "/node/unfinished", pendingTimeout, here)}
@@ -94,10 +95,10 @@ func (l *pendingLister) List(ctx context.Context, q PendingQuery) (list PendingL
 		list.Cids = append(list.Cids, a.Value.Cids...)
 		list.Scanning = list.Scanning || a.Value.Scanning
 	}
-	slices.SortFunc(list.Cids, func(a, b api.Cid) int {
+	slices.SortFunc(list.Cids, func(a, b clusterapi.Cid) int {
 		return strings.Compare(a.KeyString(), b.KeyString())
 	})
-	list.Cids = slices.CompactFunc(list.Cids, api.Cid.Equals)
+	list.Cids = slices.CompactFunc(list.Cids, clusterapi.Cid.Equals)
 	if q.Backward {
 		slices.Reverse(list.Cids)
 	}

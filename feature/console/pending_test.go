@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 
 	"github.com/underlay/underlay/test/proxytest"
@@ -17,14 +17,14 @@ import (
 
 // left has the unfinished pins of a peer, in order.
 type left struct {
-	cids     []api.Cid
+	cids     []clusterapi.Cid
 	scanning bool
 }
 
 // UnfinishedPins implements pendingSource.
-func (l left) UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool,
-	limit int) (cids []api.Cid, scanning bool) {
-	if filter != api.TrackerStatusPinError {
+func (l left) UnfinishedPins(filter clusterapi.TrackerStatus, from clusterapi.Cid, backward bool,
+	limit int) (cids []clusterapi.Cid, scanning bool) {
+	if filter != clusterapi.TrackerStatusPinError {
 		return nil, l.scanning
 	}
 	sorted := slices.Clone(l.cids)
@@ -47,11 +47,11 @@ func (l left) UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bo
 }
 
 // some returns the CIDs of a range of numbers, in order.
-func some(from, to int) (cids []api.Cid) {
+func some(from, to int) (cids []clusterapi.Cid) {
 	for n := from; n < to; n++ {
-		cids = append(cids, api.NewCid(merkledag.NewRawNode(fmt.Appendf(nil, "%d", n)).Cid()))
+		cids = append(cids, clusterapi.NewCid(merkledag.NewRawNode(fmt.Appendf(nil, "%d", n)).Cid()))
 	}
-	slices.SortFunc(cids, func(a, b api.Cid) int {
+	slices.SortFunc(cids, func(a, b clusterapi.Cid) int {
 		return strings.Compare(a.KeyString(), b.KeyString())
 	})
 	return cids
@@ -74,8 +74,8 @@ func TestPendingPinsOfAllMembers(t *testing.T) {
 	}
 	want := some(0, 100)
 	for _, backward := range []bool{false, true} {
-		var got []api.Cid
-		q := PendingQuery{Filter: api.TrackerStatusPinError, Backward: backward, Limit: 30}
+		var got []clusterapi.Cid
+		q := PendingQuery{Filter: clusterapi.TrackerStatusPinError, Backward: backward, Limit: 30}
 		for pages := 0; ; pages++ {
 			l, err := here.List(t.Context(), q)
 			if err != nil || !slices.Equal(l.Away, []string{"peer2"}) || l.Scanning ||
@@ -87,7 +87,7 @@ func TestPendingPinsOfAllMembers(t *testing.T) {
 			}
 			q.From = l.Cids[len(l.Cids)-1]
 		}
-		if !slices.EqualFunc(got, want, api.Cid.Equals) {
+		if !slices.EqualFunc(got, want, clusterapi.Cid.Equals) {
 			t.Errorf("backward %t: %d CIDs, want %d in this order", backward, len(got), len(want))
 		}
 		slices.Reverse(want)

@@ -7,9 +7,9 @@ import (
 	"path"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -48,7 +48,7 @@ func (pg *pinPages) routes() []route {
 // pinWithRevision is a pin with the revision at which it was read. Forms carry that revision, so
 // that they never overwrite a concurrent change.
 type pinWithRevision struct {
-	api.Pin
+	clusterapi.Pin
 	Revision uint64
 }
 
@@ -59,10 +59,10 @@ func (p pinWithRevision) Path() string { return pinPath(p.Cid) }
 func (p pinWithRevision) Title() string { return cmp.Or(p.Name, "Unnamed") }
 
 // Whole reports whether the pin is an ordinary one, rather than part of sharded content.
-func (p pinWithRevision) Whole() bool { return p.Type == api.DataType }
+func (p pinWithRevision) Whole() bool { return p.Type == clusterapi.DataType }
 
-func parseCID(text string) (api.Cid, error) {
-	c, err := api.DecodeCid(text)
+func parseCID(text string) (clusterapi.Cid, error) {
+	c, err := clusterapi.DecodeCid(text)
 	if err != nil {
 		return c, badRequest("%q is not a CID", text)
 	}
@@ -91,13 +91,14 @@ type pinData struct {
 
 // Replaceable reports whether the user can replace the pin with an upload.
 func (d pinData) Replaceable() bool {
-	return d.CanAdd && d.ReadOnly == nil && d.Whole() && !d.Stuck && d.Mode == api.PinModeRecursive &&
+	return d.CanAdd && d.ReadOnly == nil && d.Whole() && !d.Stuck &&
+		d.Mode == clusterapi.PinModeRecursive &&
 		len(d.Names) == 0
 }
 
 // pinPeer is the state of the pin on one peer.
 type pinPeer struct {
-	api.PinInfoShort
+	clusterapi.PinInfoShort
 	ID      string
 	Fetched pinstatus.Progress
 	Percent int // the percentage of the content that the peer has fetched; 0 if unknown
@@ -112,7 +113,7 @@ func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, statusTimeout)
 	defer cancel()
-	found, err := pg.pins.StatusOf(ctx, []api.Pin{pin.Pin}, api.TrackerStatusUndefined)
+	found, err := pg.pins.StatusOf(ctx, []clusterapi.Pin{pin.Pin}, clusterapi.TrackerStatusUndefined)
 	if err != nil {
 		return err
 	}
@@ -120,7 +121,7 @@ func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 	if err != nil {
 		return err
 	}
-	about := pg.reader.contents(c.ctx, []api.Cid{pin.Cid})[pin.Cid]
+	about := pg.reader.contents(c.ctx, []clusterapi.Cid{pin.Cid})[pin.Cid]
 	d := pinData{pinWithRevision: pin, Size: sizeOf(about), Done: noticeOf(c.r),
 		Owner: pg.pins.ownerNames(c, pin.Cid), Change: changeOf(asked, c.form),
 		Fault: failureText(c.failed)}
@@ -151,7 +152,7 @@ func (d *pinData) addStatus(s pinstatus.Status, size uint64) {
 	summary := s.Summary()
 	d.State = pinStateOf(summary)
 	d.Stuck = !summary.Sharded && summary.Held() == 0
-	for _, id := range api.PeersToStrings(d.Allocations) {
+	for _, id := range clusterapi.PeersToStrings(d.Allocations) {
 		d.Holders = append(d.Holders, cmp.Or(s.PeerMap[id].PeerName, id))
 	}
 	slices.Sort(d.Holders)
@@ -192,7 +193,7 @@ func failureText(err error) string {
 
 // publishPin publishes pinned content under a new name. The pin is kept.
 func (pg *pinPages) publishPin(c *call, pin pinWithRevision) error {
-	req := wire.NameRequest{Cid: pin.Cid.String(), Title: pin.Title()}
+	req := api.NameRequest{Cid: pin.Cid.String(), Title: pin.Title()}
 	if pg.reader.describe(c.ctx, req.Cid)[req.Cid].Kind == "file" {
 		req.File = path.Base(req.Title)
 		req.Title = titleOf(req.Title)

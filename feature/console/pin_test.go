@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 )
 
@@ -18,7 +18,7 @@ import (
 func TestPinsAreShownAsText(t *testing.T) {
 	f := somePins(1)
 	f.all[0].Name, f.all[0].Metadata = script, map[string]string{script: script, "third": "0"}
-	f.status[f.all[0].Cid] = api.TrackerStatusPinError
+	f.status[f.all[0].Cid] = clusterapi.TrackerStatusPinError
 	c := newConsole(t, &fake{pins: f})
 	path := "/ui/pins/" + f.all[0].Cid.String()
 	for path, times := range map[string]int{
@@ -147,8 +147,8 @@ func TestPinIsNotChanged(t *testing.T) {
 // Without a leader, the pages show the last known state and a warning.
 func TestPinsWithoutLeader(t *testing.T) {
 	f := somePins(1)
-	led := newConsole(t, &fake{pins: f, overview: wire.Overview{Leader: "x"}})
-	c := newConsole(t, &fake{pins: f, overview: wire.Overview{Peers: []wire.PeerOverview{{}}}})
+	led := newConsole(t, &fake{pins: f, overview: api.Overview{Leader: "x"}})
+	c := newConsole(t, &fake{pins: f, overview: api.Overview{Peers: []api.PeerOverview{{}}}})
 	for _, path := range []string{"/ui/pins", "/ui/pins/" + f.all[0].Cid.String()} {
 		if page := get(c, path).Body.String(); !strings.Contains(page, "There is no leader, so") {
 			t.Errorf("%s has no warning", path)
@@ -162,17 +162,17 @@ func TestPinsWithoutLeader(t *testing.T) {
 // The page of a pin shows all its options.
 func TestPinDetails(t *testing.T) {
 	f := somePins(2)
-	source, err := api.NewMultiaddr("/ip4/192.0.2.7/tcp/4001/p2p/" + peerID)
+	source, err := clusterapi.NewMultiaddr("/ip4/192.0.2.7/tcp/4001/p2p/" + peerID)
 	if err != nil {
 		t.Fatal(err)
 	}
 	p := &f.all[0]
 	p.Timestamp, p.ExpireAt = noon().Add(-time.Hour), noon().Add(2*time.Hour)
-	p.Origins, p.PinUpdate = []api.Multiaddr{source}, f.all[1].Cid
+	p.Origins, p.PinUpdate = []clusterapi.Multiaddr{source}, f.all[1].Cid
 	p.ReplicationFactorMin, p.ReplicationFactorMax = 1, 2
-	p.Allocations = api.StringsToPeers([]string{peerID})
-	p.UserAllocations, f.status[p.Cid] = p.Allocations, api.TrackerStatusPinning
-	c := newConsole(t, &fake{pins: f, overview: wire.Overview{At: noon()}})
+	p.Allocations = clusterapi.StringsToPeers([]string{peerID})
+	p.UserAllocations, f.status[p.Cid] = p.Allocations, clusterapi.TrackerStatusPinning
+	c := newConsole(t, &fake{pins: f, overview: api.Overview{At: noon()}})
 	page := get(c, "/ui/pins/"+p.Cid.String()).Body.String()
 	for _, want := range []string{"kept until 2026-03-11 14:00:00 UTC (in 2h)", "0 blocks, 0 B of 5.0",
 		"1h ago, at 2026-03-11 11:00:00 UTC", source.String(), f.all[1].Cid.String(), "1 to 2 peers: ",

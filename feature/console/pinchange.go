@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/access"
@@ -32,11 +32,11 @@ type pinChange struct {
 
 // changeOf returns the values for the form that edits a pin: the user's input if that form was
 // submitted, and otherwise the pin's current options.
-func changeOf(pin api.Pin, form url.Values) pinChange {
+func changeOf(pin clusterapi.Pin, form url.Values) pinChange {
 	if !form.Has("revision") {
 		f := pinChange{Name: pin.Name, Labels: pin.Metadata,
 			Copies:    formatCopies(pin.ReplicationFactorMin, pin.ReplicationFactorMax),
-			Preferred: api.PeersToStrings(pin.UserAllocations)}
+			Preferred: clusterapi.PeersToStrings(pin.UserAllocations)}
 		if !pin.ExpireAt.IsZero() {
 			f.Expires = pin.ExpireAt.UTC().Format(formTime)
 		}
@@ -65,7 +65,7 @@ func changeOf(pin api.Pin, form url.Values) pinChange {
 }
 
 // apply returns a pin's options, updated with the values of the form.
-func (f pinChange) apply(o api.PinOptions, now time.Time) (api.PinOptions, error) {
+func (f pinChange) apply(o clusterapi.PinOptions, now time.Time) (clusterapi.PinOptions, error) {
 	low, high, err := parseCopies(f.Copies)
 	if err != nil {
 		return o, err
@@ -84,7 +84,7 @@ func (f pinChange) apply(o api.PinOptions, now time.Time) (api.PinOptions, error
 	o.ReplicationFactorMax = high
 	o.UserAllocations = wanted.UserAllocations
 	o.ExpireAt = wanted.ExpireAt
-	o.PinUpdate = api.CidUndef
+	o.PinUpdate = clusterapi.CidUndef
 	o.Metadata = wanted.Metadata
 	return o, nil
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	clusterstate "github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
@@ -22,26 +22,26 @@ type pinFinder struct {
 // scannerFor returns a scanner of the unfinished pins whose status matches filter, and makes q use
 // CIDs as cursors. That scanner writes warnings for the user to *notes. If filter is 0, scannerFor
 // returns the scanner of the whole content list instead.
-func (pf *pinFinder) scannerFor(c *call, filter api.TrackerStatus, q *pins.Query,
+func (pf *pinFinder) scannerFor(c *call, filter clusterapi.TrackerStatus, q *pins.Query,
 	notes *[]string) pins.Scanner {
 	if filter == 0 {
 		return pf.listScanner(c)
 	}
-	q.Cursor = func(pin api.Pin) string { return pin.Cid.String() }
+	q.Cursor = func(pin clusterapi.Pin) string { return pin.Cid.String() }
 	return unfinishedPins{pf, filter, notes}
 }
 
 // unfinishedPins scans the pins that some peer has not finished fetching. Its cursors are CIDs.
 type unfinishedPins struct {
 	*pinFinder
-	filter api.TrackerStatus
+	filter clusterapi.TrackerStatus
 	notes  *[]string // receives warnings for the user if a scan is incomplete
 }
 
 // ScanPins implements pins.Scanner.
 func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
-	f func(api.Pin) error) (next string, err error) {
-	from, err := api.DecodeCid(q.After)
+	f func(clusterapi.Pin) error) (next string, err error) {
+	from, err := clusterapi.DecodeCid(q.After)
 	if err != nil && q.After != "" {
 		return "", badRequest("%q is not a position in the list", q.After)
 	}
@@ -101,7 +101,7 @@ var errSkip = errors.New("a run of objects begins")
 
 // ScanPins implements pins.Scanner.
 func (s skippingScanner) ScanPins(ctx context.Context, q pinset.Query,
-	f func(api.Pin) error) (next string, err error) {
+	f func(clusterapi.Pin) error) (next string, err error) {
 	var known censusResult
 	switch {
 	case q.MetaKey != "" || q.NamePrefix != "":
@@ -112,7 +112,7 @@ func (s skippingScanner) ScanPins(ctx context.Context, q pinset.Query,
 	}
 	for {
 		passed, resume := 0, ""
-		next, err = s.pins.ScanPins(ctx, q, func(p api.Pin) error {
+		next, err = s.pins.ScanPins(ctx, q, func(p clusterapi.Pin) error {
 			if end, ok := known.endOfRun(q, p); ok && s.pins.isObject(s.c, p) {
 				resume = end
 				return errSkip

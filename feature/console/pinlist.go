@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/peer/pins"
 )
@@ -34,7 +34,7 @@ const (
 // pinRow is the row of a pin in the content list.
 type pinRow struct {
 	row
-	Pin   api.Pin
+	Pin   clusterapi.Pin
 	State pinState
 	Owner string
 }
@@ -79,7 +79,7 @@ func (pg *listPages) indexedPage(c *call, s pinSearch, q pins.Query,
 	q.Stop = func(scanned int) bool { return scanned >= maxScanned }
 	from := pg.finder.scannerFor(c, filter.unfinished, &q, &l.Notes)
 	span, err := pins.EachMatch(c.ctx, from, q, func(ctx context.Context,
-		pins []api.Pin) ([]*pinRow, error) {
+		pins []clusterapi.Pin) ([]*pinRow, error) {
 		listed, err := pg.pins.withStates(ctx, pins)
 		if err != nil {
 			return nil, err
@@ -146,25 +146,27 @@ func stopAfter(timeout time.Duration) func(int) bool {
 }
 
 // sortPins sorts pins in one of the orders of pinSorts.
-func (pg *listPages) sortPins(ctx context.Context, pins []api.Pin, sort string) {
-	order := func(a, b api.Pin) int { return b.Timestamp.Compare(a.Timestamp) }
+func (pg *listPages) sortPins(ctx context.Context, pins []clusterapi.Pin, sort string) {
+	order := func(a, b clusterapi.Pin) int { return b.Timestamp.Compare(a.Timestamp) }
 	switch sort {
 	case byName:
-		order = func(a, b api.Pin) int {
+		order = func(a, b clusterapi.Pin) int {
 			return cmp.Or(cmp.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)),
 				cmp.Compare(a.Name, b.Name))
 		}
 	case bySize:
 		about := pg.reader.contents(ctx, cidsOf(pins))
-		order = func(a, b api.Pin) int { return cmp.Compare(about[b.Cid].Bytes, about[a.Cid].Bytes) }
+		order = func(a, b clusterapi.Pin) int {
+			return cmp.Compare(about[b.Cid].Bytes, about[a.Cid].Bytes)
+		}
 	}
-	slices.SortFunc(pins, func(a, b api.Pin) int {
+	slices.SortFunc(pins, func(a, b clusterapi.Pin) int {
 		return cmp.Or(order(a, b), strings.Compare(a.Cid.KeyString(), b.Cid.KeyString()))
 	})
 }
 
-func cidsOf(pins []api.Pin) []api.Cid {
-	cids := make([]api.Cid, len(pins))
+func cidsOf(pins []clusterapi.Pin) []clusterapi.Cid {
+	cids := make([]clusterapi.Cid, len(pins))
 	for i, p := range pins {
 		cids[i] = p.Cid
 	}

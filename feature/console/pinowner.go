@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/access"
@@ -14,7 +14,7 @@ import (
 )
 
 // ownerNames names the accounts that own claims on a pin. It omits the operator.
-func (ps pinStore) ownerNames(c *call, cid api.Cid) string {
+func (ps pinStore) ownerNames(c *call, cid clusterapi.Cid) string {
 	// After an error, such as a pin that was just removed, no owners are shown.
 	claims, _ := ps.Owners(consensus.WithStale(c.ctx), cid)
 	var names []string
@@ -27,7 +27,7 @@ func (ps pinStore) ownerNames(c *call, cid api.Cid) string {
 }
 
 // checkEditable returns an error unless the user can change the options of a pin, or replace it.
-func (ps pinStore) checkEditable(c *call, cid api.Cid) error {
+func (ps pinStore) checkEditable(c *call, cid clusterapi.Cid) error {
 	if !c.can(pinPath(cid), access.Pin) {
 		return fault.Errorf(http.StatusForbidden, "you may not change pins; ask an administrator for "+
 			"that right")
@@ -50,11 +50,13 @@ func (ps pinStore) checkEditable(c *call, cid api.Cid) error {
 }
 
 // mayRemove reports whether the user can remove a claim on a pin.
-func (ps pinStore) mayRemove(c *call, cid api.Cid) bool { return ps.MayUnpin(c.ctx, cid) == nil }
+func (ps pinStore) mayRemove(c *call, cid clusterapi.Cid) bool {
+	return ps.MayUnpin(c.ctx, cid) == nil
+}
 
 // explainRefusal turns the error of a change to a pin into a message for the user. If the change
 // was forbidden because others own the pin, the message names those owners.
-func (ps pinStore) explainRefusal(c *call, cid api.Cid, err error) error {
+func (ps pinStore) explainRefusal(c *call, cid clusterapi.Cid, err error) error {
 	if err != nil && fault.Status(err) == http.StatusForbidden {
 		return cmp.Or(ps.checkEditable(c, cid), err)
 	}

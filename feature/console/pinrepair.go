@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -39,7 +39,7 @@ func (pg *pinPages) uploadMissing(c *call, pin pinWithRevision) error {
 
 // storeMissing stores an upload without pinning it. The upload is a file or folder that must have
 // the wanted CID, or a CAR file.
-func storeMissing(c *call, wanted api.Cid) error {
+func storeMissing(c *call, wanted clusterapi.Cid) error {
 	name := c.upload.first
 	c.upload.onTopLevel = onlyOne()
 	if strings.HasSuffix(name, ".car") {
@@ -54,7 +54,7 @@ func storeMissing(c *call, wanted api.Cid) error {
 	}
 	lines := bytes.Split(bytes.TrimSpace(output), []byte("\n"))
 	var root struct {
-		Hash api.Cid `json:"Hash"`
+		Hash clusterapi.Cid `json:"Hash"`
 	}
 	if err := json.Unmarshal(lines[len(lines)-1], &root); err != nil {
 		return fmt.Errorf("decode the CID of the upload: %w", err)
@@ -69,12 +69,12 @@ func storeMissing(c *call, wanted api.Cid) error {
 // addAddress adds the address of a node from which the peers can fetch the pin.
 func (pg *pinPages) addAddress(c *call, pin pinWithRevision) error {
 	text := c.field("address")
-	address, err := api.NewMultiaddr(text)
+	address, err := clusterapi.NewMultiaddr(text)
 	if err != nil || !strings.Contains(text, "/p2p/") {
 		return badRequest("%q is not the address of an IPFS node. Use the form "+
 			"/ip4/192.0.2.7/tcp/4001/p2p/12D3KooW...", text)
 	}
-	if err := pg.pins.repin(c, pin.Cid, func(o *api.PinOptions) {
+	if err := pg.pins.repin(c, pin.Cid, func(o *clusterapi.PinOptions) {
 		o.Origins = append(slices.Clip(o.Origins), address)
 	}); err != nil {
 		return err

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // errOldPinKept means that a replacement added the new pin but did not remove the old one.
@@ -59,9 +59,9 @@ func (pg *pinPages) replacePin(c *call, old pinWithRevision) error {
 
 // optionsLike returns the options with which an upload gets the same pin options and CID format as
 // the given pin.
-func optionsLike(pin api.Pin) (url.Values, error) {
+func optionsLike(pin clusterapi.Pin) (url.Values, error) {
 	o := pin.PinOptions
-	o.PinUpdate = api.CidUndef
+	o.PinUpdate = clusterapi.CidUndef
 	o.Origins = nil
 	query, err := o.ToQuery()
 	if err != nil {
@@ -74,7 +74,7 @@ func optionsLike(pin api.Pin) (url.Values, error) {
 
 // cidFormatOptions returns the options with which an upload gets CIDs in the format of the given
 // CID.
-func cidFormatOptions(like api.Cid) url.Values {
+func cidFormatOptions(like clusterapi.Cid) url.Values {
 	version := like.Cid.Version()
 	return url.Values{"cid-version": {strconv.FormatUint(version, 10)},
 		"raw-leaves": {strconv.FormatBool(version > 0)}}

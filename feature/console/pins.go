@@ -3,7 +3,7 @@ package console
 import (
 	"net/http"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/pins"
@@ -143,4 +143,4 @@ func (pg *listPages) addResults(c *call, d *pinsData) error {
 }
 
 // pinPath returns the path of a pin's page.
-func pinPath(c api.Cid) string { return pinsRoot + "/" + c.String() }
+func pinPath(c clusterapi.Cid) string { return pinsRoot + "/" + c.String() }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 )
@@ -50,8 +50,8 @@ func walk(t *testing.T, h http.Handler, from, kind string) (cids []string, last 
 func TestPinsArePaged(t *testing.T) {
 	f := somePins(1234)
 	for i := range 700 {
-		f.status[f.all[i].Cid] = []api.TrackerStatus{api.TrackerStatusPinQueued,
-			api.TrackerStatusPinError}[i%2]
+		f.status[f.all[i].Cid] = []clusterapi.TrackerStatus{clusterapi.TrackerStatusPinQueued,
+			clusterapi.TrackerStatusPinError}[i%2]
 	}
 	c := newConsole(t, &fake{pins: f})
 	for query, want := range map[string]int{
@@ -79,7 +79,7 @@ func TestPagesAreBounded(t *testing.T) {
 		t.Errorf("a page has read %d pins", f.scanned)
 	}
 	for _, p := range f.all {
-		f.status[p.Cid] = api.TrackerStatusPinError
+		f.status[p.Cid] = clusterapi.TrackerStatusPinError
 	}
 	f.scanned = 0
 	w := get(c, "/ui/pins?state=held")
@@ -102,7 +102,7 @@ func TestFindByCID(t *testing.T) {
 		t.Fatal(err)
 	}
 	v0 := cid.NewCidV0(node.Hash())
-	f.all = append(f.all, api.PinCid(api.NewCid(v0)))
+	f.all = append(f.all, clusterapi.PinCid(clusterapi.NewCid(v0)))
 	raw := f.all[0].Cid.String()
 	c := newConsole(t, &fake{pins: f})
 	v1 := cid.NewCidV1(cid.DagProtobuf, node.Hash())

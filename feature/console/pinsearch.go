@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/peer/pins"
@@ -24,7 +24,8 @@ type pinSearch struct {
 	// After and Before are cursors. The page has the pins after or before that position.
 	After, Before string
 
-	hides func(api.Pin) bool // reports whether the list omits a pin, such as an object; may be nil
+	// reports whether the list omits a pin, such as an object; may be nil
+	hides func(clusterapi.Pin) bool
 }
 
 // projectKey is the metadata key that groups pins into projects.
@@ -42,7 +43,7 @@ type pinFilter struct {
 	Value, Title string
 	// unfinished is a bit mask of statuses. A pin matches if it has one of them on any peer. The mask
 	// is 0 for the filters "Any state" and "Stored".
-	unfinished api.TrackerStatus
+	unfinished clusterapi.TrackerStatus
 }
 
 // storedFilter is the value of the filter "Stored", which selects pins that no reachable holder
@@ -50,8 +51,8 @@ type pinFilter struct {
 const storedFilter = "held"
 
 func pinFilters() []pinFilter {
-	const waiting, fetching, failed = api.TrackerStatusPinQueued, api.TrackerStatusPinning,
-		api.TrackerStatusPinError
+	const waiting, fetching, failed = clusterapi.TrackerStatusPinQueued,
+		clusterapi.TrackerStatusPinning, clusterapi.TrackerStatusPinError
 	return []pinFilter{
 		{"", "Any state", 0},
 		{storedFilter, "Stored", 0},
@@ -107,20 +108,20 @@ func (s pinSearch) query() (pins.Query, pinFilter, error) {
 
 // keeps returns a function that reports whether a pin matches the search's project, text and CID,
 // and is not excluded by s.hides.
-func (s pinSearch) keeps() func(api.Pin) bool {
+func (s pinSearch) keeps() func(clusterapi.Pin) bool {
 	hasText, hasCID := pinMatcher(s.Text), pinMatcher(s.CID)
-	return func(p api.Pin) bool {
+	return func(p clusterapi.Pin) bool {
 		return (s.Project == "" || p.Metadata[projectKey] == s.Project) && hasText(p) && hasCID(p) &&
 			(s.hides == nil || !s.hides(p))
 	}
 }
 
 // pinMatcher returns a function that searches the name, the metadata and the CID of a pin.
-func pinMatcher(text string) func(api.Pin) bool {
+func pinMatcher(text string) func(clusterapi.Pin) bool {
 	words := newMatcher(text)
 	wantedKey, wantedValue, isPair := strings.Cut(fold(text), "=")
 	valueWords := newMatcher(wantedValue)
-	return func(p api.Pin) bool {
+	return func(p clusterapi.Pin) bool {
 		if text == "" {
 			return true
 		}
@@ -137,7 +138,7 @@ func pinMatcher(text string) func(api.Pin) bool {
 
 // hasCIDPart reports whether a text is a substring of a pin's CID, or an abbreviation such as
 // bafkre…4s52zy.
-func hasCIDPart(p api.Pin, text string) bool {
+func hasCIDPart(p clusterapi.Pin, text string) bool {
 	start, end, isShort := strings.Cut(text, "…") // pages abbreviate CIDs with an ellipsis
 	if !isShort && (len(text) < minCIDPart || strings.ContainsAny(text, " ._-")) {
 		return false
@@ -174,10 +175,10 @@ func (s pinSearch) at(after, before string) string {
 }
 
 // findCID finds the CID in a pasted text, such as a link. For a path, it returns the root CID.
-func findCID(text string) (c api.Cid, ok bool) {
+func findCID(text string) (c clusterapi.Cid, ok bool) {
 	p, err := parse.Path(text)
 	if err == nil {
-		c, err = api.DecodeCid(p.Segments()[1])
+		c, err = clusterapi.DecodeCid(p.Segments()[1])
 	}
 	return c, err == nil
 }

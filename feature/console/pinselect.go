@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	clusterstate "github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
@@ -29,12 +29,12 @@ const (
 // selection has the pins that the user has ticked in the list, or all results of a search.
 type selection struct {
 	search pinSearch
-	cids   []api.Cid
+	cids   []clusterapi.Cid
 	title  string
 }
 
 // pinAction applies a bulk action to one of the selected pins.
-type pinAction func(api.Cid) error
+type pinAction func(clusterapi.Cid) error
 
 // changeSelected applies the same action to many pins.
 func (pg *listPages) changeSelected(c *call) error {
@@ -117,7 +117,7 @@ func (s pinSearch) title() string {
 }
 
 // allPins returns all results of a search.
-func (pg *listPages) allPins(c *call, s pinSearch) (cids []api.Cid, err error) {
+func (pg *listPages) allPins(c *call, s pinSearch) (cids []clusterapi.Cid, err error) {
 	if s.State == storedFilter {
 		return nil, badRequest("select these pins one by one, because their state can change")
 	}
@@ -129,7 +129,7 @@ func (pg *listPages) allPins(c *call, s pinSearch) (cids []api.Cid, err error) {
 		return nil, err
 	}
 	from := pg.finder.scannerFor(c, filter.unfinished, &q, new([]string))
-	_, err = pins.EachMatch(c.ctx, from, q, pins.Unchanged, func(pin api.Pin) error {
+	_, err = pins.EachMatch(c.ctx, from, q, pins.Unchanged, func(pin clusterapi.Pin) error {
 		cids = append(cids, pin.Cid)
 		if len(cids) > maxSelected {
 			return badRequest("these are more than %d pins; select fewer", maxSelected)
@@ -149,11 +149,11 @@ func (pg *listPages) bulkAction(c *call, s selection, result url.Values) (pinAct
 			return nil, err
 		}
 		result.Set("undo", id)
-		return func(cid api.Cid) error {
+		return func(cid clusterapi.Cid) error {
 			return pg.pins.explainRefusal(c, cid, pg.pins.Remove(c.ctx, id, cid, 0))
 		}, nil
 	case "retry":
-		return func(cid api.Cid) error {
+		return func(cid clusterapi.Cid) error {
 			_, err := pg.pins.Recover(c.ctx, cid)
 			return err
 		}, nil
@@ -162,11 +162,11 @@ func (pg *listPages) bulkAction(c *call, s selection, result url.Values) (pinAct
 	if err != nil {
 		return nil, err
 	}
-	return func(cid api.Cid) error { return pg.pins.repin(c, cid, change) }, nil
+	return func(cid clusterapi.Cid) error { return pg.pins.repin(c, cid, change) }, nil
 }
 
 // optionsChange returns the change that a form makes to the options of each pin.
-func optionsChange(form url.Values, now time.Time) (func(*api.PinOptions), error) {
+func optionsChange(form url.Values, now time.Time) (func(*clusterapi.PinOptions), error) {
 	switch form.Get("do") {
 	case "label":
 		key, value, _ := strings.Cut(form.Get("label"), "=")
@@ -182,13 +182,13 @@ func optionsChange(form url.Values, now time.Time) (func(*api.PinOptions), error
 		if err != nil {
 			return nil, err
 		}
-		return func(o *api.PinOptions) { o.ExpireAt = end }, nil
+		return func(o *clusterapi.PinOptions) { o.ExpireAt = end }, nil
 	case "copies":
 		low, high, err := parseCopies(form.Get("copies"))
 		if err != nil {
 			return nil, err
 		}
-		return func(o *api.PinOptions) {
+		return func(o *clusterapi.PinOptions) {
 			o.ReplicationFactorMin, o.ReplicationFactorMax = low, high
 		}, nil
 	}
@@ -196,8 +196,8 @@ func optionsChange(form url.Values, now time.Time) (func(*api.PinOptions), error
 }
 
 // setLabel sets a metadata key, or removes it if the value is empty.
-func setLabel(key, value string) func(*api.PinOptions) {
-	return func(o *api.PinOptions) {
+func setLabel(key, value string) func(*clusterapi.PinOptions) {
+	return func(o *clusterapi.PinOptions) {
 		labels := make(map[string]string)
 		maps.Copy(labels, o.Metadata)
 		labels[key] = value

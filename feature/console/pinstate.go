@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -14,27 +14,27 @@ import (
 type state struct{ Class, Text string }
 
 // stateOf returns the state of a pin on one peer.
-func stateOf(s api.TrackerStatus) state {
+func stateOf(s clusterapi.TrackerStatus) state {
 	switch s {
-	case api.TrackerStatusPinned:
+	case clusterapi.TrackerStatusPinned:
 		return state{"good", "stored"}
-	case api.TrackerStatusPinQueued:
+	case clusterapi.TrackerStatusPinQueued:
 		return state{"warn", "waiting"}
-	case api.TrackerStatusPinning:
+	case clusterapi.TrackerStatusPinning:
 		return state{"warn", "fetching"}
-	case api.TrackerStatusPinError:
+	case clusterapi.TrackerStatusPinError:
 		return state{"bad", "failed"}
-	case api.TrackerStatusUnexpectedlyUnpinned:
+	case clusterapi.TrackerStatusUnexpectedlyUnpinned:
 		return state{"bad", "lost"}
-	case api.TrackerStatusClusterError:
+	case clusterapi.TrackerStatusClusterError:
 		return state{"bad", "does not answer"}
-	case api.TrackerStatusUnpinQueued, api.TrackerStatusUnpinning:
+	case clusterapi.TrackerStatusUnpinQueued, clusterapi.TrackerStatusUnpinning:
 		return state{"warn", "removing"}
-	case api.TrackerStatusUnpinError:
+	case clusterapi.TrackerStatusUnpinError:
 		return state{"bad", "removal failed"}
-	case api.TrackerStatusSharded:
+	case clusterapi.TrackerStatusSharded:
 		return state{"", "split into several pins"}
-	case api.TrackerStatusRemote:
+	case clusterapi.TrackerStatusRemote:
 		return state{"", "not assigned"}
 	}
 	return state{"", strings.ReplaceAll(s.String(), "_", " ")}
@@ -53,19 +53,19 @@ func pinStateOf(s pinstatus.Summary) pinState {
 	if s.Away > 0 {
 		detail += fmt.Sprintf(", no answer from %d", s.Away)
 	}
-	shown := stateOf(api.TrackerStatusPinQueued)
+	shown := stateOf(clusterapi.TrackerStatusPinQueued)
 	switch s.State() {
 	case pinstatus.Sharded:
-		return pinState{stateOf(api.TrackerStatusSharded), "", true}
+		return pinState{stateOf(clusterapi.TrackerStatusSharded), "", true}
 	case pinstatus.Stored:
 		if s.BelowMinimum() {
 			return pinState{state{"warn", "too few copies"}, "stored " + detail, true}
 		}
-		return pinState{stateOf(api.TrackerStatusPinned), detail, true}
+		return pinState{stateOf(clusterapi.TrackerStatusPinned), detail, true}
 	case pinstatus.Failed:
-		shown = stateOf(api.TrackerStatusPinError)
+		shown = stateOf(clusterapi.TrackerStatusPinError)
 	case pinstatus.Fetching:
-		shown = stateOf(api.TrackerStatusPinning)
+		shown = stateOf(clusterapi.TrackerStatusPinning)
 	case pinstatus.Unreachable:
 		shown = state{"bad", "unreachable"}
 	}

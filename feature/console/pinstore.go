@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	clusterstate "github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/go-cid"
 
@@ -23,21 +23,23 @@ import (
 type pinAPI interface {
 	pins.Scanner
 	Now() time.Time
-	PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, error)
-	AskedCopies(ctx context.Context, c api.Cid) (low, high int, err error)
-	StatusOf(ctx context.Context, pins []api.Pin, filter api.TrackerStatus) (
+	PinRevision(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, uint64, error)
+	AskedCopies(ctx context.Context, c clusterapi.Cid) (low, high int, err error)
+	StatusOf(ctx context.Context, pins []clusterapi.Pin, filter clusterapi.TrackerStatus) (
 		[]*pinstatus.Status, error)
-	Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error)
-	MayUnpin(ctx context.Context, c api.Cid) error
+	Owners(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, error)
+	MayUnpin(ctx context.Context, c clusterapi.Cid) error
 
-	PinPath(ctx context.Context, w pins.Write, path string, o api.PinOptions) (api.Pin, error)
-	Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error)
-	RepinAt(ctx context.Context, c api.Cid, o api.PinOptions, revision uint64) (api.Pin, error)
+	PinPath(ctx context.Context, w pins.Write, path string, o clusterapi.PinOptions) (clusterapi.Pin,
+		error)
+	Recover(ctx context.Context, c clusterapi.Cid) (clusterapi.GlobalPinInfo, error)
+	RepinAt(ctx context.Context, c clusterapi.Cid, o clusterapi.PinOptions,
+		revision uint64) (clusterapi.Pin, error)
 	Graft(ctx context.Context, root cid.Cid, path string, child cid.Cid) (_ cid.Cid, release func(),
 		err error)
 
 	BeginRemoval(ctx context.Context, r pins.Removal) (id string, err error)
-	Remove(ctx context.Context, removal string, c api.Cid, revision uint64) error
+	Remove(ctx context.Context, removal string, c clusterapi.Cid, revision uint64) error
 	Removals(ctx context.Context, limit int) ([]pins.Removal, error)
 	UndoRemoval(ctx context.Context, id string) (pins.Removal, error)
 }
@@ -49,16 +51,16 @@ type pinStore struct {
 }
 
 // findPin returns the pin of a CID. It tries both the CIDv0 and the CIDv1 form.
-func (ps pinStore) findPin(c *call, named api.Cid) (pinWithRevision, error) {
+func (ps pinStore) findPin(c *call, named clusterapi.Cid) (pinWithRevision, error) {
 	pin, revision, err := ps.PinRevision(c.ctx, named)
 	if other, ok := parse.OtherCIDVersion(named.Cid); ok && errors.Is(err, clusterstate.ErrNotFound) {
-		pin, revision, err = ps.PinRevision(c.ctx, api.NewCid(other))
+		pin, revision, err = ps.PinRevision(c.ctx, clusterapi.NewCid(other))
 	}
 	return pinWithRevision{pin, revision}, notPinned(named, err)
 }
 
 // notPinned replaces state.ErrNotFound with an error that names the CID.
-func notPinned(c api.Cid, err error) error {
+func notPinned(c clusterapi.Cid, err error) error {
 	if errors.Is(err, clusterstate.ErrNotFound) {
 		return fault.With(http.StatusNotFound, errors.New(c.String()+" is not pinned"))
 	}
@@ -98,10 +100,10 @@ func (ps pinStore) withPinForm(handle func(*call, pinWithRevision) error) handle
 // withRequestedCopies returns the pin with the number of copies as it was requested, where 0 means
 // the cluster's default. If the caller saves the returned pin, it therefore still follows later
 // changes of the default.
-func (ps pinStore) withRequestedCopies(c *call, pin api.Pin) (api.Pin, error) {
+func (ps pinStore) withRequestedCopies(c *call, pin clusterapi.Pin) (clusterapi.Pin, error) {
 	low, high, err := ps.AskedCopies(c.ctx, pin.Cid)
 	if err != nil {
-		return api.Pin{}, notPinned(pin.Cid, err)
+		return clusterapi.Pin{}, notPinned(pin.Cid, err)
 	}
 	pin.ReplicationFactorMin = low
 	pin.ReplicationFactorMax = high
@@ -110,10 +112,10 @@ func (ps pinStore) withRequestedCopies(c *call, pin api.Pin) (api.Pin, error) {
 
 // withStates returns a row with the status of each pin. Peers that do not answer within
 // statusTimeout count as unreachable.
-func (ps pinStore) withStates(ctx context.Context, pins []api.Pin) ([]*pinRow, error) {
+func (ps pinStore) withStates(ctx context.Context, pins []clusterapi.Pin) ([]*pinRow, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	found, err := ps.StatusOf(ctx, pins, api.TrackerStatusUndefined)
+	found, err := ps.StatusOf(ctx, pins, clusterapi.TrackerStatusUndefined)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +127,7 @@ func (ps pinStore) withStates(ctx context.Context, pins []api.Pin) ([]*pinRow, e
 }
 
 // repin changes the options of a pin. It retries if another user changes the pin at the same time.
-func (ps pinStore) repin(c *call, cid api.Cid, change func(*api.PinOptions)) error {
+func (ps pinStore) repin(c *call, cid clusterapi.Cid, change func(*clusterapi.PinOptions)) error {
 	for try := 1; ; try++ {
 		pin, revision, err := ps.PinRevision(c.ctx, cid)
 		if err != nil {
@@ -136,7 +138,7 @@ func (ps pinStore) repin(c *call, cid api.Cid, change func(*api.PinOptions)) err
 			return err
 		}
 		o := pin.PinOptions
-		o.PinUpdate = api.CidUndef
+		o.PinUpdate = clusterapi.CidUndef
 		change(&o)
 		_, err = ps.RepinAt(c.ctx, cid, o, revision)
 		if !errors.Is(err, consensus.ErrConflict) || try == maxAttempts {

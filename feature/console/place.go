@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -19,8 +19,8 @@ const filesRoot = Root + "files"
 // place is a tree of files that the user can browse: a published name, a pin, or the tree of `ipfs
 // files`.
 type place struct {
-	Title, Base string     // Base is the path of the place's page, and the prefix of its action routes
-	name        *wire.Name // nil unless the place is a published name
+	Title, Base string    // Base is the path of the place's page, and the prefix of its action routes
+	name        *api.Name // nil unless the place is a published name
 	tree
 }
 
@@ -35,13 +35,13 @@ type placeFinder struct {
 
 func filesPlace(c *call) place { return place{"Files", filesRoot, nil, filesTree{c}} }
 
-func (pf *placeFinder) namePlace(c *call, n wire.Name) place {
+func (pf *placeFinder) namePlace(c *call, n api.Name) place {
 	return place{n.Called(), namePath(n.IPNS), &n, versionTree{c, pf, n.Current(), n}}
 }
 
 // rootOfPin returns the root entry of a pin's content, as a read-only place.
-func (pf *placeFinder) rootOfPin(c *call, title string, cid api.Cid) placedEntry {
-	content := versionTree{c: c, places: pf, at: wire.Version{Cid: cid.String()}}
+func (pf *placeFinder) rootOfPin(c *call, title string, cid clusterapi.Cid) placedEntry {
+	content := versionTree{c: c, places: pf, at: api.Version{Cid: cid.String()}}
 	return placedEntry{entry{Hash: cid.String()}, place{title, pinPath(cid), nil, content}, "/"}
 }
 
@@ -135,13 +135,13 @@ func cleanPath(p string) (string, error) {
 }
 
 // namesOf returns the published names that have the given CID among their versions.
-func (pf *placeFinder) namesOf(c *call, cid api.Cid) (found []place, err error) {
+func (pf *placeFinder) namesOf(c *call, cid clusterapi.Cid) (found []place, err error) {
 	all, err := pf.sites.List(c.ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range all {
-		if slices.ContainsFunc(n.Versions, func(v wire.Version) bool { return v.Cid == cid.String() }) {
+		if slices.ContainsFunc(n.Versions, func(v api.Version) bool { return v.Cid == cid.String() }) {
 			found = append(found, pf.namePlace(c, n))
 		}
 	}

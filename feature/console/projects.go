@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins"
@@ -84,10 +84,10 @@ func (pc *projectCache) listProjects(ctx context.Context) (projects, error) {
 
 // sumProjects scans the pins of all projects. It stops after projectsTimeout.
 func (pc *projectCache) sumProjects(ctx context.Context) (p projects, err error) {
-	var cids []api.Cid
+	var cids []clusterapi.Cid
 	var of []int // for each CID in cids, the index of its project in p.All
 	q := pins.Query{Meta: map[string]string{projectKey: ""}, Stop: stopAfter(projectsTimeout)}
-	span, err := pins.EachMatch(ctx, pc.pins, q, pins.Unchanged, func(pin api.Pin) error {
+	span, err := pins.EachMatch(ctx, pc.pins, q, pins.Unchanged, func(pin clusterapi.Pin) error {
 		name := pin.Metadata[projectKey]
 		if n := len(p.All); n == 0 || p.All[n-1].Name != name {
 			p.All = append(p.All, projectData{Name: name, Page: pinSearch{Project: name}.url()})

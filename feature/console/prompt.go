@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"net/url"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // prompt asks the user to confirm or choose before an action continues. An action returns it as its
@@ -12,7 +12,7 @@ import (
 type prompt struct {
 	Title, Text string
 	Link        *anchor // a link to the content that would be replaced, or nil
-	Warnings    []wire.Warning
+	Warnings    []api.Warning
 	Answers     []promptButton // the prompt's buttons, apart from Cancel, which is always there
 
 	// Action is the URL to which the prompt's form sends Fields, with the answer in the field "do". If

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/proxy/fault"
@@ -61,8 +61,8 @@ func (pub *publisher) publishOrAsk(c *call) error {
 }
 
 // createName publishes under a new name, and opens its page. It never replaces another name.
-func (pub *publisher) createName(c *call, req wire.NameRequest) error {
-	req.Over = wire.OverNothing
+func (pub *publisher) createName(c *call, req api.NameRequest) error {
+	req.Over = api.OverNothing
 	return withFreeLabel(req.Title, func(label string) error {
 		n, err := pub.publishChecked(c, label, req, asNewName)
 		if err != nil {
@@ -90,7 +90,7 @@ func withFreeLabel(title string, try func(label string) error) error {
 }
 
 // replaceName publishes an upload as the next version of a name, or as a preview.
-func (pub *publisher) replaceName(c *call, n wire.Name) error {
+func (pub *publisher) replaceName(c *call, n api.Name) error {
 	if n.Gone != nil {
 		return takenDown()
 	}
@@ -104,7 +104,7 @@ func (pub *publisher) replaceName(c *call, n wire.Name) error {
 }
 
 // addVersion publishes stored content under an existing name, which keeps its title.
-func (pub *publisher) addVersion(c *call, n wire.Name, req wire.NameRequest) error {
+func (pub *publisher) addVersion(c *call, n api.Name, req api.NameRequest) error {
 	if n.Gone != nil {
 		return takenDown()
 	}
@@ -118,7 +118,7 @@ func (pub *publisher) addVersion(c *call, n wire.Name, req wire.NameRequest) err
 
 // bucketOf returns the bucket whose website is the given name, or "" if the user sees no such
 // bucket.
-func (pub *publisher) bucketOf(c *call, n wire.Name) string {
+func (pub *publisher) bucketOf(c *call, n api.Name) string {
 	if pub.buckets == nil {
 		return ""
 	}

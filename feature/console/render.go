@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/proxy/access"
@@ -86,7 +86,7 @@ type view struct {
 	Title string
 	Data  any // the input of the page's own template
 	// Cluster is the cluster's overview; empty unless withOverview or withLeader has loaded it.
-	Cluster wire.Overview
+	Cluster api.Overview
 	Query   url.Values
 	Form    form
 	Version string

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/human"
 )
@@ -35,9 +35,9 @@ type contentReader struct {
 
 // describe returns the kinds and sizes of content by CID, as far as they are known.
 func (cr *contentReader) describe(ctx context.Context, texts ...string) map[string]ContentInfo {
-	var cids []api.Cid
+	var cids []clusterapi.Cid
 	for _, text := range texts {
-		if cid, err := api.DecodeCid(text); err == nil {
+		if cid, err := clusterapi.DecodeCid(text); err == nil {
 			cids = append(cids, cid)
 		}
 	}

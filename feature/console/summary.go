@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -53,7 +53,7 @@ type historyBuilder struct {
 }
 
 // add adds a change of the pinset. It returns false when the page is full.
-func (s *historyBuilder) add(e wire.Event) bool {
+func (s *historyBuilder) add(e api.Event) bool {
 	if e.At.Before(s.from) {
 		return false
 	}
@@ -98,7 +98,7 @@ func (s *historyBuilder) add(e wire.Event) bool {
 
 // newLine starts a history line for an event and for similar earlier ones. A line about objects
 // names only their bucket.
-func (s *historyBuilder) newLine(e wire.Event) *historyLine {
+func (s *historyBuilder) newLine(e api.Event) *historyLine {
 	line := &historyLine{Icon: "add", What: "pinned", to: e.At, cids: make(map[string]bool)}
 	if e.By != "" { // some events have no known author
 		line.Who = s.who(e.By)
@@ -109,7 +109,7 @@ func (s *historyBuilder) newLine(e wire.Event) *historyLine {
 		line.Pins = []*namedPin{{Path: bucketPath(bucket, ""), Name: "the bucket " + bucket}}
 	}
 	switch {
-	case e.Type == wire.EventUnpinned:
+	case e.Type == api.EventUnpinned:
 		line.Icon = "remove"
 		line.What = "unpinned"
 	case e.By == consensus.ByCluster:
@@ -122,7 +122,7 @@ func (s *historyBuilder) newLine(e wire.Event) *historyLine {
 
 // name adds the pin of an event to a history line. An unpin event lacks the pin's name; the name is
 // filled in later, from the older event that created the pin.
-func (s *historyBuilder) name(line *historyLine, e wire.Event) {
+func (s *historyBuilder) name(line *historyLine, e api.Event) {
 	if e.Name != "" {
 		for _, p := range s.nameless[e.Cid] {
 			p.Name = e.Name
@@ -149,7 +149,7 @@ func (s *historyBuilder) name(line *historyLine, e wire.Event) {
 // forget removes a temporary pin or an object from the history lines that already list it. Events
 // are read newest first, and an unpin event lacks the pin's name. Such a pin is therefore only
 // recognized later, at the event that created it.
-func (s *historyBuilder) forget(e wire.Event) {
+func (s *historyBuilder) forget(e api.Event) {
 	for _, line := range s.lines {
 		if !line.cids[e.Cid] {
 			continue
@@ -179,7 +179,7 @@ func (s *historyBuilder) addChanges(lines []*historyLine) {
 }
 
 // addOutages adds the outages within the page's time span.
-func (s *historyBuilder) addOutages(outages []wire.Outage, o wire.Overview) {
+func (s *historyBuilder) addOutages(outages []api.Outage, o api.Overview) {
 	for _, outage := range outages {
 		end := outage.To
 		if end.IsZero() {
@@ -195,7 +195,7 @@ func (s *historyBuilder) addOutages(outages []wire.Outage, o wire.Overview) {
 
 // outageText returns the sentence that describes an outage in the history. The argument length is
 // its formatted duration.
-func outageText(outage wire.Outage, length string, o wire.Overview) string {
+func outageText(outage api.Outage, length string, o api.Overview) string {
 	name := "A former peer"
 	if peer, ok := o.Peer(outage.Peer); ok {
 		name = peer.Label()

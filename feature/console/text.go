@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/human"
 )
@@ -92,7 +92,7 @@ func start(cid string) string { return cid[:len(cid)-len(tail(cid))] }
 func tail(cid string) string  { return cid[max(0, len(cid)-cidEnd):] }
 
 // nameOr returns the name of a pin, or its short CID if it has none.
-func nameOr(name string, c api.Cid) string {
+func nameOr(name string, c clusterapi.Cid) string {
 	if name == "" {
 		return short(c.String())
 	}
@@ -112,7 +112,7 @@ func dict(pairs ...any) map[string]any {
 // name at its start keeps its spelling.
 func sentence(text string) string {
 	word, _, _ := strings.Cut(text, " ")
-	if _, err := api.DecodeCid(word); err != nil && word != "" &&
+	if _, err := clusterapi.DecodeCid(word); err != nil && word != "" &&
 		strings.Trim(word, "abcdefghijklmnopqrstuvwxyz,") == "" {
 		text = strings.ToUpper(text[:1]) + text[1:]
 	}

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
@@ -28,8 +28,8 @@ const (
 type versionTree struct {
 	c      *call
 	places *placeFinder
-	at     wire.Version
-	name   wire.Name
+	at     api.Version
+	name   api.Name
 }
 
 func (v versionTree) stat(p string) (entry, error) {
@@ -94,15 +94,16 @@ func (v versionTree) upload(to func(top string) string) error {
 	v.c.upload.folder = rand.Text() + "/"
 	options := temporaryPin()
 	edits := make(map[string]string)
-	root := api.CidUndef
+	root := clusterapi.CidUndef
 	options.Set("name", uploadPin)
 	options.Set("wrap-with-directory", "true")
-	if err := v.places.uploader.feedAdder(v.c, options, replaceOptions, func(o api.AddedOutput) {
-		root = o.Cid // the adder reports the upload's root last
-		if top, ok := strings.CutPrefix(o.Name, v.c.upload.folder); ok && !strings.Contains(top, "/") {
-			edits[to(top)] = o.Cid.String()
-		}
-	}); err != nil {
+	if err := v.places.uploader.feedAdder(v.c, options, replaceOptions,
+		func(o clusterapi.AddedOutput) {
+			root = o.Cid // the adder reports the upload's root last
+			if top, ok := strings.CutPrefix(o.Name, v.c.upload.folder); ok && !strings.Contains(top, "/") {
+				edits[to(top)] = o.Cid.String()
+			}
+		}); err != nil {
 		return err
 	}
 	err := v.publish(edits)
@@ -137,6 +138,6 @@ func (v versionTree) publish(edits map[string]string) error {
 		return sameContent()
 	}
 	_, err = v.places.sites.Change(v.c.ctx, v.name.IPNS,
-		wire.NameRequest{Cid: root.String(), Over: v.at.Cid})
+		api.NameRequest{Cid: root.String(), Over: v.at.Cid})
 	return err
 }

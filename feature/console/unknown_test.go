@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // A path that cannot be read does not count as missing.
@@ -24,7 +24,7 @@ func TestFailedReadsOfFolders(t *testing.T) {
 		t.Error("a search that has left out the files looks complete")
 	}
 	f := &fake{pins: &fakePins{away: true},
-		names: names{all: []wire.Name{{IPNS: "k51", Versions: []wire.Version{{Cid: exampleCID}}}}}}
+		names: names{all: []api.Name{{IPNS: "k51", Versions: []api.Version{{Cid: exampleCID}}}}}}
 	if w := get(newConsole(t, f), "/ui/names/k51?path=/a"); w.Code != http.StatusServiceUnavailable {
 		t.Errorf("a path in a folder whose holders are away: %d", w.Code)
 	}

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -27,7 +27,7 @@ const (
 
 // feedAdder streams the files of the upload to the AddFunc, which stores and pins them.
 func (up uploader) feedAdder(c *call, options url.Values, merge bool,
-	added func(api.AddedOutput)) error {
+	added func(clusterapi.AddedOutput)) error {
 	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
 		return up.add(c.ctx, options, merge, multipart.NewReader(files, boundary), added)
 	})
@@ -35,10 +35,10 @@ func (up uploader) feedAdder(c *call, options url.Values, merge bool,
 
 // addAsOneRoot stores an upload under one CID, and returns the request that publishes it. An upload
 // of several files must set the form field "wrap", and becomes a folder.
-func (up uploader) addAsOneRoot(c *call, options url.Values, merge bool) (wire.NameRequest, error) {
+func (up uploader) addAsOneRoot(c *call, options url.Values, merge bool) (api.NameRequest, error) {
 	form := c.upload
 	top, _, _ := strings.Cut(form.first, "/")
-	req := wire.NameRequest{Title: top, Uploaded: true}
+	req := api.NameRequest{Title: top, Uploaded: true}
 	var tops []string
 	options.Set("wrap-with-directory", strconv.FormatBool(form.several))
 	form.onTopLevel = onlyOne()
@@ -48,7 +48,7 @@ func (up uploader) addAsOneRoot(c *call, options url.Values, merge bool) (wire.N
 		req.File = top
 		req.Title = titleOf(top)
 	}
-	err := up.feedAdder(c, options, merge, func(o api.AddedOutput) {
+	err := up.feedAdder(c, options, merge, func(o clusterapi.AddedOutput) {
 		req.Cid = o.Cid.String() // the adder reports the upload's root last
 	})
 	if len(tops) > 0 {
@@ -68,14 +68,14 @@ func temporaryPin() url.Values {
 
 // addTemporary stores an upload under one CID with a temporary pin, and returns the request that
 // publishes it. If the user has already pinned the same content, that pin keeps its options.
-func (up uploader) addTemporary(c *call) (wire.NameRequest, error) {
+func (up uploader) addTemporary(c *call) (api.NameRequest, error) {
 	return up.addAsOneRoot(c, temporaryPin(), mergeOptions)
 }
 
 // addPublic stores an upload for a new name, without its hidden files.
-func (up uploader) addPublic(c *call) (wire.NameRequest, error) {
+func (up uploader) addPublic(c *call) (api.NameRequest, error) {
 	if err := c.upload.excludeHiddenFiles(); err != nil {
-		return wire.NameRequest{}, err
+		return api.NameRequest{}, err
 	}
 	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.first, "/")[0])
 	return up.addTemporary(c)

@@ -3,7 +3,7 @@ package console
 import (
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -16,14 +16,14 @@ import (
 const waitingKey, waitingValue = "upload", "awaited an answer"
 
 // isTemporary reports whether a pin expires within an hour, like those made with temporaryPin.
-func isTemporary(c *call, p api.Pin) bool {
+func isTemporary(c *call, p clusterapi.Pin) bool {
 	left := p.ExpireAt.Sub(c.clock.Now())
 	return left > 0 && left <= time.Hour
 }
 
 // holdsOnlyUpload reports whether a pin seems to exist only for an upload: it is temporary, and the
 // user sees only one claim on it.
-func (ps pinStore) holdsOnlyUpload(c *call, p api.Pin) bool {
+func (ps pinStore) holdsOnlyUpload(c *call, p clusterapi.Pin) bool {
 	if !isTemporary(c, p) {
 		return false
 	}
@@ -45,9 +45,9 @@ func (ps pinStore) markWaiting(c *call, upload string) {
 }
 
 // addWaiting extends a set with the CIDs of the uploads that wait for a prompt's answer.
-func (ps pinStore) addWaiting(c *call, to map[api.Cid]bool) error {
+func (ps pinStore) addWaiting(c *call, to map[clusterapi.Cid]bool) error {
 	q := pinset.Query{MetaKey: waitingKey, MetaValue: waitingValue, Limit: maxScanned}
-	_, err := ps.ScanPins(consensus.WithStale(c.ctx), q, func(p api.Pin) error {
+	_, err := ps.ScanPins(consensus.WithStale(c.ctx), q, func(p clusterapi.Pin) error {
 		if p.Metadata[waitingKey] == waitingValue && ps.holdsOnlyUpload(c, p) {
 			to[p.Cid] = true
 		}

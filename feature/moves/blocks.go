@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/verifcid"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -17,7 +17,7 @@ import (
 )
 
 // walk calls visit once for each block of a pin, depth first. visit returns the block's links.
-func (r *run) walk(ctx context.Context, pin api.Pin,
+func (r *run) walk(ctx context.Context, pin clusterapi.Pin,
 	visit func(cid.Cid) ([]cid.Cid, error)) error {
 	if pin.MaxDepth == 0 {
 		_, err := visit(pin.Cid.Cid)
@@ -79,7 +79,7 @@ func checkCID(c cid.Cid) error {
 func isTooLarge(err error) bool { return errors.As(err, new(store.TooLargeError)) }
 
 // checkComplete returns nil if this peer has all blocks of a pin.
-func (r *run) checkComplete(ctx context.Context, pin api.Pin) error {
+func (r *run) checkComplete(ctx context.Context, pin clusterapi.Pin) error {
 	held, err := r.o.Local.Has(ctx, pin)
 	if err != nil || held {
 		return err

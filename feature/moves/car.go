@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
@@ -98,7 +98,7 @@ func namedAfterFile(e pinlist.Entry, roots []cid.Cid) pinlist.Entry {
 	name := path.Base(redacted(e.CAR))
 	if len(roots) == 1 && name == roots[0].String()+directSuffix {
 		name = roots[0].String()
-		e.Mode = api.PinModeDirect
+		e.Mode = clusterapi.PinModeDirect
 	}
 	e.Name = cmp.Or(e.Name, strings.TrimSuffix(name, ".car"))
 	return e
@@ -109,7 +109,7 @@ func (r *run) takeRoot(ctx context.Context, d *round, c cid.Cid, e pinlist.Entry
 	isObject := strings.HasPrefix(e.Name, "s3://") && e.Metadata["etag"] != ""
 	ofBucket := e.KeptBy == nil || strings.HasPrefix(e.KeptBy.Claim, consensus.ForBucket)
 	if !ofBucket || !isObject && !s3.IsConcealed(e.PinOptions) {
-		return r.pinEntry(ctx, c, e, func(ctx context.Context, pin api.Pin) error {
+		return r.pinEntry(ctx, c, e, func(ctx context.Context, pin clusterapi.Pin) error {
 			return r.pinLocal(ctx, d.write, pin)
 		})
 	}

@@ -9,7 +9,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/feature/moves/pinlist"
@@ -53,7 +53,7 @@ func (r *run) readCluster(ctx context.Context) error {
 		return r.pinRemote(ctx, pin)
 	}
 	err = source.readAPI(ctx, "/allocations", "filter=all", func(body io.Reader) error {
-		return pinlist.Read(body, api.PinOptions{}, take)
+		return pinlist.Read(body, clusterapi.PinOptions{}, take)
 	})
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = fmt.Errorf("the list of pins was cut off; repeat the move: %w", err)

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -41,15 +41,15 @@ func adoptCluster(t *testing.T, r *rig) {
 		fmt.Fprintf(w, `{"cid":%q,%s}`+"\n", second, copies(1))
 		fmt.Fprintln(w, `{"cid":"no CID"}`)
 	})
-	as := func(user string) wire.MoveRequest {
-		return wire.MoveRequest{From: strings.Replace(url, "//", "//"+user, 1)}
+	as := func(user string) api.MoveRequest {
+		return api.MoveRequest{From: strings.Replace(url, "//", "//"+user, 1)}
 	}
 	contains(t, r.finish(t, as("")).Notes, "UNDERLAY_SOURCE_TOKEN")
 	contains(t, r.finish(t, as("ann:wrong@")).Notes, "refused the user and password")
 
 	broken := r.finish(t, as("ann:right@"))
 	contains(t, broken.Error, "state unreadable")
-	if broken.State != wire.MoveFailed || !r.isPinned(t, first) {
+	if broken.State != api.MoveFailed || !r.isPinned(t, first) {
 		t.Errorf("the move is %s, want it to fail and keep the first pin", broken.State)
 	}
 	const ownCopies = "their own number of copies"
@@ -63,7 +63,7 @@ func adoptCluster(t *testing.T, r *rig) {
 		t.Error("a shard has a pin of its own")
 	}
 	for c, want := range map[string]int{first: 0, second: 1} { // the first has the default
-		low, _, err := r.peer.Pinset().AskedCopies(operator(t), api.NewCid(cid.MustParse(c)))
+		low, _, err := r.peer.Pinset().AskedCopies(operator(t), clusterapi.NewCid(cid.MustParse(c)))
 		if err != nil || low != want {
 			t.Errorf("%s asks for %d copies, %v; want %d", c, low, err, want)
 		}

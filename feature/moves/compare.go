@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	pinner "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
@@ -45,7 +45,7 @@ func (r *run) compare(ctx context.Context) ([]problem, error) {
 // findPin reports whether the cluster pins a CID. A direct pin counts only if the parameter direct
 // is true. Any pin that it finds is collected in r.seen, so that reportUnheld checks its holders.
 func (r *run) findPin(ctx context.Context, c cid.Cid, direct bool) bool {
-	pin, err := r.o.State.Local().Get(ctx, api.NewCid(c))
+	pin, err := r.o.State.Local().Get(ctx, clusterapi.NewCid(c))
 	if err != nil {
 		return false
 	}

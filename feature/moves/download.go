@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
@@ -15,7 +15,7 @@ import (
 
 // download fetches a pin's blocks from the gateways, and reports whether this peer then has them
 // all. It fetches nothing if a member holds the pin, or if the cluster would refuse the pin.
-func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) {
+func (r *run) download(ctx context.Context, pin clusterapi.Pin) (here bool, err error) {
 	if r.checkComplete(ctx, pin) == nil {
 		return true, nil
 	}
@@ -47,17 +47,17 @@ func (r *run) download(ctx context.Context, pin api.Pin) (here bool, err error) 
 }
 
 // heldByMember reports whether a member is known to have all blocks of a pin.
-func (r *run) heldByMember(ctx context.Context, pin api.Pin) bool {
+func (r *run) heldByMember(ctx context.Context, pin clusterapi.Pin) bool {
 	old, err := r.o.State.Local().Get(ctx, pin.Cid)
 	if err != nil || old.Mode != pin.Mode {
 		return false
 	}
-	summaries, err := r.o.Pinset.Summaries(ctx, []api.Cid{pin.Cid})
+	summaries, err := r.o.Pinset.Summaries(ctx, []clusterapi.Cid{pin.Cid})
 	return err == nil && summaries[0].Held() > 0
 }
 
 // downloadFrom reads a CAR from a gateway. It accepts only blocks that an earlier block links to.
-func (r *run) downloadFrom(ctx context.Context, gateway string, pin api.Pin) error {
+func (r *run) downloadFrom(ctx context.Context, gateway string, pin clusterapi.Pin) error {
 	query := "format=car"
 	if pin.MaxDepth == 0 {
 		query += "&dag-scope=block"

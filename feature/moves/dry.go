@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
@@ -40,7 +40,7 @@ func decodeLinks(b blocks.Block) ([]cid.Cid, error) {
 }
 
 // foresee, in a dry run, reports a pin as a problem if the members together lack any of its blocks.
-func (r *run) foresee(ctx context.Context, pin api.Pin) error {
+func (r *run) foresee(ctx context.Context, pin clusterapi.Pin) error {
 	if !r.dry {
 		return nil
 	}
@@ -52,7 +52,7 @@ func (r *run) foresee(ctx context.Context, pin api.Pin) error {
 }
 
 // checkInCluster returns nil if the members together have all blocks of a pin.
-func (r *run) checkInCluster(ctx context.Context, pin api.Pin) error {
+func (r *run) checkInCluster(ctx context.Context, pin clusterapi.Pin) error {
 	read, err := r.fromMembers(ctx)
 	if err != nil {
 		return err

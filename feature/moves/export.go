@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
@@ -139,7 +139,7 @@ func filesFor(entries []*pinlist.Entry, existing map[string]folder.File,
 	files := make(map[string]*exportedFile)
 	for _, e := range entries {
 		name := e.Cid + ".car"
-		if e.Mode == api.PinModeDirect {
+		if e.Mode == clusterapi.PinModeDirect {
 			name = e.Cid + directSuffix
 		}
 		if files[name] == nil {

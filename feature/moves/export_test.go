@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/test/testkit"
@@ -38,8 +38,8 @@ func TestExportResumes(t *testing.T) {
 	t.Parallel()
 	r, dir := newRig(t), filepath.Join(t.TempDir(), "new")
 	report, other := r.addText(t, "the report"), r.addText(t, "another pin")
-	r.expect(t, wire.MoveRequest{List: report + " report\n" + other}, counts{pins: 2})
-	export := wire.MoveRequest{To: dir}
+	r.expect(t, api.MoveRequest{List: report + " report\n" + other}, counts{pins: 2})
+	export := api.MoveRequest{To: dir}
 	first := r.expect(t, export, counts{pins: 2})
 	file, list := filepath.Join(dir, report+".car"), filepath.Join(dir, "pins.ndjson")
 	whole, err := os.ReadFile(file)
@@ -81,12 +81,12 @@ func TestExportOfMissingContent(t *testing.T) {
 	t.Parallel()
 	r, dir := newRig(t), t.TempDir()
 	here, absent := r.addText(t, "here"), testkit.BlockCID("absent")
-	r.expect(t, wire.MoveRequest{List: here}, counts{pins: 1})
-	r.expect(t, wire.MoveRequest{To: dir}, counts{pins: 1})
-	r.expect(t, wire.MoveRequest{List: absent, Patience: "1s"}, counts{pins: 1, incomplete: 1})
+	r.expect(t, api.MoveRequest{List: here}, counts{pins: 1})
+	r.expect(t, api.MoveRequest{To: dir}, counts{pins: 1})
+	r.expect(t, api.MoveRequest{List: absent, Patience: "1s"}, counts{pins: 1, incomplete: 1})
 	want := counts{pins: 1, known: 1, incomplete: 1}
-	r.expect(t, wire.MoveRequest{To: dir, DryRun: true}, want)
-	done := r.expect(t, wire.MoveRequest{To: dir, Patience: "1s"}, want)
+	r.expect(t, api.MoveRequest{To: dir, DryRun: true}, want)
+	done := r.expect(t, api.MoveRequest{To: dir, Patience: "1s"}, want)
 	contains(t, done.Problems, absent)
 	if partial, _ := filepath.Glob(filepath.Join(dir, absent+"*")); len(partial) > 0 {
 		t.Errorf("the export has left %v", partial)
@@ -103,28 +103,28 @@ func TestExportAndAdopt(t *testing.T) {
 	from, to, dir, ctx := newRig(t), newRig(t), t.TempDir(), operator(t)
 	tree, leaf := peertest.AddTree(t, from.peer, "recursive")
 	direct, skipped := peertest.AddTree(t, from.peer, "direct")
-	options := api.PinOptions{Name: "report", Metadata: map[string]string{"year": "2026"}}
-	_, err := from.peer.Pinset().Pin(ctx, api.NewCid(tree.Cid()), options)
+	options := clusterapi.PinOptions{Name: "report", Metadata: map[string]string{"year": "2026"}}
+	_, err := from.peer.Pinset().Pin(ctx, clusterapi.NewCid(tree.Cid()), options)
 	testkit.Must(t, err)
-	_, err = from.peer.Pinset().Pin(ctx, api.NewCid(direct.Cid()),
-		api.PinOptions{Mode: api.PinModeDirect})
+	_, err = from.peer.Pinset().Pin(ctx, clusterapi.NewCid(direct.Cid()),
+		clusterapi.PinOptions{Mode: clusterapi.PinModeDirect})
 	testkit.Must(t, err)
 	page := from.addName(ctx, t, "shop")
 	from.addObject(ctx, t, "photos")
 	files := from.addFile(tenant(t, "token bob"), t, "letter")
 
 	want := counts{pins: 4, names: 1}
-	from.expect(t, wire.MoveRequest{To: dir}, want)
-	to.expect(t, wire.MoveRequest{From: dir, DryRun: true}, want)
-	to.expect(t, wire.MoveRequest{From: dir}, want)
+	from.expect(t, api.MoveRequest{To: dir}, want)
+	to.expect(t, api.MoveRequest{From: dir, DryRun: true}, want)
+	to.expect(t, api.MoveRequest{From: dir}, want)
 	want.known = 5
-	to.expect(t, wire.MoveRequest{From: filepath.Join(dir, "pins.ndjson")}, want)
+	to.expect(t, api.MoveRequest{From: filepath.Join(dir, "pins.ndjson")}, want)
 
 	pin := to.pinned(t, tree.Cid().String())
 	if pin.Name != "report" || pin.Metadata["year"] != "2026" || !to.hasBlock(t, leaf.Cid().String()) {
 		t.Errorf("the pin has come back as %+v, or without its leaf", pin.PinOptions)
 	}
-	if to.pinned(t, direct.Cid().String()).Mode != api.PinModeDirect ||
+	if to.pinned(t, direct.Cid().String()).Mode != clusterapi.PinModeDirect ||
 		to.hasBlock(t, skipped.Cid().String()) {
 		t.Error("the direct pin has come back with more than its block")
 	}
@@ -139,12 +139,12 @@ func TestExportAndAdopt(t *testing.T) {
 		t.Errorf("the tenant's files have come back as %+v, or without content", pin.PinOptions)
 	}
 
-	_, err = to.sites.Change(ctx, "taken", wire.NameRequest{Cid: page})
+	_, err = to.sites.Change(ctx, "taken", api.NameRequest{Cid: page})
 	testkit.Must(t, err)
 	from.addName(ctx, t, "taken")
 	other := t.TempDir()
-	from.expect(t, wire.MoveRequest{To: other, Label: "taken"}, counts{names: 1})
-	contains(t, to.expect(t, wire.MoveRequest{From: other}, counts{refused: 1}).Problems,
+	from.expect(t, api.MoveRequest{To: other, Label: "taken"}, counts{names: 1})
+	contains(t, to.expect(t, api.MoveRequest{From: other}, counts{refused: 1}).Problems,
 		"other content under this label")
 }
 

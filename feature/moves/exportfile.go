@@ -9,7 +9,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockservice"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/verifcid"
@@ -80,7 +80,7 @@ func (r *run) exportFile(ctx context.Context, to folder.Folder, file *exportedFi
 // completeFile writes a CAR file, unless the file is known to be complete or already has the
 // expected size.
 func (r *run) completeFile(ctx context.Context, to folder.Folder, file *exportedFile,
-	pin api.Pin) error {
+	pin clusterapi.Pin) error {
 	if file.whole {
 		return nil
 	}
@@ -182,10 +182,11 @@ func newCAR(w io.Writer, root cid.Cid) (put func(blocks.Block) error, err error)
 }
 
 // writeCAR writes a pin as a CAR. Blocks fetched from other members are only cached here.
-func (r *run) writeCAR(ctx context.Context, w io.Writer, pin api.Pin, copied func(int)) error {
+func (r *run) writeCAR(ctx context.Context, w io.Writer, pin clusterapi.Pin,
+	copied func(int)) error {
 	// A dry run does not search the network for a pin that no member holds.
 	if r.dry && r.checkComplete(ctx, pin) != nil {
-		s, err := r.o.Pinset.Summaries(ctx, []api.Cid{pin.Cid})
+		s, err := r.o.Pinset.Summaries(ctx, []clusterapi.Cid{pin.Cid})
 		if err == nil && s[0].Wanted() > 0 && s[0].Held() == 0 {
 			return missing{errUnheld}
 		}
@@ -232,15 +233,16 @@ func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedF
 		if err != nil {
 			return err
 		}
-		return r.walk(ctx, api.PinCid(api.NewCid(root)), func(c cid.Cid) ([]cid.Cid, error) {
-			b := get(c)
-			if b == nil {
-				return nil, nil
-			}
-			links, _ := dags.DecodeLinks(b) // an undecodable block is saved without its links
-			copied(len(b.RawData()))
-			return links, put(b)
-		})
+		return r.walk(ctx, clusterapi.PinCid(clusterapi.NewCid(root)),
+			func(c cid.Cid) ([]cid.Cid, error) {
+				b := get(c)
+				if b == nil {
+					return nil, nil
+				}
+				links, _ := dags.DecodeLinks(b) // an undecodable block is saved without its links
+				copied(len(b.RawData()))
+				return links, put(b)
+			})
 	}
 	err = createFile(ctx, to, name, false, func() (int64, error) {
 		wanted := &counter{Writer: io.Discard}

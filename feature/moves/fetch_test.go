@@ -10,7 +10,7 @@ import (
 
 	"github.com/multiformats/go-multihash"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -39,7 +39,7 @@ func TestOnlyWhatIsPinnedIsFetched(t *testing.T) {
 		asked = append(asked, text)
 		_, _ = w.Write(testkit.TextCAR(text))
 	})
-	q := wire.MoveRequest{List: list, Gateways: []string{gateway}}
+	q := api.MoveRequest{List: list, Gateways: []string{gateway}}
 	t.Run("dry", func(t *testing.T) {
 		dry := q
 		dry.DryRun = true

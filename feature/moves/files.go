@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
 	uio "github.com/ipfs/boxo/ipld/unixfs/io"
 	"github.com/ipfs/boxo/mfs"
@@ -53,7 +53,7 @@ func (r *run) takeFiles(ctx context.Context, state *kuborepo.State) error {
 			known := errors.Is(err, os.ErrExist)
 			if known || err == nil {
 				r.count(&r.record.Files, known)
-				err = r.checkComplete(ctx, api.PinCid(api.NewCid(e.Cid)))
+				err = r.checkComplete(ctx, clusterapi.PinCid(clusterapi.NewCid(e.Cid)))
 			}
 			if err := r.report(ctx, e.Cid.String(), "/"+e.Name, err); err != nil {
 				return err
@@ -132,7 +132,7 @@ func (r *run) linkOne(ctx context.Context, dag ipld.DAGService, top *mfs.Directo
 	if !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	if err := r.checkSizes(ctx, api.PinCid(api.NewCid(e.Cid))); err != nil {
+	if err := r.checkSizes(ctx, clusterapi.PinCid(clusterapi.NewCid(e.Cid))); err != nil {
 		return err
 	}
 	node, err := dag.Get(ctx, e.Cid)

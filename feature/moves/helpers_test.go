@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/pinservice"
@@ -93,7 +93,7 @@ func background(t *testing.T, serve func(context.Context) error) (stop func()) {
 func operator(t *testing.T) context.Context { return consensus.AsOperator(t.Context()) }
 
 // start starts a move that may connect to the test's servers.
-func (r *rig) start(t *testing.T, q wire.MoveRequest) (id string) {
+func (r *rig) start(t *testing.T, q api.MoveRequest) (id string) {
 	t.Helper()
 	status, err := r.Start(operator(t), q, true)
 	testkit.Must(t, err)
@@ -101,9 +101,9 @@ func (r *rig) start(t *testing.T, q wire.MoveRequest) (id string) {
 }
 
 // await returns the status of a move once it satisfies ok.
-func (r *rig) await(t *testing.T, id string, ok func(wire.MoveStatus) bool) wire.MoveStatus {
+func (r *rig) await(t *testing.T, id string, ok func(api.MoveStatus) bool) api.MoveStatus {
 	t.Helper()
-	var status wire.MoveStatus
+	var status api.MoveStatus
 	testkit.Eventually(t, time.Minute, "the move gets there", func() bool {
 		var err error
 		status, err = r.Get(operator(t), id)
@@ -114,21 +114,21 @@ func (r *rig) await(t *testing.T, id string, ok func(wire.MoveStatus) bool) wire
 }
 
 // finish runs a move to its end.
-func (r *rig) finish(t *testing.T, q wire.MoveRequest) wire.MoveStatus {
+func (r *rig) finish(t *testing.T, q api.MoveRequest) api.MoveStatus {
 	t.Helper()
-	return r.await(t, r.start(t, q), wire.MoveStatus.Ended)
+	return r.await(t, r.start(t, q), api.MoveStatus.Ended)
 }
 
 // counts are the numbers of a move that tests compare.
 type counts struct{ pins, names, files, keys, settings, known, pending, incomplete, refused int }
 
 // expect runs a move that must be done with these counts.
-func (r *rig) expect(t *testing.T, q wire.MoveRequest, want counts) wire.MoveStatus {
+func (r *rig) expect(t *testing.T, q api.MoveRequest, want counts) api.MoveStatus {
 	t.Helper()
 	s := r.finish(t, q)
 	got := counts{s.Pins, s.Names, s.Files, s.Keys, s.Settings, s.Known, s.Pending, s.Incomplete,
 		s.Refused}
-	if s.State != wire.MoveDone || got != want {
+	if s.State != api.MoveDone || got != want {
 		t.Fatalf("the move is %s with %+v, want %+v: %s %+v", s.State, got, want, s.Error, s.Problems)
 	}
 	return s
@@ -145,9 +145,9 @@ func contains(t *testing.T, value any, parts ...string) {
 }
 
 // pinned returns a pin that must exist.
-func (r *rig) pinned(t *testing.T, c string) api.Pin {
+func (r *rig) pinned(t *testing.T, c string) clusterapi.Pin {
 	t.Helper()
-	pin, err := r.peer.Pinset().PinGet(operator(t), api.NewCid(cid.MustParse(c)))
+	pin, err := r.peer.Pinset().PinGet(operator(t), clusterapi.NewCid(cid.MustParse(c)))
 	if err != nil {
 		t.Fatalf("the pin of %s: %v", c, err)
 	}
@@ -155,7 +155,7 @@ func (r *rig) pinned(t *testing.T, c string) api.Pin {
 }
 
 func (r *rig) isPinned(t *testing.T, c string) bool {
-	_, err := r.peer.Pinset().PinGet(operator(t), api.NewCid(cid.MustParse(c)))
+	_, err := r.peer.Pinset().PinGet(operator(t), clusterapi.NewCid(cid.MustParse(c)))
 	return err == nil
 }
 

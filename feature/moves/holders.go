@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"golang.org/x/sync/errgroup"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -32,7 +32,7 @@ func (r *run) awaitHolders(ctx context.Context) (err error) {
 	for {
 		began, before := time.Now(), len(r.pending)
 		r.update(func(m *move) {
-			m.State = wire.MoveSecuring
+			m.State = api.MoveSecuring
 			m.Pending = before
 		})
 		if r.pending, err = watch.poll(ctx, r.pending); err != nil {
@@ -56,20 +56,20 @@ type holderWatch struct {
 	r *run
 	// best is the highest progress seen for each pin. The maximum is kept because a holder's count of
 	// fetched blocks restarts when it retries.
-	best     map[api.Cid]uint64
-	retried  map[api.Cid]bool
+	best     map[clusterapi.Cid]uint64
+	retried  map[clusterapi.Cid]bool
 	advanced time.Time
 }
 
 func (r *run) watchHolders() *holderWatch {
-	return &holderWatch{r, make(map[api.Cid]uint64), make(map[api.Cid]bool), time.Now()}
+	return &holderWatch{r, make(map[clusterapi.Cid]uint64), make(map[clusterapi.Cid]bool), time.Now()}
 }
 
 // poll returns the pins that still lack holders.
-func (w *holderWatch) poll(ctx context.Context, pins []api.Cid) ([]api.Cid, error) {
-	left, err := w.r.unsafeAmong(ctx, pins, func(c api.Cid, s pinstatus.Summary) error {
+func (w *holderWatch) poll(ctx context.Context, pins []clusterapi.Cid) ([]clusterapi.Cid, error) {
+	left, err := w.r.unsafeAmong(ctx, pins, func(c clusterapi.Cid, s pinstatus.Summary) error {
 		// Retry a failed pin once right away, because its holders' backoff may be long.
-		if s.Any(api.TrackerStatusPinError) && !w.retried[c] {
+		if s.Any(clusterapi.TrackerStatusPinError) && !w.retried[c] {
 			w.retried[c] = true
 			_, _ = w.r.o.Recover(ctx, c) // errors are ignored: the next poll shows the pin's status
 		}
@@ -100,16 +100,17 @@ func fetched(s pinstatus.Summary) uint64 {
 
 // eachUnsafe calls f for each pending pin that too few peers hold. It removes the other pins from
 // r.pending.
-func (r *run) eachUnsafe(ctx context.Context, f func(api.Cid, pinstatus.Summary) error) error {
+func (r *run) eachUnsafe(ctx context.Context,
+	f func(clusterapi.Cid, pinstatus.Summary) error) error {
 	left, err := r.unsafeAmong(ctx, r.pending, f)
 	r.pending = left
 	return err
 }
 
 // unsafeAmong calls f for the pins that too few peers hold, and returns them.
-func (r *run) unsafeAmong(ctx context.Context, pins []api.Cid,
-	f func(api.Cid, pinstatus.Summary) error) ([]api.Cid, error) {
-	var left []api.Cid
+func (r *run) unsafeAmong(ctx context.Context, pins []clusterapi.Cid,
+	f func(clusterapi.Cid, pinstatus.Summary) error) ([]clusterapi.Cid, error) {
+	var left []clusterapi.Cid
 	var mu sync.Mutex
 	var asking errgroup.Group
 	asking.SetLimit(askWorkers)
@@ -139,7 +140,7 @@ func (r *run) unsafeAmong(ctx context.Context, pins []api.Cid,
 
 // summaries returns the status of pins. For a pin with several claims, the number of copies in the
 // adopting account's claim counts as enough.
-func (r *run) summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
+func (r *run) summaries(ctx context.Context, cids []clusterapi.Cid) ([]pinstatus.Summary, error) {
 	found, err := r.o.Pinset.Summaries(ctx, cids)
 	if err != nil {
 		return nil, err
@@ -158,7 +159,7 @@ func (r *run) summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summar
 
 // listUnsafe reports the pins in r.pending that still lack holders.
 func (r *run) listUnsafe(ctx context.Context) error {
-	return r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Summary) error {
+	return r.eachUnsafe(ctx, func(c clusterapi.Cid, s pinstatus.Summary) error {
 		// The pin is read only for its name. After an error, the problem is reported without a name.
 		pin, _ := r.o.State.Local().Get(ctx, c)
 		why := fmt.Sprintf("no block has arrived for %s", r.patience)

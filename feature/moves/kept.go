@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
@@ -57,7 +57,7 @@ func (r *run) leaveToOwner(ctx context.Context, c cid.Cid, e pinlist.Entry,
 func (r *run) awaitLater(c cid.Cid) {
 	r.pinning.Lock()
 	defer r.pinning.Unlock()
-	r.addPending(api.NewCid(c))
+	r.addPending(clusterapi.NewCid(c))
 }
 
 // isClaimed reports whether the cluster has the claim that an entry was exported from. The adopting
@@ -66,14 +66,15 @@ func (r *run) isClaimed(ctx context.Context, c cid.Cid, e pinlist.Entry) (bool, 
 	if e.KeptBy == nil && (e.CAR == "" || e.Timestamp.IsZero()) {
 		return false, nil
 	}
-	entry, err := r.o.State.Local().Entry(ctx, api.NewCid(c))
+	entry, err := r.o.State.Local().Entry(ctx, clusterapi.NewCid(c))
 	if err != nil {
 		return false, fatal{err}
 	}
 	return slices.ContainsFunc(entry.Claims, func(claim pinset.Claim) bool {
 		pin := claim.Pin
 		expired := !pin.ExpireAt.IsZero() && pin.ExpireAt.Before(r.o.Now())
-		covers := e.Mode == api.PinModeDirect || pin.MaxDepth != 0 || pin.Type == api.MetaType
+		covers := e.Mode == clusterapi.PinModeDirect || pin.MaxDepth != 0 ||
+			pin.Type == clusterapi.MetaType
 		return claim.Owner != consensus.OwnerOf(ctx).Name && !expired && covers &&
 			isExportedFrom(claim, e)
 	}), nil
@@ -143,7 +144,7 @@ func (r *run) spread(ctx context.Context, c cid.Cid) error {
 	if err != nil {
 		err = missing{fmt.Errorf("copy it to the other peers: %w", err)}
 	}
-	return errors.Join(err, r.checkComplete(ctx, api.PinCid(api.NewCid(c))))
+	return errors.Join(err, r.checkComplete(ctx, clusterapi.PinCid(clusterapi.NewCid(c))))
 }
 
 // needsRecord reports whether an entry is an earlier version of a private S3 object, or a part of
@@ -156,7 +157,7 @@ func needsRecord(e pinlist.Entry) bool {
 // pinEntry pins an entry's content with the given function, unless the content still has its owner
 // from the exporting cluster.
 func (r *run) pinEntry(ctx context.Context, c cid.Cid, e pinlist.Entry,
-	pin func(context.Context, api.Pin) error) error {
+	pin func(context.Context, clusterapi.Pin) error) error {
 	if kept, err := r.leaveToOwner(ctx, c, e, &r.record.Pins); kept || err != nil {
 		return err
 	}

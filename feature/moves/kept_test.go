@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature/s3/buckets"
@@ -26,9 +26,9 @@ import (
 func (r *rig) addEverything(ctx context.Context, t *testing.T, name string) (all []string) {
 	all = []string{r.addPin(ctx, t, name), r.addRequest(ctx, t, name), r.addFile(ctx, t, name),
 		r.addName(ctx, t, name), r.addName(ctx, t, name+"-down"), r.addText(t, "second of "+name)}
-	_, err := r.sites.Change(ctx, name, wire.NameRequest{Cid: all[len(all)-1]})
+	_, err := r.sites.Change(ctx, name, api.NameRequest{Cid: all[len(all)-1]})
 	testkit.Must(t, err)
-	_, err = r.sites.Change(ctx, name+"-down", wire.NameRequest{Gone: new(true)})
+	_, err = r.sites.Change(ctx, name+"-down", api.NameRequest{Gone: new(true)})
 	testkit.Must(t, err)
 	for _, kind := range []buckets.Kind{buckets.OnIPFS, buckets.Private} {
 		bucket := name + "-" + string(kind)
@@ -85,11 +85,11 @@ func (r *rig) holdings(t *testing.T) (all []string) {
 }
 
 // adoptAsAdministrator adopts a folder for an account that owns nothing in it.
-func (r *rig) adoptAsAdministrator(t *testing.T, dir string) wire.MoveStatus {
+func (r *rig) adoptAsAdministrator(t *testing.T, dir string) api.MoveStatus {
 	admin := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token admin"})
-	started, err := r.Start(admin, wire.MoveRequest{From: dir, Patience: "20s"}, true)
+	started, err := r.Start(admin, api.MoveRequest{From: dir, Patience: "20s"}, true)
 	testkit.Must(t, err)
-	return r.await(t, started.ID, wire.MoveStatus.Ended)
+	return r.await(t, started.ID, api.MoveStatus.Ended)
 }
 
 // After a restore, an export supplies all blocks and changes no owner, name or object.
@@ -98,7 +98,7 @@ func TestAdoptAfterRestore(t *testing.T) {
 	from, dir, ann := newRig(t), t.TempDir(), tenant(t, "token ann")
 	all := slices.Concat(from.addEverything(operator(t), t, "operator"),
 		from.addEverything(ann, t, "tenant"))
-	from.expect(t, wire.MoveRequest{To: dir}, counts{pins: len(all) - 2, names: 2})
+	from.expect(t, api.MoveRequest{To: dir}, counts{pins: len(all) - 2, names: 2})
 	fills := func(t *testing.T, dir string) {
 		to := from.restoredCopy(t)
 		before := to.holdings(t)
@@ -130,7 +130,7 @@ func TestAdoptAfterRestore(t *testing.T) {
 		put(ann, t, b, "after the export")
 		testkit.Must(t, from.bucket(t, "operator-"+string(buckets.Private)).Delete(operator(t),
 			&buckets.Deletion{Key: "key"}))
-		_, err := from.sites.Change(ann, "tenant", wire.NameRequest{Cid: from.addText(t, "third")})
+		_, err := from.sites.Change(ann, "tenant", api.NameRequest{Cid: from.addText(t, "third")})
 		testkit.Must(t, err)
 		fills(t, dir)
 	})
@@ -157,7 +157,7 @@ func TestAdoptIntoBucketOfAnotherAccount(t *testing.T) {
 	b := from.addBucket(ann, t, "photos")
 	restored, stranger := from.restoredCopy(t), newRig(t)
 	put(ann, t, b, "after the backup")
-	from.expect(t, wire.MoveRequest{To: dir}, counts{pins: 1})
+	from.expect(t, api.MoveRequest{To: dir}, counts{pins: 1})
 
 	restored.adoptAsAdministrator(t, dir)
 	if got := restored.readObject(t, "photos"); got != "after the backup" ||

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipns"
 	pinner "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
@@ -126,7 +126,7 @@ func (r *run) findOversized(ctx context.Context) error {
 }
 
 // checkSizes refuses content of the repository that has a block that is too large.
-func (r *run) checkSizes(ctx context.Context, pin api.Pin) error {
+func (r *run) checkSizes(ctx context.Context, pin clusterapi.Pin) error {
 	if !r.oversized {
 		return nil
 	}
@@ -146,11 +146,11 @@ func (r *run) takePins(ctx context.Context, state *kuborepo.State) error {
 			if damage != nil {
 				return r.report(ctx, "a damaged pin", p.Name, damage)
 			}
-			options := api.PinOptions{Name: strings.ToValidUTF8(p.Name, "\uFFFD")}
+			options := clusterapi.PinOptions{Name: strings.ToValidUTF8(p.Name, "\uFFFD")}
 			if p.Mode == pinner.Direct {
-				options.Mode = api.PinModeDirect
+				options.Mode = clusterapi.PinModeDirect
 			}
-			pin := api.PinWithOpts(api.NewCid(p.Key), options)
+			pin := clusterapi.PinWithOpts(clusterapi.NewCid(p.Key), options)
 			if err := r.checkSizes(ctx, pin); err != nil {
 				return r.report(ctx, pin.Cid.String(), pin.Name, err)
 			}

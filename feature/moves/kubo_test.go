@@ -14,7 +14,7 @@ import (
 	"github.com/ipfs/kubo/core/node"
 	"github.com/ipfs/kubo/repo/fsrepo"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -50,22 +50,22 @@ func kuboRepo(t *testing.T, name string) (dir, leaf string) {
 
 func adoptRepository(t *testing.T, r *rig) {
 	partial, _ := kuboRepo(t, "left behind")
-	contains(t, r.finish(t, wire.MoveRequest{From: partial, Release: true}).Error, "adopt it first")
-	r.expect(t, wire.MoveRequest{From: partial, BlocksOnly: true}, counts{})
-	released := r.expect(t, wire.MoveRequest{From: partial, Release: true}, counts{refused: 2})
+	contains(t, r.finish(t, api.MoveRequest{From: partial, Release: true}).Error, "adopt it first")
+	r.expect(t, api.MoveRequest{From: partial, BlocksOnly: true}, counts{})
+	released := r.expect(t, api.MoveRequest{From: partial, Release: true}, counts{refused: 2})
 	contains(t, released.Problems, "not in the cluster", "/left behind")
 	contains(t, released.Notes, "keep it if you need")
 
 	dir, leaf := kuboRepo(t, "adopted")
 	want := counts{pins: 1, keys: 1, files: 1, settings: 1}
-	r.expect(t, wire.MoveRequest{From: dir, DryRun: true}, want)
+	r.expect(t, api.MoveRequest{From: dir, DryRun: true}, want)
 	if r.hasBlock(t, leaf) {
 		t.Error("a dry run serves the repository")
 	}
-	r.expect(t, wire.MoveRequest{From: dir}, want)
+	r.expect(t, api.MoveRequest{From: dir}, want)
 	want.known = 4
-	r.expect(t, wire.MoveRequest{From: dir}, want)
-	contains(t, r.expect(t, wire.MoveRequest{From: dir, Release: true}, counts{}).Notes, "may delete")
+	r.expect(t, api.MoveRequest{From: dir}, want)
+	contains(t, r.expect(t, api.MoveRequest{From: dir, Release: true}, counts{}).Notes, "may delete")
 	testkit.Must(t, os.RemoveAll(dir))
 	if !r.hasBlock(t, leaf) {
 		t.Error("the release has not copied the blocks")

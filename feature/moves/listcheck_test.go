@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -27,7 +27,7 @@ func refuseWholeLists(t *testing.T, r *rig) {
 	} {
 		list := valid.String() + end
 		url := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, list) })
-		for _, q := range []wire.MoveRequest{{List: list}, {List: list, DryRun: true},
+		for _, q := range []api.MoveRequest{{List: list}, {List: list, DryRun: true},
 			{From: tempFile(t, "list", []byte(list))}, {From: url + "/list"}} {
 			q.Patience = "1s"
 			got := r.finish(t, q)
@@ -38,7 +38,7 @@ func refuseWholeLists(t *testing.T, r *rig) {
 		}
 	}
 	sheet := "PK\x03\x04" + strings.Repeat("\x00", 26) + "[Content_Types].xml"
-	contains(t, r.finish(t, wire.MoveRequest{From: tempFile(t, "x", []byte(sheet))}).Error,
+	contains(t, r.finish(t, api.MoveRequest{From: tempFile(t, "x", []byte(sheet))}).Error,
 		"is a spreadsheet")
 }
 
@@ -46,7 +46,7 @@ func noteWhatListsLose(t *testing.T, r *rig) {
 	kept, deleted := r.addText(t, "kept at Pinata"), r.addText(t, "deleted at Pinata")
 	list := fmt.Sprintf("cid,size,date_unpinned\n%s,3,\n%s,4,2023-05-01", kept, deleted)
 	for _, dry := range []bool{true, false} {
-		done := r.expect(t, wire.MoveRequest{List: list, DryRun: dry}, counts{pins: 1})
+		done := r.expect(t, api.MoveRequest{List: list, DryRun: dry}, counts{pins: 1})
 		contains(t, done.Notes, "had deleted or unpinned; the first is line 3", "of the list: size")
 	}
 	if r.isPinned(t, deleted) {
@@ -58,22 +58,22 @@ func noteWhatListsLose(t *testing.T, r *rig) {
 func completePins(t *testing.T, r *rig) {
 	bare, named := r.addText(t, "only a CID"), r.addText(t, "has its options")
 	exported := r.addText(t, "named after its file")
-	r.expect(t, wire.MoveRequest{List: fmt.Sprintf("%s\n%s %[2]s\n"+
+	r.expect(t, api.MoveRequest{List: fmt.Sprintf("%s\n%s %[2]s\n"+
 		`{"cid":%q,"name":"own","metadata":{"k":"own"},"timestamp":"2020-01-01"}`,
 		bare, exported, named)}, counts{pins: 3})
 	list := "cid,name,meta,mode,expires\n" + bare + `,new,"{""k"":""new""}",direct,2090-01-01` +
 		"\n" + named + `,new,"{""k"":""new""}"` + "\n" + exported + ",new"
-	r.expect(t, wire.MoveRequest{List: list, DryRun: true}, counts{pins: 3, known: 3})
+	r.expect(t, api.MoveRequest{List: list, DryRun: true}, counts{pins: 3, known: 3})
 	if name := r.pinned(t, bare).Name; name != "" {
 		t.Errorf("a dry run has named the pin %q", name)
 	}
 	before := r.pinned(t, bare).Timestamp
-	done := r.expect(t, wire.MoveRequest{List: list}, counts{pins: 3, known: 3})
+	done := r.expect(t, api.MoveRequest{List: list}, counts{pins: 3, known: 3})
 	contains(t, done.Notes, "name or options that they lack", "stay recursive or permanent")
 	for c, want := range map[string]string{bare: "new new", named: "own own", exported: "new "} {
 		pin := r.pinned(t, c)
 		if got := pin.Name + " " + pin.Metadata["k"]; got != want || !pin.ExpireAt.IsZero() ||
-			pin.Mode != api.PinModeRecursive {
+			pin.Mode != clusterapi.PinModeRecursive {
 			t.Errorf("got %+v, want %q, recursive and permanent", pin.PinOptions, want)
 		}
 	}
@@ -85,8 +85,8 @@ func completePins(t *testing.T, r *rig) {
 // A direct pin that becomes recursive keeps its name, and gets no expiry.
 func deepenPin(t *testing.T, r *rig) {
 	c := r.addText(t, "direct at first")
-	r.expect(t, wire.MoveRequest{List: "cid,name,mode\n" + c + ",own,direct"}, counts{pins: 1})
-	r.expect(t, wire.MoveRequest{List: "cid,expires\n" + c + ",2090-01-01"}, counts{pins: 1})
+	r.expect(t, api.MoveRequest{List: "cid,name,mode\n" + c + ",own,direct"}, counts{pins: 1})
+	r.expect(t, api.MoveRequest{List: "cid,expires\n" + c + ",2090-01-01"}, counts{pins: 1})
 	if pin := r.pinned(t, c); pin.Name != "own" || !pin.ExpireAt.IsZero() || pin.MaxDepth == 0 {
 		t.Errorf("got %+v, want a named, recursive and permanent pin", pin.PinOptions)
 	}
@@ -104,6 +104,6 @@ func keepQueryOfGateway(t *testing.T, r *rig) {
 		}
 		_, _ = w.Write(testkit.TextCAR(text))
 	})
-	r.expect(t, wire.MoveRequest{List: c, Patience: "1s",
+	r.expect(t, api.MoveRequest{List: c, Patience: "1s",
 		Gateways: []string{url + "/ipfs/?pinataGatewayToken=a%2Fb"}}, counts{pins: 1})
 }

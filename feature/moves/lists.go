@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/feature/moves/folder"
@@ -47,7 +47,7 @@ func (r *run) readFile(ctx context.Context) error {
 	if err := r.checkList(ctx, fromStart(list)); err != nil {
 		return err
 	}
-	return pinlist.Read(fromStart(list), api.PinOptions{}, func(e pinlist.Entry) error {
+	return pinlist.Read(fromStart(list), clusterapi.PinOptions{}, func(e pinlist.Entry) error {
 		return r.take(ctx, e, r.open)
 	})
 }
@@ -138,7 +138,7 @@ func (r *run) checkList(ctx context.Context, list io.Reader) error {
 		return errors.New("the file is compressed; unpack it first, or save a spreadsheet as CSV")
 	}
 	entries, faults := 0, 0
-	notes, err := pinlist.ReadWithNotes(in, api.PinOptions{}, func(e pinlist.Entry) error {
+	notes, err := pinlist.ReadWithNotes(in, clusterapi.PinOptions{}, func(e pinlist.Entry) error {
 		entries++
 		_, err := e.Root()
 		if err != nil {
@@ -203,10 +203,10 @@ func (r *run) open(ctx context.Context, name string) (io.ReadCloser, error) {
 }
 
 // pinOf returns the pin of an entry, without options that name peers or pins of another cluster.
-func pinOf(c cid.Cid, e pinlist.Entry) api.Pin {
+func pinOf(c cid.Cid, e pinlist.Entry) clusterapi.Pin {
 	e.UserAllocations = nil
-	e.PinUpdate = api.CidUndef
-	pin := api.PinWithOpts(api.NewCid(c), e.PinOptions)
+	e.PinUpdate = clusterapi.CidUndef
+	pin := clusterapi.PinWithOpts(clusterapi.NewCid(c), e.PinOptions)
 	pin.Timestamp = e.Timestamp
 	return pin
 }

@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -63,29 +63,29 @@ func adoptList(t *testing.T, r *rig) {
 		"relative.car",
 		fmt.Sprintf(`{"cid":%q,"name":%q}`, expired, strings.Repeat("n", pinBytes)),
 	}, "\n")
-	r.expect(t, wire.MoveRequest{List: list, DryRun: true}, counts{pins: 4, refused: 2})
+	r.expect(t, api.MoveRequest{List: list, DryRun: true}, counts{pins: 4, refused: 2})
 	if r.isPinned(t, named) {
 		t.Error("a dry run has pinned")
 	}
-	done := r.expect(t, wire.MoveRequest{List: list}, counts{pins: 4, refused: 2})
+	done := r.expect(t, api.MoveRequest{List: list}, counts{pins: 4, refused: 2})
 	contains(t, done.Problems, "by absolute path", "too large")
 	contains(t, done.Notes, "skipped 1 pin that had expired")
 	if pin := r.pinned(t, named); pin.Name != "report" {
 		t.Errorf("the pin is called %q, want its first name", pin.Name)
 	}
-	if pin := r.pinned(t, direct); pin.Mode != api.PinModeDirect || pin.Metadata["year"] != "2026" {
+	if pin := r.pinned(t, direct); pin.Mode != clusterapi.PinModeDirect || pin.Metadata["year"] != "2026" {
 		t.Errorf("the direct pin has the options %+v", pin.PinOptions)
 	}
-	if r.pinned(t, widened).Mode != api.PinModeRecursive || r.isPinned(t, expired) {
+	if r.pinned(t, widened).Mode != clusterapi.PinModeRecursive || r.isPinned(t, expired) {
 		t.Error("want the later recursive pin, and not the expired one")
 	}
-	r.expect(t, wire.MoveRequest{List: list}, counts{pins: 4, known: 4, refused: 2})
+	r.expect(t, api.MoveRequest{List: list}, counts{pins: 4, known: 4, refused: 2})
 }
 
 // The record lists the first problems, and the peer keeps all.
 func listManyProblems(t *testing.T, r *rig) {
 	const slips = maxListed + 2
-	done := r.finish(t, wire.MoveRequest{List: strings.Repeat("a slip\n", slips)})
+	done := r.finish(t, api.MoveRequest{List: strings.Repeat("a slip\n", slips)})
 	contains(t, done.Problems, "line 7", "is not a CID")
 	file, err := r.Problems(done)
 	testkit.Must(t, err)
@@ -105,8 +105,8 @@ func refuseBadFiles(t *testing.T, r *rig) {
 		"is truncated in block 1": tempFile(t, "part", car[:len(car)-1]),
 		"has no CAR files":        t.TempDir(),
 	} {
-		status := r.finish(t, wire.MoveRequest{From: path})
-		if status.State != wire.MoveFailed || !strings.Contains(status.Error, want) {
+		status := r.finish(t, api.MoveRequest{From: path})
+		if status.State != api.MoveFailed || !strings.Contains(status.Error, want) {
 			t.Errorf("the move is %s with %q, want it to fail with %q", status.State, status.Error, want)
 		}
 	}
@@ -118,7 +118,7 @@ func adoptFromGateways(t *testing.T, r *rig) {
 	sending := func(car []byte) string {
 		return serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(car) })
 	}
-	q := wire.MoveRequest{List: root.Cid().String(), DryRun: true, Gateways: []string{
+	q := api.MoveRequest{List: root.Cid().String(), DryRun: true, Gateways: []string{
 		serveHTTP(t, http.NotFound),
 		sending(testkit.TextCAR("unasked")),
 		sending(testkit.CAR([]cid.Cid{root.Cid()}, []blocks.Block{root, left})),
@@ -143,7 +143,7 @@ func adoptListOnTheWeb(t *testing.T, r *rig) {
 		"all/web.car": testkit.TextCAR("on the web"),
 	})
 	url := serveHTTP(t, http.FileServer(http.Dir(dir)).ServeHTTP)
-	done := r.expect(t, wire.MoveRequest{From: url + "/all/list"}, counts{pins: 1, refused: 1})
+	done := r.expect(t, api.MoveRequest{From: url + "/all/list"}, counts{pins: 1, refused: 1})
 	contains(t, done.Problems, "404")
 	if r.pinned(t, testkit.BlockCID("on the web")).Name != "web" {
 		t.Error("the pin is not named after its file")
@@ -153,9 +153,9 @@ func adoptListOnTheWeb(t *testing.T, r *rig) {
 func refusePrivateAddress(t *testing.T, r *rig) {
 	var asked atomic.Bool
 	url := serveHTTP(t, func(http.ResponseWriter, *http.Request) { asked.Store(true) })
-	started, err := r.Start(operator(t), wire.MoveRequest{From: url + "/list"}, false)
+	started, err := r.Start(operator(t), api.MoveRequest{From: url + "/list"}, false)
 	testkit.Must(t, err)
-	contains(t, r.await(t, started.ID, wire.MoveStatus.Ended).Error, "api.dial_networks")
+	contains(t, r.await(t, started.ID, api.MoveStatus.Ended).Error, "api.dial_networks")
 	if asked.Load() {
 		t.Error("the peer has connected to a private address")
 	}
@@ -178,11 +178,11 @@ func adoptFolder(t *testing.T, r *rig) {
 	})
 	testkit.Must(t, os.Symlink("absent", filepath.Join(dir, "dangling.car")))
 	want := counts{pins: 4, refused: 3}
-	planned := r.expect(t, wire.MoveRequest{From: dir, DryRun: true}, want)
+	planned := r.expect(t, api.MoveRequest{From: dir, DryRun: true}, want)
 	if r.hasBlock(t, split.Cid().String()) {
 		t.Error("a dry run has stored a block")
 	}
-	done := r.expect(t, wire.MoveRequest{From: dir}, want)
+	done := r.expect(t, api.MoveRequest{From: dir}, want)
 	if done.Bytes == 0 || done.Bytes != planned.Bytes {
 		t.Errorf("copied %d bytes, and planned %d", done.Bytes, planned.Bytes)
 	}
@@ -191,11 +191,11 @@ func adoptFolder(t *testing.T, r *rig) {
 	if r.pinned(t, split.Cid().String()).Name != "a" || r.hasBlock(t, testkit.BlockCID("true")) {
 		t.Error("want the split DAG under the name of its file, and no forged block")
 	}
-	if r.pinned(t, direct.Cid().String()).Mode != api.PinModeDirect {
+	if r.pinned(t, direct.Cid().String()).Mode != clusterapi.PinModeDirect {
 		t.Error("the file of a direct pin became a recursive pin")
 	}
 	want.known = want.pins
-	if again := r.expect(t, wire.MoveRequest{From: dir}, want); again.Bytes != 0 {
+	if again := r.expect(t, api.MoveRequest{From: dir}, want); again.Bytes != 0 {
 		t.Errorf("a repetition copied %d bytes", again.Bytes)
 	}
 }

@@ -49,11 +49,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -98,7 +98,7 @@ type parts struct {
 	// AccountName returns the name of an account, or the ID of a removed one.
 	AccountName func(id string) string
 	// Recover makes the holders of a pin retry immediately.
-	Recover func(context.Context, api.Cid) (api.GlobalPinInfo, error)
+	Recover func(context.Context, clusterapi.Cid) (clusterapi.GlobalPinInfo, error)
 	// Connected reports whether this peer reaches another member.
 	Connected func(peer.ID) bool
 }
@@ -129,28 +129,28 @@ func newMoves(o parts) *Moves {
 // Start begins a move on this peer, for the account in ctx. If a move with the same request is
 // still running, Start returns that move. If anywhere is true, the move may connect to any network
 // address, even one that peers are otherwise forbidden to dial.
-func (m *Moves) Start(ctx context.Context, r wire.MoveRequest,
-	anywhere bool) (wire.MoveStatus, error) {
+func (m *Moves) Start(ctx context.Context, r api.MoveRequest,
+	anywhere bool) (api.MoveStatus, error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
-		return wire.MoveStatus{}, err
+		return api.MoveStatus{}, err
 	}
 	if err := m.o.Settings.Sync(ctx); err != nil {
-		return wire.MoveStatus{}, err
+		return api.MoveStatus{}, err
 	}
 	if err := m.complete(&r); err != nil {
-		return wire.MoveStatus{}, httperr.With(http.StatusBadRequest, err)
+		return api.MoveStatus{}, httperr.With(http.StatusBadRequest, err)
 	}
 	now, who := time.Now().UTC(), consensus.OwnerOf(ctx)
 	next := move{
 		ID: digest(r, who.Name, m.o.ID), Kind: r.Kind, Place: placeOf(r), Peer: m.o.ID.String(),
-		PeerName: m.o.Name, DryRun: r.DryRun, Release: r.Release, State: wire.MoveWaiting,
+		PeerName: m.o.Name, DryRun: r.DryRun, Release: r.Release, State: api.MoveWaiting,
 		Started: now, Updated: now, Request: requestOf(r), Owner: who, Anywhere: anywhere,
 	}
 	next.noteStarter(ctx)
 	m.tidying.Lock()
 	defer m.tidying.Unlock()
 	if err := m.saveList(next.ID, r.List); err != nil {
-		return wire.MoveStatus{}, fmt.Errorf("prepare the move: %w", err)
+		return api.MoveStatus{}, fmt.Errorf("prepare the move: %w", err)
 	}
 	return m.change(ctx, next.ID, func(old *move) error {
 		if old.ID == "" || old.ended() {
@@ -169,7 +169,7 @@ func digest(values ...any) string {
 }
 
 // List returns the moves of all members, latest first.
-func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
+func (m *Moves) List(ctx context.Context) ([]api.MoveStatus, error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
@@ -177,7 +177,7 @@ func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
 	if err != nil {
 		return nil, err
 	}
-	list := make([]wire.MoveStatus, len(all))
+	list := make([]api.MoveStatus, len(all))
 	for i, r := range all {
 		list[i] = m.shown(r.Value.status())
 	}
@@ -185,7 +185,7 @@ func (m *Moves) List(ctx context.Context) ([]wire.MoveStatus, error) {
 }
 
 // shown sets PeerDown in the status of an unfinished move whose peer is unreachable.
-func (m *Moves) shown(s wire.MoveStatus) wire.MoveStatus {
+func (m *Moves) shown(s api.MoveStatus) api.MoveStatus {
 	if id, err := peer.Decode(s.Peer); err == nil {
 		s.PeerDown = !s.Ended() && id != m.o.ID && !m.o.Connected(id)
 	}
@@ -197,36 +197,36 @@ func noMove(id string) error {
 }
 
 // Get returns a move of any member.
-func (m *Moves) Get(ctx context.Context, id string) (wire.MoveStatus, error) {
+func (m *Moves) Get(ctx context.Context, id string) (api.MoveStatus, error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
-		return wire.MoveStatus{}, err
+		return api.MoveStatus{}, err
 	}
 	r, err := m.table.Get(ctx, id)
 	if err != nil {
-		return wire.MoveStatus{}, err
+		return api.MoveStatus{}, err
 	}
 	if r.Revision == 0 {
-		return wire.MoveStatus{}, noMove(id)
+		return api.MoveStatus{}, noMove(id)
 	}
 	return m.shown(r.Value.status()), nil
 }
 
 // Stop cancels a move of any member within seconds. Adopted items stay.
-func (m *Moves) Stop(ctx context.Context, id string) (wire.MoveStatus, error) {
+func (m *Moves) Stop(ctx context.Context, id string) (api.MoveStatus, error) {
 	consensus.Describe(ctx, "stop the move %s", id)
 	return m.change(ctx, id, func(old *move) error {
 		if old.ID == "" {
 			return noMove(id)
 		}
 		if !old.ended() {
-			old.end(wire.MoveStopped)
+			old.end(api.MoveStopped)
 		}
 		return nil
 	})
 }
 
 // Problems returns all problems of a move of this peer, as JSON lines.
-func (m *Moves) Problems(of wire.MoveStatus) (io.ReadCloser, error) {
+func (m *Moves) Problems(of api.MoveStatus) (io.ReadCloser, error) {
 	file, err := os.Open(m.file(of.ID, "problems"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return http.NoBody, nil

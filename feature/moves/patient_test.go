@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -51,7 +51,7 @@ func serviceResponse(req *http.Request, cids []string) string {
 func surviveOutages(t *testing.T, r *rig) {
 	var moves []string
 	for name, fail := range outages() {
-		for _, kind := range []string{wire.MoveService, wire.MoveCluster, wire.MoveFile} {
+		for _, kind := range []string{api.MoveService, api.MoveCluster, api.MoveFile} {
 			cids := []string{testkit.BlockCID(name + kind), testkit.BlockCID(kind + name)}
 			list := fmt.Sprintf("{\"cid\":%q}\n{\"cid\":%q}\n", cids[0], cids[1])
 			var failed atomic.Bool
@@ -72,13 +72,13 @@ func surviveOutages(t *testing.T, r *rig) {
 				}
 				fmt.Fprint(w, good)
 			})
-			moves = append(moves, r.start(t, wire.MoveRequest{From: url + "/v1/?key=a%2Fb", Kind: kind,
+			moves = append(moves, r.start(t, api.MoveRequest{From: url + "/v1/?key=a%2Fb", Kind: kind,
 				DryRun: true}), name)
 		}
 	}
 	for i := 0; i < len(moves); i += 2 {
-		got := r.await(t, moves[i], wire.MoveStatus.Ended)
-		if got.State != wire.MoveDone || got.Pins != 2 || got.Refused != 0 {
+		got := r.await(t, moves[i], api.MoveStatus.Ended)
+		if got.State != api.MoveDone || got.Pins != 2 || got.Refused != 0 {
 			t.Errorf("%s, %s: %s with %d pins: %s %v", got.Kind, moves[i+1], got.State, got.Pins,
 				got.Error, got.Problems)
 		}
@@ -102,7 +102,7 @@ func downloadThroughOutages(t *testing.T, r *rig) {
 					fail(w, car)
 				}
 			})
-			q := map[string]wire.MoveRequest{
+			q := map[string]api.MoveRequest{
 				"gateway": {List: testkit.BlockCID(text), Gateways: []string{url}, Patience: "1s"},
 				"list":    {List: url + "/a.car", DryRun: true},
 				"source":  {From: url + "/a.car", DryRun: true},
@@ -124,7 +124,7 @@ func leaveFailingGateways(t *testing.T, r *rig) {
 			outages()[name](w, car+car[:len(car)/3])
 		}))
 	}
-	got := r.finish(t, wire.MoveRequest{List: testkit.BlockCID(text), Patience: "1h",
+	got := r.finish(t, api.MoveRequest{List: testkit.BlockCID(text), Patience: "1h",
 		Gateways: append(gateways,
 			serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, car) }))})
 	if got.Bytes != uint64(len(text)) {
@@ -147,10 +147,10 @@ func obeyRetryAfter(t *testing.T, r *rig) {
 			}
 		})
 	}
-	r.expect(t, wire.MoveRequest{From: limited("1"), Token: "t"}, counts{})
+	r.expect(t, api.MoveRequest{From: limited("1"), Token: "t"}, counts{})
 	tomorrow := time.Now().Add(25 * time.Hour).UTC().Format(http.TimeFormat)
 	for _, wait := range []string{"89999", tomorrow} {
-		got := r.finish(t, wire.MoveRequest{From: limited(wait), Token: "t"})
+		got := r.finish(t, api.MoveRequest{From: limited(wait), Token: "t"})
 		contains(t, got.Error, "429", "asks to wait 2", "patience")
 	}
 }
@@ -160,7 +160,7 @@ func surviveRestart(t *testing.T, r *rig) {
 	cids := []string{testkit.BlockCID("before the restart"), testkit.BlockCID("after it")}
 	closed := httptest.NewServer(nil)
 	closed.Close()
-	wrong := r.finish(t, wire.MoveRequest{From: closed.URL, Token: "t", Patience: "1h"})
+	wrong := r.finish(t, api.MoveRequest{From: closed.URL, Token: "t", Patience: "1h"})
 	contains(t, wrong.Error, "connection refused")
 
 	first := httptest.NewUnstartedServer(nil)
@@ -171,8 +171,8 @@ func surviveRestart(t *testing.T, r *rig) {
 	})
 	first.Start()
 	defer first.Close()
-	id := r.start(t, wire.MoveRequest{From: first.URL, Token: "t", DryRun: true})
-	r.await(t, id, func(m wire.MoveStatus) bool { return m.Pending > 0 || m.Ended() })
+	id := r.start(t, api.MoveRequest{From: first.URL, Token: "t", DryRun: true})
+	r.await(t, id, func(m api.MoveStatus) bool { return m.Pending > 0 || m.Ended() })
 
 	second := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter,
 		req *http.Request) {
@@ -184,7 +184,7 @@ func surviveRestart(t *testing.T, r *rig) {
 	testkit.Must(t, err)
 	second.Start()
 	defer second.Close()
-	if got := r.await(t, id, wire.MoveStatus.Ended); got.State != wire.MoveDone || got.Pins != 2 {
+	if got := r.await(t, id, api.MoveStatus.Ended); got.State != api.MoveDone || got.Pins != 2 {
 		t.Errorf("the move is %s with %d pins: %s", got.State, got.Pins, got.Error)
 	}
 }

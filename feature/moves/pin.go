@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/jobs"
@@ -24,7 +24,7 @@ const (
 
 // pinLocal pins content whose blocks are on this peer or on its lender. The peer with the blocks is
 // preferred as a holder.
-func (r *run) pinLocal(ctx context.Context, w pins.Write, pin api.Pin) error {
+func (r *run) pinLocal(ctx context.Context, w pins.Write, pin clusterapi.Pin) error {
 	pin.Allocations = []peer.ID{cmp.Or(w.Lender(), r.o.ID)}
 	added, err := r.pin(ctx, w, pin)
 	if err != nil || !added {
@@ -34,13 +34,13 @@ func (r *run) pinLocal(ctx context.Context, w pins.Write, pin api.Pin) error {
 }
 
 // fetchAndPin pins content that a gateway sends, or that the holders fetch from other nodes.
-func (r *run) fetchAndPin(ctx context.Context, pin api.Pin) error {
+func (r *run) fetchAndPin(ctx context.Context, pin clusterapi.Pin) error {
 	return r.pinWith(ctx, pin, func() error { return r.downloadAndPin(ctx, pin) })
 }
 
 // pinRemote pins content that is not on this peer. Unlike fetchAndPin, it leaves any download from
 // a gateway to a background worker.
-func (r *run) pinRemote(ctx context.Context, pin api.Pin) error {
+func (r *run) pinRemote(ctx context.Context, pin clusterapi.Pin) error {
 	return r.pinWith(ctx, pin, func() error {
 		r.work.Go(func() error { return r.downloadAndPin(ctx, pin) })
 		return ctx.Err()
@@ -49,7 +49,7 @@ func (r *run) pinRemote(ctx context.Context, pin api.Pin) error {
 
 // pinWith calls the function download if the move fetches content from gateways. Otherwise it only
 // pins, and the holders fetch the content.
-func (r *run) pinWith(ctx context.Context, pin api.Pin, download func() error) error {
+func (r *run) pinWith(ctx context.Context, pin clusterapi.Pin, download func() error) error {
 	if !r.downloads() {
 		return r.pinElsewhere(ctx, pins.Write{}, pin)
 	}
@@ -63,7 +63,7 @@ func (r *run) downloads() bool { return !r.dry && len(r.request.Gateways) > 0 }
 
 // admitDownload reports whether a pin should be downloaded. It skips duplicates and refuses invalid
 // pins before anything is fetched.
-func (r *run) admitDownload(ctx context.Context, pin api.Pin) (bool, error) {
+func (r *run) admitDownload(ctx context.Context, pin clusterapi.Pin) (bool, error) {
 	if _, err := encodedSize(pin); err != nil {
 		return false, r.report(ctx, pin.Cid.String(), cut(pin.Name, textBytes), err)
 	}
@@ -76,7 +76,7 @@ func (r *run) admitDownload(ctx context.Context, pin api.Pin) (bool, error) {
 	return true, nil
 }
 
-func (r *run) downloadAndPin(ctx context.Context, pin api.Pin) error {
+func (r *run) downloadAndPin(ctx context.Context, pin clusterapi.Pin) error {
 	return r.inRoundWithRoom(ctx, func(ctx context.Context, d *round) error {
 		d.noteRoot(pin)
 		here, err := r.download(ctx, pin)
@@ -91,10 +91,10 @@ func (r *run) downloadAndPin(ctx context.Context, pin api.Pin) error {
 }
 
 // checkAccepted returns the error with which the cluster would refuse a pin, or nil.
-func (r *run) checkAccepted(ctx context.Context, pin api.Pin) error {
+func (r *run) checkAccepted(ctx context.Context, pin clusterapi.Pin) error {
 	var refused []error
 	err := r.retry(ctx, func() (err error) {
-		refused, err = r.o.Pinset.Adopt(ctx, pins.Write{}, []api.Pin{pin}, true)
+		refused, err = r.o.Pinset.Adopt(ctx, pins.Write{}, []clusterapi.Pin{pin}, true)
 		return err
 	})
 	if err != nil {
@@ -107,7 +107,7 @@ func (r *run) checkAccepted(ctx context.Context, pin api.Pin) error {
 }
 
 // pinElsewhere pins content that the holders fetch from other nodes.
-func (r *run) pinElsewhere(ctx context.Context, w pins.Write, pin api.Pin) error {
+func (r *run) pinElsewhere(ctx context.Context, w pins.Write, pin clusterapi.Pin) error {
 	added, err := r.pin(ctx, w, pin)
 	if err != nil || !added || !r.dry {
 		return err
@@ -128,7 +128,7 @@ func (r *run) pinElsewhere(ctx context.Context, w pins.Write, pin api.Pin) error
 }
 
 // encodedSize returns the bytes of a pin in a commit.
-func encodedSize(pin api.Pin) (int, error) {
+func encodedSize(pin clusterapi.Pin) (int, error) {
 	raw, err := pin.ProtoMarshal()
 	if err == nil && len(raw) > pinBytes {
 		err = errors.New("its name and metadata are too large")
@@ -138,7 +138,7 @@ func encodedSize(pin api.Pin) (int, error) {
 
 // skips reports whether a pin is a duplicate or has expired. It counts the expired pins. The caller
 // must hold the mutex r.pinning.
-func (r *run) skips(pin api.Pin) bool {
+func (r *run) skips(pin clusterapi.Pin) bool {
 	if !pin.ExpireAt.IsZero() && pin.ExpireAt.Before(r.o.Now()) {
 		r.expired++
 		return true
@@ -148,13 +148,13 @@ func (r *run) skips(pin api.Pin) bool {
 
 // hasAsDeep reports whether a set already covers a pin. The set maps each CID to whether it is
 // pinned recursively.
-func hasAsDeep(set map[api.Cid]bool, pin api.Pin) bool {
+func hasAsDeep(set map[clusterapi.Cid]bool, pin clusterapi.Pin) bool {
 	recursive, found := set[pin.Cid]
 	return found && (recursive || pin.MaxDepth == 0)
 }
 
 // pin adds a pin to the next batch, unless it is a duplicate or has expired.
-func (r *run) pin(ctx context.Context, w pins.Write, pin api.Pin) (added bool, err error) {
+func (r *run) pin(ctx context.Context, w pins.Write, pin clusterapi.Pin) (added bool, err error) {
 	size, err := encodedSize(pin)
 	if err != nil {
 		return false, r.report(ctx, pin.Cid.String(), cut(pin.Name, textBytes), err)
@@ -179,7 +179,7 @@ func (r *run) pin(ctx context.Context, w pins.Write, pin api.Pin) (added bool, e
 
 // addPending makes the move wait for the holders of a pin. The caller must hold the mutex
 // r.pinning, unless all workers have ended.
-func (r *run) addPending(c api.Cid) {
+func (r *run) addPending(c clusterapi.Cid) {
 	if !r.awaited[c] {
 		r.awaited[c] = true
 		r.pending = append(r.pending, c)
@@ -232,7 +232,7 @@ func (r *run) noteExisting(result error) {
 }
 
 // noteOwnCopies adds a note for the user if a pin does not ask for the cluster's number of copies.
-func (r *run) noteOwnCopies(pin api.Pin) {
+func (r *run) noteOwnCopies(pin clusterapi.Pin) {
 	if replication.CopiesOf(pin.PinOptions) != (replication.Copies{}) {
 		r.note("some pins have their own number of copies at the source, which \"underlay copies\" " +
 			"does not change; \"underlay pin ls\" shows it")

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -39,4 +39,4 @@ func redacted(place string) string {
 	return place
 }
 
-func placeOf(r wire.MoveRequest) string { return redacted(cmp.Or(r.From, r.To, "a list")) }
+func placeOf(r api.MoveRequest) string { return redacted(cmp.Or(r.From, r.To, "a list")) }

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/moves/pinlist"
@@ -28,7 +28,7 @@ func (r *run) readFolder(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	readsCARs := r.request.Kind == wire.MoveFolder
+	readsCARs := r.request.Kind == api.MoveFolder
 	var taken map[string]bool
 	if readsCARs {
 		taken, err = r.takeExports(ctx, from, names)
@@ -87,7 +87,7 @@ func (r *run) listSource(ctx context.Context) (folder.Folder, []string, error) {
 	}
 	inBucket := folder.IsBucket(r.request.From)
 	names := slices.Sorted(maps.Keys(sizes))
-	if r.request.Kind == wire.MoveFolder {
+	if r.request.Kind == api.MoveFolder {
 		names = slices.DeleteFunc(names, func(name string) bool {
 			// Skip the "._" files, in which macOS stores the attributes of other files.
 			return strings.HasPrefix(path.Base(name), "._") && (pinlist.IsCAR(name) || !inBucket)
@@ -143,7 +143,7 @@ func readExport(ctx context.Context, from folder.Folder, list string,
 	if err != nil {
 		return err
 	}
-	return pinlist.Read(bytes.NewReader(text), api.PinOptions{}, func(e pinlist.Entry) error {
+	return pinlist.Read(bytes.NewReader(text), clusterapi.PinOptions{}, func(e pinlist.Entry) error {
 		if e.CAR != "" {
 			e.CAR = path.Join(path.Dir(list), path.Base(e.CAR))
 		}
@@ -162,6 +162,6 @@ func (r *run) takeObject(ctx context.Context, from *folder.Bucket, name string) 
 		return errors.New("the object has no CID in x-amz-meta-cid")
 	}
 	delete(metadata, "cid")
-	return r.fetchAndPin(ctx, api.PinWithOpts(api.NewCid(c),
-		api.PinOptions{Name: from.Key(name), Metadata: metadata}))
+	return r.fetchAndPin(ctx, clusterapi.PinWithOpts(clusterapi.NewCid(c),
+		clusterapi.PinOptions{Name: from.Key(name), Metadata: metadata}))
 }

@@ -3,7 +3,7 @@ package moves
 import (
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/moves/folder"
 )
@@ -53,7 +53,7 @@ type progress struct {
 	Notes      []string  `json:"notes,omitempty"`
 }
 
-// problem is the stored form of wire.MoveProblem, in a record and in the file of problems.
+// problem is the stored form of api.MoveProblem, in a record and in the file of problems.
 type problem struct {
 	What       string `json:"what"`
 	Name       string `json:"name,omitempty"`
@@ -61,7 +61,7 @@ type problem struct {
 	Reason     string `json:"reason"`
 }
 
-// request is the stored form of wire.MoveRequest. It omits the request's list of pins, which is
+// request is the stored form of api.MoveRequest. It omits the request's list of pins, which is
 // stored in a file on the peer that runs the move.
 type request struct {
 	From       string        `json:"from,omitempty"`
@@ -81,7 +81,7 @@ type request struct {
 	Account    string        `json:"account,omitempty"`
 }
 
-func requestOf(r wire.MoveRequest) request {
+func requestOf(r api.MoveRequest) request {
 	return request{
 		From: r.From, To: r.To, Kind: r.Kind, DryRun: r.DryRun, Patience: r.Patience,
 		Gateways: r.Gateways, Nodes: r.Nodes, Token: r.Token, S3: folder.Access(r.S3),
@@ -91,8 +91,8 @@ func requestOf(r wire.MoveRequest) request {
 }
 
 // status returns the public part of the record.
-func (m move) status() wire.MoveStatus {
-	s := wire.MoveStatus{
+func (m move) status() api.MoveStatus {
+	s := api.MoveStatus{
 		ID: m.ID, Kind: m.Kind, Place: m.Place, Peer: m.Peer, PeerName: m.PeerName,
 		DryRun: m.DryRun, Release: m.Release, State: m.State, Error: m.Error,
 		Started: m.Started, Updated: m.Updated,
@@ -101,12 +101,12 @@ func (m move) status() wire.MoveStatus {
 		Incomplete: m.Incomplete, Refused: m.Refused, Notes: m.Notes,
 	}
 	for _, p := range m.Problems {
-		s.Problems = append(s.Problems, wire.MoveProblem(p))
+		s.Problems = append(s.Problems, api.MoveProblem(p))
 	}
 	return s
 }
 
-func (m move) ended() bool { return wire.MoveStatus{State: m.State}.Ended() }
+func (m move) ended() bool { return api.MoveStatus{State: m.State}.Ended() }
 
 // end sets the move's final state, and clears its request, which may contain credentials.
 func (m *move) end(state string) {

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // The parts of a record with every field, as earlier releases store it.
@@ -52,12 +52,12 @@ func TestRecordHasAllPublicFields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var status wire.MoveStatus
+	var status api.MoveStatus
 	decodeAllFields(t, "{"+storedStatus+"}", &status, "PeerDown")
 	if got := record.status(); !reflect.DeepEqual(got, status) {
 		t.Errorf("the status is %+v, want %+v", got, status)
 	}
-	var asked wire.MoveRequest
+	var asked api.MoveRequest
 	decodeAllFields(t, storedRequest, &asked, "List")
 	if got := requestOf(asked); !reflect.DeepEqual(got, record.Request) {
 		t.Errorf("the request is stored as %+v, want %+v", got, record.Request)

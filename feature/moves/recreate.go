@@ -6,18 +6,18 @@ import (
 	"io"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	uio "github.com/ipfs/boxo/ipld/unixfs/io"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/feature/s3"
 )
 
 // storeObject puts an exported object into its bucket. The move's progress counts it as a pin.
 func (r *run) storeObject(ctx context.Context, c cid.Cid, e pinlist.Entry) error {
-	if err := r.checkComplete(ctx, api.PinCid(api.NewCid(c))); err != nil {
+	if err := r.checkComplete(ctx, clusterapi.PinCid(clusterapi.NewCid(c))); err != nil {
 		return err
 	}
 	object := s3.Exported{Cid: c.String(), As: e.PinOptions}
@@ -70,7 +70,7 @@ func (r *run) publish(ctx context.Context, c cid.Cid, as pinlist.Published) erro
 	// An error of Get is treated as a missing name. If the name does exist, creating it fails, because
 	// OverNothing forbids replacing it.
 	if old, err := r.o.Sites.Get(ctx, as.Label); err == nil {
-		if !slices.ContainsFunc(old.Versions, func(v wire.Version) bool { return v.Cid == c.String() }) {
+		if !slices.ContainsFunc(old.Versions, func(v api.Version) bool { return v.Cid == c.String() }) {
 			return fmt.Errorf("the cluster has other content under this label; publish %s under another", c)
 		}
 		r.count(&r.record.Names, true)
@@ -78,7 +78,7 @@ func (r *run) publish(ctx context.Context, c cid.Cid, as pinlist.Published) erro
 		return nil
 	}
 	if !r.dry {
-		first := wire.NameRequest{Cid: c.String(), Title: as.Title, File: as.File, Over: wire.OverNothing}
+		first := api.NameRequest{Cid: c.String(), Title: as.Title, File: as.File, Over: api.OverNothing}
 		if _, err := r.o.Sites.Change(adopting(ctx, "a name"), as.Label, first); err != nil {
 			return err
 		}

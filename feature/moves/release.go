@@ -7,11 +7,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
@@ -33,7 +33,7 @@ func (r *run) release(ctx context.Context, adopted bool) error {
 	case r.dry && !present:
 		return nil
 	}
-	r.update(func(m *move) { m.State = wire.MoveReleasing })
+	r.update(func(m *move) { m.State = api.MoveReleasing })
 	var absent []problem
 	if present {
 		var err error
@@ -84,7 +84,7 @@ func (r *run) copyBlocks(ctx context.Context) error {
 	if err := r.o.Local.Adopted().Release(ctx, r.request.From, r.copied, damaged); err != nil {
 		return err
 	}
-	return r.o.Local.FindDamaged(ctx, func(c cid.Cid) { r.seen[api.NewCid(c)] = true })
+	return r.o.Local.FindDamaged(ctx, func(c cid.Cid) { r.seen[clusterapi.NewCid(c)] = true })
 }
 
 // reportAbsent reports a problem for each item of the repository that the cluster lacks. If an
@@ -120,7 +120,7 @@ func (r *run) isFullAdoption(old records.Record[move]) bool {
 	sameRepo := m.Identity == r.repo.Identity.PeerID && m.Place == r.record.Place
 	// An adoption without --blocks-only counts at least one key, the node's own key "self".
 	withState := m.Keys > 0
-	return sameRepo && withState && m.State == wire.MoveDone && m.Refused == 0
+	return sameRepo && withState && m.State == api.MoveDone && m.Refused == 0
 }
 
 // reportUnheld reports a problem for each pin that no member holds completely. It checks only the
@@ -128,7 +128,7 @@ func (r *run) isFullAdoption(old records.Record[move]) bool {
 // blocks on this peer.
 func (r *run) reportUnheld(ctx context.Context) error {
 	r.pending = slices.Collect(maps.Keys(r.seen))
-	return r.eachUnsafe(ctx, func(c api.Cid, s pinstatus.Summary) error {
+	return r.eachUnsafe(ctx, func(c clusterapi.Cid, s pinstatus.Summary) error {
 		if s.Held() > 0 || s.Sharded {
 			return nil
 		}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
@@ -29,7 +29,7 @@ func parsePatience(text string) (time.Duration, error) {
 }
 
 // complete checks a request and sets its kind.
-func (m *Moves) complete(r *wire.MoveRequest) error {
+func (m *Moves) complete(r *api.MoveRequest) error {
 	if err := check(*r); err != nil {
 		return err
 	}
@@ -44,14 +44,14 @@ func (m *Moves) complete(r *wire.MoveRequest) error {
 	if !slices.Contains(kinds, r.Kind) {
 		return fmt.Errorf("kind: %s can only be %s", placeOf(*r), strings.Join(kinds, " or "))
 	}
-	if (r.Release || r.BlocksOnly) && r.Kind != wire.MoveRepo {
+	if (r.Release || r.BlocksOnly) && r.Kind != api.MoveRepo {
 		return fmt.Errorf("%s is not a kubo repository, which release and blocks_only need", placeOf(*r))
 	}
 	return nil
 }
 
 // check refuses a request that is invalid on any peer.
-func check(r wire.MoveRequest) error {
+func check(r api.MoveRequest) error {
 	places := slices.DeleteFunc([]string{r.From, r.List, r.To}, func(s string) bool { return s == "" })
 	if len(places) != 1 {
 		return errors.New("a move needs exactly one of from, list and to")
@@ -93,20 +93,20 @@ func check(r wire.MoveRequest) error {
 
 // kindsOf returns the possible kinds of a move, the likeliest first. It also resolves a symbolic
 // link or the name of a pinning service in r.From.
-func (m *Moves) kindsOf(r *wire.MoveRequest) ([]string, error) {
+func (m *Moves) kindsOf(r *api.MoveRequest) ([]string, error) {
 	switch {
 	case r.To != "":
-		return []string{wire.MoveExport}, nil
+		return []string{api.MoveExport}, nil
 	case r.List != "":
-		return []string{wire.MoveFile}, nil
+		return []string{api.MoveFile}, nil
 	case folder.IsBucket(r.From):
-		return []string{wire.MoveFolder, wire.MoveFilebase}, nil
+		return []string{api.MoveFolder, api.MoveFilebase}, nil
 	case isWeb(r.From) && r.Token != "":
-		return []string{wire.MoveService, wire.MoveCluster}, nil
+		return []string{api.MoveService, api.MoveCluster}, nil
 	case isWeb(r.From) && strings.Count(strings.TrimSuffix(r.From, "/"), "/") == 2:
-		return []string{wire.MoveCluster, wire.MoveService, wire.MoveFile}, nil
+		return []string{api.MoveCluster, api.MoveService, api.MoveFile}, nil
 	case isWeb(r.From):
-		return []string{wire.MoveFile, wire.MoveCluster, wire.MoveService}, nil
+		return []string{api.MoveFile, api.MoveCluster, api.MoveService}, nil
 	case filepath.IsAbs(r.From):
 		kind, err := m.kindOfPath(r)
 		if err != nil {
@@ -128,16 +128,16 @@ func (m *Moves) kindsOf(r *wire.MoveRequest) ([]string, error) {
 			redacted(r.From))
 	}
 	r.From, r.Token = service.API.Endpoint, service.API.Key
-	return []string{wire.MoveService}, nil
+	return []string{api.MoveService}, nil
 }
 
-func (m *Moves) kindOfPath(r *wire.MoveRequest) (string, error) {
+func (m *Moves) kindOfPath(r *api.MoveRequest) (string, error) {
 	// If the path cannot be resolved, it is used as given, and os.Stat below reports the error.
 	resolved, _ := filepath.EvalSymlinks(r.From)
 	r.From = cmp.Or(resolved, filepath.Clean(r.From))
 	if tier := m.o.Local.Adopted(); tier != nil {
 		if _, adopted := tier.Repo(r.From); adopted {
-			return wire.MoveRepo, nil
+			return api.MoveRepo, nil
 		}
 	}
 	info, err := os.Stat(r.From)
@@ -146,9 +146,9 @@ func (m *Moves) kindOfPath(r *wire.MoveRequest) (string, error) {
 		return "", fmt.Errorf("%w; the path must be readable for the process of the peer %s", err,
 			m.o.Name)
 	case kuborepo.Is(r.From):
-		return wire.MoveRepo, nil
+		return api.MoveRepo, nil
 	case info.IsDir():
-		return wire.MoveFolder, nil
+		return api.MoveFolder, nil
 	}
-	return wire.MoveFile, nil
+	return api.MoveFile, nil
 }

@@ -7,14 +7,14 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestBadRequestsChangeNothing(t *testing.T) {
 	t.Parallel()
-	type request = wire.MoveRequest
+	type request = api.MoveRequest
 	r, dir := newIdleRig(t), t.TempDir()
 	for _, c := range []struct {
 		request request
@@ -30,12 +30,12 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 		{request{List: "x", Patience: "10ms"}, "at least 1s"},
 		{request{List: "x", Gateways: []string{"g.example"}}, "gateways:"},
 		{request{List: "x", Nodes: []string{"/dns/n.example/tcp/4001"}}, "nodes:"},
-		{request{From: "s3://b", S3: wire.S3Access{Endpoint: "s3.example"}}, "s3.endpoint:"},
+		{request{From: "s3://b", S3: api.S3Access{Endpoint: "s3.example"}}, "s3.endpoint:"},
 		{request{From: dir, Lost: true}, "lost requires release"},
 		{request{From: dir, Release: true}, "not a kubo repository"},
 		{request{From: dir, BlocksOnly: true}, "not a kubo repository"},
 		{request{From: dir, Account: "ann"}, "only for an export"},
-		{request{From: dir, Kind: wire.MoveCluster}, "can only be folder"},
+		{request{From: dir, Kind: api.MoveCluster}, "can only be folder"},
 		{request{From: filepath.Join(dir, "absent")}, "must be readable"},
 		{request{From: testkit.BlockCID("x")}, "underlay pin add"},
 		{request{From: "unknown"}, "ipfs pin remote"},
@@ -56,7 +56,7 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 // The rig is idle, so none of these moves runs.
 func TestKindAndPlace(t *testing.T) {
 	t.Parallel()
-	type request = wire.MoveRequest
+	type request = api.MoveRequest
 	r := newIdleRig(t)
 	dir, err := filepath.EvalSymlinks(testkit.TempTree(t,
 		map[string]string{"list": "", "repo/datastore_spec": ""}))
@@ -66,17 +66,17 @@ func TestKindAndPlace(t *testing.T) {
 		request     request
 		kind, place string
 	}{
-		{request{To: dir}, wire.MoveExport, dir},
-		{request{List: "x"}, wire.MoveFile, "a list"},
-		{request{From: dir + "/"}, wire.MoveFolder, dir},
-		{request{From: dir + "/list"}, wire.MoveFile, dir + "/list"},
-		{request{From: dir + "/link"}, wire.MoveRepo, dir + "/repo"},
-		{request{From: "s3://b/p"}, wire.MoveFolder, "s3://b/p"},
-		{request{From: "s3://b", Kind: wire.MoveFilebase}, wire.MoveFilebase, "s3://b"},
-		{request{From: "http://old.example:9094"}, wire.MoveCluster, "http://old.example:9094"},
-		{request{From: "http://a:b@old.example", Token: "t"}, wire.MoveCluster, "http://old.example"},
-		{request{From: "https://p.example", Token: "t"}, wire.MoveService, "https://p.example"},
-		{request{From: "https://w.example/l?key=k"}, wire.MoveFile, "https://w.example/l"},
+		{request{To: dir}, api.MoveExport, dir},
+		{request{List: "x"}, api.MoveFile, "a list"},
+		{request{From: dir + "/"}, api.MoveFolder, dir},
+		{request{From: dir + "/list"}, api.MoveFile, dir + "/list"},
+		{request{From: dir + "/link"}, api.MoveRepo, dir + "/repo"},
+		{request{From: "s3://b/p"}, api.MoveFolder, "s3://b/p"},
+		{request{From: "s3://b", Kind: api.MoveFilebase}, api.MoveFilebase, "s3://b"},
+		{request{From: "http://old.example:9094"}, api.MoveCluster, "http://old.example:9094"},
+		{request{From: "http://a:b@old.example", Token: "t"}, api.MoveCluster, "http://old.example"},
+		{request{From: "https://p.example", Token: "t"}, api.MoveService, "https://p.example"},
+		{request{From: "https://w.example/l?key=k"}, api.MoveFile, "https://w.example/l"},
 	} {
 		got, err := r.Start(operator(t), c.request, false)
 		if err != nil || got.Kind != c.kind || got.Place != c.place {

@@ -4,7 +4,7 @@ import (
 	"io"
 	"net/http"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/rest"
@@ -26,8 +26,8 @@ func (m *Moves) routes() []access.Route {
 }
 
 func (m *Moves) serveStart(r *http.Request) (any, error) {
-	var body wire.MoveRequest
-	if err := fault.ReadJSON(r, 2*wire.MoveListBytes, &body); err != nil {
+	var body api.MoveRequest
+	if err := fault.ReadJSON(r, 2*api.MoveListBytes, &body); err != nil {
 		return nil, err
 	}
 	return m.Start(r.Context(), body, access.DialsAnywhere(r.Context()))

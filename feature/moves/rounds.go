@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins"
@@ -58,25 +58,25 @@ type round struct {
 	rootless     atomic.Bool // the round has stored a CAR file without a root
 
 	mu       sync.Mutex
-	roots    []api.Cid        // the roots that the round's items pin
+	roots    []clusterapi.Cid // the roots that the round's items pin
 	deferred map[carRoot]bool // the root CIDs that deferred steps will pin later
 }
 
 // protection keeps the blocks of some pins until end is called.
 type protection struct {
-	roots []api.Cid
+	roots []clusterapi.Cid
 	end   func()
 }
 
 // noteRoot records that an item pins this root.
-func (d *round) noteRoot(pin api.Pin) {
+func (d *round) noteRoot(pin clusterapi.Pin) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.roots = append(d.roots, pin.Cid)
 }
 
 // noteDeferred records that a deferred step needs this root.
-func (d *round) noteDeferred(pin api.Pin) {
+func (d *round) noteDeferred(pin clusterapi.Pin) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.deferred[rootOf(pin)] = true
@@ -209,7 +209,9 @@ func (r *run) endRound(ctx context.Context, d *round) error {
 	}
 	all := r.rounds
 	all.waiting = slices.DeleteFunc(all.waiting, func(p protection) bool {
-		left, err := r.unsafeAmong(ctx, p.roots, func(api.Cid, pinstatus.Summary) error { return nil })
+		left, err := r.unsafeAmong(ctx, p.roots, func(clusterapi.Cid, pinstatus.Summary) error {
+			return nil
+		})
 		if err != nil || len(left) > 0 {
 			return false
 		}
@@ -230,7 +232,7 @@ func (r *run) endRound(ctx context.Context, d *round) error {
 
 // protect keeps the blocks of the given pins after their round has ended, on this peer and on the
 // round's lender.
-func (r *run) protect(d *round, roots []api.Cid) protection {
+func (r *run) protect(d *round, roots []clusterapi.Cid) protection {
 	ends := []func(){d.write.End}
 	for _, c := range roots {
 		ends = append(ends, r.o.Local.Hold(c.Cid))
@@ -244,7 +246,8 @@ func (r *run) protect(d *round, roots []api.Cid) protection {
 
 // awaitRound waits while the holders of the given pins make progress. It returns the pins that are
 // still unsafe.
-func (r *run) awaitRound(ctx context.Context, left []api.Cid) (_ []api.Cid, err error) {
+func (r *run) awaitRound(ctx context.Context,
+	left []clusterapi.Cid) (_ []clusterapi.Cid, err error) {
 	watch := r.watchHolders()
 	for len(left) > 0 && watch.idle() <= min(r.patience, roundPatience) {
 		began := time.Now()

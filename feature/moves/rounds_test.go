@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 
@@ -51,7 +51,7 @@ func TestRoundProtectsOnlyWhatIsNotPinned(t *testing.T) {
 			return !r.hasBlock(t, leaf.Cid().String())
 		}
 		if !c.stays {
-			_, err := r.peer.Pinset().Unpin(ctx, api.NewCid(leaf.Cid()))
+			_, err := r.peer.Pinset().Unpin(ctx, clusterapi.NewCid(leaf.Cid()))
 			testkit.Must(t, err)
 			testkit.Eventually(t, roomPatience, name+" is collected", collected)
 		} else if collected() {

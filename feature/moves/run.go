@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/singleflight"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/jobs"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
@@ -57,23 +57,23 @@ type run struct {
 	deferred []roundStep // steps that run after the whole source is read
 
 	pinning   sync.Mutex
-	batch     []api.Pin
+	batch     []clusterapi.Pin
 	batchSize int // the encoded bytes of the pins in the batch
 	flushed   time.Time
-	expired   int              // the number of pins that were skipped because they had expired
-	seen      map[api.Cid]bool // the pins that this run has handled; true for a recursive pin
-	fetching  map[api.Cid]bool // the CIDs to download from gateways; true for a recursive pin
-	pending   []api.Cid        // the committed pins whose holders the move still waits for
-	awaited   map[api.Cid]bool // all pins ever added to the field pending, to avoid duplicates
+	expired   int                     // the number of pins that were skipped because they had expired
+	seen      map[clusterapi.Cid]bool // the pins that this run has handled; true for a recursive pin
+	fetching  map[clusterapi.Cid]bool // the CIDs to download from gateways; true for a recursive pin
+	pending   []clusterapi.Cid        // the committed pins whose holders the move still waits for
+	awaited   map[clusterapi.Cid]bool // all pins ever added to the field pending, to avoid duplicates
 }
 
 func newRun(m *Moves, of move) *run {
-	resumed := of.State != wire.MoveWaiting
-	of.State = wire.MoveReading
+	resumed := of.State != api.MoveWaiting
+	of.State = api.MoveReading
 	of.progress = progress{}
 	r := &run{Moves: m, id: of.ID, request: of.Request, dry: of.DryRun, anywhere: of.Anywhere,
-		record: of, resumed: resumed, flushed: time.Now(), seen: make(map[api.Cid]bool),
-		awaited: make(map[api.Cid]bool), fetching: make(map[api.Cid]bool)}
+		record: of, resumed: resumed, flushed: time.Now(), seen: make(map[clusterapi.Cid]bool),
+		awaited: make(map[clusterapi.Cid]bool), fetching: make(map[clusterapi.Cid]bool)}
 	// Parsing cannot fail, because Start has validated the patience.
 	r.patience, _ = parsePatience(of.Request.Patience)
 	r.web = r.newClient()
@@ -91,15 +91,15 @@ func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
 		}
 	}
 	switch r.request.Kind {
-	case wire.MoveExport:
+	case api.MoveExport:
 		return r.export(ctx)
-	case wire.MoveRepo:
+	case api.MoveRepo:
 		return r.adoptRepo(ctx)
-	case wire.MoveCluster:
+	case api.MoveCluster:
 		return r.adopt(ctx, r.readCluster)
-	case wire.MoveService:
+	case api.MoveService:
 		return r.adopt(ctx, r.readService)
-	case wire.MoveFile:
+	case api.MoveFile:
 		return r.adopt(ctx, r.readFile)
 	default:
 		return r.adopt(ctx, r.readFolder)

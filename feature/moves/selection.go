@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/feature/moves/pinlist"
@@ -109,7 +109,7 @@ func (s *selection) addAll(ctx context.Context) error {
 	// An export filtered by name or label omits unclaimed content, such as file trees. Of the
 	// published names, it includes only the one with the requested label.
 	if q.Name != "" || q.Label != "" {
-		s.addNames(slices.DeleteFunc(names, func(n wire.Name) bool { return n.Label != q.Label }))
+		s.addNames(slices.DeleteFunc(names, func(n api.Name) bool { return n.Label != q.Label }))
 		return nil
 	}
 	s.addNames(names)
@@ -166,7 +166,7 @@ func (s *selection) addObjects(ctx context.Context) error {
 // current versions of names, which have entries of their own.
 func (s *selection) addClaims(saved backup.Pin) error {
 	// The shards of a sharded pin get no entries, because the pin's root covers their content.
-	if saved.Type != api.DataType && saved.Type != api.MetaType {
+	if saved.Type != clusterapi.DataType && saved.Type != clusterapi.MetaType {
 		return nil
 	}
 	c := saved.Cid.String()
@@ -180,14 +180,14 @@ func (s *selection) addClaims(saved backup.Pin) error {
 		pin := cmp.Or(stored.Pin, &saved.Pin)
 		claim.Pin = *pin
 		kind := s.run.o.Pinset.Resources.KindOf(claim)
-		e := pinlist.Entry{Cid: c, Timestamp: pin.Timestamp, PinOptions: api.PinOptions{
+		e := pinlist.Entry{Cid: c, Timestamp: pin.Timestamp, PinOptions: clusterapi.PinOptions{
 			Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata, ExpireAt: pin.ExpireAt},
 			KeptBy: &pinlist.Keeper{Kind: kind.Name, Claim: cmp.Or(claim.Owner, consensus.ByCluster)}}
 		if kind.Counted {
 			e.Metadata = nil // a counted claim's metadata is only a reference count
 		}
-		if saved.Type == api.MetaType {
-			e.Mode = api.PinModeRecursive
+		if saved.Type == clusterapi.MetaType {
+			e.Mode = clusterapi.PinModeRecursive
 		}
 		if !s.addPin(account, e) {
 			continue
@@ -206,10 +206,10 @@ func (s *selection) addClaims(saved backup.Pin) error {
 }
 
 // isPublished reports whether an adoption can recreate a name from its current version.
-func isPublished(n wire.Name) bool { return !n.Plain && n.Gone == nil && n.Current().Cid != "" }
+func isPublished(n api.Name) bool { return !n.Plain && n.Gone == nil && n.Current().Cid != "" }
 
 // addNames adds the current versions of the selected accounts' names.
-func (s *selection) addNames(names []wire.Name) {
+func (s *selection) addNames(names []api.Name) {
 	var added, leftOut, withPath []string
 	for _, n := range names {
 		if !s.hasAccount(n.Account) {
@@ -221,7 +221,7 @@ func (s *selection) addNames(names []wire.Name) {
 			continue
 		}
 		s.entries = append(s.entries, &pinlist.Entry{Cid: v.Cid,
-			PinOptions: api.PinOptions{Name: n.Label},
+			PinOptions: clusterapi.PinOptions{Name: n.Label},
 			Published:  &pinlist.Published{Label: n.Label, Title: n.Title, File: v.File},
 			KeptBy:     &pinlist.Keeper{Kind: s.run.o.Sites.Kind().Name, Claim: consensus.ForName + n.IPNS}})
 		added = append(added, n.Label)
@@ -264,7 +264,7 @@ func (s *selection) addUnclaimed(ctx context.Context) error {
 // entryFor returns the entry for a root without a claim. In an export of all accounts, it appends
 // the account's name to the entry's name, except for the operator's roots.
 func (s *selection) entryFor(kind string, root pins.Root) pinlist.Entry {
-	e := pinlist.Entry{Cid: root.Cid.String(), PinOptions: api.PinOptions{Name: root.Name},
+	e := pinlist.Entry{Cid: root.Cid.String(), PinOptions: clusterapi.PinOptions{Name: root.Name},
 		KeptBy: &pinlist.Keeper{Kind: kind}}
 	if root.Account == "" {
 		return e

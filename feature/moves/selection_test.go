@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -36,8 +36,8 @@ func tenant(t *testing.T, id string) context.Context {
 
 func (r *rig) addPin(ctx context.Context, t *testing.T, name string) string {
 	c := r.addText(t, "pin "+name)
-	options := api.PinOptions{Name: name, Metadata: map[string]string{"of": name}}
-	_, err := r.peer.Pinset().Pin(ctx, api.NewCid(cid.MustParse(c)), options)
+	options := clusterapi.PinOptions{Name: name, Metadata: map[string]string{"of": name}}
+	_, err := r.peer.Pinset().Pin(ctx, clusterapi.NewCid(cid.MustParse(c)), options)
 	testkit.Must(t, err)
 	return c
 }
@@ -50,7 +50,7 @@ func (r *rig) addRequest(ctx context.Context, t *testing.T, name string) string 
 
 func (r *rig) addName(ctx context.Context, t *testing.T, label string) string {
 	c := r.addText(t, "page of "+label)
-	_, err := r.sites.Change(ctx, label, wire.NameRequest{Cid: c})
+	_, err := r.sites.Change(ctx, label, api.NameRequest{Cid: c})
 	testkit.Must(t, err)
 	return c
 }
@@ -118,7 +118,7 @@ type content map[string]string
 
 // expectExport checks that an export has exactly the wanted content, and that a dry run counts the
 // same and writes nothing.
-func (r *rig) expectExport(t *testing.T, q wire.MoveRequest, want content) wire.MoveStatus {
+func (r *rig) expectExport(t *testing.T, q api.MoveRequest, want content) api.MoveStatus {
 	t.Helper()
 	q.To = filepath.Join(t.TempDir(), "export")
 	q.DryRun = true
@@ -133,7 +133,7 @@ func (r *rig) expectExport(t *testing.T, q wire.MoveRequest, want content) wire.
 		t.Errorf("planned %+v, and did %+v, want %d items", planned, done, len(want))
 	}
 	entries := listed(t, q.To)
-	if done.State != wire.MoveDone || len(entries) != len(want) {
+	if done.State != api.MoveDone || len(entries) != len(want) {
 		t.Errorf("the export is %s with %d entries, want %d: %s", done.State, len(entries), len(want),
 			done.Error)
 	}
@@ -164,7 +164,7 @@ func TestExportHasEveryResource(t *testing.T) {
 		"pin": r.addPin, "request": r.addRequest, "name": r.addName, "object": r.addObject,
 		"album": func(ctx context.Context, t *testing.T, name string) string {
 			c := r.addText(t, "album "+name)
-			toys.roots = append(toys.roots, pins.Root{Cid: api.NewCid(cid.MustParse(c)),
+			toys.roots = append(toys.roots, pins.Root{Cid: clusterapi.NewCid(cid.MustParse(c)),
 				Account: consensus.OwnerOf(ctx).Name, Name: "album"})
 			return c
 		},
@@ -195,11 +195,11 @@ func TestExportHasEveryResource(t *testing.T) {
 	}
 	r.serve(t)
 
-	full := r.expectExport(t, wire.MoveRequest{}, all)
+	full := r.expectExport(t, api.MoveRequest{}, all)
 	contains(t, full.Notes, "keys", "albums (4)", "files (3)", "requests (4)")
 	for _, owner := range owners {
 		t.Run(owner.name, func(t *testing.T) {
-			own := r.expectExport(t, wire.MoveRequest{Account: owner.selector}, byOwner[owner.name])
+			own := r.expectExport(t, api.MoveRequest{Account: owner.selector}, byOwner[owner.name])
 			if owner.treeName == "" {
 				return
 			}
@@ -217,13 +217,13 @@ func TestExportHasEveryResource(t *testing.T) {
 
 func exportWithFilters(t *testing.T, r *rig, all content) {
 	only := func(what string) content { return content{what: all[what]} }
-	r.expectExport(t, wire.MoveRequest{Name: "ten"}, only("pin of the tenant"))
-	r.expectExport(t, wire.MoveRequest{Name: "s3://tenant/"}, only("object of the tenant"))
-	r.expectExport(t, wire.MoveRequest{Label: "of=tenant"}, only("pin of the tenant"))
-	r.expectExport(t, wire.MoveRequest{Label: "tenant"}, only("name of the tenant"))
+	r.expectExport(t, api.MoveRequest{Name: "ten"}, only("pin of the tenant"))
+	r.expectExport(t, api.MoveRequest{Name: "s3://tenant/"}, only("object of the tenant"))
+	r.expectExport(t, api.MoveRequest{Label: "of=tenant"}, only("pin of the tenant"))
+	r.expectExport(t, api.MoveRequest{Label: "tenant"}, only("name of the tenant"))
 	dir := t.TempDir()
-	contains(t, r.finish(t, wire.MoveRequest{To: dir, Account: "eve"}).Error, "no account")
-	contains(t, r.finish(t, wire.MoveRequest{To: dir, Label: "tenant", Account: "ann"}).Error,
+	contains(t, r.finish(t, api.MoveRequest{To: dir, Account: "eve"}).Error, "no account")
+	contains(t, r.finish(t, api.MoveRequest{To: dir, Label: "tenant", Account: "ann"}).Error,
 		"matches the selection")
 }
 
@@ -231,7 +231,7 @@ func exportWithFilters(t *testing.T, r *rig, all content) {
 func TestExportSaysWhatItLeavesOut(t *testing.T) {
 	t.Parallel()
 	r, ctx := newRig(t), tenant(t, "token ann")
-	contains(t, r.expectExport(t, wire.MoveRequest{}, nil).Notes, "keys", "empty buckets",
+	contains(t, r.expectExport(t, api.MoveRequest{}, nil).Notes, "keys", "empty buckets",
 		"unfinished uploads")
 
 	want := content{"current version": r.addText(t, "second version")}
@@ -240,12 +240,12 @@ func TestExportSaysWhatItLeavesOut(t *testing.T) {
 	want["preview"], want["draft"] = r.addText(t, "preview"), r.addText(t, "draft")
 	for _, change := range []struct {
 		label string
-		wire.NameRequest
+		api.NameRequest
 	}{
-		{"shop", wire.NameRequest{Cid: want["current version"]}},
-		{"shop", wire.NameRequest{Cid: want["preview"], Preview: true}},
-		{"draft", wire.NameRequest{Cid: want["draft"], Preview: true}},
-		{"paused", wire.NameRequest{Gone: new(true)}},
+		{"shop", api.NameRequest{Cid: want["current version"]}},
+		{"shop", api.NameRequest{Cid: want["preview"], Preview: true}},
+		{"draft", api.NameRequest{Cid: want["draft"], Preview: true}},
+		{"paused", api.NameRequest{Gone: new(true)}},
 	} {
 		_, err := r.sites.Change(ctx, change.label, change.NameRequest)
 		testkit.Must(t, err)
@@ -260,7 +260,7 @@ func TestExportSaysWhatItLeavesOut(t *testing.T) {
 	testkit.Must(t, err)
 	want["part of an upload"] = part.Cid
 
-	done := r.expectExport(t, wire.MoveRequest{Account: "token ann"}, want)
+	done := r.expectExport(t, api.MoveRequest{Account: "token ann"}, want)
 	contains(t, done.Notes, "(2): draft, paused", "names (4)",
 		"settings of buckets", "earlier versions and parts of uploads in buckets (2)")
 }
@@ -278,7 +278,7 @@ func TestExportWithUnreadableRecords(t *testing.T) {
 	damage := pinset.SetValueOp(space.Name+"/"+name.IPNS, []byte(`{"version":99}`))
 	testkit.Must(t, records.Commit(ctx, r.o.State, damage))
 
-	done := r.expectExport(t, wire.MoveRequest{}, want)
+	done := r.expectExport(t, api.MoveRequest{}, want)
 	contains(t, done.Problems, "an album is unreadable", "the names")
 	contains(t, done.Notes, "names (1)")
 }

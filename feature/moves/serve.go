@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/jobs"
 	"github.com/underlay/underlay/consensus/space"
@@ -57,10 +57,10 @@ func (r *run) Save(ctx context.Context) error {
 // End implements jobs.Attempt.
 func (r *run) End(ctx context.Context, failure error) error {
 	if failure != nil {
-		r.record.end(wire.MoveFailed)
+		r.record.end(api.MoveFailed)
 		r.record.Error = cut(failure.Error(), 1000)
 	} else {
-		r.record.end(wire.MoveDone)
+		r.record.end(api.MoveDone)
 	}
 	return r.Save(ctx)
 }

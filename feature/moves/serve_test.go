@@ -8,37 +8,37 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/test/testkit"
 )
 
-func isSecuring(s wire.MoveStatus) bool { return s.State == wire.MoveSecuring }
+func isSecuring(s api.MoveStatus) bool { return s.State == api.MoveSecuring }
 
 // A stop ends a move that waits for content, drops its credentials, and lets the next one run.
 func TestStop(t *testing.T) {
 	t.Parallel()
 	r, absent := newRig(t), testkit.BlockCID("nowhere")
-	stuck := wire.MoveRequest{List: absent, Patience: "1h", Token: "secret"}
+	stuck := api.MoveRequest{List: absent, Patience: "1h", Token: "secret"}
 	id := r.start(t, stuck)
 	running := r.await(t, id, isSecuring)
 	again, err := r.Start(operator(t), stuck, true)
 	if err != nil || again.ID != id || !again.Started.Equal(running.Started) {
 		t.Errorf("the same request gave %+v, %v, want the running move", again, err)
 	}
-	next := r.start(t, wire.MoveRequest{List: absent, Patience: "1s"})
+	next := r.start(t, api.MoveRequest{List: absent, Patience: "1s"})
 
 	_, err = r.Stop(operator(t), id)
 	testkit.Must(t, err)
-	impatient := r.await(t, next, wire.MoveStatus.Ended)
-	if impatient.State != wire.MoveDone || impatient.Incomplete != 1 || impatient.Known != 1 {
+	impatient := r.await(t, next, api.MoveStatus.Ended)
+	if impatient.State != api.MoveDone || impatient.Incomplete != 1 || impatient.Known != 1 {
 		t.Errorf("the next move is %+v, want it done with the known pin as incomplete", impatient)
 	}
 	record, err := r.table.Get(operator(t), id)
-	if err != nil || record.Value.State != wire.MoveStopped || record.Value.Request.Token != "" {
+	if err != nil || record.Value.State != api.MoveStopped || record.Value.Request.Token != "" {
 		t.Errorf("the record is %+v, %v, want it stopped and without the token", record.Value, err)
 	}
-	if late, err := r.Stop(operator(t), next); err != nil || late.State != wire.MoveDone {
+	if late, err := r.Stop(operator(t), next); err != nil || late.State != api.MoveDone {
 		t.Errorf("a stop after the end gave %s, %v", late.State, err)
 	}
 	if _, err := r.Stop(operator(t), "unknown"); httperr.Status(err) != http.StatusNotFound {
@@ -52,7 +52,7 @@ func TestRestart(t *testing.T) {
 	r := newIdleRig(t)
 	shutDown := r.serve(t)
 	list := r.addText(t, "early") + "\n" + testkit.BlockCID("late") + "\nrelative.car"
-	id := r.start(t, wire.MoveRequest{List: list, Patience: "1h"})
+	id := r.start(t, api.MoveRequest{List: list, Patience: "1h"})
 	r.await(t, id, isSecuring)
 	shutDown()
 	if status, err := r.Get(operator(t), id); err != nil || status.Ended() {
@@ -62,8 +62,8 @@ func TestRestart(t *testing.T) {
 	r.addText(t, "late")
 	r.Moves = newMoves(r.o)
 	r.serve(t)
-	done := r.await(t, id, wire.MoveStatus.Ended)
-	if done.State != wire.MoveDone || done.Pins != 2 || done.Known != 2 || done.Refused != 1 {
+	done := r.await(t, id, api.MoveStatus.Ended)
+	if done.State != api.MoveDone || done.Pins != 2 || done.Known != 2 || done.Refused != 1 {
 		t.Errorf("got %+v, want two known pins and one refused line", done)
 	}
 	testkit.Eventually(t, time.Minute, "the list is removed", func() bool {
@@ -76,11 +76,11 @@ func TestRestart(t *testing.T) {
 func TestTidy(t *testing.T) {
 	t.Parallel()
 	r := newIdleRig(t)
-	waiting := r.start(t, wire.MoveRequest{List: "waiting"})
+	waiting := r.start(t, api.MoveRequest{List: "waiting"})
 	for i := range maxKeptMoves + 1 {
 		id := fmt.Sprint("ended", i)
 		_, err := r.change(operator(t), id, func(m *move) error {
-			*m = move{ID: id, State: wire.MoveDone, Started: time.Now().Add(time.Duration(i+1) * time.Hour)}
+			*m = move{ID: id, State: api.MoveDone, Started: time.Now().Add(time.Duration(i+1) * time.Hour)}
 			return nil
 		})
 		testkit.Must(t, err)

@@ -11,7 +11,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/internal/httperr"
@@ -95,7 +95,7 @@ func (r *run) takeRequest(ctx context.Context, s serviceRequest) error {
 	if err != nil {
 		return r.report(ctx, "request "+s.RequestID, s.Pin.Name, err)
 	}
-	e := pinlist.Entry{PinOptions: api.PinOptions{Name: s.Pin.Name}, Timestamp: s.Created.Time}
+	e := pinlist.Entry{PinOptions: clusterapi.PinOptions{Name: s.Pin.Name}, Timestamp: s.Created.Time}
 	e.AddMetadata(s.Pin.Meta)
 	pin := pinOf(c, e)
 	if r.dry && s.Status != "pinned" && r.checkComplete(ctx, pin) != nil {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 func TestPagesWithEqualTimes(t *testing.T) {
@@ -71,7 +71,7 @@ func adoptService(t *testing.T, r *rig) {
 			fmt.Fprintf(w, `{"count":1,"results":[%s]}`, request("old", "2026-01-01T00:00:00Z", first))
 		}
 	})
-	done := r.expect(t, wire.MoveRequest{From: url + "/psa/pins", Token: "secret"},
+	done := r.expect(t, api.MoveRequest{From: url + "/psa/pins", Token: "secret"},
 		counts{pins: 2, refused: 2})
 	contains(t, done.Problems, "request bad", "1 pins", "no page has them")
 	pin := r.pinned(t, first)
@@ -96,8 +96,8 @@ func refuseFailingServices(t *testing.T, r *rig) {
 			w.WriteHeader(c.status)
 			fmt.Fprint(w, c.body)
 		})
-		got := r.finish(t, wire.MoveRequest{From: url, Token: "secret"})
-		if got.State != wire.MoveFailed || !strings.Contains(got.Error, c.want) {
+		got := r.finish(t, api.MoveRequest{From: url, Token: "secret"})
+		if got.State != api.MoveFailed || !strings.Contains(got.Error, c.want) {
 			t.Errorf("%s: the move is %s with %q, want %q", c.body, got.State, got.Error, c.want)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
@@ -41,17 +41,18 @@ type carRoot struct {
 	direct bool
 }
 
-func rootOf(pin api.Pin) carRoot { return carRoot{pin.Cid.Cid, pin.MaxDepth == 0} }
+func rootOf(pin clusterapi.Pin) carRoot { return carRoot{pin.Cid.Cid, pin.MaxDepth == 0} }
 
-func (c carRoot) pin() api.Pin {
+func (c carRoot) pin() clusterapi.Pin {
 	if c.direct {
-		return api.PinWithOpts(api.NewCid(c.cid), api.PinOptions{Mode: api.PinModeDirect})
+		return clusterapi.PinWithOpts(clusterapi.NewCid(c.cid),
+			clusterapi.PinOptions{Mode: clusterapi.PinModeDirect})
 	}
-	return api.PinCid(api.NewCid(c.cid))
+	return clusterapi.PinCid(clusterapi.NewCid(c.cid))
 }
 
 // add records that a CAR file names the pin's CID as a root. It reports whether that root is new.
-func (s *shards) add(pin api.Pin) bool {
+func (s *shards) add(pin clusterapi.Pin) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.roots == nil {
@@ -83,7 +84,7 @@ func (r *run) takeWhenComplete(ctx context.Context, d *round, c cid.Cid, e pinli
 
 // checkLateRoot reports whether a deferred root may be pinned. An invalid root is reported as a
 // problem, once. A root that only lacks blocks may be pinned, because other nodes may have them.
-func (r *run) checkLateRoot(ctx context.Context, pin api.Pin) (bool, error) {
+func (r *run) checkLateRoot(ctx context.Context, pin clusterapi.Pin) (bool, error) {
 	if r.shards.verdicts == nil {
 		r.shards.verdicts = make(map[carRoot]error)
 	}
@@ -165,7 +166,7 @@ func (r *run) completeEarlierPins(ctx context.Context) error {
 		}
 		r.count(&r.record.Pins, true)
 		r.awaitLater(c)
-		if err := r.foresee(ctx, api.PinCid(api.NewCid(c))); err != nil {
+		if err := r.foresee(ctx, clusterapi.PinCid(clusterapi.NewCid(c))); err != nil {
 			return err
 		}
 	}

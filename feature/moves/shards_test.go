@@ -21,7 +21,7 @@ import (
 	"github.com/ipfs/kubo/repo/fsrepo"
 	"github.com/multiformats/go-multihash"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -120,7 +120,7 @@ func TestShardsTakeLinearWork(t *testing.T) {
 			dir := testkit.TempTree(t, shards)
 			for _, dry := range []bool{true, false} {
 				asked.Store(0)
-				r.expect(t, wire.MoveRequest{From: dir, DryRun: dry}, counts{pins: 1})
+				r.expect(t, api.MoveRequest{From: dir, DryRun: dry}, counts{pins: 1})
 				if n := asked.Load(); n > 4*files*perFile {
 					t.Errorf("root %s, step %d, dry %t: %d questions about %d blocks", name, step, dry, n,
 						files*perFile)
@@ -203,7 +203,7 @@ func TestDryRunFindsEveryFault(t *testing.T) {
 	r := newRig(t)
 	for _, c := range slices.Concat(damagedFiles(t), rootlessFiles(t)) {
 		t.Run(c.name, func(t *testing.T) {
-			q := wire.MoveRequest{From: testkit.TempTree(t, c.files)}
+			q := api.MoveRequest{From: testkit.TempTree(t, c.files)}
 			if c.want.incomplete > 0 {
 				q.Patience = "1s"
 			}
@@ -217,7 +217,7 @@ func TestDryRunFindsEveryFault(t *testing.T) {
 func TestFilesWithoutARootAreKept(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	keeps := func(q wire.MoveRequest, want counts, leaf blocks.Block) {
+	keeps := func(q api.MoveRequest, want counts, leaf blocks.Block) {
 		t.Helper()
 		for _, q.DryRun = range []bool{true, false} {
 			r.expect(t, q, want)
@@ -232,14 +232,14 @@ func TestFilesWithoutARootAreKept(t *testing.T) {
 	// The refusal advises this list.
 	root, left, right := testkit.Tree(t, "piped")
 	path := tempFile(t, "piped.car", carOf(cid.Undef, left, right, root))
-	keeps(wire.MoveRequest{List: fmt.Sprintf(`{"cid":%q,"car":%q}`, root.Cid(), path)},
+	keeps(api.MoveRequest{List: fmt.Sprintf(`{"cid":%q,"car":%q}`, root.Cid(), path)},
 		counts{pins: 1}, left)
 
 	// A shard that was forgotten completes the pin of an earlier move.
 	root, left, right = testkit.Tree(t, "forgotten")
-	r.expect(t, wire.MoveRequest{From: tempFile(t, "last.car", carOf(root.Cid(), root, left)),
+	r.expect(t, api.MoveRequest{From: tempFile(t, "last.car", carOf(root.Cid(), root, left)),
 		Patience: "1s"}, counts{pins: 1, incomplete: 1})
-	keeps(wire.MoveRequest{From: tempFile(t, "first.car", carOf(cid.Undef, right))},
+	keeps(api.MoveRequest{From: tempFile(t, "first.car", carOf(cid.Undef, right))},
 		counts{pins: 1, known: 1}, right)
 }
 
@@ -250,14 +250,14 @@ func TestSourcesWithTooLargeABlock(t *testing.T) {
 	huge := testkit.RawBlock(multihash.SHA2_256, make([]byte, store.MaxSize+1))
 	car := carOf(huge.Cid(), huge)
 	web := serveHTTP(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(car) })
-	for _, q := range []wire.MoveRequest{
+	for _, q := range []api.MoveRequest{
 		{List: web + "/huge.car"},
 		{List: web + "/huge.car", DryRun: true},
 		{List: huge.Cid().String(), Gateways: []string{web}},
 	} {
 		contains(t, r.expect(t, q, counts{refused: 1}).Problems, huge.Cid().String(), "too large")
 	}
-	q := wire.MoveRequest{From: repoWithBlock(t, huge)}
+	q := api.MoveRequest{From: repoWithBlock(t, huge)}
 	for _, q.DryRun = range []bool{true, false} {
 		done := r.expect(t, q, counts{pins: 1, keys: 1, settings: 1, refused: 2})
 		contains(t, done.Problems, "/huge", "too large")
@@ -293,7 +293,7 @@ func TestDryRunFindsALackOfRoom(t *testing.T) {
 		o.Space.Max = room
 	}))
 	r.serve(t)
-	var q wire.MoveRequest
+	var q api.MoveRequest
 	for says, account := range map[string]consensus.Owner{
 		"max_pins":  {Name: "user ann", MaxPins: 1},
 		"max_bytes": {Name: "user bob", MaxBytes: 10},
@@ -302,7 +302,7 @@ func TestDryRunFindsALackOfRoom(t *testing.T) {
 		for _, q.DryRun = range []bool{true, false} {
 			started, err := r.Start(consensus.WithOwner(t.Context(), account), q, true)
 			testkit.Must(t, err)
-			done := r.await(t, started.ID, wire.MoveStatus.Ended)
+			done := r.await(t, started.ID, api.MoveStatus.Ended)
 			contains(t, fmt.Sprint(done.Error, done.Problems), says)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -35,7 +35,7 @@ func (m *Moves) saveList(id, list string) error {
 // change commits an edit of a move's record. If the record does not exist, the edit gets a zero
 // move.
 func (m *Moves) change(ctx context.Context, id string,
-	edit func(*move) error) (wire.MoveStatus, error) {
+	edit func(*move) error) (api.MoveStatus, error) {
 	var edited move
 	_, err := m.o.State.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		r, err := m.table.Get(ctx, id)
@@ -49,7 +49,7 @@ func (m *Moves) change(ctx context.Context, id string,
 		return []pinset.Op{m.table.Set(r)}, nil
 	}, consensus.CommitOptions{})
 	if err != nil {
-		return wire.MoveStatus{}, err
+		return api.MoveStatus{}, err
 	}
 	return edited.status(), nil
 }

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"path/filepath"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/webget"
 )
@@ -22,7 +22,7 @@ func (r *run) newClient() *http.Client {
 
 // openFolder opens a directory, or a bucket with the S3 credentials of the move's request.
 func (r *run) openFolder(ctx context.Context, place string) (folder.Folder, error) {
-	return folder.Open(ctx, place, folder.Options{S3: wire.S3Access(r.request.S3), Client: r.web,
+	return folder.Open(ctx, place, folder.Options{S3: api.S3Access(r.request.S3), Client: r.web,
 		Data:    filepath.Dir(r.o.Dir),
 		Waiting: func(error) { r.note("the bucket has asked to slow down, so the move takes longer") }})
 }

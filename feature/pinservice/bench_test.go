@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
@@ -23,7 +23,7 @@ func (r *rig) fillMany(total int) {
 				if err != nil {
 					return err
 				}
-				pin := Pin{Cid: api.NewCid(cid.NewCidV1(cid.Raw, hash)), Name: fmt.Sprintf("request %d", n),
+				pin := Pin{Cid: clusterapi.NewCid(cid.NewCidV1(cid.Raw, hash)), Name: fmt.Sprintf("request %d", n),
 					Meta: map[string]string{"app": "bench"}}
 				made := request{id: newRequestID(at(1_800_000_000, int64(n)*1000)), pin: pin}
 				if err := d.add(made); err != nil {

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
@@ -61,7 +61,7 @@ func (s *Service) remove(ctx context.Context, id requestID) error {
 		if err != nil {
 			return err
 		}
-		return d.remove(old, api.CidUndef)
+		return d.remove(old, clusterapi.CidUndef)
 	})
 	if err != nil {
 		return fmt.Errorf("end request %s: %w", id, err)

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
@@ -33,7 +33,8 @@ func TestRequestsForOneCid(t *testing.T) {
 		}
 		for i, n := range order {
 			oldest := []string{"one", "two", "three"}[slices.Min(order[i:])]
-			if pin := r.pinned(c); !pin.Defined() || pin.Name != oldest || pin.Mode != api.PinModeRecursive {
+			if pin := r.pinned(c); !pin.Defined() || pin.Name != oldest ||
+				pin.Mode != clusterapi.PinModeRecursive {
 				t.Errorf("%s: after %d ends the pin is %v", what, i, pin)
 			}
 			r.delete(made[n].RequestID)
@@ -56,14 +57,14 @@ func TestRequestsForOneCid(t *testing.T) {
 
 // A pin of another API stays unchanged when the requests end.
 func TestPinsOfOthers(t *testing.T) {
-	everywhere := api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1, Name: "theirs"}
+	everywhere := clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1, Name: "theirs"}
 	direct, expiring := everywhere, everywhere
-	direct.Mode = api.PinModeDirect
+	direct.Mode = clusterapi.PinModeDirect
 	expiring.ExpireAt = time.Now().Add(time.Hour).Truncate(time.Second).UTC()
-	theirs := func(c api.Cid, o api.PinOptions) pinset.Op {
-		return pinset.PinOp(api.PinWithOpts(c, o))
+	theirs := func(c clusterapi.Cid, o clusterapi.PinOptions) pinset.Op {
+		return pinset.PinOp(clusterapi.PinWithOpts(c, o))
 	}
-	for what, before := range map[string]*api.PinOptions{
+	for what, before := range map[string]*clusterapi.PinOptions{
 		"pinned since": nil, "pinned before": &everywhere, "pinned directly before": &direct,
 		"expires": &expiring,
 	} {
@@ -73,7 +74,7 @@ func TestPinsOfOthers(t *testing.T) {
 		}
 		made := []PinStatus{r.post(c, "ours"), r.post(c, "ours too")}
 		pin := r.pinned(c)
-		if pin.Mode != api.PinModeRecursive || pin.MaxDepth != -1 || !pin.ExpireAt.IsZero() {
+		if pin.Mode != clusterapi.PinModeRecursive || pin.MaxDepth != -1 || !pin.ExpireAt.IsZero() {
 			t.Errorf("%s: the request changed the pin to %v", what, pin)
 		}
 		if before == nil {
@@ -145,7 +146,7 @@ func (r *rig) settleAll() {
 // always pinned.
 func TestReplacement(t *testing.T) {
 	r, old, next := newRig(t), cidOf(t, 1), cidOf(t, 2)
-	r.cluster.becomes(next, pinstatus.Holder{Status: api.TrackerStatusPinning,
+	r.cluster.becomes(next, pinstatus.Holder{Status: clusterapi.TrackerStatusPinning,
 		Progress: pinstatus.Progress{Nodes: 3, Bytes: 4000}})
 	made := r.post(old, "old")
 	r.settleAll()
@@ -167,7 +168,7 @@ func TestReplacement(t *testing.T) {
 	if err != nil || !waiting || !r.pinned(old).Defined() {
 		t.Errorf("the old pin is gone (%t, %v) before the new one is held", waiting, err)
 	}
-	r.cluster.becomes(next, pinstatus.Holder{Status: api.TrackerStatusPinned})
+	r.cluster.becomes(next, pinstatus.Holder{Status: clusterapi.TrackerStatusPinned})
 	r.settleAll()
 	if r.pinned(old).Defined() || !r.pinned(next).Defined() {
 		t.Error("the new pin is held, and the old one not gone")
@@ -183,25 +184,25 @@ func TestReplacement(t *testing.T) {
 
 // The old pin outlasts a successor that cannot be served, until that is replaced by a good one.
 func TestReplacementByABadSuccessor(t *testing.T) {
-	for what, replaceBadly := range map[string]func(r *rig, bad api.Cid, replace func()){
-		"it loses its claim, as beyond a quota": func(r *rig, bad api.Cid, replace func()) {
+	for what, replaceBadly := range map[string]func(r *rig, bad clusterapi.Cid, replace func()){
+		"it loses its claim, as beyond a quota": func(r *rig, bad clusterapi.Cid, replace func()) {
 			replace()
 			if _, err := r.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
 				pinset.UnpinOp(bad)); err != nil {
 				t.Fatal(err)
 			}
 		},
-		"it was held, but has lost blocks": func(r *rig, bad api.Cid, replace func()) {
+		"it was held, but has lost blocks": func(r *rig, bad clusterapi.Cid, replace func()) {
 			earlier := r.post(bad, "earlier")
 			r.settleAll()
-			r.cluster.becomes(bad, pinstatus.Holder{Status: api.TrackerStatusPinQueued})
+			r.cluster.becomes(bad, pinstatus.Holder{Status: clusterapi.TrackerStatusPinQueued})
 			replace()
 			r.delete(earlier.RequestID)
 		},
 	} {
 		r, old, bad, good := newRig(t), cidOf(t, 1), cidOf(t, 2), cidOf(t, 3)
 		current := r.post(old, "old")
-		replace := func(by api.Cid) {
+		replace := func(by clusterapi.Cid) {
 			current = want[PinStatus](t, r.ask("POST", "/pins/"+current.RequestID,
 				fmt.Sprintf(`{"cid":%q}`, by)), http.StatusAccepted)
 		}
@@ -217,10 +218,10 @@ func TestReplacementByABadSuccessor(t *testing.T) {
 		}
 		replaceBadly(r, bad, func() { replace(bad) })
 		expectOld(true)
-		r.cluster.becomes(good, pinstatus.Holder{Status: api.TrackerStatusPinning})
+		r.cluster.becomes(good, pinstatus.Holder{Status: clusterapi.TrackerStatusPinning})
 		replace(good)
 		expectOld(true)
-		r.cluster.becomes(good, pinstatus.Holder{Status: api.TrackerStatusPinned})
+		r.cluster.becomes(good, pinstatus.Holder{Status: clusterapi.TrackerStatusPinned})
 		expectOld(false)
 		r.delete(current.RequestID)
 		r.checkEmpty()
@@ -232,7 +233,7 @@ func TestReplacementByABadSuccessor(t *testing.T) {
 func TestReplacementIsTakenBack(t *testing.T) {
 	for what, wanted := range map[string]bool{"asked for again": true, "the new request ends": false} {
 		r, old, next := newRig(t), cidOf(t, 1), cidOf(t, 2)
-		r.cluster.becomes(next, pinstatus.Holder{Status: api.TrackerStatusPinning})
+		r.cluster.becomes(next, pinstatus.Holder{Status: clusterapi.TrackerStatusPinning})
 		made := r.post(old, "old")
 		replaced := want[PinStatus](t, r.ask("POST", "/pins/"+made.RequestID,
 			fmt.Sprintf(`{"cid":%q}`, next)), http.StatusAccepted)
@@ -327,7 +328,8 @@ func TestTimesAreUnique(t *testing.T) {
 func TestRequestsKeepPinsFromTheQuotaOfOthers(t *testing.T) {
 	r, c := newRig(t), cidOf(t, 1)
 	limited := consensus.WithOwner(t.Context(), consensus.Owner{Name: "token limited", MaxBytes: 1000})
-	pin := api.PinWithOpts(c, api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
+	pin := clusterapi.PinWithOpts(c,
+		clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
 	if done, err := r.Commit(limited, consensus.CommitOptions{},
 		pinset.PinOp(pin)); err != nil || done.Errs[0] != nil {
 		t.Fatal(done, err)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -18,26 +18,26 @@ func (r request) owner() string { return consensus.ForRequest + r.id.String() }
 func isRequest(c pinset.Claim) bool { return strings.HasPrefix(c.Owner, consensus.ForRequest) }
 
 // wanted returns the requested pin.
-func (r request) wanted() api.Pin {
-	return api.PinWithOpts(r.pin.Cid, api.PinOptions{
-		Name: r.pin.Name, Mode: api.PinModeRecursive, Origins: slices.Clone(r.pin.Origins),
+func (r request) wanted() clusterapi.Pin {
+	return clusterapi.PinWithOpts(r.pin.Cid, clusterapi.PinOptions{
+		Name: r.pin.Name, Mode: clusterapi.PinModeRecursive, Origins: slices.Clone(r.pin.Origins),
 		Metadata: maps.Clone(r.pin.Meta),
 	})
 }
 
 // cidDraft is the part of a change for one CID.
 type cidDraft struct {
-	pinset.Entry         // after the change
-	before       api.Pin // undefined if there was no pin
-	held         bool    // it has earlier requests, so the holders are known
+	pinset.Entry                // after the change
+	before       clusterapi.Pin // undefined if there was no pin
+	held         bool           // it has earlier requests, so the holders are known
 	made, ended  []request
-	successor    api.Cid       // without other requests, the pin stays until this CID is held
-	swept        bool          // it no longer waits for a successor
-	earlier      earlierCounts // revision 0: none
+	successor    clusterapi.Cid // without other requests, the pin stays until this CID is held
+	swept        bool           // it no longer waits for a successor
+	earlier      earlierCounts  // revision 0: none
 }
 
 // on returns the draft for a CID.
-func (d *draft) on(c api.Cid) (*cidDraft, error) {
+func (d *draft) on(c clusterapi.Cid) (*cidDraft, error) {
 	for _, known := range d.cids {
 		if known.Cid.Equals(c) {
 			return known, nil
@@ -133,7 +133,7 @@ func (d *draft) claim(on *cidDraft, r request) (err error) {
 // records, so that deleting a request concurrently causes a conflict. A request that a quota has
 // refused gets no claim.
 func (d *draft) restore(on *cidDraft) error {
-	err := d.eachRecord(d.ctx, query{cids: []api.Cid{on.Cid}}, each(func(r record) error {
+	err := d.eachRecord(d.ctx, query{cids: []clusterapi.Cid{on.Cid}}, each(func(r record) error {
 		if refusal, err := d.refused.Get(d.ctx, r.owner()); err != nil || refusal.Revision != 0 {
 			return err
 		}

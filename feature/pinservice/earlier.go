@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
@@ -17,9 +17,9 @@ import (
 // pin's revision if the service created the pin. The next change to these requests deletes it.
 type earlierCounts struct{ made, revision uint64 }
 
-func earlierKey(c api.Cid) string { return space.PSA + "/c/" + c.String() }
+func earlierKey(c clusterapi.Cid) string { return space.PSA + "/c/" + c.String() }
 
-func (d *draft) readEarlier(c api.Cid) (earlierCounts, error) {
+func (d *draft) readEarlier(c clusterapi.Cid) (earlierCounts, error) {
 	v, err := d.state.Value(d.ctx, earlierKey(c))
 	if errors.Is(err, state.ErrNotFound) {
 		return earlierCounts{}, nil

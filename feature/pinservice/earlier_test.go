@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
 )
@@ -34,7 +34,7 @@ func TestCountsOfEarlierBuilds(t *testing.T) {
 func TestRequestsOfEarlierBuilds(t *testing.T) {
 	for what, stays := range map[string]bool{"made for the requests": false, "made by others": true} {
 		r, c := newRig(t), cidOf(t, 1)
-		pin := api.PinWithOpts(c, api.PinOptions{Name: "one", ReplicationFactorMin: -1,
+		pin := clusterapi.PinWithOpts(c, clusterapi.PinOptions{Name: "one", ReplicationFactorMin: -1,
 			ReplicationFactorMax: -1})
 		// Two requests, and the pin was committed in the same entry.
 		counts := "\x01\x02\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"

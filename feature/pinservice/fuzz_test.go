@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
 )
@@ -68,7 +68,7 @@ func checkQuery(t *testing.T, s string) {
 		t.Errorf("%q is taken as %+v", s, q)
 	}
 	q.keys()
-	if _, err := q.matches(record{request: request{pin: Pin{Cid: api.CidUndef}},
+	if _, err := q.matches(record{request: request{pin: Pin{Cid: clusterapi.CidUndef}},
 		rest: []byte("{}")}); err != nil {
 		t.Error(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -184,18 +184,19 @@ func TestOtherSites(t *testing.T) {
 }
 
 func TestOutcomes(t *testing.T) {
-	in := func(statuses ...api.TrackerStatus) (p pinstatus.Summary) {
+	in := func(statuses ...clusterapi.TrackerStatus) (p pinstatus.Summary) {
 		for _, s := range statuses {
 			p.Holders = append(p.Holders,
 				pinstatus.Holder{Status: s,
-					Error: map[bool]string{true: "no block"}[s == api.TrackerStatusPinError]})
+					Error: map[bool]string{true: "no block"}[s == clusterapi.TrackerStatusPinError]})
 		}
 		p.Pinned, p.Need = true, 2
 		return p
 	}
 	away := func(p pinstatus.Summary, n int) pinstatus.Summary { p.Away = n; return p }
-	const pinned, pinning, queued, failed = api.TrackerStatusPinned, api.TrackerStatusPinning,
-		api.TrackerStatusPinQueued, api.TrackerStatusPinError
+	const pinned, pinning, queued, failed = clusterapi.TrackerStatusPinned,
+		clusterapi.TrackerStatusPinning,
+		clusterapi.TrackerStatusPinQueued, clusterapi.TrackerStatusPinError
 	for what, c := range map[string]struct {
 		pin     pinstatus.Summary
 		want    status
@@ -208,7 +209,7 @@ func TestOutcomes(t *testing.T) {
 		"nobody answers":       {away(in(), 3), statusQueued, "3 unreachable peers"},
 		"one is not there yet": {in(pinned, pinned, pinning), statusPinning, "2 of 3"},
 		"one is queued":        {in(pinned, queued, pinned), statusQueued, "2 of 3"},
-		"just committed": {in(api.TrackerStatusUnexpectedlyUnpinned, queued),
+		"just committed": {in(clusterapi.TrackerStatusUnexpectedlyUnpinned, queued),
 			statusQueued, "0 of 2"},
 		"one has failed":            {in(pinned, failed, pinned), statusFailed, "no block"},
 		"one failed, others try":    {in(failed, pinning), statusPinning, "0 of 2"},
@@ -226,14 +227,14 @@ func TestOutcomes(t *testing.T) {
 
 // The delegates are addresses of all holders, also if there are too many.
 func TestDelegates(t *testing.T) {
-	nodes := make(map[peer.ID][]api.Multiaddr)
+	nodes := make(map[peer.ID][]clusterapi.Multiaddr)
 	ids := []peer.ID{"\x00\x01a", "\x00\x01b", "\x00\x01c"}
 	for n, id := range ids {
 		for port := range 8 {
 			nodes[id] = append(nodes[id], multiaddr(t, fmt.Sprintf("/ip4/192.0.2.%d/tcp/%d", n+1, port+1)))
 		}
 	}
-	count := func(addrs []api.Multiaddr) string {
+	count := func(addrs []clusterapi.Multiaddr) string {
 		var of [3]int
 		for _, a := range addrs {
 			of[a.String()[len("/ip4/192.0.2.")]-'1']++

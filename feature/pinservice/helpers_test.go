@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -47,7 +47,8 @@ func newRig(t testing.TB) *rig {
 	case <-time.After(patience):
 		t.Fatal("the peer never got ready")
 	}
-	cluster := &fakeCluster{pins: c.Local(), states: make(map[api.Cid]pinstatus.Holder), id: h.ID()}
+	cluster := &fakeCluster{pins: c.Local(), states: make(map[clusterapi.Cid]pinstatus.Holder),
+		id: h.ID()}
 	s := newService(c, cluster, cluster, Options{Logger: slog.New(slog.DiscardHandler),
 		Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} }})
 	return &rig{Service: s, Consensus: c, t: t, cluster: cluster, handler: s.Handler()}
@@ -61,12 +62,12 @@ type fakeCluster struct {
 	follows atomic.Bool
 
 	mu     sync.Mutex
-	states map[api.Cid]pinstatus.Holder
+	states map[clusterapi.Cid]pinstatus.Holder
 	asked  int // CIDs
 }
 
 func (f *fakeCluster) Claim(_ context.Context, _ pins.Write, e pinset.Entry, made pinset.Claim,
-	pin api.Pin) (pinset.Entry, error) {
+	pin clusterapi.Pin) (pinset.Entry, error) {
 	pin.ReplicationFactorMin, pin.ReplicationFactorMax = -1, -1
 	pin.Timestamp = time.Now()
 	return e.With(pinset.Claim{Owner: made.Owner, Pin: pin}), nil
@@ -76,7 +77,8 @@ func (f *fakeCluster) TrimHolders(_ context.Context, _ pins.Write, e pinset.Entr
 	return e
 }
 
-func (f *fakeCluster) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
+func (f *fakeCluster) Summaries(ctx context.Context,
+	cids []clusterapi.Cid) ([]pinstatus.Summary, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	pins := make([]pinstatus.Summary, len(cids))
@@ -87,7 +89,7 @@ func (f *fakeCluster) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatu
 		}
 		at, ok := f.states[c]
 		if !ok {
-			at.Status = api.TrackerStatusPinned
+			at.Status = clusterapi.TrackerStatusPinned
 		}
 		pins[i] = pinstatus.Summary{Pinned: true, Need: 1, Holders: []pinstatus.Holder{at}}
 	}
@@ -95,7 +97,7 @@ func (f *fakeCluster) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatu
 }
 
 // becomes sets the status of a CID.
-func (f *fakeCluster) becomes(c api.Cid, at pinstatus.Holder) {
+func (f *fakeCluster) becomes(c clusterapi.Cid, at pinstatus.Holder) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.states[c] = at
@@ -108,19 +110,19 @@ func (f *fakeCluster) questions() int {
 	return f.asked
 }
 
-func (f *fakeCluster) Nodes(context.Context) (map[peer.ID][]api.Multiaddr, error) {
-	addr, err := api.NewMultiaddr("/ip4/192.0.2.1/tcp/4001/p2p/" + f.id.String())
-	return map[peer.ID][]api.Multiaddr{f.id: {addr}}, err
+func (f *fakeCluster) Nodes(context.Context) (map[peer.ID][]clusterapi.Multiaddr, error) {
+	addr, err := clusterapi.NewMultiaddr("/ip4/192.0.2.1/tcp/4001/p2p/" + f.id.String())
+	return map[peer.ID][]clusterapi.Multiaddr{f.id: {addr}}, err
 }
 
 // Leads lets a test decide whether the peer leads.
 func (r *rig) Leads() bool { return !r.cluster.follows.Load() }
 
 // cidOf returns the CID number n.
-func cidOf(t testing.TB, n int) api.Cid {
+func cidOf(t testing.TB, n int) clusterapi.Cid {
 	t.Helper()
 	root, _, _ := testkit.Tree(t, fmt.Sprintf("content %d", n))
-	return api.NewCid(root.Cid())
+	return clusterapi.NewCid(root.Cid())
 }
 
 // answer is an answer of the API.
@@ -160,7 +162,7 @@ func want[T any](t testing.TB, a answer, code int) (v T) {
 }
 
 // post creates a request.
-func (r *rig) post(c api.Cid, name string) PinStatus {
+func (r *rig) post(c clusterapi.Cid, name string) PinStatus {
 	r.t.Helper()
 	return want[PinStatus](r.t, r.ask("POST", "/pins", fmt.Sprintf(`{"cid":%q,"name":%q}`, c, name)),
 		http.StatusAccepted)
@@ -192,7 +194,7 @@ func ids(l PinResults) []string {
 }
 
 // pinned returns the pin of a CID. It is undefined if there is none.
-func (r *rig) pinned(c api.Cid) api.Pin {
+func (r *rig) pinned(c clusterapi.Cid) clusterapi.Pin {
 	r.t.Helper()
 	pins, err := r.Pins(consensus.AsOperator(r.t.Context()))
 	if err != nil {
@@ -200,7 +202,7 @@ func (r *rig) pinned(c api.Cid) api.Pin {
 	}
 	pin, err := pins.Get(consensus.AsOperator(r.t.Context()), c)
 	if err != nil {
-		return api.Pin{}
+		return clusterapi.Pin{}
 	}
 	return pin
 }

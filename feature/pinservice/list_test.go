@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -85,9 +85,9 @@ func TestFilters(t *testing.T) {
 		r.ask("POST", "/pins", fmt.Sprintf(`{"cid":%q,"name":"file %d","meta":{"odd":"%t","n":"%d"}}`,
 			cidOf(t, n), n, n%2 == 1, n))
 	}
-	r.cluster.becomes(cidOf(t, 3), pinstatus.Holder{Status: api.TrackerStatusPinning})
-	r.cluster.becomes(cidOf(t, 4), pinstatus.Holder{Status: api.TrackerStatusPinQueued})
-	r.cluster.becomes(cidOf(t, 5), pinstatus.Holder{Status: api.TrackerStatusPinError,
+	r.cluster.becomes(cidOf(t, 3), pinstatus.Holder{Status: clusterapi.TrackerStatusPinning})
+	r.cluster.becomes(cidOf(t, 4), pinstatus.Holder{Status: clusterapi.TrackerStatusPinQueued})
+	r.cluster.becomes(cidOf(t, 5), pinstatus.Holder{Status: clusterapi.TrackerStatusPinError,
 		Error: "nobody has it"})
 	second := r.list(every + "limit=1000").Results[10] // "file 1"
 	for _, settled := range []bool{false, true} {
@@ -129,7 +129,7 @@ func TestWhatIsHeldIsNotAskedAgain(t *testing.T) {
 	for n := range 10 {
 		r.post(cidOf(t, n), "")
 	}
-	r.cluster.becomes(cidOf(t, 3), pinstatus.Holder{Status: api.TrackerStatusPinning})
+	r.cluster.becomes(cidOf(t, 3), pinstatus.Holder{Status: clusterapi.TrackerStatusPinning})
 	before := r.cluster.questions()
 	if got := r.list(""); got.Count != 9 || r.cluster.questions() != before+10 {
 		t.Errorf("%d are pinned, %d questions", got.Count, r.cluster.questions()-before)

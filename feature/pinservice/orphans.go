@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // orphans caches the requested CIDs whose pin was removed through another API. An update only
@@ -15,22 +15,22 @@ import (
 type orphans struct {
 	mu   sync.Mutex
 	seen uint64 // log index that the cache reflects
-	cids map[api.Cid]bool
+	cids map[clusterapi.Cid]bool
 }
 
 // isRequested reports whether a CID has a request, in any status.
-func (s *Service) isRequested(ctx context.Context, c api.Cid) (bool, error) {
+func (s *Service) isRequested(ctx context.Context, c clusterapi.Cid) (bool, error) {
 	requests, err := s.state.ValuesBetween(ctx, indexKeys(c), indexKeys(c)+"\x7f", 1)
 	return len(requests) > 0, err
 }
 
 // orphansNow returns the current orphans. The caller must not change them.
-func (s *Service) orphansNow(ctx context.Context) (map[api.Cid]bool, error) {
+func (s *Service) orphansNow(ctx context.Context) (map[clusterapi.Cid]bool, error) {
 	o := &s.orphans
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	found := make(map[api.Cid]bool)
-	check := func(c api.Cid) error {
+	found := make(map[clusterapi.Cid]bool)
+	check := func(c clusterapi.Cid) error {
 		if pinned, err := s.state.Local().Has(ctx, c); err != nil || pinned {
 			return err
 		}

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
@@ -57,7 +57,7 @@ func readPin(r *http.Request) (Pin, error) {
 	if err != nil {
 		return pin, badField("cid", "%w", err)
 	}
-	pin.Cid = api.NewCid(named)
+	pin.Cid = clusterapi.NewCid(named)
 	if n := utf8.RuneCountInString(pin.Name); n > maxName {
 		return pin, badField("name", "%d characters, at most %d", n, maxName)
 	}
@@ -79,8 +79,8 @@ func bodyFault(err error) error {
 
 // parseOrigins parses the addresses of the content. Clients may send more than the specification
 // allows, and duplicates. It returns the first maxOrigins distinct addresses.
-func parseOrigins(texts []string) ([]api.Multiaddr, error) {
-	var origins []api.Multiaddr
+func parseOrigins(texts []string) ([]clusterapi.Multiaddr, error) {
+	var origins []clusterapi.Multiaddr
 	for i, s := range texts {
 		at := fmt.Sprintf("origins[%d]", i)
 		addr, err := ma.NewMultiaddr(s)
@@ -90,9 +90,9 @@ func parseOrigins(texts []string) ([]api.Multiaddr, error) {
 		if _, err := peer.AddrInfoFromP2pAddr(addr); err != nil {
 			return nil, badField(at, "%q does not end with /p2p/ and a peer ID: %w", s, err)
 		}
-		same := func(o api.Multiaddr) bool { return o.Value().Equal(addr) }
+		same := func(o clusterapi.Multiaddr) bool { return o.Value().Equal(addr) }
 		if len(origins) < maxOrigins && !slices.ContainsFunc(origins, same) {
-			origins = append(origins, api.NewMultiaddrWithValue(addr))
+			origins = append(origins, clusterapi.NewMultiaddrWithValue(addr))
 		}
 	}
 	return origins, nil

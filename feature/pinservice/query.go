@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
@@ -33,7 +33,7 @@ func parameters() []string {
 
 // query selects the requests that meet all its conditions.
 type query struct {
-	cids          []api.Cid         // any of these; none: all
+	cids          []clusterapi.Cid  // any of these; none: all
 	name          func(string) bool // nil: any name
 	meta          map[string]string // all of these
 	pairs         [][]byte          // the encoded items of meta
@@ -80,7 +80,7 @@ func (o *query) parseCids(q url.Values) error {
 		if err != nil {
 			return badField("cid", "%w", err)
 		}
-		o.cids = append(o.cids, api.NewCid(c))
+		o.cids = append(o.cids, clusterapi.NewCid(c))
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -27,10 +27,10 @@ const (
 
 // Pin is the requested pin.
 type Pin struct {
-	Cid     api.Cid           `json:"cid"`
-	Name    string            `json:"name,omitempty"`
-	Origins []api.Multiaddr   `json:"origins,omitempty"`
-	Meta    map[string]string `json:"meta,omitempty"`
+	Cid     clusterapi.Cid         `json:"cid"`
+	Name    string                 `json:"name,omitempty"`
+	Origins []clusterapi.Multiaddr `json:"origins,omitempty"`
+	Meta    map[string]string      `json:"meta,omitempty"`
 }
 
 // requestID is the unique creation time of a request, and a random secret.
@@ -83,9 +83,9 @@ func (r request) key() string        { return recordSpace + timeKey(r.id.time) }
 func (r request) indexKey() string   { return indexKeys(r.pin.Cid) + timeKey(r.id.time) }
 
 // indexKeys returns the prefix of the index entries of a CID.
-func indexKeys(c api.Cid) string { return indexSpace + c.String() + "/" }
+func indexKeys(c clusterapi.Cid) string { return indexSpace + c.String() + "/" }
 
-func waitKey(c api.Cid) string { return waitSpace + c.String() }
+func waitKey(c clusterapi.Cid) string { return waitSpace + c.String() }
 
 // recordVersion is the first byte of a record. The secret follows, then the CID and the name with
 // their lengths, and the rest as JSON.
@@ -93,9 +93,9 @@ const recordVersion = 1
 
 // recordRest is the part of a record that is only decoded when it is needed.
 type recordRest struct {
-	Origins []api.Multiaddr   `json:"origins,omitempty"`
-	Meta    map[string]string `json:"meta,omitempty"`
-	Account *string           `json:"account,omitempty"` // absent in records of releases before 0.3
+	Origins []clusterapi.Multiaddr `json:"origins,omitempty"`
+	Meta    map[string]string      `json:"meta,omitempty"`
+	Account *string                `json:"account,omitempty"` // absent in records of releases before 0.3
 }
 
 func (r request) encode() ([]byte, error) {
@@ -154,7 +154,7 @@ func splitRecord(v pinset.Value) (r record, err error) {
 	if in.Err != nil {
 		return r, in.Err
 	}
-	r.pin.Cid, err = api.CastCid(rawCid)
+	r.pin.Cid, err = clusterapi.CastCid(rawCid)
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", consensus.ErrCorrupt, err)
 	}

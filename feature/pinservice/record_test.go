@@ -7,15 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-func multiaddr(t testing.TB, s string) api.Multiaddr {
+func multiaddr(t testing.TB, s string) clusterapi.Multiaddr {
 	t.Helper()
-	a, err := api.NewMultiaddr(s)
+	a, err := clusterapi.NewMultiaddr(s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,13 +28,13 @@ func fullRequest(t testing.TB) request {
 	if !ok {
 		t.Fatal("the identifier is not one")
 	}
-	c, err := api.DecodeCid("bafkqabtjnzwgs3tf")
+	c, err := clusterapi.DecodeCid("bafkqabtjnzwgs3tf")
 	if err != nil {
 		t.Fatal(err)
 	}
 	return request{id: id, account: consensus.Anybody, pin: Pin{
 		Cid: c, Name: "a <name> ü", Meta: map[string]string{"k": "v&"},
-		Origins: []api.Multiaddr{
+		Origins: []clusterapi.Multiaddr{
 			multiaddr(t,
 				"/ip4/192.0.2.1/tcp/4001/p2p/12D3KooWBdmLJjhpgJ9KZgLM3f894ff9xyBfPvPjFNn7MKJpyrC2")},
 	}}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -155,7 +155,7 @@ func (d *draft) add(r request) error {
 	return d.store(r, 0)
 }
 
-func (d *draft) remove(r record, successor api.Cid) error {
+func (d *draft) remove(r record, successor clusterapi.Cid) error {
 	on, err := d.on(r.pin.Cid)
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/rs/cors"
 
@@ -36,16 +36,17 @@ import (
 
 // Allocator chooses the holders of pins; see pins.Allocator.
 type Allocator interface {
-	Claim(context.Context, pins.Write, pinset.Entry, pinset.Claim, api.Pin) (pinset.Entry, error)
+	Claim(context.Context, pins.Write, pinset.Entry, pinset.Claim, clusterapi.Pin) (pinset.Entry,
+		error)
 	TrimHolders(context.Context, pins.Write, pinset.Entry) pinset.Entry
 }
 
 // Cluster knows the status of pins.
 type Cluster interface {
 	// Summaries returns the status of the pin of each CID.
-	Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error)
+	Summaries(ctx context.Context, cids []clusterapi.Cid) ([]pinstatus.Summary, error)
 	// Nodes returns the addresses of the members' IPFS nodes, with their peer IDs.
-	Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error)
+	Nodes(ctx context.Context) (map[peer.ID][]clusterapi.Multiaddr, error)
 }
 
 // Service is a pinning service. It is safe for concurrent use, and all peers may change its state.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
@@ -26,7 +26,7 @@ func (s *Service) Settling() duty.Duty {
 
 // settle checks all CIDs with a note. waiting reports whether some are left.
 func (s *Service) settle(ctx context.Context) (waiting bool, err error) {
-	err = s.eachNote(ctx, func(cids []api.Cid, notes []pinset.Value) error {
+	err = s.eachNote(ctx, func(cids []clusterapi.Cid, notes []pinset.Value) error {
 		settled, err := s.settleSome(ctx, cids, notes)
 		waiting = waiting || settled < len(notes)
 		return err
@@ -35,7 +35,7 @@ func (s *Service) settle(ctx context.Context) (waiting bool, err error) {
 }
 
 // settleSome returns the number of removed notes.
-func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
+func (s *Service) settleSome(ctx context.Context, cids []clusterapi.Cid,
 	notes []pinset.Value) (settled int, err error) {
 	found, err := s.summaries(ctx, cids)
 	if err != nil {
@@ -64,7 +64,8 @@ func (s *Service) settleSome(ctx context.Context, cids []api.Cid,
 }
 
 // summaries returns the status of each CID's pin, judged by the copies that its requests ask for.
-func (s *Service) summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
+func (s *Service) summaries(ctx context.Context,
+	cids []clusterapi.Cid) ([]pinstatus.Summary, error) {
 	found, err := s.cluster.Summaries(ctx, cids)
 	if err != nil {
 		return nil, err
@@ -81,9 +82,9 @@ func (s *Service) summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Su
 }
 
 // releaseReplaced removes the claims of replaced requests, unless their successor is pending.
-func (s *Service) releaseReplaced(ctx context.Context, c api.Cid,
+func (s *Service) releaseReplaced(ctx context.Context, c clusterapi.Cid,
 	note pinset.Value) (done bool, err error) {
-	successor, err := api.DecodeCid(string(note.Data))
+	successor, err := clusterapi.DecodeCid(string(note.Data))
 	if err != nil {
 		return false, fmt.Errorf("%w: note %s: %w", consensus.ErrCorrupt, note.Key, err)
 	}
@@ -101,7 +102,7 @@ func (s *Service) releaseReplaced(ctx context.Context, c api.Cid,
 }
 
 // isPending reports whether a CID has a note, or is requested but not held for any request.
-func (s *Service) isPending(ctx context.Context, c api.Cid) (bool, error) {
+func (s *Service) isPending(ctx context.Context, c clusterapi.Cid) (bool, error) {
 	// Read the requests first. A replacement removes one and adds the note in the same commit.
 	requested, err := s.isRequested(ctx, c)
 	if err != nil {
@@ -115,7 +116,7 @@ func (s *Service) isPending(ctx context.Context, c api.Cid) (bool, error) {
 	if err != nil || !slices.ContainsFunc(entry.Claims, isRequest) {
 		return true, err
 	}
-	found, err := s.summaries(ctx, []api.Cid{c})
+	found, err := s.summaries(ctx, []clusterapi.Cid{c})
 	if err != nil {
 		return false, err
 	}
@@ -123,11 +124,12 @@ func (s *Service) isPending(ctx context.Context, c api.Cid) (bool, error) {
 }
 
 // eachNote calls f with pages of notes and their CIDs.
-func (s *Service) eachNote(ctx context.Context, f func([]api.Cid, []pinset.Value) error) error {
+func (s *Service) eachNote(ctx context.Context,
+	f func([]clusterapi.Cid, []pinset.Value) error) error {
 	return eachValue(ctx, s.state, waitSpace, waitSpace+"\x7f", func(notes []pinset.Value) error {
-		cids := make([]api.Cid, len(notes))
+		cids := make([]clusterapi.Cid, len(notes))
 		for i, v := range notes {
-			c, err := api.DecodeCid(v.Key[len(waitSpace):])
+			c, err := clusterapi.DecodeCid(v.Key[len(waitSpace):])
 			if err != nil {
 				return fmt.Errorf("%w: note %s: %w", consensus.ErrCorrupt, v.Key, err)
 			}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
@@ -34,11 +34,11 @@ func TestSettling(t *testing.T) {
 	served := make(chan error, 1)
 	go func() { served <- duty.Serve(ctx, r, slog.New(slog.DiscardHandler), r.Settling()) }()
 	late := cidOf(t, 1)
-	r.cluster.becomes(late, pinstatus.Holder{Status: api.TrackerStatusPinning})
+	r.cluster.becomes(late, pinstatus.Holder{Status: clusterapi.TrackerStatusPinning})
 	r.post(cidOf(t, 0), "")
 	r.post(late, "")
 	testkit.Eventually(t, patience, "one waits", func() bool { return r.waiting() == 1 })
-	r.cluster.becomes(late, pinstatus.Holder{Status: api.TrackerStatusPinned})
+	r.cluster.becomes(late, pinstatus.Holder{Status: clusterapi.TrackerStatusPinned})
 	testkit.Eventually(t, patience, "none waits", func() bool { return r.waiting() == 0 })
 	r.post(cidOf(t, 2), "later")
 	testkit.Eventually(t, patience, "none waits again", func() bool { return r.waiting() == 0 })

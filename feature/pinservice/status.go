@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -75,11 +75,11 @@ func outcomeOf(p pinstatus.Summary) outcome {
 	switch state := p.State(); {
 	case p.Safe():
 		return result(statusPinned, "%s", p)
-	case p.Any(api.TrackerStatusPinning):
+	case p.Any(clusterapi.TrackerStatusPinning):
 		info["blocks"] = strconv.Itoa(most.Nodes)
 		info["bytes"] = strconv.FormatUint(most.Bytes, 10)
 		return result(statusPinning, "%s; fetched so far: %d blocks, %d bytes", p, most.Nodes, most.Bytes)
-	case state == pinstatus.Failed && !p.Any(api.TrackerStatusPinQueued):
+	case state == pinstatus.Failed && !p.Any(clusterapi.TrackerStatusPinQueued):
 		return result(statusFailed, "%s; retrying: %s", p, strings.Join(reasons, "; "))
 	case state == pinstatus.Stored, state == pinstatus.Unreachable:
 		return result(statusQueued, "waiting for %s", human.Plural(p.Away, "unreachable peer"))
@@ -93,7 +93,7 @@ type tracker struct {
 	*Service
 	pins consensus.PinReader
 	// unheld has the CIDs that are not known to be held. An outcome is empty until ask sets it.
-	unheld map[api.Cid]outcome
+	unheld map[clusterapi.Cid]outcome
 	// overQuota has the owners of the requests that a quota has refused. Others may hold their CIDs.
 	overQuota map[string]bool
 }
@@ -105,7 +105,7 @@ func (s *Service) newTracker(ctx context.Context) (context.Context, *tracker, er
 	if err != nil {
 		return ctx, nil, err
 	}
-	return consensus.WithStale(ctx), &tracker{s, pins, make(map[api.Cid]outcome),
+	return consensus.WithStale(ctx), &tracker{s, pins, make(map[clusterapi.Cid]outcome),
 		make(map[string]bool)}, nil
 }
 
@@ -146,7 +146,7 @@ func (t *tracker) loadAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = t.eachNote(ctx, func(cids []api.Cid, _ []pinset.Value) error {
+	err = t.eachNote(ctx, func(cids []clusterapi.Cid, _ []pinset.Value) error {
 		for _, c := range cids {
 			t.unheld[c] = outcome{}
 		}
@@ -161,7 +161,7 @@ func (t *tracker) loadAll(ctx context.Context) error {
 
 // ask queries the peers for the missing outcomes of requests.
 func (t *tracker) ask(ctx context.Context, requests []record) error {
-	var cids []api.Cid
+	var cids []clusterapi.Cid
 	for _, r := range requests {
 		if t.outcome(r).status == "" {
 			t.unheld[r.pin.Cid] = outcome{status: statusQueued} // so that a CID is listed once
@@ -192,12 +192,12 @@ func (t *tracker) outcome(r record) outcome {
 
 // PinStatus is a request in the form of the API.
 type PinStatus struct {
-	RequestID string            `json:"requestid"`
-	Status    status            `json:"status"`
-	Created   string            `json:"created"`
-	Pin       Pin               `json:"pin"`
-	Delegates []api.Multiaddr   `json:"delegates"`
-	Info      map[string]string `json:"info,omitempty"`
+	RequestID string                 `json:"requestid"`
+	Status    status                 `json:"status"`
+	Created   string                 `json:"created"`
+	Pin       Pin                    `json:"pin"`
+	Delegates []clusterapi.Multiaddr `json:"delegates"`
+	Info      map[string]string      `json:"info,omitempty"`
 }
 
 // maxDelegates is the specification's limit.
@@ -245,13 +245,13 @@ func (t *tracker) showOne(ctx context.Context, r record) (any, error) {
 
 // delegates returns addresses of the holders' nodes, or of all nodes if no holder is known. The
 // limit is shared fairly between the nodes.
-func delegates(nodes map[peer.ID][]api.Multiaddr, holders []peer.ID) []api.Multiaddr {
+func delegates(nodes map[peer.ID][]clusterapi.Multiaddr, holders []peer.ID) []clusterapi.Multiaddr {
 	holders = slices.DeleteFunc(slices.Clone(holders),
 		func(id peer.ID) bool { return len(nodes[id]) == 0 })
 	if len(holders) == 0 {
 		holders = slices.Sorted(maps.Keys(nodes))
 	}
-	addrs := []api.Multiaddr{}
+	addrs := []clusterapi.Multiaddr{}
 	for round := 0; ; round++ {
 		more := false
 		for _, id := range holders {

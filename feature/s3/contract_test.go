@@ -9,7 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	sdk "github.com/aws/aws-sdk-go-v2/service/s3"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/contract"
 )
 
@@ -17,7 +17,7 @@ import (
 func TestContract(t *testing.T) {
 	contract.Run(t, contract.Subject{Kind: "buckets", Create: createFilledBucket,
 		List: listFilledBuckets, Delete: deleteFilledBucket,
-		Alone: func(name, _ string) wire.RestorePart { return wire.RestorePart{Bucket: name} }})
+		Alone: func(name, _ string) api.RestorePart { return api.RestorePart{Bucket: name} }})
 }
 
 func clientOf(c *contract.Caller) *sdk.Client {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/proxy/fault"
@@ -12,10 +12,10 @@ import (
 
 // withCopies returns a bucket as clients see it, with its own number of copies, and the progress
 // of a change of its kind.
-func withCopies(ctx context.Context, b *buckets.Bucket) (wire.Bucket, error) {
+func withCopies(ctx context.Context, b *buckets.Bucket) (api.Bucket, error) {
 	copies, err := b.Copies(ctx)
 	if err != nil {
-		return wire.Bucket{}, err
+		return api.Bucket{}, err
 	}
 	shown, err := b.ShownWithChange(ctx)
 	shown.Copies = copies.Shown()
@@ -31,7 +31,7 @@ func setCopies(r *http.Request, b *buckets.Bucket) (any, error) {
 	if err := may(buckets.Act{Action: buckets.SetCopies}); err != nil {
 		return nil, err
 	}
-	var body wire.CopyRange
+	var body api.CopyRange
 	if r.Method != http.MethodDelete {
 		if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 			return nil, err

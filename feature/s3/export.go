@@ -11,7 +11,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/s3/buckets"
@@ -29,7 +29,7 @@ type Exported struct {
 	Account string // of its bucket; an adoption ignores it
 	Claim   string // the owner of its bucket's claims; empty in the exports of release 0.3
 	Cid     string
-	As      api.PinOptions
+	As      clusterapi.PinOptions
 }
 
 // EachObject calls f with the current objects of all buckets, until f fails. For an unreadable
@@ -79,8 +79,8 @@ const sealedMeta = "sealed"
 // unfinished replaces the record in a private bucket that may still have plaintext.
 const unfinished = "-"
 
-func describe(b *buckets.Bucket, o buckets.Object) (api.PinOptions, error) {
-	as := api.PinOptions{Name: "s3://" + b.Name + "/" + o.Key, Metadata: headersOf(o)}
+func describe(b *buckets.Bucket, o buckets.Object) (clusterapi.PinOptions, error) {
+	as := clusterapi.PinOptions{Name: "s3://" + b.Name + "/" + o.Key, Metadata: headersOf(o)}
 	if !o.IsPrivate() {
 		return as, nil
 	}
@@ -91,21 +91,21 @@ func describe(b *buckets.Bucket, o buckets.Object) (api.PinOptions, error) {
 
 // Conceal returns the description of an object from EachObject for a list that others may read.
 // That of a private object has only its bucket and its sealed record.
-func Conceal(as api.PinOptions) (api.PinOptions, error) {
+func Conceal(as clusterapi.PinOptions) (clusterapi.PinOptions, error) {
 	place, isObject := strings.CutPrefix(as.Name, "s3://")
 	if !isObject || as.Metadata[sealedMeta] == "" {
 		return as, nil
 	}
 	bucket, _, _ := strings.Cut(place, "/")
 	if as.Metadata[sealedMeta] == unfinished {
-		return api.PinOptions{}, fmt.Errorf("%s: %w", bucket, buckets.ErrChanging)
+		return clusterapi.PinOptions{}, fmt.Errorf("%s: %w", bucket, buckets.ErrChanging)
 	}
-	return api.PinOptions{Name: consensus.PrivatePin + "s3://" + bucket,
+	return clusterapi.PinOptions{Name: consensus.PrivatePin + "s3://" + bucket,
 		Metadata: map[string]string{sealedMeta: as.Metadata[sealedMeta]}}, nil
 }
 
 // IsConcealed reports whether a pin is the description of a private object.
-func IsConcealed(as api.PinOptions) bool {
+func IsConcealed(as clusterapi.PinOptions) bool {
 	return strings.HasPrefix(as.Name, consensus.PrivatePin) && as.Metadata[sealedMeta] != ""
 }
 

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/testkit"
@@ -20,7 +20,7 @@ func testExport(c caller) {
 
 	exporter, account := Exporter{c.Buckets()}, c.stored().Account
 	asAnn := consensus.WithOwner(c.t.Context(), consensus.Owner{Name: account, Confined: true})
-	var pin api.PinOptions
+	var pin clusterapi.PinOptions
 	testkit.Must(c.t, exporter.EachObject(asAnn, func(o Exported, err error) error {
 		if o.As.Name == "s3://export/a" && o.Account == account && o.Cid == helloCID {
 			pin = o.As

@@ -22,7 +22,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"golang.org/x/crypto/bcrypt"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
@@ -45,7 +45,7 @@ type server struct {
 	names    *sites.Sites
 	url      string
 	accounts http.Handler
-	ann, bob wire.S3Key // the keys of two ordinary accounts
+	ann, bob api.S3Key // the keys of two ordinary accounts
 }
 
 func startServer(t *testing.T) *server {
@@ -79,7 +79,7 @@ func (s *server) addKeys(t *testing.T) {
 }
 
 // newKey creates a key. An imported key gets an account whose principal is the key's ID.
-func (s *server) newKey(t *testing.T, request string) (key wire.S3Key) {
+func (s *server) newKey(t *testing.T, request string) (key api.S3Key) {
 	t.Helper()
 	r := httptest.NewRequest("POST", "http://localhost/access/s3keys", strings.NewReader(request))
 	r.Header.Set("Authorization", "Bearer "+testToken)
@@ -96,16 +96,16 @@ func (s *server) newKey(t *testing.T, request string) (key wire.S3Key) {
 type caller struct {
 	*server
 	t      *testing.T
-	key    wire.S3Key // zero: anonymous
+	key    api.S3Key // zero: anonymous
 	bucket string
 }
 
-func (c caller) as(key wire.S3Key) caller {
+func (c caller) as(key api.S3Key) caller {
 	c.key = key
 	return c
 }
 
-func (c caller) anonymous() caller { return c.as(wire.S3Key{}) }
+func (c caller) anonymous() caller { return c.as(api.S3Key{}) }
 
 // withNewBucket returns a caller for another bucket, which it creates.
 func (c caller) withNewBucket(suffix string, headers ...string) caller {

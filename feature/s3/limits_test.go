@@ -11,7 +11,7 @@ import (
 
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/testkit"
@@ -123,7 +123,7 @@ func testApplicationKeys(c caller) {
 	}
 }
 
-func tryOperations(owner caller, key wire.S3Key, right int,
+func tryOperations(owner caller, key api.S3Key, right int,
 	send func(caller, string, string, ...string) answer) {
 	version := owner.put("a", hello, "X-Amz-Object-Lock-Mode: GOVERNANCE",
 		"X-Amz-Object-Lock-Retain-Until-Date: "+time.Now().AddDate(0, 0, 5).UTC().Format(time.RFC3339))
@@ -172,11 +172,11 @@ func testKeyTerms(c caller) {
 		strict              bool
 	}{
 		{`{}`, "!kind", "", false},
-		{`{"kind": "on-ipfs"}`, `"kind":"on-ipfs"`, wire.OnIPFS, false},
+		{`{"kind": "on-ipfs"}`, `"kind":"on-ipfs"`, api.OnIPFS, false},
 		{`{"no_delete": true}`, `"objects_only":true,"no_delete":true`, "none", true},
 		{`{"max_pins": 5}`, `"no_delete":true`, "none", true},
 		{`{"no_delete": false}`, "!no_delete", "none", true},
-		{`{"objects_only": false, "kind": "private"}`, "!objects_only", wire.Private, true},
+		{`{"objects_only": false, "kind": "private"}`, "!objects_only", api.Private, true},
 	} {
 		c.manage("PUT s3keys/"+key.ID, step.change).is(200, step.shows)
 		if step.kind != "none" {

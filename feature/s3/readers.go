@@ -7,7 +7,7 @@ import (
 
 	"github.com/versity/versitygw/auth"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
@@ -50,21 +50,21 @@ func readRulesOf(b *buckets.Bucket) (readRules, error) {
 }
 
 // Readers implements buckets.Documents.
-func (Documents) Readers(b *buckets.Bucket) ([]wire.Readers, error) {
+func (Documents) Readers(b *buckets.Bucket) ([]api.Readers, error) {
 	rules, err := readRulesOf(b)
 	if err != nil {
 		return nil, err
 	}
-	var all []wire.Readers
+	var all []api.Readers
 	if rules.acl.IsPublic(auth.PermissionRead) && !rules.denies(auth.GetObjectAction, allKeys) {
-		all = append(all, wire.Readers{Who: wire.ReadersEverybody, Through: wire.ThroughACL,
-			Limited: rules.limits(wire.ReadersEverybody)})
+		all = append(all, api.Readers{Who: api.ReadersEverybody, Through: api.ThroughACL,
+			Limited: rules.limits(api.ReadersEverybody)})
 	}
-	all = append(all, rules.byPolicy(wire.ReadersEverybody)...)
+	all = append(all, rules.byPolicy(api.ReadersEverybody)...)
 	if rules.sharedByACL("") {
-		all = append(all, wire.Readers{Who: wire.ReadersAccounts, Through: wire.ThroughACL})
+		all = append(all, api.Readers{Who: api.ReadersAccounts, Through: api.ThroughACL})
 	}
-	return append(all, rules.byPolicy(wire.ReadersAccounts)...), nil
+	return append(all, rules.byPolicy(api.ReadersAccounts)...), nil
 }
 
 // sharedByACL reports whether the ACL lets an account read that is neither the owner nor except.
@@ -78,7 +78,7 @@ func (r readRules) sharedByACL(except string) bool {
 }
 
 // byPolicy returns the entry for the keys that the policy opens to some readers, or none.
-func (r readRules) byPolicy(who string) []wire.Readers {
+func (r readRules) byPolicy(who string) []api.Readers {
 	keys, limited := make(map[string]bool), r.limits(who)
 	for _, s := range r.allows {
 		readers, action := r.readersOf(s)
@@ -98,7 +98,7 @@ func (r readRules) byPolicy(who string) []wire.Readers {
 	if keys[allKeys] {
 		keys = nil
 	}
-	return []wire.Readers{{Who: who, Through: wire.ThroughPolicy,
+	return []api.Readers{{Who: who, Through: api.ThroughPolicy,
 		Keys: slices.Sorted(maps.Keys(keys)), Limited: limited}}
 }
 
@@ -111,11 +111,11 @@ func (r readRules) readersOf(s auth.BucketPolicyItem) (who string, action auth.A
 	case namesOwner && len(s.Principals) == 1:
 		return "", ""
 	case latest && isForAll(s):
-		return wire.ReadersEverybody, auth.GetObjectAction
+		return api.ReadersEverybody, auth.GetObjectAction
 	case s.Actions.FindMatch(auth.GetObjectVersionAction):
-		return wire.ReadersAccounts, auth.GetObjectVersionAction
+		return api.ReadersAccounts, auth.GetObjectVersionAction
 	case latest:
-		return wire.ReadersAccounts, auth.GetObjectAction
+		return api.ReadersAccounts, auth.GetObjectAction
 	}
 	return "", ""
 }
@@ -124,7 +124,7 @@ func (r readRules) readersOf(s auth.BucketPolicyItem) (who string, action auth.A
 func (r readRules) limits(who string) bool {
 	return slices.ContainsFunc(r.denials, func(s auth.BucketPolicyItem) bool {
 		denied, _ := r.readersOf(s)
-		return denied == who || denied == wire.ReadersEverybody
+		return denied == who || denied == api.ReadersEverybody
 	})
 }
 

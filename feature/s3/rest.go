@@ -3,7 +3,7 @@ package s3
 import (
 	"net/http"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
@@ -40,7 +40,7 @@ func (s *Service) listBuckets(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	list := make([]wire.Bucket, len(all))
+	list := make([]api.Bucket, len(all))
 	for i, b := range all {
 		list[i], err = withCopies(r.Context(), b)
 		if err != nil {
@@ -93,7 +93,7 @@ func snapshotBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 }
 
 func giveBucket(r *http.Request, b *buckets.Bucket) (any, error) {
-	var body wire.BucketRequest
+	var body api.BucketRequest
 	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 		return nil, err
 	}
@@ -111,7 +111,7 @@ func setKind(r *http.Request, b *buckets.Bucket) (any, error) {
 	if err := may(buckets.Act{Action: buckets.SetKind}); err != nil {
 		return nil, err
 	}
-	var body wire.KindRequest
+	var body api.KindRequest
 	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 		return nil, err
 	}

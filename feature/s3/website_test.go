@@ -5,7 +5,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -25,7 +25,7 @@ func testWebsiteSettings(c caller) {
 
 	ctx := consensus.AsOperator(c.t.Context())
 	c.put("error.html", hello)
-	var name wire.Name
+	var name api.Name
 	ownPage := element("ErrorDocument", element("Key", "error.html"))
 	for _, errorDocument := range []string{ownPage, ""} {
 		configure(index, errorDocument).is(200)
@@ -41,9 +41,9 @@ func testWebsiteSettings(c caller) {
 
 	warns := func(preview bool) bool {
 		warnings, err := c.names.Check(ctx, name.Label,
-			wire.NameRequest{Cid: name.Current().Cid, Preview: preview})
+			api.NameRequest{Cid: name.Current().Cid, Preview: preview})
 		testkit.Must(c.t, err)
-		return len(warnings) == 1 && warnings[0].Kind == wire.WarnFollowsBucket && warnings[0].Breaks
+		return len(warnings) == 1 && warnings[0].Kind == api.WarnFollowsBucket && warnings[0].Breaks
 	}
 	if !warns(false) || warns(true) {
 		c.t.Error("want a warning for a version over the bucket's website, and none for a preview")

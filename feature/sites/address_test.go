@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 )
 
-func (p publisher) get(address string) wire.Name {
+func (p publisher) get(address string) api.Name {
 	p.t.Helper()
 	n, err := p.sites.Get(p.admin, address)
 	p.check(err)
@@ -44,19 +44,19 @@ func TestAddressesFollowTheName(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	first, second := p.content("first"), p.content("second")
-	p.change(p.alice, "a", wire.NameRequest{Cid: first, Hosts: &[]string{"shop.test"}})
-	p.change(p.bob, "blog", wire.NameRequest{Cid: second})
-	p.change(p.alice, "a", wire.NameRequest{Label: "b"})
-	p.change(p.alice, "shop.test", wire.NameRequest{Label: "c", Hosts: &[]string{"store.test"}})
-	n := p.change(p.alice, "c", wire.NameRequest{Label: "a"})
+	p.change(p.alice, "a", api.NameRequest{Cid: first, Hosts: &[]string{"shop.test"}})
+	p.change(p.bob, "blog", api.NameRequest{Cid: second})
+	p.change(p.alice, "a", api.NameRequest{Label: "b"})
+	p.change(p.alice, "shop.test", api.NameRequest{Label: "c", Hosts: &[]string{"store.test"}})
+	n := p.change(p.alice, "c", api.NameRequest{Label: "a"})
 	if !slices.Equal(n.Former, []string{"b", "c"}) || n.URL != "https://a.sites.test/" {
 		t.Errorf("the name is at %s, and was at %q", n.URL, n.Former)
 	}
 	p.hasAddresses("a", "b", "c", "store.test", "blog")
 	p.leads(first, "a", "b", "c.sites.test", "store.test")
-	p.refuses(p.bob, 409, "blog", wire.NameRequest{Label: "b"})
-	p.refuses(p.bob, 403, "b", wire.NameRequest{Cid: second})
-	p.change(p.bob, "blog", wire.NameRequest{Hosts: &[]string{"shop.test"}})
+	p.refuses(p.bob, 409, "blog", api.NameRequest{Label: "b"})
+	p.refuses(p.bob, 403, "b", api.NameRequest{Cid: second})
+	p.change(p.bob, "blog", api.NameRequest{Hosts: &[]string{"shop.test"}})
 	p.leads(second, "shop.test")
 	p.check(p.sites.Remove(p.alice, "b"))
 	p.hasAddresses("blog", "shop.test")
@@ -65,12 +65,12 @@ func TestAddressesFollowTheName(t *testing.T) {
 func TestLimitOfFormerLabels(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
-	p.change(p.admin, "site", wire.NameRequest{Cid: p.content("first")})
+	p.change(p.admin, "site", api.NameRequest{Cid: p.content("first")})
 	for i := range 50 {
-		p.change(p.admin, "site", wire.NameRequest{Label: fmt.Sprint("site-", i)})
+		p.change(p.admin, "site", api.NameRequest{Label: fmt.Sprint("site-", i)})
 	}
-	p.refuses(p.admin, 409, "site", wire.NameRequest{Label: "one-more"})
-	p.change(p.admin, "site", wire.NameRequest{Label: "site-7"})
+	p.refuses(p.admin, 409, "site", api.NameRequest{Label: "one-more"})
+	p.change(p.admin, "site", api.NameRequest{Label: "site-7"})
 }
 
 // A preview has an address until it goes live or is displaced.
@@ -78,8 +78,8 @@ func TestPreviews(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	live, draft := p.content("live"), p.content("draft")
-	preview := func(content string) wire.Version {
-		return p.change(p.admin, "site", wire.NameRequest{Cid: content, Preview: true}).Versions[0]
+	preview := func(content string) api.Version {
+		return p.change(p.admin, "site", api.NameRequest{Cid: content, Preview: true}).Versions[0]
 	}
 	v := preview(draft)
 	if v.URL != "https://"+v.Label+".sites.test/" || preview(draft).Label != v.Label {
@@ -89,10 +89,10 @@ func TestPreviews(t *testing.T) {
 	if statusOf(err) != 404 {
 		t.Errorf("a name with only a preview resolves with %v, want status 404", err)
 	}
-	p.change(p.admin, "site", wire.NameRequest{Cid: live, Over: wire.OverNothing})
+	p.change(p.admin, "site", api.NameRequest{Cid: live, Over: api.OverNothing})
 	p.leads(draft, v.Label)
-	p.refuses(p.admin, 409, "site", wire.NameRequest{Label: v.Label})
-	p.change(p.admin, "site", wire.NameRequest{Return: draft})
+	p.refuses(p.admin, 409, "site", api.NameRequest{Label: v.Label})
+	p.change(p.admin, "site", api.NameRequest{Return: draft})
 	p.hasAddresses("site")
 
 	var labels []string
@@ -108,11 +108,11 @@ func TestNameOutgrowsItsRecord(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	owner := consensus.WithOwner(p.admin, consensus.Owner{Name: "dora", MaxPins: 100})
-	n := p.change(owner, "site", wire.NameRequest{Cid: p.content("a"), Preview: true, Keep: new(100)})
+	n := p.change(owner, "site", api.NameRequest{Cid: p.content("a"), Preview: true, Keep: new(100)})
 	const published = 42
 	file := strings.Repeat("&", 255) // six bytes each in JSON
 	for i := range published {
-		n = p.change(owner, "site", wire.NameRequest{Cid: p.content(fmt.Sprint(i)), File: file})
+		n = p.change(owner, "site", api.NameRequest{Cid: p.content(fmt.Sprint(i)), File: file})
 	}
 	if len(n.Versions) >= published || len(n.Versions) < published-5 {
 		t.Errorf("the name keeps %d of %d versions", len(n.Versions), published)
@@ -127,20 +127,20 @@ func TestTokenForOneName(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	first, second := p.content("first"), p.content("second")
-	p.change(p.alice, "site", wire.NameRequest{Cid: first})
-	p.change(p.alice, "site", wire.NameRequest{Label: "shop"})
-	p.change(p.alice, "other", wire.NameRequest{Cid: first})
+	p.change(p.alice, "site", api.NameRequest{Cid: first})
+	p.change(p.alice, "site", api.NameRequest{Label: "shop"})
+	p.change(p.alice, "other", api.NameRequest{Cid: first})
 	token := consensus.WithOwner(p.admin,
 		consensus.Owner{Name: "ci", Confined: true, Publishes: "site"})
-	p.change(token, "site", wire.NameRequest{Cid: second})
+	p.change(token, "site", api.NameRequest{Cid: second})
 	p.counts("alice", 2)
-	p.refuses(token, 409, "other", wire.NameRequest{Cid: second})
-	for _, r := range []wire.NameRequest{{Label: "a"}, {Title: "A"}, {Hosts: &[]string{}},
+	p.refuses(token, 409, "other", api.NameRequest{Cid: second})
+	for _, r := range []api.NameRequest{{Label: "a"}, {Title: "A"}, {Hosts: &[]string{}},
 		{Keep: new(1)}, {KeepFor: new("1d")}, {Account: "bob"}, {Gone: new(true)}} {
 		p.refuses(token, 403, "site", r)
 	}
-	p.change(p.alice, "site", wire.NameRequest{Gone: new(true)})
-	p.refuses(token, 403, "site", wire.NameRequest{Cid: first})
+	p.change(p.alice, "site", api.NameRequest{Gone: new(true)})
+	p.refuses(token, 403, "site", api.NameRequest{Cid: first})
 	p.leads("", "site")
 }
 
@@ -148,10 +148,10 @@ func TestGatewayFindsNames(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	first, second := p.content("first"), p.content("second")
-	p.change(p.admin, "prices", wire.NameRequest{Cid: first, File: "old.pdf", Title: "Prices",
+	p.change(p.admin, "prices", api.NameRequest{Cid: first, File: "old.pdf", Title: "Prices",
 		Hosts: &[]string{"shop.test"}})
-	p.change(p.admin, "prices", wire.NameRequest{Cid: second, File: "new.pdf"})
-	n := p.change(p.admin, "prices", wire.NameRequest{Cid: second, File: "draft.pdf", Preview: true})
+	p.change(p.admin, "prices", api.NameRequest{Cid: second, File: "new.pdf"})
+	n := p.change(p.admin, "prices", api.NameRequest{Cid: second, File: "draft.pdf", Preview: true})
 	for _, address := range []string{"prices", "Prices.sites.test", "shop.test", n.IPNS} {
 		got, ok, err := p.sites.At(p.admin, address)
 		if err != nil || !ok || got.Title != "Prices" || got.Preview ||

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -18,9 +18,9 @@ func (r request) configures() bool {
 }
 
 // checkOver refuses a request that expects another current version.
-func (r request) checkOver(n keys.Site, names wire.AccountNames) error {
+func (r request) checkOver(n keys.Site, names api.AccountNames) error {
 	current := n.Current()
-	if r.Over != "" && !sameCID(r.Over, cmp.Or(current.Cid, current.Path, wire.OverNothing)) {
+	if r.Over != "" && !sameCID(r.Over, cmp.Or(current.Cid, current.Path, api.OverNothing)) {
 		return changed(n, names)
 	}
 	return nil
@@ -48,7 +48,7 @@ func (r request) takesLabelOf(v keys.SiteVersion) bool { return v.Preview && v.L
 
 // returnsTo returns the kept version that Return names.
 func (r request) returnsTo(n keys.Site) (keys.SiteVersion, error) {
-	if r.Return == wire.ReturnPrevious {
+	if r.Return == api.ReturnPrevious {
 		v, ok := previousVersion(n)
 		if !ok {
 			return v, invalid("%s has no earlier version; \"underlay names history --versions\" lists them",
@@ -66,7 +66,7 @@ func (r request) returnsTo(n keys.Site) (keys.SiteVersion, error) {
 
 // apply makes the request's changes. v is the result of version.
 func (r request) apply(n *keys.Site, v keys.SiteVersion) {
-	if r.Return == wire.ReturnPrevious {
+	if r.Return == api.ReturnPrevious {
 		n.Versions[slices.Index(n.Versions, n.Current())].Undone = true
 	}
 	v.At, v.By, v.Person = r.stamp.At, r.stamp.By, r.stamp.Person

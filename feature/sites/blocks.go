@@ -12,7 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
@@ -27,12 +27,12 @@ const (
 //
 // With positions it lists only the links of those blocks, and reads only the blocks above them.
 func (s *Sites) Blocks(ctx context.Context, address string,
-	positions ...string) (wire.NameBlocks, error) {
+	positions ...string) (api.NameBlocks, error) {
 	n, err := s.Get(ctx, address)
 	if err != nil {
-		return wire.NameBlocks{}, err
+		return api.NameBlocks{}, err
 	}
-	list := wire.NameBlocks{Blocks: []string{}}
+	list := api.NameBlocks{Blocks: []string{}}
 	v := cmp.Or(n.Current(), n.Versions[0])
 	root, err := cid.Decode(v.Cid)
 	// A plain name pins nothing. Version 0 has no raw leaves, so a walk would read all its data.
@@ -51,7 +51,7 @@ func (s *Sites) Blocks(ctx context.Context, address string,
 	links := merkledag.GetLinksDirect(merkledag.NewSession(walk, s.o.DAG))
 	err = merkledag.Walk(walk, links, root, visit, merkledag.Concurrent())
 	if err != nil && (ctx.Err() != nil || walk.Err() == nil) {
-		return wire.NameBlocks{}, err
+		return api.NameBlocks{}, err
 	}
 	for _, c := range seen.Keys() {
 		list.Blocks = append(list.Blocks, c.String())
@@ -88,7 +88,7 @@ type linkReader struct {
 	read map[cid.Cid][]*ipld.Link
 }
 
-// at returns the links of the block at a position, see wire.RootPosition.
+// at returns the links of the block at a position, see api.RootPosition.
 func (r linkReader) at(ctx context.Context, root cid.Cid, position string) ([]*ipld.Link, error) {
 	links := []*ipld.Link{{Cid: root}}
 	for step := range strings.SplitSeq(position, ".") {

@@ -11,7 +11,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // countingDAG counts the blocks that are read.
@@ -49,13 +49,13 @@ func TestLargeFolderIsReadByItsChange(t *testing.T) {
 	c := comparison{dag: countingDAG{store, &reads}}
 	must(c.walk(ctx, difference{was: roots[0], is: root}))
 	if got := summarize(c.found); reads > 8 || got == nil ||
-		*got != (fileChange{Did: wire.FileReplaced, Path: "page7"}) {
+		*got != (fileChange{Did: api.FileReplaced, Path: "page7"}) {
 		t.Errorf("the history has %+v after %d reads, want page7 after at most 8", got, reads)
 	}
 
 	s := new(Sites)
 	s.o.DAG, reads = c.dag, 0
-	links, err := s.linksAt(ctx, root, []string{wire.RootPosition, "0.3", "0.4"})
+	links, err := s.linksAt(ctx, root, []string{api.RootPosition, "0.3", "0.4"})
 	if err != nil || len(links) != 3 || len(links[0]) != 256 || reads != 3 {
 		t.Errorf("%d lists of links after %d reads, %v; want 3 of each", len(links), reads, err)
 	}

@@ -4,17 +4,17 @@ import (
 	"context"
 	"fmt"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // BucketFinder returns the bucket that a name follows, or "".
-type BucketFinder func(context.Context, wire.Name) (string, error)
+type BucketFinder func(context.Context, api.Name) (string, error)
 
 // UseBuckets lets checks warn about names that follow a bucket. Call it before the first request.
 func (s *Sites) UseBuckets(find BucketFinder) { s.bucketOf = find }
 
 // checkBucket warns if the next change of a bucket would replace a new version of a name.
-func (s *Sites) checkBucket(ctx context.Context, n name) ([]wire.Warning, error) {
+func (s *Sites) checkBucket(ctx context.Context, n name) ([]api.Warning, error) {
 	if s.bucketOf == nil || !n.exists() {
 		return nil, nil
 	}
@@ -31,5 +31,5 @@ func (s *Sites) checkBucket(ctx context.Context, n name) ([]wire.Warning, error)
 	}
 	text := fmt.Sprintf("%s follows the bucket %s, whose next change replaces this version; upload "+
 		"to the bucket, or choose another name", n.Label, bucket)
-	return []wire.Warning{{Kind: wire.WarnFollowsBucket, Breaks: true, Text: text}}, nil
+	return []api.Warning{{Kind: api.WarnFollowsBucket, Breaks: true, Text: text}}, nil
 }

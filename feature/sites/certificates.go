@@ -5,7 +5,7 @@ import (
 	"crypto/tls"
 	"net/http"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/rest"
@@ -16,7 +16,7 @@ func (s *Sites) TLS() *tls.Config { return s.o.Certs.TLS() }
 
 // CertificateProblems returns the gateway's certificates whose renewal has failed or is overdue,
 // and the hosts that lack one.
-func (s *Sites) CertificateProblems(ctx context.Context) (late []wire.Certificate,
+func (s *Sites) CertificateProblems(ctx context.Context) (late []api.Certificate,
 	missing []string, err error) {
 	if s.o.Certs == nil {
 		return nil, nil, nil
@@ -36,7 +36,7 @@ func (s *Sites) certificateRoutes() []access.Route {
 
 func (s *Sites) serveCertificates(r *http.Request) (any, error) {
 	if s.o.Certs == nil {
-		return []wire.HostCertificate{}, nil
+		return []api.HostCertificate{}, nil
 	}
 	return s.o.Certs.List(r.Context())
 }

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/boxo/path"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
@@ -22,7 +22,7 @@ import (
 // Change makes all changes of a request in one step, and returns the name afterwards. If it adds
 // content, it returns when enough peers hold that content.
 func (s *Sites) Change(ctx context.Context, address string,
-	b wire.NameRequest) (wire.Name, error) {
+	b api.NameRequest) (api.Name, error) {
 	return s.applyRequest(ctx, address, b, false)
 }
 
@@ -32,34 +32,34 @@ var ErrNotUp = conflict("the name has just been taken down or removed; look at i
 // ChangeIfUp is like Change, but never brings a name back. It fails if the name has been taken down
 // or removed by the time of the commit.
 func (s *Sites) ChangeIfUp(ctx context.Context, address string,
-	b wire.NameRequest) (wire.Name, error) {
+	b api.NameRequest) (api.Name, error) {
 	return s.applyRequest(ctx, address, b, true)
 }
 
 // applyRequest implements Change and ChangeIfUp.
-func (s *Sites) applyRequest(ctx context.Context, address string, b wire.NameRequest,
-	onlyIfUp bool) (wire.Name, error) {
+func (s *Sites) applyRequest(ctx context.Context, address string, b api.NameRequest,
+	onlyIfUp bool) (api.Name, error) {
 	r, err := parseRequest(b)
 	if err != nil {
-		return wire.Name{}, err
+		return api.Name{}, err
 	}
 	c, err := s.begin(ctx, address, r.Cid != "")
 	if err != nil {
-		return wire.Name{}, err
+		return api.Name{}, err
 	}
 	if err := s.admit(ctx, c.of, r); err != nil {
-		return wire.Name{}, err
+		return api.Name{}, err
 	}
 	if err := s.findEditor(ctx, c.of.Site, &r); err != nil {
-		return wire.Name{}, err
+		return api.Name{}, err
 	}
 	if err := s.checkCopies(ctx, r); err != nil {
-		return wire.Name{}, err
+		return api.Name{}, err
 	}
 	if _, err := r.version(c.of.Site); err != nil { // refuses before content is fetched
-		return wire.Name{}, err
+		return api.Name{}, err
 	}
-	if content, err := api.DecodeCid(r.Cid); err == nil {
+	if content, err := clusterapi.DecodeCid(r.Cid); err == nil {
 		c.gained = []pins.Gain{{Cid: content, Previous: c.of.shown()}}
 	}
 	c.request = r.NameRequest
@@ -76,7 +76,7 @@ func (s *Sites) applyRequest(ctx context.Context, address string, b wire.NameReq
 	}
 	after, err := s.commit(ctx, c)
 	if err != nil {
-		return wire.Name{}, err
+		return api.Name{}, err
 	}
 	if r.Preview {
 		after.Warnings = warnings
@@ -149,7 +149,7 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	v := versionAt(to)
 	stamp := s.stamp(ctx)
 	v.At, v.By, v.Person = stamp.At, stamp.By, stamp.Person
-	if content, err := api.DecodeCid(v.Cid); err == nil && s.releasesContent(n.Site, v) {
+	if content, err := clusterapi.DecodeCid(v.Cid); err == nil && s.releasesContent(n.Site, v) {
 		c.gained = []pins.Gain{{Cid: content, Previous: n.shown()}}
 	}
 	c.edit = func(ctx context.Context, n *keys.Site) error {

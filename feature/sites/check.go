@@ -13,7 +13,7 @@ import (
 
 	unixfs "github.com/ipfs/boxo/ipld/unixfs/io"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/gateway/website"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -24,7 +24,7 @@ import (
 // not exist. It refuses a caller who may not publish there. The error has the status 503 if the
 // content cannot be read in time.
 func (s *Sites) Check(ctx context.Context, address string,
-	b wire.NameRequest) ([]wire.Warning, error) {
+	b api.NameRequest) ([]api.Warning, error) {
 	if b.Cid == "" {
 		return nil, invalid("cid: is missing")
 	}
@@ -63,7 +63,7 @@ func (s *Sites) Check(ctx context.Context, address string,
 		return nil, err
 	}
 	warnings = append(warnings, follows...)
-	if slices.ContainsFunc(warnings, func(w wire.Warning) bool { return w.Kind == wire.WarnEmpty }) {
+	if slices.ContainsFunc(warnings, func(w api.Warning) bool { return w.Kind == api.WarnEmpty }) {
 		return warnings, nil
 	}
 	return append(warnings, s.compare(ctx, c.of.Site, v, after.SPA)...), nil
@@ -78,7 +78,7 @@ func (s *Sites) canRead(ctx context.Context, v keys.SiteVersion) bool {
 // compare warns if a folder does not look like the next version of a name's current folder. spa
 // says whether it will be served as a single-page app.
 func (s *Sites) compare(ctx context.Context, n keys.Site, next keys.SiteVersion,
-	spa bool) []wire.Warning {
+	spa bool) []api.Warning {
 	current := n.Current()
 	if current.Path != "" || sameCID(current.Cid, next.Cid) {
 		return nil
@@ -92,7 +92,7 @@ func (s *Sites) compare(ctx context.Context, n keys.Site, next keys.SiteVersion,
 	}
 	if !lacks(ctx, from, homeFile) && lacks(ctx, to, homeFile) &&
 		lacks(ctx, to, website.RedirectsFile) && (!spa || lacks(ctx, to, website.FallbackPage)) {
-		return []wire.Warning{{Kind: wire.WarnNoHomePage, Breaks: true, Text: fmt.Sprintf("the folder "+
+		return []api.Warning{{Kind: api.WarnNoHomePage, Breaks: true, Text: fmt.Sprintf("the folder "+
 			"has no %s, so a list of its files replaces the website %s", homeFile, n.Label)}}
 	}
 	named := current.Project != "" && next.Project != ""
@@ -112,7 +112,7 @@ func (s *Sites) compare(ctx context.Context, n keys.Site, next keys.SiteVersion,
 	default:
 		return nil
 	}
-	return []wire.Warning{{Kind: wire.WarnOtherProject, Breaks: true,
+	return []api.Warning{{Kind: api.WarnOtherProject, Breaks: true,
 		Text: text + "; to keep both, choose another name"}}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/gateway/website"
 )
@@ -41,7 +41,7 @@ func (p publisher) site(files siteFiles) ipld.Node {
 }
 
 // kindsOf returns the kinds of warnings. Those that break a website end with "!".
-func kindsOf(warnings []wire.Warning) string {
+func kindsOf(warnings []api.Warning) string {
 	var kinds []string
 	for _, w := range warnings {
 		if w.Breaks {
@@ -59,13 +59,13 @@ func TestCheckOfContent(t *testing.T) {
 	p := startPublisher(t)
 	for name, c := range map[string]struct {
 		files   siteFiles
-		request wire.NameRequest
+		request api.NameRequest
 		want    string
 	}{
 		"a page":        {files: siteFiles{"index.html": "<h1>Hello</h1>"}},
 		"no files":      {files: siteFiles{}, want: "empty!"},
 		"empty folders": {files: siteFiles{"assets/": ""}, want: "empty!"},
-		"an empty preview": {files: siteFiles{}, request: wire.NameRequest{Preview: true},
+		"an empty preview": {files: siteFiles{}, request: api.NameRequest{Preview: true},
 			want: "empty"},
 		"rules in a folder": {files: siteFiles{"_headers/a": "b"}, want: "unreadable_rules!"},
 		"too many rules": {files: siteFiles{"_redirects": strings.Repeat("#", website.MaxSize+1)},
@@ -85,7 +85,7 @@ func TestCheckOfContent(t *testing.T) {
 		"an app with some rules": {files: siteFiles{"index.html": appPage, "_redirects": "/a /b"},
 			want: "spa"},
 		"a marked app": {files: siteFiles{"index.html": appPage},
-			request: wire.NameRequest{SPA: new(true)}},
+			request: api.NameRequest{SPA: new(true)}},
 		"an app with a catch-all rule": {
 			files: siteFiles{"index.html": appPage, "_redirects": "/* /index.html 200"}},
 		"a fallback page":     {files: siteFiles{"index.html": "Hi", "200.html": appPage}, want: "spa"},
@@ -139,11 +139,11 @@ func TestCheckOfAReplacement(t *testing.T) {
 			"no_home_page!"},
 		"nothing": {was: shop, is: siteFiles{}, want: "empty!"},
 	} {
-		p.change(p.admin, "site", wire.NameRequest{Cid: p.content(name)})
+		p.change(p.admin, "site", api.NameRequest{Cid: p.content(name)})
 		p.change(p.admin, "site",
-			wire.NameRequest{Cid: p.site(c.was).Cid().String(), Project: c.projects[0]})
+			api.NameRequest{Cid: p.site(c.was).Cid().String(), Project: c.projects[0]})
 		got, err := p.sites.Check(p.admin, "site",
-			wire.NameRequest{Cid: p.site(c.is).Cid().String(), Project: c.projects[1]})
+			api.NameRequest{Cid: p.site(c.is).Cid().String(), Project: c.projects[1]})
 		if err != nil || kindsOf(got) != c.want {
 			t.Errorf("%s: %v, %v; want %q", name, got, err, c.want)
 		}
@@ -155,16 +155,16 @@ func TestCheckRefusesLikeAChange(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	content := p.content("first")
-	p.change(p.alice, "site", wire.NameRequest{Cid: content})
+	p.change(p.alice, "site", api.NameRequest{Cid: content})
 	for _, c := range []struct {
 		who     consensus.Owner
-		request wire.NameRequest
+		request api.NameRequest
 		want    []int
 	}{
-		{consensus.OwnerOf(p.bob), wire.NameRequest{Cid: content},
+		{consensus.OwnerOf(p.bob), api.NameRequest{Cid: content},
 			[]int{http.StatusForbidden, http.StatusConflict}},
-		{consensus.OwnerOf(p.alice), wire.NameRequest{Title: "Site"}, []int{http.StatusBadRequest}},
-		{consensus.OwnerOf(p.alice), wire.NameRequest{Cid: content, Over: wire.OverNothing},
+		{consensus.OwnerOf(p.alice), api.NameRequest{Title: "Site"}, []int{http.StatusBadRequest}},
+		{consensus.OwnerOf(p.alice), api.NameRequest{Cid: content, Over: api.OverNothing},
 			[]int{http.StatusConflict}},
 	} {
 		_, err := p.sites.Check(consensus.WithOwner(t.Context(), c.who), "site", c.request)
@@ -179,12 +179,12 @@ func TestTheSettingEndsTheSuggestion(t *testing.T) {
 	p := startPublisher(t)
 	app := p.site(siteFiles{"index.html": appPage}).Cid().String()
 	for _, c := range []struct {
-		request wire.NameRequest
+		request api.NameRequest
 		want    string
 	}{
-		{wire.NameRequest{Cid: app}, "spa"},
-		{wire.NameRequest{SPA: new(true)}, ""},
-		{wire.NameRequest{SPA: new(false)}, "spa"},
+		{api.NameRequest{Cid: app}, "spa"},
+		{api.NameRequest{SPA: new(true)}, ""},
+		{api.NameRequest{SPA: new(false)}, "spa"},
 	} {
 		if got := p.change(p.admin, "site", c.request).Warnings; kindsOf(got) != c.want {
 			t.Errorf("%+v: %v, want %q", c.request, got, c.want)

@@ -12,7 +12,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/path"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -26,7 +26,7 @@ import (
 type change struct {
 	of      name   // the name as it was when the caller's rights were checked
 	account string // the owner, unless the request hands the name over
-	request wire.NameRequest
+	request api.NameRequest
 	newKey  bool        // the key is not stored yet
 	gained  []pins.Gain // content to fetch first
 	record  []pinset.Op // operations that store the caller's own IPNS record

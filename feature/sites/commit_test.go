@@ -10,7 +10,7 @@ import (
 
 	"github.com/ipfs/boxo/path"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
@@ -38,7 +38,7 @@ func TestVersionsDuringHandOver(t *testing.T) {
 			}
 			ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: label, MaxPins: 9})
 			first, second := peertest.AddTree(t, p, label)
-			must(s.Change(ctx, label, wire.NameRequest{Cid: first.Cid().String()}))
+			must(s.Change(ctx, label, api.NameRequest{Cid: first.Cid().String()}))
 			c, err := s.begin(ctx, label, false)
 			must(nil, err)
 			if race.byKubo {

@@ -3,7 +3,7 @@ package sites_test
 import (
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/contract"
 )
 
@@ -15,7 +15,7 @@ func TestContract(t *testing.T) {
 			if err != nil {
 				return "", err
 			}
-			_, err = c.Client.ChangeName(c.Context, name, wire.NameRequest{Cid: cid})
+			_, err = c.Client.ChangeName(c.Context, name, api.NameRequest{Cid: cid})
 			return cid, err
 		},
 		List: func(c *contract.Caller) (labels []string, err error) {
@@ -28,6 +28,6 @@ func TestContract(t *testing.T) {
 		Delete: func(c *contract.Caller, name, _ string) error {
 			return c.Client.RemoveName(c.Context, name)
 		},
-		Alone: func(name, _ string) wire.RestorePart { return wire.RestorePart{Name: name} },
+		Alone: func(name, _ string) api.RestorePart { return api.RestorePart{Name: name} },
 	})
 }

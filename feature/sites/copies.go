@@ -3,7 +3,7 @@ package sites
 import (
 	"context"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/pins/replication"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -14,7 +14,7 @@ import (
 
 // checkCopies refuses a number of copies that the cluster cannot provide.
 func (s *Sites) checkCopies(ctx context.Context, r request) error {
-	if r.Copies == nil || *r.Copies == (wire.CopyRange{}) {
+	if r.Copies == nil || *r.Copies == (api.CopyRange{}) {
 		return nil
 	}
 	return s.o.CheckCopies(ctx, replication.Copies(*r.Copies))
@@ -39,10 +39,10 @@ func (s *Sites) storeCopies(ctx context.Context, st *step) error {
 }
 
 // withCopies is publicName with the name's own number of copies, and its editors.
-func (s *Sites) withCopies(ctx context.Context, n keys.Site) (wire.Name, error) {
+func (s *Sites) withCopies(ctx context.Context, n keys.Site) (api.Name, error) {
 	copies, err := s.o.Pins.Policy.Own(consensus.WithStale(ctx), consensus.ForName+n.IPNS)
 	if err != nil {
-		return wire.Name{}, err
+		return api.Name{}, err
 	}
 	public := s.publicName(n)
 	public.Copies = copies.Shown()

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/shared/denylist"
@@ -31,7 +31,7 @@ func (s *Sites) deny(ctx context.Context, st *step) (err error) {
 			return forbidden("only an administrator can deny the content of %s under its CID, or "+
 				"allow it again", st.of.Label)
 		case denied:
-			more, err = denylist.TakeDown(ctx, s.o.State, wire.DenyRule{Rule: v.Target(), At: s.now(),
+			more, err = denylist.TakeDown(ctx, s.o.State, api.DenyRule{Rule: v.Target(), At: s.now(),
 				By: cmp.Or(consensus.ActorOf(ctx), consensus.ByCluster)})
 		default:
 			more, err = s.allow(ctx, st.after.IPNS, v)

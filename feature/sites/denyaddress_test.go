@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/shared/denylist"
 )
 
@@ -13,9 +13,9 @@ func TestRuleForAnAddress(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	key := "/ipns/" + p.change(p.admin, "my-shop",
-		wire.NameRequest{Cid: p.content("first"), Hosts: &[]string{"shop.test"}}).IPNS
+		api.NameRequest{Cid: p.content("first"), Hosts: &[]string{"shop.test"}}).IPNS
 	draft := p.content("draft")
-	n := p.change(p.admin, "my-shop", wire.NameRequest{Cid: draft, Preview: true})
+	n := p.change(p.admin, "my-shop", api.NameRequest{Cid: draft, Preview: true})
 	for text, want := range map[string]string{
 		n.Address("http://gw.test") + "bad.html":       key + "/bad.html",
 		n.Versions[0].Address("http://gw.test") + "a":  "/ipfs/" + draft + "/a",

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -17,22 +17,22 @@ func (st *step) describe() historyEntry {
 	e := historyEntry{Title: is.Called(), IPNS: is.IPNS, Account: is.Account}
 	switch {
 	case len(is.Versions) == 0:
-		e.Did = wire.DidRemove
+		e.Did = api.DidRemove
 	case is.Gone != nil && was.Gone == nil:
-		e.Did = wire.DidTakeDown
+		e.Did = api.DidTakeDown
 		e.Undo = &undo{Gone: new(false)}
 	case is.Gone != nil && st.request.Content:
-		e.Did = wire.DidTakeDown // allowing the content again would also bring the name back
+		e.Did = api.DidTakeDown // allowing the content again would also bring the name back
 	case st.request.Preview:
-		e.Did = wire.DidPreview
+		e.Did = api.DidPreview
 		e.Cid = st.request.Cid
 	case was.Current().Target() != is.Current().Target():
 		st.describeVersion(&e)
 	case was.Gone != nil && is.Gone == nil:
-		e.Did = wire.DidRestore
+		e.Did = api.DidRestore
 		e.Undo = &undo{Gone: new(true), Content: was.Current().Denied}
 	case st.request.Gone != nil && hasDenied(was) && !hasDenied(is):
-		e.Did = wire.DidRestore // denying the content again would also take the name down
+		e.Did = api.DidRestore // denying the content again would also take the name down
 	default:
 		st.describeSettings(&e)
 	}
@@ -53,16 +53,16 @@ func (st *step) describeVersion(e *historyEntry) {
 	e.Cid = to.Cid
 	over := cmp.Or(to.Cid, to.Path)
 	if from.Target() == "" || was.Gone != nil {
-		e.Did = wire.DidPublish
+		e.Did = api.DidPublish
 		e.Undo = &undo{Gone: new(true), Over: over}
 		return
 	}
 	wasPreview := slices.ContainsFunc(was.Versions, func(v keys.SiteVersion) bool {
 		return v.Preview && v.Cid == to.Cid
 	})
-	e.Did = wire.DidReplace
+	e.Did = api.DidReplace
 	if st.request.Return != "" && !wasPreview {
-		e.Did = wire.DidReturn
+		e.Did = api.DidReturn
 	}
 	isKept := slices.ContainsFunc(is.Versions, func(v keys.SiteVersion) bool {
 		return v.Target() == from.Target()
@@ -77,33 +77,33 @@ func (st *step) describeSettings(e *historyEntry) {
 	was, is := st.before.Site, st.after
 	switch {
 	case was.Account != is.Account:
-		e.Did = wire.DidHandOver
+		e.Did = api.DidHandOver
 		e.Undo = &undo{Account: cmp.Or(was.Account, consensus.ByCluster)}
 		if slices.ContainsFunc(was.Editors, isAccount(is.Account)) {
 			e.Undo.Share = is.Account
 		}
 	case st.request.Share != "" && !slices.Equal(was.Editors, is.Editors):
-		e.Did, e.Editor = wire.DidShare, st.request.Share
+		e.Did, e.Editor = api.DidShare, st.request.Share
 		e.Undo = &undo{Unshare: e.Editor}
 	case st.request.Unshare != "" && !slices.Equal(was.Editors, is.Editors):
-		e.Did, e.Editor = wire.DidUnshare, st.request.Unshare
+		e.Did, e.Editor = api.DidUnshare, st.request.Unshare
 		e.Undo = &undo{Share: e.Editor}
 	case st.request.Label != "" && was.Label != is.Label, was.Title != is.Title:
-		e.Did = wire.DidRename
+		e.Did = api.DidRename
 		e.Was = was.Called()
 		e.Undo = &undo{Title: was.Called()}
 		if !was.Plain {
 			e.Undo.Label = was.Label
 		}
 	case !slices.Equal(was.Hosts, is.Hosts):
-		e.Did = wire.DidSet
+		e.Did = api.DidSet
 		e.Undo = &undo{Hosts: new(append([]string{}, was.Hosts...))} // null would change nothing
 	case was.Keep != is.Keep, was.KeepFor != is.KeepFor:
-		e.Did = wire.DidSet // expired versions cannot be restored
+		e.Did = api.DidSet // expired versions cannot be restored
 	case st.renumbered:
-		e.Did = wire.DidSet
+		e.Did = api.DidSet
 	case was.SPA != is.SPA:
-		e.Did = wire.DidSet
+		e.Did = api.DidSet
 		e.Undo = new(undo) // describe adds SPA
 	}
 }

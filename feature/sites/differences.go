@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -33,7 +33,7 @@ const (
 
 var errTooDifferent = errors.New("the versions differ in too many files")
 
-// fileChange is the stored form of wire.FileChange.
+// fileChange is the stored form of api.FileChange.
 type fileChange struct {
 	Did  string `json:"did"`
 	Path string `json:"path"`
@@ -45,9 +45,9 @@ type fileChange struct {
 func (s *Sites) changedFiles(ctx context.Context, from, to keys.SiteVersion) *fileChange {
 	switch {
 	case from.File != "" && from.File == to.File:
-		return &fileChange{Did: wire.FileReplaced, Path: from.File}
+		return &fileChange{Did: api.FileReplaced, Path: from.File}
 	case from.File != "" && to.File != "":
-		return &fileChange{Did: wire.FileReplaced, Path: from.File, To: to.File}
+		return &fileChange{Did: api.FileReplaced, Path: from.File, To: to.File}
 	case from.File+to.File+from.Path+to.Path != "":
 		return nil
 	}
@@ -71,11 +71,11 @@ type difference struct {
 func (d difference) did() string {
 	switch {
 	case !d.was.Defined():
-		return wire.FileAdded
+		return api.FileAdded
 	case !d.is.Defined():
-		return wire.FileRemoved
+		return api.FileRemoved
 	}
-	return wire.FileReplaced
+	return api.FileReplaced
 }
 
 // comparison collects differences in the order of their paths.
@@ -92,7 +92,7 @@ func (c *comparison) walk(ctx context.Context, d difference) error {
 		return nil
 	case len(c.found) >= comparedChanges, len(d.path) > comparedPath:
 		return errTooDifferent
-	case d.did() != wire.FileReplaced:
+	case d.did() != api.FileReplaced:
 		c.found = append(c.found, d)
 		return nil
 	}
@@ -192,16 +192,16 @@ func summarize(all []difference) *fileChange {
 			from, to = to, from
 		}
 		if !from.is.Defined() && !to.was.Defined() && from.was == to.is {
-			did := wire.FileMoved
+			did := api.FileMoved
 			if path.Dir(from.path) == path.Dir(to.path) {
-				did = wire.FileRenamed
+				did = api.FileRenamed
 			}
 			return &fileChange{Did: did, Path: from.path, To: to.path}
 		}
 	}
 	change := &fileChange{Did: all[0].did(), Path: all[0].path, More: len(all) - 1}
 	if slices.ContainsFunc(all, func(d difference) bool { return d.did() != all[0].did() }) {
-		change.Did = wire.FileChanged
+		change.Did = api.FileChanged
 	}
 	return change
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 )
 
@@ -55,13 +55,13 @@ func TestHistoryNamesTheFile(t *testing.T) {
 		before + many:                   "replaced",
 	} {
 		for _, version := range []string{before, after} {
-			o.change(o.admin, "shop", wire.NameRequest{Cid: o.tree(version).Cid().String()})
+			o.change(o.admin, "shop", api.NameRequest{Cid: o.tree(version).Cid().String()})
 		}
 		o.says("shop", "the operator "+want+" shop")
 	}
 	for _, c := range []struct{ file, want string }{{"may.pdf", "replaced"},
 		{"may.pdf", "replaced may.pdf in"}, {"june.pdf", "replaced may.pdf with june.pdf in"}} {
-		o.change(o.admin, "shop", wire.NameRequest{Cid: o.content(c.want), File: c.file})
+		o.change(o.admin, "shop", api.NameRequest{Cid: o.content(c.want), File: c.file})
 		o.says("shop", "the operator "+c.want+" shop")
 	}
 }
@@ -69,12 +69,12 @@ func TestHistoryNamesTheFile(t *testing.T) {
 func TestHistoryNamesThePerson(t *testing.T) {
 	t.Parallel()
 	o := startOffice(t)
-	o.change(o.user("anna", `,"for":"team"`), "shop", wire.NameRequest{Cid: o.content("first")})
+	o.change(o.user("anna", `,"for":"team"`), "shop", api.NameRequest{Cid: o.content("first")})
 	o.says("shop", "anna (team) published shop")
 	var session struct{ Token string }
 	o.check(json.Unmarshal(o.send(o.guard.Feature().Handler, "anna", "POST /token", ""), &session))
 	ben := o.colleague("ben", "")
-	o.change(o.as(session.Token), "shop", wire.NameRequest{Share: "ben"})
+	o.change(o.as(session.Token), "shop", api.NameRequest{Share: "ben"})
 	o.says("shop", "anna (team) added ben as an editor of shop")
 	o.manage("PUT /access/accounts/ben", `{"name":"benjamin"}`)
 	for who, ctx := range map[string]context.Context{
@@ -86,9 +86,9 @@ func TestHistoryNamesThePerson(t *testing.T) {
 		"the operator":        o.as(adminToken),
 		"the cluster":         consensus.WithActor(o.admin, consensus.ByCluster),
 	} {
-		v := o.change(ctx, "shop", wire.NameRequest{Cid: o.content(who)}).Current()
+		v := o.change(ctx, "shop", api.NameRequest{Cid: o.content(who)}).Current()
 		o.says("shop", who+" replaced shop")
-		if got := wire.AccountNames(o.guard.AccountName).Author(v.By, v.Person); got != who {
+		if got := api.AccountNames(o.guard.AccountName).Author(v.By, v.Person); got != who {
 			t.Errorf("the version of %s is by %s", who, got)
 		}
 	}
@@ -99,15 +99,15 @@ func TestRestoredVersionKeepsItsAuthor(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	first, second, third := p.content("first"), p.content("second"), p.content("third")
-	uploads := make(map[string]wire.Version)
-	for _, r := range []wire.NameRequest{{Cid: first}, {Cid: second}, {Cid: third, Preview: true}} {
+	uploads := make(map[string]api.Version)
+	for _, r := range []api.NameRequest{{Cid: first}, {Cid: second}, {Cid: third, Preview: true}} {
 		uploads[r.Cid] = p.change(p.alice, "site", r).Versions[0]
 	}
-	byRequest := func(r wire.NameRequest) func() { return func() { p.change(p.admin, "site", r) } }
+	byRequest := func(r api.NameRequest) func() { return func() { p.change(p.admin, "site", r) } }
 	for i, restore := range []func(){
-		byRequest(wire.NameRequest{Return: wire.ReturnPrevious}),
-		byRequest(wire.NameRequest{Return: second}), byRequest(wire.NameRequest{Cid: first}),
-		byRequest(wire.NameRequest{Return: third}),
+		byRequest(api.NameRequest{Return: api.ReturnPrevious}),
+		byRequest(api.NameRequest{Return: second}), byRequest(api.NameRequest{Cid: first}),
+		byRequest(api.NameRequest{Return: third}),
 		func() { p.publishWithKubo("site", "/ipfs/"+second) },
 	} {
 		began := p.history("site", 1)[0].At

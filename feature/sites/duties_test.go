@@ -11,7 +11,7 @@ import (
 
 	"github.com/ipfs/boxo/ipns"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/weburl"
@@ -30,7 +30,7 @@ func TestTidyPinsVersionsOfEarlierReleases(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	second := p.content("second")
-	p.change(p.alice, "site", wire.NameRequest{Cid: p.content("first")})
+	p.change(p.alice, "site", api.NameRequest{Cid: p.content("first")})
 	key, err := p.SharedKeys().ByName(p.admin, "site")
 	p.check(err)
 	op, err := p.IPNS().Next(p.admin, key, p.path("/ipfs/"+second))
@@ -74,7 +74,7 @@ func TestTidyKeepsTheLatestHistory(t *testing.T) {
 	for some := range slices.Chunk(older, 1000) {
 		p.check(records.Commit(p.admin, p.Replicated(), some...))
 	}
-	p.change(p.admin, "site", wire.NameRequest{Cid: p.content("first")})
+	p.change(p.admin, "site", api.NameRequest{Cid: p.content("first")})
 	p.tidy()
 	if left := len(p.keysBelow("name-log/")); left != kept || len(p.history("site", 9)) != 1 {
 		t.Errorf("%d entries are left, want %d with the latest", left, kept)
@@ -105,7 +105,7 @@ func (p publisher) purged() purge {
 func TestChangesPurgeTheCDN(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
-	content := wire.NameRequest{Cid: p.content("first"), Hosts: &[]string{"shop.test"}}
+	content := api.NameRequest{Cid: p.content("first"), Hosts: &[]string{"shop.test"}}
 	id, err := ipns.NameFromString(p.change(p.admin, "a", content).IPNS)
 	p.check(err)
 	expect := func(addresses []string, hosts ...string) {
@@ -127,7 +127,7 @@ func TestChangesPurgeTheCDN(t *testing.T) {
 	}
 
 	both := []string{"a", "a.sites.test", "b", "b.sites.test"}
-	p.change(p.admin, "a", wire.NameRequest{Label: "b", Hosts: &[]string{}})
+	p.change(p.admin, "a", api.NameRequest{Label: "b", Hosts: &[]string{}})
 	expect(append(both, "shop.test"), "a.sites.test", "b.sites.test", "shop.test", "www.shop.test")
 	p.check(p.sites.Remove(p.admin, "b"))
 	expect(both, "a.sites.test", "b.sites.test")

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -88,7 +88,7 @@ func (s *Sites) findNewEditor(ctx context.Context, n keys.Site, r *request) erro
 		return err
 	}
 	if editor.Name == "" {
-		return invalid("cannot share %s with %s; choose another account", n.Label, wire.OperatorName)
+		return invalid("cannot share %s with %s; choose another account", n.Label, api.OperatorName)
 	}
 	r.Share = editor.Name
 	r.tenure, err = accounts.TenureOf(ctx, s.o.State, editor.Name)

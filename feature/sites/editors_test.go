@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
@@ -17,7 +17,7 @@ import (
 func TestWhoMayChangeASharedName(t *testing.T) {
 	t.Parallel()
 	o := startOffice(t)
-	type request = wire.NameRequest
+	type request = api.NameRequest
 	anna, ben := o.colleague("anna", `,"max_pins":9`), o.colleague("ben", `,"max_pins":1`)
 	callers := []context.Context{ben, o.colleague("build", `,"for":"ben"`),
 		o.as(o.token("deploy", `"publish:shop"`, "").Token), o.colleague("carl", "")}
@@ -43,7 +43,7 @@ func TestWhoMayChangeASharedName(t *testing.T) {
 	}
 	for _, r := range []request{{Label: "mine"}, {Title: "Mine"}, {Account: "ben"}, {Share: "carl"},
 		{Unshare: "ben"}, {Hosts: &[]string{"a.test"}}, {Keep: new(1)}, {KeepFor: new("1d")},
-		{Copies: &wire.CopyRange{}}, {Gone: new(true)}, {Cid: first, Keep: new(1)}} {
+		{Copies: &api.CopyRange{}}, {Gone: new(true)}, {Cid: first, Keep: new(1)}} {
 		for _, caller := range callers {
 			o.refuses(caller, no, "shop", r)
 		}
@@ -77,10 +77,10 @@ type share struct {
 	office
 	label, editor string // editor is also the name of its only credential
 	owner, edits  context.Context
-	token         wire.Grant // of the editor, unless that is a user
+	token         api.Grant // of the editor, unless that is a user
 }
 
-func (s *share) do(r wire.NameRequest) { s.change(s.admin, s.label, r) }
+func (s *share) do(r api.NameRequest) { s.change(s.admin, s.label, r) }
 
 func (s *share) restoreAfter(change func()) {
 	backup := peertest.Backup(s.t, s.Peer)
@@ -99,7 +99,7 @@ type shareEvent struct {
 }
 
 func shareEvents() []shareEvent {
-	type request = wire.NameRequest
+	type request = api.NameRequest
 	const user, token, stays, ends = true, false, true, false
 	remove := func(s *share) { s.manage("DELETE /access/users/"+s.editor, "") }
 	give := func(s *share, from, to string) {
@@ -161,9 +161,9 @@ func TestWhatEndsAShare(t *testing.T) {
 				s.token = s.office.token(s.editor, `"add","pin"`, "")
 				s.edits = s.as(s.token.Token)
 			}
-			s.change(s.owner, s.label, wire.NameRequest{Cid: s.content(s.label), Share: s.editor})
+			s.change(s.owner, s.label, api.NameRequest{Cid: s.content(s.label), Share: s.editor})
 			event.happen(s)
-			_, err := s.sites.Change(s.edits, s.label, wire.NameRequest{Cid: s.content("next")})
+			_, err := s.sites.Change(s.edits, s.label, api.NameRequest{Cid: s.content("next")})
 			listed := slices.Contains(s.get(s.label).Editors, consensus.OwnerOf(s.edits).Name)
 			if (err == nil) != event.stays || listed != event.stays || err != nil && statusOf(err) != 403 {
 				t.Errorf("a publish returns %v, and the account is listed: %t", err, listed)
@@ -177,8 +177,8 @@ func TestEditorOfANameThatIsDown(t *testing.T) {
 	t.Parallel()
 	o := startOffice(t)
 	ben, first := o.colleague("ben", ""), o.content("first")
-	o.change(o.admin, "shop", wire.NameRequest{Cid: first, Share: "ben", Gone: new(true)})
-	for _, r := range []wire.NameRequest{{Cid: o.content("2")}, {Return: first}, {Gone: new(false)}} {
+	o.change(o.admin, "shop", api.NameRequest{Cid: first, Share: "ben", Gone: new(true)})
+	for _, r := range []api.NameRequest{{Cid: o.content("2")}, {Return: first}, {Gone: new(false)}} {
 		o.refuses(ben, 403, "shop", r)
 	}
 	o.leads("", "shop")
@@ -190,7 +190,7 @@ func TestTenantsShareNothing(t *testing.T) {
 	o := startOffice(t)
 	anna, ben := o.token("anna", `"add","pin"`, "").Token, o.token("ben", `"add","pin"`, "").Token
 	directory := func() (names []string) {
-		var all []wire.AccountName
+		var all []api.AccountName
 		body := o.send(o.guard.Feature().Handler, anna, "GET /access/directory", "")
 		o.check(json.Unmarshal(body, &all))
 		for _, a := range all {
@@ -198,22 +198,22 @@ func TestTenantsShareNothing(t *testing.T) {
 		}
 		return names
 	}
-	o.change(o.as(anna), "shop", wire.NameRequest{Cid: o.content("first"), Share: "ben"})
+	o.change(o.as(anna), "shop", api.NameRequest{Cid: o.content("first"), Share: "ben"})
 	before := directory()
 	o.manage("PUT /access/tenants", `{"on":true}`)
 	if got := strings.Join(append(before, directory()...), " "); got != "anna ben cluster anna" {
 		t.Errorf("the directory, before and after: %s", got)
 	}
-	for _, r := range []wire.NameRequest{{Share: "ben"}, {Share: "nobody"}, {Unshare: "nobody"}} {
+	for _, r := range []api.NameRequest{{Share: "ben"}, {Share: "nobody"}, {Unshare: "nobody"}} {
 		o.refuses(o.as(anna), 403, "shop", r)
 	}
-	o.refuses(o.admin, 409, "shop", wire.NameRequest{Share: "ben"})
-	o.refuses(o.as(ben), 404, "shop", wire.NameRequest{SPA: new(true)})
+	o.refuses(o.admin, 409, "shop", api.NameRequest{Share: "ben"})
+	o.refuses(o.as(ben), 404, "shop", api.NameRequest{SPA: new(true)})
 	if n, err := o.sites.Get(o.as(anna), "shop"); err != nil || len(n.Editors) > 0 {
 		t.Errorf("a tenant sees the editors %q, %v", n.Editors, err)
 	}
 	o.manage("PUT /access/tenants", `{"on":false}`)
-	o.change(o.as(ben), "shop", wire.NameRequest{SPA: new(true)})
+	o.change(o.as(ben), "shop", api.NameRequest{SPA: new(true)})
 }
 
 // A plain name has no settings, so it becomes an ordinary one.
@@ -222,7 +222,7 @@ func TestSettingsOfAPlainName(t *testing.T) {
 	p := startPublisher(t)
 	keys, _, err := p.Keys(p.alice, false)
 	p.check(err)
-	settings := map[string]wire.NameRequest{"app": {SPA: new(true)}, "ours": {Share: "bob"}}
+	settings := map[string]api.NameRequest{"app": {SPA: new(true)}, "ours": {Share: "bob"}}
 	for label, r := range settings {
 		key := testkit.Key(t)
 		p.check(keys.Put(label, key))

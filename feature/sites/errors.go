@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -30,11 +30,11 @@ func conflict(format string, args ...any) error {
 func taken(address string) error { return conflict("%s is taken; choose another one", address) }
 
 // changed returns the error for a publisher that lost to a concurrent change.
-func changed(n keys.Site, names wire.AccountNames) error {
+func changed(n keys.Site, names api.AccountNames) error {
 	now := n.Current()
 	if now.At.IsZero() {
 		return conflict("%s now leads to %s; look at it, then try again", n.Label,
-			cmp.Or(now.Target(), wire.OverNothing))
+			cmp.Or(now.Target(), api.OverNothing))
 	}
 	return conflict("%s was changed by %s at %s and now leads to %s; look at that version, then try "+
 		"again", n.Label, names.Author(now.By, now.Person), now.At.Format(time.RFC3339), now.Target())

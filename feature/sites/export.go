@@ -7,7 +7,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/crypto"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/accounts"
@@ -25,7 +25,7 @@ func (s *Sites) serveExport(w http.ResponseWriter, r *http.Request) error {
 
 // export returns the key of the name at an address, or the key with that name, once the audit entry
 // is committed.
-func (s *Sites) export(ctx context.Context, address string) (out wire.ExportedKey, err error) {
+func (s *Sites) export(ctx context.Context, address string) (out api.ExportedKey, err error) {
 	switch accounts.IdentityOf(ctx).Kind {
 	case accounts.KindToken, accounts.KindUser, accounts.KindOIDC, accounts.KindSettings:
 	default:
@@ -50,11 +50,11 @@ func (s *Sites) export(ctx context.Context, address string) (out wire.ExportedKe
 	out.IPNS = n.key.Name.String()
 	out.Target, out.Sequence, err = s.o.IPNS.Latest(ctx, n.key.Name)
 	if err != nil {
-		return wire.ExportedKey{}, err
+		return api.ExportedKey{}, err
 	}
 	consensus.Describe(ctx, "export the key %s (%s)", n.key.Called, out.IPNS)
 	if err := records.Commit(ctx, s.o.State, consensus.NoOp()); err != nil {
-		return wire.ExportedKey{}, fmt.Errorf("log the export of the key of %s: %w", address, err)
+		return api.ExportedKey{}, fmt.Errorf("log the export of the key of %s: %w", address, err)
 	}
 	out.Key, err = crypto.MarshalPrivateKey(n.key.Private)
 	return out, err

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/sites/domains"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -48,7 +48,7 @@ func TestEarlierVersionsEndWithATakedown(t *testing.T) {
 			r := request{stamp: keys.SiteStamp{At: time.Unix(int64(1+i), 0)}}
 			v := keys.SiteVersion{Cid: step}
 			if step == "down" || step == "up" {
-				r.NameRequest, v = wire.NameRequest{Gone: new(step == "down")}, keys.SiteVersion{}
+				r.NameRequest, v = api.NameRequest{Gone: new(step == "down")}, keys.SiteVersion{}
 			}
 			r.apply(&n, v)
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 )
 
@@ -50,7 +50,7 @@ type undo struct {
 // History returns the last changes of the name at an address, latest first. Without an address it
 // covers all names that the owner of ctx may see.
 func (s *Sites) History(ctx context.Context, address string,
-	limit int) ([]wire.NameChange, error) {
+	limit int) ([]api.NameChange, error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, fmt.Errorf("read the history of names: %w", err)
 	}
@@ -67,7 +67,7 @@ func (s *Sites) History(ctx context.Context, address string,
 		return nil, fmt.Errorf("read the history of names: %w", err)
 	}
 	who := consensus.OwnerOf(ctx)
-	changes := []wire.NameChange{}
+	changes := []api.NameChange{}
 	for _, v := range values {
 		if len(changes) >= limit {
 			break
@@ -100,14 +100,14 @@ func (s *Sites) logChange(ctx context.Context, st *step) error {
 	if c := st.describe(); c.Did != "" {
 		stamp := s.stamp(ctx)
 		c.At, c.By, c.Person = stamp.At, stamp.By, stamp.Person
-		if c.Did == wire.DidReplace && !st.before.Plain { // the cluster may lack a plain name's content
+		if c.Did == api.DidReplace && !st.before.Plain { // the cluster may lack a plain name's content
 			c.Files = s.changedFiles(ctx, st.before.Current(), st.after.Current())
 		}
 		if a := consensus.ActionOf(ctx); a != nil && consensus.OwnerOf(ctx).Publishes != "" {
 			c.Credential = a.Credential
 		}
 		consensus.Describe(ctx, "%s %s", publicChange(c).Action(s.names()), c.Title)
-		if st.renumbered && c.Did == wire.DidSet {
+		if st.renumbered && c.Did == api.DidSet {
 			consensus.Describe(ctx, "set the copies of %s to %s", c.Title, st.copies)
 		}
 		st.add(s.history.Put(id, c))

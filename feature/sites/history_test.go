@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/parse"
 )
 
@@ -18,7 +18,7 @@ func (p publisher) shown(address string) string {
 		n.Editors)
 }
 
-func (p publisher) history(address string, limit int) []wire.NameChange {
+func (p publisher) history(address string, limit int) []api.NameChange {
 	p.t.Helper()
 	changes, err := p.sites.History(p.admin, address, limit)
 	p.check(err)
@@ -29,7 +29,7 @@ func (p publisher) history(address string, limit int) []wire.NameChange {
 func TestEachChangeAndItsUndo(t *testing.T) {
 	t.Parallel()
 	shared := startPublisher(t)
-	type request = wire.NameRequest
+	type request = api.NameRequest
 	second, third := shared.content("second"), shared.content("third")
 	down, up := request{Gone: new(true)}, request{Gone: new(false)}
 	deny := request{Gone: new(true), Content: true}
@@ -41,28 +41,28 @@ func TestEachChangeAndItsUndo(t *testing.T) {
 		did      string    // of the last request
 		final    bool
 	}{
-		"a new version":     {[]request{{Cid: second}}, wire.DidReplace, undone},
-		"the only version":  {[]request{{Keep: new(1)}, {Cid: second}}, wire.DidReplace, final},
-		"a rollback":        {[]request{{Cid: second}, {Return: "previous"}}, wire.DidReturn, undone},
-		"a preview":         {[]request{preview}, wire.DidPreview, final},
-		"it goes live":      {[]request{preview, {Return: third}}, wire.DidReplace, undone},
-		"a new label":       {[]request{{Label: "renamed"}}, wire.DidRename, undone},
-		"a first title":     {[]request{{Title: "Prices"}}, wire.DidRename, undone},
-		"a first domain":    {[]request{{Hosts: &[]string{"a.test"}}}, wire.DidSet, undone},
-		"no more domains":   {[]request{oneDomain, {Hosts: &[]string{}}}, wire.DidSet, undone},
-		"fewer versions":    {[]request{{Keep: new(2)}}, wire.DidSet, final},
-		"a shorter time":    {[]request{{KeepFor: new("1d")}}, wire.DidSet, final},
-		"a new owner":       {[]request{{Account: "alice"}}, wire.DidHandOver, undone},
-		"a new editor":      {[]request{share}, wire.DidShare, undone},
-		"no more editors":   {[]request{share, {Unshare: "alice"}}, wire.DidUnshare, undone},
-		"an editor owns it": {[]request{share, {Account: "alice"}}, wire.DidHandOver, undone},
-		"an app":            {[]request{{SPA: new(true)}}, wire.DidSet, undone},
-		"an app's version":  {[]request{{Cid: second, SPA: new(true)}}, wire.DidReplace, undone},
-		"a takedown":        {[]request{down}, wire.DidTakeDown, undone},
-		"a denial":          {[]request{deny}, wire.DidTakeDown, undone},
-		"a later denial":    {[]request{down, deny}, wire.DidTakeDown, final},
-		"bringing it back":  {[]request{deny, up}, wire.DidRestore, undone},
-		"a denial ends":     {[]request{deny, {Cid: second}, up}, wire.DidRestore, final},
+		"a new version":     {[]request{{Cid: second}}, api.DidReplace, undone},
+		"the only version":  {[]request{{Keep: new(1)}, {Cid: second}}, api.DidReplace, final},
+		"a rollback":        {[]request{{Cid: second}, {Return: "previous"}}, api.DidReturn, undone},
+		"a preview":         {[]request{preview}, api.DidPreview, final},
+		"it goes live":      {[]request{preview, {Return: third}}, api.DidReplace, undone},
+		"a new label":       {[]request{{Label: "renamed"}}, api.DidRename, undone},
+		"a first title":     {[]request{{Title: "Prices"}}, api.DidRename, undone},
+		"a first domain":    {[]request{{Hosts: &[]string{"a.test"}}}, api.DidSet, undone},
+		"no more domains":   {[]request{oneDomain, {Hosts: &[]string{}}}, api.DidSet, undone},
+		"fewer versions":    {[]request{{Keep: new(2)}}, api.DidSet, final},
+		"a shorter time":    {[]request{{KeepFor: new("1d")}}, api.DidSet, final},
+		"a new owner":       {[]request{{Account: "alice"}}, api.DidHandOver, undone},
+		"a new editor":      {[]request{share}, api.DidShare, undone},
+		"no more editors":   {[]request{share, {Unshare: "alice"}}, api.DidUnshare, undone},
+		"an editor owns it": {[]request{share, {Account: "alice"}}, api.DidHandOver, undone},
+		"an app":            {[]request{{SPA: new(true)}}, api.DidSet, undone},
+		"an app's version":  {[]request{{Cid: second, SPA: new(true)}}, api.DidReplace, undone},
+		"a takedown":        {[]request{down}, api.DidTakeDown, undone},
+		"a denial":          {[]request{deny}, api.DidTakeDown, undone},
+		"a later denial":    {[]request{down, deny}, api.DidTakeDown, final},
+		"bringing it back":  {[]request{deny, up}, api.DidRestore, undone},
+		"a denial ends":     {[]request{deny, {Cid: second}, up}, api.DidRestore, final},
 	} {
 		t.Run(name, func(t *testing.T) {
 			shared.in(t).checkUndo(name, c.requests, c.did, c.final)
@@ -71,8 +71,8 @@ func TestEachChangeAndItsUndo(t *testing.T) {
 }
 
 // checkUndo makes changes to a new name. It checks the entry of the last one, and its undo.
-func (p publisher) checkUndo(name string, requests []wire.NameRequest, did string, final bool) {
-	id := p.change(p.admin, parse.Label(name), wire.NameRequest{Cid: p.content(name)}).IPNS
+func (p publisher) checkUndo(name string, requests []api.NameRequest, did string, final bool) {
+	id := p.change(p.admin, parse.Label(name), api.NameRequest{Cid: p.content(name)}).IPNS
 	var was string
 	for _, r := range requests {
 		was = p.shown(id)
@@ -97,10 +97,10 @@ func TestLateUndo(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	for _, text := range []string{"first", "second"} {
-		p.change(p.admin, "site", wire.NameRequest{Cid: p.content(text)})
+		p.change(p.admin, "site", api.NameRequest{Cid: p.content(text)})
 	}
 	p.publishWithKubo("site", "/ipns/elsewhere.test")
-	p.change(p.admin, "site", wire.NameRequest{Cid: p.content("last")})
+	p.change(p.admin, "site", api.NameRequest{Cid: p.content("last")})
 	for _, earlier := range p.history("site", 4)[1:] {
 		p.refuses(p.admin, 409, "site", *earlier.Undo)
 	}
@@ -120,7 +120,7 @@ func TestUndoOfAPathBelowTheVersion(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	root := p.content("root")
-	p.change(p.admin, "site", wire.NameRequest{Cid: root})
+	p.change(p.admin, "site", api.NameRequest{Cid: root})
 	p.publishWithKubo("site", "/ipfs/"+root+"/leaf")
 	p.undo(" replaced site")
 	p.leads(root, "site")
@@ -129,11 +129,11 @@ func TestUndoOfAPathBelowTheVersion(t *testing.T) {
 func TestHistoryOfOneNameAndOfAll(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
-	content := wire.NameRequest{Cid: p.content("first")}
+	content := api.NameRequest{Cid: p.content("first")}
 	p.change(p.alice, "site", content)
 	p.change(p.bob, "blog", content)
 	p.change(p.alice, "site", content) // changes nothing
-	p.change(p.admin, "site", wire.NameRequest{Title: "Shop"})
+	p.change(p.admin, "site", api.NameRequest{Title: "Shop"})
 	p.check(p.sites.Remove(p.bob, "blog"))
 	expect := func(address string, limit int, want ...string) {
 		t.Helper()

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	unixfs "github.com/ipfs/boxo/ipld/unixfs/io"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/gateway/website"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -29,7 +29,7 @@ const (
 
 // pinned reports whether some account has pinned a version, or it points to another name.
 func (s *Sites) pinned(ctx context.Context, v keys.SiteVersion) (bool, error) {
-	c, err := api.DecodeCid(v.Cid)
+	c, err := clusterapi.DecodeCid(v.Cid)
 	if err != nil {
 		return true, nil
 	}
@@ -75,14 +75,14 @@ func (s *Sites) inspect(ctx context.Context, v keys.SiteVersion) []keys.SiteWarn
 	warnings := s.inspectRules(ctx, folder)
 	site := s.survey(ctx, folder, true)
 	if site.complete && len(site.files) == 0 {
-		warnings = append(warnings, keys.SiteWarning{Kind: wire.WarnEmpty,
+		warnings = append(warnings, keys.SiteWarning{Kind: api.WarnEmpty,
 			Text: "the folder has no files, so visitors see nothing"})
 	}
 	warnings = append(warnings, s.inspectPaths(ctx, folder, site.home)...)
 	warnings = append(warnings, s.inspectHosts(ctx, folder, site.home)...)
 	_, err = folder.Find(ctx, website.FallbackPage)
 	if hasFallback := err == nil; (hasFallback || site.isApp()) && !s.hasCatchAll(ctx, folder) {
-		warnings = append(warnings, keys.SiteWarning{File: homeFile, Kind: wire.WarnSPA,
+		warnings = append(warnings, keys.SiteWarning{File: homeFile, Kind: api.WarnSPA,
 			Text: "this looks like a single-page app. If it has routes, a reload of one returns 404 " +
 				"until you mark it as such: underlay publish --spa"})
 	}
@@ -105,7 +105,7 @@ func (s *Sites) inspectRules(ctx context.Context, folder unixfs.Directory) []key
 		for _, m := range mistakes[:min(len(mistakes), maxWarnings)] {
 			w := keys.SiteWarning{File: file, Line: m.Line, Text: fmt.Sprintf("%.200s", m.Reason)}
 			if m.Line == 0 {
-				w.Kind = wire.WarnUnreadableRules
+				w.Kind = api.WarnUnreadableRules
 			}
 			all = append(all, w)
 		}
@@ -139,10 +139,10 @@ func (s *Sites) readFile(ctx context.Context, folder unixfs.Directory, name stri
 }
 
 // publicWarnings converts stored warnings to the type of the API.
-func publicWarnings(stored []keys.SiteWarning) (public []wire.Warning) {
+func publicWarnings(stored []keys.SiteWarning) (public []api.Warning) {
 	for _, w := range stored {
-		public = append(public, wire.Warning{File: w.File, Line: w.Line, Text: w.Text, Kind: w.Kind,
-			Breaks: w.Kind == wire.WarnEmpty || w.Kind == wire.WarnUnreadableRules})
+		public = append(public, api.Warning{File: w.File, Line: w.Line, Text: w.Text, Kind: w.Kind,
+			Breaks: w.Kind == api.WarnEmpty || w.Kind == api.WarnUnreadableRules})
 	}
 	return public
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs/boxo/ipld/unixfs"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // folder stores a folder with one entry, and returns its CID.
@@ -25,7 +25,7 @@ func (p publisher) folder(name string, entry ipld.Node) string {
 func file(text string) ipld.Node { return merkledag.NewRawNode([]byte(text)) }
 
 // warnsOf checks the places of a name's warnings.
-func (p publisher) warnsOf(n wire.Name, want ...string) {
+func (p publisher) warnsOf(n api.Name, want ...string) {
 	p.t.Helper()
 	var got []string
 	for _, w := range n.Warnings {
@@ -39,8 +39,8 @@ func (p publisher) warnsOf(n wire.Name, want ...string) {
 func TestMistakesInRuleFiles(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
-	publish := func(name string, entry ipld.Node) wire.Name {
-		return p.change(p.admin, "site", wire.NameRequest{Cid: p.folder(name, entry)})
+	publish := func(name string, entry ipld.Node) api.Name {
+		return p.change(p.admin, "site", api.NameRequest{Cid: p.folder(name, entry)})
 	}
 	p.warnsOf(publish("_redirects", file("/a /b 301\n/alone\n")), "_redirects:2")
 	p.warnsOf(publish("_headers", file("/*\n  no colon\n")), "_headers:2")
@@ -58,11 +58,11 @@ func TestWarningsFollowTheCurrentVersion(t *testing.T) {
 	p := startPublisher(t)
 	wrong := p.folder("_redirects", file("/alone\n"))
 	draft := p.folder("_headers", file("/*\n  no colon\n"))
-	p.change(p.admin, "site", wire.NameRequest{Cid: wrong})
-	p.warnsOf(p.change(p.admin, "site", wire.NameRequest{Cid: draft, Preview: true}), "_headers:2")
-	p.warnsOf(p.change(p.admin, "site", wire.NameRequest{Title: "Site"}), "_redirects:1")
-	p.warnsOf(p.change(p.admin, "site", wire.NameRequest{Cid: p.content("no website")}))
-	p.warnsOf(p.change(p.admin, "site", wire.NameRequest{Return: wire.ReturnPrevious}), "_redirects:1")
+	p.change(p.admin, "site", api.NameRequest{Cid: wrong})
+	p.warnsOf(p.change(p.admin, "site", api.NameRequest{Cid: draft, Preview: true}), "_headers:2")
+	p.warnsOf(p.change(p.admin, "site", api.NameRequest{Title: "Site"}), "_redirects:1")
+	p.warnsOf(p.change(p.admin, "site", api.NameRequest{Cid: p.content("no website")}))
+	p.warnsOf(p.change(p.admin, "site", api.NameRequest{Return: api.ReturnPrevious}), "_redirects:1")
 	p.publishWithKubo("site", "/ipfs/"+draft)
 	p.warnsOf(p.get("site"), "_headers:2")
 }

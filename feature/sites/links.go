@@ -8,7 +8,7 @@ import (
 
 	unixfs "github.com/ipfs/boxo/ipld/unixfs/io"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -18,7 +18,7 @@ import (
 func (s *Sites) inspectPaths(ctx context.Context, folder unixfs.Directory,
 	home homePage) []keys.SiteWarning {
 	if home.gateway != "" {
-		return []keys.SiteWarning{{File: homeFile, Kind: wire.WarnGatewayPaths,
+		return []keys.SiteWarning{{File: homeFile, Kind: api.WarnGatewayPaths,
 			Text: fmt.Sprintf("paths such as %.100s do not work on the website's own host name; build "+
 				"it for the path /", home.gateway)}}
 	}
@@ -30,7 +30,7 @@ func (s *Sites) inspectPaths(ctx context.Context, folder unixfs.Directory,
 	if path == "" {
 		return nil
 	}
-	return []keys.SiteWarning{{File: file, Kind: wire.WarnAbsolutePaths,
+	return []keys.SiteWarning{{File: file, Kind: api.WarnAbsolutePaths,
 		Text: fmt.Sprintf("paths such as %.100s work only if the website has its own host name", path)}}
 }
 
@@ -39,7 +39,7 @@ func (s *Sites) inspectHosts(ctx context.Context, folder unixfs.Directory,
 	home homePage) []keys.SiteWarning {
 	for _, link := range home.placeholders {
 		if u, err := url.Parse(link); err == nil && s.hasFile(ctx, folder, u.Path) {
-			return []keys.SiteWarning{{File: homeFile, Kind: wire.WarnPlaceholderHost,
+			return []keys.SiteWarning{{File: homeFile, Kind: api.WarnPlaceholderHost,
 				Text: fmt.Sprintf("it loads %.100s from another host, although the website has that "+
 					"file; build it with its real address or with /, as in hugo --baseURL=/", link)}}
 		}

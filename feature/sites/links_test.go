@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/feature/sites/domains"
@@ -37,7 +37,7 @@ func TestAbsolutePathsBelowTheGateway(t *testing.T) {
 		{home: styled, hosts: []string{"shop.test"}, warning: "open it at shop.test", redirects: true},
 	} {
 		site := p.site(siteFiles{"index.html": c.home, "404.html": c.errorPage})
-		n := p.change(p.admin, "site", wire.NameRequest{Cid: site.Cid().String(), Hosts: &c.hosts})
+		n := p.change(p.admin, "site", api.NameRequest{Cid: site.Cid().String(), Hosts: &c.hosts})
 		if got := fmt.Sprint(n.Warnings); !strings.Contains(got, c.warning) ||
 			c.warning == "" && len(n.Warnings) > 0 {
 			t.Errorf("%+v: the warnings are %s", c, got)

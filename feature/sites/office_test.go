@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/sites"
@@ -80,9 +80,9 @@ func (o office) as(credential string) (ctx context.Context) {
 }
 
 // token creates a token. more has further fields of the request.
-func (o office) token(name, scopes, more string) wire.Grant {
+func (o office) token(name, scopes, more string) api.Grant {
 	o.t.Helper()
-	var made wire.Grant
+	var made api.Grant
 	o.check(json.Unmarshal(o.manage("POST /access/tokens",
 		fmt.Sprintf(`{"name":%q,"scopes":[%s]%s}`, name, scopes, more)), &made))
 	return made

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipns"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -33,8 +33,8 @@ type name struct {
 func (n name) exists() bool { return len(n.Versions) > 0 }
 
 // shown returns the content of the current version. It is undefined for a new name.
-func (n name) shown() api.Cid {
-	c, _ := api.DecodeCid(n.Current().Cid)
+func (n name) shown() clusterapi.Cid {
+	c, _ := clusterapi.DecodeCid(n.Current().Cid)
 	return c
 }
 
@@ -48,7 +48,7 @@ func (n name) may(ctx context.Context, do consensus.Act) bool {
 }
 
 // List returns the names that the owner of ctx may see, by label.
-func (s *Sites) List(ctx context.Context) (list []wire.Name, err error) {
+func (s *Sites) List(ctx context.Context) (list []api.Name, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, fmt.Errorf("list names: %w", err)
 	}
@@ -69,7 +69,7 @@ func (s *Sites) List(ctx context.Context) (list []wire.Name, err error) {
 		}
 		list = append(list, public)
 	}
-	slices.SortFunc(list, func(a, b wire.Name) int { return strings.Compare(a.Label, b.Label) })
+	slices.SortFunc(list, func(a, b api.Name) int { return strings.Compare(a.Label, b.Label) })
 	return list, nil
 }
 
@@ -105,24 +105,24 @@ func (s *Sites) all(ctx context.Context) (all []name, err error) {
 }
 
 // Get returns the name at an address.
-func (s *Sites) Get(ctx context.Context, address string) (wire.Name, error) {
+func (s *Sites) Get(ctx context.Context, address string) (api.Name, error) {
 	n, err := s.find(ctx, address)
 	if err != nil {
-		return wire.Name{}, err
+		return api.Name{}, err
 	}
 	if !n.exists() || !n.may(ctx, consensus.See) {
-		return wire.Name{}, notFound(address)
+		return api.Name{}, notFound(address)
 	}
 	return s.withCopies(ctx, n.Site)
 }
 
 // Domains checks the custom domains of a name, which takes a few seconds at most.
-func (s *Sites) Domains(ctx context.Context, address string) ([]wire.Domain, error) {
+func (s *Sites) Domains(ctx context.Context, address string) ([]api.Domain, error) {
 	n, err := s.Get(ctx, address)
 	if err != nil {
 		return nil, err
 	}
-	checked := make([]wire.Domain, len(n.Hosts))
+	checked := make([]api.Domain, len(n.Hosts))
 	var checks sync.WaitGroup
 	for i, host := range n.Hosts {
 		checks.Go(func() { checked[i] = s.o.Domains.Check(ctx, host, n.IPNS) })

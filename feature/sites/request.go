@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs/boxo/ipns"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -25,16 +25,16 @@ const (
 	maxText    = 255 // bytes of a title or file name
 )
 
-// request is a valid wire.NameRequest in canonical form.
+// request is a valid api.NameRequest in canonical form.
 type request struct {
-	wire.NameRequest
+	api.NameRequest
 	keepFor time.Duration
 	tenure  string // of the account in Share
 	stamp   keys.SiteStamp
 }
 
 // parseRequest checks a request, and makes it canonical. Its errors have status 400.
-func parseRequest(b wire.NameRequest) (request, error) {
+func parseRequest(b api.NameRequest) (request, error) {
 	b.Title = strings.TrimSpace(b.Title)
 	if err := checkFields(b); err != nil {
 		return request{}, err
@@ -65,10 +65,10 @@ func parseRequest(b wire.NameRequest) (request, error) {
 }
 
 // checkFields checks the combination of a request's fields, and those that need no parsing.
-func checkFields(b wire.NameRequest) error {
+func checkFields(b api.NameRequest) error {
 	down := b.Gone != nil && *b.Gone
 	switch {
-	case b == wire.NameRequest{Over: b.Over}:
+	case b == api.NameRequest{Over: b.Over}:
 		return invalid("the body asks for no change; set cid, return, label, title, account, " +
 			"share, unshare, hosts, keep, keep_for, copies, spa or gone")
 	case b.Cid == "" && (b.File != "" || b.Preview || b.Uploaded || b.Project != ""):

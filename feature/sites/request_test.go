@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -21,30 +21,30 @@ const (
 // Each refusal names the wrong field or value.
 func TestInvalidRequests(t *testing.T) {
 	for _, c := range []struct {
-		body wire.NameRequest
+		body api.NameRequest
 		says string
 	}{
-		{wire.NameRequest{Over: cidV1}, "no change"},
-		{wire.NameRequest{Title: "  "}, "no change"},
-		{wire.NameRequest{File: "a.pdf"}, "cid: is missing"},
-		{wire.NameRequest{Return: cidV1, Preview: true}, "cid: is missing"},
-		{wire.NameRequest{Uploaded: true}, "cid: is missing"},
-		{wire.NameRequest{Cid: cidV1[:20]}, "cid:"},
-		{wire.NameRequest{Cid: cidV1, Return: cidV0}, "cid and return"},
-		{wire.NameRequest{Gone: new(false), Content: true}, "content:"},
-		{wire.NameRequest{Keep: new(-1)}, "keep:"},
-		{wire.NameRequest{KeepFor: new("-1h")}, "keep_for:"},
-		{wire.NameRequest{KeepFor: new("6M")}, "keep_for:"},
-		{wire.NameRequest{KeepFor: new("")}, "keep_for:"},
-		{wire.NameRequest{Cid: cidV1, File: `a\b`}, "file:"},
-		{wire.NameRequest{Cid: cidV1, File: "a\x00"}, "file:"},
-		{wire.NameRequest{Title: strings.Repeat("a", 256)}, "title:"},
-		{wire.NameRequest{Title: "\xff"}, "title:"},
-		{wire.NameRequest{Label: "Price list"}, "such as price-list"},
-		{wire.NameRequest{Label: "--"}, "not a label"},
-		{wire.NameRequest{Label: "bafkqaaa"}, "is a CID"},
-		{wire.NameRequest{Hosts: &[]string{"a.test", "a b"}}, `"a b" is not a host`},
-		{wire.NameRequest{Hosts: new(slices.Repeat([]string{"a.test"}, 21))}, "hosts:"},
+		{api.NameRequest{Over: cidV1}, "no change"},
+		{api.NameRequest{Title: "  "}, "no change"},
+		{api.NameRequest{File: "a.pdf"}, "cid: is missing"},
+		{api.NameRequest{Return: cidV1, Preview: true}, "cid: is missing"},
+		{api.NameRequest{Uploaded: true}, "cid: is missing"},
+		{api.NameRequest{Cid: cidV1[:20]}, "cid:"},
+		{api.NameRequest{Cid: cidV1, Return: cidV0}, "cid and return"},
+		{api.NameRequest{Gone: new(false), Content: true}, "content:"},
+		{api.NameRequest{Keep: new(-1)}, "keep:"},
+		{api.NameRequest{KeepFor: new("-1h")}, "keep_for:"},
+		{api.NameRequest{KeepFor: new("6M")}, "keep_for:"},
+		{api.NameRequest{KeepFor: new("")}, "keep_for:"},
+		{api.NameRequest{Cid: cidV1, File: `a\b`}, "file:"},
+		{api.NameRequest{Cid: cidV1, File: "a\x00"}, "file:"},
+		{api.NameRequest{Title: strings.Repeat("a", 256)}, "title:"},
+		{api.NameRequest{Title: "\xff"}, "title:"},
+		{api.NameRequest{Label: "Price list"}, "such as price-list"},
+		{api.NameRequest{Label: "--"}, "not a label"},
+		{api.NameRequest{Label: "bafkqaaa"}, "is a CID"},
+		{api.NameRequest{Hosts: &[]string{"a.test", "a b"}}, `"a b" is not a host`},
+		{api.NameRequest{Hosts: new(slices.Repeat([]string{"a.test"}, 21))}, "hosts:"},
 	} {
 		_, err := parseRequest(c.body)
 		if httperr.Status(err) != http.StatusBadRequest || !strings.Contains(err.Error(), c.says) {
@@ -54,7 +54,7 @@ func TestInvalidRequests(t *testing.T) {
 }
 
 func TestRequestIsMadeCanonical(t *testing.T) {
-	r, err := parseRequest(wire.NameRequest{Cid: " /ipfs/" + cidV1, Title: " Prices ",
+	r, err := parseRequest(api.NameRequest{Cid: " /ipfs/" + cidV1, Title: " Prices ",
 		KeepFor: new("90d"), Hosts: &[]string{"shop.test", "Bücher.test", "https://Shop.test/"}})
 	if err != nil {
 		t.Fatal(err)
@@ -74,7 +74,7 @@ func TestRequestIsMadeCanonical(t *testing.T) {
 // Over and Return accept every form of a CID.
 func TestFormsOfACID(t *testing.T) {
 	n := keys.Site{Versions: []keys.SiteVersion{{Cid: cidV1, File: "a.pdf"}}}
-	v, err := request{NameRequest: wire.NameRequest{Over: cidV0, Return: cidV0}}.version(n)
+	v, err := request{NameRequest: api.NameRequest{Over: cidV0, Return: cidV0}}.version(n)
 	if err != nil || v != n.Current() {
 		t.Errorf("the version is %+v, %v", v, err)
 	}

@@ -3,7 +3,7 @@ package sites
 import (
 	"net/http"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/rest"
@@ -39,7 +39,7 @@ func (s *Sites) serveList(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append([]wire.Name{}, all...), nil // an empty list is not null
+	return append([]api.Name{}, all...), nil // an empty list is not null
 }
 
 func (s *Sites) serveName(r *http.Request) (any, error) {
@@ -47,7 +47,7 @@ func (s *Sites) serveName(r *http.Request) (any, error) {
 }
 
 func (s *Sites) serveChange(r *http.Request) (any, error) {
-	var body wire.NameRequest
+	var body api.NameRequest
 	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 		return nil, err
 	}
@@ -55,12 +55,12 @@ func (s *Sites) serveChange(r *http.Request) (any, error) {
 }
 
 func (s *Sites) serveCheck(r *http.Request) (any, error) {
-	var body wire.NameRequest
+	var body api.NameRequest
 	if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 		return nil, err
 	}
 	warnings, err := s.Check(r.Context(), r.PathValue("name"), body)
-	return append([]wire.Warning{}, warnings...), err // an empty list is not null
+	return append([]api.Warning{}, warnings...), err // an empty list is not null
 }
 
 func (s *Sites) serveRemove(r *http.Request) error {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/proxy/access"
@@ -69,7 +69,7 @@ func TestGatewayAnswersDomainChecks(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	n := p.change(p.admin, "site",
-		wire.NameRequest{Cid: p.content("a"), Hosts: &[]string{"shop.test"}})
+		api.NameRequest{Cid: p.content("a"), Hosts: &[]string{"shop.test"}})
 	gateway := p.sites.Wrap(http.NotFoundHandler())
 	for url, answers := range map[string]bool{
 		"http://shop.test/.well-known/underlay-name":  true,
@@ -88,7 +88,7 @@ func TestGatewayAnswersDomainChecks(t *testing.T) {
 func TestExportIsAudited(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
-	p.change(p.alice, "site", wire.NameRequest{Cid: p.content("a")})
+	p.change(p.alice, "site", api.NameRequest{Cid: p.content("a")})
 	routes := p.sites.Feature().Routes
 	route := routes[slices.IndexFunc(routes,
 		func(r access.Route) bool { return r.Pattern == "POST /names/{name}/export" })]
@@ -101,7 +101,7 @@ func TestExportIsAudited(t *testing.T) {
 	if caching := got.Header().Get("Cache-Control"); caching != "no-store" {
 		t.Errorf("the key may be cached: %q", caching)
 	}
-	entries, err := p.Audit().Entries(p.admin, wire.AuditQuery{Limit: 1, NoPins: true})
+	entries, err := p.Audit().Entries(p.admin, api.AuditQuery{Limit: 1, NoPins: true})
 	if err != nil || len(entries) != 1 ||
 		!strings.HasPrefix(entries[0].Detail, "export the key site") {
 		t.Errorf("the audit log ends with %+v, %v", entries, err)

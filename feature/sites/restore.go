@@ -10,7 +10,7 @@ import (
 
 	boxoipns "github.com/ipfs/boxo/ipns"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -58,7 +58,7 @@ func (s *Sites) Restoring(ctx context.Context, from restore.Source) (_ restore.R
 }
 
 // Selection implements restore.PartKeeper.
-func (*Sites) Selection(only wire.RestorePart) restore.Selection {
+func (*Sites) Selection(only api.RestorePart) restore.Selection {
 	s := restore.Selection{Parameter: "name"}
 	if only.Name != "" {
 		s.NotFound = fault.Errorf(http.StatusNotFound, "the backup has no published name %q; check the "+

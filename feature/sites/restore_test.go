@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -17,14 +17,14 @@ func TestForcedRestoreOfNames(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	p.check(p.Pinset().Resources.Register(p.sites))
-	publish := func(label, text string) wire.Name {
-		return p.change(p.admin, label, wire.NameRequest{Cid: p.content(label + text)})
+	publish := func(label, text string) api.Name {
+		return p.change(p.admin, label, api.NameRequest{Cid: p.content(label + text)})
 	}
 	saved, _ := publish("reverted", "saved"), publish("equal", "saved")
 	r := peertest.Backup(t, p.Peer)
 	publish("reverted", "later")
 	unsaved := publish("unsaved", "first")
-	var fresh wire.Name
+	var fresh api.Name
 	r.Checked = func(context.Context) error {
 		publish("unsaved", "second")
 		fresh = publish("fresh", "first")
@@ -61,11 +61,11 @@ func TestRestoreWithAnUnreadableKey(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	p.check(p.Pinset().Resources.Register(p.sites))
-	saved := p.change(p.admin, "site", wire.NameRequest{Cid: p.content("saved")})
+	saved := p.change(p.admin, "site", api.NameRequest{Cid: p.content("saved")})
 	repair := p.spoil(space.Key + "/damaged")
 	r := peertest.Backup(t, p.Peer)
 	repair()
-	p.change(p.admin, "site", wire.NameRequest{Cid: p.content("later")})
+	p.change(p.admin, "site", api.NameRequest{Cid: p.content("later")})
 	done, err := p.Restore(p.admin, r)
 	if err != nil || !strings.Contains(done.Warning, `"damaged"`) {
 		t.Fatalf("got the warning %q and %v, want a warning that names the key", done.Warning, err)

@@ -6,7 +6,7 @@ import (
 
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -51,7 +51,7 @@ func newSites(o parts) *Sites {
 }
 
 // names returns the lookup of account names, for messages.
-func (s *Sites) names() wire.AccountNames { return s.o.State.AccountName }
+func (s *Sites) names() api.AccountNames { return s.o.State.AccountName }
 
 // stamp returns the time and the author for a change that ctx makes now.
 func (s *Sites) stamp(ctx context.Context) keys.SiteStamp {

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/path"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/sites"
@@ -88,14 +88,14 @@ func (p publisher) check(err error) {
 	}
 }
 
-func (p publisher) change(ctx context.Context, name string, r wire.NameRequest) wire.Name {
+func (p publisher) change(ctx context.Context, name string, r api.NameRequest) api.Name {
 	p.t.Helper()
 	n, err := p.sites.Change(ctx, name, r)
 	p.check(err)
 	return n
 }
 
-func (p publisher) refuses(ctx context.Context, status int, name string, r wire.NameRequest) {
+func (p publisher) refuses(ctx context.Context, status int, name string, r api.NameRequest) {
 	p.t.Helper()
 	if _, err := p.sites.Change(ctx, name, r); statusOf(err) != status {
 		p.t.Errorf("%s %+v: %v, want status %d", name, r, err, status)
@@ -142,32 +142,32 @@ func TestNameChangesAndTheirUndo(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	first, second, third := p.content("first"), p.content("second"), p.content("third")
-	n := p.change(p.alice, "price-list", wire.NameRequest{Cid: first, Title: "Price list",
-		Over: wire.OverNothing, Hosts: &[]string{"https://Bücher.test/"}})
+	n := p.change(p.alice, "price-list", api.NameRequest{Cid: first, Title: "Price list",
+		Over: api.OverNothing, Hosts: &[]string{"https://Bücher.test/"}})
 	all := []string{"price-list", "price-list.sites.test", "xn--bcher-kva.test", n.IPNS}
 	p.leads(first, all...)
 
-	p.change(p.alice, "price-list", wire.NameRequest{Cid: second, Over: first})
+	p.change(p.alice, "price-list", api.NameRequest{Cid: second, Over: first})
 	p.leads(second, all...)
 	p.undo("alice replaced Price list")
 	p.leads(first, all...)
-	kept, _ := api.DecodeCid(second)
+	kept, _ := clusterapi.DecodeCid(second)
 	if _, err := p.API().Unpin(p.admin, kept); statusOf(err) != 409 {
 		t.Errorf("unpin a version: %v", err)
 	}
 
-	p.change(p.alice, "price-list", wire.NameRequest{Label: "prices", Title: "Prices"})
+	p.change(p.alice, "price-list", api.NameRequest{Label: "prices", Title: "Prices"})
 	p.leads(first, "prices", "price-list")
 	p.undo("alice renamed Prices")
 
-	preview := p.change(p.alice, "prices", wire.NameRequest{Cid: third, Preview: true}).Versions[0]
+	preview := p.change(p.alice, "prices", api.NameRequest{Cid: third, Preview: true}).Versions[0]
 	p.leads(third, preview.Label, preview.Label+".sites.test")
 	p.leads(first, all...)
 
-	p.change(p.alice, "prices", wire.NameRequest{Gone: new(true)})
+	p.change(p.alice, "prices", api.NameRequest{Gone: new(true)})
 	p.leads("", append(all, preview.Label)...)
 	p.undo("alice took down Price list")
-	p.change(p.alice, "prices", wire.NameRequest{Return: third})
+	p.change(p.alice, "prices", api.NameRequest{Return: third})
 	p.leads(third, all...)
 
 	p.check(p.sites.Remove(p.alice, "prices"))
@@ -176,8 +176,8 @@ func TestNameChangesAndTheirUndo(t *testing.T) {
 	if list, err := p.sites.List(p.admin); err != nil || len(list)+len(left) != 0 {
 		t.Errorf("left are the names %+v and %d addresses, %v", list, len(left), err)
 	}
-	p.refuses(p.bob, 403, "price-list", wire.NameRequest{Cid: first})
-	if again := p.change(p.alice, "price-list", wire.NameRequest{Cid: first}); again.IPNS != n.IPNS {
+	p.refuses(p.bob, 403, "price-list", api.NameRequest{Cid: first})
+	if again := p.change(p.alice, "price-list", api.NameRequest{Cid: first}); again.IPNS != n.IPNS {
 		t.Errorf("the IPNS name has changed to %s", again.IPNS)
 	}
 }
@@ -186,15 +186,15 @@ func TestNameRefusals(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	first, second := p.content("first"), p.content("second")
-	p.change(p.alice, "site", wire.NameRequest{Cid: first, Hosts: &[]string{"shop.test"}})
-	p.change(p.bob, "blog", wire.NameRequest{Cid: first})
-	host := func(h string) wire.NameRequest { return wire.NameRequest{Hosts: &[]string{h}} }
-	for status, requests := range map[int][]wire.NameRequest{
+	p.change(p.alice, "site", api.NameRequest{Cid: first, Hosts: &[]string{"shop.test"}})
+	p.change(p.bob, "blog", api.NameRequest{Cid: first})
+	host := func(h string) api.NameRequest { return api.NameRequest{Hosts: &[]string{h}} }
+	for status, requests := range map[int][]api.NameRequest{
 		400: {{}, {Cid: "x"}, {Label: "Price list"}, {Title: "a\nb"}, {Keep: new(101)}, {Content: true},
-			{KeepFor: new("soon")}, {Return: second}, {Return: wire.ReturnPrevious}, host("192.0.2.1"),
+			{KeepFor: new("soon")}, {Return: second}, {Return: api.ReturnPrevious}, host("192.0.2.1"),
 			host("localhost"), host("*.a.test"), host("a..test"), {Cid: second, File: "../a"}},
 		403: {{Gone: new(true), Content: true}},
-		409: {{Label: "site"}, {Cid: second, Over: second}, {Cid: second, Over: wire.OverNothing},
+		409: {{Label: "site"}, {Cid: second, Over: second}, {Cid: second, Over: api.OverNothing},
 			host("shop.test"), host("www.shop.test"), host("gateway.test"), host("site.sites.test"),
 			host("site.ipns.gateway.test")},
 	} {
@@ -202,11 +202,11 @@ func TestNameRefusals(t *testing.T) {
 			p.refuses(p.bob, status, "blog", r)
 		}
 	}
-	p.refuses(p.bob, 403, "site", wire.NameRequest{Cid: second})
+	p.refuses(p.bob, 403, "site", api.NameRequest{Cid: second})
 	tenant := consensus.WithOwner(p.admin, consensus.Owner{Name: "bob", Confined: true, Apart: true})
-	p.refuses(tenant, 404, "site", wire.NameRequest{Gone: new(true)})
-	p.refuses(tenant, 409, "site", wire.NameRequest{Cid: second})
-	p.refuses(tenant, 403, "blog", wire.NameRequest{Account: "alice"})
+	p.refuses(tenant, 404, "site", api.NameRequest{Gone: new(true)})
+	p.refuses(tenant, 409, "site", api.NameRequest{Cid: second})
+	p.refuses(tenant, 403, "blog", api.NameRequest{Account: "alice"})
 	list, _ := p.sites.List(tenant)
 	if changes, _ := p.sites.History(tenant, "", 9); len(list) != 1 || len(changes) != 1 {
 		t.Errorf("a tenant sees %+v and %+v", list, changes)
@@ -220,12 +220,12 @@ func TestNameRefusals(t *testing.T) {
 func TestNameHasOneOfConcurrentPublishers(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
-	over := wire.OverNothing
+	over := api.OverNothing
 	for _, round := range []string{"create", "replace"} {
 		won := make(chan string, 6)
 		var all sync.WaitGroup
 		for i := range cap(won) {
-			r := wire.NameRequest{Cid: p.content(strings.Repeat(round, i+1)), Over: over}
+			r := api.NameRequest{Cid: p.content(strings.Repeat(round, i+1)), Over: over}
 			all.Go(func() {
 				if _, err := p.sites.Change(p.admin, "site", r); err == nil {
 					won <- r.Cid
@@ -245,27 +245,27 @@ func TestNameHasOneOfConcurrentPublishers(t *testing.T) {
 func TestNameCountsForItsOwner(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
-	p.change(p.alice, "site", wire.NameRequest{Cid: p.content("1")})
-	p.change(p.alice, "site", wire.NameRequest{Cid: p.content("2")})
-	p.change(p.admin, "site", wire.NameRequest{Cid: p.content("3")})
+	p.change(p.alice, "site", api.NameRequest{Cid: p.content("1")})
+	p.change(p.alice, "site", api.NameRequest{Cid: p.content("2")})
+	p.change(p.admin, "site", api.NameRequest{Cid: p.content("3")})
 	p.counts("alice", 3)
-	p.refuses(p.alice, 507, "other", wire.NameRequest{Cid: p.content("4")})
-	p.refuses(p.alice, 507, "site", wire.NameRequest{Account: "bob"})
+	p.refuses(p.alice, 507, "other", api.NameRequest{Cid: p.content("4")})
+	p.refuses(p.alice, 507, "site", api.NameRequest{Account: "bob"})
 	p.counts("bob", 0)
 
-	p.change(p.alice, "site", wire.NameRequest{Account: "bob", Keep: new(2)})
+	p.change(p.alice, "site", api.NameRequest{Account: "bob", Keep: new(2)})
 	p.counts("alice", 0)
 	p.counts("bob", 2)
-	p.refuses(p.alice, 403, "site", wire.NameRequest{Gone: new(true)})
-	p.change(p.bob, "site", wire.NameRequest{Cid: p.content("5")}) // the oldest version makes room
-	p.change(p.bob, "site", wire.NameRequest{KeepFor: new("100ms")})
+	p.refuses(p.alice, 403, "site", api.NameRequest{Gone: new(true)})
+	p.change(p.bob, "site", api.NameRequest{Cid: p.content("5")}) // the oldest version makes room
+	p.change(p.bob, "site", api.NameRequest{KeepFor: new("100ms")})
 	testkit.Eventually(t, time.Minute, "the earlier version ends", func() bool {
 		_, err := p.sites.Duties()[0].Do(p.admin)
 		n, _ := p.sites.Get(p.bob, "site")
 		return err == nil && len(n.Versions) == 1
 	})
 	p.counts("bob", 1)
-	p.change(p.bob, "other", wire.NameRequest{Cid: p.content("6")}) // the refusal has left no key
+	p.change(p.bob, "other", api.NameRequest{Cid: p.content("6")}) // the refusal has left no key
 }
 
 // Content stays denied until the last name that took it down has brought it back.
@@ -280,15 +280,15 @@ func TestNameDeniesItsContent(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"a", "b"} {
-		p.change(p.alice, name, wire.NameRequest{Cid: wrong})
-		p.change(p.admin, name, wire.NameRequest{Gone: new(true), Content: true})
+		p.change(p.alice, name, api.NameRequest{Cid: wrong})
+		p.change(p.admin, name, api.NameRequest{Gone: new(true), Content: true})
 	}
-	p.refuses(p.alice, 403, "a", wire.NameRequest{Gone: new(false)})
-	p.change(p.alice, "a", wire.NameRequest{Cid: right})
+	p.refuses(p.alice, 403, "a", api.NameRequest{Gone: new(false)})
+	p.change(p.alice, "a", api.NameRequest{Cid: right})
 	p.leads(right, "a")
-	p.change(p.admin, "b", wire.NameRequest{Gone: new(false)})
+	p.change(p.admin, "b", api.NameRequest{Gone: new(false)})
 	denied(1)
-	p.change(p.admin, "a", wire.NameRequest{Return: wrong})
+	p.change(p.admin, "a", api.NameRequest{Return: wrong})
 	denied(0)
 }
 
@@ -319,12 +319,12 @@ func TestNameOfKubosCommands(t *testing.T) {
 		t.Error("the name of the key has become an address")
 	}
 
-	p.change(p.alice, "site", wire.NameRequest{Keep: new(3)})
+	p.change(p.alice, "site", api.NameRequest{Keep: new(3)})
 	p.check(p.Node().Namesys.Publish(p.alice, key, p.path("/ipfs/"+third)))
 	p.leads(third, n.IPNS, "site")
 	p.counts("alice", 2)
 	n, _ = p.sites.Get(p.alice, "site")
-	if slices.ContainsFunc(n.Versions, func(v wire.Version) bool { return v.Cid == first }) {
+	if slices.ContainsFunc(n.Versions, func(v api.Version) bool { return v.Cid == first }) {
 		t.Errorf("the name keeps a version that nobody has pinned: %+v", n.Versions)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -38,13 +38,13 @@ func TestUnreadableIsNotAbsent(t *testing.T) {
 
 func unreadableNameKeepsItsDenial(p publisher) {
 	wrong := p.content("wrong")
-	var last wire.Name
+	var last api.Name
 	for _, name := range []string{"a", "b"} {
-		p.change(p.admin, name, wire.NameRequest{Cid: wrong})
-		last = p.change(p.admin, name, wire.NameRequest{Gone: new(true), Content: true})
+		p.change(p.admin, name, api.NameRequest{Cid: wrong})
+		last = p.change(p.admin, name, api.NameRequest{Gone: new(true), Content: true})
 	}
 	defer p.spoil(space.Name + "/" + last.IPNS)()
-	_, refused := p.sites.Change(p.admin, "a", wire.NameRequest{Gone: new(false)})
+	_, refused := p.sites.Change(p.admin, "a", api.NameRequest{Gone: new(false)})
 	rules, err := p.Replicated().Values(p.admin, "deny/rule/")
 	if p.check(err); refused == nil || len(rules) != 1 {
 		p.t.Errorf("the change gave %v and left %d rules, want a refusal and the rule", refused,
@@ -54,8 +54,8 @@ func unreadableNameKeepsItsDenial(p publisher) {
 
 func unreadableAuditEntryIsShown(p publisher) {
 	defer p.spoil(consensus.AuditPrefix + "later")()
-	entries, err := p.Audit().Entries(p.admin, wire.AuditQuery{Limit: 10, NoPins: true})
-	if p.check(err); !slices.ContainsFunc(entries, func(e wire.AuditEntry) bool {
+	entries, err := p.Audit().Entries(p.admin, api.AuditQuery{Limit: 10, NoPins: true})
+	if p.check(err); !slices.ContainsFunc(entries, func(e api.AuditEntry) bool {
 		return strings.HasPrefix(e.What, "unreadable entry")
 	}) {
 		p.t.Errorf("the log hides the entry: %+v", entries)
@@ -64,8 +64,8 @@ func unreadableAuditEntryIsShown(p publisher) {
 
 func unreadableAccountKeepsItsQuota(p publisher) {
 	ctx := consensus.WithOwner(p.admin, consensus.Owner{Name: unreadableAccount, Confined: true})
-	p.change(ctx, "c", wire.NameRequest{Cid: p.content("first")})
-	_, err := p.sites.Change(p.admin, "c", wire.NameRequest{Cid: p.content("second")})
+	p.change(ctx, "c", api.NameRequest{Cid: p.content("first")})
+	_, err := p.sites.Change(p.admin, "c", api.NameRequest{Cid: p.content("second")})
 	if err == nil {
 		p.t.Error("a version was published without the quota of the name's account")
 	}

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"slices"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // addURLs sets the URLs of a name and of its previews. It then drops the warnings that these URLs
 // or the name's settings solve.
-func (s *Sites) addURLs(n *wire.Name) {
-	forPath := slices.ContainsFunc(n.Warnings, func(w wire.Warning) bool {
-		return w.Kind == wire.WarnGatewayPaths
+func (s *Sites) addURLs(n *api.Name) {
+	forPath := slices.ContainsFunc(n.Warnings, func(w api.Warning) bool {
+		return w.Kind == api.WarnGatewayPaths
 	})
 	if !n.Plain {
 		n.URL, n.LocalURL = s.urlsOf(n.Label, forPath || n.Current().File != "")
@@ -33,21 +33,21 @@ func (s *Sites) urlsOf(label string, fineBelowPath bool) (public, local string) 
 }
 
 // relevant returns the warnings of a name that apply with its settings and this peer's.
-func (s *Sites) relevant(n wire.Name) (warnings []wire.Warning) {
+func (s *Sites) relevant(n api.Name) (warnings []api.Warning) {
 	hasURL := n.URL != "" || n.LocalURL != ""
 	hasHost := hasURL || len(n.Hosts) > 0
 	for _, w := range n.Warnings {
 		switch {
-		case w.Kind == wire.WarnSPA && n.SPA:
+		case w.Kind == api.WarnSPA && n.SPA:
 			continue
-		case w.Kind == wire.WarnGatewayPaths && !hasHost:
+		case w.Kind == api.WarnGatewayPaths && !hasHost:
 			continue
-		case w.Kind == wire.WarnAbsolutePaths && (hasURL || w.File == errorFile):
+		case w.Kind == api.WarnAbsolutePaths && (hasURL || w.File == errorFile):
 			continue // the error page only decides whether browsers are sent to the website's host
-		case w.Kind == wire.WarnAbsolutePaths && hasHost: // the address is still the gateway's path
+		case w.Kind == api.WarnAbsolutePaths && hasHost: // the address is still the gateway's path
 			w.Text += fmt.Sprintf("; open it at %s, once \"underlay names check %s\" finds its DNS "+
 				"records", n.Hosts[0], n.Label)
-		case w.Kind == wire.WarnAbsolutePaths:
+		case w.Kind == api.WarnAbsolutePaths:
 			w.Text += "; set gateway.sites_domain, add a custom domain, or build it with relative paths"
 		}
 		warnings = append(warnings, w)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
 
@@ -34,13 +34,13 @@ func versionAt(to path.Path) keys.SiteVersion {
 }
 
 // contentOf returns the content that a name pins.
-func contentOf(n keys.Site) map[api.Cid]bool {
-	all := make(map[api.Cid]bool)
+func contentOf(n keys.Site) map[clusterapi.Cid]bool {
+	all := make(map[clusterapi.Cid]bool)
 	if n.Plain {
 		return all
 	}
 	for _, v := range n.Versions {
-		if c, err := api.DecodeCid(v.Cid); err == nil {
+		if c, err := clusterapi.DecodeCid(v.Cid); err == nil {
 			all[c] = true
 		}
 	}

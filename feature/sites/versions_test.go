@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -82,9 +82,9 @@ func describeVersions(n keys.Site) string {
 // Each row begins with the versions c, b and a. In the results, ? marks a preview, - a version that
 // was rolled back, and ! a denied one.
 func TestRequestsChangeVersions(t *testing.T) {
-	type requests = []wire.NameRequest
-	back := wire.NameRequest{Return: wire.ReturnPrevious}
-	deny := wire.NameRequest{Gone: new(true), Content: true}
+	type requests = []api.NameRequest
+	back := api.NameRequest{Return: api.ReturnPrevious}
+	deny := api.NameRequest{Gone: new(true), Content: true}
 	for name, c := range map[string]struct {
 		requests requests
 		want     string

@@ -5,19 +5,19 @@ import (
 	"net/http"
 	"syscall"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Code is the kind of an error. Package api lists all codes.
-type Code = wire.ErrorCode
+type Code = api.ErrorCode
 
 // These codes are repeated here for packages that must not import package api, such as consensus.
 const (
-	Invalid        = wire.CodeInvalid
-	NoLeader       = wire.CodeNoLeader
-	NoRoom         = wire.CodeNoRoom
-	OverQuota      = wire.CodeOverQuota
-	UnknownOutcome = wire.CodeUnknownOutcome
+	Invalid        = api.CodeInvalid
+	NoLeader       = api.CodeNoLeader
+	NoRoom         = api.CodeNoRoom
+	OverQuota      = api.CodeOverQuota
+	UnknownOutcome = api.CodeUnknownOutcome
 )
 
 // WithCode attaches a specific code to err without changing its text or its status.
@@ -25,7 +25,7 @@ func WithCode(code Code, err error) error { return &withCode{err, code} }
 
 // NeedsForce marks err as a refusal that the parameter force=true overrides. Its status is 409.
 func NeedsForce(err error) error {
-	return With(http.StatusConflict, WithCode(wire.CodeNeedsForce, err))
+	return With(http.StatusConflict, WithCode(api.CodeNeedsForce, err))
 }
 
 // CodeOf returns the code of err or of an error that it wraps, or "". An error type provides a code

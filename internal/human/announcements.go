@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Announcements formats the announcements of the reachable members.
-func Announcements(all []wire.Announcement, now time.Time) (lines []string) {
+func Announcements(all []api.Announcement, now time.Time) (lines []string) {
 	for _, a := range all {
 		switch by := cmp.Or(a.PeerName, a.Peer); {
 		case a.Error != "":

@@ -1,10 +1,10 @@
 package human
 
-import wire "github.com/underlay/underlay/api"
+import "github.com/underlay/underlay/api"
 
 // Backup says how old the last complete backup is, or why there is none. It returns "" if the
 // overview does not know.
-func Backup(o wire.Overview) string {
+func Backup(o api.Overview) string {
 	if o.Backup == nil {
 		return ""
 	}
@@ -18,7 +18,7 @@ func Backup(o wire.Overview) string {
 	return text
 }
 
-func lastBackup(o wire.Overview) string {
+func lastBackup(o api.Overview) string {
 	b := o.Backup
 	text := "The last complete backup is from " + Ago(b.Complete, o.At)
 	if b.Complete.IsZero() {
@@ -47,7 +47,7 @@ func lastBackup(o wire.Overview) string {
 }
 
 // Filling says that the holders are fetching the content of a restore, or returns "".
-func Filling(b *wire.BackupVitals) string {
+func Filling(b *api.BackupVitals) string {
 	switch {
 	case b == nil || !b.Filling:
 		return ""

@@ -5,11 +5,11 @@ import (
 	"strconv"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // MayLose says how many peers may be lost right now.
-func MayLose(o wire.Overview) string {
+func MayLose(o api.Overview) string {
 	if o.MayLose == nil {
 		return "not known yet how many peers may be lost right now"
 	}
@@ -22,7 +22,7 @@ func MayLose(o wire.Overview) string {
 
 // FurtherLoss says how many lost peers the cluster would no longer tolerate. o.MayLose must not be
 // nil.
-func FurtherLoss(o wire.Overview) string {
+func FurtherLoss(o api.Overview) string {
 	m, adds := o.MayLose, ""
 	if o.Room != nil && o.Room.Copies.Min > 0 {
 		if spare := SpareHolders(o, o.Room.Copies.Min); spare < 0 {
@@ -44,7 +44,7 @@ func FurtherLoss(o wire.Overview) string {
 
 // Essential names the peers whose loss alone stops writes, because other voters do not reach each
 // other. It returns "" if there is none.
-func Essential(o wire.Overview) string {
+func Essential(o api.Overview) string {
 	var names []string
 	for _, p := range o.Peers {
 		if p.Essential {
@@ -56,7 +56,7 @@ func Essential(o wire.Overview) string {
 
 // SpareHolders returns how many more peers may fail while adds still find their minimum of holders.
 // It is negative if too few answer already. Draining peers count, because adds fall back on them.
-func SpareHolders(o wire.Overview, minimum int) int {
+func SpareHolders(o api.Overview, minimum int) int {
 	spare := -minimum
 	for _, p := range o.Peers {
 		if p.Answers() && !p.Edge {
@@ -68,7 +68,7 @@ func SpareHolders(o wire.Overview, minimum int) int {
 
 // AddsAtRisk returns a clause that warns of a minimum of copies that needs every peer, or more
 // peers than answer. Otherwise it returns "".
-func AddsAtRisk(o wire.Overview, minimum int) string {
+func AddsAtRisk(o api.Overview, minimum int) string {
 	switch spare := SpareHolders(o, minimum); {
 	case minimum < 2 || spare > 0:
 		return ""
@@ -82,7 +82,7 @@ func AddsAtRisk(o wire.Overview, minimum int) string {
 }
 
 // Room describes how much new content fits into the cluster.
-func Room(r wire.Room) string {
+func Room(r api.Room) string {
 	copies := Copies(r.Copies.Min, r.Copies.Max) + " copies"
 	switch {
 	case r.Copies.Max < 0:
@@ -94,7 +94,7 @@ func Room(r wire.Room) string {
 }
 
 // Fill returns the used share of a peer's space, or "-" if it is unknown.
-func Fill(d wire.DiskVitals) string {
+func Fill(d api.DiskVitals) string {
 	if d.Used+d.Free == 0 {
 		return "-"
 	}
@@ -102,7 +102,7 @@ func Fill(d wire.DiskVitals) string {
 }
 
 // Drain describes the progress of a drain.
-func Drain(d wire.Drain) string {
+func Drain(d api.Drain) string {
 	switch {
 	case d.Done:
 		return "drained; it can be removed"
@@ -117,7 +117,7 @@ func Drain(d wire.Drain) string {
 }
 
 // DrainObstacle says why a drain cannot finish, or returns "" if it can.
-func DrainObstacle(d wire.Drain) string {
+func DrainObstacle(d api.Drain) string {
 	var why []string
 	if d.NoRoom > 0 {
 		why = append(why, "no other peer that answers has room for "+Plural(d.NoRoom, "pin"))

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Copies formats the least and the greatest number of holders: "2", "2-3", or "all" for every peer.
@@ -46,12 +46,12 @@ func Rate(bytes uint64) string {
 }
 
 // Transfers describes the running transfers between members, or returns "" if there are none.
-func Transfers(t *wire.Transfers) string {
+func Transfers(t *api.Transfers) string {
 	if t == nil || t.Reason == "" {
 		return ""
 	}
-	what := map[string]string{wire.ForDrain: "draining", wire.ForZones: "separating holders",
-		wire.ForBalance: "balancing"}[t.Reason]
+	what := map[string]string{api.ForDrain: "draining", api.ForZones: "separating holders",
+		api.ForBalance: "balancing"}[t.Reason]
 	if what == "" {
 		what = "changing copies"
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // maxCredentials is the number of credentials of each kind that a message names.
@@ -13,7 +13,7 @@ const maxCredentials = 10
 
 // RemainingAccess says which credentials of an account still work when some are revoked, and how to
 // revoke them too. It returns "" if none remain. Credentials have the form "token ID".
-func RemainingAccess(a wire.Account, revoked ...string) string {
+func RemainingAccess(a api.Account, revoked ...string) string {
 	ids := make(map[string][]string) // by kind
 	for _, credential := range a.Credentials {
 		if !slices.Contains(revoked, credential) {
@@ -57,7 +57,7 @@ func howToRevoke(command string, ids []string) string {
 
 // AccountOfToken explains which account a new token got, when its request named none. It returns ""
 // if the account is new and no other has its name.
-func AccountOfToken(token wire.Grant, all []wire.Account) string {
+func AccountOfToken(token api.Grant, all []api.Account) string {
 	if token.Account != "" && token.Account != "token "+token.ID {
 		return fmt.Sprintf("This token acts for the account of an earlier token with this name (%s), "+
 			"and owns all that it owned.", token.Account)

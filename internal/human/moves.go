@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Move formats the counters of a move.
-func Move(m wire.MoveStatus) string {
+func Move(m api.MoveStatus) string {
 	var parts []string
 	add := func(n int, text string) {
 		if n > 0 {
@@ -32,9 +32,9 @@ func Move(m wire.MoveStatus) string {
 	switch {
 	case m.PeerDown:
 		parts = append(parts, "paused while "+m.PeerName+" is down")
-	case parts == nil && m.Kind == wire.MoveRepo && m.State == wire.MoveDone:
+	case parts == nil && m.Kind == api.MoveRepo && m.State == api.MoveDone:
 		return "only blocks"
-	case parts == nil && (m.State == wire.MoveFailed || m.State == wire.MoveStopped):
+	case parts == nil && (m.State == api.MoveFailed || m.State == api.MoveStopped):
 		return "nothing moved"
 	case parts == nil:
 		return "no pins"

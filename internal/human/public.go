@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Public says whether the public IPFS network can fetch the cluster's content. It returns "" for a
 // private cluster.
-func Public(o wire.Overview) string {
+func Public(o api.Overview) string {
 	var joined, waiting, names int
 	var public, failing bool
 	var passed time.Time

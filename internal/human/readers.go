@@ -4,23 +4,23 @@ import (
 	"cmp"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // OtherReaders describes who can read a bucket besides its owner, with one phrase for each way.
-func OtherReaders(b wire.Bucket) (phrases []string) {
+func OtherReaders(b api.Bucket) (phrases []string) {
 	ways := map[string]string{
-		wire.ThroughIPFS:    "with a CID",
-		wire.ThroughWebsite: "on the website",
-		wire.ThroughACL:     "by the ACL",
-		wire.ThroughPolicy:  "by the policy",
+		api.ThroughIPFS:    "with a CID",
+		api.ThroughWebsite: "on the website",
+		api.ThroughACL:     "by the ACL",
+		api.ThroughPolicy:  "by the policy",
 	}
 	for _, r := range b.Readers {
 		who := r.Who
 		switch who {
-		case wire.ReadersOwner:
+		case api.ReadersOwner:
 			continue
-		case wire.ReadersAccounts:
+		case api.ReadersAccounts:
 			who = "other accounts"
 		}
 		phrase := who + " " + cmp.Or(ways[r.Through], "by "+r.Through)

@@ -3,14 +3,14 @@ package human
 import (
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Snapshot says whether a snapshot is complete, or why it is not.
-func Snapshot(s wire.Snapshot) string {
+func Snapshot(s api.Snapshot) string {
 	if s.Complete {
-		return "complete" + map[string]string{wire.Unauthenticated: ", not authenticated",
-			wire.OtherSecret: ", needs another secret"}[s.Authentication]
+		return "complete" + map[string]string{api.Unauthenticated: ", not authenticated",
+			api.OtherSecret: ", needs another secret"}[s.Authentication]
 	}
 	var why []string
 	add := func(applies bool, text string) {
@@ -22,8 +22,8 @@ func Snapshot(s wire.Snapshot) string {
 	add(s.Lacking > 0, "lacks "+Plural(s.Lacking, "root"))
 	add(s.Damaged > 0, Plural(s.Damaged, "file")+" damaged or missing")
 	add(s.Archived > 0, Plural(s.Archived, "file")+" archived")
-	add(s.Authentication == wire.Stripped, "authentication stripped")
-	add(s.Authentication == wire.Forged, "changed since it was authenticated")
+	add(s.Authentication == api.Stripped, "authentication stripped")
+	add(s.Authentication == api.Forged, "changed since it was authenticated")
 	if len(why) == 0 {
 		return "incomplete"
 	}
@@ -33,11 +33,11 @@ func Snapshot(s wire.Snapshot) string {
 // Authentication says why a snapshot is not known to be authentic, or returns "".
 func Authentication(result string) string {
 	return map[string]string{
-		wire.Unauthenticated: "it is not authenticated, like all snapshots of release 0.4",
-		wire.OtherSecret:     "it was made with another cluster secret",
-		wire.Stripped: "its authentication is missing; somebody has stripped it, unless a peer of " +
+		api.Unauthenticated: "it is not authenticated, like all snapshots of release 0.4",
+		api.OtherSecret:     "it was made with another cluster secret",
+		api.Stripped: "its authentication is missing; somebody has stripped it, unless a peer of " +
 			"release 0.4 made it during an upgrade",
-		wire.Forged: "it fails its authentication, so it has been changed",
+		api.Forged: "it fails its authentication, so it has been changed",
 	}[result]
 }
 

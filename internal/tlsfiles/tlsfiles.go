@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // checkEvery is the shortest interval between two checks of the files.
@@ -44,7 +44,7 @@ type Watched struct {
 type content struct {
 	files   Files
 	config  *tls.Config
-	expiry  []wire.Certificate
+	expiry  []api.Certificate
 	stamps  []stamp // taken before the files were read, so that later changes are noticed
 	checked time.Time
 }
@@ -63,7 +63,7 @@ func (w *Watched) Config() *tls.Config {
 }
 
 // Certificates returns when the certificates in use expire.
-func (w *Watched) Certificates() []wire.Certificate { return slices.Clone(w.current().expiry) }
+func (w *Watched) Certificates() []api.Certificate { return slices.Clone(w.current().expiry) }
 
 // Replace reads other files, or the same ones again. It returns a function that puts them into use.
 func (w *Watched) Replace(f Files) (use func(), err error) {
@@ -138,7 +138,7 @@ func (f Files) read() (*content, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.expiry = []wire.Certificate{{Use: wire.CertAPI, Name: f.Cert, End: cert.Leaf.NotAfter}}
+	c.expiry = []api.Certificate{{Use: api.CertAPI, Name: f.Cert, End: cert.Leaf.NotAfter}}
 	c.config = &tls.Config{
 		MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"},
 		Certificates: []tls.Certificate{cert},
@@ -149,7 +149,7 @@ func (f Files) read() (*content, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read authorities of clients: %w", err)
 		}
-		c.expiry = append(c.expiry, wire.Certificate{Use: wire.CertClientCA, Name: f.ClientCA, End: last})
+		c.expiry = append(c.expiry, api.Certificate{Use: api.CertClientCA, Name: f.ClientCA, End: last})
 		c.config.ClientAuth = tls.RequireAndVerifyClientCert
 	}
 	return c, nil

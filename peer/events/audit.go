@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -45,7 +45,7 @@ func NewAuditLog(s *consensus.Consensus) *AuditLog {
 const idForm = "%016x-%08x"
 
 // Entries returns the entries that a query selects, oldest first.
-func (l *AuditLog) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error) {
+func (l *AuditLog) Entries(ctx context.Context, q api.AuditQuery) ([]api.AuditEntry, error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, fmt.Errorf("read the audit log: %w", err)
 	}
@@ -71,10 +71,10 @@ func (l *AuditLog) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.Audit
 		}
 		all = append(all, ofPins...)
 	}
-	all = slices.DeleteFunc(all, func(e wire.AuditEntry) bool {
+	all = slices.DeleteFunc(all, func(e api.AuditEntry) bool {
 		return e.ID <= q.Since || e.ID >= end
 	})
-	slices.SortFunc(all, func(a, b wire.AuditEntry) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(all, func(a, b api.AuditEntry) int { return cmp.Compare(a.ID, b.ID) })
 	if q.Since == "" {
 		return all[max(0, len(all)-q.Limit):], nil
 	}
@@ -83,13 +83,13 @@ func (l *AuditLog) Entries(ctx context.Context, q wire.AuditQuery) ([]wire.Audit
 
 // stored returns the entries that are replicated values. An unreadable one keeps its place in the
 // log, so that readers see the gap.
-func (l *AuditLog) stored(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error) {
-	var entries []wire.AuditEntry
+func (l *AuditLog) stored(ctx context.Context, q api.AuditQuery) ([]api.AuditEntry, error) {
+	var entries []api.AuditEntry
 	add := func(id string, revision uint64, r consensus.AuditRecord) {
 		if q.NoPins && isFrequent(id) {
 			return
 		}
-		entries = append(entries, wire.AuditEntry{ID: fmt.Sprintf(idForm+"-%s", revision, 0, id),
+		entries = append(entries, api.AuditEntry{ID: fmt.Sprintf(idForm+"-%s", revision, 0, id),
 			At: r.At, Account: r.Account, Credential: r.Credential, From: r.From, Via: r.Via,
 			What: r.What, Detail: r.Detail})
 	}
@@ -108,8 +108,8 @@ func (l *AuditLog) stored(ctx context.Context, q wire.AuditQuery) ([]wire.AuditE
 func isFrequent(key string) bool { return strings.HasSuffix(key, consensus.FrequentSuffix) }
 
 // pins returns enough pin changes to satisfy a query. It omits the cluster's own changes.
-func (l *AuditLog) pins(ctx context.Context, q wire.AuditQuery,
-	after pinset.Position) (found []wire.AuditEntry, err error) {
+func (l *AuditLog) pins(ctx context.Context, q api.AuditQuery,
+	after pinset.Position) (found []api.AuditEntry, err error) {
 	add := func(e pinset.Event) bool {
 		if e.Source != "" || e.By != "" && e.By != consensus.ByCluster {
 			found = append(found, entryOf(e))
@@ -134,13 +134,13 @@ func (l *AuditLog) pins(ctx context.Context, q wire.AuditQuery,
 	}
 }
 
-func entryOf(e pinset.Event) wire.AuditEntry {
+func entryOf(e pinset.Event) api.AuditEntry {
 	what := "pin "
 	if unpins(e) {
 		what = "unpin "
 	}
 	s := consensus.DecodeSource(e.Source)
-	return wire.AuditEntry{ID: fmt.Sprintf(idForm, e.At.Index, e.At.Count), At: e.Time, Account: e.By,
+	return api.AuditEntry{ID: fmt.Sprintf(idForm, e.At.Index, e.At.Count), At: e.Time, Account: e.By,
 		Credential: s.Credential, From: s.From, Via: s.Via.String(), What: what + e.Cid.String(),
 		Detail: e.Detail}
 }

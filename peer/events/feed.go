@@ -21,7 +21,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
@@ -64,7 +64,7 @@ func NewFeed(o FeedOptions) *Feed { return &Feed{o} }
 //
 // Status and membership changes start now. Some may be missed.
 func (f *Feed) FollowEvents(ctx context.Context, after *pinset.Position,
-	emit func(wire.Event) error) error {
+	emit func(api.Event) error) error {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return err
 	}
@@ -102,11 +102,11 @@ func (f *Feed) eventsFrom(ctx context.Context,
 
 // followPinset sends the changes of the pinset.
 func (f *Feed) followPinset(ctx context.Context, after pinset.Position,
-	send func(wire.Event) error) error {
+	send func(api.Event) error) error {
 	if !f.o.Log.Remembers(after) {
 		return pinset.ErrForgotten
 	}
-	if err := send(wire.Event{ID: eventID(after), Index: after.Index, Type: wire.EventStart,
+	if err := send(api.Event{ID: eventID(after), Index: after.Index, Type: api.EventStart,
 		At: time.Now()}); err != nil {
 		return err
 	}
@@ -144,18 +144,18 @@ func (f *Feed) fullName(ctx context.Context, e pinset.Event) string {
 }
 
 // changeEvent converts a change of the pinset.
-func changeEvent(e pinset.Event) wire.Event {
-	kind := wire.EventPinned
+func changeEvent(e pinset.Event) api.Event {
+	kind := api.EventPinned
 	if e.Kind == pinset.OpUnpin {
-		kind = wire.EventUnpinned
+		kind = api.EventUnpinned
 	}
-	return wire.Event{ID: eventID(e.At), Index: e.At.Index, Type: kind, Cid: e.Cid.String(),
+	return api.Event{ID: eventID(e.At), Index: e.At.Index, Type: kind, Cid: e.Cid.String(),
 		Name: e.Name, By: e.By, At: e.Time}
 }
 
 // RecentEvents returns up to limit of the latest pinset changes that this peer remembers, oldest
 // first. since is the event ID from which FollowEvents can continue.
-func (f *Feed) RecentEvents(limit int) (recent []wire.Event, since string) {
+func (f *Feed) RecentEvents(limit int) (recent []api.Event, since string) {
 	// Read the position first. Later changes are then in the list.
 	since = eventID(pinset.EndOf(f.o.Log.Applied()))
 	for _, e := range f.o.Log.Recent(limit) {
@@ -168,7 +168,7 @@ func (f *Feed) RecentEvents(limit int) (recent []wire.Event, since string) {
 // EventsBefore calls each with the pinset changes before a time that this peer remembers, latest
 // first, until each returns false.
 func (f *Feed) EventsBefore(ctx context.Context, until time.Time,
-	each func(wire.Event) bool) error {
+	each func(api.Event) bool) error {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func eventID(p pinset.Position) string {
 // followMembers sends events about added and removed members and new leaders. It also follows the
 // status changes of each member, in goroutines that run starts.
 func (f *Feed) followMembers(ctx context.Context, run func(func() error),
-	send func(wire.Event) error) error {
+	send func(api.Event) error) error {
 	following := make(map[peer.ID]context.CancelFunc) // all end with ctx
 	var leader peer.ID
 	for first := true; ; first = false {
@@ -204,7 +204,7 @@ func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 			each, stop := context.WithCancel(ctx)
 			following[id] = stop
 			run(func() error { return f.followStatus(each, id, send) })
-			if err := f.sendMember(ctx, !first, id, wire.MemberAdded, send); err != nil {
+			if err := f.sendMember(ctx, !first, id, api.MemberAdded, send); err != nil {
 				return err
 			}
 		}
@@ -214,13 +214,13 @@ func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 			}
 			stop()
 			delete(following, id)
-			if err := f.sendMember(ctx, true, id, wire.MemberRemoved, send); err != nil {
+			if err := f.sendMember(ctx, true, id, api.MemberRemoved, send); err != nil {
 				return err
 			}
 		}
 		if now := f.o.Log.Status().Leader; now != leader && now != "" {
 			leader = now
-			if err := f.sendMember(ctx, !first, now, wire.MemberLeads, send); err != nil {
+			if err := f.sendMember(ctx, !first, now, api.MemberLeads, send); err != nil {
 				return err
 			}
 		}
@@ -231,11 +231,11 @@ func (f *Feed) followMembers(ctx context.Context, run func(func() error),
 }
 
 func (f *Feed) sendMember(ctx context.Context, isNew bool, id peer.ID, status string,
-	send func(wire.Event) error) error {
+	send func(api.Event) error) error {
 	if !isNew {
 		return nil
 	}
-	e := wire.Event{Type: wire.EventMembership, Peer: id.String(), Status: status, At: time.Now()}
+	e := api.Event{Type: api.EventMembership, Peer: id.String(), Status: status, At: time.Now()}
 	if names, err := f.o.MemberNames(ctx); err == nil {
 		e.Name = names[id]
 	}
@@ -243,7 +243,7 @@ func (f *Feed) sendMember(ctx context.Context, isNew bool, id peer.ID, status st
 }
 
 // followStatus sends the status changes of a member until ctx ends. It reconnects after failures.
-func (f *Feed) followStatus(ctx context.Context, id peer.ID, send func(wire.Event) error) error {
+func (f *Feed) followStatus(ctx context.Context, id peer.ID, send func(api.Event) error) error {
 	who := consensus.OwnerOf(ctx)
 	for {
 		var unsent error
@@ -253,8 +253,8 @@ func (f *Feed) followStatus(ctx context.Context, id peer.ID, send func(wire.Even
 					return err
 				}
 			}
-			unsent = send(wire.Event{
-				Type: wire.EventStatus, Cid: c.Cid.String(), Peer: id.String(), Status: c.Status.String(),
+			unsent = send(api.Event{
+				Type: api.EventStatus, Cid: c.Cid.String(), Peer: id.String(), Status: c.Status.String(),
 				Error: c.Error, At: c.At,
 			})
 			return unsent

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit/peertest"
@@ -17,7 +17,7 @@ func TestStoredAuditEntry(t *testing.T) {
 		`"from":"10.0.0.7","via":"%s","what":"POST /deny","detail":"deny x"}`
 	p := peertest.Start(t, nil)
 	state, ctx := p.Replicated(), consensus.AsOperator(t.Context())
-	want := wire.AuditEntry{At: time.Date(2026, 1, 2, 3, 4, 5, 6e6, time.UTC), Account: "user ann",
+	want := api.AuditEntry{At: time.Date(2026, 1, 2, 3, 4, 5, 6e6, time.UTC), Account: "user ann",
 		Credential: "token 5f0c", From: "10.0.0.7", Via: p.ID().String(), What: "POST /deny",
 		Detail: "deny x"}
 
@@ -30,7 +30,7 @@ func TestStoredAuditEntry(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	entries, err := p.Audit().Entries(ctx, wire.AuditQuery{Limit: 10})
+	entries, err := p.Audit().Entries(ctx, api.AuditQuery{Limit: 10})
 	if err != nil || len(entries) != 2 {
 		t.Fatalf("the log has %+v, %v; want the old entry and a new one", entries, err)
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
@@ -25,24 +25,25 @@ var ErrBaseGone = errors.New("the earlier version is no longer pinned here")
 
 // Base returns previous if it can be the base of a pin, and otherwise the undefined CID. A node
 // that may have lost blocks relies on no base.
-func (p *LocalPins) Base(ctx context.Context, wanted api.Pin, previous api.Cid) (api.Cid, error) {
+func (p *LocalPins) Base(ctx context.Context, wanted clusterapi.Pin,
+	previous clusterapi.Cid) (clusterapi.Cid, error) {
 	if !previous.Defined() || previous.Equals(wanted.Cid) || wanted.MaxDepth == 0 {
-		return api.CidUndef, nil
+		return clusterapi.CidUndef, nil
 	}
 	if p.proofs.state(wanted.Cid.Cid, p.Losses()) == PartialCopy {
-		return api.CidUndef, nil
+		return clusterapi.CidUndef, nil
 	}
 	if doubtful, err := p.store.mayMissBlocks(); doubtful || err != nil {
-		return api.CidUndef, err
+		return clusterapi.CidUndef, err
 	}
-	if held, err := p.Has(ctx, api.PinCid(previous)); !held {
-		return api.CidUndef, err
+	if held, err := p.Has(ctx, clusterapi.PinCid(previous)); !held {
+		return clusterapi.CidUndef, err
 	}
 	return previous, nil
 }
 
 // PinOnto is PinLocally after FetchOnto. The caller holds the lock of the base too.
-func (p *LocalPins) PinOnto(ctx context.Context, wanted api.Pin, base api.Cid) error {
+func (p *LocalPins) PinOnto(ctx context.Context, wanted clusterapi.Pin, base clusterapi.Cid) error {
 	still, err := p.Base(ctx, wanted, base)
 	if err != nil {
 		return err

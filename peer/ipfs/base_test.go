@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	ufsio "github.com/ipfs/boxo/ipld/unixfs/io"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -65,7 +65,7 @@ func addSite(t *testing.T, node *core.IpfsNode, files map[string]string) ipld.No
 }
 
 // pinVersion fetches and pins a version, and returns the number of blocks that it has visited.
-func pinVersion(t *testing.T, pins *LocalPins, pin api.Pin, previous api.Cid) int {
+func pinVersion(t *testing.T, pins *LocalPins, pin clusterapi.Pin, previous clusterapi.Cid) int {
 	t.Helper()
 	ctx, progress := within(t, time.Minute), new(merkledag.ProgressTracker)
 	base, err := pins.Base(ctx, pin, previous)
@@ -103,8 +103,8 @@ func TestAVersionIsFetchedByDifference(t *testing.T) {
 	for i := range 300 {
 		files[path()] = fmt.Sprint("file ", i)
 	}
-	previous := pinOf(addSite(t, source, files), api.PinModeRecursive)
-	all := pinVersion(t, pins, previous, api.CidUndef)
+	previous := pinOf(addSite(t, source, files), clusterapi.PinModeRecursive)
+	all := pinVersion(t, pins, previous, clusterapi.CidUndef)
 	for i := range 20 {
 		switch p := path(); i % 3 {
 		case 0:
@@ -112,7 +112,7 @@ func TestAVersionIsFetchedByDifference(t *testing.T) {
 		default:
 			files[p] = fmt.Sprint("change ", i)
 		}
-		next := pinOf(addSite(t, source, files), api.PinModeRecursive)
+		next := pinOf(addSite(t, source, files), clusterapi.PinModeRecursive)
 		if next.Cid == previous.Cid {
 			continue
 		}
@@ -127,23 +127,23 @@ func TestOnlyACompletePinIsABase(t *testing.T) {
 	files := map[string]string{"same/a": "a", "same/b": "b", "changed": "1"}
 	changed := maps.Clone(files)
 	changed["changed"] = "2"
-	for name, spoil := range map[string]func(pins *LocalPins, base, next api.Pin) error{
-		"unpinned": func(pins *LocalPins, base, _ api.Pin) error {
+	for name, spoil := range map[string]func(pins *LocalPins, base, next clusterapi.Pin) error{
+		"unpinned": func(pins *LocalPins, base, _ clusterapi.Pin) error {
 			return pins.Unpin(t.Context(), base.Cid.Cid)
 		},
-		"pinned directly": func(pins *LocalPins, base, _ api.Pin) error {
+		"pinned directly": func(pins *LocalPins, base, _ clusterapi.Pin) error {
 			base.MaxDepth = 0
 			return pins.PinLocally(t.Context(), base)
 		},
-		"damaged": func(pins *LocalPins, base, _ api.Pin) error {
+		"damaged": func(pins *LocalPins, base, _ clusterapi.Pin) error {
 			pins.proofs.setPartial(base.Cid.Cid)
 			return nil
 		},
-		"the new version is damaged": func(pins *LocalPins, _, next api.Pin) error {
+		"the new version is damaged": func(pins *LocalPins, _, next clusterapi.Pin) error {
 			pins.proofs.setPartial(next.Cid.Cid)
 			return nil
 		},
-		"some block is lost": func(pins *LocalPins, _, _ api.Pin) error {
+		"some block is lost": func(pins *LocalPins, _, _ clusterapi.Pin) error {
 			lost := merkledag.NewRawNode([]byte("lost")).Cid()
 			return pins.store.MarkMissing(lost.Type(), lost.Hash())
 		},
@@ -151,9 +151,9 @@ func TestOnlyACompletePinIsABase(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			node := newNode(t)
 			pins := trustedPins(t, node)
-			base := pinOf(addSite(t, node, files), api.PinModeRecursive)
-			next := pinOf(addSite(t, node, changed), api.PinModeRecursive)
-			pinVersion(t, pins, base, api.CidUndef)
+			base := pinOf(addSite(t, node, files), clusterapi.PinModeRecursive)
+			next := pinOf(addSite(t, node, changed), clusterapi.PinModeRecursive)
+			pinVersion(t, pins, base, clusterapi.CidUndef)
 			if got, err := pins.Base(t.Context(), next, base.Cid); got != base.Cid {
 				t.Fatalf("the base is %v, %v", got, err)
 			}
@@ -173,9 +173,9 @@ func TestOnlyACompletePinIsABase(t *testing.T) {
 func TestAnUncheckedStoreHasNoBase(t *testing.T) {
 	node := newNode(t)
 	pins := newPins(t, node)
-	base := pinOf(addTree(t, node, "first").root, api.PinModeRecursive)
-	pinVersion(t, pins, base, api.CidUndef)
-	next := pinOf(addTree(t, node, "second").root, api.PinModeRecursive)
+	base := pinOf(addTree(t, node, "first").root, clusterapi.PinModeRecursive)
+	pinVersion(t, pins, base, clusterapi.CidUndef)
+	next := pinOf(addTree(t, node, "second").root, clusterapi.PinModeRecursive)
 	if got, err := pins.Base(t.Context(), next, base.Cid); got.Defined() || err != nil {
 		t.Errorf("the base is %v, %v", got, err)
 	}

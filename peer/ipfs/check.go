@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"syscall"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -71,18 +71,18 @@ func (p *LocalPins) findPartial(ctx context.Context, repaired func() bool,
 	found func(cid.Cid)) error {
 	whole := p.newVisits() // roots of complete subtrees
 	defer whole.Close()
-	err := p.Each(ctx, func(root cid.Cid, mode api.IPFSPinStatus) error {
+	err := p.Each(ctx, func(root cid.Cid, mode clusterapi.IPFSPinStatus) error {
 		if repaired() {
 			return errRepaired
 		}
-		err := p.checkStored(ctx, root, mode == api.IPFSPinStatusDirect, whole)
+		err := p.checkStored(ctx, root, mode == clusterapi.IPFSPinStatusDirect, whole)
 		if err == nil || ctx.Err() != nil || failsAllLookups(err) {
 			return cmp.Or(ctx.Err(), err)
 		}
 		// An unreadable block counts as missing. The fetch of its pin reports the error.
 		defer p.Lock(root)()
 		now, err := p.Status(ctx, root)
-		if err == nil && now != api.IPFSPinStatusUnpinned {
+		if err == nil && now != clusterapi.IPFSPinStatusUnpinned {
 			p.proofs.setPartial(root)
 			found(root)
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 )
 
@@ -46,11 +46,11 @@ func (p *LocalPins) Lock(c cid.Cid) (unlock func()) {
 
 // LockAll is like Lock, for several CIDs. It takes the locks in a fixed order, and skips
 // undefined CIDs.
-func (p *LocalPins) LockAll(cids []api.Cid) (unlock func()) {
-	cids = slices.Compact(slices.SortedFunc(slices.Values(cids), func(a, b api.Cid) int {
+func (p *LocalPins) LockAll(cids []clusterapi.Cid) (unlock func()) {
+	cids = slices.Compact(slices.SortedFunc(slices.Values(cids), func(a, b clusterapi.Cid) int {
 		return strings.Compare(a.KeyString(), b.KeyString())
 	}))
-	cids = slices.DeleteFunc(cids, func(c api.Cid) bool { return !c.Defined() })
+	cids = slices.DeleteFunc(cids, func(c clusterapi.Cid) bool { return !c.Defined() })
 	for _, c := range cids {
 		p.Lock(c.Cid)
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	block "github.com/ipfs/go-block-format"
 )
 
@@ -13,15 +13,15 @@ import (
 func TestLocksOfCIDs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p LocalPins
-		cids := make([]api.Cid, 2000)
+		cids := make([]clusterapi.Cid, 2000)
 		for i := range cids {
-			cids[i] = api.NewCid(block.NewBlock([]byte{byte(i), byte(i >> 8)}).Cid())
+			cids[i] = clusterapi.NewCid(block.NewBlock([]byte{byte(i), byte(i >> 8)}).Cid())
 		}
 		unlock := p.Lock(cids[0].Cid)
 		p.LockAll(append(cids[1:], cids[1]))() // one of them twice
 		var waiting sync.WaitGroup
 		entered := 0
-		for _, order := range [][]api.Cid{{cids[0], cids[1]}, {cids[1], cids[0]}} {
+		for _, order := range [][]clusterapi.Cid{{cids[0], cids[1]}, {cids[1], cids[0]}} {
 			waiting.Go(func() {
 				defer p.LockAll(order)()
 				entered++

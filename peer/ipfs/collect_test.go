@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockservice"
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/ipld/merkledag"
@@ -88,7 +88,7 @@ func TestCollectionSparesWhatIsPinned(t *testing.T) {
 	var trees []tree
 	for i := range 2*walkReaders + 3 {
 		trees = append(trees, addTree(t, node, fmt.Sprint("pinned ", i)))
-		testkit.Must(t, pins.PinLocally(t.Context(), pinOf(trees[i].root, api.PinModeRecursive)))
+		testkit.Must(t, pins.PinLocally(t.Context(), pinOf(trees[i].root, clusterapi.PinModeRecursive)))
 	}
 	deep, direct, garbage := addTree(t, node, "deep"), addTree(t, node, "direct"),
 		addTree(t, node, "garbage")
@@ -97,8 +97,8 @@ func TestCollectionSparesWhatIsPinned(t *testing.T) {
 		top = parentOf(t, "", top, top)
 		testkit.Must(t, node.DAG.Add(t.Context(), top))
 	}
-	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(top, api.PinModeRecursive)))
-	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(direct.root, api.PinModeDirect)))
+	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(top, clusterapi.PinModeRecursive)))
+	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(direct.root, clusterapi.PinModeDirect)))
 
 	reads := watchReads(pins)
 	var want []string
@@ -133,7 +133,7 @@ func TestCollectionLooksUpNoLeaves(t *testing.T) {
 	}
 	root := parentOf(t, "root", leaves...)
 	testkit.Must(t, node.DAG.AddMany(t.Context(), append(leaves, root)))
-	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(root, api.PinModeRecursive)))
+	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(root, clusterapi.PinModeRecursive)))
 	before := work.Done().Reads
 	removed := collect(t, k)
 	if reads := work.Done().Reads - before; len(removed) > 0 || reads == 0 || reads > 50 {
@@ -147,7 +147,8 @@ func TestWalksReadNoLeaves(t *testing.T) {
 	node := openNode(t, dir)
 	pinned, held, files := addTree(t, node, "pinned"), addTree(t, node, "held"),
 		addTree(t, node, "files")
-	testkit.Must(t, newPins(t, node).PinLocally(t.Context(), pinOf(pinned.root, api.PinModeRecursive)))
+	testkit.Must(t, newPins(t, node).PinLocally(t.Context(),
+		pinOf(pinned.root, clusterapi.PinModeRecursive)))
 	for _, first := range []int64{0, 6} {
 		k, pins := newKeeper(t, node)
 		defer pins.Hold(held.root.Cid())()
@@ -167,7 +168,8 @@ func TestWalksReadNoLeaves(t *testing.T) {
 		testkit.Must(t, err)
 		collect(t, k)
 		pins.local = dags.LocalDAG(reads)
-		if _, known, err := pins.Size(t.Context(), pinOf(pinned.root, api.PinModeRecursive), 0); !known {
+		if _, known, err := pins.Size(t.Context(), pinOf(pinned.root, clusterapi.PinModeRecursive),
+			0); !known {
 			t.Errorf("the size of the pin is unknown: %v", err)
 		}
 		if got := reads.leaves.Load(); got != 0 {
@@ -188,7 +190,7 @@ func TestCollectionStopsAtAnUnreadableBlock(t *testing.T) {
 	pinned, garbage := addTree(t, node, "pinned"), addTree(t, node, "garbage")
 	top := parentOf(t, "top", pinned.root)
 	testkit.Must(t, node.DAG.Add(t.Context(), top))
-	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(top, api.PinModeRecursive)))
+	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(top, clusterapi.PinModeRecursive)))
 	defer pins.Hold(top.Cid())()                         // for a hold it may be absent
 	node.Blocks = blockservice.New(node.Blockstore, nil) // no other node answers
 	reads := watchReads(pins)
@@ -288,7 +290,7 @@ func TestHoldAllWaitsOnlyForGarbage(t *testing.T) {
 	node, ctx := newNode(t), t.Context()
 	k, pins := newKeeper(t, node)
 	garbage, pinned := addTree(t, node, "garbage"), addTree(t, node, "pinned")
-	testkit.Must(t, pins.PinLocally(ctx, pinOf(pinned.root, api.PinModeRecursive)))
+	testkit.Must(t, pins.PinLocally(ctx, pinOf(pinned.root, clusterapi.PinModeRecursive)))
 	var linking sync.WaitGroup
 	pins.ProtectAlso(func(context.Context, func(cid.Cid, Extent) error) error {
 		linking.Go(func() {

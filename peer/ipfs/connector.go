@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	kubopath "github.com/ipfs/boxo/path"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/coreapi"
@@ -36,62 +36,63 @@ func (c *Connector) SwarmPeers(context.Context) ([]peer.ID, error) {
 // RepoStat returns the size of the repository without cached blocks, and the maximum that it can
 // grow to. That is kubo's StorageMax or the space that the limits and the file system allow,
 // whichever is less. The difference decides how many pins this peer gets.
-func (c *Connector) RepoStat(ctx context.Context) (api.IPFSRepoStat, error) {
+func (c *Connector) RepoStat(ctx context.Context) (clusterapi.IPFSRepoStat, error) {
 	size, err := corerepo.RepoSize(ctx, c.node)
 	if err != nil {
-		return api.IPFSRepoStat{}, fmt.Errorf("measure IPFS repository and its limit "+
+		return clusterapi.IPFSRepoStat{}, fmt.Errorf("measure IPFS repository and its limit "+
 			"Datastore.StorageMax: %w", err)
 	}
 	volume, err := disk.Measure(c.dir)
 	if err != nil {
-		return api.IPFSRepoStat{}, err
+		return clusterapi.IPFSRepoStat{}, err
 	}
 	free, cached, err := c.pins.store.freeSpace(volume)
 	if err != nil {
-		return api.IPFSRepoStat{}, err
+		return clusterapi.IPFSRepoStat{}, err
 	}
 	used := size.RepoSize - min(size.RepoSize, uint64(cached))
-	return api.IPFSRepoStat{RepoSize: used, StorageMax: min(size.StorageMax, used+uint64(free))}, nil
+	return clusterapi.IPFSRepoStat{RepoSize: used,
+		StorageMax: min(size.StorageMax, used+uint64(free))}, nil
 }
 
 // Resolve returns the CID at an IPFS or IPNS path. A bare CID is a path too.
-func (c *Connector) Resolve(ctx context.Context, path string) (api.Cid, error) {
+func (c *Connector) Resolve(ctx context.Context, path string) (clusterapi.Cid, error) {
 	p, err := kubopath.NewPath(path)
 	if err != nil {
 		p, err = kubopath.NewPath("/ipfs/" + path)
 		if err != nil {
-			return api.CidUndef, fmt.Errorf("parse path %q: %w", path, err)
+			return clusterapi.CidUndef, fmt.Errorf("parse path %q: %w", path, err)
 		}
 	}
 	core, err := coreapi.NewCoreAPI(c.node)
 	if err != nil {
-		return api.CidUndef, fmt.Errorf("resolve %q: %w", path, err)
+		return clusterapi.CidUndef, fmt.Errorf("resolve %q: %w", path, err)
 	}
 	resolved, rest, err := core.ResolvePath(blocks.ForReader(ctx), p) // a full peer resolves too
 	if err != nil {
-		return api.CidUndef, fmt.Errorf("resolve %q: %w", path, err)
+		return clusterapi.CidUndef, fmt.Errorf("resolve %q: %w", path, err)
 	}
 	if len(rest) > 0 {
-		return api.CidUndef, fmt.Errorf("resolve %q: it ends inside a block, and only whole blocks can "+
+		return clusterapi.CidUndef, fmt.Errorf("resolve %q: it ends inside a block, and only whole blocks can "+
 			"be pinned", path)
 	}
-	return api.NewCid(resolved.RootCid()), nil
+	return clusterapi.NewCid(resolved.RootCid()), nil
 }
 
 // Addrs lists the addresses of a node, each with its ID at the end.
-func Addrs(node *core.IpfsNode) []api.Multiaddr {
+func Addrs(node *core.IpfsNode) []clusterapi.Multiaddr {
 	return FullAddrs(node.Identity, OwnAddrs(node))
 }
 
 // FullAddrs returns a peer's addresses, each with its ID at the end.
-func FullAddrs(id peer.ID, addrs []ma.Multiaddr) []api.Multiaddr {
+func FullAddrs(id peer.ID, addrs []ma.Multiaddr) []clusterapi.Multiaddr {
 	full, err := peer.AddrInfoToP2pAddrs(&peer.AddrInfo{ID: id, Addrs: addrs})
 	if err != nil {
 		return nil
 	}
-	out := make([]api.Multiaddr, len(full))
+	out := make([]clusterapi.Multiaddr, len(full))
 	for i, addr := range full {
-		out[i] = api.NewMultiaddrWithValue(addr)
+		out[i] = clusterapi.NewMultiaddrWithValue(addr)
 	}
 	return out
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -35,7 +35,7 @@ func TestMemoryOfAFetchIsBounded(t *testing.T) {
 	pins, progress := newPins(t, node), new(merkledag.ProgressTracker)
 	enough := errors.New("only the last block is missing")
 	before, _ := testkit.LiveHeap()
-	err := pins.FetchOnto(within(t, time.Minute), pinOf(root, api.PinModeRecursive),
+	err := pins.FetchOnto(within(t, time.Minute), pinOf(root, clusterapi.PinModeRecursive),
 		FetchOptions{Progress: progress, Watch: func(time.Duration) error {
 			if progress.Value() < folders*(files+1) {
 				return nil
@@ -59,7 +59,7 @@ func TestWalksEndDespiteManyPaths(t *testing.T) {
 		level = []ipld.Node{parentOf(t, "left", level...), parentOf(t, "right", level...)}
 	}
 	testkit.Must(t, node.DAG.Add(t.Context(), level[0]))
-	pin, progress := pinOf(level[0], api.PinModeRecursive), new(merkledag.ProgressTracker)
+	pin, progress := pinOf(level[0], clusterapi.PinModeRecursive), new(merkledag.ProgressTracker)
 	testkit.Must(t, pins.PinLocally(t.Context(), pin))
 	for name, walk := range map[string]func(context.Context) error{
 		"fetch": func(ctx context.Context) error {

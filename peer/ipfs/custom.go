@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
@@ -77,7 +77,7 @@ func (*customKeeper) Unmeasured() time.Duration               { return 0 }
 func (*customKeeper) FindLost()                               {}
 func (*customKeeper) Reachable() error                        { return nil }
 
-func (*customKeeper) Lacks(context.Context, []api.Pin) (uint64, bool, error) {
+func (*customKeeper) Lacks(context.Context, []clusterapi.Pin) (uint64, bool, error) {
 	return 0, false, nil
 }
 

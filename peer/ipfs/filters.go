@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/dustin/go-humanize"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/node/libp2p"
@@ -46,7 +46,7 @@ func parseFilter(text string) *ma.Filters {
 
 // UnannouncedAddrs returns the addresses that Addresses.NoAnnounce hides. The nodes of other
 // members need them.
-func UnannouncedAddrs(node *core.IpfsNode) (hidden []api.Multiaddr) {
+func UnannouncedAddrs(node *core.IpfsNode) (hidden []clusterapi.Multiaddr) {
 	conf := node.Repo.(nodeRepo).addresses
 	if len(conf.NoAnnounce) == 0 {
 		return nil
@@ -61,7 +61,7 @@ func UnannouncedAddrs(node *core.IpfsNode) (hidden []api.Multiaddr) {
 	announced := OwnAddrs(node)
 	for _, addr := range all {
 		if addr[0].Code() != ma.P_CIRCUIT && !ma.Contains(announced, addr) {
-			hidden = append(hidden, api.NewMultiaddrWithValue(addr))
+			hidden = append(hidden, clusterapi.NewMultiaddrWithValue(addr))
 		}
 	}
 	return hidden

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -38,12 +38,12 @@ func TestReleasedCopiesGoUnlessNeeded(t *testing.T) {
 	unrelated := addTree(t, node, "added without a pin")
 	top := parentOf(t, "top", moved.root, moved.root, shared.root, makeTree(t, "absent").root)
 	testkit.Must(t, node.DAG.Add(ctx, top))
-	testkit.Must(t, pins.PinLocally(ctx, pinOf(shared.root, api.PinModeRecursive)))
+	testkit.Must(t, pins.PinLocally(ctx, pinOf(shared.root, clusterapi.PinModeRecursive)))
 	defer pins.Hold(held.root.Cid())()
 	for _, root := range []cid.Cid{top.Cid(), returned.root.Cid(), held.root.Cid()} {
 		k.Release(root, large)
 	}
-	testkit.Must(t, pins.PinLocally(ctx, pinOf(returned.root, api.PinModeRecursive)))
+	testkit.Must(t, pins.PinLocally(ctx, pinOf(returned.root, clusterapi.PinModeRecursive)))
 	if got := k.Garbage(); got != 0 || k.Unmeasured() == 0 {
 		t.Errorf("before the walk the garbage is %d, unmeasured for %s", got, k.Unmeasured())
 	}
@@ -129,8 +129,8 @@ func TestChangesAreMeasured(t *testing.T) {
 			return node.DAG.AddMany(ctx, []ipld.Node{file, first, second})
 		}, 1},
 		{"pins of garbage", func() error {
-			return errors.Join(pins.PinLocally(ctx, pinOf(first, api.PinModeRecursive)),
-				pins.PinLocally(ctx, pinOf(second, api.PinModeRecursive)))
+			return errors.Join(pins.PinLocally(ctx, pinOf(first, clusterapi.PinModeRecursive)),
+				pins.PinLocally(ctx, pinOf(second, clusterapi.PinModeRecursive)))
 		}, 0},
 		{"the release of shared blocks", func() error {
 			defer k.Release(first.Cid(), size)

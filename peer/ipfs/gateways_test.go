@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/weburl"
@@ -27,7 +27,7 @@ func TestGatewaysAreAskedForPublicPinsOnly(t *testing.T) {
 	}
 	members.UseGateways(exchange.Gateways{URLs: []weburl.URL{weburl.URL(gateway.URL)},
 		Denied: makeTree(t, "denied").root.Cid().Equals, Logger: slog.New(slog.DiscardHandler)})
-	pins, pin := newPins(t, node), pinOf(block, api.PinModeRecursive)
+	pins, pin := newPins(t, node), pinOf(block, clusterapi.PinModeRecursive)
 
 	pin.Name = consensus.PrivatePin + "s3://bucket"
 	err = pins.FetchOnto(t.Context(), pin,

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -106,8 +106,8 @@ func addTree(t testing.TB, node *core.IpfsNode, name string) tree {
 	return tr
 }
 
-func pinOf(n ipld.Node, mode api.PinMode) api.Pin {
-	return api.PinWithOpts(api.NewCid(n.Cid()), api.PinOptions{Mode: mode})
+func pinOf(n ipld.Node, mode clusterapi.PinMode) clusterapi.Pin {
+	return clusterapi.PinWithOpts(clusterapi.NewCid(n.Cid()), clusterapi.PinOptions{Mode: mode})
 }
 
 // stored reports which blocks are in the node's own store.

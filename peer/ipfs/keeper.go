@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/core"
 
@@ -23,7 +23,7 @@ type Keeper interface {
 	Limit(blocks.Limits)
 	Space() (Space, error)
 	NearlyFull() (bool, error)
-	Lacks(context.Context, []api.Pin) (bytes uint64, known bool, err error)
+	Lacks(context.Context, []clusterapi.Pin) (bytes uint64, known bool, err error)
 	WatchRoom(ctx context.Context, gained func()) error
 
 	Collect(context.Context, Removed) error

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/exchange/offline"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	block "github.com/ipfs/go-block-format"
@@ -267,7 +267,7 @@ func TestDamagedPinsAreNotHeld(t *testing.T) {
 	if err := errors.Join(above.AddNodeLink("shared", tr.root), node.DAG.Add(ctx, above),
 		pins.PinLocally(ctx, pinOf(above, -1)), pins.PinLocally(ctx, pinOf(tr.root, -1)),
 		pins.PinLocally(ctx, pinOf(whole.root, -1)),
-		pins.PinLocally(ctx, api.PinCid(api.NewCid(inlined))),
+		pins.PinLocally(ctx, clusterapi.PinCid(clusterapi.NewCid(inlined))),
 		k.store.Store.Delete(tr.left.Cid().Hash())); err != nil {
 		t.Fatal(err)
 	}
@@ -276,7 +276,7 @@ func TestDamagedPinsAreNotHeld(t *testing.T) {
 		!found.Has(above.Cid()) || !found.Has(tr.root.Cid()) {
 		t.Errorf("got the damaged pins %v, %v", found.Keys(), err)
 	}
-	if status, err := pins.Status(ctx, above.Cid()); status != api.IPFSPinStatusRecursive {
+	if status, err := pins.Status(ctx, above.Cid()); status != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("collections do not spare the damaged pin: %v, %v", status, err)
 	}
 	if pins.PinLocally(ctx, pinOf(above, -1)) == nil {
@@ -297,8 +297,8 @@ func TestInlinedBlockIsNotMissed(t *testing.T) {
 	k, pins := newKeeper(t, node)
 	for _, codec := range []uint64{cid.Raw, cid.DagProtobuf} {
 		inlined := cid.NewCidV1(codec, multihash.Multihash{multihash.IDENTITY, 0})
-		if err := pins.PinLocally(t.Context(), api.PinWithOpts(api.NewCid(inlined),
-			api.PinOptions{})); err != nil {
+		if err := pins.PinLocally(t.Context(), clusterapi.PinWithOpts(clusterapi.NewCid(inlined),
+			clusterapi.PinOptions{})); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	block "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -25,7 +25,7 @@ var errNowhere = errors.New("no member has the block")
 //
 // It stops counting when the room is exceeded. known is false if no member sends a block.
 func (k *packKeeper) Lacks(ctx context.Context,
-	pins []api.Pin) (bytes uint64, known bool, err error) {
+	pins []clusterapi.Pin) (bytes uint64, known bool, err error) {
 	members, err := Members(k.node)
 	if err != nil {
 		return 0, false, err
@@ -62,7 +62,7 @@ type lackWalk struct {
 	seen        *dags.Visits
 }
 
-func (w *lackWalk) pin(ctx context.Context, pin api.Pin) error {
+func (w *lackWalk) pin(ctx context.Context, pin clusterapi.Pin) error {
 	fits := func(cid.Cid) bool { return w.bytes <= w.room }
 	return dags.Walk(ctx, pin.Cid.Cid, fits, func(c cid.Cid) ([]cid.Cid, error) {
 		if pin.MaxDepth != 0 {

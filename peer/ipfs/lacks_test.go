@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	ipld "github.com/ipfs/go-ipld-format"
 
@@ -21,7 +21,7 @@ func TestLacks(t *testing.T) {
 	file := parentOf(t, "file", held, held, held)
 	first, second := parentOf(t, "1", file, absent), parentOf(t, "2", file, absent, garbage)
 	testkit.Must(t, node.DAG.AddMany(ctx, []ipld.Node{held, garbage, file, first, second}))
-	testkit.Must(t, pins.PinLocally(ctx, pinOf(file, api.PinModeRecursive)))
+	testkit.Must(t, pins.PinLocally(ctx, pinOf(file, clusterapi.PinModeRecursive)))
 	k.Release(absent.Cid(), large)
 	tidyNow(t, k, true)
 	for name, c := range map[string]struct {
@@ -35,9 +35,9 @@ func TestLacks(t *testing.T) {
 		"shared parts":      {[]ipld.Node{first, second}, own(first) + own(second) + 2<<20, true},
 		"a root is nowhere": {[]ipld.Node{first, parentOf(t, "nowhere", file)}, 0, false},
 	} {
-		var wanted []api.Pin
+		var wanted []clusterapi.Pin
 		for _, root := range c.roots {
-			wanted = append(wanted, pinOf(root, api.PinModeRecursive))
+			wanted = append(wanted, pinOf(root, clusterapi.PinModeRecursive))
 		}
 		if got, known, err := k.Lacks(ctx, wanted); got != c.want || known != c.known || err != nil {
 			t.Errorf("%s: got %d, %t, %v, want %d", name, got, known, err, c.want)

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	pinner "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/go-datastore"
@@ -26,7 +26,7 @@ func TestNodeUsesOurPinner(t *testing.T) {
 		})
 		tr := addTree(t, node, strategy)
 		if err := newPins(t, node).PinLocally(t.Context(),
-			pinOf(tr.root, api.PinModeRecursive)); err != nil {
+			pinOf(tr.root, clusterapi.PinModeRecursive)); err != nil {
 			t.Fatal(err)
 		}
 		if how, is, err := node.Pinning.IsPinned(t.Context(), tr.left.Cid()); err != nil || !is ||

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	block "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
@@ -48,7 +48,7 @@ func (m *model) stopOrKill() { []func(){m.stop, m.kill}[m.random.IntN(2)]() }
 
 func (m *model) start() {
 	m.open()
-	testkit.Must(m.T, m.pins.Each(m.Context(), func(c cid.Cid, _ api.IPFSPinStatus) error {
+	testkit.Must(m.T, m.pins.Each(m.Context(), func(c cid.Cid, _ clusterapi.IPFSPinStatus) error {
 		m.pinset[c] = true // a pin that has come back must be whole too
 		return nil
 	}))
@@ -172,7 +172,7 @@ func (m *model) repair(share float64) {
 func (m *model) checkCopies() { checkCopies(m.T, m.keeper.(*packKeeper)) }
 
 func (m *model) counts(root cid.Cid) bool {
-	held, err := m.pins.Has(m.Context(), api.PinCid(api.NewCid(root)))
+	held, err := m.pins.Has(m.Context(), clusterapi.PinCid(clusterapi.NewCid(root)))
 	testkit.Must(m.T, err)
 	return held
 }

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	block "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -248,7 +248,7 @@ func (m *model) put(ctx context.Context, c cid.Cid) {
 }
 
 func (m *model) pin(root cid.Cid) {
-	testkit.Must(m.T, m.pins.PinLocally(m.Context(), api.PinCid(api.NewCid(root))))
+	testkit.Must(m.T, m.pins.PinLocally(m.Context(), clusterapi.PinCid(clusterapi.NewCid(root))))
 	m.pinset[root] = true
 }
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
@@ -47,7 +47,7 @@ func TestFetchAfterBeingDialedDuringStart(t *testing.T) {
 		})
 		tr := addTree(t, source, fmt.Sprint("round ", round))
 		err := newPins(t, target).FetchOnto(within(t, 25*time.Second), // bitswap asks again after 30 s
-			pinOf(tr.root, api.PinModeRecursive), FetchOptions{})
+			pinOf(tr.root, clusterapi.PinModeRecursive), FetchOptions{})
 		if err != nil {
 			t.Errorf("round %d: %v", round, err)
 		}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
@@ -84,7 +84,7 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 		node: node, pinner: local, store: guard.store, guard: guard, named: named,
 		local: dags.LocalDAG(node.Blockstore), proofs: newProofs(), refetch: func() {},
 	}
-	stop := func(cid.Cid, api.IPFSPinStatus) error { return fs.SkipAll }
+	stop := func(cid.Cid, clusterapi.IPFSPinStatus) error { return fs.SkipAll }
 	if p.Each(context.Background(), stop) == nil { // a node without pins has none to check
 		p.proofs.setAll(p.Losses())
 	}
@@ -103,26 +103,26 @@ func (p *LocalPins) WhenBlocksFail(f func(error)) { p.pinner.lost.Store(&f) }
 
 // Status returns how the node pins c itself: recursively, directly or not. Indirect pins do not
 // count.
-func (p *LocalPins) Status(ctx context.Context, c cid.Cid) (api.IPFSPinStatus, error) {
+func (p *LocalPins) Status(ctx context.Context, c cid.Cid) (clusterapi.IPFSPinStatus, error) {
 	found, err := p.pinner.table.Get(ctx, c)
 	if err != nil {
-		return api.IPFSPinStatusError, err
+		return clusterapi.IPFSPinStatusError, err
 	}
 	return statusOf(found.Mode), nil
 }
 
-func statusOf(mode pin.Mode) api.IPFSPinStatus {
+func statusOf(mode pin.Mode) clusterapi.IPFSPinStatus {
 	switch mode {
 	case pin.Recursive:
-		return api.IPFSPinStatusRecursive
+		return clusterapi.IPFSPinStatusRecursive
 	case pin.Direct:
-		return api.IPFSPinStatusDirect
+		return clusterapi.IPFSPinStatusDirect
 	default:
-		return api.IPFSPinStatusUnpinned
+		return clusterapi.IPFSPinStatusUnpinned
 	}
 }
 
-func wantedMode(wanted api.Pin) pin.Mode {
+func wantedMode(wanted clusterapi.Pin) pin.Mode {
 	if wanted.MaxDepth == 0 {
 		return pin.Direct
 	}
@@ -131,7 +131,7 @@ func wantedMode(wanted api.Pin) pin.Mode {
 
 // Whole reports whether all of a pin's blocks are local, using one read. It may return false
 // although they are.
-func (p *LocalPins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
+func (p *LocalPins) Whole(ctx context.Context, wanted clusterapi.Pin) (bool, error) {
 	if c := wanted.Cid.Cid; c.Type() == cid.Raw {
 		if _, err := p.store.Stored(c.Hash()); err == nil {
 			return true, nil
@@ -150,7 +150,7 @@ func (p *LocalPins) Whole(ctx context.Context, wanted api.Pin) (bool, error) {
 // FetchOptions are the inputs of a fetch. Each may be zero.
 type FetchOptions struct {
 	// Base comes from [LocalPins.Base]. The fetch skips the blocks that it finds there.
-	Base api.Cid
+	Base clusterapi.Cid
 	// Progress counts the blocks, and may be read meanwhile.
 	Progress *merkledag.ProgressTracker
 	// Watch is called several times a second with the time since the last new block. An error aborts
@@ -163,7 +163,7 @@ type FetchOptions struct {
 // FetchOnto fetches the missing blocks of a pin: of its whole DAG, or one block for a direct pin.
 // It also counts them in the tracker of ctx, if there is one. The caller protects the blocks with
 // Hold until PinOnto has pinned them.
-func (p *LocalPins) FetchOnto(ctx context.Context, pin api.Pin, o FetchOptions) error {
+func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOptions) error {
 	if o.Progress == nil {
 		o.Progress = new(merkledag.ProgressTracker)
 	}
@@ -194,7 +194,7 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin api.Pin, o FetchOptions) 
 	return nil
 }
 
-func (p *LocalPins) fetch(ctx context.Context, pin api.Pin, o FetchOptions) error {
+func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOptions) error {
 	session := merkledag.NewSession(ctx, p.node.DAG)
 	root, err := session.Get(ctx, pin.Cid.Cid)
 	if pin.MaxDepth == 0 || err != nil {
@@ -269,7 +269,8 @@ func (p *LocalPins) Unpin(ctx context.Context, c cid.Cid) error {
 }
 
 // Each calls f for every recursive and direct local pin until f fails.
-func (p *LocalPins) Each(ctx context.Context, f func(cid.Cid, api.IPFSPinStatus) error) error {
+func (p *LocalPins) Each(ctx context.Context,
+	f func(cid.Cid, clusterapi.IPFSPinStatus) error) error {
 	return p.pinner.table.Each(ctx, func(found pin.Pinned) error {
 		return f(found.Key, statusOf(found.Mode))
 	})

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/host"
@@ -23,35 +23,36 @@ func TestPinChangesMode(t *testing.T) {
 	node := newNode(t)
 	pins := newPins(t, node)
 	tr := addTree(t, node, "modes")
-	direct, recursive := pinOf(tr.root, api.PinModeDirect), pinOf(tr.root, api.PinModeRecursive)
+	direct, recursive := pinOf(tr.root, clusterapi.PinModeDirect),
+		pinOf(tr.root, clusterapi.PinModeRecursive)
 	for _, step := range []struct {
 		name string
 		do   func() error
-		want api.IPFSPinStatus
+		want clusterapi.IPFSPinStatus
 	}{
 		{"unpin what is not pinned", func() error {
 			return pins.Unpin(t.Context(), tr.root.Cid())
-		}, api.IPFSPinStatusUnpinned},
-		{"direct", func() error { return pins.PinLocally(t.Context(), direct) }, api.IPFSPinStatusDirect},
-		{"direct again", func() error { return pins.PinLocally(t.Context(), direct) }, api.IPFSPinStatusDirect},
+		}, clusterapi.IPFSPinStatusUnpinned},
+		{"direct", func() error { return pins.PinLocally(t.Context(), direct) }, clusterapi.IPFSPinStatusDirect},
+		{"direct again", func() error { return pins.PinLocally(t.Context(), direct) }, clusterapi.IPFSPinStatusDirect},
 		{"direct to recursive", func() error {
 			return pins.PinLocally(t.Context(), recursive)
-		}, api.IPFSPinStatusRecursive},
+		}, clusterapi.IPFSPinStatusRecursive},
 		{"recursive again", func() error {
 			return pins.PinLocally(t.Context(), recursive)
-		}, api.IPFSPinStatusRecursive},
+		}, clusterapi.IPFSPinStatusRecursive},
 		{"recursive to direct", func() error {
 			return pins.PinLocally(t.Context(), direct)
-		}, api.IPFSPinStatusDirect},
+		}, clusterapi.IPFSPinStatusDirect},
 		{"unpin direct", func() error {
 			return pins.Unpin(t.Context(), tr.root.Cid())
-		}, api.IPFSPinStatusUnpinned},
+		}, clusterapi.IPFSPinStatusUnpinned},
 		{"recursive", func() error {
 			return pins.PinLocally(t.Context(), recursive)
-		}, api.IPFSPinStatusRecursive},
+		}, clusterapi.IPFSPinStatusRecursive},
 		{"unpin recursive", func() error {
 			return pins.Unpin(t.Context(), tr.root.Cid())
-		}, api.IPFSPinStatusUnpinned},
+		}, clusterapi.IPFSPinStatusUnpinned},
 	} {
 		if err := step.do(); err != nil {
 			t.Fatalf("%s: %v", step.name, err)
@@ -60,7 +61,7 @@ func TestPinChangesMode(t *testing.T) {
 		if err != nil || got != step.want {
 			t.Fatalf("%s: status is %v, %v; want %v", step.name, got, err, step.want)
 		}
-		for _, pin := range []api.Pin{direct, recursive} {
+		for _, pin := range []clusterapi.Pin{direct, recursive} {
 			held, err := pins.Has(t.Context(), pin)
 			if want := statusOf(wantedMode(pin)) == step.want; err != nil || held != want {
 				t.Errorf("%s: has the %v pin: %v, %v; want %v", step.name, pin.Mode, held, err, want)
@@ -73,11 +74,11 @@ func TestIndirectPinIsNotAPin(t *testing.T) {
 	node := newNode(t)
 	pins := newPins(t, node)
 	tr := addTree(t, node, "indirect")
-	if err := pins.PinLocally(t.Context(), pinOf(tr.root, api.PinModeRecursive)); err != nil {
+	if err := pins.PinLocally(t.Context(), pinOf(tr.root, clusterapi.PinModeRecursive)); err != nil {
 		t.Fatal(err)
 	}
 	if status, err := pins.Status(t.Context(), tr.left.Cid()); err != nil ||
-		status != api.IPFSPinStatusUnpinned {
+		status != clusterapi.IPFSPinStatusUnpinned {
 		t.Errorf("status of a leaf: %v, %v", status, err)
 	}
 }
@@ -85,17 +86,17 @@ func TestIndirectPinIsNotAPin(t *testing.T) {
 func TestEachListsEveryPinOnce(t *testing.T) {
 	node := newNode(t)
 	pins := newPins(t, node)
-	want := make(map[cid.Cid]api.IPFSPinStatus)
+	want := make(map[cid.Cid]clusterapi.IPFSPinStatus)
 	for i, name := range []string{"a", "b", "c", "d"} {
 		tr := addTree(t, node, name)
-		pin := pinOf(tr.root, api.PinMode(i%2)) // alternately recursive and direct
+		pin := pinOf(tr.root, clusterapi.PinMode(i%2)) // alternately recursive and direct
 		if err := pins.PinLocally(t.Context(), pin); err != nil {
 			t.Fatal(err)
 		}
 		want[tr.root.Cid()] = statusOf(wantedMode(pin))
 	}
-	got := make(map[cid.Cid]api.IPFSPinStatus)
-	err := pins.Each(t.Context(), func(c cid.Cid, s api.IPFSPinStatus) error {
+	got := make(map[cid.Cid]clusterapi.IPFSPinStatus)
+	err := pins.Each(t.Context(), func(c cid.Cid, s clusterapi.IPFSPinStatus) error {
 		if _, twice := got[c]; twice {
 			t.Errorf("%s is listed twice", c)
 		}
@@ -107,14 +108,19 @@ func TestEachListsEveryPinOnce(t *testing.T) {
 	}
 
 	fault, calls := errors.New("enough"), 0
-	err = pins.Each(t.Context(), func(cid.Cid, api.IPFSPinStatus) error { calls++; return fault })
+	err = pins.Each(t.Context(), func(cid.Cid, clusterapi.IPFSPinStatus) error {
+		calls++
+		return fault
+	})
 	if !errors.Is(err, fault) || calls != 1 {
 		t.Errorf("a failing callback gives %v after %d calls", err, calls)
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := pins.Each(ended, func(cid.Cid, api.IPFSPinStatus) error { return nil }); !errors.Is(err,
-		context.Canceled) {
+	if err := pins.Each(ended, func(cid.Cid,
+		clusterapi.IPFSPinStatus) error {
+		return nil
+	}); !errors.Is(err, context.Canceled) {
 		t.Errorf("a cancelled listing gives %v", err)
 	}
 }
@@ -127,7 +133,7 @@ func TestFetchFromAnotherNode(t *testing.T) {
 
 	tr := addTree(t, source, "fetched whole")
 	progress, asked := new(merkledag.ProgressTracker), new(merkledag.ProgressTracker)
-	if err := pins.FetchOnto(asked.DeriveContext(ctx), pinOf(tr.root, api.PinModeRecursive),
+	if err := pins.FetchOnto(asked.DeriveContext(ctx), pinOf(tr.root, clusterapi.PinModeRecursive),
 		FetchOptions{Progress: progress}); err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +146,8 @@ func TestFetchFromAnotherNode(t *testing.T) {
 	}
 
 	tr = addTree(t, source, "fetched at the top")
-	if err := pins.FetchOnto(ctx, pinOf(tr.root, api.PinModeDirect), FetchOptions{}); err != nil {
+	if err := pins.FetchOnto(ctx, pinOf(tr.root, clusterapi.PinModeDirect),
+		FetchOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if got := stored(t, target, tr.root.Cid(), tr.left.Cid(), tr.right.Cid()); !slices.Equal(got,
@@ -148,7 +155,7 @@ func TestFetchFromAnotherNode(t *testing.T) {
 		t.Errorf("stored after a direct fetch: %v", got)
 	}
 	if status, err := pins.Status(ctx, tr.root.Cid()); err != nil ||
-		status != api.IPFSPinStatusUnpinned {
+		status != clusterapi.IPFSPinStatusUnpinned {
 		t.Errorf("fetching alone pinned: %v, %v", status, err)
 	}
 }
@@ -169,7 +176,7 @@ func TestFetchCountsLeavesThatAreHere(t *testing.T) {
 	}
 	progress, asked := new(merkledag.ProgressTracker), new(merkledag.ProgressTracker)
 	ctx := asked.DeriveContext(within(t, 20*time.Second))
-	if err := newPins(t, target).FetchOnto(ctx, pinOf(root, api.PinModeRecursive),
+	if err := newPins(t, target).FetchOnto(ctx, pinOf(root, clusterapi.PinModeRecursive),
 		FetchOptions{Progress: progress}); err != nil {
 		t.Fatal(err)
 	}
@@ -188,12 +195,12 @@ func TestFetchCountsLeavesThatAreHere(t *testing.T) {
 func TestFetchDialsOrigins(t *testing.T) {
 	source, target := newNode(t), newNode(t)
 	tr := addTree(t, source, "at its origin")
-	pin := pinOf(tr.root, api.PinModeRecursive)
+	pin := pinOf(tr.root, clusterapi.PinModeRecursive)
 	pin.Origins = Addrs(source)
 	if len(pin.Origins) == 0 {
 		t.Fatal("the source has no addresses")
 	}
-	nameless, err := api.NewMultiaddr("/ip4/127.0.0.1/tcp/1")
+	nameless, err := clusterapi.NewMultiaddr("/ip4/127.0.0.1/tcp/1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -211,7 +218,7 @@ func TestFetchDialsOrigins(t *testing.T) {
 func TestFetchDialsAnOriginAgain(t *testing.T) {
 	t.Parallel()
 	source, target := newNode(t), newNode(t)
-	pin := pinOf(addTree(t, source, "behind a failed dial").root, api.PinModeRecursive)
+	pin := pinOf(addTree(t, source, "behind a failed dial").root, clusterapi.PinModeRecursive)
 	pin.Origins = Addrs(source)
 	for _, origin := range pin.Origins {
 		address, id := peer.SplitAddr(origin.Value())
@@ -231,7 +238,7 @@ func TestFetchDoesNotWaitForOrigins(t *testing.T) {
 	pins := newPins(t, node)
 	pins.node = CopyNode(node)
 	pins.node.PeerHost = unanswered{node.PeerHost}
-	pin := pinOf(tr.root, api.PinModeRecursive)
+	pin := pinOf(tr.root, clusterapi.PinModeRecursive)
 	for n := range 3 {
 		id, err := peer.Decode([]string{
 			"12D3KooWBdmLJjhpgJ9KZgLM3f894ff9xyBfPvPjFNn7MKJpyrC2",
@@ -241,7 +248,7 @@ func TestFetchDoesNotWaitForOrigins(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		origin, err := api.NewMultiaddr(fmt.Sprintf("%s/p2p/%s", source.PeerHost.Addrs()[0], id))
+		origin, err := clusterapi.NewMultiaddr(fmt.Sprintf("%s/p2p/%s", source.PeerHost.Addrs()[0], id))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -265,7 +272,7 @@ func (unanswered) Connect(ctx context.Context, _ peer.AddrInfo) error {
 func TestFetchEndsWithItsContext(t *testing.T) {
 	pins := newPins(t, newNode(t))
 	tr := makeTree(t, "nowhere")
-	for _, mode := range []api.PinMode{api.PinModeRecursive, api.PinModeDirect} {
+	for _, mode := range []clusterapi.PinMode{clusterapi.PinModeRecursive, clusterapi.PinModeDirect} {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		err := pins.FetchOnto(ctx, pinOf(tr.root, mode), FetchOptions{})
 		cancel()

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/internal/httperr"
@@ -107,7 +107,7 @@ func (p *LocalPins) AllChecked() bool {
 }
 
 // State returns the state of the node's copy of a pin. It looks up no block.
-func (p *LocalPins) State(ctx context.Context, wanted api.Pin) (CopyState, error) {
+func (p *LocalPins) State(ctx context.Context, wanted clusterapi.Pin) (CopyState, error) {
 	status, err := p.Status(ctx, wanted.Cid.Cid)
 	if err != nil || status != statusOf(wantedMode(wanted)) {
 		return NoCopy, err
@@ -116,14 +116,14 @@ func (p *LocalPins) State(ctx context.Context, wanted api.Pin) (CopyState, error
 }
 
 // Has reports whether the node has a proven copy of a pin. Every count of copies rests on it.
-func (p *LocalPins) Has(ctx context.Context, wanted api.Pin) (bool, error) {
+func (p *LocalPins) Has(ctx context.Context, wanted clusterapi.Pin) (bool, error) {
 	state, err := p.State(ctx, wanted)
 	return state == ProvenCopy, err
 }
 
 // Prove is Has, but first looks up the blocks of an unchecked copy. The caller holds the CID's
 // lock, and fetches a copy that is not whole.
-func (p *LocalPins) Prove(ctx context.Context, wanted api.Pin) (bool, error) {
+func (p *LocalPins) Prove(ctx context.Context, wanted clusterapi.Pin) (bool, error) {
 	state, err := p.State(ctx, wanted)
 	if state != UncheckedCopy {
 		return state == ProvenCopy, err
@@ -137,7 +137,7 @@ func (p *LocalPins) Prove(ctx context.Context, wanted api.Pin) (bool, error) {
 
 // PinLocally pins locally stored blocks. If the store may have lost some of them, it looks them up,
 // and fails unless all are there. The caller holds the CID's lock.
-func (p *LocalPins) PinLocally(ctx context.Context, wanted api.Pin) error {
+func (p *LocalPins) PinLocally(ctx context.Context, wanted clusterapi.Pin) error {
 	c, losses := wanted.Cid.Cid, p.Losses()
 	if p.proofs.state(c, losses) != ProvenCopy || !p.store.Intact() {
 		if err := p.lookUp(ctx, wanted); err != nil {
@@ -161,7 +161,7 @@ func (p *LocalPins) PinLocally(ctx context.Context, wanted api.Pin) error {
 }
 
 // lookUp returns nil if all blocks of a pin are stored.
-func (p *LocalPins) lookUp(ctx context.Context, wanted api.Pin) error {
+func (p *LocalPins) lookUp(ctx context.Context, wanted clusterapi.Pin) error {
 	if err := p.checkStored(ctx, wanted.Cid.Cid, wanted.MaxDepth == 0, nil); err != nil {
 		return httperr.With(http.StatusServiceUnavailable,
 			fmt.Errorf("this peer has lost blocks of %s; try again: %w", wanted.Cid, err))

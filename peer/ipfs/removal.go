@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
 	block "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -79,7 +79,7 @@ func (p *LocalPins) HoldAll(ctx context.Context, root cid.Cid) (release func()) 
 	if r == nil {
 		return release
 	}
-	if status, _ := p.Status(ctx, root); status == api.IPFSPinStatusRecursive {
+	if status, _ := p.Status(ctx, root); status == clusterapi.IPFSPinStatusRecursive {
 		return release
 	}
 	r.mu.Lock()

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
@@ -14,7 +14,7 @@ import (
 // Size returns the bytes of a pin's distinct blocks: those of its DAG, or its one block if it is
 // direct. known is false if some are not stored locally. It stops early when the sum exceeds most,
 // unless most is 0.
-func (p *LocalPins) Size(ctx context.Context, pin api.Pin,
+func (p *LocalPins) Size(ctx context.Context, pin clusterapi.Pin,
 	most uint64) (bytes uint64, known bool, err error) {
 	visits := p.newVisits()
 	defer visits.Close()

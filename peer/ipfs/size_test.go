@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 )
 
@@ -18,14 +18,14 @@ func TestSize(t *testing.T) {
 	}
 	root, leaves := len(whole.root.RawData()), len(whole.left.RawData())+len(whole.right.RawData())
 	for name, c := range map[string]struct {
-		pin        api.Pin
+		pin        clusterapi.Pin
 		most, want int // want 0: unknown
 	}{
-		"recursive":       {pinOf(whole.root, api.PinModeRecursive), 0, root + leaves},
-		"direct":          {pinOf(whole.root, api.PinModeDirect), 0, root},
-		"shared block":    {pinOf(twice, api.PinModeRecursive), 0, len(twice.RawData()) + leaves},
-		"above the limit": {pinOf(whole.root, api.PinModeRecursive), 1, root},
-		"missing block":   {pinOf(partial.root, api.PinModeRecursive), 0, 0},
+		"recursive":       {pinOf(whole.root, clusterapi.PinModeRecursive), 0, root + leaves},
+		"direct":          {pinOf(whole.root, clusterapi.PinModeDirect), 0, root},
+		"shared block":    {pinOf(twice, clusterapi.PinModeRecursive), 0, len(twice.RawData()) + leaves},
+		"above the limit": {pinOf(whole.root, clusterapi.PinModeRecursive), 1, root},
+		"missing block":   {pinOf(partial.root, clusterapi.PinModeRecursive), 0, 0},
 	} {
 		got, known, err := pins.Size(t.Context(), c.pin, uint64(c.most))
 		if err != nil || got != uint64(c.want) || known != (c.want > 0) {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
@@ -17,7 +17,7 @@ const trustedLink = 2 << 20
 // Weigh estimates the bytes of a pin's distinct blocks; 0: unknown, because blocks are not local.
 // Unlike Size it reads no leaves, and believes the links to small parts. Those may be wrong, so the
 // result serves for choosing holders, but not for quotas.
-func (p *LocalPins) Weigh(ctx context.Context, pin api.Pin) (bytes uint64, err error) {
+func (p *LocalPins) Weigh(ctx context.Context, pin clusterapi.Pin) (bytes uint64, err error) {
 	ctx = blocks.ForVisitor(ctx) // a cached block stays cached
 	visits := p.newVisits()
 	defer visits.Close()

@@ -3,7 +3,7 @@ package ipfs
 import (
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	ipld "github.com/ipfs/go-ipld-format"
 
@@ -30,16 +30,16 @@ func TestWeigh(t *testing.T) {
 		node.DAG.AddMany(t.Context(), []ipld.Node{small, empty, file, folder, partial, unsized}))
 	for name, c := range map[string]struct {
 		root ipld.Node
-		mode api.PinMode
+		mode clusterapi.PinMode
 		want uint64
 	}{
-		"one block":              {small, api.PinModeRecursive, own(small)},
-		"empty, but known":       {empty, api.PinModeRecursive, 1},
-		"repeated parts":         {folder, api.PinModeRecursive, own(folder, file, leaf)},
-		"direct":                 {folder, api.PinModeDirect, own(folder)},
-		"a link without a size":  {unsized, api.PinModeRecursive, own(unsized, small)},
-		"an absent root":         {leaf, api.PinModeRecursive, 0},
-		"an absent large branch": {partial, api.PinModeRecursive, 0},
+		"one block":              {small, clusterapi.PinModeRecursive, own(small)},
+		"empty, but known":       {empty, clusterapi.PinModeRecursive, 1},
+		"repeated parts":         {folder, clusterapi.PinModeRecursive, own(folder, file, leaf)},
+		"direct":                 {folder, clusterapi.PinModeDirect, own(folder)},
+		"a link without a size":  {unsized, clusterapi.PinModeRecursive, own(unsized, small)},
+		"an absent root":         {leaf, clusterapi.PinModeRecursive, 0},
+		"an absent large branch": {partial, clusterapi.PinModeRecursive, 0},
 	} {
 		if got, err := pins.Weigh(t.Context(), pinOf(c.root, c.mode)); got != c.want || err != nil {
 			t.Errorf("%s: got %d, %v, want %d", name, got, err, c.want)

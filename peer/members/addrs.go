@@ -3,7 +3,7 @@ package members
 import (
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
@@ -14,7 +14,7 @@ import (
 
 // knownAddrs returns this peer's addresses, and the addresses of the peers that have greeted it
 // recently. Each address ends with its peer's ID. It omits the peers that the receiver reaches.
-func (t *Contacts) knownAddrs(self peer.AddrInfo, receiver peer.ID) []api.Multiaddr {
+func (t *Contacts) knownAddrs(self peer.AddrInfo, receiver peer.ID) []clusterapi.Multiaddr {
 	// The conversion fails only for an empty peer ID, and a host always has an ID.
 	all, _ := peer.AddrInfoToP2pAddrs(&self)
 	reported := t.get(receiver).linksByID()
@@ -28,9 +28,9 @@ func (t *Contacts) knownAddrs(self peer.AddrInfo, receiver peer.ID) []api.Multia
 			}
 		}
 	}
-	addrs := make([]api.Multiaddr, len(all))
+	addrs := make([]clusterapi.Multiaddr, len(all))
 	for i, a := range all {
-		addrs[i] = api.NewMultiaddrWithValue(a)
+		addrs[i] = clusterapi.NewMultiaddrWithValue(a)
 	}
 	return addrs
 }

@@ -4,14 +4,14 @@ import (
 	"context"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/consensus/capability"
 )
 
 // allNodeAddrs returns the addresses at which members dial the sender's node.
-func (h Hello) allNodeAddrs() []api.Multiaddr {
+func (h Hello) allNodeAddrs() []clusterapi.Multiaddr {
 	return slices.Concat(h.NodeAddrs, h.UnannouncedAddrs)
 }
 

@@ -8,14 +8,14 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/link"
 )
 
 // errWaiting reports a peer that is not in a cluster yet.
-var errWaiting = httperr.WithCode(wire.CodeNotMember, fmt.Errorf("%w yet", consensus.ErrNotMember))
+var errWaiting = httperr.WithCode(api.CodeNotMember, fmt.Errorf("%w yet", consensus.ErrNotMember))
 
 // founders returns the sorted first members of a new cluster, chosen among this peer and its
 // neighbours. While too few neighbours have greeted, or one has cluster data, the error says why

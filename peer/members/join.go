@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
@@ -23,7 +23,7 @@ const joinInterval = time.Second
 
 // ErrRemoved reports that an operator has removed this peer from its cluster. The peer keeps asking
 // to join until an operator adds it again.
-var ErrRemoved = httperr.WithCode(wire.CodeNotMember,
+var ErrRemoved = httperr.WithCode(api.CodeNotMember,
 	errors.New("this peer was removed from its cluster"))
 
 // ErrReadmitted ends Serve when an operator has added a removed peer again. The caller must close
@@ -211,7 +211,7 @@ func (j *Joiner) askToJoin(ctx context.Context, via peer.ID) error {
 		Machine: self.Machine, Tags: self.Tags, Edge: self.Edge, Voters: self.Voters,
 		Copies: self.Copies}
 	for _, a := range self.Addrs {
-		request.Addrs = append(request.Addrs, api.NewMultiaddrWithValue(a))
+		request.Addrs = append(request.Addrs, clusterapi.NewMultiaddrWithValue(a))
 	}
 	reply, err := j.service.join.Call(ctx, via, request)
 	if err != nil {

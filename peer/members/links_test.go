@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -111,8 +111,8 @@ func TestNodesOutOfReach(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hello := Hello{Node: there.Identity, Process: "first", NodeAddrs: []api.Multiaddr{
-		api.NewMultiaddrWithValue(ma.StringCast("/ip4/127.0.0.1/udp/9/quic-v1"))}}
+	hello := Hello{Node: there.Identity, Process: "first", NodeAddrs: []clusterapi.Multiaddr{
+		clusterapi.NewMultiaddrWithValue(ma.StringCast("/ip4/127.0.0.1/udp/9/quic-v1"))}}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	if err := l.connect(ctx, "", hello); err == nil || l.unreachable(hello) {

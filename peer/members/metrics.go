@@ -7,20 +7,20 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // LastKnown describes a member from its latest greeting. If the member has not greeted since this
 // peer started, only the name is set.
-func (p *Membership) LastKnown(ctx context.Context, id peer.ID) api.PinInfoShort {
+func (p *Membership) LastKnown(ctx context.Context, id peer.ID) clusterapi.PinInfoShort {
 	c := p.Contacts.get(id)
 	if !c.known() {
 		// If the names cannot be read, the member's name stays empty.
 		names, _ := p.MemberNames(ctx)
 		c.Name = names[id]
 	}
-	return api.PinInfoShort{PeerName: c.Name, IPFS: c.Node, IPFSAddresses: c.NodeAddrs}
+	return clusterapi.PinInfoShort{PeerName: c.Name, IPFS: c.Node, IPFSAddresses: c.NodeAddrs}
 }
 
 // MetricNames lists the names of the members' metrics. A metric is a fact from a greeting, in the
@@ -38,8 +38,8 @@ func (p *Membership) MetricNames(ctx context.Context) []string {
 }
 
 // LatestMetrics returns the named metric of each member whose latest greeting has not expired.
-func (p *Membership) LatestMetrics(ctx context.Context, name string) []api.Metric {
-	found := []api.Metric{}
+func (p *Membership) LatestMetrics(ctx context.Context, name string) []clusterapi.Metric {
+	found := []clusterapi.Metric{}
 	ids, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
 		for _, metric := range s.metrics(ids[i]) {
@@ -56,16 +56,16 @@ func (p *Membership) LatestMetrics(ctx context.Context, name string) []api.Metri
 const pingMetric = "ping"
 
 // metrics converts a greeting to the metrics of IPFS Cluster.
-func (s greeting) metrics(id peer.ID) []api.Metric {
+func (s greeting) metrics(id peer.ID) []clusterapi.Metric {
 	c := s.Capacity
-	all := []api.Metric{
+	all := []clusterapi.Metric{
 		{Name: pingMetric, Value: s.pingValue()},
 		// Room fits into an int64, because no real disk has 2^63 bytes.
 		{Name: "freespace", Value: strconv.FormatUint(c.Room, 10), Weight: int64(c.Room)},
 		{Name: "pinqueue", Value: strconv.Itoa(c.Queue), Weight: -int64(c.Queue)},
 	}
 	for tag, value := range c.Tags {
-		all = append(all, api.Metric{Name: "tag:" + tag, Value: value, Partitionable: true})
+		all = append(all, clusterapi.Metric{Name: "tag:" + tag, Value: value, Partitionable: true})
 	}
 	for i := range all {
 		all[i].Peer = id
@@ -78,9 +78,9 @@ func (s greeting) metrics(id peer.ID) []api.Metric {
 
 func (s greeting) pingValue() string {
 	value, err := json.Marshal(struct {
-		Name  string          `json:"peer_name"`
-		Node  peer.ID         `json:"ipfs_id"`
-		Addrs []api.Multiaddr `json:"ipfs_addresses"`
+		Name  string                 `json:"peer_name"`
+		Node  peer.ID                `json:"ipfs_id"`
+		Addrs []clusterapi.Multiaddr `json:"ipfs_addresses"`
 	}{s.Name, s.Node, s.NodeAddrs})
 	if err != nil {
 		return ""
@@ -89,17 +89,19 @@ func (s greeting) pingValue() string {
 }
 
 // Alerts lists the members without a recent greeting, latest first.
-func (p *Membership) Alerts() []api.Alert {
+func (p *Membership) Alerts() []clusterapi.Alert {
 	return alertsOf(p.memberGreetings(context.Background()))
 }
 
-func alertsOf(ids []peer.ID, greetings []greeting) []api.Alert {
-	alerts := []api.Alert{}
+func alertsOf(ids []peer.ID, greetings []greeting) []clusterapi.Alert {
+	alerts := []clusterapi.Alert{}
 	for i, s := range greetings {
 		if time.Now().After(s.expiry()) {
-			alerts = append(alerts, api.Alert{Metric: s.metrics(ids[i])[0], TriggeredAt: s.expiry()})
+			alerts = append(alerts, clusterapi.Alert{Metric: s.metrics(ids[i])[0], TriggeredAt: s.expiry()})
 		}
 	}
-	slices.SortFunc(alerts, func(a, b api.Alert) int { return b.TriggeredAt.Compare(a.TriggeredAt) })
+	slices.SortFunc(alerts, func(a, b clusterapi.Alert) int {
+		return b.TriggeredAt.Compare(a.TriggeredAt)
+	})
 	return alerts
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 	manet "github.com/multiformats/go-multiaddr/net"
 )
@@ -14,11 +14,11 @@ import (
 // Nodes returns the addresses of the storing members' IPFS nodes, by member. Each ends with the
 // node's identity. If a node has public addresses, only those are returned. Members without a
 // greeting since the start of this peer are missing.
-func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]api.Multiaddr, error) {
+func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]clusterapi.Multiaddr, error) {
 	if _, err := p.o.Consensus.RaftConfig.Peers(ctx); err != nil {
 		return nil, fmt.Errorf("list members: %w", err)
 	}
-	nodes := make(map[peer.ID][]api.Multiaddr)
+	nodes := make(map[peer.ID][]clusterapi.Multiaddr)
 	ids, greetings := p.memberGreetings(ctx)
 	for i, s := range greetings {
 		if len(s.NodeAddrs) > 0 && !s.Capacity.Edge {
@@ -72,8 +72,8 @@ func (p *Membership) UnreachableNodes(ctx context.Context) (names []string) {
 }
 
 // reachable returns the public addresses among addrs, or all of addrs if none is public.
-func reachable(addrs []api.Multiaddr) []api.Multiaddr {
-	var public []api.Multiaddr
+func reachable(addrs []clusterapi.Multiaddr) []clusterapi.Multiaddr {
+	var public []clusterapi.Multiaddr
 	for _, a := range addrs {
 		if manet.IsPublicAddr(a.Value()) {
 			public = append(public, a)

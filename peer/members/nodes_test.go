@@ -3,14 +3,14 @@ package members
 import (
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // If a node has public addresses, only those are returned.
 func TestReachable(t *testing.T) {
-	all := func(texts ...string) (addrs []api.Multiaddr) {
+	all := func(texts ...string) (addrs []clusterapi.Multiaddr) {
 		for _, s := range texts {
-			a, err := api.NewMultiaddr(s)
+			a, err := clusterapi.NewMultiaddr(s)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -19,7 +19,7 @@ func TestReachable(t *testing.T) {
 		return addrs
 	}
 	const public, local, private = "/ip4/8.8.8.8/tcp/1", "/ip4/127.0.0.1/tcp/1", "/ip4/10.0.0.1/tcp/1"
-	for _, c := range []struct{ have, want []api.Multiaddr }{
+	for _, c := range []struct{ have, want []clusterapi.Multiaddr }{
 		{all(local, public, private), all(public)}, {all(local, private), all(local, private)},
 		{nil, nil},
 	} {

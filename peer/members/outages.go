@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/disk"
 )
 
@@ -152,12 +152,12 @@ func (l *OutageLog) save() error {
 }
 
 // All returns the recorded outages, oldest first.
-func (l *OutageLog) All() []wire.Outage {
+func (l *OutageLog) All() []api.Outage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var all []wire.Outage
+	var all []api.Outage
 	for _, o := range l.all {
-		all = append(all, wire.Outage{Peer: o.Peer, From: o.From, To: o.To})
+		all = append(all, api.Outage{Peer: o.Peer, From: o.From, To: o.To})
 	}
 	return all
 }

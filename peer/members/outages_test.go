@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 func TestOutageLogRecordsAbsences(t *testing.T) {
@@ -30,7 +30,7 @@ func TestOutageLogRecordsAbsences(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	want := []wire.Outage{{Peer: "b", From: at(10), To: at(30)}, {Peer: "c", From: at(50)}}
+	want := []api.Outage{{Peer: "b", From: at(10), To: at(30)}, {Peer: "c", From: at(50)}}
 	if got := l.All(); !slices.Equal(got, want) {
 		t.Fatalf("got %v, want %v", got, want)
 	}
@@ -40,9 +40,9 @@ func TestOutageLogRecordsAbsences(t *testing.T) {
 		t.Fatal(err)
 	}
 	want[1].To = at(60)
-	want = append(want, wire.Outage{Peer: "self", From: at(60), To: at(120)})
+	want = append(want, api.Outage{Peer: "self", From: at(60), To: at(120)})
 	got := open(t, path, at(120)).All()
-	if !slices.EqualFunc(got, want, func(a, b wire.Outage) bool {
+	if !slices.EqualFunc(got, want, func(a, b api.Outage) bool {
 		return a.Peer == b.Peer && a.From.Equal(b.From) && a.To.Equal(b.To)
 	}) {
 		t.Errorf("after the start: got %v, want %v", got, want)

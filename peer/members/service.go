@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -29,10 +29,10 @@ type Hello struct {
 	Process string  `json:"Process"`
 	Node    peer.ID `json:"Node"` // the ID of the sender's node
 	// NodeAddrs are the listen addresses of the sender's node.
-	NodeAddrs []api.Multiaddr `json:"NodeAddrs"`
-	HasState  bool            `json:"HasState"`  // the sender has the data of a cluster
-	HasLeader bool            `json:"HasLeader"` // the sender knows a leader
-	Members   []peer.ID       `json:"Members"`   // the members of the sender's cluster
+	NodeAddrs []clusterapi.Multiaddr `json:"NodeAddrs"`
+	HasState  bool                   `json:"HasState"`  // the sender has the data of a cluster
+	HasLeader bool                   `json:"HasLeader"` // the sender knows a leader
+	Members   []peer.ID              `json:"Members"`   // the members of the sender's cluster
 	// Genesis is the sender's vote for the first members, see package genesis.
 	Genesis []peer.ID `json:"Genesis"`
 
@@ -43,7 +43,7 @@ type Hello struct {
 	Vacant bool      `json:"Vacant"` // the sender's cluster is empty, and has no other member
 	// Addrs are the addresses on the private network of the sender, and of the peers that the
 	// receiver does not reach.
-	Addrs []api.Multiaddr `json:"Addrs"`
+	Addrs []clusterapi.Multiaddr `json:"Addrs"`
 	// Observed says where the sender sees the receiver.
 	Observed Observation `json:"Observed,omitzero"`
 	// Twin tells the receiver that another process has the receiver's ID. It is nil if the sender
@@ -52,7 +52,7 @@ type Hello struct {
 	// OnlyJoins says that the sender is never among the first members.
 	OnlyJoins bool `json:"OnlyJoins"`
 	// UnannouncedAddrs are further addresses of the sender's node, for members only.
-	UnannouncedAddrs []api.Multiaddr `json:"UnannouncedAddrs,omitempty"`
+	UnannouncedAddrs []clusterapi.Multiaddr `json:"UnannouncedAddrs,omitempty"`
 
 	// Links has the sender's link to each of its Members, in their order. Release 0.5 sends none.
 	Links []topology.Link `json:"Links,omitempty"`
@@ -90,9 +90,9 @@ func (l Life) startTime() time.Time {
 
 // JoinRequest asks to make the caller a member. The connection identifies the caller.
 type JoinRequest struct {
-	Name    string          `json:"Name"`
-	Version string          `json:"Version"`
-	Addrs   []api.Multiaddr `json:"Addrs"` // where the other peers can reach the caller
+	Name    string                 `json:"Name"`
+	Version string                 `json:"Version"`
+	Addrs   []clusterapi.Multiaddr `json:"Addrs"` // where the other peers can reach the caller
 	// Slot and the fields below it are copied into the caller's record in the address book.
 	Slot    string              `json:"Slot"`
 	Machine string              `json:"Machine"`

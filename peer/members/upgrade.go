@@ -12,7 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/internal/httperr"
@@ -31,15 +31,15 @@ var errOutdated = errors.New("not all members are known to run release " +
 	capability.CurrentRelease)
 
 // Upgrade returns the progress of the upgrade to this release, from this peer's applied state.
-func (p *Membership) Upgrade(ctx context.Context) (wire.Upgrade, error) {
-	u := wire.Upgrade{From: capability.PreviousRelease, To: capability.CurrentRelease,
+func (p *Membership) Upgrade(ctx context.Context) (api.Upgrade, error) {
+	u := api.Upgrade{From: capability.PreviousRelease, To: capability.CurrentRelease,
 		Finished: capability.Finished(ctx, p.o.Consensus, capability.Current)}
 	if u.Finished {
 		return u, nil
 	}
 	outdated, last, err := p.Book.upgradeProgress(ctx)
 	if err != nil {
-		return wire.Upgrade{}, err
+		return api.Upgrade{}, err
 	}
 	u.Waiting = outdated
 	if !last.IsZero() {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -15,10 +15,10 @@ import (
 const maxLogLag = 10_000
 
 // alerts lists all problems, including those of the sections, the most severe first.
-func (o draft) alerts(ofSections []wire.Alert) []wire.Alert {
-	all := []wire.Alert{}
+func (o draft) alerts(ofSections []api.Alert) []api.Alert {
+	all := []api.Alert{}
 	if o.Leader == "" {
-		all = append(all, wire.Alert{Grave: true, Kind: wire.AlertLeader,
+		all = append(all, api.Alert{Grave: true, Kind: api.AlertLeader,
 			Text: "The cluster has no leader: nothing can be pinned or unpinned.",
 			Repair: "Start the peers that are down, or repair the network between them. If most of them " +
 				"are lost for good, run \"underlay recover-majority\" on a remaining one."})
@@ -42,7 +42,7 @@ func (o draft) alerts(ofSections []wire.Alert) []wire.Alert {
 		}
 	}
 	if len(otherSecret) > 0 {
-		all = append(all, wire.Alert{Kind: wire.AlertSecret,
+		all = append(all, api.Alert{Kind: api.AlertSecret,
 			Text: "The secret in use differs from the settings of " + strings.Join(otherSecret, ", ") +
 				". New peers and new backups need the secret in use.",
 			Repair: "Copy it from cluster/secret in a peer's data directory to cluster.secret or its " +
@@ -52,17 +52,17 @@ func (o draft) alerts(ofSections []wire.Alert) []wire.Alert {
 		o.transferAlerts(), o.zoneAlerts(), o.addsAlerts(), o.settingAlerts(), ofSections,
 		o.purgeAlerts())...)
 	if o.caution != "" {
-		all = append(all, wire.Alert{Kind: wire.AlertVote,
+		all = append(all, api.Alert{Kind: api.AlertVote,
 			Text: strings.ToUpper(o.caution[:1]) + o.caution[1:] + "."})
 	}
 	rank := map[bool]int{true: 0, false: 1}
-	slices.SortStableFunc(all, func(a, b wire.Alert) int { return rank[a.Grave] - rank[b.Grave] })
+	slices.SortStableFunc(all, func(a, b api.Alert) int { return rank[a.Grave] - rank[b.Grave] })
 	return all
 }
 
 // copiesAlert describes the pins with fewer copies than their minimum.
-func (o draft) copiesAlert() wire.Alert {
-	return wire.Alert{Kind: wire.AlertCopies,
+func (o draft) copiesAlert() api.Alert {
+	return api.Alert{Kind: api.AlertCopies,
 		Text: have(o.Copies.BelowMinimum) + " fewer copies than the minimum.",
 		Repair: "Replace no disk until this ends. Start the peers that are down, make room on the " +
 			"full ones, or add a peer. \"underlay pin ls --missing-copies\" lists the pins that " +
@@ -71,8 +71,8 @@ func (o draft) copiesAlert() wire.Alert {
 
 // downAlert describes a peer that does not answer. The alert also says if another member with the
 // same name answers, as after the replacement of a disk.
-func (o draft) downAlert(p wire.PeerOverview) wire.Alert {
-	a := wire.Alert{Grave: true, Kind: wire.AlertDown, Peer: p.ID, Since: p.Seen,
+func (o draft) downAlert(p api.PeerOverview) api.Alert {
+	a := api.Alert{Grave: true, Kind: api.AlertDown, Peer: p.ID, Since: p.Seen,
 		Text: fmt.Sprintf("%s does not answer.", p.Label()),
 		Repair: "Start it, or check its log and its network. If it is lost for good, remove it, so " +
 			"that other peers take over its pins."}
@@ -80,7 +80,7 @@ func (o draft) downAlert(p wire.PeerOverview) wire.Alert {
 		a.Repair = "Start it, or check its log and its network. It is an edge, so no vote and no copy " +
 			"is missing."
 	}
-	if slices.ContainsFunc(o.Peers, func(other wire.PeerOverview) bool {
+	if slices.ContainsFunc(o.Peers, func(other api.PeerOverview) bool {
 		return other.Name == p.Name && other.Answers()
 	}) {
 		a.Text = fmt.Sprintf("%s does not answer, but another member with that name does.", p.Label())
@@ -91,53 +91,53 @@ func (o draft) downAlert(p wire.PeerOverview) wire.Alert {
 }
 
 // alertsOf lists the problems of a peer that answers.
-func (o draft) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
+func (o draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 	add := func(kind, repair, format string, args ...any) {
-		found = append(found, wire.Alert{Kind: kind, Peer: p.ID, Text: fmt.Sprintf(format, args...),
+		found = append(found, api.Alert{Kind: kind, Peer: p.ID, Text: fmt.Sprintf(format, args...),
 			Repair: repair})
 	}
 	if o.Leader != "" && p.Consensus.Leader == "" {
-		add(wire.AlertLeader, o.leaderlessRepair(p), "%s has no connection to the leader.", p.Label())
+		add(api.AlertLeader, o.leaderlessRepair(p), "%s has no connection to the leader.", p.Label())
 	}
 	for _, text := range p.Apart {
-		found = append(found, wire.Alert{Grave: true, Text: fmt.Sprintf("Peer %s: %s", p.Label(), text)})
+		found = append(found, api.Alert{Grave: true, Text: fmt.Sprintf("Peer %s: %s", p.Label(), text)})
 	}
 	if p.Waiting != "" && !p.Edge && !p.Consensus.Spare {
-		add(wire.AlertVote, "", "%s has no vote: %s.", p.Label(), p.Waiting)
+		add(api.AlertVote, "", "%s has no vote: %s.", p.Label(), p.Waiting)
 	}
 	if n := p.Pins.Failed; n > 0 {
-		add(wire.AlertPins, "\"underlay pin ls --status=error\" has the reasons. If the disk is full, "+
+		add(api.AlertPins, "\"underlay pin ls --status=error\" has the reasons. If the disk is full, "+
 			"make room or remove the pins; else upload the missing files again, or add a source for them.",
 			"%s is missing %s; retrying.", p.Label(), human.Plural(n, "pin"))
 	}
 	found = append(found, o.diskAlerts(p)...)
 	if n := p.Disk.Damaged; n > 0 {
-		add(wire.AlertBlocks, "", "%s has %s on its disk, and is fetching copies from other peers.",
+		add(api.AlertBlocks, "", "%s has %s on its disk, and is fetching copies from other peers.",
 			p.Label(), human.Plural(int(n), "damaged block"))
 	}
 	addExpiryAlerts(p, add)
 	found = append(found, publicAlerts(p)...)
 	if len(p.Unmet) > 0 {
-		add(wire.AlertNodes, "Open port 4001 between their machines, or set ipfs.Addresses.Announce to "+
+		add(api.AlertNodes, "Open port 4001 between their machines, or set ipfs.Addresses.Announce to "+
 			"addresses that the other peers reach. If one has a swarm.key, all need the same.",
 			"The IPFS node of %s cannot connect to that of %s; blocks take the private network.",
 			p.Label(), strings.Join(p.Unmet, ", "))
 	}
 	for _, dir := range p.SetAside {
-		if strings.Contains(dir, wire.ForeignMark) {
-			add(wire.AlertSetAside, "Save them or delete "+dir+".", "%s joined as a new member because "+
+		if strings.Contains(dir, api.ForeignMark) {
+			add(api.AlertSetAside, "Save them or delete "+dir+".", "%s joined as a new member because "+
 				"it held changes that the cluster has lost.", p.Label())
 			continue
 		}
-		add(wire.AlertSetAside, "Unless you have started it from a copy or a snapshot, check its disk. "+
+		add(api.AlertSetAside, "Unless you have started it from a copy or a snapshot, check its disk. "+
 			"Then delete "+dir+".", "%s joined as a new member because its consensus data was marked as "+
 			"a copy, or was damaged.", p.Label())
 	}
 	if p.Behind > maxLogLag {
-		add(wire.AlertBehind, "", "%s is %d log entries behind.", p.Label(), p.Behind)
+		add(api.AlertBehind, "", "%s is %d log entries behind.", p.Label(), p.Behind)
 	}
 	if asked, ok := o.Peer(o.Asked); ok && asked.Answers() && p.Version != asked.Version {
-		add(wire.AlertVersion, "Install the same version on all peers.",
+		add(api.AlertVersion, "Install the same version on all peers.",
 			"%s runs version %s, but %s runs version %s.", p.Label(), p.Version, asked.Label(),
 			asked.Version)
 	}
@@ -145,16 +145,16 @@ func (o draft) alertsOf(p wire.PeerOverview) (found []wire.Alert) {
 }
 
 // addExpiryAlerts adds an alert for each certificate of a peer that has expired or expires soon.
-func addExpiryAlerts(p wire.PeerOverview, add func(kind, repair, format string, args ...any)) {
+func addExpiryAlerts(p api.PeerOverview, add func(kind, repair, format string, args ...any)) {
 	for _, c := range p.Expiring {
 		repair := "Replace the file; the peer reads it without a restart."
 		when := "has expired"
-		if c.Use == wire.CertGateway {
+		if c.Use == api.CertGateway {
 			repair = "Its renewal fails; \"underlay certs ls\" shows the reason."
 		}
 		if left := time.Until(c.End); left > 0 {
 			when = "expires in " + human.Span(left)
 		}
-		add(wire.AlertExpiry, repair, "The certificate %s of %s %s.", c.Name, p.Label(), when)
+		add(api.AlertExpiry, repair, "The certificate %s of %s %s.", c.Name, p.Label(), when)
 	}
 }

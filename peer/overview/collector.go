@@ -28,7 +28,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members/topology"
@@ -42,7 +42,7 @@ const maxAge = time.Second
 // Self is the peer on which the Collector runs.
 type Self interface {
 	// Vitals returns the state of the peer. It does not wait for other peers.
-	Vitals(ctx context.Context) (wire.Vitals, error)
+	Vitals(ctx context.Context) (api.Vitals, error)
 	// Caution names the new members that still lack a vote or their pins, or returns "".
 	Caution(ctx context.Context) string
 	// Cluster returns this peer's current knowledge of the members. It sends them no request.
@@ -57,10 +57,10 @@ type Self interface {
 type Collector struct {
 	self     Self
 	peers    link.Members
-	survey   *link.Survey[wire.Vitals]
+	survey   *link.Survey[api.Vitals]
 	cautions *link.Question[struct{}, string]
 	counter  *counter
-	latest   atomic.Pointer[wire.Overview]
+	latest   atomic.Pointer[api.Overview]
 
 	sections []Section
 
@@ -69,7 +69,7 @@ type Collector struct {
 }
 
 type lastReport struct {
-	vitals wire.Vitals
+	vitals api.Vitals
 	at     time.Time
 }
 
@@ -92,24 +92,24 @@ func (c *Collector) Serve(ctx context.Context) error {
 
 // Overview returns an overview that is at most a second old. It fails only if this peer cannot
 // read its own state.
-func (c *Collector) Overview(ctx context.Context) (wire.Overview, error) {
+func (c *Collector) Overview(ctx context.Context) (api.Overview, error) {
 	answers, err := c.survey.Ask(ctx)
 	if err != nil {
-		return wire.Overview{}, err
+		return api.Overview{}, err
 	}
 	cluster, err := c.self.Cluster(ctx)
 	if err != nil {
-		return wire.Overview{}, err
+		return api.Overview{}, err
 	}
 	rules, err := c.self.CopyRules(consensus.WithStale(ctx))
 	if err != nil {
-		return wire.Overview{}, err
+		return api.Overview{}, err
 	}
 	o := c.combine(answers)
 	o.topology = c.self.Topology(ctx)
 	o.addRoles(cluster)
 	o.sections = c.sections
-	o.copies = wire.CopyRange(rules.Default)
+	o.copies = api.CopyRange(rules.Default)
 	for _, own := range rules.Owners {
 		o.ownMinimum = max(o.ownMinimum, own.Min)
 	}
@@ -124,14 +124,14 @@ func (c *Collector) Overview(ctx context.Context) (wire.Overview, error) {
 }
 
 // combine merges the reports of the members. It uses the last report of an unreachable member.
-func (c *Collector) combine(answers link.Answers[wire.Vitals]) draft {
+func (c *Collector) combine(answers link.Answers[api.Vitals]) draft {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	o := draft{Overview: wire.Overview{At: answers.At, Asked: c.peers.ID().String()}}
+	o := draft{Overview: api.Overview{At: answers.At, Asked: c.peers.ID().String()}}
 	// Build a new map of the last reports, so that the reports of former members are dropped.
 	seen := make(map[peer.ID]lastReport)
 	for _, a := range answers.All {
-		p := wire.PeerOverview{}
+		p := api.PeerOverview{}
 		last := lastReport{a.Value, answers.At}
 		if a.Err != nil {
 			p.Error = a.Err.Error()
@@ -150,9 +150,9 @@ func (c *Collector) combine(answers link.Answers[wire.Vitals]) draft {
 
 // draft is an unfinished overview.
 type draft struct {
-	wire.Overview
-	caution string         // names the new members that still lack a vote or their pins
-	copies  wire.CopyRange // the cluster's default number of copies
+	api.Overview
+	caution string        // names the new members that still lack a vote or their pins
+	copies  api.CopyRange // the cluster's default number of copies
 	// ownMinimum is the highest minimum of the resources that have their own number of copies.
 	ownMinimum int
 	// count sums up the status of all pins. It is nil if they could not be counted in time.
@@ -167,7 +167,7 @@ type draft struct {
 func (o *draft) addRoles(cluster placement.Cluster) {
 	for _, m := range cluster.Members {
 		id := m.ID.String()
-		i := slices.IndexFunc(o.Peers, func(p wire.PeerOverview) bool { return p.ID == id })
+		i := slices.IndexFunc(o.Peers, func(p api.PeerOverview) bool { return p.ID == id })
 		if i < 0 {
 			// The member has joined after the vitals were collected, so the overview does not list it yet.
 			continue
@@ -189,7 +189,7 @@ func (o *draft) addRoles(cluster placement.Cluster) {
 // complete derives the cluster-wide fields, such as the leader and the alerts, from the members'
 // vitals.
 func (o *draft) complete() {
-	slices.SortFunc(o.Peers, func(a, b wire.PeerOverview) int {
+	slices.SortFunc(o.Peers, func(a, b api.PeerOverview) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
 	var furthest uint64
@@ -228,12 +228,12 @@ func (o *draft) complete() {
 
 // withoutRemovedDrains omits the drains of removed peers, which the leader may still report
 // briefly.
-func (o *draft) withoutRemovedDrains(reported *wire.Transfers) *wire.Transfers {
+func (o *draft) withoutRemovedDrains(reported *api.Transfers) *api.Transfers {
 	if reported == nil {
 		return nil
 	}
 	t := *reported
-	t.Drains = slices.DeleteFunc(slices.Clone(t.Drains), func(d wire.Drain) bool {
+	t.Drains = slices.DeleteFunc(slices.Clone(t.Drains), func(d api.Drain) bool {
 		_, member := o.Peer(d.Peer)
 		return !member
 	})

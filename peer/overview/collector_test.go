@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/members/topology"
 	"github.com/underlay/underlay/peer/overview"
@@ -20,7 +20,7 @@ import (
 
 // self is a peer with a fixed state.
 type self struct {
-	vitals wire.Vitals
+	vitals api.Vitals
 	asked  atomic.Int64
 	hangs  atomic.Bool
 }
@@ -46,11 +46,11 @@ type noPins struct{ overview.Pins }
 
 func (noPins) Totals() (pinset.Totals, bool) { return pinset.Totals{}, true }
 
-func (b *self) Vitals(ctx context.Context) (wire.Vitals, error) {
+func (b *self) Vitals(ctx context.Context) (api.Vitals, error) {
 	b.asked.Add(1)
 	if b.hangs.Load() {
 		<-ctx.Done()
-		return wire.Vitals{}, ctx.Err()
+		return api.Vitals{}, ctx.Err()
 	}
 	return b.vitals, nil
 }
@@ -68,8 +68,8 @@ func join(t *testing.T, names ...string) (nodes []node) {
 	network := proxytest.NewNetwork()
 	for _, name := range names {
 		m := network.Join(t, name)
-		b := &self{vitals: wire.Vitals{ID: m.ID().String(), Name: name, Version: "1",
-			Consensus: wire.ConsensusVitals{Voter: true, Term: 3, Applied: 100}}}
+		b := &self{vitals: api.Vitals{ID: m.ID().String(), Name: name, Version: "1",
+			Consensus: api.ConsensusVitals{Voter: true, Term: 3, Applied: 100}}}
 		c := overview.New(b, m, noPins{}, slog.New(slog.DiscardHandler))
 		network.Reach(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
 		nodes = append(nodes, node{b, m, c})
@@ -80,7 +80,7 @@ func join(t *testing.T, names ...string) (nodes []node) {
 	return nodes
 }
 
-func (p node) look(t *testing.T) wire.Overview {
+func (p node) look(t *testing.T) api.Overview {
 	t.Helper()
 	o, err := p.collector.Overview(t.Context())
 	if err != nil {
@@ -90,7 +90,7 @@ func (p node) look(t *testing.T) wire.Overview {
 }
 
 // find returns a peer from an overview.
-func find(t *testing.T, o wire.Overview, p node) wire.PeerOverview {
+func find(t *testing.T, o api.Overview, p node) api.PeerOverview {
 	t.Helper()
 	found, ok := o.Peer(p.member.ID().String())
 	if !ok {
@@ -102,7 +102,7 @@ func find(t *testing.T, o wire.Overview, p node) wire.PeerOverview {
 func TestOverview(t *testing.T) {
 	p := join(t, "a", "b", "c")
 	p[1].vitals.Consensus.Applied = 90
-	p[2].vitals.Pins = wire.PinVitals{Total: 5, Queued: 1, Failed: 2}
+	p[2].vitals.Pins = api.PinVitals{Total: 5, Queued: 1, Failed: 2}
 	o := p[2].look(t)
 	if o.Leader != p[0].member.ID().String() || o.Term != 3 || o.Asked != p[2].member.ID().String() ||
 		o.Pins != 5 || o.Answering() != 3 {
@@ -114,7 +114,7 @@ func TestOverview(t *testing.T) {
 			t.Errorf("peer %d: %+v", i, seen)
 		}
 	}
-	if left := o.Unfinished(); left != (wire.PinVitals{Queued: 1, Failed: 2}) {
+	if left := o.Unfinished(); left != (api.PinVitals{Queued: 1, Failed: 2}) {
 		t.Errorf("unfinished pins: %+v", left)
 	}
 	if len(o.Alerts) != 1 || o.Alerts[0].Grave || !strings.HasPrefix(o.Alerts[0].Text,
@@ -170,16 +170,16 @@ func TestPeersThatDoNotAnswer(t *testing.T) {
 // An isolated peer may report a former leader. The latest term decides.
 func TestLatestTermDecides(t *testing.T) {
 	p := join(t, "a", "b", "c")
-	p[0].vitals.Consensus = wire.ConsensusVitals{Leader: p[0].member.ID().String(), Term: 3,
+	p[0].vitals.Consensus = api.ConsensusVitals{Leader: p[0].member.ID().String(), Term: 3,
 		Voter: true}
-	p[1].vitals.Consensus = wire.ConsensusVitals{Leader: p[2].member.ID().String(), Term: 4,
+	p[1].vitals.Consensus = api.ConsensusVitals{Leader: p[2].member.ID().String(), Term: 4,
 		Voter: true}
-	p[2].vitals.Consensus = wire.ConsensusVitals{Term: 4, Voter: true}
+	p[2].vitals.Consensus = api.ConsensusVitals{Term: 4, Voter: true}
 	if o := p[0].look(t); o.Leader != p[2].member.ID().String() || o.Term != 4 {
 		t.Errorf("leader %s of term %d", o.Leader, o.Term)
 	}
 	for _, one := range p {
-		one.vitals.Consensus = wire.ConsensusVitals{Term: 5, Voter: true}
+		one.vitals.Consensus = api.ConsensusVitals{Term: 5, Voter: true}
 	}
 	testkit.Eventually(t, proxytest.Patience, "there is no leader", func() bool {
 		return p[0].look(t).Leader == ""
@@ -205,9 +205,9 @@ func TestAlertsAboutDifferences(t *testing.T) {
 		texts[a.Kind] += a.Text + " " + a.Repair
 	}
 	for kind, want := range map[string]string{
-		wire.AlertVersion: "b runs version 2, but a runs version 1",
-		wire.AlertSecret:  "the settings of a, c.",
-		wire.AlertDown:    "underlay peers rm " + p[2].member.ID().String(),
+		api.AlertVersion: "b runs version 2, but a runs version 1",
+		api.AlertSecret:  "the settings of a, c.",
+		api.AlertDown:    "underlay peers rm " + p[2].member.ID().String(),
 	} {
 		if !strings.Contains(texts[kind], want) {
 			t.Errorf("alert %s: %q, want %q", kind, texts[kind], want)

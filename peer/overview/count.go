@@ -1,9 +1,9 @@
 package overview
 
 import (
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
@@ -12,7 +12,7 @@ import (
 type count struct {
 	pinstatus.Tally
 	// peers has the figures of each member, by its ID.
-	peers map[string]*wire.PeerCounts
+	peers map[string]*api.PeerCounts
 	// byCopies is a histogram: byCopies[n] is the number of stored pins with n reachable copies.
 	byCopies map[int]int
 	// scarce counts, by member ID, the pins that ask for several copies but are stored only on that
@@ -22,7 +22,7 @@ type count struct {
 }
 
 func newCount() *count {
-	return &count{peers: make(map[string]*wire.PeerCounts), byCopies: make(map[int]int),
+	return &count{peers: make(map[string]*api.PeerCounts), byCopies: make(map[int]int),
 		scarce: make(map[string]int)}
 }
 
@@ -37,18 +37,18 @@ func (c *count) add(s pinstatus.Status, pins int) {
 	}
 	for id, info := range s.PeerMap {
 		if c.peers[id] == nil {
-			c.peers[id] = &wire.PeerCounts{ByStatus: make(map[string]int)}
+			c.peers[id] = &api.PeerCounts{ByStatus: make(map[string]int)}
 		}
 		p := c.peers[id]
 		addTo(p.ByStatus, info.Status.String(), pins)
-		if sum.Sharded || info.Status == api.TrackerStatusRemote {
+		if sum.Sharded || info.Status == clusterapi.TrackerStatusRemote {
 			continue
 		}
 		if len(s.Allocations) > 0 {
 			p.Assigned += pins
 		}
-		if held == 1 && info.Status == api.TrackerStatusPinned ||
-			held == 0 && info.Status == api.TrackerStatusClusterError {
+		if held == 1 && info.Status == clusterapi.TrackerStatusPinned ||
+			held == 0 && info.Status == clusterapi.TrackerStatusClusterError {
 			p.Last += pins
 			arriving := sum.New && len(sum.Holders) > 1
 			if sum.Minimum != 1 && !arriving {
@@ -67,11 +67,11 @@ func addTo[K comparable](numbers map[K]int, key K, more int) {
 }
 
 // of returns the counts of the member with this ID.
-func (c *count) of(id string) *wire.PeerCounts {
+func (c *count) of(id string) *api.PeerCounts {
 	if p := c.peers[id]; p != nil {
 		return p
 	}
-	return &wire.PeerCounts{ByStatus: map[string]int{}}
+	return &api.PeerCounts{ByStatus: map[string]int{}}
 }
 
 // fewestCopies returns the lowest number of reachable copies that any stored pin has, capped at

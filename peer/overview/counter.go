@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -26,12 +26,13 @@ type Pins interface {
 	// Totals returns the number of pins for each set of holders, from this peer's copy of the pinset.
 	Totals() (_ pinset.Totals, counted bool)
 	// AppliedEntry returns a pin from this peer's copy of the pinset.
-	AppliedEntry(ctx context.Context, c api.Cid) (pinset.Entry, error)
+	AppliedEntry(ctx context.Context, c clusterapi.Cid) (pinset.Entry, error)
 	// BacklogAt waits until this peer has applied the log up to the given index, and returns its
 	// backlog.
 	BacklogAt(ctx context.Context, index uint64) (reconcile.Backlog, error)
 	// StatusAll reads every pin on every member.
-	StatusAll(ctx context.Context, filter api.TrackerStatus, f func(pinstatus.Status) error) error
+	StatusAll(ctx context.Context, filter clusterapi.TrackerStatus,
+		f func(pinstatus.Status) error) error
 }
 
 // memberState describes a member for a count: whether it responds, and whether it is an edge.
@@ -144,7 +145,7 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 	}
 	lacking := byPin(reports)
 	for key, statuses := range lacking {
-		cid, err := api.CastCid([]byte(key))
+		cid, err := clusterapi.CastCid([]byte(key))
 		if err != nil {
 			return derivedCount{}, fmt.Errorf("read a member's backlog: %w", err)
 		}
@@ -160,8 +161,8 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 		status := idleStatus(e.Pin, reports)
 		found.add(status, -1)
 		for id, actual := range statuses {
-			if status.PeerMap[id].Status == api.TrackerStatusPinned {
-				status.PeerMap[id] = api.PinInfoShort{Status: actual}
+			if status.PeerMap[id].Status == clusterapi.TrackerStatusPinned {
+				status.PeerMap[id] = clusterapi.PinInfoShort{Status: actual}
 			}
 		}
 		found.add(status, 1)
@@ -190,15 +191,15 @@ func (c *counter) ask(ctx context.Context, s memberState, index uint64) backlogR
 }
 
 // byPin indexes the statuses in the backlogs: first by the pin's binary CID, then by member ID.
-func byPin(reports []backlogReport) map[string]map[string]api.TrackerStatus {
-	all := make(map[string]map[string]api.TrackerStatus)
+func byPin(reports []backlogReport) map[string]map[string]clusterapi.TrackerStatus {
+	all := make(map[string]map[string]clusterapi.TrackerStatus)
 	for _, r := range reports {
 		for status, cids := range r.Pins {
 			for _, c := range cids {
 				if all[string(c)] == nil {
-					all[string(c)] = make(map[string]api.TrackerStatus)
+					all[string(c)] = make(map[string]clusterapi.TrackerStatus)
 				}
-				all[string(c)][r.name] = api.TrackerStatus(status)
+				all[string(c)][r.name] = clusterapi.TrackerStatus(status)
 			}
 		}
 	}
@@ -206,20 +207,20 @@ func byPin(reports []backlogReport) map[string]map[string]api.TrackerStatus {
 }
 
 // idleStatus returns the status of a pin that is in no backlog.
-func idleStatus(pin api.Pin, reports []backlogReport) pinstatus.Status {
+func idleStatus(pin clusterapi.Pin, reports []backlogReport) pinstatus.Status {
 	s := pinstatus.Status{Minimum: pin.ReplicationFactorMin}
 	s.Allocations = pin.Allocations
 	s.Created = pin.Timestamp
-	s.PeerMap = make(map[string]api.PinInfoShort, len(reports))
+	s.PeerMap = make(map[string]clusterapi.PinInfoShort, len(reports))
 	for _, r := range reports {
 		status := reconcile.IdleStatus(pin, r.id)
-		if r.edge && status == api.TrackerStatusPinned {
-			status = api.TrackerStatusRemote
+		if r.edge && status == clusterapi.TrackerStatusPinned {
+			status = clusterapi.TrackerStatusRemote
 		}
-		if !r.answers && status != api.TrackerStatusRemote {
-			status = api.TrackerStatusClusterError
+		if !r.answers && status != clusterapi.TrackerStatusRemote {
+			status = clusterapi.TrackerStatusClusterError
 		}
-		s.PeerMap[r.name] = api.PinInfoShort{Status: status}
+		s.PeerMap[r.name] = clusterapi.PinInfoShort{Status: status}
 	}
 	return s
 }

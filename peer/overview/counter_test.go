@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
@@ -24,8 +24,8 @@ import (
 // model is a cluster: its pins, and the status of each on each member.
 type model struct {
 	states   []memberState
-	pins     []api.Pin
-	statuses map[api.Cid]map[peer.ID]api.TrackerStatus
+	pins     []clusterapi.Pin
+	statuses map[clusterapi.Cid]map[peer.ID]clusterapi.TrackerStatus
 	scanning peer.ID
 	index    uint64
 }
@@ -51,7 +51,7 @@ func (m *model) Totals() (pinset.Totals, bool) {
 	return totals, true
 }
 
-func (m *model) AppliedEntry(_ context.Context, c api.Cid) (pinset.Entry, error) {
+func (m *model) AppliedEntry(_ context.Context, c clusterapi.Cid) (pinset.Entry, error) {
 	for _, p := range m.pins {
 		if p.Cid == c {
 			return pinset.Entry{Cid: c, Pin: p, Revision: 1}, nil
@@ -63,23 +63,23 @@ func (m *model) AppliedEntry(_ context.Context, c api.Cid) (pinset.Entry, error)
 func (m modelPeer) BacklogAt(context.Context, uint64) (reconcile.Backlog, error) {
 	// The first pin has been removed meanwhile.
 	b := reconcile.Backlog{Known: m.scanning != m.id,
-		Pins: map[int][][]byte{int(api.TrackerStatusPinning): {pintest.Cid(-1).Bytes()}}}
+		Pins: map[int][][]byte{int(clusterapi.TrackerStatusPinning): {pintest.Cid(-1).Bytes()}}}
 	for c, statuses := range m.statuses {
-		if s := statuses[m.id]; s&(api.TrackerStatusPinned|api.TrackerStatusRemote|
-			api.TrackerStatusSharded) == 0 {
+		if s := statuses[m.id]; s&(clusterapi.TrackerStatusPinned|clusterapi.TrackerStatusRemote|
+			clusterapi.TrackerStatusSharded) == 0 {
 			b.Pins[int(s)] = append(b.Pins[int(s)], c.Bytes())
 		}
 	}
 	return b, nil
 }
 
-func (m *model) StatusAll(_ context.Context, _ api.TrackerStatus,
+func (m *model) StatusAll(_ context.Context, _ clusterapi.TrackerStatus,
 	f func(pinstatus.Status) error) error {
 	for _, p := range m.pins {
-		s := pinstatus.Status{Minimum: p.ReplicationFactorMin, GlobalPinInfo: api.GlobalPinInfo{
-			Allocations: p.Allocations, Created: p.Timestamp, PeerMap: map[string]api.PinInfoShort{}}}
+		s := pinstatus.Status{Minimum: p.ReplicationFactorMin, GlobalPinInfo: clusterapi.GlobalPinInfo{
+			Allocations: p.Allocations, Created: p.Timestamp, PeerMap: map[string]clusterapi.PinInfoShort{}}}
 		for id, status := range m.statuses[p.Cid] {
-			s.PeerMap[id.String()] = api.PinInfoShort{Status: status}
+			s.PeerMap[id.String()] = clusterapi.PinInfoShort{Status: status}
 		}
 		if err := f(s); err != nil {
 			return err
@@ -91,12 +91,12 @@ func (m *model) StatusAll(_ context.Context, _ api.TrackerStatus,
 // pin adds a pin with a letter for its state on each member: held, fetching, queued, error, down,
 // remote or sharded. A further letter is a holder that has left. Its minimum is 0 for every peer.
 func (m *model) pin(letters string, minimum int, age time.Duration) {
-	names := map[rune]api.TrackerStatus{'h': api.TrackerStatusPinned, 'f': api.TrackerStatusPinning,
-		'q': api.TrackerStatusPinQueued, 'e': api.TrackerStatusPinError, 'r': api.TrackerStatusRemote,
-		'd': api.TrackerStatusClusterError, 's': api.TrackerStatusSharded}
+	names := map[rune]clusterapi.TrackerStatus{'h': clusterapi.TrackerStatusPinned, 'f': clusterapi.TrackerStatusPinning,
+		'q': clusterapi.TrackerStatusPinQueued, 'e': clusterapi.TrackerStatusPinError, 'r': clusterapi.TrackerStatusRemote,
+		'd': clusterapi.TrackerStatusClusterError, 's': clusterapi.TrackerStatusSharded}
 	p := pintest.Plain(len(m.pins))
 	p.Timestamp = time.Now().Add(-age)
-	m.statuses[p.Cid] = make(map[peer.ID]api.TrackerStatus)
+	m.statuses[p.Cid] = make(map[peer.ID]clusterapi.TrackerStatus)
 	for i, letter := range letters {
 		id := pintest.Peer(0)
 		if i < len(m.states) {
@@ -104,7 +104,7 @@ func (m *model) pin(letters string, minimum int, age time.Duration) {
 			m.statuses[p.Cid][id] = names[letter]
 		}
 		if letter == 's' {
-			p.Type = api.MetaType
+			p.Type = clusterapi.MetaType
 		}
 		if minimum > 0 && letter != 'r' {
 			p.Allocations = append(p.Allocations, id)
@@ -121,7 +121,7 @@ func (m *model) pin(letters string, minimum int, age time.Duration) {
 // clear removes all pins, and starts all members.
 func (m *model) clear() {
 	m.pins = nil
-	m.statuses = make(map[api.Cid]map[peer.ID]api.TrackerStatus)
+	m.statuses = make(map[clusterapi.Cid]map[peer.ID]clusterapi.TrackerStatus)
 	m.index++
 	for i, s := range m.states {
 		m.states[i] = memberState{id: s.id, answers: true}
@@ -200,7 +200,7 @@ func TestCopies(t *testing.T) {
 		m.pin(letters, 1, time.Hour)
 	}
 	got := c.count(t.Context(), m.states)
-	if want := (wire.Copies{Away: 2, Incomplete: 1, Single: 2, BelowMinimum: 3}); got.Copies != want {
+	if want := (api.Copies{Away: 2, Incomplete: 1, Single: 2, BelowMinimum: 3}); got.Copies != want {
 		t.Errorf("%+v, want %+v", got.Copies, want)
 	}
 	for i, last := range []int{2, 0, 2} {

@@ -1,17 +1,17 @@
 package overview
 
 import (
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/link"
 )
 
 // Graph returns all connections in the format of IPFS Cluster, as seen by the queried peer. A peer
 // that does not answer appears only as a member.
-func Graph(asked peer.ID, links link.Answers[wire.Links]) api.ConnectGraph {
-	g := api.ConnectGraph{
+func Graph(asked peer.ID, links link.Answers[api.Links]) clusterapi.ConnectGraph {
+	g := clusterapi.ConnectGraph{
 		ClusterID: asked, IDtoPeername: make(map[string]string), IPFSLinks: make(map[string][]peer.ID),
 		ClusterLinks:      make(map[string][]peer.ID),
 		ClusterTrustLinks: make(map[string]bool), ClustertoIPFS: make(map[string]peer.ID),

@@ -7,7 +7,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/test/proxytest"
@@ -17,8 +17,8 @@ import (
 func TestGraph(t *testing.T) {
 	n := proxytest.NewNetwork()
 	a, b, node := n.Join(t, "a").ID(), n.Join(t, "b").ID(), n.Join(t, "node").ID()
-	g := overview.Graph(a, link.Answers[wire.Links]{All: []link.Answer[wire.Links]{
-		{ID: a, Name: "a", Value: wire.Links{Peers: []string{b.String(), "nonsense"},
+	g := overview.Graph(a, link.Answers[api.Links]{All: []link.Answer[api.Links]{
+		{ID: a, Name: "a", Value: api.Links{Peers: []string{b.String(), "nonsense"},
 			Node: node.String(), Swarm: []string{b.String()}}},
 		{ID: b, Name: "b", Err: errors.New("no route")},
 	}})

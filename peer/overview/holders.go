@@ -6,24 +6,24 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
 // transferAlerts returns alerts for the pins and drains for which the leader finds no suitable
 // holder.
-func (o draft) transferAlerts() (found []wire.Alert) {
+func (o draft) transferAlerts() (found []api.Alert) {
 	t := o.Transfers
 	if t == nil {
 		return nil
 	}
 	if t.Unplaced > 0 {
-		found = append(found, wire.Alert{Kind: wire.AlertUnplaced,
+		found = append(found, api.Alert{Kind: api.AlertUnplaced,
 			Text:   have(t.Unplaced) + " too few holders, and no other peer can take a copy.",
 			Repair: "Add a peer, make room on one, or lower the number of copies."})
 	}
 	if t.Crowded > 0 {
-		found = append(found, wire.Alert{Kind: wire.AlertZones,
+		found = append(found, api.Alert{Kind: api.AlertZones,
 			Text: have(t.Crowded) + " several copies in one zone, because the peers in other zones " +
 				"have no room or do not answer.",
 			Repair: "Make room in the other zones, or add a peer there. The copies then move by " +
@@ -32,7 +32,7 @@ func (o draft) transferAlerts() (found []wire.Alert) {
 	for _, d := range t.Drains {
 		if why := human.DrainObstacle(d); why != "" {
 			p, _ := o.Peer(d.Peer)
-			found = append(found, wire.Alert{Kind: wire.AlertDrain, Peer: d.Peer,
+			found = append(found, api.Alert{Kind: api.AlertDrain, Peer: d.Peer,
 				Text: fmt.Sprintf("The drain of %s cannot finish: %s.", p.Label(), why),
 				Repair: "Add a peer or make room, and it goes on by itself. \"underlay peers drain " +
 					"--cancel " + d.Peer + "\" ends it."})
@@ -43,7 +43,7 @@ func (o draft) transferAlerts() (found []wire.Alert) {
 
 // addsAlerts returns an alert if adds need every peer, or more peers than answer. Waiting may never
 // end that, so it must enter neither the caution nor the margin: rolling updates wait for those.
-func (o draft) addsAlerts() []wire.Alert {
+func (o draft) addsAlerts() []api.Alert {
 	scope, risk := "With the default number of copies", human.AddsAtRisk(o.Overview, o.copies.Min)
 	if risk == "" {
 		scope, risk = "For resources with their own number of copies",
@@ -56,19 +56,19 @@ func (o draft) addsAlerts() []wire.Alert {
 	if o.Answering() < len(o.Peers) {
 		repair = "Start the peers that are down, or lower the minimum with \"underlay copies\"."
 	}
-	return []wire.Alert{{Kind: wire.AlertAdds, Text: scope + ", " + risk + ".", Repair: repair}}
+	return []api.Alert{{Kind: api.AlertAdds, Text: scope + ", " + risk + ".", Repair: repair}}
 }
 
 // placesPins reports whether pins are assigned to chosen holders, and not all stored on every peer.
 func (o draft) placesPins() bool {
-	return o.sharesStorage() || slices.ContainsFunc(o.Peers, func(p wire.PeerOverview) bool {
+	return o.sharesStorage() || slices.ContainsFunc(o.Peers, func(p api.PeerOverview) bool {
 		return p.Counts != nil && p.Counts.Assigned > 0
 	})
 }
 
 // zoneAlerts returns alerts if the copies of a pin may end up in one zone: some peers lack a zone
 // tag, or only one of several zones takes pins.
-func (o draft) zoneAlerts() (found []wire.Alert) {
+func (o draft) zoneAlerts() (found []api.Alert) {
 	if !o.placesPins() || o.copies.Max == 1 {
 		return nil
 	}
@@ -89,13 +89,13 @@ func (o draft) zoneAlerts() (found []wire.Alert) {
 		}
 	}
 	if len(zones) > 0 && len(untagged) > 0 {
-		found = append(found, wire.Alert{Kind: wire.AlertZones,
+		found = append(found, api.Alert{Kind: api.AlertZones,
 			Text: "Copies may share a zone, because some peers have no zone tag: " +
 				strings.Join(untagged, ", ") + ".",
 			Repair: "Set a zone in their cluster.tags, and restart them."})
 	}
 	if len(zones) > 1 && len(open) == 1 && len(untagged) == 0 {
-		found = append(found, wire.Alert{Kind: wire.AlertZones,
+		found = append(found, api.Alert{Kind: api.AlertZones,
 			Text: fmt.Sprintf("Only peers in zone %s take pins, so new copies share that zone.",
 				slices.Collect(maps.Keys(open))[0]),
 			Repair: "Start the peers of another zone, end their drains, or add a peer there."})
@@ -104,7 +104,7 @@ func (o draft) zoneAlerts() (found []wire.Alert) {
 }
 
 // settingAlerts returns an alert if the members' settings name different numbers of copies.
-func (o draft) settingAlerts() []wire.Alert {
+func (o draft) settingAlerts() []api.Alert {
 	// names maps each configured number of copies to the members that have it in their settings.
 	names := make(map[string][]string)
 	for _, p := range o.Peers {
@@ -120,7 +120,7 @@ func (o draft) settingAlerts() []wire.Alert {
 	for _, copies := range slices.Sorted(maps.Keys(names)) {
 		parts = append(parts, copies+" on "+strings.Join(names[copies], ", "))
 	}
-	return []wire.Alert{{Kind: wire.AlertSettings,
+	return []api.Alert{{Kind: api.AlertSettings,
 		Text: "The peers' settings name different numbers of copies: " + strings.Join(parts, "; ") + ".",
 		Repair: "Set cluster.replication_min and cluster.replication_max alike on all peers. " +
 			"\"underlay copies\" shows the number in use."}}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -13,39 +13,39 @@ const gib = 1 << 30
 
 // sharing returns five healthy voters in three zones whose pins have two copies, after a change.
 func sharing(change func(*draft)) draft {
-	o := unfinished(5, 0, 10, &wire.Copies{})
-	o.copies = wire.CopyRange{Min: 2, Max: 2}
+	o := unfinished(5, 0, 10, &api.Copies{})
+	o.copies = api.CopyRange{Min: 2, Max: 2}
 	o.count.byCopies = map[int]int{2: 10}
 	for i := range o.Peers {
 		p := &o.Peers[i]
 		p.Tags = map[string]string{"zone": "xxyyz"[i : i+1]}
-		p.Disk = wire.DiskVitals{Used: 2 * gib, Free: 8 * gib}
-		p.CopiesSetting = &wire.CopyRange{Min: 2, Max: 2}
+		p.Disk = api.DiskVitals{Used: 2 * gib, Free: 8 * gib}
+		p.CopiesSetting = &api.CopyRange{Min: 2, Max: 2}
 	}
-	o.Peers[0].Transfers = &wire.Transfers{}
+	o.Peers[0].Transfers = &api.Transfers{}
 	change(&o)
 	o.complete()
 	return o
 }
 
-func everyPeer(o *draft) { o.copies = wire.CopyRange{Min: -1, Max: -1} }
+func everyPeer(o *draft) { o.copies = api.CopyRange{Min: -1, Max: -1} }
 
-func leaderReports(t wire.Transfers) func(*draft) {
+func leaderReports(t api.Transfers) func(*draft) {
 	return func(o *draft) { o.Peers[0].Transfers = &t }
 }
 
-func draining(d wire.Drain) func(*draft) {
+func draining(d api.Drain) func(*draft) {
 	d.Peer = "b"
-	return leaderReports(wire.Transfers{Drains: []wire.Drain{d}})
+	return leaderReports(api.Transfers{Drains: []api.Drain{d}})
 }
 
 func fill(o *draft, peers int) {
 	for i := range peers {
-		o.Peers[i].Disk = wire.DiskVitals{Used: 10 * gib}
+		o.Peers[i].Disk = api.DiskVitals{Used: 10 * gib}
 	}
 }
 
-func withoutVote(p *wire.PeerOverview, edge bool) {
+func withoutVote(p *api.PeerOverview, edge bool) {
 	p.Edge = edge
 	p.Consensus.Voter = false
 	p.Consensus.Spare = true
@@ -58,15 +58,15 @@ func TestAlertsAboutHolders(t *testing.T) {
 		says   string
 	}{
 		"all is well":     {func(*draft) {}, "", ""},
-		"crowded":         {leaderReports(wire.Transfers{Crowded: 3}), "zones", "3 pins have several"},
-		"unplaced":        {leaderReports(wire.Transfers{Unplaced: 1}), "unplaced", "1 pin has too few"},
-		"a running drain": {draining(wire.Drain{Pins: 4}), "", ""},
-		"a drain without room": {draining(wire.Drain{NoRoom: 4}),
+		"crowded":         {leaderReports(api.Transfers{Crowded: 3}), "zones", "3 pins have several"},
+		"unplaced":        {leaderReports(api.Transfers{Unplaced: 1}), "unplaced", "1 pin has too few"},
+		"a running drain": {draining(api.Drain{Pins: 4}), "", ""},
+		"a drain without room": {draining(api.Drain{NoRoom: 4}),
 			"drain", "peer2 cannot finish: no other peer that answers has room for 4 pins"},
-		"a drain without peers": {draining(wire.Drain{NoPeer: 4}),
+		"a drain without peers": {draining(api.Drain{NoPeer: 4}),
 			"drain", "too few other peers"},
 		"the drain of a removed peer": {
-			leaderReports(wire.Transfers{Drains: []wire.Drain{{Peer: "gone", NoPeer: 4}}}), "", ""},
+			leaderReports(api.Transfers{Drains: []api.Drain{{Peer: "gone", NoPeer: 4}}}), "", ""},
 		"a peer without a zone": {func(o *draft) { o.Peers[1].Tags = nil }, "zones", "zone tag: peer2."},
 		"zones do not matter":   {func(o *draft) { o.Peers[1].Tags = nil; everyPeer(o) }, "", ""},
 		"an edge without a zone": {func(o *draft) {
@@ -124,7 +124,7 @@ func TestMayLose(t *testing.T) {
 		if fmt.Sprint(o.MayLose) != test.margin || !strings.Contains(o.Verdict.Next, test.next) {
 			t.Errorf("%s: %v, %s", name, o.MayLose, o.Verdict.Next)
 		}
-		if o.MayLose == nil && o.Verdict.Grade == wire.Good {
+		if o.MayLose == nil && o.Verdict.Grade == api.Good {
 			t.Errorf("%s: an unknown margin is good", name)
 		}
 	}
@@ -135,7 +135,7 @@ func TestAddsNeedTheirMinimum(t *testing.T) {
 	const stops, readable = "the loss of one peer stops adds", "stays readable, but adds can fail"
 	for name, row := range map[string]struct {
 		low, own            int
-		last                func(*wire.PeerOverview)
+		last                func(*api.PeerOverview)
 		alert, next, safety string
 	}{
 		"every peer":       {low: -1, next: "2 peers can fail", safety: "; losing 3 can stop writes"},
@@ -143,16 +143,16 @@ func TestAddsNeedTheirMinimum(t *testing.T) {
 		"one spare holder": {low: 4, next: "One peer can fail", safety: "losing 2 can stop adds"},
 		"no spare holder":  {low: 5, alert: stops, next: readable, safety: "losing 1 can stop adds"},
 		"a bucket":         {low: 2, own: 5, alert: "own number of copies, " + stops, next: readable},
-		"an edge": {low: 4, last: func(p *wire.PeerOverview) { withoutVote(p, true) },
+		"an edge": {low: 4, last: func(p *api.PeerOverview) { withoutVote(p, true) },
 			alert: stops, next: readable},
-		"a drain": {low: 4, last: func(p *wire.PeerOverview) { p.Draining = true }, next: "One peer"},
-		"a peer is down": {low: 5, last: func(p *wire.PeerOverview) { p.Error = "no route" },
+		"a drain": {low: 4, last: func(p *api.PeerOverview) { p.Draining = true }, next: "One peer"},
+		"a peer is down": {low: 5, last: func(p *api.PeerOverview) { p.Error = "no route" },
 			alert: "adds fail", next: "until more peers answer", safety: "adds fail already"},
 	} {
 		with := func(low, own int) draft {
 			return sharing(func(o *draft) {
 				clear(o.count.byCopies)
-				o.copies, o.ownMinimum = wire.CopyRange{Min: low, Max: low}, own
+				o.copies, o.ownMinimum = api.CopyRange{Min: low, Max: low}, own
 				if row.last != nil {
 					row.last(&o.Peers[4])
 				}
@@ -160,7 +160,7 @@ func TestAddsNeedTheirMinimum(t *testing.T) {
 		}
 		o, alert := with(row.low, row.own), ""
 		for _, a := range o.Alerts {
-			if a.Kind == wire.AlertAdds {
+			if a.Kind == api.AlertAdds {
 				alert = a.Text
 			}
 		}

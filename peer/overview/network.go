@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/members/topology"
 )
@@ -45,27 +45,27 @@ func (o draft) row(id string) topology.Member {
 }
 
 // outOfReachAlert describes a member that answers other peers, but not the queried one.
-func (o draft) outOfReachAlert(p wire.PeerOverview) wire.Alert {
+func (o draft) outOfReachAlert(p api.PeerOverview) api.Alert {
 	var others []string
 	for _, m := range o.Peers {
 		if slices.Contains(p.ReachedBy, m.ID) {
 			others = append(others, m.Label())
 		}
 	}
-	return wire.Alert{Kind: wire.AlertLinks, Peer: p.ID,
+	return api.Alert{Kind: api.AlertLinks, Peer: p.ID,
 		Text:   fmt.Sprintf("%s is running, but this peer does not know its state.", p.Label()),
 		Repair: "Run \"underlay status\" on a peer that reaches it: " + strings.Join(others, ", ") + "."}
 }
 
 // linkAlerts describes the pairs of members that cannot reach each other, and the consequences.
 // Waiting does not end them, so they never enter the caution or the margin of voters.
-func (o draft) linkAlerts() (all []wire.Alert) {
+func (o draft) linkAlerts() (all []api.Alert) {
 	var rows topology.Table
 	for _, p := range o.Peers {
 		row := o.row(p.ID)
 		for i, earlier := range rows {
 			if o.topology.Disconnected(earlier, row) {
-				all = append(all, wire.Alert{Kind: wire.AlertLinks, Repair: linkRepair,
+				all = append(all, api.Alert{Kind: api.AlertLinks, Repair: linkRepair,
 					Text: fmt.Sprintf("%s and %s cannot reach each other.", o.Peers[i].Label(), p.Label())})
 			}
 		}
@@ -73,7 +73,7 @@ func (o draft) linkAlerts() (all []wire.Alert) {
 	}
 	for _, p := range o.Peers {
 		if p.Essential {
-			all = append(all, wire.Alert{Kind: wire.AlertLinks, Peer: p.ID, Repair: linkRepair,
+			all = append(all, api.Alert{Kind: api.AlertLinks, Peer: p.ID, Repair: linkRepair,
 				Text: fmt.Sprintf("The loss of %s stops writes, because no other voter would reach a "+
 					"majority.", p.Label())})
 		}
@@ -82,7 +82,7 @@ func (o draft) linkAlerts() (all []wire.Alert) {
 }
 
 // leaderlessRepair returns the remedy for a member that has no connection to the leader.
-func (o draft) leaderlessRepair(p wire.PeerOverview) string {
+func (o draft) leaderlessRepair(p api.PeerOverview) string {
 	const check = "Check the network between it and the leader"
 	for _, m := range o.topology.BetterLeaders(o.row(o.Leader).ID) {
 		if better, found := o.Peer(m.ID.String()); found && m.Reaches(o.row(p.ID)) {
@@ -94,7 +94,7 @@ func (o draft) leaderlessRepair(p wire.PeerOverview) string {
 }
 
 // electionAlerts warns if leaders keep losing the lead to timeouts.
-func (o draft) electionAlerts() []wire.Alert {
+func (o draft) electionAlerts() []api.Alert {
 	stepDowns := 0
 	for _, p := range o.Peers {
 		if o.At.Sub(p.Seen) < consensus.StepDownWindow {
@@ -109,7 +109,7 @@ func (o draft) electionAlerts() []wire.Alert {
 	if slowest := o.topology.SlowestRoundTrip().Round(time.Millisecond); slowest > 0 {
 		text += fmt.Sprintf(" Round trips between the voters take up to %s.", slowest)
 	}
-	return []wire.Alert{{Kind: wire.AlertElections, Text: text,
+	return []api.Alert{{Kind: api.AlertElections, Text: text,
 		Repair: "If the network is slow or loses packets, raise cluster.heartbeat on all peers, such " +
 			"as from 1s to 5s, and restart them one by one. Otherwise check their load and their disks."}}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/members/topology"
 )
@@ -16,7 +16,7 @@ import (
 func serverAndHomes(asked, leader int) draft {
 	ids := []peer.ID{"a", "b", "c"}
 	connected := func(a, b int) bool { return a == b || a == 0 || b == 0 }
-	o := unfinished(3, 0, 5, &wire.Copies{})
+	o := unfinished(3, 0, 5, &api.Copies{})
 	o.Asked = ids[asked].String()
 	for i, id := range ids {
 		p := &o.Peers[i]
@@ -80,7 +80,7 @@ func TestManyElectionsNameTheSetting(t *testing.T) {
 		"many":               {3, 0, true},
 		"an outdated report": {3, time.Hour, false},
 	} {
-		o := unfinished(3, 0, 5, &wire.Copies{})
+		o := unfinished(3, 0, 5, &api.Copies{})
 		o.At = time.Now()
 		o.Peers[0].Consensus.StepDowns, o.Peers[1].Consensus.StepDowns = 2, row.stepDowns
 		o.Peers[1].Seen = o.At.Add(-row.age)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -15,14 +15,14 @@ const purgePatience = 2 * time.Minute
 
 // purgeAlerts returns an alert if the leader's requests to purge a CDN's cache fail, or have waited
 // longer than purgePatience.
-func (o draft) purgeAlerts() []wire.Alert {
+func (o draft) purgeAlerts() []api.Alert {
 	leader, ok := o.Peer(o.Leader)
 	if !ok || leader.Purges == nil || leader.Purges.Waiting == 0 {
 		return nil
 	}
 	v := leader.Purges
 	waited := time.Duration(v.Longest * float64(time.Second))
-	a := wire.Alert{Kind: wire.AlertPurge, Text: fmt.Sprintf(
+	a := api.Alert{Kind: api.AlertPurge, Text: fmt.Sprintf(
 		"The CDN may still serve denied or replaced content: it has not confirmed %s.",
 		human.Plural(v.Waiting, "purge"))}
 	switch {
@@ -35,5 +35,5 @@ func (o draft) purgeAlerts() []wire.Alert {
 	default:
 		return nil
 	}
-	return []wire.Alert{a}
+	return []api.Alert{a}
 }

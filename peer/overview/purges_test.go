@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 func TestPurgeAlerts(t *testing.T) {
-	for want, v := range map[string]wire.PurgeVitals{
+	for want, v := range map[string]api.PurgeVitals{
 		"[]":                    {Waiting: 3, Longest: 20},
 		"not confirmed 3 purge": {Waiting: 3, Longest: 600},
 		"attempt: a bad token.": {Waiting: 1, Failures: []string{"a bad token"}},

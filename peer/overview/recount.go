@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
@@ -120,7 +120,7 @@ func (c *recounter) serve(ctx context.Context) {
 func (c *recounter) count(ctx context.Context) (*count, error) {
 	found := newCount()
 	found.Pins.AsOf = time.Now()
-	err := c.pins.StatusAll(consensus.WithStale(ctx), api.TrackerStatusUndefined,
+	err := c.pins.StatusAll(consensus.WithStale(ctx), clusterapi.TrackerStatusUndefined,
 		func(s pinstatus.Status) error {
 			found.add(s, 1)
 			return nil

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -19,7 +19,7 @@ const (
 )
 
 // room returns the usable space of the members that take pins now.
-func (o draft) room() *wire.Room {
+func (o draft) room() *api.Room {
 	var free, size []uint64
 	for _, p := range o.Peers {
 		if p.Answers() && !p.Edge && (!p.Draining || !o.sharesStorage()) {
@@ -31,7 +31,7 @@ func (o draft) room() *wire.Room {
 	if o.sharesStorage() {
 		copies = max(o.copies.Min, min(o.copies.Max, len(free)))
 	}
-	return &wire.Room{Copies: o.copies, Free: usable(free, copies), Size: usable(size, copies)}
+	return &api.Room{Copies: o.copies, Free: usable(free, copies), Size: usable(size, copies)}
 }
 
 // sharesStorage reports whether pins get a fixed number of copies by default, instead of a copy on
@@ -67,18 +67,18 @@ func (o draft) othersHaveRoom() bool {
 
 // roomAlerts returns an alert if the cluster as a whole is nearly full. It applies only if pins
 // have a fixed number of copies; otherwise diskAlerts covers each peer.
-func (o draft) roomAlerts() []wire.Alert {
+func (o draft) roomAlerts() []api.Alert {
 	if !o.sharesStorage() || o.Room.Size == 0 || o.othersHaveRoom() {
 		return nil
 	}
-	return []wire.Alert{{Kind: wire.AlertRoom, Grave: o.Room.Free < noRoom,
+	return []api.Alert{{Kind: api.AlertRoom, Grave: o.Room.Free < noRoom,
 		Text:   "The cluster is nearly full. It has room for " + human.Room(*o.Room) + ".",
 		Repair: "Add a peer, enlarge the smaller disks, or remove pins."}}
 }
 
 // diskAlerts returns an alert if a peer's disk is full, or will be.
-func (o draft) diskAlerts(p wire.PeerOverview) []wire.Alert {
-	a := wire.Alert{Kind: wire.AlertDisk, Peer: p.ID,
+func (o draft) diskAlerts(p api.PeerOverview) []api.Alert {
+	a := api.Alert{Kind: api.AlertDisk, Peer: p.ID,
 		Repair: "Remove pins and run \"underlay gc\", raise storage.max, or enlarge the disk."}
 	fullIn := time.Duration(p.Disk.FullIn) * time.Second
 	switch all := p.Disk.Used + p.Disk.Free; {
@@ -94,5 +94,5 @@ func (o draft) diskAlerts(p wire.PeerOverview) []wire.Alert {
 		a.Repair = "Other peers take new content: the cluster has room for " + human.Room(*o.Room) +
 			". \"underlay balance\" shows whether pins are transferred to them."
 	}
-	return []wire.Alert{a}
+	return []api.Alert{a}
 }

@@ -5,26 +5,26 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Section is a feature's part in the overview. All fields are optional.
 type Section struct {
 	// Report adds the feature's state on this peer to the peer's vitals. It must not wait for other
 	// peers. It leaves out anything that it cannot read, so that the peer does not look down.
-	Report func(context.Context, *wire.Vitals)
+	Report func(context.Context, *api.Vitals)
 	// Summarize derives the feature's fields of an overview from the peers' vitals, and returns its
 	// alerts.
-	Summarize func(*wire.Overview) []wire.Alert
+	Summarize func(*api.Overview) []api.Alert
 	// Explain may add to the texts of the finished overview's alerts and verdict.
-	Explain func(*wire.Overview)
+	Explain func(*api.Overview)
 }
 
 // Add adds a feature's section. It must be called before Serve, and before any request.
 func (c *Collector) Add(s Section) { c.sections = append(c.sections, s) }
 
 // vitals returns this peer's report, with the parts of all sections.
-func (c *Collector) vitals(ctx context.Context) (wire.Vitals, error) {
+func (c *Collector) vitals(ctx context.Context) (api.Vitals, error) {
 	v, err := c.self.Vitals(ctx)
 	for _, s := range c.sections {
 		if s.Report != nil {
@@ -35,7 +35,7 @@ func (c *Collector) vitals(ctx context.Context) (wire.Vitals, error) {
 }
 
 // summarizeSections fills in the fields of the sections, and returns their alerts.
-func (o *draft) summarizeSections() (alerts []wire.Alert) {
+func (o *draft) summarizeSections() (alerts []api.Alert) {
 	for _, s := range o.sections {
 		if s.Summarize != nil {
 			alerts = append(alerts, s.Summarize(&o.Overview)...)
@@ -57,7 +57,7 @@ const mostNamed = 10
 
 // Names returns a sorted, comma-separated list for an alert's text. It has the names that the
 // callback extracts from each responding peer, or is empty if there are none.
-func Names(o *wire.Overview, of func(wire.PeerOverview) []string) string {
+func Names(o *api.Overview, of func(api.PeerOverview) []string) string {
 	var names []string
 	for _, p := range o.Peers {
 		if p.Answers() {

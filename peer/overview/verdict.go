@@ -4,19 +4,19 @@ import (
 	"fmt"
 	"slices"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // verdict sums up the overview.
-func (o draft) verdict() wire.Verdict {
-	v := wire.Verdict{Grade: wire.Good, Text: o.availabilityText(), Next: o.nextFailureText()}
+func (o draft) verdict() api.Verdict {
+	v := api.Verdict{Grade: api.Good, Text: o.availabilityText(), Next: o.nextFailureText()}
 	switch {
 	case o.Leader == "" || o.Copies != nil && o.Copies.Away > 0:
-		v.Grade = wire.Bad
+		v.Grade = api.Bad
 	case len(o.Alerts) > 0 || o.Copies == nil && o.Pins > 0:
-		v.Grade = wire.Warn
+		v.Grade = api.Warn
 	}
 	return v
 }
@@ -77,8 +77,8 @@ func (o draft) votes() (voters, online int) {
 }
 
 // margin returns how many more peers may fail without an outage. o.count must not be nil.
-func (o draft) margin() *wire.Margin {
-	var m wire.Margin
+func (o draft) margin() *api.Margin {
+	var m api.Margin
 	if voters, online := o.votes(); o.Leader != "" {
 		m.Voters = max(0, online-(voters/2+1))
 	}

@@ -4,27 +4,27 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // cluster returns the overview of a cluster of voters, of which the last ones are down.
-func cluster(peers, down int, pins uint64, copies *wire.Copies) draft {
+func cluster(peers, down int, pins uint64, copies *api.Copies) draft {
 	o := unfinished(peers, down, pins, copies)
 	o.complete()
 	return o
 }
 
 // unfinished is cluster before the fields are derived.
-func unfinished(peers, down int, pins uint64, copies *wire.Copies) draft {
-	o := draft{Overview: wire.Overview{Pins: pins}}
+func unfinished(peers, down int, pins uint64, copies *api.Copies) draft {
+	o := draft{Overview: api.Overview{Pins: pins}}
 	if copies != nil {
 		o.count = newCount()
 		o.count.Copies = *copies
 	}
 	for i := range peers {
-		p := wire.PeerOverview{Seen: time.Now(), Vitals: wire.Vitals{Name: "peer" + string(rune('1'+i)),
-			ID: string(rune('a' + i)), Consensus: wire.ConsensusVitals{Voter: true, Term: 1, Leader: "a"},
-			Pins: wire.PinVitals{Total: pins}}}
+		p := api.PeerOverview{Seen: time.Now(), Vitals: api.Vitals{Name: "peer" + string(rune('1'+i)),
+			ID: string(rune('a' + i)), Consensus: api.ConsensusVitals{Voter: true, Term: 1, Leader: "a"},
+			Pins: api.PinVitals{Total: pins}}}
 		if i >= peers-down {
 			p.Error = "no route"
 		}
@@ -38,7 +38,7 @@ func unfinished(peers, down int, pins uint64, copies *wire.Copies) draft {
 
 // withDamage is cluster with damaged blocks on the first peer.
 func withDamage(peers, down int) draft {
-	o := unfinished(peers, down, 5, &wire.Copies{})
+	o := unfinished(peers, down, 5, &api.Copies{})
 	o.Peers[0].Disk.Damaged = 1
 	o.complete()
 	return o
@@ -63,7 +63,7 @@ func TestADamagedPeerIsNoCopyToRelyOn(t *testing.T) {
 }
 
 func TestUncheckedOnlyCopyLeavesNoMargin(t *testing.T) {
-	o := unfinished(3, 0, 5, &wire.Copies{Incomplete: 1})
+	o := unfinished(3, 0, 5, &api.Copies{Incomplete: 1})
 	o.Peers[0].Pins.Scanning = true
 	if o.complete(); o.MayLose.Content != 0 || o.MayLose.Voters != 1 {
 		t.Errorf("the cluster may lose %+v", o.MayLose)
@@ -76,37 +76,37 @@ func TestVerdict(t *testing.T) {
 		grade      string
 		text, next string
 	}{
-		"all is well": {cluster(3, 0, 5, &wire.Copies{}), wire.Good, "Everything is available.",
+		"all is well": {cluster(3, 0, 5, &api.Copies{}), api.Good, "Everything is available.",
 			"One peer can fail without an interruption."},
-		"five peers": {cluster(5, 0, 5, &wire.Copies{}), wire.Good, "Everything is available.",
+		"five peers": {cluster(5, 0, 5, &api.Copies{}), api.Good, "Everything is available.",
 			"2 peers can fail without an interruption."},
-		"two peers": {cluster(2, 0, 5, &wire.Copies{}), wire.Good, "Everything is available.",
+		"two peers": {cluster(2, 0, 5, &api.Copies{}), api.Good, "Everything is available.",
 			"If one more peer fails, nothing can be changed."},
-		"one peer": {cluster(1, 0, 5, &wire.Copies{Single: 5}), wire.Good, "Everything is available.",
+		"one peer": {cluster(1, 0, 5, &api.Copies{Single: 5}), api.Good, "Everything is available.",
 			"This is the only peer. If it fails, nothing can be read."},
-		"nothing yet": {cluster(3, 0, 0, &wire.Copies{}), wire.Good, "Everything works. Nothing is " +
+		"nothing yet": {cluster(3, 0, 0, &api.Copies{}), api.Good, "Everything works. Nothing is " +
 			"pinned yet.",
 			"One peer can fail without an interruption."},
-		"one is down": {cluster(3, 1, 5, &wire.Copies{}), wire.Warn,
+		"one is down": {cluster(3, 1, 5, &api.Copies{}), api.Warn,
 			"peer3 is down. All content is still available.", "If one more peer fails, nothing can be " +
 				"changed."},
-		"one is down, with single copies": {cluster(3, 1, 5, &wire.Copies{Single: 1}), wire.Warn,
+		"one is down, with single copies": {cluster(3, 1, 5, &api.Copies{Single: 1}), api.Warn,
 			"peer3 is down. All content is still available.",
 			"If one more peer fails, nothing can be changed. 1 pin has only one reachable copy."},
-		"content is away": {cluster(3, 1, 5, &wire.Copies{Away: 2}), wire.Bad,
+		"content is away": {cluster(3, 1, 5, &api.Copies{Away: 2}), api.Bad,
 			"peer3 is down. 2 pins cannot be read until it is back.", "If one more peer fails, nothing " +
 				"can be changed."},
-		"not counted": {cluster(3, 1, 5, nil), wire.Warn,
+		"not counted": {cluster(3, 1, 5, nil), api.Warn,
 			"peer3 is down. Counting the copies of all content ...", "If one more peer fails, nothing can " +
 				"be changed."},
-		"a pin without a copy": {cluster(3, 0, 5, &wire.Copies{Incomplete: 1}), wire.Good,
+		"a pin without a copy": {cluster(3, 0, 5, &api.Copies{Incomplete: 1}), api.Good,
 			"All content is available, except 1 pin without a complete copy yet.",
 			"One peer can fail without an interruption."},
-		"no majority": {cluster(3, 2, 5, &wire.Copies{}), wire.Bad,
+		"no majority": {cluster(3, 2, 5, &api.Copies{}), api.Bad,
 			"peer2 and peer3 are down. All content is still available.",
 			"Nothing can be changed until 2 of 3 peers answer (now: 1)."},
 	} {
-		if got := test.of.Verdict; got != (wire.Verdict{Grade: test.grade, Text: test.text,
+		if got := test.of.Verdict; got != (api.Verdict{Grade: test.grade, Text: test.text,
 			Next: test.next}) {
 			t.Errorf("%s: %+v", name, got)
 		}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/duty"
 )
 
@@ -37,10 +37,10 @@ func (c *Collector) Watching() duty.Duty {
 
 // Latest returns the last overview that this peer has made, or the zero value if that is
 // outdated. It never waits.
-func (c *Collector) Latest() wire.Overview {
+func (c *Collector) Latest() api.Overview {
 	o := c.latest.Load()
 	if o == nil || time.Since(o.At) > 4*watchInterval {
-		return wire.Overview{}
+		return api.Overview{}
 	}
 	return *o
 }

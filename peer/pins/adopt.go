@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -24,7 +24,7 @@ var ErrPinned = errors.New("pinned already")
 // recursive or extends its lifetime. Otherwise its result matches ErrPinned, and the claim only
 // gets the name and the options that it lacks, see ErrCompleted and ErrKeepsMore. A pin with any
 // other error is not committed.
-func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
+func (p *Pinset) Adopt(ctx context.Context, w Write, pins []clusterapi.Pin,
 	dry bool) (refused []error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
@@ -77,7 +77,8 @@ func (p *Pinset) Adopt(ctx context.Context, w Write, pins []api.Pin,
 // argument old is the existing claim as requested; current is that claim with the default copies
 // filled in. The error known matches ErrPinned, unless the pin is new, becomes recursive or expires
 // later.
-func (p *Pinset) adoptedPin(old, pin, current api.Pin) (next api.Pin, changes bool, known error) {
+func (p *Pinset) adoptedPin(old, pin,
+	current clusterapi.Pin) (next clusterapi.Pin, changes bool, known error) {
 	if !old.Defined() {
 		return pin, true, nil
 	}
@@ -101,7 +102,7 @@ func (p *Pinset) adoptedPin(old, pin, current api.Pin) (next api.Pin, changes bo
 // expiresLater reports whether pin extends the lifetime of the claim old. Both must have the same
 // mode, and pin's timestamp must not be before old's. A pin without a timestamp, such as one from
 // kubo, thus extends nothing.
-func expiresLater(pin, old api.Pin) bool {
+func expiresLater(pin, old clusterapi.Pin) bool {
 	return pin.Mode == old.Mode && !pin.Timestamp.Before(old.Timestamp) && !old.ExpireAt.IsZero() &&
 		(pin.ExpireAt.IsZero() || pin.ExpireAt.Unix() > old.ExpireAt.Unix())
 }
@@ -119,7 +120,7 @@ var (
 // the adopted pin. An existing pin with no name, metadata or minimum of copies also takes a greater
 // number of copies. It never takes an option that could lose content: direct mode, an expiry, or
 // fewer copies.
-func completedPin(old, pin, current api.Pin) (next api.Pin, changed bool) {
+func completedPin(old, pin, current clusterapi.Pin) (next clusterapi.Pin, changed bool) {
 	next = old
 	// A pin whose name is just its CID counts as unnamed. Exported files have such names.
 	unnamed := old.Name == "" || old.Name == old.Cid.String()
@@ -143,7 +144,7 @@ func completedPin(old, pin, current api.Pin) (next api.Pin, changed bool) {
 // deepenedPin returns the recursive pin that replaces an existing direct pin. The result has the
 // later expiry and the greater number of copies. A missing name or metadata comes from the direct
 // pin.
-func deepenedPin(old, pin, current api.Pin) api.Pin {
+func deepenedPin(old, pin, current clusterapi.Pin) clusterapi.Pin {
 	next := pin
 	next.Name = cmp.Or(pin.Name, old.Name)
 	if len(pin.Metadata) == 0 {
@@ -160,7 +161,7 @@ func deepenedPin(old, pin, current api.Pin) api.Pin {
 // old is the claim as requested, and current is old with the default copies filled in. If pin has a
 // higher minimum than current, pin's copies apply, but the maximum never falls. Otherwise old's
 // copies apply.
-func greaterCopies(old, pin, current api.Pin) (low, high int) {
+func greaterCopies(old, pin, current clusterapi.Pin) (low, high int) {
 	switch wanted := pin.ReplicationFactorMin; {
 	case current.ReplicationFactorMin <= 0: // the content is already pinned on every peer
 	case wanted < 0:
@@ -173,6 +174,6 @@ func greaterCopies(old, pin, current api.Pin) (low, high int) {
 
 // keepsMore reports whether the existing pin is recursive or permanent while the adopted one is
 // not.
-func keepsMore(old, pin api.Pin) bool {
+func keepsMore(old, pin clusterapi.Pin) bool {
 	return old.MaxDepth != 0 && pin.MaxDepth == 0 || old.ExpireAt.IsZero() && !pin.ExpireAt.IsZero()
 }

@@ -3,17 +3,17 @@ package pins
 import (
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 )
 
 func TestOnlyBarePinsTakeMoreCopies(t *testing.T) {
-	with := func(name string, copies int) api.Pin {
-		return api.Pin{PinOptions: api.PinOptions{Name: name, ReplicationFactorMin: copies,
+	with := func(name string, copies int) clusterapi.Pin {
+		return clusterapi.Pin{PinOptions: clusterapi.PinOptions{Name: name, ReplicationFactorMin: copies,
 			ReplicationFactorMax: copies}}
 	}
 	for name, c := range map[string]struct {
-		old, pin      api.Pin
+		old, pin      clusterapi.Pin
 		current, want int
 	}{
 		"more":              {with("", 0), with("", 3), 2, 3},
@@ -33,13 +33,13 @@ func TestOnlyBarePinsTakeMoreCopies(t *testing.T) {
 }
 
 func TestAdoptionLowersNoCopies(t *testing.T) {
-	with := func(mode api.PinMode, low, high int) api.Pin {
-		return api.PinWithOpts(api.NewCid(cid.MustParse("bafkqaalb")),
-			api.PinOptions{Mode: mode, ReplicationFactorMin: low, ReplicationFactorMax: high})
+	with := func(mode clusterapi.PinMode, low, high int) clusterapi.Pin {
+		return clusterapi.PinWithOpts(clusterapi.NewCid(cid.MustParse("bafkqaalb")),
+			clusterapi.PinOptions{Mode: mode, ReplicationFactorMin: low, ReplicationFactorMax: high})
 	}
-	const direct, recursive = api.PinModeDirect, api.PinModeRecursive
+	const direct, recursive = clusterapi.PinModeDirect, clusterapi.PinModeRecursive
 	p := &Pinset{}
-	for name, c := range map[string]struct{ old, current, pin, want api.Pin }{
+	for name, c := range map[string]struct{ old, current, pin, want clusterapi.Pin }{
 		"a greater minimum": {with(recursive, 0, 0), with(recursive, 2, 5), with(recursive, 3, 3),
 			with(recursive, 3, 5)},
 		"recursive with fewer": {with(direct, 3, 3), with(direct, 3, 3), with(recursive, 1, 1),

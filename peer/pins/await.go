@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -16,7 +16,7 @@ import (
 // awaitHolders returns a function that waits for the holders of a pin. The member source has the
 // blocks, and keeps them until the holders have theirs. The committed claim decides how many copies
 // are awaited. The caller must not hold the node's pin lock during the wait.
-func (p *Pinset) awaitHolders(pin, claim api.Pin, index uint64,
+func (p *Pinset) awaitHolders(pin, claim clusterapi.Pin, index uint64,
 	source peer.ID) func(context.Context) error {
 	here := source == p.o.ID && !pin.IsRemotePin(p.o.ID)
 	receipt := holdings.Receipt{Pin: pin, Index: index, Here: here}
@@ -39,7 +39,7 @@ var errNoSubstitute = errors.New("no other member can hold the pin")
 
 // substitute adds holders to a pin until it has the needed number of working holders. The failing
 // holders stay listed until package mover drops them. source is the member that has the blocks.
-func (p *Pinset) substitute(ctx context.Context, c api.Cid, need int, source peer.ID,
+func (p *Pinset) substitute(ctx context.Context, c clusterapi.Cid, need int, source peer.ID,
 	failing []peer.ID) error {
 	ctx = consensus.AsOperator(consensus.AsSideEffect(ctx))
 	w := Write{options: consensus.CommitOptions{Maintenance: true}}

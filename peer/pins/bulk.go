@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -21,7 +21,7 @@ func (p *Pinset) ChangePins(ctx context.Context, changes []pinset.Op) []error {
 	ops := make([]pinset.Op, 0, len(changes))
 	places := make([]int, 0, len(changes)) // places[i] is the index in changes of ops[i]
 	var single []int                       // indexes of the changes that need a commit of their own
-	seen := make(map[api.Cid]bool, len(changes))
+	seen := make(map[clusterapi.Cid]bool, len(changes))
 	for i, change := range changes {
 		isRepeated := seen[change.Pin.Cid]
 		seen[change.Pin.Cid] = true

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -28,7 +28,7 @@ type Allocator struct {
 	policy      *replication.Policy
 	cluster     func(context.Context) (placement.Cluster, error)
 	alive       func(peer.ID) bool
-	sizeOn      func(context.Context, peer.ID, api.Cid) (uint64, error)
+	sizeOn      func(context.Context, peer.ID, clusterapi.Cid) (uint64, error)
 	reserve     func(holders []peer.ID, bytes uint64)
 	now         func() time.Time
 	ackReplicas func() int
@@ -39,7 +39,7 @@ type Allocator struct {
 // and refuses impossible ones. The claim needs only as many connected peers as it asks for itself,
 // and none if it asks for fewer copies than the claim that it replaces.
 func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, made pinset.Claim,
-	wanted api.Pin) (pinset.Entry, error) {
+	wanted clusterapi.Pin) (pinset.Entry, error) {
 	copies, origin, err := a.copiesFor(ctx, w, made.Owner, wanted.PinOptions)
 	if err != nil {
 		return e, err
@@ -86,7 +86,7 @@ func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, made pin
 }
 
 // asksFewerCopies reports whether a claim asks for fewer copies than the one that it replaces.
-func asksFewerCopies(claim, old api.Pin) bool {
+func asksFewerCopies(claim, old clusterapi.Pin) bool {
 	if !old.Defined() || claim.IsPinEverywhere() {
 		return false
 	}
@@ -101,7 +101,7 @@ func asksFewerCopies(claim, old api.Pin) bool {
 //
 // The pin in the parameter held combines the claims of all owners, if this owner may see them; see
 // Write.Inherits.
-func (a *Allocator) mergeAdd(w Write, pin, before, held api.Pin) api.Pin {
+func (a *Allocator) mergeAdd(w Write, pin, before, held clusterapi.Pin) clusterapi.Pin {
 	if !w.Merge {
 		return pin
 	}
@@ -110,8 +110,8 @@ func (a *Allocator) mergeAdd(w Write, pin, before, held api.Pin) api.Pin {
 			pin.Name = cmp.Or(pin.Name, w.DefaultName)
 			return pin
 		}
-		before = api.PinWithOpts(pin.Cid, api.PinOptions{Name: held.Name, Metadata: held.Metadata,
-			ExpireAt: pin.ExpireAt})
+		before = clusterapi.PinWithOpts(pin.Cid,
+			clusterapi.PinOptions{Name: held.Name, Metadata: held.Metadata, ExpireAt: pin.ExpireAt})
 	}
 	pin = pinset.Strictest(pin, before)
 	pin.Name = cmp.Or(pin.Name, before.Name, w.DefaultName)
@@ -130,7 +130,7 @@ func (a *Allocator) decideEntry(ctx context.Context, w Write, entry pinset.Entry
 	who := consensus.OwnerOf(ctx)
 	held := who.Mask(entry).Pin
 	if !who.Sees(entry) {
-		held = api.Pin{}
+		held = clusterapi.Pin{}
 	}
 	mine, err := a.requestedPin(ctx, entry.ClaimOf(who.Name))
 	if err != nil {
@@ -150,8 +150,9 @@ func (a *Allocator) decideEntry(ctx context.Context, w Write, entry pinset.Entry
 
 // checkMode refuses to turn a recursive pin into a direct one, because the blocks below it would be
 // lost.
-func checkMode(pin, old api.Pin) error {
-	if old.Defined() && old.Mode == api.PinModeRecursive && pin.Mode != api.PinModeRecursive {
+func checkMode(pin, old clusterapi.Pin) error {
+	if old.Defined() && old.Mode == clusterapi.PinModeRecursive &&
+		pin.Mode != clusterapi.PinModeRecursive {
 		return badPin("%s is pinned recursively; unpin it first", pin.Cid)
 	}
 	return nil

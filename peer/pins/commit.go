@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
@@ -56,7 +56,7 @@ type committedEntry struct {
 
 // commitClaim replaces the claim of the owner of ctx on a CID with the result of decide. The log
 // entry contains the replication factors, the holders and the time, so all peers agree on them.
-func (p *Pinset) commitClaim(ctx context.Context, w Write, c api.Cid,
+func (p *Pinset) commitClaim(ctx context.Context, w Write, c clusterapi.Cid,
 	decide decision) (committedEntry, error) {
 	return p.updateEntry(ctx, w, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		return p.Allocator.decideEntry(ctx, w, e, decide)
@@ -64,12 +64,12 @@ func (p *Pinset) commitClaim(ctx context.Context, w Write, c api.Cid,
 }
 
 // decision computes an owner's new claim from its old one, which is undefined if there is none.
-type decision = func(old api.Pin) (api.Pin, error)
+type decision = func(old clusterapi.Pin) (clusterapi.Pin, error)
 
 // updateEntry replaces the entry of a CID with the result of change. action names the change in
 // errors. As in consensus.Transact, change runs again after a conflict, so no concurrent change is
 // lost.
-func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c api.Cid,
+func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c clusterapi.Cid,
 	change func(pinset.Entry) (pinset.Entry, error)) (committedEntry, error) {
 	var entry pinset.Entry
 	var refused error
@@ -92,36 +92,36 @@ func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c api.
 // RepinAt changes the options of a pin that has the given revision. With another revision the error
 // is consensus.ErrConflict. RepinAt never adds a claim, but changes the caller's claim, or else the
 // pin's only claim; see consensus.Owner.Edits.
-func (p *Pinset) RepinAt(ctx context.Context, c api.Cid, opts api.PinOptions,
-	revision uint64) (api.Pin, error) {
+func (p *Pinset) RepinAt(ctx context.Context, c clusterapi.Cid, opts clusterapi.PinOptions,
+	revision uint64) (clusterapi.Pin, error) {
 	entry, err := p.entryAtRevision(ctx, c, revision)
 	if err != nil {
-		return api.Pin{}, err
+		return clusterapi.Pin{}, err
 	}
 	who := consensus.OwnerOf(ctx)
 	options := consensus.CommitOptions{OnLeader: true}
 	claim, ok := who.Edits(entry.Claims)
 	switch {
 	case !ok:
-		return api.Pin{}, notYours(c)
+		return clusterapi.Pin{}, notYours(c)
 	case claim.Owner == who.Name:
 		claim = who.ClaimOf(who.Name)
 	default: // another owner's claim must not count against the caller's quota
 		options.Payer = &consensus.Owner{Name: claim.Owner}
 	}
-	entry, err = p.Allocator.Claim(ctx, Write{}, entry, claim, api.PinWithOpts(c, opts))
+	entry, err = p.Allocator.Claim(ctx, Write{}, entry, claim, clusterapi.PinWithOpts(c, opts))
 	if err != nil {
-		return api.Pin{}, err
+		return clusterapi.Pin{}, err
 	}
 	done, err := p.o.Consensus.Commit(ctx, options, entry.Op())
 	if err := cmp.Or(err, done.Err()); err != nil {
-		return api.Pin{}, fmt.Errorf("commit pin of %s: %w", c, err)
+		return clusterapi.Pin{}, fmt.Errorf("commit pin of %s: %w", c, err)
 	}
 	return entry.As(claim.Owner, p.o.Now()), nil
 }
 
 // entryAtRevision returns a pin if it has the given revision.
-func (p *Pinset) entryAtRevision(ctx context.Context, c api.Cid,
+func (p *Pinset) entryAtRevision(ctx context.Context, c clusterapi.Cid,
 	revision uint64) (pinset.Entry, error) {
 	entry, err := p.currentEntry(ctx, c)
 	if err == nil && entry.Revision != revision {
@@ -140,9 +140,10 @@ func (p *Pinset) awaitApplied(ctx context.Context, index uint64) error {
 
 // withOptions returns the decision for a pin with exactly these options. With opts.PinUpdate, other
 // options come from the pin of that CID.
-func (p *Pinset) withOptions(ctx context.Context, c api.Cid, opts api.PinOptions) decision {
-	return func(old api.Pin) (api.Pin, error) {
-		pin := api.PinWithOpts(c, opts)
+func (p *Pinset) withOptions(ctx context.Context, c clusterapi.Cid,
+	opts clusterapi.PinOptions) decision {
+	return func(old clusterapi.Pin) (clusterapi.Pin, error) {
+		pin := clusterapi.PinWithOpts(c, opts)
 		if !opts.PinUpdate.Defined() || opts.PinUpdate.Equals(c) && !old.Defined() {
 			return pin, nil
 		}
@@ -157,7 +158,7 @@ func (p *Pinset) withOptions(ctx context.Context, c api.Cid, opts api.PinOptions
 		if err != nil {
 			return pin, err
 		}
-		if from.Type != api.DataType {
+		if from.Type != clusterapi.DataType {
 			return pin, badPin("a pin of type %s cannot be updated", from.Type)
 		}
 		if !from.Cid.Equals(c) {
@@ -176,7 +177,7 @@ func (p *Pinset) withOptions(ctx context.Context, c api.Cid, opts api.PinOptions
 // inheritedPin returns the options that a pin update takes over from the old entry. They include
 // the number of copies that the owner requested, and the old holders, which have most of the
 // blocks.
-func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (api.Pin, error) {
+func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (clusterapi.Pin, error) {
 	pin := p.visiblePin(ctx, from)
 	source := from.WithoutExpired(p.o.Now()).ClaimOf(consensus.OwnerOf(ctx).Name)
 	if !source.Pin.Defined() && len(from.Claims) == 1 {
@@ -184,7 +185,7 @@ func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (api.Pin, 
 	}
 	asked, err := p.Allocator.requestedPin(ctx, source)
 	if err != nil {
-		return api.Pin{}, err
+		return clusterapi.Pin{}, err
 	}
 	if asked.Defined() {
 		replication.CopiesOf(asked.PinOptions).SetIn(&pin.PinOptions)

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/testkit"
@@ -16,13 +16,13 @@ func TestUpdateToTheSameCIDKeepsTheOptions(t *testing.T) {
 	c := pinsOn(t, 1, testkit.PeerID(t))[0].Cid
 	expiry := time.Now().Add(time.Hour).Truncate(time.Second)
 	// Without a pin there is nothing to copy, so the request's options count.
-	_, err := r.Pin(ctx, c, api.PinOptions{PinUpdate: c, Name: "site", ExpireAt: expiry,
+	_, err := r.Pin(ctx, c, clusterapi.PinOptions{PinUpdate: c, Name: "site", ExpireAt: expiry,
 		Metadata: map[string]string{"k": "v"}, ReplicationFactorMin: -1, ReplicationFactorMax: -1})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []struct{ given, want string }{{"", "site"}, {"renamed", "renamed"}} {
-		pin, err := r.Pin(ctx, c, api.PinOptions{PinUpdate: c, Name: name.given})
+		pin, err := r.Pin(ctx, c, clusterapi.PinOptions{PinUpdate: c, Name: name.given})
 		if err != nil || pin.Name != name.want || pin.Metadata["k"] != "v" ||
 			!pin.ExpireAt.Equal(expiry) || !pin.IsPinEverywhere() {
 			t.Errorf("update with the name %q: %+v, %v", name.given, pin.PinOptions, err)

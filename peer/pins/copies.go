@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -16,7 +16,7 @@ import (
 // copiesFor returns the number of copies that an owner's claim gets with the given options. The
 // second result says whether that number is the default or was requested.
 func (a *Allocator) copiesFor(ctx context.Context, w Write, owner string,
-	o api.PinOptions) (replication.Copies, pinset.Copies, error) {
+	o clusterapi.PinOptions) (replication.Copies, pinset.Copies, error) {
 	rules, err := a.policy.For(ctx, owner)
 	if err != nil {
 		return replication.Copies{}, 0, err
@@ -44,13 +44,13 @@ func (a *Allocator) copiesFor(ctx context.Context, w Write, owner string,
 
 // requestedPin returns the pin of a claim with the options that its owner has requested. The number
 // of copies is unset if the claim follows the default.
-func (a *Allocator) requestedPin(ctx context.Context, c pinset.Claim) (api.Pin, error) {
+func (a *Allocator) requestedPin(ctx context.Context, c pinset.Claim) (clusterapi.Pin, error) {
 	if !c.Pin.Defined() {
-		return api.Pin{}, nil
+		return clusterapi.Pin{}, nil
 	}
 	rules, err := a.policy.For(ctx, c.Owner)
 	if err != nil {
-		return api.Pin{}, err
+		return clusterapi.Pin{}, err
 	}
 	if rules.Follows(c) {
 		replication.Copies{}.SetIn(&c.Pin.PinOptions)
@@ -61,7 +61,7 @@ func (a *Allocator) requestedPin(ctx context.Context, c pinset.Claim) (api.Pin, 
 // AskedCopies returns the requested minimum and maximum copies of the claim that RepinAt would
 // edit. Both are 0 if the claim follows the default. Without such a claim it returns the pin's
 // copies.
-func (p *Pinset) AskedCopies(ctx context.Context, c api.Cid) (low, high int, err error) {
+func (p *Pinset) AskedCopies(ctx context.Context, c clusterapi.Cid) (low, high int, err error) {
 	entry, err := p.currentEntry(ctx, c)
 	if err != nil {
 		return 0, 0, err
@@ -98,7 +98,7 @@ func (a *Allocator) mergedClaim(ctx context.Context,
 // copiesToAck returns how many holders must have a pin before a claim on it is acknowledged. The
 // number includes unreachable holders only if the claim's minimum of copies needs them. The claims
 // of other owners do not affect it.
-func (a *Allocator) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
+func (a *Allocator) copiesToAck(pin, claim clusterapi.Pin, holders []peer.ID) int {
 	if !claim.Defined() {
 		claim = pin
 	}
@@ -117,7 +117,8 @@ func (a *Allocator) copiesToAck(pin, claim api.Pin, holders []peer.ID) int {
 
 // needNotHold reports whether an owner's pin with these options can be stored on other members
 // only.
-func (a *Allocator) needNotHold(ctx context.Context, owner string, o api.PinOptions) (bool, error) {
+func (a *Allocator) needNotHold(ctx context.Context, owner string,
+	o clusterapi.PinOptions) (bool, error) {
 	copies, _, err := a.copiesFor(ctx, Write{}, owner, o)
 	if err != nil {
 		return false, err

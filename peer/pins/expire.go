@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
@@ -69,7 +69,7 @@ func (p *Pinset) removeExpired(ctx context.Context, now time.Time) (removed int,
 // expiryOps returns the operations that remove expired claims, and pins without other claims. Each
 // one depends on the revision of its pin, so a pin that is renewed meanwhile stays. Sharded content
 // has several pins, so expiryOps removes it itself.
-func (p *Pinset) expiryOps(ctx context.Context, cids []api.Cid,
+func (p *Pinset) expiryOps(ctx context.Context, cids []clusterapi.Cid,
 	now time.Time) (ops []pinset.Op, err error) {
 	for _, c := range cids {
 		entry, err := p.o.Consensus.Local().Entry(ctx, c)
@@ -79,10 +79,10 @@ func (p *Pinset) expiryOps(ctx context.Context, cids []api.Cid,
 		rest := entry.WithoutExpired(now)
 		switch {
 		case len(rest.Claims) == len(entry.Claims):
-		case entry.Pin.Type == api.DataType:
+		case entry.Pin.Type == clusterapi.DataType:
 			ops = append(ops, p.Allocator.TrimHolders(ctx, Write{}, rest).Op())
 		// An expired root of sharded content is removed with its shards.
-		case entry.Pin.Type == api.MetaType:
+		case entry.Pin.Type == clusterapi.MetaType:
 			_, err := p.entryAtRevision(ctx, c, entry.Revision)
 			if err == nil {
 				err = p.unpinSharded(ctx, entry.Pin)

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
@@ -24,7 +24,7 @@ func TestExpiredPinsGoAndRenewedOnesStay(t *testing.T) {
 		nil); err != nil {
 		t.Fatal(err)
 	}
-	cids := []api.Cid{over.Cid, renewed.Cid, later.Cid, endless.Cid}
+	cids := []clusterapi.Cid{over.Cid, renewed.Cid, later.Cid, endless.Cid}
 	ops, err := r.expiryOps(consensus.AsOperator(t.Context()), cids, now)
 	if err != nil || len(ops) != 2 {
 		t.Fatalf("the leader wants to remove %d pins, %v; want 2", len(ops), err)
@@ -38,7 +38,7 @@ func TestExpiredPinsGoAndRenewedOnesStay(t *testing.T) {
 		consensus.CommitOptions{OnLeader: true}, ops...); err != nil {
 		t.Fatal(err)
 	}
-	for _, pin := range []*api.Pin{renewed, later, endless} {
+	for _, pin := range []*clusterapi.Pin{renewed, later, endless} {
 		if _, err := r.PinGet(consensus.AsOperator(t.Context()), pin.Cid); err != nil {
 			t.Errorf("the pin with the end %v: %v", pin.ExpireAt, err)
 		}

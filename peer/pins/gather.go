@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -35,8 +35,8 @@ type gatherer struct {
 
 // gatheredPin is a pin that a write is about to commit. This peer or a lender has all its blocks.
 type gatheredPin struct {
-	pin  api.Pin
-	base api.Cid // the local pin whose blocks the fetch has skipped; may be undefined
+	pin  clusterapi.Pin
+	base clusterapi.Cid // the local pin whose blocks the fetch has skipped; may be undefined
 
 	lender peer.ID     // the member that has the blocks; empty if this peer has them
 	size   borrow.Size // the content's size, as measured by the lender
@@ -52,10 +52,10 @@ type gatheredPin struct {
 }
 
 // gatheredPins are the pins of one commit.
-type gatheredPins map[api.Cid]*gatheredPin
+type gatheredPins map[clusterapi.Cid]*gatheredPin
 
 // source returns the member that has the blocks of a pin.
-func (all gatheredPins) source(c api.Cid, self peer.ID) peer.ID {
+func (all gatheredPins) source(c clusterapi.Cid, self peer.ID) peer.ID {
 	if g := all[c]; g != nil && g.lender != "" {
 		return g.lender
 	}
@@ -63,7 +63,7 @@ func (all gatheredPins) source(c api.Cid, self peer.ID) peer.ID {
 }
 
 // lentSize returns the size of a pin if a lender has measured it in the same mode.
-func (all gatheredPins) lentSize(pin api.Pin) (size borrow.Size, measured bool) {
+func (all gatheredPins) lentSize(pin clusterapi.Pin) (size borrow.Size, measured bool) {
 	g := all[pin.Cid]
 	if g == nil || g.lender == "" || (g.pin.MaxDepth == 0) != (pin.MaxDepth == 0) {
 		return borrow.Size{}, false
@@ -96,7 +96,7 @@ type commitStep = func(context.Context, Write) error
 // commitContent gathers the content of some pins, and protects it while commit runs. It fetches
 // missing blocks, unless stored is true. A pin's PinUpdate names an earlier version, which may
 // share most blocks with the pin.
-func (ga *gatherer) commitContent(ctx context.Context, w Write, pins []api.Pin, stored bool,
+func (ga *gatherer) commitContent(ctx context.Context, w Write, pins []clusterapi.Pin, stored bool,
 	commit commitStep) (gatheredPins, error) {
 	if len(pins) == 0 {
 		return nil, commit(ctx, w)
@@ -115,8 +115,8 @@ func (ga *gatherer) commitContent(ctx context.Context, w Write, pins []api.Pin, 
 }
 
 // gatherAndCommit is one attempt of commitContent.
-func (ga *gatherer) gatherAndCommit(ctx context.Context, w Write, pins []api.Pin, stored bool,
-	commit commitStep) (_ gatheredPins, err error) {
+func (ga *gatherer) gatherAndCommit(ctx context.Context, w Write, pins []clusterapi.Pin,
+	stored bool, commit commitStep) (_ gatheredPins, err error) {
 	all := make(gatheredPins, len(pins))
 	for _, pin := range pins {
 		all[pin.Cid], err = ga.gather(ctx, w, pin, stored)
@@ -140,7 +140,7 @@ func (ga *gatherer) gatherAndCommit(ctx context.Context, w Write, pins []api.Pin
 		}
 		// This peer is needed as a holder, so it must fetch the content itself.
 		if trial.lentForBase && slices.Contains(trial.candidates, ga.self) {
-			trial.pin.PinUpdate = api.CidUndef
+			trial.pin.PinUpdate = clusterapi.CidUndef
 			all[trial.pin.Cid], err = ga.gather(ctx, w, trial.pin, stored)
 		} else {
 			err = trial.run(ctx, w.loan, ga.ackTimeout())
@@ -153,7 +153,7 @@ func (ga *gatherer) gatherAndCommit(ctx context.Context, w Write, pins []api.Pin
 
 // gather makes one member have all blocks of a pin: this peer, or a lender if this peer has no room
 // or lacks the earlier version.
-func (ga *gatherer) gather(ctx context.Context, w Write, pin api.Pin,
+func (ga *gatherer) gather(ctx context.Context, w Write, pin clusterapi.Pin,
 	stored bool) (*gatheredPin, error) {
 	g := &gatheredPin{pin: pin}
 	var refusal error
@@ -178,7 +178,7 @@ func (ga *gatherer) gather(ctx context.Context, w Write, pin api.Pin,
 // commit. If commit fails, the reconciler removes the local pins that the pinset does not need.
 func (ga *gatherer) withLocalPins(ctx context.Context, all gatheredPins,
 	commit func() error) (err error) {
-	var here, bases []api.Cid
+	var here, bases []clusterapi.Cid
 	for c, g := range all {
 		if g.lender == "" {
 			here = append(here, c)
@@ -206,8 +206,8 @@ func (ga *gatherer) withLocalPins(ctx context.Context, all gatheredPins,
 // fetchMissing fetches the missing blocks of a pin, as FetchOnto does. It gives up when the payer's
 // quota is exceeded, or when checkIdle returns an error. checkIdle gets the time since the last new
 // block. The caller protects the pin's root with a hold.
-func (ga *gatherer) fetchMissing(ctx context.Context, payer consensus.Owner, pin api.Pin,
-	base api.Cid,
+func (ga *gatherer) fetchMissing(ctx context.Context, payer consensus.Owner, pin clusterapi.Pin,
+	base clusterapi.Cid,
 	checkIdle func(time.Duration) error) error {
 	whole, err := ga.node.Has(ctx, pin)
 	// A raw CID is a single block, which needs no fetch session.
@@ -230,7 +230,7 @@ func (ga *gatherer) fetchMissing(ctx context.Context, payer consensus.Owner, pin
 }
 
 // hasDAG reports whether this peer has all blocks below a CID.
-func (ga *gatherer) hasDAG(ctx context.Context, c api.Cid) (bool, error) {
-	_, whole, err := ga.node.Size(blocks.WithoutOverflow(ctx), api.PinCid(c), 0)
+func (ga *gatherer) hasDAG(ctx context.Context, c clusterapi.Cid) (bool, error) {
+	_, whole, err := ga.node.Size(blocks.WithoutOverflow(ctx), clusterapi.PinCid(c), 0)
 	return whole, err
 }

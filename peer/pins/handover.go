@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -54,15 +54,16 @@ func (a *AccountPins) HandOver(ctx context.Context, from string,
 	if err != nil {
 		return 0, err
 	}
-	err = consensus.EachPage(ctx, pins, handOverPage, consensus.Every, func(page []api.Pin) error {
-		cids := make([]api.Cid, len(page))
-		for i, pin := range page {
-			cids[i] = pin.Cid
-		}
-		n, err := a.handOverSome(ctx, cids, from, to)
-		moved += n
-		return err
-	})
+	err = consensus.EachPage(ctx, pins, handOverPage, consensus.Every,
+		func(page []clusterapi.Pin) error {
+			cids := make([]clusterapi.Cid, len(page))
+			for i, pin := range page {
+				cids[i] = pin.Cid
+			}
+			n, err := a.handOverSome(ctx, cids, from, to)
+			moved += n
+			return err
+		})
 	return moved, err
 }
 
@@ -74,7 +75,7 @@ func (a *AccountPins) HandOverClaims(ctx context.Context, owner string, to conse
 	if _, err := a.state.Pins(ctx); err != nil {
 		return err
 	}
-	var page []api.Cid
+	var page []clusterapi.Cid
 	flush := func() error {
 		_, err := a.handOverSome(ctx, page, owner, to)
 		page = page[:0]
@@ -96,7 +97,7 @@ func (a *AccountPins) HandOverClaims(ctx context.Context, owner string, to conse
 }
 
 // handOverSome hands over the claims on distinct CIDs in one commit, and counts their pins.
-func (a *AccountPins) handOverSome(ctx context.Context, cids []api.Cid, from string,
+func (a *AccountPins) handOverSome(ctx context.Context, cids []clusterapi.Cid, from string,
 	to consensus.Owner) (moved int, err error) {
 	sizes, err := a.sizesToCharge(ctx, cids, from, to)
 	if err != nil {
@@ -122,9 +123,9 @@ func givenBy(from string) func(pinset.Claim) bool {
 
 // sizesToCharge returns the bytes to charge the receiver for each CID that the giver has a claim
 // on. It measures pins that no quota has counted so far.
-func (a *AccountPins) sizesToCharge(ctx context.Context, cids []api.Cid, from string,
-	to consensus.Owner) (map[api.Cid]uint64, error) {
-	sizes := make(map[api.Cid]uint64)
+func (a *AccountPins) sizesToCharge(ctx context.Context, cids []clusterapi.Cid, from string,
+	to consensus.Owner) (map[clusterapi.Cid]uint64, error) {
+	sizes := make(map[clusterapi.Cid]uint64)
 	if !to.Limited() {
 		return sizes, nil
 	}
@@ -151,7 +152,7 @@ func (a *AccountPins) sizesToCharge(ctx context.Context, cids []api.Cid, from st
 }
 
 // LocalSize returns the bytes of a pin, or 0 unless this peer has all its blocks.
-func (p *Pinset) LocalSize(ctx context.Context, c api.Cid) (uint64, error) {
+func (p *Pinset) LocalSize(ctx context.Context, c clusterapi.Cid) (uint64, error) {
 	entry, err := p.o.Consensus.Local().Entry(ctx, c)
 	if err != nil || !entry.Pin.Defined() {
 		return 0, err
@@ -162,7 +163,7 @@ func (p *Pinset) LocalSize(ctx context.Context, c api.Cid) (uint64, error) {
 
 // handOverOps returns the operation that hands over the claims on a CID, or none. bytes is the
 // size that the receiver is charged.
-func (a *AccountPins) handOverOps(ctx context.Context, c api.Cid, bytes uint64, from string,
+func (a *AccountPins) handOverOps(ctx context.Context, c clusterapi.Cid, bytes uint64, from string,
 	to consensus.Owner) ([]pinset.Op, error) {
 	entry, err := a.state.Local().Entry(ctx, c)
 	if err != nil {

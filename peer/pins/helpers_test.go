@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -44,7 +44,7 @@ func start(t *testing.T) *running {
 	var status *holdings.Holdings
 	follows := reconcile.New(reconcile.Options{ID: h.ID(), Node: node, Pins: local, Feed: c,
 		Workers: 1, Logger: log,
-		Confirmed: func(ctx context.Context, pin api.Pin, index uint64) bool {
+		Confirmed: func(ctx context.Context, pin clusterapi.Pin, index uint64) bool {
 			return status.Confirmed(ctx, pin, index)
 		}})
 	status = holdings.Open(holdings.Options{Host: h, Pinset: c, Local: follows, Logger: log,
@@ -77,13 +77,13 @@ func (r *running) addTree(name string) (root, leaf *merkledag.ProtoNode) {
 }
 
 // pinsOn returns n pins with one holder.
-func pinsOn(t *testing.T, n int, holder peer.ID) []api.Pin {
+func pinsOn(t *testing.T, n int, holder peer.ID) []clusterapi.Pin {
 	t.Helper()
-	pins := make([]api.Pin, n)
+	pins := make([]clusterapi.Pin, n)
 	for i := range pins {
 		root, _, _ := testkit.Tree(t, string(rune('a'+i)))
-		pins[i] = api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
-			ReplicationFactorMax: 1})
+		pins[i] = clusterapi.PinWithOpts(clusterapi.NewCid(root.Cid()),
+			clusterapi.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1})
 		pins[i].Allocations = []peer.ID{holder}
 	}
 	return pins
@@ -92,6 +92,7 @@ func pinsOn(t *testing.T, n int, holder peer.ID) []api.Pin {
 func nothingStays(context.Context, pinset.Claim, uint64, bool) bool { return false }
 
 // restorePins restores a single batch, which replaces the current claims.
-func (r *running) restorePins(ctx context.Context, pins []backup.Pin, remove []api.Cid) error {
+func (r *running) restorePins(ctx context.Context, pins []backup.Pin,
+	remove []clusterapi.Cid) error {
 	return r.BeginRestore(nil).Commit(ctx, pins, remove, nothingStays)
 }

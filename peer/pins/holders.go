@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -40,7 +40,7 @@ func (a *Allocator) holderRequestFor(e pinset.Entry, need int, withBlocks []peer
 // withFamily records a new entry as the next version of an earlier pin, and adds the entry to that
 // pin's family. It leaves an existing entry unchanged.
 func (a *Allocator) withFamily(ctx context.Context, e pinset.Entry,
-	updated api.Cid) (pinset.Entry, error) {
+	updated clusterapi.Cid) (pinset.Entry, error) {
 	if e.Pin.Defined() || !updated.Defined() {
 		return e, nil
 	}
@@ -54,7 +54,7 @@ func (a *Allocator) withFamily(ctx context.Context, e pinset.Entry,
 
 // withHolders returns an entry with the holders that placement.Next gives it. before is the pin
 // before the change.
-func (a *Allocator) withHolders(ctx context.Context, w Write, e pinset.Entry, before api.Pin,
+func (a *Allocator) withHolders(ctx context.Context, w Write, e pinset.Entry, before clusterapi.Pin,
 	request holderRequest) (pinset.Entry, error) {
 	if e.Pin.IsPinEverywhere() {
 		e.Pin.Allocations = []peer.ID{} // clients expect an empty list, not null
@@ -110,7 +110,7 @@ func (a *Allocator) withSubstitutes(ctx context.Context, w Write, e pinset.Entry
 }
 
 // fullAndLacking lists the holders of a pin that are full and do not have its blocks.
-func (a *Allocator) fullAndLacking(ctx context.Context, pin api.Pin,
+func (a *Allocator) fullAndLacking(ctx context.Context, pin clusterapi.Pin,
 	cluster placement.Cluster) (ids []peer.ID) {
 	for _, id := range pin.Allocations {
 		m, _ := cluster.Member(id)
@@ -128,10 +128,10 @@ func (a *Allocator) TrimHolders(ctx context.Context, w Write, e pinset.Entry) pi
 	if !e.Pin.Defined() {
 		return e
 	}
-	before := api.Pin{}
+	before := clusterapi.Pin{}
 	// A stored pin without listed holders was replicated to every peer.
 	if len(e.Pin.Allocations) == 0 && e.Revision > 0 {
-		before = api.PinWithOpts(e.Cid, api.PinOptions{ReplicationFactorMin: -1,
+		before = clusterapi.PinWithOpts(e.Cid, clusterapi.PinOptions{ReplicationFactorMin: -1,
 			ReplicationFactorMax: -1})
 	}
 	trimmed, err := a.withHolders(ctx, w, e, before, holderRequest{})
@@ -143,8 +143,8 @@ func (a *Allocator) TrimHolders(ctx context.Context, w Write, e pinset.Entry) pi
 
 // storingMembers lists the members that are not edges.
 func (a *Allocator) storingMembers(ctx context.Context) ([]peer.ID, error) {
-	everywhere := api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
-	return a.holdings.Holders(ctx, api.Pin{PinOptions: everywhere})
+	everywhere := clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
+	return a.holdings.Holders(ctx, clusterapi.Pin{PinOptions: everywhere})
 }
 
 // checkChosen returns an error if a request chooses an edge as a holder. It accepts an edge that
@@ -170,7 +170,7 @@ func (a *Allocator) checkChosen(ctx context.Context, chosen, before []peer.ID) e
 // CheckRoom returns an error if the members have no room for new content of the given size, in the
 // default number of copies. It assumes that the content can be spread over them in any way.
 func (a *Allocator) CheckRoom(ctx context.Context, bytes uint64) error {
-	wanted, _, err := a.copiesFor(ctx, Write{}, "", api.PinOptions{})
+	wanted, _, err := a.copiesFor(ctx, Write{}, "", clusterapi.PinOptions{})
 	if err != nil {
 		return err
 	}
@@ -221,7 +221,7 @@ func (a *Allocator) MostRoom(ctx context.Context) (room uint64, _ error) {
 }
 
 // weigh estimates the size in bytes of a pin that a write is committing. 0 means unknown.
-func (a *Allocator) weigh(ctx context.Context, w Write, pin api.Pin) (uint64, error) {
+func (a *Allocator) weigh(ctx context.Context, w Write, pin clusterapi.Pin) (uint64, error) {
 	if size, measured := w.gathered.lentSize(pin); measured {
 		return max(1, size.Bytes), nil
 	}
@@ -229,7 +229,7 @@ func (a *Allocator) weigh(ctx context.Context, w Write, pin api.Pin) (uint64, er
 }
 
 // sizeOnAnyHolder returns the bytes of a pin, or 0 if no connected holder has all its blocks.
-func (a *Allocator) sizeOnAnyHolder(ctx context.Context, pin api.Pin) uint64 {
+func (a *Allocator) sizeOnAnyHolder(ctx context.Context, pin clusterapi.Pin) uint64 {
 	if bytes, known, err := a.node.Size(ctx, pin, 0); known && err == nil {
 		return bytes
 	}

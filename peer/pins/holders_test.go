@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -19,8 +19,8 @@ import (
 func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 	r := start(t)
 	root, leaf := r.addTree("for others")
-	pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
-		ReplicationFactorMax: 1})
+	pin := clusterapi.PinWithOpts(clusterapi.NewCid(root.Cid()),
+		clusterapi.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1})
 	pin.Allocations = append(pin.Allocations, testkit.PeerID(t))
 	if err := r.o.Node.PinLocally(consensus.AsOperator(t.Context()), pin); err != nil {
 		t.Fatal(err)
@@ -54,8 +54,8 @@ func TestAwaitHolders(t *testing.T) {
 	r := start(t)
 	root, _ := r.addTree("here")
 	stranger := testkit.PeerID(t)
-	pin := api.PinWithOpts(api.NewCid(root.Cid()), api.PinOptions{ReplicationFactorMin: 1,
-		ReplicationFactorMax: 1})
+	pin := clusterapi.PinWithOpts(clusterapi.NewCid(root.Cid()),
+		clusterapi.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1})
 	pin.Allocations = append(pin.Allocations, stranger)
 
 	err := r.awaitHolders(pin, pin, 0, r.o.ID)(consensus.AsOperator(t.Context()))

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
@@ -38,7 +38,7 @@ type inDoubtPins struct {
 }
 
 type inDoubtPin struct {
-	pin     api.Pin
+	pin     clusterapi.Pin
 	since   time.Time
 	release func()
 }
@@ -46,7 +46,7 @@ type inDoubtPin struct {
 // recheckLocalPin makes the reconciler compare a local pin with the pinset after a commit has
 // returned err. If the commit's outcome is unknown, recheckLocalPin protects the blocks until it is
 // known. The caller's own hold on the blocks must last until recheckLocalPin returns.
-func (q *inDoubtPins) recheckLocalPin(pin api.Pin, err error) {
+func (q *inDoubtPins) recheckLocalPin(pin clusterapi.Pin, err error) {
 	if errors.Is(err, consensus.ErrUnknownOutcome) {
 		q.add(inDoubtPin{pin, time.Now(), q.node.Hold(pin.Cid.Cid)})
 	}

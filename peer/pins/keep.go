@@ -3,7 +3,7 @@ package pins
 import (
 	"context"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
@@ -13,7 +13,7 @@ import (
 
 // Store is a callback that stores the blocks of a write, using the context that it gets, and
 // returns their roots. Blocks below the roots may be on other members.
-type Store = func(context.Context, Write, ipld.DAGService) ([]api.Cid, error)
+type Store = func(context.Context, Write, ipld.DAGService) ([]clusterapi.Cid, error)
 
 // DecideFor is a Decide that also gets the payer of the commit, for CheckPayer.
 type DecideFor = func(context.Context, consensus.Owner) ([]records.Use, []pinset.Op, error)

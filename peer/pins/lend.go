@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	blocks "github.com/ipfs/go-block-format"
@@ -52,12 +52,12 @@ func (s *lentSpace) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 }
 
 // Whole implements borrow.Space.
-func (s *lentSpace) Whole(ctx context.Context, c api.Cid) (bool, error) {
+func (s *lentSpace) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
 	return s.gatherer.hasDAG(ctx, c)
 }
 
 // Hold implements borrow.Space.
-func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
+func (s *lentSpace) Hold(ctx context.Context, pin clusterapi.Pin,
 	patience time.Duration) (size borrow.Size, err error) {
 	// Take the hold before checking the base, so that shared blocks survive an unpin of the base.
 	release := s.gatherer.node.Hold(pin.Cid.Cid)
@@ -95,8 +95,8 @@ func (s *lentSpace) Hold(ctx context.Context, pin api.Pin,
 
 // measure checks and syncs fetched content, and returns its size. It skips the blocks shared with
 // an earlier version, unless a quota needs the exact size.
-func (s *lentSpace) measure(ctx context.Context, pin api.Pin,
-	base api.Cid) (size borrow.Size, err error) {
+func (s *lentSpace) measure(ctx context.Context, pin clusterapi.Pin,
+	base clusterapi.Cid) (size borrow.Size, err error) {
 	node, whole := s.gatherer.node, true
 	if base.Defined() && consensus.OwnerOf(ctx).MaxBytes == 0 {
 		still, err := s.gatherer.baseOf(ctx, pin)
@@ -144,11 +144,11 @@ func (s *lentSpace) End(ctx context.Context, settled bool) {
 }
 
 // pinLocally adds a local pin. It never turns a recursive one into a direct one.
-func (s *lentSpace) pinLocally(ctx context.Context, pin api.Pin, base api.Cid) error {
+func (s *lentSpace) pinLocally(ctx context.Context, pin clusterapi.Pin, base clusterapi.Cid) error {
 	node := s.gatherer.node
-	defer node.LockAll([]api.Cid{pin.Cid, base})()
+	defer node.LockAll([]clusterapi.Cid{pin.Cid, base})()
 	status, err := node.Status(ctx, pin.Cid.Cid)
-	if err != nil || status == api.IPFSPinStatusRecursive {
+	if err != nil || status == clusterapi.IPFSPinStatusRecursive {
 		return err
 	}
 	return node.PinOnto(ctx, pin, base)

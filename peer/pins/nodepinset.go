@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -29,7 +29,7 @@ func (p NodePinset) Now() time.Time { return p.o.Now() }
 // ClaimsRecursively reports whether the owner of ctx has an unexpired recursive claim on a CID. The
 // claims of others do not count, because they may end at any time.
 func (p NodePinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, error) {
-	entry, err := p.currentEntry(ctx, api.NewCid(c))
+	entry, err := p.currentEntry(ctx, clusterapi.NewCid(c))
 	if errors.Is(err, state.ErrNotFound) {
 		return false, nil
 	}
@@ -48,13 +48,13 @@ func (p NodePinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, err
 //
 // The caller protects the blocks that it has stored until PinAndCommit returns, with the node's pin
 // lock. When the commit fails or is cancelled, PinAndCommit removes the local pin.
-func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
-	stored bool) (await func(context.Context) error, err error) {
+func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode clusterapi.PinMode,
+	name string, stored bool) (await func(context.Context) error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
-	wanted := api.PinWithOpts(api.NewCid(c), api.PinOptions{Mode: mode})
-	if mode != api.PinModeRecursive {
+	wanted := clusterapi.PinWithOpts(clusterapi.NewCid(c), clusterapi.PinOptions{Mode: mode})
+	if mode != clusterapi.PinModeRecursive {
 		old, err := p.currentEntry(ctx, wanted.Cid)
 		if err != nil && !errors.Is(err, state.ErrNotFound) {
 			return nil, err
@@ -70,7 +70,7 @@ func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMod
 
 // pinContent gathers the content of the wanted pin, and commits the claim that decide returns. See
 // PinAndCommit for the argument stored and the result await.
-func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored bool,
+func (p *Pinset) pinContent(ctx context.Context, w Write, wanted clusterapi.Pin, stored bool,
 	decide decision) (await func(context.Context) error, err error) {
 	var done committedEntry
 	commit := func(ctx context.Context, w Write) (err error) {
@@ -80,7 +80,7 @@ func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored
 		}
 		return p.awaitApplied(ctx, done.index)
 	}
-	gathered, err := p.gatherer.commitContent(ctx, w, []api.Pin{wanted}, stored, commit)
+	gathered, err := p.gatherer.commitContent(ctx, w, []clusterapi.Pin{wanted}, stored, commit)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (p *Pinset) pinContent(ctx context.Context, w Write, wanted api.Pin, stored
 // Unpin removes the claim of the owner of ctx on a pin. The error is state.ErrNotFound when there
 // is none. Without other claims the holders remove their local pins in the background.
 func (p NodePinset) Unpin(ctx context.Context, c cid.Cid) error {
-	_, index, err := p.endClaim(ctx, api.NewCid(c))
+	_, index, err := p.endClaim(ctx, clusterapi.NewCid(c))
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (p NodePinset) Unpin(ctx context.Context, c cid.Cid) error {
 // result await.
 func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 	unpin bool) (await func(context.Context) error, err error) {
-	old, err := p.currentEntry(ctx, api.NewCid(from))
+	old, err := p.currentEntry(ctx, clusterapi.NewCid(from))
 	if err != nil {
 		return nil, fmt.Errorf("read pin of %s: %w", from, err)
 	}
@@ -120,7 +120,7 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 	if err != nil {
 		return nil, fmt.Errorf("read pin of %s: %w", from, err)
 	}
-	entry, err := p.currentEntry(ctx, api.NewCid(to))
+	entry, err := p.currentEntry(ctx, clusterapi.NewCid(to))
 	if err != nil && !errors.Is(err, state.ErrNotFound) {
 		return nil, fmt.Errorf("read pin of %s: %w", to, err)
 	}
@@ -133,14 +133,14 @@ func (p NodePinset) Update(ctx context.Context, from, to cid.Cid,
 		}
 		ops = append(ops, rest.Op())
 	}
-	pin.Cid, pin.PinUpdate = api.NewCid(to), api.NewCid(from)
+	pin.Cid, pin.PinUpdate = clusterapi.NewCid(to), clusterapi.NewCid(from)
 	return p.commitUpdate(ctx, writeOf(ctx), ops, entry, pin)
 }
 
 // commitUpdate commits the given unpins together with the caller's claim on a pin. entry is the
 // pin's current entry. See PinAndCommit for the result await.
 func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, entry pinset.Entry,
-	pin api.Pin) (await func(context.Context) error, err error) {
+	pin clusterapi.Pin) (await func(context.Context) error, err error) {
 	who := consensus.OwnerOf(ctx)
 	wanted := pinset.Strictest(pin, entry.Pin)
 	// Prefer the holders of the earlier version, because they have most of the blocks.
@@ -166,7 +166,7 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, 
 		done = committedEntry{next, result.Index}
 		return nil
 	}
-	gathered, err := p.gatherer.commitContent(ctx, w, []api.Pin{wanted}, mayLackBlocks, commit)
+	gathered, err := p.gatherer.commitContent(ctx, w, []clusterapi.Pin{wanted}, mayLackBlocks, commit)
 	if err != nil {
 		return nil, err
 	}
@@ -178,13 +178,13 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, 
 
 // keepOptions returns the decision for a pin made by a kubo command. It keeps the options of an
 // existing pin except name, mode and expiry. This peer is preferred, because it has the blocks.
-func (p NodePinset) keepOptions(c api.Cid, mode api.PinMode, name string) decision {
-	return func(old api.Pin) (api.Pin, error) {
+func (p NodePinset) keepOptions(c clusterapi.Cid, mode clusterapi.PinMode, name string) decision {
+	return func(old clusterapi.Pin) (clusterapi.Pin, error) {
 		opts := old.PinOptions // zero if the owner has no pin yet
 		opts.Name, opts.Mode = name, mode
 		opts.ExpireAt = time.Time{}
-		opts.PinUpdate = api.CidUndef
-		pin := api.PinWithOpts(c, opts)
+		opts.PinUpdate = clusterapi.CidUndef
+		pin := clusterapi.PinWithOpts(c, opts)
 		pin.Allocations = []peer.ID{p.o.ID}
 		return pin, nil
 	}

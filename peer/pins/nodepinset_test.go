@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	ipld "github.com/ipfs/go-ipld-format"
 
@@ -25,7 +25,7 @@ func TestWaitingPinKeepsItsBlocks(t *testing.T) {
 	pinned, progress := make(chan error), new(merkledag.ProgressTracker)
 	go func() {
 		_, err := r.ForNode().PinAndCommit(progress.DeriveContext(consensus.AsOperator(t.Context())),
-			root.Cid(), api.PinModeRecursive, "", false)
+			root.Cid(), clusterapi.PinModeRecursive, "", false)
 		pinned <- err
 	}()
 	testkit.Eventually(t, time.Minute, "the fetch has two blocks",
@@ -38,7 +38,7 @@ func TestWaitingPinKeepsItsBlocks(t *testing.T) {
 		t.Error(err)
 	}
 	if whole, err := r.Whole(consensus.AsOperator(t.Context()), Write{},
-		api.NewCid(root.Cid())); !whole || err != nil {
+		clusterapi.NewCid(root.Cid())); !whole || err != nil {
 		t.Errorf("all blocks are here: %t, %v", whole, err)
 	}
 }

@@ -54,7 +54,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/exchange"
@@ -91,7 +91,7 @@ type Options struct {
 	// EarlyHolders selects the holders that fetch an upload while it runs.
 	EarlyHolders func(holders []peer.ID) []peer.ID
 	// SizeOn asks another member for the size of a pin; see Pinset.LocalSize.
-	SizeOn func(ctx context.Context, member peer.ID, c api.Cid) (uint64, error)
+	SizeOn func(ctx context.Context, member peer.ID, c clusterapi.Cid) (uint64, error)
 
 	Policy  *replication.Policy
 	Cluster func(context.Context) (placement.Cluster, error)
@@ -155,7 +155,7 @@ func (p *Pinset) State(ctx context.Context) (state.ReadOnly, error) {
 // ScanPins calls f with the pins that a query selects, see consensus.PinReader. The state includes
 // every change acknowledged before the call. Closing the peer waits for f, so f must honour ctx.
 func (p *Pinset) ScanPins(ctx context.Context, q pinset.Query,
-	f func(api.Pin) error) (next string, err error) {
+	f func(clusterapi.Pin) error) (next string, err error) {
 	pins, err := p.o.Consensus.VisiblePins(ctx)
 	if err != nil {
 		return "", err
@@ -165,32 +165,33 @@ func (p *Pinset) ScanPins(ctx context.Context, q pinset.Query,
 
 // PinGet returns the pin of a CID in either CID version, because `ipfs add` pins a CIDv0 and a
 // browser shows the CIDv1. The error is state.ErrNotFound when there is no pin.
-func (p *Pinset) PinGet(ctx context.Context, c api.Cid) (api.Pin, error) {
+func (p *Pinset) PinGet(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
 	pin, _, err := p.PinRevision(ctx, c)
 	if other, ok := parse.OtherCIDVersion(c.Cid); ok && errors.Is(err, state.ErrNotFound) {
-		pin, _, err = p.PinRevision(ctx, api.NewCid(other))
+		pin, _, err = p.PinRevision(ctx, clusterapi.NewCid(other))
 	}
 	return pin, err
 }
 
 // PinRevision returns the pin of exactly this CID with its revision, for RepinAt and Remove.
-func (p *Pinset) PinRevision(ctx context.Context, c api.Cid) (api.Pin, uint64, error) {
+func (p *Pinset) PinRevision(ctx context.Context,
+	c clusterapi.Cid) (clusterapi.Pin, uint64, error) {
 	entry, err := p.currentEntry(ctx, c)
 	if err == nil && !consensus.OwnerOf(ctx).Sees(entry) {
-		return api.Pin{}, 0, state.ErrNotFound
+		return clusterapi.Pin{}, 0, state.ErrNotFound
 	}
 	return p.visiblePin(ctx, entry), entry.Revision, err
 }
 
 // visiblePin returns a pin as the owner of ctx sees it.
-func (p *Pinset) visiblePin(ctx context.Context, e pinset.Entry) api.Pin {
+func (p *Pinset) visiblePin(ctx context.Context, e pinset.Entry) clusterapi.Pin {
 	who := consensus.OwnerOf(ctx)
 	return who.Mask(e).As(who.Name, p.o.Now())
 }
 
 // currentEntry returns a pin with its claims. It includes every acknowledged change. The error is
 // state.ErrNotFound when there is none.
-func (p *Pinset) currentEntry(ctx context.Context, c api.Cid) (pinset.Entry, error) {
+func (p *Pinset) currentEntry(ctx context.Context, c clusterapi.Cid) (pinset.Entry, error) {
 	pins, err := p.o.Consensus.Pins(ctx)
 	if err != nil {
 		return pinset.Entry{}, err
@@ -204,21 +205,21 @@ func (p *Pinset) currentEntry(ctx context.Context, c api.Cid) (pinset.Entry, err
 
 // Claims returns the claims on a CID that the owner of ctx may see. The error is state.ErrNotFound
 // when there is no pin.
-func (p *Pinset) Claims(ctx context.Context, c api.Cid) ([]pinset.Claim, error) {
+func (p *Pinset) Claims(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, error) {
 	return p.visibleClaims(ctx, c, consensus.AClaim)
 }
 
 // Owners returns the claims on a CID without their options. It includes all accounts whose pins the
 // owner of ctx may see.
-func (p *Pinset) Owners(ctx context.Context, c api.Cid) ([]pinset.Claim, error) {
+func (p *Pinset) Owners(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, error) {
 	claims, err := p.visibleClaims(ctx, c, consensus.APin)
 	for i := range claims {
-		claims[i].Pin = api.Pin{}
+		claims[i].Pin = clusterapi.Pin{}
 	}
 	return claims, err
 }
 
-func (p *Pinset) visibleClaims(ctx context.Context, c api.Cid,
+func (p *Pinset) visibleClaims(ctx context.Context, c clusterapi.Cid,
 	as consensus.Thing) ([]pinset.Claim, error) {
 	entry, err := p.currentEntry(ctx, c)
 	who := consensus.OwnerOf(ctx)
@@ -232,18 +233,20 @@ func (p *Pinset) visibleClaims(ctx context.Context, c api.Cid,
 
 // Summaries returns for each CID the status of its pin on the members that should hold it; see
 // holdings.Holdings.
-func (p *Pinset) Summaries(ctx context.Context, cids []api.Cid) ([]pinstatus.Summary, error) {
+func (p *Pinset) Summaries(ctx context.Context,
+	cids []clusterapi.Cid) ([]pinstatus.Summary, error) {
 	return p.o.Holdings.Summarize(ctx, cids, p.o.AckReplicas())
 }
 
 // Pin pins a CID with the given options.
-func (p *Pinset) Pin(ctx context.Context, c api.Cid, opts api.PinOptions) (api.Pin, error) {
+func (p *Pinset) Pin(ctx context.Context, c clusterapi.Cid,
+	opts clusterapi.PinOptions) (clusterapi.Pin, error) {
 	return p.PinWith(ctx, Write{}, c, opts)
 }
 
 // PinWith is like Pin, but runs as part of the given Write.
-func (p *Pinset) PinWith(ctx context.Context, w Write, c api.Cid, opts api.PinOptions) (api.Pin,
-	error) {
+func (p *Pinset) PinWith(ctx context.Context, w Write, c clusterapi.Cid,
+	opts clusterapi.PinOptions) (clusterapi.Pin, error) {
 	done, err := p.commitClaim(ctx, w, c, p.withOptions(ctx, c, opts))
 	return done.As(consensus.OwnerOf(ctx).Name, p.o.Now()), err
 }
@@ -251,7 +254,7 @@ func (p *Pinset) PinWith(ctx context.Context, w Write, c api.Cid, opts api.PinOp
 // Unpin removes the claim of the owner of ctx, and returns the pin as it was. The cluster holds the
 // content while there are other claims. Unlike PinGet, Unpin does not try the other CID version (v0
 // or v1), so a repeated request cannot remove a second pin.
-func (p *Pinset) Unpin(ctx context.Context, c api.Cid) (api.Pin, error) {
+func (p *Pinset) Unpin(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
 	pin, _, err := p.endClaim(ctx, c)
 	return pin, err
 }

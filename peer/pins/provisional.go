@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -21,7 +21,7 @@ func (m *sizeMeter) correctCharges(ctx context.Context) (failed error) {
 			return errors.Join(failed, err)
 		}
 		after = open[len(open)-1]
-		cids := make([]api.Cid, len(open))
+		cids := make([]clusterapi.Cid, len(open))
 		for i, charge := range open {
 			cids[i] = charge.Cid
 		}
@@ -105,7 +105,7 @@ func (m *sizeMeter) chargeOf(ctx context.Context, open consensus.Provisional) (
 // exceedsPaid reports whether an account's claim may need more bytes than the account was charged.
 // A direct claim needs one block, which any charge above zero covers.
 func exceedsPaid(c pinset.Claim, account string, paid uint64) bool {
-	return c.Account == account && (paid == 0 || c.Pin.Mode == api.PinModeRecursive)
+	return c.Account == account && (paid == 0 || c.Pin.Mode == clusterapi.PinModeRecursive)
 }
 
 // unpaidClaims selects the claims that an account loses if a pin exceeds the account's quota. paid

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -24,7 +24,8 @@ const maxChunk = 1000
 type Scanner interface {
 	// ScanPins calls f with the pins of a query. next is the cursor after them, or empty at the end.
 	// It sees all changes that were acknowledged before the call.
-	ScanPins(ctx context.Context, q pinset.Query, f func(api.Pin) error) (next string, err error)
+	ScanPins(ctx context.Context, q pinset.Query, f func(clusterapi.Pin) error) (next string,
+		err error)
 }
 
 // Query selects the pins that meet all its conditions. The first of these fields that is set
@@ -32,16 +33,16 @@ type Scanner interface {
 // The default order is by CID.
 type Query struct {
 	NamePrefix     string
-	Meta           map[string]string  // required metadata; an empty value matches any value
-	Keep           func(api.Pin) bool // an optional filter that a pin must also pass
-	ByName, ByDate bool               // ByName omits pins without a name
+	Meta           map[string]string         // required metadata; an empty value matches any value
+	Keep           func(clusterapi.Pin) bool // an optional filter that a pin must also pass
+	ByName, ByDate bool                      // ByName omits pins without a name
 	Backward       bool
 	After          string // the cursor to continue from; valid with or without Backward
 	Limit          int    // the maximum number of results; 0: no limit
 	// Stop ends a search early, given the number of scanned pins. It may be nil.
 	Stop func(scanned int) bool
 	// Cursor returns the cursor after a pin. It is set only for a Scanner other than the pinset.
-	Cursor func(api.Pin) string
+	Cursor func(clusterapi.Pin) string
 }
 
 // Span describes the part of the index that EachMatch has read.
@@ -64,7 +65,7 @@ func (q Query) index() pinset.Query {
 	return index
 }
 
-func (q Query) matches(pin api.Pin) bool {
+func (q Query) matches(pin clusterapi.Pin) bool {
 	for key, want := range q.Meta {
 		if value, ok := pin.Metadata[key]; !ok || want != "" && value != want {
 			return false
@@ -77,8 +78,9 @@ func (q Query) matches(pin api.Pin) bool {
 // a chunk of pins, and returns one result per pin; a nil result skips its pin. An invalid cursor is
 // a consensus.ErrInvalid.
 func EachMatch[T any](ctx context.Context, from Scanner, q Query,
-	convert func(context.Context, []api.Pin) ([]*T, error), take func(T) error) (s Span, err error) {
-	index, taken, last := q.index(), 0, api.Pin{}
+	convert func(context.Context, []clusterapi.Pin) ([]*T, error), take func(T) error) (s Span,
+	err error) {
+	index, taken, last := q.index(), 0, clusterapi.Pin{}
 	if q.Cursor == nil {
 		q.Cursor = index.CursorAfter
 	}
@@ -87,8 +89,8 @@ func EachMatch[T any](ctx context.Context, from Scanner, q Query,
 		index.Limit = min(q.Limit+1, maxChunk) // one extra pin shows whether more results follow
 	}
 	for {
-		var chunk []api.Pin
-		s.Next, err = from.ScanPins(ctx, index, func(pin api.Pin) error {
+		var chunk []clusterapi.Pin
+		s.Next, err = from.ScanPins(ctx, index, func(pin clusterapi.Pin) error {
 			s.Scanned++
 			if s.Scanned == 1 {
 				s.First = q.Cursor(pin)
@@ -131,8 +133,8 @@ func EachMatch[T any](ctx context.Context, from Scanner, q Query,
 
 // CollectMatches returns the selected pins.
 func CollectMatches(ctx context.Context, from Scanner,
-	q Query) (found []api.Pin, s Span, err error) {
-	s, err = EachMatch(ctx, from, q, Unchanged, func(pin api.Pin) error {
+	q Query) (found []clusterapi.Pin, s Span, err error) {
+	s, err = EachMatch(ctx, from, q, Unchanged, func(pin clusterapi.Pin) error {
 		found = append(found, pin)
 		return nil
 	})
@@ -140,8 +142,8 @@ func CollectMatches(ctx context.Context, from Scanner,
 }
 
 // Unchanged is the conversion for EachMatch that keeps all pins as they are.
-func Unchanged(_ context.Context, pins []api.Pin) ([]*api.Pin, error) {
-	same := make([]*api.Pin, len(pins))
+func Unchanged(_ context.Context, pins []clusterapi.Pin) ([]*clusterapi.Pin, error) {
+	same := make([]*clusterapi.Pin, len(pins))
 	for i := range pins {
 		same[i] = &pins[i]
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 
 	"github.com/underlay/underlay/consensus"
@@ -19,7 +19,7 @@ import (
 type listed struct{ consensus.PinReader }
 
 func (p listed) ScanPins(ctx context.Context, q pinset.Query,
-	f func(api.Pin) error) (string, error) {
+	f func(clusterapi.Pin) error) (string, error) {
 	return p.Scan(ctx, q, f)
 }
 
@@ -28,15 +28,15 @@ func TestQueryPages(t *testing.T) {
 	state := lone.Open(t, t.TempDir())
 	var ops []pinset.Op
 	for i := range 1200 {
-		c := api.NewCid(merkledag.NewRawNode(fmt.Append(nil, i)).Cid())
-		ops = append(ops, pinset.PinOp(api.PinWithOpts(c, api.PinOptions{Name: fmt.Sprintf("%04d", i),
+		c := clusterapi.NewCid(merkledag.NewRawNode(fmt.Append(nil, i)).Cid())
+		ops = append(ops, pinset.PinOp(clusterapi.PinWithOpts(c, clusterapi.PinOptions{Name: fmt.Sprintf("%04d", i),
 			Metadata: map[string]string{"half": fmt.Sprint(i % 2), "third": fmt.Sprint(i % 3)}})))
 	}
 	if _, err := state.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
 		ops...); err != nil {
 		t.Fatal(err)
 	}
-	rare := func(p api.Pin) bool { return p.Name == "0001" || p.Name == "1199" }
+	rare := func(p clusterapi.Pin) bool { return p.Name == "0001" || p.Name == "1199" }
 	soon := func(scanned int) bool { return scanned > 100 }
 	for name, c := range map[string]struct {
 		q           pins.Query

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -59,7 +59,7 @@ func (m *sizeMeter) settleSizes(ctx context.Context) error {
 
 // settleAll calls settleBatch for all pins with an unsettled charge.
 func (m *sizeMeter) settleAll(ctx context.Context) error {
-	for after := api.CidUndef; ; {
+	for after := clusterapi.CidUndef; ; {
 		cids, err := m.state.Unsettled(ctx, after, sizeBatch)
 		if err != nil || len(cids) == 0 {
 			return err
@@ -73,7 +73,7 @@ func (m *sizeMeter) settleAll(ctx context.Context) error {
 
 // settleBatch commits the sizes of the pins that this peer should measure. For a pin that is still
 // being fetched it commits the bytes so far, if they already exceed the quota.
-func (m *sizeMeter) settleBatch(ctx context.Context, cids []api.Cid) error {
+func (m *sizeMeter) settleBatch(ctx context.Context, cids []clusterapi.Cid) error {
 	fetching, err := m.runningFetches(ctx, cids)
 	if err != nil {
 		return err
@@ -115,31 +115,31 @@ func (m *sizeMeter) settleBatch(ctx context.Context, cids []api.Cid) error {
 type fetches map[cid.Cid]uint64
 
 // runningFetches returns the progress of this peer's unfinished fetches of the given CIDs.
-func (m *sizeMeter) runningFetches(ctx context.Context, cids []api.Cid) (fetches, error) {
+func (m *sizeMeter) runningFetches(ctx context.Context, cids []clusterapi.Cid) (fetches, error) {
 	found := make(fetches)
 	err := m.reconciler.Unsettled(ctx, reconcile.Survey{Cids: cids},
-		func(pin api.PinInfo, fetched pinstatus.Progress) error {
+		func(pin clusterapi.PinInfo, fetched pinstatus.Progress) error {
 			found[pin.Cid.Cid] = fetched.Bytes
 			return nil
-		}, func(api.Cid) error { return nil })
+		}, func(clusterapi.Cid) error { return nil })
 	return found, err
 }
 
 // measure returns the size of a pin if this peer is responsible for it and has all its blocks.
 // Otherwise whole is false, and bytes is a lower bound.
-func (m *sizeMeter) measure(ctx context.Context, pin api.Pin,
+func (m *sizeMeter) measure(ctx context.Context, pin clusterapi.Pin,
 	fetching fetches) (bytes uint64, whole bool, err error) {
 	if bytes, running := fetching[pin.Cid.Cid]; running || !pin.Defined() {
 		return bytes, false, nil
 	}
-	if reconcile.IdleStatus(pin, m.self) != api.TrackerStatusPinned || !m.shouldMeasure(pin) {
+	if reconcile.IdleStatus(pin, m.self) != clusterapi.TrackerStatusPinned || !m.shouldMeasure(pin) {
 		return 0, false, nil
 	}
 	return m.node.Size(ctx, pin, 0)
 }
 
 // quotaLeftFor returns the bytes left in the quota of the account that pays for an unmeasured pin.
-func (m *sizeMeter) quotaLeftFor(ctx context.Context, c api.Cid) (uint64, error) {
+func (m *sizeMeter) quotaLeftFor(ctx context.Context, c clusterapi.Cid) (uint64, error) {
 	counted, err := m.state.Counted(ctx, c)
 	open := slices.IndexFunc(counted, func(c pinset.Counted) bool { return !c.Settled })
 	if err != nil || open < 0 {
@@ -160,7 +160,7 @@ func bytesLeft(usage pinset.Account) uint64 {
 // shouldMeasure reports whether this peer should measure a pin that it holds. If the leader is a
 // holder, only the leader measures the pin; otherwise every holder does. Repeated measurements do
 // no harm.
-func (m *sizeMeter) shouldMeasure(pin api.Pin) bool {
+func (m *sizeMeter) shouldMeasure(pin clusterapi.Pin) bool {
 	leader := m.state.Status().Leader
 	return leader == m.self || len(pin.Allocations) > 0 && !slices.Contains(pin.Allocations, leader)
 }

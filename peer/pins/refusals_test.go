@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -17,21 +17,21 @@ func TestRefusedPinsAreTheClientsFault(t *testing.T) {
 	r, ctx := start(t), consensus.AsOperator(t.Context())
 	some := pinsOn(t, 2, testkit.PeerID(t))
 	data, shard := some[0], some[1]
-	shard.Type, shard.MaxDepth = api.ShardType, 1
+	shard.Type, shard.MaxDepth = clusterapi.ShardType, 1
 	if _, err := r.o.Consensus.Commit(ctx, consensus.CommitOptions{}, pinset.PinOp(data),
 		pinset.PinOp(shard)); err != nil {
 		t.Fatal(err)
 	}
-	pin := func(c api.Cid, o api.PinOptions) error {
+	pin := func(c clusterapi.Cid, o clusterapi.PinOptions) error {
 		o.ReplicationFactorMin, o.ReplicationFactorMax = -1, -1
 		_, err := r.Pin(ctx, c, o)
 		return err
 	}
 	_, unpin := r.Unpin(ctx, shard.Cid)
 	for name, err := range map[string]error{
-		"recursive to direct": pin(data.Cid, api.PinOptions{Mode: api.PinModeDirect}),
-		"pin a shard":         pin(shard.Cid, api.PinOptions{}),
-		"update from a shard": pin(data.Cid, api.PinOptions{PinUpdate: shard.Cid}),
+		"recursive to direct": pin(data.Cid, clusterapi.PinOptions{Mode: clusterapi.PinModeDirect}),
+		"pin a shard":         pin(shard.Cid, clusterapi.PinOptions{}),
+		"update from a shard": pin(data.Cid, clusterapi.PinOptions{PinUpdate: shard.Cid}),
 		"unpin a shard":       unpin,
 	} {
 		if status := fault.Status(err); status != http.StatusBadRequest {

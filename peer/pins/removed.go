@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"golang.org/x/sync/errgroup"
 
@@ -45,7 +45,7 @@ type Removal struct {
 
 // removedPin is the record of the claims that a removal has taken from one pin.
 type removedPin struct {
-	Cid    api.Cid        `json:"cid"`
+	Cid    clusterapi.Cid `json:"cid"`
 	Claims []pinset.Claim `json:"claims"`
 }
 
@@ -77,7 +77,7 @@ func (p *Pinset) BeginRemoval(ctx context.Context, r Removal) (id string, err er
 // Remove is like Unpin, but fails with consensus.ErrConflict unless the pin has the given revision;
 // 0 means any. It records the pin in the removal with the given ID, for an undo. Sharded content is
 // not recorded.
-func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint64) error {
+func (p *Pinset) Remove(ctx context.Context, id string, c clusterapi.Cid, revision uint64) error {
 	for {
 		entry, err := p.currentEntry(ctx, c)
 		if err != nil {
@@ -90,7 +90,7 @@ func (p *Pinset) Remove(ctx context.Context, id string, c api.Cid, revision uint
 		if err != nil {
 			return err
 		}
-		if entry.Pin.Type != api.DataType {
+		if entry.Pin.Type != clusterapi.DataType {
 			return p.unpinSharded(ctx, entry.Pin)
 		}
 		ops := []pinset.Op{rest.Op()}
@@ -175,7 +175,7 @@ func restorable(ctx context.Context, values []pinset.Value) ([]removedPin, error
 
 // countPins counts the distinct CIDs of a removal, which may have several records for one CID.
 func countPins(gone []removedPin) int {
-	seen := make(map[api.Cid]bool)
+	seen := make(map[clusterapi.Cid]bool)
 	for _, pin := range gone {
 		seen[pin.Cid] = true
 	}
@@ -234,7 +234,7 @@ func (p *Pinset) restorePin(ctx context.Context, gone removedPin, key string) er
 }
 
 // restoreClaim restores a claim, unless its owner has made a new one or it would have expired.
-func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim pinset.Claim) error {
+func (p *Pinset) restoreClaim(ctx context.Context, c clusterapi.Cid, claim pinset.Claim) error {
 	if claim.Pin.ExpiredAt(p.o.Now()) {
 		return nil
 	}
@@ -251,7 +251,7 @@ func (p *Pinset) restoreClaim(ctx context.Context, c api.Cid, claim pinset.Claim
 		if err != nil {
 			return e, err
 		}
-		return p.Allocator.Claim(ctx, Write{}, e, claim, api.PinWithOpts(c, asked.PinOptions))
+		return p.Allocator.Claim(ctx, Write{}, e, claim, clusterapi.PinWithOpts(c, asked.PinOptions))
 	})
 	if errors.Is(err, ErrPinned) {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -32,7 +32,7 @@ const (
 // claimID identifies a claim.
 type claimID struct {
 	owner string
-	cid   api.Cid
+	cid   clusterapi.Cid
 }
 
 // tally compares a counted claim with the records of its resource.
@@ -119,7 +119,7 @@ func (p *Pinset) Repair(ctx context.Context, how Repairs) error {
 	return nil
 }
 
-func (r repair) partitionOf(c api.Cid) int {
+func (r repair) partitionOf(c clusterapi.Cid) int {
 	return int(maphash.String(r.seed, c.KeyString()) % repairPartitions)
 }
 
@@ -220,7 +220,7 @@ func (r repair) isUnreadable(owner string) bool {
 // repairAll repairs claims, and returns those that have changed since their tally.
 func (r repair) repairAll(ctx context.Context,
 	tallies map[claimID]tally) (changed map[claimID]bool, err error) {
-	byCid := make(map[api.Cid]map[string]tally)
+	byCid := make(map[clusterapi.Cid]map[string]tally)
 	for id, t := range tallies {
 		if byCid[id.cid] == nil {
 			byCid[id.cid] = make(map[string]tally)
@@ -248,7 +248,7 @@ func (r repair) repairAll(ctx context.Context,
 
 // repairOps returns the operations that repair the claims of some owners on a CID. A claim that has
 // changed since its tally is skipped, and added to the argument changed.
-func (r repair) repairOps(ctx context.Context, c api.Cid, byOwner map[string]tally,
+func (r repair) repairOps(ctx context.Context, c clusterapi.Cid, byOwner map[string]tally,
 	changed map[claimID]bool) ([]pinset.Op, error) {
 	entry, err := r.state.Local().Entry(ctx, c)
 	if err != nil {
@@ -314,7 +314,7 @@ func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
 
 // chargeRepaired adds an account to the charges of a pin, if the account has a quota. The charge
 // may exceed that quota.
-func (r repair) chargeRepaired(ctx context.Context, pin api.Pin, account string,
+func (r repair) chargeRepaired(ctx context.Context, pin clusterapi.Pin, account string,
 	charges []pinset.Counted) ([]pinset.Counted, error) {
 	if account == "" || isCharged(charges, account) {
 		return charges, nil

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipld/merkledag"
 
@@ -72,7 +72,7 @@ func startWithAlbum(t *testing.T) withAlbum {
 
 // about returns the same pinset with other content.
 func (w withAlbum) about(content string) withAlbum {
-	w.root = Root{Cid: api.NewCid(merkledag.NewRawNode([]byte(content)).Cid()), Account: "ann",
+	w.root = Root{Cid: clusterapi.NewCid(merkledag.NewRawNode([]byte(content)).Cid()), Account: "ann",
 		Owner: consensus.ClaimPrefix("albums") + "holiday", Name: "holiday"}
 	return w
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -59,7 +59,7 @@ type Kind struct {
 
 // Root is a reference from a record to content, which garbage collection must keep.
 type Root struct {
-	Cid     api.Cid
+	Cid     clusterapi.Cid
 	Account string // the record's account; empty for the operator
 	Owner   string // the claim's owner; empty if the content is kept without a claim
 	Name    string // for display, like the name of a pin
@@ -140,7 +140,7 @@ func (unknownResource) Needs(_ context.Context, c pinset.Claim) error {
 }
 
 // whyNeeded returns an error that says why a resource still needs its claim on a CID, or nil.
-func (reg *Registry) whyNeeded(ctx context.Context, on api.Cid, c pinset.Claim) error {
+func (reg *Registry) whyNeeded(ctx context.Context, on clusterapi.Cid, c pinset.Claim) error {
 	r := reg.resourceOf(c)
 	if r == nil {
 		return nil
@@ -207,7 +207,7 @@ func (reg *Registry) Collecting(ctx context.Context) (done func() error, err err
 // Kept describes one root that garbage collection keeps. If Err is set, it reports a failure
 // instead.
 type Kept struct {
-	Cid    api.Cid
+	Cid    clusterapi.Cid
 	Direct bool   // only the block of Cid is kept, and no block below it
 	Name   string // for display; never the name of a private object
 	Pinned bool   // the content is kept by a pin, and not by a resource without claims

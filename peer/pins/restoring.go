@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -95,8 +95,8 @@ func (r *Restore) notePlaced(by *placer) {
 
 // hasUsableHolders reports whether a pin needs no new holders. All listed holders must be storing
 // members. A data pin must also list at least one, unless it is pinned on every peer.
-func (pl *placer) hasUsableHolders(pin api.Pin) bool {
-	unheld := pin.Type == api.DataType && !pin.IsPinEverywhere() && len(pin.Allocations) == 0
+func (pl *placer) hasUsableHolders(pin clusterapi.Pin) bool {
+	unheld := pin.Type == clusterapi.DataType && !pin.IsPinEverywhere() && len(pin.Allocations) == 0
 	return !unheld && !slices.ContainsFunc(pin.Allocations, pl.isNotStoring)
 }
 

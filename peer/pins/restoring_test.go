@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -32,8 +32,8 @@ func (r *running) withMembers(sizes ...uint64) (members []placement.Member) {
 // lostPins returns pins of 10 bytes with two copies each, on five peers that are gone.
 func lostPins(first, n int) (pins []backup.Pin) {
 	for i := first; i < first+n; i++ {
-		pin := api.PinWithOpts(pintest.Cid(i),
-			api.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2})
+		pin := clusterapi.PinWithOpts(pintest.Cid(i),
+			clusterapi.PinOptions{ReplicationFactorMin: 2, ReplicationFactorMax: 2})
 		pin.Allocations = []peer.ID{pintest.Peer(i % 5), pintest.Peer((i + 1) % 5)}
 		pins = append(pins, backup.Pin{Pin: pin, Bytes: 10, Claims: []backup.Claim{{}}})
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -40,7 +40,7 @@ func eachCounted(ctx context.Context, c *consensus.Consensus,
 	if _, err := c.Pins(ctx); err != nil {
 		return err
 	}
-	for after := api.CidUndef; ; {
+	for after := clusterapi.CidUndef; ; {
 		page, counted, err := c.CountedEntries(ctx, after, savedPage)
 		if err != nil {
 			return err
@@ -116,7 +116,7 @@ type Stays func(ctx context.Context, c pinset.Claim, revision uint64, saved bool
 //
 // Pins that no member holds get new holders, maybe fewer than they ask for; the mover adds the
 // others when it can. Commit does not wait for blocks.
-func (r *Restore) Commit(ctx context.Context, pins []backup.Pin, remove []api.Cid,
+func (r *Restore) Commit(ctx context.Context, pins []backup.Pin, remove []clusterapi.Cid,
 	stay Stays) error {
 	ctx = withoutQuota(ctx)
 	var place *placer
@@ -235,7 +235,7 @@ func isCharged(charges []pinset.Counted, account string) bool {
 // Otherwise it chooses holders, and prefers those of the current pin. An expired pin always keeps
 // the backup's holders.
 func (r *Restore) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Entry,
-	current api.Pin, place *placer) (holders []peer.ID, err error) {
+	current clusterapi.Pin, place *placer) (holders []peer.ID, err error) {
 	if pin.ExpiredAt(r.allocator.now()) || place.hasUsableHolders(pin.Pin) {
 		if pin.Claims != nil || len(entry.Claims) == 1 {
 			return pin.Allocations, nil

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
@@ -79,7 +79,7 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 		t.Error("bob has unpinned content of the operator")
 	}
 	if err := fresh.restorePins(consensus.AsOperator(t.Context()), nil,
-		[]api.Cid{pins[1].Cid}); err != nil {
+		[]clusterapi.Cid{pins[1].Cid}); err != nil {
 		t.Fatal(err)
 	}
 }

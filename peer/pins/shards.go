@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -25,8 +25,8 @@ const pinsPerQuestion = 4096
 // Unheld lists the recursive pins of the owner of ctx that no reachable member holds. A CAR file
 // without a root may have their missing blocks. It reads the whole pinset.
 func (p *Pinset) Unheld(ctx context.Context) (roots []cid.Cid, err error) {
-	var notHere []api.Cid
-	_, err = p.ScanPins(ctx, pinset.Query{}, func(pin api.Pin) error {
+	var notHere []clusterapi.Cid
+	_, err = p.ScanPins(ctx, pinset.Query{}, func(pin clusterapi.Pin) error {
 		held, err := p.o.Node.Has(ctx, pin)
 		if err == nil && !held && pin.MaxDepth != 0 {
 			notHere = append(notHere, pin.Cid)
@@ -79,7 +79,7 @@ func (p *Pinset) Supply(ctx context.Context, root cid.Cid, from *carfile.Strays)
 	if err != nil || !needs {
 		return false, err
 	}
-	pin, err := p.o.Consensus.Local().Get(ctx, api.NewCid(root))
+	pin, err := p.o.Consensus.Local().Get(ctx, clusterapi.NewCid(root))
 	if err != nil {
 		return true, fmt.Errorf("read the pin of %s: %w", root, err)
 	}

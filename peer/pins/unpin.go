@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
@@ -16,13 +16,13 @@ import (
 )
 
 // notYours returns the error for an unpin or an edit of content that only other owners have pinned.
-func notYours(c api.Cid) error {
+func notYours(c clusterapi.Cid) error {
 	return httperr.With(http.StatusForbidden, fmt.Errorf(
 		"%s is pinned for somebody else; its owner or an administrator may unpin it", c))
 }
 
 // MayUnpin returns the error that an unpin by the owner of ctx would get now, or nil.
-func (p *Pinset) MayUnpin(ctx context.Context, c api.Cid) error {
+func (p *Pinset) MayUnpin(ctx context.Context, c clusterapi.Cid) error {
 	entry, err := p.currentEntry(ctx, c)
 	if err != nil {
 		return err
@@ -71,7 +71,8 @@ func (reg *Registry) withoutUnpinnedClaims(ctx context.Context,
 }
 
 // endClaim removes the claim of the owner of ctx. It returns the pin as that owner saw it.
-func (p *Pinset) endClaim(ctx context.Context, c api.Cid) (pin api.Pin, index uint64, err error) {
+func (p *Pinset) endClaim(ctx context.Context,
+	c clusterapi.Cid) (pin clusterapi.Pin, index uint64, err error) {
 	done, err := p.updateEntry(ctx, Write{}, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {
 		pin = p.visiblePin(ctx, e)
 		return p.unpinUnsharded(ctx, e)

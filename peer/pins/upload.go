@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -27,7 +27,7 @@ func (p *Pinset) BeginUpload(ctx context.Context,
 }
 
 // Place chooses the holders of an upload before its CID is known. It refuses impossible options.
-func (p *Pinset) Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error) {
+func (p *Pinset) Place(ctx context.Context, o clusterapi.PinOptions) ([]peer.ID, error) {
 	copies, _, err := p.Allocator.copiesFor(ctx, Write{}, "", o)
 	if err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func (p *Pinset) Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error)
 
 // Whole reports whether the DAG below a CID is complete where a write has stored its blocks: on
 // this peer's node, or on its lender.
-func (p *Pinset) Whole(ctx context.Context, w Write, c api.Cid) (bool, error) {
+func (p *Pinset) Whole(ctx context.Context, w Write, c clusterapi.Cid) (bool, error) {
 	if w.Lender() != "" {
 		return w.loan.Whole(ctx, c)
 	}
@@ -64,12 +64,12 @@ func (p *Pinset) Whole(ctx context.Context, w Write, c api.Cid) (bool, error) {
 // ends the write, and calls await, which waits for the holders that an acknowledgement needs. If
 // the upload had only a part of the DAG, the rest is fetched in the background, and await returns
 // immediately.
-func (p *Pinset) PinUploaded(ctx context.Context, w Write, c api.Cid, o api.PinOptions,
-	holders []peer.ID) (await func(context.Context) error, err error) {
+func (p *Pinset) PinUploaded(ctx context.Context, w Write, c clusterapi.Cid,
+	o clusterapi.PinOptions, holders []peer.ID) (await func(context.Context) error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
-	wanted := api.PinWithOpts(c, o)
+	wanted := clusterapi.PinWithOpts(c, o)
 	complete, err := p.Whole(ctx, w, c)
 	if err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func (p *Pinset) PinUploaded(ctx context.Context, w Write, c api.Cid, o api.PinO
 		_, err := p.commitClaim(ctx, w, c, decide)
 		return func(context.Context) error { return nil }, err
 	}
-	return p.pinContent(ctx, w, wanted, allStored, func(old api.Pin) (api.Pin, error) {
+	return p.pinContent(ctx, w, wanted, allStored, func(old clusterapi.Pin) (clusterapi.Pin, error) {
 		pin, err := decide(old)
 		if len(pin.Allocations) == 0 {
 			pin.Allocations = holders
@@ -91,8 +91,8 @@ func (p *Pinset) PinUploaded(ctx context.Context, w Write, c api.Cid, o api.PinO
 // PinChanged is PinUploaded for an upload that omits the blocks of an existing pin, base. It
 // commits the pin only when one member has the whole DAG, and prefers the holders of base. The
 // error has the status 409 unless the owner of ctx sees a pin of base.
-func (p *Pinset) PinChanged(ctx context.Context, w Write, c, base api.Cid,
-	o api.PinOptions) (await func(context.Context) error, err error) {
+func (p *Pinset) PinChanged(ctx context.Context, w Write, c, base clusterapi.Cid,
+	o clusterapi.PinOptions) (await func(context.Context) error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
@@ -104,18 +104,19 @@ func (p *Pinset) PinChanged(ctx context.Context, w Write, c, base api.Cid,
 	if err != nil {
 		return nil, fmt.Errorf("read pin of %s: %w", base, err)
 	}
-	wanted := api.PinWithOpts(c, o)
+	wanted := clusterapi.PinWithOpts(c, o)
 	wanted.PinUpdate = base
 	decide := p.withOptions(ctx, c, o)
-	return p.pinContent(ctx, w, wanted, mayLackBlocks, func(old api.Pin) (api.Pin, error) {
-		pin, err := decide(old)
-		if len(pin.Allocations) == 0 {
-			pin.Allocations = earlier.Pin.Allocations
-		}
-		if !pin.PinUpdate.Defined() && !c.Equals(base) {
-			// With PinUpdate set, the other holders also skip the blocks of the earlier version.
-			pin.PinUpdate = base
-		}
-		return pin, err
-	})
+	return p.pinContent(ctx, w, wanted, mayLackBlocks,
+		func(old clusterapi.Pin) (clusterapi.Pin, error) {
+			pin, err := decide(old)
+			if len(pin.Allocations) == 0 {
+				pin.Allocations = earlier.Pin.Allocations
+			}
+			if !pin.PinUpdate.Defined() && !c.Equals(base) {
+				// With PinUpdate set, the other holders also skip the blocks of the earlier version.
+				pin.PinUpdate = base
+			}
+			return pin, err
+		})
 }

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -24,8 +24,8 @@ type Decide = func(context.Context) ([]records.Use, []pinset.Op, error)
 
 // Gain is content whose use count a commit may raise. It is gathered before the commit is decided.
 type Gain struct {
-	Cid      api.Cid
-	Previous api.Cid // the content's earlier version; see records.Use
+	Cid      clusterapi.Cid
+	Previous clusterapi.Cid // the content's earlier version; see records.Use
 }
 
 // CommitUses commits the operations that decide returns, together with an owner's claims on the
@@ -54,9 +54,9 @@ func (p *Pinset) CommitUses(ctx context.Context, o consensus.CommitOptions, owne
 // Write must protect its blocks.
 func (p *Pinset) commitUses(ctx context.Context, w Write, owner string, gained []Gain,
 	decide Decide) (await func(context.Context) error, err error) {
-	pins := make([]api.Pin, len(gained))
+	pins := make([]clusterapi.Pin, len(gained))
 	for i, g := range gained {
-		pins[i] = api.PinCid(g.Cid)
+		pins[i] = clusterapi.PinCid(g.Cid)
 		pins[i].PinUpdate = g.Previous
 	}
 	var done consensus.Commit
@@ -126,19 +126,19 @@ func (p *Pinset) awaitAll(ctx context.Context, owner string, gathered gatheredPi
 
 // useChange is the net change that one commit makes to the use count of one CID.
 type useChange struct {
-	cid                 api.Cid
+	cid                 clusterapi.Cid
 	delta               int // the change of the use count
 	name                string
 	relabeled, uploaded bool
-	previous            api.Cid // the content's earlier version; see records.Use
-	copiesOf            string  // the owner whose number of copies a new claim takes, if any
+	previous            clusterapi.Cid // the content's earlier version; see records.Use
+	copiesOf            string         // the owner whose number of copies a new claim takes, if any
 }
 
 // sumUses returns one change for each CID. Decrements come first, so that they free quota for the
 // increments.
 func sumUses(uses []records.Use) []*useChange {
 	var changes []*useChange
-	byCid := make(map[api.Cid]*useChange)
+	byCid := make(map[clusterapi.Cid]*useChange)
 	for _, u := range uses {
 		change := byCid[u.Cid]
 		if change == nil {
@@ -218,7 +218,7 @@ func (a *Allocator) addUses(ctx context.Context, w Write, entry pinset.Entry, ow
 		return a.TrimHolders(ctx, w, rest), nil
 	}
 	if !pin.Defined() {
-		pin = api.PinWithOpts(entry.Cid, api.PinOptions{Name: name})
+		pin = clusterapi.PinWithOpts(entry.Cid, clusterapi.PinOptions{Name: name})
 	} else if delta == 0 {
 		pin.Name = cmp.Or(name, pin.Name)
 	}

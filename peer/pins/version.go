@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -58,7 +58,8 @@ func (ga *gatherer) askEarlierHolder(ctx context.Context, payer consensus.Owner,
 	// Fetch the root block here first, so that only one member searches for unavailable content.
 	root := g.pin
 	root.MaxDepth = 0
-	if err := ga.fetchMissing(ctx, payer, root, api.CidUndef, ipfs.GiveUpWhenStalled); err != nil {
+	if err := ga.fetchMissing(ctx, payer, root, clusterapi.CidUndef,
+		ipfs.GiveUpWhenStalled); err != nil {
 		return false, err
 	}
 	holder := cluster.Members[i].ID
@@ -77,18 +78,18 @@ func (ga *gatherer) askEarlierHolder(ctx context.Context, payer consensus.Owner,
 
 // baseOf returns the base for the fetch of a pin, or the undefined CID. The base must stay in the
 // pinset until the pin is committed, because `block rm` spares only the blocks of committed pins.
-func (ga *gatherer) baseOf(ctx context.Context, pin api.Pin) (api.Cid, error) {
+func (ga *gatherer) baseOf(ctx context.Context, pin clusterapi.Pin) (clusterapi.Cid, error) {
 	switch err := ga.checkBaseInPinset(ctx, pin.PinUpdate); {
 	case !pin.PinUpdate.Defined() || errors.Is(err, ipfs.ErrBaseGone):
-		return api.CidUndef, nil
+		return clusterapi.CidUndef, nil
 	case err != nil:
-		return api.CidUndef, err
+		return clusterapi.CidUndef, err
 	}
 	return ga.node.Base(ctx, pin, pin.PinUpdate)
 }
 
 // checkBaseInPinset returns ipfs.ErrBaseGone if a base is defined, but is not pinned.
-func (ga *gatherer) checkBaseInPinset(ctx context.Context, base api.Cid) error {
+func (ga *gatherer) checkBaseInPinset(ctx context.Context, base clusterapi.Cid) error {
 	if !base.Defined() {
 		return nil
 	}

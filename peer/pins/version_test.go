@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
@@ -20,10 +20,10 @@ import (
 )
 
 // publish commits a version of a name.
-func (r *running) publish(version ipld.Node, previous api.Cid) error {
+func (r *running) publish(version ipld.Node, previous clusterapi.Cid) error {
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), 20*time.Second)
 	defer cancel()
-	c := api.NewCid(version.Cid())
+	c := clusterapi.NewCid(version.Cid())
 	_, err := r.CommitUses(ctx, consensus.CommitOptions{}, consensus.ForName+"site",
 		[]Gain{{c, previous}},
 		func(context.Context) ([]records.Use, []pinset.Op, error) {
@@ -48,12 +48,12 @@ func (r *running) supply(block ipld.Node, meanwhile func() error) {
 
 // The shared block is removed, so a request that visits it waits.
 func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
-	for name, remove := range map[string]func(*running, api.Cid) error{
+	for name, remove := range map[string]func(*running, clusterapi.Cid) error{
 		"the earlier one stays": nil,
-		"its local pin goes": func(r *running, c api.Cid) error {
+		"its local pin goes": func(r *running, c clusterapi.Cid) error {
 			return r.o.Node.Unpin(t.Context(), c.Cid)
 		},
-		"the pinset loses it": func(r *running, c api.Cid) error {
+		"the pinset loses it": func(r *running, c clusterapi.Cid) error {
 			_, err := r.CommitUses(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
 				consensus.ForName+"site", nil,
 				func(context.Context) ([]records.Use, []pinset.Op, error) {
@@ -66,7 +66,7 @@ func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 			r := start(t)
 			ipfstest.Check(t, r.node, r.o.Node)
 			first, shared := r.addTree("first")
-			if err := r.publish(first, api.CidUndef); err != nil {
+			if err := r.publish(first, clusterapi.CidUndef); err != nil {
 				t.Fatal(err)
 			}
 			second, added := testkit.NextVersion(t, first)
@@ -77,16 +77,16 @@ func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 				t.Fatal(err)
 			}
 			published := make(chan error, 1)
-			go func() { published <- r.publish(second, api.NewCid(first.Cid())) }()
+			go func() { published <- r.publish(second, clusterapi.NewCid(first.Cid())) }()
 			if remove != nil {
-				r.supply(added, func() error { return remove(r, api.NewCid(first.Cid())) })
+				r.supply(added, func() error { return remove(r, clusterapi.NewCid(first.Cid())) })
 				added = shared
 			}
 			r.supply(added, func() error { return nil })
 			if err := <-published; err != nil {
 				t.Fatal(err)
 			}
-			entry, err := r.o.Consensus.Local().Entry(t.Context(), api.NewCid(second.Cid()))
+			entry, err := r.o.Consensus.Local().Entry(t.Context(), clusterapi.NewCid(second.Cid()))
 			if err != nil || entry.Previous.Cid != first.Cid() {
 				t.Errorf("the holders learn of the earlier version %v, %v", entry.Previous, err)
 			}
@@ -99,25 +99,26 @@ func TestLenderMeasuresExactlyOnlyForAQuota(t *testing.T) {
 	ipfstest.Check(t, r.node, r.o.Node)
 	first, shared := r.addTree("first")
 	second, added := testkit.NextVersion(t, first)
-	err := errors.Join(r.publish(first, api.CidUndef),
+	err := errors.Join(r.publish(first, clusterapi.CidUndef),
 		r.node.DAG.AddMany(t.Context(), []ipld.Node{second, added}))
 	if err != nil {
 		t.Fatal(err)
 	}
 	bytes := uint64(len(second.RawData()) + len(shared.RawData()) + len(added.RawData()))
 	for name, row := range map[string]struct {
-		previous  api.Cid
+		previous  clusterapi.Cid
 		quota     uint64
 		estimated bool
 	}{
-		"a version":            {api.NewCid(first.Cid()), 0, true},
-		"a version with quota": {api.NewCid(first.Cid()), 1 << 20, false},
-		"other content":        {api.CidUndef, 0, false},
+		"a version":            {clusterapi.NewCid(first.Cid()), 0, true},
+		"a version with quota": {clusterapi.NewCid(first.Cid()), 1 << 20, false},
+		"other content":        {clusterapi.CidUndef, 0, false},
 	} {
 		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: "ann", MaxBytes: row.quota})
 		space := r.Lend()
 		size, err := space.Hold(ctx,
-			api.PinWithOpts(api.NewCid(second.Cid()), api.PinOptions{PinUpdate: row.previous}), 0)
+			clusterapi.PinWithOpts(clusterapi.NewCid(second.Cid()),
+				clusterapi.PinOptions{PinUpdate: row.previous}), 0)
 		if want := (borrow.Size{Bytes: bytes, Estimated: row.estimated}); size != want || err != nil {
 			t.Errorf("%s: %+v, %v; want %+v", name, size, err, want)
 		}
@@ -143,7 +144,7 @@ func TestLenderGivesUpEarly(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: "ann", MaxBytes: row.quota})
 		space := r.Lend()
-		_, err := space.Hold(ctx, api.PinCid(api.NewCid(root.Cid())), row.patience)
+		_, err := space.Hold(ctx, clusterapi.PinCid(clusterapi.NewCid(root.Cid())), row.patience)
 		if !errors.Is(err, row.want) {
 			t.Errorf("%s: %v, want %v", name, err, row.want)
 		}

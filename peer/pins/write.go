@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	block "github.com/ipfs/go-block-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -26,7 +26,7 @@ type WriteOptions struct {
 	// describe the intended claim; nothing is sent if that claim needs this peer as a holder.
 	Borrow bool
 	Owner  string
-	Pin    api.PinOptions
+	Pin    clusterapi.PinOptions
 
 	// Announce lets the future holders fetch a large upload while it runs. If Placed is set, the field
 	// Holders lists them. Otherwise they are chosen as for a pin with the default options.
@@ -82,7 +82,7 @@ func (p *Pinset) BeginWrite(ctx context.Context, o WriteOptions) (context.Contex
 			if o.Placed {
 				return p.o.EarlyHolders(o.Holders), nil
 			}
-			holders, err := p.Place(ctx, api.PinOptions{})
+			holders, err := p.Place(ctx, clusterapi.PinOptions{})
 			return p.o.EarlyHolders(holders), err
 		})
 	}

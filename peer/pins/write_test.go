@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	block "github.com/ipfs/go-block-format"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -21,7 +21,7 @@ import (
 )
 
 // useOf returns the decision that adds one use of a CID.
-func useOf(c api.Cid) Decide {
+func useOf(c clusterapi.Cid) Decide {
 	return func(context.Context) ([]records.Use, []pinset.Op, error) {
 		return []records.Use{{Cid: c}}, nil, nil
 	}
@@ -31,29 +31,29 @@ func useOf(c api.Cid) Decide {
 // write. The offer of a small root needs both.
 func TestWriteReachesTheStoreAndTheCommit(t *testing.T) {
 	r := start(t)
-	var offered []api.Cid
+	var offered []clusterapi.Cid
 	r.o.Prefetcher = prefetch.New(prefetch.Options{Offer: func(b block.Block, _ []peer.ID) {
-		offered = append(offered, api.NewCid(b.Cid()))
+		offered = append(offered, clusterapi.NewCid(b.Cid()))
 	}})
 	errOf := func(_ any, err error) error { return err }
-	for name, commit := range map[string]func(context.Context, Write, api.Cid) error{
-		"a command of kubo": func(ctx context.Context, _ Write, c api.Cid) error {
-			return errOf(r.ForNode().PinAndCommit(ctx, c.Cid, api.PinModeRecursive, "", allStored))
+	for name, commit := range map[string]func(context.Context, Write, clusterapi.Cid) error{
+		"a command of kubo": func(ctx context.Context, _ Write, c clusterapi.Cid) error {
+			return errOf(r.ForNode().PinAndCommit(ctx, c.Cid, clusterapi.PinModeRecursive, "", allStored))
 		},
-		"an upload": func(ctx context.Context, w Write, c api.Cid) error {
-			return errOf(r.PinUploaded(ctx, w, c, api.PinOptions{}, nil))
+		"an upload": func(ctx context.Context, w Write, c clusterapi.Cid) error {
+			return errOf(r.PinUploaded(ctx, w, c, clusterapi.PinOptions{}, nil))
 		},
-		"a use": func(ctx context.Context, w Write, c api.Cid) error {
+		"a use": func(ctx context.Context, w Write, c clusterapi.Cid) error {
 			return errOf(r.commitUses(ctx, w, consensus.ForName+"site", []Gain{{Cid: c}}, useOf(c)))
 		},
-		"an adoption": func(ctx context.Context, w Write, c api.Cid) error {
-			return errOf(r.Adopt(ctx, w, []api.Pin{api.PinCid(c)}, false))
+		"an adoption": func(ctx context.Context, w Write, c clusterapi.Cid) error {
+			return errOf(r.Adopt(ctx, w, []clusterapi.Pin{clusterapi.PinCid(c)}, false))
 		},
 	} {
 		ctx, w := r.BeginWrite(consensus.AsOperator(t.Context()),
 			WriteOptions{Protect: true, Announce: true})
 		leaf := merkledag.NewRawNode([]byte(name))
-		c := api.NewCid(leaf.Cid())
+		c := clusterapi.NewCid(leaf.Cid())
 		err := errors.Join(r.node.DAG.Add(blocks.WithoutOverflow(ctx), leaf), commit(ctx, w, c))
 		w.End()
 		if err != nil || !slices.Contains(offered, c) {
@@ -80,23 +80,23 @@ func TestOnlyABorrowingWriteHasAnOverflow(t *testing.T) {
 // no estimate.
 func TestQuotaCountsTheSizeFromALender(t *testing.T) {
 	r := start(t)
-	for name, commit := range map[string]func(context.Context, Write, api.Cid) error{
-		"a pin": func(ctx context.Context, w Write, c api.Cid) error {
-			_, err := r.commitClaim(ctx, w, c, r.withOptions(ctx, c, api.PinOptions{}))
+	for name, commit := range map[string]func(context.Context, Write, clusterapi.Cid) error{
+		"a pin": func(ctx context.Context, w Write, c clusterapi.Cid) error {
+			_, err := r.commitClaim(ctx, w, c, r.withOptions(ctx, c, clusterapi.PinOptions{}))
 			return err
 		},
-		"an update": func(ctx context.Context, w Write, c api.Cid) error {
-			_, err := r.commitUpdate(ctx, w, nil, pinset.Entry{Cid: c}, api.PinCid(c))
+		"an update": func(ctx context.Context, w Write, c clusterapi.Cid) error {
+			_, err := r.commitUpdate(ctx, w, nil, pinset.Entry{Cid: c}, clusterapi.PinCid(c))
 			return err
 		},
-		"a use": func(ctx context.Context, w Write, c api.Cid) error {
+		"a use": func(ctx context.Context, w Write, c clusterapi.Cid) error {
 			_, err := r.commitUses(ctx, w, consensus.ForName+"site", nil, useOf(c))
 			return err
 		},
 	} {
 		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: name, MaxBytes: 1000})
 		root, _ := r.addTree(name)
-		c := api.NewCid(root.Cid())
+		c := clusterapi.NewCid(root.Cid())
 		for _, row := range []struct {
 			size borrow.Size
 			want error
@@ -104,7 +104,7 @@ func TestQuotaCountsTheSizeFromALender(t *testing.T) {
 			{borrow.Size{Bytes: 1001}, consensus.ErrOverBytes},
 			{borrow.Size{Bytes: 1001, Estimated: true}, nil},
 		} {
-			lent := gatheredPins{c: {pin: api.PinCid(c), lender: testkit.PeerID(t), size: row.size}}
+			lent := gatheredPins{c: {pin: clusterapi.PinCid(c), lender: testkit.PeerID(t), size: row.size}}
 			if err := commit(ctx, Write{gathered: lent}, c); !errors.Is(err, row.want) {
 				t.Errorf("%s of %+v: got %v, want %v", name, row.size, err, row.want)
 			}

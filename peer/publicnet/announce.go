@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/dag/walker"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -84,8 +84,8 @@ func (s *Service) serveLanes(ctx context.Context) {
 }
 
 // pinJob returns the job for a local pin.
-func (s *Service) pinJob(c cid.Cid, status api.IPFSPinStatus) job {
-	if s.strategy.inside && status == api.IPFSPinStatusRecursive && c.Type() != cid.Raw {
+func (s *Service) pinJob(c cid.Cid, status clusterapi.IPFSPinStatus) job {
+	if s.strategy.inside && status == clusterapi.IPFSPinStatusRecursive && c.Type() != cid.Raw {
 		return job{c, tree}
 	}
 	return job{c, block}

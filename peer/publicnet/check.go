@@ -19,7 +19,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/syncs"
@@ -35,14 +35,14 @@ const (
 
 // Check looks for a CID or name, with or without a path, from a new node that asks only outside
 // nodes. That node runs on this machine, so it may pass a firewall that blocks others.
-func (s *Service) Check(ctx context.Context, target string) (wire.Check, error) {
+func (s *Service) Check(ctx context.Context, target string) (api.Check, error) {
 	wanted, err := s.pathOf(ctx, target)
 	if err != nil {
-		return wire.Check{}, httperr.With(http.StatusBadRequest,
+		return api.Check{}, httperr.With(http.StatusBadRequest,
 			fmt.Errorf("%q is neither a CID nor a name", target))
 	}
 	if !s.o.Public {
-		return wire.Check{Steps: []wire.CheckStep{failed(wire.StepNetwork,
+		return api.Check{Steps: []api.CheckStep{failed(api.StepNetwork,
 			"public_network is false, so the cluster announces nothing")}}, nil
 	}
 	return s.check(ctx, wanted, (*probe).search)
@@ -50,16 +50,16 @@ func (s *Service) Check(ctx context.Context, target string) (wire.Check, error) 
 
 // check runs some steps of a check with a new node.
 func (s *Service) check(ctx context.Context, target path.Path,
-	steps func(*probe, context.Context)) (wire.Check, error) {
+	steps func(*probe, context.Context)) (api.Check, error) {
 	select {
 	case s.checks <- struct{}{}:
 		defer func() { <-s.checks }()
 	case <-ctx.Done():
-		return wire.Check{}, ctx.Err()
+		return api.Check{}, ctx.Err()
 	}
 	h, err := newHost()
 	if err != nil {
-		return wire.Check{}, err
+		return api.Check{}, err
 	}
 	defer h.Close()
 	p := &probe{Service: s, target: target}
@@ -68,7 +68,7 @@ func (s *Service) check(ctx context.Context, target path.Path,
 			return s.isOutsider(node.ID) && dht.PublicQueryFilter(d, node)
 		}), dht.RoutingTableFilter(func(_ any, id peer.ID) bool { return s.isOutsider(id) }))
 	if err != nil {
-		return wire.Check{}, err
+		return api.Check{}, err
 	}
 	defer p.dht.Close()
 	steps(p, ctx)
@@ -98,12 +98,12 @@ func public(addrs []ma.Multiaddr) []ma.Multiaddr {
 	return ma.FilterAddrs(addrs, manet.IsPublicAddr)
 }
 
-func failed(step, format string, args ...any) wire.CheckStep {
-	return wire.CheckStep{Step: step, Text: fmt.Sprintf(format, args...)}
+func failed(step, format string, args ...any) api.CheckStep {
+	return api.CheckStep{Step: step, Text: fmt.Sprintf(format, args...)}
 }
 
-func passed(step, format string, args ...any) wire.CheckStep {
-	return wire.CheckStep{Step: step, OK: true, Text: fmt.Sprintf(format, args...)}
+func passed(step, format string, args ...any) api.CheckStep {
+	return api.CheckStep{Step: step, OK: true, Text: fmt.Sprintf(format, args...)}
 }
 
 // probe is a running check.
@@ -113,11 +113,11 @@ type probe struct {
 	target    path.Path
 	root      cid.Cid
 	providers []peer.AddrInfo // the ones that are members
-	result    wire.Check
+	result    api.Check
 }
 
 // take runs a step, and reports whether it has passed.
-func (p *probe) take(ctx context.Context, step func(context.Context) wire.CheckStep) bool {
+func (p *probe) take(ctx context.Context, step func(context.Context) api.CheckStep) bool {
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
 	done := step(ctx)
@@ -141,7 +141,7 @@ func (p *probe) search(ctx context.Context) {
 	p.take(ctx, p.findProviders)
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
-	for _, step := range syncs.Parallel(p.providers, func(provider peer.AddrInfo) wire.CheckStep {
+	for _, step := range syncs.Parallel(p.providers, func(provider peer.AddrInfo) api.CheckStep {
 		step := visit(ctx, p.withAddresses(ctx, provider), p.target)
 		step.Node = provider.ID.String()
 		if step.OK {
@@ -167,7 +167,7 @@ func (p *probe) withAddresses(ctx context.Context, provider peer.AddrInfo) peer.
 	return provider
 }
 
-func (p *probe) join(ctx context.Context) wire.CheckStep {
+func (p *probe) join(ctx context.Context) api.CheckStep {
 	ids, _ := outsiders(p.o.Node)
 	known := addressesOf(p.o.Node, ids)
 	var dialing sync.WaitGroup
@@ -179,10 +179,10 @@ func (p *probe) join(ctx context.Context) wire.CheckStep {
 	}
 	for len(known) > 0 && syncs.Sleep(ctx, 100*time.Millisecond) {
 		if p.dht.RoutingTable().Size() > 0 {
-			return passed(wire.StepNetwork, "public nodes answer")
+			return passed(api.StepNetwork, "public nodes answer")
 		}
 	}
-	return failed(wire.StepNetwork, "no public node answers; check ipfs.Bootstrap, and whether the "+
+	return failed(api.StepNetwork, "no public node answers; check ipfs.Bootstrap, and whether the "+
 		"peer may connect to others")
 }
 
@@ -197,7 +197,7 @@ func (p *probe) ownTarget(ctx context.Context) path.Path {
 }
 
 // resolveOwn compares the record that outside nodes have with the cluster's.
-func (p *probe) resolveOwn(ctx context.Context) wire.CheckStep {
+func (p *probe) resolveOwn(ctx context.Context) api.CheckStep {
 	want := p.ownTarget(ctx)
 	name, _ := ipns.NameFromString(p.target.Segments()[1])   // it is one of the cluster's
 	raw, _ := p.dht.GetValue(ctx, string(name.RoutingKey())) // after a timeout, the best so far
@@ -208,30 +208,30 @@ func (p *probe) resolveOwn(ctx context.Context) wire.CheckStep {
 	}
 	switch {
 	case err != nil || want == nil:
-		return failed(wire.StepName, "no public node has a record of the name")
+		return failed(api.StepName, "no public node has a record of the name")
 	case to.String() != want.String():
-		return failed(wire.StepName, "public nodes have another version of the name")
+		return failed(api.StepName, "public nodes have another version of the name")
 	}
 	if p.target, err = path.Join(to, p.target.Segments()[2:]...); err != nil {
-		return failed(wire.StepPath, "the path is invalid: %v", err)
+		return failed(api.StepPath, "the path is invalid: %v", err)
 	}
-	return passed(wire.StepName, "the name leads to %s", to)
+	return passed(api.StepName, "the name leads to %s", to)
 }
 
-func (p *probe) resolve(ctx context.Context) wire.CheckStep {
+func (p *probe) resolve(ctx context.Context) api.CheckStep {
 	var to namesys.Result
 	names, err := namesys.NewNameSystem(p.dht, namesys.WithDNSResolver(p.o.Node.DNSResolver))
 	if err == nil {
 		to, err = names.Resolve(ctx, p.target)
 	}
 	if err != nil {
-		return failed(wire.StepName, "the network does not know %s: %v", p.target, err)
+		return failed(api.StepName, "the network does not know %s: %v", p.target, err)
 	}
 	p.target = to.Path
-	return passed(wire.StepName, "the name leads to %s", to.Path)
+	return passed(api.StepName, "the name leads to %s", to.Path)
 }
 
-func (p *probe) findProviders(ctx context.Context) wire.CheckStep {
+func (p *probe) findProviders(ctx context.Context) api.CheckStep {
 	all := make(map[peer.ID]peer.AddrInfo)
 	for provider := range p.dht.FindProvidersAsync(ctx, p.root, 0) {
 		all[provider.ID] = provider // repeated if it first came without addresses
@@ -243,12 +243,12 @@ func (p *probe) findProviders(ctx context.Context) wire.CheckStep {
 	}
 	switch {
 	case len(p.providers) > 0:
-		return passed(wire.StepAnnounced, "%d of its %d providers are members", len(p.providers),
+		return passed(api.StepAnnounced, "%d of its %d providers are members", len(p.providers),
 			len(all))
 	case len(public(p.o.Node.PeerHost.Addrs())) == 0:
-		return failed(wire.StepAddress, "this peer has no public address to announce; %s", setAddress)
+		return failed(api.StepAddress, "this peer has no public address to announce; %s", setAddress)
 	}
-	return failed(wire.StepAnnounced, "no member has announced it, and %d other nodes have; "+
+	return failed(api.StepAnnounced, "no member has announced it, and %d other nodes have; "+
 		"\"underlay status\" shows whether it is pinned; private objects are never announced", len(all))
 }
 

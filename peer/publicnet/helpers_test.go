@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -74,5 +74,5 @@ func meet(t *testing.T, s *Service, member bool) *core.IpfsNode {
 
 func pinLocally(t *testing.T, s *Service, c cid.Cid) {
 	t.Helper()
-	testkit.Must(t, s.o.Pins.PinLocally(t.Context(), api.PinCid(api.NewCid(c))))
+	testkit.Must(t, s.o.Pins.PinLocally(t.Context(), clusterapi.PinCid(clusterapi.NewCid(c))))
 }

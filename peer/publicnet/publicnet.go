@@ -23,7 +23,7 @@ import (
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
@@ -46,7 +46,7 @@ type Options struct {
 	// Trees returns the roots of the trees of files on this peer, each by a lasting ID.
 	Trees func() map[string]cid.Cid
 	// Site returns the published name with a label or host name.
-	Site func(ctx context.Context, address string) (wire.Name, error)
+	Site func(ctx context.Context, address string) (api.Name, error)
 }
 
 // Names are the IPNS names of the cluster.
@@ -65,10 +65,10 @@ type Service struct {
 
 	prompt, backlog *lane
 	overdue         atomic.Int64
-	announced       *link.Question[aboutPin, *wire.Announcement]
+	announced       *link.Question[aboutPin, *api.Announcement]
 
 	checks     chan struct{} // has a token for each running check
-	selfCheck  atomic.Pointer[wire.SelfCheck]
+	selfCheck  atomic.Pointer[api.SelfCheck]
 	lastCalled atomic.Int64 // Unix time of the latest connection from an outside node
 }
 
@@ -135,8 +135,8 @@ func (s *Service) Serve(ctx context.Context, ready <-chan struct{}) {
 }
 
 // Vitals returns this member's state in the public network. It reads only memory.
-func (s *Service) Vitals() wire.PublicVitals {
-	v := wire.PublicVitals{Waiting: s.prompt.len() + s.backlog.len(), Overdue: int(s.overdue.Load()),
+func (s *Service) Vitals() api.PublicVitals {
+	v := api.PublicVitals{Waiting: s.prompt.len() + s.backlog.len(), Overdue: int(s.overdue.Load()),
 		Check: s.selfCheck.Load()}
 	if known, connected := outsiders(s.o.Node); connected > 0 {
 		v.Known = len(known) // the table keeps unreachable nodes for minutes

@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p-kad-dht/amino"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
@@ -26,20 +26,21 @@ const (
 )
 
 type aboutPin struct {
-	Cid api.Cid `json:"cid"`
+	Cid clusterapi.Cid `json:"cid"`
 }
 
 // Announcements returns the last announcement of a block by each member that has announced it, or
 // should.
-func (s *Service) Announcements(ctx context.Context, c api.Cid) ([]*wire.Announcement, error) {
+func (s *Service) Announcements(ctx context.Context,
+	c clusterapi.Cid) ([]*api.Announcement, error) {
 	answers, err := s.announced.All(ctx, aboutPin{c})
 	if err != nil {
 		return nil, err
 	}
-	all := []*wire.Announcement{}
+	all := []*api.Announcement{}
 	for _, a := range answers {
 		if a.Err != nil {
-			a.Value = &wire.Announcement{Error: a.Err.Error()}
+			a.Value = &api.Announcement{Error: a.Err.Error()}
 		}
 		if a.Value != nil {
 			a.Value.Peer = a.ID.String()
@@ -52,16 +53,16 @@ func (s *Service) Announcements(ctx context.Context, c api.Cid) ([]*wire.Announc
 
 // announcement returns this member's last announcement of a block, or nil if there is none and
 // announcing it is not this member's task.
-func (s *Service) announcement(ctx context.Context, pin aboutPin) (*wire.Announcement, error) {
+func (s *Service) announcement(ctx context.Context, pin aboutPin) (*api.Announcement, error) {
 	c := pin.Cid.Cid
 	at, err := ipfs.LastAnnounced(ctx, s.o.Node, c)
 	switch {
 	case err != nil:
 		return nil, err
 	case !at.IsZero():
-		return &wire.Announcement{At: at, Until: at.Add(amino.DefaultProvideValidity)}, nil
+		return &api.Announcement{At: at, Until: at.Add(amino.DefaultProvideValidity)}, nil
 	case s.strategy.repeated && s.strategy.roots && s.Announces(c):
-		return &wire.Announcement{}, nil
+		return &api.Announcement{}, nil
 	}
 	return nil, nil
 }
@@ -128,7 +129,7 @@ func (s *Service) review(ctx context.Context) (*cid.Set, error) {
 	if !s.strategy.roots {
 		return late, nil
 	}
-	return late, s.o.Pins.Each(ctx, func(c cid.Cid, status api.IPFSPinStatus) error {
+	return late, s.o.Pins.Each(ctx, func(c cid.Cid, status clusterapi.IPFSPinStatus) error {
 		return consider(s.pinJob(c, status), s.Announces)
 	})
 }

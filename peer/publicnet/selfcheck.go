@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -60,7 +60,7 @@ func (s *Service) serveSelfChecks(ctx context.Context) {
 }
 
 // checkSample stops at the first failure.
-func (s *Service) checkSample(ctx context.Context) (result wire.SelfCheck, err error) {
+func (s *Service) checkSample(ctx context.Context) (result api.SelfCheck, err error) {
 	result.At = time.Now()
 	samples, err := s.drawSamples(ctx)
 	if err != nil {
@@ -131,7 +131,7 @@ func (s *Service) drawPins(ctx context.Context) (drawn []job, err error) {
 		return nil, nil
 	}
 	seen := 0
-	err = s.o.Pins.Each(ctx, func(c cid.Cid, status api.IPFSPinStatus) error {
+	err = s.o.Pins.Each(ctx, func(c cid.Cid, status clusterapi.IPFSPinStatus) error {
 		if seen++; len(drawn) < candidates {
 			drawn = append(drawn, s.pinJob(c, status))
 		} else if i := rand.N(seen); i < candidates {

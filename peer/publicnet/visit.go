@@ -20,23 +20,23 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/reach"
 )
 
 // visit asks one provider for the blocks along an immutable path, from a new node that knows no
 // other peers. Like kubo, it prefers the provider's gateway.
-func visit(ctx context.Context, provider peer.AddrInfo, target path.Path) wire.CheckStep {
+func visit(ctx context.Context, provider peer.AddrInfo, target path.Path) api.CheckStep {
 	if len(provider.Addrs) == 0 {
-		return failed(wire.StepAddress, "it is announced without a public address; %s", setAddress)
+		return failed(api.StepAddress, "it is announced without a public address; %s", setAddress)
 	}
 	provider.Addrs = slices.DeleteFunc(provider.Addrs, reach.IsRelayed)
 	if len(provider.Addrs) == 0 {
-		return failed(wire.StepRelay, "only a relay leads to it, which fails for many; %s", setAddress)
+		return failed(api.StepRelay, "only a relay leads to it, which fails for many; %s", setAddress)
 	}
 	h, err := newHost()
 	if err != nil {
-		return failed(wire.StepNetwork, "cannot start a node: %v", err)
+		return failed(api.StepNetwork, "cannot start a node: %v", err)
 	}
 	defer h.Close()
 	routes := bsnet.NewFromIpfsHost(h)
@@ -50,28 +50,28 @@ func visit(ctx context.Context, provider peer.AddrInfo, target path.Path) wire.C
 	defer routes.Stop()
 	shown := slices.MinFunc(provider.Addrs, func(a, b ma.Multiaddr) int { return len(a) - len(b) })
 	if err := routes.Connect(ctx, provider); errors.Is(err, syscall.ECONNREFUSED) {
-		return failed(wire.StepPort, "the port is closed at %s; check that the peer runs, and that the "+
+		return failed(api.StepPort, "the port is closed at %s; check that the peer runs, and that the "+
 			"port is forwarded", shown)
 	} else if err != nil {
-		return failed(wire.StepAddress, "the node does not answer at %s; %s", shown, setAddress)
+		return failed(api.StepAddress, "the node does not answer at %s; %s", shown, setAddress)
 	}
 	return follow(ctx, blockservice.New(store, client), target)
 }
 
 // follow fetches the root of a path, and the blocks up to its end.
 func follow(ctx context.Context, blocks blockservice.BlockService,
-	target path.Path) wire.CheckStep {
+	target path.Path) api.CheckStep {
 	whole, err := path.NewImmutablePath(target)
 	if err == nil {
 		_, err = blocks.GetBlock(ctx, whole.RootCid())
 	}
 	if err != nil {
-		return failed(wire.StepBlock, "it accepts connections, but does not send the block; it "+
+		return failed(api.StepBlock, "it accepts connections, but does not send the block; it "+
 			"may be a former holder")
 	}
 	rest := strings.Join(whole.Segments()[2:], "/")
 	if rest == "" {
-		return passed(wire.StepBlock, "it has sent the root block")
+		return passed(api.StepBlock, "it has sent the root block")
 	}
 	paths := resolver.NewBasicResolver(node.FetcherConfig(blocks).UnixfsFetcher)
 	last, _, err := paths.ResolveToLastNode(ctx, whole)
@@ -80,9 +80,9 @@ func follow(ctx context.Context, blocks blockservice.BlockService,
 	}
 	switch {
 	case err == nil:
-		return passed(wire.StepPath, "it has sent the root block, and %s, which is %s", rest, last)
+		return passed(api.StepPath, "it has sent the root block, and %s, which is %s", rest, last)
 	case ctx.Err() != nil:
-		return failed(wire.StepPath, "it sends the root block, but not the blocks of %s", rest)
+		return failed(api.StepPath, "it sends the root block, but not the blocks of %s", rest)
 	}
-	return failed(wire.StepPath, "the content has no %s: %v", rest, err)
+	return failed(api.StepPath, "the content has no %s: %v", rest, err)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
@@ -30,14 +30,14 @@ func TestVisitNamesTheFailedStep(t *testing.T) {
 		}
 	}
 	other := gone.PeerHost.Addrs()[0]
-	expect(wire.StepBlock, true, "", node.PeerHost.Addrs()...)
-	expect(wire.StepPath, true, "/0/0", node.PeerHost.Addrs()...)
-	expect(wire.StepPath, false, "/nothing", node.PeerHost.Addrs()...)
-	expect(wire.StepPath, false, "/0/0/below-a-file", node.PeerHost.Addrs()...)
-	expect(wire.StepAddress, false, "")
-	expect(wire.StepAddress, false, "", other)
-	expect(wire.StepRelay, false, "",
+	expect(api.StepBlock, true, "", node.PeerHost.Addrs()...)
+	expect(api.StepPath, true, "/0/0", node.PeerHost.Addrs()...)
+	expect(api.StepPath, false, "/nothing", node.PeerHost.Addrs()...)
+	expect(api.StepPath, false, "/0/0/below-a-file", node.PeerHost.Addrs()...)
+	expect(api.StepAddress, false, "")
+	expect(api.StepAddress, false, "", other)
+	expect(api.StepRelay, false, "",
 		ma.StringCast(other.String()+"/p2p/"+gone.Identity.String()+"/p2p-circuit"))
 	testkit.Must(t, gone.PeerHost.Network().Close())
-	expect(wire.StepPort, false, "", other)
+	expect(api.StepPort, false, "", other)
 }

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins"
@@ -36,7 +36,7 @@ type Request struct {
 	DryRun bool
 	// The field Only selects a single part or pin, which may be restored into a cluster that is in
 	// use.
-	Only wire.RestorePart
+	Only api.RestorePart
 	// Checked is called once, after all checks and before the first change. It may be nil. A dry run
 	// does not call it.
 	Checked func(context.Context) error
@@ -79,21 +79,21 @@ type Cluster struct {
 
 // Run replaces the pinset and the replicated values with a backup, restores one part of it, or adds
 // the pins of an export from IPFS Cluster. After an error it may be repeated.
-func Run(ctx context.Context, c Cluster, r Request) (wire.Restored, error) {
+func Run(ctx context.Context, c Cluster, r Request) (api.Restored, error) {
 	j := &job{Request: r, Cluster: c, held: make(map[string]bool), settled: make(map[string]bool),
 		inUse: make(map[string]bool)}
 	if err := j.check(ctx); err != nil {
-		return wire.Restored{}, err
+		return api.Restored{}, err
 	}
 	if r.DryRun {
 		if err := j.copy(ctx); err != nil {
-			return wire.Restored{}, err
+			return api.Restored{}, err
 		}
 		j.done.Plan = j.plan.shown()
 		return j.done, nil
 	}
 	err := j.apply(ctx)
-	if err != nil && j.done != (wire.Restored{}) {
+	if err != nil && j.done != (api.Restored{}) {
 		err = fmt.Errorf("restored %d values and %d pins; repeating is safe: %w", j.done.Values,
 			j.done.Pins, err)
 	}
@@ -130,7 +130,7 @@ type job struct {
 	inUse   map[string]bool // the owners whose claims stay because of writes during the restore
 	// unread has the first few error messages about unreadable records, for the result's warning.
 	unread []string
-	done   wire.Restored
+	done   api.Restored
 	plan   plan
 
 	pinBatches *pins.Restore

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
@@ -110,7 +110,7 @@ func (j *job) findPin(ctx context.Context) error {
 		return refuse(http.StatusConflict, "the backup has %s only as the content of %q; restore that "+
 			"%s instead, or repeat that request", saved.Cid, saved.Name,
 			strings.Join(j.parameters(""), " or "))
-	case saved.Type != api.DataType:
+	case saved.Type != clusterapi.DataType:
 		return refuse(http.StatusConflict, "%s is part of a sharded pin, which cannot be restored "+
 			"alone; use pins-only=true", saved.Cid)
 	case !slices.ContainsFunc(pin.Claims, j.isUnexpired):
@@ -136,7 +136,7 @@ func (j *job) isUnexpired(c backup.Claim) bool { return !c.Pin.ExpiredAt(j.Now()
 
 // savedPin reads the pin that Request.Only selects from the backup.
 func (j *job) savedPin() (found backup.Pin, err error) {
-	c, err := api.DecodeCid(j.Only.Pin)
+	c, err := clusterapi.DecodeCid(j.Only.Pin)
 	if err != nil {
 		return found, refuse(http.StatusBadRequest, "%q is not a CID: %w", j.Only.Pin, err)
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -29,7 +29,7 @@ type pinMerge struct {
 type pinBatch struct {
 	pins []backup.Pin
 	// remove has the CIDs of the cluster's pins that the backup lacks.
-	remove []api.Cid
+	remove []clusterapi.Cid
 	// equal is the number of pins that are the same in the backup and in the cluster.
 	equal    int
 	removed  int // the number of pins that lose all claims

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // maxExamples is the maximum number of example names that a plan lists for each kind of item.
@@ -43,13 +43,13 @@ func (v Value) equals(other Value) bool {
 }
 
 // plan has the number and some example names of the affected items, by effect and then by kind.
-type plan [keeps + 1][]wire.RestoreItems
+type plan [keeps + 1][]api.RestoreItems
 
 func (p *plan) add(m mention) {
 	i, found := slices.BinarySearchFunc(p[m.effect], m.kind,
-		func(items wire.RestoreItems, kind string) int { return strings.Compare(items.Kind, kind) })
+		func(items api.RestoreItems, kind string) int { return strings.Compare(items.Kind, kind) })
 	if !found {
-		p[m.effect] = slices.Insert(p[m.effect], i, wire.RestoreItems{Kind: m.kind})
+		p[m.effect] = slices.Insert(p[m.effect], i, api.RestoreItems{Kind: m.kind})
 	}
 	items := &p[m.effect][i]
 	items.Count++
@@ -58,6 +58,6 @@ func (p *plan) add(m mention) {
 	}
 }
 
-func (p *plan) shown() *wire.RestorePlan {
-	return &wire.RestorePlan{Removes: p[removes], Reverts: p[reverts], Keeps: p[keeps]}
+func (p *plan) shown() *api.RestorePlan {
+	return &api.RestorePlan{Removes: p[removes], Reverts: p[reverts], Keeps: p[keeps]}
 }

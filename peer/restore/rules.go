@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
@@ -21,7 +21,7 @@ type Keeper interface {
 type PartKeeper interface {
 	Keeper
 	// Selection reports whether Request.Only selects one of this keeper's parts.
-	Selection(only wire.RestorePart) Selection
+	Selection(only api.RestorePart) Selection
 }
 
 // Selection says whether a request selects a part of one PartKeeper.
@@ -36,7 +36,7 @@ type Selection struct {
 
 // Source describes a restore to a Keeper.
 type Source struct {
-	Only  wire.RestorePart
+	Only  api.RestorePart
 	Force bool
 	Taken time.Time
 	// Values calls f with the saved values of the given spaces, ordered by key. Each call reads the

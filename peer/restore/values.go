@@ -145,7 +145,7 @@ type decision struct {
 	mentions []mention
 	settled  map[string]bool
 	holds    []string
-	// values is the number of restored values, which is added to wire.Restored.Values.
+	// values is the number of restored values, which is added to api.Restored.Values.
 	values int
 }
 

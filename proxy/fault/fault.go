@@ -18,7 +18,7 @@ import (
 	"github.com/ipld/go-ipld-prime/datamodel"
 	"github.com/libp2p/go-libp2p/core/routing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 )
@@ -38,7 +38,7 @@ const (
 
 // ErrUnknownRoute is the error for a path that the REST API does not have. The command line of
 // release 0.4 recognizes it by its text.
-var ErrUnknownRoute = httperr.WithCode(wire.CodeUnknownRoute,
+var ErrUnknownRoute = httperr.WithCode(api.CodeUnknownRoute,
 	Errorf(http.StatusNotFound, "not found"))
 
 // With attaches an HTTP status to err without changing its text.
@@ -84,8 +84,8 @@ func Status(err error) int {
 }
 
 // Code returns the code of an error that is sent with a status: its own, or that of the status.
-func Code(status int, err error) wire.ErrorCode {
-	return cmp.Or(httperr.CodeOf(err), wire.CodeOfStatus(status))
+func Code(status int, err error) api.ErrorCode {
+	return cmp.Or(httperr.CodeOf(err), api.CodeOfStatus(status))
 }
 
 // Unavailable reports whether a retry on another peer, or here a little later, may succeed.

@@ -11,7 +11,7 @@ import (
 
 	cmds "github.com/ipfs/go-ipfs-cmds"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
 )
 
@@ -28,7 +28,7 @@ func WriteJSON(w http.ResponseWriter, status int, v any) {
 
 // WriteREST sends an error in the form of the REST API.
 func WriteREST(w http.ResponseWriter, status int, err error) {
-	WriteJSON(w, status, wire.Error{Status: status, Message: err.Error(), Code: Code(status, err)})
+	WriteJSON(w, status, api.Error{Status: status, Message: err.Error(), Code: Code(status, err)})
 }
 
 // PinningError is the error body of the pinning service API.

@@ -15,13 +15,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	chunk "github.com/ipfs/boxo/chunker"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/upload"
 )
@@ -44,7 +44,7 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 	if u.nameRoots, err = boolParam(r, "name-roots"); err != nil {
 		return err
 	}
-	store := func(ctx context.Context, emit func(wire.Added) error) error {
+	store := func(ctx context.Context, emit func(api.Added) error) error {
 		if u.params.NoPin && a.Announcements != nil {
 			ctx = a.Announcements.Unpinned(ctx)
 		}
@@ -74,7 +74,7 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 }
 
 // writeAdded runs store and writes its output, as JSON lines or as one list.
-func writeAdded(ctx context.Context, to io.Writer, store producer[wire.Added], list bool) error {
+func writeAdded(ctx context.Context, to io.Writer, store producer[api.Added], list bool) error {
 	prefix := ""
 	separator := "\n"
 	end := "\n"
@@ -84,7 +84,7 @@ func writeAdded(ctx context.Context, to io.Writer, store producer[wire.Added], l
 		end = "]\n"
 	}
 	out := bufio.NewWriter(to) // Flush returns the first error
-	err := store(ctx, func(o wire.Added) error {
+	err := store(ctx, func(o api.Added) error {
 		text, err := json.Marshal(o)
 		if err != nil {
 			return err
@@ -98,7 +98,7 @@ func writeAdded(ctx context.Context, to io.Writer, store producer[wire.Added], l
 }
 
 // setAddHeaders sets the headers of a response to POST /add.
-func setAddHeaders(w http.ResponseWriter, p api.AddParams) {
+func setAddHeaders(w http.ResponseWriter, p clusterapi.AddParams) {
 	w.Header().Set("Cache-Control", "no-cache")
 	if p.StreamChannels {
 		w.Header().Set("X-Chunked-Output", "1")
@@ -133,11 +133,11 @@ func (b *trackedBody) Read(p []byte) (int, error) {
 }
 
 // addParams parses and checks the options of an upload. Expiry times are relative to now.
-func addParams(q url.Values, now time.Time) (api.AddParams, error) {
+func addParams(q url.Values, now time.Time) (clusterapi.AddParams, error) {
 	if err := NormalizeExpiry(q, now); err != nil {
-		return api.AddParams{}, err
+		return clusterapi.AddParams{}, err
 	}
-	p, err := api.AddParamsFromQuery(q)
+	p, err := clusterapi.AddParamsFromQuery(q)
 	if err != nil {
 		return p, fault.With(http.StatusBadRequest, err)
 	}
@@ -165,7 +165,7 @@ func addParams(q url.Values, now time.Time) (api.AddParams, error) {
 }
 
 // prefixOf returns the form of the CIDs of an upload.
-func prefixOf(p api.AddParams) (cid.Prefix, error) {
+func prefixOf(p clusterapi.AddParams) (cid.Prefix, error) {
 	prefix, err := merkledag.PrefixForCidVersion(p.CidVersion)
 	if err != nil {
 		return prefix, badRequest("parameter cid-version invalid: %w", err)
@@ -193,13 +193,13 @@ func NewAdder(c Cluster) *Adder { return &Adder{c} }
 // named after its file or folder. Add calls stored for each stored file and folder. They are pinned
 // only if Add returns nil. [fault.Status] maps its errors to a status. For merge see [pins.Write].
 func (a *Adder) Add(ctx context.Context, options url.Values, merge bool, form *multipart.Reader,
-	stored func(api.AddedOutput)) error {
+	stored func(clusterapi.AddedOutput)) error {
 	u, err := newUpload(ctx, a.cluster, options)
 	if err != nil {
 		return err
 	}
 	u.nameRoots, u.inherits, u.merge = true, true, merge
-	return u.store(ctx, form, func(o wire.Added) error {
+	return u.store(ctx, form, func(o api.Added) error {
 		stored(o.AddedOutput)
 		return nil
 	})

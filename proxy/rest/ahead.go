@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	chunk "github.com/ipfs/boxo/chunker"
 	"github.com/ipfs/boxo/files"
 	"github.com/ipfs/boxo/ipld/unixfs"
@@ -36,7 +36,7 @@ type forecast struct {
 	leaves  [][]byte // those with digests
 }
 
-func newForecast(p api.AddParams, prefix cid.Prefix) *forecast {
+func newForecast(p clusterapi.AddParams, prefix cid.Prefix) *forecast {
 	size, _ := strconv.Atoi(strings.TrimPrefix(p.Chunker, "size-")) // 0 for other chunkers
 	if p.Chunker == "" || p.Chunker == "default" {
 		size = int(chunk.DefaultBlockSize)

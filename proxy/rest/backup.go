@@ -10,7 +10,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -18,7 +18,7 @@ import (
 // Backups writes and restores backups, see peer.Peer.
 type Backups interface {
 	Backup(ctx context.Context) (write func(io.Writer) error, err error)
-	Restore(ctx context.Context, r peer.RestoreRequest) (wire.Restored, error)
+	Restore(ctx context.Context, r peer.RestoreRequest) (api.Restored, error)
 }
 
 // backup streams the pinset and the shared values.

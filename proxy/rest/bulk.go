@@ -12,9 +12,9 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/internal/request"
@@ -38,13 +38,13 @@ type bulkChange struct {
 	Op   string   `json:"op"` // "pin" (default) or "unpin"
 	Cid  givenCID `json:"cid"`
 	Mode string   `json:"mode"`
-	api.PinOptions
+	clusterapi.PinOptions
 	Type string `json:"type"` // "pin" (default)
 	listed
 }
 
 // givenCID is a CID, or a URL or path with one.
-type givenCID struct{ api.Cid }
+type givenCID struct{ clusterapi.Cid }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (c *givenCID) UnmarshalJSON(raw []byte) error {
@@ -59,7 +59,7 @@ func (c *givenCID) UnmarshalJSON(raw []byte) error {
 	if err != nil {
 		return err
 	}
-	c.Cid = api.NewCid(found)
+	c.Cid = clusterapi.NewCid(found)
 	return nil
 }
 
@@ -148,14 +148,14 @@ func (a *handlers) runBatches(body io.Reader) producer[*bulkBatch] {
 type bulkBatch struct {
 	changes []pinset.Op
 	places  []int // the index of each change in results
-	results []wire.BulkResult
-	cids    map[api.Cid]bool // the CIDs in changes
-	bytes   int              // the total length of the lines
-	done    chan struct{}    // closed when the results are complete
+	results []api.BulkResult
+	cids    map[clusterapi.Cid]bool // the CIDs in changes
+	bytes   int                     // the total length of the lines
+	done    chan struct{}           // closed when the results are complete
 }
 
 func newBulkBatch() *bulkBatch {
-	return &bulkBatch{cids: make(map[api.Cid]bool), done: make(chan struct{})}
+	return &bulkBatch{cids: make(map[clusterapi.Cid]bool), done: make(chan struct{})}
 }
 
 func (b *bulkBatch) overlaps(other *bulkBatch) bool {
@@ -190,7 +190,7 @@ func (b *bulkBatch) run(ctx context.Context, pinset Cluster) {
 
 // add adds a line to the batch.
 func (b *bulkBatch) add(number int, line []byte) {
-	result := wire.BulkResult{Line: number}
+	result := api.BulkResult{Line: number}
 	b.bytes += len(line)
 	change, err := parseBulk(line)
 	if change.Cid.Defined() {
@@ -204,7 +204,7 @@ func (b *bulkBatch) add(number int, line []byte) {
 	}
 	op := pinset.UnpinOp(change.Cid.Cid)
 	if change.Op != "unpin" {
-		op = pinset.PinOp(api.PinWithOpts(change.Cid.Cid, change.PinOptions))
+		op = pinset.PinOp(clusterapi.PinWithOpts(change.Cid.Cid, change.PinOptions))
 	}
 	b.cids[change.Cid.Cid] = true
 	b.changes = append(b.changes, op)
@@ -223,13 +223,13 @@ func parseBulk(line []byte) (bulkChange, error) {
 	switch {
 	case !change.Cid.Defined():
 		return change, errors.New("the change has no cid")
-	case change.Type != "" && change.Type != api.DataType.String():
+	case change.Type != "" && change.Type != clusterapi.DataType.String():
 		return change,
 			fmt.Errorf("a pin of type %q belongs to another pin and cannot be pinned by itself", change.Type)
 	case change.Op != "" && change.Op != "pin" && change.Op != "unpin":
 		return change, fmt.Errorf("op %q is neither pin nor unpin", change.Op)
 	}
-	change.PinOptions.Mode = api.PinModeFromString(change.Mode)
+	change.PinOptions.Mode = clusterapi.PinModeFromString(change.Mode)
 	return change, CheckPinOptions(url.Values{"mode": {change.Mode}}, change.PinOptions)
 }
 
@@ -251,7 +251,7 @@ func readBulk(body io.Reader, take func(*bulkBatch) bool) {
 			fallthrough
 		default:
 			batch.results = append(batch.results,
-				wire.BulkResult{Line: number, Status: http.StatusBadRequest, Error: err.Error()})
+				api.BulkResult{Line: number, Status: http.StatusBadRequest, Error: err.Error()})
 		}
 		if len(batch.results) > 0 && (err != nil || batch.full() || !hasBufferedLine(in)) {
 			if !take(batch) {

@@ -8,32 +8,32 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 )
 
-// takeBase returns the base of an upload in the format wire.FormatChanges, and changes that format
+// takeBase returns the base of an upload in the format api.FormatChanges, and changes that format
 // to car. The CID is undefined for other formats.
-func takeBase(options url.Values) (api.Cid, error) {
-	if options.Get("format") != wire.FormatChanges {
+func takeBase(options url.Values) (clusterapi.Cid, error) {
+	if options.Get("format") != api.FormatChanges {
 		if options.Has("base") {
-			return api.CidUndef, badRequest("parameter base needs format=%s", wire.FormatChanges)
+			return clusterapi.CidUndef, badRequest("parameter base needs format=%s", api.FormatChanges)
 		}
-		return api.CidUndef, nil
+		return clusterapi.CidUndef, nil
 	}
-	base, err := api.DecodeCid(options.Get("base"))
+	base, err := clusterapi.DecodeCid(options.Get("base"))
 	if err != nil {
-		return api.CidUndef, badRequest("parameter base invalid: %w", err)
+		return clusterapi.CidUndef, badRequest("parameter base invalid: %w", err)
 	}
 	if noPin, _ := strconv.ParseBool(options.Get("no-pin")); noPin { // addParams checks the value
-		return api.CidUndef, badRequest("parameters base and no-pin exclude each other")
+		return clusterapi.CidUndef, badRequest("parameters base and no-pin exclude each other")
 	}
 	options.Set("format", "car")
 	return base, nil
@@ -41,8 +41,8 @@ func takeBase(options url.Values) (api.Cid, error) {
 
 // storeCARs stores the blocks of CAR files, pins their roots, and then emits the roots.
 func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
-	emit func(wire.Added) error) error {
-	var added []wire.Added
+	emit func(api.Added) error) error {
+	var added []api.Added
 	it := dir.Entries()
 	for it.Next() {
 		file := files.ToFile(it.Node())
@@ -90,7 +90,7 @@ func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
 
 // storeCAR stores the blocks of one CAR file, of version 1 or 2, and returns its roots.
 func (u *uploaded) storeCAR(ctx context.Context, name string,
-	file io.Reader) (roots []wire.Added, err error) {
+	file io.Reader) (roots []api.Added, err error) {
 	in, err := carfile.Open(file)
 	if err != nil {
 		return nil, badRequest("%s is not a CAR file: %w", name, err)
@@ -127,13 +127,13 @@ func (u *uploaded) storeCAR(ctx context.Context, name string,
 		return nil, badRequest("the CAR file %s has no blocks", name)
 	}
 	if len(in.Roots) == 0 {
-		u.rootless = append(u.rootless, wire.Added{AddedOutput: api.AddedOutput{
-			Name: name, Cid: api.NewCid(cid.MustParse(carfile.Placeholder)), Bytes: totals.Bytes,
+		u.rootless = append(u.rootless, api.Added{AddedOutput: clusterapi.AddedOutput{
+			Name: name, Cid: clusterapi.NewCid(cid.MustParse(carfile.Placeholder)), Bytes: totals.Bytes,
 		}})
 	}
 	for _, root := range in.Roots {
-		roots = append(roots, wire.Added{AddedOutput: api.AddedOutput{
-			Name: name, Cid: api.NewCid(root), Bytes: totals.Bytes, Size: sizes[root],
+		roots = append(roots, api.Added{AddedOutput: clusterapi.AddedOutput{
+			Name: name, Cid: clusterapi.NewCid(root), Bytes: totals.Bytes, Size: sizes[root],
 			Allocations: u.holders,
 		}})
 	}
@@ -142,7 +142,7 @@ func (u *uploaded) storeCAR(ctx context.Context, name string,
 
 // checkStrays refuses an upload if a file without a root has blocks that neither its roots nor an
 // earlier pin keep.
-func (u *uploaded) checkStrays(ctx context.Context, added []wire.Added) error {
+func (u *uploaded) checkStrays(ctx context.Context, added []api.Added) error {
 	for _, o := range added {
 		if _, err := u.strays.Reach(ctx, o.Cid.Cid, u.cluster.StoredLinks); err != nil {
 			return err

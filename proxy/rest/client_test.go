@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/api/rest/client"
 	"github.com/ipfs/boxo/files"
 )
@@ -50,8 +50,8 @@ func TestStockClientPinsAndUnpins(t *testing.T) {
 	f, ctx := newFake(), t.Context()
 	c := stockClient(t, f, nil)
 	ci := mustCid(cid1)
-	want := api.PinOptions{
-		ReplicationFactorMin: 1, ReplicationFactorMax: 2, Name: "a name & more", Mode: api.PinModeDirect,
+	want := clusterapi.PinOptions{
+		ReplicationFactorMin: 1, ReplicationFactorMax: 2, Name: "a name & more", Mode: clusterapi.PinModeDirect,
 		ExpireAt: time.Now().Add(time.Hour).UTC(), Metadata: map[string]string{"k": "v=1", "l": "ü"},
 	}
 	pin, err := c.Pin(ctx, ci, want)
@@ -65,18 +65,20 @@ func TestStockClientPinsAndUnpins(t *testing.T) {
 	if err != nil || !got.PinOptions.Equals(want) {
 		t.Errorf("allocation: %+v, %v", got, err)
 	}
-	all := collect(t, func(out chan<- api.Pin) error { return c.Allocations(ctx, api.DataType, out) })
+	all := collect(t, func(out chan<- clusterapi.Pin) error {
+		return c.Allocations(ctx, clusterapi.DataType, out)
+	})
 	if len(all) != 1 || !all[0].Cid.Equals(ci) {
 		t.Errorf("allocations: %+v", all)
 	}
 	if pin, err := c.Unpin(ctx, ci); err != nil || pin.Name != want.Name {
 		t.Errorf("unpin: %+v, %v", pin, err)
 	}
-	var apiErr api.Error
+	var apiErr clusterapi.Error
 	if _, err := c.Unpin(ctx, ci); !errors.As(err, &apiErr) || apiErr.Code != 404 {
 		t.Errorf("second unpin: %v, want 404", err)
 	}
-	if pin, err := c.PinPath(ctx, "/ipfs/"+cid2, api.PinOptions{Name: "by path"}); err != nil ||
+	if pin, err := c.PinPath(ctx, "/ipfs/"+cid2, clusterapi.PinOptions{Name: "by path"}); err != nil ||
 		pin.Name != "by path" {
 		t.Errorf("pin path: %+v, %v", pin, err)
 	}
@@ -87,26 +89,26 @@ func TestStockClientPinsAndUnpins(t *testing.T) {
 
 func TestStockClientReadsStatus(t *testing.T) {
 	f, ctx := newFake(), t.Context()
-	f.pins[cid1], f.pins[cid2] = api.PinCid(mustCid(cid1)), api.PinCid(mustCid(cid2))
+	f.pins[cid1], f.pins[cid2] = clusterapi.PinCid(mustCid(cid1)), clusterapi.PinCid(mustCid(cid2))
 	c := stockClient(t, f, nil)
 	ci := mustCid(cid1)
 	for _, local := range []bool{false, true} {
 		info, err := c.Status(ctx, ci, local)
-		if err != nil || info.PeerMap[pid1].Status != api.TrackerStatusPinned {
+		if err != nil || info.PeerMap[pid1].Status != clusterapi.TrackerStatusPinned {
 			t.Errorf("status, local %v: %+v, %v", local, info, err)
 		}
-		type stream = chan<- api.GlobalPinInfo
+		type stream = chan<- clusterapi.GlobalPinInfo
 		if all := collect(t, func(out stream) error {
-			return c.StatusAll(ctx, api.TrackerStatusPinned, local, out)
+			return c.StatusAll(ctx, clusterapi.TrackerStatusPinned, local, out)
 		}); len(all) != 2 {
 			t.Errorf("status of all pinned, local %v: %d", local, len(all))
 		}
 		if none := collect(t, func(out stream) error {
-			return c.StatusAll(ctx, api.TrackerStatusError, local, out)
+			return c.StatusAll(ctx, clusterapi.TrackerStatusError, local, out)
 		}); len(none) != 0 {
 			t.Errorf("status of all in error, local %v: %d", local, len(none))
 		}
-		cids := []api.Cid{ci, mustCid(cid2)}
+		cids := []clusterapi.Cid{ci, mustCid(cid2)}
 		if some := collect(t, func(out stream) error {
 			return c.StatusCids(ctx, cids, local, out)
 		}); len(some) != 2 {
@@ -138,7 +140,7 @@ func TestStockClientReadsTheCluster(t *testing.T) {
 	if v, err := c.Version(ctx); err != nil || v.Version != "1.2.3" {
 		t.Errorf("version: %+v, %v", v, err)
 	}
-	if peers := collect(t, func(out chan<- api.ID) error { return c.Peers(ctx, out) }); len(
+	if peers := collect(t, func(out chan<- clusterapi.ID) error { return c.Peers(ctx, out) }); len(
 		peers) != 1 {
 		t.Errorf("peers: %+v", peers)
 	}
@@ -176,12 +178,12 @@ func TestStockClientAdds(t *testing.T) {
 	f := newFake()
 	c := stockClient(t, f, nil)
 	for _, stream := range []bool{true, false} {
-		params := api.DefaultAddParams()
+		params := clusterapi.DefaultAddParams()
 		params.StreamChannels = stream
 		upload := files.NewMultiFileReader(files.NewMapDirectory(map[string]files.Node{
 			"dir": files.NewMapDirectory(map[string]files.Node{"a": files.NewBytesFile([]byte("a"))}),
 		}), true, false)
-		out := make(chan api.AddedOutput, 64)
+		out := make(chan clusterapi.AddedOutput, 64)
 		if err := c.AddMultiFile(context.Background(), upload, params, out); err != nil {
 			t.Fatalf("add, streamed %v: %v", stream, err)
 		}

@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/peer/pins"
@@ -20,52 +20,56 @@ import (
 // embedding the parts that own and document the methods; tests use a fake. Methods that take a
 // function call it for each item, and stop when it fails.
 type Cluster interface {
-	ID(ctx context.Context) api.ID
+	ID(ctx context.Context) clusterapi.ID
 	Version() string
 	Now() time.Time
-	Alerts() []api.Alert
-	BandwidthByProtocol() api.BandwidthByProtocol
-	LatestMetrics(ctx context.Context, name string) []api.Metric
+	Alerts() []clusterapi.Alert
+	BandwidthByProtocol() clusterapi.BandwidthByProtocol
+	LatestMetrics(ctx context.Context, name string) []clusterapi.Metric
 	MetricNames(ctx context.Context) []string
 
 	Members(ctx context.Context) ([]peer.ID, error)
-	Peers(ctx context.Context, f func(api.ID) error) error
-	PeerAdd(ctx context.Context, pid peer.ID) (*api.ID, error)
+	Peers(ctx context.Context, f func(clusterapi.ID) error) error
+	PeerAdd(ctx context.Context, pid peer.ID) (*clusterapi.ID, error)
 	PeerRemove(ctx context.Context, pid peer.ID, force bool) error
 	RotateSecret(ctx context.Context, secret []byte) (_ []byte, late []string, err error)
 
 	pins.Scanner
-	PinGet(ctx context.Context, c api.Cid) (api.Pin, error)
-	Claims(ctx context.Context, c api.Cid) ([]pinset.Claim, error)
-	Pin(ctx context.Context, c api.Cid, o api.PinOptions) (api.Pin, error)
-	Unpin(ctx context.Context, c api.Cid) (api.Pin, error)
-	PinPath(ctx context.Context, w pins.Write, path string, o api.PinOptions) (api.Pin, error)
-	UnpinPath(ctx context.Context, path string) (api.Pin, error)
+	PinGet(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error)
+	Claims(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, error)
+	Pin(ctx context.Context, c clusterapi.Cid, o clusterapi.PinOptions) (clusterapi.Pin, error)
+	Unpin(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error)
+	PinPath(ctx context.Context, w pins.Write, path string, o clusterapi.PinOptions) (clusterapi.Pin,
+		error)
+	UnpinPath(ctx context.Context, path string) (clusterapi.Pin, error)
 	ChangePins(ctx context.Context, changes []pinset.Op) []error
 
-	Place(ctx context.Context, o api.PinOptions) ([]peer.ID, error)
+	Place(ctx context.Context, o clusterapi.PinOptions) ([]peer.ID, error)
 	BeginUpload(context.Context, pins.WriteOptions) (context.Context, pins.Write, ipld.DAGService)
-	Whole(ctx context.Context, w pins.Write, c api.Cid) (bool, error)
+	Whole(ctx context.Context, w pins.Write, c clusterapi.Cid) (bool, error)
 	Unheld(ctx context.Context) ([]cid.Cid, error)
 	StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error)
 	Supply(ctx context.Context, root cid.Cid, from *carfile.Strays) (bool, error)
-	PinUploaded(ctx context.Context, w pins.Write, c api.Cid, o api.PinOptions, holders []peer.ID) (
+	PinUploaded(ctx context.Context, w pins.Write, c clusterapi.Cid, o clusterapi.PinOptions,
+		holders []peer.ID) (
 		await func(context.Context) error, err error)
-	PinChanged(ctx context.Context, w pins.Write, c, base api.Cid, o api.PinOptions) (
+	PinChanged(ctx context.Context, w pins.Write, c, base clusterapi.Cid, o clusterapi.PinOptions) (
 		await func(context.Context) error, err error)
 
-	Status(ctx context.Context, c api.Cid) (pinstatus.Status, error)
-	StatusLocal(ctx context.Context, c api.Cid) api.PinInfo
-	StatusAll(ctx context.Context, filter api.TrackerStatus, f func(pinstatus.Status) error) error
-	StatusOf(ctx context.Context, pins []api.Pin, filter api.TrackerStatus) (
+	Status(ctx context.Context, c clusterapi.Cid) (pinstatus.Status, error)
+	StatusLocal(ctx context.Context, c clusterapi.Cid) clusterapi.PinInfo
+	StatusAll(ctx context.Context, filter clusterapi.TrackerStatus,
+		f func(pinstatus.Status) error) error
+	StatusOf(ctx context.Context, pins []clusterapi.Pin, filter clusterapi.TrackerStatus) (
 		[]*pinstatus.Status, error)
-	StatusAllLocal(ctx context.Context, filter api.TrackerStatus, f func(api.PinInfo) error) error
+	StatusAllLocal(ctx context.Context, filter clusterapi.TrackerStatus,
+		f func(clusterapi.PinInfo) error) error
 
-	Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error)
-	RecoverLocal(ctx context.Context, c api.Cid) (api.PinInfo, error)
-	RecoverAll(ctx context.Context, f func(api.GlobalPinInfo) error) error
-	RecoverAllLocal(ctx context.Context, f func(api.PinInfo) error) error
-	Rebalance(ctx context.Context, dry bool, each func(wire.Move) error) error
-	RepoGC(ctx context.Context) (api.GlobalRepoGC, error)
-	RepoGCLocal(ctx context.Context) (api.RepoGC, error)
+	Recover(ctx context.Context, c clusterapi.Cid) (clusterapi.GlobalPinInfo, error)
+	RecoverLocal(ctx context.Context, c clusterapi.Cid) (clusterapi.PinInfo, error)
+	RecoverAll(ctx context.Context, f func(clusterapi.GlobalPinInfo) error) error
+	RecoverAllLocal(ctx context.Context, f func(clusterapi.PinInfo) error) error
+	Rebalance(ctx context.Context, dry bool, each func(api.Move) error) error
+	RepoGC(ctx context.Context) (clusterapi.GlobalRepoGC, error)
+	RepoGCLocal(ctx context.Context) (clusterapi.RepoGC, error)
 }

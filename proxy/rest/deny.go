@@ -6,15 +6,15 @@ import (
 	"net/http"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
 // Denylist is the cluster's denylist. Its errors have an HTTP status.
 type Denylist interface {
-	List(ctx context.Context) ([]wire.DenyRule, error)
-	Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, error)
+	List(ctx context.Context) ([]api.DenyRule, error)
+	Add(ctx context.Context, r api.DenyRule) (api.DenyRule, error)
 	Remove(ctx context.Context, rule string) error
 	Canonical(ctx context.Context, text string) (string, error)
 }
@@ -28,7 +28,7 @@ func (a *handlers) denied(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := append([]wire.DenyRule{}, rules...)
+	shown := append([]api.DenyRule{}, rules...)
 	if !access.CallerOf(r.Context()).May(r.URL.Path, access.Admin) {
 		for i := range shown {
 			shown[i].Reason = ""
@@ -38,11 +38,11 @@ func (a *handlers) denied(r *http.Request) (any, error) {
 }
 
 func (a *handlers) deny(r *http.Request) (any, error) {
-	var body wire.DenyRequest
+	var body api.DenyRequest
 	if err := fault.ReadJSON(r, denyBytes, &body); err != nil {
 		return nil, fmt.Errorf("read the rule: %w", err)
 	}
-	return a.Denylist.Add(r.Context(), wire.DenyRule{
+	return a.Denylist.Add(r.Context(), api.DenyRule{
 		Rule: body.Rule, Status: body.Status, Reason: body.Reason,
 		By: access.CallerOf(r.Context()).String(), At: time.Now().UTC().Truncate(time.Millisecond),
 	})
@@ -54,5 +54,5 @@ func (a *handlers) allow(r *http.Request) error {
 
 func (a *handlers) denyRule(r *http.Request) (any, error) {
 	rule, err := a.Denylist.Canonical(r.Context(), r.URL.Query().Get("rule"))
-	return wire.DenyRequest{Rule: rule}, err
+	return api.DenyRequest{Rule: rule}, err
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/shared/denylist"
 	"github.com/underlay/underlay/test/testkit/lone"
@@ -17,17 +17,17 @@ import (
 // leaderless fails like the denylist of a cluster without a leader.
 type leaderless struct{ Denylist }
 
-func (leaderless) List(context.Context) ([]wire.DenyRule, error) {
+func (leaderless) List(context.Context) ([]api.DenyRule, error) {
 	return nil, consensus.ErrNoLeader
 }
 
-func (leaderless) Add(context.Context, wire.DenyRule) (wire.DenyRule, error) {
-	return wire.DenyRule{}, consensus.ErrNoLeader
+func (leaderless) Add(context.Context, api.DenyRule) (api.DenyRule, error) {
+	return api.DenyRule{}, consensus.ErrNoLeader
 }
 
 func TestDeny(t *testing.T) {
 	list, err := denylist.Open(denylist.Options{State: lone.Open(t, t.TempDir()),
-		Apply: func([]wire.DenyRule) error { return nil }, Logger: slog.New(slog.DiscardHandler)})
+		Apply: func([]api.DenyRule) error { return nil }, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestDeny(t *testing.T) {
 		}
 	}
 	got := ask(t, "POST", s.URL+"/deny", `{"rule":"/ipns/example.org"}`)
-	var made wire.DenyRule
+	var made api.DenyRule
 	if err := json.Unmarshal([]byte(got.body), &made); err != nil || time.Since(made.At) > time.Hour {
 		t.Errorf("%s: %+v, %v", got.body, made, err)
 	}

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/proxy/fault"
 )
@@ -24,7 +24,7 @@ const heartbeatInterval = 15 * time.Second
 type Events interface {
 	// FollowEvents calls emit for each event after a position, from several goroutines, until ctx
 	// ends or emit fails. A nil position is now.
-	FollowEvents(ctx context.Context, after *pinset.Position, emit func(wire.Event) error) error
+	FollowEvents(ctx context.Context, after *pinset.Position, emit func(api.Event) error) error
 }
 
 // events streams server-sent events (HTML standard, section 9.2). They start after the parameter
@@ -88,7 +88,7 @@ func eventTypes(r *http.Request) (types []string, err error) {
 	}
 	for _, t := range types {
 		switch t {
-		case wire.EventPinned, wire.EventUnpinned, wire.EventStatus, wire.EventMembership:
+		case api.EventPinned, api.EventUnpinned, api.EventStatus, api.EventMembership:
 		default:
 			return nil, badRequest("parameter type invalid: %q is not a type of event", t)
 		}
@@ -99,8 +99,8 @@ func eventTypes(r *http.Request) (types []string, err error) {
 // follow encodes the events of the selected types, and emits them.
 func (a *handlers) follow(ctx context.Context, after *pinset.Position, types []string,
 	emit func(string) error) error {
-	return a.Events.FollowEvents(ctx, after, func(e wire.Event) error {
-		if e.Type != wire.EventStart && types != nil && !slices.Contains(types, e.Type) {
+	return a.Events.FollowEvents(ctx, after, func(e api.Event) error {
+		if e.Type != api.EventStart && types != nil && !slices.Contains(types, e.Type) {
 			return nil
 		}
 		data, err := json.Marshal(e)
@@ -149,7 +149,7 @@ func sendText(w http.ResponseWriter, text string) error {
 
 // Audit is the cluster's audit log.
 type Audit interface {
-	Entries(ctx context.Context, q wire.AuditQuery) ([]wire.AuditEntry, error)
+	Entries(ctx context.Context, q api.AuditQuery) ([]api.AuditEntry, error)
 }
 
 // audit writes the selected entries as lines of JSON, oldest first.
@@ -158,11 +158,11 @@ func (a *handlers) audit(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	limit, err := LimitParam(r, 1000, wire.MaxAuditEntries)
+	limit, err := LimitParam(r, 1000, api.MaxAuditEntries)
 	if err != nil {
 		return err
 	}
-	q := wire.AuditQuery{Since: r.URL.Query().Get("since"), NoPins: noPins, Limit: limit}
+	q := api.AuditQuery{Since: r.URL.Query().Get("since"), NoPins: noPins, Limit: limit}
 	entries, err := a.Audit.Entries(r.Context(), q)
 	if err != nil {
 		return err

@@ -16,14 +16,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	mdtest "github.com/ipfs/boxo/ipld/merkledag/test"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
@@ -37,8 +37,8 @@ const (
 	pid1 = "12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5"
 )
 
-func mustCid(s string) api.Cid {
-	c, err := api.DecodeCid(s)
+func mustCid(s string) clusterapi.Cid {
+	c, err := clusterapi.DecodeCid(s)
 	if err != nil {
 		panic(err)
 	}
@@ -57,7 +57,7 @@ func mustPeer(s string) peer.ID {
 type fakeCluster struct {
 	Cluster
 	mu      sync.Mutex
-	pins    map[string]api.Pin
+	pins    map[string]clusterapi.Pin
 	calls   []string // all changes
 	fail    error    // the error of all methods
 	failAt  int      // streams fail after that many items
@@ -67,7 +67,7 @@ type fakeCluster struct {
 }
 
 func newFake() *fakeCluster {
-	return &fakeCluster{pins: map[string]api.Pin{}, stopped: make(chan struct{})}
+	return &fakeCluster{pins: map[string]clusterapi.Pin{}, stopped: make(chan struct{})}
 }
 
 func (f *fakeCluster) change(format string, args ...any) {
@@ -82,39 +82,39 @@ func (f *fakeCluster) changes() []string {
 	return slices.Clone(f.calls)
 }
 
-func (f *fakeCluster) sorted() []api.Pin {
+func (f *fakeCluster) sorted() []clusterapi.Pin {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	var pins []api.Pin
+	var pins []clusterapi.Pin
 	for _, p := range f.pins {
 		pins = append(pins, p)
 	}
-	slices.SortFunc(pins, func(a, b api.Pin) int {
+	slices.SortFunc(pins, func(a, b clusterapi.Pin) int {
 		return strings.Compare(a.Cid.String(), b.Cid.String())
 	})
 	return pins
 }
 
-func (f *fakeCluster) ID(context.Context) api.ID {
-	return api.ID{ID: mustPeer(pid1), Peername: "one", Version: "1.2.3"}
+func (f *fakeCluster) ID(context.Context) clusterapi.ID {
+	return clusterapi.ID{ID: mustPeer(pid1), Peername: "one", Version: "1.2.3"}
 }
 func (f *fakeCluster) Version() string { return "1.2.3" }
-func (f *fakeCluster) Alerts() []api.Alert {
-	return []api.Alert{{Metric: api.Metric{Name: "ping", Peer: mustPeer(pid1)},
+func (f *fakeCluster) Alerts() []clusterapi.Alert {
+	return []clusterapi.Alert{{Metric: clusterapi.Metric{Name: "ping", Peer: mustPeer(pid1)},
 		TriggeredAt: time.Unix(1, 0)}}
 }
 
-func (f *fakeCluster) BandwidthByProtocol() api.BandwidthByProtocol {
-	return api.BandwidthByProtocol{"/x": {TotalIn: 7}}
+func (f *fakeCluster) BandwidthByProtocol() clusterapi.BandwidthByProtocol {
+	return clusterapi.BandwidthByProtocol{"/x": {TotalIn: 7}}
 }
 
-func (f *fakeCluster) Peers(ctx context.Context, emit func(api.ID) error) error {
+func (f *fakeCluster) Peers(ctx context.Context, emit func(clusterapi.ID) error) error {
 	return emit(f.ID(ctx))
 }
 
-func (f *fakeCluster) PeerAdd(ctx context.Context, pid peer.ID) (*api.ID, error) {
+func (f *fakeCluster) PeerAdd(ctx context.Context, pid peer.ID) (*clusterapi.ID, error) {
 	f.change("peer add %s", pid)
-	return &api.ID{ID: pid}, f.fail
+	return &clusterapi.ID{ID: pid}, f.fail
 }
 
 func (f *fakeCluster) PeerRemove(_ context.Context, pid peer.ID, _ bool) error {
@@ -123,7 +123,7 @@ func (f *fakeCluster) PeerRemove(_ context.Context, pid peer.ID, _ bool) error {
 }
 
 // Place implements Cluster.
-func (f *fakeCluster) Place(context.Context, api.PinOptions) ([]peer.ID, error) {
+func (f *fakeCluster) Place(context.Context, clusterapi.PinOptions) ([]peer.ID, error) {
 	return []peer.ID{mustPeer(pid1)}, nil
 }
 
@@ -134,7 +134,7 @@ func (f *fakeCluster) BeginUpload(ctx context.Context,
 }
 
 // Whole implements Cluster.
-func (f *fakeCluster) Whole(_ context.Context, _ pins.Write, c api.Cid) (bool, error) {
+func (f *fakeCluster) Whole(_ context.Context, _ pins.Write, c clusterapi.Cid) (bool, error) {
 	return !f.lacking[c.String()], nil
 }
 
@@ -150,21 +150,21 @@ func (f *fakeCluster) Supply(context.Context, cid.Cid, *carfile.Strays) (bool, e
 func (f *fakeCluster) StoredLinks(context.Context, cid.Cid) ([]cid.Cid, error) { return nil, nil }
 
 // PinUploaded implements Cluster.
-func (f *fakeCluster) PinUploaded(ctx context.Context, _ pins.Write, c api.Cid, o api.PinOptions,
-	_ []peer.ID) (func(context.Context) error, error) {
+func (f *fakeCluster) PinUploaded(ctx context.Context, _ pins.Write, c clusterapi.Cid,
+	o clusterapi.PinOptions, _ []peer.ID) (func(context.Context) error, error) {
 	_, err := f.Pin(ctx, c, o)
 	return func(context.Context) error { return nil }, err
 }
 
 // PinChanged implements Cluster.
-func (f *fakeCluster) PinChanged(ctx context.Context, w pins.Write, c, _ api.Cid,
-	o api.PinOptions) (func(context.Context) error, error) {
+func (f *fakeCluster) PinChanged(ctx context.Context, w pins.Write, c, _ clusterapi.Cid,
+	o clusterapi.PinOptions) (func(context.Context) error, error) {
 	return f.PinUploaded(ctx, w, c, o, nil)
 }
 
 // ScanPins ignores the query.
 func (f *fakeCluster) ScanPins(_ context.Context, _ pinset.Query,
-	emit func(api.Pin) error) (string, error) {
+	emit func(clusterapi.Pin) error) (string, error) {
 	pins := f.sorted()
 	if f.fail != nil {
 		pins = pins[:min(f.failAt, len(pins))]
@@ -172,20 +172,21 @@ func (f *fakeCluster) ScanPins(_ context.Context, _ pinset.Query,
 	return "", cmp.Or(emitAll(pins, emit), f.fail)
 }
 
-func (f *fakeCluster) PinGet(_ context.Context, c api.Cid) (api.Pin, error) {
+func (f *fakeCluster) PinGet(_ context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if p, ok := f.pins[c.String()]; ok {
 		return p, nil
 	}
-	return api.Pin{}, fmt.Errorf("get pin: %w", state.ErrNotFound)
+	return clusterapi.Pin{}, fmt.Errorf("get pin: %w", state.ErrNotFound)
 }
 
 func (*fakeCluster) Now() time.Time { return time.Now() }
 
-func (f *fakeCluster) Pin(_ context.Context, c api.Cid, o api.PinOptions) (api.Pin, error) {
+func (f *fakeCluster) Pin(_ context.Context, c clusterapi.Cid,
+	o clusterapi.PinOptions) (clusterapi.Pin, error) {
 	f.change("pin %s %s %q", c, o.Mode, o.Name)
-	p := api.PinWithOpts(c, o)
+	p := clusterapi.PinWithOpts(c, o)
 	if f.fail != nil {
 		return p, f.fail
 	}
@@ -195,7 +196,7 @@ func (f *fakeCluster) Pin(_ context.Context, c api.Cid, o api.PinOptions) (api.P
 	return p, nil
 }
 
-func (f *fakeCluster) Unpin(ctx context.Context, c api.Cid) (api.Pin, error) {
+func (f *fakeCluster) Unpin(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
 	f.change("unpin %s", c)
 	p, err := f.PinGet(ctx, c)
 	if err == nil {
@@ -212,37 +213,37 @@ func (f *fakeCluster) Unpin(ctx context.Context, c api.Cid) (api.Pin, error) {
 
 // PinPath accepts only the path of a CID, and so does UnpinPath.
 func (f *fakeCluster) PinPath(ctx context.Context, _ pins.Write, path string,
-	o api.PinOptions) (api.Pin, error) {
-	c, err := api.DecodeCid(strings.TrimPrefix(path, "/ipfs/"))
+	o clusterapi.PinOptions) (clusterapi.Pin, error) {
+	c, err := clusterapi.DecodeCid(strings.TrimPrefix(path, "/ipfs/"))
 	if err != nil {
-		return api.Pin{}, errors.New("cannot resolve " + path)
+		return clusterapi.Pin{}, errors.New("cannot resolve " + path)
 	}
 	return f.Pin(ctx, c, o)
 }
 
-func (f *fakeCluster) UnpinPath(ctx context.Context, path string) (api.Pin, error) {
-	c, err := api.DecodeCid(strings.TrimPrefix(path, "/ipfs/"))
+func (f *fakeCluster) UnpinPath(ctx context.Context, path string) (clusterapi.Pin, error) {
+	c, err := clusterapi.DecodeCid(strings.TrimPrefix(path, "/ipfs/"))
 	if err != nil {
-		return api.Pin{}, errors.New("cannot resolve " + path)
+		return clusterapi.Pin{}, errors.New("cannot resolve " + path)
 	}
 	return f.Unpin(ctx, c)
 }
 
-func (f *fakeCluster) StatusLocal(ctx context.Context, c api.Cid) api.PinInfo {
-	info := api.PinInfo{Cid: c, Peer: mustPeer(pid1)}
-	info.Status = api.TrackerStatusUnpinned
+func (f *fakeCluster) StatusLocal(ctx context.Context, c clusterapi.Cid) clusterapi.PinInfo {
+	info := clusterapi.PinInfo{Cid: c, Peer: mustPeer(pid1)}
+	info.Status = clusterapi.TrackerStatusUnpinned
 	if p, err := f.PinGet(ctx, c); err == nil {
-		info.Status, info.Name = api.TrackerStatusPinned, p.Name
+		info.Status, info.Name = clusterapi.TrackerStatusPinned, p.Name
 	}
 	return info
 }
 
-func (f *fakeCluster) Status(ctx context.Context, c api.Cid) (pinstatus.Status, error) {
+func (f *fakeCluster) Status(ctx context.Context, c clusterapi.Cid) (pinstatus.Status, error) {
 	return pinstatus.Status{GlobalPinInfo: f.StatusLocal(ctx, c).ToGlobal()}, f.fail
 }
 
-func (f *fakeCluster) StatusAllLocal(ctx context.Context, filter api.TrackerStatus,
-	emit func(api.PinInfo) error) error {
+func (f *fakeCluster) StatusAllLocal(ctx context.Context, filter clusterapi.TrackerStatus,
+	emit func(clusterapi.PinInfo) error) error {
 	for _, p := range f.sorted() {
 		if info := f.StatusLocal(ctx, p.Cid); info.Status.Match(filter) {
 			if err := emit(info); err != nil {
@@ -253,9 +254,11 @@ func (f *fakeCluster) StatusAllLocal(ctx context.Context, filter api.TrackerStat
 	return f.fail
 }
 
-func (f *fakeCluster) StatusAll(ctx context.Context, filter api.TrackerStatus,
+func (f *fakeCluster) StatusAll(ctx context.Context, filter clusterapi.TrackerStatus,
 	emit func(pinstatus.Status) error) error {
-	global := func(p api.PinInfo) error { return emit(pinstatus.Status{GlobalPinInfo: p.ToGlobal()}) }
+	global := func(p clusterapi.PinInfo) error {
+		return emit(pinstatus.Status{GlobalPinInfo: p.ToGlobal()})
+	}
 	if f.endless {
 		defer close(f.stopped)
 		for {
@@ -267,44 +270,49 @@ func (f *fakeCluster) StatusAll(ctx context.Context, filter api.TrackerStatus,
 	return f.StatusAllLocal(ctx, filter, global)
 }
 
-func (f *fakeCluster) Recover(ctx context.Context, c api.Cid) (api.GlobalPinInfo, error) {
+func (f *fakeCluster) Recover(ctx context.Context,
+	c clusterapi.Cid) (clusterapi.GlobalPinInfo, error) {
 	f.change("recover %s", c)
 	info, err := f.Status(ctx, c)
 	return info.GlobalPinInfo, err
 }
 
-func (f *fakeCluster) RecoverLocal(ctx context.Context, c api.Cid) (api.PinInfo, error) {
+func (f *fakeCluster) RecoverLocal(ctx context.Context,
+	c clusterapi.Cid) (clusterapi.PinInfo, error) {
 	f.change("recover local %s", c)
 	return f.StatusLocal(ctx, c), f.fail
 }
 
-func (f *fakeCluster) RecoverAll(ctx context.Context, emit func(api.GlobalPinInfo) error) error {
+func (f *fakeCluster) RecoverAll(ctx context.Context,
+	emit func(clusterapi.GlobalPinInfo) error) error {
 	f.change("recover all")
-	return f.StatusAllLocal(ctx, api.TrackerStatusUndefined, asGlobal(emit))
+	return f.StatusAllLocal(ctx, clusterapi.TrackerStatusUndefined, asGlobal(emit))
 }
 
-func (f *fakeCluster) RecoverAllLocal(ctx context.Context, emit func(api.PinInfo) error) error {
+func (f *fakeCluster) RecoverAllLocal(ctx context.Context,
+	emit func(clusterapi.PinInfo) error) error {
 	f.change("recover all local")
-	return f.StatusAllLocal(ctx, api.TrackerStatusUndefined, emit)
+	return f.StatusAllLocal(ctx, clusterapi.TrackerStatusUndefined, emit)
 }
 
-func (f *fakeCluster) Rebalance(_ context.Context, dry bool, each func(wire.Move) error) error {
+func (f *fakeCluster) Rebalance(_ context.Context, dry bool, each func(api.Move) error) error {
 	f.change("rebalance, dry %v", dry)
-	return errors.Join(each(wire.Move{Cid: cid1, From: pid1, To: pid1}), f.fail)
+	return errors.Join(each(api.Move{Cid: cid1, From: pid1, To: pid1}), f.fail)
 }
 
-func (f *fakeCluster) RepoGC(ctx context.Context) (api.GlobalRepoGC, error) {
+func (f *fakeCluster) RepoGC(ctx context.Context) (clusterapi.GlobalRepoGC, error) {
 	one, err := f.RepoGCLocal(ctx)
-	return api.GlobalRepoGC{PeerMap: map[string]api.RepoGC{"one": one, "two": {Peer: one.Peer}}}, err
+	return clusterapi.GlobalRepoGC{PeerMap: map[string]clusterapi.RepoGC{"one": one, "two": {Peer: one.Peer}}}, err
 }
 
-func (f *fakeCluster) RepoGCLocal(context.Context) (api.RepoGC, error) {
+func (f *fakeCluster) RepoGCLocal(context.Context) (clusterapi.RepoGC, error) {
 	f.change("gc")
-	return api.RepoGC{Peer: mustPeer(pid1), Keys: []api.IPFSRepoGC{{Key: mustCid(cid1)}}}, f.fail
+	return clusterapi.RepoGC{Peer: mustPeer(pid1),
+		Keys: []clusterapi.IPFSRepoGC{{Key: mustCid(cid1)}}}, f.fail
 }
 
-func (f *fakeCluster) LatestMetrics(_ context.Context, name string) []api.Metric {
-	return []api.Metric{{Name: name, Peer: mustPeer(pid1), Value: "5"}}
+func (f *fakeCluster) LatestMetrics(_ context.Context, name string) []clusterapi.Metric {
+	return []clusterapi.Metric{{Name: name, Peer: mustPeer(pid1), Value: "5"}}
 }
 func (f *fakeCluster) MetricNames(context.Context) []string { return []string{"freespace", "ping"} }
 

@@ -8,10 +8,10 @@ import (
 	"log/slog"
 	"net/http"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/proxy/fault"
@@ -26,7 +26,7 @@ func (a *handlers) id(r *http.Request) (any, error) {
 }
 
 func (a *handlers) version(*http.Request) (any, error) {
-	return api.Version{Version: a.Cluster.Version()}, nil
+	return clusterapi.Version{Version: a.Cluster.Version()}, nil
 }
 
 // health reports to load balancers whether this peer is ready. It does not log, because they poll
@@ -39,7 +39,7 @@ func (a *handlers) health(w http.ResponseWriter, r *http.Request) error {
 	}
 	if r.Header.Get("Accept") != "" {
 		if caution := a.Caution(r.Context()); caution != "" {
-			fault.WriteJSON(w, http.StatusOK, wire.Health{Caution: caution})
+			fault.WriteJSON(w, http.StatusOK, api.Health{Caution: caution})
 			return nil
 		}
 	}
@@ -102,7 +102,7 @@ func (a *handlers) consensus(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	status := wire.Consensus{
+	status := api.Consensus{
 		ID: s.ID.String(), State: s.State, Voter: s.Voter, Term: s.Term, Applied: s.Applied,
 		LastIndex: s.LastIndex, LastContactMs: s.LastContact.Milliseconds(), Leader: s.Leader.String(),
 		Caution: a.Caution(r.Context()), Waiting: make(map[string]string), Spare: spare,
@@ -134,7 +134,7 @@ func (a *handlers) peers(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (a *handlers) peerAdd(r *http.Request) (any, error) {
-	var body wire.PeerRequest
+	var body api.PeerRequest
 	if err := fault.ReadJSON(r, maxBody, &body); err != nil {
 		return nil, fmt.Errorf("error decoding request body: %w", err)
 	}
@@ -173,7 +173,7 @@ func (a *handlers) repoGC(r *http.Request, local bool) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return api.GlobalRepoGC{PeerMap: map[string]api.RepoGC{one.Peer.String(): one}}, nil
+	return clusterapi.GlobalRepoGC{PeerMap: map[string]clusterapi.RepoGC{one.Peer.String(): one}}, nil
 }
 
 func (a *handlers) overview(r *http.Request) (any, error) {
@@ -194,7 +194,7 @@ const (
 )
 
 func (a *handlers) rotateSecret(r *http.Request) (any, error) {
-	var body wire.NewSecret
+	var body api.NewSecret
 	if err := fault.ReadJSON(r, secretBody, &body); err != nil {
 		return nil, fmt.Errorf("read the new secret: %w", err)
 	}
@@ -213,7 +213,7 @@ func (a *handlers) rotateSecret(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return wire.NewSecret{Secret: hex.EncodeToString(made), Late: late}, nil
+	return api.NewSecret{Secret: hex.EncodeToString(made), Late: late}, nil
 }
 
 func (a *handlers) verify(w http.ResponseWriter, r *http.Request) error {
@@ -221,7 +221,7 @@ func (a *handlers) verify(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return Stream(a.Logger, w, r, func(ctx context.Context, emit func(wire.BlockCheck) error) error {
-		return a.Verify(ctx, repair, func(c wire.BlockCheck) { _ = emit(c) }) // fails with ctx
+	return Stream(a.Logger, w, r, func(ctx context.Context, emit func(api.BlockCheck) error) error {
+		return a.Verify(ctx, repair, func(c api.BlockCheck) { _ = emit(c) }) // fails with ctx
 	})
 }

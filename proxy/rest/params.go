@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/path"
 
 	"github.com/underlay/underlay/internal/parse"
@@ -30,16 +30,16 @@ func parameters() []string {
 	}
 }
 
-func cidParam(r *http.Request) (api.Cid, error) {
+func cidParam(r *http.Request) (clusterapi.Cid, error) {
 	text := r.PathValue("hash")
-	c, err := api.DecodeCid(text)
+	c, err := clusterapi.DecodeCid(text)
 	if err == nil {
 		return c, nil
 	}
 	if found, parseErr := parse.CID(text); parseErr == nil {
-		return api.NewCid(found), nil
+		return clusterapi.NewCid(found), nil
 	}
-	return api.CidUndef, badRequest("error decoding Cid: %w", err)
+	return clusterapi.CidUndef, badRequest("error decoding Cid: %w", err)
 }
 
 // pathParam returns the IPFS path of a request, such as /ipfs/CID/a/b.
@@ -83,12 +83,12 @@ func LimitParam(r *http.Request, fallback, most int) (int, error) {
 
 // pinTypes parses the filter of /allocations. It refuses unknown types, because the result of a
 // misspelt filter would look like an empty pinset.
-func pinTypes(s string) (api.PinType, error) {
-	var filter api.PinType
+func pinTypes(s string) (clusterapi.PinType, error) {
+	var filter clusterapi.PinType
 	for f := range strings.SplitSeq(s, ",") {
-		t := api.PinTypeFromString(f)
-		if t == api.BadType {
-			return api.BadType, badRequest("invalid filter value %q", f)
+		t := clusterapi.PinTypeFromString(f)
+		if t == clusterapi.BadType {
+			return clusterapi.BadType, badRequest("invalid filter value %q", f)
 		}
 		filter |= t
 	}
@@ -96,14 +96,14 @@ func pinTypes(s string) (api.PinType, error) {
 }
 
 // statuses parses the filter of /pins; empty means all.
-func statuses(s string) (api.TrackerStatus, error) {
-	filter := api.TrackerStatusUndefined
+func statuses(s string) (clusterapi.TrackerStatus, error) {
+	filter := clusterapi.TrackerStatusUndefined
 	if s == "" {
 		return filter, nil
 	}
 	for f := range strings.SplitSeq(s, ",") {
-		st := api.TrackerStatusFromString(f)
-		if st == api.TrackerStatusUndefined {
+		st := clusterapi.TrackerStatusFromString(f)
+		if st == clusterapi.TrackerStatusUndefined {
 			return filter, badRequest("invalid filter value %q", f)
 		}
 		filter |= st
@@ -111,14 +111,14 @@ func statuses(s string) (api.TrackerStatus, error) {
 	return filter, nil
 }
 
-func cids(s string) ([]api.Cid, error) {
-	var cids []api.Cid
+func cids(s string) ([]clusterapi.Cid, error) {
+	var cids []clusterapi.Cid
 	for f := range strings.SplitSeq(s, ",") {
 		c, err := parse.CID(f)
 		if err != nil {
 			return nil, badRequest("parameter cids invalid: %w", err)
 		}
-		cids = append(cids, api.NewCid(c))
+		cids = append(cids, clusterapi.NewCid(c))
 	}
 	return cids, nil
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/human"
@@ -25,8 +25,8 @@ const (
 
 // ParsePinOptions parses and checks a pin's parameters, named as in the REST API. now is the
 // cluster time, against which pins expire. Its errors have status 400.
-func ParsePinOptions(q url.Values, now time.Time) (api.PinOptions, error) {
-	var o api.PinOptions
+func ParsePinOptions(q url.Values, now time.Time) (clusterapi.PinOptions, error) {
+	var o clusterapi.PinOptions
 	if err := NormalizeExpiry(q, now); err != nil {
 		return o, err
 	}
@@ -67,7 +67,7 @@ func NormalizeExpiry(q url.Values, now time.Time) error {
 
 // CheckPinOptions refuses options that IPFS Cluster accepts or reports too late. For example, it
 // would take a misspelt mode for recursive.
-func CheckPinOptions(q url.Values, o api.PinOptions) error {
+func CheckPinOptions(q url.Values, o clusterapi.PinOptions) error {
 	if mode := q.Get("mode"); mode != "" && mode != "recursive" && mode != "direct" {
 		return fmt.Errorf("parameter mode invalid: %q is neither recursive nor direct", mode)
 	}

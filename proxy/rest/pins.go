@@ -7,16 +7,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
 // pin returns when the pin is committed. Its holders fetch the content afterwards.
-func (a *handlers) pin(r *http.Request, c api.Cid) (any, error) {
+func (a *handlers) pin(r *http.Request, c clusterapi.Cid) (any, error) {
 	o, err := ParsePinOptions(r.URL.Query(), a.Cluster.Now())
 	if err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (a *handlers) pinPath(r *http.Request, p string) (any, error) {
 	return a.Cluster.PinPath(r.Context(), pins.Write{}, p, o)
 }
 
-func (a *handlers) unpin(r *http.Request, c api.Cid) (any, error) {
+func (a *handlers) unpin(r *http.Request, c clusterapi.Cid) (any, error) {
 	return a.Cluster.Unpin(r.Context(), c)
 }
 
@@ -49,30 +49,30 @@ func (a *handlers) allocations(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	q.Keep = func(pin api.Pin) bool { return pin.Type&filter != 0 }
+	q.Keep = func(pin clusterapi.Pin) bool { return pin.Type&filter != 0 }
 	if !all {
 		return writeSelected(a, w, r, q, pins.Unchanged)
 	}
 	// A single scan returns a consistent snapshot of the pinset.
-	return Stream(a.Logger, w, r, func(ctx context.Context, emit func(api.Pin) error) error {
+	return Stream(a.Logger, w, r, func(ctx context.Context, emit func(clusterapi.Pin) error) error {
 		_, err := a.Cluster.ScanPins(ctx, pinset.Query{}, only(q.Keep, emit))
 		return err
 	})
 }
 
-func (a *handlers) allocation(r *http.Request, c api.Cid) (any, error) {
+func (a *handlers) allocation(r *http.Request, c clusterapi.Cid) (any, error) {
 	return a.Cluster.PinGet(r.Context(), c)
 }
 
 // claims lists the claims on a CID. Administrators see all, and others their own.
-func (a *handlers) claims(r *http.Request, c api.Cid) (any, error) {
+func (a *handlers) claims(r *http.Request, c clusterapi.Cid) (any, error) {
 	found, err := a.Cluster.Claims(r.Context(), c)
 	if err != nil {
 		return nil, err
 	}
-	shown := make([]wire.Claim, len(found))
+	shown := make([]api.Claim, len(found))
 	for i, c := range found {
-		shown[i] = wire.Claim{Owner: cmp.Or(c.Owner, "cluster"), PinOptions: c.Pin.PinOptions,
+		shown[i] = api.Claim{Owner: cmp.Or(c.Owner, "cluster"), PinOptions: c.Pin.PinOptions,
 			Created: c.Pin.Timestamp.UTC().Format("2006-01-02T15:04:05Z")}
 	}
 	return shown, nil
@@ -81,22 +81,22 @@ func (a *handlers) claims(r *http.Request, c api.Cid) (any, error) {
 // Announcements makes content known to the public network, and shows whether it is found there.
 type Announcements interface {
 	// Announcements returns the last announcement of a block by each announcing member.
-	Announcements(ctx context.Context, c api.Cid) ([]*wire.Announcement, error)
+	Announcements(ctx context.Context, c clusterapi.Cid) ([]*api.Announcement, error)
 	// Check looks up a CID or name as an outside node would.
-	Check(ctx context.Context, target string) (wire.Check, error)
+	Check(ctx context.Context, target string) (api.Check, error)
 	// Unpinned returns the context for an upload without a pin.
 	Unpinned(context.Context) context.Context
 }
 
 // announcements also covers the announced blocks that are no pins, such as the files inside one.
-func (a *handlers) announcements(r *http.Request, c api.Cid) (any, error) {
+func (a *handlers) announcements(r *http.Request, c clusterapi.Cid) (any, error) {
 	pin, absent := a.Cluster.PinGet(r.Context(), c)
 	if absent == nil {
 		return a.Announcements.Announcements(r.Context(), pin.Cid)
 	}
 	if fault.Status(absent) == http.StatusNotFound {
 		all, _ := a.Announcements.Announcements(r.Context(), c) // after an error there are none
-		if slices.ContainsFunc(all, func(one *wire.Announcement) bool { return !one.At.IsZero() }) {
+		if slices.ContainsFunc(all, func(one *api.Announcement) bool { return !one.At.IsZero() }) {
 			return all, nil
 		}
 	}
@@ -134,7 +134,7 @@ func parseSelection(r *http.Request) (q pins.Query, all bool, err error) {
 // writeSelected streams the results for the selected pins. A page is collected first, because the
 // cursor of the next one is a header.
 func writeSelected[T any](a *handlers, w http.ResponseWriter, r *http.Request, q pins.Query,
-	convert func(context.Context, []api.Pin) ([]*T, error)) error {
+	convert func(context.Context, []clusterapi.Pin) ([]*T, error)) error {
 	if q.Limit == 0 {
 		return Stream(a.Logger, w, r, func(ctx context.Context, emit func(T) error) error {
 			_, err := pins.EachMatch(ctx, a.Cluster, q, convert, emit)

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/test/proxytest"
@@ -37,7 +37,7 @@ func (b failingBackups) Backup(context.Context) (func(io.Writer) error, error) {
 func TestRESTStreamsBehindAProxy(t *testing.T) {
 	f := newFake()
 	f.fail, f.failAt = errors.New("store closed"), 1
-	f.pins[cid1] = api.PinCid(mustCid(cid1))
+	f.pins[cid1] = clusterapi.PinCid(mustCid(cid1))
 	for _, c := range []struct{ route, backup string }{
 		{route: "GET /allocations"}, {route: "GET /pins"}, {route: "GET /pins?local=true"},
 		{route: "POST /pins/recover"}, {route: "POST /pins/recover?local=true"},
@@ -47,8 +47,8 @@ func TestRESTStreamsBehindAProxy(t *testing.T) {
 		inner := serve(t, f, func(o *Options) {
 			o.Peers = proxytest.NewNetwork().Join(t, "one")
 			o.Backups = failingBackups{part: c.backup, err: f.fail}
-			o.Verify = func(_ context.Context, _ bool, report func(wire.BlockCheck)) error {
-				report(wire.BlockCheck{})
+			o.Verify = func(_ context.Context, _ bool, report func(api.BlockCheck)) error {
+				report(api.BlockCheck{})
 				return f.fail
 			}
 		}).Config

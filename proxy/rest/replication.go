@@ -7,14 +7,14 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/fault"
 )
 
 // Replicator decides about the holders of pins. peer.Peer implements it.
 type Replicator interface {
-	Replication(ctx context.Context) (wire.Replication, error)
-	ChangeReplication(ctx context.Context, change wire.ReplicationChange) error
+	Replication(ctx context.Context) (api.Replication, error)
+	ChangeReplication(ctx context.Context, change api.ReplicationChange) error
 	SetDraining(ctx context.Context, id peer.ID, draining bool) error
 }
 
@@ -23,11 +23,11 @@ func (a *handlers) replication(r *http.Request) (any, error) {
 }
 
 func (a *handlers) changeReplication(r *http.Request) (any, error) {
-	var change wire.ReplicationChange
+	var change api.ReplicationChange
 	if err := fault.ReadJSON(r, maxBody, &change); err != nil {
 		return nil, fmt.Errorf("error decoding request body: %w", err)
 	}
-	if change == (wire.ReplicationChange{}) {
+	if change == (api.ReplicationChange{}) {
 		return nil, badRequest("the request changes nothing; set copies, balance, balance_rate or " +
 			"drain_rate")
 	}

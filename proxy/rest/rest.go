@@ -18,7 +18,7 @@ import (
 	"github.com/gorilla/mux"
 	"github.com/rs/cors"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/link"
@@ -39,7 +39,7 @@ type Options struct {
 	Ending        context.Context // ends all event streams
 	Overview      *overview.Collector
 	Announcements Announcements
-	Links         *link.Survey[wire.Links]
+	Links         *link.Survey[api.Links]
 	Denylist      Denylist
 	Audit         Audit
 	Peers         link.Members
@@ -53,7 +53,7 @@ type Options struct {
 	IsSpare func(context.Context) (bool, error)
 	// Verify checks all blocks of this peer and reports the progress. With repair it also waits until
 	// damaged blocks are replaced by copies from other peers.
-	Verify func(ctx context.Context, repair bool, report func(wire.BlockCheck)) error
+	Verify func(ctx context.Context, repair bool, report func(api.BlockCheck)) error
 	// Ready returns the reason why this peer is not ready.
 	Ready func() error
 	// Caution returns the reason why no disk may be replaced now, or an empty string. Health checks

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/path/resolver"
 
@@ -73,7 +73,7 @@ func TestRESTBadInputChangesNothing(t *testing.T) {
 			f := newFake()
 			s := serve(t, f, nil)
 			got := ask(t, c.method, s.URL+c.path, c.body)
-			var e api.Error
+			var e clusterapi.Error
 			if err := json.Unmarshal([]byte(got.body), &e); err != nil {
 				t.Fatalf("body %q is no API error: %v", got.body, err)
 			}
@@ -192,7 +192,7 @@ func TestRESTStreams(t *testing.T) {
 			t.Errorf("empty %s: status %d, body %q", path, got.StatusCode, got.body)
 		}
 	}
-	f.pins[cid1], f.pins[cid2] = api.PinCid(mustCid(cid1)), api.PinCid(mustCid(cid2))
+	f.pins[cid1], f.pins[cid2] = clusterapi.PinCid(mustCid(cid1)), clusterapi.PinCid(mustCid(cid2))
 	got := ask(t, "GET", s.URL+"/allocations", "")
 	if lines := strings.Count(got.body, "\n"); got.StatusCode != 200 || lines != 2 {
 		t.Errorf("two pins: status %d, body %q", got.StatusCode, got.body)
@@ -208,7 +208,7 @@ func TestRESTStreams(t *testing.T) {
 func TestRESTStreamsThatFail(t *testing.T) {
 	f := newFake()
 	f.fail = errors.New("store closed")
-	f.pins[cid1], f.pins[cid2] = api.PinCid(mustCid(cid1)), api.PinCid(mustCid(cid2))
+	f.pins[cid1], f.pins[cid2] = clusterapi.PinCid(mustCid(cid1)), clusterapi.PinCid(mustCid(cid2))
 	s := serve(t, f, nil)
 	if got := ask(t, "GET", s.URL+"/allocations", ""); got.StatusCode != 500 ||
 		!strings.Contains(got.body, "store closed") {

@@ -5,7 +5,7 @@ import (
 	"io"
 	"net/http"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/pins/backup"
@@ -16,7 +16,7 @@ import (
 // RestoreParams reads the options of a restore from the query of a request.
 func RestoreParams(r *http.Request) (how peer.RestoreRequest, err error) {
 	query := r.URL.Query()
-	how.Only = wire.RestorePart{Name: query.Get("name"), Bucket: query.Get("bucket"),
+	how.Only = api.RestorePart{Name: query.Get("name"), Bucket: query.Get("bucket"),
 		Pin: query.Get("pin")}
 	for _, name := range []string{"name", "bucket", "pin"} {
 		if values, set := query[name]; set && (len(values) > 1 || values[0] == "") {

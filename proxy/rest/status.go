@@ -7,16 +7,16 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
 // asGlobal returns an emit function that converts this peer's status to the form for all peers.
-func asGlobal(emit func(api.GlobalPinInfo) error) func(api.PinInfo) error {
-	return func(p api.PinInfo) error { return emit(p.ToGlobal()) }
+func asGlobal(emit func(clusterapi.GlobalPinInfo) error) func(clusterapi.PinInfo) error {
+	return func(p clusterapi.PinInfo) error { return emit(p.ToGlobal()) }
 }
 
 func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
@@ -38,7 +38,7 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	}
 	if local {
 		return Stream(a.Logger, w, r, func(ctx context.Context,
-			emit func(api.GlobalPinInfo) error) error {
+			emit func(clusterapi.GlobalPinInfo) error) error {
 			return a.Cluster.StatusAllLocal(ctx, filter, asGlobal(emit))
 		})
 	}
@@ -52,7 +52,7 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	}
 	peers := filter
 	if allPeers { // the filter only selects pins
-		peers = api.TrackerStatusUndefined
+		peers = clusterapi.TrackerStatusUndefined
 	}
 	if all {
 		matches := func(info pinstatus.Status) bool { return !allPeers || info.Matches(filter) }
@@ -61,7 +61,7 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 		})
 	}
 	return writeSelected(a, w, r, selection,
-		func(ctx context.Context, pins []api.Pin) ([]*pinstatus.Status, error) {
+		func(ctx context.Context, pins []clusterapi.Pin) ([]*pinstatus.Status, error) {
 			found, err := a.Cluster.StatusOf(ctx, pins, peers)
 			if err != nil {
 				return nil, err
@@ -76,9 +76,9 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 }
 
 // statusOf looks up several CIDs. An error for one does not affect the others.
-func (a *handlers) statusOf(cids []api.Cid, local bool) producer[pinstatus.Status] {
+func (a *handlers) statusOf(cids []clusterapi.Cid, local bool) producer[pinstatus.Status] {
 	return func(ctx context.Context, emit func(pinstatus.Status) error) error {
-		return errors.Join(request.Each(ctx, cids, func(c api.Cid) error {
+		return errors.Join(request.Each(ctx, cids, func(c clusterapi.Cid) error {
 			info, err := a.statusOne(ctx, c, local)
 			if err != nil {
 				return fmt.Errorf("status of %s: %w", c, err)
@@ -88,14 +88,15 @@ func (a *handlers) statusOf(cids []api.Cid, local bool) producer[pinstatus.Statu
 	}
 }
 
-func (a *handlers) statusOne(ctx context.Context, c api.Cid, local bool) (pinstatus.Status, error) {
+func (a *handlers) statusOne(ctx context.Context, c clusterapi.Cid,
+	local bool) (pinstatus.Status, error) {
 	if local {
 		return pinstatus.Status{GlobalPinInfo: a.Cluster.StatusLocal(ctx, c).ToGlobal()}, nil
 	}
 	return a.Cluster.Status(ctx, c)
 }
 
-func (a *handlers) status(r *http.Request, c api.Cid) (any, error) {
+func (a *handlers) status(r *http.Request, c clusterapi.Cid) (any, error) {
 	local, err := local(r)
 	if err != nil {
 		return nil, err
@@ -108,7 +109,7 @@ func (a *handlers) status(r *http.Request, c api.Cid) (any, error) {
 	return json.RawMessage(line), err
 }
 
-func (a *handlers) recoverOne(r *http.Request, c api.Cid) (any, error) {
+func (a *handlers) recoverOne(r *http.Request, c clusterapi.Cid) (any, error) {
 	local, err := local(r)
 	if err != nil {
 		return nil, err
@@ -130,7 +131,7 @@ func (a *handlers) recoverAll(w http.ResponseWriter, r *http.Request) error {
 		return err
 	case local:
 		return Stream(a.Logger, w, r, func(ctx context.Context,
-			emit func(api.GlobalPinInfo) error) error {
+			emit func(clusterapi.GlobalPinInfo) error) error {
 			return a.Cluster.RecoverAllLocal(ctx, asGlobal(emit))
 		})
 	}
@@ -144,7 +145,7 @@ func (a *handlers) rebalance(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return Stream(a.Logger, w, r, func(ctx context.Context, emit func(wire.Move) error) error {
+	return Stream(a.Logger, w, r, func(ctx context.Context, emit func(api.Move) error) error {
 		return a.Cluster.Rebalance(ctx, dry, emit)
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
@@ -23,7 +23,7 @@ type statusEncoder struct {
 
 // statusSelf is the encoded description of a peer.
 type statusSelf struct {
-	of   api.PinInfoShort
+	of   clusterapi.PinInfoShort
 	text []byte
 }
 
@@ -69,7 +69,7 @@ func (e *statusEncoder) line(s pinstatus.Status) ([]byte, error) {
 }
 
 // self appends the ID and the description of a peer, up to its status.
-func (e *statusEncoder) self(id string, info api.PinInfoShort) {
+func (e *statusEncoder) self(id string, info clusterapi.PinInfoShort) {
 	if known, ok := e.selves[id]; ok && known.fits(info) {
 		e.b = append(e.b, known.text...)
 		return
@@ -91,7 +91,7 @@ func (e *statusEncoder) self(id string, info api.PinInfoShort) {
 
 // fits reports whether the description is still correct. It compares the address slices by
 // identity, not by content.
-func (s statusSelf) fits(info api.PinInfoShort) bool {
+func (s statusSelf) fits(info clusterapi.PinInfoShort) bool {
 	same := len(s.of.IPFSAddresses) == len(info.IPFSAddresses) &&
 		(len(info.IPFSAddresses) == 0 || &s.of.IPFSAddresses[0] == &info.IPFSAddresses[0])
 	return same && s.of.PeerName == info.PeerName && s.of.IPFS == info.IPFS

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -15,35 +15,35 @@ import (
 
 // Each line has the same JSON as encoding/json produces.
 func TestStatusLinesAreJSON(t *testing.T) {
-	address, err := api.NewMultiaddr("/ip4/127.0.0.1/tcp/4001")
+	address, err := clusterapi.NewMultiaddr("/ip4/127.0.0.1/tcp/4001")
 	if err != nil {
 		t.Fatal(err)
 	}
-	addresses := []api.Multiaddr{address}
+	addresses := []clusterapi.Multiaddr{address}
 	node, err := peer.Decode("12D3KooWDnV7ea57jTZNwqZbURL9cD1oPJLjU6E9fGP3knstknEK")
 	if err != nil {
 		t.Fatal(err)
 	}
 	at := time.Date(2026, 11, 26, 1, 2, 3, 4, time.UTC)
-	c := api.NewCid(cid.MustParse("bafkqablqnfxcama"))
+	c := clusterapi.NewCid(cid.MustParse("bafkqablqnfxcama"))
 	var lines statusEncoder
-	for name, info := range map[string]api.GlobalPinInfo{
+	for name, info := range map[string]clusterapi.GlobalPinInfo{
 		"empty":                  {},
 		"a year that JSON lacks": {Cid: c, Created: at.AddDate(9000, 0, 0)},
 		"full": {
 			Cid: c, Name: "name", Allocations: []peer.ID{node}, Origins: addresses, Created: at,
 			Metadata: map[string]string{"k": "v"},
-			PeerMap: map[string]api.PinInfoShort{
+			PeerMap: map[string]clusterapi.PinInfoShort{
 				"b": {PeerName: "two", IPFS: node, IPFSAddresses: addresses,
-					Status: api.TrackerStatusPinned, TS: at},
-				"a": {PeerName: "one", Status: api.TrackerStatusPinError, Error: "a \"bad\" <error>\n",
+					Status: clusterapi.TrackerStatusPinned, TS: at},
+				"a": {PeerName: "one", Status: clusterapi.TrackerStatusPinError, Error: "a \"bad\" <error>\n",
 					AttemptCount: 3, PriorityPin: true},
 			},
 		},
-		"odd texts": {Cid: c, Name: "\u2028 \xff <&> \\ ä \x00", PeerMap: map[string]api.PinInfoShort{}},
-		"other addresses": {Cid: c, PeerMap: map[string]api.PinInfoShort{
-			"b": {PeerName: "two", IPFS: node, IPFSAddresses: []api.Multiaddr{address, address},
-				Status: api.TrackerStatusError},
+		"odd texts": {Cid: c, Name: "\u2028 \xff <&> \\ ä \x00", PeerMap: map[string]clusterapi.PinInfoShort{}},
+		"other addresses": {Cid: c, PeerMap: map[string]clusterapi.PinInfoShort{
+			"b": {PeerName: "two", IPFS: node, IPFSAddresses: []clusterapi.Multiaddr{address, address},
+				Status: clusterapi.TrackerStatusError},
 		}},
 	} {
 		want, err := json.Marshal(info)
@@ -63,8 +63,8 @@ func TestStatusLinesAreJSON(t *testing.T) {
 // The status of a fetching peer has its progress.
 func TestStatusLinesShowProgress(t *testing.T) {
 	info := pinstatus.Status{
-		GlobalPinInfo: api.GlobalPinInfo{PeerMap: map[string]api.PinInfoShort{
-			"a": {Status: api.TrackerStatusPinning}, "b": {Status: api.TrackerStatusPinned}}},
+		GlobalPinInfo: clusterapi.GlobalPinInfo{PeerMap: map[string]clusterapi.PinInfoShort{
+			"a": {Status: clusterapi.TrackerStatusPinning}, "b": {Status: clusterapi.TrackerStatusPinned}}},
 		Progress: map[string]pinstatus.Progress{"a": {Nodes: 2, Bytes: 512}},
 	}
 	line, err := new(statusEncoder).line(info)

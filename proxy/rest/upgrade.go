@@ -4,12 +4,12 @@ import (
 	"context"
 	"net/http"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Upgrader finishes the cluster's upgrade. peer.Peer implements it.
 type Upgrader interface {
-	FinishUpgrade(ctx context.Context) (wire.Upgrade, error)
+	FinishUpgrade(ctx context.Context) (api.Upgrade, error)
 }
 
 func (a *handlers) finishUpgrade(r *http.Request) (any, error) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/adder"
 	"github.com/ipfs-cluster/ipfs-cluster/adder/ipfsadd"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	blocks "github.com/ipfs/go-block-format"
@@ -19,7 +19,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/request"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/peer/pins"
@@ -31,8 +31,8 @@ var errNoFile = badRequest("the upload has no file")
 type uploaded struct {
 	adder.BaseDAGService
 	cluster   Cluster
-	params    api.AddParams
-	base      api.Cid // the pin whose blocks the upload may leave out; undefined: none
+	params    clusterapi.AddParams
+	base      clusterapi.Cid // the pin whose blocks the upload may leave out; undefined: none
 	holders   []peer.ID
 	nameRoots bool // unnamed pins get the names of their files and folders
 	merge     bool // see pins.Write.Merge
@@ -40,12 +40,12 @@ type uploaded struct {
 
 	blocks *ipld.Batch
 	write  pins.Write
-	roots  []api.Cid
-	names  map[api.Cid]string // of the roots
+	roots  []clusterapi.Cid
+	names  map[clusterapi.Cid]string // of the roots
 
 	strays   carfile.Strays // the blocks of CAR files without a root
 	unheld   []cid.Cid      // the pins that lacked blocks before the first such file
-	rootless []wire.Added   // those files
+	rootless []api.Added    // those files
 }
 
 // newUpload parses the options of an upload and chooses its holders.
@@ -62,15 +62,15 @@ func newUpload(ctx context.Context, cluster Cluster, options url.Values) (*uploa
 	if err != nil {
 		return nil, err
 	}
-	params.Mode = api.PinModeRecursive
+	params.Mode = clusterapi.PinModeRecursive
 	return &uploaded{cluster: cluster, params: params, base: base, holders: holders,
-		names: make(map[api.Cid]string)}, nil
+		names: make(map[clusterapi.Cid]string)}, nil
 }
 
 // store stores the upload, pins its roots, and waits until enough peers hold them. It emits a
 // description of each file and folder.
 func (u *uploaded) store(ctx context.Context, form *multipart.Reader,
-	emit func(wire.Added) error) error {
+	emit func(api.Added) error) error {
 	dir, err := files.NewFileFromPartReader(form, "multipart/form-data")
 	if err != nil {
 		return badRequest("read the upload: %w", err)
@@ -93,13 +93,13 @@ func (u *uploaded) store(ctx context.Context, form *multipart.Reader,
 
 // storeFiles stores files and folders as UnixFS, and pins them.
 func (u *uploaded) storeFiles(ctx context.Context, dir files.Directory,
-	emit func(wire.Added) error) error {
-	var top []api.AddedOutput
-	last, err := u.runAdder(ctx, dir, func(o api.AddedOutput) {
+	emit func(api.Added) error) error {
+	var top []clusterapi.AddedOutput
+	last, err := u.runAdder(ctx, dir, func(o clusterapi.AddedOutput) {
 		if o.Cid.Defined() && !strings.Contains(o.Name, "/") {
 			top = append(top, o)
 		}
-		_ = emit(wire.Added{AddedOutput: o}) // the adder reports a cancelled context
+		_ = emit(api.Added{AddedOutput: o}) // the adder reports a cancelled context
 	})
 	if err == nil {
 		err = u.flush()
@@ -113,8 +113,8 @@ func (u *uploaded) storeFiles(ctx context.Context, dir files.Directory,
 
 // runAdder calls take with each output of the adder, and returns the last of its roots.
 func (u *uploaded) runAdder(ctx context.Context, dir files.Directory,
-	take func(api.AddedOutput)) (last api.Cid, err error) {
-	made := make(chan api.AddedOutput, buffer)
+	take func(clusterapi.AddedOutput)) (last clusterapi.Cid, err error) {
+	made := make(chan clusterapi.AddedOutput, buffer)
 	go func() {
 		defer close(made)
 		err = request.Run(ctx, func() (err error) {
@@ -130,7 +130,7 @@ func (u *uploaded) runAdder(ctx context.Context, dir files.Directory,
 
 // addEntries stores each entry of a folder as a root, or the folder itself for the option Wrap.
 func (u *uploaded) addEntries(ctx context.Context, dir files.Directory,
-	made chan api.AddedOutput) (last api.Cid, _ error) {
+	made chan clusterapi.AddedOutput) (last clusterapi.Cid, _ error) {
 	p := u.params
 	prefix, err := prefixOf(p)
 	if err != nil {
@@ -154,7 +154,7 @@ func (u *uploaded) addEntries(ctx context.Context, dir files.Directory,
 		if err != nil {
 			return last, err
 		}
-		last = api.NewCid(root.Cid())
+		last = clusterapi.NewCid(root.Cid())
 	}
 	if err := cmp.Or(entries.Err(), ctx.Err()); err != nil || last.Defined() {
 		return last, err
@@ -164,7 +164,7 @@ func (u *uploaded) addEntries(ctx context.Context, dir files.Directory,
 
 // setRoots sets the distinct roots and their names, from the top-level entries of the upload. A
 // wrapping folder is the only root, and is named after its content.
-func (u *uploaded) setRoots(top []api.AddedOutput, last api.Cid) {
+func (u *uploaded) setRoots(top []clusterapi.AddedOutput, last clusterapi.Cid) {
 	var names []string
 	for _, o := range top {
 		if _, seen := u.names[o.Cid]; !seen && !u.params.Wrap && o.Cid != last {
@@ -234,7 +234,8 @@ func (u *uploaded) pin(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-func (u *uploaded) pinRoot(ctx context.Context, c api.Cid) (func(context.Context) error, error) {
+func (u *uploaded) pinRoot(ctx context.Context,
+	c clusterapi.Cid) (func(context.Context) error, error) {
 	write := u.write
 	write.Inherits = u.inherits && u.names[c] != "" // the roots of a CAR file have no names
 	name := strings.ToValidUTF8(u.names[c], "\ufffd")

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -44,7 +44,7 @@ type removeReply struct {
 
 // blockArg is the argument of a command about a block.
 type blockArg struct {
-	Cid api.Cid `json:"arg"`
+	Cid clusterapi.Cid `json:"arg"`
 }
 
 // maxAsking limits the blocks that are requested from other peers at a time.
@@ -67,7 +67,7 @@ func (b *clusterBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error
 		return block, err
 	}
 	return askOthers(ctx, b, err, func(ctx context.Context, id peer.ID) (blocks.Block, error) {
-		data, err := b.get.Ask(ctx, id, blockArg{api.NewCid(c)})
+		data, err := b.get.Ask(ctx, id, blockArg{clusterapi.NewCid(c)})
 		if err != nil {
 			return nil, err
 		}
@@ -197,7 +197,7 @@ func askOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 
 // DeleteBlock removes the block from every peer. Each peer refuses if the pinset needs the block.
 func (b *clusterBlocks) DeleteBlock(ctx context.Context, c cid.Cid) error {
-	answers, err := b.remove.All(ctx, blockArg{api.NewCid(c)})
+	answers, err := b.remove.All(ctx, blockArg{clusterapi.NewCid(c)})
 	errs := []error{err}
 	for _, a := range answers {
 		if a.Err != nil {

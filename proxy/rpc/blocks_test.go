@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	pin "github.com/ipfs/boxo/pinning/pinner"
@@ -163,7 +163,7 @@ func TestPinAddOfflineFetchesFromThePeers(t *testing.T) {
 	if !rigs[0].has(leaf) || !rigs[0].has(root) {
 		t.Error("the blocks were not fetched")
 	}
-	if has, err := rigs[0].pinset.Has(t.Context(), api.NewCid(root.Cid())); err != nil || !has {
+	if has, err := rigs[0].pinset.Has(t.Context(), clusterapi.NewCid(root.Cid())); err != nil || !has {
 		t.Errorf("in the pinset: %t, %v", has, err)
 	}
 }
@@ -174,7 +174,7 @@ func TestPinVerifyReadsWhatAnyPeerHas(t *testing.T) {
 	root := branch(t, "root", here, there)
 	rigs[0].store(here, root)
 	rigs[1].store(there)
-	if _, err := rigs[0].pinset.PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "",
+	if _, err := rigs[0].pinset.PinAndCommit(t.Context(), root.Cid(), clusterapi.PinModeRecursive, "",
 		true); err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +198,7 @@ func TestBlockRmRemovesFromAllPeers(t *testing.T) {
 	for _, r := range rigs[1:] {
 		r.store(both, pinned)
 	}
-	if _, err := rigs[0].pinset.PinAndCommit(t.Context(), pinned.Cid(), api.PinModeRecursive, "",
+	if _, err := rigs[0].pinset.PinAndCommit(t.Context(), pinned.Cid(), clusterapi.PinModeRecursive, "",
 		true); err != nil {
 		t.Fatal(err)
 	}
@@ -313,7 +313,7 @@ func TestBlockRmSparesPinsAndFiles(t *testing.T) {
 	leaf := merkledag.NodeWithData([]byte("leaf"))
 	root := branch(t, "root", leaf)
 	r.store(leaf, root)
-	if _, err := r.pinset.PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "", true); err != nil {
+	if _, err := r.pinset.PinAndCommit(t.Context(), root.Cid(), clusterapi.PinModeRecursive, "", true); err != nil {
 		t.Fatal(err)
 	}
 	if reply := r.uploadTo(r.Command("files/write", []string{"/f"}, "create", "true"),

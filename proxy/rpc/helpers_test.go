@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
@@ -25,7 +25,7 @@ type mapPinset struct {
 	dag ipld.DAGService
 
 	mu    sync.Mutex
-	pins  map[cid.Cid]api.Pin
+	pins  map[cid.Cid]clusterapi.Pin
 	await func(context.Context) error // returned by Pin and Update
 	early error                       // returned by every call
 	slow  time.Duration               // duration of a fetch
@@ -33,7 +33,7 @@ type mapPinset struct {
 }
 
 func newMapPinset(dag ipld.DAGService) *mapPinset {
-	return &mapPinset{dag: dag, pins: make(map[cid.Cid]api.Pin),
+	return &mapPinset{dag: dag, pins: make(map[cid.Cid]clusterapi.Pin),
 		await: func(context.Context) error { return nil }}
 }
 
@@ -67,8 +67,8 @@ func (s *mapPinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, err
 	return ok && p.MaxDepth != 0 && !p.ExpiredAt(time.Now()), nil
 }
 
-func (s *mapPinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
-	stored bool) (func(context.Context) error, error) {
+func (s *mapPinset) PinAndCommit(ctx context.Context, c cid.Cid, mode clusterapi.PinMode,
+	name string, stored bool) (func(context.Context) error, error) {
 	if err := s.failure(ctx); err != nil {
 		return nil, err
 	}
@@ -78,14 +78,15 @@ func (s *mapPinset) PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMod
 	if !stored && s.slow > 0 {
 		<-time.After(s.slow)
 	}
-	if !stored && mode == api.PinModeRecursive {
+	if !stored && mode == clusterapi.PinModeRecursive {
 		if err := merkledag.FetchGraph(ctx, c, s.dag); err != nil {
 			return nil, err
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.pins[c] = api.PinWithOpts(api.NewCid(c), api.PinOptions{Name: name, Mode: mode})
+	s.pins[c] = clusterapi.PinWithOpts(clusterapi.NewCid(c),
+		clusterapi.PinOptions{Name: name, Mode: mode})
 	return s.await, nil
 }
 
@@ -100,7 +101,7 @@ func (s *mapPinset) Update(ctx context.Context, from, to cid.Cid,
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	pin := s.pins[from]
-	pin.Cid = api.NewCid(to)
+	pin.Cid = clusterapi.NewCid(to)
 	s.pins[to] = pin
 	if unpin {
 		delete(s.pins, from)
@@ -123,23 +124,23 @@ func (s *mapPinset) Unpin(ctx context.Context, c cid.Cid) error {
 
 func (*mapPinset) Now() time.Time { return time.Now() }
 
-func (s *mapPinset) Get(_ context.Context, c api.Cid) (api.Pin, error) {
+func (s *mapPinset) Get(_ context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if p, ok := s.pins[c.Cid]; ok {
 		return p, nil
 	}
-	return api.Pin{}, state.ErrNotFound
+	return clusterapi.Pin{}, state.ErrNotFound
 }
 
-func (s *mapPinset) Has(_ context.Context, c api.Cid) (bool, error) {
+func (s *mapPinset) Has(_ context.Context, c clusterapi.Cid) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_, ok := s.pins[c.Cid]
 	return ok, nil
 }
 
-func (s *mapPinset) List(ctx context.Context, out chan<- api.Pin) error {
+func (s *mapPinset) List(ctx context.Context, out chan<- clusterapi.Pin) error {
 	defer close(out)
 	for _, p := range s.all() {
 		select {
@@ -151,7 +152,7 @@ func (s *mapPinset) List(ctx context.Context, out chan<- api.Pin) error {
 	return nil
 }
 
-func (s *mapPinset) all() (pins []api.Pin) {
+func (s *mapPinset) all() (pins []clusterapi.Pin) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range s.pins {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockservice"
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/exchange/offline"
@@ -66,7 +66,7 @@ func (k knownLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, erro
 	}
 	lines, err := askOthers(ctx, k.blocks, errNoBlock,
 		func(ctx context.Context, id peer.ID) ([]byte, error) {
-			return k.below.Ask(ctx, id, blockArg{api.NewCid(c)})
+			return k.below.Ask(ctx, id, blockArg{clusterapi.NewCid(c)})
 		})
 	if errors.Is(err, errNoBlock) {
 		return nil, nil

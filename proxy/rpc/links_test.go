@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 )
 
@@ -30,7 +30,7 @@ func TestPinLsFetchesNothing(t *testing.T) {
 	rigs[2].store(low)
 	rigs[0].store(stray)
 	for _, root := range []*merkledag.ProtoNode{top, lost} {
-		if _, err := rigs[0].pinset.PinAndCommit(t.Context(), root.Cid(), api.PinModeRecursive, "",
+		if _, err := rigs[0].pinset.PinAndCommit(t.Context(), root.Cid(), clusterapi.PinModeRecursive, "",
 			true); err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
@@ -91,11 +91,11 @@ func (p *clusterPinner) PinWithMode(ctx context.Context, c cid.Cid, mode pin.Mod
 
 func (p *clusterPinner) pin(ctx context.Context, c cid.Cid, mode pin.Mode, name string,
 	stored bool) error {
-	clusterMode := api.PinModeRecursive
+	clusterMode := clusterapi.PinModeRecursive
 	switch mode {
 	case pin.Recursive:
 	case pin.Direct:
-		clusterMode = api.PinModeDirect
+		clusterMode = clusterapi.PinModeDirect
 		if own, err := p.pinset.ClaimsRecursively(ctx, c); err != nil {
 			return NoteFailure(ctx, err)
 		} else if own {

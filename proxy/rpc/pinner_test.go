@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	pin "github.com/ipfs/boxo/pinning/pinner"
@@ -110,8 +110,8 @@ func TestExpiredPinsAreNotPinned(t *testing.T) {
 	p := newPair(t)
 	from, to := branch(t, "from"), branch(t, "to")
 	p.add(from, to)
-	p.pinset.pins[from.Cid()] = api.PinWithOpts(api.NewCid(from.Cid()),
-		api.PinOptions{ExpireAt: time.Now().Add(-time.Second)})
+	p.pinset.pins[from.Cid()] = clusterapi.PinWithOpts(clusterapi.NewCid(from.Cid()),
+		clusterapi.PinOptions{ExpireAt: time.Now().Add(-time.Second)})
 	p.same("the end of a pin")
 	p.both("update", update(from, to, true))
 }
@@ -216,8 +216,8 @@ func TestPinnerShowsOnlyPinsOfContent(t *testing.T) {
 	p.add(content, meta)
 	p.both("pin", pinMode(content, pin.Recursive, ""))
 	p.same("pinning content")
-	shard := api.PinCid(api.NewCid(meta.Cid()))
-	shard.Type = api.MetaType
+	shard := clusterapi.PinCid(clusterapi.NewCid(meta.Cid()))
+	shard.Type = clusterapi.MetaType
 	p.pinset.pins[meta.Cid()] = shard
 	want := fmt.Sprintf("%s %q ", content.Cid(), "")
 	if got := p.listed(p.cluster.RecursiveKeys(t.Context(), false), false); got != want {

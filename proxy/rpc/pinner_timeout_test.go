@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
@@ -21,7 +21,7 @@ type latePinset struct {
 	fails error
 }
 
-func (s latePinset) PinAndCommit(ctx context.Context, _ cid.Cid, _ api.PinMode, _ string,
+func (s latePinset) PinAndCommit(ctx context.Context, _ cid.Cid, _ clusterapi.PinMode, _ string,
 	_ bool) (func(context.Context) error, error) {
 	<-ctx.Done()
 	return nil, s.fails

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
@@ -25,7 +25,7 @@ type Pinset interface {
 	// ClaimsRecursively reports whether the owner of ctx itself has pinned c recursively.
 	ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, error)
 	// PinAndCommit commits a pin. It first fetches missing blocks, unless the command has stored all.
-	PinAndCommit(ctx context.Context, c cid.Cid, mode api.PinMode, name string,
+	PinAndCommit(ctx context.Context, c cid.Cid, mode clusterapi.PinMode, name string,
 		stored bool) (await func(context.Context) error, err error)
 	// Update pins to with the options of from, and removes from if unpin is set, in one step.
 	Update(ctx context.Context, from, to cid.Cid,
@@ -45,7 +45,7 @@ type statePins struct {
 
 // Get implements ipfs.PinSnapshot.
 func (s statePins) Get(ctx context.Context, c cid.Cid) (pin.Pinned, error) {
-	found, err := s.ReadOnly.Get(ctx, api.NewCid(c))
+	found, err := s.ReadOnly.Get(ctx, clusterapi.NewCid(c))
 	if errors.Is(err, state.ErrNotFound) || err == nil && found.ExpiredAt(s.now) {
 		return pin.Pinned{Key: c, Mode: pin.NotPinned}, nil
 	}
@@ -58,14 +58,14 @@ func (s statePins) Get(ctx context.Context, c cid.Cid) (pin.Pinned, error) {
 // Each implements ipfs.PinSnapshot. It omits the pins that IPFS Cluster uses to describe shards.
 func (s statePins) Each(ctx context.Context, f func(pin.Pinned) error) error {
 	g, ctx := errgroup.WithContext(ctx)
-	pins := make(chan api.Pin, 64)
+	pins := make(chan clusterapi.Pin, 64)
 	g.Go(func() error {
 		return request.Run(ctx, func() error { return s.List(ctx, pins) })
 	})
 	g.Go(func() error {
 		return request.Run(ctx, func() error {
 			for p := range pins {
-				if p.Type != api.DataType || p.ExpiredAt(s.now) {
+				if p.Type != clusterapi.DataType || p.ExpiredAt(s.now) {
 					continue
 				}
 				if err := f(toPinned(p)); err != nil {
@@ -78,7 +78,7 @@ func (s statePins) Each(ctx context.Context, f func(pin.Pinned) error) error {
 	return g.Wait()
 }
 
-func toPinned(p api.Pin) pin.Pinned {
+func toPinned(p clusterapi.Pin) pin.Pinned {
 	mode := pin.Recursive
 	if p.MaxDepth == 0 {
 		mode = pin.Direct

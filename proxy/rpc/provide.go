@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
@@ -64,7 +64,7 @@ func (a announcer) announce(ctx context.Context, c cid.Cid, here func() error) e
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	errs := syncs.Parallel(ids, func(id peer.ID) error {
-		_, err := a.elsewhere.Ask(ctx, id, blockArg{api.NewCid(c)})
+		_, err := a.elsewhere.Ask(ctx, id, blockArg{clusterapi.NewCid(c)})
 		if err == nil {
 			cancel()
 		}

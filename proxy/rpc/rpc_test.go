@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	pin "github.com/ipfs/boxo/pinning/pinner"
 	"github.com/ipfs/go-cid"
@@ -243,8 +243,8 @@ func TestRPCPinsInThePinset(t *testing.T) {
 		"a name"); reply.StatusCode != http.StatusOK {
 		t.Fatalf("pin add: %d, %s", reply.StatusCode, reply.Text)
 	}
-	committed, err := r.pinset.Get(t.Context(), api.NewCid(root.Cid()))
-	if err != nil || committed.Name != "a name" || committed.Mode != api.PinModeRecursive {
+	committed, err := r.pinset.Get(t.Context(), clusterapi.NewCid(root.Cid()))
+	if err != nil || committed.Name != "a name" || committed.Mode != clusterapi.PinModeRecursive {
 		t.Errorf("committed %+v, %v", committed, err)
 	}
 	if _, pinned, err := r.node.Pinning.IsPinned(t.Context(), root.Cid()); err != nil || pinned {
@@ -287,7 +287,7 @@ func TestRPCAddPinsInThePinset(t *testing.T) {
 	if err != nil || reply.StatusCode != http.StatusOK {
 		t.Fatalf("add: %d, %s, %v", reply.StatusCode, reply.Text, err)
 	}
-	if has, err := r.pinset.Has(t.Context(), api.NewCid(c)); err != nil || !has {
+	if has, err := r.pinset.Has(t.Context(), clusterapi.NewCid(c)); err != nil || !has {
 		t.Errorf("%s is not in the pinset: %v, %v", c, r.pinset.all(), err)
 	}
 	if reply := r.post("cat", []string{added.Hash}); reply.Text != "content" {
@@ -380,7 +380,7 @@ func TestRPCCollectsByTheNodesOwnPins(t *testing.T) {
 	if err := r.node.Pinning.PinWithMode(t.Context(), root.Cid(), pin.Recursive, ""); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.pinset.PinAndCommit(t.Context(), elsewhere.Cid(), api.PinModeRecursive, "",
+	if _, err := r.pinset.PinAndCommit(t.Context(), elsewhere.Cid(), clusterapi.PinModeRecursive, "",
 		true); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/corerepo"
@@ -23,7 +23,7 @@ import (
 
 // Sizer returns the size of a repository and the size it can grow to, which kubo takes from its
 // settings.
-type Sizer func(context.Context) (api.IPFSRepoStat, error)
+type Sizer func(context.Context) (clusterapi.IPFSRepoStat, error)
 
 // statRepo is a repository that reports other sizes to kubo's repo/stat.
 type statRepo struct {

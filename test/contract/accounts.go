@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 )
 
@@ -32,9 +32,9 @@ func checkCreation(t *trial) {
 func checkScopes(t *trial) {
 	it := t.create(t.ann, "kept")
 	grant, err := t.admin().Grant(t.Context(), client.Tokens,
-		wire.GrantRequest{Name: unique("reader"), For: t.ann.name, Scopes: []string{"read"}})
+		api.GrantRequest{Name: unique("reader"), For: t.ann.name, Scopes: []string{"read"}})
 	t.must("create a token", err)
-	reader := account{token: grant.Token, key: wire.S3Key{Region: t.ann.key.Region}}
+	reader := account{token: grant.Token, key: api.S3Key{Region: t.ann.key.Region}}
 	refused := newItem("refused")
 	if _, err := t.Create(t.as(reader), refused.name, refused.content); err == nil {
 		t.Error("a token with the scope read has created a resource")
@@ -148,12 +148,12 @@ func checkQuota(t *trial) {
 func (t *trial) setQuota(a account, bytes uint64) {
 	t.Helper()
 	_, err := t.admin().ChangeAccount(t.Context(), a.name,
-		wire.AccountRequest{MaxBytes: wire.Limit(bytes)})
+		api.AccountRequest{MaxBytes: api.Limit(bytes)})
 	t.must("set a quota", err)
 }
 
 // usage returns the usage of an account with a quota, once the size of its one resource is known.
-func (t *trial) usage(a account) (used wire.Usage) {
+func (t *trial) usage(a account) (used api.Usage) {
 	t.Helper()
 	t.eventually(func() error {
 		used = t.usageNow(a)
@@ -165,7 +165,7 @@ func (t *trial) usage(a account) (used wire.Usage) {
 	return used
 }
 
-func (t *trial) usageNow(a account) wire.Usage {
+func (t *trial) usageNow(a account) api.Usage {
 	t.Helper()
 	self, err := t.as(a).Client.Self(t.Context())
 	t.must("read the usage of "+a.name, err)
@@ -175,7 +175,7 @@ func (t *trial) usageNow(a account) wire.Usage {
 	return *self.Used
 }
 
-func (t *trial) expectUsage(a account, want wire.Usage, when string) {
+func (t *trial) expectUsage(a account, want api.Usage, when string) {
 	t.Helper()
 	t.eventually(func() error {
 		if got := t.usageNow(a); got != want {
@@ -200,10 +200,10 @@ func checkAudit(t *trial) {
 // expectAudited checks that a change adds an entry with its actor and address to the audit log.
 func (t *trial) expectAudited(what string, actor account, change func()) {
 	t.Helper()
-	before, err := t.admin().AuditLog(t.Context(), wire.AuditQuery{Limit: 1})
+	before, err := t.admin().AuditLog(t.Context(), api.AuditQuery{Limit: 1})
 	t.must("read the audit log", err)
 	change()
-	entries, err := t.admin().AuditLog(t.Context(), wire.AuditQuery{Since: before[0].ID, Limit: 100})
+	entries, err := t.admin().AuditLog(t.Context(), api.AuditQuery{Since: before[0].ID, Limit: 100})
 	t.must("read the audit log", err)
 	found := false
 	for _, e := range entries {

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/peer/pins/backup"
 )
@@ -37,11 +37,11 @@ func checkExport(t *trial) {
 // export returns the CAR files of an export of one account, or of all.
 func (t *trial) export(account string) (cars [][]byte) {
 	t.Helper()
-	dir, api := t.TempDir(), t.admin()
-	move, err := api.StartMove(t.Context(), wire.MoveRequest{To: dir, Account: account})
+	dir, rest := t.TempDir(), t.admin()
+	move, err := rest.StartMove(t.Context(), api.MoveRequest{To: dir, Account: account})
 	t.must("start an export", err)
 	t.eventually(func() error {
-		if move, err = api.Move(t.Context(), move.ID); err == nil && !move.Ended() {
+		if move, err = rest.Move(t.Context(), move.ID); err == nil && !move.Ended() {
 			return errors.New("the export is still running")
 		}
 		return err
@@ -96,7 +96,7 @@ func (t *trial) backup() []byte {
 	return file
 }
 
-func (t *trial) restore(file []byte, o client.RestoreOptions) wire.Restored {
+func (t *trial) restore(file []byte, o client.RestoreOptions) api.Restored {
 	t.Helper()
 	done, err := t.admin().Restore(t.Context(), bytes.NewReader(file), o)
 	t.must("restore", err)
@@ -118,7 +118,7 @@ func (t *trial) replaceAfterBackup() (file []byte, earlier, later item) {
 func checkFullRestore(t *trial) {
 	file, earlier, later := t.replaceAfterBackup()
 	plan := t.restore(file, client.RestoreOptions{Force: true, DryRun: true}).Plan
-	isNamed := func(items wire.RestoreItems) bool { return items.Kind != "other values" }
+	isNamed := func(items api.RestoreItems) bool { return items.Kind != "other values" }
 	if plan == nil || !slices.ContainsFunc(slices.Concat(plan.Removes, plan.Reverts), isNamed) {
 		t.Errorf("the plan lacks the resource that the restore removes: %+v", plan)
 	}

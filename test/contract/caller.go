@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
 )
@@ -52,14 +52,14 @@ func (c *cluster) setTenants(t *testing.T, on bool) {
 type account struct {
 	name, id string
 	token    string
-	key      wire.S3Key
+	key      api.S3Key
 }
 
 // Caller sends the requests of one account to one peer.
 type Caller struct {
 	*itest.Peer                // with the account's token
 	Client      *client.Client // with the same token
-	S3Key       wire.S3Key
+	S3Key       api.S3Key
 	Context     context.Context
 
 	token    string

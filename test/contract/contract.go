@@ -13,7 +13,7 @@ package contract
 import (
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Subject describes how a client uses one kind of resource. The suite chooses the names, which
@@ -29,7 +29,7 @@ type Subject struct {
 	// Delete removes a resource, whose content has this CID.
 	Delete func(c *Caller, name, cid string) error
 	// Alone selects a resource for a restore of that one thing. It is nil if the kind has none.
-	Alone func(name, cid string) wire.RestorePart
+	Alone func(name, cid string) api.RestorePart
 
 	// NoContent is for a kind that refers to no content, such as keys. Its Create returns "".
 	NoContent bool

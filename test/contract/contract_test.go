@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/contract"
 )
@@ -23,7 +23,7 @@ func TestContractOfPins(t *testing.T) {
 			return c.Add(content, "cid-version=1&pin-name="+name)
 		},
 		List: func(c *contract.Caller) (names []string, err error) {
-			err = c.Client.Allocations(c.Context, client.Selection{}, func(p api.Pin) error {
+			err = c.Client.Allocations(c.Context, client.Selection{}, func(p clusterapi.Pin) error {
 				names = append(names, p.Name)
 				return nil
 			})
@@ -33,7 +33,7 @@ func TestContractOfPins(t *testing.T) {
 			_, err := c.RPC("pin/rm", cid)
 			return err
 		},
-		Alone: func(_, cid string) wire.RestorePart { return wire.RestorePart{Pin: cid} },
+		Alone: func(_, cid string) api.RestorePart { return api.RestorePart{Pin: cid} },
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
 )
@@ -50,10 +50,10 @@ func (t *trial) newAccount(prefix string) account {
 	t.Helper()
 	name := unique(prefix)
 	grant, err := t.admin().Grant(t.Context(), client.Tokens,
-		wire.GrantRequest{Name: name, Scopes: []string{"add", "pin"}})
+		api.GrantRequest{Name: name, Scopes: []string{"add", "pin"}})
 	t.must("create a token", err)
 	key, err := t.admin().CreateS3Key(t.Context(),
-		wire.S3KeyRequest{GrantRequest: wire.GrantRequest{For: name}})
+		api.S3KeyRequest{GrantRequest: api.GrantRequest{For: name}})
 	t.must("create an S3 key", err)
 	return account{name: name, id: grant.Account, token: grant.Token, key: key}
 }

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // tenant is an account that reaches the cluster through a peer that does not lead.
@@ -33,7 +33,7 @@ func newTenant(t *testing.T, c *Cluster, name, common string) *tenant {
 	answer, err := through.post("/access/tokens", fmt.Sprintf(
 		`{"name": "app", "for": %q, "scopes": ["add", "pin"], "max_bytes": 100000}`, name))
 	c.must(nil, err)
-	var made wire.Grant
+	var made api.Grant
 	c.must(nil, json.Unmarshal(answer, &made))
 	through.http = newClient()
 	through.http.Transport = bearing{through.http.Transport, made.Token}
@@ -224,7 +224,7 @@ func expectAudit(t *testing.T, c *Cluster, ann, bob *tenant) {
 	c.must(c.Peers[0].post("/peers", fmt.Sprintf(`{"peer_id": %q}`, c.Peers[1].ID)))
 	c.must(c.Peers[0].RPC("config", "Gateway.RootRedirect", "/ipfs/private"))
 	var paged []byte
-	seen := make(map[wire.AuditEntry]bool)
+	seen := make(map[api.AuditEntry]bool)
 	for i, since := 0, "0"; ; i++ {
 		page, err := c.Peers[i%2].Do(http.MethodGet, "/audit?limit=5&since="+since)
 		if c.must(nil, err); len(page) == 0 {
@@ -232,17 +232,17 @@ func expectAudit(t *testing.T, c *Cluster, ann, bob *tenant) {
 		}
 		paged = append(paged, page...)
 		for line := range bytes.Lines(page) {
-			var e wire.AuditEntry
+			var e api.AuditEntry
 			c.must(nil, json.Unmarshal(line, &e))
 			since = e.ID
-			seen[wire.AuditEntry{Account: e.Account, From: e.From, Via: e.Via,
+			seen[api.AuditEntry{Account: e.Account, From: e.From, Via: e.Via,
 				What: cmp.Or(e.Detail, e.What)}] = true
 		}
 	}
 	if whole, err := c.Peers[0].Do(http.MethodGet, "/audit"); !bytes.Equal(whole, paged) {
 		t.Errorf("in pages the log is\n%s\nand at once (%v)\n%s", paged, err, whole)
 	}
-	for _, e := range []wire.AuditEntry{
+	for _, e := range []api.AuditEntry{
 		{Account: ann.id, Via: ann.ID, What: "pin " + ann.content},
 		{Account: bob.id, Via: bob.ID, What: "pin " + forwarded},
 		{Account: ann.id, Via: ann.ID, What: "key/gen site"},

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // addOver adds content in every way, with all options that change a pin. car has the same content.
@@ -45,7 +45,7 @@ func TestAddsLeaveOtherPinsAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	adder := mustToken(t, c.Peers[0], `"add"`)
-	pinned := func() api.Pin {
+	pinned := func() clusterapi.Pin {
 		t.Helper()
 		pin, err := c.Peers[2].Allocation(cid)
 		if err != nil {

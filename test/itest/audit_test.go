@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // deed is a request, and the entry that it must leave in the audit log.
@@ -58,14 +58,14 @@ type auditScene struct {
 }
 
 // entriesAfter reads the audit log through one of the two peers.
-func (s auditScene) entriesAfter(t *testing.T, id string, turn int) (all []wire.AuditEntry) {
+func (s auditScene) entriesAfter(t *testing.T, id string, turn int) (all []api.AuditEntry) {
 	t.Helper()
 	lines, err := s.Peers[turn%2].Do("GET", "/audit?limit=10000&since="+cmp.Or(id, "0"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for line := range bytes.Lines(lines) {
-		var e wire.AuditEntry
+		var e api.AuditEntry
 		if err := json.Unmarshal(line, &e); err != nil {
 			t.Fatal(err)
 		}
@@ -89,7 +89,7 @@ func (s auditScene) expect(t *testing.T, d deed) {
 			t.Errorf("%s by %s with %s is logged as %+v", d.request, d.by.account, credential, e)
 		}
 	}
-	if d.logged != "" && !slices.ContainsFunc(entries, func(e wire.AuditEntry) bool {
+	if d.logged != "" && !slices.ContainsFunc(entries, func(e api.AuditEntry) bool {
 		return strings.Contains(e.What+": "+e.Detail, d.logged)
 	}) {
 		t.Errorf("%s: no entry has %q: %+v", d.request, d.logged, entries)
@@ -247,7 +247,7 @@ func (s auditScene) cluster(*testing.T) []deed {
 func (s auditScene) expectAdoption(t *testing.T) {
 	content := InlineCID("adopted")
 	s.expect(t, deed{s.root, fmt.Sprintf(`rest POST /moves {"list": %q}`, content), "start the move"})
-	want := wire.AuditEntry{Account: s.root.account, Credential: "token " + s.root.tokenID,
+	want := api.AuditEntry{Account: s.root.account, Credential: "token " + s.root.tokenID,
 		From: "127.0.0.1", Via: s.root.ID, What: "pin " + content}
 	Eventually(t, time.Minute, func() error {
 		entries := s.entriesAfter(t, "", 0)
@@ -270,7 +270,7 @@ func (s auditScene) expectHistories(t *testing.T) {
 		"inbox":    {root, "cluster"},
 	}
 	Eventually(t, time.Minute, func() error {
-		var changes []wire.NameChange
+		var changes []api.NameChange
 		if err := s.root.get("/history/names", &changes); err != nil {
 			return err
 		}

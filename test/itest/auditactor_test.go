@@ -17,19 +17,19 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // actor is an account with a token and an S3 key. Without a key, it uses S3 anonymously.
 type actor struct {
 	*Peer
 	account, tokenID string
-	key              wire.S3Key
+	key              api.S3Key
 }
 
 func newActor(t *testing.T, through *Peer, account, scopes string) *actor {
 	t.Helper()
-	var token wire.Grant
+	var token api.Grant
 	through.postFor(t, "/access/tokens",
 		fmt.Sprintf(`{"name": "audited", "for": %q, "scopes": [%s]}`, account, scopes), &token)
 	own := *through

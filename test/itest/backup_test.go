@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // underlay runs the program under test, and returns its output.
@@ -177,18 +177,18 @@ func TestRestoreBesideThePins(t *testing.T) {
 func testImportOfStockExport(t *testing.T, c *Cluster) {
 	c.add(c.Peers[0], []byte("was here before"), "")
 	moved := c.Peers[0].mustAdd(t, []byte("moved over"), "pin=false")
-	ci, err := api.DecodeCid(moved)
+	ci, err := clusterapi.DecodeCid(moved)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var stranger api.Pin // for the ID of an unknown peer
+	var stranger clusterapi.Pin // for the ID of an unknown peer
 	if err := json.Unmarshal(
 		[]byte(`{"cid":"`+moved+
 			`","type":"pin","allocations":["12D3KooWAroxTDjbE4YgFEg975rEfHxtjgxVqvsVJLqy4EchGDkQ"]}`),
 		&stranger); err != nil {
 		t.Fatal(err)
 	}
-	pin := api.PinWithOpts(ci, api.PinOptions{Name: "from stock", ReplicationFactorMin: 1,
+	pin := clusterapi.PinWithOpts(ci, clusterapi.PinOptions{Name: "from stock", ReplicationFactorMin: 1,
 		ReplicationFactorMax: 2, Metadata: map[string]string{"k": "v"}})
 	pin.Allocations = stranger.Allocations
 	var lines bytes.Buffer

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -156,7 +156,7 @@ func testListsHaveWhatOthersHold(t *testing.T, c *Cluster) {
 	holder, content := c.Peers[1], testkit.Noise(300, 3_000_000) // three blocks and their root
 	c.must(nil, holder.restAdd("cid-version=1&replication=1&name=far&user-allocations="+holder.ID,
 		content))
-	var pin api.Pin
+	var pin clusterapi.Pin
 	c.must(nil, holder.get("/allocations?name-prefix=far", &pin))
 	root := pin.Cid.String()
 	below, err := holder.RPC("refs", root)

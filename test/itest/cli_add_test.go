@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // A pin of "underlay add" gets the name of its file, unless it has a name.
@@ -26,7 +26,7 @@ func testAddNamesItsPins(t *testing.T, c *Cluster) {
 		var names []string
 		added := u.run("content without a name", strings.Fields("add -q "+row.args)...)
 		for cid := range strings.FieldsSeq(added.stdout) {
-			var pin api.Pin
+			var pin clusterapi.Pin
 			c.must(nil, c.Peers[1].get("/allocations/"+cid, &pin))
 			names = append(names, pin.Name)
 		}

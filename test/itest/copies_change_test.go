@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // holdersOf returns the sorted IDs of the peers that a pin lists.
@@ -21,7 +21,7 @@ func (c *Cluster) holdersOf(cid string) []string {
 	c.t.Helper()
 	pin, err := c.running()[0].Allocation(cid)
 	c.must(nil, err)
-	return slices.Sorted(slices.Values(api.PeersToStrings(pin.Allocations)))
+	return slices.Sorted(slices.Values(clusterapi.PeersToStrings(pin.Allocations)))
 }
 
 // awaitCopies waits until exactly n peers hold each kind of content.
@@ -135,11 +135,11 @@ func (c changingCopies) checkRefusals() {
 }
 
 // checkVersionsStayTogether publishes ten versions in each way, through all peers in turn.
-func (c changingCopies) checkVersionsStayTogether(key wire.S3Key) {
+func (c changingCopies) checkVersionsStayTogether(key api.S3Key) {
 	byCID := func(name, query string, uploaded bool) func(*Peer, string) string {
 		return func(p *Peer, text string) string {
 			cid := p.mustAdd(c.t, []byte(text), query)
-			c.changeName(p, name, wire.NameRequest{Cid: cid, Uploaded: uploaded})
+			c.changeName(p, name, api.NameRequest{Cid: cid, Uploaded: uploaded})
 			return cid
 		}
 	}
@@ -173,14 +173,14 @@ func (c changingCopies) checkOwnNumbers() {
 	c.user.must("copies", "4", "--name", "site")
 	c.must(p.post("/replication", `{"copies": {"min": 3, "max": 3}}`))
 
-	c.changeName(p, "site", wire.NameRequest{Label: "renamed"})
+	c.changeName(p, "site", api.NameRequest{Label: "renamed"})
 	c.must(p.post("/access/users", `{"name": "heir", "password": "the password of heir", `+
 		`"scopes": ["add", "pin"]}`))
-	c.changeName(p, "site", wire.NameRequest{Account: "heir"})
+	c.changeName(p, "site", api.NameRequest{Account: "heir"})
 	c.must(p.post("/buckets/own/give", `{"account": "heir"}`))
 	c.must(p.post("/access/accounts/heir/give", `{"to": "cluster"}`))
 	c.bucket["a later object"] = c.putObject(c.s3, "own", "later", "a later object")
-	var snapshot wire.Bucket
+	var snapshot api.Bucket
 	p.postFor(c.t, "/buckets/own/snapshot", "", &snapshot)
 	c.awaitCopies(1, c.bucket, kinds{"a snapshot": snapshot.Cid})
 	c.awaitCopies(4, c.name)

@@ -11,7 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -74,39 +74,39 @@ func (c *Cluster) renameInConsole(p *Peer, cid string) {
 }
 
 // putObject stores a text that is short enough for one block, and returns its CID.
-func (c *Cluster) putObject(api *s3.Client, bucket, key, text string) string {
+func (c *Cluster) putObject(s3Client *s3.Client, bucket, key, text string) string {
 	c.t.Helper()
-	c.must(api.PutObject(c.t.Context(),
+	c.must(s3Client.PutObject(c.t.Context(),
 		&s3.PutObjectInput{Bucket: &bucket, Key: &key, Body: strings.NewReader(text)}))
 	return testkit.BlockCID(text)
 }
 
 // makeBucket creates a bucket with each kind of content that it can keep.
-func (c *Cluster) makeBucket(api *s3.Client, bucket string) kinds {
+func (c *Cluster) makeBucket(s3Client *s3.Client, bucket string) kinds {
 	ctx, all := c.t.Context(), make(kinds)
-	c.must(api.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket}))
-	c.must(api.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &bucket,
+	c.must(s3Client.CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &bucket}))
+	c.must(s3Client.PutBucketVersioning(ctx, &s3.PutBucketVersioningInput{Bucket: &bucket,
 		VersioningConfiguration: &types.VersioningConfiguration{Status: "Enabled"}}))
 	for _, kind := range []string{"an earlier version in " + bucket, "an object in " + bucket} {
-		all[kind] = c.putObject(api, bucket, "index.html", kind)
+		all[kind] = c.putObject(s3Client, bucket, "index.html", kind)
 	}
-	upload, err := api.CreateMultipartUpload(ctx,
+	upload, err := s3Client.CreateMultipartUpload(ctx,
 		&s3.CreateMultipartUploadInput{Bucket: &bucket, Key: new("large")})
 	c.must(nil, err)
 	part := "a part in " + bucket
-	c.must(api.UploadPart(ctx, &s3.UploadPartInput{Bucket: &bucket, Key: upload.Key,
+	c.must(s3Client.UploadPart(ctx, &s3.UploadPartInput{Bucket: &bucket, Key: upload.Key,
 		UploadId: upload.UploadId, PartNumber: new(int32(1)), Body: strings.NewReader(part)}))
 	all[part] = testkit.BlockCID(part)
 	return all
 }
 
 // publishBucket publishes the current objects at once, and returns the CID of that version.
-func (c *Cluster) publishBucket(api *s3.Client, bucket string) string {
+func (c *Cluster) publishBucket(s3Client *s3.Client, bucket string) string {
 	c.t.Helper()
-	c.must(api.PutBucketWebsite(c.t.Context(), &s3.PutBucketWebsiteInput{Bucket: &bucket,
+	c.must(s3Client.PutBucketWebsite(c.t.Context(), &s3.PutBucketWebsiteInput{Bucket: &bucket,
 		WebsiteConfiguration: &types.WebsiteConfiguration{
 			IndexDocument: &types.IndexDocument{Suffix: new("index.html")}}}))
-	var n wire.Name
+	var n api.Name
 	c.must(nil, c.Peers[0].get("/names/"+bucket, &n))
 	return n.Current().Cid
 }
@@ -116,12 +116,12 @@ func (c *Cluster) makeName(name string) kinds {
 	all := make(kinds)
 	for i, kind := range []string{"an earlier version of ", "the version of ", "a preview of "} {
 		all[kind+name] = c.storeWithoutPin(kind + name)
-		c.changeName(c.Peers[0], name, wire.NameRequest{Cid: all[kind+name], Preview: i == 2})
+		c.changeName(c.Peers[0], name, api.NameRequest{Cid: all[kind+name], Preview: i == 2})
 	}
 	return all
 }
 
-func (c *Cluster) changeName(p *Peer, name string, change wire.NameRequest) {
+func (c *Cluster) changeName(p *Peer, name string, change api.NameRequest) {
 	c.t.Helper()
 	body, err := json.Marshal(change)
 	c.must(nil, err)
@@ -129,12 +129,12 @@ func (c *Cluster) changeName(p *Peer, name string, change wire.NameRequest) {
 }
 
 // asAdmin makes the test an administrator, and returns its command line and its S3 key.
-func (c *Cluster) asAdmin() (*commandLine, wire.S3Key) {
+func (c *Cluster) asAdmin() (*commandLine, api.S3Key) {
 	token := mustToken(c.t, c.Peers[0], `"admin"`)
 	c.As(token)
 	u := c.shell()
 	u.env = append(u.env, "UNDERLAY_TOKEN="+token, "UNDERLAY_API="+c.Peers[0].API)
-	var key wire.S3Key
+	var key api.S3Key
 	c.Peers[0].postFor(c.t, "/access/s3keys", `{"scopes": ["admin"]}`, &key)
 	return u, key
 }

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -31,12 +31,12 @@ func startTwoCopies(t *testing.T, repinAfter string) *Cluster {
 
 // knowsRoom returns nil if the peer knows so many members with room, and so many without.
 func (p *Peer) knowsRoom(with, without int) error {
-	var metrics []api.Metric
+	var metrics []clusterapi.Metric
 	if err := p.get("/monitor/metrics/freespace", &metrics); err != nil {
 		return err
 	}
 	all := len(metrics)
-	full := len(slices.DeleteFunc(metrics, func(m api.Metric) bool { return m.Value != "0" }))
+	full := len(slices.DeleteFunc(metrics, func(m clusterapi.Metric) bool { return m.Value != "0" }))
 	if all-full != with || full != without {
 		return fmt.Errorf("%s knows %d members with room and %d without", p.Name, all-full, full)
 	}
@@ -63,7 +63,7 @@ func (c *Cluster) addOn(content []byte, holders ...*Peer) string {
 func (c *Cluster) assignedTo(cid string, peers ...*Peer) (n int, err error) {
 	pin, err := c.Peers[0].Allocation(cid)
 	for _, p := range peers {
-		if slices.Contains(api.PeersToStrings(pin.Allocations), p.ID) {
+		if slices.Contains(clusterapi.PeersToStrings(pin.Allocations), p.ID) {
 			n++
 		}
 	}
@@ -82,11 +82,11 @@ func limitStorage(t *testing.T, size string, peers ...*Peer) {
 func (c *Cluster) awaitCopiesAlert(want bool) {
 	c.t.Helper()
 	Eventually(c.t, 2*time.Minute, func() error {
-		var o wire.Overview
+		var o api.Overview
 		if err := c.Peers[0].get("/overview", &o); err != nil {
 			return err
 		}
-		got := slices.ContainsFunc(o.Alerts, func(a wire.Alert) bool { return a.Kind == "copies" })
+		got := slices.ContainsFunc(o.Alerts, func(a api.Alert) bool { return a.Kind == "copies" })
 		if o.Copies == nil || got != want {
 			return fmt.Errorf("the copies are %+v and the alerts %+v", o.Copies, o.Alerts)
 		}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"text/tabwriter"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -101,7 +101,7 @@ func TestCosts(t *testing.T) {
 // costWork is a filled cluster with the operations of the budgets.
 type costWork struct {
 	*Cluster
-	key  wire.S3Key
+	key  api.S3Key
 	page string // a CID that every peer holds
 }
 

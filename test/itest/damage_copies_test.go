@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -82,7 +82,7 @@ func startLostCopy(t *testing.T) lostCopy {
 
 func (c lostCopy) checkMargin() error {
 	Eventually(c.t, time.Minute, func() error {
-		var o wire.Overview
+		var o api.Overview
 		if err := c.whole.get("/overview", &o); err != nil || o.MayLose == nil || o.MayLose.Content > 0 {
 			return fmt.Errorf("the cluster may lose %+v, %v", o.MayLose, err)
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -48,7 +48,7 @@ func TestDeny(t *testing.T) {
 	c.awaitGateways(content, 200)
 	c.Kill(c.Peers[2])
 
-	var made wire.DenyRule
+	var made api.DenyRule
 	out := u.must("--api", c.Peers[0].API, "--json", "deny", "add", "--legal",
 		"--reason=court order", cid)
 	if err := json.Unmarshal([]byte(out), &made); err != nil || made.Rule != content ||

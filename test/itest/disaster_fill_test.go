@@ -15,16 +15,16 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 // estate is one of everything that a cluster can keep, with the credentials of its owners.
 type estate struct {
 	*site
-	tokens  map[string]string     // by account; "" is the administrator
-	keys    map[string]wire.S3Key // likewise
-	large   string                // the CID of a file with many blocks
+	tokens  map[string]string    // by account; "" is the administrator
+	keys    map[string]api.S3Key // likewise
+	large   string               // the CID of a file with many blocks
 	uploads []unfinished
 	// questions have the answers that a restore must bring back, besides the lists that every
 	// cluster has.
@@ -33,7 +33,7 @@ type estate struct {
 
 // newEstate makes only the accounts. The site must have an admin token.
 func newEstate(s *site) *estate {
-	e := &estate{site: s, tokens: map[string]string{"": s.token}, keys: map[string]wire.S3Key{}}
+	e := &estate{site: s, tokens: map[string]string{"": s.token}, keys: map[string]api.S3Key{}}
 	e.fillAccounts()
 	return e
 }
@@ -61,7 +61,7 @@ func (e *estate) fillAccounts() {
 		var made struct{ Token string }
 		p.postFor(e.t, "/access/tokens", fmt.Sprintf(`{"name":"of-%s","for":%[1]q,`+
 			`"scopes":["add","pin"]}`, account), &made)
-		var key wire.S3Key
+		var key api.S3Key
 		p.postFor(e.t, "/access/s3keys", fmt.Sprintf(`{"for":%q}`, account), &key)
 		e.tokens[account], e.keys[account] = made.Token, key
 	}
@@ -137,7 +137,7 @@ func (e *estate) fillNames() {
 	publish("closed", "a name that is down", "")
 	e.must(anna.post("/names/closed", `{"gone":true}`))
 	for _, label := range []string{"shop", "closed"} {
-		var name wire.Name
+		var name api.Name
 		e.must(nil, anna.get("/names/"+label, &name))
 		e.ask("anna", "rest /names/"+label+"/history", "gateway /ipns/"+name.IPNS+"/")
 	}
@@ -145,7 +145,7 @@ func (e *estate) fillNames() {
 
 func (e *estate) fillBuckets() {
 	const versioned = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
-	for account, kind := range map[string]string{"anna": wire.OnIPFS, "bob": wire.Private} {
+	for account, kind := range map[string]string{"anna": api.OnIPFS, "bob": api.Private} {
 		put := func(path string, body []byte, headers ...string) storedAnswer {
 			return e.mustS3(account, "PUT /"+account+path, body, headers...)
 		}
@@ -210,7 +210,7 @@ func (e *estate) mustS3(account, request string, body []byte, headers ...string)
 }
 
 // signedS3 sends a method and a path to the S3 API. Headers have the form "Name: value".
-func (p *Peer) signedS3(key wire.S3Key, request string, body []byte,
+func (p *Peer) signedS3(key api.S3Key, request string, body []byte,
 	headers ...string) (storedAnswer, error) {
 	method, path, _ := strings.Cut(request, " ")
 	req, err := http.NewRequest(method, p.S3+path, bytes.NewReader(body))

@@ -13,7 +13,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -178,7 +178,7 @@ func (s *site) killAt(m moment, victim *Peer, d *destination, start func(), reac
 
 // runs reports whether a peer knows of a job of this kind, other than the one with an ID.
 func (p *Peer) runs(kind, other string) bool {
-	var b wire.Backups
+	var b api.Backups
 	return p.get("/backups", &b) == nil && b.Job != nil && b.Job.Kind == kind && b.Job.ID != other
 }
 
@@ -194,9 +194,9 @@ func (s *site) interrupt(m moment, writer *Peer, d *destination, inspector *site
 	s.killAt(m, writer, d, func() { wait = s.user(other).start(command...) },
 		func() bool { return other.runs(command[len(command)-1], last) })
 	lists = d.files("lists")
-	inspect := func() wire.BackupJob {
-		return inspector.job(inspector.Peers[0], wire.BackupRequest{Kind: wire.JobCheck,
-			BackupPlace: wire.BackupPlace{From: d.to, S3: d.s3}})
+	inspect := func() api.BackupJob {
+		return inspector.job(inspector.Peers[0], api.BackupRequest{Kind: api.JobCheck,
+			BackupPlace: api.BackupPlace{From: d.to, S3: d.s3}})
 	}
 	// A request of the dead peer may still take effect, and after some seconds the job goes on.
 	if inspect().ProblemCount > 0 {
@@ -298,7 +298,7 @@ func killRestores(s *site, d *destination, moments []moment) {
 		other := s.others(runner)[0]
 		s.killAt(m, runner, d, func() { s.user(runner).start("restore") }, func() bool {
 			if m.pins == 0 {
-				return other.runs(wire.JobRestore, "")
+				return other.runs(api.JobRestore, "")
 			}
 			_, err := other.Allocation(order[(len(order)-1)*m.pins/100])
 			return err == nil
@@ -306,8 +306,8 @@ func killRestores(s *site, d *destination, moments []moment) {
 		if !m.dead {
 			s.Restart(runner)
 		}
-		ended := s.awaitBackups(other, "the job", func(b wire.Backups) bool { return b.Job.Ended() })
-		if ended.Job.State != wire.JobDone || ended.Job.ProblemCount > 0 {
+		ended := s.awaitBackups(other, "the job", func(b api.Backups) bool { return b.Job.Ended() })
+		if ended.Job.State != api.JobDone || ended.Job.ProblemCount > 0 {
 			s.t.Fatalf("the restore has ended with %+v", ended.Job)
 		}
 		if m.dead {

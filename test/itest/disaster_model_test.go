@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/storetest"
@@ -149,7 +149,7 @@ func (m *backupModel) kill() {
 	})
 	ended := make(chan error, 1)
 	go func() {
-		_, err := m.client(m.p).RunBackupJob(m.t.Context(), wire.BackupRequest{Kind: wire.JobBackup}, nil)
+		_, err := m.client(m.p).RunBackupJob(m.t.Context(), api.BackupRequest{Kind: api.JobBackup}, nil)
 		ended <- err
 	}()
 	select {
@@ -161,7 +161,7 @@ func (m *backupModel) kill() {
 	close(killed)
 	m.store.Intercept(nil)
 	m.RestartReady(m.p)
-	if b := m.awaitFilled(m.p); b.Job.State != wire.JobDone {
+	if b := m.awaitFilled(m.p); b.Job.State != api.JobDone {
 		m.t.Fatalf("the job has not resumed: %+v", b.Job)
 	}
 }
@@ -182,7 +182,7 @@ func (m *backupModel) renewKey() {
 	m.store.AddKey(key, storetest.Secret, "")
 	m.Reconfigure(m.p, "backup", "s3_key", key)
 	Eventually(m.t, requestTimeout, func() error {
-		_, err := m.client(m.p).Snapshots(m.t.Context(), wire.BackupPlace{})
+		_, err := m.client(m.p).Snapshots(m.t.Context(), api.BackupPlace{})
 		return err
 	})
 	m.backUp(m.p)
@@ -196,7 +196,7 @@ func (m *backupModel) rotate(refused bool) {
 	}
 	m.must(m.p.post("/secret", `{"secret":"`+m.newSecret()+`"}`))
 	if refused {
-		m.awaitBackups(m.p, "a failure", func(b wire.Backups) bool { return b.Failure != "" })
+		m.awaitBackups(m.p, "a failure", func(b api.Backups) bool { return b.Failure != "" })
 		m.awaitStatus("Keep the old secret")
 		m.restoreComplete()
 		m.store.SetCapacity(storetest.Unlimited)
@@ -206,7 +206,7 @@ func (m *backupModel) rotate(refused bool) {
 		m.secrets[link.Mark(secret)] = hex.EncodeToString(secret)
 		m.must(nil, contains(out.stderr, "the new secret opens snapshot"))
 	}
-	m.awaitBackups(m.p, "a backup with the new secret", func(b wire.Backups) bool {
+	m.awaitBackups(m.p, "a backup with the new secret", func(b api.Backups) bool {
 		return !b.OldSecret && b.Complete != nil
 	})
 }
@@ -249,7 +249,7 @@ func (m *backupModel) strip() {
 }
 
 // refound starts a new cluster with the secret of a snapshot.
-func (m *backupModel) refound(s *wire.Snapshot) {
+func (m *backupModel) refound(s *api.Snapshot) {
 	m.fresh.loseAll()
 	m.fresh.configure("cluster", "secret", m.secrets[s.SecretMark])
 	m.fresh.found(1)
@@ -272,7 +272,7 @@ func (m *backupModel) restoreComplete() {
 	m.awaitStatus("last complete backup")
 	m.refound(b.Complete)
 	q := m.fresh.Peers[0]
-	m.fresh.job(q, wire.BackupRequest{Kind: wire.JobRestore, Snapshot: b.Complete.ID, Wait: true})
+	m.fresh.job(q, api.BackupRequest{Kind: api.JobRestore, Snapshot: b.Complete.ID, Wait: true})
 	pins, err := q.Allocations()
 	m.must(nil, err)
 	got := contents{}

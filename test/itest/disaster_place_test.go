@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/storetest"
@@ -27,7 +27,7 @@ import (
 type destination struct {
 	t      *testing.T
 	to     string
-	s3     wire.S3Access // as the peers reach it; zero for a directory
+	s3     api.S3Access  // as the peers reach it; zero for a directory
 	direct folder.Folder // for the test, without the proxy
 
 	// intercept is called for each request to the bucket, with its method and the folder or file.
@@ -40,7 +40,7 @@ var destinations = map[string]func(*testing.T) *destination{
 
 func newDirectory(t *testing.T) *destination {
 	d := &destination{t: t, to: filepath.Join(t.TempDir(), "backups")}
-	d.open(wire.S3Access{})
+	d.open(api.S3Access{})
 	return d
 }
 
@@ -50,7 +50,7 @@ func newLockedBucket(t *testing.T) *destination {
 	server := testkit.StartMinIO(t)
 	server.CreateLockedBucket(t, "safe")
 	d := &destination{t: t, to: "s3://" + strings.TrimSuffix(prefix, "/")}
-	d.s3 = wire.S3Access{Endpoint: server.Endpoint, Key: server.Key, Secret: server.Secret}
+	d.s3 = api.S3Access{Endpoint: server.Endpoint, Key: server.Key, Secret: server.Secret}
 	d.open(d.s3)
 	target, err := url.Parse(server.Endpoint)
 	if err != nil {
@@ -85,12 +85,12 @@ func newLockedBucket(t *testing.T) *destination {
 // newStore returns a bucket of the stand-in for a provider.
 func newStore(t *testing.T, p storetest.Provider) (*destination, *storetest.Store) {
 	store := storetest.Start(t, p)
-	d := &destination{t: t, to: "s3://" + storetest.Bucket, s3: wire.S3Access{Endpoint: store.URL,
+	d := &destination{t: t, to: "s3://" + storetest.Bucket, s3: api.S3Access{Endpoint: store.URL,
 		Region: p.Region, Key: storetest.Key, Secret: storetest.Secret}}
 	return d, store
 }
 
-func (d *destination) open(access wire.S3Access) {
+func (d *destination) open(access api.S3Access) {
 	var err error
 	if d.direct, err = folder.Open(d.t.Context(), d.to, folder.Options{S3: access}); err != nil {
 		d.t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -66,7 +66,7 @@ func backsUpOnSchedule(s *site, p *Peer, d *destination) {
 		"check_every": "1s"})
 	s.add(p, testkit.RandomBytes(1500_000), "")
 	first := s.awaitBackups(p, "a backup",
-		func(b wire.Backups) bool { return b.Check != nil && b.Job.Ended() })
+		func(b api.Backups) bool { return b.Check != nil && b.Job.Ended() })
 	// The ID has the time at which the content was copied.
 	copied, err := time.Parse("20060102T150405.000Z", strings.Split(first.Latest.ID, "-")[0])
 	s.must(nil, err)
@@ -79,7 +79,7 @@ func backsUpOnSchedule(s *site, p *Peer, d *destination) {
 	p = s.running()[0]
 	s.reconfigure(time.Second, nil)
 	later := s.awaitBackups(p, "another backup",
-		func(b wire.Backups) bool { return b.Check.At.After(first.Check.At) })
+		func(b api.Backups) bool { return b.Check.At.After(first.Check.At) })
 	if _, kept := d.files("snapshots")["snapshots/"+first.Latest.ID+".json"]; kept ||
 		!later.Latest.Complete || later.Check.Packs != 1 || later.Check.Damaged > 0 {
 		s.t.Errorf("the first snapshot is kept: %t; the latest is %+v, and the check %+v", kept,
@@ -121,7 +121,7 @@ func savesTheRest(s *site, p *Peer, d *destination) {
 	}
 	s.RestartReady(holder)
 	Eventually(s.t, time.Minute, func() error {
-		if j := s.job(p, wire.BackupRequest{Kind: wire.JobBackup}); j.ProblemCount > 0 {
+		if j := s.job(p, api.BackupRequest{Kind: api.JobBackup}); j.ProblemCount > 0 {
 			return fmt.Errorf("the snapshot lacks %+v", j.Problems)
 		}
 		return nil
@@ -149,7 +149,7 @@ func sparesForeignSnapshots(s *site, p *Peer, d *destination) {
 	p.mustAdd(s.t, []byte("new"), "")
 	s.reconfigure(time.Second, map[string]any{"keep_last": 1, "keep_daily": 0})
 	s.awaitBackups(p, "a refusal",
-		func(b wire.Backups) bool { return strings.Contains(b.Failure, "another cluster") })
+		func(b api.Backups) bool { return strings.Contains(b.Failure, "another cluster") })
 	s.reconfigure(0, nil)
 	u.fails("backup", "another cluster", "--take-over")
 	u.fails("backups prune", "another cluster")
@@ -179,7 +179,7 @@ func namesDamage(s *site, p *Peer, d *destination) {
 	release := d.withhold(damaged) // its damage shows late, after other jobs
 	restore := fresh.user(q).start("restore", "--wait", d.to)
 	fresh.awaitBackups(q, "the state",
-		func(b wire.Backups) bool { return b.Job != nil && b.Job.Ended() })
+		func(b api.Backups) bool { return b.Job != nil && b.Job.Ended() })
 	for range 2 {
 		fresh.user(q).fails("backups check "+d.to, damaged)
 	}
@@ -314,7 +314,7 @@ func restoresEarlierSnapshot(s *site, p *Peer, d *destination) {
 		s.t.Errorf("got the pins %v, %v; want only %s", pins, err, first)
 	}
 	s.must(nil, p.hasDAG(first))
-	if log := s.auditLog(); !slices.ContainsFunc(log, func(e wire.AuditEntry) bool {
+	if log := s.auditLog(); !slices.ContainsFunc(log, func(e api.AuditEntry) bool {
 		return e.Account == dora.Account && strings.Contains(e.Detail, "restore at "+d.to)
 	}) {
 		s.t.Errorf("the audit log does not name %s: %+v", dora.Account, log)
@@ -331,7 +331,7 @@ func stopsBackup(s *site, p *Peer, d *destination) {
 	s.reconfigure(time.Hour, map[string]any{"rate": "1KB"})
 	before, backup := d.files(""), u.start("backup")
 	s.awaitBackups(p, "the backup",
-		func(b wire.Backups) bool { return b.Job.Step == "copying content" })
+		func(b api.Backups) bool { return b.Job.Step == "copying content" })
 	u.must("backups", "stop")
 	if out := backup(); out.code == 0 || !strings.Contains(out.stderr, "was stopped") {
 		s.t.Errorf("the stopped command: %+v", out)
@@ -356,7 +356,7 @@ func waitsForTheDisk(s *site, p *Peer, d *destination) {
 	release := d.withhold(pack)
 	s.user(p).must("restore")
 	s.must(nil, os.Rename(d.to, aside))
-	s.awaitBackups(p, "the error", func(b wire.Backups) bool {
+	s.awaitBackups(p, "the error", func(b api.Backups) bool {
 		return len(b.Filling) == 1 && strings.Contains(b.Filling[0].Error, "is gone")
 	})
 	s.must(nil, os.Rename(aside, d.to))

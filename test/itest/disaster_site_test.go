@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 )
 
@@ -65,7 +65,7 @@ func (s *site) reconfigure(every time.Duration, settings map[string]any) {
 	for _, p := range s.running() {
 		s.Reconfigure(p, "backup", "every", every.String())
 		s.awaitBackups(p, "the new settings",
-			func(b wire.Backups) bool { return b.Every == every.Seconds() })
+			func(b api.Backups) bool { return b.Every == every.Seconds() })
 	}
 }
 
@@ -174,21 +174,21 @@ func (s *site) client(p *Peer) *client.Client {
 }
 
 // job runs a job through a peer, which has to end without a failure.
-func (s *site) job(p *Peer, r wire.BackupRequest) wire.BackupJob {
+func (s *site) job(p *Peer, r api.BackupRequest) api.BackupJob {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), requestTimeout)
 	defer cancel()
 	j, err := s.client(p).RunBackupJob(ctx, r, nil)
-	if err != nil || j.State != wire.JobDone {
+	if err != nil || j.State != api.JobDone {
 		s.t.Fatalf("%s through %s: %v: %+v, filling: %+v", r.Kind, p.Name, err, j, j.Filling)
 	}
 	return j
 }
 
 // backUp makes a snapshot that lacks nothing.
-func (s *site) backUp(p *Peer) wire.BackupJob {
+func (s *site) backUp(p *Peer) api.BackupJob {
 	s.t.Helper()
-	j := s.job(p, wire.BackupRequest{Kind: wire.JobBackup})
+	j := s.job(p, api.BackupRequest{Kind: api.JobBackup})
 	if !j.Snapshot.Complete || j.ProblemCount > 0 {
 		s.t.Fatalf("the snapshot %+v lacks %+v", j.Snapshot, j.Problems)
 	}
@@ -198,7 +198,7 @@ func (s *site) backUp(p *Peer) wire.BackupJob {
 // expectIntact checks all snapshots and their packs, and returns the number of snapshots.
 func (s *site) expectIntact(p *Peer) int {
 	s.t.Helper()
-	j := s.job(p, wire.BackupRequest{Kind: wire.JobCheck})
+	j := s.job(p, api.BackupRequest{Kind: api.JobCheck})
 	if j.Check.Damaged+j.Check.Lost+j.ProblemCount > 0 {
 		s.t.Errorf("the check has found %+v: %+v", j.Check, j.Problems)
 	}
@@ -206,10 +206,10 @@ func (s *site) expectIntact(p *Peer) int {
 }
 
 // awaitBackups waits until a peer's description of the backups satisfies a condition.
-func (s *site) awaitBackups(p *Peer, what string, ok func(wire.Backups) bool) (b wire.Backups) {
+func (s *site) awaitBackups(p *Peer, what string, ok func(api.Backups) bool) (b api.Backups) {
 	s.t.Helper()
 	Eventually(s.t, time.Minute, func() error {
-		b = wire.Backups{}
+		b = api.Backups{}
 		err := p.get("/backups", &b)
 		if err == nil && !ok(b) {
 			text, _ := json.Marshal(b) // it was JSON
@@ -221,9 +221,9 @@ func (s *site) awaitBackups(p *Peer, what string, ok func(wire.Backups) bool) (b
 }
 
 // awaitFilled waits until no job runs, and no peer reads from a destination.
-func (s *site) awaitFilled(p *Peer) wire.Backups {
+func (s *site) awaitFilled(p *Peer) api.Backups {
 	s.t.Helper()
-	return s.awaitBackups(p, "the end of the restore", func(b wire.Backups) bool {
+	return s.awaitBackups(p, "the end of the restore", func(b api.Backups) bool {
 		return b.Job != nil && b.Job.Ended() && len(b.Filling) == 0
 	})
 }

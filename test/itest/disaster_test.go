@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -67,14 +67,14 @@ func (row disaster) run(t *testing.T) {
 	began, restore := time.Now(), s.user(s.Peers[0]).start("restore", "--wait")
 	s.use(e.tokens[""])
 	s.awaitBackups(s.Peers[1], "the state",
-		func(b wire.Backups) bool { return b.Job != nil && b.Job.Ended() })
+		func(b api.Backups) bool { return b.Job != nil && b.Job.Ended() })
 	s.must(s.Peers[1].Fetch("/ipfs/" + e.large))
 	t.Logf("FIGURE from the restore command to a file from the gateway: %s", time.Since(began))
 	early := maps.Clone(want)
 	delete(early, query{"", "rpc dag/export?arg=" + late})
 	e.expect("while the holders fill up", early, 0)
 	w.expectRestored()
-	s.awaitBackups(s.Peers[0], "the unreadable pack", func(b wire.Backups) bool {
+	s.awaitBackups(s.Peers[0], "the unreadable pack", func(b api.Backups) bool {
 		return len(b.Filling) == 1 && strings.Contains(b.Filling[0].Error, pack)
 	})
 	s.backUp(s.Peers[0]) // the new cluster continues the backups, and they lack nothing
@@ -117,10 +117,10 @@ func (row disaster) start(s *site, d *destination, peers int, every time.Duratio
 }
 
 // auditLog returns the audit log without the changes of pins, and without IDs.
-func (s *site) auditLog() []wire.AuditEntry {
+func (s *site) auditLog() []api.AuditEntry {
 	s.t.Helper()
 	p := s.running()[0]
-	entries, err := s.client(p).AuditLog(s.t.Context(), wire.AuditQuery{Since: "0", NoPins: true})
+	entries, err := s.client(p).AuditLog(s.t.Context(), api.AuditQuery{Since: "0", NoPins: true})
 	s.must(nil, err)
 	for i := range entries {
 		entries[i].ID = "" // it has the place in the log of one cluster
@@ -178,7 +178,7 @@ func (e *estate) backUpWhileWriting() *writes {
 	})
 	last := e.awaitFilled(e.Peers[0]).Job.ID
 	backup := e.user(e.Peers[0]).start("backup")
-	e.awaitBackups(e.Peers[0], "the backup", func(b wire.Backups) bool { return b.Job.ID != last })
+	e.awaitBackups(e.Peers[0], "the backup", func(b api.Backups) bool { return b.Job.ID != last })
 	for n := range doomedItems {
 		name := fmt.Sprint(n)
 		e.must(e.as(scribe).RPC("pin/rm", doomed[name]))

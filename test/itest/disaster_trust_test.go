@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit/storetest"
 )
 
@@ -139,7 +139,7 @@ func TestAStuckRestoreGoesOn(t *testing.T) {
 		s.loseAll()
 		s.found(1)
 		row.begin()
-		s.awaitBackups(p, fmt.Sprintf("the error %q", row.says), func(b wire.Backups) bool {
+		s.awaitBackups(p, fmt.Sprintf("the error %q", row.says), func(b api.Backups) bool {
 			return len(b.Filling) == 1 && strings.Contains(b.Filling[0].Error, row.says)
 		})
 		row.mend()

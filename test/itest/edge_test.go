@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -203,14 +203,14 @@ func (c edgeCluster) writeThrough(t *testing.T, doors []edgeDoor) {
 // checkRemote returns nil if all members say that only the storing members hold a pin.
 func (c edgeCluster) checkRemote(root string) error {
 	for _, path := range []string{"/pins/" + root, "/pins/" + root + "?local=true"} {
-		var info api.GlobalPinInfo
+		var info clusterapi.GlobalPinInfo
 		if err := c.edge.get(path, &info); err != nil {
 			return err
 		}
-		if got := info.PeerMap[c.edge.ID].Status; got != api.TrackerStatusRemote {
+		if got := info.PeerMap[c.edge.ID].Status; got != clusterapi.TrackerStatusRemote {
 			return fmt.Errorf("%s has the status %s on the edge", path, got)
 		}
-		if slices.Contains(api.PeersToStrings(info.Allocations), c.edge.ID) {
+		if slices.Contains(clusterapi.PeersToStrings(info.Allocations), c.edge.ID) {
 			return fmt.Errorf("%s names the edge as a holder", path)
 		}
 	}

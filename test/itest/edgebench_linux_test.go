@@ -13,7 +13,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // BenchmarkFarMember measures writes on three near peers with two copies of each pin: alone, with a
@@ -116,7 +116,7 @@ func (c *Cluster) listenAt(p *Peer, h *netHost) string {
 
 func (c *Cluster) timedWrites(label string) []timedWrite {
 	c.As(mustToken(c.t, c.Peers[0], `"admin"`))
-	var key wire.S3Key
+	var key api.S3Key
 	c.Peers[0].postFor(c.t, "/access/s3keys", `{}`, &key)
 	var clients []*s3.Client
 	for _, p := range c.Peers[:3] {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // edgeDoor is one way to store content through a peer.
@@ -124,7 +124,7 @@ func (c edgeCluster) filesDoor(p *Peer, content []byte) (string, error) {
 }
 
 func (c edgeCluster) s3Door() func(*Peer, []byte) (string, error) {
-	var key wire.S3Key
+	var key api.S3Key
 	c.stores[0].postFor(c.t, "/access/s3keys", `{}`, &key)
 	ctx, bucket := c.t.Context(), new("door")
 	c.must(s3Client(c.edge.S3, key).CreateBucket(ctx, &s3.CreateBucketInput{Bucket: bucket}))

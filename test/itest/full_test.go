@@ -12,7 +12,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -162,10 +162,10 @@ func (c *Cluster) readsThrough(t *testing.T, p *Peer, cid string, content []byte
 			t.Errorf("%s on %s: %v", command, p.Name, err)
 		}
 	}
-	api, err := client.New(client.Options{URL: c.Peers[0].API})
+	rest, err := client.New(client.Options{URL: c.Peers[0].API})
 	c.must(nil, err)
-	defer api.Close()
-	key, err := api.CreateS3Key(t.Context(), wire.S3KeyRequest{})
+	defer rest.Close()
+	key, err := rest.CreateS3Key(t.Context(), api.S3KeyRequest{})
 	c.must(nil, err)
 	at := func(p *Peer) *s3.Client { return s3Client(p.S3, key) }
 	name := new("object")

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -86,13 +86,13 @@ func TestExportSparesTheDisk(t *testing.T) {
 	other := makeOther(t, d.dir, "bytes")
 	defer other.Close()
 	c.must(nil, unix.Fallocate(int(other.Fd()), 0, 0, int64(space.Bavail)*space.Bsize-80<<20))
-	api, err := client.New(client.Options{URL: c.Peers[0].API})
+	rest, err := client.New(client.Options{URL: c.Peers[0].API})
 	c.must(nil, err)
-	defer api.Close()
-	m, err := api.StartMove(t.Context(), wire.MoveRequest{To: filepath.Join(d.dir, "export")})
+	defer rest.Close()
+	m, err := rest.StartMove(t.Context(), api.MoveRequest{To: filepath.Join(d.dir, "export")})
 	c.must(nil, err)
 	Eventually(t, 30*time.Second, func() error {
-		if m, err := api.Move(t.Context(), m.ID); !strings.Contains(m.Error, "another disk") {
+		if m, err := rest.Move(t.Context(), m.ID); !strings.Contains(m.Error, "another disk") {
 			return fmt.Errorf("the export is %s: %s, %v", m.State, m.Error, err)
 		}
 		return nil

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -169,7 +169,7 @@ func (g *growth) crashDuringTransfers(victim func() *Peer) {
 	g.launch(p)
 }
 
-func (g *growth) overview() (o wire.Overview, err error) {
+func (g *growth) overview() (o api.Overview, err error) {
 	err = g.Peers[0].get("/overview", &o)
 	return o, err
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -103,7 +103,7 @@ func tryExports(t *testing.T, p *Peer, rows []keyExport) (exports int) {
 // leavesWith exports the key of a name twice, checks that stock kubo imports it, and returns it.
 func (u *commandLine) leavesWith(name string) []byte {
 	t, file := u.t, filepath.Join(u.dir, "saved.key")
-	var saved wire.ExportedKey
+	var saved api.ExportedKey
 	if err := json.Unmarshal([]byte(u.must("names", "export", "--json", name, file)),
 		&saved); err != nil || saved.Key != nil || saved.Target == "" {
 		t.Errorf("the output has a key or no target: %v", err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -56,7 +56,7 @@ func TestNetworkWithLossNamesTheHeartbeat(t *testing.T) {
 	for began = time.Now(); time.Since(began) < 90*time.Second; {
 		c.add(c.Peers[0], []byte(time.Now().String()), "")
 	}
-	var o wire.Overview
+	var o api.Overview
 	c.must(nil, c.Peers[0].get("/overview", &o))
 	for _, p := range o.Peers {
 		t.Logf("%s has stepped down %d times", p.Name, p.Consensus.StepDowns)
@@ -68,7 +68,7 @@ func TestNetworkWithLossNamesTheHeartbeat(t *testing.T) {
 
 // alertText returns a peer's alerts with their remedies.
 func alertText(p *Peer) (text string, _ error) {
-	var o wire.Overview
+	var o api.Overview
 	err := p.get("/overview", &o)
 	for _, a := range o.Alerts {
 		text += a.Text + " " + a.Repair + "\n"

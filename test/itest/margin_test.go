@@ -11,7 +11,7 @@ import (
 
 	"github.com/multiformats/go-multihash"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -140,20 +140,20 @@ func BenchmarkStatus(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	c.awaitCounts(func(o wire.Overview) bool { return o.Counts.Held == pins })
+	c.awaitCounts(func(o api.Overview) bool { return o.Counts.Held == pins })
 	b.ReportMetric(time.Since(began).Seconds(), "s-set-up")
 	b.ReportMetric(c.timeStatus(rounds, pins), "ms-status")
 	c.Pause(c.Peers[2])
-	c.awaitCounts(func(o wire.Overview) bool { return o.Leader != "" && o.Answering() == 2 })
+	c.awaitCounts(func(o api.Overview) bool { return o.Leader != "" && o.Answering() == 2 })
 	c.Peers[0].expectSilent(b)
 	b.ReportMetric(c.timeStatus(rounds, pins), "ms-status-with-a-frozen-peer")
 	b.ReportMetric(0, "ns/op") // meaningless here
 }
 
 // awaitCounts waits until the overview has current counts, and passes a check.
-func (c *Cluster) awaitCounts(check func(wire.Overview) bool) {
+func (c *Cluster) awaitCounts(check func(api.Overview) bool) {
 	Eventually(c.t, time.Hour, func() error {
-		var o wire.Overview
+		var o api.Overview
 		if err := c.Peers[0].get("/overview", &o); err != nil {
 			return err
 		}
@@ -174,7 +174,7 @@ func (c *Cluster) timeStatus(rounds, pins int) float64 {
 		began := time.Now()
 		out := u.must("--api", c.Peers[0].API, "status", "--json")
 		times = append(times, 1000*time.Since(began).Seconds())
-		var status struct{ Pins wire.PinCounts }
+		var status struct{ Pins api.PinCounts }
 		if err := json.Unmarshal([]byte(out), &status); err != nil || status.Pins.Held != pins {
 			c.t.Fatalf("%s: %v", out, err)
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // A member that is never asked cannot delay the answer, whatever its state.
@@ -54,7 +54,7 @@ func TestOnePinConcernsOnlyItsHolders(t *testing.T) {
 		t.Errorf("a member that does not hold the pin was asked %d times", n)
 	}
 	info, err := asker.Status(cid)
-	if got := info.PeerMap[other.ID]; err != nil || got.Status != api.TrackerStatusRemote ||
+	if got := info.PeerMap[other.ID]; err != nil || got.Status != clusterapi.TrackerStatusRemote ||
 		got.PeerName != other.Name || got.IPFS == "" || len(got.IPFSAddresses) == 0 {
 		t.Errorf("the other member appears as %+v, %v", got, err)
 	}

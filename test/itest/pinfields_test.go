@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // pinSpec has the options of a pin.
@@ -37,10 +37,10 @@ func (s pinSpec) query() string {
 }
 
 // check compares a pin with these options.
-func (s pinSpec) check(pin api.Pin) error {
-	mode, depth := api.PinModeRecursive, api.PinDepth(-1)
+func (s pinSpec) check(pin clusterapi.Pin) error {
+	mode, depth := clusterapi.PinModeRecursive, clusterapi.PinDepth(-1)
 	if s.mode == "direct" {
-		mode, depth = api.PinModeDirect, 0
+		mode, depth = clusterapi.PinModeDirect, 0
 	}
 	switch {
 	case pin.Name != s.name:

@@ -9,7 +9,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/test/testkit"
@@ -41,7 +41,7 @@ func (p *Peer) Allocations() (map[string]string, error) {
 		} else if err != nil {
 			return nil, fmt.Errorf("decode allocations of %s: %w", p.Name, err)
 		}
-		var pin api.Pin
+		var pin clusterapi.Pin
 		if err := json.Unmarshal(raw, &pin); err != nil {
 			return nil, fmt.Errorf("decode pin of %s: %w", p.Name, err)
 		}
@@ -50,13 +50,13 @@ func (p *Peer) Allocations() (map[string]string, error) {
 }
 
 // Allocation returns one pin of the pinset as the peer reports it.
-func (p *Peer) Allocation(cid string) (pin api.Pin, err error) {
+func (p *Peer) Allocation(cid string) (pin clusterapi.Pin, err error) {
 	err = p.get("/allocations/"+cid, &pin)
 	return pin, err
 }
 
 // Status returns the status of a pin on every peer, as this peer reports it.
-func (p *Peer) Status(cid string) (info api.GlobalPinInfo, err error) {
+func (p *Peer) Status(cid string) (info clusterapi.GlobalPinInfo, err error) {
 	err = p.get("/pins/"+cid, &info)
 	return info, err
 }
@@ -69,7 +69,7 @@ func (p *Peer) PinnedOn(cid string, n int) error {
 	}
 	pinned := 0
 	for _, peer := range info.PeerMap {
-		if peer.Status == api.TrackerStatusPinned {
+		if peer.Status == clusterapi.TrackerStatusPinned {
 			pinned++
 		}
 	}

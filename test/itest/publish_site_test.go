@@ -14,12 +14,12 @@ import (
 	"sync/atomic"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 // publishName runs publish, and returns the name afterwards.
-func (u *commandLine) publishName(args ...string) (n wire.Name) {
+func (u *commandLine) publishName(args ...string) (n api.Name) {
 	u.t.Helper()
 	out := u.must(append([]string{"publish", "--json"}, args...)...)
 	if err := json.Unmarshal([]byte(out), &n); err != nil {
@@ -120,8 +120,8 @@ func TestPublishSendsOnlyChanges(t *testing.T) {
 	admin, u := c.shell(), newUser(t)
 	admin.env = append(admin.env, "UNDERLAY_TOKEN="+adminToken)
 	token := admin.must("token", "create", "-q", "--scope=publish:site", "--max-bytes=8MiB", "ci")
-	api, sent := collectingProxy(t, c)
-	u.env = append(u.env, "UNDERLAY_API="+api, "UNDERLAY_TOKEN="+strings.TrimSpace(token))
+	apiAddr, sent := collectingProxy(t, c)
+	u.env = append(u.env, "UNDERLAY_API="+apiAddr, "UNDERLAY_TOKEN="+strings.TrimSpace(token))
 	video := testkit.RandomBytes(1 << 20)
 	site := map[string][]byte{"site/video": video, "site/empty": nil, "site/a b+c%20é": []byte("a")}
 	for i := range 1000 { // long names make the folder sharded
@@ -132,7 +132,7 @@ func TestPublishSendsOnlyChanges(t *testing.T) {
 		t.Fatalf("the first version: %+v", out)
 	}
 
-	var n wire.Name
+	var n api.Name
 	for _, path := range []string{"index.html", fmt.Sprintf("many/%0240d", 7), "new/page.html"} {
 		testkit.WriteTree(t, u.dir, map[string]string{"site/" + path: path})
 		sent.Store(0)

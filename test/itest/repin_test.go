@@ -9,30 +9,30 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // holders returns the allocated peers of each pin, by the pin's name.
 func (p *Peer) holders() (map[string][]string, error) {
-	return p.holdersBy(func(pin api.Pin) string { return pin.Name })
+	return p.holdersBy(func(pin clusterapi.Pin) string { return pin.Name })
 }
 
 func (p *Peer) holdersByCID() (map[string][]string, error) {
-	return p.holdersBy(func(pin api.Pin) string { return pin.Cid.String() })
+	return p.holdersBy(func(pin clusterapi.Pin) string { return pin.Cid.String() })
 }
 
-func (p *Peer) holdersBy(key func(api.Pin) string) (map[string][]string, error) {
+func (p *Peer) holdersBy(key func(clusterapi.Pin) string) (map[string][]string, error) {
 	body, err := p.Do(http.MethodGet, "/allocations")
 	if err != nil {
 		return nil, err
 	}
 	all := make(map[string][]string)
 	for line := range strings.Lines(string(body)) {
-		var pin api.Pin
+		var pin clusterapi.Pin
 		if err := json.Unmarshal([]byte(line), &pin); err != nil {
 			return nil, err
 		}
-		all[key(pin)] = append(all[key(pin)], api.PeersToStrings(pin.Allocations)...)
+		all[key(pin)] = append(all[key(pin)], clusterapi.PeersToStrings(pin.Allocations)...)
 	}
 	return all, nil
 }
@@ -159,7 +159,7 @@ func (c *Cluster) dropPreferences() {
 		c.t.Fatal(err)
 	}
 	for line := range strings.Lines(string(body)) {
-		var pin api.Pin
+		var pin clusterapi.Pin
 		if err := json.Unmarshal([]byte(line), &pin); err != nil {
 			c.t.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // A peer dies, and EC2 terminates its instance. A new peer with an empty disk in the same slot
@@ -92,7 +92,7 @@ func (p *Peer) checkHeld(peers ...*Peer) error {
 			if !slices.ContainsFunc(peers, func(q *Peer) bool { return q.ID == id }) {
 				return fmt.Errorf("%s is allocated to %s, which is no member: %v", s.Name, id, info)
 			}
-			if info.Status == api.TrackerStatusPinned.String() {
+			if info.Status == clusterapi.TrackerStatusPinned.String() {
 				held++
 			}
 		}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -44,7 +44,7 @@ func TestRestoreWaitsForCopies(t *testing.T) {
 			restore := s.user(p).start("restore", "--wait", d.to)
 			if row.stop {
 				s.awaitBackups(p, "the state",
-					func(b wire.Backups) bool { return b.Job != nil && b.Job.Ended() })
+					func(b api.Backups) bool { return b.Job != nil && b.Job.Ended() })
 				s.user(p).must("backup", "stop")
 			}
 			out := restore()

@@ -21,7 +21,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -31,7 +31,7 @@ type roomDoors struct {
 	t            *testing.T
 	c            *Cluster
 	tight, roomy *Peer
-	key          wire.S3Key
+	key          api.S3Key
 	name         string // of the object, the site or the file
 }
 
@@ -262,22 +262,22 @@ func (d roomDoors) consoleAdd(content []byte) (string, error) {
 
 func (d roomDoors) adoptList(content []byte) (string, error) {
 	cid := d.elsewhere(content)
-	return cid, d.adopt(wire.MoveRequest{List: cid + "\n"})
+	return cid, d.adopt(api.MoveRequest{List: cid + "\n"})
 }
 
 func (d roomDoors) adoptCAR(content []byte) (string, error) {
 	file, cid := carOf(content)
 	path := filepath.Join(d.t.TempDir(), "content.car")
 	d.c.must(nil, os.WriteFile(path, file, 0o600))
-	return cid, d.adopt(wire.MoveRequest{From: path})
+	return cid, d.adopt(api.MoveRequest{From: path})
 }
 
-func (d roomDoors) adopt(request wire.MoveRequest) error {
+func (d roomDoors) adopt(request api.MoveRequest) error {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
-	var status wire.MoveStatus
+	var status api.MoveStatus
 	d.tight.postFor(d.t, d.tight.REST+"/moves", string(body), &status)
 	Eventually(d.t, time.Minute, func() error {
 		if err := d.tight.get("/moves/"+status.ID, &status); err != nil || status.Ended() {
@@ -285,7 +285,7 @@ func (d roomDoors) adopt(request wire.MoveRequest) error {
 		}
 		return errors.New("the adoption is " + status.State)
 	})
-	if status.State != wire.MoveDone || status.Pins != 1 {
+	if status.State != api.MoveDone || status.Pins != 1 {
 		return errors.New(cmp.Or(status.Error, strings.Join(status.Notes, "; "), "nothing was pinned"))
 	}
 	return nil

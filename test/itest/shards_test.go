@@ -13,7 +13,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -47,11 +47,11 @@ func testShardThroughAnotherPeer(t *testing.T, c *Cluster) {
 func (p *Peer) adoptShard(t *testing.T, file []byte) error {
 	dir := testkit.TempTree(t, map[string][]byte{"rest.car": file})
 	for _, dry := range []bool{true, false} {
-		body, err := json.Marshal(wire.MoveRequest{From: filepath.Join(dir, "rest.car"), DryRun: dry})
+		body, err := json.Marshal(api.MoveRequest{From: filepath.Join(dir, "rest.car"), DryRun: dry})
 		if err != nil {
 			return err
 		}
-		var s wire.MoveStatus
+		var s api.MoveStatus
 		p.postFor(t, "/moves", string(body), &s)
 		Eventually(t, time.Minute, func() error {
 			if err := p.get("/moves/"+s.ID, &s); err != nil || s.Ended() {
@@ -59,7 +59,7 @@ func (p *Peer) adoptShard(t *testing.T, file []byte) error {
 			}
 			return errors.New("the adoption is " + s.State)
 		})
-		if s.State != wire.MoveDone || s.Known != 1 || len(s.Problems) > 0 {
+		if s.State != api.MoveDone || s.Known != 1 || len(s.Problems) > 0 {
 			return fmt.Errorf("the adoption has ended with %+v", s)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // sharedName is the key and the content of a shared object.
@@ -58,7 +58,7 @@ func TestShareLinks(t *testing.T) {
 	_, token, err := first.MakeToken("ann", `"add","pin"`)
 	c.must(nil, err)
 	ann, bob := c.Peers[1].As(token), first.As(mustToken(t, first, `"add","pin"`))
-	var key wire.S3Key
+	var key api.S3Key
 	first.postFor(t, "/access/s3keys", `{"for": "ann"}`, &key)
 	api := s3Client(first.S3, key)
 	c.must(api.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new("papers")}))
@@ -112,13 +112,13 @@ func TestShareLinks(t *testing.T) {
 
 // expectConsoleKeys creates and revokes each kind of key for the bucket papers in the console.
 func expectConsoleKeys(t *testing.T, c *Cluster, p *Peer) {
-	var bucket wire.Bucket
+	var bucket api.Bucket
 	c.must(nil, p.get("/buckets/papers", &bucket))
 	for may, want := range map[string]string{"buckets": "private false false 2",
 		"objects": " true false 2", "keep": " true true 2", "read": " false false 1"} {
 		c.postForm(p, "/ui/admin/keys",
 			url.Values{"name": {may}, "may": {may}, "kind": {"private"}, "bucket": {"papers"}})
-		var keys []wire.Grant
+		var keys []api.Grant
 		c.must(nil, p.get("/access/s3keys", &keys))
 		key := keys[len(keys)-1]
 		got := fmt.Sprintf("%s %t %t %d", key.Kind, key.ObjectsOnly, key.NoDelete, len(key.Scopes))

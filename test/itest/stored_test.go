@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // TestStoredBefore starts peers with the data of each past release, and restores their backups.
@@ -48,9 +48,9 @@ func TestStoredBefore(t *testing.T) {
 			c := startStored(t, archive, 0)
 			c.expectAnswers(t)
 			mustToken(t, c.Peers[2], `"read"`) // requirements work before the finish
-			c.awaitUpgrade(c.Peers[0], func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
+			c.awaitUpgrade(c.Peers[0], func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 			c.must(c.Peers[0].post("/upgrade/finish", ""))
-			c.awaitUpgrade(c.Peers[1], func(u wire.Upgrade) bool { return u.Finished })
+			c.awaitUpgrade(c.Peers[1], func(u api.Upgrade) bool { return u.Finished })
 		})
 		t.Run("backup of "+release, func(t *testing.T) {
 			dir := t.TempDir()

@@ -12,7 +12,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // claimant makes the requests of an account through one peer.
@@ -34,7 +34,7 @@ func newClaimant(t *testing.T, admin *Peer, name string) claimant {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var key wire.S3Key
+	var key api.S3Key
 	admin.postFor(t, "/access/s3keys", fmt.Sprintf(`{"for": %q}`, name), &key)
 	p := *admin
 	p.http = newClient()

@@ -8,9 +8,9 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // replacement is one way to replace content.
@@ -42,7 +42,7 @@ func replacements() []replacement {
 type versioned struct {
 	*Peer
 	c        *Cluster
-	key      wire.S3Key
+	key      api.S3Key
 	label    string
 	old, new []byte
 	timeout  time.Duration // of a command that waits for copies
@@ -121,9 +121,9 @@ func (v versioned) readPrivate() (string, error) {
 	return v.readObject()
 }
 
-func (v versioned) awaitKind(orProblem bool) (change *wire.KindChange) {
+func (v versioned) awaitKind(orProblem bool) (change *api.KindChange) {
 	Eventually(v.c.t, 2*time.Minute, func() error {
-		var b wire.Bucket
+		var b api.Bucket
 		err := v.get("/buckets/"+v.label, &b)
 		if change = b.Changing; err != nil || change == nil || orProblem && change.Problem != "" {
 			return err
@@ -205,7 +205,7 @@ func (v versioned) replaceRequest() (failure error) {
 		}
 		status, err := v.Status(next)
 		for _, on := range status.PeerMap {
-			if on.Status == api.TrackerStatusPinError {
+			if on.Status == clusterapi.TrackerStatusPinError {
 				failure = errors.New(on.Error)
 				return nil
 			}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -74,7 +74,7 @@ func TestReplacementWithSubstitute(t *testing.T) {
 // createVersions stores the old version of each row through a peer.
 func createVersions(c *Cluster, p *Peer, rows []replacement,
 	timeout time.Duration) (all []versioned) {
-	var key wire.S3Key
+	var key api.S3Key
 	p.postFor(c.t, p.REST+string(client.S3Keys), "{}", &key)
 	for i, row := range rows {
 		const size = 300 << 10 // several blocks, and too large to be pushed to the holders

@@ -13,7 +13,7 @@ import (
 
 	clusterconfig "github.com/ipfs-cluster/ipfs-cluster/config"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/releases"
 )
 
@@ -24,12 +24,12 @@ func TestNewMixedCluster(t *testing.T) {
 		t.Run(proposer, func(t *testing.T) {
 			t.Parallel()
 			c, old, upgraded := foundMixed(t, oldAt)
-			c.awaitUpgrade(upgraded, func(u wire.Upgrade) bool {
+			c.awaitUpgrade(upgraded, func(u api.Upgrade) bool {
 				return slices.Equal(u.Waiting, []string{old.Name})
 			})
 			expectFiltersNeedUpgrade(t, upgraded)
 			c.switchTo(old, "")
-			c.awaitUpgrade(upgraded, func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
+			c.awaitUpgrade(upgraded, func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 		})
 	}
 }
@@ -84,7 +84,7 @@ func TestUpgradeFromAnOlderRelease(t *testing.T) {
 	c.add(rest[0], []byte("without the upgraded peer"), "")
 
 	c.switchAll("", rest...)
-	c.awaitUpgrade(first, func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
+	c.awaitUpgrade(first, func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 }
 
 // startBeforePrevious starts three peers of release 0.4, with a pin.
@@ -118,10 +118,10 @@ func TestUpgradeFromAnUnfinishedUpgrade(t *testing.T) {
 	t.Parallel()
 	c, previous := startBeforePrevious(t), releaseProgram(t, releases.Previous)
 	c.switchAll(previous, c.Peers...)
-	c.awaitUpgrade(c.Peers[0], func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
+	c.awaitUpgrade(c.Peers[0], func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 	c.As(mustToken(t, c.Peers[0], `"admin"`))
 	c.switchTo(c.Peers[0], "")
-	c.awaitUpgrade(c.Peers[1], func(u wire.Upgrade) bool { return u.Finished })
+	c.awaitUpgrade(c.Peers[1], func(u api.Upgrade) bool { return u.Finished })
 	for _, program := range []string{"", previous} {
 		for _, p := range c.Peers {
 			c.switchTo(p, program)
@@ -163,7 +163,7 @@ func TestUpgradeWithThreeReleases(t *testing.T) {
 			c.AwaitReady(upgraded)
 			c.As(mustToken(t, upgraded, `"admin"`))
 			c.switchAll("", oldest, leader)
-			c.awaitUpgrade(oldest, func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
+			c.awaitUpgrade(oldest, func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 		})
 	}
 }

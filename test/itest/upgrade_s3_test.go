@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 func expectObjects(t *testing.T, from *s3.Client, bucket *string, want map[string]string) {
@@ -35,7 +35,7 @@ func expectObjects(t *testing.T, from *s3.Client, bucket *string, want map[strin
 	}
 }
 
-func s3Client(url string, key wire.S3Key) *s3.Client {
+func s3Client(url string, key api.S3Key) *s3.Client {
 	return s3.New(s3.Options{BaseEndpoint: &url, Region: key.Region, UsePathStyle: true,
 		HTTPClient:  http.DefaultClient,
 		Credentials: credentials.NewStaticCredentialsProvider(key.ID, key.Secret, "")})

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/releases"
 )
 
@@ -19,7 +19,7 @@ type upgradeStory struct {
 	stores []*Peer // the members that are not edges
 	edge   *Peer
 	admin  *commandLine
-	key    wire.S3Key
+	key    api.S3Key
 	// robot and anna are the stores as a token and a user see them.
 	robot, anna []*Peer
 
@@ -154,16 +154,16 @@ func (s *upgradeStory) expectNoFinish(upgraded, old *Peer) {
 }
 
 // upgradeOf returns the progress of the upgrade, as a peer of this release reports it.
-func upgradeOf(p *Peer) (wire.Upgrade, error) {
-	var o wire.Overview
+func upgradeOf(p *Peer) (api.Upgrade, error) {
+	var o api.Overview
 	if err := p.get("/overview", &o); err != nil || o.Upgrade == nil {
-		return wire.Upgrade{}, fmt.Errorf("%s reports no upgrade: %v", p.Name, err)
+		return api.Upgrade{}, fmt.Errorf("%s reports no upgrade: %v", p.Name, err)
 	}
 	return *o.Upgrade, nil
 }
 
 // awaitUpgrade waits until a peer reports an upgrade for which ok holds.
-func (c *Cluster) awaitUpgrade(p *Peer, ok func(wire.Upgrade) bool) (u wire.Upgrade) {
+func (c *Cluster) awaitUpgrade(p *Peer, ok func(api.Upgrade) bool) (u api.Upgrade) {
 	c.t.Helper()
 	Eventually(c.t, time.Minute, func() (err error) {
 		if u, err = upgradeOf(p); err == nil && !ok(u) {
@@ -176,7 +176,7 @@ func (c *Cluster) awaitUpgrade(p *Peer, ok func(wire.Upgrade) bool) (u wire.Upgr
 
 // awaitRollbackPeriod waits until all members are upgraded, and returns the end of the week.
 func (s *upgradeStory) awaitRollbackPeriod() time.Time {
-	u := s.awaitUpgrade(s.stores[0], func(u wire.Upgrade) bool { return !u.RollbackUntil.IsZero() })
+	u := s.awaitUpgrade(s.stores[0], func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 	s.admin.says("status", "a rollback to 0.5 works until "+u.RollbackUntil.Format(time.DateOnly))
 	s.admin.says("status --json", `"rollback_until"`)
 	return u.RollbackUntil
@@ -206,7 +206,7 @@ func (s *upgradeStory) finish(earlier []byte) {
 	}
 	s.must(nil, p.restore(earlier, "?force=true"))
 	for _, p := range s.Peers {
-		s.awaitUpgrade(p, func(u wire.Upgrade) bool { return u.Finished })
+		s.awaitUpgrade(p, func(u api.Upgrade) bool { return u.Finished })
 	}
 	if text := s.admin.must("status"); strings.Contains(text, "Upgrade") {
 		s.t.Errorf("status after the finish:\n%s", text)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // useAll checks everything that was written so far, and uses each feature through each store.
@@ -61,10 +61,10 @@ func (s *upgradeStory) useQuota(label string, first, second *Peer) {
 // usePrivateBucket creates a private bucket and a limited key through one peer, and writes through
 // another.
 func (s *upgradeStory) usePrivateBucket(label string, first, second *Peer) {
-	ctx, owner := s.t.Context(), wire.S3Key{}
+	ctx, owner := s.t.Context(), api.S3Key{}
 	first.postFor(s.t, "/access/s3keys", `{"name": "`+label+`", "kind": "private"}`, &owner)
 	s.must(s3Client(first.S3, owner).CreateBucket(ctx, &s3.CreateBucketInput{Bucket: &label}))
-	var limited wire.S3Key
+	var limited api.S3Key
 	first.postFor(s.t, "/access/s3keys", `{"no_delete": true, "for": "`+owner.Account+`"}`, &limited)
 	objects := map[string]string{"a": "secret of " + label}
 	plain := s.putObject(s3Client(second.S3, limited), label, "a", objects["a"])
@@ -84,10 +84,10 @@ func (s *upgradeStory) usePrivateBucket(label string, first, second *Peer) {
 // useSharedName shares a name, and lets its editor publish. All gateways have each version at once.
 func (s *upgradeStory) useSharedName(label string, owner, editor *Peer) {
 	path := "/ipns/" + label + "/"
-	s.changeName(owner, label, wire.NameRequest{Cid: InlineCID("by the owner")})
+	s.changeName(owner, label, api.NameRequest{Cid: InlineCID("by the owner")})
 	s.must(nil, s.allShow("by the owner", path))
-	s.changeName(owner, label, wire.NameRequest{Share: "anna"})
-	s.changeName(editor, label, wire.NameRequest{Cid: InlineCID("by the editor")})
+	s.changeName(owner, label, api.NameRequest{Share: "anna"})
+	s.changeName(editor, label, api.NameRequest{Cid: InlineCID("by the editor")})
 	s.must(nil, s.allShow("by the editor", path))
 	s.kept = append(s.kept, func(p *Peer) {
 		name, err := p.Do(http.MethodGet, "/names/"+label)
@@ -105,7 +105,7 @@ func (s *upgradeStory) useSharedName(label string, owner, editor *Peer) {
 func (s *upgradeStory) changeCopies(old *Peer) {
 	name := fmt.Sprint("copies-", s.rounds)
 	cid := s.storeWithoutPin(name)
-	s.changeName(old, name, wire.NameRequest{Cid: cid})
+	s.changeName(old, name, api.NameRequest{Cid: cid})
 	s.must(old.post("/names/"+name, `{"copies": {"min": 3, "max": 3}}`))
 	s.awaitCopies(3, kinds{name: cid})
 	s.must(old.post("/names/"+name, `{"copies": {"min": 1, "max": 1}}`))

@@ -16,7 +16,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -44,7 +44,7 @@ func newBudgetRig(t *testing.T) *budgetRig {
 	c.As(adminToken)
 	r := &budgetRig{Cluster: c, busy: c.leader(), token: adminToken}
 	r.other = c.others(r.busy)[0]
-	var key wire.S3Key
+	var key api.S3Key
 	r.busy.postFor(t, r.busy.REST+string(client.S3Keys), `{}`, &key)
 	r.s3 = s3Client(r.busy.S3, key)
 	ctx, name, signer := t.Context(), new("budget"), s3.NewPresignClient(r.s3)

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -45,7 +45,7 @@ func (c *Cluster) awaitVoters(n int) (voters []*Peer) {
 	Eventually(c.t, votesMove, func() error {
 		voters = nil
 		for _, p := range c.running() {
-			var s wire.Consensus
+			var s api.Consensus
 			if err := p.get("/health/consensus", &s); err != nil {
 				return err
 			}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/docs"
 	"github.com/underlay/underlay/test/itest"
 )
@@ -73,7 +73,7 @@ func (r *release) checkContent() {
 }
 
 // awaitWhole waits until all pods are ready, all are voters of one cluster, and no copy is missing.
-func (r *release) awaitWhole() (o wire.Overview) {
+func (r *release) awaitWhole() (o api.Overview) {
 	r.t.Helper()
 	r.await(`kubectl get statefulset underlay -o json | jq -c '[.metadata.generation -
 		.status.observedGeneration, (.status | .replicas, .readyReplicas, .updatedReplicas)]'`,
@@ -85,11 +85,11 @@ func (r *release) awaitWhole() (o wire.Overview) {
 		if err != nil {
 			return err
 		}
-		o = wire.Overview{}
+		o = api.Overview{}
 		if err := json.Unmarshal([]byte(answer), &o); err != nil {
 			return err
 		}
-		isWhole := len(o.Peers) == r.peers && o.Copies != nil && *o.Copies == wire.Copies{}
+		isWhole := len(o.Peers) == r.peers && o.Copies != nil && *o.Copies == api.Copies{}
 		for _, p := range o.Peers {
 			isWhole = isWhole && p.Answers() && p.Consensus.Voter && !p.Draining
 		}

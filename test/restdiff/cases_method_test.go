@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/api/rest/client"
 	"github.com/ipfs/boxo/files"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -32,7 +32,7 @@ func askCase(kind string) testCase {
 			return c.Version(ctx)
 		}).mask(maskVersion...),
 		method(kind, "Peers", func(ctx context.Context, c client.Client, _ variables) (any, error) {
-			return collect(func(out chan<- api.ID) error { return c.Peers(ctx, out) })
+			return collect(func(out chan<- clusterapi.ID) error { return c.Peers(ctx, out) })
 		}).mask(maskAddresses...).mask(maskVersion...).inAnyOrder(),
 		method(kind, "PeerAdd", func(ctx context.Context, c client.Client, v variables) (any, error) {
 			return c.PeerAdd(ctx, mustPeer(v["id2"]))
@@ -82,7 +82,7 @@ func askCase(kind string) testCase {
 
 func pinMethodsCase(kind string) testCase {
 	ci, absent := mustCID(inline(kind+" pins")), mustCID(nowhere(kind))
-	options := api.PinOptions{Name: "pinned by the " + kind, ReplicationFactorMin: 1,
+	options := clusterapi.PinOptions{Name: "pinned by the " + kind, ReplicationFactorMin: 1,
 		ReplicationFactorMax: 1, Metadata: map[string]string{"by": kind}}
 	until := time.Date(2099, 1, 2, 3, 4, 5, 0, time.UTC)
 	return testCase{kind + " pins", []step{
@@ -111,11 +111,11 @@ func pinMethodsCase(kind string) testCase {
 			return c.Recover(ctx, ci, true)
 		}).named("recover here").mask(maskAddresses...),
 		method(kind, "PinPath", func(ctx context.Context, c client.Client, _ variables) (any, error) {
-			return c.PinPath(ctx, "/ipfs/"+ci.String(), api.PinOptions{Name: "by path", ExpireAt: until,
+			return c.PinPath(ctx, "/ipfs/"+ci.String(), clusterapi.PinOptions{Name: "by path", ExpireAt: until,
 				ReplicationFactorMin: -1, ReplicationFactorMax: -1})
 		}),
 		method(kind, "PinPath", func(ctx context.Context, c client.Client, _ variables) (any, error) {
-			return c.PinPath(ctx, "/ipfs/"+ci.String()+"/none", api.PinOptions{Name: "nothing"})
+			return c.PinPath(ctx, "/ipfs/"+ci.String()+"/none", clusterapi.PinOptions{Name: "nothing"})
 		}).named("no such path"),
 		method(kind, "UnpinPath", func(ctx context.Context, c client.Client, _ variables) (any, error) {
 			return c.UnpinPath(ctx, ci.String())
@@ -129,28 +129,34 @@ func pinMethodsCase(kind string) testCase {
 
 func listMethodsCase(kind string) testCase {
 	ci := mustCID(inline(kind + " lists"))
-	type infos = chan<- api.GlobalPinInfo
+	type infos = chan<- clusterapi.GlobalPinInfo
 	return testCase{kind + " lists", []step{
 		method(kind, "Pin", func(ctx context.Context, c client.Client, _ variables) (any, error) {
-			return c.Pin(ctx, ci, api.PinOptions{Name: "listed by the " + kind})
+			return c.Pin(ctx, ci, clusterapi.PinOptions{Name: "listed by the " + kind})
 		}),
 		method(kind, "Allocations", func(ctx context.Context, c client.Client, _ variables) (any, error) {
-			return collect(func(out chan<- api.Pin) error { return c.Allocations(ctx, api.DataType, out) })
+			return collect(func(out chan<- clusterapi.Pin) error {
+				return c.Allocations(ctx, clusterapi.DataType, out)
+			})
 		}).only("listed by the " + kind),
 		method(kind, "Allocations", func(ctx context.Context, c client.Client, _ variables) (any, error) {
-			return collect(func(out chan<- api.Pin) error { return c.Allocations(ctx, api.ShardType, out) })
+			return collect(func(out chan<- clusterapi.Pin) error {
+				return c.Allocations(ctx, clusterapi.ShardType, out)
+			})
 		}).named("no allocations"),
 		method(kind, "StatusCids", func(ctx context.Context, c client.Client, _ variables) (any, error) {
-			return collect(func(out infos) error { return c.StatusCids(ctx, []api.Cid{ci}, false, out) })
+			return collect(func(out infos) error {
+				return c.StatusCids(ctx, []clusterapi.Cid{ci}, false, out)
+			})
 		}).until(pinned).mask(maskAddresses...),
 		method(kind, "StatusAll", func(ctx context.Context, c client.Client, _ variables) (any, error) {
 			return collect(func(out infos) error {
-				return c.StatusAll(ctx, api.TrackerStatusPinned, false, out)
+				return c.StatusAll(ctx, clusterapi.TrackerStatusPinned, false, out)
 			})
 		}).only("listed by the " + kind).mask(maskAddresses...),
 		method(kind, "StatusAll", func(ctx context.Context, c client.Client, _ variables) (any, error) {
 			return collect(func(out infos) error {
-				return c.StatusAll(ctx, api.TrackerStatusUndefined, true, out)
+				return c.StatusAll(ctx, clusterapi.TrackerStatusUndefined, true, out)
 			})
 		}).named("status of all here").only("listed by the " + kind).mask(maskAddresses...),
 		method(kind, "RecoverAll", func(ctx context.Context, c client.Client, _ variables) (any, error) {
@@ -167,14 +173,14 @@ func listMethodsCase(kind string) testCase {
 }
 
 func (s suite) addMethodsCase(kind string) testCase {
-	params := func(name string) api.AddParams {
-		p := api.DefaultAddParams()
+	params := func(name string) clusterapi.AddParams {
+		p := clusterapi.DefaultAddParams()
 		p.Name, p.Recursive, p.RawLeaves = name, true, true
 		return p
 	}
 	return testCase{kind + " adds", []step{
 		method(kind, "Add", func(ctx context.Context, c client.Client, _ variables) (any, error) {
-			return collect(func(out chan<- api.AddedOutput) error {
+			return collect(func(out chan<- clusterapi.AddedOutput) error {
 				return c.Add(ctx, []string{filepath.Join(s.dir, "tree"), filepath.Join(s.dir, "note")},
 					params("added by the "+kind), out)
 			})
@@ -184,22 +190,22 @@ func (s suite) addMethodsCase(kind string) testCase {
 			upload := files.NewMultiFileReader(
 				files.NewMapDirectory(
 					map[string]files.Node{"f": files.NewBytesFile([]byte("added by the " + kind))}), true, false)
-			return collect(func(out chan<- api.AddedOutput) error {
+			return collect(func(out chan<- clusterapi.AddedOutput) error {
 				return c.AddMultiFile(ctx, upload, params("more"), out)
 			})
 		}),
 		method(kind, "Add", func(ctx context.Context, c client.Client, _ variables) (any, error) {
 			p := params("")
 			p.Chunker = "nonsense"
-			return collect(func(out chan<- api.AddedOutput) error {
+			return collect(func(out chan<- clusterapi.AddedOutput) error {
 				return c.Add(ctx, []string{filepath.Join(s.dir, "note")}, p, out)
 			})
 		}).named("unknown chunker"),
 	}}
 }
 
-func mustCID(text string) api.Cid {
-	c, err := api.DecodeCid(text)
+func mustCID(text string) clusterapi.Cid {
+	c, err := clusterapi.DecodeCid(text)
 	if err != nil {
 		panic(err) // made by this package
 	}

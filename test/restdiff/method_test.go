@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"net/url"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/api/rest/client"
 
 	"github.com/underlay/underlay/test/apidiff"
@@ -45,7 +45,7 @@ func (m call) do(ctx context.Context, t *target, vars variables) (apidiff.Answer
 	a := make(apidiff.Answer)
 	if err != nil {
 		a["error"] = err.Error()
-		if status, ok := errors.AsType[api.Error](err); ok {
+		if status, ok := errors.AsType[clusterapi.Error](err); ok {
 			a["error"] = fmt.Sprintf("%d: %s", status.Code, status.Message)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"golang.org/x/sync/errgroup"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -134,9 +134,9 @@ func printRace(title string, figures map[string][]float64) {
 	}
 }
 
-func (c *cluster) backUp(b *testing.B) wire.BackupJob {
-	j := must(c.api.RunBackupJob(b.Context(), wire.BackupRequest{Kind: wire.JobBackup}, nil))(b)
-	if j.State != wire.JobDone || j.ProblemCount > 0 {
+func (c *cluster) backUp(b *testing.B) api.BackupJob {
+	j := must(c.api.RunBackupJob(b.Context(), api.BackupRequest{Kind: api.JobBackup}, nil))(b)
+	if j.State != api.JobDone || j.ProblemCount > 0 {
 		b.Fatalf("the backup has ended as %+v", j)
 	}
 	return j
@@ -172,10 +172,10 @@ func backUpObjects(b *testing.B, objects int) {
 	awaitIdle(b, s)
 	fmt.Printf("\n%d objects\n", objects)
 	for _, what := range []string{"first backup", "backup without a change"} {
-		var j wire.BackupJob
+		var j api.BackupJob
 		timeWithMemory(b, s, p, what, func() error {
 			var err error
-			j, err = c.api.RunBackupJob(b.Context(), wire.BackupRequest{Kind: wire.JobBackup}, nil)
+			j, err = c.api.RunBackupJob(b.Context(), api.BackupRequest{Kind: api.JobBackup}, nil)
 			return err
 		})
 		fmt.Printf("  %s: %d bytes of content read, %d written\n", j.State, j.Read, j.Written)
@@ -186,7 +186,7 @@ func backUpObjects(b *testing.B, objects int) {
 		var restoring errgroup.Group
 		began := time.Now()
 		restoring.Go(func() error {
-			_, err := c.api.RunBackupJob(b.Context(), wire.BackupRequest{Kind: wire.JobRestore}, nil)
+			_, err := c.api.RunBackupJob(b.Context(), api.BackupRequest{Kind: api.JobRestore}, nil)
 			return err
 		})
 		url := p.Gateway + "/ipfs/" + objectContent(objects/2).Cid().String()

@@ -24,7 +24,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
@@ -146,7 +146,7 @@ func (c *cluster) createKey(t testing.TB, args ...string) string {
 // user is a client with a key. It never repeats a request.
 type user struct {
 	*s3.Client
-	key wire.S3Key
+	key api.S3Key
 }
 
 // newUser creates a key with the arguments of `underlay s3 key create`.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
 )
@@ -12,14 +12,14 @@ import (
 // consoleObeys denies each action of the console and the REST API, and then allows it. It comes
 // last, because its tokens close the API.
 func consoleObeys(t *testing.T, c *cluster, u user) {
-	token := func(r wire.GrantRequest) string {
+	token := func(r api.GrantRequest) string {
 		return must(c.api.Grant(t.Context(), client.Tokens, r))(t).Token
 	}
-	admin := token(wire.GrantRequest{Name: "admin", Scopes: []string{"admin"}})
+	admin := token(api.GrantRequest{Name: "admin", Scopes: []string{"admin"}})
 	c.As(admin)
 	c.api = must(client.New(client.Options{URL: c.Peers[0].API, Token: admin}))(t)
 	t.Cleanup(c.api.Close)
-	owner := token(wire.GrantRequest{Name: "console", For: "owner", Scopes: []string{"add", "pin"}})
+	owner := token(api.GrantRequest{Name: "console", For: "owner", Scopes: []string{"add", "pin"}})
 	send := func(token, line, body, header string) string {
 		return exchange(t, newRequest(t, c.Peers[0].API, line, body, header,
 			"Authorization: Bearer "+token))

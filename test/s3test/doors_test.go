@@ -25,7 +25,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/ipfs/boxo/ipld/merkledag"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
@@ -300,16 +300,16 @@ func s3Doors(t *testing.T, c *cluster, u user, m marked) {
 
 // consoleOfOthers comes last, because its tokens close the API.
 func consoleOfOthers(t *testing.T, c *cluster, m marked) {
-	grant := func(r wire.GrantRequest) string {
+	grant := func(r api.GrantRequest) string {
 		return must(c.api.Grant(t.Context(), client.Tokens, r))(t).Token
 	}
-	admin := grant(wire.GrantRequest{Name: "admin", Scopes: []string{"admin"}})
+	admin := grant(api.GrantRequest{Name: "admin", Scopes: []string{"admin"}})
 	c.As(admin)
 	c.api = must(client.New(client.Options{URL: c.Peers[0].API, Token: admin}))(t)
 	t.Cleanup(c.api.Close)
 	v := visitor{cluster: c, t: t}
 	for account, sees := range map[string]bool{"owner": true, "other": false} {
-		token := grant(wire.GrantRequest{Name: account, For: account, Scopes: []string{"add", "pin"}})
+		token := grant(api.GrantRequest{Name: account, For: account, Scopes: []string{"add", "pin"}})
 		page := v.get("GET", c.Peers[0].API+"/ui/buckets/vault", "Authorization: Bearer "+token)
 		if strings.Contains(page, m.key) != sees {
 			t.Errorf("the console of %s: got %.200q, want that it shows the object: %t", account, page, sees)

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/apidiff"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
@@ -30,7 +30,7 @@ func programOfMinIO(t *testing.T, name string) string {
 // startModel starts one MinIO server with its default settings.
 func startModel(t *testing.T, program string) target {
 	dir, address := t.TempDir(), testkit.FreeAddr(t)
-	model := target{"MinIO", "http://" + address, wire.S3Key{Secret: rootSecret}}
+	model := target{"MinIO", "http://" + address, api.S3Key{Secret: rootSecret}}
 	model.key.ID = rootKey
 	cmd := exec.CommandContext(t.Context(), program, "server", "--quiet", "--address", address,
 		t.TempDir())

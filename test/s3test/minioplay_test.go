@@ -19,7 +19,7 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/apidiff"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -30,7 +30,7 @@ const onIPFS, private = "ipfs", "private"
 // target is a server with a key.
 type target struct {
 	name, url string
-	key       wire.S3Key
+	key       api.S3Key
 }
 
 // The ways to sign a request.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/itest"
 )
 
@@ -32,7 +32,7 @@ func laterQuota(t *testing.T, c *cluster, _ user) {
 	}
 	aborted, replaced := upload("/early/aborted"), upload("/early/replaced")
 	upload("/early-parts/unfinished")
-	must(c.api.ChangeAccount(t.Context(), "early", wire.AccountRequest{MaxBytes: wire.Limit(100)}))(t)
+	must(c.api.ChangeAccount(t.Context(), "early", api.AccountRequest{MaxBytes: api.Limit(100)}))(t)
 
 	for _, r := range []struct{ line, body string }{
 		{"DELETE /early/one", ""},
@@ -57,7 +57,7 @@ func laterQuota(t *testing.T, c *cluster, _ user) {
 	})
 	c.do(t, u, "PUT /early/new", "what is left of the quota is still free")
 	c.do(t, u, "PUT /early/shrinks", strings.Repeat("s", 40))
-	must(c.api.ChangeAccount(t.Context(), "early", wire.AccountRequest{MaxBytes: wire.Limit(10)}))(t)
+	must(c.api.ChangeAccount(t.Context(), "early", api.AccountRequest{MaxBytes: api.Limit(10)}))(t)
 	c.do(t, u, "PUT /early/shrinks", strings.Repeat("s", 30)) // less, but more than the quota
 	status(t, "more again", c.ask(t, u, "PUT /early/shrinks", strings.Repeat("s", 35)), "507")
 	same(t, "the other object", c.ask(t, u, "GET /early/kept", ""), "200 "+content)

@@ -15,15 +15,15 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 // publish makes a text the current version of a name, and returns the name.
-func (s scene) publish(label, text string) wire.Name {
+func (s scene) publish(label, text string) api.Name {
 	cid := must(s.Peers[0].Add([]byte(label+text), "pin=false&cid-version=1"))(s)
-	return must(s.api.ChangeName(s.Context(), label, wire.NameRequest{Cid: cid}))(s)
+	return must(s.api.ChangeName(s.Context(), label, api.NameRequest{Cid: cid}))(s)
 }
 
 // record returns the sequence number and the target of a name.
@@ -80,7 +80,7 @@ func forwardNames() []forward {
 			if saved {
 				s.publish(label, "saved")
 			}
-			var n wire.Name
+			var n api.Name
 			return func() {
 					n = s.publish(label, "later")
 					s.underlay(s, append([]string{"names", "down", label}, flags...)...)

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	ipld "github.com/ipfs/go-ipld-format"
 	"golang.org/x/sync/errgroup"
@@ -107,7 +107,7 @@ func preloadSome(ctx context.Context, p *peer.Peer, bucketID string, from, to in
 		if i%10 == 0 {
 			blocks = append(blocks, merkledag.NewRawNode(fmt.Appendf(nil, "garbage %d", i)))
 		}
-		uses = append(uses, records.Use{Cid: api.NewCid(file.Cid()), Name: "s3://big/" + objectKey(i)})
+		uses = append(uses, records.Use{Cid: clusterapi.NewCid(file.Cid()), Name: "s3://big/" + objectKey(i)})
 		ops = append(ops, table.Put(objectKey(i), buckets.Object{Stamp: time.Now().UnixNano(),
 			Type: "text/plain", Content: buckets.Content{Cid: file.Cid().String(), Size: 100,
 				DAGSize: 100, ETag: fmt.Sprintf("%032x", i)}}))
@@ -116,7 +116,7 @@ func preloadSome(ctx context.Context, p *peer.Peer, bucketID string, from, to in
 		return err
 	}
 	for _, use := range uses { // much faster than the reconciler, which syncs between them
-		if err := p.LocalPins().PinLocally(ctx, api.PinCid(use.Cid)); err != nil {
+		if err := p.LocalPins().PinLocally(ctx, clusterapi.PinCid(use.Cid)); err != nil {
 			return err
 		}
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/versity/versitygw/tests/integration"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -39,21 +39,21 @@ func TestMain(m *testing.M) {
 
 // manage does with the REST API what a command of `versitygw admin` does.
 func manage(url string, args ...string) error {
-	api, err := client.New(client.Options{URL: url})
+	restClient, err := client.New(client.Options{URL: url})
 	if err != nil {
 		return err
 	}
-	defer api.Close()
+	defer restClient.Close()
 	flag := func(name string) string { return args[slices.Index(args, name)+1] }
 	switch args[0] {
 	case "create-user":
-		key := wire.S3KeyRequest{ID: flag("-a"), Secret: flag("-s")}
+		key := api.S3KeyRequest{ID: flag("-a"), Secret: flag("-s")}
 		key.Scopes = map[string][]string{"user": {"pin"}, "admin": {"admin"}}[flag("-r")]
-		_, err = api.CreateS3Key(context.Background(), key)
+		_, err = restClient.CreateS3Key(context.Background(), key)
 	case "change-bucket-owner":
-		_, err = api.GiveBucket(context.Background(), flag("-b"), flag("-o"))
+		_, err = restClient.GiveBucket(context.Background(), flag("-b"), flag("-o"))
 	case "list-buckets":
-		_, err = api.Buckets(context.Background())
+		_, err = restClient.Buckets(context.Background())
 	default:
 		err = fmt.Errorf("%s has no counterpart", args[0])
 	}
@@ -86,7 +86,7 @@ const sample = `^(Authentication_(sig|incorrect)|SignedStreaming|UnsignedStreami
 
 // TestSuite runs the client suite of versitygw. S3_SUITE is "all", or a pattern for its tests.
 func TestSuite(t *testing.T) {
-	for _, kind := range []string{wire.OnIPFS, wire.Private} {
+	for _, kind := range []string{api.OnIPFS, api.Private} {
 		t.Run(kind, func(t *testing.T) { passSuite(t, kind) })
 	}
 }
@@ -123,7 +123,7 @@ func passSuite(t *testing.T, kind string) {
 
 // differences returns the tests of the suite that fail, by reason.
 func differences(kind string) map[string]string {
-	websites := map[string]string{wire.Private: `
+	websites := map[string]string{api.Private: `
 		PutBucketWebsite_success DeleteBucketWebsite_success GetBucketWebsite_success`}
 	return map[string]string{
 		"a website needs a bucket on IPFS": websites[kind],

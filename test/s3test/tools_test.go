@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -23,7 +23,7 @@ func (c *cluster) tool(t *testing.T, name string, env ...string) func(...string)
 }
 
 func TestTools(t *testing.T) {
-	for _, kind := range []string{wire.OnIPFS, wire.Private} {
+	for _, kind := range []string{api.OnIPFS, api.Private} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			c := start(t, "s3: {buckets: "+kind+"}")

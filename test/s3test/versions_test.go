@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
@@ -24,7 +24,7 @@ func publishAs(label string, keep int) replace {
 	return func(t *testing.T, via *itest.Peer, old, next string) {
 		to := must(client.New(client.Options{URL: via.API}))(t)
 		defer to.Close()
-		must(to.ChangeName(t.Context(), label, wire.NameRequest{Cid: next, Keep: &keep}))(t)
+		must(to.ChangeName(t.Context(), label, api.NameRequest{Cid: next, Keep: &keep}))(t)
 		if old == "" {
 			must(via.RPC("pin/rm", next))(t)
 		}
@@ -71,7 +71,7 @@ func versionsElsewhere(t *testing.T, c *cluster, _ user) {
 
 // holdersOf returns the sorted IDs of the holders of a pin.
 func (c *cluster) holdersOf(t *testing.T, cid string) string {
-	ids := api.PeersToStrings(must(c.Peers[0].Allocation(cid))(t).Allocations)
+	ids := clusterapi.PeersToStrings(must(c.Peers[0].Allocation(cid))(t).Allocations)
 	slices.Sort(ids)
 	return strings.Join(ids, " ")
 }

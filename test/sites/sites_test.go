@@ -10,7 +10,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
 )
@@ -53,7 +53,7 @@ func visit(p project, peer *itest.Peer, v visitor) {
 	v.sees("Home one")
 	p.make("two")
 	text, notes := publish("--json=true")
-	var n wire.Name
+	var n api.Name
 	if err := json.Unmarshal([]byte(text), &n); err != nil || strings.Contains(notes, "warning") {
 		p.t.Fatalf("the second publish says %q, %q: %v", text, notes, err)
 	}

@@ -18,7 +18,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
@@ -47,7 +47,7 @@ func TestVerifiedFetch(t *testing.T) {
 		"shop/a.svg":          `<svg xmlns="http://www.w3.org/2000/svg" width="7" height="7"/>`,
 	})
 	peer := itest.Start(t, "--peers", "1", "--config", filepath.Join(dir, "underlay.yaml")).Peers[0]
-	publish := func(name string) (n wire.Name) {
+	publish := func(name string) (n api.Name) {
 		out, _ := project{t: t, dir: dir}.run(itest.Underlay(t), "publish", "--json", "--api", peer.REST,
 			"--name", name, name)
 		if err := json.Unmarshal([]byte(out), &n); err != nil {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
@@ -30,7 +30,7 @@ func TestAdoptCluster(t *testing.T) {
 		h.StartCluster()
 	}
 	c := itest.Start(t)
-	var pins []api.Pin
+	var pins []clusterapi.Pin
 	var cids []string
 	for i, h := range old.Hosts {
 		pins = append(pins, pinOnly(t, c.Peers[0], h, fmt.Sprint("held", i)))
@@ -83,7 +83,7 @@ func TestAdoptCluster(t *testing.T) {
 }
 
 // pinOnly pins content that one host holds. It uses the HTTP client of a peer.
-func pinOnly(t *testing.T, with *itest.Peer, h *Host, name string) (pin api.Pin) {
+func pinOnly(t *testing.T, with *itest.Peer, h *Host, name string) (pin clusterapi.Pin) {
 	c := strings.TrimSpace(itest.IPFS(t, "--api", itest.Multiaddr(h.RPC()), "add", "-Q",
 		"--chunker=size-4", writeFile(t, h.Dir, name, []byte("content "+name))))
 	itest.Eventually(t, 2*time.Minute, func() error {

@@ -21,7 +21,7 @@ import (
 	levelds "github.com/ipfs/go-ds-leveldb"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
@@ -270,11 +270,11 @@ func TestAdoptionSurvivesKills(t *testing.T) {
 	roots := old.fill(1500*kills, 2, 100)
 	c := itest.Start(t, "--peers", "1")
 	op := operator{t: t, on: c.Peers[0]}
-	api, err := client.New(client.Options{URL: op.on.API})
+	rest, err := client.New(client.Options{URL: op.on.API})
 	testkit.Must(t, err)
-	defer api.Close()
+	defer rest.Close()
 	for _, release := range []bool{false, true} {
-		m, err := api.StartMove(t.Context(), wire.MoveRequest{From: old.dir, Release: release})
+		m, err := rest.StartMove(t.Context(), api.MoveRequest{From: old.dir, Release: release})
 		testkit.Must(t, err)
 		for n := range kills {
 			done, command := 0, []string{"pin/ls", "type=recursive", "stream=true"}

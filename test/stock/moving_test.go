@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
@@ -61,14 +61,14 @@ func (o operator) fails(want string, args ...string) {
 }
 
 // move runs a move to its end, and compares its numbers except the bytes, unless want is empty.
-func (o operator) move(want string, args ...string) (m wire.MoveStatus) {
+func (o operator) move(want string, args ...string) (m api.MoveStatus) {
 	o.t.Helper()
 	out, notes, err := o.run(append(args, "--json")...)
 	last := out[strings.LastIndex(out, "\n")+1:]
 	_ = json.Unmarshal([]byte(last), &m) // then it has no state
 	numbers := m
 	numbers.Bytes = 0
-	if m.State != wire.MoveDone || want != "" && human.Move(numbers) != want ||
+	if m.State != api.MoveDone || want != "" && human.Move(numbers) != want ||
 		(err != nil) != (len(m.Problems) > 0) || len(m.Problems) != m.Incomplete+m.Refused {
 		o.t.Fatalf("underlay %v: got %q, want %q: %v %s\n%.3000s", args, human.Move(numbers), want, err,
 			notes, last)

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/testkit"
@@ -108,9 +108,9 @@ func (o office) shares() {
 	if err != nil {
 		o.T.Fatal(err)
 	}
-	api, err := client.New(client.Options{URL: p.API, Token: o.token})
+	rest, err := client.New(client.Options{URL: p.API, Token: o.token})
 	if err == nil {
-		_, err = api.ChangeName(o.T.Context(), "shop", wire.NameRequest{Cid: app})
+		_, err = rest.ChangeName(o.T.Context(), "shop", api.NameRequest{Cid: app})
 	}
 	if err != nil {
 		o.T.Fatal(err)

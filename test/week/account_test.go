@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 )
 
@@ -27,13 +27,13 @@ func (w *worker) openAccount(name string) *account {
 	var token client.Grant
 	a.admin.insist("create-token "+name, func(p peer) (err error) {
 		token, err = p.api.Grant(p.ctx, client.Tokens, client.GrantRequest{Name: name, For: name,
-			Scopes: []string{"add", "pin"}, MaxPins: wire.Limit(plenty), MaxBytes: wire.Limit(plenty)})
+			Scopes: []string{"add", "pin"}, MaxPins: api.Limit(plenty), MaxBytes: api.Limit(plenty)})
 		return err
 	})
-	var key wire.S3Key
+	var key api.S3Key
 	a.admin.insist("create-s3-key "+name, func(p peer) (err error) {
 		key, err = p.api.CreateS3Key(p.ctx,
-			wire.S3KeyRequest{GrantRequest: wire.GrantRequest{For: name}})
+			api.S3KeyRequest{GrantRequest: api.GrantRequest{For: name}})
 		return err
 	})
 	clients, err := w.connect(token.Token, key)

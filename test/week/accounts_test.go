@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // accounts is the account itself: its usage, its quota, and the transfer of all its resources.
@@ -32,7 +32,7 @@ func (f *accounts) toggleQuota() {
 func (a *account) limit(pins int) {
 	a.admin.insist(fmt.Sprint("quota ", a.name, " ", pins), func(p peer) error {
 		return errorOf(p.api.ChangeAccount(p.ctx, a.name,
-			wire.AccountRequest{MaxPins: wire.Limit(uint64(pins))}))
+			api.AccountRequest{MaxPins: api.Limit(uint64(pins))}))
 	})
 	a.maxPins = pins
 }
@@ -103,16 +103,16 @@ func (f *accounts) give() {
 func (f *accounts) holdings() []holding { return nil }
 
 func (f *accounts) check() {
-	want := wire.Usage{Pins: uint64(len(f.claims()))}
+	want := api.Usage{Pins: uint64(len(f.claims()))}
 	sizes := make(map[string]uint64)
 	for cid := range f.claims() {
 		sizes[cid] = f.admin.dagSize(cid)
 		want.Bytes += sizes[cid]
 	}
-	usage := func(p peer) (wire.Usage, error) {
+	usage := func(p peer) (api.Usage, error) {
 		self, err := p.api.Self(p.ctx)
 		if self.Used == nil {
-			return wire.Usage{}, err
+			return api.Usage{}, err
 		}
 		return *self.Used, err
 	}
@@ -129,7 +129,7 @@ func (f *accounts) check() {
 func listUsage(p peer) (lines []string, err error) {
 	all, err := p.api.Accounts(p.ctx)
 	for _, a := range all {
-		if a.Used != nil && *a.Used != (wire.Usage{}) {
+		if a.Used != nil && *a.Used != (api.Usage{}) {
 			lines = append(lines, fmt.Sprintf("%s %s %v %+v", a.Name, a.ID, a.Credentials, *a.Used))
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/test/itest"
@@ -31,7 +31,7 @@ type peer struct {
 }
 
 // connect returns the clients of all peers.
-func (r *run) connect(token string, key wire.S3Key) (all []peer, err error) {
+func (r *run) connect(token string, key api.S3Key) (all []peer, err error) {
 	for _, p := range r.cluster.Peers {
 		api, err := client.New(client.Options{URL: p.API, Token: token})
 		if err != nil {

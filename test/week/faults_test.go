@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/test/itest"
@@ -64,8 +64,8 @@ func (r *run) indexOf(id string) int {
 	return slices.IndexFunc(r.cluster.Peers, func(p *itest.Peer) bool { return p.ID == id })
 }
 
-func (r *run) overview() wire.Overview {
-	o, _ := ask(r.operator, "overview", func(p peer) (wire.Overview, error) {
+func (r *run) overview() api.Overview {
+	o, _ := ask(r.operator, "overview", func(p peer) (api.Overview, error) {
 		return p.api.Overview(p.ctx)
 	})
 	return o
@@ -118,10 +118,10 @@ func shrinkDisks(r *run) {
 // addThroughNextDue makes the peer that will next look for pins to hand over a holder of a file.
 // Peers look once a minute from their start, so the choice shortens the test.
 func (r *run) addThroughNextDue(file *content) {
-	phase := func(p wire.PeerOverview) time.Duration {
+	phase := func(p api.PeerOverview) time.Duration {
 		return (time.Since(p.Started) + 3*time.Second) % time.Minute
 	}
-	next := slices.MaxFunc(r.overview().Peers, func(a, b wire.PeerOverview) int {
+	next := slices.MaxFunc(r.overview().Peers, func(a, b api.PeerOverview) int {
 		return cmp.Compare(phase(a), phase(b))
 	})
 	r.operator.only = r.indexOf(next.ID)
@@ -161,7 +161,7 @@ func (r *run) awaitRoom(peers []*itest.Peer, large bool) {
 
 // awaitHandOver waits until one of the full peers is no holder of a pin any more.
 func (r *run) awaitHandOver(cid string, full []*itest.Peer) {
-	roomy := func(p wire.PeerOverview) bool { return !p.Answers() || p.Disk.Free > ampleRoom }
+	roomy := func(p api.PeerOverview) bool { return !p.Answers() || p.Disk.Free > ampleRoom }
 	if !slices.ContainsFunc(r.overview().Peers, roomy) {
 		r.t.Log("no pins are handed over, because this machine has less than 5 GiB free")
 		return

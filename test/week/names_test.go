@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // names are the account's published names.
@@ -51,7 +51,7 @@ func (f *names) publish() {
 	if f.chance(25) || !ok {
 		label = f.fresh("name")
 	}
-	f.change("publish", label, wire.NameRequest{Cid: file.cid, Keep: new(keptVersions)},
+	f.change("publish", label, api.NameRequest{Cid: file.cid, Keep: new(keptVersions)},
 		f.published[label].showing(file, keptVersions))
 }
 
@@ -59,7 +59,7 @@ func (f *names) rollBack() {
 	label, _ := pick(f.worker, f.published)
 	if n := f.published[label]; len(n.versions) > 1 {
 		old := n.versions[1+f.choices.IntN(len(n.versions)-1)]
-		f.change("roll-back", label, wire.NameRequest{Return: old.cid}, n.showing(old, keptVersions))
+		f.change("roll-back", label, api.NameRequest{Return: old.cid}, n.showing(old, keptVersions))
 	}
 }
 
@@ -68,11 +68,11 @@ func (f *names) toggle() {
 	if label, ok := pick(f.worker, f.published); ok {
 		n := f.published[label]
 		n.down = !n.down
-		f.change("toggle-name", label, wire.NameRequest{Gone: &n.down}, n)
+		f.change("toggle-name", label, api.NameRequest{Gone: &n.down}, n)
 	}
 }
 
-func (f *names) change(verb, label string, r wire.NameRequest, after nameState) {
+func (f *names) change(verb, label string, r api.NameRequest, after nameState) {
 	now, _ := perform(f.caller, change[nameState]{
 		what:   verb + " " + label + " " + after.versions[0].cid,
 		before: f.published[label], apply: becomes(after), look: stateOfName(label),

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	boxofiles "github.com/ipfs/boxo/files"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 )
 
@@ -38,7 +38,7 @@ func (f *pins) add() {
 		form := boxofiles.NewMapDirectory(map[string]boxofiles.Node{
 			"file": boxofiles.NewBytesFile(file.data)})
 		return p.api.Add(p.ctx, form, url.Values{"cid-version": {"1"}, "raw-leaves": {"true"}}, nil,
-			func(api.AddedOutput) error { return nil })
+			func(clusterapi.AddedOutput) error { return nil })
 	})
 }
 
@@ -154,7 +154,7 @@ func (f *pins) has(cid string) func(peer) (bool, error) {
 	}
 }
 
-func (f *pins) ownClaim(p peer, cid string) (*wire.Claim, error) {
+func (f *pins) ownClaim(p peer, cid string) (*api.Claim, error) {
 	claims, err := claimsOn(cid)(p)
 	for _, claim := range claims {
 		if claim.Owner == f.id {
@@ -164,8 +164,8 @@ func (f *pins) ownClaim(p peer, cid string) (*wire.Claim, error) {
 	return nil, err
 }
 
-func claimsOn(cid string) func(peer) ([]wire.Claim, error) {
-	return func(p peer) (claims []wire.Claim, err error) {
+func claimsOn(cid string) func(peer) ([]api.Claim, error) {
+	return func(p peer) (claims []api.Claim, err error) {
 		body, err := p.Do(http.MethodGet, "/pins/"+cid+"/claims")
 		if err != nil {
 			return nil, allow(http.StatusNotFound, err)
@@ -200,7 +200,7 @@ func (f *pins) clear() {
 }
 
 func pinnedCIDs(p peer) (cids []string, err error) {
-	err = p.api.Allocations(p.ctx, client.Selection{}, func(pin api.Pin) error {
+	err = p.api.Allocations(p.ctx, client.Selection{}, func(pin clusterapi.Pin) error {
 		cids = append(cids, pin.Cid.String())
 		return nil
 	})
@@ -209,7 +209,7 @@ func pinnedCIDs(p peer) (cids []string, err error) {
 }
 
 func listPins(p peer) (lines []string, err error) {
-	err = p.api.Allocations(p.ctx, client.Selection{}, func(pin api.Pin) error {
+	err = p.api.Allocations(p.ctx, client.Selection{}, func(pin clusterapi.Pin) error {
 		lines = append(lines, fmt.Sprint(pin.Cid, " ", pin.Name, " ", pin.ExpireAt))
 		return nil
 	})

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
@@ -62,7 +62,7 @@ func (r *run) shareBlocks() {
 	s := &sharing{run: r, fileOf: make(map[string]*content)}
 	version := s.storeFolders(versionFile, func(p peer, folder string) error {
 		return errorOf(p.api.ChangeName(p.ctx, sharedLabel,
-			wire.NameRequest{Cid: folder, Keep: new(sharedPins)}))
+			api.NameRequest{Cid: folder, Keep: new(sharedPins)}))
 	})
 	s.storeFolders(snapshotFile, func(p peer, folder string) error {
 		return errorOf(p.RPC("pin/add", folder))
@@ -136,8 +136,8 @@ func (s *sharing) change(what string, drained *itest.Peer, send func(peer) error
 
 // look reads the holders of all folders.
 func (s *sharing) look() {
-	pins, _ := ask(s.operator, "the holders", func(p peer) (all []api.Pin, err error) {
-		err = p.api.Allocations(p.ctx, client.Selection{}, func(pin api.Pin) error {
+	pins, _ := ask(s.operator, "the holders", func(p peer) (all []clusterapi.Pin, err error) {
+		err = p.api.Allocations(p.ctx, client.Selection{}, func(pin clusterapi.Pin) error {
 			all = append(all, pin)
 			return nil
 		})
@@ -163,7 +163,7 @@ func (s *sharing) look() {
 }
 
 // checkFills compares the reported fill of each peer with the files that it holds.
-func (s *sharing) checkFills(seen wire.Overview) error {
+func (s *sharing) checkFills(seen api.Overview) error {
 	for _, p := range seen.Peers {
 		var fill float64
 		for c := range s.held {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -129,14 +129,14 @@ func start(t *testing.T, s shape) *run {
 	_, token, err := r.cluster.Peers[0].MakeToken("root", `"admin"`)
 	r.must(err)
 	r.cluster.As(token)
-	r.administrator, err = r.connect(token, wire.S3Key{})
+	r.administrator, err = r.connect(token, api.S3Key{})
 	r.must(err)
-	r.anonymous, err = r.connect("", wire.S3Key{})
+	r.anonymous, err = r.connect("", api.S3Key{})
 	r.must(err)
 	r.operator = caller{r.newWorker(operator, 0), r.administrator}
-	var key wire.S3Key
+	var key api.S3Key
 	r.operator.insist("create-s3-key operator", func(p peer) (err error) {
-		key, err = p.api.CreateS3Key(p.ctx, wire.S3KeyRequest{})
+		key, err = p.api.CreateS3Key(p.ctx, api.S3KeyRequest{})
 		return err
 	})
 	r.operator.clients, err = r.connect(token, key)

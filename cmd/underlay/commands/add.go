@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -78,7 +78,7 @@ func (o *addOptions) add(ctx context.Context, s *cli.Session, args []string) err
 	// Buffer the output: the peer reports each file immediately, but may refuse to pin it later.
 	var lines bytes.Buffer
 	heldBack := s.PrintingTo(&lines)
-	roots, err := o.upload(ctx, s, args, query, func(added api.AddedOutput, root bool) error {
+	roots, err := o.upload(ctx, s, args, query, func(added clusterapi.AddedOutput, root bool) error {
 		return showAdded(heldBack, added, root)
 	})
 	switch {
@@ -113,7 +113,8 @@ func (o *addOptions) add(ctx context.Context, s *cli.Session, args []string) err
 // upload adds files, and calls the given function for every added object. It returns the roots even
 // with an error.
 func (o *addOptions) upload(ctx context.Context, s *cli.Session, paths []string, query url.Values,
-	each func(added api.AddedOutput, root bool) error) (roots []api.AddedOutput, err error) {
+	each func(added clusterapi.AddedOutput, root bool) error) (roots []clusterapi.AddedOutput,
+	err error) {
 	content, total, err := o.open(paths, s.Stdin)
 	if err != nil {
 		return nil, err
@@ -130,7 +131,7 @@ const (
 
 // stoppedAdd reports the roots that an interrupted add has pinned. Usually there are none, because
 // the peer pins them after the last block.
-func stoppedAdd(ctx context.Context, s *cli.Session, roots []api.AddedOutput) error {
+func stoppedAdd(ctx context.Context, s *cli.Session, roots []clusterapi.AddedOutput) error {
 	ctx = context.WithoutCancel(ctx)
 	if len(roots) > 0 {
 		syncs.Sleep(ctx, settleTime)
@@ -147,7 +148,8 @@ func stoppedAdd(ctx context.Context, s *cli.Session, roots []api.AddedOutput) er
 }
 
 // pinnedAmong lists those roots of an unfinished add that are pinned, as text for a message.
-func pinnedAmong(ctx context.Context, s *cli.Session, roots []api.AddedOutput) (string, error) {
+func pinnedAmong(ctx context.Context, s *cli.Session,
+	roots []clusterapi.AddedOutput) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, stoppedTimeout)
 	defer cancel()
 	var pinned []string
@@ -163,7 +165,7 @@ func pinnedAmong(ctx context.Context, s *cli.Session, roots []api.AddedOutput) (
 	return strings.Join(pinned, ", "), nil
 }
 
-func showAdded(s *cli.Session, added api.AddedOutput, root bool) error {
+func showAdded(s *cli.Session, added clusterapi.AddedOutput, root bool) error {
 	cid := added.Cid.String()
 	short := ""
 	if root {

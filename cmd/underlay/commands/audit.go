@@ -7,13 +7,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
 
 func auditCommand(g *cli.Globals) *cobra.Command {
-	var q wire.AuditQuery
+	var q api.AuditQuery
 	cmd := &cobra.Command{
 		Use:   "audit",
 		Short: "Show who has signed in or changed something",

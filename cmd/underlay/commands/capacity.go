@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
 
 // printCapacity prints how many peers may be lost, the room, and the transfers between members.
 // Releases before 0.4 report none of them.
-func printCapacity(s *cli.Session, o wire.Overview) {
+func printCapacity(s *cli.Session, o api.Overview) {
 	if o.Room == nil {
 		return
 	}
@@ -34,7 +34,7 @@ func printCapacity(s *cli.Session, o wire.Overview) {
 }
 
 // fillByZone returns a line for each zone that says how full its members are. It omits edges.
-func fillByZone(o wire.Overview) (lines []string) {
+func fillByZone(o api.Overview) (lines []string) {
 	zones := make(map[string][]string)
 	for _, p := range o.Peers {
 		if zone := p.Tags["zone"]; !p.Edge {
@@ -53,7 +53,7 @@ func fillByZone(o wire.Overview) (lines []string) {
 	return lines
 }
 
-func fillOf(p wire.PeerOverview) string {
+func fillOf(p api.PeerOverview) string {
 	if !p.Answers() {
 		return "-"
 	}
@@ -61,13 +61,13 @@ func fillOf(p wire.PeerOverview) string {
 }
 
 // describeDrain returns a sentence about a draining member.
-func describeDrain(o wire.Overview, p wire.PeerOverview) string {
+func describeDrain(o api.Overview, p api.PeerOverview) string {
 	drain, _ := o.Drain(p.ID) // zero until the leader has counted the member's pins
 	return cli.Printable(p.Label()) + " is " + human.Drain(drain)
 }
 
 // nonVotingRole returns "edge" or "spare" for a member that has no vote by design, or else "".
-func nonVotingRole(p wire.PeerOverview) string {
+func nonVotingRole(p api.PeerOverview) string {
 	switch {
 	case p.Edge:
 		return "edge"

@@ -6,14 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
 
 // copiesResult is the output of the copies command.
 type copiesResult struct {
-	wire.CopyRange
+	api.CopyRange
 	// Default is true for a bucket or a name that uses the cluster's default number of copies.
 	Default bool `json:"default,omitempty"`
 }
@@ -59,12 +59,12 @@ func copiesCommand(g *cli.Globals) *cobra.Command {
 
 // clusterCopies shows or changes the cluster's default number of copies. It warns if the content is
 // unlikely to fit with the new number.
-func clusterCopies(ctx context.Context, s *cli.Session, wanted *wire.CopyRange) error {
-	var before *wire.Room
+func clusterCopies(ctx context.Context, s *cli.Session, wanted *api.CopyRange) error {
+	var before *api.Room
 	if wanted != nil {
 		before = roomOf(ctx, s)
 	}
-	r, err := changeReplication(ctx, s, wire.ReplicationChange{Copies: wanted})
+	r, err := changeReplication(ctx, s, api.ReplicationChange{Copies: wanted})
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func clusterCopies(ctx context.Context, s *cli.Session, wanted *wire.CopyRange) 
 }
 
 // roomOf returns the room of the cluster, or nil if it is not known.
-func roomOf(ctx context.Context, s *cli.Session) *wire.Room {
+func roomOf(ctx context.Context, s *cli.Session) *api.Room {
 	o, err := s.API.Overview(ctx)
 	if err != nil {
 		return nil
@@ -89,22 +89,22 @@ func roomOf(ctx context.Context, s *cli.Session) *wire.Room {
 
 // parseCopiesArgument parses an optional number of copies. It returns nil without an argument, and
 // the zero range if the argument asks for the cluster's default.
-func parseCopiesArgument(args []string) (*wire.CopyRange, error) {
+func parseCopiesArgument(args []string) (*api.CopyRange, error) {
 	if len(args) == 0 {
 		return nil, nil
 	}
 	if args[0] == cli.FollowDefault {
-		return &wire.CopyRange{}, nil
+		return &api.CopyRange{}, nil
 	}
 	low, high, err := human.ParseCopies(args[0])
 	if err != nil {
 		return nil, cli.Usagef("%w", err)
 	}
-	return &wire.CopyRange{Min: low, Max: high}, nil
+	return &api.CopyRange{Min: low, Max: high}, nil
 }
 
-func bucketCopies(ctx context.Context, s *cli.Session, name string, wanted *wire.CopyRange) error {
-	var b wire.Bucket
+func bucketCopies(ctx context.Context, s *cli.Session, name string, wanted *api.CopyRange) error {
+	var b api.Bucket
 	var err error
 	if wanted == nil {
 		b, err = s.API.Bucket(ctx, name)
@@ -117,13 +117,13 @@ func bucketCopies(ctx context.Context, s *cli.Session, name string, wanted *wire
 	return showCopies(ctx, s, b.Copies, wanted)
 }
 
-func nameCopies(ctx context.Context, s *cli.Session, name string, wanted *wire.CopyRange) error {
-	var n wire.Name
+func nameCopies(ctx context.Context, s *cli.Session, name string, wanted *api.CopyRange) error {
+	var n api.Name
 	var err error
 	if wanted == nil {
 		n, err = s.API.Name(ctx, name)
 	} else {
-		n, err = s.API.ChangeName(ctx, name, wire.NameRequest{Copies: wanted})
+		n, err = s.API.ChangeName(ctx, name, api.NameRequest{Copies: wanted})
 	}
 	if err != nil {
 		return cli.About(name, err)
@@ -133,7 +133,7 @@ func nameCopies(ctx context.Context, s *cli.Session, name string, wanted *wire.C
 
 // showCopies prints a number of copies, or the cluster's default if the number is nil. wanted is
 // the number that the user has just requested, if any.
-func showCopies(ctx context.Context, s *cli.Session, copies, wanted *wire.CopyRange) error {
+func showCopies(ctx context.Context, s *cli.Session, copies, wanted *api.CopyRange) error {
 	if copies == nil {
 		r, err := s.API.Replication(ctx)
 		if err != nil {
@@ -153,7 +153,7 @@ func showCopies(ctx context.Context, s *cli.Session, copies, wanted *wire.CopyRa
 
 // warnOfAdds warns if adds with these copies cannot do without any peer. A caller who may not read
 // the overview gets no warning.
-func warnOfAdds(ctx context.Context, s *cli.Session, copies wire.CopyRange) {
+func warnOfAdds(ctx context.Context, s *cli.Session, copies api.CopyRange) {
 	if copies.Min < 2 {
 		return
 	}

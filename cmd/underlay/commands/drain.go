@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
@@ -57,7 +57,7 @@ func peersDrainCommand(g *cli.Globals) *cobra.Command {
 			return awaitDrains(ctx, s, names, ids)
 		}
 		for i, id := range ids {
-			if err := s.Result(wire.Drain{Peer: id}, "", names[i]+" "+outcome); err != nil {
+			if err := s.Result(api.Drain{Peer: id}, "", names[i]+" "+outcome); err != nil {
 				return err
 			}
 		}
@@ -85,7 +85,7 @@ func noteDrains(s *cli.Session, names []string) {
 }
 
 // awaitDrain waits until a drain is done or cannot go on.
-func awaitDrain(ctx context.Context, s *cli.Session, id string) (drain wire.Drain, err error) {
+func awaitDrain(ctx context.Context, s *cli.Session, id string) (drain api.Drain, err error) {
 	defer s.Progress.Hide()
 	var most uint64
 	moving := time.Now()

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/syncs"
@@ -58,7 +58,7 @@ type follower struct {
 	left                int // events still to print; 0 or less: no limit
 	started             bool
 	names               map[string]string // peer names by ID
-	accounts            wire.AccountNames
+	accounts            api.AccountNames
 }
 
 func (f *follower) run(ctx context.Context) error {

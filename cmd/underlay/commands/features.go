@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/feature/accounts/accountscli"
 	"github.com/underlay/underlay/feature/backups/backupscli"
@@ -50,7 +50,7 @@ func addCoreCommands(root *cobra.Command, g *cli.Globals) {
 }
 
 // featureStatuses returns the features' parts of "underlay status".
-func featureStatuses(ctx context.Context, s *cli.Session, o wire.Overview) (all []cli.Status) {
+func featureStatuses(ctx context.Context, s *cli.Session, o api.Overview) (all []cli.Status) {
 	for _, f := range features() {
 		if f.Status != nil {
 			all = append(all, f.Status(ctx, s, o))

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/cli"
@@ -35,7 +35,7 @@ func gcCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-func showCollected(s *cli.Session, done api.GlobalRepoGC) error {
+func showCollected(s *cli.Session, done clusterapi.GlobalRepoGC) error {
 	s.BeginTable("PEER", "REMOVED", "ERROR")
 	byName := func(a, b string) int {
 		return cmp.Or(cmp.Compare(done.PeerMap[a].Peername, done.PeerMap[b].Peername), cmp.Compare(a, b))

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/cli"
@@ -24,10 +24,10 @@ func healthCommand(g *cli.Globals) *cobra.Command {
 
 // health is the JSON output.
 type health struct {
-	Healthy   bool              `json:"healthy"`
-	Reason    string            `json:"reason,omitempty"`
-	Consensus *client.Consensus `json:"consensus,omitempty"`
-	Alerts    []api.Alert       `json:"alerts"`
+	Healthy   bool               `json:"healthy"`
+	Reason    string             `json:"reason,omitempty"`
+	Consensus *client.Consensus  `json:"consensus,omitempty"`
+	Alerts    []clusterapi.Alert `json:"alerts"`
 }
 
 func showHealth(ctx context.Context, s *cli.Session, _ []string) error {
@@ -35,7 +35,7 @@ func showHealth(ctx context.Context, s *cli.Session, _ []string) error {
 	if fault != nil && !cli.IsStatus(fault, http.StatusServiceUnavailable) {
 		return fault
 	}
-	h := health{Healthy: fault == nil, Alerts: []api.Alert{}}
+	h := health{Healthy: fault == nil, Alerts: []clusterapi.Alert{}}
 	if fault != nil {
 		h.Reason = fault.Error()
 	}

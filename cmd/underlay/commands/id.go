@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/cli"
@@ -25,7 +25,7 @@ func showID(ctx context.Context, s *cli.Session, _ []string) error {
 	own := versions(ctx, s)[id.ID.String()]
 	if !s.ForPeople() {
 		return s.Result(struct {
-			api.ID
+			clusterapi.ID
 			Underlay string `json:"underlay_version,omitempty"`
 		}{id, own}, id.ID.String(), "")
 	}
@@ -53,8 +53,8 @@ func showID(ctx context.Context, s *cli.Session, _ []string) error {
 	return nil
 }
 
-// versions returns the underlay version of each reachable peer, by peer ID. The version in [api.ID]
-// cannot be used, because it is an IPFS Cluster version.
+// versions returns the underlay version of each reachable peer, by peer ID. The version in
+// [clusterapi.ID] cannot be used, because it is an IPFS Cluster version.
 func versions(ctx context.Context, s *cli.Session) map[string]string {
 	known := make(map[string]string)
 	seen, _ := s.API.Overview(ctx) // on an error the map of versions is empty

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/kubernetes"
@@ -215,7 +215,7 @@ func (p pod) leaveWhileSurplus(ctx context.Context, set kubernetes.StatefulSet) 
 
 // leave returns nil when the peer is no longer a member, or else the cause that has ended ctx.
 func (p pod) leave(ctx context.Context) error {
-	for client.CodeOf(p.API.Health(ctx)) != wire.CodeNotMember {
+	for client.CodeOf(p.API.Health(ctx)) != api.CodeNotMember {
 		self, err := p.API.ID(ctx)
 		if err == nil {
 			err = removeDrained(ctx, p.Session, self.ID.String())

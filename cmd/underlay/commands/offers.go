@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/cli"
@@ -28,7 +28,7 @@ func offerPeers(ctx context.Context, s *cli.Session, prefix string) (offers []co
 
 // offerPins returns the CIDs or names of pins as shell completions.
 func offerPins(ctx context.Context, s *cli.Session, prefix string) (offers []cobra.Completion) {
-	_ = s.API.Allocations(ctx, client.Selection{}, func(pin api.Pin) error {
+	_ = s.API.Allocations(ctx, client.Selection{}, func(pin clusterapi.Pin) error {
 		switch cid := pin.Cid.String(); {
 		case len(offers) == maxOffers:
 			return cli.ErrEnough

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strconv"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
@@ -26,7 +26,7 @@ type overview struct {
 	clusterFields
 	healthFields
 	features []cli.Status
-	seen     wire.Overview
+	seen     api.Overview
 }
 
 // clusterFields are the first fields of an overview in JSON.
@@ -35,7 +35,7 @@ type clusterFields struct {
 	Asked  string         `json:"asked"`  // ID of the responding peer
 	Leader string         `json:"leader"` // ID; empty without a leader
 	Term   uint64         `json:"term"`
-	Pins   wire.PinCounts `json:"pins"`
+	Pins   api.PinCounts  `json:"pins"`
 	Peers  []peerOverview `json:"peers"`
 }
 
@@ -44,10 +44,10 @@ type healthFields struct {
 	// Alerts are sorted by severity.
 	Alerts []client.Alert `json:"alerts"`
 	// MayLose says how many peers the cluster can lose. It is null while that is unknown.
-	MayLose   *wire.Margin    `json:"may_lose"`
-	Room      *wire.Room      `json:"room,omitempty"`
-	Transfers *wire.Transfers `json:"transfers,omitempty"`
-	Upgrade   *wire.Upgrade   `json:"upgrade,omitempty"`
+	MayLose   *api.Margin    `json:"may_lose"`
+	Room      *api.Room      `json:"room,omitempty"`
+	Transfers *api.Transfers `json:"transfers,omitempty"`
+	Upgrade   *api.Upgrade   `json:"upgrade,omitempty"`
 }
 
 // MarshalJSON returns one object with the fields of the core and of all features.
@@ -97,7 +97,7 @@ type peerOverview struct {
 	Essential bool     `json:"essential,omitempty"`
 	ReachedBy []string `json:"reached_by,omitempty"`
 	// Public is absent if the peer does not join the public IPFS network.
-	Public *wire.PublicVitals `json:"public,omitempty"`
+	Public *api.PublicVitals `json:"public,omitempty"`
 }
 
 func showOverview(ctx context.Context, s *cli.Session) error {
@@ -140,7 +140,7 @@ func readOverview(ctx context.Context, s *cli.Session) (overview, error) {
 
 // withOwnCount fetches the status of every pin, and returns the overview with the pins counted
 // anew.
-func withOwnCount(ctx context.Context, s *cli.Session, seen wire.Overview) (wire.Overview, error) {
+func withOwnCount(ctx context.Context, s *cli.Session, seen api.Overview) (api.Overview, error) {
 	var tally pinstatus.Tally
 	byPeer := make(map[string]map[string]int)
 	err := s.API.StatusAll(ctx, client.StatusOptions{Stale: true}, func(info client.PinStatus) error {
@@ -155,20 +155,20 @@ func withOwnCount(ctx context.Context, s *cli.Session, seen wire.Overview) (wire
 		return nil
 	})
 	if err != nil {
-		return wire.Overview{}, err
+		return api.Overview{}, err
 	}
 	// The peer had not counted the pins' copies yet, so its overview lacks any alert about them.
 	// Fetch the overview again.
 	if seen.Copies == nil {
 		seen, err = s.API.Overview(ctx)
 		if err != nil {
-			return wire.Overview{}, err
+			return api.Overview{}, err
 		}
 	}
 	seen.Counts = &tally.Pins
 	seen.Copies = &tally.Copies
 	for i, p := range seen.Peers {
-		seen.Peers[i].Counts = &wire.PeerCounts{ByStatus: byPeer[p.ID]}
+		seen.Peers[i].Counts = &api.PeerCounts{ByStatus: byPeer[p.ID]}
 	}
 	return seen, nil
 }

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -32,7 +32,7 @@ func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
 		return err
 	}
 	var leader string
-	var seen wire.Overview
+	var seen api.Overview
 	s.BeginTable("NAME", "ROLE", "STATE", "VERSION", "ID", "ADDRESS", "ZONE", "FILL")
 	if s.ForPeople() {
 		consensus, _ := s.API.Consensus(ctx) // on an error the table shows no leader
@@ -72,24 +72,24 @@ func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
 }
 
 // members returns the members, sorted by name.
-func members(ctx context.Context, s *cli.Session) ([]api.ID, error) {
-	var ids []api.ID
-	err := s.API.Peers(ctx, func(id api.ID) error {
+func members(ctx context.Context, s *cli.Session) ([]clusterapi.ID, error) {
+	var ids []clusterapi.ID
+	err := s.API.Peers(ctx, func(id clusterapi.ID) error {
 		ids = append(ids, id)
 		return nil
 	})
-	slices.SortFunc(ids, func(a, b api.ID) int {
+	slices.SortFunc(ids, func(a, b clusterapi.ID) int {
 		return cmp.Or(cmp.Compare(a.Peername, b.Peername), cmp.Compare(a.ID, b.ID))
 	})
 	return ids, err
 }
 
-func nameOf(id api.ID) string { return cmp.Or(id.Peername, "?") }
+func nameOf(id clusterapi.ID) string { return cmp.Or(id.Peername, "?") }
 
 // named returns the members with a name or ID.
-func named(all []api.ID, name string) []api.ID {
+func named(all []clusterapi.ID, name string) []clusterapi.ID {
 	return slices.DeleteFunc(slices.Clone(all),
-		func(id api.ID) bool { return id.Peername != name && id.ID.String() != name })
+		func(id clusterapi.ID) bool { return id.Peername != name && id.ID.String() != name })
 }
 
 // findPeer returns the ID of the member with this name or ID.
@@ -130,7 +130,7 @@ func peersAddCommand(g *cli.Globals) *cobra.Command {
 
 // readmit makes a peer a member. The API reports an error if the peer is not running, although it
 // has become a member.
-func readmit(ctx context.Context, s *cli.Session, id string) (api.ID, error) {
+func readmit(ctx context.Context, s *cli.Session, id string) (clusterapi.ID, error) {
 	added, fault := s.API.AddPeer(ctx, id)
 	if fault == nil {
 		return added, nil

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/cli"
@@ -54,7 +54,7 @@ func pinAddCommand(g *cli.Globals) *cobra.Command {
 			return changeMany(ctx, s, "pin", query, wait)
 		}
 		given := slices.Clone(args)
-		cids, err := changeEach(ctx, s, "pinned", args, func(target string) (api.Pin, error) {
+		cids, err := changeEach(ctx, s, "pinned", args, func(target string) (clusterapi.Pin, error) {
 			options := maps.Clone(query)
 			// If the user identified the pin by its name, and gave no new one, keep that name.
 			if o.name == "" && !slices.Contains(given, target) {
@@ -74,7 +74,7 @@ func pinAddCommand(g *cli.Globals) *cobra.Command {
 
 // changeEach calls change for the pin of each argument, prints each result, and returns the CIDs.
 func changeEach(ctx context.Context, s *cli.Session, did string, args []string,
-	change func(target string) (api.Pin, error)) (cids []string, err error) {
+	change func(target string) (clusterapi.Pin, error)) (cids []string, err error) {
 	if err := s.ResolveTargets(ctx, args); err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func changeEach(ctx context.Context, s *cli.Session, did string, args []string,
 
 // unpinEach removes the pin of each argument, in either CID version, and returns the CIDs.
 func unpinEach(ctx context.Context, s *cli.Session, args []string) ([]string, error) {
-	return changeEach(ctx, s, "unpinned", args, func(target string) (api.Pin, error) {
+	return changeEach(ctx, s, "unpinned", args, func(target string) (clusterapi.Pin, error) {
 		pin, err := s.API.Unpin(ctx, target)
 		if cli.IsStatus(err, http.StatusNotFound) {
 			if other, absent := s.API.Allocation(ctx, target); absent == nil {
@@ -158,7 +158,7 @@ func pinUpdateCommand(g *cli.Globals) *cobra.Command {
 		if name != "" {
 			query.Set("name", name)
 		}
-		cids, err := changeEach(ctx, s, "pinned", args[1:], func(target string) (api.Pin, error) {
+		cids, err := changeEach(ctx, s, "pinned", args[1:], func(target string) (clusterapi.Pin, error) {
 			pin, err := s.API.Pin(ctx, target, query)
 			if cli.IsStatus(err, http.StatusNotFound) {
 				err = fmt.Errorf("update the pin of %s: %w", args[0], err)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/cli"
@@ -66,7 +66,7 @@ func pinListCommand(g *cli.Globals) *cobra.Command {
 	cmd.Flags().IntVar(&o.limit, "limit", 0, "stop after this `number` of pins (default: never)")
 	cmd.Flags().BoolVar(&o.stale, "stale", false, "with --status or --missing-copies, answer "+
 		"without a quorum, from the peer's own state")
-	cli.CompleteFlag(cmd, "status", cli.OneOf(texts(api.TrackerStatusAll())...))
+	cli.CompleteFlag(cmd, "status", cli.OneOf(texts(clusterapi.TrackerStatusAll())...))
 	return g.Reading(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		selection, err := o.selection()
 		switch {
@@ -101,10 +101,10 @@ func listNamed(ctx context.Context, s *cli.Session, args []string) error {
 }
 
 // pinRows begins a table of pins, and returns the callback that adds a pin's row.
-func pinRows(s *cli.Session, limit int) func(api.Pin) error {
+func pinRows(s *cli.Session, limit int) func(clusterapi.Pin) error {
 	s.BeginTable("CID", "NAME", "MODE", "COPIES", "PINNED", "EXPIRES")
 	now := time.Now()
-	return cli.UpTo(s, limit, func(pin api.Pin) {
+	return cli.UpTo(s, limit, func(pin clusterapi.Pin) {
 		cid := pin.Cid.String()
 		s.Row(pin, cid, cid, cmp.Or(pin.Name, "-"), pin.Mode.String(), copies(pin),
 			human.Ago(pin.Timestamp, now), human.Within(pin.ExpireAt, now))
@@ -112,14 +112,14 @@ func pinRows(s *cli.Session, limit int) func(api.Pin) error {
 }
 
 // copies returns the requested number of copies.
-func copies(pin api.Pin) string {
+func copies(pin clusterapi.Pin) string {
 	return human.Copies(pin.ReplicationFactorMin, pin.ReplicationFactorMax)
 }
 
 func listStatuses(ctx context.Context, s *cli.Session, selection client.Selection,
 	o listOptions) error {
 	for _, name := range o.statuses {
-		if api.TrackerStatusFromString(name) == api.TrackerStatusUndefined {
+		if clusterapi.TrackerStatusFromString(name) == clusterapi.TrackerStatusUndefined {
 			return cli.Usagef("--status: unknown status %q", name)
 		}
 	}

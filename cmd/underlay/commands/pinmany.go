@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
@@ -25,7 +25,7 @@ import (
 type change struct {
 	Op  string `json:"op"`
 	Cid string `json:"cid"`
-	api.PinOptions
+	clusterapi.PinOptions
 }
 
 // changeMany pins or unpins the CIDs from standard input. After a failed line it continues, and
@@ -95,7 +95,7 @@ func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values
 func checkDocument(in io.Reader) (io.Reader, error) {
 	var read bytes.Buffer
 	isDocument, errLines := false, errors.New("the list is not a document")
-	err := pinlist.Read(io.TeeReader(in, &read), api.PinOptions{}, func(e pinlist.Entry) error {
+	err := pinlist.Read(io.TeeReader(in, &read), clusterapi.PinOptions{}, func(e pinlist.Entry) error {
 		if isDocument = isDocument || e.InArray; !isDocument {
 			return errLines
 		}

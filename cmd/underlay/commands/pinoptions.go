@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -22,7 +22,7 @@ type pinOptions struct {
 	name     string
 	on, meta []string
 	expireIn time.Duration
-	copies   *wire.CopyRange // nil without --copies
+	copies   *api.CopyRange // nil without --copies
 }
 
 // replicationFlags returns IPFS Cluster's spellings of --copies, which are also the parameters of
@@ -72,7 +72,7 @@ func (o *pinOptions) query(ctx context.Context, s *cli.Session) (url.Values, err
 		if slices.ContainsFunc(replicationFlags(), q.Has) {
 			return nil, cli.Usagef("--copies and --replication mean the same; use only --copies")
 		}
-		if *o.copies != (wire.CopyRange{}) { // "default" is the same as no flag
+		if *o.copies != (api.CopyRange{}) { // "default" is the same as no flag
 			q.Set("replication-min", strconv.Itoa(o.copies.Min))
 			q.Set("replication-max", strconv.Itoa(o.copies.Max))
 		}

@@ -7,15 +7,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
 
 // changeReplication returns the replication settings, after applying the change unless it is empty.
 func changeReplication(ctx context.Context, s *cli.Session,
-	change wire.ReplicationChange) (wire.Replication, error) {
-	if change == (wire.ReplicationChange{}) {
+	change api.ReplicationChange) (api.Replication, error) {
+	if change == (api.ReplicationChange{}) {
 		return s.API.Replication(ctx)
 	}
 	return s.API.ChangeReplication(ctx, change)
@@ -69,7 +69,7 @@ func balanceCommand(g *cli.Globals) *cobra.Command {
 }
 
 // change returns the change that the flags and the argument ask for.
-func (o balanceOptions) change(arg string) (change wire.ReplicationChange, err error) {
+func (o balanceOptions) change(arg string) (change api.ReplicationChange, err error) {
 	switch {
 	case arg == "on" || arg == "off":
 		change.Balance = new(arg == "on")
@@ -115,7 +115,7 @@ func balanceNow(ctx context.Context, s *cli.Session, dry bool) error {
 	}
 	failed := 0
 	s.BeginTable("CID", "FROM", "TO", "ERROR")
-	err = s.API.Rebalance(ctx, dry, func(t wire.Move) error {
+	err = s.API.Rebalance(ctx, dry, func(t api.Move) error {
 		if t.Error != "" {
 			failed++
 		}

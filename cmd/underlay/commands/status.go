@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/cli"
@@ -98,7 +98,7 @@ func explainUnpinned(ctx context.Context, s *cli.Session, cid string) error {
 	}
 	if root == "" {
 		all, _ := members(ctx, s) // an error only loses the hint about a member that is down
-		if i := slices.IndexFunc(all, func(id api.ID) bool { return id.Error != "" }); i >= 0 {
+		if i := slices.IndexFunc(all, func(id clusterapi.ID) bool { return id.Error != "" }); i >= 0 {
 			return fmt.Errorf("%w itself; a pin on %s, which is down, may contain it", errNotPinned,
 				cli.Printable(nameOf(all[i])))
 		}
@@ -117,7 +117,7 @@ func pinAbove(ctx context.Context, s *cli.Session, text string) (string, error) 
 	ctx, cancel := context.WithTimeout(ctx, searchLimit)
 	defer cancel()
 	root, err := s.API.PinAbove(ctx, text)
-	if c, invalid := api.DecodeCid(text); root == "" && err == nil && invalid == nil {
+	if c, invalid := clusterapi.DecodeCid(text); root == "" && err == nil && invalid == nil {
 		if other, ok := parse.OtherCIDVersion(c.Cid); ok {
 			return s.API.PinAbove(ctx, other.String())
 		}

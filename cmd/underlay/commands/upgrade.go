@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 )
 
@@ -40,7 +40,7 @@ func upgradeFinishCommand(g *cli.Globals) *cobra.Command {
 }
 
 // describeUpgrade returns the line of "underlay status" about an unfinished upgrade, or "".
-func describeUpgrade(u *wire.Upgrade) string {
+func describeUpgrade(u *api.Upgrade) string {
 	switch {
 	case u == nil:
 		return ""

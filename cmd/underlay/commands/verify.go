@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -31,7 +31,8 @@ func verifyCommand(g *cli.Globals) *cobra.Command {
 }
 
 // membersNamed returns the members with these names or IDs. Without names it returns all.
-func membersNamed(ctx context.Context, s *cli.Session, names []string) (found []api.ID, err error) {
+func membersNamed(ctx context.Context, s *cli.Session,
+	names []string) (found []clusterapi.ID, err error) {
 	all, err := members(ctx, s)
 	if err != nil || len(names) == 0 {
 		return all, err
@@ -69,7 +70,7 @@ func verifyAll(ctx context.Context, s *cli.Session, names []string, repair bool)
 			found = fmt.Sprintf("%d, %d repaired", last.Damaged+last.Repaired, last.Repaired)
 		}
 		s.Row(struct {
-			wire.BlockCheck
+			api.BlockCheck
 			Error string `json:"error,omitempty"`
 		}{last, fault}, p.ID.String()+" "+damaged, nameOf(p), human.Size(uint64(last.Checked)), found,
 			fault)
@@ -78,10 +79,10 @@ func verifyAll(ctx context.Context, s *cli.Session, names []string, repair bool)
 }
 
 // verifyOne returns the final report after verifying a peer's blocks.
-func verifyOne(ctx context.Context, s *cli.Session, p api.ID,
-	repair bool) (last wire.BlockCheck, err error) {
+func verifyOne(ctx context.Context, s *cli.Session, p clusterapi.ID,
+	repair bool) (last api.BlockCheck, err error) {
 	last.Peer = p.ID.String()
-	err = s.API.Verify(ctx, last.Peer, repair, func(c wire.BlockCheck) error {
+	err = s.API.Verify(ctx, last.Peer, repair, func(c api.BlockCheck) error {
 		last = c
 		s.Progress.Show("checking "+nameOf(p), uint64(c.Checked), uint64(c.Total),
 			human.Plural(int(c.Damaged), "damaged block"))

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
@@ -22,7 +22,7 @@ func summarize(info client.PinStatus) pinstatus.Summary {
 	members := make([]pinstatus.Holder, 0, len(info.Peers))
 	for id, p := range info.Peers {
 		members = append(members,
-			pinstatus.Holder{ID: id, Status: api.TrackerStatusFromString(string(p.Status))})
+			pinstatus.Holder{ID: id, Status: clusterapi.TrackerStatusFromString(string(p.Status))})
 	}
 	return pinstatus.Summarize(info.Holders, info.Minimum, members)
 }
@@ -142,9 +142,9 @@ func awaitNoneFailed(ctx context.Context, s *cli.Session) error {
 
 // pollResult holds the unfinished pins found by one poll.
 type pollResult struct {
-	unfinished    []string
-	last          client.PinStatus
-	wire.Progress // the fetch progress, summed over all peers
+	unfinished   []string
+	last         client.PinStatus
+	api.Progress // the fetch progress, summed over all peers
 }
 
 func (r *pollResult) add(info client.PinStatus) {

@@ -4,11 +4,11 @@ import (
 	"math"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // WatchBackups adds the state of the backups, while it is known. It may be called once.
-func (m *Meter) WatchBackups(vitals func() *wire.BackupVitals, now func() time.Time) {
+func (m *Meter) WatchBackups(vitals func() *api.BackupVitals, now func() time.Time) {
 	m.Registry.MustRegister(collector(func(to sink) {
 		if b := vitals(); b != nil {
 			to.backups(*b, now())
@@ -16,7 +16,7 @@ func (m *Meter) WatchBackups(vitals func() *wire.BackupVitals, now func() time.T
 	}))
 }
 
-func (to sink) backups(b wire.BackupVitals, now time.Time) {
+func (to sink) backups(b api.BackupVitals, now time.Time) {
 	age := math.Inf(1)
 	if !b.Complete.IsZero() {
 		age = max(0, now.Sub(b.Complete).Seconds())

@@ -3,18 +3,18 @@ package meter
 import (
 	"cmp"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/pins/mover"
 )
 
 // WatchCluster adds the state of the whole cluster. Only the leader reports it: overview returns
 // the zero value elsewhere. It may be called once.
-func (m *Meter) WatchCluster(overview func() wire.Overview, moved func() mover.Totals) {
+func (m *Meter) WatchCluster(overview func() api.Overview, moved func() mover.Totals) {
 	m.Registry.MustRegister(collector(func(to sink) {
 		o := overview()
 		to.copies(o)
 		to.memberKinds(o)
-		to.transfers(*cmp.Or(o.Transfers, &wire.Transfers{}), moved())
+		to.transfers(*cmp.Or(o.Transfers, &api.Transfers{}), moved())
 		to.alerts(o.Alerts)
 	}))
 }
@@ -22,14 +22,14 @@ func (m *Meter) WatchCluster(overview func() wire.Overview, moved func() mover.T
 // onLeader ends the help of a series that is 0 on other peers.
 const onLeader = " On the leader; 0 on other peers."
 
-func (to sink) copies(o wire.Overview) {
-	copies := cmp.Or(o.Copies, &wire.Copies{})
+func (to sink) copies(o api.Overview) {
+	copies := cmp.Or(o.Copies, &api.Copies{})
 	to.gauge("underlay_pins_below_minimum", float64(copies.BelowMinimum),
 		"Pins with fewer copies than their minimum."+onLeader)
-	to.gauge("underlay_peers_may_lose", float64(cmp.Or(o.MayLose, &wire.Margin{Peers: -1}).Peers),
+	to.gauge("underlay_peers_may_lose", float64(cmp.Or(o.MayLose, &api.Margin{Peers: -1}).Peers),
 		"Peers that may be lost right now without stopping changes or losing content. On the "+
 			"leader; -1 on other peers, and while it is unknown.")
-	room := cmp.Or(o.Room, &wire.Room{})
+	room := cmp.Or(o.Room, &api.Room{})
 	to.gauge("underlay_cluster_room_bytes", float64(room.Free),
 		"New content that fits into the cluster with the default number of copies."+onLeader)
 	to.gauge("underlay_cluster_size_bytes", float64(room.Size),
@@ -38,7 +38,7 @@ func (to sink) copies(o wire.Overview) {
 		"1 if new pins are on some peers only, else 0."+onLeader)
 }
 
-func (to sink) memberKinds(o wire.Overview) {
+func (to sink) memberKinds(o api.Overview) {
 	kinds := map[string]int{"edge": 0, "spare": 0, "draining": 0}
 	zones := make(map[string]bool)
 	for _, p := range o.Peers {
@@ -62,7 +62,7 @@ func (to sink) memberKinds(o wire.Overview) {
 		"Zones with a member that takes pins."+onLeader)
 }
 
-func (to sink) transfers(t wire.Transfers, moved mover.Totals) {
+func (to sink) transfers(t api.Transfers, moved mover.Totals) {
 	const changes = "Changes of a pin's holders that this peer has made as the leader, by outcome."
 	to.gauge("underlay_transfer_remaining_pins", float64(t.Pins),
 		"Pins whose holders are still to change."+onLeader)
@@ -83,13 +83,13 @@ func (to sink) transfers(t wire.Transfers, moved mover.Totals) {
 }
 
 // alerts sends the alerts that need a view of all members. The others have series of their own.
-func (to sink) alerts(all []wire.Alert) {
+func (to sink) alerts(all []api.Alert) {
 	byKind := make(map[string]int)
 	for _, a := range all {
 		byKind[a.Kind]++
 	}
-	for _, kind := range []string{wire.AlertZones, wire.AlertUnplaced, wire.AlertDrain,
-		wire.AlertSettings, wire.AlertUpgrade, wire.AlertRoom, wire.AlertBackup, wire.AlertLinks} {
+	for _, kind := range []string{api.AlertZones, api.AlertUnplaced, api.AlertDrain,
+		api.AlertSettings, api.AlertUpgrade, api.AlertRoom, api.AlertBackup, api.AlertLinks} {
 		to.gauge("underlay_cluster_alerts", float64(byKind[kind]),
 			"Alerts of underlay status about holders, room, backups and links, by kind."+onLeader,
 			"kind", kind)

@@ -19,7 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/gateway"
@@ -119,12 +119,12 @@ func (m *Meter) WatchReady(gateway, api func() bool) {
 
 // WatchCertificates adds the remaining lifetime of certificates, and the number of hosts without
 // one. It may be called once.
-func (m *Meter) WatchCertificates(all func() []wire.Certificate, missing func() []string) {
+func (m *Meter) WatchCertificates(all func() []api.Certificate, missing func() []string) {
 	m.Registry.MustRegister(collector(func(to sink) {
 		to.gauge("underlay_certificates_missing", float64(len(missing())),
 			"Hosts of the gateway without a valid certificate from its authority.")
 		never := math.Inf(1)
-		left := map[string]float64{wire.CertAPI: never, wire.CertClientCA: never, wire.CertGateway: never}
+		left := map[string]float64{api.CertAPI: never, api.CertClientCA: never, api.CertGateway: never}
 		for _, c := range all() {
 			left[c.Use] = min(left[c.Use], time.Until(c.End).Seconds())
 		}

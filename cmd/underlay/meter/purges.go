@@ -1,9 +1,9 @@
 package meter
 
-import wire "github.com/underlay/underlay/api"
+import "github.com/underlay/underlay/api"
 
 // WatchPurges adds the state of the purges, while vitals returns one. It may be called once.
-func (m *Meter) WatchPurges(vitals func() *wire.PurgeVitals) {
+func (m *Meter) WatchPurges(vitals func() *api.PurgeVitals) {
 	m.Registry.MustRegister(collector(func(to sink) {
 		v := vitals()
 		if v == nil {

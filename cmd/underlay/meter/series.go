@@ -4,10 +4,10 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/prometheus/client_golang/prometheus"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer"
 )
@@ -97,19 +97,21 @@ func (to sink) pins(s peer.Stats) {
 		"Age of the oldest unfinished pin or unpin on this peer; 0 without any.")
 	to.flag("underlay_pins_scanning", s.Pins.Scanning,
 		"1 while the peer compares the pinset with its local pins, else 0.")
-	for _, status := range []api.TrackerStatus{api.TrackerStatusPinQueued, api.TrackerStatusPinning,
-		api.TrackerStatusPinError, api.TrackerStatusUnpinning, api.TrackerStatusUnpinError} {
+	for _, status := range []clusterapi.TrackerStatus{clusterapi.TrackerStatusPinQueued,
+		clusterapi.TrackerStatusPinning,
+		clusterapi.TrackerStatusPinError, clusterapi.TrackerStatusUnpinning,
+		clusterapi.TrackerStatusUnpinError} {
 		to.gauge("underlay_pins_unsettled", float64(s.Pins.By[status]),
 			"Unfinished pins and unpins on this peer, by state.", "state", status.String())
 	}
 }
 
 // public sends the state in the public IPFS network, which is nil on a private peer.
-func (to sink) public(v *wire.PublicVitals) {
+func (to sink) public(v *api.PublicVitals) {
 	to.flag("underlay_public_network", v != nil,
 		"1 if the settings join the public IPFS network, else 0.")
 	if v == nil {
-		v = new(wire.PublicVitals)
+		v = new(api.PublicVitals)
 	}
 	to.gauge("underlay_public_nodes", float64(v.Known),
 		"Known nodes of the public IPFS network, without the members.")

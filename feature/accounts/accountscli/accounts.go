@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 )
 
@@ -58,7 +58,7 @@ func renameAccount(ctx context.Context, s *cli.Session, args []string) error {
 	if args[1] == "" {
 		return cli.UsageError{Err: errors.New("the new name is empty")}
 	}
-	now, err := s.API.ChangeAccount(ctx, args[0], wire.AccountRequest{Name: args[1]})
+	now, err := s.API.ChangeAccount(ctx, args[0], api.AccountRequest{Name: args[1]})
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func giveAccount(ctx context.Context, s *cli.Session, args []string) error {
 }
 
 func switchTenants(ctx context.Context, s *cli.Session, args []string) (err error) {
-	var now wire.Tenants
+	var now api.Tenants
 	if len(args) == 0 {
 		now, err = s.API.Tenants(ctx)
 	} else {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
@@ -93,13 +93,13 @@ func limit(value string, parse func(string) (uint64, error)) (json.RawMessage, e
 	case "":
 		return nil, nil
 	case "none":
-		return wire.Limit(0), nil
+		return api.Limit(0), nil
 	}
 	n, err := parse(value)
 	if err != nil {
 		return nil, err
 	}
-	return wire.Limit(n), nil
+	return api.Limit(n), nil
 }
 
 // Change returns the request that updates a credential. It fails if there is nothing to change.

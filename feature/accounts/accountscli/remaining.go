@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
@@ -17,14 +17,14 @@ func (k Credentials) credential(id string) string { return k.Noun + " " + id }
 
 // accountsOf maps each given token ID or user name to its account.
 func (k Credentials) accountsOf(ctx context.Context, s *cli.Session,
-	ids []string) (map[string]wire.Account, error) {
+	ids []string) (map[string]api.Account, error) {
 	accounts, err := s.API.Accounts(ctx)
 	if err != nil {
 		return nil, err
 	}
-	found := make(map[string]wire.Account)
+	found := make(map[string]api.Account)
 	for _, id := range ids {
-		i := slices.IndexFunc(accounts, func(a wire.Account) bool {
+		i := slices.IndexFunc(accounts, func(a api.Account) bool {
 			return slices.Contains(a.Credentials, k.credential(id))
 		})
 		if i >= 0 {
@@ -40,7 +40,7 @@ func (k Credentials) accountsOf(ctx context.Context, s *cli.Session,
 		return nil, err
 	}
 	for _, grant := range all {
-		i := slices.IndexFunc(accounts, func(a wire.Account) bool { return a.ID == grant.Account })
+		i := slices.IndexFunc(accounts, func(a api.Account) bool { return a.ID == grant.Account })
 		if id := k.Cells(grant)[0]; i >= 0 && slices.Contains(ids, id) {
 			found[id] = accounts[i]
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/aws"
@@ -23,7 +23,7 @@ import (
 
 func backupCommand(g *cli.Globals) *cobra.Command {
 	var keep int
-	whole := wire.BackupRequest{Kind: wire.JobBackup}
+	whole := api.BackupRequest{Kind: api.JobBackup}
 	cmd := &cobra.Command{
 		Use:   "backup [FILE|DIRECTORY|s3://BUCKET/PREFIX]",
 		Short: "Back up the cluster, or list and check its backups",
@@ -159,11 +159,11 @@ func warnOfLimits(ctx context.Context, s *cli.Session) {
 
 // warnOfSecret warns if the secret in the settings could not decrypt a new backup. It returns the
 // overview that it has read, which is empty after a failure.
-func warnOfSecret(ctx context.Context, s *cli.Session) wire.Overview {
+func warnOfSecret(ctx context.Context, s *cli.Session) api.Overview {
 	// If the overview is unavailable, only the warning is lost. The backup is still valid.
 	seen, _ := s.API.Overview(ctx)
 	for _, a := range seen.Alerts {
-		if a.Kind == wire.AlertSecret {
+		if a.Kind == api.AlertSecret {
 			s.Note("warning: %s %s", cli.Printable(a.Text), cli.Printable(a.Repair))
 		}
 	}

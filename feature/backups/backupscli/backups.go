@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/feature/moves/movescli"
 	"github.com/underlay/underlay/internal/human"
@@ -41,12 +41,12 @@ func checkCommand(g *cli.Globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return showJob(ctx, s, wire.BackupRequest{Kind: wire.JobCheck, BackupPlace: at})
+		return showJob(ctx, s, api.BackupRequest{Kind: api.JobCheck, BackupPlace: at})
 	})
 }
 
 func pruneCommand(g *cli.Globals) *cobra.Command {
-	r := wire.BackupRequest{Kind: wire.JobPrune}
+	r := api.BackupRequest{Kind: api.JobPrune}
 	cmd := &cobra.Command{
 		Use:   "prune",
 		Short: "Remove expired snapshots, and the packs that only they need",
@@ -75,7 +75,7 @@ func stopJobCommand(g *cli.Globals) *cobra.Command {
 
 // backupPlace returns the backup destination in a command's optional argument. For an S3 URL it
 // adds the credentials from the environment.
-func backupPlace(ctx context.Context, s *cli.Session, args []string) (at wire.BackupPlace,
+func backupPlace(ctx context.Context, s *cli.Session, args []string) (at api.BackupPlace,
 	err error) {
 	if len(args) > 0 {
 		at.From = movescli.AbsolutePlace(args[0])
@@ -115,9 +115,9 @@ func listSnapshots(ctx context.Context, s *cli.Session, args []string) error {
 }
 
 // noteLatest says where the cluster's latest snapshot is, if it is not among the found snapshots.
-func noteLatest(s *cli.Session, latest wire.Snapshot, place string, found wire.Snapshots) {
+func noteLatest(s *cli.Session, latest api.Snapshot, place string, found api.Snapshots) {
 	switch {
-	case slices.ContainsFunc(found.All, func(one wire.Snapshot) bool { return one.ID == latest.ID }):
+	case slices.ContainsFunc(found.All, func(one api.Snapshot) bool { return one.ID == latest.ID }):
 	case latest.Error != "":
 		s.Warn("warning: the cluster's latest snapshot, %s: %s", latest.ID, cli.Printable(latest.Error))
 	case place != "" && place != found.Place:
@@ -126,7 +126,7 @@ func noteLatest(s *cli.Session, latest wire.Snapshot, place string, found wire.S
 }
 
 // noteJobs prints notes about running and failed jobs, and about restores that still fetch content.
-func noteJobs(s *cli.Session, status wire.Backups) {
+func noteJobs(s *cli.Session, status api.Backups) {
 	if status.Failure != "" {
 		s.Note("the last backup has failed: %s", cli.Printable(status.Failure))
 	}
@@ -135,7 +135,7 @@ func noteJobs(s *cli.Session, status wire.Backups) {
 	}
 	if j := status.Job; j != nil && !j.Ended() {
 		s.Note("a %s runs on %s: %s", j.Kind, cli.Printable(j.PeerName), jobProgress(*j))
-	} else if j != nil && j.State == wire.JobFailed && j.Kind != wire.JobBackup {
+	} else if j != nil && j.State == api.JobFailed && j.Kind != api.JobBackup {
 		s.Note("the last %s has failed: %s", j.Kind, cli.Printable(j.Error))
 	}
 	for _, f := range status.Filling {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
@@ -19,9 +19,9 @@ import (
 // runJob runs a job, shows its progress, and prints its problems. It returns an error unless the
 // job succeeds. The argument printed is the set of warnings that were already shown, and runJob
 // adds to it.
-func runJob(ctx context.Context, s *cli.Session, r wire.BackupRequest,
-	printed map[string]bool) (wire.BackupJob, error) {
-	j, err := s.API.RunBackupJob(ctx, r, func(j wire.BackupJob) {
+func runJob(ctx context.Context, s *cli.Session, r api.BackupRequest,
+	printed map[string]bool) (api.BackupJob, error) {
+	j, err := s.API.RunBackupJob(ctx, r, func(j api.BackupJob) {
 		for line := range strings.SplitSeq(j.Warning, "\n") {
 			if line != "" && !printed[line] {
 				printed[line] = true
@@ -58,21 +58,21 @@ func runJob(ctx context.Context, s *cli.Session, r wire.BackupRequest,
 		s.Warn("and %d more; \"underlay backup check\" names all", more)
 	}
 	switch j.State {
-	case wire.JobFailed:
+	case api.JobFailed:
 		return j, &client.Error{Status: j.Status, Message: cli.Printable(j.Error)}
-	case wire.JobStopped:
+	case api.JobStopped:
 		return j, fmt.Errorf("the %s was stopped; repeating its command continues it", j.Kind)
 	}
 	return j, nil
 }
 
 // allProblems fetches all problems of a job. If that fails, it returns the few in the job's record.
-func allProblems(ctx context.Context, s *cli.Session, j wire.BackupJob) []wire.BackupProblem {
+func allProblems(ctx context.Context, s *cli.Session, j api.BackupJob) []api.BackupProblem {
 	if j.ProblemCount == len(j.Problems) {
 		return j.Problems
 	}
-	var all []wire.BackupProblem
-	err := s.API.BackupProblems(ctx, func(p wire.BackupProblem) error {
+	var all []api.BackupProblem
+	err := s.API.BackupProblems(ctx, func(p api.BackupProblem) error {
 		all = append(all, p)
 		return nil
 	})
@@ -82,7 +82,7 @@ func allProblems(ctx context.Context, s *cli.Session, j wire.BackupJob) []wire.B
 	return all
 }
 
-func problemText(p wire.BackupProblem) string {
+func problemText(p api.BackupProblem) string {
 	what := cmp.Or(cli.JoinWords(p.Cid, p.Name), p.File, "a record")
 	text := what + ": " + p.Reason
 	if p.Cid != "" && p.File != "" {
@@ -91,7 +91,7 @@ func problemText(p wire.BackupProblem) string {
 	return cli.Printable(text)
 }
 
-func jobProgress(j wire.BackupJob) string {
+func jobProgress(j api.BackupJob) string {
 	if j.Filling != nil {
 		return fillingText(*j.Filling)
 	}
@@ -102,7 +102,7 @@ func jobProgress(j wire.BackupJob) string {
 		human.Size(j.Written))
 }
 
-func fillingText(f wire.Filling) string {
+func fillingText(f api.Filling) string {
 	if f.Settled() {
 		return fmt.Sprintf("damage has cost blocks of %s; the peers serve the other blocks from there "+
 			"until \"underlay backup stop\"", human.Plural(f.Lost, "root"))
@@ -111,7 +111,7 @@ func fillingText(f wire.Filling) string {
 }
 
 // showJob runs a backup, a check or a prune, and prints its result.
-func showJob(ctx context.Context, s *cli.Session, r wire.BackupRequest) error {
+func showJob(ctx context.Context, s *cli.Session, r api.BackupRequest) error {
 	j, err := runJob(ctx, s, r, make(map[string]bool))
 	if err != nil {
 		return err
@@ -135,7 +135,7 @@ func showJob(ctx context.Context, s *cli.Session, r wire.BackupRequest) error {
 			err = errors.New("the snapshot is " + human.Snapshot(*made))
 		}
 	}
-	if p := j.Pruned; p != nil && (p.Bytes > 0 || r.Kind == wire.JobPrune) {
+	if p := j.Pruned; p != nil && (p.Bytes > 0 || r.Kind == api.JobPrune) {
 		verb := "removed"
 		if r.DryRun {
 			verb = "would remove"
@@ -152,7 +152,7 @@ func showJob(ctx context.Context, s *cli.Session, r wire.BackupRequest) error {
 
 // judgeCheck returns an error if a check has found damage or an incomplete latest snapshot. It
 // warns about unauthenticated snapshots.
-func judgeCheck(s *cli.Session, c wire.BackupCheck) error {
+func judgeCheck(s *cli.Session, c api.BackupCheck) error {
 	if c.Unauthenticated > 0 {
 		s.Warn("warning: %s not authenticated, so a change would not show; release 0.4 or another "+
 			"secret made them, or the authentication was stripped", snapshotsAre(c.Unauthenticated))
@@ -175,7 +175,7 @@ func snapshotsAre(n int) string {
 	return human.Plural(n, "snapshot") + " are"
 }
 
-func checkText(c wire.BackupCheck, bytes uint64) string {
+func checkText(c api.BackupCheck, bytes uint64) string {
 	text := fmt.Sprintf("read %s and %s, %s: ", human.Plural(c.Snapshots, "snapshot"),
 		human.Plural(c.Packs, "pack"), human.Size(bytes))
 	incomplete := ""
@@ -208,8 +208,8 @@ func isDestination(args []string) bool {
 
 // restoreSnapshot restores a snapshot, as r describes it.
 func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
-	r wire.BackupRequest) error {
-	var last wire.BackupJob
+	r api.BackupRequest) error {
+	var last api.BackupJob
 	printed := make(map[string]bool)
 	// An older or unverified snapshot may cause warnings, such as that private buckets become public.
 	// A dry run shows them before the restore.
@@ -217,13 +217,13 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 		how.warned = func() bool { return last.Warning != "" }
 	}
 	err := restore(ctx, s, how, func(ctx context.Context,
-		o client.RestoreOptions) (_ wire.Restored, err error) {
+		o client.RestoreOptions) (_ api.Restored, err error) {
 		r.Force, r.PinsOnly, r.DryRun, r.Only = o.Force, o.PinsOnly, o.DryRun, o.Only
 		if last, err = runJob(ctx, s, r, printed); err != nil {
-			return wire.Restored{}, err
+			return api.Restored{}, err
 		}
 		if last.Restored == nil || last.Snapshot == nil {
-			return wire.Restored{}, errors.New("the peer has sent no result of the restore")
+			return api.Restored{}, errors.New("the peer has sent no result of the restore")
 		}
 		// Remember the snapshot that the dry run chose, so that the real restore uses the same one.
 		if r.Snapshot != last.Snapshot.ID {
@@ -248,7 +248,7 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 	}
 	// Only problems about missing content matter here. They have a CID and sort first, so even a
 	// truncated list of problems includes one, if any exists.
-	lacking := func(p wire.BackupProblem) bool { return p.Cid != "" }
+	lacking := func(p api.BackupProblem) bool { return p.Cid != "" }
 	if last.Filling != nil || slices.ContainsFunc(last.Problems, lacking) {
 		return errors.New("the snapshot lacks some content; the rest is restored")
 	}

@@ -3,7 +3,7 @@ package backupscli
 import (
 	"context"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 )
 
@@ -17,7 +17,7 @@ func backUpWithNewSecret(ctx context.Context, s *cli.Session) {
 		return
 	}
 	s.Warn("%s; making one now", keepOldSecret)
-	j, err := runJob(ctx, s, wire.BackupRequest{Kind: wire.JobBackup}, make(map[string]bool))
+	j, err := runJob(ctx, s, api.BackupRequest{Kind: api.JobBackup}, make(map[string]bool))
 	switch {
 	case err != nil:
 		s.Warn("warning: the backup has failed: %v; %s", err, keepOldSecret)

@@ -10,14 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
 // restorer sends one request for a restore, or for its dry run. It may be called several times.
-type restorer func(context.Context, client.RestoreOptions) (wire.Restored, error)
+type restorer func(context.Context, client.RestoreOptions) (api.Restored, error)
 
 // restoreFlags are the flags of "restore" that apply to every source.
 type restoreFlags struct {
@@ -30,7 +30,7 @@ type restoreFlags struct {
 
 func restoreCommand(g *cli.Globals) *cobra.Command {
 	var how restoreFlags
-	r := wire.BackupRequest{Kind: wire.JobRestore}
+	r := api.BackupRequest{Kind: api.JobRestore}
 	cmd := &cobra.Command{
 		Use:   "restore [DIRECTORY/|s3://BUCKET/PREFIX|FILE]",
 		Short: "Restore a cluster, or one name, bucket or pin, from a backup",
@@ -128,7 +128,7 @@ func sendBackup(ctx context.Context, s *cli.Session, path string, how restoreFla
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	send := func(ctx context.Context, o client.RestoreOptions) (wire.Restored, error) {
+	send := func(ctx context.Context, o client.RestoreOptions) (api.Restored, error) {
 		return s.API.Restore(ctx, io.NewSectionReader(file, 0, math.MaxInt64), o)
 	}
 	return restore(ctx, s, how, send)

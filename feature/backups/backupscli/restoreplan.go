@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/human"
@@ -40,7 +40,7 @@ func confirmRestore(ctx context.Context, s *cli.Session, how restoreFlags, send 
 	how.DryRun = true
 	planned, err := send(ctx, how.RestoreOptions)
 	switch {
-	case client.CodeOf(err) == wire.CodeUnknownRoute:
+	case client.CodeOf(err) == api.CodeUnknownRoute:
 		if !how.Only.IsZero() {
 			return err
 		}
@@ -63,12 +63,12 @@ func confirmRestore(ctx context.Context, s *cli.Session, how restoreFlags, send 
 }
 
 // planText lists the items that a restore would remove, replace or keep, with a line for each kind.
-func planText(plan *wire.RestorePlan) string {
+func planText(plan *api.RestorePlan) string {
 	if plan == nil {
-		plan = &wire.RestorePlan{}
+		plan = &api.RestorePlan{}
 	}
 	var lines []string
-	section := func(heading string, all []wire.RestoreItems) {
+	section := func(heading string, all []api.RestoreItems) {
 		if len(all) > 0 {
 			lines = append(lines, heading)
 		}

@@ -3,7 +3,7 @@ package backupscli
 import (
 	"context"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -11,14 +11,14 @@ import (
 // backupFields are the fields about backups in the JSON of "underlay status".
 type backupFields struct {
 	Backup struct {
-		wire.BackupVitals
+		api.BackupVitals
 		// Age is the number of seconds since the last complete backup, or nil if there is no such backup.
 		Age *int64 `json:"age"`
 	} `json:"backup"`
 }
 
 // backupStatus describes the latest backup, and a restore whose content is still being fetched.
-func backupStatus(_ context.Context, _ *cli.Session, o wire.Overview) (status cli.Status) {
+func backupStatus(_ context.Context, _ *cli.Session, o api.Overview) (status cli.Status) {
 	if o.Backup == nil { // the peer runs a release before 0.4
 		return status
 	}

@@ -7,7 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // The code in a snapshot's file is a keyed hash of that file with an empty code. Blocks need none,
@@ -60,26 +60,26 @@ func (v *Vault) encode(s Snapshot) ([]byte, error) {
 func (v *Vault) authenticate(s Snapshot, file []byte) string {
 	if s.Code == "" {
 		if s.SecretMark+s.SortsAs != "" || len(s.Sizes)+len(s.Concealed) > 0 || v.o.Proven.hadCode(s) {
-			return wire.Stripped
+			return api.Stripped
 		}
-		return wire.Unauthenticated
+		return api.Unauthenticated
 	}
 	want := v.o.Secrets.Code(s.SecretMark, bytes.Replace(file, []byte(s.Code), nil, 1))
 	switch {
 	case want == nil && !v.o.Proven.hadKnownSecret(s):
-		return wire.OtherSecret
+		return api.OtherSecret
 	case want == nil || !hmac.Equal([]byte(s.Code), hex.AppendEncode(nil, want)):
-		return wire.Forged
+		return api.Forged
 	}
-	return wire.Authentic
+	return api.Authentic
 }
 
 // findStripped marks the snapshots without a code that follow one with a code.
 func findStripped(all []Snapshot) {
 	coded := false
 	for i, s := range all {
-		if coded && s.Authentication == wire.Unauthenticated {
-			all[i].Authentication = wire.Stripped
+		if coded && s.Authentication == api.Unauthenticated {
+			all[i].Authentication = api.Stripped
 		}
 		coded = coded || s.Code != ""
 	}
@@ -87,5 +87,5 @@ func findStripped(all []Snapshot) {
 
 // Suspect reports whether somebody without the secret may have changed a snapshot.
 func (s Summary) Suspect() bool {
-	return s.Authentication == wire.Stripped || s.Authentication == wire.Forged
+	return s.Authentication == api.Stripped || s.Authentication == api.Forged
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -38,25 +38,25 @@ func TestAuthentication(t *testing.T) {
 		alone, proven bool
 		want          string
 	}{
-		"changed":                 {func(f map[string]any) { f["roots"] = 7 }, true, false, wire.Forged},
-		"without its code":        {func(f map[string]any) { delete(f, "code") }, true, false, wire.Stripped},
-		"stripped after another":  {strip, false, false, wire.Stripped},
-		"stripped in its cluster": {strip, true, true, wire.Stripped},
-		"of release 0.4":          {strip, true, false, wire.Unauthenticated},
-		"of another secret":       {otherMark, false, false, wire.OtherSecret},
-		"the same in its cluster": {otherMark, true, true, wire.Forged},
+		"changed":                 {func(f map[string]any) { f["roots"] = 7 }, true, false, api.Forged},
+		"without its code":        {func(f map[string]any) { delete(f, "code") }, true, false, api.Stripped},
+		"stripped after another":  {strip, false, false, api.Stripped},
+		"stripped in its cluster": {strip, true, true, api.Stripped},
+		"of release 0.4":          {strip, true, false, api.Unauthenticated},
+		"of another secret":       {otherMark, false, false, api.OtherSecret},
+		"the same in its cluster": {otherMark, true, true, api.Forged},
 		"stripped, and sorted first": {func(f map[string]any) {
 			strip(f)
 			f["sorts_as"] = "20000101T000000.000Z-00000000"
-		}, false, false, wire.Stripped},
+		}, false, false, api.Stripped},
 		"disowned": {func(f map[string]any) {
 			otherMark(f)
 			f["cluster"] = "other"
-		}, true, true, wire.Forged},
+		}, true, true, api.Forged},
 		"vouching for itself": {func(f map[string]any) {
 			strip(f)
-			f["authentication"] = wire.Authentic
-		}, false, false, wire.Stripped},
+			f["authentication"] = api.Authentic
+		}, false, false, api.Stripped},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -69,7 +69,7 @@ func TestAuthentication(t *testing.T) {
 			}
 			w.edit(s, c.change)
 			result, _ := w.check(Check{})
-			all, suspect := w.assessed(), c.want == wire.Forged || c.want == wire.Stripped
+			all, suspect := w.assessed(), c.want == api.Forged || c.want == api.Stripped
 			got := all[slices.IndexFunc(all, func(x Snapshot) bool { return x.ID == s.ID })]
 			if got.Authentication != c.want || got.Complete == suspect {
 				t.Errorf("the snapshot is %+v, want %s", got.Summary, c.want)
@@ -89,7 +89,7 @@ func TestALaterSecretIsNoForgery(t *testing.T) {
 	w.save()
 	w.secrets = secrets{"first"}
 	w.proven = Proven{Cluster: known.Cluster, From: known.Rank(), To: known.Rank(), ID: known.ID}
-	if got := w.assessed()[1].Authentication; got != wire.OtherSecret {
+	if got := w.assessed()[1].Authentication; got != api.OtherSecret {
 		t.Errorf("the copy sees %s", got)
 	}
 }
@@ -108,7 +108,7 @@ func TestARotationDuringABackupStartsItAgain(t *testing.T) {
 		t.Errorf("saved %+v after %d states", s.Summary, states)
 	}
 	for _, s := range w.assessed() {
-		if s.Authentication != wire.Authentic {
+		if s.Authentication != api.Authentic {
 			t.Errorf("the cluster that has had both secrets sees %+v", s.Summary)
 		}
 	}
@@ -151,7 +151,7 @@ func FuzzSnapshot(f *testing.F) {
 	f.Add(genuine)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		s, err := v.decodeSnapshot(id, data)
-		if authentic := err == nil && s.Authentication == wire.Authentic; authentic !=
+		if authentic := err == nil && s.Authentication == api.Authentic; authentic !=
 			slices.Equal(data, genuine) {
 			t.Errorf("got %+v, %v", s, err)
 		}

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -99,7 +99,7 @@ func (c *checking) judge(ctx context.Context, all []Snapshot) error {
 		return err
 	}
 	for i, s := range all {
-		if s.Authentication == wire.Unauthenticated || s.Authentication == wire.OtherSecret {
+		if s.Authentication == api.Unauthenticated || s.Authentication == api.OtherSecret {
 			c.result.Unauthenticated++
 		}
 		if s.Complete {
@@ -109,7 +109,7 @@ func (c *checking) judge(ctx context.Context, all []Snapshot) error {
 		c.result.LatestIncomplete = i == len(all)-1
 		if c.result.LatestIncomplete && c.Share == 0 {
 			c.work.Report(Problem{File: snapshotFile(s.ID), Snapshot: s.ID,
-				Reason: "the latest snapshot is " + human.Snapshot(wire.Snapshot(s.Summary))})
+				Reason: "the latest snapshot is " + human.Snapshot(api.Snapshot(s.Summary))})
 		}
 	}
 	return nil

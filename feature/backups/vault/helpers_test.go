@@ -23,7 +23,7 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/storetest"
@@ -91,7 +91,7 @@ func (w *world) useStore() *storetest.Store {
 	store := storetest.New(storetest.MinIO())
 	var err error
 	w.folder.Folder, err = folder.Open(w.t.Context(), "s3://"+storetest.Bucket, folder.Options{
-		Client: store.Client(), S3: wire.S3Access{Endpoint: storetest.ProxiedURL, Key: storetest.Key,
+		Client: store.Client(), S3: api.S3Access{Endpoint: storetest.ProxiedURL, Key: storetest.Key,
 			Secret: storetest.Secret}})
 	testkit.Must(w.t, err)
 	return store

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // publish writes the parts of a draft, and then the file that makes it a snapshot.
@@ -41,7 +41,7 @@ func (s *saving) publish(ctx context.Context, d *draft) (Snapshot, error) {
 	if err := s.put(ctx, s.work, snapshotFile(made.ID), data); err != nil {
 		return made, err
 	}
-	made.Authentication = wire.Authentic
+	made.Authentication = api.Authentic
 	made.Summary = in.judge(made.Summary, d.used)
 	return made, s.reportLacking(ctx, d)
 }

@@ -17,7 +17,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	cloud "github.com/underlay/underlay/internal/aws"
 	"github.com/underlay/underlay/internal/webget"
 	"github.com/underlay/underlay/test/testkit"
@@ -26,8 +26,8 @@ import (
 
 const text = "the content of the only object"
 
-func accessTo(s *storetest.Store) wire.S3Access {
-	return wire.S3Access{Endpoint: s.URL, Key: storetest.Key, Secret: storetest.Secret}
+func accessTo(s *storetest.Store) api.S3Access {
+	return api.S3Access{Endpoint: s.URL, Key: storetest.Key, Secret: storetest.Secret}
 }
 
 // inMemory returns a bucket with the object "file", which is reached without the network.
@@ -166,7 +166,7 @@ func TestRefusedKeys(t *testing.T) {
 	for keys, want := range map[[3]string]string{{"old", "secret", "session"}: "has expired",
 		{"live", "wrong", "session"}: "its secret", {"live", "secret", ""}: "session token"} {
 		f := open(t, "s3://bucket", Options{Client: s.Client(),
-			S3: wire.S3Access{Endpoint: s.URL, Key: keys[0], Secret: keys[1], Session: keys[2]}})
+			S3: api.S3Access{Endpoint: s.URL, Key: keys[0], Secret: keys[1], Session: keys[2]}})
 		wantError(t, f.Put(t.Context(), "new", nil), ErrKeyRefused, want)
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"net/http"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Folder is a directory, or a prefix in a bucket. Names are relative to it, and use slashes. Any
@@ -63,7 +63,7 @@ var (
 type Options struct {
 	// S3 is the access to a bucket. Without an endpoint and a key, the peer's own AWS settings
 	// apply. The peer's credentials never go to an endpoint that is given here.
-	S3 wire.S3Access
+	S3 api.S3Access
 	// Client sends the requests to a bucket. The default connects to any address, and follows
 	// HTTP_PROXY, HTTPS_PROXY and NO_PROXY.
 	Client *http.Client
@@ -73,7 +73,7 @@ type Options struct {
 	Waiting func(why error)
 }
 
-// Access is the stored form of wire.S3Access, for the records of moves and backups.
+// Access is the stored form of api.S3Access, for the records of moves and backups.
 type Access struct {
 	Endpoint string `json:"endpoint,omitempty"`
 	Region   string `json:"region,omitempty"`

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/storetest"
 )
@@ -63,13 +63,13 @@ func TestContract(t *testing.T) {
 	t.Run("AWS without an endpoint", func(t *testing.T) {
 		s := storetest.New(storetest.LockedAWS())
 		keepsPromises(t, "s3://bucket", "s3://absent", Options{Client: s.Client(),
-			S3: wire.S3Access{Key: storetest.Key, Secret: storetest.Secret}})
+			S3: api.S3Access{Key: storetest.Key, Secret: storetest.Secret}})
 	})
 	t.Run("real MinIO with Object Lock", func(t *testing.T) {
 		minio := testkit.StartMinIO(t)
 		minio.CreateLockedBucket(t, "locked")
 		keepsPromises(t, "s3://locked", "s3://absent", Options{
-			S3: wire.S3Access{Endpoint: minio.Endpoint, Key: minio.Key, Secret: minio.Secret}})
+			S3: api.S3Access{Endpoint: minio.Endpoint, Key: minio.Key, Secret: minio.Secret}})
 	})
 }
 

@@ -9,14 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
 
 // followMove shows the progress of a move until it ends.
 func followMove(ctx context.Context, s *cli.Session, id string) error {
-	var m wire.MoveStatus
+	var m api.MoveStatus
 	shown := "" // the state and the progress at the previous poll
 	look := func() (done bool, err error) {
 		wasDown := m.PeerDown
@@ -51,11 +51,11 @@ func followMove(ctx context.Context, s *cli.Session, id string) error {
 }
 
 // showMove prints the result with all problems, and returns an error unless everything has moved.
-func showMove(ctx context.Context, s *cli.Session, m wire.MoveStatus) error {
+func showMove(ctx context.Context, s *cli.Session, m api.MoveStatus) error {
 	left := m.Incomplete + m.Refused
 	if left > len(m.Problems) {
 		m.Problems = nil
-		if err := s.API.MoveProblems(ctx, m.ID, func(p wire.MoveProblem) error {
+		if err := s.API.MoveProblems(ctx, m.ID, func(p api.MoveProblem) error {
 			m.Problems = append(m.Problems, p)
 			return nil
 		}); err != nil {
@@ -73,9 +73,9 @@ func showMove(ctx context.Context, s *cli.Session, m wire.MoveStatus) error {
 		s.Note("%s", cli.Printable(note))
 	}
 	switch {
-	case m.State == wire.MoveFailed:
+	case m.State == api.MoveFailed:
 		return errors.New(cli.Printable(m.Error))
-	case m.State == wire.MoveStopped:
+	case m.State == api.MoveStopped:
 		return errors.New("the move was stopped; repeating its command continues it")
 	case left > 0:
 		return fmt.Errorf("%s incomplete or refused", human.Plural(left, "item"))

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/internal/aws"
@@ -24,7 +24,7 @@ import (
 
 // AdoptCommand returns the command adopt.
 func AdoptCommand(g *cli.Globals) *cobra.Command {
-	var r wire.MoveRequest
+	var r api.MoveRequest
 	cmd := &cobra.Command{
 		Use:   "adopt SOURCE...",
 		Short: "Move in from kubo, IPFS Cluster, CAR files or a service",
@@ -50,7 +50,7 @@ func AdoptCommand(g *cli.Globals) *cobra.Command {
 }
 
 func exportCommand(g *cli.Globals) *cobra.Command {
-	var r wire.MoveRequest
+	var r api.MoveRequest
 	cmd := &cobra.Command{
 		Use:   "export FOLDER",
 		Short: "Write pins and names as CAR files with a list",
@@ -82,7 +82,7 @@ var serverAddress = regexp.MustCompile(`^([^/]+:[0-9]+/?|/(ip[46]|dns[46]?)/[^/]
 
 // setSource sets the source of a move from the command's arguments. It puts the text of a list into
 // the request, so that the peer does not need the file.
-func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
+func setSource(r *api.MoveRequest, in io.Reader, args []string) error {
 	if len(args) > 1 {
 		if slices.ContainsFunc(args, func(arg string) bool { return !pinlist.IsCAR(arg) }) {
 			return cli.Usagef("only CAR files can be adopted together; name other sources one at a time")
@@ -122,10 +122,10 @@ func setSource(r *wire.MoveRequest, in io.Reader, args []string) error {
 }
 
 func readList(in io.Reader) (string, error) {
-	raw, err := io.ReadAll(io.LimitReader(in, wire.MoveListBytes+1))
-	if err == nil && (len(raw) == 0 || len(raw) > wire.MoveListBytes) {
+	raw, err := io.ReadAll(io.LimitReader(in, api.MoveListBytes+1))
+	if err == nil && (len(raw) == 0 || len(raw) > api.MoveListBytes) {
 		err = cli.Usagef("the list is empty or larger than %s; name a larger one by its path",
-			human.Size(wire.MoveListBytes))
+			human.Size(api.MoveListBytes))
 	}
 	if err == nil {
 		raw, err = textfile.Decode(raw)
@@ -136,7 +136,7 @@ func readList(in io.Reader) (string, error) {
 // hasRelativePaths reports whether a list refers to files by relative paths.
 func hasRelativePaths(list string) (found bool) {
 	// A malformed list is ignored here, because the peer reports its errors.
-	_ = pinlist.Read(strings.NewReader(list), api.PinOptions{}, func(e pinlist.Entry) error {
+	_ = pinlist.Read(strings.NewReader(list), clusterapi.PinOptions{}, func(e pinlist.Entry) error {
 		found = found || AbsolutePlace(e.CAR) != e.CAR
 		return nil
 	})
@@ -145,7 +145,7 @@ func hasRelativePaths(list string) (found bool) {
 
 // moving turns cmd into a command that starts a move. The callback prepare fills in the request r
 // from the arguments.
-func moving(g *cli.Globals, cmd *cobra.Command, r *wire.MoveRequest,
+func moving(g *cli.Globals, cmd *cobra.Command, r *api.MoveRequest,
 	prepare func(*cli.Session, []string) error) *cobra.Command {
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show what would happen")
 	cmd.Flags().StringVar(&r.Patience, "patience", "", "list missing content after this `time` "+
@@ -171,9 +171,9 @@ func moving(g *cli.Globals, cmd *cobra.Command, r *wire.MoveRequest,
 }
 
 // S3Access returns the S3 endpoint, region and credentials from the usual AWS variables.
-func S3Access(ctx context.Context, s *cli.Session) (wire.S3Access, error) {
+func S3Access(ctx context.Context, s *cli.Session) (api.S3Access, error) {
 	endpoint, err := aws.S3EndpointOfEnvironment(ctx)
 	env := func(name string) string { return cli.Variable(s.Lookup, "AWS_"+name) }
-	return wire.S3Access{Endpoint: endpoint, Region: cmp.Or(env("REGION"), env("DEFAULT_REGION")),
+	return api.S3Access{Endpoint: endpoint, Region: cmp.Or(env("REGION"), env("DEFAULT_REGION")),
 		Key: env("ACCESS_KEY_ID"), Secret: env("SECRET_ACCESS_KEY"), Session: env("SESSION_TOKEN")}, err
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 func TestDatesOfSpreadsheets(t *testing.T) {
@@ -31,7 +31,7 @@ func TestDatesOfSpreadsheets(t *testing.T) {
 		"04.03.2031 - 05.03.2031":      "not a time",
 	} {
 		var got string
-		err := Read(strings.NewReader(expand("cid;expires\n@a;"+cell)), api.PinOptions{},
+		err := Read(strings.NewReader(expand("cid;expires\n@a;"+cell)), clusterapi.PinOptions{},
 			func(e Entry) error {
 				got = e.ExpireAt.UTC().Format(time.DateTime)
 				return e.Err

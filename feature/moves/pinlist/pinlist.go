@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -29,7 +29,7 @@ type Entry struct {
 	Err     error `json:"-"` // the item cannot be read
 
 	Cid string `json:"cid"` // as written, but without credentials
-	api.PinOptions
+	clusterapi.PinOptions
 	Timestamp   time.Time  `json:"timestamp,omitzero"`
 	Allocations []string   `json:"allocations,omitempty"`
 	CAR         string     `json:"car,omitempty"`       // path or URL of a file with the blocks
@@ -79,14 +79,14 @@ func (e Entry) Root() (cid.Cid, error) {
 // Read calls f for each entry until f fails. Entries have the default options unless they name
 // their own. An invalid entry does not end the list, but a fault of the whole list may come after
 // valid entries. Items that are not pins, such as deleted files, are skipped.
-func Read(r io.Reader, defaults api.PinOptions, f func(Entry) error) error {
+func Read(r io.Reader, defaults clusterapi.PinOptions, f func(Entry) error) error {
 	_, err := ReadWithNotes(r, defaults, f)
 	return err
 }
 
 // ReadWithNotes is Read. Its notes tell the user about skipped items, dropped fields and pages that
 // may be missing.
-func ReadWithNotes(r io.Reader, defaults api.PinOptions,
+func ReadWithNotes(r io.Reader, defaults clusterapi.PinOptions,
 	f func(Entry) error) (notes []string, err error) {
 	l := &list{defaults: defaults, f: f, fields: newFields()}
 	in := &scanner{line: 1,
@@ -103,7 +103,7 @@ func ReadWithNotes(r io.Reader, defaults api.PinOptions,
 
 // list is one Read in progress.
 type list struct {
-	defaults api.PinOptions
+	defaults clusterapi.PinOptions
 	f        func(Entry) error
 	fields   fields
 	notes    notes

@@ -14,7 +14,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/underlay/underlay/internal/human"
@@ -40,7 +40,7 @@ func shapes() map[string]shape {
 
 // summary returns a text for each entry of a list, for each note, and for its error.
 func summary(list io.Reader) (texts []string) {
-	notes, err := ReadWithNotes(list, api.PinOptions{}, func(e Entry) error {
+	notes, err := ReadWithNotes(list, clusterapi.PinOptions{}, func(e Entry) error {
 		texts = append(texts, describe(e))
 		return nil
 	})
@@ -62,7 +62,7 @@ func describe(e Entry) string {
 	if c.Defined() {
 		parts[0] = c.String()
 	}
-	if e.Mode == api.PinModeDirect {
+	if e.Mode == clusterapi.PinModeDirect {
 		parts = append(parts, "direct")
 	}
 	if e.ReplicationFactorMin != 0 {
@@ -124,7 +124,7 @@ func TestPlaces(t *testing.T) {
 		`{"rows":[{"cid":"@a"},{"cid":"x"}]}`: "item 1, item 2",
 	} {
 		var got []string
-		err := Read(strings.NewReader(expand(list)), api.PinOptions{}, func(e Entry) error {
+		err := Read(strings.NewReader(expand(list)), clusterapi.PinOptions{}, func(e Entry) error {
 			got = append(got, e.Place())
 			return nil
 		})
@@ -135,10 +135,10 @@ func TestPlaces(t *testing.T) {
 }
 
 func TestEntriesDoNotChangeTheDefaults(t *testing.T) {
-	origin, _ := api.NewMultiaddr("/ip4/192.0.2.1/tcp/1")
-	options := func() api.PinOptions {
-		return api.PinOptions{Name: "default", Metadata: map[string]string{"k": "v"},
-			Origins: []api.Multiaddr{origin}}
+	origin, _ := clusterapi.NewMultiaddr("/ip4/192.0.2.1/tcp/1")
+	options := func() clusterapi.PinOptions {
+		return clusterapi.PinOptions{Name: "default", Metadata: map[string]string{"k": "v"},
+			Origins: []clusterapi.Multiaddr{origin}}
 	}
 	defaults, got := options(), ""
 	list := `{"cid":"@a","name":"x","meta":{"l":"w"},"origins":["/ip4/192.0.2.2/tcp/2"]}` + "\n@b y"
@@ -156,11 +156,11 @@ func TestEntriesOfExportsComeBack(t *testing.T) {
 	want := Entry{Number: 1, Cid: expand("@key"), CAR: "x.car", CARBytes: 5 << 30,
 		Timestamp: time.Date(2024, 1, 2, 3, 4, 5, 6, time.UTC), Allocations: []string{"x"},
 		Published: &Published{"a", "b", "c"}, KeptBy: &Keeper{"d", "e"},
-		PinOptions: api.PinOptions{Name: " x\n", Mode: api.PinModeDirect, ShardSize: 7,
+		PinOptions: clusterapi.PinOptions{Name: " x\n", Mode: clusterapi.PinModeDirect, ShardSize: 7,
 			Metadata: map[string]string{"/": "v"}, ExpireAt: time.Date(2090, 1, 2, 3, 4, 5, 0, time.UTC)}}
 	line, _ := json.Marshal(want)
 	var got Entry
-	notes, err := ReadWithNotes(bytes.NewReader(line), api.PinOptions{}, func(e Entry) error {
+	notes, err := ReadWithNotes(bytes.NewReader(line), clusterapi.PinOptions{}, func(e Entry) error {
 		got = e
 		return nil
 	})
@@ -174,7 +174,7 @@ func TestReadErrorsEndTheList(t *testing.T) {
 	lists := []string{`{"cid":"@a"}` + "\n", `["@a",`, `{"cid":"@`, "@a\nbaf", "cid\n@a\n"}
 	for _, list := range lists {
 		broken := io.MultiReader(strings.NewReader(expand(list)), iotest.ErrReader(io.ErrUnexpectedEOF))
-		err := Read(broken, api.PinOptions{}, func(e Entry) error {
+		err := Read(broken, clusterapi.PinOptions{}, func(e Entry) error {
 			_, err := e.Root()
 			return err
 		})
@@ -219,7 +219,7 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		last := 0
-		_ = Read(strings.NewReader(text), api.PinOptions{}, func(e Entry) error {
+		_ = Read(strings.NewReader(text), clusterapi.PinOptions{}, func(e Entry) error {
 			if e.Number <= last {
 				t.Errorf("entry %d follows %d", e.Number, last)
 			}
@@ -245,7 +245,7 @@ func FuzzRead(f *testing.F) {
 }
 
 func pinsOf(list io.Reader) (pins []string) {
-	_ = Read(list, api.PinOptions{}, func(e Entry) error {
+	_ = Read(list, clusterapi.PinOptions{}, func(e Entry) error {
 		if _, err := e.Root(); err == nil {
 			pins = append(pins, describe(e))
 		}

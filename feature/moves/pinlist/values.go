@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
@@ -98,7 +98,7 @@ func (it *item) setStatuses(statuses []string) {
 
 func setDepth(it *item, f field) error {
 	if f.word() == "0" {
-		it.Mode = api.PinModeDirect
+		it.Mode = clusterapi.PinModeDirect
 	}
 	return nil
 }
@@ -116,14 +116,14 @@ func setMode(it *item, f field) error {
 // setType reads the types of kubo and of IPFS Cluster. Services put media types there.
 func setType(it *item, f field) error {
 	switch word := f.word(); {
-	case word == api.DataType.String():
-	case word == "recursive", word == api.MetaType.String(): // the root of shards
-		it.Mode = api.PinModeRecursive
+	case word == clusterapi.DataType.String():
+	case word == "recursive", word == clusterapi.MetaType.String(): // the root of shards
+		it.Mode = clusterapi.PinModeRecursive
 	case word == "direct":
-		it.Mode = api.PinModeDirect
+		it.Mode = clusterapi.PinModeDirect
 	case word == "indirect", strings.HasPrefix(word, "indirect through "):
 		it.skip = skipIndirect
-	case word == api.ShardType.String(), word == api.ClusterDAGType.String():
+	case word == clusterapi.ShardType.String(), word == clusterapi.ClusterDAGType.String():
 		it.skip = skipShard
 	default:
 		return errDropped
@@ -235,6 +235,6 @@ func setUpdate(it *item, f field) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.label, cmp.Or(parse.IDLength(f.text), notCID(f.text)))
 	}
-	it.PinUpdate = api.NewCid(c)
+	it.PinUpdate = clusterapi.NewCid(c)
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
@@ -94,7 +94,7 @@ func (b *Bucket) transact(ctx context.Context, store pins.Store,
 
 // awaitHolders returns when enough peers hold content that the bucket has claimed.
 func (b *Bucket) awaitHolders(ctx context.Context, content Content) error {
-	claimed := func(context.Context, pins.Write, ipld.DAGService) (roots []api.Cid, _ error) {
+	claimed := func(context.Context, pins.Write, ipld.DAGService) (roots []clusterapi.Cid, _ error) {
 		for root, err := range content.cids() {
 			if err != nil {
 				return nil, err

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -70,7 +70,7 @@ func (b *Bucket) setWebsiteCopies(ctx context.Context, copies replication.Copies
 	name, err := b.Website(ctx)
 	if err == nil && (b.Site.On || name.Gone != nil) {
 		_, err = b.s.o.Sites.Change(b.asOwner(consensus.AsSideEffect(ctx)), b.Site.IPNS,
-			wire.NameRequest{Copies: new(wire.CopyRange(copies))})
+			api.NameRequest{Copies: new(api.CopyRange(copies))})
 	}
 	if err != nil && !isLost(err) {
 		return fmt.Errorf("set the copies of the website of %s: %w; repeat the request", b.Name, err)

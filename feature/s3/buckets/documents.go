@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 )
@@ -27,7 +27,7 @@ type Documents interface {
 	// Permission implements [Bucket.Permission].
 	Permission(r *http.Request, b *Bucket) (Permission, error)
 	// Readers returns who besides the owner may read objects under the policy and the ACL.
-	Readers(b *Bucket) ([]wire.Readers, error)
+	Readers(b *Bucket) ([]api.Readers, error)
 	// KeepBlock applies the bucket's current public access block to the settings from a backup.
 	KeepBlock(saved *Settings, now Settings)
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -20,7 +20,7 @@ const maxDrafts = 4096
 // draft is the folder that this peer last built for a website, with the changes since. It is only
 // in memory, so the first publication after a restart or an election reads all objects.
 type draft struct {
-	root     api.Cid // the folder's CID; undefined before the first build
+	root     clusterapi.Cid // the folder's CID; undefined before the first build
 	changes  *pinset.Watch
 	errorKey string // the key of the error document when the folder was built
 }
@@ -74,7 +74,7 @@ func (d *draft) discard() {
 // shows. Only that folder is certain to be stored, so a draft with another root is rebuilt from
 // scratch.
 func (b *Bucket) update(d *draft, shown, errorKey string) pins.Store {
-	return func(ctx context.Context, w pins.Write, to ipld.DAGService) ([]api.Cid, error) {
+	return func(ctx context.Context, w pins.Write, to ipld.DAGService) ([]clusterapi.Cid, error) {
 		keys, known := b.changedKeys(d)
 		if !known || d.root.String() != shown || d.errorKey != errorKey {
 			d.discard()
@@ -86,8 +86,8 @@ func (b *Bucket) update(d *draft, shown, errorKey string) pins.Store {
 		if err != nil {
 			return nil, fmt.Errorf("change the folder of bucket %s: %w", b.Name, err)
 		}
-		d.root = api.NewCid(node.Cid())
-		return []api.Cid{d.root}, nil
+		d.root = clusterapi.NewCid(node.Cid())
+		return []clusterapi.Cid{d.root}, nil
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"hash"
 	"io"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	chunk "github.com/ipfs/boxo/chunker"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
@@ -215,17 +215,17 @@ func oneLeaf(ctx context.Context, to Target, data []byte, sum hash.Hash) (Conten
 
 // importCAR stores the blocks of a stored CAR file, and returns its root.
 func (b *Bucket) importCAR(ctx context.Context, w pins.Write, to ipld.DAGService,
-	c Content) (api.Cid, error) {
+	c Content) (clusterapi.Cid, error) {
 	file, err := b.Open(ctx, c, 0, c.Size)
 	if err != nil {
-		return api.CidUndef, err
+		return clusterapi.CidUndef, err
 	}
 	defer file.Close()
 	in, err := carfile.Open(file)
 	if err != nil || len(in.Roots) != 1 {
-		return api.CidUndef, errors.Join(ErrBadCAR, err)
+		return clusterapi.CidUndef, errors.Join(ErrBadCAR, err)
 	}
-	root, batch := api.NewCid(in.Roots[0]), ipld.NewBatch(ctx, to)
+	root, batch := clusterapi.NewCid(in.Roots[0]), ipld.NewBatch(ctx, to)
 	_, err = in.Import(ctx, func(block blocks.Block) error {
 		return batch.Add(ctx, &merkledag.RawNode{Block: block})
 	})

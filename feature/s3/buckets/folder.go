@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	ufsio "github.com/ipfs/boxo/ipld/unixfs/io"
 	ipld "github.com/ipfs/go-ipld-format"
 
@@ -121,8 +121,8 @@ func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission, errorKe
 // asFolder returns the store step that stores the current objects as a folder. It reads no content.
 // The permission, unless nil, must allow reading each object. errorKey is the key of the error
 // document, or empty.
-func (b *Bucket) asFolder(root *api.Cid, may Permission, errorKey string) pins.Store {
-	return func(ctx context.Context, _ pins.Write, to ipld.DAGService) ([]api.Cid, error) {
+func (b *Bucket) asFolder(root *clusterapi.Cid, may Permission, errorKey string) pins.Store {
+	return func(ctx context.Context, _ pins.Write, to ipld.DAGService) ([]clusterapi.Cid, error) {
 		f := &folders{dag: linkingDAG{to}}
 		if err := f.putAll(ctx, b, may, errorKey); err != nil {
 			return nil, fmt.Errorf("make a folder of bucket %s: %w", b.Name, err)
@@ -134,14 +134,14 @@ func (b *Bucket) asFolder(root *api.Cid, may Permission, errorKey string) pins.S
 		if err != nil {
 			return nil, err
 		}
-		*root = api.NewCid(node.Cid())
-		return []api.Cid{*root}, nil
+		*root = clusterapi.NewCid(node.Cid())
+		return []clusterapi.Cid{*root}, nil
 	}
 }
 
 // Snapshot pins the current objects as a folder, for the owner of ctx, and returns its CID. The
 // permission must allow listing and reading all objects.
-func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root api.Cid, err error) {
+func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root clusterapi.Cid, err error) {
 	if err := may(Act{Action: ListBucket}); err != nil {
 		return root, err
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/pins"
@@ -43,7 +43,7 @@ func TestHandOverFindsAllClaimsOfOneBucket(t *testing.T) {
 	}
 	testkit.Must(t, s.o.Pins.Accounts.HandOverClaims(ctx, consensus.ForBucket+b.ID,
 		consensus.Owner{Name: "heir"}, roots))
-	entries, err := s.o.State.Entries(ctx, api.CidUndef, 999)
+	entries, err := s.o.State.Entries(ctx, clusterapi.CidUndef, 999)
 	testkit.Must(t, err)
 	got := make(map[string]int)
 	for _, entry := range entries {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/sites"
@@ -33,7 +33,7 @@ func storeOf(t testing.TB, p *peer.Peer) *Store {
 // noReaders interprets documents that let nobody read.
 type noReaders struct{ Documents }
 
-func (noReaders) Readers(*Bucket) ([]wire.Readers, error) { return nil, nil }
+func (noReaders) Readers(*Bucket) ([]api.Readers, error) { return nil, nil }
 
 // Make creates a bucket.
 func (s *Store) Make(t testing.TB, name string, with Settings) *Bucket {

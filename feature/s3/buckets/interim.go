@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -22,13 +22,13 @@ const maxExtraPins = 10_000
 // parts of unfinished uploads.
 func (s *Store) InterimPins(ctx context.Context, account string,
 	ops []pinset.Op) (consensus.InterimPins, error) {
-	found := consensus.InterimPins{Before: map[api.Cid]bool{}, After: map[api.Cid]bool{}}
+	found := consensus.InterimPins{Before: map[clusterapi.Cid]bool{}, After: map[clusterapi.Cid]bool{}}
 	parts, err := s.partsOf(ctx, account)
 	if err != nil || len(parts) == 0 {
 		return found, err
 	}
 	partsBefore := countByCid(parts)
-	changedClaims := make(map[api.Cid][]pinset.Claim)
+	changedClaims := make(map[clusterapi.Cid][]pinset.Claim)
 	for _, op := range ops {
 		if op.ChangesPin() {
 			changedClaims[op.Pin.Cid] = op.Claims()
@@ -60,12 +60,12 @@ func (s *Store) InterimPins(ctx context.Context, account string,
 
 // partsOf returns the CIDs of the parts in an account's buckets, by the keys of their records. It
 // skips unreadable records, whose pins thus count like others.
-func (s *Store) partsOf(ctx context.Context, account string) (map[string]api.Cid, error) {
+func (s *Store) partsOf(ctx context.Context, account string) (map[string]clusterapi.Cid, error) {
 	groups, err := s.o.State.Sums(space.Object + "/")
 	if err != nil {
 		return nil, err
 	}
-	parts := make(map[string]api.Cid)
+	parts := make(map[string]clusterapi.Cid)
 	for group := range groups {
 		id, hasParts := strings.CutSuffix(strings.TrimPrefix(group, space.Object+"/"), "/"+partRecords)
 		if !hasParts {
@@ -80,7 +80,7 @@ func (s *Store) partsOf(ctx context.Context, account string) (map[string]api.Cid
 			return nil, fmt.Errorf("read the parts in bucket %s: %w", name, err)
 		}
 		for _, part := range all {
-			if c, err := api.DecodeCid(part.Value.Cid); err == nil {
+			if c, err := clusterapi.DecodeCid(part.Value.Cid); err == nil {
 				parts[group+part.ID] = c
 			}
 		}
@@ -88,8 +88,8 @@ func (s *Store) partsOf(ctx context.Context, account string) (map[string]api.Cid
 	return parts, nil
 }
 
-func countByCid(parts map[string]api.Cid) map[api.Cid]int {
-	counts := make(map[api.Cid]int)
+func countByCid(parts map[string]clusterapi.Cid) map[clusterapi.Cid]int {
+	counts := make(map[clusterapi.Cid]int)
 	for _, id := range parts {
 		counts[id]++
 	}
@@ -98,7 +98,7 @@ func countByCid(parts map[string]api.Cid) map[api.Cid]int {
 
 // claimsIfCharged returns the claims on a pin if the pin counts toward the account's quota, and
 // otherwise nil.
-func (s *Store) claimsIfCharged(ctx context.Context, id api.Cid,
+func (s *Store) claimsIfCharged(ctx context.Context, id clusterapi.Cid,
 	account string) ([]pinset.Claim, error) {
 	charges, err := s.o.State.Counted(ctx, id)
 	if err != nil {

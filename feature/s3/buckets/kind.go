@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -19,8 +19,8 @@ type Kind string
 
 // The kinds of buckets.
 const (
-	Private Kind = wire.Private
-	OnIPFS  Kind = wire.OnIPFS
+	Private Kind = api.Private
+	OnIPFS  Kind = api.OnIPFS
 )
 
 // IsPrivate reports whether the bucket encrypts all new objects.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
@@ -42,10 +42,10 @@ func (c Content) Root() string {
 }
 
 // cids yields each CID that the content needs a claim on.
-func (c Content) cids() iter.Seq2[api.Cid, error] {
-	return func(yield func(api.Cid, error) bool) {
+func (c Content) cids() iter.Seq2[clusterapi.Cid, error] {
+	return func(yield func(clusterapi.Cid, error) bool) {
 		for _, text := range []string{c.Cid, c.Imported} {
-			if text != "" && !yield(api.DecodeCid(text)) {
+			if text != "" && !yield(clusterapi.DecodeCid(text)) {
 				return
 			}
 		}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -51,7 +51,7 @@ func (s *Store) Collecting(ctx context.Context) (done func() error, err error) {
 
 // ShownWithChange is like Shown, but adds the progress of a change of kind, and who can read the
 // objects.
-func (b *Bucket) ShownWithChange(ctx context.Context) (shown wire.Bucket, err error) {
+func (b *Bucket) ShownWithChange(ctx context.Context) (shown api.Bucket, err error) {
 	shown = b.Shown()
 	shown.Changing, err = b.Changing(ctx)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/testkit"
@@ -65,7 +65,7 @@ func (g gift) body(text string) Source {
 
 // expectHeirPays checks that all claims of the bucket count for the new owner alone.
 func (g gift) expectHeirPays() {
-	entries, err := g.s.o.State.Entries(g.ctx, api.CidUndef, 999)
+	entries, err := g.s.o.State.Entries(g.ctx, clusterapi.CidUndef, 999)
 	testkit.Must(g.t, err)
 	heir := "heir " + g.Name
 	for _, entry := range entries {

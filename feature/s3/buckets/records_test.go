@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/records"
 )
 
@@ -26,7 +26,7 @@ func checkStored[T any](t *testing.T, table records.Table[T], value T, want stri
 // checkNotPublic reports the types of package api within a record. They change with the API.
 func checkNotPublic(t *testing.T, typ reflect.Type) {
 	t.Helper()
-	if typ.PkgPath() == reflect.TypeFor[wire.Bucket]().PkgPath() {
+	if typ.PkgPath() == reflect.TypeFor[api.Bucket]().PkgPath() {
 		t.Errorf("a record contains the public type %s", typ)
 	}
 	switch typ.Kind() {

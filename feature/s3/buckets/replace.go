@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
@@ -126,7 +126,7 @@ func (c *change) replace(ctx context.Context, of original) (Content, error) {
 	if prepared.Revision == 0 {
 		return old, errors.New("another leader has dropped its new content")
 	}
-	root, err := api.DecodeCid(old.Cid)
+	root, err := clusterapi.DecodeCid(old.Cid)
 	if err != nil {
 		return old, err
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -88,7 +88,7 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 }
 
 // Selection implements restore.PartKeeper.
-func (*Store) Selection(only wire.RestorePart) restore.Selection {
+func (*Store) Selection(only api.RestorePart) restore.Selection {
 	s := restore.Selection{Parameter: "bucket"}
 	if only.Bucket != "" {
 		s.NotFound = fault.Errorf(http.StatusNotFound, "the backup has no bucket %q; check the name, "+

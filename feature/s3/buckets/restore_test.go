@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -55,7 +55,7 @@ func (s scene) restore(r peer.RestoreRequest, meanwhile func()) {
 }
 
 func (s scene) isClaimed(b *Bucket, o Object) bool {
-	c, err := api.DecodeCid(o.Cid)
+	c, err := clusterapi.DecodeCid(o.Cid)
 	testkit.Must(s.t, err)
 	entry, err := s.o.State.Local().Entry(s.ctx, c)
 	testkit.Must(s.t, err)

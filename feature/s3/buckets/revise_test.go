@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
@@ -63,7 +63,7 @@ func (m *siteModel) compare(when string) {
 	if m.draft.changes != watch {
 		m.t.Fatalf("%s: the folder was built from all objects", when)
 	}
-	var want api.Cid
+	var want clusterapi.Cid
 	_, err := m.asFolder(&want, nil, m.errorKey)(m.ctx, pins.Write{}, m.dag)
 	testkit.Must(m.t, err)
 	if m.draft.root != want {

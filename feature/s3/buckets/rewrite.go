@@ -12,7 +12,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"golang.org/x/sync/errgroup"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -81,7 +81,7 @@ func (b *Bucket) currentPass(ctx context.Context) (_ records.Record[pass], note 
 }
 
 // Changing returns the progress of a change of the bucket's kind, or nil if no change is running.
-func (b *Bucket) Changing(ctx context.Context) (*wire.KindChange, error) {
+func (b *Bucket) Changing(ctx context.Context) (*api.KindChange, error) {
 	p, note, err := b.currentPass(ctx)
 	if err != nil || note == 0 {
 		return nil, err
@@ -94,7 +94,7 @@ func (b *Bucket) Changing(ctx context.Context) (*wire.KindChange, error) {
 	if all.Values+sums[b.keyPrefix("p/")].Values == 0 {
 		return nil, nil
 	}
-	shown := &wire.KindChange{Versions: uint64(all.Values), Bytes: uint64(all.Bytes),
+	shown := &api.KindChange{Versions: uint64(all.Values), Bytes: uint64(all.Bytes),
 		Problem: p.Value.Problem}
 	shown.DoneVersions, shown.DoneBytes = shown.Versions, shown.Bytes
 	if !p.Value.Again {

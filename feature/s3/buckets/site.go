@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"slices"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/sites"
@@ -24,7 +24,7 @@ type Site struct {
 }
 
 // Website returns the name that the bucket was published under.
-func (b *Bucket) Website(ctx context.Context) (wire.Name, error) {
+func (b *Bucket) Website(ctx context.Context) (api.Name, error) {
 	return b.s.o.Sites.Get(b.asOwner(ctx), cmp.Or(b.Site.IPNS, parse.Label(b.Name)))
 }
 
@@ -75,7 +75,7 @@ func (b *Bucket) PublishWith(ctx context.Context, config string) error {
 }
 
 // checkFree returns an error if the name is already the website of another bucket.
-func (b *Bucket) checkFree(ctx context.Context, name wire.Name) error {
+func (b *Bucket) checkFree(ctx context.Context, name api.Name) error {
 	all, err := b.s.List(b.asOwner(ctx))
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func (b *Bucket) checkFree(ctx context.Context, name wire.Name) error {
 }
 
 // FollowedBy returns the bucket whose changes are published under a name, or "".
-func (s *Store) FollowedBy(ctx context.Context, name wire.Name) (string, error) {
+func (s *Store) FollowedBy(ctx context.Context, name api.Name) (string, error) {
 	// Unreadable buckets are skipped, because they publish nothing.
 	all, _, err := s.Readable(consensus.AsOperator(ctx))
 	for _, b := range all {
@@ -102,7 +102,7 @@ func (s *Store) FollowedBy(ctx context.Context, name wire.Name) (string, error) 
 	return "", err
 }
 
-func inUse(name wire.Name) error {
+func inUse(name api.Name) error {
 	return fault.Errorf(http.StatusConflict, "the published name %s is in use; take "+
 		"that website down, or choose another bucket", name.Label)
 }
@@ -119,23 +119,23 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 // that folder, as it may after an interrupted request.
 //
 // Building the folder takes time. If the name is taken down meanwhile, it stays down.
-func (b *Bucket) publish(ctx context.Context, as wire.Name, errorKey string) (wire.Name, error) {
+func (b *Bucket) publish(ctx context.Context, as api.Name, errorKey string) (api.Name, error) {
 	d := b.s.drafts.take(b.ID)
 	release, err := b.s.o.Pins.Stage(ctx, b.update(d, as.Current().Cid, errorKey))
 	if err != nil {
 		d.discard()
-		return wire.Name{}, err
+		return api.Name{}, err
 	}
 	defer release()
 	root := d.root
 	b.s.drafts.keep(b.ID, d)
 	foreign := as.IPNS != "" && as.IPNS != b.Site.IPNS && as.Gone == nil
 	if foreign && as.Current().Cid != root.String() {
-		return wire.Name{}, inUse(as)
+		return api.Name{}, inUse(as)
 	}
-	address, change := as.IPNS, wire.NameRequest{Cid: root.String()}
+	address, change := as.IPNS, api.NameRequest{Cid: root.String()}
 	if address == "" {
-		address, change.Over = parse.Label(b.Name), wire.OverNothing
+		address, change.Over = parse.Label(b.Name), api.OverNothing
 	}
 	commit := b.s.o.Sites.Change
 	if as.IPNS != "" && as.Gone == nil {
@@ -167,7 +167,7 @@ func (b *Bucket) takeDown(ctx context.Context) error {
 	}
 	b.s.drafts.take(b.ID).discard()
 	ctx = b.asOwner(consensus.AsSideEffect(ctx))
-	_, err := b.s.o.Sites.Change(ctx, b.Site.IPNS, wire.NameRequest{Gone: new(true)})
+	_, err := b.s.o.Sites.Change(ctx, b.Site.IPNS, api.NameRequest{Gone: new(true)})
 	if isLost(err) {
 		return nil
 	}
@@ -225,7 +225,7 @@ func (b *Bucket) updateName(ctx context.Context) (siteRefusal, error) {
 
 // addVersion publishes the current objects under a name that was not taken down when the caller
 // read it.
-func (b *Bucket) addVersion(ctx context.Context, name wire.Name) (siteRefusal, error) {
+func (b *Bucket) addVersion(ctx context.Context, name api.Name) (siteRefusal, error) {
 	_, err := b.publish(ctx, name, errorKeyIn(b.Documents[SiteConfig]))
 	_, overQuota := errors.AsType[*consensus.QuotaError](err)
 	switch {

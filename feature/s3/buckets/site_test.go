@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -28,7 +28,7 @@ func TestWebsite(t *testing.T) {
 	}
 	setGone := func(gone bool) {
 		t.Helper()
-		_, err := s.o.Sites.Change(ctx, "my-site", wire.NameRequest{Gone: &gone})
+		_, err := s.o.Sites.Change(ctx, "my-site", api.NameRequest{Gone: &gone})
 		testkit.Must(t, err)
 	}
 	put(t, b, Object{Key: "index.html"}, "first")
@@ -74,7 +74,7 @@ func TestTakedownOutlastsARunningUpdate(t *testing.T) {
 	for label, takeDown := range map[string]func(b *Bucket) error{
 		"website-off": func(b *Bucket) error { return b.Unpublish(ctx) },
 		"name-down": func(b *Bucket) error {
-			_, err := s.o.Sites.Change(ctx, b.Name, wire.NameRequest{Gone: new(true)})
+			_, err := s.o.Sites.Change(ctx, b.Name, api.NameRequest{Gone: new(true)})
 			return err
 		},
 		"name-removed": func(b *Bucket) error { return s.o.Sites.Remove(ctx, b.Name) },

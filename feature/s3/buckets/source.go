@@ -3,7 +3,7 @@ package buckets
 import (
 	"context"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/peer/pins"
@@ -49,7 +49,8 @@ func rewrite(ctx context.Context, to Target, c Content) (Content, error) {
 // storeStep returns the step of a commit that stores a Source and writes the result to c. It
 // imports a CAR file only if the content is not private.
 func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) pins.Store {
-	return func(ctx context.Context, w pins.Write, to ipld.DAGService) (_ []api.Cid, err error) {
+	return func(ctx context.Context, w pins.Write, to ipld.DAGService) (_ []clusterapi.Cid,
+		err error) {
 		if key.block == nil {
 			to = whileOnIPFS{to, b}
 		}
@@ -58,19 +59,19 @@ func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) 
 			return nil, err
 		}
 		c.Imported = "" // a copy must not inherit the root of the original's CAR import
-		file, err := api.DecodeCid(c.Cid)
+		file, err := clusterapi.DecodeCid(c.Cid)
 		if err != nil {
 			return nil, err
 		}
 		if !isCAR || c.IsPrivate() {
-			return []api.Cid{file}, nil
+			return []clusterapi.Cid{file}, nil
 		}
 		root, err := b.importCAR(ctx, w, to, *c)
 		if err != nil {
 			return nil, err
 		}
 		c.Imported = root.String()
-		return []api.Cid{file, root}, nil
+		return []clusterapi.Cid{file, root}, nil
 	}
 }
 

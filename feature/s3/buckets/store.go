@@ -16,7 +16,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"golang.org/x/sync/singleflight"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -284,7 +284,7 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 	}
 	if b.Site.On {
 		_, err := b.s.o.Sites.Change(consensus.AsSideEffect(ctx), b.Site.IPNS,
-			wire.NameRequest{Account: account})
+			api.NameRequest{Account: account})
 		if err != nil {
 			return err
 		}
@@ -324,8 +324,8 @@ func (b *Bucket) asOwner(ctx context.Context) context.Context {
 func (b *Bucket) keyPrefix(kind string) string { return space.Object + "/" + b.ID + "/" + kind }
 
 // Shown returns the bucket as clients see it.
-func (b *Bucket) Shown() wire.Bucket {
-	shown := wire.Bucket{Name: b.Name, Account: cmp.Or(b.Account, consensus.ByCluster),
+func (b *Bucket) Shown() api.Bucket {
+	shown := api.Bucket{Name: b.Name, Account: cmp.Or(b.Account, consensus.ByCluster),
 		Created: b.Created, Versioning: b.Versioning, Faults: b.Faults(),
 		Kind: string(cmp.Or(b.Kind, OnIPFS)), Unchosen: b.Kind == ""}
 	if b.Site.On {

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/feature/accounts/accountscli"
@@ -44,9 +44,9 @@ func (f *keyFlags) apply(r *client.GrantRequest) error {
 	case f.private && f.onIPFS:
 		return cli.Usagef("--private and --on-ipfs exclude each other")
 	case f.private:
-		r.Kind = wire.Private
+		r.Kind = api.Private
 	case f.onIPFS:
-		r.Kind = wire.OnIPFS
+		r.Kind = api.OnIPFS
 	case f.set.Changed("private") || f.set.Changed("on-ipfs"):
 		return cli.Usagef("choose --private or --on-ipfs, without =false")
 	}
@@ -66,7 +66,7 @@ func (f *keyFlags) given() bool {
 
 // createsBuckets reports whether a key with these flags and scopes may create buckets.
 func (f *keyFlags) createsBuckets(scopes []string) bool {
-	return wire.Grant{Scopes: scopes, ObjectsOnly: f.objectsOnly || f.noDelete}.CreatesBuckets()
+	return api.Grant{Scopes: scopes, ObjectsOnly: f.objectsOnly || f.noDelete}.CreatesBuckets()
 }
 
 func keyUpdateCommand(k accountscli.Credentials) *cobra.Command {
@@ -140,16 +140,16 @@ func readKind(raw io.ReadWriter) (string, error) {
 		}
 		switch strings.ToLower(strings.TrimSpace(answer)) {
 		case "", "y", "yes":
-			return wire.Private, nil
+			return api.Private, nil
 		case "n", "no":
-			return wire.OnIPFS, nil
+			return api.OnIPFS, nil
 		}
 	}
 }
 
 // noteKind warns if a new key's objects may get another kind than the user expects. existing is the
 // bucket that the key is limited to, or zero if there is no such bucket.
-func noteKind(s *cli.Session, key wire.S3Key, existing wire.Bucket) {
+func noteKind(s *cli.Session, key api.S3Key, existing api.Bucket) {
 	switch {
 	case existing.Name != "" && key.Kind != "" && key.Kind != existing.Kind:
 		s.Warn("the bucket %s exists, and keeps its kind; \"underlay s3 %s %[1]s\" changes it",

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // A key that may create buckets gets a warning if nothing decides their kind. Standard output has
@@ -19,17 +19,17 @@ func TestKindOfNewKey(t *testing.T) {
 		{"", "", "", unchosen},
 		{"--scope=admin", "", "", unchosen},
 		{"--bucket=later --for=kim", "", "", unchosen},
-		{"", wire.OnIPFS, "", ""},
-		{"--private", "", wire.Private, ""},
-		{"--on-ipfs", wire.Private, wire.OnIPFS, ""},
+		{"", api.OnIPFS, "", ""},
+		{"--private", "", api.Private, ""},
+		{"--on-ipfs", api.Private, api.OnIPFS, ""},
 		{"--read-only", "", "", ""},
 		{"--scope=pin", "", "", ""},
 		{"--objects-only", "", "", ""},
 		{"--bucket=photos", "", "", ""},
-		{"--bucket=photos --private", "", wire.Private, "underlay s3 private photos"},
+		{"--bucket=photos --private", "", api.Private, "underlay s3 private photos"},
 		{"--bucket=later --objects-only", "", "", "cannot create it"},
 	} {
-		var asked wire.S3KeyRequest
+		var asked api.S3KeyRequest
 		stdout, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.Method != http.MethodPost {
 				fmt.Fprint(w, `[{"name":"photos","account":"kim","kind":"on-ipfs"}]`)
@@ -38,8 +38,8 @@ func TestKindOfNewKey(t *testing.T) {
 			if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
 				t.Error(err)
 			}
-			_ = json.NewEncoder(w).Encode(wire.S3Key{Endpoint: "http://s3", DefaultKind: c.setting,
-				Grant: wire.Grant{ID: "KEY", Account: "kim", Scopes: asked.Scopes, Kind: asked.Kind,
+			_ = json.NewEncoder(w).Encode(api.S3Key{Endpoint: "http://s3", DefaultKind: c.setting,
+				Grant: api.Grant{ID: "KEY", Account: "kim", Scopes: asked.Scopes, Kind: asked.Kind,
 					Bucket: asked.Bucket, ObjectsOnly: asked.ObjectsOnly != nil}})
 		}, strings.Fields("s3 key create -q "+c.flags)...)
 		if code != 0 || asked.Kind != c.kind || !strings.Contains(stderr, c.warning) ||
@@ -71,8 +71,8 @@ func TestKeyUpdate(t *testing.T) {
 
 // Enter chooses private. Ctrl-C and Ctrl-D choose nothing.
 func TestQuestionForKind(t *testing.T) {
-	for typed, want := range map[string]string{"\r": wire.Private, "Yes\r": wire.Private,
-		"what\rn\r": wire.OnIPFS, "\x03": "", "\x04": ""} {
+	for typed, want := range map[string]string{"\r": api.Private, "Yes\r": api.Private,
+		"what\rn\r": api.OnIPFS, "\x03": "", "\x04": ""} {
 		got, err := readKind(struct {
 			io.Reader
 			io.Writer

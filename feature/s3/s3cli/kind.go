@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -32,7 +32,7 @@ func privateCommand(g *cli.Globals) *cobra.Command {
 	wait := addRewriteWait(cmd)
 	keep := cmd.Flags().Bool("no-gc", false, "do not collect garbage afterwards")
 	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
-		b, err := s.API.SetBucketKind(ctx, cli.BucketName(args[0]), wire.Private)
+		b, err := s.API.SetBucketKind(ctx, cli.BucketName(args[0]), api.Private)
 		if err != nil {
 			return err
 		}
@@ -74,7 +74,7 @@ func onIPFSCommand(g *cli.Globals) *cobra.Command {
 		if err := checkPublishing(ctx, s, name, *yes); err != nil {
 			return err
 		}
-		b, err := s.API.SetBucketKind(ctx, name, wire.OnIPFS)
+		b, err := s.API.SetBucketKind(ctx, name, api.OnIPFS)
 		if err != nil {
 			return err
 		}
@@ -94,9 +94,9 @@ func addRewriteWait(cmd *cobra.Command) *bool {
 
 // listedBucket finds a bucket in the caller's list of buckets, or returns the zero Bucket. It does
 // not ask for a count of the objects, which the bucket's policy may deny.
-func listedBucket(ctx context.Context, s *cli.Session, name string) (wire.Bucket, error) {
+func listedBucket(ctx context.Context, s *cli.Session, name string) (api.Bucket, error) {
 	if name == "" {
-		return wire.Bucket{}, nil
+		return api.Bucket{}, nil
 	}
 	all, err := s.API.Buckets(ctx)
 	for _, b := range all {
@@ -104,13 +104,13 @@ func listedBucket(ctx context.Context, s *cli.Session, name string) (wire.Bucket
 			return b, nil
 		}
 	}
-	return wire.Bucket{}, err
+	return api.Bucket{}, err
 }
 
 // checkPublishing refuses to move a private bucket to IPFS unless the user has confirmed that.
 func checkPublishing(ctx context.Context, s *cli.Session, name string, confirmed bool) error {
 	b, err := listedBucket(ctx, s, name)
-	if err != nil || confirmed || b.Kind != wire.Private {
+	if err != nil || confirmed || b.Kind != api.Private {
 		return err
 	}
 	return cli.Usagef("the bucket %s is private. On IPFS everybody can read its objects, and "+
@@ -118,7 +118,7 @@ func checkPublishing(ctx context.Context, s *cli.Session, name string, confirmed
 }
 
 // awaitKind shows the progress until all objects of a bucket have its kind.
-func awaitKind(ctx context.Context, s *cli.Session, b wire.Bucket) (wire.Bucket, error) {
+func awaitKind(ctx context.Context, s *cli.Session, b api.Bucket) (api.Bucket, error) {
 	if b.Changing == nil {
 		return b, nil
 	}
@@ -178,13 +178,13 @@ func removeOldBlocks(ctx context.Context, s *cli.Session, skip bool) error {
 
 // isUnchosen reports whether a bucket is on IPFS only by default, because nobody chose its kind.
 // Peers before release 0.4 report no kind.
-func isUnchosen(b wire.Bucket) bool { return b.Unchosen || b.Kind == "" }
+func isUnchosen(b api.Bucket) bool { return b.Unchosen || b.Kind == "" }
 
 // kindCell describes the kind of a bucket in a table.
-func kindCell(b wire.Bucket) string {
+func kindCell(b api.Bucket) string {
 	switch c := b.Changing; {
 	case isUnchosen(b):
-		return wire.OnIPFS + "?"
+		return api.OnIPFS + "?"
 	case b.Uncollected:
 		return b.Kind + "!"
 	case c != nil:

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -28,7 +28,7 @@ func listBuckets(ctx context.Context, s *cli.Session, _ []string) error {
 		return err
 	}
 	copies := cli.CopiesColumn(slices.ContainsFunc(all,
-		func(b wire.Bucket) bool { return b.Copies != nil }))
+		func(b api.Bucket) bool { return b.Copies != nil }))
 	s.BeginTable(append(copies.Cells("BUCKET", "ACCOUNT", "OBJECTS", "SIZE", "VERSIONING", "COPIES",
 		"WEBSITE"), "KIND", "READERS")...)
 	accounts := s.AccountNames(ctx)
@@ -58,14 +58,14 @@ func listBuckets(ctx context.Context, s *cli.Session, _ []string) error {
 	return nil
 }
 
-func readersCell(b wire.Bucket) string {
+func readersCell(b api.Bucket) string {
 	if len(b.Readers) == 0 { // peers of older releases do not report the readers
 		return "unknown"
 	}
 	return cmp.Or(strings.Join(human.OtherReaders(b), "; "), "only the owner")
 }
 
-func warnOfBucket(s *cli.Session, b wire.Bucket) {
+func warnOfBucket(s *cli.Session, b api.Bucket) {
 	for _, fault := range b.Faults {
 		s.Warn("bucket %s: %s", b.Name, cli.Printable(fault))
 	}
@@ -74,7 +74,7 @@ func warnOfBucket(s *cli.Session, b wire.Bucket) {
 	}
 }
 
-func websiteCell(ctx context.Context, s *cli.Session, b wire.Bucket) string {
+func websiteCell(ctx context.Context, s *cli.Session, b api.Bucket) string {
 	if b.Problem != "" {
 		return "outdated: " + b.Problem
 	}

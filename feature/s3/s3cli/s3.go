@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/feature/accounts/accountscli"
@@ -76,7 +76,7 @@ func s3KeyCommand(g *cli.Globals) *cobra.Command {
 			"  underlay s3 key create --bucket photos --read-only viewer\n" +
 			"  underlay s3 key create --import OLDACCESSKEY < secret.txt",
 	}
-	var r wire.S3KeyRequest
+	var r api.S3KeyRequest
 	flags, own := accountscli.AddCredentialFlags(cmd, false), addKeyFlags(cmd)
 	readOnly := cmd.Flags().Bool("read-only", false, "allow only reads")
 	cmd.Flags().StringVar(&r.Bucket, "bucket", "", "allow only the bucket with this `name`")
@@ -102,7 +102,7 @@ func s3KeyCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-func createS3Key(ctx context.Context, s *cli.Session, r wire.S3KeyRequest,
+func createS3Key(ctx context.Context, s *cli.Session, r api.S3KeyRequest,
 	createsBuckets bool) error {
 	if line := textfile.Lines(s.Stdin); r.ID != "" && line.Scan() {
 		r.Secret = strings.TrimSpace(line.Text())
@@ -135,7 +135,7 @@ func createS3Key(ctx context.Context, s *cli.Session, r wire.S3KeyRequest,
 	return printS3Key(ctx, s, key)
 }
 
-func printS3Key(ctx context.Context, s *cli.Session, key wire.S3Key) error {
+func printS3Key(ctx context.Context, s *cli.Session, key api.S3Key) error {
 	if key.Endpoint == "" { // never print an empty endpoint: clients would default to Amazon
 		s.Warn("this peer does not serve S3; set s3.listen to 127.0.0.1:9098 and restart it")
 		key.Endpoint = "http://127.0.0.1:9098"
@@ -163,7 +163,7 @@ func printS3Key(ctx context.Context, s *cli.Session, key wire.S3Key) error {
 }
 
 // noteLimits warns if a key can do less than its flags suggest.
-func noteLimits(ctx context.Context, s *cli.Session, key wire.S3Key, bucketOwner string) {
+func noteLimits(ctx context.Context, s *cli.Session, key api.S3Key, bucketOwner string) {
 	if slices.Contains(key.Scopes, "admin") {
 		return
 	}

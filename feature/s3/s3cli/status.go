@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 )
 
@@ -16,7 +16,7 @@ type bucketFields struct {
 }
 
 // s3Status lists the buckets, with advice about the exposed ones.
-func s3Status(ctx context.Context, s *cli.Session, o wire.Overview) cli.Status {
+func s3Status(ctx context.Context, s *cli.Session, o api.Overview) cli.Status {
 	if o.Leader == "" {
 		return cli.Status{}
 	}
@@ -46,7 +46,7 @@ type exposedBuckets struct {
 	Uncollected []string `json:"uncollected_buckets,omitempty"`
 }
 
-func exposedAmong(all []wire.Bucket) (e exposedBuckets) {
+func exposedAmong(all []api.Bucket) (e exposedBuckets) {
 	for _, b := range all {
 		if isUnchosen(b) {
 			e.Unchosen = append(e.Unchosen, b.Name)

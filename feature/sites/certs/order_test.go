@@ -10,7 +10,7 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
@@ -39,7 +39,7 @@ func TestChangeOfAuthority(t *testing.T) {
 	restarted := c.lead(production)
 	c.after(0)
 	if list, _ := c.List(c.ctx); !staging.hasIssued(c.leaf()) ||
-		list[0].State != wire.CertEarlierAuthority {
+		list[0].State != api.CertEarlierAuthority {
 		t.Errorf("until the new certificate is there: %+v", list)
 	}
 	c.expectMissing(c.host)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
@@ -39,7 +39,7 @@ func (c *Certs) all(ctx context.Context) ([]hostRecord, error) {
 }
 
 // List returns the hosts that have a certificate or wait for one, sorted by name.
-func (c *Certs) List(ctx context.Context) ([]wire.HostCertificate, error) {
+func (c *Certs) List(ctx context.Context) ([]api.HostCertificate, error) {
 	if err := c.o.State.Barrier(ctx); err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func (c *Certs) List(ctx context.Context) ([]wire.HostCertificate, error) {
 		return nil, err
 	}
 	slices.SortFunc(all, func(a, b hostRecord) int { return strings.Compare(a.ID, b.ID) })
-	list, held := []wire.HostCertificate{}, c.heldUntil(all)
+	list, held := []api.HostCertificate{}, c.heldUntil(all)
 	for _, r := range all {
 		// A host whose name cannot be read stays in the list.
 		if served, err := c.o.Hosts.Serves(ctx, r.ID); served || err != nil {
@@ -58,15 +58,15 @@ func (c *Certs) List(ctx context.Context) ([]wire.HostCertificate, error) {
 	return list, nil
 }
 
-func (c *Certs) describe(host string, r record, held time.Time) wire.HostCertificate {
+func (c *Certs) describe(host string, r record, held time.Time) api.HostCertificate {
 	now, next := c.o.Now(), latest(r.Due, held)
-	d := wire.HostCertificate{Host: host, State: wire.CertValid, Authority: r.Issuer, End: r.End,
+	d := api.HostCertificate{Host: host, State: api.CertValid, Authority: r.Issuer, End: r.End,
 		Next: next, Ordering: r.Running || !now.Before(next), Error: r.Error}
 	switch {
 	case !r.isValid(now):
-		d.State = wire.CertMissing
+		d.State = api.CertMissing
 	case r.isForeign():
-		d.State = wire.CertEarlierAuthority
+		d.State = api.CertEarlierAuthority
 	}
 	return d
 }
@@ -74,7 +74,7 @@ func (c *Certs) describe(host string, r record, held time.Time) wire.HostCertifi
 // Problems returns the certificates whose renewal has failed or is overdue, and the hosts without a
 // valid certificate from the current authority. A host is left out during its first order, unless
 // it is the gateway's own and has no certificate at all.
-func (c *Certs) Problems(ctx context.Context) (late []wire.Certificate, missing []string,
+func (c *Certs) Problems(ctx context.Context) (late []api.Certificate, missing []string,
 	err error) {
 	all, err := c.all(ctx)
 	if err != nil {
@@ -92,7 +92,7 @@ func (c *Certs) Problems(ctx context.Context) (late []wire.Certificate, missing 
 			continue
 		}
 		if v.PEM != "" {
-			late = append(late, wire.Certificate{Use: wire.CertGateway, Name: r.ID, End: v.End})
+			late = append(late, api.Certificate{Use: api.CertGateway, Name: r.ID, End: v.End})
 		}
 		if !v.isValid(now) || v.isForeign() {
 			missing = append(missing, r.ID)
@@ -104,18 +104,18 @@ func (c *Certs) Problems(ctx context.Context) (late []wire.Certificate, missing 
 
 // Renew asks the leader for a new certificate now, and does not wait. The error has the status 404
 // if the gateway does not serve the host, and 429 if the order would strain the authority's limits.
-func (c *Certs) Renew(ctx context.Context, host string) (wire.HostCertificate, error) {
+func (c *Certs) Renew(ctx context.Context, host string) (api.HostCertificate, error) {
 	served, err := c.o.Hosts.Serves(ctx, host)
 	if err != nil {
-		return wire.HostCertificate{}, err
+		return api.HostCertificate{}, err
 	}
 	if !served {
-		return wire.HostCertificate{}, httperr.With(http.StatusNotFound, fmt.Errorf("the gateway does "+
+		return api.HostCertificate{}, httperr.With(http.StatusNotFound, fmt.Errorf("the gateway does "+
 			"not serve the host %q; \"underlay certs ls\" lists the hosts", host))
 	}
 	all, err := c.all(ctx)
 	if err != nil {
-		return wire.HostCertificate{}, err
+		return api.HostCertificate{}, err
 	}
 	held := c.heldUntil(all)
 	consensus.Describe(ctx, "renew the certificate of %s", host)
@@ -125,7 +125,7 @@ func (c *Certs) Renew(ctx context.Context, host string) (wire.HostCertificate, e
 			return nil
 		}
 		if limit, until := r.demand(now, held); limit != "" {
-			return httperr.With(http.StatusTooManyRequests, httperr.WithCode(wire.CodeRenewalLimit,
+			return httperr.With(http.StatusTooManyRequests, httperr.WithCode(api.CodeRenewalLimit,
 				fmt.Errorf("cannot renew the certificate of %s: %s; try again after %s", host, limit,
 					timeText(until))))
 		}

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/net/publicsuffix"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // This file chooses the record for a domain. The apex of a zone cannot have a CNAME record.
@@ -23,7 +23,7 @@ func isRegistrable(host string) bool {
 // name: DNS does not show whether they change, because an alias of a balancer looks like A records.
 func (c *check) suggest() {
 	gateway := c.gateway.Hostname()
-	record := wire.DNSRecord{Name: c.result.Host, Type: "CNAME", Value: gateway + "."}
+	record := api.DNSRecord{Name: c.result.Host, Type: "CNAME", Value: gateway + "."}
 	if ip, err := netip.ParseAddr(gateway); err == nil {
 		record.Type, record.Value = typeOf(ip), ip.String()
 	} else if c.apex {
@@ -42,7 +42,7 @@ func typeOf(ip netip.Addr) string {
 // explainAlias says how to enter an ALIAS record, if one is suggested and missing.
 func (c *check) explainAlias() {
 	r := &c.result
-	missing := r.State == wire.DomainNoRecord || r.State == wire.DomainWrongRecord
+	missing := r.State == api.DomainNoRecord || r.State == api.DomainWrongRecord
 	if !missing || r.Records[0].Type != "ALIAS" {
 		return
 	}
@@ -61,11 +61,11 @@ func (c *check) checkForward(ctx context.Context, www string) {
 	n, ok, err := c.o.NameAt(ctx, www)
 	switch {
 	case err != nil:
-		c.report(wire.DomainUnknown, "The check failed: %s.", err)
+		c.report(api.DomainUnknown, "The check failed: %s.", err)
 	case ok && n.IPNS == c.name:
-		c.report(wire.DomainWorks, "%s redirects to %s.", c.result.Host, www)
+		c.report(api.DomainWorks, "%s redirects to %s.", c.result.Host, www)
 	default:
-		c.report(wire.DomainWrongRecord, "%s redirects to %s, which is not a domain of this name. Add "+
+		c.report(api.DomainWrongRecord, "%s redirects to %s, which is not a domain of this name. Add "+
 			"that domain, or replace the redirect with the record shown.", c.result.Host, www)
 	}
 }

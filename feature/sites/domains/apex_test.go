@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/test/dnstest"
 )
@@ -36,10 +36,10 @@ func TestApexGetsNoAddresses(t *testing.T) {
 func TestApexThatWorks(t *testing.T) {
 	w := startWeb(t)
 	for name, c := range map[string]struct{ host, ip, state, text string }{
-		"flattened":                   {"shop.test", "1", wire.DomainWorks, "works"},
-		"proxied, or other addresses": {"shop.test", "4", wire.DomainWorks, "through"},
-		"a redirect to the name":      {"shop.test", "7", wire.DomainWorks, "redirects to www.shop.test"},
-		"a redirect to no name":       {"cafe.test", "7", wire.DomainWrongRecord, "Add that domain"},
+		"flattened":                   {"shop.test", "1", api.DomainWorks, "works"},
+		"proxied, or other addresses": {"shop.test", "4", api.DomainWorks, "through"},
+		"a redirect to the name":      {"shop.test", "7", api.DomainWorks, "redirects to www.shop.test"},
+		"a redirect to no name":       {"cafe.test", "7", api.DomainWrongRecord, "Add that domain"},
 	} {
 		w.resolver.Set("gw.test CNAME lb.cloud.test", "lb.cloud.test A 127.0.0.1",
 			c.host+" A 127.0.0."+c.ip)
@@ -55,8 +55,8 @@ func TestFlattenedApexWithoutCertificate(t *testing.T) {
 	balancer := httptest.NewTLSServer(nil) // its certificate is for example.com
 	defer balancer.Close()
 	at, _ := url.Parse(balancer.URL)
-	for gateway, want := range map[string]string{"example.com": wire.DomainCertificate,
-		"gw.test": wire.DomainWrongRecord} {
+	for gateway, want := range map[string]string{"example.com": api.DomainCertificate,
+		"gw.test": api.DomainWrongRecord} {
 		d := New(Options{NameAt: shop,
 			Dials: reach.Networks([]netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}),
 			Settings: Settings{Gateway: "https://" + gateway + ":" + at.Port(),

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 const (
@@ -26,7 +26,7 @@ const (
 // check is one check of a domain.
 type check struct {
 	*Domains
-	result wire.Domain
+	result api.Domain
 	name   string // the IPNS name
 	want   route  // of the gateway
 	apex   bool   // the host is the top of a zone
@@ -36,17 +36,17 @@ type check struct {
 
 // Check tests whether visitors to host reach the given IPNS name. If only the certificate is
 // missing, it orders one.
-func (d *Domains) Check(ctx context.Context, host, name string) wire.Domain {
+func (d *Domains) Check(ctx context.Context, host, name string) api.Domain {
 	ctx, cancel := context.WithTimeout(ctx, checkLimit)
 	defer cancel()
 	c := check{Domains: d, name: name,
-		result: wire.Domain{Host: host, URL: d.URL(host), Records: []wire.DNSRecord{}}}
+		result: api.Domain{Host: host, URL: d.URL(host), Records: []api.DNSRecord{}}}
 	err := c.checkRoute(ctx)
-	if err == nil && c.result.State == wire.DomainWorks && d.o.Certs != nil && !c.forwarded {
+	if err == nil && c.result.State == api.DomainWorks && d.o.Certs != nil && !c.forwarded {
 		err = c.checkCertificate(ctx)
 	}
 	if err != nil {
-		c.report(wire.DomainUnknown, "The check failed: %s.", err)
+		c.report(api.DomainUnknown, "The check failed: %s.", err)
 	}
 	c.explainAlias()
 	return c.result
@@ -77,10 +77,10 @@ func (c *check) checkRoute(ctx context.Context) (err error) {
 	case zoneErr != nil: // the advice depends on the zone
 		return zoneErr
 	case c.isRight(c.uncached(ctx, server, host)):
-		c.report(wire.DomainCached, "The record is right, but DNS resolvers still have the old "+
+		c.report(api.DomainCached, "The record is right, but DNS resolvers still have the old "+
 			"answer. Wait up to %.0f minutes.", cmp.Or(seen.ttl, time.Hour).Minutes()+1)
 	case len(seen.addrs)+len(seen.aliases) == 0:
-		c.report(wire.DomainNoRecord, "%s has no DNS record yet. Enter it at the domain's provider.",
+		c.report(api.DomainNoRecord, "%s has no DNS record yet. Enter it at the domain's provider.",
 			host)
 	default:
 		c.checkForeignRoute(ctx, seen)
@@ -103,18 +103,18 @@ func (c *check) isRight(r route) bool {
 // checkGateway checks that the gateway responds when the DNS record is correct.
 func (c *check) checkGateway(ctx context.Context, seen route) {
 	host := c.result.Host
-	c.report(wire.DomainUnreachable, "The record is right, but this peer gets no answer from %s. Ask "+
+	c.report(api.DomainUnreachable, "The record is right, but this peer gets no answer from %s. Ask "+
 		"the operator to check the gateway's address and firewall.", c.probeOrigin())
 	for _, ip := range seen.addrs[:min(len(seen.addrs), maxProbes)] {
 		got := c.probe(ctx, ip)
 		switch {
 		case got.ours:
-			c.report(wire.DomainWorks, "%s works.", host)
+			c.report(api.DomainWorks, "%s works.", host)
 			return
 		case got.badCertificate:
 			c.reportBalancerCertificate()
 		case got.status != 0:
-			c.report(wire.DomainProxy, "The record is right, but a proxy before the gateway answers with "+
+			c.report(api.DomainProxy, "The record is right, but a proxy before the gateway answers with "+
 				"status %d. Ask the operator to pass on requests for %s with their Host header.",
 				got.status, host)
 		}
@@ -122,7 +122,7 @@ func (c *check) checkGateway(ctx context.Context, seen route) {
 }
 
 func (c *check) reportBalancerCertificate() {
-	c.report(wire.DomainCertificate, "The record is right, but the load balancer has no "+
+	c.report(api.DomainCertificate, "The record is right, but the load balancer has no "+
 		"certificate for %s. Ask the operator to add one.", c.result.Host)
 }
 
@@ -134,7 +134,7 @@ func (c *check) checkForeignRoute(ctx context.Context, seen route) {
 		if len(seen.aliases) > 0 {
 			kind, to = "CNAME", seen.aliases[0]
 		}
-		c.report(wire.DomainWrongRecord, "The %s record of %s leads to %s, which is not this cluster. "+
+		c.report(api.DomainWrongRecord, "The %s record of %s leads to %s, which is not this cluster. "+
 			"Remove it, and keep only the records shown.", kind, host, to)
 	}
 	if len(others) == 0 { // an alias that leads nowhere
@@ -144,7 +144,7 @@ func (c *check) checkForeignRoute(ctx context.Context, seen route) {
 		got := c.probe(ctx, ip)
 		switch {
 		case got.ours:
-			c.report(wire.DomainWorks, "%s works, through %s.", host, ip)
+			c.report(api.DomainWorks, "%s works, through %s.", host, ip)
 		case got.gatewayCertificate:
 			c.reportBalancerCertificate()
 			return
@@ -152,7 +152,7 @@ func (c *check) checkForeignRoute(ctx context.Context, seen route) {
 			c.checkForward(ctx, got.redirect)
 			return
 		case got.proxy:
-			c.report(wire.DomainProxy, "%s leads to a proxy or CDN at %s, which answers with status %d in "+
+			c.report(api.DomainProxy, "%s leads to a proxy or CDN at %s, which answers with status %d in "+
 				"the place of the gateway. Turn the proxy off (\"DNS only\"), or let it pass on all "+
 				"requests with their Host header.", host, ip, got.status)
 			return
@@ -224,11 +224,11 @@ func (c *check) checkCertificate(ctx context.Context) error {
 	if len(ours) > 0 &&
 		!slices.ContainsFunc(ours, func(ca string) bool { return slices.Contains(allowed, ca) }) {
 		c.result.Records = append(c.result.Records,
-			wire.DNSRecord{Name: at, Type: "CAA", Value: fmt.Sprintf("0 issue %q", ours[0])})
-		c.report(wire.DomainCAA, "The CAA records of %s forbid certificates from %s. Add the CAA record "+
+			api.DNSRecord{Name: at, Type: "CAA", Value: fmt.Sprintf("0 issue %q", ours[0])})
+		c.report(api.DomainCAA, "The CAA records of %s forbid certificates from %s. Add the CAA record "+
 			"shown.", at, ours[0])
 	} else if err := c.o.Certs.Order(ctx, c.result.Host); err != nil {
-		c.report(wire.DomainCertificate, "The record is right, and %s.", err)
+		c.report(api.DomainCertificate, "The record is right, and %s.", err)
 	}
 	return nil
 }

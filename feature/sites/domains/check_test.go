@@ -15,7 +15,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/reach"
@@ -81,23 +81,23 @@ func TestCheck(t *testing.T) {
 	const at = gw + "www.shop.test 600 A 127.0.0."
 	w := startWeb(t)
 	for name, c := range map[string]struct{ cached, zone, state, text string }{
-		"no record":         {gw, "", wire.DomainNoRecord, "{www.shop.test CNAME gw.test.}"},
-		"an alias":          {gw + right, "", wire.DomainWorks, "https://www.shop.test/"},
-		"an address":        {at + "1", "", wire.DomainWorks, ""},
-		"another server":    {at + "2", "", wire.DomainWrongRecord, "A record of www.shop.test leads to"},
-		"one record more":   {at + "1, " + at + "2", "", wire.DomainWrongRecord, "127.0.0.2"},
-		"a mistyped alias":  {gw + right + ".shop.test", "", wire.DomainWrongRecord, "gw.test.shop.test"},
-		"a proxy":           {at + "3", "", wire.DomainProxy, "DNS only"},
-		"a working CDN":     {at + "4", "", wire.DomainWorks, "through 127.0.0.4"},
-		"a private address": {at + "6", "", wire.DomainWrongRecord, ""},
-		"an old answer":     {at + "2", right, wire.DomainCached, "11 minutes"},
-		"an old absence":    {gw, right, wire.DomainCached, ""},
-		"a balancer":        {"gw.test A 127.0.0.2, " + right, "", wire.DomainProxy, "status 404"},
-		"no answer":         {"gw.test A 127.0.0.5, " + right, "", wire.DomainUnreachable, ""},
-		"another authority": {at + `1, shop.test CAA 0 issue "other.test"`, "", wire.DomainCAA,
+		"no record":         {gw, "", api.DomainNoRecord, "{www.shop.test CNAME gw.test.}"},
+		"an alias":          {gw + right, "", api.DomainWorks, "https://www.shop.test/"},
+		"an address":        {at + "1", "", api.DomainWorks, ""},
+		"another server":    {at + "2", "", api.DomainWrongRecord, "A record of www.shop.test leads to"},
+		"one record more":   {at + "1, " + at + "2", "", api.DomainWrongRecord, "127.0.0.2"},
+		"a mistyped alias":  {gw + right + ".shop.test", "", api.DomainWrongRecord, "gw.test.shop.test"},
+		"a proxy":           {at + "3", "", api.DomainProxy, "DNS only"},
+		"a working CDN":     {at + "4", "", api.DomainWorks, "through 127.0.0.4"},
+		"a private address": {at + "6", "", api.DomainWrongRecord, ""},
+		"an old answer":     {at + "2", right, api.DomainCached, "11 minutes"},
+		"an old absence":    {gw, right, api.DomainCached, ""},
+		"a balancer":        {"gw.test A 127.0.0.2, " + right, "", api.DomainProxy, "status 404"},
+		"no answer":         {"gw.test A 127.0.0.5, " + right, "", api.DomainUnreachable, ""},
+		"another authority": {at + `1, shop.test CAA 0 issue "other.test"`, "", api.DomainCAA,
 			`{shop.test CAA 0 issue "ca.test"}`},
-		"no authority":   {at + `1, shop.test CAA 0 issue ";"`, "", wire.DomainCAA, ""},
-		"this authority": {at + `1, shop.test CAA 0 issue "ca.test; a=b"`, "", wire.DomainWorks, ""},
+		"no authority":   {at + `1, shop.test CAA 0 issue ";"`, "", api.DomainCAA, ""},
+		"this authority": {at + `1, shop.test CAA 0 issue "ca.test; a=b"`, "", api.DomainWorks, ""},
 	} {
 		lines := func(text string) []string {
 			return strings.Split(strings.TrimSuffix("shop.test NS ns.test, ns.test A 127.0.0.1, "+text,
@@ -154,7 +154,7 @@ func TestFailingResolver(t *testing.T) {
 				if httperr.Status(err) != http.StatusServiceUnavailable {
 					t.Errorf("%s for %s: admitted with %v", name, question, err)
 				}
-			} else if got := w.Check(t.Context(), "shop.test", "k51shop"); got.State != wire.DomainUnknown {
+			} else if got := w.Check(t.Context(), "shop.test", "k51shop"); got.State != api.DomainUnknown {
 				t.Errorf("%s for %s: %+v", name, question, got)
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -95,5 +95,5 @@ func needsOrigin(n keys.Site, label string) bool {
 	has := func(kind string) bool {
 		return slices.ContainsFunc(n.Warnings, func(w keys.SiteWarning) bool { return w.Kind == kind })
 	}
-	return has(wire.WarnAbsolutePaths) || n.SPA && !has(wire.WarnGatewayPaths)
+	return has(api.WarnAbsolutePaths) || n.SPA && !has(api.WarnGatewayPaths)
 }

@@ -7,17 +7,17 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // withSubdomains returns the domains of a gateway with a few names.
 func withSubdomains(gateway string, hosts ...string) *Domains {
 	names := map[string]keys.Site{
-		"absolute": {Label: "absolute", Warnings: []keys.SiteWarning{{Kind: wire.WarnAbsolutePaths}}},
+		"absolute": {Label: "absolute", Warnings: []keys.SiteWarning{{Kind: api.WarnAbsolutePaths}}},
 		"app":      {Label: "app", SPA: true},
 		"based": {Label: "based", SPA: true,
-			Warnings: []keys.SiteWarning{{Kind: wire.WarnGatewayPaths}}},
+			Warnings: []keys.SiteWarning{{Kind: api.WarnGatewayPaths}}},
 		"relative": {Label: "relative"},
 		"draft":    {Label: "draft", Versions: []keys.SiteVersion{{Label: "draft"}}},
 		"pdf":      {Label: "pdf", Versions: []keys.SiteVersion{{Label: "pdf", File: "a.pdf"}}},

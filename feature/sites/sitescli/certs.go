@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/parse"
@@ -79,7 +79,7 @@ func renewCert(ctx context.Context, s *cli.Session, args []string) error {
 }
 
 // awaitOrder returns the certificate of a host when its running order has ended.
-func awaitOrder(ctx context.Context, s *cli.Session, host string) (c wire.HostCertificate,
+func awaitOrder(ctx context.Context, s *cli.Session, host string) (c api.HostCertificate,
 	err error) {
 	began := time.Now()
 	err = cli.Follow(ctx, cli.Seldom, func() (bool, error) {
@@ -87,7 +87,7 @@ func awaitOrder(ctx context.Context, s *cli.Session, host string) (c wire.HostCe
 		if err != nil {
 			return false, err
 		}
-		i := slices.IndexFunc(all, func(other wire.HostCertificate) bool { return other.Host == host })
+		i := slices.IndexFunc(all, func(other api.HostCertificate) bool { return other.Host == host })
 		if i < 0 {
 			return false, fmt.Errorf("%s: %w: the gateway no longer serves it", host, cli.ErrNotFound)
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -203,7 +203,7 @@ func denyListCommand(g *cli.Globals) *cobra.Command {
 
 // labelsOf maps each rule that denies a published name to the name's label. It covers only the
 // names that the caller may list.
-func labelsOf(ctx context.Context, s *cli.Session, rules []wire.DenyRule) map[string]string {
+func labelsOf(ctx context.Context, s *cli.Session, rules []api.DenyRule) map[string]string {
 	if !s.ForPeople() || len(rules) == 0 {
 		return nil
 	}

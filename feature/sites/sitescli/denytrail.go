@@ -8,7 +8,7 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 )
 
@@ -63,7 +63,7 @@ func splitRule(rule string) (root string, below []string) {
 
 // isDeniedBy reports whether a rule covers any of the equivalent paths in t.forms. A rule that has
 // only the hash of a path never matches.
-func (t trail) isDeniedBy(r wire.DenyRule) bool {
+func (t trail) isDeniedBy(r api.DenyRule) bool {
 	rule := withoutCodec(r.Rule)
 	return slices.ContainsFunc(t.forms, func(form string) bool {
 		return strings.HasPrefix(withoutCodec(form)+"/", rule+"/")

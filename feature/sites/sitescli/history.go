@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -64,7 +64,7 @@ func listVersions(ctx context.Context, s *cli.Session, args []string) error {
 	}
 	accounts := s.AccountNames(ctx)
 	header := []string{"CID", "PUBLISHED", "BY", "STATE"}
-	hasNotes := func(v wire.Version) bool { return notesOnVersion(v, accounts) != "" }
+	hasNotes := func(v api.Version) bool { return notesOnVersion(v, accounts) != "" }
 	if slices.ContainsFunc(n.Versions, hasNotes) {
 		header = append(header, "NOTES")
 	}
@@ -87,7 +87,7 @@ func listVersions(ctx context.Context, s *cli.Session, args []string) error {
 }
 
 // notesOnVersion says who published a version, and who put it live later.
-func notesOnVersion(v wire.Version, accounts wire.AccountNames) string {
+func notesOnVersion(v api.Version, accounts api.AccountNames) string {
 	var notes []string
 	if v.Person != "" {
 		notes = append(notes, "published by "+v.Person)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 )
 
@@ -61,13 +61,13 @@ func printKey(ctx context.Context, s *cli.Session, name string) error {
 
 // saveKey exports a name's key to a new file. It creates the file first, so that no key is exported
 // in vain. A failure leaves no file.
-func saveKey(ctx context.Context, s *cli.Session, name, path string) (wire.ExportedKey, error) {
+func saveKey(ctx context.Context, s *cli.Session, name, path string) (api.ExportedKey, error) {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return wire.ExportedKey{}, cli.Usagef("%s exists; remove it, or choose another name", path)
+		return api.ExportedKey{}, cli.Usagef("%s exists; remove it, or choose another name", path)
 	}
 	if err != nil {
-		return wire.ExportedKey{}, fmt.Errorf("save the key: %w", err)
+		return api.ExportedKey{}, fmt.Errorf("save the key: %w", err)
 	}
 	key, err := s.API.ExportKey(ctx, name)
 	if err != nil {

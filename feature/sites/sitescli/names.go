@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
 )
@@ -43,10 +43,10 @@ func namesListCommand(g *cli.Globals) *cobra.Command {
 			return err
 		}
 		copies := cli.CopiesColumn(slices.ContainsFunc(all,
-			func(n wire.Name) bool { return n.Copies != nil }))
+			func(n api.Name) bool { return n.Copies != nil }))
 		accounts := s.AccountNames(ctx)
 		header := copies.Cells("NAME", "CHANGED", "BY", "VERSIONS", "COPIES", "ADDRESS")
-		hasNotes := slices.ContainsFunc(all, func(n wire.Name) bool { return notesOn(n, accounts) != "" })
+		hasNotes := slices.ContainsFunc(all, func(n api.Name) bool { return notesOn(n, accounts) != "" })
 		if hasNotes {
 			header = append(header, "NOTES")
 		}
@@ -70,7 +70,7 @@ func namesListCommand(g *cli.Globals) *cobra.Command {
 }
 
 // notesOn describes a name's uncommon settings, and names the person who last changed it, if known.
-func notesOn(n wire.Name, accounts wire.AccountNames) string {
+func notesOn(n api.Name, accounts api.AccountNames) string {
 	var notes []string
 	if n.SPA {
 		notes = append(notes, "single-page app")
@@ -98,7 +98,7 @@ func namesCheckCommand(g *cli.Globals) *cobra.Command {
 		}
 		for _, d := range domains {
 			text := "✓ " + d.URL
-			if d.State != wire.DomainWorks {
+			if d.State != api.DomainWorks {
 				text = "✗ " + cli.Printable(d.Text)
 				failed = fmt.Errorf("%s does not work yet", d.Host)
 				for _, r := range d.Records {
@@ -131,8 +131,8 @@ func namesGiveCommand(g *cli.Globals) *cobra.Command {
 		Use:   "give NAME ACCOUNT",
 		Short: "Transfer a name to another account, with its versions and its key",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
-		return changeName(ctx, s, args[0], wire.NameRequest{Account: args[1]}, func(n wire.Name) string {
-			owner := cmp.Or(n.Account, wire.OperatorID)
+		return changeName(ctx, s, args[0], api.NameRequest{Account: args[1]}, func(n api.Name) string {
+			owner := cmp.Or(n.Account, api.OperatorID)
 			for _, b := range bucketsOf(ctx, s, n) {
 				if b.Account != owner {
 					s.Note("warning: bucket %s may no longer update it; see \"underlay s3 give\"", b.Name)
@@ -144,14 +144,14 @@ func namesGiveCommand(g *cli.Globals) *cobra.Command {
 }
 
 // bucketsOf returns the buckets that are published as a name, among those the caller may list.
-func bucketsOf(ctx context.Context, s *cli.Session, n wire.Name) []wire.Bucket {
+func bucketsOf(ctx context.Context, s *cli.Session, n api.Name) []api.Bucket {
 	all, _ := s.API.Buckets(ctx) // on an error the list is empty, which only suppresses a warning
-	return slices.DeleteFunc(all, func(b wire.Bucket) bool { return b.Website != n.IPNS })
+	return slices.DeleteFunc(all, func(b api.Bucket) bool { return b.Website != n.IPNS })
 }
 
 // changeName makes one change to a name, and prints the message that the callback done returns.
-func changeName(ctx context.Context, s *cli.Session, name string, change wire.NameRequest,
-	done func(wire.Name) string) error {
+func changeName(ctx context.Context, s *cli.Session, name string, change api.NameRequest,
+	done func(api.Name) string) error {
 	n, err := s.API.ChangeName(ctx, name, change)
 	if err != nil {
 		return cli.About(name, err)
@@ -159,7 +159,7 @@ func changeName(ctx context.Context, s *cli.Session, name string, change wire.Na
 	return s.Result(n, n.Label, done(n))
 }
 
-func leadsNow(n wire.Name) string {
+func leadsNow(n api.Name) string {
 	return n.Label + " now leads to " + cmp.Or(n.Current().Cid, n.Current().Path)
 }
 
@@ -170,20 +170,20 @@ func namesRollbackCommand(g *cli.Globals) *cobra.Command {
 		Long: "Make an earlier version current again, by default the one before the current. " +
 			"\"underlay names history --versions\" lists them.",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
-		done := func(n wire.Name) string {
+		done := func(n api.Name) string {
 			for _, b := range bucketsOf(ctx, s, n) {
 				s.Note("warning: %s follows the bucket %s, whose next change replaces this version",
 					n.Label, b.Name)
 			}
 			return leadsNow(n)
 		}
-		if len(args) == 1 || args[1] == wire.ReturnPrevious {
-			return changeName(ctx, s, args[0], wire.NameRequest{Return: wire.ReturnPrevious}, done)
+		if len(args) == 1 || args[1] == api.ReturnPrevious {
+			return changeName(ctx, s, args[0], api.NameRequest{Return: api.ReturnPrevious}, done)
 		}
 		if err := s.ReplaceNames(ctx, args[1:]); err != nil {
 			return err
 		}
-		return changeName(ctx, s, args[0], wire.NameRequest{Return: args[1]}, done)
+		return changeName(ctx, s, args[0], api.NameRequest{Return: args[1]}, done)
 	})
 }
 
@@ -192,13 +192,13 @@ func namesRenameCommand(g *cli.Globals) *cobra.Command {
 		Use:   "rename NAME NEW",
 		Short: "Rename a name; its earlier address still works",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
-		return changeName(ctx, s, args[0], wire.NameRequest{Label: args[1]},
-			func(n wire.Name) string { return "renamed to " + n.Label })
+		return changeName(ctx, s, args[0], api.NameRequest{Label: args[1]},
+			func(n api.Name) string { return "renamed to " + n.Label })
 	})
 }
 
 func namesSetCommand(g *cli.Globals) *cobra.Command {
-	var r wire.NameRequest
+	var r api.NameRequest
 	var hosts, keepFor string
 	var keep int
 	var spa bool
@@ -216,7 +216,7 @@ func namesSetCommand(g *cli.Globals) *cobra.Command {
 		"keep versions for this `time`, such as 90d; 0: forever")
 	flags.BoolVar(&spa, "spa", false, "serve 200.html or index.html for pages that have no file, "+
 		"as a single-page app needs; --spa=false ends that")
-	done := func(n wire.Name) string {
+	done := func(n api.Name) string {
 		text := "changed " + n.Label
 		if n.SPA {
 			text += ", a single-page app"
@@ -239,7 +239,7 @@ func namesSetCommand(g *cli.Globals) *cobra.Command {
 		if flags.Changed("spa") {
 			r.SPA = &spa
 		}
-		if r == (wire.NameRequest{}) {
+		if r == (api.NameRequest{}) {
 			return cli.Usagef("nothing to set: use --title, --host, --keep, --keep-for or --spa")
 		}
 		if r.Hosts != nil {
@@ -251,10 +251,10 @@ func namesSetCommand(g *cli.Globals) *cobra.Command {
 
 // replaceHosts is like changeName, for a new list of hosts. It warns about the hosts that it
 // removes.
-func replaceHosts(ctx context.Context, s *cli.Session, name string, change wire.NameRequest,
-	done func(wire.Name) string) error {
+func replaceHosts(ctx context.Context, s *cli.Session, name string, change api.NameRequest,
+	done func(api.Name) string) error {
 	before, unknown := s.API.Name(ctx, name)
-	return changeName(ctx, s, name, change, func(n wire.Name) string {
+	return changeName(ctx, s, name, change, func(n api.Name) string {
 		removed := slices.DeleteFunc(before.Hosts,
 			func(host string) bool { return slices.Contains(n.Hosts, host) })
 		switch {
@@ -278,11 +278,11 @@ func namesDownCommand(g *cli.Globals) *cobra.Command {
 	}
 	content := cmd.Flags().Bool("content", false, "also deny the CIDs of all versions; needs the "+
 		"scope admin")
-	done := func(n wire.Name) string {
+	done := func(n api.Name) string {
 		return n.Label + " is down; copies made by others are not affected"
 	}
 	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
-		return changeName(ctx, s, args[0], wire.NameRequest{Gone: new(true), Content: *content}, done)
+		return changeName(ctx, s, args[0], api.NameRequest{Gone: new(true), Content: *content}, done)
 	})
 }
 
@@ -291,7 +291,7 @@ func namesUpCommand(g *cli.Globals) *cobra.Command {
 		Use:   "up NAME",
 		Short: "Bring back a name that was taken down",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
-		return changeName(ctx, s, args[0], wire.NameRequest{Gone: new(false)}, leadsNow)
+		return changeName(ctx, s, args[0], api.NameRequest{Gone: new(false)}, leadsNow)
 	})
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 )
 
@@ -18,7 +18,7 @@ func namesShareCommand(g *cli.Globals) *cobra.Command {
 			"The versions count toward the owner's quota. Only the owner renames the name, changes its " +
 			"domains, takes it down, shares it or removes it.",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
-		return changeEditors(ctx, s, args[0], wire.NameRequest{Share: args[1]})
+		return changeEditors(ctx, s, args[0], api.NameRequest{Share: args[1]})
 	})
 }
 
@@ -27,19 +27,19 @@ func namesUnshareCommand(g *cli.Globals) *cobra.Command {
 		Use:   "unshare NAME ACCOUNT",
 		Short: "Stop an account from editing a name; its versions stay",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
-		return changeEditors(ctx, s, args[0], wire.NameRequest{Unshare: args[1]})
+		return changeEditors(ctx, s, args[0], api.NameRequest{Unshare: args[1]})
 	})
 }
 
 // changeEditors adds or removes an editor, and prints all of them.
-func changeEditors(ctx context.Context, s *cli.Session, name string, r wire.NameRequest) error {
-	return changeName(ctx, s, name, r, func(n wire.Name) string {
+func changeEditors(ctx context.Context, s *cli.Session, name string, r api.NameRequest) error {
+	return changeName(ctx, s, name, r, func(n api.Name) string {
 		return n.Label + " is " + cli.Printable(sharedWith(n, s.AccountNames(ctx)))
 	})
 }
 
 // sharedWith lists the editors of a name.
-func sharedWith(n wire.Name, accounts wire.AccountNames) string {
+func sharedWith(n api.Name, accounts api.AccountNames) string {
 	if len(n.Editors) == 0 {
 		return "shared with nobody"
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/parse"
 )
@@ -58,7 +58,7 @@ func publishCommand(g *cli.Globals) *cobra.Command {
 
 func (o *publishOptions) publish(ctx context.Context, s *cli.Session, args []string) error {
 	source := args[0]
-	change := wire.NameRequest{Preview: o.preview, Title: o.title}
+	change := api.NameRequest{Preview: o.preview, Title: o.title}
 	info, missing := os.Stat(source)
 	name := o.name
 	switch c, noCID := parse.CID(source); {
@@ -86,7 +86,7 @@ func (o *publishOptions) publish(ctx context.Context, s *cli.Session, args []str
 // publishAs applies a change to a name. Unless the change has a CID, it first uploads the file or
 // folder at source.
 func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, name string,
-	change wire.NameRequest) error {
+	change api.NameRequest) error {
 	existing, err := s.API.Name(ctx, name)
 	// If the name is unknown and not a valid label, derive a label, and use the name as the default
 	// title.
@@ -103,7 +103,7 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 			cli.Printable(cmp.Or(v.File, "other content")))
 	}
 	if !o.replace && !o.preview {
-		change.Over = cmp.Or(existing.Current().Cid, existing.Current().Path, wire.OverNothing)
+		change.Over = cmp.Or(existing.Current().Cid, existing.Current().Path, api.OverNothing)
 	}
 	// Send the single-page application setting only if it changes, because that may need more rights.
 	if o.flags.Changed("spa") && o.spa != existing.SPA {
@@ -133,11 +133,11 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 // goLive asks the peer to check a change of a name, and then applies the change. If the peer cannot
 // check in advance, the warnings are printed afterwards.
 func (o *publishOptions) goLive(ctx context.Context, s *cli.Session, name string,
-	change wire.NameRequest) (wire.Name, error) {
+	change api.NameRequest) (api.Name, error) {
 	warnings, unchecked := s.API.CheckName(ctx, name, change)
 	showWarnings(s, warnings)
 	if err := o.confirm(ctx, s, warnings); err != nil {
-		return wire.Name{}, err
+		return api.Name{}, err
 	}
 	n, err := s.API.ChangeName(ctx, name, change)
 	if err != nil {
@@ -146,8 +146,8 @@ func (o *publishOptions) goLive(ctx context.Context, s *cli.Session, name string
 	if unchecked != nil {
 		s.Note("this version was not checked first: %v", unchecked)
 	}
-	showWarnings(s, slices.DeleteFunc(slices.Clone(n.Warnings), func(w wire.Warning) bool {
-		return slices.ContainsFunc(warnings, func(shown wire.Warning) bool {
+	showWarnings(s, slices.DeleteFunc(slices.Clone(n.Warnings), func(w api.Warning) bool {
+		return slices.ContainsFunc(warnings, func(shown api.Warning) bool {
 			return shown.String() == w.String()
 		})
 	}))
@@ -155,7 +155,7 @@ func (o *publishOptions) goLive(ctx context.Context, s *cli.Session, name string
 }
 
 // showWarnings prints warnings. With --quiet it prints only those about a broken website.
-func showWarnings(s *cli.Session, warnings []wire.Warning) {
+func showWarnings(s *cli.Session, warnings []api.Warning) {
 	for _, w := range warnings {
 		if w.Breaks || !s.Quiet {
 			s.Warn("warning: %s", cli.Printable(w.String()))
@@ -165,9 +165,9 @@ func showWarnings(s *cli.Session, warnings []wire.Warning) {
 
 // confirm asks the user on a terminal before publishing a version that would break the website.
 func (o *publishOptions) confirm(ctx context.Context, s *cli.Session,
-	warnings []wire.Warning) error {
+	warnings []api.Warning) error {
 	in, ok := s.Terminal()
-	if !ok || o.yes || !slices.ContainsFunc(warnings, func(w wire.Warning) bool { return w.Breaks }) {
+	if !ok || o.yes || !slices.ContainsFunc(warnings, func(w api.Warning) bool { return w.Breaks }) {
 		return nil
 	}
 	fmt.Fprint(s.Stderr, "Publish anyway? [y/N] ")

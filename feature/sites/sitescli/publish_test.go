@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -79,7 +79,7 @@ func TestPublishWithoutOptionalSteps(t *testing.T) {
 	stdout, stderr, code := command(t, members, append(publish, "--spa=false")...)
 	if code != 0 || stdout != "https://gateway.test/ipns/site/\n" ||
 		!strings.Contains(stderr, "a mistake") || !strings.Contains(stderr, "not checked") ||
-		!slices.Equal(formats, []string{wire.FormatChanges, ""}) {
+		!slices.Equal(formats, []string{api.FormatChanges, ""}) {
 		t.Errorf("exit code %d, %q, %q after uploads as %q", code, stdout, stderr, formats)
 	}
 }
@@ -88,7 +88,7 @@ func TestPublishWithoutOptionalSteps(t *testing.T) {
 // the current version. A refused upload is removed, but not a pin that was there before it.
 func TestPublishAfterFailures(t *testing.T) {
 	const root = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
-	const changes, full, unpin = "POST /add" + wire.FormatChanges, "POST /add", "DELETE /pins/" + root
+	const changes, full, unpin = "POST /add" + api.FormatChanges, "POST /add", "DELETE /pins/" + root
 	dir := testkit.TempTree(t, map[string]string{"a": "a"})
 	for _, c := range []struct {
 		status   int // for the changes

@@ -11,7 +11,7 @@ import (
 	"sync"
 
 	"github.com/ipfs-cluster/ipfs-cluster/adder"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -19,7 +19,7 @@ import (
 	"github.com/ipld/go-car/v2/storage"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
@@ -38,16 +38,16 @@ func (f *changeFile) Close() error {
 
 // askLinks asks the peer for the links of blocks in the name's current version. A position
 // identifies a block by the indexes of the links that lead to it from the root.
-type askLinks func(positions []string) (wire.NameBlocks, error)
+type askLinks func(positions []string) (api.NameBlocks, error)
 
 // findChanges returns the blocks of a site that the name's current version lacks. top has the links
 // of that version's root. The error is errNoBase if the site or the version changes meanwhile.
 //
 // It builds the DAG locally with the same code as the peer, so the CID equals that of a full upload
 // with these options. File content is not kept in memory, so changed files are read twice.
-func findChanges(ctx context.Context, site *siteFiles, options url.Values, top wire.NameBlocks,
+func findChanges(ctx context.Context, site *siteFiles, options url.Values, top api.NameBlocks,
 	ask askLinks) (*changeFile, error) {
-	params, err := api.AddParamsFromQuery(options)
+	params, err := clusterapi.AddParamsFromQuery(options)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +86,8 @@ type outline struct {
 	known map[cid.Cid]bool
 }
 
-func outlineOf(ctx context.Context, site *siteFiles, params api.AddParams) (*outline, error) {
+func outlineOf(ctx context.Context, site *siteFiles,
+	params clusterapi.AddParams) (*outline, error) {
 	o := &outline{nodes: make(map[cid.Cid]blocks.Block), paths: make(map[string]cid.Cid),
 		known: make(map[cid.Cid]bool)}
 	keep := blockSink{take: func(node ipld.Node) (err error) {
@@ -97,7 +98,7 @@ func outlineOf(ctx context.Context, site *siteFiles, params api.AddParams) (*out
 		}
 		return err
 	}}
-	added, ended := make(chan api.AddedOutput, 256), make(chan struct{})
+	added, ended := make(chan clusterapi.AddedOutput, 256), make(chan struct{})
 	var noting sync.WaitGroup
 	noting.Go(func() { o.notePaths(added, ended) })
 	root, err := adder.New(keep, params, added).FromFiles(ctx, site.content())
@@ -109,7 +110,7 @@ func outlineOf(ctx context.Context, site *siteFiles, params api.AddParams) (*out
 
 // notePaths records the CID of each path that an adder reports. The adder does not always close the
 // channel "added", so notePaths also returns when "ended" is closed and no report is left.
-func (o *outline) notePaths(added <-chan api.AddedOutput, ended <-chan struct{}) {
+func (o *outline) notePaths(added <-chan clusterapi.AddedOutput, ended <-chan struct{}) {
 	for {
 		select {
 		case entry, open := <-added:
@@ -131,9 +132,9 @@ const positionBytes = 4000
 
 // compare fills o.known with the blocks that both versions share. It reads the current version from
 // the root, and skips shared subtrees, so the peer's work is proportional to the change.
-func (o *outline) compare(answer wire.NameBlocks, ask askLinks) (err error) {
+func (o *outline) compare(answer api.NameBlocks, ask askLinks) (err error) {
 	base, seen := answer.Base, make(map[string]bool)
-	for open := []string{wire.RootPosition}; len(answer.Links) > 0; {
+	for open := []string{api.RootPosition}; len(answer.Links) > 0; {
 		if len(answer.Links) > len(open) {
 			return errNoBase
 		}
@@ -193,7 +194,7 @@ func (o *outline) walk(root cid.Cid, visit func(blocks.Block, cid.Cid) error) er
 
 // writeNew writes the blocks that the name's current version lacks, as a CAR file.
 func (o *outline) writeNew(ctx context.Context, w io.Writer, site *siteFiles,
-	params api.AddParams) error {
+	params clusterapi.AddParams) error {
 	out, err := storage.NewWritable(w, []cid.Cid{o.root}, car.WriteAsCarV1(true),
 		car.UseWholeCIDs(true))
 	if err != nil {
@@ -247,7 +248,9 @@ func (s blockSink) AddMany(ctx context.Context, nodes []ipld.Node) error {
 }
 
 // Finalize implements adder.ClusterDAGService.
-func (blockSink) Finalize(_ context.Context, root api.Cid) (api.Cid, error) { return root, nil }
+func (blockSink) Finalize(_ context.Context, root clusterapi.Cid) (clusterapi.Cid, error) {
+	return root, nil
+}
 
 // Allocations implements adder.ClusterDAGService.
 func (blockSink) Allocations() []peer.ID { return nil }

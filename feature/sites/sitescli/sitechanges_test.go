@@ -9,18 +9,18 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	car "github.com/ipld/go-car/v2"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 // linksAt answers for a version as a peer does.
-func (o *outline) linksAt(positions []string) wire.NameBlocks {
-	answer := wire.NameBlocks{Base: o.root.String()}
+func (o *outline) linksAt(positions []string) api.NameBlocks {
+	answer := api.NameBlocks{Base: o.root.String()}
 	for _, position := range positions {
 		links := []cid.Cid{o.root}
 		for step := range strings.SplitSeq(position, ".") {
@@ -46,7 +46,7 @@ func TestChangesAreFoundFromTheTop(t *testing.T) {
 	dir, options := testkit.TempTree(t, files), uploadOptions("site")
 	read := func() (*siteFiles, *outline) {
 		site, err := scanSite(dir, false)
-		params, _ := api.AddParamsFromQuery(options)
+		params, _ := clusterapi.AddParamsFromQuery(options)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,8 +69,8 @@ func TestChangesAreFoundFromTheTop(t *testing.T) {
 		testkit.WriteTree(t, dir, c.change)
 		site, next := read()
 		asked := 1
-		changes, err := findChanges(t.Context(), site, options, old.linksAt([]string{wire.RootPosition}),
-			func(positions []string) (wire.NameBlocks, error) {
+		changes, err := findChanges(t.Context(), site, options, old.linksAt([]string{api.RootPosition}),
+			func(positions []string) (api.NameBlocks, error) {
 				asked += len(positions)
 				return old.linksAt(positions), nil
 			})

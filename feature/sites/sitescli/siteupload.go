@@ -11,10 +11,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/files"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 )
@@ -82,7 +82,7 @@ func openPipe(path string) (files.Directory, error) {
 // sendChanges uploads the blocks that the name's current version lacks.
 func sendChanges(ctx context.Context, s *cli.Session, site *siteFiles, name string) (string,
 	error) {
-	top, err := s.API.NameLinks(ctx, name, []string{wire.RootPosition})
+	top, err := s.API.NameLinks(ctx, name, []string{api.RootPosition})
 	// On any error, fall back to a full upload, which reports the error if it persists.
 	if err != nil || top.Base == "" {
 		return "", errNoBase
@@ -90,14 +90,14 @@ func sendChanges(ctx context.Context, s *cli.Session, site *siteFiles, name stri
 	s.Progress.Show("looking for changes", 0, 0, "")
 	options := uploadOptions(name)
 	changes, err := findChanges(ctx, site, options, top,
-		func(positions []string) (wire.NameBlocks, error) {
+		func(positions []string) (api.NameBlocks, error) {
 			return s.API.NameLinks(ctx, name, positions)
 		})
 	if err != nil {
 		return "", fmt.Errorf("compare %s with the current version: %w", site.root.name, err)
 	}
 	defer changes.Close()
-	options.Set("format", wire.FormatChanges)
+	options.Set("format", api.FormatChanges)
 	options.Set("base", top.Base)
 	car := files.FileEntry(site.root.name, files.NewReaderFile(changes))
 	root, err := sendVersion(ctx, s, files.NewSliceDirectory([]files.DirEntry{car}), changes.size,
@@ -123,7 +123,7 @@ func needsAllFiles(err error) bool {
 func sendVersion(ctx context.Context, s *cli.Session, content files.Directory, size uint64,
 	options url.Values) (string, error) {
 	roots, err := s.Upload(ctx, content, size, options,
-		func(api.AddedOutput, bool) error { return nil })
+		func(clusterapi.AddedOutput, bool) error { return nil })
 	if err != nil {
 		return "", err
 	}
@@ -135,7 +135,7 @@ func sendVersion(ctx context.Context, s *cli.Session, content files.Directory, s
 
 // dropUpload removes the temporary pin of an upload. It keeps a pin that lasts longer than
 // uploadLifetime, because the user had then pinned the same content before.
-func dropUpload(ctx context.Context, s *cli.Session, name string, change wire.NameRequest) {
+func dropUpload(ctx context.Context, s *cli.Session, name string, change api.NameRequest) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dropTimeout)
 	defer cancel()
 	pin, err := s.API.Allocation(ctx, change.Cid)

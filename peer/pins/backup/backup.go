@@ -26,7 +26,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/parse"
@@ -319,18 +319,18 @@ func (r *reader) decodePin(line []byte) (p Pin, err error) {
 }
 
 // checkComplete refuses a pin that lacks a required field.
-func checkComplete(p api.Pin) error {
+func checkComplete(p clusterapi.Pin) error {
 	low, high := p.ReplicationFactorMin, p.ReplicationFactorMax
 	switch p.Type {
-	case api.DataType:
+	case clusterapi.DataType:
 		if p.MaxDepth != p.Mode.ToPinDepth() {
 			return fmt.Errorf("%w: max_depth is missing or does not fit the mode %s", ErrIncomplete, p.Mode)
 		}
-	case api.MetaType:
+	case clusterapi.MetaType:
 		if p.Reference == nil || !p.Reference.Defined() {
 			return fmt.Errorf("%w: reference is missing", ErrIncomplete)
 		}
-	case api.ClusterDAGType, api.ShardType:
+	case clusterapi.ClusterDAGType, clusterapi.ShardType:
 	default:
 		return fmt.Errorf("%w: type is missing or unknown", ErrIncomplete)
 	}

@@ -15,7 +15,7 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
@@ -23,39 +23,39 @@ import (
 	"github.com/underlay/underlay/internal/textfile"
 )
 
-func testCid(t testing.TB, n int) api.Cid {
+func testCid(t testing.TB, n int) clusterapi.Cid {
 	t.Helper()
 	h, err := multihash.Sum(fmt.Append(nil, n), multihash.SHA2_256, -1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return api.NewCid(cid.NewCidV1(cid.Raw, h))
+	return clusterapi.NewCid(cid.NewCidV1(cid.Raw, h))
 }
 
 // testPins returns pins with and without every field, ordered by CID.
-func testPins(t testing.TB) []api.Pin {
+func testPins(t testing.TB) []clusterapi.Pin {
 	t.Helper()
 	id, err := peer.Decode("12D3KooWAroxTDjbE4YgFEg975rEfHxtjgxVqvsVJLqy4EchGDkQ")
 	if err != nil {
 		t.Fatal(err)
 	}
-	origin, err := api.NewMultiaddr("/ip4/1.2.3.4/tcp/4001/p2p/" + id.String())
+	origin, err := clusterapi.NewMultiaddr("/ip4/1.2.3.4/tcp/4001/p2p/" + id.String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	full := api.PinWithOpts(testCid(t, 1), api.PinOptions{
-		ReplicationFactorMin: 1, ReplicationFactorMax: 2, Name: "a name", Mode: api.PinModeDirect,
+	full := clusterapi.PinWithOpts(testCid(t, 1), clusterapi.PinOptions{
+		ReplicationFactorMin: 1, ReplicationFactorMax: 2, Name: "a name", Mode: clusterapi.PinModeDirect,
 		ShardSize:       7,
 		UserAllocations: []peer.ID{id}, ExpireAt: time.Unix(2_000_000_000, 0).UTC(),
-		Metadata: map[string]string{"k": "v"}, PinUpdate: testCid(t, 9), Origins: []api.Multiaddr{origin},
+		Metadata: map[string]string{"k": "v"}, PinUpdate: testCid(t, 9), Origins: []clusterapi.Multiaddr{origin},
 	})
 	full.Allocations, full.Timestamp = []peer.ID{id}, time.Unix(1_700_000_000, 0).UTC()
-	pins := []api.Pin{full}
+	pins := []clusterapi.Pin{full}
 	for n := 2; n < 6; n++ {
-		pins = append(pins, api.PinWithOpts(testCid(t, n), api.PinOptions{ReplicationFactorMin: -1,
-			ReplicationFactorMax: -1}))
+		pins = append(pins, clusterapi.PinWithOpts(testCid(t, n),
+			clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}))
 	}
-	slices.SortFunc(pins, func(a, b api.Pin) int {
+	slices.SortFunc(pins, func(a, b clusterapi.Pin) int {
 		return strings.Compare(a.Cid.KeyString(), b.Cid.KeyString())
 	})
 	return pins
@@ -79,7 +79,7 @@ func all[T any](items []T) func(func(T) error) error {
 	}
 }
 
-func write(t testing.TB, pins []api.Pin) []byte {
+func write(t testing.TB, pins []clusterapi.Pin) []byte {
 	t.Helper()
 	var b bytes.Buffer
 	err := Write(&b, Source{Taken: time.Unix(1_800_000_000, 0), Seal: []byte("seal"),
@@ -90,8 +90,8 @@ func write(t testing.TB, pins []api.Pin) []byte {
 	return b.Bytes()
 }
 
-func read(raw []byte) ([]api.Pin, Summary, error) {
-	var pins []api.Pin
+func read(raw []byte) ([]clusterapi.Pin, Summary, error) {
+	var pins []clusterapi.Pin
 	summary, err := Read(bytes.NewReader(raw), Visitor{Pin: func(p Pin) error {
 		pins = append(pins, p.Pin)
 		return nil
@@ -153,7 +153,7 @@ func TestDamageIsDetected(t *testing.T) {
 func TestLargestPin(t *testing.T) {
 	pin := testPins(t)[0]
 	pin.Metadata = map[string]string{"key": strings.Repeat("\x01", 1<<20)}
-	if pins, _, err := read(write(t, []api.Pin{pin})); err != nil || len(pins) != 1 ||
+	if pins, _, err := read(write(t, []clusterapi.Pin{pin})); err != nil || len(pins) != 1 ||
 		pins[0].Metadata["key"] != pin.Metadata["key"] {
 		t.Errorf("%d pins, %v", len(pins), err)
 	}
@@ -271,7 +271,7 @@ func FuzzRead(f *testing.F) {
 }
 
 // unowned returns pins without owners.
-func unowned(pins []api.Pin) []Pin {
+func unowned(pins []clusterapi.Pin) []Pin {
 	all := make([]Pin, len(pins))
 	for i, p := range pins {
 		all[i].Pin = p

@@ -3,7 +3,7 @@ package backup
 import (
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
@@ -25,24 +25,24 @@ type claimLine struct {
 	Copies  byte      `json:"copies,omitempty"`
 }
 
-// plainPin has the same JSON as api.Pin.
+// plainPin has the same JSON as clusterapi.Pin.
 type plainPin struct {
-	Min             int               `json:"replication_factor_min"`
-	Max             int               `json:"replication_factor_max"`
-	Name            string            `json:"name"`
-	Mode            string            `json:"mode"`
-	ShardSize       uint64            `json:"shard_size"`
-	UserAllocations []peer.ID         `json:"user_allocations"`
-	ExpireAt        time.Time         `json:"expire_at"`
-	Metadata        map[string]string `json:"metadata"`
-	PinUpdate       *api.Cid          `json:"pin_update"`
-	Origins         []api.Multiaddr   `json:"origins"`
-	Cid             string            `json:"cid"`
-	Type            string            `json:"type"`
-	Allocations     []string          `json:"allocations"`
-	MaxDepth        api.PinDepth      `json:"max_depth"`
-	Reference       *api.Cid          `json:"reference"`
-	Timestamp       time.Time         `json:"timestamp"`
+	Min             int                    `json:"replication_factor_min"`
+	Max             int                    `json:"replication_factor_max"`
+	Name            string                 `json:"name"`
+	Mode            string                 `json:"mode"`
+	ShardSize       uint64                 `json:"shard_size"`
+	UserAllocations []peer.ID              `json:"user_allocations"`
+	ExpireAt        time.Time              `json:"expire_at"`
+	Metadata        map[string]string      `json:"metadata"`
+	PinUpdate       *clusterapi.Cid        `json:"pin_update"`
+	Origins         []clusterapi.Multiaddr `json:"origins"`
+	Cid             string                 `json:"cid"`
+	Type            string                 `json:"type"`
+	Allocations     []string               `json:"allocations"`
+	MaxDepth        clusterapi.PinDepth    `json:"max_depth"`
+	Reference       *clusterapi.Cid        `json:"reference"`
+	Timestamp       time.Time              `json:"timestamp"`
 }
 
 // maxHolders bounds the peer IDs that a converter remembers.
@@ -78,7 +78,7 @@ func (c converter) pinOf(line *pinLine) (p Pin, err error) {
 	for _, l := range line.Claims {
 		claim := Claim{Owner: l.Owner, Account: l.Account, Copies: l.Copies}
 		if l.Pin != nil {
-			claim.Pin = new(api.Pin)
+			claim.Pin = new(clusterapi.Pin)
 			if *claim.Pin, err = c.full(l.Pin); err != nil {
 				return p, err
 			}
@@ -88,7 +88,7 @@ func (c converter) pinOf(line *pinLine) (p Pin, err error) {
 	return p, nil
 }
 
-func (c converter) plain(p *api.Pin) plainPin {
+func (c converter) plain(p *clusterapi.Pin) plainPin {
 	plain := plainPin{Min: p.ReplicationFactorMin, Max: p.ReplicationFactorMax, Name: p.Name,
 		Mode: p.Mode.String(), ShardSize: p.ShardSize, UserAllocations: p.UserAllocations,
 		ExpireAt: p.ExpireAt, Metadata: p.Metadata, Origins: p.Origins, Cid: p.Cid.String(),
@@ -110,18 +110,18 @@ func (c converter) plain(p *api.Pin) plainPin {
 	return plain
 }
 
-func (c converter) full(plain *plainPin) (p api.Pin, err error) {
-	p = api.Pin{Type: api.PinTypeFromString(plain.Type), MaxDepth: plain.MaxDepth,
-		Reference: plain.Reference, Timestamp: plain.Timestamp, PinOptions: api.PinOptions{
+func (c converter) full(plain *plainPin) (p clusterapi.Pin, err error) {
+	p = clusterapi.Pin{Type: clusterapi.PinTypeFromString(plain.Type), MaxDepth: plain.MaxDepth,
+		Reference: plain.Reference, Timestamp: plain.Timestamp, PinOptions: clusterapi.PinOptions{
 			ReplicationFactorMin: plain.Min, ReplicationFactorMax: plain.Max, Name: plain.Name,
-			Mode: api.PinModeFromString(plain.Mode), ShardSize: plain.ShardSize,
+			Mode: clusterapi.PinModeFromString(plain.Mode), ShardSize: plain.ShardSize,
 			UserAllocations: plain.UserAllocations, ExpireAt: plain.ExpireAt, Metadata: plain.Metadata,
 			Origins: plain.Origins}}
 	if plain.PinUpdate != nil {
 		p.PinUpdate = *plain.PinUpdate
 	}
 	if plain.Cid != "" {
-		if p.Cid, err = api.DecodeCid(plain.Cid); err != nil {
+		if p.Cid, err = clusterapi.DecodeCid(plain.Cid); err != nil {
 			return p, err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // The lines are those of earlier releases, which encode and decode Pin itself.
@@ -20,7 +20,7 @@ func TestLineIsTheJSONOfPin(t *testing.T) {
 	pins := unowned(plain)
 	pins[0].Claims = []Claim{{}, {Owner: "<ann>", Account: "ä", Pin: &plain[1], Copies: 2}}
 	pins[0].Counted, pins[0].Bytes, pins[0].Family = []Counted{{"ann", 7}}, 9, []byte{0, 255}
-	pins[1].Type, pins[1].Reference, pins[1].Allocations = api.MetaType, &plain[2].Cid, nil
+	pins[1].Type, pins[1].Reference, pins[1].Allocations = clusterapi.MetaType, &plain[2].Cid, nil
 	for i := range plain {
 		pins[2].Claims = append(pins[2].Claims, Claim{Pin: &plain[i]})
 	}

@@ -1,10 +1,10 @@
 package backup
 
-import "github.com/ipfs-cluster/ipfs-cluster/api"
+import clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 // Pin is a pin with its owners.
 type Pin struct {
-	api.Pin
+	clusterapi.Pin
 	// Claims has the claim of each owner. Files of releases before 0.3 and stock exports have none.
 	Claims []Claim `json:"claims,omitempty"`
 	// Counted lists the accounts whose quotas include the pin.
@@ -16,9 +16,9 @@ type Pin struct {
 
 // Claim is one owner's claim on a pin. Owner is empty for the cluster's own claim.
 type Claim struct {
-	Owner   string   `json:"owner,omitempty"`
-	Account string   `json:"account,omitempty"`
-	Pin     *api.Pin `json:"pin,omitempty"` // with the options of the claim; nil: the pin's
+	Owner   string          `json:"owner,omitempty"`
+	Account string          `json:"account,omitempty"`
+	Pin     *clusterapi.Pin `json:"pin,omitempty"` // with the options of the claim; nil: the pin's
 	// Copies is 1 if the claim follows the default number of copies, and 2 if it has its own.
 	Copies byte `json:"copies,omitempty"`
 }

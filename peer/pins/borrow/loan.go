@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -74,7 +74,7 @@ func (l *Loan) Used() bool { return l.Lender() != "" }
 // HoldAnywhere is hold on the first member that has room. It tries the likely members first, which
 // may have the blocks already. full is the error with which this peer has refused the content, or
 // nil if the loan has a lender already.
-func (l *Loan) HoldAnywhere(ctx context.Context, payer consensus.Owner, pin api.Pin,
+func (l *Loan) HoldAnywhere(ctx context.Context, payer consensus.Owner, pin clusterapi.Pin,
 	likely []peer.ID, full error) (lender peer.ID, size Size, err error) {
 	asked, err := l.candidates(ctx, likely, full)
 	if err != nil {
@@ -142,7 +142,7 @@ const shortPatience = 5 * time.Second
 // TryHold is like hold, for a borrower that could fetch the content itself. The lender therefore
 // waits only shortPatience for a block. TryHold fails if Options.MayBorrow forbids borrowing.
 func (l *Loan) TryHold(ctx context.Context, payer consensus.Owner, id peer.ID,
-	pin api.Pin) (Size, error) {
+	pin clusterapi.Pin) (Size, error) {
 	allowed, err := l.o.MayBorrow(ctx)
 	if err != nil {
 		return Size{}, err
@@ -156,7 +156,7 @@ func (l *Loan) TryHold(ctx context.Context, payer consensus.Owner, id peer.ID,
 // hold makes a member fetch the content of a pin, and keep it until the outcome of its commit is
 // known. The pin's PinUpdate may name an earlier version, and the payer's quota limits the fetch.
 // The caller must not hold the lock of any CID.
-func (l *Loan) hold(ctx context.Context, payer consensus.Owner, id peer.ID, pin api.Pin,
+func (l *Loan) hold(ctx context.Context, payer consensus.Owner, id peer.ID, pin clusterapi.Pin,
 	patience time.Duration) (Size, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -174,7 +174,7 @@ func (l *Loan) hold(ctx context.Context, payer consensus.Owner, id peer.ID, pin 
 }
 
 // holdOrder returns the order to hold the content of a pin, without a quota.
-func holdOrder(pin api.Pin, patience time.Duration) order {
+func holdOrder(pin clusterapi.Pin, patience time.Duration) order {
 	return order{Verb: verbHold, Cids: []cid.Cid{pin.Cid.Cid}, Direct: pin.MaxDepth == 0,
 		Previous: pin.PinUpdate.Bytes(), Patience: patience}
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/blockstore"
 	block "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
@@ -49,8 +49,10 @@ func (d *disk) Put(ctx context.Context, all []block.Block) error {
 	return d.PutMany(ctx, all)
 }
 
-func (d *disk) Whole(ctx context.Context, c api.Cid) (bool, error) { return d.Has(ctx, c.Cid) }
-func (d *disk) Hold(ctx context.Context, _ api.Pin, _ time.Duration) (Size, error) {
+func (d *disk) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
+	return d.Has(ctx, c.Cid)
+}
+func (d *disk) Hold(ctx context.Context, _ clusterapi.Pin, _ time.Duration) (Size, error) {
 	switch {
 	case d.hangs:
 		<-ctx.Done()

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/request"
@@ -25,7 +25,7 @@ type Replica struct {
 // without a new block. The results leave out the candidates that were not needed.
 //
 // The caller must not hold the lock of any CID.
-func (l *Loan) Replicate(ctx context.Context, candidates []peer.ID, pin api.Pin,
+func (l *Loan) Replicate(ctx context.Context, candidates []peer.ID, pin clusterapi.Pin,
 	timeout time.Duration) (results []Replica) {
 	var running sync.WaitGroup
 	defer running.Wait()

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	block "github.com/ipfs/go-block-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
@@ -14,7 +14,7 @@ func TestReplicatePassesOverBadCandidates(t *testing.T) {
 	hanging, full, good := newDisk(1), newDisk(0), newDisk(1)
 	hanging.hangs = true
 	b := newBorrower(t, hanging, full, good)
-	pin := api.PinCid(api.NewCid(block.NewBlock([]byte("successor")).Cid()))
+	pin := clusterapi.PinCid(clusterapi.NewCid(block.NewBlock([]byte("successor")).Cid()))
 	results := b.Replicate(t.Context(), []peer.ID{"member0", "member1", "member2"}, pin, 0)
 	results = slices.DeleteFunc(results, func(r Replica) bool {
 		return r.Member == "member1" && IsFull(r.Err)

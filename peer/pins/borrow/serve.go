@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	block "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -22,11 +22,11 @@ type Space interface {
 	Put(context.Context, []block.Block) error
 	Get(context.Context, cid.Cid) (block.Block, error)
 	// Whole reports whether the lender has all blocks below a CID.
-	Whole(context.Context, api.Cid) (bool, error)
+	Whole(context.Context, clusterapi.Cid) (bool, error)
 	// Hold fetches the missing blocks of a pin, syncs all its blocks, and returns their size. They
 	// count toward the quota of the consensus.Owner in ctx. patience, unless 0, shortens the wait for
 	// a block.
-	Hold(ctx context.Context, pin api.Pin, patience time.Duration) (Size, error)
+	Hold(ctx context.Context, pin clusterapi.Pin, patience time.Duration) (Size, error)
 	// End ends the loan. If settled is false, the borrower may still commit a pin of held content.
 	End(ctx context.Context, settled bool)
 }
@@ -101,7 +101,7 @@ func carryOut(ctx context.Context, space Space, o order) (reply, error) {
 		}
 		return reply{Data: found.RawData()}, nil
 	case o.Verb == verbHas && len(o.Cids) == 1:
-		whole, err := space.Whole(ctx, api.NewCid(o.Cids[0]))
+		whole, err := space.Whole(ctx, clusterapi.NewCid(o.Cids[0]))
 		return reply{Missing: !whole}, err
 	case o.Verb == verbHold && len(o.Cids) == 1:
 		return hold(ctx, space, o)
@@ -110,16 +110,18 @@ func carryOut(ctx context.Context, space Space, o order) (reply, error) {
 }
 
 func hold(ctx context.Context, space Space, o order) (reply, error) {
-	var opts api.PinOptions
+	var opts clusterapi.PinOptions
 	if o.Direct {
-		opts.Mode = api.PinModeDirect
+		opts.Mode = clusterapi.PinModeDirect
 	}
-	opts.PinUpdate, _ = api.CastCid(o.Previous) // the CID stays undefined without an earlier version
+	// the CID stays undefined without an earlier version
+	opts.PinUpdate, _ = clusterapi.CastCid(o.Previous)
 	ctx = consensus.WithOwner(ctx, consensus.Owner{Name: o.Account, MaxBytes: o.MaxBytes})
 	if o.NoGateways {
 		ctx = exchange.WithoutGateways(ctx)
 	}
-	size, err := space.Hold(ctx, api.PinWithOpts(api.NewCid(o.Cids[0]), opts), o.Patience)
+	size, err := space.Hold(ctx, clusterapi.PinWithOpts(clusterapi.NewCid(o.Cids[0]), opts),
+		o.Patience)
 	return reply{Bytes: size.Bytes, Estimated: size.Estimated}, err
 }
 

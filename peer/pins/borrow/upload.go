@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	block "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
@@ -182,7 +182,7 @@ func (l *Loan) Get(ctx context.Context, c cid.Cid) (block.Block, error) {
 }
 
 // Whole reports whether the lender has all blocks below a CID. It is false without a lender.
-func (l *Loan) Whole(ctx context.Context, c api.Cid) (bool, error) {
+func (l *Loan) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.upload.lender == nil {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	block "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -23,7 +23,7 @@ type refusingDisk struct {
 	refusal error
 }
 
-func (d *refusingDisk) Hold(context.Context, api.Pin, time.Duration) (Size, error) {
+func (d *refusingDisk) Hold(context.Context, clusterapi.Pin, time.Duration) (Size, error) {
 	return Size{}, d.refusal
 }
 

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
@@ -40,10 +40,10 @@ func awaitPair(t *testing.T, answer func(context.Context, reconcile.AwaitRequest
 	return client, server, server.o.Host.ID()
 }
 
-func someCID(t testing.TB) api.Cid {
+func someCID(t testing.TB) clusterapi.Cid {
 	t.Helper()
 	root, _, _ := testkit.Tree(t, "awaited")
-	return api.NewCid(root.Cid())
+	return clusterapi.NewCid(root.Cid())
 }
 
 func TestAwaitsAreAnsweredAsTheyAreKnown(t *testing.T) {

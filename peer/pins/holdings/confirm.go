@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/pins/reconcile"
@@ -19,7 +19,7 @@ const confirmRound = time.Second
 // index. This peer may then remove its own copy. A failing or slow holder does not count. A pin
 // that is replicated to every peer needs AckReplicas copies; only an edge removes its copy of such
 // a pin.
-func (h *Holdings) Confirmed(ctx context.Context, pin api.Pin, index uint64) bool {
+func (h *Holdings) Confirmed(ctx context.Context, pin clusterapi.Pin, index uint64) bool {
 	holders, err := h.Holders(ctx, pin)
 	if err != nil {
 		return false
@@ -53,7 +53,7 @@ var errNoCopy = errors.New("the holder has no complete copy")
 
 // Lacks reports whether a member says that it does not hold a pin now. A member that does not
 // answer may hold it.
-func (h *Holdings) Lacks(ctx context.Context, id peer.ID, c api.Cid) bool {
+func (h *Holdings) Lacks(ctx context.Context, id peer.ID, c clusterapi.Cid) bool {
 	reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: c, Timeout: lookUpRound})
 	return err == nil && !reply.Held && !reply.Surplus && !reply.Unchecked
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
@@ -16,16 +16,16 @@ import (
 // failingPeer is a peer on which all its pins have a long error.
 type failingPeer struct {
 	settled
-	pins     []api.Pin
+	pins     []clusterapi.Pin
 	followed chan struct{} // closed when Follow returns
 }
 
 func (p failingPeer) Unsettled(_ context.Context, _ reconcile.Survey,
-	differs func(api.PinInfo, pinstatus.Progress) error, _ func(api.Cid) error) error {
+	differs func(clusterapi.PinInfo, pinstatus.Progress) error, _ func(clusterapi.Cid) error) error {
 	for _, pin := range p.pins {
-		status := api.PinInfoShort{Status: api.TrackerStatusPinError,
+		status := clusterapi.PinInfoShort{Status: clusterapi.TrackerStatusPinError,
 			Error: strings.Repeat("x", maxError)}
-		if err := differs(api.PinInfo{Cid: pin.Cid, PinInfoShort: status},
+		if err := differs(clusterapi.PinInfo{Cid: pin.Cid, PinInfoShort: status},
 			pinstatus.Progress{}); err != nil {
 			return err
 		}
@@ -36,7 +36,8 @@ func (p failingPeer) Unsettled(_ context.Context, _ reconcile.Survey,
 func (p failingPeer) Follow(ctx context.Context, f func(reconcile.Change) error) error {
 	defer close(p.followed)
 	for _, pin := range p.pins {
-		if err := f(reconcile.Change{Cid: pin.Cid, Status: api.TrackerStatusPinError}); err != nil {
+		if err := f(reconcile.Change{Cid: pin.Cid,
+			Status: clusterapi.TrackerStatusPinError}); err != nil {
 			return err
 		}
 	}
@@ -50,7 +51,7 @@ func TestLongReportArrives(t *testing.T) {
 	r := client.askSurvey(t.Context(), server.o.Host.ID(), reconcile.Survey{}, nil)
 	for i, pin := range pins {
 		got, _ := r.of(pin)
-		if got.Status != api.TrackerStatusPinError || len(got.Error) != maxError {
+		if got.Status != clusterapi.TrackerStatusPinError || len(got.Error) != maxError {
 			t.Fatalf("pin %d has the status %s, %v", i, got.Status, r.err)
 		}
 	}
@@ -61,7 +62,7 @@ func TestChangesArriveUntilTheFollowerLeaves(t *testing.T) {
 	client, server := connect(t, local, slog.DiscardHandler)
 	left, enough := local.pins, errors.New("enough")
 	err := client.Follow(t.Context(), server.o.Host.ID(), func(c reconcile.Change) error {
-		if c.Cid != left[0].Cid || c.Status != api.TrackerStatusPinError {
+		if c.Cid != left[0].Cid || c.Status != clusterapi.TrackerStatusPinError {
 			t.Errorf("got %+v, want the failure of %s", c, left[0].Cid)
 		}
 		if left = left[1:]; len(left) == 0 {

@@ -1,7 +1,7 @@
 package holdings
 
 import (
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/kept"
 )
@@ -14,8 +14,8 @@ const (
 	maxSelf   = 1 << 16 // the longest self-description of a peer in a report
 )
 
-func readCid(f *kept.Fields) api.Cid {
-	c, err := api.CastCid(f.Bytes("CID", maxCID))
+func readCid(f *kept.Fields) clusterapi.Cid {
+	c, err := clusterapi.CastCid(f.Bytes("CID", maxCID))
 	f.Fail("CID", err)
 	return c
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
 // Holders returns the peers whose copies of a pin count. An edge is never among them, even if the
 // pin still lists it.
-func (h *Holdings) Holders(ctx context.Context, pin api.Pin) ([]peer.ID, error) {
+func (h *Holdings) Holders(ctx context.Context, pin clusterapi.Pin) ([]peer.ID, error) {
 	if !pin.IsPinEverywhere() && len(pin.Allocations) > 0 {
 		return h.withoutEdges(ctx, pin.Allocations)
 	}

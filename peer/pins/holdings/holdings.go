@@ -25,7 +25,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -42,11 +42,12 @@ const holdingsProtocol = "/underlay/holdings/1"
 
 // Local provides the status of pins on this peer, see [reconcile.Reconciler].
 type Local interface {
-	Self() api.PinInfoShort
+	Self() clusterapi.PinInfoShort
 	Await(ctx context.Context, r reconcile.AwaitRequest) (reconcile.AwaitReply, error)
 	Follow(ctx context.Context, f func(reconcile.Change) error) error
 	Unsettled(ctx context.Context, s reconcile.Survey,
-		differs func(api.PinInfo, pinstatus.Progress) error, passed func(api.Cid) error) error
+		differs func(clusterapi.PinInfo, pinstatus.Progress) error,
+		passed func(clusterapi.Cid) error) error
 }
 
 // Options configure Holdings. All but WithoutEdges and Tracer are required.
@@ -55,7 +56,7 @@ type Options struct {
 	Pinset *consensus.Consensus
 	Local  Local
 	// LastKnown returns the last known description of a member, without sending it a request.
-	LastKnown func(context.Context, peer.ID) api.PinInfoShort
+	LastKnown func(context.Context, peer.ID) clusterapi.PinInfoShort
 	// Alive reports whether a member answers.
 	Alive func(peer.ID) bool
 	// WithoutEdges removes the edges from a list of peers. If it is nil, there are no edges.

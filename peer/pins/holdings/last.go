@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -17,18 +17,18 @@ import (
 // LastCopies describes the pins of which one member may have the only copy.
 type LastCopies struct {
 	Count   int
-	Example api.Cid
+	Example clusterapi.Cid
 }
 
 // LastCopies finds the pins of which the member id may have the only copy, because no other member
 // reports them as pinned. Copies on the members in leaving do not count.
 func (h *Holdings) LastCopies(ctx context.Context, id peer.ID,
 	leaving []peer.ID) (LastCopies, error) {
-	ignored := append(api.PeersToStrings(leaving), id.String())
+	ignored := append(clusterapi.PeersToStrings(leaving), id.String())
 	var found LastCopies
-	err := h.StatusAll(ctx, api.TrackerStatusUndefined, func(s pinstatus.Status) error {
+	err := h.StatusAll(ctx, clusterapi.TrackerStatusUndefined, func(s pinstatus.Status) error {
 		for member, info := range s.PeerMap {
-			if info.Status == api.TrackerStatusPinned && !slices.Contains(ignored, member) {
+			if info.Status == clusterapi.TrackerStatusPinned && !slices.Contains(ignored, member) {
 				return nil
 			}
 		}
@@ -49,17 +49,17 @@ func (h *Holdings) LastCopies(ctx context.Context, id peer.ID,
 // unknown, it reports true.
 func (h *Holdings) mayHave(ctx context.Context, id peer.ID, s pinstatus.Status) (bool, error) {
 	switch s.PeerMap[id.String()].Status {
-	case api.TrackerStatusPinned, api.TrackerStatusClusterError:
+	case clusterapi.TrackerStatusPinned, clusterapi.TrackerStatusClusterError:
 		return true, nil
-	case api.TrackerStatusRemote:
+	case clusterapi.TrackerStatusRemote:
 		reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: s.Cid,
 			Index: h.o.Pinset.Applied(), Timeout: awaitRound})
 		if err == nil && reply.Error != "" {
 			err = errors.New(reply.Error)
 		}
 		return !reply.Gone && !reply.Lacks || reply.Surplus, err
-	case api.TrackerStatusPinQueued, api.TrackerStatusPinning, api.TrackerStatusUnexpectedlyUnpinned,
-		api.TrackerStatusPinError:
+	case clusterapi.TrackerStatusPinQueued, clusterapi.TrackerStatusPinning,
+		clusterapi.TrackerStatusUnexpectedlyUnpinned, clusterapi.TrackerStatusPinError:
 		reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: s.Cid,
 			Timeout: time.Millisecond})
 		return reply.Held || reply.Unchecked || reply.Surplus, err

@@ -4,7 +4,7 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
@@ -28,11 +28,11 @@ func TestUnfinishedHolderMayHaveACopy(t *testing.T) {
 			holder := Open(Options{Host: there, Local: answering{reply: c.says}, Logger: log})
 			defer holder.Close()
 			h := open(t, here, settled{}, slog.DiscardHandler)
-			for _, shown := range []api.TrackerStatus{api.TrackerStatusPinQueued,
-				api.TrackerStatusPinning, api.TrackerStatusUnexpectedlyUnpinned} {
+			for _, shown := range []clusterapi.TrackerStatus{clusterapi.TrackerStatusPinQueued,
+				clusterapi.TrackerStatusPinning, clusterapi.TrackerStatusUnexpectedlyUnpinned} {
 				var s pinstatus.Status
 				s.Cid = someCID(t)
-				s.PeerMap = map[string]api.PinInfoShort{there.ID().String(): {Status: shown}}
+				s.PeerMap = map[string]clusterapi.PinInfoShort{there.ID().String(): {Status: shown}}
 				if has, err := h.mayHave(t.Context(), there.ID(), s); err != nil || has != c.has {
 					t.Errorf("with the status %s it may have a copy: %t, %v", shown, has, err)
 				}

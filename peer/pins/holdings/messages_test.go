@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
@@ -18,8 +18,8 @@ func FuzzQuestions(f *testing.F) {
 		Timeout: time.Second, Origin: "id"}))
 	f.Add(awaitReplyCodec().Append(nil, reconcile.AwaitReply{Held: true, Blocks: 3, Error: "why"}))
 	f.Add(surveyCodec().Append(nil, surveyRequest{reconcile.Survey{Index: 300,
-		Cids: []api.Cid{someCID(f), someCID(f)}}, "id"}))
-	f.Add(surveyRecord{surveyDiffers, "key", api.PinInfoShort{Status: api.TrackerStatusPinning,
+		Cids: []clusterapi.Cid{someCID(f), someCID(f)}}, "id"}))
+	f.Add(surveyRecord{surveyDiffers, "key", clusterapi.PinInfoShort{Status: clusterapi.TrackerStatusPinning,
 		TS: time.Unix(1, 2), Error: "text"}, pinstatus.Progress{Nodes: 1, Bytes: 2}}.append(nil))
 	f.Add(surveyRecord{kind: surveyPassed, key: "key"}.append(nil))
 	f.Add(surveyRecord{kind: surveyEnd}.append(nil))
@@ -32,7 +32,7 @@ func FuzzQuestions(f *testing.F) {
 		testkit.DecodesAgain(t, "survey", raw, surveyCodec())
 		testkit.ReadsAgain(t, "record", raw, readSurveyRecord,
 			func(s surveyRecord) []byte { return s.append(nil) })
-		testkit.ReadsAgain(t, "self", raw, readSelf, func(self api.PinInfoShort) []byte {
+		testkit.ReadsAgain(t, "self", raw, readSelf, func(self clusterapi.PinInfoShort) []byte {
 			text, err := appendSelf(nil, self)
 			if err != nil {
 				t.Fatalf("what was read cannot be written: %v", err)

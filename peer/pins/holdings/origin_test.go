@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -44,7 +44,7 @@ func (o *origins) of(id string) string {
 // settled is a peer that holds all its pins.
 type settled struct{}
 
-func (settled) Self() api.PinInfoShort { return api.PinInfoShort{PeerName: "settled"} }
+func (settled) Self() clusterapi.PinInfoShort { return clusterapi.PinInfoShort{PeerName: "settled"} }
 func (settled) Await(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
 	return reconcile.AwaitReply{Held: true}, nil
 }
@@ -53,14 +53,17 @@ func (settled) Follow(ctx context.Context, _ func(reconcile.Change) error) error
 	return ctx.Err()
 }
 func (settled) Unsettled(context.Context, reconcile.Survey,
-	func(api.PinInfo, pinstatus.Progress) error, func(api.Cid) error) error {
+	func(clusterapi.PinInfo, pinstatus.Progress) error, func(clusterapi.Cid) error) error {
 	return nil
 }
 
 func open(t testing.TB, h host.Host, local Local, log slog.Handler) *Holdings {
 	t.Helper()
 	opened := Open(Options{Host: h, Local: local, Logger: slog.New(log),
-		LastKnown: func(context.Context, peer.ID) api.PinInfoShort { return api.PinInfoShort{} }})
+		LastKnown: func(context.Context,
+			peer.ID) clusterapi.PinInfoShort {
+			return clusterapi.PinInfoShort{}
+		}})
 	t.Cleanup(func() {
 		if err := opened.Close(); err != nil {
 			t.Error(err)
@@ -75,7 +78,7 @@ func survey(t testing.TB, from *Holdings, to host.Host, id string) {
 	ctx, cancel := context.WithCancel(request.WithID(t.Context(), id))
 	defer cancel()
 	answer := from.askSurvey(ctx, to.ID(), reconcile.Survey{}, nil)
-	if answer.of(api.PinCid(someCID(t))); !answer.whole || answer.self.PeerName != "settled" {
+	if answer.of(clusterapi.PinCid(someCID(t))); !answer.whole || answer.self.PeerName != "settled" {
 		t.Fatalf("got %+v", answer)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/request"
@@ -24,8 +24,8 @@ const surveyTimeout = 10 * time.Second
 // report is one member's reply to a survey. It is read in the order of the CIDs' bytes.
 type report struct {
 	id   peer.ID
-	name string           // the member's peer ID as text
-	self api.PinInfoShort // the member's description of itself
+	name string                  // the member's peer ID as text
+	self clusterapi.PinInfoShort // the member's description of itself
 	edge bool
 	in   *bufio.Reader // the stream of the report's encoded records
 
@@ -35,7 +35,8 @@ type report struct {
 }
 
 // of returns the member's status of a pin. The caller must pass pins in the order of their CIDs.
-func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Progress) {
+func (r *report) of(pin clusterapi.Pin) (status clusterapi.PinInfoShort,
+	fetched pinstatus.Progress) {
 	key := pin.Cid.KeyString()
 	for r.err == nil && !r.whole && r.latest.key < key {
 		r.latest, r.err = readSurveyRecord(r.in)
@@ -46,14 +47,14 @@ func (r *report) of(pin api.Pin) (status api.PinInfoShort, fetched pinstatus.Pro
 	}
 	status = r.self
 	idle := reconcile.IdleStatus(pin, r.id)
-	if r.edge && idle == api.TrackerStatusPinned {
-		idle = api.TrackerStatusRemote
+	if r.edge && idle == clusterapi.TrackerStatusPinned {
+		idle = clusterapi.TrackerStatusRemote
 	}
 	switch {
 	// If the report has failed, only a holder of the pin gets an error status. A member that is no
 	// holder has the status "remote" with or without a report.
-	case r.err != nil && idle != api.TrackerStatusRemote:
-		status.Status = api.TrackerStatusClusterError
+	case r.err != nil && idle != clusterapi.TrackerStatusRemote:
+		status.Status = clusterapi.TrackerStatusClusterError
 		status.TS = time.Now()
 		status.Error = r.err.Error()
 	case r.err == nil && r.latest.key == key && r.latest.kind == surveyDiffers:
@@ -130,9 +131,9 @@ func writeReport(ctx context.Context, to io.Writer, local Local, s reconcile.Sur
 		_, err := out.Write(record)
 		return err
 	}
-	err = local.Unsettled(ctx, s, func(info api.PinInfo, fetched pinstatus.Progress) error {
+	err = local.Unsettled(ctx, s, func(info clusterapi.PinInfo, fetched pinstatus.Progress) error {
 		return write(surveyRecord{surveyDiffers, info.Cid.KeyString(), info.PinInfoShort, fetched})
-	}, func(c api.Cid) error {
+	}, func(c clusterapi.Cid) error {
 		if err := write(surveyRecord{kind: surveyPassed, key: c.KeyString()}); err != nil {
 			return err
 		}
@@ -140,7 +141,7 @@ func writeReport(ctx context.Context, to io.Writer, local Local, s reconcile.Sur
 	})
 	last := surveyRecord{kind: surveyEnd}
 	if err != nil {
-		last = surveyRecord{kind: surveyFailed, PinInfoShort: api.PinInfoShort{Error: err.Error()}}
+		last = surveyRecord{kind: surveyFailed, PinInfoShort: clusterapi.PinInfoShort{Error: err.Error()}}
 	}
 	if err := write(last); err != nil {
 		return err

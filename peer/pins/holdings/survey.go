@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -35,36 +35,37 @@ const (
 // status cluster_error. It appears in every listed pin that it holds, whatever the filter.
 //
 // The members' reports have the same order and are merged, so only one page of pins is in memory.
-func (h *Holdings) StatusAll(ctx context.Context, filter api.TrackerStatus,
+func (h *Holdings) StatusAll(ctx context.Context, filter clusterapi.TrackerStatus,
 	f func(pinstatus.Status) error) error {
 	pins, err := h.o.Pinset.VisiblePins(ctx)
 	if err != nil {
 		return err
 	}
-	aboutAll := func(peer.ID) (_ []api.Cid, ask bool) { return nil, true }
+	aboutAll := func(peer.ID) (_ []clusterapi.Cid, ask bool) { return nil, true }
 	reports, end, err := h.openReports(ctx, aboutAll)
 	if err != nil {
 		return err
 	}
 	defer end()
-	return consensus.EachPage(ctx, pins, surveyPage, consensus.Every, func(page []api.Pin) error {
-		for _, pin := range page {
-			info, matches := merge(pin, reports, filter)
-			if !matches {
-				continue
+	return consensus.EachPage(ctx, pins, surveyPage, consensus.Every,
+		func(page []clusterapi.Pin) error {
+			for _, pin := range page {
+				info, matches := merge(pin, reports, filter)
+				if !matches {
+					continue
+				}
+				if err := f(info); err != nil {
+					return err
+				}
 			}
-			if err := f(info); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+			return nil
+		})
 }
 
 // StatusOf is StatusAll for some pins of the pinset, at most maxSurveyed. It returns one item per
 // pin, nil where no member matches the filter. It asks only their holders.
-func (h *Holdings) StatusOf(ctx context.Context, pins []api.Pin,
-	filter api.TrackerStatus) ([]*pinstatus.Status, error) {
+func (h *Holdings) StatusOf(ctx context.Context, pins []clusterapi.Pin,
+	filter clusterapi.TrackerStatus) ([]*pinstatus.Status, error) {
 	if len(pins) == 0 {
 		return nil, nil
 	}
@@ -82,7 +83,7 @@ func (h *Holdings) StatusOf(ctx context.Context, pins []api.Pin,
 
 // Summarize returns the pinstatus.Summary of each CID's pin. need is how many copies make a pin
 // safe. Members that fail or take longer than summaryTimeout count as unreachable.
-func (h *Holdings) Summarize(ctx context.Context, cids []api.Cid,
+func (h *Holdings) Summarize(ctx context.Context, cids []clusterapi.Cid,
 	need int) ([]pinstatus.Summary, error) {
 	found := make([]pinstatus.Summary, len(cids))
 	for first := 0; first < len(cids); first += summaryPage {
@@ -95,9 +96,9 @@ func (h *Holdings) Summarize(ctx context.Context, cids []api.Cid,
 }
 
 // summarizePage fills in the summaries of those CIDs that have a pin.
-func (h *Holdings) summarizePage(ctx context.Context, cids []api.Cid, need int,
+func (h *Holdings) summarizePage(ctx context.Context, cids []clusterapi.Cid, need int,
 	into []pinstatus.Summary) error {
-	var pins []api.Pin
+	var pins []clusterapi.Pin
 	var places []int // places[i] is the index in cids of the i-th pin found
 	for i, c := range cids {
 		pin, err := h.o.Pinset.Local().Get(ctx, c)
@@ -113,23 +114,23 @@ func (h *Holdings) summarizePage(ctx context.Context, cids []api.Cid, need int,
 	ctx, cancel := context.WithTimeout(ctx, summaryTimeout)
 	defer cancel()
 	return h.surveyOf(ctx, pins, func(i int, reports []*report) {
-		status, _ := merge(pins[i], reports, api.TrackerStatusUndefined)
+		status, _ := merge(pins[i], reports, clusterapi.TrackerStatusUndefined)
 		into[places[i]] = status.Summary()
 		into[places[i]].Need = need
 	})
 }
 
 // Unpinned returns the status of a CID that is not in the pinset. It asks no other member.
-func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, error) {
-	info := api.GlobalPinInfo{Cid: c, Allocations: []peer.ID{},
-		PeerMap: make(map[string]api.PinInfoShort)}
+func (h *Holdings) Unpinned(ctx context.Context, c clusterapi.Cid) (pinstatus.Status, error) {
+	info := clusterapi.GlobalPinInfo{Cid: c, Allocations: []peer.ID{},
+		PeerMap: make(map[string]clusterapi.PinInfoShort)}
 	members, err := h.o.Pinset.RaftConfig.Peers(ctx)
 	if err != nil {
 		return pinstatus.Status{}, err
 	}
 	for _, id := range members {
 		member := h.describe(ctx, id)
-		member.Status = api.TrackerStatusUnpinned
+		member.Status = clusterapi.TrackerStatusUnpinned
 		member.TS = time.Now()
 		info.PeerMap[id.String()] = member
 	}
@@ -138,7 +139,7 @@ func (h *Holdings) Unpinned(ctx context.Context, c api.Cid) (pinstatus.Status, e
 
 // describe returns the description of a member. For another member it returns the last known
 // description, and sends no request.
-func (h *Holdings) describe(ctx context.Context, id peer.ID) api.PinInfoShort {
+func (h *Holdings) describe(ctx context.Context, id peer.ID) clusterapi.PinInfoShort {
 	if id == h.o.Host.ID() {
 		return h.o.Local.Self()
 	}
@@ -148,7 +149,7 @@ func (h *Holdings) describe(ctx context.Context, id peer.ID) api.PinInfoShort {
 // surveyOf asks the holders of at most maxSurveyed pins. It calls f once per pin, with the pin's
 // index and the reports of all members. The calls come in the order of the CIDs' bytes, as reports
 // require.
-func (h *Holdings) surveyOf(ctx context.Context, pins []api.Pin,
+func (h *Holdings) surveyOf(ctx context.Context, pins []clusterapi.Pin,
 	f func(i int, reports []*report)) error {
 	order := make([]int, len(pins))
 	for i := range pins {
@@ -157,9 +158,9 @@ func (h *Holdings) surveyOf(ctx context.Context, pins []api.Pin,
 	slices.SortFunc(order, func(i, j int) int {
 		return strings.Compare(pins[i].Cid.KeyString(), pins[j].Cid.KeyString())
 	})
-	reports, end, err := h.openReports(ctx, func(id peer.ID) (held []api.Cid, ask bool) {
+	reports, end, err := h.openReports(ctx, func(id peer.ID) (held []clusterapi.Cid, ask bool) {
 		for _, i := range order {
-			if reconcile.IdleStatus(pins[i], id) != api.TrackerStatusRemote {
+			if reconcile.IdleStatus(pins[i], id) != clusterapi.TrackerStatusRemote {
 				held = append(held, pins[i].Cid)
 			}
 		}
@@ -179,7 +180,7 @@ func (h *Holdings) surveyOf(ctx context.Context, pins []api.Pin,
 // member, and for which CIDs; an empty list means all pins. An edge is never surveyed. The returned
 // function closes the reports.
 func (h *Holdings) openReports(ctx context.Context,
-	about func(peer.ID) (cids []api.Cid, ask bool)) (reports []*report, end func(), err error) {
+	about func(peer.ID) (cids []clusterapi.Cid, ask bool)) (reports []*report, end func(), err error) {
 	members, err := h.o.Pinset.RaftConfig.Peers(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -203,16 +204,17 @@ func (h *Holdings) openReports(ctx context.Context,
 }
 
 // merge combines the members' status of one pin. It reports whether one of them matches the filter.
-func merge(pin api.Pin, reports []*report, filter api.TrackerStatus) (pinstatus.Status, bool) {
-	info := pinstatus.Status{GlobalPinInfo: api.GlobalPinInfo{
+func merge(pin clusterapi.Pin, reports []*report,
+	filter clusterapi.TrackerStatus) (pinstatus.Status, bool) {
+	info := pinstatus.Status{GlobalPinInfo: clusterapi.GlobalPinInfo{
 		Cid: pin.Cid, Name: pin.Name, Allocations: pin.Allocations, Origins: pin.Origins,
-		Created: pin.Timestamp, Metadata: pin.Metadata, PeerMap: make(map[string]api.PinInfoShort,
+		Created: pin.Timestamp, Metadata: pin.Metadata, PeerMap: make(map[string]clusterapi.PinInfoShort,
 			len(reports)),
 	}, Minimum: pin.ReplicationFactorMin}
 	matches := false
 	for _, r := range reports {
 		status, fetched := r.of(pin)
-		failed := status.Status == api.TrackerStatusClusterError
+		failed := status.Status == clusterapi.TrackerStatusClusterError
 		if status.Status.Match(filter) {
 			matches = true
 		} else if !failed {

@@ -11,7 +11,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
@@ -22,20 +22,20 @@ import (
 )
 
 // surveyedPins returns pins in the order of a survey.
-func surveyedPins(t *testing.T, n int) []api.Pin {
+func surveyedPins(t *testing.T, n int) []clusterapi.Pin {
 	t.Helper()
-	var pins []api.Pin
+	var pins []clusterapi.Pin
 	for i := range n {
 		hash, err := multihash.Sum([]byte{byte(i)}, multihash.SHA2_256, -1)
 		if err != nil {
 			t.Fatal(err)
 		}
-		pin := api.PinCid(api.NewCid(cid.NewCidV1(cid.Raw, hash)))
+		pin := clusterapi.PinCid(clusterapi.NewCid(cid.NewCidV1(cid.Raw, hash)))
 		pin.ReplicationFactorMin, pin.ReplicationFactorMax = -1, -1
 		pin.Timestamp = time.Unix(int64(i+1), 0)
 		pins = append(pins, pin)
 	}
-	slices.SortFunc(pins, func(a, b api.Pin) int {
+	slices.SortFunc(pins, func(a, b clusterapi.Pin) int {
 		return bytes.Compare(a.Cid.Bytes(), b.Cid.Bytes())
 	})
 	return pins
@@ -49,48 +49,51 @@ func reportOf(t *testing.T, end error, records ...surveyRecord) *report {
 		raw = r.append(raw)
 	}
 	id := testkit.PeerID(t)
-	return &report{id: id, name: id.String(), self: api.PinInfoShort{PeerName: "name"},
+	return &report{id: id, name: id.String(), self: clusterapi.PinInfoShort{PeerName: "name"},
 		in: bufio.NewReader(io.MultiReader(bytes.NewReader(raw), iotest.ErrReader(end)))}
 }
 
-func differing(pin api.Pin, status api.TrackerStatus) surveyRecord {
-	return surveyRecord{surveyDiffers, pin.Cid.KeyString(), api.PinInfoShort{Status: status,
+func differing(pin clusterapi.Pin, status clusterapi.TrackerStatus) surveyRecord {
+	return surveyRecord{surveyDiffers, pin.Cid.KeyString(), clusterapi.PinInfoShort{Status: status,
 		TS: time.Unix(5, 6), Error: "why", AttemptCount: 2}, pinstatus.Progress{Nodes: 3, Bytes: 4}}
 }
 
 // What members tell, and what they leave out, becomes the status of each pin.
 func TestSurveyMergesReports(t *testing.T) {
 	pins := surveyedPins(t, 6)
-	gone := api.PinCid(pins[3].Cid) // told of, but not in the pinset any more
+	gone := clusterapi.PinCid(pins[3].Cid) // told of, but not in the pinset any more
 	asked := slices.Delete(slices.Clone(pins), 3, 4)
 	whole := reportOf(t, errors.New("read too far"),
-		differing(pins[1], api.TrackerStatusPinError), surveyRecord{kind: surveyPassed,
+		differing(pins[1], clusterapi.TrackerStatusPinError), surveyRecord{kind: surveyPassed,
 			key: pins[2].Cid.KeyString()},
-		differing(gone, api.TrackerStatusPinning), differing(pins[4], api.TrackerStatusPinQueued),
+		differing(gone, clusterapi.TrackerStatusPinning),
+		differing(pins[4], clusterapi.TrackerStatusPinQueued),
 		surveyRecord{kind: surveyEnd})
 	cut := reportOf(t, errors.New("cut off"), surveyRecord{kind: surveyPassed,
 		key: pins[1].Cid.KeyString()})
-	want := map[*report][]api.TrackerStatus{
-		whole: {api.TrackerStatusPinned, api.TrackerStatusPinError, api.TrackerStatusPinned,
-			api.TrackerStatusPinQueued, api.TrackerStatusPinned},
-		cut: {api.TrackerStatusPinned, api.TrackerStatusPinned,
-			api.TrackerStatusClusterError, api.TrackerStatusClusterError, api.TrackerStatusClusterError},
+	want := map[*report][]clusterapi.TrackerStatus{
+		whole: {clusterapi.TrackerStatusPinned, clusterapi.TrackerStatusPinError,
+			clusterapi.TrackerStatusPinned,
+			clusterapi.TrackerStatusPinQueued, clusterapi.TrackerStatusPinned},
+		cut: {clusterapi.TrackerStatusPinned, clusterapi.TrackerStatusPinned,
+			clusterapi.TrackerStatusClusterError, clusterapi.TrackerStatusClusterError,
+			clusterapi.TrackerStatusClusterError},
 	}
 	for i, pin := range asked {
-		info, matches := merge(pin, []*report{whole, cut}, api.TrackerStatusUndefined)
+		info, matches := merge(pin, []*report{whole, cut}, clusterapi.TrackerStatusUndefined)
 		if !matches || info.Cid != pin.Cid || len(info.PeerMap) != 2 {
 			t.Fatalf("pin %d: got %+v, %v", i, info, matches)
 		}
 		for a, statuses := range want {
 			got, fetched := info.PeerMap[a.name], info.Progress[a.name]
 			known := fetched == pinstatus.Progress{Nodes: 3, Bytes: 4}
-			if want := a == whole && statuses[i] != api.TrackerStatusPinned; known != want {
+			if want := a == whole && statuses[i] != clusterapi.TrackerStatusPinned; known != want {
 				t.Errorf("pin %d: progress is %+v", i, fetched)
 			}
 			if got.Status != statuses[i] || got.PeerName != "name" {
 				t.Errorf("pin %d: got %+v, want status %v", i, got, statuses[i])
 			}
-			if calm := got.Status == api.TrackerStatusPinned; calm && (!got.TS.Equal(pin.Timestamp) ||
+			if calm := got.Status == clusterapi.TrackerStatusPinned; calm && (!got.TS.Equal(pin.Timestamp) ||
 				got.Error != "") || !calm && got.Error == "" {
 				t.Errorf("pin %d: got %+v", i, got)
 			}
@@ -102,17 +105,17 @@ func TestSurveyMergesReports(t *testing.T) {
 // one matches.
 func TestSurveyFilters(t *testing.T) {
 	pins := surveyedPins(t, 2)
-	told := reportOf(t, io.EOF, differing(pins[0], api.TrackerStatusPinError),
+	told := reportOf(t, io.EOF, differing(pins[0], clusterapi.TrackerStatusPinError),
 		surveyRecord{kind: surveyEnd})
 	calm := reportOf(t, io.EOF, surveyRecord{kind: surveyEnd})
 	away := reportOf(t, errors.New("away"))
-	info, matches := merge(pins[0], []*report{told, calm, away}, api.TrackerStatusError)
+	info, matches := merge(pins[0], []*report{told, calm, away}, clusterapi.TrackerStatusError)
 	if !matches || len(info.PeerMap) != 2 ||
-		info.PeerMap[told.name].Status != api.TrackerStatusPinError ||
+		info.PeerMap[told.name].Status != clusterapi.TrackerStatusPinError ||
 		info.PeerMap[away.name].Error != "away" {
 		t.Errorf("got %+v, %v", info.PeerMap, matches)
 	}
-	if info, matches := merge(pins[1], []*report{told, calm}, api.TrackerStatusError); matches {
+	if info, matches := merge(pins[1], []*report{told, calm}, clusterapi.TrackerStatusError); matches {
 		t.Errorf("nobody is in error, got %+v", info.PeerMap)
 	}
 }
@@ -123,33 +126,33 @@ func TestCalmFollowsAllocations(t *testing.T) {
 	elsewhere.ReplicationFactorMin, elsewhere.ReplicationFactorMax, elsewhere.Allocations = 1, 1,
 		[]peer.ID{testkit.PeerID(t)}
 	meta := pin
-	meta.Type = api.MetaType
+	meta.Type = clusterapi.MetaType
 	for _, c := range []struct {
-		pin  api.Pin
-		want api.TrackerStatus
-	}{{pin, api.TrackerStatusPinned}, {elsewhere, api.TrackerStatusRemote},
-		{meta, api.TrackerStatusSharded}} {
+		pin  clusterapi.Pin
+		want clusterapi.TrackerStatus
+	}{{pin, clusterapi.TrackerStatusPinned}, {elsewhere, clusterapi.TrackerStatusRemote},
+		{meta, clusterapi.TrackerStatusSharded}} {
 		a := reportOf(t, io.EOF, surveyRecord{kind: surveyEnd})
 		if got, _ := a.of(c.pin); got.Status != c.want {
 			t.Errorf("got %v, want %v", got.Status, c.want)
 		}
 	}
 	away := reportOf(t, errors.New("away"))
-	if got, _ := away.of(elsewhere); got.Status != api.TrackerStatusRemote || got.Error != "" {
+	if got, _ := away.of(elsewhere); got.Status != clusterapi.TrackerStatusRemote || got.Error != "" {
 		t.Errorf("a pin of others is %+v on an absent member", got)
 	}
 }
 
 func TestSurveyQuestion(t *testing.T) {
 	for _, want := range []reconcile.Survey{{}, {Index: 7},
-		{Index: 1 << 40, Cids: []api.Cid{surveyedPins(t, 1)[0].Cid,
-			api.NewCid(cid.MustParse("bafkqablqnfxcama"))}}} {
+		{Index: 1 << 40, Cids: []clusterapi.Cid{surveyedPins(t, 1)[0].Cid,
+			clusterapi.NewCid(cid.MustParse("bafkqablqnfxcama"))}}} {
 		got, err := surveyCodec().Decode(surveyCodec().Append(nil, surveyRequest{Survey: want}))
 		if err != nil || !reflect.DeepEqual(got.Survey, want) {
 			t.Errorf("got %+v, %v, want %+v", got, err, want)
 		}
 	}
-	many := reconcile.Survey{Cids: slices.Repeat([]api.Cid{someCID(t)}, maxSurveyed+1)}
+	many := reconcile.Survey{Cids: slices.Repeat([]clusterapi.Cid{someCID(t)}, maxSurveyed+1)}
 	raw := surveyCodec().Append(nil, surveyRequest{Survey: many})
 	if _, err := surveyCodec().Decode(raw); err == nil {
 		t.Error("a question with too many CIDs is taken")

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/kept"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -43,7 +43,7 @@ const maxSurveyed = 1 << 14
 type surveyRecord struct {
 	kind byte
 	key  string // the pin's CID in binary form
-	api.PinInfoShort
+	clusterapi.PinInfoShort
 	fetched pinstatus.Progress
 }
 
@@ -73,7 +73,7 @@ func surveyCodec() kept.Codec[surveyRequest] {
 	}
 }
 
-func appendSelf(to []byte, self api.PinInfoShort) ([]byte, error) {
+func appendSelf(to []byte, self clusterapi.PinInfoShort) ([]byte, error) {
 	text, err := json.Marshal(self)
 	if err != nil {
 		return nil, fmt.Errorf("describe this peer: %w", err)
@@ -81,7 +81,7 @@ func appendSelf(to []byte, self api.PinInfoShort) ([]byte, error) {
 	return kept.AppendBytes(to, text), nil
 }
 
-func readSelf(r *bufio.Reader) (self api.PinInfoShort, err error) {
+func readSelf(r *bufio.Reader) (self clusterapi.PinInfoShort, err error) {
 	const what = "description of the peer"
 	f := kept.NewFields(r)
 	text := f.Bytes(what, maxSelf)
@@ -116,7 +116,7 @@ func readSurveyRecord(r *bufio.Reader) (s surveyRecord, err error) {
 	switch s.kind {
 	case surveyDiffers:
 		s.key = f.Text("CID", maxCID)
-		s.Status = api.TrackerStatus(f.Number("status"))
+		s.Status = clusterapi.TrackerStatus(f.Number("status"))
 		s.TS = time.Unix(0, int64(f.Number("time")))
 		s.AttemptCount = int(f.Number("attempts"))
 		s.fetched = pinstatus.Progress{Nodes: int(f.Number("nodes")), Bytes: f.Number("bytes")}

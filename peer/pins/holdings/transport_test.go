@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/metrics"
@@ -91,12 +91,12 @@ func overMethod(t testing.TB) func(context.Context) error {
 
 func overFeed(t testing.TB) func(context.Context) error {
 	here, there := membersOn(t)
-	from, pin := open(t, here, settled{}, slog.DiscardHandler), api.PinCid(someCID(t))
+	from, pin := open(t, here, settled{}, slog.DiscardHandler), clusterapi.PinCid(someCID(t))
 	open(t, there, settled{}, slog.DiscardHandler)
 	return func(ctx context.Context) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		answer := from.askSurvey(ctx, there.ID(), reconcile.Survey{Cids: []api.Cid{pin.Cid}}, nil)
+		answer := from.askSurvey(ctx, there.ID(), reconcile.Survey{Cids: []clusterapi.Cid{pin.Cid}}, nil)
 		answer.of(pin)
 		return answer.err
 	}

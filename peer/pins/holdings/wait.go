@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/httperr"
@@ -34,7 +34,7 @@ var ErrTooFewHolders = httperr.With(http.StatusGatewayTimeout,
 
 // Receipt identifies a committed pin.
 type Receipt struct {
-	Pin   api.Pin
+	Pin   clusterapi.Pin
 	Index uint64 // log index of the commit, or a later one
 	Here  bool   // this peer is a holder, and already has the blocks
 	// Substitute, unless nil, adds holders to the pin in place of the failing ones, which cannot

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -35,7 +35,9 @@ func TestNoWaitForAFullHolder(t *testing.T) {
 	defer h.Close()
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), time.Minute)
 	defer cancel()
-	err := h.wait(ctx, here.ID(), Receipt{Pin: api.PinCid(someCID(t))}, func() bool { return false })
+	err := h.wait(ctx, here.ID(), Receipt{Pin: clusterapi.PinCid(someCID(t))}, func() bool {
+		return false
+	})
 	if err == nil || !strings.Contains(err.Error(), "no room") {
 		t.Errorf("got %v, want the holder's error", err)
 	}
@@ -57,7 +59,7 @@ func TestHolderThatSaysGone(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		says  reconcile.AwaitReply
-		then  func(pin api.Pin, absent peer.ID) pinset.Op // follows the commit; may be nil
+		then  func(pin clusterapi.Pin, absent peer.ID) pinset.Op // follows the commit; may be nil
 		acked bool
 	}{
 		{name: "it holds the pin", says: reconcile.AwaitReply{Held: true}, acked: true},
@@ -65,9 +67,9 @@ func TestHolderThatSaysGone(t *testing.T) {
 			says: reconcile.AwaitReply{Gone: true, Error: "input/output error"}},
 		{name: "the pin has not changed", says: gone},
 		{name: "the pin was removed", says: gone, acked: true,
-			then: func(pin api.Pin, _ peer.ID) pinset.Op { return pinset.UnpinOp(pin.Cid) }},
+			then: func(pin clusterapi.Pin, _ peer.ID) pinset.Op { return pinset.UnpinOp(pin.Cid) }},
 		{name: "the pin was transferred to a peer without a copy", says: gone,
-			then: func(pin api.Pin, absent peer.ID) pinset.Op {
+			then: func(pin clusterapi.Pin, absent peer.ID) pinset.Op {
 				pin.Allocations = []peer.ID{pin.Allocations[0], absent}
 				return pinset.PinOp(pin)
 			}},
@@ -88,7 +90,7 @@ func TestHolderThatSaysGone(t *testing.T) {
 				Alive: func(peer.ID) bool { return true }, Stalled: func() time.Duration { return patience }})
 			defer h.Close()
 
-			pin := api.PinWithOpts(someCID(t), api.PinOptions{ReplicationFactorMin: 2,
+			pin := clusterapi.PinWithOpts(someCID(t), clusterapi.PinOptions{ReplicationFactorMin: 2,
 				ReplicationFactorMax: 2})
 			pin.Allocations = []peer.ID{here.ID(), there.ID()}
 			done, err := state.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -36,9 +36,9 @@ type host struct {
 
 	parts  map[*part]uint64 // the bytes that it has
 	users  map[*part]int    // the copies that need a part
-	copies map[api.Cid]content
-	whole  map[api.Cid]bool
-	full   map[api.Cid]bool
+	copies map[clusterapi.Cid]content
+	whole  map[clusterapi.Cid]bool
+	full   map[clusterapi.Cid]bool
 
 	used, received uint64
 	// freed is the bytes that it has freed since its last walk, and released the sizes of those pins.
@@ -50,7 +50,8 @@ type host struct {
 func newHost(id peer.ID, zone string, size uint64) *host {
 	return &host{id: id, zone: zone, size: size, up: true, walkEvery: 5 * time.Second,
 		parts: make(map[*part]uint64), users: make(map[*part]int),
-		copies: make(map[api.Cid]content), whole: make(map[api.Cid]bool), full: make(map[api.Cid]bool)}
+		copies: make(map[clusterapi.Cid]content), whole: make(map[clusterapi.Cid]bool),
+		full: make(map[clusterapi.Cid]bool)}
 }
 
 func (h *host) room() uint64 { return h.size - min(h.size, h.used) }
@@ -85,7 +86,7 @@ func (h *host) lacks(all ...content) (bytes uint64) {
 }
 
 // fetch stores up to so many bytes of a pin, and returns their number.
-func (h *host) fetch(c api.Cid, parts content, most uint64) (bytes uint64) {
+func (h *host) fetch(c clusterapi.Cid, parts content, most uint64) (bytes uint64) {
 	_, begun := h.copies[c]
 	h.copies[c], h.whole[c] = parts, true
 	delete(h.full, c)
@@ -102,7 +103,7 @@ func (h *host) fetch(c api.Cid, parts content, most uint64) (bytes uint64) {
 	return bytes
 }
 
-func (h *host) discard(c api.Cid) {
+func (h *host) discard(c clusterapi.Cid) {
 	for _, p := range h.copies[c] {
 		h.released += h.parts[p]
 		if h.users[p]--; h.users[p] == 0 {

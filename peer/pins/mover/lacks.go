@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -24,7 +24,7 @@ const (
 
 // family is the later versions of a pin. Their key is the CID of that first one.
 type family struct {
-	cids  []api.Cid
+	cids  []clusterapi.Cid
 	bytes uint64 // the sum of their sizes
 }
 
@@ -61,8 +61,8 @@ func (p *planner) loadOf(e pinset.Entry) load {
 }
 
 // cids lists the pins of a load. The first version of a family may have been removed.
-func (p *planner) cids(l load) (cids []api.Cid) {
-	if first, err := api.CastCid([]byte(l.key)); err == nil {
+func (p *planner) cids(l load) (cids []clusterapi.Cid) {
+	if first, err := clusterapi.CastCid([]byte(l.key)); err == nil {
 		cids = append(cids, first)
 	}
 	if l.whole {
@@ -103,7 +103,7 @@ func (p *planner) askLacks(ctx context.Context, page []pinset.Entry, s Situation
 // askMember notes the answers of one member. Without one, loads count in full.
 func (p *planner) askMember(ctx context.Context, id peer.ID, loads []load) {
 	for some := range slices.Chunk(loads, loadsPerQuestion) {
-		groups := make([][]api.Cid, len(some))
+		groups := make([][]clusterapi.Cid, len(some))
 		for i, l := range some {
 			groups[i] = p.cids(l)
 		}

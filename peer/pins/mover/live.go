@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -46,10 +46,10 @@ type LiveOptions struct {
 // Live is the World of a running peer. Look must not be called concurrently.
 type Live struct {
 	o     LiveOptions
-	weigh *link.Question[[]api.Cid, []uint64]
-	size  *link.Question[[]api.Cid, []uint64]
-	lacks *link.Question[[][]api.Cid, []*uint64]
-	stuck *link.Question[struct{}, []api.Cid]
+	weigh *link.Question[[]clusterapi.Cid, []uint64]
+	size  *link.Question[[]clusterapi.Cid, []uint64]
+	lacks *link.Question[[][]clusterapi.Cid, []*uint64]
+	stuck *link.Question[struct{}, []clusterapi.Cid]
 
 	known Situation // has the policy at its revision
 }
@@ -59,31 +59,33 @@ func NewLive(o LiveOptions) *Live {
 	w := &Live{o: o}
 	w.weigh = link.NewQuestion(o.Link, "/node/pins/weights", weighTimeout, w.each(o.Node.Weigh))
 	w.size = link.NewQuestion(o.Link, "/node/pins/sizes", weighTimeout,
-		w.each(func(ctx context.Context, pin api.Pin) (uint64, error) {
+		w.each(func(ctx context.Context, pin clusterapi.Pin) (uint64, error) {
 			bytes, _, err := o.Node.Size(ctx, pin, 0)
 			return bytes, err
 		}))
 	w.lacks = link.NewQuestion(o.Link, "/node/pins/lacks", weighTimeout, w.answerLacks)
 	w.stuck = link.NewQuestion(o.Link, "/node/pins/stuck", link.QuestionTimeout,
-		func(context.Context, struct{}) ([]api.Cid, error) { return o.Reconciler.Stuck(maxStuck), nil })
+		func(context.Context, struct{}) ([]clusterapi.Cid, error) {
+			return o.Reconciler.Stuck(maxStuck), nil
+		})
 	return w
 }
 
 // each returns the answer that measures those of some pins that this peer holds.
-func (w *Live) each(measure func(context.Context, api.Pin) (uint64, error)) func(context.Context,
-	[]api.Cid) ([]uint64, error) {
-	return func(ctx context.Context, cids []api.Cid) ([]uint64, error) {
+func (w *Live) each(measure func(context.Context,
+	clusterapi.Pin) (uint64, error)) func(context.Context, []clusterapi.Cid) ([]uint64, error) {
+	return func(ctx context.Context, cids []clusterapi.Cid) ([]uint64, error) {
 		sizes := make([]uint64, len(cids))
 		for i, c := range cids {
 			status, err := w.o.Node.Status(ctx, c.Cid)
 			if err != nil {
 				return nil, err
 			}
-			pin := api.PinCid(c)
+			pin := clusterapi.PinCid(c)
 			switch status {
-			case api.IPFSPinStatusUnpinned:
+			case clusterapi.IPFSPinStatusUnpinned:
 				continue
-			case api.IPFSPinStatusDirect:
+			case clusterapi.IPFSPinStatusDirect:
 				pin.MaxDepth = 0
 			}
 			sizes[i], err = measure(ctx, pin)
@@ -96,10 +98,10 @@ func (w *Live) each(measure func(context.Context, api.Pin) (uint64, error)) func
 }
 
 // answerLacks measures groups of pins. It skips the pins that have been removed.
-func (w *Live) answerLacks(ctx context.Context, groups [][]api.Cid) ([]*uint64, error) {
+func (w *Live) answerLacks(ctx context.Context, groups [][]clusterapi.Cid) ([]*uint64, error) {
 	answers := make([]*uint64, len(groups))
 	for i, cids := range groups {
-		var pins []api.Pin
+		var pins []clusterapi.Pin
 		for _, c := range cids {
 			e, err := w.o.Consensus.Local().Entry(ctx, c)
 			if err != nil {
@@ -170,7 +172,8 @@ func (w *Live) readPolicy(ctx context.Context) error {
 func (w *Live) Barrier(ctx context.Context) error { return w.o.Consensus.Barrier(ctx) }
 
 // Entries implements World.
-func (w *Live) Entries(ctx context.Context, after api.Cid, limit int) ([]pinset.Entry, error) {
+func (w *Live) Entries(ctx context.Context, after clusterapi.Cid,
+	limit int) ([]pinset.Entry, error) {
 	return w.o.Consensus.Entries(ctx, after, limit)
 }
 
@@ -213,7 +216,7 @@ func (w *Live) Ask(ctx context.Context, questions []Question) []Answer {
 }
 
 // Weigh implements World.
-func (w *Live) Weigh(ctx context.Context, member peer.ID, cids []api.Cid,
+func (w *Live) Weigh(ctx context.Context, member peer.ID, cids []clusterapi.Cid,
 	exact bool) ([]uint64, error) {
 	question := w.weigh
 	if exact {
@@ -227,7 +230,8 @@ func (w *Live) Weigh(ctx context.Context, member peer.ID, cids []api.Cid,
 }
 
 // Lacks implements World.
-func (w *Live) Lacks(ctx context.Context, member peer.ID, groups [][]api.Cid) ([]*uint64, error) {
+func (w *Live) Lacks(ctx context.Context, member peer.ID,
+	groups [][]clusterapi.Cid) ([]*uint64, error) {
 	answers, err := w.lacks.Ask(ctx, member, groups)
 	if err == nil && len(answers) != len(groups) {
 		err = fmt.Errorf("%s has sent %d sizes for %d groups of pins", member, len(answers), len(groups))
@@ -236,7 +240,7 @@ func (w *Live) Lacks(ctx context.Context, member peer.ID, groups [][]api.Cid) ([
 }
 
 // Stuck implements World.
-func (w *Live) Stuck(ctx context.Context, member peer.ID) ([]api.Cid, error) {
+func (w *Live) Stuck(ctx context.Context, member peer.ID) ([]clusterapi.Cid, error) {
 	return w.stuck.Ask(ctx, member, struct{}{})
 }
 

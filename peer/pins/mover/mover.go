@@ -9,7 +9,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/syncs"
@@ -26,7 +26,7 @@ const (
 type Mover struct {
 	world  World
 	logger *slog.Logger
-	status atomic.Pointer[wire.Transfers]
+	status atomic.Pointer[api.Transfers]
 	totals totals
 
 	mu        sync.Mutex            // held for a whole step

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -26,13 +26,13 @@ const (
 // pending has the moves whose new holders are committed, and whose old ones are not dropped yet.
 type pending struct {
 	moves      []*move
-	cids       map[api.Cid]bool
+	cids       map[clusterapi.Cid]bool
 	progressed time.Time // when one of them last got a block
 }
 
 func (p *pending) add(mv *move, now time.Time) {
 	if len(p.moves) == 0 {
-		p.cids = make(map[api.Cid]bool)
+		p.cids = make(map[clusterapi.Cid]bool)
 		p.progressed = now
 	}
 	mv.answers = make(map[peer.ID]Answer)
@@ -40,7 +40,7 @@ func (p *pending) add(mv *move, now time.Time) {
 	p.cids[mv.Cid] = true
 }
 
-func (p *pending) has(c api.Cid) bool { return p.cids[c] }
+func (p *pending) has(c clusterapi.Cid) bool { return p.cids[c] }
 
 // window is the sum of some moves.
 type window struct {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -22,9 +22,9 @@ type planner struct {
 	// forecast has the use of each member when a later stage began, changed by the moves since. The
 	// reports meanwhile would show only a part of those.
 	forecast map[peer.ID]uint64
-	weighAll bool                  // otherwise only pins that may move are weighed
-	stuck    map[api.Cid][]peer.ID // the members on which a pin does not fit
-	families families              // as of the last survey
+	weighAll bool                         // otherwise only pins that may move are weighed
+	stuck    map[clusterapi.Cid][]peer.ID // the members on which a pin does not fit
+	families families                     // as of the last survey
 
 	along map[string]placement.Step     // the first step of each family in this pass
 	lacks map[string]map[peer.ID]uint64 // the members' answers, by the key of a load
@@ -115,7 +115,7 @@ func (p *planner) planAtBest(stored pinset.Entry, s Situation) move {
 // prepare returns a move with the pin's current number of copies. placed reports whether placement
 // chooses its step.
 func (p *planner) prepare(stored pinset.Entry, s Situation) (mv move, placed bool) {
-	if stored.Pin.Type == api.MetaType {
+	if stored.Pin.Type == clusterapi.MetaType {
 		return move{}, false
 	}
 	mv.Entry, mv.renumbered = s.Rules.Apply(stored)
@@ -193,7 +193,8 @@ func (p *planner) take(stored pinset.Entry, s Situation) move {
 }
 
 // page reads the pins after a CID, and measures those that may move.
-func (p *planner) page(ctx context.Context, after api.Cid, s Situation) ([]pinset.Entry, error) {
+func (p *planner) page(ctx context.Context, after clusterapi.Cid,
+	s Situation) ([]pinset.Entry, error) {
 	page, err := p.world.Entries(ctx, after, pageSize)
 	if err != nil {
 		return nil, err
@@ -235,7 +236,7 @@ func (p *planner) needsWeight(e pinset.Entry, s Situation) bool {
 func (p *planner) weigh(ctx context.Context, open []*pinset.Entry, s Situation, exact bool) {
 	for _, m := range s.Members {
 		var asked, rest []*pinset.Entry
-		var cids []api.Cid
+		var cids []clusterapi.Cid
 		for _, e := range open {
 			if m.Presence != placement.Alive || m.Edge || e.Pin.IsRemotePin(m.ID) {
 				rest = append(rest, e)
@@ -263,8 +264,8 @@ func (p *planner) weigh(ctx context.Context, open []*pinset.Entry, s Situation, 
 }
 
 // stuckPins asks the members for the pins that do not fit on them.
-func stuckPins(ctx context.Context, w World, s Situation) map[api.Cid][]peer.ID {
-	stuck := make(map[api.Cid][]peer.ID)
+func stuckPins(ctx context.Context, w World, s Situation) map[clusterapi.Cid][]peer.ID {
+	stuck := make(map[clusterapi.Cid][]peer.ID)
 	for _, m := range s.Members {
 		if !m.Stuck || m.Presence != placement.Alive {
 			continue

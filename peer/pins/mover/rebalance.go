@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
@@ -28,7 +28,7 @@ var (
 
 // listener is a call of Rebalance.
 type listener struct {
-	untold []wire.Move
+	untold []api.Move
 	done   bool
 }
 
@@ -36,7 +36,7 @@ type listener struct {
 // are within the band already, it levels the bytes that the pinset lists. It calls each after every
 // transfer, even a failed one. With dry it only lists the transfers. It ends when leads is false.
 func (m *Mover) Rebalance(ctx context.Context, leads func() bool, dry bool,
-	each func(wire.Move) error) error {
+	each func(api.Move) error) error {
 	ctx = consensus.AsOperator(ctx)
 	s, err := m.lookOnRequest(ctx)
 	if err != nil {
@@ -85,7 +85,7 @@ func (m *Mover) lookOnRequest(ctx context.Context) (Situation, error) {
 }
 
 // listTransfers calls each with the transfers that a rebalance would begin with.
-func (m *Mover) listTransfers(ctx context.Context, s Situation, each func(wire.Move) error) error {
+func (m *Mover) listTransfers(ctx context.Context, s Situation, each func(api.Move) error) error {
 	p := planner{world: m.world, weighAll: true, stuck: stuckPins(ctx, m.world, s)}
 	p.begin(stageCopies, s, survey{})
 	found, err := takeSurvey(ctx, p.fresh(), s, func(move) error { return nil })
@@ -109,9 +109,9 @@ func (m *Mover) listTransfers(ctx context.Context, s Situation, each func(wire.M
 }
 
 // transfers pairs the holders that a move drops with those that it adds.
-func (mv *move) transfers(failure error) (all []wire.Move) {
+func (mv *move) transfers(failure error) (all []api.Move) {
 	for i := range min(len(mv.step.Add), len(mv.step.Drop)) {
-		t := wire.Move{Cid: mv.Cid.String(), Name: mv.Pin.Name, From: mv.step.Drop[i].String(),
+		t := api.Move{Cid: mv.Cid.String(), Name: mv.Pin.Name, From: mv.step.Drop[i].String(),
 			To: mv.step.Add[i].String()}
 		if failure != nil {
 			t.Error = failure.Error()
@@ -142,7 +142,7 @@ func (m *Mover) ignore(l *listener) {
 	}
 }
 
-func (m *Mover) takeUntold(l *listener) (told []wire.Move, done bool) {
+func (m *Mover) takeUntold(l *listener) (told []api.Move, done bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	told, l.untold = l.untold, nil

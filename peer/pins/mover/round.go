@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
 )
@@ -20,7 +20,7 @@ type round struct {
 	*planner
 	survey
 	rest    []pinset.Entry // of the current page
-	after   api.Cid        // the last pin of that page
+	after   clusterapi.Cid // the last pin of that page
 	scanned bool           // all moves have begun
 	done    int            // moves
 }

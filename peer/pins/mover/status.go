@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
@@ -34,7 +34,7 @@ func (m *Mover) Totals() Totals {
 
 // Status returns the progress at the latest step, or nil if the pins have not been counted since
 // this peer became the leader. It never waits.
-func (m *Mover) Status() *wire.Transfers { return m.status.Load() }
+func (m *Mover) Status() *api.Transfers { return m.status.Load() }
 
 func (m *Mover) noteSurvey(found survey, s Situation) {
 	p := &m.progress
@@ -101,7 +101,7 @@ func (m *Mover) publish(s Situation) {
 	if !p.counted {
 		return
 	}
-	t := &wire.Transfers{Pins: p.last.pins + p.last.waiting, Bytes: p.last.bytes, Copied: p.copied,
+	t := &api.Transfers{Pins: p.last.pins + p.last.waiting, Bytes: p.last.bytes, Copied: p.copied,
 		Unplaced: p.last.unplaced, Crowded: min(p.crowded, p.last.crowded)}
 	if t.Pins > 0 {
 		t.Reason = reasonOf(p.last.why)
@@ -112,7 +112,7 @@ func (m *Mover) publish(s Situation) {
 	}
 	for _, member := range s.Members {
 		if member.Draining {
-			uncounted := &wire.Drain{Peer: member.ID.String()}
+			uncounted := &api.Drain{Peer: member.ID.String()}
 			drain := *cmp.Or(p.last.drains[member.ID], uncounted)
 			if member.Size > 0 { // pins may share blocks
 				drain.Bytes = min(drain.Bytes, member.Used)
@@ -128,11 +128,11 @@ func (m *Mover) publish(s Situation) {
 func reasonOf(why placement.Reason) string {
 	switch why {
 	case placement.Drain:
-		return wire.ForDrain
+		return api.ForDrain
 	case placement.Zones:
-		return wire.ForZones
+		return api.ForZones
 	case placement.Balance:
-		return wire.ForBalance
+		return api.ForBalance
 	}
-	return wire.ForCopies
+	return api.ForCopies
 }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/pins/placement"
 )
@@ -23,10 +23,10 @@ type survey struct {
 
 	listed   map[peer.ID]uint64 // bytes of the pins that name a peer, with their overhead
 	families families
-	drains   map[peer.ID]*wire.Drain
+	drains   map[peer.ID]*api.Drain
 	movable  bool // some pins are not on every peer
 	waiting  int  // pins whose moves are postponed
-	unplaced int  // see wire.Transfers
+	unplaced int  // see api.Transfers
 	crowded  int  // pins whose holders share a zone, and that this pass does not separate
 	strayed  int  // pins that a chosen member does not hold
 }
@@ -36,13 +36,13 @@ func takeSurvey(ctx context.Context, p *planner, s Situation,
 	each func(move) error) (survey, error) {
 	s = p.view(s)
 	found := survey{listed: make(map[peer.ID]uint64), families: make(families),
-		drains: make(map[peer.ID]*wire.Drain)}
+		drains: make(map[peer.ID]*api.Drain)}
 	for _, m := range s.Members {
 		if m.Draining {
-			found.drains[m.ID] = &wire.Drain{Peer: m.ID.String(), Done: true}
+			found.drains[m.ID] = &api.Drain{Peer: m.ID.String(), Done: true}
 		}
 	}
-	for after := api.CidUndef; ; {
+	for after := clusterapi.CidUndef; ; {
 		page, err := p.page(ctx, after, s)
 		if err != nil || len(page) == 0 {
 			return found, err
@@ -70,7 +70,7 @@ func (v *survey) count(stored pinset.Entry, mv move, s Situation) {
 			v.why = mv.why()
 		}
 	}
-	if stored.Pin.Type == api.MetaType || mv.Pin.IsPinEverywhere() {
+	if stored.Pin.Type == clusterapi.MetaType || mv.Pin.IsPinEverywhere() {
 		return
 	}
 	v.movable = true
@@ -105,7 +105,7 @@ func (v *survey) count(stored pinset.Entry, mv move, s Situation) {
 }
 
 // countDrain adds a pin to the drain of one of its holders.
-func countDrain(d *wire.Drain, pin placement.Pin, stays bool, s Situation) {
+func countDrain(d *api.Drain, pin placement.Pin, stays bool, s Situation) {
 	d.Done = false
 	d.Pins++
 	d.Bytes += pin.Size

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
@@ -21,19 +21,19 @@ type World interface {
 	// Barrier returns when later reads include every acknowledged change.
 	Barrier(ctx context.Context) error
 	// Entries returns the first limit pins after a CID.
-	Entries(ctx context.Context, after api.Cid, limit int) ([]pinset.Entry, error)
+	Entries(ctx context.Context, after clusterapi.Cid, limit int) ([]pinset.Entry, error)
 	// Commit stores each entry that still has its revision.
 	Commit(ctx context.Context, entries []pinset.Entry) (consensus.Commit, error)
 	// Ask asks members whether they hold pins. It waits briefly for those that are fetching.
 	Ask(ctx context.Context, questions []Question) []Answer
 	// Weigh returns the bytes of pins on a member; 0: it lacks blocks. Unless exact is set, they are
 	// estimates.
-	Weigh(ctx context.Context, member peer.ID, cids []api.Cid, exact bool) ([]uint64, error)
+	Weigh(ctx context.Context, member peer.ID, cids []clusterapi.Cid, exact bool) ([]uint64, error)
 	// Lacks returns the room that a member needs for each group of pins; nil: unknown. The member may
 	// stop counting when its room is exceeded.
-	Lacks(ctx context.Context, member peer.ID, groups [][]api.Cid) ([]*uint64, error)
+	Lacks(ctx context.Context, member peer.ID, groups [][]clusterapi.Cid) ([]*uint64, error)
 	// Stuck lists some of the pins that do not fit on a member.
-	Stuck(ctx context.Context, member peer.ID) ([]api.Cid, error)
+	Stuck(ctx context.Context, member peer.ID) ([]clusterapi.Cid, error)
 	// Tidy forgets former members. listed are those that pins still name.
 	Tidy(ctx context.Context, listed []peer.ID) error
 }
@@ -53,7 +53,7 @@ type Situation struct {
 // Question asks whether a member holds a pin, as of a revision.
 type Question struct {
 	Member   peer.ID
-	Cid      api.Cid
+	Cid      clusterapi.Cid
 	Revision uint64
 }
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
@@ -39,7 +39,7 @@ type world struct {
 	hosts    []*host
 	joined   int
 	pins     []pinset.Entry // sorted by CID
-	contents map[api.Cid]content
+	contents map[clusterapi.Cid]content
 	index    uint64
 	policy   Situation
 	commits  int
@@ -51,7 +51,7 @@ type world struct {
 
 func newWorld(t *testing.T, seed uint64, copies int) *world {
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(1e9, 0),
-		contents: make(map[api.Cid]content), policy: Situation{Pace: replication.DefaultPace()}}
+		contents: make(map[clusterapi.Cid]content), policy: Situation{Pace: replication.DefaultPace()}}
 	w.setCopies(copies, copies)
 	return w
 }
@@ -85,10 +85,10 @@ func (w *world) host(id peer.ID) *host {
 	return nil
 }
 
-func (w *world) holds(h *host, c api.Cid) bool { return h != nil && h.whole[c] }
+func (w *world) holds(h *host, c clusterapi.Cid) bool { return h != nil && h.whole[c] }
 
 // realCopies counts the listed hosts that have a pin, whether they run or not.
-func (w *world) realCopies(pin api.Pin) (n int) {
+func (w *world) realCopies(pin clusterapi.Pin) (n int) {
 	for _, h := range w.hosts {
 		if !pin.IsRemotePin(h.id) && w.holds(h, pin.Cid) {
 			n++
@@ -110,8 +110,8 @@ func (w *world) store(via *host, parts content, told uint64, previous pinset.Ent
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	c := api.NewCid(cid.NewCidV1(cid.DagProtobuf, sum))
-	claim := pinset.Claim{Pin: api.PinCid(c), Copies: pinset.DefaultCopies}
+	c := clusterapi.NewCid(cid.NewCidV1(cid.DagProtobuf, sum))
+	claim := pinset.Claim{Pin: clusterapi.PinCid(c), Copies: pinset.DefaultCopies}
 	w.policy.Rules.Default.SetIn(&claim.Pin.PinOptions)
 	e := pinset.Entry{Cid: c, Layout: pinset.Layout{Bytes: told}}.With(claim)
 	request := placement.Write{Need: e.Pin.ReplicationFactorMin, Here: via.id}
@@ -166,7 +166,7 @@ func (w *world) choose(e *pinset.Entry, request placement.Write, parts content) 
 	}
 }
 
-func (w *world) find(c api.Cid) (int, bool) {
+func (w *world) find(c clusterapi.Cid) (int, bool) {
 	return slices.BinarySearchFunc(w.pins, c.KeyString(),
 		func(e pinset.Entry, key string) int { return strings.Compare(e.Cid.KeyString(), key) })
 }
@@ -244,7 +244,8 @@ func (w *world) Look(context.Context) (Situation, error) {
 	return s, nil
 }
 
-func (w *world) Entries(_ context.Context, after api.Cid, limit int) ([]pinset.Entry, error) {
+func (w *world) Entries(_ context.Context, after clusterapi.Cid,
+	limit int) ([]pinset.Entry, error) {
 	first := 0
 	if after.Defined() {
 		var found bool
@@ -316,7 +317,8 @@ func (w *world) answer(q Question) Answer {
 	return Answer{Copy: Fetching, Blocks: int((parts.size() - h.lacks(parts)) >> 10)}
 }
 
-func (w *world) Weigh(_ context.Context, id peer.ID, cids []api.Cid, _ bool) ([]uint64, error) {
+func (w *world) Weigh(_ context.Context, id peer.ID, cids []clusterapi.Cid,
+	_ bool) ([]uint64, error) {
 	sizes := make([]uint64, len(cids))
 	for i, c := range cids {
 		if w.holds(w.host(id), c) {
@@ -326,7 +328,7 @@ func (w *world) Weigh(_ context.Context, id peer.ID, cids []api.Cid, _ bool) ([]
 	return sizes, nil
 }
 
-func (w *world) Lacks(_ context.Context, id peer.ID, groups [][]api.Cid) ([]*uint64, error) {
+func (w *world) Lacks(_ context.Context, id peer.ID, groups [][]clusterapi.Cid) ([]*uint64, error) {
 	h := w.host(id)
 	if h.failsQueries {
 		return nil, errors.New("timeout")
@@ -344,7 +346,7 @@ func (w *world) Lacks(_ context.Context, id peer.ID, groups [][]api.Cid) ([]*uin
 	return lacks, nil
 }
 
-func (w *world) Stuck(_ context.Context, id peer.ID) ([]api.Cid, error) {
+func (w *world) Stuck(_ context.Context, id peer.ID) ([]clusterapi.Cid, error) {
 	return slices.Collect(maps.Keys(w.host(id).full)), nil
 }
 

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"strings"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
 // Availability says which peers are down, and whether all content can be read. c is nil if the
 // copies have not been counted yet. damaged names the peers with damaged blocks, if some content
 // may have no other copy.
-func Availability(peers []wire.PeerOverview, pins uint64, c *wire.Copies,
+func Availability(peers []api.PeerOverview, pins uint64, c *api.Copies,
 	damaged ...string) string {
 	begin, back := describeAbsent(peers)
 	end := "."
@@ -36,7 +36,7 @@ func Availability(peers []wire.PeerOverview, pins uint64, c *wire.Copies,
 
 // describeAbsent returns the sentence about the peers that do not answer, and the subject and verb
 // that refer to them.
-func describeAbsent(peers []wire.PeerOverview) (sentence, subject string) {
+func describeAbsent(peers []api.PeerOverview) (sentence, subject string) {
 	var names []string
 	state := "down. "
 	for _, p := range peers {

@@ -4,24 +4,24 @@
 package pinstatus
 
 import (
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Progress is how much of a pin a peer has fetched so far.
-type Progress = wire.Progress
+type Progress = api.Progress
 
 // Status is the status of a pin on all peers.
 type Status struct {
-	api.GlobalPinInfo
+	clusterapi.GlobalPinInfo
 	Progress map[string]Progress `json:"Progress"` // by peer ID, for peers that are fetching it
 	// Minimum is the pin's least number of copies; below 1 if every member holds it.
 	Minimum int `json:"Minimum"`
 }
 
 // Matches reports whether the status of any peer matches the filter.
-func (s Status) Matches(filter api.TrackerStatus) bool {
+func (s Status) Matches(filter clusterapi.TrackerStatus) bool {
 	for _, p := range s.PeerMap {
 		if p.Status.Match(filter) {
 			return true

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // State is the state of a pin in the whole cluster.
@@ -25,7 +25,7 @@ const (
 // Holder is the status of a pin on one peer.
 type Holder struct {
 	ID       string
-	Status   api.TrackerStatus
+	Status   clusterapi.TrackerStatus
 	Error    string // from the latest attempt
 	Progress        // while it fetches the pin
 }
@@ -47,12 +47,13 @@ type Summary struct {
 func Summarize(assigned []string, minimum int, members []Holder) Summary {
 	s := Summary{Holders: members[:0], Minimum: minimum}
 	for _, m := range members {
-		s.Pinned = s.Pinned || m.Status != api.TrackerStatusUnpinned
+		s.Pinned = s.Pinned || m.Status != clusterapi.TrackerStatusUnpinned
 		switch {
-		case m.Status == api.TrackerStatusSharded:
+		case m.Status == clusterapi.TrackerStatusSharded:
 			return Summary{Pinned: true, Sharded: true}
-		case m.Status == api.TrackerStatusRemote, len(assigned) > 0 && !slices.Contains(assigned, m.ID):
-		case m.Status == api.TrackerStatusClusterError:
+		case m.Status == clusterapi.TrackerStatusRemote, len(assigned) > 0 &&
+			!slices.Contains(assigned, m.ID):
+		case m.Status == clusterapi.TrackerStatusClusterError:
 			s.Away++
 		default:
 			s.Holders = append(s.Holders, m)
@@ -71,7 +72,7 @@ func (s Status) Summary() Summary {
 	for id, p := range s.PeerMap {
 		members = append(members, Holder{id, p.Status, p.Error, s.Progress[id]})
 	}
-	sum := Summarize(api.PeersToStrings(s.Allocations), s.Minimum, members)
+	sum := Summarize(clusterapi.PeersToStrings(s.Allocations), s.Minimum, members)
 	sum.New = time.Since(s.Created) < newFor
 	return sum
 }
@@ -86,9 +87,9 @@ func (s Summary) State() State {
 		return NotPinned
 	case s.Sharded:
 		return Sharded
-	case s.Any(api.TrackerStatusError):
+	case s.Any(clusterapi.TrackerStatusError):
 		return Failed
-	case s.Any(api.TrackerStatusPinning):
+	case s.Any(clusterapi.TrackerStatusPinning):
 		return Fetching
 	case held < len(s.Holders), len(s.Holders)+s.Away == 0:
 		return Queued
@@ -99,7 +100,7 @@ func (s Summary) State() State {
 }
 
 // Held returns the number of complete, reachable copies.
-func (s Summary) Held() int { return s.count(api.TrackerStatusPinned) }
+func (s Summary) Held() int { return s.count(clusterapi.TrackerStatusPinned) }
 
 // Wanted returns the number of holders, or the minimum if there are fewer.
 func (s Summary) Wanted() int { return max(len(s.Holders)+s.Away, s.Minimum) }
@@ -109,7 +110,7 @@ func (s Summary) Wanted() int { return max(len(s.Holders)+s.Away, s.Minimum) }
 func (s Summary) BelowMinimum() bool {
 	copies := s.Held()
 	if s.New {
-		copies += s.count(api.TrackerStatusPinQueued | api.TrackerStatusPinning)
+		copies += s.count(clusterapi.TrackerStatusPinQueued | clusterapi.TrackerStatusPinning)
 	}
 	return copies < s.Minimum
 }
@@ -124,9 +125,9 @@ func (s Summary) Safe() bool {
 }
 
 // Any reports whether the status of a reachable holder matches the filter.
-func (s Summary) Any(filter api.TrackerStatus) bool { return s.count(filter) > 0 }
+func (s Summary) Any(filter clusterapi.TrackerStatus) bool { return s.count(filter) > 0 }
 
-func (s Summary) count(filter api.TrackerStatus) (n int) {
+func (s Summary) count(filter clusterapi.TrackerStatus) (n int) {
 	for _, h := range s.Holders {
 		if h.Status&filter != 0 {
 			n++

@@ -4,18 +4,18 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // summaryOf takes one letter for the status of each of the peers a, b and c.
 func summaryOf(letters string, assigned ...string) Summary {
-	statuses := map[rune]api.TrackerStatus{
-		'h': api.TrackerStatusPinned, 'f': api.TrackerStatusPinning, 'q': api.TrackerStatusPinQueued,
-		'e': api.TrackerStatusPinError, 'd': api.TrackerStatusClusterError,
-		'r': api.TrackerStatusRemote, 's': api.TrackerStatusSharded, 'u': api.TrackerStatusUnpinned,
-		'l': api.TrackerStatusUnexpectedlyUnpinned,
+	statuses := map[rune]clusterapi.TrackerStatus{
+		'h': clusterapi.TrackerStatusPinned, 'f': clusterapi.TrackerStatusPinning, 'q': clusterapi.TrackerStatusPinQueued,
+		'e': clusterapi.TrackerStatusPinError, 'd': clusterapi.TrackerStatusClusterError,
+		'r': clusterapi.TrackerStatusRemote, 's': clusterapi.TrackerStatusSharded, 'u': clusterapi.TrackerStatusUnpinned,
+		'l': clusterapi.TrackerStatusUnexpectedlyUnpinned,
 	}
 	var members []Holder
 	for i, letter := range letters {
@@ -70,9 +70,9 @@ func TestAvailability(t *testing.T) {
 	} {
 		var tally Tally
 		tally.Add(summaryOf(c.pin), 1)
-		var peers []wire.PeerOverview
+		var peers []api.PeerOverview
 		for _, name := range c.down {
-			peers = append(peers, wire.PeerOverview{Vitals: wire.Vitals{Name: name}, Error: "no route"})
+			peers = append(peers, api.PeerOverview{Vitals: api.Vitals{Name: name}, Error: "no route"})
 		}
 		if got := Availability(peers, 1, &tally.Copies); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.pin, got, c.want)
@@ -83,27 +83,27 @@ func TestAvailability(t *testing.T) {
 // A pin is compared with its minimum, not with the holders that it happens to have.
 func TestBelowMinimum(t *testing.T) {
 	const (
-		held     = api.TrackerStatusPinned
-		fetching = api.TrackerStatusPinning
-		queued   = api.TrackerStatusPinQueued
-		failed   = api.TrackerStatusPinError
-		down     = api.TrackerStatusClusterError
+		held     = clusterapi.TrackerStatusPinned
+		fetching = clusterapi.TrackerStatusPinning
+		queued   = clusterapi.TrackerStatusPinQueued
+		failed   = clusterapi.TrackerStatusPinError
+		down     = clusterapi.TrackerStatusClusterError
 	)
 	for _, c := range []struct {
 		name    string
 		minimum int
-		holders []api.TrackerStatus
+		holders []clusterapi.TrackerStatus
 		below   bool
 		text    string
 	}{
-		{"complete", 2, []api.TrackerStatus{held, held}, false, "2 of 2 peers hold it"},
-		{"too few holders", 2, []api.TrackerStatus{held}, true, "1 of 2 peers hold it"},
-		{"a holder is down", 2, []api.TrackerStatus{held, down}, true, "1 of 2 peers hold it"},
-		{"a holder has failed", 2, []api.TrackerStatus{held, failed}, true, "1 of 2 peers hold it"},
-		{"a new pin", 2, []api.TrackerStatus{fetching, queued}, false, "0 of 2 peers hold it"},
-		{"a slow replacement", 2, []api.TrackerStatus{held, fetching}, true, "1 of 2 peers hold it"},
-		{"a spare is down", 1, []api.TrackerStatus{held, down}, false, "1 of 2 peers hold it"},
-		{"every peer", -1, []api.TrackerStatus{held, down}, false, "1 of 2 peers hold it"},
+		{"complete", 2, []clusterapi.TrackerStatus{held, held}, false, "2 of 2 peers hold it"},
+		{"too few holders", 2, []clusterapi.TrackerStatus{held}, true, "1 of 2 peers hold it"},
+		{"a holder is down", 2, []clusterapi.TrackerStatus{held, down}, true, "1 of 2 peers hold it"},
+		{"a holder has failed", 2, []clusterapi.TrackerStatus{held, failed}, true, "1 of 2 peers hold it"},
+		{"a new pin", 2, []clusterapi.TrackerStatus{fetching, queued}, false, "0 of 2 peers hold it"},
+		{"a slow replacement", 2, []clusterapi.TrackerStatus{held, fetching}, true, "1 of 2 peers hold it"},
+		{"a spare is down", 1, []clusterapi.TrackerStatus{held, down}, false, "1 of 2 peers hold it"},
+		{"every peer", -1, []clusterapi.TrackerStatus{held, down}, false, "1 of 2 peers hold it"},
 	} {
 		var assigned []string
 		var members []Holder

@@ -1,11 +1,11 @@
 package pinstatus
 
-import wire "github.com/underlay/underlay/api"
+import "github.com/underlay/underlay/api"
 
 // Tally counts pins by their state and their reachable copies.
 type Tally struct {
-	Pins   wire.PinCounts
-	Copies wire.Copies
+	Pins   api.PinCounts
+	Copies api.Copies
 }
 
 // Add counts a number of pins with one summary. A negative number takes them out again.

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
 
@@ -86,11 +86,11 @@ func (r *Reconciler) try(ctx context.Context, c cid.Cid) {
 type attempt struct {
 	*Reconciler
 	cid     cid.Cid
-	release func()  // frees the slot; may be called twice
-	waiting bool    // is parked and has no slot
-	fetched api.Pin // the pin whose blocks are all here; undefined before a fetch
-	base    api.Cid // the local pin whose blocks that fetch has skipped; may be undefined
-	next    cid.Cid // the version that has replaced this removed one; may be undefined
+	release func()         // frees the slot; may be called twice
+	waiting bool           // is parked and has no slot
+	fetched clusterapi.Pin // the pin whose blocks are all here; undefined before a fetch
+	base    clusterapi.Cid // the local pin whose blocks that fetch has skipped; may be undefined
+	next    cid.Cid        // the version that has replaced this removed one; may be undefined
 }
 
 func (a *attempt) run(ctx context.Context) error {
@@ -117,21 +117,21 @@ func (a *attempt) run(ctx context.Context) error {
 }
 
 // decide pins or unpins to match the pinset. If blocks are missing, it returns the pin to fetch.
-func (a *attempt) decide(ctx context.Context) (missing api.Pin, err error) {
-	defer a.pins.LockAll([]api.Cid{api.NewCid(a.cid), a.base})()
+func (a *attempt) decide(ctx context.Context) (missing clusterapi.Pin, err error) {
+	defer a.pins.LockAll([]clusterapi.Cid{clusterapi.NewCid(a.cid), a.base})()
 	pin, wanted, err := a.wanted(ctx, a.cid)
 	if err != nil {
-		return api.Pin{}, err
+		return clusterapi.Pin{}, err
 	}
 	if !wanted {
-		a.mark(a.cid, api.TrackerStatusUnpinning)
+		a.mark(a.cid, clusterapi.TrackerStatusUnpinning)
 		if a.heldElsewhere(pin) {
-			return api.Pin{}, a.keepSurplus(ctx, a.cid)
+			return clusterapi.Pin{}, a.keepSurplus(ctx, a.cid)
 		}
 		if a.findSuccessor(ctx) {
-			return api.Pin{}, errReplaced
+			return clusterapi.Pin{}, errReplaced
 		}
-		return api.Pin{}, a.unpin(ctx, a.cid)
+		return clusterapi.Pin{}, a.unpin(ctx, a.cid)
 	}
 	missing, err = a.pinIfWhole(ctx, pin)
 	if err == nil && !missing.Defined() {
@@ -141,35 +141,36 @@ func (a *attempt) decide(ctx context.Context) (missing api.Pin, err error) {
 }
 
 // pinIfWhole pins locally, or returns the pin if blocks are missing.
-func (a *attempt) pinIfWhole(ctx context.Context, pin api.Pin) (missing api.Pin, err error) {
+func (a *attempt) pinIfWhole(ctx context.Context,
+	pin clusterapi.Pin) (missing clusterapi.Pin, err error) {
 	held, err := a.pins.Prove(ctx, pin)
 	if held || err != nil {
-		return api.Pin{}, err
+		return clusterapi.Pin{}, err
 	}
 	if !a.keepHold(a.cid) { // a collection may have removed the fetched blocks
-		a.fetched = api.Pin{}
+		a.fetched = clusterapi.Pin{}
 	}
 	if a.fetched.Defined() && a.fetched.MaxDepth == pin.MaxDepth {
 		err := a.pins.PinOnto(ctx, pin, a.base)
 		if !errors.Is(err, ipfs.ErrBaseGone) {
-			return api.Pin{}, err
+			return clusterapi.Pin{}, err
 		}
-		a.fetched = api.Pin{}
+		a.fetched = clusterapi.Pin{}
 	}
 	if whole, err := a.pins.Whole(ctx, pin); !whole || err != nil {
 		return pin, err
 	}
-	return api.Pin{}, a.pins.PinLocally(ctx, pin)
+	return clusterapi.Pin{}, a.pins.PinLocally(ctx, pin)
 }
 
 // fetchRoot fetches the root of a pin if it is missing, and reports whether it did. The root may be
 // on no peer, so the fetch takes no slot, and its timeout is short while other pins wait.
-func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err error) {
+func (a *attempt) fetchRoot(ctx context.Context, pin clusterapi.Pin) (found bool, err error) {
 	here, err := a.node.Blockstore.Has(ctx, pin.Cid.Cid)
 	if here || err != nil {
 		return false, err
 	}
-	progress := a.mark(a.cid, api.TrackerStatusPinning)
+	progress := a.mark(a.cid, clusterapi.TrackerStatusPinning)
 	began := time.Now()
 	select {
 	case a.parked <- struct{}{}:
@@ -207,13 +208,13 @@ func (a *attempt) fetchRoot(ctx context.Context, pin api.Pin) (found bool, err e
 }
 
 // fetchRest fetches the missing blocks of a pin.
-func (a *attempt) fetchRest(ctx context.Context, pin api.Pin) (err error) {
-	a.fetched = api.Pin{}
+func (a *attempt) fetchRest(ctx context.Context, pin clusterapi.Pin) (err error) {
+	a.fetched = clusterapi.Pin{}
 	a.base, err = a.baseOf(ctx, pin)
 	if err != nil {
 		return err
 	}
-	progress := a.mark(a.cid, api.TrackerStatusPinning)
+	progress := a.mark(a.cid, clusterapi.TrackerStatusPinning)
 	began := time.Now()
 	err = a.pins.FetchOnto(blocks.AsCopies(ctx), pin, ipfs.FetchOptions{
 		Base: a.base, Progress: progress, OnMissing: func() { a.markIncomplete(a.cid) },

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/internal/request"
@@ -13,7 +13,7 @@ import (
 // AwaitRequest asks whether a peer holds a pin. The answer comes when it does, or after Timeout
 // with its progress.
 type AwaitRequest struct {
-	Cid     api.Cid
+	Cid     clusterapi.Cid
 	Index   uint64        // log index of the commit, or a later one
 	Timeout time.Duration // bounds the wait for the answer
 	Origin  string        // the request that waits, see [request.Pack]
@@ -98,7 +98,7 @@ func (r *Reconciler) timedOut(ctx context.Context, c cid.Cid) AwaitReply {
 // unchecked reports whether this node may have all blocks of a pin that it does not hold yet, or
 // the remains of a whole copy. An edge checks no copies.
 func (r *Reconciler) unchecked(ctx context.Context, c cid.Cid) bool {
-	if status, _ := r.pins.Status(ctx, c); status == api.IPFSPinStatusRecursive && !r.edge {
+	if status, _ := r.pins.Status(ctx, c); status == clusterapi.IPFSPinStatusRecursive && !r.edge {
 		return true
 	}
 	if op, _ := r.operation(c); r.edge || op.incomplete || op.err != nil {
@@ -132,7 +132,7 @@ func (r *Reconciler) lookUp(ctx context.Context, c cid.Cid) (AwaitReply, error) 
 // An edge never answers Gone about a pin that names it or every peer, because members of releases
 // before 0.4 would acknowledge the pin at once. It reports a complete copy only while it is listed,
 // so that the mover knows where the content is.
-func (r *Reconciler) lookUpUnwanted(ctx context.Context, pin api.Pin) (AwaitReply, error) {
+func (r *Reconciler) lookUpUnwanted(ctx context.Context, pin clusterapi.Pin) (AwaitReply, error) {
 	if !r.heldElsewhere(pin) {
 		return AwaitReply{Gone: true}, nil
 	}

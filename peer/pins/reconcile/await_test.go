@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // ask awaits a pin. Without a given time-out only a hanging call times out.
-func (g *rig) ask(pin api.Pin, index uint64, timeout ...time.Duration) AwaitReply {
+func (g *rig) ask(pin clusterapi.Pin, index uint64, timeout ...time.Duration) AwaitReply {
 	g.t.Helper()
 	req := AwaitRequest{Cid: pin.Cid, Index: index, Timeout: patience}
 	if len(timeout) > 0 {
@@ -26,7 +26,7 @@ func (g *rig) ask(pin api.Pin, index uint64, timeout ...time.Duration) AwaitRepl
 }
 
 // asking awaits in the background.
-func (g *rig) asking(pin api.Pin, index uint64) <-chan AwaitReply {
+func (g *rig) asking(pin clusterapi.Pin, index uint64) <-chan AwaitReply {
 	reply := make(chan AwaitReply, 1)
 	go func() {
 		r, err := g.Await(context.Background(), AwaitRequest{Cid: pin.Cid, Index: index,
@@ -41,10 +41,10 @@ func (g *rig) asking(pin api.Pin, index uint64) <-chan AwaitReply {
 
 // pinWithoutLeaf pins a tree without one of its leaves, and returns when the other blocks are
 // fetched.
-func (g *rig) pinWithoutLeaf(tr tree) api.Pin {
+func (g *rig) pinWithoutLeaf(tr tree) clusterapi.Pin {
 	g.t.Helper()
 	g.add(tr.root, tr.right)
-	pin := tr.pin(api.PinModeRecursive)
+	pin := tr.pin(clusterapi.PinModeRecursive)
 	g.feed.set(pin)
 	g.eventually("all but the leaf is fetched", func() bool {
 		return g.progress(pin.Cid.Cid).Blocks == 2
@@ -61,7 +61,7 @@ func TestAwaitHeld(t *testing.T) {
 			t.Errorf("reply is %+v", reply)
 		}
 	}
-	if got := g.local(tr.pin(0)); got != api.IPFSPinStatusRecursive {
+	if got := g.local(tr.pin(0)); got != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("the local pin is %v", got)
 	}
 
@@ -82,7 +82,7 @@ func TestAwaitGone(t *testing.T) {
 	g := startRig(t)
 	unknown, remote := g.addTree("unknown"), makeTree(t, "remote")
 	g.feed.set(remote.pinOn(other))
-	for _, pin := range []api.Pin{unknown.pin(0), remote.pin(0)} {
+	for _, pin := range []clusterapi.Pin{unknown.pin(0), remote.pin(0)} {
 		if reply := g.ask(pin, g.feed.index()); reply != (AwaitReply{Gone: true}) {
 			t.Errorf("%s: reply is %+v", pin.Name, reply)
 		}
@@ -123,7 +123,7 @@ func TestAwaitReportsProgressWhenItsTimeIsOver(t *testing.T) {
 	if reply := g.ask(pin, g.feed.index(), 20*time.Millisecond); reply != stuck {
 		t.Errorf("reply after a hint is %+v", reply)
 	}
-	if got := g.status(pin).Status; got != api.TrackerStatusPinning {
+	if got := g.status(pin).Status; got != clusterapi.TrackerStatusPinning {
 		t.Errorf("status is %v", got)
 	}
 

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -36,11 +36,11 @@ func (r *Reconciler) Backlog(ctx context.Context, unhandled pinset.Changes) (Bac
 	if len(cids) == 0 {
 		return backlog, nil
 	}
-	err := r.eachOf(ctx, cids, func(pin api.Pin) error {
+	err := r.eachOf(ctx, cids, func(pin clusterapi.Pin) error {
 		op, _ := r.stateOf(ctx, pin)
 		status := op.shown()
-		if status == api.TrackerStatusUnexpectedlyUnpinned { // its change has not been handled yet
-			status = api.TrackerStatusPinQueued
+		if status == clusterapi.TrackerStatusUnexpectedlyUnpinned { // its change has not been handled yet
+			status = clusterapi.TrackerStatusPinQueued
 		}
 		if status != IdleStatus(pin, r.id) {
 			backlog.Pins[int(status)] = append(backlog.Pins[int(status)], pin.Cid.Bytes())
@@ -54,21 +54,21 @@ func (r *Reconciler) Backlog(ctx context.Context, unhandled pinset.Changes) (Bac
 }
 
 // inDoubt returns the changed CIDs and those with outstanding work, unless they are too many.
-func (r *Reconciler) inDoubt(changed []api.Cid) (_ []api.Cid, few bool) {
+func (r *Reconciler) inDoubt(changed []clusterapi.Cid) (_ []clusterapi.Cid, few bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(changed) > maxBacklog || len(r.unsettled.operations) > maxBacklog {
 		return nil, false
 	}
-	all := make(map[api.Cid]bool)
+	all := make(map[clusterapi.Cid]bool)
 	for _, c := range changed {
 		all[c] = true
 	}
 	for c := range r.unsettled.operations {
-		all[api.NewCid(c)] = true
+		all[clusterapi.NewCid(c)] = true
 	}
 	for _, c := range r.queue.list() { // one that changed during its attempt has no operation
-		all[api.NewCid(c)] = true
+		all[clusterapi.NewCid(c)] = true
 	}
 	return slices.Collect(maps.Keys(all)), true
 }

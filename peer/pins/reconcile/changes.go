@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -16,10 +16,10 @@ const changesLen = 4096
 
 // Change is the status of a CID on this peer after an attempt.
 type Change struct {
-	Cid    api.Cid           `json:"cid"`
-	Status api.TrackerStatus `json:"status"`
-	Error  string            `json:"error,omitempty"`
-	At     time.Time         `json:"at"`
+	Cid    clusterapi.Cid           `json:"cid"`
+	Status clusterapi.TrackerStatus `json:"status"`
+	Error  string                   `json:"error,omitempty"`
+	At     time.Time                `json:"at"`
 }
 
 // changes are the latest changes, numbered from 0.

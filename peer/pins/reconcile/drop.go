@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
 
@@ -50,7 +50,7 @@ func (r *Reconciler) dropAllUnwanted(ctx context.Context) error {
 			return err
 		}
 	}
-	err := r.pins.Each(ctx, func(c cid.Cid, _ api.IPFSPinStatus) error { return check(c) })
+	err := r.pins.Each(ctx, func(c cid.Cid, _ clusterapi.IPFSPinStatus) error { return check(c) })
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (r *Reconciler) awaitAttempts(ctx context.Context, cids []cid.Cid) {
 // Awaited names the pins that belong on this peer and have no local pin yet, such as restored ones.
 // Their blocks may be here already, and nowhere else. It leaves out pins that have found no room.
 func (r *Reconciler) Awaited(ctx context.Context, keep func(cid.Cid, ipfs.Extent) error) error {
-	return r.eachPin(ctx, func(pin api.Pin) error {
+	return r.eachPin(ctx, func(pin clusterapi.Pin) error {
 		if op, _ := r.operation(pin.Cid.Cid); !r.Wants(pin) || op.full() {
 			return nil
 		}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // The reconciler does not run, so only the call drops pins.
@@ -13,17 +13,17 @@ func TestDropsWhatThePinsetDoesNotWant(t *testing.T) {
 	g := newRig(t)
 	wanted, gone := g.addTree("wanted"), g.addTree("gone")
 	for _, tr := range []tree{wanted, gone} {
-		g.pinLocally(tr.pin(api.PinModeRecursive))
+		g.pinLocally(tr.pin(clusterapi.PinModeRecursive))
 	}
-	g.feed.set(wanted.pin(api.PinModeRecursive))
+	g.feed.set(wanted.pin(clusterapi.PinModeRecursive))
 	close(g.feed.ready)
 	if err := g.DropUnwanted(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got := g.local(wanted.pin(0)); got != api.IPFSPinStatusRecursive {
+	if got := g.local(wanted.pin(0)); got != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("what is wanted is %v", got)
 	}
-	if got := g.local(gone.pin(0)); got != api.IPFSPinStatusUnpinned {
+	if got := g.local(gone.pin(0)); got != clusterapi.IPFSPinStatusUnpinned {
 		t.Errorf("what is not wanted is %v", got)
 	}
 }
@@ -34,7 +34,7 @@ func TestDropsNothingThatIsBeingPinned(t *testing.T) {
 	tr := g.addTree("new")
 	close(g.feed.ready)
 	unlock := g.pins.Lock(tr.pin(0).Cid.Cid)
-	g.pinLocally(tr.pin(api.PinModeRecursive))
+	g.pinLocally(tr.pin(clusterapi.PinModeRecursive))
 	done := make(chan error, 1)
 	go func() { done <- g.DropUnwanted(t.Context()) }()
 	select {
@@ -42,12 +42,12 @@ func TestDropsNothingThatIsBeingPinned(t *testing.T) {
 		t.Errorf("it did not wait for the pin that is being made: %v", err)
 	case <-time.After(100 * time.Millisecond):
 	}
-	g.feed.set(tr.pin(api.PinModeRecursive))
+	g.feed.set(tr.pin(clusterapi.PinModeRecursive))
 	unlock()
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	if got := g.local(tr.pin(0)); got != api.IPFSPinStatusRecursive {
+	if got := g.local(tr.pin(0)); got != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("the new pin is %v", got)
 	}
 }
@@ -55,7 +55,7 @@ func TestDropsNothingThatIsBeingPinned(t *testing.T) {
 // An attempt that has read a pin just before its removal makes the local pin a moment later.
 func TestDropsWhatAnAttemptIsStillPinning(t *testing.T) {
 	g := newRig(t)
-	pin := g.addTree("removed").pin(api.PinModeDirect)
+	pin := g.addTree("removed").pin(clusterapi.PinModeDirect)
 	var reads atomic.Int64
 	read, resume := make(chan struct{}), make(chan struct{})
 	g.feed.afterGet = func() {
@@ -79,7 +79,7 @@ func TestDropsWhatAnAttemptIsStillPinning(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	if got := g.local(pin); missed || got != api.IPFSPinStatusUnpinned {
+	if got := g.local(pin); missed || got != clusterapi.IPFSPinStatusUnpinned {
 		t.Errorf("the removed pin is %v; the call has missed the attempt: %t", got, missed)
 	}
 }

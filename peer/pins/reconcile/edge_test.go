@@ -5,21 +5,21 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // An edge keeps a copy only until others confirm theirs. It never says Gone about a pin that a
 // member of an earlier release expects there, because that one would acknowledge the pin.
 func TestEdgeGivesUpEveryCopy(t *testing.T) {
 	for name, c := range map[string]struct {
-		pin           func(tree) api.Pin
+		pin           func(tree) clusterapi.Pin
 		with, without AwaitReply // the answers with a copy and without
 	}{
-		"on every peer": {func(tr tree) api.Pin { return tr.pin(api.PinModeRecursive) },
+		"on every peer": {func(tr tree) clusterapi.Pin { return tr.pin(clusterapi.PinModeRecursive) },
 			AwaitReply{Lacks: true, Surplus: true}, AwaitReply{Lacks: true}},
-		"on the edge": {func(tr tree) api.Pin { return tr.pinOn(self) },
+		"on the edge": {func(tr tree) clusterapi.Pin { return tr.pinOn(self) },
 			AwaitReply{Held: true, Surplus: true}, AwaitReply{Lacks: true}},
-		"on another peer": {func(tr tree) api.Pin { return tr.pinOn(other) },
+		"on another peer": {func(tr tree) clusterapi.Pin { return tr.pinOn(other) },
 			AwaitReply{Gone: true, Surplus: true}, AwaitReply{Gone: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -27,7 +27,7 @@ func TestEdgeGivesUpEveryCopy(t *testing.T) {
 			g := newRig(t)
 			g.edge = true
 			var confirmed atomic.Bool
-			g.confirm = func(api.Pin) bool { return confirmed.Load() }
+			g.confirm = func(clusterapi.Pin) bool { return confirmed.Load() }
 			tr := g.addTree(name)
 			pin := c.pin(tr)
 			g.pinLocally(pin)
@@ -40,7 +40,7 @@ func TestEdgeGivesUpEveryCopy(t *testing.T) {
 				if got := g.ask(pin, 0, 10*time.Millisecond); got != want {
 					t.Errorf("the edge says %+v, want %+v", got, want)
 				}
-				if got := g.status(pin).Status; got != api.TrackerStatusRemote {
+				if got := g.status(pin).Status; got != clusterapi.TrackerStatusRemote {
 					t.Errorf("the status is %s", got)
 				}
 			}

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	blocks "github.com/ipfs/go-block-format"
@@ -46,7 +46,7 @@ type feed struct {
 	ready chan struct{}
 
 	mu      sync.Mutex
-	pins    map[cid.Cid]api.Pin
+	pins    map[cid.Cid]clusterapi.Pin
 	written map[cid.Cid]uint64  // the revisions
 	earlier map[cid.Cid]cid.Cid // the previous versions
 	broken  error               // fails every read of one pin
@@ -58,7 +58,7 @@ type feed struct {
 }
 
 func newFeed(t testing.TB) *feed {
-	return &feed{t: t, ready: make(chan struct{}), pins: make(map[cid.Cid]api.Pin),
+	return &feed{t: t, ready: make(chan struct{}), pins: make(map[cid.Cid]clusterapi.Pin),
 		written: make(map[cid.Cid]uint64), earlier: make(map[cid.Cid]cid.Cid),
 		news: make(chan struct{})}
 }
@@ -72,7 +72,7 @@ func (f *feed) change(edit func()) {
 	f.news = make(chan struct{})
 }
 
-func (f *feed) set(pins ...api.Pin) {
+func (f *feed) set(pins ...clusterapi.Pin) {
 	f.change(func() {
 		for _, pin := range pins {
 			f.pins[pin.Cid.Cid], f.written[pin.Cid.Cid] = pin, f.applied+1
@@ -81,7 +81,7 @@ func (f *feed) set(pins ...api.Pin) {
 	})
 }
 
-func (f *feed) remove(pin api.Pin) {
+func (f *feed) remove(pin clusterapi.Pin) {
 	f.change(func() {
 		delete(f.pins, pin.Cid.Cid)
 		f.changes.CIDs = append(f.changes.CIDs, pin.Cid)
@@ -89,7 +89,7 @@ func (f *feed) remove(pin api.Pin) {
 }
 
 // replace replaces the pinset without events, as a restored snapshot does.
-func (f *feed) replace(pins ...api.Pin) {
+func (f *feed) replace(pins ...clusterapi.Pin) {
 	f.change(func() {
 		clear(f.pins)
 		for _, pin := range pins {
@@ -145,29 +145,29 @@ func (f *feed) WaitApplied(ctx context.Context, index uint64) error {
 	return f.until(ctx, func() bool { return f.applied >= index })
 }
 
-func (f *feed) Get(_ context.Context, c api.Cid) (api.Pin, error) {
+func (f *feed) Get(_ context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
 	if f.afterGet != nil {
 		defer f.afterGet()
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.broken != nil {
-		return api.Pin{}, f.broken
+		return clusterapi.Pin{}, f.broken
 	}
 	if pin, ok := f.pins[c.Cid]; ok {
 		return pin, nil
 	}
-	return api.Pin{}, fmt.Errorf("get pin: %w", state.ErrNotFound)
+	return clusterapi.Pin{}, fmt.Errorf("get pin: %w", state.ErrNotFound)
 }
 
-func (f *feed) Entry(_ context.Context, c api.Cid) (pinset.Entry, error) {
+func (f *feed) Entry(_ context.Context, c clusterapi.Cid) (pinset.Entry, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return pinset.Entry{Cid: c, Pin: f.pins[c.Cid], Revision: f.written[c.Cid],
-		Layout: pinset.Layout{Previous: api.NewCid(f.earlier[c.Cid])}}, f.broken
+		Layout: pinset.Layout{Previous: clusterapi.NewCid(f.earlier[c.Cid])}}, f.broken
 }
 
-func (f *feed) Has(_ context.Context, c api.Cid) (bool, error) {
+func (f *feed) Has(_ context.Context, c clusterapi.Cid) (bool, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	_, ok := f.pins[c.Cid]
@@ -176,9 +176,9 @@ func (f *feed) Has(_ context.Context, c api.Cid) (bool, error) {
 
 // Scan yields the pins sorted by CID. A CID is the cursor.
 func (f *feed) Scan(_ context.Context, q pinset.Query,
-	yield func(api.Pin) error) (next string, err error) {
+	yield func(clusterapi.Pin) error) (next string, err error) {
 	f.mu.Lock()
-	pins := slices.SortedFunc(maps.Values(f.pins), func(a, b api.Pin) int {
+	pins := slices.SortedFunc(maps.Values(f.pins), func(a, b clusterapi.Pin) int {
 		return strings.Compare(a.Cid.String(), b.Cid.String())
 	})
 	f.mu.Unlock()
@@ -207,7 +207,7 @@ type rig struct {
 	dir  string
 	t    testing.TB
 	// confirm answers for the other holders. Set it before the reconciler runs.
-	confirm func(api.Pin) bool
+	confirm func(clusterapi.Pin) bool
 }
 
 // newRig makes a reconciler that does not run yet.
@@ -223,11 +223,11 @@ func newRig(t testing.TB) *rig {
 		t.Fatal(err)
 	}
 	g := &rig{feed: newFeed(t), node: node, pins: pins, dir: dir, t: t,
-		confirm: func(api.Pin) bool { return true }}
+		confirm: func(clusterapi.Pin) bool { return true }}
 	g.Reconciler = New(Options{
 		ID: self, Name: "one", Node: node, Pins: g.pins, Feed: g.feed, Workers: 2,
 		Logger:    slog.New(slog.DiscardHandler),
-		Confirmed: func(_ context.Context, pin api.Pin, _ uint64) bool { return g.confirm(pin) },
+		Confirmed: func(_ context.Context, pin clusterapi.Pin, _ uint64) bool { return g.confirm(pin) },
 	})
 	return g
 }
@@ -259,7 +259,7 @@ func (g *rig) eventually(what string, ok func() bool) {
 	testkit.Eventually(g.t, patience, what, ok)
 }
 
-func (g *rig) local(pin api.Pin) api.IPFSPinStatus {
+func (g *rig) local(pin clusterapi.Pin) clusterapi.IPFSPinStatus {
 	g.t.Helper()
 	status, err := g.pins.Status(g.t.Context(), pin.Cid.Cid)
 	if err != nil {
@@ -268,16 +268,18 @@ func (g *rig) local(pin api.Pin) api.IPFSPinStatus {
 	return status
 }
 
-func (g *rig) awaitLocal(pin api.Pin, want api.IPFSPinStatus) {
+func (g *rig) awaitLocal(pin clusterapi.Pin, want clusterapi.IPFSPinStatus) {
 	g.t.Helper()
 	g.eventually(fmt.Sprintf("local pin of %s is %v", pin.Name, want),
 		func() bool { return g.local(pin) == want })
 }
 
-func (g *rig) status(pin api.Pin) api.PinInfo { return g.StatusLocal(g.t.Context(), pin.Cid) }
+func (g *rig) status(pin clusterapi.Pin) clusterapi.PinInfo {
+	return g.StatusLocal(g.t.Context(), pin.Cid)
+}
 
 // pinLocally pins on the node without the reconciler.
-func (g *rig) pinLocally(pin api.Pin) {
+func (g *rig) pinLocally(pin clusterapi.Pin) {
 	g.t.Helper()
 	if err := g.pins.PinLocally(g.t.Context(), pin); err != nil {
 		g.t.Fatalf("pin locally: %v", err)
@@ -294,15 +296,15 @@ func makeTree(t testing.TB, name string) tree {
 }
 
 // pin is a pin of the tree on every peer.
-func (tr tree) pin(mode api.PinMode) api.Pin {
-	return api.PinWithOpts(api.NewCid(tr.root.Cid()), api.PinOptions{
+func (tr tree) pin(mode clusterapi.PinMode) clusterapi.Pin {
+	return clusterapi.PinWithOpts(clusterapi.NewCid(tr.root.Cid()), clusterapi.PinOptions{
 		Name: string(tr.root.Data()), Mode: mode, ReplicationFactorMin: -1, ReplicationFactorMax: -1,
 	})
 }
 
 // pinOn is a pin of the tree on one peer.
-func (tr tree) pinOn(id peer.ID) api.Pin {
-	pin := tr.pin(api.PinModeRecursive)
+func (tr tree) pinOn(id peer.ID) clusterapi.Pin {
+	pin := tr.pin(clusterapi.PinModeRecursive)
 	pin.ReplicationFactorMin, pin.ReplicationFactorMax, pin.Allocations = 1, 1, []peer.ID{id}
 	return pin
 }

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
@@ -52,7 +52,7 @@ type Options struct {
 	Feed    Feed
 	Workers int // number of concurrent fetches, excluding parked ones
 	// Confirmed reports whether enough other holders have a pin, as of a log index.
-	Confirmed func(ctx context.Context, pin api.Pin, index uint64) bool
+	Confirmed func(ctx context.Context, pin clusterapi.Pin, index uint64) bool
 	// Released, unless nil, is called with each complete copy that this peer gives up to them.
 	Released func(root cid.Cid, bytes uint64)
 	Logger   *slog.Logger
@@ -74,7 +74,7 @@ type Reconciler struct {
 
 	holds     sync.Map // by CID: ends the protection of the running attempt's blocks
 	surplus   *surplus
-	confirmed func(context.Context, api.Pin, uint64) bool
+	confirmed func(context.Context, clusterapi.Pin, uint64) bool
 	released  func(cid.Cid, uint64) // may be nil
 	// dropping is held from the decision to remove a copy until it is removed, so that lookUp does
 	// not confirm that copy. An attempt needs no such lock, because its CID is busy.
@@ -97,12 +97,12 @@ type Reconciler struct {
 
 // operation describes the work on a CID whose local pin differs from the pinset.
 type operation struct {
-	status   api.TrackerStatus // the current step
-	since    time.Time         // when the shown status began
+	status   clusterapi.TrackerStatus // the current step
+	since    time.Time                // when the shown status began
 	attempts int
-	failed   api.TrackerStatus // status of the latest attempt, if it failed
-	err      error             // its error
-	next     time.Time         // time of the next attempt, after a failure
+	failed   clusterapi.TrackerStatus // status of the latest attempt, if it failed
+	err      error                    // its error
+	next     time.Time                // time of the next attempt, after a failure
 	progress *merkledag.ProgressTracker
 	place    *list.Element // its place among all operations, by age
 
@@ -111,13 +111,15 @@ type operation struct {
 
 // shown returns the status for users. After a failure it stays failed until an attempt succeeds,
 // even during retries.
-func (o operation) shown() api.TrackerStatus {
+func (o operation) shown() clusterapi.TrackerStatus {
 	switch {
-	case o.failed == api.TrackerStatusPinError && (o.status == api.TrackerStatusPinQueued ||
-		o.status == api.TrackerStatusPinning):
+	case o.failed == clusterapi.TrackerStatusPinError &&
+		(o.status == clusterapi.TrackerStatusPinQueued ||
+			o.status == clusterapi.TrackerStatusPinning):
 		return o.failed
-	case o.failed == api.TrackerStatusUnpinError && (o.status == api.TrackerStatusPinQueued ||
-		o.status == api.TrackerStatusUnpinning):
+	case o.failed == clusterapi.TrackerStatusUnpinError &&
+		(o.status == clusterapi.TrackerStatusPinQueued ||
+			o.status == clusterapi.TrackerStatusUnpinning):
 		return o.failed
 	}
 	return o.status
@@ -127,7 +129,8 @@ func (o operation) shown() api.TrackerStatus {
 func (o operation) full() bool { return errors.Is(o.err, syscall.ENOSPC) }
 
 // begin returns the operation with a new current step.
-func (o operation) begin(status api.TrackerStatus, progress *merkledag.ProgressTracker) operation {
+func (o operation) begin(status clusterapi.TrackerStatus,
+	progress *merkledag.ProgressTracker) operation {
 	before := o.shown()
 	o.status = status
 	o.progress = progress
@@ -196,15 +199,16 @@ func (r *Reconciler) follow(ctx context.Context) error {
 }
 
 // Wants reports whether the pin belongs on this peer's node. Meta pins only describe other pins.
-func (r *Reconciler) Wants(pin api.Pin) bool {
-	return pin.Type != api.MetaType && !r.edge && !pin.IsRemotePin(r.id)
+func (r *Reconciler) Wants(pin clusterapi.Pin) bool {
+	return pin.Type != clusterapi.MetaType && !r.edge && !pin.IsRemotePin(r.id)
 }
 
 // wanted reads the pin of c from the applied state. The pin is undefined if there is none.
-func (r *Reconciler) wanted(ctx context.Context, c cid.Cid) (pin api.Pin, wanted bool, err error) {
-	pin, err = r.feed.Local().Get(ctx, api.NewCid(c))
+func (r *Reconciler) wanted(ctx context.Context,
+	c cid.Cid) (pin clusterapi.Pin, wanted bool, err error) {
+	pin, err = r.feed.Local().Get(ctx, clusterapi.NewCid(c))
 	if errors.Is(err, state.ErrNotFound) {
-		return api.Pin{}, false, nil
+		return clusterapi.Pin{}, false, nil
 	}
 	if err != nil {
 		return pin, false, fmt.Errorf("read pin %s: %w", c, err)
@@ -231,14 +235,14 @@ func (r *Reconciler) markQueued(c cid.Cid) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	op := r.unsettled.at(c)
-	if op.status == api.TrackerStatusPinning || op.status == api.TrackerStatusUnpinning {
+	if op.status == clusterapi.TrackerStatusPinning || op.status == clusterapi.TrackerStatusUnpinning {
 		return
 	}
-	r.unsettled.set(c, op.begin(api.TrackerStatusPinQueued, nil))
+	r.unsettled.set(c, op.begin(clusterapi.TrackerStatusPinQueued, nil))
 }
 
 // mark sets the current step of c, and returns the counter for its blocks.
-func (r *Reconciler) mark(c cid.Cid, status api.TrackerStatus) *merkledag.ProgressTracker {
+func (r *Reconciler) mark(c cid.Cid, status clusterapi.TrackerStatus) *merkledag.ProgressTracker {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	op := r.unsettled.at(c).begin(status, new(merkledag.ProgressTracker))
@@ -265,16 +269,16 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 		syncs.Notify(watcher)
 	}
 	op := r.unsettled.at(c)
-	ended := api.TrackerStatusPinned
-	failed := api.TrackerStatusPinError
-	if op.status == api.TrackerStatusUnpinning {
-		ended = api.TrackerStatusUnpinned
-		failed = api.TrackerStatusUnpinError
+	ended := clusterapi.TrackerStatusPinned
+	failed := clusterapi.TrackerStatusPinError
+	if op.status == clusterapi.TrackerStatusUnpinning {
+		ended = clusterapi.TrackerStatusUnpinned
+		failed = clusterapi.TrackerStatusUnpinError
 	}
 	now := time.Now()
 	if err == nil {
 		r.unsettled.remove(c)
-		r.changes.add(Change{Cid: api.NewCid(c), Status: ended, At: now})
+		r.changes.add(Change{Cid: clusterapi.NewCid(c), Status: ended, At: now})
 		return
 	}
 	wait := syncs.Backoff(retryMin, retryMax, op.attempts)
@@ -286,7 +290,7 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 	}
 	r.unsettled.set(c, operation{status: failed, since: op.since, attempts: op.attempts + 1,
 		failed: failed, err: err, next: now.Add(wait)})
-	r.changes.add(Change{api.NewCid(c), failed, err.Error(), now})
+	r.changes.add(Change{clusterapi.NewCid(c), failed, err.Error(), now})
 	r.failures.add(now, c, op.attempts+1, wait, err)
 	r.queue.addAfter(c, wait)
 }

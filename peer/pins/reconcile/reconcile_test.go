@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
@@ -17,17 +17,17 @@ import (
 func TestFollowsThePinset(t *testing.T) {
 	g := startRig(t)
 	whole, top := g.addTree("whole"), g.addTree("top")
-	g.feed.set(whole.pin(api.PinModeRecursive), top.pin(api.PinModeDirect))
-	g.awaitLocal(whole.pin(0), api.IPFSPinStatusRecursive)
-	g.awaitLocal(top.pin(0), api.IPFSPinStatusDirect)
+	g.feed.set(whole.pin(clusterapi.PinModeRecursive), top.pin(clusterapi.PinModeDirect))
+	g.awaitLocal(whole.pin(0), clusterapi.IPFSPinStatusRecursive)
+	g.awaitLocal(top.pin(0), clusterapi.IPFSPinStatusDirect)
 
-	g.feed.set(whole.pin(api.PinModeDirect), top.pin(api.PinModeRecursive))
-	g.awaitLocal(whole.pin(0), api.IPFSPinStatusDirect)
-	g.awaitLocal(top.pin(0), api.IPFSPinStatusRecursive)
+	g.feed.set(whole.pin(clusterapi.PinModeDirect), top.pin(clusterapi.PinModeRecursive))
+	g.awaitLocal(whole.pin(0), clusterapi.IPFSPinStatusDirect)
+	g.awaitLocal(top.pin(0), clusterapi.IPFSPinStatusRecursive)
 
 	g.feed.remove(whole.pin(0))
-	g.awaitLocal(whole.pin(0), api.IPFSPinStatusUnpinned)
-	if got := g.local(top.pin(0)); got != api.IPFSPinStatusRecursive {
+	g.awaitLocal(whole.pin(0), clusterapi.IPFSPinStatusUnpinned)
+	if got := g.local(top.pin(0)); got != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("the other pin is %v", got)
 	}
 	g.eventually("nothing is under way", func() bool { return g.unsettledCount() == 0 })
@@ -46,8 +46,8 @@ func TestFetchesFromTheNodesOfOthers(t *testing.T) {
 	if err := g.node.PeerHost.Connect(t.Context(), info); err != nil {
 		t.Fatal(err)
 	}
-	g.feed.set(tr.pin(api.PinModeRecursive))
-	g.awaitLocal(tr.pin(0), api.IPFSPinStatusRecursive)
+	g.feed.set(tr.pin(clusterapi.PinModeRecursive))
+	g.awaitLocal(tr.pin(0), clusterapi.IPFSPinStatusRecursive)
 	if has, err := g.node.Blockstore.Has(t.Context(), tr.right.Cid()); err != nil || !has {
 		t.Errorf("the leaf is stored: %v, %v", has, err)
 	}
@@ -58,17 +58,17 @@ func TestScanAtStartFindsWhatDiffers(t *testing.T) {
 	missing, extra, same, mode := g.addTree("missing"), g.addTree("extra"), g.addTree("same"),
 		g.addTree("mode")
 	for _, tr := range []tree{extra, same, mode} {
-		g.pinLocally(tr.pin(api.PinModeRecursive))
+		g.pinLocally(tr.pin(clusterapi.PinModeRecursive))
 	}
-	g.feed.set(missing.pin(api.PinModeRecursive), same.pin(api.PinModeRecursive),
-		mode.pin(api.PinModeDirect))
+	g.feed.set(missing.pin(clusterapi.PinModeRecursive), same.pin(clusterapi.PinModeRecursive),
+		mode.pin(clusterapi.PinModeDirect))
 	g.feed.changes.CIDs = nil // an earlier process has seen the change
 	close(g.feed.ready)
 	g.serve()
-	g.awaitLocal(missing.pin(0), api.IPFSPinStatusRecursive)
-	g.awaitLocal(extra.pin(0), api.IPFSPinStatusUnpinned)
-	g.awaitLocal(mode.pin(0), api.IPFSPinStatusDirect)
-	if got := g.local(same.pin(0)); got != api.IPFSPinStatusRecursive {
+	g.awaitLocal(missing.pin(0), clusterapi.IPFSPinStatusRecursive)
+	g.awaitLocal(extra.pin(0), clusterapi.IPFSPinStatusUnpinned)
+	g.awaitLocal(mode.pin(0), clusterapi.IPFSPinStatusDirect)
+	if got := g.local(same.pin(0)); got != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("what was right is now %v", got)
 	}
 }
@@ -77,7 +77,7 @@ func TestScanAtStartFindsWhatDiffers(t *testing.T) {
 func TestScanChecksEveryPinOnceBeforeACollection(t *testing.T) {
 	g := newRig(t)
 	here, nowhere := g.addTree("here"), makeTree(t, "nowhere")
-	g.feed.set(here.pin(api.PinModeRecursive), nowhere.pin(api.PinModeRecursive))
+	g.feed.set(here.pin(clusterapi.PinModeRecursive), nowhere.pin(clusterapi.PinModeRecursive))
 	g.feed.changes.CIDs = nil // an earlier process has seen the change
 	if err := g.Checked(); !errors.Is(err, ErrUnchecked) {
 		t.Errorf("before the scan: %v", err)
@@ -85,7 +85,7 @@ func TestScanChecksEveryPinOnceBeforeACollection(t *testing.T) {
 	close(g.feed.ready)
 	g.serve()
 	g.eventually("everything was tried", func() bool { return g.Checked() == nil })
-	if got := g.local(here.pin(0)); got != api.IPFSPinStatusRecursive {
+	if got := g.local(here.pin(0)); got != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("what is here is %v", got)
 	}
 }
@@ -93,14 +93,15 @@ func TestScanChecksEveryPinOnceBeforeACollection(t *testing.T) {
 // A long scan leaves its work in the pinset until workers are free, and finishes it.
 func TestScanWaitsForRoom(t *testing.T) {
 	g := newRig(t)
-	var pins []api.Pin
+	var pins []clusterapi.Pin
 	for i := range maxScanned + 3*scanPage/2 {
 		content, err := multihash.Sum(fmt.Appendf(nil, "block %d", i), multihash.IDENTITY, -1)
 		if err != nil {
 			t.Fatal(err)
 		}
-		everywhere := api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
-		pins = append(pins, api.PinWithOpts(api.NewCid(cid.NewCidV1(cid.Raw, content)), everywhere))
+		everywhere := clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
+		pins = append(pins, clusterapi.PinWithOpts(clusterapi.NewCid(cid.NewCidV1(cid.Raw, content)),
+			everywhere))
 	}
 	g.feed.set(pins...)
 	g.feed.changes.CIDs = nil
@@ -115,7 +116,7 @@ func TestScanWaitsForRoom(t *testing.T) {
 	}
 	g.serve()
 	g.eventually("every pin is held", func() bool {
-		return g.Checked() == nil && !slices.ContainsFunc(pins, func(pin api.Pin) bool {
+		return g.Checked() == nil && !slices.ContainsFunc(pins, func(pin clusterapi.Pin) bool {
 			held, err := g.Reconciler.pins.Has(t.Context(), pin)
 			return err != nil || !held
 		})
@@ -125,25 +126,25 @@ func TestScanWaitsForRoom(t *testing.T) {
 func TestScansAgainWhenToldThatAnythingMayHaveChanged(t *testing.T) {
 	g := startRig(t)
 	before, after := g.addTree("before"), g.addTree("after")
-	g.feed.set(before.pin(api.PinModeRecursive))
-	g.awaitLocal(before.pin(0), api.IPFSPinStatusRecursive)
-	g.feed.replace(after.pin(api.PinModeRecursive))
-	g.awaitLocal(after.pin(0), api.IPFSPinStatusRecursive)
-	g.awaitLocal(before.pin(0), api.IPFSPinStatusUnpinned)
+	g.feed.set(before.pin(clusterapi.PinModeRecursive))
+	g.awaitLocal(before.pin(0), clusterapi.IPFSPinStatusRecursive)
+	g.feed.replace(after.pin(clusterapi.PinModeRecursive))
+	g.awaitLocal(after.pin(0), clusterapi.IPFSPinStatusRecursive)
+	g.awaitLocal(before.pin(0), clusterapi.IPFSPinStatusUnpinned)
 }
 
 // The peer reads nothing before it has caught up. Otherwise the feed fails the test.
 func TestTouchesNothingBeforeItHasCaughtUp(t *testing.T) {
 	g := newRig(t)
 	kept := g.addTree("kept")
-	g.pinLocally(kept.pin(api.PinModeRecursive))
+	g.pinLocally(kept.pin(clusterapi.PinModeRecursive))
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	g.Hint(kept.root.Cid())
 	if err := g.Serve(ctx); err != nil {
 		t.Errorf("serve: %v", err)
 	}
-	if got := g.local(kept.pin(0)); got != api.IPFSPinStatusRecursive {
+	if got := g.local(kept.pin(0)); got != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("the local pin is %v", got)
 	}
 }
@@ -157,18 +158,18 @@ func TestLeavesRemotePinsAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.feed.set(reassigned.pinOn(self))
-	g.awaitLocal(reassigned.pin(0), api.IPFSPinStatusRecursive)
+	g.awaitLocal(reassigned.pin(0), clusterapi.IPFSPinStatusRecursive)
 
 	g.feed.set(elsewhere.pinOn(other), reassigned.pinOn(other), wanted.pinOn(self))
-	g.awaitLocal(reassigned.pin(0), api.IPFSPinStatusUnpinned)
-	g.awaitLocal(wanted.pin(0), api.IPFSPinStatusRecursive)
+	g.awaitLocal(reassigned.pin(0), clusterapi.IPFSPinStatusUnpinned)
+	g.awaitLocal(wanted.pin(0), clusterapi.IPFSPinStatusRecursive)
 	g.eventually("nothing is under way", func() bool { return g.unsettledCount() == 0 })
 	for name, n := range map[string]tree{"root": elsewhere} {
 		if has, err := g.node.Blockstore.Has(t.Context(), n.root.Cid()); err != nil || has {
 			t.Errorf("the %s of a remote pin is stored: %v, %v", name, has, err)
 		}
 	}
-	if got := g.status(elsewhere.pin(0)).Status; got != api.TrackerStatusRemote {
+	if got := g.status(elsewhere.pin(0)).Status; got != clusterapi.TrackerStatusRemote {
 		t.Errorf("status is %v", got)
 	}
 }
@@ -177,29 +178,29 @@ func TestFailedPinIsRetried(t *testing.T) {
 	g := startRig(t)
 	tr := g.addTree("damaged")
 	mend := g.damage(tr.left)
-	pin := tr.pin(api.PinModeRecursive)
+	pin := tr.pin(clusterapi.PinModeRecursive)
 	g.feed.set(pin)
 	g.eventually("a second attempt fails", func() bool {
 		info := g.status(pin)
-		return info.Status == api.TrackerStatusPinError && info.AttemptCount >= 2 && info.Error != ""
+		return info.Status == clusterapi.TrackerStatusPinError && info.AttemptCount >= 2 && info.Error != ""
 	})
 	mend()
-	g.awaitLocal(pin, api.IPFSPinStatusRecursive)
+	g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
 	g.eventually("the failure is forgotten", func() bool {
 		info := g.status(pin)
-		return info.Status == api.TrackerStatusPinned && info.AttemptCount == 0 && info.Error == ""
+		return info.Status == clusterapi.TrackerStatusPinned && info.AttemptCount == 0 && info.Error == ""
 	})
 }
 
 // failForLong plans the next attempt after the end of the test.
-func (g *rig) failForLong(pin api.Pin) {
+func (g *rig) failForLong(pin clusterapi.Pin) {
 	g.t.Helper()
 	g.mu.Lock()
 	g.unsettled.set(pin.Cid.Cid, operation{attempts: 15})
 	g.mu.Unlock()
 	g.feed.set(pin)
 	g.eventually("the attempt fails", func() bool {
-		return g.status(pin).Status == api.TrackerStatusPinError
+		return g.status(pin).Status == clusterapi.TrackerStatusPinError
 	})
 }
 
@@ -207,36 +208,36 @@ func TestRecoverRetriesNow(t *testing.T) {
 	g := startRig(t)
 	tr := g.addTree("damaged")
 	mend := g.damage(tr.left)
-	pin := tr.pin(api.PinModeRecursive)
+	pin := tr.pin(clusterapi.PinModeRecursive)
 	g.failForLong(pin)
 	mend()
 	info, err := g.Recover(t.Context(), pin.Cid)
-	if err != nil || info.Status == api.TrackerStatusPinError {
+	if err != nil || info.Status == clusterapi.TrackerStatusPinError {
 		t.Errorf("recovering gives %v, %v", info.Status, err)
 	}
-	g.awaitLocal(pin, api.IPFSPinStatusRecursive)
+	g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
 }
 
 func TestRecoverAllRetriesWhatFailed(t *testing.T) {
 	g := startRig(t)
 	bad, good := g.addTree("damaged"), g.addTree("good")
 	mend := g.damage(bad.left)
-	g.feed.set(good.pin(api.PinModeRecursive))
-	g.awaitLocal(good.pin(0), api.IPFSPinStatusRecursive)
-	g.failForLong(bad.pin(api.PinModeRecursive))
+	g.feed.set(good.pin(clusterapi.PinModeRecursive))
+	g.awaitLocal(good.pin(0), clusterapi.IPFSPinStatusRecursive)
+	g.failForLong(bad.pin(clusterapi.PinModeRecursive))
 	mend()
-	infos, err := collect(func(out func(api.PinInfo) error) error {
+	infos, err := collect(func(out func(clusterapi.PinInfo) error) error {
 		return g.RecoverAllLocal(t.Context(), out)
 	})
 	if err != nil || len(infos) != 1 || infos[0].Cid.Cid != bad.root.Cid() {
 		t.Errorf("recovered %v, %v", infos, err)
 	}
-	g.awaitLocal(bad.pin(0), api.IPFSPinStatusRecursive)
+	g.awaitLocal(bad.pin(0), clusterapi.IPFSPinStatusRecursive)
 }
 
 // An attempt may wait for missing blocks before the scan finds its pin. Collections still run.
 func TestCheckWithAnEarlierAttempt(t *testing.T) {
-	check, c := newStartCheck(), makeTree(t, "missing").pin(api.PinModeRecursive).Cid.Cid
+	check, c := newStartCheck(), makeTree(t, "missing").pin(clusterapi.PinModeRecursive).Cid.Cid
 	check.attempted(c)
 	check.add(c)
 	check.scanned()
@@ -248,14 +249,14 @@ func TestCheckWithAnEarlierAttempt(t *testing.T) {
 func TestFillingEndsWithThePinsOfTheStart(t *testing.T) {
 	g := newRig(t)
 	first := makeTree(t, "at the start")
-	g.feed.set(first.pin(api.PinModeRecursive))
+	g.feed.set(first.pin(clusterapi.PinModeRecursive))
 	close(g.feed.ready)
 	g.serve()
 	g.eventually("the pin waits for its blocks", func() bool { return g.Checked() == nil })
 	if !g.Backfilling() {
 		t.Error("the peer lacks a pin, and is not filling")
 	}
-	g.feed.set(makeTree(t, "later").pin(api.PinModeRecursive))
+	g.feed.set(makeTree(t, "later").pin(clusterapi.PinModeRecursive))
 	g.supply(first.left, first.right, first.root)
 	g.eventually("only later work is left", func() bool { return !g.Backfilling() })
 }

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
@@ -55,12 +55,12 @@ func (r *Reconciler) scanWhenAsked(ctx context.Context) error {
 // scan queues every CID whose local pin differs from the pinset.
 func (r *Reconciler) scan(ctx context.Context) error {
 	err := consensus.EachPage(ctx, r.feed.Local(), scanPage, consensus.Every,
-		func(page []api.Pin) error { return r.scanPins(ctx, page) })
+		func(page []clusterapi.Pin) error { return r.scanPins(ctx, page) })
 	if err != nil {
 		return fmt.Errorf("compare pinset with local pins: %w", err)
 	}
-	err = r.pins.Each(ctx, func(c cid.Cid, _ api.IPFSPinStatus) error {
-		known, err := r.feed.Local().Has(ctx, api.NewCid(c))
+	err = r.pins.Each(ctx, func(c cid.Cid, _ clusterapi.IPFSPinStatus) error {
+		known, err := r.feed.Local().Has(ctx, clusterapi.NewCid(c))
 		if err != nil || known {
 			return err
 		}
@@ -79,7 +79,7 @@ func (r *Reconciler) scan(ctx context.Context) error {
 
 // scanPins queues the pins that differ. If many are missing, as on a new peer, it first fetches
 // their roots together.
-func (r *Reconciler) scanPins(ctx context.Context, page []api.Pin) error {
+func (r *Reconciler) scanPins(ctx context.Context, page []clusterapi.Pin) error {
 	var different, missing []cid.Cid
 	for _, pin := range page {
 		differs, err := r.differs(ctx, pin)
@@ -105,7 +105,7 @@ func (r *Reconciler) scanPins(ctx context.Context, page []api.Pin) error {
 }
 
 // differs reports whether this peer lacks a pin that it should hold, or has a copy of another one.
-func (r *Reconciler) differs(ctx context.Context, pin api.Pin) (bool, error) {
+func (r *Reconciler) differs(ctx context.Context, pin clusterapi.Pin) (bool, error) {
 	if r.heldElsewhere(pin) {
 		return r.hasCopy(ctx, pin.Cid.Cid)
 	}
@@ -129,9 +129,9 @@ func (r *Reconciler) enqueueScanned(ctx context.Context, c cid.Cid) error {
 
 // eachPin calls f for every pin of this peer's applied state. It may miss pins that are added or
 // removed meanwhile.
-func (r *Reconciler) eachPin(ctx context.Context, f func(api.Pin) error) error {
+func (r *Reconciler) eachPin(ctx context.Context, f func(clusterapi.Pin) error) error {
 	return consensus.EachPage(ctx, r.feed.Local(), scanPage, consensus.Every,
-		func(page []api.Pin) error {
+		func(page []clusterapi.Pin) error {
 			for _, pin := range page {
 				if err := f(pin); err != nil {
 					return err

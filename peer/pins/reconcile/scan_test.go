@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core"
@@ -17,12 +17,12 @@ import (
 )
 
 // smallPins returns pins of one block each, and their blocks.
-func smallPins(n int) (pins []api.Pin, blocks []ipld.Node) {
+func smallPins(n int) (pins []clusterapi.Pin, blocks []ipld.Node) {
 	for i := range n {
 		block := merkledag.NewRawNode(fmt.Append(nil, "block ", i))
 		blocks = append(blocks, block)
-		pins = append(pins, api.PinWithOpts(api.NewCid(block.Cid()),
-			api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}))
+		pins = append(pins, clusterapi.PinWithOpts(clusterapi.NewCid(block.Cid()),
+			clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}))
 	}
 	return pins, blocks
 }
@@ -59,13 +59,13 @@ func TestANewPeerFetchesRootsTogether(t *testing.T) {
 	close(g.feed.ready)
 	g.serve()
 	for _, pin := range pins[1:] {
-		g.awaitLocal(pin, api.IPFSPinStatusRecursive)
+		g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
 	}
 	if got, most := int(reads.Load()), len(pins)*3/2; got > most {
 		t.Errorf("%d pins were read %d times, want at most %d", len(pins), got, most)
 	}
 	g.supply(blocks[0])
-	g.awaitLocal(pins[0], api.IPFSPinStatusRecursive)
+	g.awaitLocal(pins[0], clusterapi.IPFSPinStatusRecursive)
 }
 
 // The members survey a new peer again and again, while nearly all its pins are missing.
@@ -77,7 +77,7 @@ func TestCostOfASurveyOfMissingPins(t *testing.T) {
 	close(g.feed.ready)
 	all := testing.AllocsPerRun(3, func() {
 		err := g.Unsettled(t.Context(), Survey{},
-			func(api.PinInfo, pinstatus.Progress) error { return nil }, nil)
+			func(clusterapi.PinInfo, pinstatus.Progress) error { return nil }, nil)
 		if err != nil {
 			t.Error(err)
 		}

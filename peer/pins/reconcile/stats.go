@@ -4,13 +4,13 @@ import (
 	"maps"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
 // Stats counts the outstanding work on this peer.
 type Stats struct {
 	// By is the number of unsettled CIDs by their status.
-	By map[api.TrackerStatus]int
+	By map[clusterapi.TrackerStatus]int
 	// Queued is the number of them without a worker.
 	Queued int
 	// Oldest is the age of the oldest unsettled CID; 0 if there is none.

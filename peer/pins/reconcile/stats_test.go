@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 )
 
@@ -17,16 +17,16 @@ func TestUnsettledIsCounted(t *testing.T) {
 			merkledag.NewRawNode([]byte("young")).Cid()
 		expect := func(oldest time.Duration, queued, failed int) {
 			t.Helper()
-			if u.oldest() != oldest || u.by[api.TrackerStatusPinQueued] != queued ||
-				u.by[api.TrackerStatusPinError] != failed {
+			if u.oldest() != oldest || u.by[clusterapi.TrackerStatusPinQueued] != queued ||
+				u.by[clusterapi.TrackerStatusPinError] != failed {
 				t.Errorf("oldest %s, %v, want %s, %d and %d", u.oldest(), u.by, oldest, queued, failed)
 			}
 		}
 		expect(0, 0, 0)
-		u.set(old, operation{status: api.TrackerStatusPinQueued})
+		u.set(old, operation{status: clusterapi.TrackerStatusPinQueued})
 		time.Sleep(time.Minute) // on the clock of the synctest bubble
-		u.set(young, operation{status: api.TrackerStatusPinQueued})
-		u.set(old, operation{status: api.TrackerStatusPinError, attempts: 1})
+		u.set(young, operation{status: clusterapi.TrackerStatusPinQueued})
+		u.set(old, operation{status: clusterapi.TrackerStatusPinError, attempts: 1})
 		expect(time.Minute, 1, 1)
 		u.remove(old)
 		time.Sleep(time.Second)

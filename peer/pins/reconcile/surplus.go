@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"golang.org/x/sync/errgroup"
 
@@ -101,8 +101,8 @@ func (r *Reconciler) SurplusFor() time.Duration {
 
 // heldElsewhere reports whether a pin has blocks, and is assigned to other members only. An
 // undefined pin is one that the pinset lacks.
-func (r *Reconciler) heldElsewhere(pin api.Pin) bool {
-	return pin.Defined() && pin.Type != api.MetaType && !r.Wants(pin)
+func (r *Reconciler) heldElsewhere(pin clusterapi.Pin) bool {
+	return pin.Defined() && pin.Type != clusterapi.MetaType && !r.Wants(pin)
 }
 
 // hasCopy reports whether this peer has a local pin of c, or at least its root block. A power cut
@@ -123,7 +123,7 @@ func (r *Reconciler) isPinned(ctx context.Context, c cid.Cid) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("read the local pin of %s: %w", c, err)
 	}
-	return status != api.IPFSPinStatusUnpinned, nil
+	return status != clusterapi.IPFSPinStatusUnpinned, nil
 }
 
 // keepSurplus protects this peer's copy of a pin that is held elsewhere, if there is one. The
@@ -163,7 +163,7 @@ func (r *Reconciler) serveSurplus(ctx context.Context) error {
 // The confirmations are valid for one revision of the pin. A later revision may make this peer a
 // holder again, and another peer may then drop its copy because of this one.
 func (r *Reconciler) giveUp(ctx context.Context, c cid.Cid) error {
-	asked, err := r.feed.Local().Entry(ctx, api.NewCid(c))
+	asked, err := r.feed.Local().Entry(ctx, clusterapi.NewCid(c))
 	if err != nil {
 		return fmt.Errorf("read pin %s: %w", c, err)
 	}
@@ -173,7 +173,7 @@ func (r *Reconciler) giveUp(ctx context.Context, c cid.Cid) error {
 	defer r.pins.Lock(c)()
 	r.dropping.Lock()
 	defer r.dropping.Unlock()
-	now, err := r.feed.Local().Entry(ctx, api.NewCid(c))
+	now, err := r.feed.Local().Entry(ctx, clusterapi.NewCid(c))
 	if err != nil {
 		return fmt.Errorf("read pin %s: %w", c, err)
 	}

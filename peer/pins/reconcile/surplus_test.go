@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
@@ -34,13 +34,13 @@ func TestBlocksOfAnAwaitedPinStay(t *testing.T) {
 	close(g.feed.ready)
 	tr := makeTree(t, "restored")
 	g.add(tr.root, tr.left)
-	pin := tr.pin(api.PinModeRecursive)
+	pin := tr.pin(clusterapi.PinModeRecursive)
 	g.feed.set(pin)
 	if !g.survives(tr) {
 		t.Fatal("the blocks of an unchecked pin were collected")
 	}
 	g.serve()
-	g.eventually("the fetch waits", func() bool { return g.status(pin).Status == api.TrackerStatusPinning })
+	g.eventually("the fetch waits", func() bool { return g.status(pin).Status == clusterapi.TrackerStatusPinning })
 	if !g.survives(tr) {
 		t.Fatal("the blocks of a running fetch were collected")
 	}
@@ -56,13 +56,13 @@ func TestCopyStaysUntilConfirmed(t *testing.T) {
 		"by a change": func(g *rig, tr tree) {
 			g.serve()
 			g.feed.set(tr.pinOn(self))
-			g.awaitLocal(tr.pinOn(self), api.IPFSPinStatusRecursive)
+			g.awaitLocal(tr.pinOn(self), clusterapi.IPFSPinStatusRecursive)
 			g.feed.set(tr.pinOn(other))
 		},
 		"from every peer to one": func(g *rig, tr tree) {
 			g.serve()
-			g.feed.set(tr.pin(api.PinModeRecursive))
-			g.awaitLocal(tr.pinOn(self), api.IPFSPinStatusRecursive)
+			g.feed.set(tr.pin(clusterapi.PinModeRecursive))
+			g.awaitLocal(tr.pinOn(self), clusterapi.IPFSPinStatusRecursive)
 			g.feed.set(tr.pinOn(other))
 		},
 		"at the start": func(g *rig, tr tree) {
@@ -78,7 +78,7 @@ func TestCopyStaysUntilConfirmed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := newRig(t)
 			var confirmed atomic.Bool
-			g.confirm = func(api.Pin) bool { return confirmed.Load() }
+			g.confirm = func(clusterapi.Pin) bool { return confirmed.Load() }
 			close(g.feed.ready)
 			tr := g.addTree(name)
 			reassign(g, tr)
@@ -103,13 +103,13 @@ func TestCopyStaysUntilConfirmed(t *testing.T) {
 }
 
 func TestSurplusCopyGoesWithItsPin(t *testing.T) {
-	for name, remove := range map[string]func(*feed, api.Pin){
+	for name, remove := range map[string]func(*feed, clusterapi.Pin){
 		"by a change":   (*feed).remove,
-		"by a snapshot": func(f *feed, _ api.Pin) { f.replace() },
+		"by a snapshot": func(f *feed, _ clusterapi.Pin) { f.replace() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newRig(t)
-			g.confirm = func(api.Pin) bool { return false }
+			g.confirm = func(clusterapi.Pin) bool { return false }
 			close(g.feed.ready)
 			g.serve()
 			tr := g.addTree(name)
@@ -132,7 +132,7 @@ func TestOutdatedConfirmationIsIgnored(t *testing.T) {
 	tr := g.addTree("back and forth")
 	g.pinLocally(tr.pinOn(self))
 	g.feed.set(tr.pinOn(other))
-	g.confirm = func(api.Pin) bool {
+	g.confirm = func(clusterapi.Pin) bool {
 		g.feed.set(tr.pinOn(self))
 		g.feed.set(tr.pinOn(other))
 		return true

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/peer/ipfs"
@@ -12,13 +12,14 @@ import (
 )
 
 // Self describes this peer in every status.
-func (r *Reconciler) Self() api.PinInfoShort {
-	return api.PinInfoShort{PeerName: r.name, IPFS: r.node.Identity, IPFSAddresses: ipfs.Addrs(r.node)}
+func (r *Reconciler) Self() clusterapi.PinInfoShort {
+	return clusterapi.PinInfoShort{PeerName: r.name, IPFS: r.node.Identity,
+		IPFSAddresses: ipfs.Addrs(r.node)}
 }
 
 // fetched returns the progress of a fetch.
 func (o operation) fetched() pinstatus.Progress {
-	if o.status != api.TrackerStatusPinning || o.progress == nil {
+	if o.status != clusterapi.TrackerStatusPinning || o.progress == nil {
 		return pinstatus.Progress{}
 	}
 	stat := o.progress.ProgressStat()
@@ -29,19 +30,20 @@ func (o operation) fetched() pinstatus.Progress {
 // applied Index.
 type Survey struct {
 	Index uint64
-	Cids  []api.Cid
+	Cids  []clusterapi.Cid
 }
 
 // Unsettled calls differs with every pin of the survey whose status differs from IdleStatus. It
 // also calls passed periodically, with the last CID that it checked. Pins come in the order of the
 // given CIDs, or in byte order if all are surveyed.
 func (r *Reconciler) Unsettled(ctx context.Context, s Survey,
-	differs func(api.PinInfo, pinstatus.Progress) error, passed func(api.Cid) error) error {
+	differs func(clusterapi.PinInfo, pinstatus.Progress) error,
+	passed func(clusterapi.Cid) error) error {
 	if err := r.feed.WaitApplied(ctx, s.Index); err != nil {
 		return err
 	}
 	looked, self := 0, r.Self()
-	return r.eachOf(ctx, s.Cids, func(pin api.Pin) error {
+	return r.eachOf(ctx, s.Cids, func(pin clusterapi.Pin) error {
 		if op, settled := r.stateOf(ctx, pin); op.shown() != IdleStatus(pin, r.id) {
 			if err := differs(r.statusOf(self, pin, op, settled), op.fetched()); err != nil {
 				return err
@@ -56,7 +58,8 @@ func (r *Reconciler) Unsettled(ctx context.Context, s Survey,
 }
 
 // eachOf calls f for the existing pins of the given CIDs, or for all pins if cids is empty.
-func (r *Reconciler) eachOf(ctx context.Context, cids []api.Cid, f func(api.Pin) error) error {
+func (r *Reconciler) eachOf(ctx context.Context, cids []clusterapi.Cid,
+	f func(clusterapi.Pin) error) error {
 	if len(cids) == 0 {
 		return r.eachPin(ctx, f)
 	}

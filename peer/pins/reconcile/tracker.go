@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -18,30 +18,30 @@ var errUnexpectedlyUnpinned = errors.New("the node does not pin this, but the pi
 
 // StatusLocal returns the status of c from its operation, or otherwise from the pinset and the
 // local pin.
-func (r *Reconciler) StatusLocal(ctx context.Context, c api.Cid) api.PinInfo {
+func (r *Reconciler) StatusLocal(ctx context.Context, c clusterapi.Cid) clusterapi.PinInfo {
 	pin, err := r.feed.Local().Get(ctx, c)
 	switch {
 	case errors.Is(err, state.ErrNotFound):
-		info := r.info(r.Self(), api.PinCid(c), api.TrackerStatusUnpinned, nil)
-		if op, ok := r.operation(c.Cid); ok && op.status != api.TrackerStatusPinQueued {
+		info := r.info(r.Self(), clusterapi.PinCid(c), clusterapi.TrackerStatusUnpinned, nil)
+		if op, ok := r.operation(c.Cid); ok && op.status != clusterapi.TrackerStatusPinQueued {
 			r.describe(&info, op)
 		}
 		return info
 	case err != nil:
-		return r.info(r.Self(), api.PinCid(c), api.TrackerStatusClusterError, err)
+		return r.info(r.Self(), clusterapi.PinCid(c), clusterapi.TrackerStatusClusterError, err)
 	}
 	return r.pinStatus(ctx, pin)
 }
 
 // pinStatus returns the status of a pin of the pinset.
-func (r *Reconciler) pinStatus(ctx context.Context, pin api.Pin) api.PinInfo {
+func (r *Reconciler) pinStatus(ctx context.Context, pin clusterapi.Pin) clusterapi.PinInfo {
 	op, settled := r.stateOf(ctx, pin)
 	return r.statusOf(r.Self(), pin, op, settled)
 }
 
 // statusOf is pinStatus for the results of Self, which is slow, and of stateOf.
-func (r *Reconciler) statusOf(self api.PinInfoShort, pin api.Pin, op operation,
-	settled bool) api.PinInfo {
+func (r *Reconciler) statusOf(self clusterapi.PinInfoShort, pin clusterapi.Pin, op operation,
+	settled bool) clusterapi.PinInfo {
 	info := r.info(self, pin, op.shown(), op.err)
 	if !settled {
 		r.describe(&info, op)
@@ -51,42 +51,43 @@ func (r *Reconciler) statusOf(self api.PinInfoShort, pin api.Pin, op operation,
 
 // stateOf returns the operation on a pin of the pinset. If there is none, settled is true and op
 // has only a status.
-func (r *Reconciler) stateOf(ctx context.Context, pin api.Pin) (op operation, settled bool) {
-	if calm := IdleStatus(pin, r.id); calm != api.TrackerStatusPinned {
+func (r *Reconciler) stateOf(ctx context.Context, pin clusterapi.Pin) (op operation, settled bool) {
+	if calm := IdleStatus(pin, r.id); calm != clusterapi.TrackerStatusPinned {
 		return operation{status: calm}, true
 	}
 	if r.edge {
-		return operation{status: api.TrackerStatusRemote}, true
+		return operation{status: clusterapi.TrackerStatusRemote}, true
 	}
 	local, err := r.pins.State(ctx, pin)
 	switch {
 	case err != nil:
-		return operation{status: api.TrackerStatusClusterError, err: err}, true
+		return operation{status: clusterapi.TrackerStatusClusterError, err: err}, true
 	case local == ipfs.ProvenCopy:
-		return operation{status: api.TrackerStatusPinned}, true
+		return operation{status: clusterapi.TrackerStatusPinned}, true
 	}
 	if op, busy := r.operation(pin.Cid.Cid); busy {
 		return op, false
 	}
 	if r.scanning.Load() || local != ipfs.NoCopy { // the scan or the keeper has yet to reach it
-		return operation{status: api.TrackerStatusPinQueued}, true
+		return operation{status: clusterapi.TrackerStatusPinQueued}, true
 	}
-	return operation{status: api.TrackerStatusUnexpectedlyUnpinned, err: errUnexpectedlyUnpinned}, true
+	return operation{status: clusterapi.TrackerStatusUnexpectedlyUnpinned,
+		err: errUnexpectedlyUnpinned}, true
 }
 
 // IdleStatus is the status of a pin on a storing member with no work left on it.
-func IdleStatus(pin api.Pin, id peer.ID) api.TrackerStatus {
+func IdleStatus(pin clusterapi.Pin, id peer.ID) clusterapi.TrackerStatus {
 	switch {
-	case pin.Type == api.MetaType:
-		return api.TrackerStatusSharded
+	case pin.Type == clusterapi.MetaType:
+		return clusterapi.TrackerStatusSharded
 	case pin.IsRemotePin(id):
-		return api.TrackerStatusRemote
+		return clusterapi.TrackerStatusRemote
 	default:
-		return api.TrackerStatusPinned
+		return clusterapi.TrackerStatusPinned
 	}
 }
 
-func (r *Reconciler) describe(info *api.PinInfo, op operation) {
+func (r *Reconciler) describe(info *clusterapi.PinInfo, op operation) {
 	info.Status = op.shown()
 	info.TS = op.since
 	info.AttemptCount = op.attempts
@@ -94,7 +95,7 @@ func (r *Reconciler) describe(info *api.PinInfo, op operation) {
 		info.Error = op.failure()
 		return
 	}
-	if op.status == api.TrackerStatusPinning || op.status == api.TrackerStatusUnpinning {
+	if op.status == clusterapi.TrackerStatusPinning || op.status == clusterapi.TrackerStatusUnpinning {
 		info.AttemptCount++ // the running one
 	}
 }
@@ -108,9 +109,9 @@ func (o operation) failure() string {
 	return fmt.Sprintf("%v; tried %s, %s", o.err, human.Plural(o.attempts, "time"), next)
 }
 
-func (r *Reconciler) info(self api.PinInfoShort, pin api.Pin, status api.TrackerStatus,
-	err error) api.PinInfo {
-	info := api.PinInfo{
+func (r *Reconciler) info(self clusterapi.PinInfoShort, pin clusterapi.Pin,
+	status clusterapi.TrackerStatus, err error) clusterapi.PinInfo {
+	info := clusterapi.PinInfo{
 		Cid: pin.Cid, Name: pin.Name, Peer: r.id, Allocations: pin.Allocations,
 		Origins: pin.Origins, Created: pin.Timestamp, Metadata: pin.Metadata,
 		PinInfoShort: self,
@@ -127,10 +128,10 @@ func (r *Reconciler) info(self api.PinInfoShort, pin api.Pin, status api.Tracker
 }
 
 // StatusAllLocal calls f with the status of every pin of the pinset that the filter matches.
-func (r *Reconciler) StatusAllLocal(ctx context.Context, filter api.TrackerStatus,
-	f func(api.PinInfo) error) error {
+func (r *Reconciler) StatusAllLocal(ctx context.Context, filter clusterapi.TrackerStatus,
+	f func(clusterapi.PinInfo) error) error {
 	self := r.Self()
-	return r.eachPin(ctx, func(pin api.Pin) error {
+	return r.eachPin(ctx, func(pin clusterapi.Pin) error {
 		if op, settled := r.stateOf(ctx, pin); filter.Match(op.shown()) {
 			return f(r.statusOf(self, pin, op, settled))
 		}
@@ -139,8 +140,8 @@ func (r *Reconciler) StatusAllLocal(ctx context.Context, filter api.TrackerStatu
 }
 
 // RecoverAllLocal queues every pin in error, and calls f with its new status.
-func (r *Reconciler) RecoverAllLocal(ctx context.Context, f func(api.PinInfo) error) error {
-	return r.eachPin(ctx, func(pin api.Pin) error {
+func (r *Reconciler) RecoverAllLocal(ctx context.Context, f func(clusterapi.PinInfo) error) error {
+	return r.eachPin(ctx, func(pin clusterapi.Pin) error {
 		if op, _ := r.stateOf(ctx, pin); !recoverable(op.shown()) {
 			return nil
 		}
@@ -150,7 +151,7 @@ func (r *Reconciler) RecoverAllLocal(ctx context.Context, f func(api.PinInfo) er
 }
 
 // Recover queues c if it is in error, and returns its status.
-func (r *Reconciler) Recover(ctx context.Context, c api.Cid) (api.PinInfo, error) {
+func (r *Reconciler) Recover(ctx context.Context, c clusterapi.Cid) (clusterapi.PinInfo, error) {
 	info := r.StatusLocal(ctx, c)
 	if recoverable(info.Status) {
 		r.retry(c.Cid)
@@ -159,9 +160,9 @@ func (r *Reconciler) Recover(ctx context.Context, c api.Cid) (api.PinInfo, error
 	return info, nil
 }
 
-func recoverable(s api.TrackerStatus) bool {
-	const errored = api.TrackerStatusPinError | api.TrackerStatusUnpinError |
-		api.TrackerStatusUnexpectedlyUnpinned
+func recoverable(s clusterapi.TrackerStatus) bool {
+	const errored = clusterapi.TrackerStatusPinError | clusterapi.TrackerStatusUnpinError |
+		clusterapi.TrackerStatusUnexpectedlyUnpinned
 	return s&errored != 0
 }
 

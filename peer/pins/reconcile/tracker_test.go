@@ -6,13 +6,14 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-func collect(stream func(func(api.PinInfo) error) error) (infos []api.PinInfo, err error) {
-	err = stream(func(info api.PinInfo) error {
+func collect(stream func(func(clusterapi.PinInfo) error) error) (infos []clusterapi.PinInfo,
+	err error) {
+	err = stream(func(info clusterapi.PinInfo) error {
 		infos = append(infos, info)
 		return nil
 	})
@@ -21,25 +22,25 @@ func collect(stream func(func(api.PinInfo) error) error) (infos []api.PinInfo, e
 
 // allKinds prepares one CID of each status that follows from the pinset and the local pins alone.
 // No worker runs.
-func allKinds(g *rig) map[api.TrackerStatus]api.Pin {
+func allKinds(g *rig) map[clusterapi.TrackerStatus]clusterapi.Pin {
 	pinned, remote, lost, queued := g.addTree("pinned"), g.addTree("remote"), g.addTree("lost"),
 		g.addTree("queued")
 	meta := g.addTree("meta").pin(0)
-	meta.Type = api.MetaType
-	kinds := map[api.TrackerStatus]api.Pin{
-		api.TrackerStatusPinned:               pinned.pin(api.PinModeRecursive),
-		api.TrackerStatusRemote:               remote.pinOn(other),
-		api.TrackerStatusUnexpectedlyUnpinned: lost.pin(api.PinModeRecursive),
-		api.TrackerStatusPinQueued:            queued.pin(api.PinModeRecursive),
-		api.TrackerStatusSharded:              meta,
+	meta.Type = clusterapi.MetaType
+	kinds := map[clusterapi.TrackerStatus]clusterapi.Pin{
+		clusterapi.TrackerStatusPinned:               pinned.pin(clusterapi.PinModeRecursive),
+		clusterapi.TrackerStatusRemote:               remote.pinOn(other),
+		clusterapi.TrackerStatusUnexpectedlyUnpinned: lost.pin(clusterapi.PinModeRecursive),
+		clusterapi.TrackerStatusPinQueued:            queued.pin(clusterapi.PinModeRecursive),
+		clusterapi.TrackerStatusSharded:              meta,
 	}
 	for _, pin := range kinds {
 		g.feed.set(pin)
 	}
-	g.pinLocally(kinds[api.TrackerStatusPinned])
+	g.pinLocally(kinds[clusterapi.TrackerStatusPinned])
 	close(g.feed.ready)
-	g.Hint(kinds[api.TrackerStatusPinQueued].Cid.Cid)
-	kinds[api.TrackerStatusUnpinned] = makeTree(g.t, "unknown").pin(0)
+	g.Hint(kinds[clusterapi.TrackerStatusPinQueued].Cid.Cid)
+	kinds[clusterapi.TrackerStatusUnpinned] = makeTree(g.t, "unknown").pin(0)
 	return kinds
 }
 
@@ -55,10 +56,10 @@ func TestStatus(t *testing.T) {
 			t.Errorf("%s: described as of %s %q, node %s, at %s", pin.Name, info.Peer, info.PeerName,
 				info.IPFS, info.TS)
 		}
-		if named := want != api.TrackerStatusUnpinned; named && info.Name != pin.Name {
+		if named := want != clusterapi.TrackerStatusUnpinned; named && info.Name != pin.Name {
 			t.Errorf("%s: name is %q", pin.Name, info.Name)
 		}
-		if hasError := want == api.TrackerStatusUnexpectedlyUnpinned; hasError != (info.Error != "") {
+		if hasError := want == clusterapi.TrackerStatusUnexpectedlyUnpinned; hasError != (info.Error != "") {
 			t.Errorf("%s: error is %q", pin.Name, info.Error)
 		}
 	}
@@ -72,7 +73,7 @@ func TestUntrackedIsUnpinnedWhileQueued(t *testing.T) {
 	close(g.feed.ready)
 	pin := g.addTree("gone").pin(0)
 	g.Hint(pin.Cid.Cid)
-	if got := g.status(pin).Status; got != api.TrackerStatusUnpinned {
+	if got := g.status(pin).Status; got != clusterapi.TrackerStatusUnpinned {
 		t.Errorf("status is %v", got)
 	}
 	if n := g.Queued(); n != 1 {
@@ -83,26 +84,27 @@ func TestUntrackedIsUnpinnedWhileQueued(t *testing.T) {
 func TestStatusAllFilters(t *testing.T) {
 	g := newRig(t)
 	allKinds(g)
-	everything := []api.TrackerStatus{
-		api.TrackerStatusPinned, api.TrackerStatusRemote, api.TrackerStatusUnexpectedlyUnpinned,
-		api.TrackerStatusPinQueued, api.TrackerStatusSharded,
+	everything := []clusterapi.TrackerStatus{
+		clusterapi.TrackerStatusPinned, clusterapi.TrackerStatusRemote,
+		clusterapi.TrackerStatusUnexpectedlyUnpinned,
+		clusterapi.TrackerStatusPinQueued, clusterapi.TrackerStatusSharded,
 	}
 	for _, r := range []struct {
 		name   string
-		filter api.TrackerStatus
-		want   []api.TrackerStatus
+		filter clusterapi.TrackerStatus
+		want   []clusterapi.TrackerStatus
 	}{
-		{"no filter", api.TrackerStatusUndefined, everything},
-		{"one", api.TrackerStatusPinned, everything[:1]},
-		{"two", api.TrackerStatusPinned | api.TrackerStatusRemote, everything[:2]},
-		{"queued of both kinds", api.TrackerStatusQueued, everything[3:4]},
-		{"none has it", api.TrackerStatusUnpinning, nil},
+		{"no filter", clusterapi.TrackerStatusUndefined, everything},
+		{"one", clusterapi.TrackerStatusPinned, everything[:1]},
+		{"two", clusterapi.TrackerStatusPinned | clusterapi.TrackerStatusRemote, everything[:2]},
+		{"queued of both kinds", clusterapi.TrackerStatusQueued, everything[3:4]},
+		{"none has it", clusterapi.TrackerStatusUnpinning, nil},
 	} {
 		t.Run(r.name, func(t *testing.T) {
-			infos, err := collect(func(out func(api.PinInfo) error) error {
+			infos, err := collect(func(out func(clusterapi.PinInfo) error) error {
 				return g.StatusAllLocal(t.Context(), r.filter, out)
 			})
-			var got []api.TrackerStatus
+			var got []clusterapi.TrackerStatus
 			for _, info := range infos {
 				got = append(got, info.Status)
 			}
@@ -117,15 +119,15 @@ func TestStatusAllFilters(t *testing.T) {
 func TestStatusAllEndsWithItsContext(t *testing.T) {
 	g := newRig(t)
 	allKinds(g)
-	for name, stream := range map[string]func(context.Context, func(api.PinInfo) error) error{
-		"status": func(ctx context.Context, out func(api.PinInfo) error) error {
-			return g.StatusAllLocal(ctx, api.TrackerStatusUndefined, out)
+	for name, stream := range map[string]func(context.Context, func(clusterapi.PinInfo) error) error{
+		"status": func(ctx context.Context, out func(clusterapi.PinInfo) error) error {
+			return g.StatusAllLocal(ctx, clusterapi.TrackerStatusUndefined, out)
 		},
 		"recover": g.RecoverAllLocal,
 	} {
 		ctx, cancel := context.WithCancel(t.Context())
-		out, done := make(chan api.PinInfo), make(chan error, 1)
-		send := func(info api.PinInfo) error { return syncs.Send(ctx, out, info) }
+		out, done := make(chan clusterapi.PinInfo), make(chan error, 1)
+		send := func(info clusterapi.PinInfo) error { return syncs.Send(ctx, out, info) }
 		go func() { done <- stream(ctx, send) }()
 		cancel() // without a reader
 		if err := <-done; !errors.Is(err, context.Canceled) {

@@ -4,22 +4,22 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 // Unfinished counts the outstanding work on this peer. During a scan the count may be too low.
-func (r *Reconciler) Unfinished() wire.PinVitals {
+func (r *Reconciler) Unfinished() api.PinVitals {
 	unchecked := !r.pins.AllChecked()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	by := r.unsettled.by
-	return wire.PinVitals{
-		Queued:   by[api.TrackerStatusPinQueued],
-		Pinning:  by[api.TrackerStatusPinning],
-		Failed:   by[api.TrackerStatusPinError] + by[api.TrackerStatusUnpinError],
+	return api.PinVitals{
+		Queued:   by[clusterapi.TrackerStatusPinQueued],
+		Pinning:  by[clusterapi.TrackerStatusPinning],
+		Failed:   by[clusterapi.TrackerStatusPinError] + by[clusterapi.TrackerStatusUnpinError],
 		Scanning: unchecked || r.scanning.Load(),
 	}
 }
@@ -28,8 +28,8 @@ func (r *Reconciler) Unfinished() wire.PinVitals {
 // limit of them, sorted by their bytes: the ones after from, or with backward the ones before it,
 // in reverse. An undefined from means the first or last ones. scanning reports that a scan is
 // running and may find more. The cost depends only on the backlog.
-func (r *Reconciler) UnfinishedPins(filter api.TrackerStatus, from api.Cid, backward bool,
-	limit int) (cids []api.Cid, scanning bool) {
+func (r *Reconciler) UnfinishedPins(filter clusterapi.TrackerStatus, from clusterapi.Cid,
+	backward bool, limit int) (cids []clusterapi.Cid, scanning bool) {
 	order := strings.Compare
 	if backward {
 		order = func(a, b string) int { return strings.Compare(b, a) }
@@ -56,7 +56,7 @@ func (r *Reconciler) UnfinishedPins(filter api.TrackerStatus, from api.Cid, back
 	}
 	cut()
 	for _, c := range first {
-		cids = append(cids, api.NewCid(c))
+		cids = append(cids, clusterapi.NewCid(c))
 	}
 	return cids, r.scanning.Load()
 }
@@ -69,12 +69,12 @@ func (r *Reconciler) AnyStuck() bool {
 }
 
 // Stuck lists up to limit of the pins that have found no room here.
-func (r *Reconciler) Stuck(limit int) (cids []api.Cid) {
+func (r *Reconciler) Stuck(limit int) (cids []clusterapi.Cid) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for c, op := range r.unsettled.operations {
 		if op.full() && len(cids) < limit {
-			cids = append(cids, api.NewCid(c))
+			cids = append(cids, clusterapi.NewCid(c))
 		}
 	}
 	return cids

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 )
 
@@ -13,9 +13,9 @@ func TestUnfinishedPins(t *testing.T) {
 	r := New(Options{Workers: 1})
 	var want []string
 	for n := range 500 {
-		status := api.TrackerStatusPinQueued
+		status := clusterapi.TrackerStatusPinQueued
 		if n%5 == 0 {
-			status = api.TrackerStatusPinError
+			status = clusterapi.TrackerStatusPinError
 			want = append(want, testCid(n).KeyString())
 		}
 		r.unsettled.set(testCid(n), operation{status: status})
@@ -24,8 +24,8 @@ func TestUnfinishedPins(t *testing.T) {
 	for _, backward := range []bool{false, true} {
 		for _, limit := range []int{1, 7, 100, 1000} {
 			var got []string
-			for from := api.CidUndef; ; {
-				page, scanning := r.UnfinishedPins(api.TrackerStatusPinError, from, backward, limit)
+			for from := clusterapi.CidUndef; ; {
+				page, scanning := r.UnfinishedPins(clusterapi.TrackerStatusPinError, from, backward, limit)
 				if len(page) > limit || scanning {
 					t.Fatalf("a page of %d has %d, scanning %t", limit, len(page), scanning)
 				}
@@ -45,7 +45,7 @@ func TestUnfinishedPins(t *testing.T) {
 		slices.Reverse(want)
 	}
 	r.scanning.Store(true)
-	if _, scanning := r.UnfinishedPins(0, api.NewCid(cid.Undef), false, 1); !scanning {
+	if _, scanning := r.UnfinishedPins(0, clusterapi.NewCid(cid.Undef), false, 1); !scanning {
 		t.Error("it does not say that a scan runs")
 	}
 }

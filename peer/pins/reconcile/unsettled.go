@@ -4,7 +4,7 @@ import (
 	"container/list"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 )
 
@@ -12,14 +12,15 @@ import (
 // Its owner guards it.
 type unsettled struct {
 	operations map[cid.Cid]operation
-	by         map[api.TrackerStatus]int // by the shown status
-	full       int                       // operations that have found no room
+	by         map[clusterapi.TrackerStatus]int // by the shown status
+	full       int                              // operations that have found no room
 	// order holds the time.Time at which each CID became unsettled, oldest first.
 	order list.List
 }
 
 func newUnsettled() unsettled {
-	return unsettled{operations: make(map[cid.Cid]operation), by: make(map[api.TrackerStatus]int)}
+	return unsettled{operations: make(map[cid.Cid]operation),
+		by: make(map[clusterapi.TrackerStatus]int)}
 }
 
 // at returns the operation on c, or the zero operation.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/internal/syncs"
@@ -26,12 +26,12 @@ const (
 )
 
 // baseOf returns the latest earlier version of a pin that can be its base, or the undefined CID.
-func (r *Reconciler) baseOf(ctx context.Context, pin api.Pin) (api.Cid, error) {
+func (r *Reconciler) baseOf(ctx context.Context, pin clusterapi.Pin) (clusterapi.Cid, error) {
 	version := pin.Cid
 	for range maxBack {
 		entry, err := r.feed.Local().Entry(ctx, version)
 		if err != nil {
-			return api.CidUndef, fmt.Errorf("read pin %s: %w", version, err)
+			return clusterapi.CidUndef, fmt.Errorf("read pin %s: %w", version, err)
 		}
 		version = entry.Previous
 		base, err := r.pins.Base(ctx, pin, version)
@@ -39,7 +39,7 @@ func (r *Reconciler) baseOf(ctx context.Context, pin api.Pin) (api.Cid, error) {
 			return base, err
 		}
 	}
-	return api.CidUndef, nil
+	return clusterapi.CidUndef, nil
 }
 
 // findSuccessor reports whether this peer has yet to fetch the version after a removed one. One
@@ -52,7 +52,7 @@ func (a *attempt) findSuccessor(ctx context.Context) bool {
 		return false
 	}
 	for _, other := range a.fewUnsettled() {
-		entry, err := a.feed.Local().Entry(ctx, api.NewCid(other))
+		entry, err := a.feed.Local().Entry(ctx, clusterapi.NewCid(other))
 		if err == nil && entry.Previous.Cid == a.cid && a.Wants(entry.Pin) {
 			a.next = other
 			return true

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
@@ -16,8 +16,8 @@ func (g *rig) twoVersions() (first, second tree) {
 	g.t.Helper()
 	ipfstest.Check(g.t, g.node, g.pins)
 	first = g.addTree("first")
-	g.feed.set(first.pin(api.PinModeRecursive))
-	g.awaitLocal(first.pin(api.PinModeRecursive), api.IPFSPinStatusRecursive)
+	g.feed.set(first.pin(clusterapi.PinModeRecursive))
+	g.awaitLocal(first.pin(clusterapi.PinModeRecursive), clusterapi.IPFSPinStatusRecursive)
 	if err := g.node.Blockstore.DeleteBlock(g.t.Context(), first.left.Cid()); err != nil {
 		g.t.Fatal(err)
 	}
@@ -29,16 +29,16 @@ func (g *rig) twoVersions() (first, second tree) {
 }
 
 func TestHolderVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
-	for name, commit := range map[string]func(g *rig, first, second api.Pin){
-		"the earlier one stays": func(g *rig, _, second api.Pin) { g.feed.set(second) },
-		"one replaces the other": func(g *rig, first, second api.Pin) {
+	for name, commit := range map[string]func(g *rig, first, second clusterapi.Pin){
+		"the earlier one stays": func(g *rig, _, second clusterapi.Pin) { g.feed.set(second) },
+		"one replaces the other": func(g *rig, first, second clusterapi.Pin) {
 			g.feed.change(func() {
 				delete(g.feed.pins, first.Cid.Cid)
 				g.feed.pins[second.Cid.Cid] = second
 				g.feed.changes.CIDs = append(g.feed.changes.CIDs, first.Cid, second.Cid)
 			})
 		},
-		"the holder lacks one in between": func(g *rig, first, second api.Pin) {
+		"the holder lacks one in between": func(g *rig, first, second clusterapi.Pin) {
 			between := makeTree(g.t, "between").root.Cid()
 			g.feed.change(func() {
 				g.feed.earlier[second.Cid.Cid], g.feed.earlier[between] = between, first.Cid.Cid
@@ -49,11 +49,11 @@ func TestHolderVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := startRig(t)
 			first, second := g.twoVersions()
-			commit(g, first.pin(api.PinModeRecursive), second.pin(api.PinModeRecursive))
+			commit(g, first.pin(clusterapi.PinModeRecursive), second.pin(clusterapi.PinModeRecursive))
 			g.supply(second.right)
-			g.awaitLocal(second.pin(api.PinModeRecursive), api.IPFSPinStatusRecursive)
-			g.feed.remove(first.pin(api.PinModeRecursive))
-			g.awaitLocal(first.pin(api.PinModeRecursive), api.IPFSPinStatusUnpinned)
+			g.awaitLocal(second.pin(clusterapi.PinModeRecursive), clusterapi.IPFSPinStatusRecursive)
+			g.feed.remove(first.pin(clusterapi.PinModeRecursive))
+			g.awaitLocal(first.pin(clusterapi.PinModeRecursive), clusterapi.IPFSPinStatusUnpinned)
 		})
 	}
 }
@@ -61,15 +61,15 @@ func TestHolderVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 func TestHolderFetchesAllIfTheEarlierVersionGoes(t *testing.T) {
 	g := startRig(t)
 	first, second := g.twoVersions()
-	g.feed.set(second.pin(api.PinModeRecursive))
+	g.feed.set(second.pin(clusterapi.PinModeRecursive))
 	g.eventually("the fetch has begun", func() bool {
 		return slices.Contains(g.node.Bitswap.GetWantlist(), second.right.Cid())
 	})
-	g.feed.remove(first.pin(api.PinModeRecursive))
+	g.feed.remove(first.pin(clusterapi.PinModeRecursive))
 	if err := g.DropUnwanted(t.Context()); err != nil { // as before a collection
 		t.Fatal(err)
 	}
 	g.supply(second.right)
 	g.supply(second.left)
-	g.awaitLocal(second.pin(api.PinModeRecursive), api.IPFSPinStatusRecursive)
+	g.awaitLocal(second.pin(clusterapi.PinModeRecursive), clusterapi.IPFSPinStatusRecursive)
 }

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -50,11 +50,11 @@ func (c Copies) String() string {
 }
 
 // Shown returns the copies as clients see them, or nil for the zero value.
-func (c Copies) Shown() *wire.CopyRange {
+func (c Copies) Shown() *api.CopyRange {
 	if c == (Copies{}) {
 		return nil
 	}
-	return &wire.CopyRange{Min: c.Min, Max: c.Max}
+	return &api.CopyRange{Min: c.Min, Max: c.Max}
 }
 
 // defaults is the record of the cluster's default.

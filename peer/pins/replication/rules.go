@@ -3,7 +3,7 @@ package replication
 import (
 	"slices"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -23,12 +23,12 @@ type Rules struct {
 }
 
 // CopiesOf returns the copies in the options of a pin.
-func CopiesOf(o api.PinOptions) Copies {
+func CopiesOf(o clusterapi.PinOptions) Copies {
 	return Copies{o.ReplicationFactorMin, o.ReplicationFactorMax}
 }
 
 // SetIn sets the copies in the options of a pin.
-func (c Copies) SetIn(o *api.PinOptions) {
+func (c Copies) SetIn(o *clusterapi.PinOptions) {
 	o.ReplicationFactorMin = c.Min
 	o.ReplicationFactorMax = c.Max
 }
@@ -55,7 +55,7 @@ func (r Rules) Follows(c pinset.Claim) bool {
 
 // Apply returns an entry with the current numbers in its claims, and whether any has changed.
 func (r Rules) Apply(e pinset.Entry) (_ pinset.Entry, changed bool) {
-	if e.Pin.Type != api.DataType || !slices.ContainsFunc(e.Claims, r.outdated) {
+	if e.Pin.Type != clusterapi.DataType || !slices.ContainsFunc(e.Claims, r.outdated) {
 		return e, false
 	}
 	return e.WithCopies(func(c *pinset.Claim) {

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -141,7 +141,7 @@ func (r *rig) drain(d duty.Duty, want int) {
 
 // A leader of an earlier release finds and reads the entries.
 func TestStoredEntries(t *testing.T) {
-	rule := wire.DenyRule{Rule: "/ipfs/" + v0, Status: 451, Reason: "court order", By: "token 1",
+	rule := api.DenyRule{Rule: "/ipfs/" + v0, Status: 451, Reason: "court order", By: "token 1",
 		At: time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC)}
 	ops := []pinset.Op{QueueRule("a", rule),
 		QueueName("b", []string{"/ipns/shop.test", "/ipns/k51"}, []string{"shop.test"}),

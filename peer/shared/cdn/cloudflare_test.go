@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/cachetag"
 	"github.com/underlay/underlay/internal/weburl"
 	"github.com/underlay/underlay/test/cloudflaretest"
@@ -186,23 +186,23 @@ func TestChangedListsArePurged(t *testing.T) {
 
 // A peer purges again if it may have served denied content after the rule's own purge.
 func TestRulesThatComeLate(t *testing.T) {
-	old := func(name string) wire.DenyRule {
-		return wire.DenyRule{Rule: "/ipns/" + name + ".test", At: time.Now().Add(-ruleDelay)}
+	old := func(name string) api.DenyRule {
+		return api.DenyRule{Rule: "/ipns/" + name + ".test", At: time.Now().Add(-ruleDelay)}
 	}
-	timely := wire.DenyRule{Rule: "/ipfs/" + v0, At: time.Now().Add(time.Hour)}
-	var many []wire.DenyRule
+	timely := api.DenyRule{Rule: "/ipfs/" + v0, At: time.Now().Add(time.Hour)}
+	var many []api.DenyRule
 	for i := range cachetag.MostPerChange {
 		many = append(many, old(fmt.Sprint(i)))
 	}
 	var l Lists
 	for i, step := range []struct {
-		rules  []wire.DenyRule
+		rules  []api.DenyRule
 		served bool
 		want   []string
 	}{
-		{[]wire.DenyRule{old("a")}, false, nil},
-		{[]wire.DenyRule{old("a"), timely}, true, nil},
-		{[]wire.DenyRule{old("a"), old("b")}, true, union(cachetag.OfRule(old("b").Rule), nil)},
+		{[]api.DenyRule{old("a")}, false, nil},
+		{[]api.DenyRule{old("a"), timely}, true, nil},
+		{[]api.DenyRule{old("a"), old("b")}, true, union(cachetag.OfRule(old("b").Rule), nil)},
 		{many, true, []string{cachetag.All}},
 	} {
 		if l.Applied(step.rules, step.served); !slices.Equal(l.tags, step.want) {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/weburl"
 )
 
@@ -21,15 +21,15 @@ type Hook struct {
 
 // message is the body of a call.
 type message struct {
-	Paths []string        `json:"paths"`           // content paths, with everything below them
-	Hosts []string        `json:"hosts,omitempty"` // websites, including all their paths
-	Rules []wire.DenyRule `json:"rules"`
-	Tags  []string        `json:"tags"` // cover all of the above, under every address
+	Paths []string       `json:"paths"`           // content paths, with everything below them
+	Hosts []string       `json:"hosts,omitempty"` // websites, including all their paths
+	Rules []api.DenyRule `json:"rules"`
+	Tags  []string       `json:"tags"` // cover all of the above, under every address
 }
 
 // newMessage returns a message whose lists are empty, and not null.
 func newMessage() *message {
-	return &message{Paths: []string{}, Rules: []wire.DenyRule{}, Tags: []string{}}
+	return &message{Paths: []string{}, Rules: []api.DenyRule{}, Tags: []string{}}
 }
 
 // send implements target. Each kind of entry has its own call, so that a hook that refuses one kind

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/cachetag"
@@ -46,7 +46,7 @@ func (l *Lists) add(tags []string) {
 // Applied takes all of the cluster's rules, once they are in force. served says that the gateway
 // has served requests under the previous ones. New rules then get a purge if they are older than
 // ruleDelay: this peer was slow or cut off, or they come from a backup. It does not block.
-func (l *Lists) Applied(rules []wire.DenyRule, served bool) {
+func (l *Lists) Applied(rules []api.DenyRule, served bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var late []string

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/duty"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -162,10 +162,10 @@ func (p *Purger) note(name string, confirmed []*pending, failed error) (deletes 
 
 // Vitals returns the state of the queue as the duties last saw it. It is outdated unless this peer
 // leads.
-func (p *Purger) Vitals() *wire.PurgeVitals {
+func (p *Purger) Vitals() *api.PurgeVitals {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	v := new(wire.PurgeVitals)
+	v := new(api.PurgeVitals)
 	for _, e := range p.queue {
 		if len(e.confirmedBy) < len(p.targets) {
 			v.Waiting++

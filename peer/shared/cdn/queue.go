@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -50,7 +50,7 @@ func ruleEntries(s records.State) records.Table[ruleEntry] {
 
 // QueueRule returns the operation that queues the purge of a canonical rule. It replaces a pending
 // purge with the same ID.
-func QueueRule(id string, r wire.DenyRule) pinset.Op {
+func QueueRule(id string, r api.DenyRule) pinset.Op {
 	e := ruleEntry{Rule: r.Rule, Status: r.Status, Reason: r.Reason, By: r.By, At: r.At}
 	return ruleEntries(nil).Put(id, e)
 }
@@ -58,7 +58,7 @@ func QueueRule(id string, r wire.DenyRule) pinset.Op {
 func (e ruleEntry) addTo(m *message) {
 	m.Paths = append(m.Paths, pathsOf(e.Rule)...)
 	m.Rules = append(m.Rules,
-		wire.DenyRule{Rule: e.Rule, Status: e.Status, Reason: e.Reason, By: e.By, At: e.At})
+		api.DenyRule{Rule: e.Rule, Status: e.Status, Reason: e.Reason, By: e.By, At: e.At})
 }
 
 func (e ruleEntry) tags() []string { return cachetag.OfRule(e.Rule) }

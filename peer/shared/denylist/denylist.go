@@ -10,7 +10,7 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -25,7 +25,7 @@ const maxRules = 10_000
 type Options struct {
 	State records.Leased
 	// Apply replaces the rules that are in force.
-	Apply func([]wire.DenyRule) error
+	Apply func([]api.DenyRule) error
 	// RuleFor returns the rule for an address of a published name, and other texts unchanged.
 	RuleFor func(ctx context.Context, text string) (string, error)
 	Logger  *slog.Logger
@@ -75,24 +75,24 @@ func (d *Denylist) Enforce(ctx context.Context) error {
 
 // List returns all acknowledged rules, oldest first. It leaves out unreadable ones, which a later
 // release has written.
-func (d *Denylist) List(ctx context.Context) ([]wire.DenyRule, error) {
+func (d *Denylist) List(ctx context.Context) ([]api.DenyRule, error) {
 	found, err := d.rules.Readable(ctx, func(u records.Unreadable) {
 		d.o.Logger.Error("some rules of the cluster's denylist are unreadable", "error", u.Err)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read the cluster's denylist: %w", err)
 	}
-	rules := make([]wire.DenyRule, len(found))
+	rules := make([]api.DenyRule, len(found))
 	for i, r := range found {
 		rules[i] = r.Value.public()
 	}
-	slices.SortStableFunc(rules, func(a, b wire.DenyRule) int { return a.At.Compare(b.At) })
+	slices.SortStableFunc(rules, func(a, b api.DenyRule) int { return a.At.Compare(b.At) })
 	return rules, nil
 }
 
 // Add denies content. When it returns, the rule is in force on every peer with a lease. It replaces
 // a rule for the same content. The errors are ErrInvalid, ErrFull and those of consensus.Transact.
-func (d *Denylist) Add(ctx context.Context, r wire.DenyRule) (wire.DenyRule, error) {
+func (d *Denylist) Add(ctx context.Context, r api.DenyRule) (api.DenyRule, error) {
 	var err error
 	if r.Rule, err = d.ruleFor(ctx, r.Rule); err != nil {
 		return r, err
@@ -128,7 +128,7 @@ func (d *Denylist) ruleFor(ctx context.Context, text string) (string, error) {
 }
 
 // adding returns the operations that store a validated rule, and queue its purge.
-func adding(ctx context.Context, s records.State, r wire.DenyRule) ([]pinset.Op, error) {
+func adding(ctx context.Context, s records.State, r api.DenyRule) ([]pinset.Op, error) {
 	rules, id := ruleTable(s), idOf(r.Rule)
 	stored, err := rules.Get(ctx, id)
 	if stored.Revision == 0 { // otherwise the old rule is replaced, even if it is unreadable

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -26,10 +26,10 @@ const (
 // gate keeps the rules that are in force on a gateway.
 type gate struct {
 	mu    sync.Mutex
-	rules []wire.DenyRule
+	rules []api.DenyRule
 }
 
-func (g *gate) apply(rules []wire.DenyRule) error {
+func (g *gate) apply(rules []api.DenyRule) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.rules = rules
@@ -70,7 +70,7 @@ func TestRulesReachAllPeers(t *testing.T) {
 	a, atA := member(t, state)
 	b, atB := member(t, state)
 	ctx := consensus.AsOperator(t.Context())
-	made := wire.DenyRule{Rule: v0, Reason: "spam", By: "token 1", At: time.Now().UTC()}
+	made := api.DenyRule{Rule: v0, Reason: "spam", By: "token 1", At: time.Now().UTC()}
 	if got, err := a.Add(ctx, made); err != nil || got.Rule != "/ipfs/"+v0 {
 		t.Fatalf("%+v, %v", got, err)
 	}
@@ -78,11 +78,11 @@ func TestRulesReachAllPeers(t *testing.T) {
 		t.Error("not in force where it was made")
 	}
 	testkit.Await(t, "in force on the other peer", func() bool { return atB.has("/ipfs/" + v0) })
-	if _, err := b.Add(ctx, wire.DenyRule{Rule: v1, Status: 451, At: made.At.Add(1)}); err != nil {
+	if _, err := b.Add(ctx, api.DenyRule{Rule: v1, Status: 451, At: made.At.Add(1)}); err != nil {
 		t.Fatal(err)
 	}
 	testkit.Await(t, "another form took its place", func() bool { return atA.has("/ipfs/" + v1) })
-	if _, err := b.Add(ctx, wire.DenyRule{Rule: hash, At: made.At.Add(2)}); err != nil {
+	if _, err := b.Add(ctx, api.DenyRule{Rule: hash, At: made.At.Add(2)}); err != nil {
 		t.Fatal(err)
 	}
 	list, err := a.List(ctx)
@@ -102,7 +102,7 @@ func TestRulesReachAllPeers(t *testing.T) {
 	if err := a.Remove(ctx, v0); !errors.Is(err, ErrNotFound) {
 		t.Errorf("taken back twice: %v", err)
 	}
-	if _, err := a.Add(ctx, wire.DenyRule{Rule: "nothing"}); !errors.Is(err, ErrInvalid) {
+	if _, err := a.Add(ctx, api.DenyRule{Rule: "nothing"}); !errors.Is(err, ErrInvalid) {
 		t.Errorf("no rule: %v", err)
 	}
 }
@@ -119,7 +119,7 @@ func TestStoredRule(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, r := range []wire.DenyRule{old.public(), {Rule: hash}} {
+	for _, r := range []api.DenyRule{old.public(), {Rule: hash}} {
 		if _, err := d.Add(ctx, r); err != nil {
 			t.Fatal(err)
 		}
@@ -154,10 +154,10 @@ func TestFullList(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := adding(ctx, state, wire.DenyRule{Rule: v1rule}); !errors.Is(err, ErrFull) {
+	if _, err := adding(ctx, state, api.DenyRule{Rule: v1rule}); !errors.Is(err, ErrFull) {
 		t.Errorf("a new rule: %v, want %v", err, ErrFull)
 	}
-	if _, err := adding(ctx, state, wire.DenyRule{Rule: v1rule + "/0", Status: 451}); err != nil {
+	if _, err := adding(ctx, state, api.DenyRule{Rule: v1rule + "/0", Status: 451}); err != nil {
 		t.Errorf("replace a rule: %v", err)
 	}
 }

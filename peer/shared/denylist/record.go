@@ -3,7 +3,7 @@ package denylist
 import (
 	"time"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -24,10 +24,10 @@ func ruleTable(s records.State) records.Table[record] {
 	return records.NewTable[record](s, rulePrefix)
 }
 
-func recordOf(r wire.DenyRule) record {
+func recordOf(r api.DenyRule) record {
 	return record{Rule: r.Rule, Status: r.Status, Reason: r.Reason, By: r.By, At: r.At}
 }
 
-func (r record) public() wire.DenyRule {
-	return wire.DenyRule{Rule: r.Rule, Status: r.Status, Reason: r.Reason, By: r.By, At: r.At}
+func (r record) public() api.DenyRule {
+	return api.DenyRule{Rule: r.Rule, Status: r.Status, Reason: r.Reason, By: r.By, At: r.At}
 }

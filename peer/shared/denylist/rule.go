@@ -17,7 +17,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/parse"
 )
@@ -36,7 +36,7 @@ var (
 )
 
 // check returns a new rule in canonical form. Errors match ErrInvalid.
-func check(r wire.DenyRule) (wire.DenyRule, error) {
+func check(r api.DenyRule) (api.DenyRule, error) {
 	var err error
 	r.Rule, err = canonical(r.Rule)
 	if err != nil {
@@ -88,7 +88,7 @@ func idOf(rule string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// canonical returns the canonical form of a rule. Besides the forms of [wire.DenyRule] it accepts a
+// canonical returns the canonical form of a rule. Besides the forms of [api.DenyRule] it accepts a
 // bare CID, ipfs:// and ipns://, and a final /*, which is redundant because a denied path includes
 // everything below it. Errors match ErrInvalid.
 func canonical(text string) (string, error) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 )
 
 const (
@@ -83,7 +83,7 @@ func TestID(t *testing.T) {
 const v1rule = "/ipfs/" + v1
 
 func TestCheck(t *testing.T) {
-	for name, r := range map[string]wire.DenyRule{
+	for name, r := range map[string]api.DenyRule{
 		"status": {Rule: v1, Status: 404},
 		"reason": {Rule: v1, Reason: strings.Repeat("a", maxReasonBytes+1)},
 		"rule":   {Rule: "nothing"},
@@ -92,7 +92,7 @@ func TestCheck(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if got, err := check(wire.DenyRule{Rule: v1, Status: 451, Reason: "court order"}); err != nil ||
+	if got, err := check(api.DenyRule{Rule: v1, Status: 451, Reason: "court order"}); err != nil ||
 		got.Rule != v1rule {
 		t.Errorf("good rule: %+v, %v", got, err)
 	}
@@ -113,7 +113,7 @@ func TestCheckRefusesWebAddresses(t *testing.T) {
 		"/C#.txt":                  "",
 		"/a=b&c":                   "",
 	} {
-		_, err := check(wire.DenyRule{Rule: v1rule + text})
+		_, err := check(api.DenyRule{Rule: v1rule + text})
 		switch {
 		case use == "" && err != nil:
 			t.Errorf("%s: %v", text, err)

@@ -3,7 +3,7 @@ package denylist
 import (
 	"context"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/shared/cdn"
@@ -14,7 +14,7 @@ const takenDown = "taken down with a published name"
 
 // TakeDown returns the operations that deny a version of a name. There are none if it is already
 // denied, or cannot be denied (like the empty folder).
-func TakeDown(ctx context.Context, s records.State, r wire.DenyRule) ([]pinset.Op, error) {
+func TakeDown(ctx context.Context, s records.State, r api.DenyRule) ([]pinset.Op, error) {
 	r.Reason = takenDown
 	r, err := check(r)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ipfs/boxo/ipns"
 
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -81,7 +81,7 @@ func (k *Keys) check(ctx context.Context, owner string) error {
 	if !ok || consensus.OwnerOf(ctx).Apart {
 		return &NotOwnerError{"another account"}
 	}
-	return &NotOwnerError{wire.AccountNames(named.AccountName).Of(owner)}
+	return &NotOwnerError{api.AccountNames(named.AccountName).Of(owner)}
 }
 
 // SetOwner returns the operation that makes an account the owner of a name and its key.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ipfs-cluster/ipfs-cluster/api"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
@@ -26,16 +26,16 @@ func hash(s string) multihash.Multihash {
 }
 
 // Cid returns the n-th CID.
-func Cid(n int) api.Cid {
-	return api.NewCid(cid.NewCidV1(cid.Raw, hash(fmt.Sprintf("block %d", n))))
+func Cid(n int) clusterapi.Cid {
+	return clusterapi.NewCid(cid.NewCidV1(cid.Raw, hash(fmt.Sprintf("block %d", n))))
 }
 
 // Peer returns the n-th peer ID.
 func Peer(n int) peer.ID { return peer.ID(hash(fmt.Sprintf("peer %d", n))) }
 
-func mustOrigin(t testing.TB, s string) api.Multiaddr {
+func mustOrigin(t testing.TB, s string) clusterapi.Multiaddr {
 	t.Helper()
-	a, err := api.NewMultiaddr(s)
+	a, err := clusterapi.NewMultiaddr(s)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,24 +43,24 @@ func mustOrigin(t testing.TB, s string) api.Multiaddr {
 }
 
 // Full returns a pin in which every field has a value other than its zero value.
-func Full(t testing.TB) api.Pin {
+func Full(t testing.TB) clusterapi.Pin {
 	ref := Cid(1001)
-	return api.Pin{
-		PinOptions: api.PinOptions{
+	return clusterapi.Pin{
+		PinOptions: clusterapi.PinOptions{
 			ReplicationFactorMin: 2,
 			ReplicationFactorMax: 3,
 			Name:                 "a näme",
-			Mode:                 api.PinModeDirect,
+			Mode:                 clusterapi.PinModeDirect,
 			ShardSize:            77,
 			UserAllocations:      []peer.ID{Peer(3), Peer(1)},
 			ExpireAt:             time.Unix(2_000_000_000, 0).UTC(),
 			Metadata:             map[string]string{"k": "v", "": "empty", "z": ""},
 			PinUpdate:            Cid(1002),
-			Origins: []api.Multiaddr{mustOrigin(t, "/ip4/1.2.3.4/tcp/4001/p2p/"+
+			Origins: []clusterapi.Multiaddr{mustOrigin(t, "/ip4/1.2.3.4/tcp/4001/p2p/"+
 				Peer(9).String())},
 		},
 		Cid:         Cid(1000),
-		Type:        api.MetaType,
+		Type:        clusterapi.MetaType,
 		Allocations: []peer.ID{Peer(2), Peer(1)},
 		MaxDepth:    0,
 		Reference:   &ref,
@@ -70,8 +70,9 @@ func Full(t testing.TB) api.Pin {
 
 // Plain returns a pin with few fields. If a neighbour in the log leaked into one of the others, a
 // comparison would show it.
-func Plain(n int) api.Pin {
-	p := api.PinWithOpts(Cid(n), api.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
+func Plain(n int) clusterapi.Pin {
+	p := clusterapi.PinWithOpts(Cid(n),
+		clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1})
 	p.Timestamp = time.Unix(1_700_000_000, 0).UTC()
 	return p
 }
@@ -97,16 +98,16 @@ func VerifyNoLeaks(m *testing.M, but ...goleak.Option) {
 
 // Lister is a pinset.
 type Lister interface {
-	List(context.Context, chan<- api.Pin) error
+	List(context.Context, chan<- clusterapi.Pin) error
 }
 
 // List returns all pins, in the order of the pinset.
-func List(t testing.TB, s Lister) []api.Pin {
+func List(t testing.TB, s Lister) []clusterapi.Pin {
 	t.Helper()
-	out := make(chan api.Pin)
+	out := make(chan clusterapi.Pin)
 	errs := make(chan error, 1)
 	go func() { errs <- s.List(t.Context(), out) }()
-	var pins []api.Pin
+	var pins []clusterapi.Pin
 	for p := range out {
 		pins = append(pins, p)
 	}

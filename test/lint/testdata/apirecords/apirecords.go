@@ -2,24 +2,24 @@
 package apirecords
 
 import (
-	wire "github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/records"
 )
 
-type alias = wire.Outage
+type alias = api.Outage
 
 type record struct {
-	wire.DenyRule
-	Deep map[string][]*struct{ Version wire.Version }
+	api.DenyRule
+	Deep map[string][]*struct{ Version api.Version }
 	Next *record
 }
 
 func tableOf[T any]() records.Table[T] { return records.NewTable[T](nil, "") }
 
 var (
-	_ records.Table[wire.Name]
+	_ records.Table[api.Name]
 	_ = records.NewTable[record](nil, "")
 	_ = records.JSON[alias](1)
-	_ = tableOf[wire.Warning]()
-	_ wire.Domain // not stored
+	_ = tableOf[api.Warning]()
+	_ api.Domain // not stored
 )
