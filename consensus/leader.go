@@ -13,7 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/httperr"
-	"github.com/underlay/underlay/internal/kept"
+	"github.com/underlay/underlay/internal/streamrpc"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -143,7 +143,7 @@ func (w *leaderWatch) wait(ctx context.Context,
 
 // askLeader calls an idempotent method on the current leader, which may be this peer. It retries
 // until the call succeeds, the leader refuses it with ErrInvalid, or ctx ends.
-func askLeader[Q, A any](ctx context.Context, w *leaderWatch, method *kept.Method[Q, A],
+func askLeader[Q, A any](ctx context.Context, w *leaderWatch, method *streamrpc.Method[Q, A],
 	in Q) (none A, _ error) {
 	for {
 		leader, changed, err := w.wait(ctx, w.opts.ExpectsNoLeader)

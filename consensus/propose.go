@@ -13,7 +13,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
-	"github.com/underlay/underlay/internal/kept"
+	"github.com/underlay/underlay/internal/streamrpc"
 )
 
 const (
@@ -72,7 +72,7 @@ func (p *proposer) sendToLeader(ctx context.Context, entry []byte, of requests) 
 				err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 			}
 			return proposal{}, err
-		case code != httperr.NoLeader && !errors.Is(err, kept.ErrNotDelivered):
+		case code != httperr.NoLeader && !errors.Is(err, streamrpc.ErrNotDelivered):
 			sent = true
 		}
 		if err := p.leaders.pause(ctx, changed); err != nil {

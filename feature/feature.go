@@ -9,7 +9,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/proxy/access"
@@ -29,7 +29,7 @@ type Feature struct {
 	// It acts for the operator, as do the Duties. A request acts for its caller.
 	Serve func(context.Context) error
 	// Duties run on the leader.
-	Duties []duty.Duty
+	Duties []leadertask.Duty
 	// Resource is the kind of thing that accounts own through the feature. Its rules for a restore
 	// are its methods, see restore.Keeper.
 	Resource pins.Resource

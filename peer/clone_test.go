@@ -17,7 +17,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/kept"
+	"github.com/underlay/underlay/internal/streamrpc"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -77,10 +77,10 @@ func TestCloneIsRefused(t *testing.T) {
 
 // answerGreetings serves the greetings of a host in the place of a peer that has just started.
 func answerGreetings(t *testing.T, h host.Host, answer func(members.Hello) (members.Hello, error)) {
-	e, hello := kept.NewEndpoint(t.Context(), h, "/underlay/peer/2"), kept.JSON[members.Hello]()
-	kept.NewMethod(e, "hello", hello, hello,
+	e, hello := streamrpc.NewEndpoint(t.Context(), h, "/underlay/peer/2"), streamrpc.JSON[members.Hello]()
+	streamrpc.NewMethod(e, "hello", hello, hello,
 		func(_ context.Context, _ peer.ID, in members.Hello) (members.Hello, error) { return answer(in) })
-	kept.NewMethod(e, "life", kept.Empty(), kept.JSON[members.Life](),
+	streamrpc.NewMethod(e, "life", streamrpc.Empty(), streamrpc.JSON[members.Life](),
 		func(context.Context, peer.ID, struct{}) (members.Life, error) {
 			return members.Life{Process: "copy", Age: time.Nanosecond}, nil
 		})

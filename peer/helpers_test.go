@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members"
@@ -125,7 +125,7 @@ func servePeer(t testing.TB, p *Peer) *running {
 	go func() {
 		serving, ctx := errgroup.WithContext(ctx)
 		serving.Go(func() error { return p.Serve(ctx) })
-		serving.Go(func() error { return duty.Serve(ctx, p.Leadership(), p.logger, p.Duties()...) })
+		serving.Go(func() error { return leadertask.Serve(ctx, p.Leadership(), p.logger, p.Duties()...) })
 		r.served <- serving.Wait()
 	}()
 	t.Cleanup(r.stop)

@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/logging"
@@ -88,10 +88,10 @@ func (p *Peer) Now() time.Time { return p.members.Now() }
 
 // Leadership returns the state that decides when the leader's duties run. Some duties remove
 // expired records, so a new leader waits until it knows the clocks of a majority.
-func (p *Peer) Leadership() duty.State { return leadership{p.consensus, p.members} }
+func (p *Peer) Leadership() leadertask.State { return leadership{p.consensus, p.members} }
 
 type leadership struct {
-	duty.State
+	leadertask.State
 	membership *members.Membership
 }
 

@@ -24,10 +24,10 @@ import (
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins"
-	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/peer/pins/replication"
+	"github.com/underlay/underlay/peer/pins/spill"
 	"github.com/underlay/underlay/peer/shared/files"
 	"github.com/underlay/underlay/peer/shared/ipns"
 	"github.com/underlay/underlay/peer/shared/keys"
@@ -294,7 +294,7 @@ func (p *Peer) openPins(context.Context) error {
 		AckReplicas: func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
 		AckTimeout: func() time.Duration { return p.tuning.Load().AckTimeout },
 	})
-	p.Handle("POST "+borrow.Path, borrow.Handler(p.pinset.Lend))
+	p.Handle("POST "+spill.Path, spill.Handler(p.pinset.Lend))
 	return nil
 }
 

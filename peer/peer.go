@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/datadir"
@@ -139,8 +139,8 @@ func (p *Peer) Serve(ctx context.Context) error {
 }
 
 // Duties returns the work that this peer does while it leads. The caller runs it alongside Serve.
-func (p *Peer) Duties() []duty.Duty {
-	return []duty.Duty{
+func (p *Peer) Duties() []leadertask.Duty {
+	return []leadertask.Duty{
 		p.ipns.Republishing(), p.pinset.Expiring(), p.secrets.Settling(),
 		p.mover.Duty(p.consensus.Leads), p.adoptingCopies(), p.finishingUpgrade(),
 		p.Audit().Trimming(), p.ipns.RecordingNodes(), p.ipns.Delivering(), p.lead.Duty(),

@@ -11,7 +11,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -117,8 +117,8 @@ func (p *Peer) DefaultCopies(ctx context.Context) (int, error) {
 
 // adoptingCopies returns the duty that updates the default number of copies from the members'
 // settings.
-func (p *Peer) adoptingCopies() duty.Duty {
-	return duty.Duty{Name: "adopt the members' number of copies", Every: time.Second,
+func (p *Peer) adoptingCopies() leadertask.Duty {
+	return leadertask.Duty{Name: "adopt the members' number of copies", Every: time.Second,
 		Do: func(ctx context.Context) (more bool, err error) { return false, p.adoptCopies(ctx) }}
 }
 

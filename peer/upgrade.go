@@ -8,7 +8,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/peer/pins"
 )
 
@@ -36,8 +36,8 @@ func (p *Peer) upgrade(ctx context.Context) *api.Upgrade {
 
 // finishingUpgrade returns the duty that finishes an upgrade a week after all members were
 // upgraded.
-func (p *Peer) finishingUpgrade() duty.Duty {
-	return duty.Duty{Name: "finish the upgrade", First: time.Minute, Every: time.Minute,
+func (p *Peer) finishingUpgrade() leadertask.Duty {
+	return leadertask.Duty{Name: "finish the upgrade", First: time.Minute, Every: time.Minute,
 		Do: func(ctx context.Context) (more bool, err error) {
 			return false, p.members.FinishDueUpgrade(ctx, p.Now())
 		}}

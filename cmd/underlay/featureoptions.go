@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/backups"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/feature/console"
 	"github.com/underlay/underlay/feature/moves"
 	"github.com/underlay/underlay/feature/pinservice"
@@ -115,7 +115,7 @@ func backupSettings(c config.Backup) backups.Settings {
 	s := backups.Settings{To: c.To, Every: c.Every, CheckEvery: c.CheckEvery,
 		S3: api.S3Access{Endpoint: string(c.S3Endpoint), Region: c.S3Region, Key: c.S3Key,
 			Secret: string(c.S3Secret)},
-		Keep: vault.Retention{Last: c.KeepLast, Daily: c.KeepDaily, Monthly: c.KeepMonthly}}
+		Keep: repository.Retention{Last: c.KeepLast, Daily: c.KeepDaily, Monthly: c.KeepMonthly}}
 	s.ScheduledRate, s.RequestedRate = c.Rates()
 	return s
 }

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/feature"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/backups"
@@ -149,7 +149,7 @@ func (fs *features) tasks() (tasks []task) {
 }
 
 // duties returns the features' work on the leader.
-func (fs *features) duties() (duties []duty.Duty) {
+func (fs *features) duties() (duties []leadertask.Duty) {
 	for _, f := range fs.all {
 		duties = append(duties, f.Duties...)
 	}

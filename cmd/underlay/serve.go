@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/cmd/underlay/meter"
 	"github.com/underlay/underlay/config"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/gateway"
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/logging"
@@ -151,7 +151,7 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 
 // duties lists everything that only the leader does for the cluster, apart from the membership
 // management inside package consensus.
-func (d *daemon) duties() []duty.Duty {
+func (d *daemon) duties() []leadertask.Duty {
 	own := append(d.purger.Duties(), d.overview.Watching())
 	return slices.Concat(d.peer.Duties(), own, d.features.duties())
 }
@@ -168,7 +168,7 @@ func (d *daemon) tasks(ending context.Context) []task {
 		d.expiry.Serve, d.overview.Serve, d.greet, d.keepAnnounced,
 		func(ctx context.Context) error { return p.FollowState(ctx, d.enforceRules) },
 		func(ctx context.Context) error {
-			return duty.Serve(ctx, p.Leadership(), d.logger, d.duties()...)
+			return leadertask.Serve(ctx, p.Leadership(), d.logger, d.duties()...)
 		},
 		d.membersServer().Serve,
 		func(ctx context.Context) error { return manager.Serve(ctx, ending) },

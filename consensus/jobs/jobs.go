@@ -1,5 +1,5 @@
 // Package jobs runs long work that a replicated record assigns to one member, such as a backup or
-// an adoption. Package duty runs the work of the leader.
+// an adoption. Package leadertask runs the work of the leader.
 //
 // A job is that record, whose format belongs to its feature. An attempt is one run of a job on its
 // member. A problem is a fault of one item, which does not end the job.

@@ -15,7 +15,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/human"
@@ -28,7 +28,7 @@ import (
 var errUnasked = errors.New("not all members have answered")
 
 // backUp makes a snapshot, and prunes old ones. A scheduled backup also verifies some packs.
-func (r *run) backUp(ctx context.Context, v *vault.Vault) error {
+func (r *run) backUp(ctx context.Context, v *repository.Vault) error {
 	made, err := r.saveSnapshot(ctx, v)
 	if errors.Is(err, folder.ErrFull) {
 		return fmt.Errorf("%w; make room there or keep fewer snapshots. The next backup resumes with "+
@@ -59,7 +59,7 @@ func (r *run) backUp(ctx context.Context, v *vault.Vault) error {
 		"written", made.Written)
 	err = r.prune(ctx, v, made.ID)
 	if s := r.o.Settings(); r.job.Scheduled && s.Every > 0 && s.CheckEvery > 0 {
-		err = errors.Join(err, r.check(ctx, v, vault.Check{Note: true, After: r.before.Checked,
+		err = errors.Join(err, r.check(ctx, v, repository.Check{Note: true, After: r.before.Checked,
 			Share: float64(s.Every) / float64(s.CheckEvery)}))
 	}
 	if err != nil {
@@ -70,7 +70,7 @@ func (r *run) backUp(ctx context.Context, v *vault.Vault) error {
 
 // checkPurged fails if a requested purge has left removed content in a snapshot's packs. An
 // automatic purge only warns, because the next backup repeats it.
-func (r *run) checkPurged(made vault.Snapshot) error {
+func (r *run) checkPurged(made repository.Snapshot) error {
 	const why = "other blocks in them are readable neither there nor on a member; start the peers " +
 		"that are down, or run \"underlay backup check\""
 	if r.job.Purge && !made.Purged {
@@ -84,15 +84,15 @@ func (r *run) checkPurged(made vault.Snapshot) error {
 	return nil
 }
 
-func (r *run) saveSnapshot(ctx context.Context, v *vault.Vault) (vault.Snapshot, error) {
+func (r *run) saveSnapshot(ctx context.Context, v *repository.Vault) (repository.Snapshot, error) {
 	keep, err := r.retention(ctx)
 	if err != nil {
-		return vault.Snapshot{}, err
+		return repository.Snapshot{}, err
 	}
 	cluster := cmp.Or(r.before.Cluster, r.job.ID)
-	made, err := v.Save(ctx, vault.Backup{Cluster: cluster, Capture: r.capture,
+	made, err := v.Save(ctx, repository.Backup{Cluster: cluster, Capture: r.capture,
 		Block: r.blockReader(), Rate: r.rate(), Keep: keep, Purge: r.job.Purge,
-		Continues: func(all []vault.Snapshot) error {
+		Continues: func(all []repository.Snapshot) error {
 			if err := r.before.checkOwn(r.job.Place, all); err != nil && !r.job.TakeOver {
 				return err
 			}
@@ -131,20 +131,20 @@ func (r *run) rate() uint64 {
 }
 
 // concealed lists the buckets that have become private.
-func (b *Backups) concealed(ctx context.Context) (vault.Concealed, error) {
-	all := make(vault.Concealed)
+func (b *Backups) concealed(ctx context.Context) (repository.Concealed, error) {
+	all := make(repository.Concealed)
 	return all, b.o.Buckets.EachConcealed(ctx, func(id string, since time.Time, done bool) {
-		all.Add(id, vault.Concealment{Since: since, Done: done})
+		all.Add(id, repository.Concealment{Since: since, Done: done})
 	})
 }
 
-func (r *run) capture(ctx context.Context, f func(vault.Moment) error) error {
+func (r *run) capture(ctx context.Context, f func(repository.Moment) error) error {
 	return r.peer.AtOneMoment(ctx, func(ctx context.Context) error {
 		concealed, err := r.concealed(ctx)
 		if err != nil {
 			return err
 		}
-		return f(vault.Moment{Concealed: concealed,
+		return f(repository.Moment{Concealed: concealed,
 			State: func(w io.Writer) error {
 				write, err := r.peer.Backup(ctx)
 				if err != nil {
@@ -152,9 +152,9 @@ func (r *run) capture(ctx context.Context, f func(vault.Moment) error) error {
 				}
 				return write(w)
 			},
-			Roots: func(each func(vault.Root, error) error) error {
+			Roots: func(each func(repository.Root, error) error) error {
 				return r.peer.Pinset().Resources.EachKept(ctx, func(k pins.Kept) error {
-					return each(vault.Root{Cid: k.Cid.Cid, Direct: k.Direct, Tree: !k.Pinned, Name: k.Name},
+					return each(repository.Root{Cid: k.Cid.Cid, Direct: k.Direct, Tree: !k.Pinned, Name: k.Name},
 						k.Err)
 				})
 			},
@@ -186,13 +186,13 @@ func (b *Backups) blockReader() func(context.Context, cid.Cid) ([]byte, error) {
 		if err != nil || absent < len(stores) {
 			return nil, errUnasked
 		}
-		return nil, vault.ErrNowhere
+		return nil, repository.ErrNowhere
 	}
 }
 
 // pruneOwn runs a requested prune. It deletes nothing if the destination has no snapshot and this
 // cluster has never made one, because the packs there may be a copy in progress.
-func (r *run) pruneOwn(ctx context.Context, v *vault.Vault) error {
+func (r *run) pruneOwn(ctx context.Context, v *repository.Vault) error {
 	all, err := v.Snapshots(ctx)
 	if err != nil {
 		return err
@@ -201,7 +201,7 @@ func (r *run) pruneOwn(ctx context.Context, v *vault.Vault) error {
 		return err
 	}
 	if len(all) == 0 && r.before.Cluster == "" {
-		r.edit(func(j *job) { j.Pruned = new(vault.Pruned) })
+		r.edit(func(j *job) { j.Pruned = new(repository.Pruned) })
 		return nil
 	}
 	return r.prune(ctx, v, "")
@@ -209,7 +209,7 @@ func (r *run) pruneOwn(ctx context.Context, v *vault.Vault) error {
 
 // retention returns the rules for keeping snapshots: those in the settings, plus every snapshot
 // that a restore still reads.
-func (b *Backups) retention(ctx context.Context) (vault.Retention, error) {
+func (b *Backups) retention(ctx context.Context) (repository.Retention, error) {
 	now, err := b.read(ctx)
 	keep := b.o.Settings().Keep
 	for _, inUse := range now.sources {
@@ -218,7 +218,7 @@ func (b *Backups) retention(ctx context.Context) (vault.Retention, error) {
 	return keep, err
 }
 
-func (r *run) prune(ctx context.Context, v *vault.Vault, expected string) error {
+func (r *run) prune(ctx context.Context, v *repository.Vault, expected string) error {
 	keep, err := r.retention(ctx)
 	if err != nil {
 		return err
@@ -231,22 +231,22 @@ func (r *run) prune(ctx context.Context, v *vault.Vault, expected string) error 
 
 // checkAll reads a whole destination. It marks damaged files in the destination only if that is the
 // configured one, and this cluster may continue its snapshots.
-func (r *run) checkAll(ctx context.Context, v *vault.Vault) error {
+func (r *run) checkAll(ctx context.Context, v *repository.Vault) error {
 	if !r.isSetting(r.job.Where) {
-		return r.check(ctx, v, vault.Check{})
+		return r.check(ctx, v, repository.Check{})
 	}
 	all, err := v.Snapshots(ctx)
 	if err != nil {
 		return err
 	}
-	how := vault.Check{Note: r.before.checkOwn(r.job.Place, all) == nil}
+	how := repository.Check{Note: r.before.checkOwn(r.job.Place, all) == nil}
 	if l := r.before; how.Note && l.Latest != nil && samePlace(l.Place, r.job.Place) {
 		how.Expected = l.Latest.ID
 	}
 	return r.check(ctx, v, how)
 }
 
-func (r *run) check(ctx context.Context, v *vault.Vault, how vault.Check) error {
+func (r *run) check(ctx context.Context, v *repository.Vault, how repository.Check) error {
 	how.Rate = r.rate()
 	result, last, err := v.Check(ctx, how, r)
 	if err != nil {

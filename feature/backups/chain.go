@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/internal/httperr"
 )
 
@@ -27,7 +27,7 @@ var errForeign = httperr.With(http.StatusConflict, errors.New("its latest snapsh
 
 // knows reports whether this cluster has made or restored the snapshot s, or a later one in its
 // chain.
-func (l *ledger) knows(place string, s vault.Snapshot) bool {
+func (l *ledger) knows(place string, s repository.Snapshot) bool {
 	switch {
 	case s.ID == l.Continues, l.Latest != nil && s.ID == l.Latest.ID:
 		return true
@@ -46,14 +46,14 @@ func (l *ledger) knows(place string, s vault.Snapshot) bool {
 
 // mayHaveMade reports whether a job is a backup that was running when a snapshot was taken. The job
 // may be nil.
-func (j *job) mayHaveMade(s vault.Snapshot) bool {
+func (j *job) mayHaveMade(s repository.Snapshot) bool {
 	return j != nil && j.Kind == api.JobBackup && s.Taken.After(j.Started) &&
 		s.Taken.Before(j.Updated)
 }
 
 // checkOwn returns errForeign unless the cluster may continue the snapshots of a place. It ignores
 // unreadable and forged snapshots, whose authors are unknown.
-func (l *ledger) checkOwn(place string, all []vault.Snapshot) error {
+func (l *ledger) checkOwn(place string, all []repository.Snapshot) error {
 	for _, s := range slices.Backward(all) {
 		if l.knows(place, s) {
 			return nil
@@ -80,8 +80,8 @@ func (l *ledger) announce(place, rank string) {
 }
 
 // proven returns the range of ranks in which this cluster has authenticated its own snapshots.
-func (l *ledger) proven() vault.Proven {
-	p := vault.Proven{Cluster: l.Cluster, From: l.Proven}
+func (l *ledger) proven() repository.Proven {
+	p := repository.Proven{Cluster: l.Cluster, From: l.Proven}
 	for _, rank := range l.Heads {
 		p.To = max(p.To, rank)
 	}
@@ -93,8 +93,8 @@ func (l *ledger) proven() vault.Proven {
 
 // learn updates the ledger's summaries of the latest and the last complete snapshot from a listing.
 // A listing of another destination is ignored, unless it contains the ledger's latest snapshot.
-func (l *ledger) learn(place string, all []vault.Snapshot) {
-	isLatest := func(s vault.Snapshot) bool { return s.ID == l.Latest.ID }
+func (l *ledger) learn(place string, all []repository.Snapshot) {
+	isLatest := func(s repository.Snapshot) bool { return s.ID == l.Latest.ID }
 	if l.Latest == nil || !samePlace(place, l.Place) && !slices.ContainsFunc(all, isLatest) {
 		return
 	}

@@ -1,5 +1,5 @@
 // Package backups saves the state and all content of the cluster to a directory or a bucket, on a
-// schedule and on request, and restores them. Package vault reads and writes the files.
+// schedule and on request, and restores them. Package repository reads and writes the files.
 //
 // Its nouns:
 //
@@ -46,7 +46,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/internal/webget"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -87,7 +87,7 @@ type Settings struct {
 	// ScheduledRate and RequestedRate limit the bytes per second of scheduled and of requested jobs.
 	// Zero means no limit.
 	ScheduledRate, RequestedRate uint64
-	Keep                         vault.Retention
+	Keep                         repository.Retention
 }
 
 // Backups is this peer's part in the cluster's backups. Any goroutine may use it.

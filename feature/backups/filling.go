@@ -13,7 +13,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 )
@@ -30,12 +30,12 @@ const (
 
 // need says whether a member still needs a source, and which problems it has found there.
 type need struct {
-	Why      string          `json:"why,omitempty"` // the reason; empty: the member needs no more
-	Error    string          `json:"error,omitempty"`
-	Problems []vault.Problem `json:"problems,omitempty"` // a few of the Count problems
-	Count    int             `json:"count,omitempty"`
-	Lost     int             `json:"lost,omitempty"`    // see source.Lost
-	Unnoted  []string        `json:"unnoted,omitempty"` // see ledger.Unnoted
+	Why      string               `json:"why,omitempty"` // the reason; empty: the member needs no more
+	Error    string               `json:"error,omitempty"`
+	Problems []repository.Problem `json:"problems,omitempty"` // a few of the Count problems
+	Count    int                  `json:"count,omitempty"`
+	Lost     int                  `json:"lost,omitempty"`    // see source.Lost
+	Unnoted  []string             `json:"unnoted,omitempty"` // see ledger.Unnoted
 	// Full is set if the member lacks only pins that do not fit on its disk.
 	Full bool `json:"full,omitempty"`
 }

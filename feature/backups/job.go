@@ -8,7 +8,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/feature/moves/folder"
 )
 
@@ -41,13 +41,13 @@ type job struct {
 	Status  int       `json:"status,omitempty"`
 	Warning string    `json:"warning,omitempty"`
 
-	Snapshot     *vault.Summary  `json:"snapshot,omitempty"`
-	Pruned       *vault.Pruned   `json:"pruned,omitempty"`
-	Check        *vault.Checked  `json:"check,omitempty"`
-	Restored     *restored       `json:"restored,omitempty"`
-	Problems     []vault.Problem `json:"problems,omitempty"`
-	ProblemCount int             `json:"problem_count,omitempty"`
-	Shortfall    shortfall       `json:"shortfall,omitzero"`
+	Snapshot     *repository.Summary  `json:"snapshot,omitempty"`
+	Pruned       *repository.Pruned   `json:"pruned,omitempty"`
+	Check        *repository.Checked  `json:"check,omitempty"`
+	Restored     *restored            `json:"restored,omitempty"`
+	Problems     []repository.Problem `json:"problems,omitempty"`
+	ProblemCount int                  `json:"problem_count,omitempty"`
+	Shortfall    shortfall            `json:"shortfall,omitzero"`
 }
 
 // advance copies the progress of a run into the stored job. It does not overwrite the field

@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/feature/moves/folder"
 )
 
 // chain returns snapshots for words such as "1a". The digit is the ID, and the letter the cluster.
 // A further letter means unreadable (u), forged (f), stripped (s) or incomplete (i).
-func chain(words string) (all []vault.Snapshot) {
+func chain(words string) (all []repository.Snapshot) {
 	for _, word := range strings.Fields(words) {
-		s := vault.Snapshot{Cluster: word[1:2],
-			Summary: vault.Summary{ID: word[:1], Taken: time.Unix(1, 0), Complete: true}}
+		s := repository.Snapshot{Cluster: word[1:2],
+			Summary: repository.Summary{ID: word[:1], Taken: time.Unix(1, 0), Complete: true}}
 		switch word[2:] {
 		case "u":
 			s.Cluster, s.Error = "", "damaged"
@@ -36,7 +36,7 @@ func chain(words string) (all []vault.Snapshot) {
 // made returns the ledger of the cluster "a" after it has made a snapshot.
 func made(place, id string) ledger {
 	l := ledger{Cluster: "a", Place: place,
-		Latest: &vault.Summary{ID: id, Taken: time.Unix(1, 0), Complete: true}}
+		Latest: &repository.Summary{ID: id, Taken: time.Unix(1, 0), Complete: true}}
 	l.Complete = l.Latest
 	l.announce(place, id)
 	return l
@@ -46,7 +46,7 @@ func TestAWriterContinuesOnlyItsOwnChain(t *testing.T) {
 	crashed, elsewhere, of04 := made("/to", "2"), made("/to", "2"), made("/to", "2")
 	crashed.announce("/to", "3")
 	elsewhere.announce("/other", "5")
-	elsewhere.Latest, of04.Heads = &vault.Summary{ID: "5"}, nil
+	elsewhere.Latest, of04.Heads = &repository.Summary{ID: "5"}, nil
 	interrupted := of04
 	interrupted.Job = &job{request: request{Kind: api.JobBackup}, Updated: time.Now()}
 	for name, row := range map[string]struct {
@@ -107,7 +107,7 @@ func TestTheLedgerFollowsTheVerdicts(t *testing.T) {
 }
 
 func TestASnapshotThatLacksAPinIsIncompleteWhoeverMadeIt(t *testing.T) {
-	if s := shownSnapshot(&vault.Summary{Complete: true, Lacking: 1}); s.Complete {
+	if s := shownSnapshot(&repository.Summary{Complete: true, Lacking: 1}); s.Complete {
 		t.Errorf("got %+v", s)
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/link"
@@ -77,8 +77,8 @@ func (at location) advice(place string) string {
 
 // vaultOf returns the vault in a folder. The vault keeps its catalog in the given subdirectory of
 // b.dir.
-func (b *Backups) vaultOf(f folder.Folder, place, dir string, l ledger) *vault.Vault {
-	return vault.New(vault.Options{Folder: f, Far: folder.IsBucket(place),
+func (b *Backups) vaultOf(f folder.Folder, place, dir string, l ledger) *repository.Vault {
+	return repository.New(repository.Options{Folder: f, Far: folder.IsBucket(place),
 		Dir: filepath.Join(b.dir, dir), Secrets: b.peer.Secrets(), Now: b.peer.Now, Logger: b.o.Logger,
 		Proven: l.proven(), Unnoted: l.Unnoted})
 }
@@ -139,7 +139,8 @@ func (b *Backups) snapshots(ctx context.Context, at location) (api.Snapshots, er
 
 // learn updates the ledger's snapshot summaries from a listing. It commits nothing if the summaries
 // are unchanged, or if a job has run during the listing.
-func (b *Backups) learn(ctx context.Context, before ledger, place string, all []vault.Snapshot) {
+func (b *Backups) learn(ctx context.Context, before ledger, place string,
+	all []repository.Snapshot) {
 	after := before
 	after.learn(place, all)
 	if before.running() || reflect.DeepEqual(before, after) {

@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/peer/link"
 )
 
@@ -34,12 +34,12 @@ type ledger struct {
 	Heads  map[string]string `json:"heads,omitempty"`
 	Proven string            `json:"proven,omitempty"`
 
-	Latest   *vault.Summary `json:"latest,omitempty"`
-	Complete *vault.Summary `json:"complete,omitempty"`
-	Writer   string         `json:"writer,omitempty"`   // the ID of the member that made Latest
-	Place    string         `json:"place,omitempty"`    // the destination of Latest
-	OwnDisk  string         `json:"own_disk,omitempty"` // see api.Backups
-	Unnoted  []string       `json:"unnoted,omitempty"`  // see vault.Vault.Unnoted
+	Latest   *repository.Summary `json:"latest,omitempty"`
+	Complete *repository.Summary `json:"complete,omitempty"`
+	Writer   string              `json:"writer,omitempty"`   // the ID of the member that made Latest
+	Place    string              `json:"place,omitempty"`    // the destination of Latest
+	OwnDisk  string              `json:"own_disk,omitempty"` // see api.Backups
+	Unnoted  []string            `json:"unnoted,omitempty"`  // see repository.Vault.Unnoted
 
 	// Secret is the fingerprint (mark) of the cluster's secret at the last backup or restore. Release
 	// 0.4 leaves it empty.
@@ -49,8 +49,8 @@ type ledger struct {
 	FailingSince time.Time `json:"failing_since,omitzero"`
 	NotBefore    time.Time `json:"not_before,omitzero"` // the earliest next scheduled backup
 
-	Check   *vault.Checked `json:"check,omitempty"`
-	Checked string         `json:"checked,omitempty"` // the last pack that a scheduled check read
+	Check   *repository.Checked `json:"check,omitempty"`
+	Checked string              `json:"checked,omitempty"` // the last pack that a scheduled check read
 
 	// Job is the latest job. Previous is the job before it, kept for clients that still await its
 	// result.
@@ -214,7 +214,7 @@ func (b *Backups) Status(ctx context.Context) (api.Backups, error) {
 
 // shownSnapshot converts a stored summary for the API. It recomputes whether the snapshot is
 // complete, because release 0.4 judges that less strictly.
-func shownSnapshot(s *vault.Summary) *api.Snapshot {
+func shownSnapshot(s *repository.Summary) *api.Snapshot {
 	if s == nil {
 		return nil
 	}

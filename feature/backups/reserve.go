@@ -14,7 +14,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -126,7 +126,7 @@ func (r *reserve) Get(ctx context.Context, c cid.Cid) ([]byte, error) {
 }
 
 // await returns when this peer serves a source, and reports the problems of its snapshot.
-func (r *reserve) await(ctx context.Context, id string, report func(vault.Problem)) error {
+func (r *reserve) await(ctx context.Context, id string, report func(repository.Problem)) error {
 	if err := r.b.state.Barrier(ctx); err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/pins/backup"
@@ -24,7 +24,7 @@ var errAbandoned = errors.New("the restore was interrupted for too long to go on
 	"repeat its command")
 
 // restore brings the state of a snapshot back, and makes the snapshot a source of blocks.
-func (r *run) restore(ctx context.Context, v *vault.Vault) error {
+func (r *run) restore(ctx context.Context, v *repository.Vault) error {
 	j := r.before.Job
 	// The state is restored only once, because a second restore would undo clients' later changes.
 	if j.Restored == nil {
@@ -41,7 +41,7 @@ func (r *run) restore(ctx context.Context, v *vault.Vault) error {
 
 func (j *job) abandoned(now time.Time) bool { return now.Sub(j.Updated) > resumeWithin }
 
-func (r *run) restoreOnce(ctx context.Context, v *vault.Vault, j *job) error {
+func (r *run) restoreOnce(ctx context.Context, v *repository.Vault, j *job) error {
 	r.Step("reading the state")
 	all, chosen, err := choose(ctx, v, j)
 	if err != nil {
@@ -72,11 +72,12 @@ func (r *run) restoreOnce(ctx context.Context, v *vault.Vault, j *job) error {
 
 // choose returns all snapshots, and the index of the one to restore. It refuses a snapshot that
 // fails authentication, unless the request has Unverified set.
-func choose(ctx context.Context, v *vault.Vault, j *job) (all []vault.Snapshot, i int, err error) {
+func choose(ctx context.Context, v *repository.Vault,
+	j *job) (all []repository.Snapshot, i int, err error) {
 	if all, err = v.Candidates(ctx); err != nil {
 		return nil, 0, err
 	}
-	if i, err = vault.Choose(all, j.snapshotPrefix()); err != nil {
+	if i, err = repository.Choose(all, j.snapshotPrefix()); err != nil {
 		return nil, 0, err
 	}
 	switch s := all[i]; {
@@ -96,7 +97,7 @@ func choose(ctx context.Context, v *vault.Vault, j *job) (all []vault.Snapshot, 
 // a restore from the configured destination, it delays the next scheduled backup by one interval.
 // The delay lets the original cluster, if it still runs, write the next snapshot and so keep the
 // destination.
-func (r *run) inherit(now *stored, all []vault.Snapshot) {
+func (r *run) inherit(now *stored, all []repository.Snapshot) {
 	s, latest := r.o.Settings(), all[len(all)-1]
 	now.Continues, now.NotBefore = latest.ID, time.Time{}
 	if samePlace(r.job.Place, s.To) {
@@ -117,7 +118,7 @@ func (j *job) asStarter(ctx context.Context) context.Context {
 
 // begin commits the snapshot as a source before any pin is restored, so that the holders find its
 // blocks.
-func (r *run) begin(ctx context.Context, snapshot vault.Snapshot) error {
+func (r *run) begin(ctx context.Context, snapshot repository.Snapshot) error {
 	r.edit(func(j *job) { j.Began, j.Step = true, "restoring the state" })
 	return r.save(ctx, func(now *stored) {
 		now.renewKey(now.Job.Place, now.Job.Where)
@@ -136,7 +137,7 @@ func (b *Backups) restoreRequest(r request) peer.RestoreRequest {
 
 // restoreState downloads the state in the snapshot from[0], checks it, and restores it. The rest of
 // the slice are all later snapshots. Warnings are emitted before the first change.
-func (b *Backups) restoreState(ctx context.Context, v *vault.Vault, from []vault.Snapshot,
+func (b *Backups) restoreState(ctx context.Context, v *repository.Vault, from []repository.Snapshot,
 	how peer.RestoreRequest, warn func(string)) (api.Restored, error) {
 	snapshot := from[0]
 	state, err := v.State(ctx, snapshot, !how.DryRun)

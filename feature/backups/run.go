@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/jobs"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 	problemsFile = "problems.ndjson"
 )
 
-// run is one attempt at a job on this peer. It implements jobs.Attempt and vault.Work.
+// run is one attempt at a job on this peer. It implements jobs.Attempt and repository.Work.
 type run struct {
 	*Backups
 	before   ledger         // the ledger at the start of the attempt
@@ -112,7 +112,7 @@ func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
 
 // review updates the ledger's summaries of the snapshots, after a job in the cluster's own
 // destination.
-func (r *run) review(ctx context.Context, v *vault.Vault) error {
+func (r *run) review(ctx context.Context, v *repository.Vault) error {
 	flawless := r.job.Kind == api.JobBackup && r.job.Snapshot != nil && r.job.Snapshot.Complete &&
 		(r.job.Check == nil || r.job.Check.Incomplete == 0)
 	if flawless || !r.isSetting(r.job.Where) {
@@ -168,13 +168,13 @@ func (r *run) warn(format string, args ...any) {
 	r.edit(func(j *job) { j.warn(fmt.Sprintf(format, args...)) })
 }
 
-// Confirm implements vault.Work.
+// Confirm implements repository.Work.
 func (r *run) Confirm(ctx context.Context) error { return r.Save(ctx) }
 
-// Step implements vault.Work.
+// Step implements repository.Work.
 func (r *run) Step(text string) { r.edit(func(j *job) { j.Step = text }) }
 
-// Moved implements vault.Work.
+// Moved implements repository.Work.
 func (r *run) Moved(read, written int) {
 	r.edit(func(j *job) {
 		j.Read += uint64(read)
@@ -182,8 +182,8 @@ func (r *run) Moved(read, written int) {
 	})
 }
 
-// Report implements vault.Work.
-func (r *run) Report(p vault.Problem) {
+// Report implements repository.Work.
+func (r *run) Report(p repository.Problem) {
 	r.edit(func(j *job) {
 		r.problems.Add(p)
 		if j.ProblemCount++; len(j.Problems) < shownProblems {

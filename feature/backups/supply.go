@@ -13,7 +13,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/syncs"
@@ -48,12 +48,13 @@ type supply struct {
 
 // supplyView is a copy of a supply's state at one moment.
 type supplyView struct {
-	reader   *vault.Reader // nil until the snapshot is open
-	failure  error         // the error from opening the source, or from the last failed block read
+	reader *repository.Reader // nil until the snapshot is open
+	// the error from opening the source, or from the last failed block read
+	failure  error
 	stuck    cid.Cid
 	lost     int   // the number of pins and file trees with damaged blocks
 	harms    int64 // the reader's count of damage found, as of the last update of lost
-	problems []vault.Problem
+	problems []repository.Problem
 }
 
 func newSupply(ctx context.Context, b *Backups, from source) *supply {
@@ -165,7 +166,7 @@ func (s *supply) retryPins() {
 }
 
 // awaitChange returns when damage is found, a missing pack is back, or the supply is cancelled.
-func (s *supply) awaitChange(reader *vault.Reader, f *renewable) {
+func (s *supply) awaitChange(reader *repository.Reader, f *renewable) {
 	for {
 		select {
 		case <-reader.Harm:
@@ -188,7 +189,7 @@ func (s *supply) awaitChange(reader *vault.Reader, f *renewable) {
 
 // reconnect reopens the destination, and retries the block read that has failed. The read may now
 // succeed with a new access key, or because an archived pack has been thawed.
-func (s *supply) reconnect(reader *vault.Reader, f *renewable, stuck cid.Cid) {
+func (s *supply) reconnect(reader *repository.Reader, f *renewable, stuck cid.Cid) {
 	// If connecting fails, the old folder stays in use, and reads from it report their own errors.
 	if next, err := s.connect(); err == nil {
 		f.use(next)
@@ -206,8 +207,8 @@ func (s *supply) reconnect(reader *vault.Reader, f *renewable, stuck cid.Cid) {
 
 // admit makes the reader serve the blocks of the restored roots, and records the problems that the
 // reader reports.
-func (s *supply) admit(reader *vault.Reader) error {
-	wanted := func(vault.Root) (bool, error) { return true, nil }
+func (s *supply) admit(reader *repository.Reader) error {
+	wanted := func(repository.Root) (bool, error) { return true, nil }
 	if s.Partial {
 		select {
 		case <-s.committed:
@@ -218,7 +219,7 @@ func (s *supply) admit(reader *vault.Reader) error {
 	}
 	next := supplyView{reader: reader, harms: reader.Harms()}
 	var err error
-	next.lost, err = reader.Admit(s.ctx, wanted, func(p vault.Problem) {
+	next.lost, err = reader.Admit(s.ctx, wanted, func(p repository.Problem) {
 		if len(next.problems) < keptProblems {
 			next.problems = append(next.problems, p)
 		}
@@ -236,7 +237,7 @@ func (s *supply) admit(reader *vault.Reader) error {
 
 // restored reports whether this partial restore may have brought back a root. It returns true if
 // the root's pin has changed since the restore began, or is assigned to this peer but not yet held.
-func (s *supply) restored(r vault.Root) (bool, error) {
+func (s *supply) restored(r repository.Root) (bool, error) {
 	self := s.b.peer.API()
 	entry, err := self.AppliedEntry(s.ctx, clusterapi.NewCid(r.Cid))
 	switch {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/feature/backups/vault"
+	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/pins/backup"
@@ -17,7 +17,7 @@ import (
 
 // warnOf emits a warning for each risk of restoring the snapshot from[0]. The rest of the slice are
 // the later snapshots.
-func (b *Backups) warnOf(ctx context.Context, from []vault.Snapshot, how peer.RestoreRequest,
+func (b *Backups) warnOf(ctx context.Context, from []repository.Snapshot, how peer.RestoreRequest,
 	warn func(string)) error {
 	s := from[0]
 	if s.Authentication != api.Authentic {
@@ -62,13 +62,13 @@ func (b *Backups) administrators(how peer.RestoreRequest) (string, error) {
 
 // exposedBuckets returns the buckets that a restore would put on IPFS, although they are private in
 // a later snapshot or in the cluster.
-func (b *Backups) exposedBuckets(ctx context.Context, from []vault.Snapshot,
+func (b *Backups) exposedBuckets(ctx context.Context, from []repository.Snapshot,
 	how peer.RestoreRequest) ([]string, error) {
 	now, err := b.concealed(ctx)
 	if err != nil || how.Only.Name != "" || how.Only.Pin != "" {
 		return nil, err
 	}
-	later := []vault.Concealed{now}
+	later := []repository.Concealed{now}
 	for _, s := range from[1:] {
 		later = append(later, s.Concealed)
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins"
-	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/peer/pins/spill"
 )
 
 // An adoption stores blocks before it commits their pins, so it must protect them from garbage
@@ -122,7 +122,7 @@ func (r *run) inRoundWithRoom(ctx context.Context, item roundStep) error {
 
 func lacksRoom(err error) bool {
 	cause, ok := errors.AsType[fatal](err)
-	return ok && borrow.IsFull(cause.error)
+	return ok && spill.IsFull(cause.error)
 }
 
 // joinRound adds one item to the current round, and returns the round. If the current round is

@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/feature"
 	"github.com/underlay/underlay/peer"
 )
@@ -29,6 +29,6 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 func (s *Service) Feature() feature.Feature {
 	return feature.Feature{
 		Routes: s.routes(), Path: Path + "/", Handler: http.StripPrefix(Path, s.Handler()),
-		Duties: []duty.Duty{s.Settling()}, Resource: s,
+		Duties: []leadertask.Duty{s.Settling()}, Resource: s,
 	}
 }

@@ -9,7 +9,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
@@ -17,8 +17,8 @@ import (
 
 // Settling returns the duty that removes the notes of held CIDs, so that lists need not query their
 // peers.
-func (s *Service) Settling() duty.Duty {
-	return duty.Duty{Name: "check requested pins", Every: time.Second,
+func (s *Service) Settling() leadertask.Duty {
+	return leadertask.Duty{Name: "check requested pins", Every: time.Second,
 		Spaces: []string{space.PSA}, Do: func(ctx context.Context) (more bool, err error) {
 			return s.settle(consensus.WithStale(ctx))
 		}}

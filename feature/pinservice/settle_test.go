@@ -10,7 +10,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/test/testkit"
@@ -32,7 +32,7 @@ func TestSettling(t *testing.T) {
 	r := newRig(t)
 	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 	served := make(chan error, 1)
-	go func() { served <- duty.Serve(ctx, r, slog.New(slog.DiscardHandler), r.Settling()) }()
+	go func() { served <- leadertask.Serve(ctx, r, slog.New(slog.DiscardHandler), r.Settling()) }()
 	late := cidOf(t, 1)
 	r.cluster.becomes(late, pinstatus.Holder{Status: clusterapi.TrackerStatusPinning})
 	r.post(cidOf(t, 0), "")

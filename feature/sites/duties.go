@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -16,8 +16,8 @@ import (
 const batch = 500
 
 // Duties returns the leader's work for names.
-func (s *Sites) Duties() []duty.Duty {
-	return []duty.Duty{{Name: "end old versions of names", Every: time.Minute, Do: s.tidy}}
+func (s *Sites) Duties() []leadertask.Duty {
+	return []leadertask.Duty{{Name: "end old versions of names", Every: time.Minute, Do: s.tidy}}
 }
 
 // tidy removes old versions, old history, and plain names without a key.

@@ -1,5 +1,5 @@
 // Package varint decodes the fields of stored records: numbers as uvarints, and bytes after their
-// length. It copies nothing, so the record must be in memory; kept.Fields reads from streams.
+// length. It copies nothing, so the record must be in memory; streamrpc.Fields reads from streams.
 package varint
 
 import (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -157,8 +157,8 @@ func unpins(e pinset.Event) bool {
 }
 
 // Trimming returns the duty that deletes old entries.
-func (l *AuditLog) Trimming() duty.Duty {
-	return duty.Duty{Name: "trim the audit log", Every: time.Minute,
+func (l *AuditLog) Trimming() leadertask.Duty {
+	return leadertask.Duty{Name: "trim the audit log", Every: time.Minute,
 		Spaces: []string{space.Audit}, Do: l.trim}
 }
 

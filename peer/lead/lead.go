@@ -18,7 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/httperr"
@@ -106,9 +106,9 @@ func New(c Consensus, moveLead MoveFunc, members Members, logger *slog.Logger) *
 
 // Duty returns the leader's search for a better leader. It sends and reads nothing until it has
 // found one.
-func (s *Selector) Duty() duty.Duty {
+func (s *Selector) Duty() leadertask.Duty {
 	var streaks map[peer.ID]int // for how many checks in a row each voter has been better
-	return duty.Duty{Name: "look for a better leader", Every: checkInterval, Paced: true,
+	return leadertask.Duty{Name: "look for a better leader", Every: checkInterval, Paced: true,
 		Begin: func() { streaks = nil },
 		Do: func(ctx context.Context) (more bool, err error) {
 			table := s.members.Topology(ctx)

@@ -5,7 +5,7 @@
 //
 //   - A *call* is an HTTP request to a member, on a libp2p stream of its own.
 //   - A *question* is a call with a typed request and a typed *answer*. Members use questions for
-//     all rare messages; the frequent ones use the streams of package kept.
+//     all rare messages; the frequent ones use the streams of package streamrpc.
 //   - A *survey* is a question to all members whose answers are cached.
 //   - A connection is *admitted* once the process behind it may act as its peer. A *clone*
 //     is a second process with a peer's ID, for example on a copied disk.

@@ -10,14 +10,14 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
-	"github.com/underlay/underlay/internal/kept"
+	"github.com/underlay/underlay/internal/streamrpc"
 	"github.com/underlay/underlay/peer/members/topology"
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
 // This file defines the calls between peers. They are a protocol between releases: add fields, but
-// change none. All of them use the streams of package kept. The HTTP calls of package link would
-// not do: they serve only members, and a peer that asks to join is not a member yet.
+// change none. All of them use the streams of package streamrpc. The HTTP calls of package link
+// would not do: they serve only members, and a peer that asks to join is not a member yet.
 
 const serviceProtocol = "/underlay/peer/2"
 
@@ -128,24 +128,24 @@ type handlers struct {
 // service makes calls to other peers through one host. It serves their calls while its endpoint
 // listens.
 type service struct {
-	endpoint *kept.Endpoint
+	endpoint *streamrpc.Endpoint
 
-	hello  *kept.Method[Hello, Hello]
-	life   *kept.Method[struct{}, Life]
-	join   *kept.Method[JoinRequest, Refusal]
-	retire *kept.Method[RetireRequest, Refusal]
+	hello  *streamrpc.Method[Hello, Hello]
+	life   *streamrpc.Method[struct{}, Life]
+	join   *streamrpc.Method[JoinRequest, Refusal]
+	retire *streamrpc.Method[RetireRequest, Refusal]
 }
 
 // newService returns a service whose handlers run with the operator's rights, because every caller
 // knows the cluster's secret. To release it, close its endpoint.
 func newService(h host.Host, on handlers) *service {
-	e := kept.NewEndpoint(consensus.AsOperator(context.Background()), h, serviceProtocol)
+	e := streamrpc.NewEndpoint(consensus.AsOperator(context.Background()), h, serviceProtocol)
 	return &service{
 		endpoint: e,
-		hello:    kept.NewMethod(e, "hello", kept.JSON[Hello](), kept.JSON[Hello](), on.hello),
-		life:     kept.NewMethod(e, "life", kept.Empty(), kept.JSON[Life](), on.life),
-		join:     kept.NewMethod(e, "join", kept.JSON[JoinRequest](), kept.JSON[Refusal](), on.join),
-		retire:   kept.NewMethod(e, "retire", kept.JSON[RetireRequest](), kept.JSON[Refusal](), on.retire),
+		hello:    streamrpc.NewMethod(e, "hello", streamrpc.JSON[Hello](), streamrpc.JSON[Hello](), on.hello),
+		life:     streamrpc.NewMethod(e, "life", streamrpc.Empty(), streamrpc.JSON[Life](), on.life),
+		join:     streamrpc.NewMethod(e, "join", streamrpc.JSON[JoinRequest](), streamrpc.JSON[Refusal](), on.join),
+		retire:   streamrpc.NewMethod(e, "retire", streamrpc.JSON[RetireRequest](), streamrpc.JSON[Refusal](), on.retire),
 	}
 }
 

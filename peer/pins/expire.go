@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -25,8 +25,8 @@ const (
 )
 
 // Expiring returns the duty that removes expired claims, and pins without claims.
-func (p *Pinset) Expiring() duty.Duty {
-	return duty.Duty{Name: "remove expired pins", Every: expiryInterval,
+func (p *Pinset) Expiring() leadertask.Duty {
+	return leadertask.Duty{Name: "remove expired pins", Every: expiryInterval,
 		Do: func(ctx context.Context) (more bool, err error) {
 			removed, err := p.removeExpired(ctx, p.o.Now())
 			if removed > 0 {

@@ -15,9 +15,9 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/peer/pins/spill"
 )
 
 // gatherer brings all blocks of a pin onto one member. From the fetch until the outcome of the
@@ -38,8 +38,8 @@ type gatheredPin struct {
 	pin  clusterapi.Pin
 	base clusterapi.Cid // the local pin whose blocks the fetch has skipped; may be undefined
 
-	lender peer.ID     // the member that has the blocks; empty if this peer has them
-	size   borrow.Size // the content's size, as measured by the lender
+	lender peer.ID    // the member that has the blocks; empty if this peer has them
+	size   spill.Size // the content's size, as measured by the lender
 	// lentForBase is set if the lender was chosen because it has the earlier version. Otherwise it was
 	// chosen because this peer has no room.
 	lentForBase bool
@@ -63,10 +63,10 @@ func (all gatheredPins) source(c clusterapi.Cid, self peer.ID) peer.ID {
 }
 
 // lentSize returns the size of a pin if a lender has measured it in the same mode.
-func (all gatheredPins) lentSize(pin clusterapi.Pin) (size borrow.Size, measured bool) {
+func (all gatheredPins) lentSize(pin clusterapi.Pin) (size spill.Size, measured bool) {
 	g := all[pin.Cid]
 	if g == nil || g.lender == "" || (g.pin.MaxDepth == 0) != (pin.MaxDepth == 0) {
-		return borrow.Size{}, false
+		return spill.Size{}, false
 	}
 	return g.size, true
 }
@@ -161,7 +161,7 @@ func (ga *gatherer) gather(ctx context.Context, w Write, pin clusterapi.Pin,
 		if !stored {
 			refusal = ga.fetchVersion(ctx, w, g)
 		}
-		if w.loan == nil || !borrow.IsFull(refusal) {
+		if w.loan == nil || !spill.IsFull(refusal) {
 			return g, refusal
 		}
 	}

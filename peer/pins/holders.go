@@ -11,8 +11,8 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/spill"
 )
 
 // holderRequest is what a write asks for when the holders of its pin are chosen.
@@ -209,12 +209,12 @@ func (a *Allocator) MostRoom(ctx context.Context) (room uint64, _ error) {
 		return 0, err
 	}
 	for _, m := range cluster.Members {
-		if borrow.Lends(m) && m.Stores() {
+		if spill.Lends(m) && m.Stores() {
 			room = max(room, m.Room)
 		}
 	}
 	// The room counts as unlimited if no live member, apart from edges, has reported its disk size.
-	if !slices.ContainsFunc(cluster.Members, borrow.Lends) {
+	if !slices.ContainsFunc(cluster.Members, spill.Lends) {
 		return math.MaxUint64, nil
 	}
 	return room, nil

@@ -14,7 +14,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/pins/borrow"
+	"github.com/underlay/underlay/peer/pins/spill"
 )
 
 // lentSpace is the lender's side of a loan: this peer's store, used by a write on another member.
@@ -29,11 +29,11 @@ type lentSpace struct {
 
 // Lend begins a loan to another member. The blocks of the loan are protected from garbage
 // collection like those of a local upload.
-func (p *Pinset) Lend() borrow.Space {
+func (p *Pinset) Lend() spill.Space {
 	return &lentSpace{gatherer: p.gatherer, dag: p.o.DAG, blocks: p.o.Blocks}
 }
 
-// Put implements borrow.Space.
+// Put implements spill.Space.
 func (s *lentSpace) Put(ctx context.Context, all []blocks.Block) error {
 	if !s.uploaded {
 		s.uploaded = true
@@ -46,19 +46,19 @@ func (s *lentSpace) Put(ctx context.Context, all []blocks.Block) error {
 	return s.dag.AddMany(ctx, nodes)
 }
 
-// Get implements borrow.Space.
+// Get implements spill.Space.
 func (s *lentSpace) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	return s.blocks.Get(ctx, c)
 }
 
-// Whole implements borrow.Space.
+// Whole implements spill.Space.
 func (s *lentSpace) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
 	return s.gatherer.hasDAG(ctx, c)
 }
 
-// Hold implements borrow.Space.
+// Hold implements spill.Space.
 func (s *lentSpace) Hold(ctx context.Context, pin clusterapi.Pin,
-	patience time.Duration) (size borrow.Size, err error) {
+	patience time.Duration) (size spill.Size, err error) {
 	// Take the hold before checking the base, so that shared blocks survive an unpin of the base.
 	release := s.gatherer.node.Hold(pin.Cid.Cid)
 	defer func() {
@@ -82,11 +82,11 @@ func (s *lentSpace) Hold(ctx context.Context, pin clusterapi.Pin,
 	}
 	size, err = s.measure(ctx, pin, base)
 	if err != nil {
-		return borrow.Size{}, err
+		return spill.Size{}, err
 	}
 	// A borrower that has left commits nothing on this copy, so the copy is not in doubt.
 	if err := ctx.Err(); err != nil {
-		return borrow.Size{}, err
+		return spill.Size{}, err
 	}
 	s.held = append(s.held, gatheredPin{pin: pin, base: base})
 	s.releases = append(s.releases, release)
@@ -96,7 +96,7 @@ func (s *lentSpace) Hold(ctx context.Context, pin clusterapi.Pin,
 // measure checks and syncs fetched content, and returns its size. It skips the blocks shared with
 // an earlier version, unless a quota needs the exact size.
 func (s *lentSpace) measure(ctx context.Context, pin clusterapi.Pin,
-	base clusterapi.Cid) (size borrow.Size, err error) {
+	base clusterapi.Cid) (size spill.Size, err error) {
 	node, whole := s.gatherer.node, true
 	if base.Defined() && consensus.OwnerOf(ctx).MaxBytes == 0 {
 		still, err := s.gatherer.baseOf(ctx, pin)
@@ -120,7 +120,7 @@ func (s *lentSpace) measure(ctx context.Context, pin clusterapi.Pin,
 	return size, nil
 }
 
-// End implements borrow.Space. The reconciler then treats the fetched content like a local upload.
+// End implements spill.Space. The reconciler then treats the fetched content like a local upload.
 // If this peer is not a holder, it keeps the content only until the holders confirm their copies.
 // The content is removed if no pin was committed.
 func (s *lentSpace) End(ctx context.Context, settled bool) {

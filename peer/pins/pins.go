@@ -20,7 +20,7 @@
 //   - A write is one request that stores or fetches content, and commits claims on it; see [Write].
 //   - To gather a pin is to bring all its blocks onto one member before the commit.
 //   - A lender is another member that stores the blocks of a write, within the write's loan; see
-//     package borrow.
+//     package spill.
 //   - A successor is content that replaces other content in one commit, as in an overwrite.
 //   - In a trial, a holder fetches content before the commit: a successor, or content for which the
 //     holder seems too small.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
-	"github.com/underlay/underlay/peer/pins/borrow"
+	"github.com/underlay/underlay/peer/pins/spill"
 )
 
 // A successor is content that replaces other content in one commit. If it had only one copy at that
@@ -83,7 +83,7 @@ func (g *gatheredPin) refuseSuccessor(need int) error {
 	}
 	err := fmt.Errorf("the earlier version stays, because fewer than %d peers could store %s: %w",
 		need, g.pin.Cid, reason)
-	if borrow.IsFull(reason) {
+	if spill.IsFull(reason) {
 		return err
 	}
 	return tooFewPeers{err}

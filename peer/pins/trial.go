@@ -9,8 +9,8 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/spill"
 )
 
 // In a trial, a holder fetches and syncs content before the commit. A new holder gets one if it
@@ -68,7 +68,7 @@ func (g *gatheredPin) checkNewHolders(c placement.Cluster, added []peer.ID, self
 			return &trialNeeded{g, []peer.ID{id}}
 		}
 		hasBlocks := id == self || id == g.lender || slices.Contains(g.passedTrial, id)
-		if !hasBlocks && borrow.Lends(m) && m.Room < m.Coming+bytes+roomMargin(m) {
+		if !hasBlocks && spill.Lends(m) && m.Room < m.Coming+bytes+roomMargin(m) {
 			return &trialNeeded{g, []peer.ID{id}}
 		}
 	}
@@ -100,7 +100,7 @@ func (t *trialNeeded) Error() string {
 
 // run makes a candidate fetch the content, and records the results. timeout bounds a candidate's
 // wait for a block.
-func (t *trialNeeded) run(ctx context.Context, loan *borrow.Loan, timeout time.Duration) error {
+func (t *trialNeeded) run(ctx context.Context, loan *spill.Loan, timeout time.Duration) error {
 	for _, result := range loan.Replicate(ctx, t.candidates, t.pin, timeout) {
 		t.noteTrial(result.Member, result.Err)
 	}
@@ -112,7 +112,7 @@ func (g *gatheredPin) noteTrial(id peer.ID, err error) {
 	switch {
 	case err == nil:
 		g.passedTrial = append(g.passedTrial, id)
-	case borrow.IsFull(err):
+	case spill.IsFull(err):
 		g.full = append(g.full, id)
 		g.trialErr = cmp.Or(g.trialErr, err)
 	default:

@@ -9,8 +9,8 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/placement"
+	"github.com/underlay/underlay/peer/pins/spill"
 )
 
 // This file lets a write fetch only the blocks in which a pin differs from its earlier version.
@@ -36,7 +36,7 @@ func (ga *gatherer) fetchVersion(ctx context.Context, w Write, g *gatheredPin) (
 // askEarlierHolder makes a holder of the earlier version the lender of a pin, unless this peer has
 // either version. If that holder fails, lent is false, and this peer can still fetch the content
 // itself.
-func (ga *gatherer) askEarlierHolder(ctx context.Context, payer consensus.Owner, loan *borrow.Loan,
+func (ga *gatherer) askEarlierHolder(ctx context.Context, payer consensus.Owner, loan *spill.Loan,
 	g *gatheredPin) (lent bool, err error) {
 	if here, err := ga.node.Has(ctx, g.pin); here || err != nil {
 		return false, err
@@ -50,7 +50,7 @@ func (ga *gatherer) askEarlierHolder(ctx context.Context, payer consensus.Owner,
 		return false, err
 	}
 	i := slices.IndexFunc(cluster.Members, func(m placement.Member) bool {
-		return !earlier.Pin.IsRemotePin(m.ID) && borrow.Lends(m) && m.Stores()
+		return !earlier.Pin.IsRemotePin(m.ID) && spill.Lends(m) && m.Stores()
 	})
 	if i < 0 {
 		return false, nil
@@ -70,7 +70,7 @@ func (ga *gatherer) askEarlierHolder(ctx context.Context, payer consensus.Owner,
 		return true, nil
 	case errors.Is(err, consensus.ErrOverBytes):
 		return false, err
-	case borrow.IsFull(err):
+	case spill.IsFull(err):
 		g.noteTrial(holder, err)
 	}
 	return false, ctx.Err()

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ipfs"
-	"github.com/underlay/underlay/peer/pins/borrow"
+	"github.com/underlay/underlay/peer/pins/spill"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
@@ -119,7 +119,7 @@ func TestLenderMeasuresExactlyOnlyForAQuota(t *testing.T) {
 		size, err := space.Hold(ctx,
 			clusterapi.PinWithOpts(clusterapi.NewCid(second.Cid()),
 				clusterapi.PinOptions{PinUpdate: row.previous}), 0)
-		if want := (borrow.Size{Bytes: bytes, Estimated: row.estimated}); size != want || err != nil {
+		if want := (spill.Size{Bytes: bytes, Estimated: row.estimated}); size != want || err != nil {
 			t.Errorf("%s: %+v, %v; want %+v", name, size, err, want)
 		}
 		space.End(ctx, true)

@@ -10,8 +10,8 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/prefetch"
+	"github.com/underlay/underlay/peer/pins/spill"
 )
 
 // WriteOptions say what a Write does for the blocks of its request.
@@ -50,7 +50,7 @@ type Write struct {
 	Inherits bool
 
 	unprotect func()           // nil without WriteOptions.Protect
-	loan      *borrow.Loan     // nil without WriteOptions.Borrow
+	loan      *spill.Loan      // nil without WriteOptions.Borrow
 	upload    *prefetch.Upload // nil without WriteOptions.Announce
 
 	options consensus.CommitOptions // for the commit of the claims
@@ -70,7 +70,7 @@ func (p *Pinset) BeginWrite(ctx context.Context, o WriteOptions) (context.Contex
 		w.unprotect = p.o.Node.Protect()
 	}
 	if o.Borrow {
-		w.loan = borrow.Begin(ctx, borrow.Options{ID: p.o.ID, Blocks: p.o.Blocks,
+		w.loan = spill.Begin(ctx, spill.Options{ID: p.o.ID, Blocks: p.o.Blocks,
 			Transport: p.o.Transport, Cluster: p.o.Cluster, Alive: p.o.Alive,
 			OverQuota: p.o.Consensus.Quotas.OverBytes,
 			MayBorrow: func(ctx context.Context) (bool, error) {

@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
-	"github.com/underlay/underlay/peer/pins/borrow"
 	"github.com/underlay/underlay/peer/pins/prefetch"
+	"github.com/underlay/underlay/peer/pins/spill"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -98,11 +98,11 @@ func TestQuotaCountsTheSizeFromALender(t *testing.T) {
 		root, _ := r.addTree(name)
 		c := clusterapi.NewCid(root.Cid())
 		for _, row := range []struct {
-			size borrow.Size
+			size spill.Size
 			want error
 		}{
-			{borrow.Size{Bytes: 1001}, consensus.ErrOverBytes},
-			{borrow.Size{Bytes: 1001, Estimated: true}, nil},
+			{spill.Size{Bytes: 1001}, consensus.ErrOverBytes},
+			{spill.Size{Bytes: 1001, Estimated: true}, nil},
 		} {
 			lent := gatheredPins{c: {pin: clusterapi.PinCid(c), lender: testkit.PeerID(t), size: row.size}}
 			if err := commit(ctx, Write{gathered: lent}, c); !errors.Is(err, row.want) {

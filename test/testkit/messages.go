@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/underlay/underlay/internal/kept"
+	"github.com/underlay/underlay/internal/streamrpc"
 )
 
 // ReadsAgain fails the test if a message changes when it is read, written and read again.
@@ -26,10 +26,10 @@ func ReadsAgain[T any](t testing.TB, what string, raw []byte, read func(*bufio.R
 }
 
 // DecodesAgain is ReadsAgain for a message on a kept stream.
-func DecodesAgain[T any](t testing.TB, what string, raw []byte, codec kept.Codec[T]) {
+func DecodesAgain[T any](t testing.TB, what string, raw []byte, codec streamrpc.Codec[T]) {
 	t.Helper()
 	ReadsAgain(t, what, raw, func(in *bufio.Reader) (T, error) {
-		fields := kept.NewFields(in)
+		fields := streamrpc.NewFields(in)
 		message := codec.Read(fields)
 		return message, fields.Err()
 	}, func(message T) []byte { return codec.Append(nil, message) })

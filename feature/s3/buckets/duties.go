@@ -8,7 +8,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -42,10 +42,10 @@ var (
 func (b *Bucket) note(kind string) pinset.Op { return pinset.SetValueOp(kind+b.Name, nil) }
 
 // Duties returns the leader's background work for buckets.
-func (s *Store) Duties() []duty.Duty {
+func (s *Store) Duties() []leadertask.Duty {
 	rewriting := s.onNotes("change the kind of buckets", kindNotes, (*Bucket).rewriteSome)
 	rewriting.Every, rewriting.Paced = quietPeriod/10, true
-	return []duty.Duty{
+	return []leadertask.Duty{
 		rewriting,
 		s.onNotes("publish buckets", siteNotes, (*Bucket).republish),
 		s.onNotes("expire objects", ruleNotes, (*Bucket).expire),
@@ -55,9 +55,10 @@ func (s *Store) Duties() []duty.Duty {
 
 // onNotes returns the duty that calls work for each due note whose key has the prefix kind, and
 // then deletes the note.
-func (s *Store) onNotes(name, kind string, work func(*Bucket, context.Context) error) duty.Duty {
+func (s *Store) onNotes(name, kind string,
+	work func(*Bucket, context.Context) error) leadertask.Duty {
 	w := &noteWorker{s: s, kind: kind, work: work}
-	return duty.Duty{Name: name, Every: quietPeriod / 2,
+	return leadertask.Duty{Name: name, Every: quietPeriod / 2,
 		Spaces: []string{space.Bucket}, Do: w.round}
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/space"
 )
@@ -15,8 +15,8 @@ import (
 const sweptAtOnce = 250
 
 // Duty returns the leader's removal of the links that have ended.
-func (s *Store) Duty() duty.Duty {
-	return duty.Duty{Name: "remove ended share links", Every: time.Minute,
+func (s *Store) Duty() leadertask.Duty {
+	return leadertask.Duty{Name: "remove ended share links", Every: time.Minute,
 		Spaces: []string{space.Share}, Do: s.sweep}
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/syncs"
@@ -27,8 +27,8 @@ const (
 type hostRecord = records.Record[record]
 
 // Duties returns the leader's work: one duty reacts to new requests, the other runs on a timer.
-func (c *Certs) Duties() []duty.Duty {
-	return []duty.Duty{
+func (c *Certs) Duties() []leadertask.Duty {
+	return []leadertask.Duty{
 		{Name: "order certificates", Every: pollEvery,
 			Spaces: []string{space.Cert}, Do: c.startDue},
 		{Name: "renew certificates", Every: 5 * time.Second, Do: c.startDue},

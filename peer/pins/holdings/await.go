@@ -11,8 +11,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/kept"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/internal/streamrpc"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
@@ -67,14 +67,14 @@ func (h *Holdings) serveAwait(ctx context.Context, _ peer.ID,
 }
 
 // awaitRequestCodec sends the log index, the timeout in milliseconds, the CID and the origin.
-func awaitRequestCodec() kept.Codec[reconcile.AwaitRequest] {
-	return kept.Codec[reconcile.AwaitRequest]{
+func awaitRequestCodec() streamrpc.Codec[reconcile.AwaitRequest] {
+	return streamrpc.Codec[reconcile.AwaitRequest]{
 		Append: func(to []byte, r reconcile.AwaitRequest) []byte {
 			to = binary.AppendUvarint(to, r.Index)
 			to = binary.AppendUvarint(to, uint64(r.Timeout.Milliseconds()))
-			return kept.AppendBytes(kept.AppendBytes(to, r.Cid.KeyString()), r.Origin)
+			return streamrpc.AppendBytes(streamrpc.AppendBytes(to, r.Cid.KeyString()), r.Origin)
 		},
-		Read: func(f *kept.Fields) (r reconcile.AwaitRequest) {
+		Read: func(f *streamrpc.Fields) (r reconcile.AwaitRequest) {
 			r.Index = f.Number("log index")
 			milliseconds := min(f.Number("timeout"), uint64(maxAwait.Milliseconds()))
 			r.Timeout = time.Duration(milliseconds) * time.Millisecond
@@ -91,8 +91,8 @@ func awaitFlags(r *reconcile.AwaitReply) [6]*bool {
 }
 
 // awaitReplyCodec sends the flags, the number of blocks and the error text.
-func awaitReplyCodec() kept.Codec[reconcile.AwaitReply] {
-	return kept.Codec[reconcile.AwaitReply]{
+func awaitReplyCodec() streamrpc.Codec[reconcile.AwaitReply] {
+	return streamrpc.Codec[reconcile.AwaitReply]{
 		Append: func(to []byte, r reconcile.AwaitReply) []byte {
 			var flags uint64
 			for bit, set := range awaitFlags(&r) {
@@ -103,7 +103,7 @@ func awaitReplyCodec() kept.Codec[reconcile.AwaitReply] {
 			to = binary.AppendUvarint(binary.AppendUvarint(to, flags), uint64(r.Blocks))
 			return appendError(to, r.Error)
 		},
-		Read: func(f *kept.Fields) (r reconcile.AwaitReply) {
+		Read: func(f *streamrpc.Fields) (r reconcile.AwaitReply) {
 			flags := f.Number("flags")
 			for bit, set := range awaitFlags(&r) {
 				*set = flags&(1<<bit) != 0

@@ -14,7 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/underlay/underlay/internal/kept"
+	"github.com/underlay/underlay/internal/streamrpc"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/test/testkit"
@@ -108,7 +108,7 @@ func TestAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T) {
 	for _, stream := range client.o.Host.Network().ConnsToPeer(id)[0].GetStreams() {
 		_ = stream.Reset() // as when the connection is lost
 	}
-	if err := <-result; !errors.Is(err, kept.ErrLost) {
+	if err := <-result; !errors.Is(err, streamrpc.ErrLost) {
 		t.Errorf("a wait on a lost stream ended with %v", err)
 	}
 	testkit.Await(t, "a new stream answers", func() bool { return ask(1) == nil })

@@ -3,7 +3,7 @@ package holdings
 import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/internal/kept"
+	"github.com/underlay/underlay/internal/streamrpc"
 )
 
 // Limits of the fields of messages, in bytes.
@@ -14,15 +14,15 @@ const (
 	maxSelf   = 1 << 16 // the longest self-description of a peer in a report
 )
 
-func readCid(f *kept.Fields) clusterapi.Cid {
+func readCid(f *streamrpc.Fields) clusterapi.Cid {
 	c, err := clusterapi.CastCid(f.Bytes("CID", maxCID))
 	f.Fail("CID", err)
 	return c
 }
 
-func readError(f *kept.Fields) string { return f.Text("error text", maxError) }
+func readError(f *streamrpc.Fields) string { return f.Text("error text", maxError) }
 
 // appendError appends the text of an error, truncated if it is too long.
 func appendError(to []byte, text string) []byte {
-	return kept.AppendBytes(to, text[:min(len(text), maxError)])
+	return streamrpc.AppendBytes(to, text[:min(len(text), maxError)])
 }

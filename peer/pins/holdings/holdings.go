@@ -8,7 +8,7 @@
 //   - A *receipt* is a committed pin with its log index, for a wait for that pin's copies.
 //   - A member's *description* is the part of a status that is the same for all pins, such as the
 //     member's name.
-//   - A *kept stream* is a libp2p stream that stays open for many calls, see package kept.
+//   - A *kept stream* is a libp2p stream that stays open for many calls, see package streamrpc.
 //
 // Promise: a member that fails, is slow or has left never blocks an answer about the others; its
 // part of the answer is an error. Memory does not grow with the number of pins.
@@ -32,7 +32,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/internal/kept"
+	"github.com/underlay/underlay/internal/streamrpc"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/peer/quickest"
@@ -73,21 +73,21 @@ type Options struct {
 // any goroutine.
 type Holdings struct {
 	o        Options
-	endpoint *kept.Endpoint
-	await    *kept.Method[reconcile.AwaitRequest, reconcile.AwaitReply]
-	survey   *kept.Feed[surveyRequest]
-	changes  *kept.Feed[string] // the feed of status changes; a request carries only its origin
+	endpoint *streamrpc.Endpoint
+	await    *streamrpc.Method[reconcile.AwaitRequest, reconcile.AwaitReply]
+	survey   *streamrpc.Feed[surveyRequest]
+	changes  *streamrpc.Feed[string] // the feed of status changes; a request carries only its origin
 	ranking  quickest.Ranking
 }
 
 // Open starts to serve the other members. Close must be called, before the host closes.
 func Open(o Options) *Holdings {
 	// Members act as the operator, because they know the cluster secret.
-	e := kept.NewEndpoint(consensus.AsOperator(context.Background()), o.Host, holdingsProtocol)
+	e := streamrpc.NewEndpoint(consensus.AsOperator(context.Background()), o.Host, holdingsProtocol)
 	h := &Holdings{o: o, endpoint: e}
-	h.await = kept.NewMethod(e, "await", awaitRequestCodec(), awaitReplyCodec(), h.serveAwait)
-	h.survey = kept.NewFeed(e, "survey", surveyCodec(), surveyTimeout, h.serveSurvey)
-	h.changes = kept.NewFeed(e, "changes", kept.JSON[string](), 0, h.serveChanges)
+	h.await = streamrpc.NewMethod(e, "await", awaitRequestCodec(), awaitReplyCodec(), h.serveAwait)
+	h.survey = streamrpc.NewFeed(e, "survey", surveyCodec(), surveyTimeout, h.serveSurvey)
+	h.changes = streamrpc.NewFeed(e, "changes", streamrpc.JSON[string](), 0, h.serveChanges)
 	e.Listen()
 	return h
 }

@@ -9,7 +9,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
-	"github.com/underlay/underlay/internal/kept"
+	"github.com/underlay/underlay/internal/streamrpc"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
@@ -53,16 +53,16 @@ type surveyRequest struct {
 	origin string
 }
 
-func surveyCodec() kept.Codec[surveyRequest] {
-	return kept.Codec[surveyRequest]{
+func surveyCodec() streamrpc.Codec[surveyRequest] {
+	return streamrpc.Codec[surveyRequest]{
 		Append: func(to []byte, r surveyRequest) []byte {
 			to = binary.AppendUvarint(binary.AppendUvarint(to, r.Index), uint64(len(r.Cids)))
 			for _, c := range r.Cids {
-				to = kept.AppendBytes(to, c.KeyString())
+				to = streamrpc.AppendBytes(to, c.KeyString())
 			}
-			return kept.AppendBytes(to, r.origin)
+			return streamrpc.AppendBytes(to, r.origin)
 		},
-		Read: func(f *kept.Fields) (r surveyRequest) {
+		Read: func(f *streamrpc.Fields) (r surveyRequest) {
 			r.Index = f.Number("log index")
 			for n := f.Count("list of CIDs", maxSurveyed); n > 0 && f.Err() == nil; n-- {
 				r.Cids = append(r.Cids, readCid(f))
@@ -78,12 +78,12 @@ func appendSelf(to []byte, self clusterapi.PinInfoShort) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("describe this peer: %w", err)
 	}
-	return kept.AppendBytes(to, text), nil
+	return streamrpc.AppendBytes(to, text), nil
 }
 
 func readSelf(r *bufio.Reader) (self clusterapi.PinInfoShort, err error) {
 	const what = "description of the peer"
-	f := kept.NewFields(r)
+	f := streamrpc.NewFields(r)
 	text := f.Bytes(what, maxSelf)
 	f.Fail(what, json.Unmarshal(text, &self))
 	return self, f.Err()
@@ -93,14 +93,14 @@ func (s surveyRecord) append(to []byte) []byte {
 	to = append(to, s.kind)
 	switch s.kind {
 	case surveyDiffers:
-		to = kept.AppendBytes(to, s.key)
+		to = streamrpc.AppendBytes(to, s.key)
 		for _, n := range []uint64{uint64(s.Status), uint64(s.TS.UnixNano()), uint64(s.AttemptCount),
 			uint64(s.fetched.Nodes), s.fetched.Bytes} {
 			to = binary.AppendUvarint(to, n)
 		}
 		return appendError(to, s.Error)
 	case surveyPassed:
-		return kept.AppendBytes(to, s.key)
+		return streamrpc.AppendBytes(to, s.key)
 	case surveyFailed:
 		return appendError(to, s.Error)
 	}
@@ -112,7 +112,7 @@ func readSurveyRecord(r *bufio.Reader) (s surveyRecord, err error) {
 	if err != nil {
 		return s, err
 	}
-	f := kept.NewFields(r)
+	f := streamrpc.NewFields(r)
 	switch s.kind {
 	case surveyDiffers:
 		s.key = f.Text("CID", maxCID)

@@ -10,7 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -65,8 +65,8 @@ func (m *Mover) reset() {
 }
 
 // Duty returns the duty that runs the mover while leads returns true.
-func (m *Mover) Duty(leads func() bool) duty.Duty {
-	return duty.Duty{Name: "change the holders of pins", Every: reactInterval, Paced: true,
+func (m *Mover) Duty(leads func() bool) leadertask.Duty {
+	return leadertask.Duty{Name: "change the holders of pins", Every: reactInterval, Paced: true,
 		Spaces: []string{space.Member, space.Policy}, LongestRest: lookInterval, Begin: m.reset,
 		Do: func(ctx context.Context) (more bool, err error) {
 			for leads() {

@@ -18,7 +18,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/weburl"
@@ -108,7 +108,7 @@ func (r *rig) expect(want ...string) {
 }
 
 // leader returns the duty of a new leader.
-func (r *rig) leader() duty.Duty {
+func (r *rig) leader() leadertask.Duty {
 	o := Options{State: r.state, Hook: r.hook, Logger: slog.New(slog.DiscardHandler)}
 	return New(o).Duties()[0]
 }
@@ -120,7 +120,7 @@ func (r *rig) store(key, data string) {
 }
 
 // drain runs a duty until it has no work left, and checks how many entries stay.
-func (r *rig) drain(d duty.Duty, want int) {
+func (r *rig) drain(d leadertask.Duty, want int) {
 	r.t.Helper()
 	testkit.Eventually(r.t, time.Minute, "the duty has no work left", func() bool {
 		more, err := d.Do(r.ctx)
@@ -306,7 +306,7 @@ func TestPurgeAfterASlowCall(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var serving sync.WaitGroup
 	serving.Go(func() {
-		_ = duty.Serve(ctx, r.state.(duty.State), slog.New(slog.DiscardHandler), r.leader())
+		_ = leadertask.Serve(ctx, r.state.(leadertask.State), slog.New(slog.DiscardHandler), r.leader())
 	})
 	defer serving.Wait()
 	defer cancel()

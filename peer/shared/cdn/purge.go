@@ -12,7 +12,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -63,11 +63,11 @@ func New(o Options) *Purger {
 
 // Duties returns the leader's duties, one for each target. An entry is deleted only after all have
 // confirmed it, so a new leader may repeat a call.
-func (p *Purger) Duties() (all []duty.Duty) {
+func (p *Purger) Duties() (all []leadertask.Duty) {
 	for name := range p.targets {
 		do := func(ctx context.Context) (bool, error) { return p.purge(ctx, name) }
 		all = append(all, // a slow CDN must not lengthen the pause before the next takedown
-			duty.Duty{Name: "purge " + name, Every: 100 * time.Millisecond, Paced: true,
+			leadertask.Duty{Name: "purge " + name, Every: 100 * time.Millisecond, Paced: true,
 				Spaces: []string{space.Deny, space.Purge}, Do: do})
 	}
 	return all

@@ -17,7 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
@@ -46,9 +46,9 @@ type pinned struct {
 
 // RemotePinning returns the leader's duty. root returns the root of the files.
 func RemotePinning(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, error),
-	logger *slog.Logger) duty.Duty {
+	logger *slog.Logger) leadertask.Duty {
 	p := &policies{node, keys, root, make(map[kuboconfig.RemotePinningService]pinned)}
-	return duty.Duty{Name: "pin the files at remote services", Every: checkEvery,
+	return leadertask.Duty{Name: "pin the files at remote services", Every: checkEvery,
 		Begin: func() { clear(p.last) },
 		Do: func(ctx context.Context) (bool, error) {
 			conf, err := node.Repo.Config()

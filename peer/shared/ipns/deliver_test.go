@@ -18,7 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -75,7 +75,7 @@ func lead(t *testing.T, s shared, n *Service) {
 	d.Every = 20 * time.Millisecond
 	done := make(chan error, 1)
 	logger := slog.New(slog.DiscardHandler)
-	go func() { done <- duty.Serve(t.Context(), office{s, always}, logger, d) }()
+	go func() { done <- leadertask.Serve(t.Context(), office{s, always}, logger, d) }()
 	t.Cleanup(func() { testkit.Must(t, <-done) })
 }
 

@@ -10,15 +10,15 @@ import (
 	"github.com/ipfs/boxo/namesys/republisher"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
 // Republishing returns the duty that republishes the cluster's records once per period. Period and
 // lifetime are kubo's settings. Records expire without it.
-func (n *Service) Republishing() duty.Duty {
-	return duty.Duty{Name: "republish names", Every: n.period,
+func (n *Service) Republishing() leadertask.Duty {
+	return leadertask.Duty{Name: "republish names", Every: n.period,
 		First: min(n.period, republisher.InitialRebroadcastDelay),
 		Do:    func(ctx context.Context) (bool, error) { return false, n.republish(ctx) }}
 }

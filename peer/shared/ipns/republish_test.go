@@ -14,7 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/duty"
+	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
@@ -43,7 +43,7 @@ func serve(t testing.TB, s shared, n *Service, leads func() bool) {
 	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))
 	done := make(chan error, 1)
 	logger := slog.New(slog.DiscardHandler)
-	go func() { done <- duty.Serve(ctx, office{s, leads}, logger, n.Republishing()) }()
+	go func() { done <- leadertask.Serve(ctx, office{s, leads}, logger, n.Republishing()) }()
 	t.Cleanup(func() {
 		cancel()
 		if err := <-done; err != nil {

@@ -1,0 +1,217 @@
+package leadertask
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// office lets a test decide who leads, and which change of the values is the last.
+type office struct {
+	leads  atomic.Bool
+	barred atomic.Bool // an elected member may not work yet
+	last   atomic.Uint64
+	calls  atomic.Int64 // of all methods of State
+
+	elections, changes syncs.Broadcast
+}
+
+func (o *office) elect(leads bool) {
+	o.leads.Store(leads)
+	o.elections.Wake()
+}
+
+func (o *office) change(index uint64) {
+	o.last.Store(index)
+	o.changes.Wake()
+}
+
+func (o *office) Elected() (bool, <-chan struct{}) {
+	o.calls.Add(1)
+	changed := o.elections.Next()
+	return o.leads.Load(), changed
+}
+
+func (o *office) Leads() bool {
+	o.calls.Add(1)
+	return o.leads.Load() && !o.barred.Load()
+}
+
+func (o *office) NextValuesIn(ctx context.Context, _ []string, seen uint64) (uint64, error) {
+	o.calls.Add(1)
+	for changed := o.changes.Next(); o.last.Load() <= seen; changed = o.changes.Next() {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
+	}
+	return o.last.Load(), nil
+}
+
+// run serves one duty in virtual time, until the function ends.
+func run(t *testing.T, d Duty, f func(o *office)) {
+	synctest.Test(t, func(t *testing.T) {
+		o := &office{}
+		ctx, cancel := context.WithCancel(t.Context())
+		served := make(chan error, 1)
+		go func() { served <- Serve(ctx, o, slog.New(slog.DiscardHandler), d) }()
+		f(o)
+		cancel()
+		if err := <-served; err != nil {
+			t.Errorf("serve: %v", err)
+		}
+	})
+}
+
+// wait lets virtual time pass.
+func wait(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+// Only the leader works, after its first pause and then once in every period.
+func TestOnlyTheLeaderWorks(t *testing.T) {
+	var runs, terms atomic.Int64
+	d := Duty{Name: "test", Every: 10 * time.Second, First: time.Minute,
+		Begin: func() { terms.Add(1) },
+		Do:    func(context.Context) (bool, error) { runs.Add(1); return false, nil }}
+	run(t, d, func(o *office) {
+		check := func(when string, want int64) {
+			t.Helper()
+			if runs.Load() != want {
+				t.Errorf("%s: %d runs, want %d", when, runs.Load(), want)
+			}
+		}
+		wait(time.Hour)
+		check("a follower", 0)
+		o.elect(true)
+		wait(time.Minute)
+		check("during the first pause", 0)
+		wait(30 * time.Second)
+		check("later", 3)
+		o.elect(false)
+		wait(time.Hour)
+		check("out of office", 3)
+		o.elect(true)
+		wait(2 * time.Second)
+		check("in office again", 3)
+		if terms.Load() != 2 {
+			t.Errorf("%d terms, want 2", terms.Load())
+		}
+	})
+}
+
+// A failed run is repeated, each time after a longer pause.
+func TestFailuresAreRepeated(t *testing.T) {
+	var runs atomic.Int64
+	var works atomic.Bool
+	d := Duty{Name: "test", Every: time.Hour, Do: func(context.Context) (bool, error) {
+		if runs.Add(1); !works.Load() {
+			return false, errors.New("not now")
+		}
+		return false, nil
+	}}
+	run(t, d, func(o *office) {
+		o.elect(true)
+		wait(time.Hour)
+		if runs.Load() < 60 || runs.Load() > 70 {
+			t.Errorf("%d attempts in an hour, want one a minute and a few at first", runs.Load())
+		}
+		works.Store(true)
+		wait(2 * time.Minute)
+		done := runs.Load()
+		wait(50 * time.Minute)
+		if runs.Load() != done {
+			t.Errorf("%d runs after a success, within the period", runs.Load()-done)
+		}
+	})
+}
+
+// A duty on values rests until one of them changes, unless work is left.
+func TestDutyRests(t *testing.T) {
+	var runs atomic.Int64
+	var finished atomic.Bool
+	d := Duty{Name: "test", Every: time.Second, Spaces: []string{"test"},
+		Do: func(context.Context) (bool, error) { runs.Add(1); return !finished.Load(), nil }}
+	run(t, d, func(o *office) {
+		o.elect(true)
+		wait(time.Minute)
+		if runs.Load() != 0 {
+			t.Errorf("%d runs without any value", runs.Load())
+		}
+		o.change(7)
+		wait(time.Minute)
+		if runs.Load() < 25 {
+			t.Errorf("%d runs in a minute while work is left", runs.Load())
+		}
+		finished.Store(true)
+		wait(3 * time.Second)
+		done := runs.Load()
+		wait(time.Hour)
+		if runs.Load() != done {
+			t.Errorf("%d runs without a change", runs.Load()-done)
+		}
+		o.change(8)
+		wait(3 * time.Second)
+		if runs.Load() != done+1 {
+			t.Errorf("%d runs after a change, want 1", runs.Load()-done)
+		}
+	})
+}
+
+// Neither a follower nor a resting leader polls.
+func TestIdleDutiesSleep(t *testing.T) {
+	d := Duty{Name: "test", Every: time.Second / 10, Spaces: []string{"test"},
+		Do: func(context.Context) (bool, error) { return false, nil }}
+	run(t, d, func(o *office) {
+		o.change(1)
+		for _, leads := range []bool{false, true, false} {
+			o.elect(leads)
+			wait(time.Minute)
+			before := o.calls.Load()
+			wait(time.Hour)
+			if calls := o.calls.Load() - before; calls != 0 {
+				t.Errorf("leads=%v: %d calls in an idle hour", leads, calls)
+			}
+		}
+	})
+}
+
+// Each reason for work ends a rest within a second.
+func TestRestEnds(t *testing.T) {
+	for name, cause := range map[string]func(*office){
+		"a change":                          func(o *office) { o.change(2) },
+		"the longest rest is over":          func(*office) { wait(30 * time.Second) },
+		"a new term, without a visible gap": func(o *office) { o.elect(true) },
+		"the member may work at last": func(o *office) {
+			o.barred.Store(true)
+			o.change(2)
+			wait(time.Hour)
+			o.barred.Store(false)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var runs atomic.Int64
+			d := Duty{Name: "test", Every: time.Second, Spaces: []string{"test"},
+				LongestRest: time.Minute,
+				Do:          func(context.Context) (bool, error) { runs.Add(1); return false, nil }}
+			run(t, d, func(o *office) {
+				o.change(1)
+				o.elect(true)
+				wait(30 * time.Second)
+				before := runs.Load()
+				cause(o)
+				if wait(time.Second); before != 1 || runs.Load() != 2 {
+					t.Errorf("%d runs, and then %d; want 1 and 2", before, runs.Load())
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,91 @@
+package repository
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+
+	"github.com/underlay/underlay/api"
+)
+
+// The code in a snapshot's file is a keyed hash of that file with an empty code. Blocks need none,
+// because the authenticated roots name them by their hashes.
+
+// errRotated reports that the state of a draft needs a secret that is no longer current.
+var errRotated = errors.New("the cluster's secret has changed during the backup")
+
+// Secrets are the cluster's secrets, see package secrets.
+type Secrets interface {
+	// Mark identifies the current secret.
+	Mark() string
+	// Code returns the code of a text under the secret with a mark, or nil for an unknown one.
+	Code(mark string, text []byte) []byte
+}
+
+// Proven describes a cluster's own snapshots. The cluster has authenticated each one from the rank
+// From on, and knows their secrets up to the rank To.
+type Proven struct {
+	Cluster, From, To string
+	ID                string // of one that it has authenticated, whatever the file says now
+}
+
+func (p Proven) hadCode(s Snapshot) bool {
+	return s.ID == p.ID || p.From != "" && s.Cluster == p.Cluster && s.Rank() >= p.From
+}
+
+// hadKnownSecret is false for the snapshots that a copy of the cluster has made since.
+func (p Proven) hadKnownSecret(s Snapshot) bool {
+	return s.ID == p.ID || p.hadCode(s) && s.Rank() <= p.To
+}
+
+// encode returns the file of a snapshot, with its code.
+func (v *Vault) encode(s Snapshot) ([]byte, error) {
+	s.Code = ""
+	text, err := json.MarshalIndent(s, "", "  ")
+	if err != nil {
+		return nil, err
+	}
+	code := v.o.Secrets.Code(s.SecretMark, append(text, '\n'))
+	if code == nil || v.o.Secrets.Mark() != s.SecretMark {
+		return nil, errRotated
+	}
+	s.Code = hex.EncodeToString(code)
+	text, err = json.MarshalIndent(s, "", "  ")
+	return append(text, '\n'), err
+}
+
+// authenticate compares a file with its code.
+func (v *Vault) authenticate(s Snapshot, file []byte) string {
+	if s.Code == "" {
+		if s.SecretMark+s.SortsAs != "" || len(s.Sizes)+len(s.Concealed) > 0 || v.o.Proven.hadCode(s) {
+			return api.Stripped
+		}
+		return api.Unauthenticated
+	}
+	want := v.o.Secrets.Code(s.SecretMark, bytes.Replace(file, []byte(s.Code), nil, 1))
+	switch {
+	case want == nil && !v.o.Proven.hadKnownSecret(s):
+		return api.OtherSecret
+	case want == nil || !hmac.Equal([]byte(s.Code), hex.AppendEncode(nil, want)):
+		return api.Forged
+	}
+	return api.Authentic
+}
+
+// findStripped marks the snapshots without a code that follow one with a code.
+func findStripped(all []Snapshot) {
+	coded := false
+	for i, s := range all {
+		if coded && s.Authentication == api.Unauthenticated {
+			all[i].Authentication = api.Stripped
+		}
+		coded = coded || s.Code != ""
+	}
+}
+
+// Suspect reports whether somebody without the secret may have changed a snapshot.
+func (s Summary) Suspect() bool {
+	return s.Authentication == api.Stripped || s.Authentication == api.Forged
+}

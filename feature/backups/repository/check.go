@@ -1,0 +1,285 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// parallelChecks is the number of packs that a check has in memory.
+const parallelChecks = 3
+
+// Check describes a check.
+type Check struct {
+	// Share limits the check to the latest snapshot, and to reading this share of its packs, or one
+	// at least. They follow the pack After. 0: the check reads everything.
+	Share float64
+	After string
+	// Note writes the damage into the destination, so that the next backup replaces those blocks.
+	Note bool
+	// Expected is the ID of the latest snapshot that the caller knows; empty: none.
+	Expected string
+	Rate     uint64 // bytes a second; 0: no limit
+}
+
+// checking is a running check.
+type checking struct {
+	*Vault
+	Check
+	work  Work
+	pace  pace
+	notes map[string][]string // see listNotes
+
+	mu     sync.Mutex
+	result Checked
+}
+
+// Check reads snapshots and their packs. It reports each damaged or missing file, and the content
+// that is lost with it. last is the last pack that it has read.
+func (v *Vault) Check(ctx context.Context, how Check,
+	w Work) (_ Checked, last string, err error) {
+	c := &checking{Vault: v, Check: how, work: w, pace: newPace(how.Rate)}
+	c.result.At = v.o.Now().UTC()
+	w.Step("checking the snapshots")
+	all, err := v.Snapshots(ctx)
+	if err == nil {
+		c.notes, err = v.listNotes(ctx)
+	}
+	if err != nil {
+		return c.result, "", err
+	}
+	if how.Expected != "" && !has(all, how.Expected) {
+		c.result.Lost++
+		c.report(Problem{File: snapshotFile(how.Expected), Snapshot: how.Expected,
+			Reason: lossOf(fs.ErrNotExist)})
+	}
+	if how.Share > 0 {
+		all = all[max(0, len(all)-1):]
+	}
+	needed := make(map[string]bool)
+	readable, err := c.snapshots(ctx, all, needed)
+	if err == nil {
+		err = v.sync(ctx, needed)
+	}
+	if err != nil {
+		return c.result, "", err
+	}
+	w.Step("checking the packs")
+	names := slices.Sorted(maps.Keys(needed))
+	chosen := how.choose(names)
+	if err := c.packs(ctx, chosen); err != nil {
+		return c.result, "", err
+	}
+	if len(chosen) > 0 {
+		last = chosen[len(chosen)-1]
+	}
+	c.result.Snapshots, c.result.Packs = len(all), len(chosen)
+	if harmed := v.reportPacks(names, c.report); harmed {
+		err = c.lostContent(ctx, readable)
+	}
+	if err == nil {
+		err = c.judge(ctx, all)
+	}
+	return c.result, last, err
+}
+
+// judge counts the snapshots that are not complete, and reports the latest if it is among them.
+func (c *checking) judge(ctx context.Context, all []Snapshot) error {
+	if err := c.Assess(ctx, all); err != nil {
+		return err
+	}
+	for i, s := range all {
+		if s.Authentication == api.Unauthenticated || s.Authentication == api.OtherSecret {
+			c.result.Unauthenticated++
+		}
+		if s.Complete {
+			continue
+		}
+		c.result.Incomplete++
+		c.result.LatestIncomplete = i == len(all)-1
+		if c.result.LatestIncomplete && c.Share == 0 {
+			c.work.Report(Problem{File: snapshotFile(s.ID), Snapshot: s.ID,
+				Reason: "the latest snapshot is " + human.Snapshot(api.Snapshot(s.Summary))})
+		}
+	}
+	return nil
+}
+
+// choose returns the packs to read, of sorted ones.
+func (c Check) choose(names []string) []string {
+	if c.Share == 0 {
+		return names
+	}
+	next, found := slices.BinarySearch(names, c.After)
+	if found {
+		next++
+	}
+	n := min(len(names), int(math.Ceil(c.Share*float64(len(names)))))
+	return slices.Concat(names[next:], names[:next])[:n]
+}
+
+// report passes a problem on, and counts it.
+func (c *checking) report(p Problem) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p.Cid == "" {
+		c.result.Damaged++
+	}
+	c.work.Report(p)
+}
+
+// snapshots checks the parts of snapshots, and adds their packs to needed. It returns the readable
+// snapshots.
+func (c *checking) snapshots(ctx context.Context, all []Snapshot,
+	needed map[string]bool) (intact []Snapshot, err error) {
+	for _, s := range all {
+		file, err := snapshotFile(s.ID), errDamaged
+		if s.Error == "" {
+			file, err = c.parts(ctx, s, needed)
+		}
+		switch {
+		case s.Archived > 0, errors.Is(err, folder.ErrArchived): // judge counts it
+		case err != nil && !isLost(err):
+			return nil, err
+		case s.Suspect():
+			c.result.Lost++
+			c.report(Problem{File: snapshotFile(s.ID), Snapshot: s.ID,
+				Reason: human.Authentication(s.Authentication)})
+		case err != nil:
+			c.result.Lost++
+			c.report(Problem{File: file, Snapshot: s.ID, Reason: lossOf(err)})
+			c.record(ctx, s.ID, false, []uint32{wholePack})
+		default:
+			intact = append(intact, s)
+			c.record(ctx, s.ID, false, nil)
+		}
+	}
+	return intact, nil
+}
+
+// record keeps the findings about a pack or a snapshot, and notes them if they have changed.
+func (c *checking) record(ctx context.Context, name string, changed bool, offsets []uint32) {
+	switch noted := len(c.notes[name]) > 0; {
+	case !c.Note:
+		c.setUnnoted(name, len(offsets) > 0)
+	case changed || noted != (len(offsets) > 0):
+		if err := c.renote(ctx, name, c.notes[name], offsets); err != nil {
+			c.o.Logger.Warn("cannot update a note of damage in the backups", "error", err)
+		}
+	default:
+		c.setUnnoted(name, false)
+	}
+}
+
+// parts returns the first part of a snapshot that it cannot read.
+func (c *checking) parts(ctx context.Context, s Snapshot,
+	needed map[string]bool) (file string, err error) {
+	used, err := c.usageOf(ctx, s)
+	if err != nil {
+		return partFile(s.ID, packsPart), err
+	}
+	used.addTo(needed)
+	for _, name := range []string{rootsPart, statePart} {
+		part, err := c.download(ctx, s, name)
+		if err != nil {
+			return partFile(s.ID, name), err
+		}
+		part.Close()
+	}
+	return "", nil
+}
+
+// lossOf describes an error for which isLost is true.
+func lossOf(err error) string {
+	if errors.Is(err, fs.ErrNotExist) {
+		return "it is missing"
+	}
+	if errors.Is(err, errDamaged) {
+		return errDamaged.Error()
+	}
+	return err.Error()
+}
+
+// packs reads packs, and tells the catalog about their damage.
+func (c *checking) packs(ctx context.Context, names []string) error {
+	g, ctx := errgroup.WithContext(ctx)
+	buffers := make(chan []byte, parallelChecks)
+	for range parallelChecks {
+		buffers <- nil
+	}
+	for _, name := range names {
+		buffer := <-buffers
+		if ctx.Err() != nil {
+			break
+		}
+		g.Go(func() (err error) {
+			defer func() { buffers <- buffer }()
+			buffer, err = c.pack(ctx, name, buffer)
+			return err
+		})
+	}
+	g.Go(ctx.Err)
+	return g.Wait()
+}
+
+// pack reads one pack into a buffer, which it returns.
+func (c *checking) pack(ctx context.Context, name string, buffer []byte) ([]byte, error) {
+	id := idOf(name)
+	data, found, err := c.verify(ctx, name, buffer, c.report)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		c.catalog.markMissing(id)
+		return buffer, nil
+	case errors.Is(err, folder.ErrArchived) && c.catalog.packs[id].archived:
+		return buffer, nil // judge counts it
+	case errors.Is(err, folder.ErrArchived): // in a tier that listings do not show
+		c.catalog.setDamage(id, nil)
+		c.record(ctx, name, false, []uint32{wholePack})
+		return buffer, nil
+	case isLost(err):
+		found = []uint32{wholePack}
+	case err != nil:
+		return buffer, err
+	}
+	c.record(ctx, name, !slices.Equal(c.catalog.setDamage(id, found), found), found)
+	c.work.Moved(len(data), 0)
+	return data, c.pace.wait(ctx, len(data))
+}
+
+// lostContent reports the roots that lack blocks because of damage, each with its latest snapshot.
+func (c *checking) lostContent(ctx context.Context, all []Snapshot) error {
+	c.work.Step("finding the affected content")
+	walk := c.catalog.newSurvey()
+	seen := make(map[Root]bool)
+	for _, s := range slices.Backward(all) {
+		roots, err := c.download(ctx, s, rootsPart)
+		if err != nil {
+			return err
+		}
+		err = roots.eachRoot(func(r Root) error {
+			causes, err := walk.causes(ctx, r)
+			if !c.catalog.isDamage(s, causes) || seen[r] {
+				return err
+			}
+			seen[r] = true
+			c.result.Lost++
+			c.catalog.reportRoot(s, r, causes, c.report)
+			return nil
+		})
+		roots.Close()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,63 @@
+package repository
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"maps"
+	"time"
+)
+
+// Concealed lists the buckets that were on IPFS, and are private now. Its keys are digests of their
+// IDs, because the names of private buckets are confidential.
+type Concealed map[string]Concealment
+
+// Concealment is the change of one bucket.
+type Concealment struct {
+	Since time.Time `json:"since"`
+	Done  bool      `json:"done,omitempty"` // all its objects are encrypted
+}
+
+func digest(id string) string {
+	sum := sha256.Sum256([]byte(id))
+	return hex.EncodeToString(sum[:8])
+}
+
+// Add enters the bucket with an ID.
+func (c Concealed) Add(id string, change Concealment) { c[digest(id)] = change }
+
+// Has reports whether the bucket with an ID is listed.
+func (c Concealed) Has(id string) bool {
+	_, found := c[digest(id)]
+	return found
+}
+
+func (c Concealed) finished() Concealed {
+	done := maps.Clone(c)
+	maps.DeleteFunc(done, func(_ string, change Concealment) bool { return !change.Done })
+	return done
+}
+
+// covers reports whether c has all the finished changes of a later list.
+func (c Concealed) covers(later Concealed) bool {
+	for key, change := range later.finished() {
+		if !c[key].Done || !c[key].Since.Equal(change.Since) {
+			return false
+		}
+	}
+	return true
+}
+
+// Exposes returns those buckets of later lists that were not wholly private yet in a snapshot.
+func (s Snapshot) Exposes(later ...Concealed) Concealed {
+	exposed := make(Concealed)
+	for _, list := range later {
+		for key, change := range list {
+			own, listed := s.Concealed[key]
+			// Release 0.4 kept no list, so only the time tells for its snapshots.
+			if listed && !own.Done || !listed && (s.Code != "" || s.Taken.Before(change.Since)) {
+				exposed[key] = change
+			}
+		}
+	}
+	return exposed
+}

@@ -1,0 +1,148 @@
+package repository
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/underlay/underlay/internal/blockhash"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// verify reads a pack into a buffer, and compares it with its list. It returns the sorted offsets
+// of the damaged blocks.
+func (v *Vault) verify(ctx context.Context, name string, buffer []byte,
+	report func(Problem)) (data []byte, damaged []uint32, err error) {
+	l, unlisted := v.readList(ctx, name)
+	if unlisted != nil && !isUnreadable(unlisted) {
+		return nil, nil, unlisted
+	}
+	limit := l.size
+	if unlisted != nil {
+		limit = maxUnlisted
+	}
+	if data, err = v.readFile(ctx, packFile(name), limit, buffer); err != nil {
+		return nil, nil, err
+	}
+	if isLost(unlisted) {
+		report(Problem{File: listFile(name), Reason: lossOf(unlisted)})
+	}
+	if unlisted != nil {
+		return data, verifyAlone(data), nil
+	}
+	damaged, truthful := l.compare(data)
+	if !truthful {
+		report(Problem{File: listFile(name), Reason: "it does not describe its pack"})
+		return data, []uint32{wholePack}, nil
+	}
+	return data, damaged, nil
+}
+
+// compare returns the offsets of a pack's damaged blocks. A list has no key, so somebody may also
+// have taken blocks or links out of it. It is not truthful then.
+func (l list) compare(data []byte) (damaged []uint32, truthful bool) {
+	end := len(carHeader)
+	var present []blockhash.Block // of the first entries; the pack may be truncated
+	for _, e := range l.entries {
+		var length [binary.MaxVarintLen64]byte
+		end += binary.PutUvarint(length[:], uint64(e.cid.ByteLen())+uint64(e.length)) + e.cid.ByteLen()
+		if int(e.offset) != end {
+			return nil, false
+		}
+		if end += int(e.length); end <= len(data) {
+			present = append(present, blockhash.Block{Cid: e.cid, Data: data[e.offset:end]})
+		}
+	}
+	for i, intact := range blockhash.MatchAll(present) {
+		switch e := l.entries[i]; {
+		case !intact:
+			damaged = append(damaged, e.offset)
+		case !slices.Equal(e.links, linksOf(e.cid, present[i].Data)):
+			return nil, false
+		}
+	}
+	return damaged, int64(end) == l.size
+}
+
+// verifyAlone checks a pack without a list. If its intact blocks do not fill it, none is trusted.
+func verifyAlone(data []byte) (damaged []uint32) {
+	again := newPack(nil)
+	for _, e := range scanPack(data).entries {
+		again.add(e.cid, data[e.offset:e.offset+e.length], nil)
+	}
+	if len(again.data) == len(data) {
+		return nil
+	}
+	return []uint32{wholePack}
+}
+
+// reportPacks reports those of some packs that are known to be damaged or missing, and whether
+// there are any.
+func (v *Vault) reportPacks(names []string, report func(Problem)) (harmed bool) {
+	for _, name := range names {
+		if harm := v.catalog.harmOf(idOf(name)); harm != "" {
+			report(Problem{File: packFile(name), Reason: harm})
+			harmed = true
+		}
+	}
+	return harmed
+}
+
+// harmOf describes the damage of a pack, or returns "".
+func (c *catalog) harmOf(id packID) string {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	switch p := c.packs[id]; {
+	case p.size == 0:
+		return "it is missing"
+	case p.damaged[wholePack]:
+		return "it is damaged or unreadable"
+	case p.size < p.written:
+		return fmt.Sprintf("it has only %d of its %d bytes", p.size, p.written)
+	case len(p.damaged) > 0:
+		return "it has " + human.Plural(len(p.damaged), "damaged block")
+	}
+	return ""
+}
+
+// wantedSize returns the size of a missing or truncated pack when it was written, and otherwise 0.
+func (c *catalog) wantedSize(id packID) int64 {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if p := c.packs[id]; p.size < p.written {
+		return p.written
+	}
+	return 0
+}
+
+// isDamage reports whether a root lacks blocks that its snapshot may have had. The backup has
+// reported the others.
+func (c *catalog) isDamage(s Snapshot, causes []packID) bool {
+	return len(causes) > 0 &&
+		(s.Lacking == 0 || !slices.Equal(causes, []packID{noPack}) || c.anyUnknown())
+}
+
+// anyUnknown reports whether a pack is lost together with its list.
+func (c *catalog) anyUnknown() bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, p := range c.packs {
+		if p.written == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// reportRoot reports a root once for each cause of its lost blocks.
+func (c *catalog) reportRoot(s Snapshot, r Root, causes []packID, report func(Problem)) {
+	for _, id := range causes {
+		p := Problem{Cid: r.Cid.String(), Name: r.Name, Snapshot: s.ID,
+			Reason: "some of its blocks are in no pack"}
+		if id != noPack {
+			p.File, p.Reason = packFile(c.nameOf(id)), "some of its blocks are lost with this pack"
+		}
+		report(p)
+	}
+}

@@ -1,0 +1,340 @@
+package repository
+
+import (
+	"bytes"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/storetest"
+)
+
+// testPack is the size of packs in tests.
+const testPack = 4 << 10
+
+var errKilled = errors.New("killed")
+
+// world is a cluster's content, and a directory for its backups.
+type world struct {
+	t        *testing.T
+	place    string
+	dir      string // for the catalog
+	folder   *mortal
+	packSize int
+	clock    atomic.Int64 // milliseconds
+
+	blocks    map[cid.Cid][]byte
+	roots     []Root
+	away      map[cid.Cid]bool // blocks of a member that does not answer
+	reads     atomic.Int64
+	concealed Concealed
+	secrets   secrets
+	proven    Proven
+	unnoted   []string
+	purge     bool
+	// captured, unless it is nil, is called after each state.
+	captured func()
+
+	mu       sync.Mutex
+	problems []Problem
+	deposed  bool
+}
+
+func newWorld(t *testing.T) *world {
+	w := &world{t: t, place: t.TempDir(), dir: t.TempDir(), blocks: make(map[cid.Cid][]byte),
+		away: make(map[cid.Cid]bool), packSize: testPack, secrets: secrets{"first"},
+		concealed: make(Concealed)}
+	f, err := folder.Open(t.Context(), w.place, folder.Options{})
+	testkit.Must(t, err)
+	w.folder = &mortal{Folder: f}
+	w.folder.left.Store(1 << 60)
+	w.clock.Store(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli())
+	return w
+}
+
+// secrets lists all secrets of a cluster, the current one first. Each is its own mark.
+type secrets []string
+
+func (s *secrets) Mark() string { return (*s)[0] }
+
+func (s *secrets) Code(mark string, text []byte) []byte {
+	if !slices.Contains(*s, mark) {
+		return nil
+	}
+	code := hmac.New(sha256.New, []byte(mark))
+	code.Write(text)
+	return code.Sum(nil)
+}
+
+// useStore makes a bucket the destination.
+func (w *world) useStore() *storetest.Store {
+	store := storetest.New(storetest.MinIO())
+	var err error
+	w.folder.Folder, err = folder.Open(w.t.Context(), "s3://"+storetest.Bucket, folder.Options{
+		Client: store.Client(), S3: api.S3Access{Endpoint: storetest.ProxiedURL, Key: storetest.Key,
+			Secret: storetest.Secret}})
+	testkit.Must(w.t, err)
+	return store
+}
+
+// mortal is a folder whose writer dies after some changes.
+type mortal struct {
+	folder.Folder
+	left atomic.Int64
+}
+
+// A file has a bad sector if there is one with this suffix beside it.
+const badSuffix = ".bad"
+
+func (m *mortal) readable(ctx context.Context, name string) error {
+	if _, err := m.Folder.ReadAt(ctx, name+badSuffix, nil, 0); !errors.Is(err, fs.ErrNotExist) {
+		return syscall.EIO
+	}
+	return nil
+}
+
+func (m *mortal) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	if err := m.readable(ctx, name); err != nil {
+		return nil, err
+	}
+	return m.Folder.Open(ctx, name)
+}
+
+func (m *mortal) ReadAt(ctx context.Context, name string, p []byte, offset int64) (int, error) {
+	if err := m.readable(ctx, name); err != nil {
+		return 0, err
+	}
+	return m.Folder.ReadAt(ctx, name, p, offset)
+}
+
+func (m *mortal) Put(ctx context.Context, name string, data []byte) error {
+	if m.left.Add(-1) < 0 {
+		return errKilled
+	}
+	return m.Folder.Put(ctx, name, data)
+}
+
+func (m *mortal) Create(ctx context.Context, name string, write func(io.Writer) error) error {
+	if m.left.Add(-1) < 0 {
+		return errKilled
+	}
+	return m.Folder.Create(ctx, name, write)
+}
+
+func (m *mortal) Remove(ctx context.Context, name string) error {
+	if m.left.Add(-1) < 0 {
+		return errKilled
+	}
+	return m.Folder.Remove(ctx, name)
+}
+
+func (w *world) Confirm(context.Context) error {
+	if w.deposed {
+		return errKilled
+	}
+	return nil
+}
+
+func (*world) Step(string)    {}
+func (*world) Moved(int, int) {}
+
+func (w *world) Report(p Problem) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.problems = append(w.problems, p)
+}
+
+// with calls f with a vault, as one job has it.
+func (w *world) with(dir string, f func(*Vault)) {
+	w.t.Helper()
+	w.problems = nil
+	v := New(Options{Folder: w.folder, Dir: dir, Logger: slog.New(slog.DiscardHandler),
+		Secrets: &w.secrets, Proven: w.proven, Unnoted: w.unnoted,
+		Now: func() time.Time { return time.UnixMilli(w.clock.Add(1)) }})
+	v.packSize = w.packSize
+	f(v)
+	testkit.Must(w.t, v.Close())
+}
+
+func (w *world) leaf(text string, size int) ipld.Node {
+	node := merkledag.NewRawNode(append([]byte(text), make([]byte, max(0, size-len(text)))...))
+	w.blocks[node.Cid()] = node.RawData()
+	return node
+}
+
+func (w *world) parent(children ...ipld.Node) ipld.Node {
+	node := merkledag.NodeWithData(nil)
+	for i, child := range children {
+		testkit.Must(w.t, node.AddRawLink(fmt.Sprint(i), &ipld.Link{Cid: child.Cid()}))
+	}
+	w.blocks[node.Cid()] = node.RawData()
+	return node
+}
+
+// pinFile pins a new file with some leaves of 1 KiB.
+func (w *world) pinFile(name string, leaves int) (root ipld.Node, below []ipld.Node) {
+	for i := range leaves {
+		below = append(below, w.leaf(fmt.Sprint(name, i), 1<<10))
+	}
+	root = w.parent(below...)
+	w.roots = append(w.roots, Root{Cid: root.Cid(), Name: name})
+	return root, below
+}
+
+func (w *world) unpin(name string) {
+	w.roots = slices.DeleteFunc(w.roots, func(r Root) bool { return r.Name == name })
+}
+
+func (w *world) block(_ context.Context, c cid.Cid) ([]byte, error) {
+	w.reads.Add(1)
+	data, ok := w.blocks[c]
+	switch {
+	case w.away[c]:
+		return nil, errors.New("a member does not answer")
+	case !ok:
+		return nil, ErrNowhere
+	}
+	return data, nil
+}
+
+func (w *world) capture(_ context.Context, f func(Moment) error) error {
+	err := f(Moment{Concealed: maps.Clone(w.concealed),
+		State: func(out io.Writer) error {
+			_, err := fmt.Fprint(out, w.roots)
+			return err
+		},
+		Roots: func(each func(Root, error) error) (err error) {
+			for _, r := range w.roots {
+				err = errors.Join(err, each(r, nil))
+			}
+			return err
+		}})
+	if w.captured != nil {
+		w.captured()
+	}
+	return err
+}
+
+func (w *world) trySave() (s Snapshot, err error) {
+	w.reads.Store(0)
+	w.with(w.dir, func(v *Vault) {
+		s, err = v.Save(w.t.Context(), Backup{Cluster: "one", Capture: w.capture, Block: w.block,
+			Purge: w.purge, Continues: func([]Snapshot) error { return nil },
+			Announce: func(ctx context.Context, _ string) error { return w.Confirm(ctx) }}, w)
+	})
+	return s, err
+}
+
+func (w *world) save() Snapshot {
+	w.t.Helper()
+	s, err := w.trySave()
+	testkit.Must(w.t, err)
+	return s
+}
+
+func (w *world) prune(keep Retention) (done Pruned, err error) {
+	w.with(w.dir, func(v *Vault) { done, err = v.Prune(w.t.Context(), keep, false, w) })
+	return done, err
+}
+
+func (w *world) check(how Check) (result Checked, last string) {
+	w.t.Helper()
+	w.with(w.dir, func(v *Vault) {
+		var err error
+		result, last, err = v.Check(w.t.Context(), how, w)
+		testkit.Must(w.t, err)
+	})
+	return result, last
+}
+
+func (w *world) assessed() (all []Snapshot) {
+	w.t.Helper()
+	w.with(w.dir, func(v *Vault) {
+		var err error
+		all, err = v.Assessed(w.t.Context())
+		testkit.Must(w.t, err)
+	})
+	return all
+}
+
+// read calls f with a reader on a new machine, which has no catalog.
+func (w *world) read(s Snapshot, f func(*Reader)) {
+	w.t.Helper()
+	w.with(w.t.TempDir(), func(v *Vault) {
+		r, err := v.Read(w.t.Context(), s.ID)
+		testkit.Must(w.t, err)
+		defer r.Close()
+		_, err = r.Admit(w.t.Context(), func(Root) (bool, error) { return true, nil }, w.Report)
+		testkit.Must(w.t, err)
+		f(r)
+	})
+}
+
+// lostIn returns the names of the roots that a new machine cannot restore byte for byte.
+func (w *world) lostIn(s Snapshot, roots []Root) (lost []string) {
+	w.t.Helper()
+	w.read(s, func(r *Reader) {
+		for _, root := range roots {
+			if !w.restores(r, root.Cid, root.Direct, cid.NewSet()) {
+				lost = append(lost, root.Name)
+			}
+		}
+	})
+	return lost
+}
+
+func (w *world) restores(r *Reader, c cid.Cid, direct bool, seen *cid.Set) bool {
+	links, inline := inlineLinks(c)
+	if !inline {
+		data, err := r.Get(w.t.Context(), c)
+		testkit.Must(w.t, err)
+		if data == nil || !bytes.Equal(data, w.blocks[c]) {
+			return false
+		}
+		links = linksOf(c, data)
+	}
+	return direct || !slices.ContainsFunc(links, func(link cid.Cid) bool {
+		return seen.Visit(link) && !w.restores(r, link, false, seen)
+	})
+}
+
+// files returns the paths of the files in a folder of the destination, the oldest first.
+func (w *world) files(dir string) (paths []string) {
+	all, err := w.folder.List(w.t.Context(), dir)
+	testkit.Must(w.t, err)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		paths = append(paths, filepath.Join(w.place, name))
+	}
+	return paths
+}
+
+// affected returns the names of the roots in the last problems.
+func (w *world) affected() (names []string) {
+	for _, p := range w.problems {
+		if p.Cid != "" {
+			names = append(names, p.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

@@ -1,0 +1,53 @@
+package repository
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/test/testkit"
+)
+
+// The catalog's caches hide the bytes of a small backup, so this test counts objects. Each CID that
+// stays in memory is one.
+func TestABackupKeepsNothingForEachBlock(t *testing.T) {
+	const files, leaves, budget = 200, 100, 5000
+	w := newWorld(t)
+	w.packSize = 64 << 10
+	var all []ipld.Node
+	var last cid.Cid
+	for f := range files {
+		var below []ipld.Node
+		for l := range leaves {
+			below = append(below, w.leaf(fmt.Sprint(f, " ", l), 0))
+		}
+		all, last = append(all, w.parent(below...)), below[leaves-1].Cid()
+	}
+	w.roots = []Root{{Cid: w.parent(all...).Cid()}}
+	_, before := testkit.LiveHeap()
+	check := func(when string) {
+		_, now := testkit.LiveHeap()
+		// The other workers of a batch allocate during a measurement, and end soon.
+		for again := 0; again < 10 && now-before > budget; again++ {
+			_, now = testkit.LiveHeap()
+		}
+		if now-before > budget {
+			t.Errorf("%s, the backup keeps %d objects, want at most %d", when, now-before, budget)
+		}
+	}
+	w.with(w.dir, func(v *Vault) {
+		_, err := v.Save(t.Context(), Backup{Cluster: "one", Capture: w.capture,
+			Continues: func([]Snapshot) error { return nil },
+			Block: func(ctx context.Context, c cid.Cid) ([]byte, error) {
+				if c == last {
+					check("at the last block")
+				}
+				return w.block(ctx, c)
+			},
+			Announce: func(context.Context, string) error { check("at the end"); return nil }}, w)
+		testkit.Must(t, err)
+	})
+}

@@ -1,0 +1,106 @@
+package repository
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/underlay/underlay/api"
+)
+
+// publish writes the parts of a draft, and then the file that makes it a snapshot.
+func (s *saving) publish(ctx context.Context, d *draft) (Snapshot, error) {
+	s.work.Step("writing the snapshot")
+	made := Snapshot{Format: format, Summary: d.Judged(), Cluster: s.Cluster,
+		Concealed: d.concealed, Purged: d.purged}
+	made.Lacking += len(d.unknown) // at least
+	now := s.o.Now()
+	if made.ID = nameAfter(s.last, now); timeOf(made.ID).Sub(now) > maxSkew {
+		made.ID, made.SortsAs = newName(now), made.ID
+	}
+	if err := s.uploadParts(ctx, d, &made); err != nil {
+		return made, err
+	}
+	in, err := s.checkUndisturbed(ctx, d)
+	if err != nil {
+		return made, err
+	}
+	made.Written = s.work.written.Load()
+	data, err := s.encode(made)
+	if err != nil {
+		return made, err
+	}
+	if len(data) > maxSnapshot {
+		return made, fmt.Errorf("a snapshot cannot list %d buckets that have become private",
+			len(made.Concealed))
+	}
+	if err := s.Announce(ctx, made.Rank()); err != nil {
+		return made, err
+	}
+	if err := s.put(ctx, s.work, snapshotFile(made.ID), data); err != nil {
+		return made, err
+	}
+	made.Authentication = api.Authentic
+	made.Summary = in.judge(made.Summary, d.used)
+	return made, s.reportLacking(ctx, d)
+}
+
+// checkUndisturbed refuses a draft if the destination has changed under it. Another cluster may
+// have written and pruned there, or another disk may be mounted.
+func (s *saving) checkUndisturbed(ctx context.Context, d *draft) (inventory, error) {
+	in, err := s.takeInventory(ctx)
+	if err != nil {
+		return in, err
+	}
+	for name := range d.used {
+		if in.packs[name].Size == 0 {
+			return in, fmt.Errorf("%s has disappeared during the backup; the next one replaces it",
+				packFile(name))
+		}
+	}
+	ids, err := s.IDs(ctx)
+	for _, id := range ids {
+		if !has(s.earlier, id) {
+			return in, fmt.Errorf("another writer has added snapshot %s meanwhile", id)
+		}
+	}
+	return in, err
+}
+
+// uploadParts writes the parts of a draft, and enters them in its snapshot.
+func (s *saving) uploadParts(ctx context.Context, d *draft, made *Snapshot) error {
+	packs, err := s.compress(d.used.write)
+	if err != nil {
+		return err
+	}
+	defer packs.Close()
+	made.Parts, made.Sizes = make(map[string]string), make(map[string]int64)
+	parts := map[string]*Part{statePart: d.state, rootsPart: d.roots, packsPart: packs}
+	for name, part := range parts {
+		if err := s.upload(ctx, partFile(made.ID, name), part); err != nil {
+			return err
+		}
+		made.Parts[name], made.Sizes[name] = part.sum, part.size
+	}
+	return nil
+}
+
+func (s *saving) upload(ctx context.Context, file string, part *Part) error {
+	err := s.o.Folder.Create(ctx, file, func(w io.Writer) error {
+		for in := part.compressed(); ; {
+			n, err := io.CopyN(w, in, 1<<20)
+			s.work.Moved(0, int(n))
+			if err == io.EOF {
+				return nil
+			}
+			if err := cmp.Or(err, s.pace.wait(ctx, int(n))); err != nil {
+				return err
+			}
+		}
+	})
+	if err != nil {
+		return fmt.Errorf("write %s: %w", file, err)
+	}
+	return nil
+}

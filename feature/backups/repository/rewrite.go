@@ -1,0 +1,127 @@
+package repository
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/blockhash"
+)
+
+// This file chooses the packs that a backup gives up. It writes their needed blocks again, so that
+// they expire with the earlier snapshots.
+
+// harmedPacks returns the packs that are damaged or archived.
+func (c *catalog) harmedPacks() map[packID]bool {
+	ids := make(map[packID]bool)
+	for id, p := range c.packs {
+		if p.archived || c.harmOf(id) != "" {
+			ids[id] = true
+		}
+	}
+	return ids
+}
+
+// sparsePacks returns packs of which a snapshot needs less than half, the emptiest first, up to a
+// hundredth of its size.
+func (c *catalog) sparsePacks(previous Snapshot, used usage) map[packID]bool {
+	names := slices.DeleteFunc(slices.Collect(maps.Keys(used)), func(name string) bool {
+		p := c.packs[idOf(name)]
+		return p == nil || !p.isSparse(used[name])
+	})
+	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(used[a], used[b]) })
+	sparse := make(map[packID]bool)
+	budget := int64(previous.Bytes / 100)
+	for _, name := range names {
+		if budget -= used[name]; budget < 0 && len(sparse) > 0 {
+			break
+		}
+		sparse[idOf(name)] = true
+	}
+	return sparse
+}
+
+func (p *pack) isSparse(used int64) bool { return 2*(used+int64(len(carHeader))) < p.size }
+
+// purge writes the packs again that may have content from before it was concealed. Those are all
+// with any block that the draft does not need, because the old blocks of a bucket are unknown. The
+// packs of a previous snapshot that has been purged are clean.
+func (s *saving) purge(ctx context.Context, d *draft) error {
+	if len(d.concealed.finished()) == 0 && !s.Purge {
+		return nil
+	}
+	d.purged = true
+	doubtful := maps.Clone(d.used)
+	clean := !s.Purge && s.previous.Purged && s.previous.Concealed.covers(d.concealed)
+	maps.DeleteFunc(doubtful, func(name string, _ int64) bool {
+		_, before := s.previousUsed[name]
+		return before && clean || name > d.after
+	})
+	if len(doubtful) == 0 {
+		return nil
+	}
+	s.work.Step("looking for packs with unused blocks")
+	dirty, err := s.packsWithRemains(ctx, d.roots, doubtful)
+	if err != nil || len(dirty) == 0 {
+		return err
+	}
+	s.purging = dirty
+	maps.Copy(s.rewrite, dirty)
+	if err := s.copyAndConfirm(ctx, d); err != nil {
+		return err
+	}
+	for name := range d.used {
+		if dirty[idOf(name)] { // one of its blocks was readable neither there nor on a member
+			d.purged = false
+		}
+	}
+	return nil
+}
+
+// salvage reads a block that no member supplies from its pack, if a purge gives that pack up.
+// Otherwise the snapshot would need the pack, and keep the removed content in it.
+func (s *saving) salvage(ctx context.Context, block cid.Cid) (data []byte, ok bool) {
+	at, found, err := s.catalog.find(block)
+	if err != nil || !found || !s.purging[at.pack] {
+		return nil, false
+	}
+	data, err = s.readRange(ctx, at)
+	return data, err == nil && blockhash.Matches(ctx, block, data)
+}
+
+// KeepsConcealed reports whether a snapshot still needs packs that may have the old blocks of a
+// bucket that has become private.
+func (s Snapshot) KeepsConcealed() bool { return !s.Purged && len(s.Concealed.finished()) > 0 }
+
+// packsWithRemains returns those of some packs that have a block below none of the roots.
+func (s *saving) packsWithRemains(ctx context.Context, roots *Part,
+	among usage) (map[packID]bool, error) {
+	walk := s.catalog.newSurvey()
+	walk.markAll = true
+	err := roots.eachRoot(func(r Root) error {
+		_, err := walk.causes(ctx, r)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	dirty, err := s.catalog.packsWithUnvisited(ctx, walk.walk)
+	maps.DeleteFunc(dirty, func(id packID, _ bool) bool {
+		p := s.catalog.packs[id]
+		return p == nil || among[p.name] == 0
+	})
+	return dirty, err
+}
+
+// Archived counts the packs that the last work has found in an archive class.
+func (v *Vault) Archived() (packs int) {
+	for _, p := range v.catalog.packs {
+		if p.archived {
+			packs++
+		}
+	}
+	return packs
+}

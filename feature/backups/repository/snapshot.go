@@ -1,0 +1,137 @@
+package repository
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/feature/moves/folder"
+)
+
+const (
+	// format is the version of the files that this release writes and reads.
+	format = 1
+	// maxSnapshot bounds the file of a snapshot, in bytes.
+	maxSnapshot = 8 << 20
+)
+
+// ErrNoSnapshot reports a snapshot that the destination does not have.
+var ErrNoSnapshot = errors.New("no such snapshot")
+
+// Snapshot is the content of a file in the folder snapshots.
+type Snapshot struct {
+	Format int `json:"underlay_snapshot"`
+	Summary
+	Cluster string `json:"cluster"` // identifies the cluster that made it
+	// SortsAs replaces the ID in the order of snapshots, after a clock was wrong.
+	SortsAs string `json:"sorts_as,omitempty"`
+	// Parts has the SHA-256 of each part's file, and Sizes its size. Release 0.4 wrote no sizes.
+	Parts     map[string]string `json:"parts"`
+	Sizes     map[string]int64  `json:"sizes,omitempty"`
+	Concealed Concealed         `json:"concealed,omitempty"`
+	// Purged means that none of its packs has the old blocks of a finished change in Concealed.
+	Purged bool `json:"purged,omitempty"`
+	// Code authenticates the file, and through Parts the whole snapshot.
+	Code string `json:"code"`
+}
+
+// Rank is a name that sorts after the ranks of all earlier snapshots in a destination.
+func (s Snapshot) Rank() string { return cmp.Or(s.SortsAs, s.ID) }
+
+// IDs returns the sorted IDs of the snapshots. It reads no file.
+func (v *Vault) IDs(ctx context.Context) ([]string, error) {
+	files, err := v.files(ctx, snapshotsDir, snapshotFile)
+	return slices.Sorted(maps.Keys(files)), err
+}
+
+// Snapshots returns all snapshots as their own files describe them, the oldest first. Unreadable
+// ones have an Error. Only [Vault.Assess] knows whether they are still complete.
+func (v *Vault) Snapshots(ctx context.Context) ([]Snapshot, error) {
+	return v.readSnapshots(ctx, isUnreadable)
+}
+
+// Candidates is Snapshots for a restore, which needs only one of them. Any failure to read a file
+// becomes its Error.
+func (v *Vault) Candidates(ctx context.Context) ([]Snapshot, error) {
+	return v.readSnapshots(ctx, func(err error) bool { return err != nil && ctx.Err() == nil })
+}
+
+func (v *Vault) readSnapshots(ctx context.Context, passes func(error) bool) ([]Snapshot, error) {
+	ids, err := v.IDs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]Snapshot, len(ids))
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(parallelLists)
+	for i, id := range ids {
+		g.Go(func() (err error) {
+			if all[i], err = v.readSnapshot(ctx, id); !passes(err) {
+				return err
+			}
+			all[i] = Snapshot{Summary: Summary{ID: id, Taken: timeOf(id), Error: err.Error()}}
+			if errors.Is(err, folder.ErrArchived) {
+				all[i].Archived = 1
+			}
+			return nil
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	slices.SortStableFunc(all, func(a, b Snapshot) int { return cmp.Compare(a.Rank(), b.Rank()) })
+	findStripped(all)
+	for i := range all {
+		all[i].Summary = all[i].Judged()
+	}
+	return all, nil
+}
+
+func has(all []Snapshot, id string) bool {
+	return slices.ContainsFunc(all, func(s Snapshot) bool { return s.ID == id })
+}
+
+// Choose returns the position of the latest snapshot whose ID begins with prefix. It refuses one
+// that is unreadable.
+func Choose(all []Snapshot, prefix string) (int, error) {
+	for i, s := range slices.Backward(all) {
+		switch {
+		case !strings.HasPrefix(s.ID, prefix):
+		case s.Error != "":
+			return i, fmt.Errorf("%s; \"underlay backup ls\" lists other snapshots", s.Error)
+		default:
+			return i, nil
+		}
+	}
+	return 0, fmt.Errorf("%w: %s", ErrNoSnapshot, prefix)
+}
+
+func (v *Vault) readSnapshot(ctx context.Context, id string) (s Snapshot, err error) {
+	file := snapshotFile(id)
+	data, err := v.readFile(ctx, file, maxSnapshot, nil)
+	if err != nil {
+		return s, err
+	}
+	return v.decodeSnapshot(id, data)
+}
+
+func (v *Vault) decodeSnapshot(id string, data []byte) (s Snapshot, err error) {
+	file := snapshotFile(id)
+	err = json.Unmarshal(data, &s)
+	if err == nil && s.Format > format {
+		return s, fmt.Errorf("%s has format %d of a later release; upgrade this peer", file, s.Format)
+	}
+	if err != nil || s.Format != format || s.ID != id || len(s.Parts) == 0 || !isName(s.Rank()) {
+		return s, fmt.Errorf("%s: %w", file, errDamaged)
+	}
+	// These are findings about a file, so it cannot state them itself.
+	s.Error, s.Damaged, s.Archived, s.Authentication = "", 0, 0, v.authenticate(s, data)
+	return s, nil
+}

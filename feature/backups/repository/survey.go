@@ -1,0 +1,122 @@
+package repository
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/ipfs/go-cid"
+)
+
+// maxCauses bounds the packs that are named for one root.
+const maxCauses = 16
+
+// survey is a walk through the catalog that finds out which roots are whole. It reads no content,
+// and visits each block with links once.
+type survey struct {
+	catalog *catalog
+	walk    uint64
+	// markAll marks the blocks without links too.
+	markAll bool
+	// used counts the bytes of intact blocks by their packs. A block without links may count twice.
+	used map[packID]int64
+}
+
+func newWalk() uint64 { return rand.Uint64() | 1 }
+
+// singly returns a walk's number for blocks that it has visited without those below them.
+func singly(walk uint64) uint64 { return walk + 1 }
+
+func (c *catalog) newSurvey() *survey {
+	return &survey{catalog: c, walk: newWalk(), used: make(map[packID]int64)}
+}
+
+// visit is a block whose links are being followed.
+type visit struct {
+	cid    cid.Cid
+	links  []cid.Cid // those that are left
+	causes []packID
+	marks  bool
+}
+
+// causes returns the packs with lost blocks of a root, and noPack for blocks that are in none. A
+// whole root has no causes.
+func (s *survey) causes(ctx context.Context, root Root) ([]packID, error) {
+	if root.Direct {
+		return s.single(root.Cid)
+	}
+	path := []visit{{links: []cid.Cid{root.Cid}}}
+	for ctx.Err() == nil {
+		last := &path[len(path)-1]
+		if len(last.links) > 0 {
+			next, err := s.enter(last.links[0])
+			if err != nil {
+				return nil, err
+			}
+			last.links = last.links[1:]
+			path = append(path, next)
+			continue
+		}
+		if last.marks {
+			if err := s.catalog.setMark(last.cid, mark{s.walk, last.causes}); err != nil {
+				return nil, err
+			}
+		}
+		if path = path[:len(path)-1]; len(path) == 0 {
+			return last.causes, nil
+		}
+		path[len(path)-1].blame(last.causes)
+	}
+	return nil, ctx.Err()
+}
+
+func (v *visit) blame(causes []packID) {
+	for _, id := range causes {
+		if len(v.causes) < maxCauses && !slices.Contains(v.causes, id) {
+			v.causes = append(v.causes, id)
+		}
+	}
+}
+
+func (s *survey) enter(c cid.Cid) (v visit, err error) {
+	links, inline := inlineLinks(c)
+	if inline {
+		return visit{cid: c, links: links, marks: s.markAll}, nil
+	}
+	if links, err = s.catalog.links(c); err != nil {
+		return v, err
+	}
+	if len(links) > 0 {
+		if m, err := s.catalog.markOf(c); err != nil || m.walk == s.walk {
+			return visit{causes: m.causes}, err
+		}
+	}
+	causes, err := s.count(c)
+	return visit{c, links, causes, s.markAll || len(links) > 0}, err
+}
+
+// single is causes for one block. Its mark must not look like the result for the blocks below it.
+func (s *survey) single(c cid.Cid) ([]packID, error) {
+	if _, inline := inlineLinks(c); inline {
+		return nil, nil
+	}
+	causes, err := s.count(c)
+	if err != nil || !s.markAll {
+		return causes, err
+	}
+	if m, err := s.catalog.markOf(c); err != nil || m.walk == s.walk {
+		return causes, err
+	}
+	return causes, s.catalog.setMark(c, mark{singly(s.walk), causes})
+}
+
+// count looks one block up.
+func (s *survey) count(c cid.Cid) (causes []packID, err error) {
+	at, ok, err := s.catalog.find(c)
+	if err != nil || !ok {
+		return []packID{at.pack}, err
+	}
+	const lengthField = 3 // about
+	s.used[at.pack] += int64(lengthField + c.ByteLen() + int(at.length))
+	return nil, nil
+}

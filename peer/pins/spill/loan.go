@@ -1,0 +1,228 @@
+package spill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/blockstore"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/peer/pins/placement"
+)
+
+// Options configure a Loan. All are required.
+type Options struct {
+	ID     peer.ID
+	Blocks blockstore.Blockstore // the blockstore of this peer's node
+	// Transport sends requests to the member whose ID is the host of the URL.
+	Transport http.RoundTripper
+	Cluster   func(context.Context) (placement.Cluster, error)
+	Alive     func(peer.ID) bool
+	// MayBorrow reports whether the content may be stored without a copy on this peer. If not, this
+	// peer refuses the content when it is full.
+	MayBorrow func(context.Context) (bool, error)
+	// OverQuota returns the error for content whose bytes exceed an owner's quota.
+	OverQuota func(consensus.Owner, uint64) *consensus.QuotaError
+}
+
+// Loan is the space that one request borrows. It costs nothing while this peer has room. Its
+// methods may be called from any goroutine.
+type Loan struct {
+	o       Options
+	request context.Context // the request's context, which ends all sessions
+
+	mu       sync.Mutex // locked during each order to a lender
+	sessions map[peer.ID]*session
+	replicas []*session // the sessions of Replicate
+	upload   upload
+	inDoubt  bool // true if a commit of the request has an unknown outcome
+	ended    bool
+}
+
+// Size is the size of content that a lender holds.
+type Size struct {
+	Bytes     uint64
+	Estimated bool // true if Bytes is exact enough to choose holders, but not for quotas
+}
+
+// Begin returns the loan of a request. The loan serves as the request's blocks.Overflow. All
+// sessions with lenders end with ctx. The caller calls End after its commits.
+func Begin(ctx context.Context, o Options) *Loan { return &Loan{o: o, request: ctx} }
+
+// Lender returns the member that has the blocks of the request, or "" while they are on this peer.
+func (l *Loan) Lender() peer.ID {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.upload.lender == nil {
+		return ""
+	}
+	return l.upload.lender.lender
+}
+
+// Used reports whether blocks of the request have gone to another member.
+func (l *Loan) Used() bool { return l.Lender() != "" }
+
+// HoldAnywhere is hold on the first member that has room. It tries the likely members first, which
+// may have the blocks already. full is the error with which this peer has refused the content, or
+// nil if the loan has a lender already.
+func (l *Loan) HoldAnywhere(ctx context.Context, payer consensus.Owner, pin clusterapi.Pin,
+	likely []peer.ID, full error) (lender peer.ID, size Size, err error) {
+	asked, err := l.candidates(ctx, likely, full)
+	if err != nil {
+		return "", Size{}, err
+	}
+	err = full
+	for _, id := range asked {
+		size, err = l.hold(ctx, payer, id, pin, 0)
+		replaceable := errors.Is(err, ErrLost) && id != l.Lender()
+		if !IsFull(err) && !replaceable {
+			return id, size, err
+		}
+	}
+	if IsFull(err) {
+		err = noMemberHasRoom(err)
+	}
+	return "", Size{}, err
+}
+
+// candidates returns the members that HoldAnywhere may ask. If this peer may not borrow, it returns
+// the given out-of-room error.
+func (l *Loan) candidates(ctx context.Context, likely []peer.ID, full error) ([]peer.ID, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.checkMayBorrow(ctx, full); err != nil {
+		return nil, err
+	}
+	cluster, err := l.o.Cluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var asked []peer.ID
+	for _, m := range cluster.Members {
+		if m.ID != l.o.ID && Lends(m) && slices.Contains(likely, m.ID) {
+			asked = append(asked, m.ID)
+		}
+	}
+	if s := l.upload.lender; s != nil && !slices.Contains(asked, s.lender) {
+		asked = append(asked, s.lender)
+	}
+	others := chooseLenders(cluster, l.upload.bytes, append(slices.Clip(asked), l.o.ID))
+	return append(asked, others...), nil
+}
+
+// checkMayBorrow returns full, this peer's out-of-room error, if the upload has no lender yet and
+// Options.MayBorrow forbids borrowing.
+func (l *Loan) checkMayBorrow(ctx context.Context, full error) error {
+	if l.upload.lender != nil {
+		return nil
+	}
+	allowed, err := l.o.MayBorrow(ctx)
+	if err != nil || allowed {
+		return err
+	}
+	return full
+}
+
+func noMemberHasRoom(full error) error {
+	return fmt.Errorf("no member that answers has room for the content: %w", full)
+}
+
+// shortPatience is how long a lender waits for a block, if this peer could fetch it instead.
+const shortPatience = 5 * time.Second
+
+// TryHold is like hold, for a borrower that could fetch the content itself. The lender therefore
+// waits only shortPatience for a block. TryHold fails if Options.MayBorrow forbids borrowing.
+func (l *Loan) TryHold(ctx context.Context, payer consensus.Owner, id peer.ID,
+	pin clusterapi.Pin) (Size, error) {
+	allowed, err := l.o.MayBorrow(ctx)
+	if err != nil {
+		return Size{}, err
+	}
+	if !allowed {
+		return Size{}, errors.New("this peer must hold the content")
+	}
+	return l.hold(ctx, payer, id, pin, shortPatience)
+}
+
+// hold makes a member fetch the content of a pin, and keep it until the outcome of its commit is
+// known. The pin's PinUpdate may name an earlier version, and the payer's quota limits the fetch.
+// The caller must not hold the lock of any CID.
+func (l *Loan) hold(ctx context.Context, payer consensus.Owner, id peer.ID, pin clusterapi.Pin,
+	patience time.Duration) (Size, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s, err := l.sessionWith(id)
+	if err != nil {
+		return Size{}, err
+	}
+	o := holdOrder(pin, patience)
+	o.Account, o.MaxBytes = payer.Name, payer.MaxBytes
+	r, err := s.ask(ctx, o)
+	if r.OverBytes > 0 {
+		return Size{}, l.o.OverQuota(payer, r.OverBytes)
+	}
+	return Size{r.Bytes, r.Estimated}, err
+}
+
+// holdOrder returns the order to hold the content of a pin, without a quota.
+func holdOrder(pin clusterapi.Pin, patience time.Duration) order {
+	return order{Verb: verbHold, Cids: []cid.Cid{pin.Cid.Cid}, Direct: pin.MaxDepth == 0,
+		Previous: pin.PinUpdate.Bytes(), Patience: patience}
+}
+
+var errEnded = errors.New("the request has ended")
+
+// sessionWith returns the session with a lender, and opens it if needed. The session stays open
+// until End, because other members may still fetch blocks from that lender.
+func (l *Loan) sessionWith(id peer.ID) (*session, error) {
+	if l.ended {
+		return nil, errEnded
+	}
+	if s := l.sessions[id]; s != nil {
+		return s, nil
+	}
+	s, err := l.dial(l.request, id)
+	if err != nil {
+		return nil, err
+	}
+	if l.sessions == nil {
+		l.sessions = make(map[peer.ID]*session)
+	}
+	l.sessions[id] = s
+	return s, nil
+}
+
+// NoteCommit records that a commit has ended. Blocks stored before the commit are not moved if the
+// lender changes later. If inDoubt is true, the lenders keep the commit's content until they have
+// learned the outcome from the pinset.
+func (l *Loan) NoteCommit(inDoubt bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.upload.cids, l.upload.bytes, l.upload.immovable = nil, 0, false
+	l.inDoubt = l.inDoubt || inDoubt
+}
+
+// End ends the loan. A lender keeps committed content until enough holders have confirmed their
+// copies. End may be called twice.
+func (l *Loan) End() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range slices.AppendSeq(l.replicas, maps.Values(l.sessions)) {
+		if !l.inDoubt {
+			// If the lender misses this order, it keeps the held content until it learns the outcome of
+			// the request's commit.
+			_, _ = s.ask(l.request, order{Verb: verbEnd})
+		}
+		s.close()
+	}
+	l.sessions, l.replicas, l.upload, l.ended = nil, nil, upload{}, true
+}

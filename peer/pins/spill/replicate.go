@@ -1,0 +1,78 @@
+package spill
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/request"
+)
+
+// hedgeAfter is how long Replicate waits for one member before it asks the next one too.
+const hedgeAfter = 250 * time.Millisecond
+
+// Replica is the result of asking one member for a copy.
+type Replica struct {
+	Member peer.ID
+	Err    error // nil if the member holds the content
+}
+
+// Replicate makes one of the candidates hold content that another member has already. It asks them
+// in order, and goes on to the next when one fails or is slow. A candidate fails after the timeout
+// without a new block. The results leave out the candidates that were not needed.
+//
+// The caller must not hold the lock of any CID.
+func (l *Loan) Replicate(ctx context.Context, candidates []peer.ID, pin clusterapi.Pin,
+	timeout time.Duration) (results []Replica) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	o := holdOrder(pin, timeout)
+	o.NoGateways = true
+	finished := make(chan Replica, len(candidates))
+	for next := 0; len(results) < len(candidates); {
+		var slow <-chan time.Time
+		if next < len(candidates) {
+			id := candidates[next]
+			running.Go(func() {
+				finished <- Replica{id, request.Run(ctx, func() error { return l.replicateTo(ctx, id, o) })}
+			})
+			next++
+			slow = time.After(hedgeAfter)
+		}
+		select {
+		case <-slow:
+		case r := <-finished:
+			results = append(results, r)
+			if r.Err == nil {
+				return results
+			}
+		}
+	}
+	return results
+}
+
+// replicateTo sends an order in a session of its own, so that its cancellation releases no other
+// content of the loan.
+func (l *Loan) replicateTo(ctx context.Context, id peer.ID, o order) error {
+	s, err := l.dial(ctx, id)
+	if err != nil {
+		return err
+	}
+	if _, err := s.ask(ctx, o); err != nil {
+		s.close()
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ended {
+		s.close()
+		return errEnded
+	}
+	l.replicas = append(l.replicas, s)
+	return nil
+}

@@ -1,0 +1,99 @@
+package spill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// watchEvery is the interval at which a session checks that its lender still answers.
+const watchEvery = time.Second
+
+// ErrLost reports a lender that does not answer, or does not lend.
+var ErrLost = httperr.With(http.StatusServiceUnavailable,
+	errors.New("a member that should store the content does not answer; try again"))
+
+// session is the connection to one lender. It carries one order at a time.
+type session struct {
+	lender   peer.ID
+	messages messages
+	close    func()
+}
+
+// dial opens a session, unless the context "opening" ends first. The session ends with the request
+// at the latest. The caller calls its close.
+func (l *Loan) dial(opening context.Context, lender peer.ID) (*session, error) {
+	ctx, cancel := context.WithCancel(l.request)
+	defer context.AfterFunc(opening, cancel)()
+	body, orders := io.Pipe()
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for syncs.Sleep(ctx, watchEvery) && l.o.Alive(lender) {
+		}
+		cancel()
+		_ = body.CloseWithError(ctx.Err()) // CloseWithError always returns nil
+	})
+	s := &session{lender: lender, close: func() {
+		cancel()
+		watching.Wait()
+	}}
+	resp, err := s.request(ctx, l.o.Transport, body)
+	if err != nil {
+		s.close()
+		return nil, s.lost(err)
+	}
+	s.messages = newMessages(resp.Body, orders)
+	return s, nil
+}
+
+// request returns the lender's response. The end of ctx closes its body.
+func (s *session) request(ctx context.Context, t http.RoundTripper,
+	body io.Reader) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.lender.String()+Path,
+		body)
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Content-Type", mediaType)
+	resp, err := t.RoundTrip(req)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode != http.StatusOK {
+		return nil, errors.New(resp.Status)
+	}
+	return resp, nil
+}
+
+// ask sends an order and waits for its reply. The end of ctx ends the whole session.
+func (s *session) ask(ctx context.Context, o order) (r reply, err error) {
+	defer context.AfterFunc(ctx, s.close)()
+	err = s.messages.writeOrder(o)
+	if err == nil {
+		r, err = s.messages.readReply()
+	}
+	switch {
+	case ctx.Err() != nil:
+		return reply{}, ctx.Err()
+	case err != nil:
+		return reply{}, s.lost(err)
+	case r.Error.Unpack() != nil:
+		return r, fmt.Errorf("on peer %s: %w", s.lender, r.Error.Unpack())
+	}
+	return r, nil
+}
+
+// lost returns ErrLost with the text of its cause. It does not wrap the cause, because the reader
+// of an upload could mistake an io.EOF for the end of the upload.
+func (s *session) lost(cause error) error {
+	return fmt.Errorf("%w (peer %s: %v)", ErrLost, s.lender, cause)
+}
