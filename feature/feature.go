@@ -28,8 +28,8 @@ type Feature struct {
 	// Serve runs on every member until its context ends, which is after the last client's request.
 	// It acts for the operator, as do the Duties. A request acts for its caller.
 	Serve func(context.Context) error
-	// Duties run on the leader.
-	Duties []leadertask.Duty
+	// LeaderTasks run on the leader.
+	LeaderTasks []leadertask.Task
 	// Resource is the kind of thing that accounts own through the feature. Its rules for a restore
 	// are its methods, see restore.Keeper.
 	Resource pins.Resource

@@ -125,7 +125,9 @@ func servePeer(t testing.TB, p *Peer) *running {
 	go func() {
 		serving, ctx := errgroup.WithContext(ctx)
 		serving.Go(func() error { return p.Serve(ctx) })
-		serving.Go(func() error { return leadertask.Serve(ctx, p.Leadership(), p.logger, p.Duties()...) })
+		serving.Go(func() error {
+			return leadertask.Serve(ctx, p.Leadership(), p.logger, p.LeaderTasks()...)
+		})
 		r.served <- serving.Wait()
 	}()
 	t.Cleanup(r.stop)

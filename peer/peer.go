@@ -138,12 +138,13 @@ func (p *Peer) Serve(ctx context.Context) error {
 	return g.Wait()
 }
 
-// Duties returns the work that this peer does while it leads. The caller runs it alongside Serve.
-func (p *Peer) Duties() []leadertask.Duty {
-	return []leadertask.Duty{
+// LeaderTasks returns the work that this peer does while it leads. The caller runs it alongside
+// Serve.
+func (p *Peer) LeaderTasks() []leadertask.Task {
+	return []leadertask.Task{
 		p.ipns.Republishing(), p.pinset.Expiring(), p.secrets.Settling(),
-		p.mover.Duty(p.consensus.Leads), p.adoptingCopies(), p.finishingUpgrade(),
-		p.Audit().Trimming(), p.ipns.RecordingNodes(), p.ipns.Delivering(), p.lead.Duty(),
+		p.mover.LeaderTask(p.consensus.Leads), p.adoptingCopies(), p.finishingUpgrade(),
+		p.Audit().Trimming(), p.ipns.RecordingNodes(), p.ipns.Delivering(), p.lead.LeaderTask(),
 		files.RemotePinning(p.node, p.keys, p.files.Root, p.logger),
 	}
 }

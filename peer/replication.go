@@ -117,8 +117,8 @@ func (p *Peer) DefaultCopies(ctx context.Context) (int, error) {
 
 // adoptingCopies returns the duty that updates the default number of copies from the members'
 // settings.
-func (p *Peer) adoptingCopies() leadertask.Duty {
-	return leadertask.Duty{Name: "adopt the members' number of copies", Every: time.Second,
+func (p *Peer) adoptingCopies() leadertask.Task {
+	return leadertask.Task{Name: "adopt the members' number of copies", Every: time.Second,
 		Do: func(ctx context.Context) (more bool, err error) { return false, p.adoptCopies(ctx) }}
 }
 

@@ -36,8 +36,8 @@ func (p *Peer) upgrade(ctx context.Context) *api.Upgrade {
 
 // finishingUpgrade returns the duty that finishes an upgrade a week after all members were
 // upgraded.
-func (p *Peer) finishingUpgrade() leadertask.Duty {
-	return leadertask.Duty{Name: "finish the upgrade", First: time.Minute, Every: time.Minute,
+func (p *Peer) finishingUpgrade() leadertask.Task {
+	return leadertask.Task{Name: "finish the upgrade", First: time.Minute, Every: time.Minute,
 		Do: func(ctx context.Context) (more bool, err error) {
 			return false, p.members.FinishDueUpgrade(ctx, p.Now())
 		}}

@@ -149,9 +149,9 @@ func (fs *features) tasks() (tasks []task) {
 }
 
 // duties returns the features' work on the leader.
-func (fs *features) duties() (duties []leadertask.Duty) {
+func (fs *features) duties() (duties []leadertask.Task) {
 	for _, f := range fs.all {
-		duties = append(duties, f.Duties...)
+		duties = append(duties, f.LeaderTasks...)
 	}
 	return duties
 }

@@ -151,9 +151,9 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 
 // duties lists everything that only the leader does for the cluster, apart from the membership
 // management inside package consensus.
-func (d *daemon) duties() []leadertask.Duty {
-	own := append(d.purger.Duties(), d.overview.Watching())
-	return slices.Concat(d.peer.Duties(), own, d.features.duties())
+func (d *daemon) duties() []leadertask.Task {
+	own := append(d.purger.LeaderTasks(), d.overview.Watching())
+	return slices.Concat(d.peer.LeaderTasks(), own, d.features.duties())
 }
 
 // tasks returns everything that runs alongside the client-facing servers.

@@ -1,4 +1,4 @@
-// Package leadertask runs the leader's cluster-wide jobs, such as removing expired pins. A [Duty]
+// Package leadertask runs the leader's cluster-wide jobs, such as removing expired pins. A [Task]
 // runs on every member, but does its work only on the leader.
 //
 // Promise: the next leader resumes the duties of a lost one. Not promised: that two members never
@@ -29,8 +29,8 @@ const (
 	share = 10
 )
 
-// Duty is one kind of work. Do and Every are required.
-type Duty struct {
+// Task is one kind of work. Do and Every are required.
+type Task struct {
 	Name string // for the log
 	// Every is the pause between two runs. It is rounded, see [syncs.UntilTick].
 	Every time.Duration
@@ -59,17 +59,17 @@ type State interface {
 }
 
 // Serve runs duties until ctx ends. They act for the operator.
-func Serve(ctx context.Context, s State, logger *slog.Logger, duties ...Duty) error {
+func Serve(ctx context.Context, s State, logger *slog.Logger, tasks ...Task) error {
 	g, ctx := errgroup.WithContext(consensus.AsOperator(ctx))
-	for _, d := range duties {
-		g.Go(func() error { return (&runner{Duty: d, state: s, logger: logger}).serve(ctx) })
+	for _, d := range tasks {
+		g.Go(func() error { return (&runner{Task: d, state: s, logger: logger}).serve(ctx) })
 	}
 	return g.Wait()
 }
 
 // runner is a duty on one member.
 type runner struct {
-	Duty
+	Task
 	state  State
 	logger *slog.Logger
 

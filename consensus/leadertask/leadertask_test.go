@@ -56,7 +56,7 @@ func (o *office) NextValuesIn(ctx context.Context, _ []string, seen uint64) (uin
 }
 
 // run serves one duty in virtual time, until the function ends.
-func run(t *testing.T, d Duty, f func(o *office)) {
+func run(t *testing.T, d Task, f func(o *office)) {
 	synctest.Test(t, func(t *testing.T) {
 		o := &office{}
 		ctx, cancel := context.WithCancel(t.Context())
@@ -79,7 +79,7 @@ func wait(d time.Duration) {
 // Only the leader works, after its first pause and then once in every period.
 func TestOnlyTheLeaderWorks(t *testing.T) {
 	var runs, terms atomic.Int64
-	d := Duty{Name: "test", Every: 10 * time.Second, First: time.Minute,
+	d := Task{Name: "test", Every: 10 * time.Second, First: time.Minute,
 		Begin: func() { terms.Add(1) },
 		Do:    func(context.Context) (bool, error) { runs.Add(1); return false, nil }}
 	run(t, d, func(o *office) {
@@ -112,7 +112,7 @@ func TestOnlyTheLeaderWorks(t *testing.T) {
 func TestFailuresAreRepeated(t *testing.T) {
 	var runs atomic.Int64
 	var works atomic.Bool
-	d := Duty{Name: "test", Every: time.Hour, Do: func(context.Context) (bool, error) {
+	d := Task{Name: "test", Every: time.Hour, Do: func(context.Context) (bool, error) {
 		if runs.Add(1); !works.Load() {
 			return false, errors.New("not now")
 		}
@@ -135,10 +135,10 @@ func TestFailuresAreRepeated(t *testing.T) {
 }
 
 // A duty on values rests until one of them changes, unless work is left.
-func TestDutyRests(t *testing.T) {
+func TestTaskPauses(t *testing.T) {
 	var runs atomic.Int64
 	var finished atomic.Bool
-	d := Duty{Name: "test", Every: time.Second, Spaces: []string{"test"},
+	d := Task{Name: "test", Every: time.Second, Spaces: []string{"test"},
 		Do: func(context.Context) (bool, error) { runs.Add(1); return !finished.Load(), nil }}
 	run(t, d, func(o *office) {
 		o.elect(true)
@@ -168,7 +168,7 @@ func TestDutyRests(t *testing.T) {
 
 // Neither a follower nor a resting leader polls.
 func TestIdleDutiesSleep(t *testing.T) {
-	d := Duty{Name: "test", Every: time.Second / 10, Spaces: []string{"test"},
+	d := Task{Name: "test", Every: time.Second / 10, Spaces: []string{"test"},
 		Do: func(context.Context) (bool, error) { return false, nil }}
 	run(t, d, func(o *office) {
 		o.change(1)
@@ -199,7 +199,7 @@ func TestRestEnds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var runs atomic.Int64
-			d := Duty{Name: "test", Every: time.Second, Spaces: []string{"test"},
+			d := Task{Name: "test", Every: time.Second, Spaces: []string{"test"},
 				LongestRest: time.Minute,
 				Do:          func(context.Context) (bool, error) { runs.Add(1); return false, nil }}
 			run(t, d, func(o *office) {

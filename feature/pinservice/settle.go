@@ -17,8 +17,8 @@ import (
 
 // Settling returns the duty that removes the notes of held CIDs, so that lists need not query their
 // peers.
-func (s *Service) Settling() leadertask.Duty {
-	return leadertask.Duty{Name: "check requested pins", Every: time.Second,
+func (s *Service) Settling() leadertask.Task {
+	return leadertask.Task{Name: "check requested pins", Every: time.Second,
 		Spaces: []string{space.PSA}, Do: func(ctx context.Context) (more bool, err error) {
 			return s.settle(consensus.WithStale(ctx))
 		}}

@@ -59,8 +59,8 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 // Feature describes S3 to the daemon.
 func (s *Service) Feature() feature.Feature {
 	return feature.Feature{Routes: s.routes(), Resource: s.buckets, Overview: s.section(),
-		Duties:  append(s.buckets.Duties(), s.shares.Duty()),
-		Gateway: map[string]http.Handler{shares.Path: s.shares}}
+		LeaderTasks: append(s.buckets.LeaderTasks(), s.shares.LeaderTask()),
+		Gateway:     map[string]http.Handler{shares.Path: s.shares}}
 }
 
 // Buckets returns the store of buckets and objects.

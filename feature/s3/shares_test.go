@@ -135,7 +135,7 @@ func testShareEnds(c caller) {
 
 // rewriteObjects does the leader's work after a change of the kind.
 func (c caller) rewriteObjects() {
-	for _, d := range c.Buckets().Duties() {
+	for _, d := range c.Buckets().LeaderTasks() {
 		testkit.Eventually(c.t, time.Minute, d.Name, func() bool {
 			if !strings.Contains(d.Name, "kind") {
 				return true
@@ -149,7 +149,7 @@ func (c caller) rewriteObjects() {
 func (c caller) expectSwept(link shares.Link, gone bool) {
 	c.t.Helper()
 	ctx := consensus.AsOperator(c.t.Context())
-	_, err := c.Shares().Duty().Do(ctx)
+	_, err := c.Shares().LeaderTask().Do(ctx)
 	testkit.Must(c.t, err)
 	stored, err := c.peer.Replicated().Values(ctx, "share/"+link.ID)
 	testkit.Must(c.t, err)

@@ -15,9 +15,9 @@ import (
 // batch bounds the values that one log entry deletes.
 const batch = 500
 
-// Duties returns the leader's work for names.
-func (s *Sites) Duties() []leadertask.Duty {
-	return []leadertask.Duty{{Name: "end old versions of names", Every: time.Minute, Do: s.tidy}}
+// LeaderTasks returns the leader's work for names.
+func (s *Sites) LeaderTasks() []leadertask.Task {
+	return []leadertask.Task{{Name: "end old versions of names", Every: time.Minute, Do: s.tidy}}
 }
 
 // tidy removes old versions, old history, and plain names without a key.

@@ -21,7 +21,7 @@ import (
 
 func (p publisher) tidy() {
 	p.t.Helper()
-	_, err := p.sites.Duties()[0].Do(p.admin)
+	_, err := p.sites.LeaderTasks()[0].Do(p.admin)
 	p.check(err)
 }
 
@@ -95,7 +95,7 @@ func (p publisher) purged() purge {
 	}))
 	hook := cdn.Hook{URL: weburl.URL(server.URL)}
 	o := cdn.Options{State: p.Replicated(), Hook: hook, Logger: slog.New(slog.DiscardHandler)}
-	_, err := cdn.New(o).Duties()[0].Do(p.admin)
+	_, err := cdn.New(o).LeaderTasks()[0].Do(p.admin)
 	server.Close()
 	p.check(err)
 	return got

@@ -44,10 +44,11 @@ func Open(p *peer.Peer, o Options) (*Sites, error) {
 
 // Feature describes the published names to the daemon.
 func (s *Sites) Feature() feature.Feature {
-	f := feature.Feature{Routes: append(s.routes(), s.certificateRoutes()...), Duties: s.Duties(),
-		Resource: s, Overview: overview.Section{Summarize: certificateAlerts}}
+	f := feature.Feature{Routes: append(s.routes(), s.certificateRoutes()...),
+		LeaderTasks: s.LeaderTasks(),
+		Resource:    s, Overview: overview.Section{Summarize: certificateAlerts}}
 	if s.o.Certs != nil {
-		f.Duties = append(f.Duties, s.o.Certs.Duties()...)
+		f.LeaderTasks = append(f.LeaderTasks, s.o.Certs.LeaderTasks()...)
 		f.Close = s.o.Certs.Close
 	}
 	return f

@@ -260,7 +260,7 @@ func TestNameCountsForItsOwner(t *testing.T) {
 	p.change(p.bob, "site", api.NameRequest{Cid: p.content("5")}) // the oldest version makes room
 	p.change(p.bob, "site", api.NameRequest{KeepFor: new("100ms")})
 	testkit.Eventually(t, time.Minute, "the earlier version ends", func() bool {
-		_, err := p.sites.Duties()[0].Do(p.admin)
+		_, err := p.sites.LeaderTasks()[0].Do(p.admin)
 		n, _ := p.sites.Get(p.bob, "site")
 		return err == nil && len(n.Versions) == 1
 	})

@@ -157,8 +157,8 @@ func unpins(e pinset.Event) bool {
 }
 
 // Trimming returns the duty that deletes old entries.
-func (l *AuditLog) Trimming() leadertask.Duty {
-	return leadertask.Duty{Name: "trim the audit log", Every: time.Minute,
+func (l *AuditLog) Trimming() leadertask.Task {
+	return leadertask.Task{Name: "trim the audit log", Every: time.Minute,
 		Spaces: []string{space.Audit}, Do: l.trim}
 }
 

@@ -104,11 +104,11 @@ func New(c Consensus, moveLead MoveFunc, members Members, logger *slog.Logger) *
 		logger: logger}
 }
 
-// Duty returns the leader's search for a better leader. It sends and reads nothing until it has
-// found one.
-func (s *Selector) Duty() leadertask.Duty {
+// LeaderTask returns the leader's search for a better leader. It sends and reads nothing until it
+// has found one.
+func (s *Selector) LeaderTask() leadertask.Task {
 	var streaks map[peer.ID]int // for how many checks in a row each voter has been better
-	return leadertask.Duty{Name: "look for a better leader", Every: checkInterval, Paced: true,
+	return leadertask.Task{Name: "look for a better leader", Every: checkInterval, Paced: true,
 		Begin: func() { streaks = nil },
 		Do: func(ctx context.Context) (more bool, err error) {
 			table := s.members.Topology(ctx)

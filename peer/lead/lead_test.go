@@ -82,7 +82,7 @@ const never = 10 * time.Minute
 // function before every check.
 func (c *cluster) expectAttemptAfter(want time.Duration, each ...func(elapsed time.Duration)) {
 	c.t.Helper()
-	d, began, asked := c.selector().Duty(), c.now, c.asked
+	d, began, asked := c.selector().LeaderTask(), c.now, c.asked
 	for ; c.now.Sub(began) < never; c.now = c.now.Add(d.Every) {
 		for _, f := range each {
 			f(c.now.Sub(began))

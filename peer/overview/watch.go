@@ -16,9 +16,9 @@ const (
 )
 
 // Watching returns the duty that keeps Latest current while nobody asks for an overview.
-func (c *Collector) Watching() leadertask.Duty {
+func (c *Collector) Watching() leadertask.Task {
 	var nextWarning time.Time
-	return leadertask.Duty{Name: "count the copies of pins", First: watchInterval, Every: watchInterval,
+	return leadertask.Task{Name: "count the copies of pins", First: watchInterval, Every: watchInterval,
 		// Log no warning in the leader's first minute, because other peers may still be starting.
 		Begin: func() { nextWarning = time.Now().Add(time.Minute) },
 		Do: func(ctx context.Context) (more bool, err error) {

@@ -25,8 +25,8 @@ const (
 )
 
 // Expiring returns the duty that removes expired claims, and pins without claims.
-func (p *Pinset) Expiring() leadertask.Duty {
-	return leadertask.Duty{Name: "remove expired pins", Every: expiryInterval,
+func (p *Pinset) Expiring() leadertask.Task {
+	return leadertask.Task{Name: "remove expired pins", Every: expiryInterval,
 		Do: func(ctx context.Context) (more bool, err error) {
 			removed, err := p.removeExpired(ctx, p.o.Now())
 			if removed > 0 {

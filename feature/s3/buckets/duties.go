@@ -41,11 +41,11 @@ var (
 
 func (b *Bucket) note(kind string) pinset.Op { return pinset.SetValueOp(kind+b.Name, nil) }
 
-// Duties returns the leader's background work for buckets.
-func (s *Store) Duties() []leadertask.Duty {
+// LeaderTasks returns the leader's background work for buckets.
+func (s *Store) LeaderTasks() []leadertask.Task {
 	rewriting := s.onNotes("change the kind of buckets", kindNotes, (*Bucket).rewriteSome)
 	rewriting.Every, rewriting.Paced = quietPeriod/10, true
-	return []leadertask.Duty{
+	return []leadertask.Task{
 		rewriting,
 		s.onNotes("publish buckets", siteNotes, (*Bucket).republish),
 		s.onNotes("expire objects", ruleNotes, (*Bucket).expire),
@@ -56,9 +56,9 @@ func (s *Store) Duties() []leadertask.Duty {
 // onNotes returns the duty that calls work for each due note whose key has the prefix kind, and
 // then deletes the note.
 func (s *Store) onNotes(name, kind string,
-	work func(*Bucket, context.Context) error) leadertask.Duty {
+	work func(*Bucket, context.Context) error) leadertask.Task {
 	w := &noteWorker{s: s, kind: kind, work: work}
-	return leadertask.Duty{Name: name, Every: quietPeriod / 2,
+	return leadertask.Task{Name: name, Every: quietPeriod / 2,
 		Spaces: []string{space.Bucket}, Do: w.round}
 }
 

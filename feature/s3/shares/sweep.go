@@ -14,9 +14,9 @@ import (
 // sweptAtOnce is the number of records that the leader reads and removes together.
 const sweptAtOnce = 250
 
-// Duty returns the leader's removal of the links that have ended.
-func (s *Store) Duty() leadertask.Duty {
-	return leadertask.Duty{Name: "remove ended share links", Every: time.Minute,
+// LeaderTask returns the leader's removal of the links that have ended.
+func (s *Store) LeaderTask() leadertask.Task {
+	return leadertask.Task{Name: "remove ended share links", Every: time.Minute,
 		Spaces: []string{space.Share}, Do: s.sweep}
 }
 

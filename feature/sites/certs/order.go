@@ -26,9 +26,10 @@ const (
 // hostRecord is a record with its host and revision.
 type hostRecord = records.Record[record]
 
-// Duties returns the leader's work: one duty reacts to new requests, the other runs on a timer.
-func (c *Certs) Duties() []leadertask.Duty {
-	return []leadertask.Duty{
+// LeaderTasks returns the leader's work: one duty reacts to new requests, the other runs on a
+// timer.
+func (c *Certs) LeaderTasks() []leadertask.Task {
+	return []leadertask.Task{
 		{Name: "order certificates", Every: pollEvery,
 			Spaces: []string{space.Cert}, Do: c.startDue},
 		{Name: "renew certificates", Every: 5 * time.Second, Do: c.startDue},

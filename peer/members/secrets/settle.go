@@ -18,8 +18,8 @@ const settleEvery = time.Second
 
 // Settling returns the duty that completes a change: it seals all values with the newest data key,
 // and locks out the earlier secrets as soon as no member needs them.
-func (s *Secrets) Settling() leadertask.Duty {
-	return leadertask.Duty{Name: "complete the change of the cluster's secret", Every: settleEvery,
+func (s *Secrets) Settling() leadertask.Task {
+	return leadertask.Task{Name: "complete the change of the cluster's secret", Every: settleEvery,
 		Begin: func() { s.settled = 0 }, Do: s.settle}
 }
 

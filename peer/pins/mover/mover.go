@@ -64,9 +64,9 @@ func (m *Mover) reset() {
 	m.status.Store(nil)
 }
 
-// Duty returns the duty that runs the mover while leads returns true.
-func (m *Mover) Duty(leads func() bool) leadertask.Duty {
-	return leadertask.Duty{Name: "change the holders of pins", Every: reactInterval, Paced: true,
+// LeaderTask returns the duty that runs the mover while leads returns true.
+func (m *Mover) LeaderTask(leads func() bool) leadertask.Task {
+	return leadertask.Task{Name: "change the holders of pins", Every: reactInterval, Paced: true,
 		Spaces: []string{space.Member, space.Policy}, LongestRest: lookInterval, Begin: m.reset,
 		Do: func(ctx context.Context) (more bool, err error) {
 			for leads() {

@@ -108,9 +108,9 @@ func (r *rig) expect(want ...string) {
 }
 
 // leader returns the duty of a new leader.
-func (r *rig) leader() leadertask.Duty {
+func (r *rig) leader() leadertask.Task {
 	o := Options{State: r.state, Hook: r.hook, Logger: slog.New(slog.DiscardHandler)}
-	return New(o).Duties()[0]
+	return New(o).LeaderTasks()[0]
 }
 
 func (r *rig) store(key, data string) {
@@ -120,7 +120,7 @@ func (r *rig) store(key, data string) {
 }
 
 // drain runs a duty until it has no work left, and checks how many entries stay.
-func (r *rig) drain(d leadertask.Duty, want int) {
+func (r *rig) drain(d leadertask.Task, want int) {
 	r.t.Helper()
 	testkit.Eventually(r.t, time.Minute, "the duty has no work left", func() bool {
 		more, err := d.Do(r.ctx)

@@ -146,7 +146,7 @@ func TestHookAndCloudflare(t *testing.T) {
 	p := New(Options{State: r.state, Hook: r.hook, Cloudflare: a.Cloudflare,
 		Logger: slog.New(slog.DiscardHandler)})
 	run := func() {
-		for _, d := range slices.Concat(p.Duties(), p.Duties()) {
+		for _, d := range slices.Concat(p.LeaderTasks(), p.LeaderTasks()) {
 			_, _ = d.Do(r.ctx) // Vitals has the failures
 		}
 	}

@@ -61,13 +61,13 @@ func New(o Options) *Purger {
 	return p
 }
 
-// Duties returns the leader's duties, one for each target. An entry is deleted only after all have
-// confirmed it, so a new leader may repeat a call.
-func (p *Purger) Duties() (all []leadertask.Duty) {
+// LeaderTasks returns the leader's duties, one for each target. An entry is deleted only after all
+// have confirmed it, so a new leader may repeat a call.
+func (p *Purger) LeaderTasks() (all []leadertask.Task) {
 	for name := range p.targets {
 		do := func(ctx context.Context) (bool, error) { return p.purge(ctx, name) }
 		all = append(all, // a slow CDN must not lengthen the pause before the next takedown
-			leadertask.Duty{Name: "purge " + name, Every: 100 * time.Millisecond, Paced: true,
+			leadertask.Task{Name: "purge " + name, Every: 100 * time.Millisecond, Paced: true,
 				Spaces: []string{space.Deny, space.Purge}, Do: do})
 	}
 	return all

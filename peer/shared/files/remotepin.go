@@ -46,9 +46,9 @@ type pinned struct {
 
 // RemotePinning returns the leader's duty. root returns the root of the files.
 func RemotePinning(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, error),
-	logger *slog.Logger) leadertask.Duty {
+	logger *slog.Logger) leadertask.Task {
 	p := &policies{node, keys, root, make(map[kuboconfig.RemotePinningService]pinned)}
-	return leadertask.Duty{Name: "pin the files at remote services", Every: checkEvery,
+	return leadertask.Task{Name: "pin the files at remote services", Every: checkEvery,
 		Begin: func() { clear(p.last) },
 		Do: func(ctx context.Context) (bool, error) {
 			conf, err := node.Repo.Config()

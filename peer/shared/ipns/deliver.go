@@ -66,8 +66,8 @@ func (all *deliveries) forget() {
 
 // Delivering returns the duty that sends each record to the network until a node outside the
 // cluster has stored it. It commits nothing, and sends nothing while it knows no such node.
-func (n *Service) Delivering() leadertask.Duty {
-	return leadertask.Duty{Name: "deliver names", Every: time.Second, Begin: n.deliveries.forget,
+func (n *Service) Delivering() leadertask.Task {
+	return leadertask.Task{Name: "deliver names", Every: time.Second, Begin: n.deliveries.forget,
 		Do: func(ctx context.Context) (bool, error) { return false, n.deliver(ctx) }}
 }
 

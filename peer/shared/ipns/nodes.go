@@ -52,8 +52,8 @@ func (n *Service) MeansSelf(ctx context.Context, key string) bool {
 
 // RecordingNodes returns the duty that stores the IDs of the members' nodes once self is published.
 // Links with these IDs then outlive their machines.
-func (n *Service) RecordingNodes() leadertask.Duty {
-	return leadertask.Duty{Name: "record the IDs of the nodes", Every: 5 * time.Second, Do: n.recordNodes}
+func (n *Service) RecordingNodes() leadertask.Task {
+	return leadertask.Task{Name: "record the IDs of the nodes", Every: 5 * time.Second, Do: n.recordNodes}
 }
 
 func (n *Service) recordNodes(ctx context.Context) (more bool, err error) {

@@ -17,8 +17,8 @@ import (
 
 // Republishing returns the duty that republishes the cluster's records once per period. Period and
 // lifetime are kubo's settings. Records expire without it.
-func (n *Service) Republishing() leadertask.Duty {
-	return leadertask.Duty{Name: "republish names", Every: n.period,
+func (n *Service) Republishing() leadertask.Task {
+	return leadertask.Task{Name: "republish names", Every: n.period,
 		First: min(n.period, republisher.InitialRebroadcastDelay),
 		Do:    func(ctx context.Context) (bool, error) { return false, n.republish(ctx) }}
 }
