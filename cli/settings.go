@@ -82,7 +82,7 @@ func (g *Globals) resolve(changes bool) (settings, error) {
 	}
 	home := Variable(g.env.Lookup, "HOME")
 	path := func(flag, name, inFile string) string {
-		return human.Home(cmp.Or(flag, Variable(g.env.Lookup, name), inFile), home)
+		return human.ExpandHome(cmp.Or(flag, Variable(g.env.Lookup, name), inFile), home)
 	}
 	s.client.TLS = client.TLS{
 		CA:   path(g.tls.CA, envTLSCA, file.TLSCA),
@@ -212,7 +212,7 @@ func timeoutOf(lookup func(string) (string, bool), file settingsFile) (time.Dura
 // readSettings reads the file named by UNDERLAY_CLIENT, or else client.yaml if it exists.
 func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 	named, _ := lookup(envFile)
-	path := human.Home(cmp.Or(named, usualPath(lookup)), Variable(lookup, "HOME"))
+	path := human.ExpandHome(cmp.Or(named, usualPath(lookup)), Variable(lookup, "HOME"))
 	info, err := os.Stat(path)
 	// Under sudo or in a container, the home directory may belong to another user.
 	if named == "" && (errors.Is(err, fs.ErrNotExist) || disk.Unreachable(filepath.Dir(path))) {

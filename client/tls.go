@@ -28,7 +28,7 @@ func (t TLS) isOwn(c tls.ConnectionState) error {
 	if err != nil {
 		return fmt.Errorf("read the server certificate: %w", err)
 	}
-	block, _ := pem.Decode(textfile.Plain(raw))
+	block, _ := pem.Decode(textfile.ToUTF8(raw))
 	if block == nil || len(c.PeerCertificates) == 0 || !bytes.Equal(c.PeerCertificates[0].Raw,
 		block.Bytes) {
 		return fmt.Errorf("%w in %s", errOtherCertificate, t.Own)

@@ -36,7 +36,7 @@ func checkValues(c *kubo.Config) faults {
 	var fs faults
 	for _, s := range append(addressTexts(c), otherTexts(c)...) {
 		for i, text := range s.texts {
-			err := parse.Words(text)
+			err := parse.CheckWords(text)
 			if err == nil {
 				err = s.parse(text)
 			}

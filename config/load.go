@@ -57,7 +57,7 @@ func filePath(opts LoadOptions) string {
 		path, _ = lookup(opts.Getenv, EnvFile)
 	}
 	home, _ := lookup(opts.Getenv, "HOME")
-	return human.Home(path, home)
+	return human.ExpandHome(path, home)
 }
 
 // maxFileBytes bounds a settings file.
@@ -182,7 +182,7 @@ func (c *Config) expandPaths(getenv func(string) (string, bool)) {
 	home, _ := lookup(getenv, "HOME")
 	for _, s := range c.table() {
 		if p, isText := s.field.(*string); isText {
-			*p = human.Home(*p, home)
+			*p = human.ExpandHome(*p, home)
 		}
 	}
 	if c.DataDir == "" {

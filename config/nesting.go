@@ -22,7 +22,7 @@ func CheckNesting(doc *yaml.Node) error {
 
 // nesting checks a node whose path has the given depth and length. It returns the faulty node.
 func nesting(n *yaml.Node, depth, length int) (*yaml.Node, error) {
-	if err := parse.Nesting(depth, length); err != nil {
+	if err := parse.CheckNesting(depth, length); err != nil {
 		return n, err
 	}
 	for i, part := range n.Content {
@@ -39,7 +39,7 @@ func nesting(n *yaml.Node, depth, length int) (*yaml.Node, error) {
 
 // valueNesting is like nesting, for plain values. Dots in names count as levels.
 func valueNesting(value any, depth, length int) error {
-	if err := parse.Nesting(depth, length); err != nil {
+	if err := parse.CheckNesting(depth, length); err != nil {
 		return err
 	}
 	switch v := value.(type) {

@@ -145,7 +145,7 @@ func (c Config) Credentials() (all []string) {
 	for _, s := range c.table() {
 		all = append(all, s.credentials()...)
 	}
-	return append(all, weburl.Within(map[string]any(c.IPFS))...)
+	return append(all, weburl.CredentialsIn(map[string]any(c.IPFS))...)
 }
 
 func (s Setting) credentials() (all []string) {

@@ -23,7 +23,7 @@ const incompleteFile = "incomplete"
 // renewState replaces a damaged state database with an empty one. If the state starts empty for any
 // reason, renewState writes the file that marks it as not yet caught up.
 func renewState(dir string, log *slog.Logger) error {
-	if err := database.Renew(dir, log); err != nil {
+	if err := database.DiscardIfDamaged(dir, log); err != nil {
 		return err
 	}
 	exists, err := database.Exists(dir)

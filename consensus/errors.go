@@ -20,7 +20,7 @@ var (
 	ErrOverloaded = errors.New("too many operations are waiting")
 	// ErrDiskFull: this peer or the leader has too little free space. Nothing was changed. Removals
 	// and takedowns are still accepted.
-	ErrDiskFull = httperr.WithCode(httperr.NoRoom, errors.New("disk is full"))
+	ErrDiskFull = httperr.WithCode(httperr.NoSpace, errors.New("disk is full"))
 	// ErrClosed: this peer's consensus is closed or closing.
 	ErrClosed = pinset.ErrClosed
 	// ErrMomentEnded: a snapshot has replaced the state during AtOneMoment. A new call may succeed.

@@ -77,7 +77,7 @@ type Options struct {
 	// Observe receives durations and sizes of commits and disk writes.
 	Observe Observers
 	// Work counts the reads, writes and syncs of the state and the log; nil: they are not counted.
-	Work *disk.Work
+	Work *disk.IOCounters
 	// Tracer starts the spans for entries that this peer commits for other peers' requests; nil: none.
 	Tracer trace.Tracer
 

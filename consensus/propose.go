@@ -66,7 +66,7 @@ func (p *proposer) sendToLeader(ctx context.Context, entry []byte, of requests) 
 			return done, nil
 		case code == httperr.Invalid:
 			return proposal{}, fmt.Errorf("%w: refused by the leader %s", ErrInvalid, leader)
-		case code == httperr.NoRoom:
+		case code == httperr.NoSpace:
 			err := fmt.Errorf("%w on the leader %s; %s", ErrDiskFull, leader, freeDisk)
 			if sent {
 				err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err)

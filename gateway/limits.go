@@ -48,10 +48,10 @@ func (o *Options) isUnlimited(a netip.Addr) bool {
 }
 
 // connections returns the limits on connections for the server. Balancers have none.
-func (g *Gateway) connections(l Limits) httpserver.Bounds {
-	return httpserver.Bounds{
-		Total: l.MaxConnections,
-		Each:  l.ClientConnections,
+func (g *Gateway) connections(l Limits) httpserver.ConnLimits {
+	return httpserver.ConnLimits{
+		Total:      l.MaxConnections,
+		PerAddress: l.ClientConnections,
 		Key: func(a netip.Addr) (key netip.Addr, each, total bool) {
 			o := g.now.Load()
 			return forwarded.Client{Addr: a}.Key(), !o.isUnlimited(a), !o.Trust.IsProxy(a)

@@ -13,7 +13,7 @@ import (
 var errDraining = errors.New("draining: this peer is about to stop")
 
 // errStarting returns the reason for a refusal before Open.
-func errStarting() error { return (&peerstate.State{Phase: peerstate.Starting}).Public() }
+func errStarting() error { return (&peerstate.State{Phase: peerstate.Starting}).PublicError() }
 
 // readiness reports to load balancers whether this gateway accepts requests. It needs the cluster's
 // denials but no leader, because immutable content stays available without the other peers.
@@ -28,7 +28,7 @@ func (r *readiness) why() error {
 	if !r.opened.Load() {
 		reasons = append(reasons, errStarting())
 	} else if s := r.peer.Now(); s.Refuses(peerstate.Rules) {
-		reasons = append(reasons, s.Public())
+		reasons = append(reasons, s.PublicError())
 	}
 	if r.draining.Load() {
 		reasons = append(reasons, errDraining)
@@ -55,7 +55,7 @@ func (r *readiness) answer(next http.Handler) http.Handler {
 func (r *readiness) needRules(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if s := r.peer.Now(); s.Refuses(peerstate.Rules) {
-			unavailable(w, s.Public())
+			unavailable(w, s.PublicError())
 			return
 		}
 		next.ServeHTTP(w, req)

@@ -57,7 +57,7 @@ func newRouting(o Options, hosts hostRules, p provider) http.Handler {
 				http.StatusNotImplemented)
 			return
 		}
-		tags := cachetag.For(w.Header())
+		tags := cachetag.NewSet(w.Header())
 		r = r.Clone(r.Context())
 		r.Method = http.MethodGet // boxo's server knows no HEAD
 		if kind == "ipns" {

@@ -214,7 +214,7 @@ type Stats struct {
 	Received, Sent int64
 	// Messages is the number of messages sent on the private network, by protocol.
 	Messages map[string]uint64
-	Work     disk.WorkDone
+	Work     disk.IOCounts
 }
 
 // CollectionCount counts the finished garbage collections on this peer's node.
@@ -236,7 +236,7 @@ func (p *Peer) Stats() Stats {
 		Collections: CollectionCount{p.collections.runs.Load(), p.collections.freed.Load(),
 			time.Duration(p.collections.nanoseconds.Load())},
 		Received: traffic.TotalIn, Sent: traffic.TotalOut,
-		Messages: p.bandwidth.Messages(), Work: p.work.Done(), Public: p.publicVitals(),
+		Messages: p.bandwidth.Messages(), Work: p.work.Counts(), Public: p.publicVitals(),
 	}
 	if volume, _ := disk.Measure(p.opts.Dir); !volume.Unsized {
 		s.Disk = volume

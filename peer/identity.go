@@ -63,7 +63,7 @@ func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 	}
 	o.Logger.Error("this peer cannot continue as the same member; asking the others to replace it "+
 		"with a new one", "error", damage)
-	waiting := func(why error) { o.State.Set(peerstate.State{Phase: peerstate.Starting, Why: why}) }
+	waiting := func(why error) { o.State.Set(peerstate.State{Phase: peerstate.Starting, Reason: why}) }
 	if err := retire(ctx, o, dir, old, known, waiting); err != nil {
 		// Put err last, so that the joined message ends with its advice for the operator.
 		return errors.Join(damage, err)

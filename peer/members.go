@@ -167,8 +167,8 @@ func (p *Peer) Outages(context.Context) ([]api.Outage, error) { return p.outages
 
 // watchOutages records absent members until ctx ends.
 func (p *Peer) watchOutages(ctx context.Context) error {
-	unsaved := logging.Throttle{Logger: p.logger, Fails: "cannot save the outage log",
-		Works: "the outage log is saved again"}
+	unsaved := logging.Throttle{Logger: p.logger, FailureMessage: "cannot save the outage log",
+		RecoveryMessage: "the outage log is saved again"}
 	for syncs.Tick(ctx, outageInterval) {
 		members, err := p.consensus.RaftConfig.Peers(ctx)
 		if err != nil {
@@ -184,7 +184,7 @@ func (p *Peer) watchOutages(ctx context.Context) error {
 		if !p.consensus.HasLeader() {
 			away = append(away, "")
 		}
-		unsaved.Note(p.outages.Note(time.Now(), away))
+		unsaved.Record(p.outages.Note(time.Now(), away))
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func Open(ctx context.Context, o Options) (*Peer, error) {
 		if p, err := open(ctx, o, true); !errors.Is(err, datadir.ErrDamaged) {
 			return p, err
 		}
-		o.State.Set(peerstate.State{Phase: peerstate.Starting, Why: errUnreadable})
+		o.State.Set(peerstate.State{Phase: peerstate.Starting, Reason: errUnreadable})
 		err = replaceIdentity(ctx, o, damage)
 	}
 	if err != nil {

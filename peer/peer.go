@@ -53,7 +53,7 @@ type Peer struct {
 	node      *core.IpfsNode
 	host      *link.Admission
 	bandwidth *link.Traffic
-	work      disk.Work
+	work      disk.IOCounters
 	consensus *consensus.Consensus
 	keys      *keys.Keys
 	ipns      *ipns.Service
@@ -177,7 +177,7 @@ func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 // contact with a leader, and has its record in the address book. Its disks answer, and it is not
 // alone in a cluster that it should leave.
 func (p *Peer) Ready() error {
-	if why := p.opts.State.Now().Why; errors.Is(why, members.ErrCutOff) {
+	if why := p.opts.State.Now().Reason; errors.Is(why, members.ErrCutOff) {
 		return why
 	}
 	switch status := p.consensus.Status(); {

@@ -92,7 +92,7 @@ func TestRemovedPeerWaits(t *testing.T) {
 					leaving = <-started
 				}
 				if leaving == nil {
-					return errors.Is(options[2].State.Now().Why, members.ErrRemoved)
+					return errors.Is(options[2].State.Now().Reason, members.ErrRemoved)
 				}
 				return errors.Is(leaving.Ready(), members.ErrRemoved)
 			})

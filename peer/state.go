@@ -75,8 +75,8 @@ var errNeverCaughtUp = fmt.Errorf("%w, and this peer has not caught up with it o
 // ready.
 func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) error) error {
 	catchesUp := p.consensus.Ready(ctx)
-	cutOffs := logging.Throttle{Logger: p.logger, Fails: "cannot reach the leader; retrying",
-		Works: "reached the leader"}
+	cutOffs := logging.Throttle{Logger: p.logger, FailureMessage: "cannot reach the leader; retrying",
+		RecoveryMessage: "reached the leader"}
 	// waited is the time without a leader. It counts ticks and not elapsed time, so that a suspension
 	// of the process does not add to it.
 	for waited := time.Duration(0); ; {
@@ -94,7 +94,7 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 			f.cutOff = p.members.CutOff(ctx)
 		}
 		if f.cutOff != nil || f.leader {
-			cutOffs.Note(f.cutOff)
+			cutOffs.Record(f.cutOff)
 		}
 		if f.caughtUp && catchesUp != nil {
 			if err := enforce(context.WithoutCancel(ctx)); err != nil {
@@ -124,13 +124,13 @@ func (p *Peer) setState(f phaseFacts) {
 	before := p.opts.State.Now().Phase
 	now := peerstate.State{Phase: f.nextPhase(before)}
 	if f.removed || now.Phase == peerstate.Joining || now.Phase == peerstate.Restored {
-		now.Why = p.whyOutside()
+		now.Reason = p.whyOutside()
 	}
-	if now.Phase == peerstate.Joining && now.Why == nil && f.leaderless {
-		now.Why = errNeverCaughtUp
+	if now.Phase == peerstate.Joining && now.Reason == nil && f.leaderless {
+		now.Reason = errNeverCaughtUp
 	}
 	if f.cutOff != nil && (now.Phase == peerstate.Joining || now.Phase == peerstate.NoMajority) {
-		now.Why = fmt.Errorf("%w; %w", cmp.Or(now.Why, consensus.ErrNoLeader), f.cutOff)
+		now.Reason = fmt.Errorf("%w; %w", cmp.Or(now.Reason, consensus.ErrNoLeader), f.cutOff)
 	}
 	if now.Phase == peerstate.NoMajority && before == peerstate.CatchingUp {
 		p.logger.Warn("found no leader; serving content by the rules that this peer last knew")

@@ -23,7 +23,7 @@ const (
 // NewServer makes a server for handler on l, and owns l from then on. It uses TLS unless conf is
 // nil. At shutdown, grace is how long running requests have to finish.
 func NewServer(l net.Listener, conf *tls.Config, handler http.Handler, grace time.Duration,
-	stalls httpserver.Stalls, logger *slog.Logger) *httpserver.Server {
+	stalls httpserver.StallOptions, logger *slog.Logger) *httpserver.Server {
 	return httpserver.New(l, httpserver.Options{
 		Name:              "the API",
 		Handler:           handler,

@@ -62,7 +62,7 @@ func (d *daemon) readiness(ending context.Context) func() error {
 			return err
 		}
 		if s := d.state.Now(); s.Refuses(peerstate.Leader) {
-			return s.Private()
+			return s.PrivateError()
 		}
 		return nil
 	}

@@ -96,7 +96,7 @@ func addStackTools(env environment, add func(use, short string, run awsAction)) 
 		})
 	add("explain STACK REASON", "Store why this machine does not come up, for the operator",
 		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
-			return cloud.Explain(ctx, args[0], args[1])
+			return cloud.SaveBootFailure(ctx, args[0], args[1])
 		})
 }
 

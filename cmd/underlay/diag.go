@@ -99,7 +99,7 @@ func (d *daemon) secrets(conf config.Config) []string {
 	}
 	found = append(found, kubo.Identity.PrivKey)
 	if tree, err := kuboconfig.ToMap(kubo); err == nil {
-		found = append(found, weburl.Within(tree)...)
+		found = append(found, weburl.CredentialsIn(tree)...)
 	}
 	for _, service := range kubo.Pinning.RemoteServices {
 		found = append(found, service.API.Key)

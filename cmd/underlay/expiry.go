@@ -21,7 +21,7 @@ const (
 // expiry watches the certificates that the peer does not renew automatically, and the hosts of
 // the gateway that lack one.
 type expiry struct {
-	files    *tlsfiles.Watched // nil: none
+	files    *tlsfiles.Reloader // nil: none
 	problems func(context.Context) (late []api.Certificate, missing []string, err error)
 	logger   *slog.Logger
 

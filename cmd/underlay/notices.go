@@ -30,7 +30,7 @@ type machine interface {
 type noticeWatcher struct {
 	machine machine
 	logger  *slog.Logger
-	seen    map[aws.Kind]bool
+	seen    map[aws.NoticeKind]bool
 	stopped time.Time // when the peer was first asked to stop
 }
 
@@ -48,7 +48,7 @@ func openNoticeWatcher(ctx context.Context, conf config.Config,
 }
 
 func newNoticeWatcher(m machine, logger *slog.Logger) *noticeWatcher {
-	return &noticeWatcher{machine: m, logger: logger, seen: make(map[aws.Kind]bool)}
+	return &noticeWatcher{machine: m, logger: logger, seen: make(map[aws.NoticeKind]bool)}
 }
 
 // Serve polls for notices until ctx ends, even during shutdown. stop begins the shutdown, and may
@@ -56,15 +56,15 @@ func newNoticeWatcher(m machine, logger *slog.Logger) *noticeWatcher {
 func (w *noticeWatcher) Serve(ctx context.Context, stop func(),
 	yield func(context.Context) error) error {
 	failing := logging.Throttle{
-		Logger: w.logger, Fails: "cannot read termination notices from EC2; retrying",
-		Works: "termination notices from EC2 can be read again",
+		Logger: w.logger, FailureMessage: "cannot read termination notices from EC2; retrying",
+		RecoveryMessage: "termination notices from EC2 can be read again",
 	}
 	for {
 		notices, err := w.machine.Notices(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
-		failing.Note(err)
+		failing.Record(err)
 		for _, n := range notices {
 			if !w.seen[n.Kind] {
 				w.seen[n.Kind] = true

@@ -16,7 +16,7 @@ import (
 // doomed is a machine that gets notices over time.
 type doomed struct {
 	began     time.Time
-	notices   map[time.Duration]aws.Kind // by their start
+	notices   map[time.Duration]aws.NoticeKind // by their start
 	fails     func(since time.Duration) bool
 	completed int
 	accepts   time.Duration // start of the time in which the group accepts the completion
@@ -46,16 +46,16 @@ func (d *doomed) CompleteTermination(context.Context) error {
 // Each notice has its effect once. The lifecycle hook is completed once, after the stop.
 func TestWatchActsOnCloudNotices(t *testing.T) {
 	for name, c := range map[string]struct {
-		notices   map[time.Duration]aws.Kind
+		notices   map[time.Duration]aws.NoticeKind
 		did       []string
 		completed int
 	}{
 		"nothing": {nil, nil, 0},
-		"spot": {map[time.Duration]aws.Kind{time.Minute: aws.SpotInterruption},
+		"spot": {map[time.Duration]aws.NoticeKind{time.Minute: aws.SpotInterruption},
 			[]string{"stop"}, 0},
-		"group":       {map[time.Duration]aws.Kind{time.Minute: aws.Termination}, []string{"stop"}, 1},
-		"recommended": {map[time.Duration]aws.Kind{time.Minute: aws.Rebalance}, []string{"yield"}, 0},
-		"all": {map[time.Duration]aws.Kind{ // the last one arrives while the peer stops
+		"group":       {map[time.Duration]aws.NoticeKind{time.Minute: aws.Termination}, []string{"stop"}, 1},
+		"recommended": {map[time.Duration]aws.NoticeKind{time.Minute: aws.Rebalance}, []string{"yield"}, 0},
+		"all": {map[time.Duration]aws.NoticeKind{ // the last one arrives while the peer stops
 			time.Minute: aws.Rebalance, 2 * time.Minute: aws.SpotInterruption,
 			2*time.Minute + 20*time.Second: aws.Termination,
 		}, []string{"yield", "stop", "stop"}, 1},
@@ -93,8 +93,9 @@ func TestWatchWithFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		m := &doomed{
-			began: time.Now(), notices: map[time.Duration]aws.Kind{0: aws.Termination}, accepts: time.Hour,
-			fails: func(since time.Duration) bool { return since < 50*time.Second },
+			began: time.Now(), notices: map[time.Duration]aws.NoticeKind{0: aws.Termination},
+			accepts: time.Hour,
+			fails:   func(since time.Duration) bool { return since < 50*time.Second },
 		}
 		w := newNoticeWatcher(m, slog.New(slog.NewTextHandler(&log, nil)))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -119,7 +120,7 @@ func TestWatchWithFailures(t *testing.T) {
 // The group accepts the completion only after the load balancers have deregistered the machine.
 func TestWatchCompletesUntilTheGroupAccepts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &doomed{began: time.Now(), notices: map[time.Duration]aws.Kind{0: aws.Termination},
+		m := &doomed{began: time.Now(), notices: map[time.Duration]aws.NoticeKind{0: aws.Termination},
 			accepts: time.Minute}
 		w := newNoticeWatcher(m, slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithTimeout(t.Context(), 27*time.Second)

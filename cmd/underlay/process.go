@@ -62,7 +62,7 @@ func runProcess(ctx context.Context, conf config.Config, load func() (config.Con
 		return err
 	}
 	logs := logging.New(logging.Options{Writer: env.stderr, JSON: conf.Log.Format == "json",
-		Keep: recentLog})
+		RecentBytes: recentLog})
 	logs.Capture()
 	logger := logs.Logger(logging.Main)
 	if err := errors.Join(checkSwarmKey(conf, logger), checkKuboDenylists(logger)); err != nil {

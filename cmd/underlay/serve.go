@@ -34,7 +34,7 @@ type daemon struct {
 	conf      config.Config // as of startup, with the cluster's secret
 	loopback  string        // see loopbackAdvice
 	tokens    tokens
-	certs     *tlsfiles.Watched // nil: no TLS
+	certs     *tlsfiles.Reloader // nil: no TLS
 	listeners *listenerSet
 	state     *peerstate.Tracker
 	meter     *meter.Meter

@@ -41,7 +41,7 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 		if l == nil {
 			return
 		}
-		stalls := httpserver.Stalls{Timeout: d.conf.API.StallTimeout}
+		stalls := httpserver.StallOptions{Timeout: d.conf.API.StallTimeout}
 		if !public {
 			stalls.MayPause = rest.MayPause
 		}
@@ -67,7 +67,7 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 func (d *daemon) membersServer() *httpserver.Server {
 	calls, members := d.peer.Calls()
 	members = d.uploads.Admit(members, forwardedCost, accounts.Private)
-	stalls := httpserver.Stalls{Timeout: d.conf.API.StallTimeout,
+	stalls := httpserver.StallOptions{Timeout: d.conf.API.StallTimeout,
 		MayPause: func(r *http.Request) bool { return !isForwarded(r) }}
 	return proxy.NewServer(calls, nil, d.requests("members", false, d.guard.WrapMembers(members)),
 		d.conf.ShutdownTimeout/4, stalls, d.logger)
@@ -98,7 +98,7 @@ func (d *daemon) onceOpen(next *http.Handler, refuse refuser) http.Handler {
 		case r.URL.Path == "/health":
 			refuse(w, r, s)
 		default:
-			httpserver.Health(s.Private, admitting).ServeHTTP(w, r)
+			httpserver.Health(s.PrivateError, admitting).ServeHTTP(w, r)
 		}
 	})
 }
@@ -108,7 +108,7 @@ func (d *daemon) s3Listener(next *http.Handler) http.Handler {
 	admitting := d.admit(peerstate.Rules, next, s3.Unavailable)
 	checked := httpserver.Health(func() error {
 		if s := d.state.Now(); s.Refuses(peerstate.Rules) {
-			return s.Public()
+			return s.PublicError()
 		}
 		return d.ready()
 	}, admitting)

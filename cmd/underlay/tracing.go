@@ -31,7 +31,7 @@ func startTracing(ctx context.Context, name string,
 	logger *slog.Logger) (_ trace.Tracer, stop func(), err error) {
 	to, err := exporters.NewSpanExporters(ctx)
 	if err != nil {
-		return nil, nil, fmt.Errorf("prepare traces: %w", weburl.Hide(err))
+		return nil, nil, fmt.Errorf("prepare traces: %w", weburl.RedactError(err))
 	}
 	if len(to) == 0 {
 		return nil, func() {}, nil
@@ -42,7 +42,7 @@ func startTracing(ctx context.Context, name string,
 		attribute.String("service.instance.id", name),
 	), resource.Environment())
 	if err != nil {
-		return nil, nil, fmt.Errorf("prepare traces: %w", weburl.Hide(err))
+		return nil, nil, fmt.Errorf("prepare traces: %w", weburl.RedactError(err))
 	}
 	options := []sdk.TracerProviderOption{sdk.WithResource(about)}
 	for _, exporter := range to {
@@ -52,7 +52,7 @@ func startTracing(ctx context.Context, name string,
 	otel.SetTracerProvider(provider)
 	otel.SetTextMapPropagator(propagation.TraceContext{})
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
-		logger.Warn("could not export traces", "error", weburl.Hide(err))
+		logger.Warn("could not export traces", "error", weburl.RedactError(err))
 	}))
 	return provider.Tracer(request.Scope), func() {
 		ctx, cancel := context.WithTimeout(context.Background(), tracesTimeout)

@@ -27,7 +27,7 @@ type Options struct {
 	// CacheBytes is the size of the block cache; 0: Pebble's default.
 	CacheBytes int64
 	// Work counts reads, writes and syncs.
-	Work *disk.Work
+	Work *disk.IOCounters
 	// Logger receives Pebble's log lines.
 	Logger *slog.Logger
 	// Fatal is called when entries can no longer be applied. It should exit the process, because the

@@ -52,7 +52,7 @@ type Store struct {
 	dir     string
 	opened  *atomic.Bool // Open has succeeded
 	db      *database.DB
-	work    *disk.Work
+	work    *disk.IOCounters
 	lock    *pebble.Lock
 	closing chan struct{} // closed to cancel long reads
 	stopped sync.Once

@@ -9,7 +9,7 @@ import (
 // countedFiles counts the syncs of raft-wal's files.
 type countedFiles struct {
 	types.VFS
-	work *disk.Work
+	work *disk.IOCounters
 }
 
 // Create implements types.VFS.
@@ -31,7 +31,7 @@ func (c countedFiles) counted(f types.WritableFile, err error) (types.WritableFi
 
 type countedFile struct {
 	types.WritableFile
-	work *disk.Work
+	work *disk.IOCounters
 }
 
 // Sync implements types.WritableFile.

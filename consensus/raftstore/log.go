@@ -37,7 +37,7 @@ type Options struct {
 	// repaired only when there is room.
 	Room func() bool
 	// Work counts the syncs of entries.
-	Work *disk.Work
+	Work *disk.IOCounters
 
 	vfs types.VFS // of the log's files, nil: the real one
 }

@@ -22,7 +22,7 @@ const confirmAttempts = 4
 func (g *Guard) checkState(r *http.Request, row access.Row) *refusal {
 	need := g.knowledgeFor(r, row)
 	if s := g.state.Admit(r.Context(), need); s != nil {
-		return notNow(s.Private())
+		return notNow(s.PrivateError())
 	}
 	if !g.terms.Load().open || g.Configured() {
 		return nil
@@ -68,7 +68,7 @@ func (g *Guard) confirmOpen(r *http.Request, row access.Row, need peerstate.Need
 		return nil
 	}
 	if !hasRules {
-		return notNow(s.Private())
+		return notNow(s.PrivateError())
 	}
 	for attempt := 1; ; attempt++ {
 		_, err := g.registry.current(r.Context())
@@ -134,7 +134,7 @@ func (g *Guard) WrapMembers(next http.Handler) http.Handler {
 		if member.Named(r) != "" {
 			row, _ := g.Row(r)
 			if s := g.state.Admit(r.Context(), g.knowledgeFor(r, row)); s != nil {
-				g.refuse(Private, w, r, notNow(s.Private()))
+				g.refuse(Private, w, r, notNow(s.PrivateError()))
 				return
 			}
 		}
@@ -150,5 +150,5 @@ func notNow(why error) *refusal {
 
 // Unavailable sends the refusal of a peer whose state does not allow a request.
 func (d Dialect) Unavailable(w http.ResponseWriter, r *http.Request, s *peerstate.State) {
-	d.refuse(w, r, notNow(s.Private()))
+	d.refuse(w, r, notNow(s.PrivateError()))
 }

@@ -75,7 +75,7 @@ func TestFirstCredentialAbortsRunningRequests(t *testing.T) {
 func TestRequestsToAPeerWithoutRules(t *testing.T) {
 	const admin = "admin-token-of-more-than-32-characters"
 	state := peerstate.New(peerstate.Ready)
-	state.Set(peerstate.State{Phase: peerstate.Joining, Why: errors.New("waiting")})
+	state.Set(peerstate.State{Phase: peerstate.Joining, Reason: errors.New("waiting")})
 	r := newRigs(t, 1, func(o *Options) { o.State, o.AdminToken = state, admin })[0]
 	members := r.guard.WrapMembers(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(passed)

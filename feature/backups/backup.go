@@ -39,7 +39,7 @@ func (r *run) backUp(ctx context.Context, v *repository.Vault) error {
 	}
 	ownDisk := r.ownDisk()
 	if ownDisk != "" {
-		r.warn("%s is %s", r.job.Place, human.OwnDisk(ownDisk))
+		r.warn("%s is %s", r.job.Place, human.SameDiskWarning(ownDisk))
 	}
 	r.edit(func(j *job) { j.Snapshot = &made.Summary })
 	err = r.save(ctx, func(now *stored) {
@@ -120,7 +120,7 @@ func (r *run) ownDisk() string {
 // includes a mount point whose disk is not mounted.
 func (b *Backups) onOwnDisk(place string) bool {
 	return !folder.IsBucket(place) &&
-		(disk.Same(place, b.peer.Options().Dir) || disk.Same(place, "/"))
+		(disk.SameFileSystem(place, b.peer.Options().Dir) || disk.SameFileSystem(place, "/"))
 }
 
 func (r *run) rate() uint64 {

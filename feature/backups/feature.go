@@ -122,7 +122,7 @@ func Open(p *peer.Peer, o Options) (*Backups, error) {
 	}
 	b := &Backups{o: o, peer: p, state: p.Replicated(), exchange: members,
 		dir:        filepath.Join(p.Options().Dir, "backups"),
-		web:        webget.NewPatientClient(nil, patience),
+		web:        webget.NewClientWithTimeout(nil, patience),
 		restricted: webget.NewClient(p.Options().Dials),
 		ledger:     records.NewTable[ledger](p.Replicated(), space.Backup+"/"),
 		sources:    records.NewTable[sourceList](p.Replicated(), space.Backup+"/")}

@@ -42,8 +42,8 @@ type scheduler struct {
 
 func (b *Backups) schedule(ctx context.Context) error {
 	s := &scheduler{Backups: b}
-	failures := logging.Throttle{Logger: b.o.Logger, Fails: "cannot start or resume a backup job",
-		Works: "backup jobs start again"}
+	failures := logging.Throttle{Logger: b.o.Logger, FailureMessage: "cannot start or resume a backup job",
+		RecoveryMessage: "backup jobs start again"}
 	for syncs.Tick(ctx, tick) {
 		if b.peer.Ready() != nil {
 			// Restart the timer for stalled jobs, because no job can save progress without a leader.
@@ -52,7 +52,7 @@ func (b *Backups) schedule(ctx context.Context) error {
 		}
 		if err := s.step(ctx); ctx.Err() == nil && !errors.Is(err, errOvertaken) &&
 			!errors.Is(err, errBusy) {
-			failures.Note(err)
+			failures.Record(err)
 		}
 	}
 	return nil

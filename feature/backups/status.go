@@ -57,7 +57,7 @@ func explainFilling(o *api.Overview) {
 	if o.Backup == nil || !o.Backup.Filling {
 		return
 	}
-	o.Verdict.Text += " " + human.Filling(o.Backup)
+	o.Verdict.Text += " " + human.RestoreProgress(o.Backup)
 	for i := range o.Alerts {
 		if a := &o.Alerts[i]; a.Kind == api.AlertCopies {
 			a.Text += " The holders are still filling up after a restore."

@@ -108,18 +108,18 @@ func (s *supply) serve() {
 	defer tried()
 	// If the removal of the catalog fails, removeCatalogs repeats it at the peer's next start.
 	defer os.RemoveAll(filepath.Join(s.b.dir, sourcePrefix+s.ID))
-	failures := logging.Throttle{Logger: s.b.o.Logger, Fails: "cannot read the backup of a restore",
-		Works: "reading the backup of a restore"}
+	failures := logging.Throttle{Logger: s.b.o.Logger, FailureMessage: "cannot read the backup of a restore",
+		RecoveryMessage: "reading the backup of a restore"}
 	for {
 		err := s.open(func() {
-			failures.Note(nil)
+			failures.Record(nil)
 			tried()
 		})
 		if s.ctx.Err() != nil {
 			return
 		}
 		s.fail(explain(s.Place, err), cid.Undef)
-		failures.Note(err)
+		failures.Record(err)
 		tried()
 		syncs.Sleep(s.ctx, reopenAfter)
 	}

@@ -189,7 +189,7 @@ func (s *historyBuilder) addOutages(outages []api.Outage, o api.Overview) {
 			continue
 		}
 		s.lines = append(s.lines, &historyLine{Icon: "warn", Class: "warn", from: outage.From,
-			to: outage.From, What: outageText(outage, human.Span(end.Sub(outage.From)), o)})
+			to: outage.From, What: outageText(outage, human.Duration(end.Sub(outage.From)), o)})
 	}
 }
 

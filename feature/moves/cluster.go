@@ -120,7 +120,7 @@ func (r *run) addNodeOf(ctx context.Context, old clusterPeer) error {
 	failure := errors.New("it has no TCP address")
 	for _, addr := range old.IPFS.Addresses {
 		// Only TCP addresses are used, because a node has dozens of addresses for other transports.
-		if !strings.Contains(addr, "/tcp/") || parse.IDLength(addr) != nil {
+		if !strings.Contains(addr, "/tcp/") || parse.CheckIDLength(addr) != nil {
 			continue
 		}
 		if err := r.addNode(ctx, addr); err != nil {

@@ -62,7 +62,7 @@ func (r *run) downloadFrom(ctx context.Context, gateway string, pin clusterapi.P
 	if pin.MaxDepth == 0 {
 		query += "&dag-scope=block"
 	}
-	url := webget.AtGateway(gateway, pin.Cid.String(), query)
+	url := webget.GatewayURL(gateway, pin.Cid.String(), query)
 	source := &server{run: r, isGateway: true}
 	body, err := source.getCAR(ctx, url, "application/vnd.ipld.car; version=1; order=dfs; dups=n")
 	if err != nil {

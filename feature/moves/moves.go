@@ -121,8 +121,8 @@ func newMoves(o parts) *Moves {
 		o: o,
 		table: records.Table[move]{State: o.State, Prefix: space.Move + "/",
 			Codec: records.JSON[move](1), Sealer: o.Sealer},
-		unreadable: logging.Throttle{Logger: o.Logger, Works: "all moves are readable again",
-			Fails: "some moves are unreadable; this peer neither lists nor runs them"},
+		unreadable: logging.Throttle{Logger: o.Logger, RecoveryMessage: "all moves are readable again",
+			FailureMessage: "some moves are unreadable; this peer neither lists nor runs them"},
 	}
 }
 

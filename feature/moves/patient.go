@@ -38,7 +38,7 @@ func (s *server) retry(ctx context.Context, f func() error) error {
 			return ctx.Err()
 		}
 		err := f()
-		refused, _ := errors.AsType[webget.Refusal](err)
+		refused, _ := errors.AsType[webget.StatusError](err)
 		s.reached = s.reached || err == nil || refused.Status != 0 || isBroken(err)
 		switch {
 		case err == nil || ctx.Err() != nil || !s.mayRecover(err):
@@ -46,7 +46,7 @@ func (s *server) retry(ctx context.Context, f func() error) error {
 		case refused.Wait > s.run.patience:
 			// The error is not wrapped, because its HTTP status would cause another retry.
 			return fmt.Errorf("%s, and asks to wait %s; repeat the move then, or raise its patience",
-				err.Error(), human.Span(refused.Wait))
+				err.Error(), human.Duration(refused.Wait))
 		}
 		notBefore = time.Now().Add(refused.Wait)
 		return httperr.With(http.StatusServiceUnavailable, err)
@@ -64,7 +64,7 @@ func (s *server) mayRecover(err error) bool {
 		return s.failures <= extraTries && (isCutOff(err) ||
 			status == http.StatusInternalServerError || status == http.StatusBadGateway)
 	}
-	if refused, ok := errors.AsType[webget.Refusal](err); ok {
+	if refused, ok := errors.AsType[webget.StatusError](err); ok {
 		return refused.Status == http.StatusRequestTimeout ||
 			refused.Status >= http.StatusInternalServerError && refused.Status != http.StatusNotImplemented
 	}

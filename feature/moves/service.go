@@ -73,7 +73,7 @@ func (r *run) readService(ctx context.Context) error {
 	delegates := make(map[string]bool)
 	unseen, err := eachRequest(nextPage, func(s serviceRequest) error {
 		for _, addr := range s.Delegates {
-			if !delegates[addr] && parse.IDLength(addr) == nil {
+			if !delegates[addr] && parse.CheckIDLength(addr) == nil {
 				delegates[addr] = true
 				// An unusable address is skipped silently, because services also list their private addresses.
 				_ = r.addNode(ctx, addr)
@@ -121,7 +121,7 @@ func (s *server) getPage(ctx context.Context, before time.Time,
 	err = s.readAPI(ctx, "/pins", query, func(body io.Reader) error {
 		var raw json.RawMessage
 		err := json.NewDecoder(io.LimitReader(body, pageBytes)).Decode(&raw)
-		if err := cmp.Or(err, parse.JSONDepth(raw)); err != nil {
+		if err := cmp.Or(err, parse.CheckJSONDepth(raw)); err != nil {
 			return fmt.Errorf("read the answer of the pinning service: %w", err)
 		}
 		if err := json.Unmarshal(raw, &page); err != nil {

@@ -76,7 +76,7 @@ func (m *Moves) stored(ctx context.Context) (
 	})
 	m.noting.Lock()
 	defer m.noting.Unlock()
-	m.unreadable.Note(faults)
+	m.unreadable.Record(faults)
 	return all, unreadable, nil
 }
 

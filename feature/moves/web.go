@@ -17,7 +17,7 @@ func (r *run) newClient() *http.Client {
 	if r.anywhere {
 		rule = nil
 	}
-	return webget.NewPatientClient(rule, max(r.patience, connectLimit))
+	return webget.NewClientWithTimeout(rule, max(r.patience, connectLimit))
 }
 
 // openFolder opens a directory, or a bucket with the S3 credentials of the move's request.
@@ -49,7 +49,7 @@ func (s *server) get(ctx context.Context, url, accept string) (body io.ReadClose
 // repeats the request and the callback if the connection breaks.
 func (s *server) readAPI(ctx context.Context, path, query string,
 	read func(io.Reader) error) error {
-	url := webget.Below(s.run.request.From, "/pins", path, query)
+	url := webget.JoinURL(s.run.request.From, "/pins", path, query)
 	return s.retry(ctx, func() error {
 		body, err := s.run.getOnce(ctx, url, s.run.request.Token, "application/json")
 		if err != nil {

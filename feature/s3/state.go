@@ -10,7 +10,7 @@ import (
 
 // Unavailable sends the refusal of a peer whose state does not allow a request.
 func Unavailable(w http.ResponseWriter, _ *http.Request, s *peerstate.State) {
-	failure := byStatus(fault.With(http.StatusServiceUnavailable, s.Public()))
+	failure := byStatus(fault.With(http.StatusServiceUnavailable, s.PublicError()))
 	w.Header().Set("Content-Type", "application/xml")
 	w.Header().Set("Retry-After", fault.RetryAfter)
 	w.Header().Set("Cache-Control", "no-store")

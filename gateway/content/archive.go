@@ -44,7 +44,7 @@ func (v *visit) isArchiveOf(p place) bool {
 
 // tagArchive makes every rule purge the response. Its header is sent before its blocks are known.
 func (v *visit) tagArchive() {
-	v.tags.Add(cachetag.More)
+	v.tags.Add(cachetag.Overflow)
 	v.tags.Write()
 }
 

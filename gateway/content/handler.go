@@ -154,7 +154,7 @@ func (h *Handler) respond(ctx context.Context, w http.ResponseWriter, r *http.Re
 	v := &visit{Handler: h, w: w, r: r, origin: origin, generation: h.o.Cache.Generation(),
 		ctx: blockservice.ContextWithSession(h.o.ForBlocks(ctx), h.o.Blocks)}
 	defer func() { h.memory.Release(v.held) }()
-	v.tags = cachetag.For(w.Header())
+	v.tags = cachetag.NewSet(w.Header())
 	v.tags.AddPath(r.URL.Path)
 	v.tags.Write()
 	if err := v.serve(); err != nil {

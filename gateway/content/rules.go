@@ -52,7 +52,7 @@ func (v *visit) readHeaders() error {
 	}
 	v.headers = r.Headers.For(v.sitePath(), v.origin.Own == "")
 	maps.DeleteFunc(v.headers, func(name string, _ []string) bool { return v.o.Fixed[name] != nil })
-	v.tags.AddOwn(v.headers[cachetag.Header])
+	v.tags.AddSiteTags(v.headers[cachetag.Header])
 	delete(v.headers, cachetag.Header)
 	return nil
 }

@@ -22,7 +22,7 @@ func (p *Policy) report(before, after []*list) {
 			for _, tag := range more {
 				tags[tag] = true
 			}
-			if len(tags) > cachetag.MostPerChange || tags[cachetag.All] {
+			if len(tags) > cachetag.MaxPerChange || tags[cachetag.All] {
 				p.changed([]string{cachetag.All})
 				return
 			}

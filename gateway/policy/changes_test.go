@@ -21,7 +21,7 @@ func TestTagsOfAChange(t *testing.T) {
 	a, b := "/ipfs/"+rawCID(t, "a").String(), "/ipns/example.org/page"
 	hash := "//" + strings.Repeat("1f", 32)
 	var many strings.Builder
-	for i := range cachetag.MostPerChange {
+	for i := range cachetag.MaxPerChange {
 		fmt.Fprintf(&many, "/ipns/%d.example\n", i)
 	}
 	for _, c := range []struct{ before, after, rule string }{

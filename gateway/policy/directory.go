@@ -60,9 +60,9 @@ type stamp struct {
 
 func newDirectory(path string, o Options) *directory {
 	d := &directory{path: path, keep: o.CopyDir, log: o.Logger, failures: logging.Throttle{
-		Logger: o.Logger.With("directory", path),
-		Fails:  "cannot read the directory of denylists; the lists that were read stay in force",
-		Works:  "the directory of denylists can be read again",
+		Logger:          o.Logger.With("directory", path),
+		FailureMessage:  "cannot read the directory of denylists; the lists that were read stay in force",
+		RecoveryMessage: "the directory of denylists can be read again",
 	}}
 	d.result.Store(new(scanResult))
 	return d
@@ -71,9 +71,9 @@ func newDirectory(path string, o Options) *directory {
 func (d *directory) newFile(name string) *file {
 	path := filepath.Join(d.path, name)
 	return &file{path: path, kept: copyOf(d.keep, path), failures: logging.Throttle{
-		Logger: d.log.With("file", path),
-		Fails:  "cannot read a denylist; the previous version stays in force",
-		Works:  "the denylist can be read again",
+		Logger:          d.log.With("file", path),
+		FailureMessage:  "cannot read a denylist; the previous version stays in force",
+		RecoveryMessage: "the denylist can be read again",
 	}}
 }
 
@@ -84,7 +84,7 @@ func (d *directory) scan(first bool) (changed bool) {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	d.failures.Note(err)
+	d.failures.Record(err)
 	if err != nil {
 		return false
 	}
@@ -163,7 +163,7 @@ func (d *directory) examine(f *file, first bool) (changed bool) {
 	if _, ok := errors.AsType[*fs.PathError](err); ok {
 		f.taken = stamp{} // try again, since a stamp does not show permissions
 	}
-	f.failures.Note(err)
+	f.failures.Record(err)
 	f.broken = err != nil
 	if l != nil {
 		logList(d.log, f.path, l)

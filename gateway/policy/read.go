@@ -49,7 +49,7 @@ type reader struct {
 // force, whatever the lines around it are. Invalid lines are counted. It fails if the text has no
 // such rule, and more invalid lines than other rules.
 func readList(name string, data []byte) (*list, error) {
-	data = textfile.Plain(data)
+	data = textfile.ToUTF8(data)
 	if bytes.Count(data, []byte("\r")) > bytes.Count(data, []byte("\r\n")) { // old Mac newlines
 		data = []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data)))
 	}
@@ -108,7 +108,7 @@ func (r *reader) rule(line []byte, number, place int) {
 		r.fault(number, "the line is too long")
 		return
 	}
-	if err := parse.Words(line); err != nil {
+	if err := parse.CheckWords(line); err != nil {
 		r.fault(number, err.Error())
 		return
 	}

@@ -85,7 +85,7 @@ func (s *subscription) refresh(ctx context.Context) (changed bool, next time.Dur
 func (s *subscription) fetch(ctx context.Context) (changed bool, err error) {
 	data, now, err := fetch(ctx, s.client, string(s.url), s.known, s.limit)
 	if err != nil {
-		return false, fmt.Errorf("fetch denylist: %w", weburl.Hide(err))
+		return false, fmt.Errorf("fetch denylist: %w", weburl.RedactError(err))
 	}
 	if data == nil {
 		return false, nil

@@ -130,7 +130,7 @@ func parseHeader(line string) (header, error) {
 	case len(name)+len(value) > maxHeaderBytes:
 		return header{}, fmt.Errorf("a header cannot be longer than %d bytes", maxHeaderBytes)
 	case name == cachetag.Header:
-		tags, err := cachetag.ParseOwn(value)
+		tags, err := cachetag.ParseSiteTags(value)
 		return header{name, tags}, err
 	}
 	return header{name, value}, nil

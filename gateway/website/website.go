@@ -116,7 +116,7 @@ func eachLine(data []byte, d Dialect, found *mistakes, parse func(n int, line st
 			"replace similar lines with one that has a *", found.file[1:], d.MaxSize()))
 		return
 	}
-	data = textfile.Plain(data)
+	data = textfile.ToUTF8(data)
 	if bytes.IndexByte(data[:min(len(data), 2)], 0) >= 0 { // UTF-16 without a byte-order mark
 		found.add(0, errEncoding)
 		return

@@ -34,10 +34,10 @@ const ec2Version = "2016-11-15"
 
 // Cloud is an AWS account in a region. Any goroutine may call its methods.
 type Cloud struct {
-	self        *imds.Client
+	metadata    *imds.Client
 	credentials aws.CredentialsProvider
 	region      string            // may be empty if S3 has a custom endpoint
-	custom      map[string]string // the configured endpoints, by service
+	endpoints   map[string]string // the configured endpoints, by service
 	interval    time.Duration     // pause between two checks while waiting
 
 	domain atomic.Pointer[string] // the partition's domain, cached from the metadata
@@ -57,15 +57,15 @@ func OpenIn(ctx context.Context, region string) (*Cloud, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the AWS settings: %w", err)
 	}
-	c := &Cloud{self: self, credentials: conf.Credentials, region: conf.Region,
+	c := &Cloud{metadata: self, credentials: conf.Credentials, region: conf.Region,
 		interval: 2 * time.Second}
-	if c.custom, err = customEndpoints(ctx, conf); err != nil {
+	if c.endpoints, err = customEndpoints(ctx, conf); err != nil {
 		return nil, fmt.Errorf("read the AWS settings: %w", err)
 	}
-	if c.custom["s3"] != "" && c.custom["s3"] != c.custom["ec2"] {
+	if c.endpoints["s3"] != "" && c.endpoints["s3"] != c.endpoints["ec2"] {
 		return c, nil // another server of S3 needs no region, and this machine may not be on EC2
 	}
-	if c.region, err = c.home(ctx); err != nil {
+	if c.region, err = c.findRegion(ctx); err != nil {
 		return nil, err
 	}
 	return c, nil
@@ -75,7 +75,7 @@ func OpenIn(ctx context.Context, region string) (*Cloud, error) {
 func (c *Cloud) S3(ctx context.Context) (s3.Options, error) {
 	// Other servers of S3 expect us-east-1.
 	o := s3.Options{Region: cmp.Or(c.region, "us-east-1"), Credentials: c.credentials}
-	if at := c.custom["s3"]; at != "" {
+	if at := c.endpoints["s3"]; at != "" {
 		o.BaseEndpoint, o.UsePathStyle = &at, true
 		return o, nil
 	}
@@ -104,7 +104,7 @@ func (c *Cloud) Parameter(name string) *Parameter { return &Parameter{c, name} }
 
 // Read returns the parameter's value, or "" if it does not exist.
 func (p *Parameter) Read(ctx context.Context) (string, error) {
-	value, err := p.cloud.value(ctx, p.name, false)
+	value, err := p.cloud.readParameter(ctx, p.name, false)
 	if isFault(err, "ParameterNotFound") {
 		return "", nil
 	}
@@ -113,7 +113,7 @@ func (p *Parameter) Read(ctx context.Context) (string, error) {
 
 // Create sets the parameter's value. If it already has one, Create does nothing.
 func (p *Parameter) Create(ctx context.Context, value string) error {
-	err := p.cloud.parameter(ctx, "PutParameter", map[string]any{
+	err := p.cloud.callSSM(ctx, "PutParameter", map[string]any{
 		"Name": p.name, "Value": value, "Type": "String", "Overwrite": false,
 		"Description": "Written once by an underlay cluster. Do not change.",
 	}, &struct{}{})
@@ -123,14 +123,14 @@ func (p *Parameter) Create(ctx context.Context, value string) error {
 	return nil
 }
 
-// value reads a parameter.
-func (c *Cloud) value(ctx context.Context, name string, decrypt bool) (string, error) {
+// readParameter reads a parameter.
+func (c *Cloud) readParameter(ctx context.Context, name string, decrypt bool) (string, error) {
 	var got struct {
 		Parameter struct {
 			Value string `json:"Value"`
 		} `json:"Parameter"`
 	}
-	if err := c.parameter(ctx, "GetParameter", map[string]any{"Name": name, "WithDecryption": decrypt},
+	if err := c.callSSM(ctx, "GetParameter", map[string]any{"Name": name, "WithDecryption": decrypt},
 		&got); err != nil {
 		return "", fmt.Errorf("read parameter %s: %w", name, err)
 	}
@@ -146,7 +146,7 @@ func isFault(err error, codes ...string) bool {
 // Secret returns the value of a parameter, decrypted if it is a SecureString. NAME:VERSION selects
 // an earlier value. It needs ssm:GetParameter.
 func (c *Cloud) Secret(ctx context.Context, name string) (string, error) {
-	return c.value(ctx, name, true)
+	return c.readParameter(ctx, name, true)
 }
 
 // IsMissing reports whether a parameter or its version does not exist.
@@ -168,7 +168,7 @@ func (c *Cloud) SaveSecret(ctx context.Context, name, value, key string) (versio
 	var got struct {
 		Version int `json:"Version"`
 	}
-	if err := c.parameter(ctx, "PutParameter", in, &got); err != nil {
+	if err := c.callSSM(ctx, "PutParameter", in, &got); err != nil {
 		return 0, fmt.Errorf("write parameter %s: %w", name, err)
 	}
 	return got.Version, nil

@@ -118,7 +118,7 @@ func testTaggedMachines(t *testing.T) {
 func testSecrets(t *testing.T) {
 	cloud := openEmulated(t, "ssm")
 	name := "/underlay/test/secret"
-	if err := cloud.parameter(t.Context(), "PutParameter",
+	if err := cloud.callSSM(t.Context(), "PutParameter",
 		map[string]any{"Name": name, "Value": "5e5e", "Type": "SecureString"}, &struct{}{}); err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,7 @@ import (
 // This package builds its few requests itself, except for S3, and the SDK signs them. The SDK's EC2
 // and CloudFormation clients would double the size of the program.
 
-const maxAnswer = 16 << 20
+const maxResponseBytes = 16 << 20
 
 // Fault is an AWS error response.
 type Fault struct {
@@ -48,26 +48,26 @@ func (c *Cloud) query(ctx context.Context, service, version, action string, para
 	form := url.Values{"Action": {action}, "Version": {version}}
 	maps.Copy(form, parameters)
 	header := http.Header{"Content-Type": {"application/x-www-form-urlencoded; charset=utf-8"}}
-	answer, err := c.call(ctx, service, header, []byte(form.Encode()))
+	response, err := c.call(ctx, service, header, []byte(form.Encode()))
 	if err != nil || into == nil {
 		return err
 	}
-	return xml.Unmarshal(answer, into)
+	return xml.Unmarshal(response, into)
 }
 
-// parameter sends a request to the Systems Manager API.
-func (c *Cloud) parameter(ctx context.Context, action string, in, into any) error {
+// callSSM sends a request to the Systems Manager API.
+func (c *Cloud) callSSM(ctx context.Context, action string, in, into any) error {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return err
 	}
 	header := http.Header{"Content-Type": {"application/x-amz-json-1.1"},
 		"X-Amz-Target": {"AmazonSSM." + action}}
-	answer, err := c.call(ctx, "ssm", header, body)
+	response, err := c.call(ctx, "ssm", header, body)
 	if err != nil {
 		return err
 	}
-	return json.Unmarshal(answer, into)
+	return json.Unmarshal(response, into)
 }
 
 // call sends a request with the SDK's retries and backoff, and returns the response body.
@@ -77,9 +77,9 @@ func (c *Cloud) call(ctx context.Context, service string, header http.Header,
 	defer cancel()
 	plan := retry.NewStandard()
 	for attempt := 1; ; attempt++ {
-		answer, err := c.send(ctx, service, header, body)
+		response, err := c.send(ctx, service, header, body)
 		if err == nil || attempt == plan.MaxAttempts() || !plan.IsErrorRetryable(err) {
-			return answer, err
+			return response, err
 		}
 		if wait, planned := plan.RetryDelay(attempt, err); planned != nil || !syncs.Sleep(ctx, wait) {
 			return nil, err
@@ -89,7 +89,7 @@ func (c *Cloud) call(ctx context.Context, service string, header http.Header,
 
 func (c *Cloud) send(ctx context.Context, service string, header http.Header,
 	body []byte) ([]byte, error) {
-	region, err := c.home(ctx)
+	region, err := c.findRegion(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -116,26 +116,26 @@ func (c *Cloud) send(ctx context.Context, service string, header http.Header,
 		return nil, err
 	}
 	defer res.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
+	response, err := io.ReadAll(io.LimitReader(res.Body, maxResponseBytes))
 	if err == nil && res.StatusCode != http.StatusOK {
-		return nil, faultOf(res.StatusCode, answer)
+		return nil, faultOf(res.StatusCode, response)
 	}
-	return answer, err
+	return response, err
 }
 
 // faultOf reads an error response: Systems Manager's JSON, or one of two XML formats.
-func faultOf(status int, answer []byte) *Fault {
+func faultOf(status int, response []byte) *Fault {
 	var refusal struct {
 		Type    string  `json:"__type" xml:"-"`
 		Message string  `json:"message" xml:"-"`
 		EC2     []Fault `json:"-" xml:"Errors>Error"`
 		Others  []Fault `json:"-" xml:"Error"`
 	}
-	f := &Fault{Status: status, Code: "Unknown", Message: string(answer[:min(len(answer), 1<<10)])}
-	if json.Unmarshal(answer, &refusal) == nil && refusal.Type != "" {
+	f := &Fault{Status: status, Code: "Unknown", Message: string(response[:min(len(response), 1<<10)])}
+	if json.Unmarshal(response, &refusal) == nil && refusal.Type != "" {
 		f.Code = refusal.Type[strings.LastIndexByte(refusal.Type, '#')+1:]
 		f.Message = refusal.Message
-	} else if xml.Unmarshal(answer, &refusal) == nil {
+	} else if xml.Unmarshal(response, &refusal) == nil {
 		for _, one := range append(refusal.EC2, refusal.Others...) {
 			f.Code = cmp.Or(one.Code, f.Code)
 			f.Message = one.Message

@@ -79,7 +79,7 @@ func customEndpoint(ctx context.Context, conf aws.Config, id string) (string, er
 
 // endpoint returns the URL of a service in a region.
 func (c *Cloud) endpoint(ctx context.Context, service, region string) (string, error) {
-	if at := c.custom[service]; at != "" {
+	if at := c.endpoints[service]; at != "" {
 		return at, nil
 	}
 	domain, err := c.partitionDomain(ctx, region)
@@ -89,12 +89,12 @@ func (c *Cloud) endpoint(ctx context.Context, service, region string) (string, e
 	return "https://" + service + "." + region + "." + domain, nil
 }
 
-// home returns the configured region, or else that of this machine.
-func (c *Cloud) home(ctx context.Context) (string, error) {
+// findRegion returns the configured region, or else that of this machine.
+func (c *Cloud) findRegion(ctx context.Context) (string, error) {
 	if c.region != "" {
 		return c.region, nil
 	}
-	where, err := c.self.GetRegion(ctx, nil)
+	where, err := c.metadata.GetRegion(ctx, nil)
 	if err != nil {
 		return "", fmt.Errorf("find the AWS region: set AWS_REGION, or run on EC2: %w", err)
 	}

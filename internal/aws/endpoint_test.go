@@ -80,7 +80,7 @@ func TestEndpointsAreIgnoredOrRefused(t *testing.T) {
 		t.Errorf("an endpoint without a scheme: got %v, want an error that names the variable", err)
 	}
 	t.Setenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "true")
-	if custom := open(t).custom; len(custom) > 0 {
+	if custom := open(t).endpoints; len(custom) > 0 {
 		t.Errorf("got the endpoints %v, want them ignored", custom)
 	}
 }
@@ -101,7 +101,7 @@ func TestEndpointOfS3KeepsTheRegion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if home, err := cloud.home(t.Context()); home != "eu-west-3" || o.Region != "us-east-1" {
+	if home, err := cloud.findRegion(t.Context()); home != "eu-west-3" || o.Region != "us-east-1" {
 		t.Errorf("got %q, %v, and %s for S3; want eu-west-3 and us-east-1", home, err, o.Region)
 	}
 }

@@ -17,7 +17,7 @@ var ErrExists = errors.New("EC2 still has the machine")
 func (c *Cloud) Machine(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	me, err := c.self.GetInstanceIdentityDocument(ctx, nil)
+	me, err := c.metadata.GetInstanceIdentityDocument(ctx, nil)
 	if err != nil {
 		return "", fmt.Errorf("ask EC2 which machine this is: %w", err)
 	}
@@ -99,11 +99,11 @@ type instance struct {
 // instances returns the instances that match all filters. With an error it may still return some.
 func (c *Cloud) instances(ctx context.Context,
 	filters map[string][]string) (all []instance, err error) {
-	ask := make(url.Values)
+	params := make(url.Values)
 	for i, name := range slices.Sorted(maps.Keys(filters)) {
-		ask.Set(fmt.Sprintf("Filter.%d.Name", i+1), name)
+		params.Set(fmt.Sprintf("Filter.%d.Name", i+1), name)
 		for j, value := range filters[name] {
-			ask.Set(fmt.Sprintf("Filter.%d.Value.%d", i+1, j+1), value)
+			params.Set(fmt.Sprintf("Filter.%d.Value.%d", i+1, j+1), value)
 		}
 	}
 	for {
@@ -111,11 +111,11 @@ func (c *Cloud) instances(ctx context.Context,
 			Instances []instance `xml:"reservationSet>item>instancesSet>item"`
 			Next      string     `xml:"nextToken"`
 		}
-		err = c.query(ctx, "ec2", ec2Version, "DescribeInstances", ask, &page)
+		err = c.query(ctx, "ec2", ec2Version, "DescribeInstances", params, &page)
 		all = append(all, page.Instances...)
 		if err != nil || page.Next == "" {
 			return all, err
 		}
-		ask.Set("NextToken", page.Next)
+		params.Set("NextToken", page.Next)
 	}
 }

@@ -24,11 +24,11 @@ var ErrNoMetadata = errors.New("EC2 has no such metadata")
 func (c *Cloud) Metadata(ctx context.Context, name string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	got, err := c.self.GetMetadata(ctx, &imds.GetMetadataInput{Path: name})
-	if answer, ok := errors.AsType[interface {
+	got, err := c.metadata.GetMetadata(ctx, &imds.GetMetadataInput{Path: name})
+	if response, ok := errors.AsType[interface {
 		error
 		HTTPStatusCode() int
-	}](err); ok && answer.HTTPStatusCode() == http.StatusNotFound {
+	}](err); ok && response.HTTPStatusCode() == http.StatusNotFound {
 		err = ErrNoMetadata
 	}
 	if err != nil {
@@ -63,50 +63,50 @@ func (c *Cloud) PublicAddress(ctx context.Context) (netip.Addr, error) {
 // terminates the machine.
 const DrainHook = "drain"
 
-// Kind is the kind of a notice.
-type Kind string
+// NoticeKind is the kind of a notice.
+type NoticeKind string
 
 // Kinds of notices.
 const (
 	// SpotInterruption: EC2 takes the machine back two minutes after the notice.
-	SpotInterruption Kind = "spot interruption"
+	SpotInterruption NoticeKind = "spot interruption"
 	// Termination: the machine's auto scaling group terminates it as soon as
 	// [Cloud.CompleteTermination] is called.
-	Termination Kind = "termination by the auto scaling group"
+	Termination NoticeKind = "termination by the auto scaling group"
 	// Rebalance: EC2 may take the machine back soon.
-	Rebalance Kind = "rebalance recommendation"
+	Rebalance NoticeKind = "rebalance recommendation"
 )
 
 // Notice is EC2's announcement that a machine will or may be terminated.
 type Notice struct {
-	Kind Kind
+	Kind NoticeKind
 	At   time.Time // time of the interruption or recommendation; zero: unknown
 }
 
 // Notices returns EC2's current notices for this machine, the most urgent first. There may be none.
 // With an error it may still return some.
 func (c *Cloud) Notices(ctx context.Context) (notices []Notice, err error) {
-	for _, ask := range []struct {
-		kind Kind
+	for _, source := range []struct {
+		kind NoticeKind
 		key  string
 	}{
 		{SpotInterruption, "spot/instance-action"}, // covers terminate, hibernate and stop
 		{Termination, "autoscaling/target-lifecycle-state"},
 		{Rebalance, "events/recommendations/rebalance"},
 	} {
-		switch text, failure := c.Metadata(ctx, ask.key); {
+		switch text, failure := c.Metadata(ctx, source.key); {
 		case errors.Is(failure, ErrNoMetadata):
 		case failure != nil:
 			err = errors.Join(err, failure)
-		case ask.kind != Termination: // the notice counts even if it cannot be parsed
+		case source.kind != Termination: // the notice counts even if it cannot be parsed
 			var times struct {
 				Time       time.Time `json:"Time"`
 				NoticeTime time.Time `json:"NoticeTime"`
 			}
 			if failure := json.Unmarshal([]byte(text), &times); failure != nil {
-				err = errors.Join(err, fmt.Errorf("read %s of this machine: %w", ask.key, failure))
+				err = errors.Join(err, fmt.Errorf("read %s of this machine: %w", source.key, failure))
 			}
-			notices = append(notices, Notice{ask.kind, cmp.Or(times.Time, times.NoticeTime)})
+			notices = append(notices, Notice{source.kind, cmp.Or(times.Time, times.NoticeTime)})
 		case text == "Terminated":
 			notices = append(notices, Notice{Kind: Termination})
 		}

@@ -116,10 +116,10 @@ func TestNoticesOfAmazonsMock(t *testing.T) {
 	}
 	for _, c := range []struct {
 		command string
-		want    []Kind
+		want    []NoticeKind
 	}{
-		{"spot", []Kind{SpotInterruption, Rebalance}},
-		{"asglifecycle", []Kind{Termination}},
+		{"spot", []NoticeKind{SpotInterruption, Rebalance}},
+		{"asglifecycle", []NoticeKind{Termination}},
 	} {
 		t.Run(c.command, func(t *testing.T) {
 			url := startMock(t, mock, c.command)

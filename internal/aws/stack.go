@@ -127,10 +127,10 @@ func (c *Cloud) describeStack(ctx context.Context, stack string) (got describedS
 	return got, err
 }
 
-// Explain stores why this machine does not come up, as a new version of the parameter
+// SaveBootFailure stores why this machine does not come up, as a new version of the parameter
 // /underlay/STACK/boot-failure. A signal has no room for a reason, and the parameter outlives a
 // rollback. It needs ssm:PutParameter.
-func (c *Cloud) Explain(ctx context.Context, stack, reason string) error {
+func (c *Cloud) SaveBootFailure(ctx context.Context, stack, reason string) error {
 	me, err := c.Metadata(ctx, "instance-id")
 	if err != nil {
 		return err
@@ -139,7 +139,7 @@ func (c *Cloud) Explain(ctx context.Context, stack, reason string) error {
 	text := strings.ReplaceAll(me+": "+strings.Join(strings.Fields(reason), " "), "{", "(")
 	text = strings.ToValidUTF8(text[:min(len(text), 2000)], "")
 	name := "/underlay/" + stack + "/boot-failure"
-	if err := c.parameter(ctx, "PutParameter", map[string]any{"Name": name, "Value": text,
+	if err := c.callSSM(ctx, "PutParameter", map[string]any{"Name": name, "Value": text,
 		"Type": "String", "Overwrite": true}, &struct{}{}); err != nil {
 		return fmt.Errorf("write parameter %s: %w", name, err)
 	}

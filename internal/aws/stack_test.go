@@ -115,7 +115,7 @@ func TestExplain(t *testing.T) {
 	mux.Handle("/", &store)
 	cloud := openFakeEC2(t, mux)
 	for _, reason := range []string{"two\nlines", "{{ssm:name}}", strings.Repeat("ä", 4<<10)} {
-		if err := cloud.Explain(t.Context(), "prod", reason); err != nil {
+		if err := cloud.SaveBootFailure(t.Context(), "prod", reason); err != nil {
 			t.Errorf("%.20q: %v", reason, err)
 		}
 	}

@@ -22,8 +22,8 @@ func deviceNames() (names []string) {
 	return names
 }
 
-// described is EC2's description of a volume.
-type described struct {
+// describedVolume is EC2's description of a volume.
+type describedVolume struct {
 	Status      string `xml:"status"`
 	Snapshot    string `xml:"snapshotId"`
 	Source      string `xml:"sourceVolumeId"`
@@ -33,16 +33,16 @@ type described struct {
 	} `xml:"attachmentSet>item"`
 }
 
-func (c *Cloud) describe(ctx context.Context, volume string) (described, error) {
+func (c *Cloud) describeVolume(ctx context.Context, volume string) (describedVolume, error) {
 	var found struct {
-		Volumes []described `xml:"volumeSet>item"`
+		Volumes []describedVolume `xml:"volumeSet>item"`
 	}
 	if err := c.query(ctx, "ec2", ec2Version, "DescribeVolumes", url.Values{"VolumeId.1": {volume}},
 		&found); err != nil {
-		return described{}, fmt.Errorf("look up volume %s: %w", volume, err)
+		return describedVolume{}, fmt.Errorf("look up volume %s: %w", volume, err)
 	}
 	if len(found.Volumes) != 1 {
-		return described{}, fmt.Errorf("look up volume %s: there are %d", volume, len(found.Volumes))
+		return describedVolume{}, fmt.Errorf("look up volume %s: there are %d", volume, len(found.Volumes))
 	}
 	return found.Volumes[0], nil
 }
@@ -50,7 +50,7 @@ func (c *Cloud) describe(ctx context.Context, volume string) (described, error) 
 // Origin returns the snapshot or the volume from which a volume was made, or "" if it was created
 // empty. It needs ec2:DescribeVolumes.
 func (c *Cloud) Origin(ctx context.Context, volume string) (string, error) {
-	v, err := c.describe(ctx, volume)
+	v, err := c.describeVolume(ctx, volume)
 	return cmp.Or(v.Snapshot, v.Source), err
 }
 
@@ -58,7 +58,7 @@ func (c *Cloud) Origin(ctx context.Context, volume string) (string, error) {
 // released it, which happens when that machine is gone. It never detaches a volume. It calls say
 // once for each reason to wait. It needs ec2:DescribeVolumes and ec2:AttachVolume, and gives up
 // when ctx ends.
-func (c *Cloud) Attach(ctx context.Context, volume string, say func(string)) error {
+func (c *Cloud) Attach(ctx context.Context, volume string, report func(string)) error {
 	me, err := c.Metadata(ctx, "instance-id")
 	if err != nil {
 		return err
@@ -69,7 +69,7 @@ func (c *Cloud) Attach(ctx context.Context, volume string, say func(string)) err
 			return err
 		}
 		if why != last {
-			say(why)
+			report(why)
 			last = why
 		}
 		if !syncs.Sleep(ctx, c.interval) {
@@ -80,7 +80,7 @@ func (c *Cloud) Attach(ctx context.Context, volume string, say func(string)) err
 
 // tryAttach returns the reason to wait, or "" if the machine has the volume.
 func (c *Cloud) tryAttach(ctx context.Context, volume, me string) (why string, err error) {
-	v, err := c.describe(ctx, volume)
+	v, err := c.describeVolume(ctx, volume)
 	if err != nil {
 		return "", err
 	}

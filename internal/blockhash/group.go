@@ -8,8 +8,8 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// patience bounds the time for which a block waits for those of other workers.
-const patience = 50 * time.Millisecond
+// batchTimeout bounds the time for which a block waits for those of other workers.
+const batchTimeout = 50 * time.Millisecond
 
 // Group lets the concurrent workers of one job hash their blocks together. A worker with a large
 // block waits until the lanes are full or all workers wait, but no longer than 50 ms. The zero
@@ -38,9 +38,10 @@ func (g *Group) Join(ctx context.Context) (_ context.Context, leave func()) {
 	return context.WithValue(ctx, groupKey{}, g), func() { g.addWorkers(-1) }
 }
 
-// Alone takes the worker of ctx out of its group until rejoin is called, so that the others do not
-// wait while it does something slow. With the returned context it does not wait for them either.
-func Alone(ctx context.Context) (_ context.Context, rejoin func()) {
+// LeaveGroup takes the worker of ctx out of its group until rejoin is called, so that the others do
+// not wait while it does something slow. With the returned context it does not wait for them
+// either.
+func LeaveGroup(ctx context.Context) (_ context.Context, rejoin func()) {
 	g, joined := ctx.Value(groupKey{}).(*Group)
 	if !joined {
 		return ctx, func() {}
@@ -104,7 +105,7 @@ func (g *Group) add(b Block) (*batch, int) {
 func (g *Group) awaitOthers(b *batch) {
 	select {
 	case <-b.closed:
-	case <-time.After(patience):
+	case <-time.After(batchTimeout):
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		if g.open == b {

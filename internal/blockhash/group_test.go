@@ -15,7 +15,7 @@ func TestGroup(t *testing.T) {
 		t.Skip("without AVX-512 no worker waits")
 	}
 	t.Setenv("GODEBUG", "cpu.sha=off")
-	const leaveAfter = patience / 5
+	const leaveAfter = batchTimeout / 5
 	for _, c := range []struct {
 		name                    string
 		bytes                   int
@@ -27,7 +27,7 @@ func TestGroup(t *testing.T) {
 		{"full lanes", MinBytes, 2 * Lanes, 0, 1, 0},
 		{"small blocks", MinBytes - 1, 5, 0, 1, 0},
 		{"a worker leaves", MinBytes, 5, 1, 0, leaveAfter},
-		{"a worker stays busy", MinBytes, 5, 0, 1, patience},
+		{"a worker stays busy", MinBytes, 5, 0, 1, batchTimeout},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

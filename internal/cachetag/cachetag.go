@@ -22,15 +22,15 @@ import (
 const (
 	// All is on every response.
 	All = "underlay"
-	// More is on responses that depend on more content than their tags name, such as archives.
-	More = "underlay-more"
+	// Overflow is on responses that depend on more content than their tags name, such as archives.
+	Overflow = "underlay-more"
 	// Named is on responses below /ipns/. They lack the tags for hashed rules.
 	Named = "underlay-named"
 )
 
-// MostPerChange bounds the tags that one change purges. A larger change purges All, because a CDN
+// MaxPerChange bounds the tags that one change purges. A larger change purges All, because a CDN
 // limits the rate of purges.
-const MostPerChange = 1000
+const MaxPerChange = 1000
 
 // tagBytes is the part of a hash that makes a tag. Cloudflare ignores case, so tags are in hex.
 const tagBytes = 8
@@ -77,17 +77,17 @@ func OfRule(rule string) []string {
 	}
 	switch parts := append(strings.SplitN(rule, "/", 4), "", ""); parts[1] {
 	case "ipns":
-		return []string{OfName(parts[2]), More}
+		return []string{OfName(parts[2]), Overflow}
 	case "ipfs", "ipld":
 		if c, err := cid.Decode(parts[2]); err == nil {
-			return []string{OfCID(c), More}
+			return []string{OfCID(c), Overflow}
 		}
 	}
 	return []string{All}
 }
 
 // OfHash is OfRule for a SHA-256 double hash.
-func OfHash(hash [sha256.Size]byte) []string { return []string{tagOf(hash), More, Named} }
+func OfHash(hash [sha256.Size]byte) []string { return []string{tagOf(hash), Overflow, Named} }
 
 // sha256In parses a SHA-256 in hexadecimal digits, or as a multihash in base58.
 func sha256In(text string) (hash [sha256.Size]byte, ok bool) {

@@ -35,11 +35,11 @@ func FuzzTags(f *testing.F) {
 	plain := regexp.MustCompile(`^([0-9a-f,]|underlay(-named|-more)?)*$`)
 	f.Fuzz(func(t *testing.T, path string) {
 		h := http.Header{}
-		s := For(h)
+		s := NewSet(h)
 		s.AddPath(path)
 		s.Write()
 		tags, purged := strings.Split(h.Get(Header), ","), OfRule(path)
-		if len(tags) > mostTags || !plain.MatchString(h.Get(Header)) ||
+		if len(tags) > maxTags || !plain.MatchString(h.Get(Header)) ||
 			!slices.Equal(tags, strings.Fields(h.Get(SurrogateHeader))) {
 			t.Errorf("%q has the header %v", path, h)
 		}

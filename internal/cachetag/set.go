@@ -20,36 +20,36 @@ const (
 // request's value, a space, and the response's original Cache-Control.
 const CheckHeader = "Underlay-Check"
 
-// mostTags bounds the tags of one response. Cloudflare and Fastly take 16 KB in each header, but
+// maxTags bounds the tags of one response. Cloudflare and Fastly take 16 KB in each header, but
 // nginx by default takes only 4 KB for all headers together.
-const mostTags = 32
+const maxTags = 32
 
-// mostOwnBytes bounds a website's own tags on one response, for the same reason.
-const mostOwnBytes = 1 << 10
+// maxSiteTagBytes bounds a website's own tags on one response, for the same reason.
+const maxSiteTagBytes = 1 << 10
 
 // Set collects the tags of one response. Only one goroutine at a time may use it.
 type Set struct {
-	header       http.Header
-	tags         []string
-	cache, other []string // the values of the two headers from the operator or a website
+	header           http.Header
+	tags             []string
+	cache, surrogate []string // the values of the two headers from the operator or a website
 }
 
-// For returns the set for a response header, whose earlier tags it keeps.
-func For(h http.Header) *Set {
-	return &Set{header: h, tags: []string{All}, cache: h[Header], other: h[SurrogateHeader]}
+// NewSet returns the set for a response header, whose earlier tags it keeps.
+func NewSet(h http.Header) *Set {
+	return &Set{header: h, tags: []string{All}, cache: h[Header], surrogate: h[SurrogateHeader]}
 }
 
 // Add adds a tag. Once the set is full, More stands for all further ones.
 func (s *Set) Add(tag string) {
 	if s.isFull() {
-		tag = More
+		tag = Overflow
 	}
 	if !slices.Contains(s.tags, tag) {
 		s.tags = append(s.tags, tag)
 	}
 }
 
-func (s *Set) isFull() bool { return len(s.tags) >= mostTags-1 }
+func (s *Set) isFull() bool { return len(s.tags) >= maxTags-1 }
 
 // AddName adds an IPNS key, a label or a host name.
 func (s *Set) AddName(address string) {
@@ -62,7 +62,7 @@ func (s *Set) AddCID(c cid.Cid, below ...string) {
 	named := slices.Contains(s.tags, Named)
 	for n := range len(below) + 1 {
 		if s.isFull() {
-			s.Add(More)
+			s.Add(Overflow)
 			return
 		}
 		older, newer := DoubleHashes(c, "", strings.Join(below[:n], "/"))
@@ -87,27 +87,28 @@ func (s *Set) AddPath(path string) {
 	}
 }
 
-// ParseOwn returns a website's value of Header without spaces. It refuses one that Cloudflare does
-// not allow, because a CDN might then ignore the gateway's tags too.
-func ParseOwn(value string) (string, error) {
+// ParseSiteTags returns a website's value of Header without spaces. It refuses one that Cloudflare
+// does not allow, because a CDN might then ignore the gateway's tags too.
+func ParseSiteTags(value string) (string, error) {
 	tags := strings.Split(value, ",")
 	for i := range tags {
 		tags[i] = strings.TrimSpace(tags[i])
 	}
 	value = strings.Join(tags, ",")
-	if len(value) > mostOwnBytes ||
+	if len(value) > maxSiteTagBytes ||
 		strings.ContainsFunc(value, func(c rune) bool { return c <= ' ' || c > '~' }) {
 		return "", fmt.Errorf("write cache tags in ASCII without spaces, separated by commas, in %d "+
-			"bytes at most", mostOwnBytes)
+			"bytes at most", maxSiteTagBytes)
 	}
 	return value, nil
 }
 
-// AddOwn adds a website's values of Header, as far as they fit. They must come from ParseOwn.
-func (s *Set) AddOwn(values []string) {
-	room := mostOwnBytes
+// AddSiteTags adds a website's values of Header, as far as they fit. They must come from
+// ParseSiteTags.
+func (s *Set) AddSiteTags(values []string) {
+	left := maxSiteTagBytes
 	for _, value := range values {
-		if room -= len(value); room >= 0 {
+		if left -= len(value); left >= 0 {
 			s.cache = append(slices.Clip(s.cache), value)
 		}
 	}
@@ -122,7 +123,7 @@ func (s *Set) Write() { s.CopyTo(s.header) }
 // CopyTo puts the tags so far into another header.
 func (s *Set) CopyTo(h http.Header) {
 	h[Header] = []string{strings.Join(slices.Concat(s.tags, s.cache), ",")}
-	h[SurrogateHeader] = []string{strings.Join(slices.Concat(s.tags, s.other), " ")}
+	h[SurrogateHeader] = []string{strings.Join(slices.Concat(s.tags, s.surrogate), " ")}
 }
 
 // Ensure tags a response that has no tags yet, by the host and the path of its request.
@@ -130,7 +131,7 @@ func Ensure(h http.Header, r *http.Request, status int) {
 	if first, _, _ := strings.Cut(h.Get(Header), ","); first == All {
 		return
 	}
-	s := For(h)
+	s := NewSet(h)
 	// Other errors do not depend on names or rules, and the refusal of a flood must stay cheap.
 	if status < http.StatusBadRequest || status == http.StatusNotFound ||
 		status == http.StatusGone || status == http.StatusUnavailableForLegalReasons {

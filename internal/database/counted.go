@@ -11,61 +11,61 @@ import (
 // DB is a Pebble database that counts its reads and writes. [Guard] counts its syncs.
 type DB struct {
 	*pebble.DB
-	work *disk.Work
+	counters *disk.IOCounters
 }
 
 // Open opens a database. work may be nil.
-func Open(dir string, o *pebble.Options, work *disk.Work) (*DB, error) {
+func Open(dir string, o *pebble.Options, counters *disk.IOCounters) (*DB, error) {
 	db, err := pebble.Open(dir, o)
 	if err != nil {
 		return nil, err
 	}
-	return &DB{db, work}, nil
+	return &DB{db, counters}, nil
 }
 
 // Get is Pebble's Get.
 func (d *DB) Get(key []byte) ([]byte, io.Closer, error) {
-	d.work.CountRead()
+	d.counters.CountRead()
 	return d.DB.Get(key)
 }
 
 // NewIter is Pebble's NewIter.
 func (d *DB) NewIter(o *pebble.IterOptions) (*pebble.Iterator, error) {
-	d.work.CountRead()
+	d.counters.CountRead()
 	return d.DB.NewIter(o)
 }
 
 // Set is Pebble's Set.
 func (d *DB) Set(key, value []byte, o *pebble.WriteOptions) error {
-	d.work.CountWrite()
+	d.counters.CountWrite()
 	return d.DB.Set(key, value, o)
 }
 
 // Delete is Pebble's Delete.
 func (d *DB) Delete(key []byte, o *pebble.WriteOptions) error {
-	d.work.CountWrite()
+	d.counters.CountWrite()
 	return d.DB.Delete(key, o)
 }
 
 // DeleteRange is Pebble's DeleteRange.
 func (d *DB) DeleteRange(start, end []byte, o *pebble.WriteOptions) error {
-	d.work.CountWrite()
+	d.counters.CountWrite()
 	return d.DB.DeleteRange(start, end, o)
 }
 
 // NewBatch is Pebble's NewBatch.
-func (d *DB) NewBatch() Batch { return Batch{d.DB.NewBatch(), d.work} }
+func (d *DB) NewBatch() Batch { return Batch{d.DB.NewBatch(), d.counters} }
 
 // Batch is a batch of a [DB].
 type Batch struct {
 	*pebble.Batch
-	work *disk.Work
+	counters *disk.IOCounters
 }
 
 // Commit is Pebble's Commit. An empty batch is no write.
 func (b Batch) Commit(o *pebble.WriteOptions) error {
 	if !b.Empty() {
-		b.work.CountWrite()
+		b.counters.CountWrite()
 	}
 	return b.Batch.Commit(o)
 }

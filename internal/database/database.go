@@ -2,7 +2,7 @@
 //
 // Promise: a full disk neither kills the process nor keeps a database from being opened, see
 // [Guard]. A database without its list of tables is reported, see [Exists]; Pebble itself would
-// create an empty one and delete the tables. [Renew] replaces a damaged one. [DB] counts
+// create an empty one and delete the tables. [DiscardIfDamaged] replaces a damaged one. [DB] counts
 // reads and writes.
 package database
 

@@ -16,44 +16,44 @@ import (
 const (
 	// retryEvery is the retry delay after a change fails on a full disk.
 	retryEvery = time.Second
-	// maxHeld bounds the tables in memory, in bytes. Opening a database needs as much as the previous
-	// process's logs hold.
-	maxHeld = 64 << 20
+	// maxBuffered bounds the tables in memory, in bytes. Opening a database needs as much as the
+	// previous process's logs hold.
+	maxBuffered = 64 << 20
 )
 
-// diskStorage is the file system under one database. Pebble treats a failed write to its log or
+// queueingFS is the file system under one database. Pebble treats a failed write to its log or
 // manifest as fatal, and cannot open a database without writing.
 //
 // When a change fails on a full disk, it and all later ones are queued in memory, and written in
 // order once there is space. If the process exits first, they are all lost, and the database
 // reverts to a consistent earlier state. Compactions fail meanwhile, so memory stays bounded:
 // Pebble stops accepting writes when it cannot flush.
-type diskStorage struct {
+type queueingFS struct {
 	vfs.FS
-	log  logger
-	work *disk.Work
+	log      logger
+	counters *disk.IOCounters
 
-	mu     sync.RWMutex // held by changes; exclusive to modify the fields below
-	queued []func() error
-	tables map[string]*file // tables with queued writes, by path, because Pebble reads them
-	held   int              // total bytes of these tables
+	mu       sync.RWMutex // held by changes; exclusive to modify the fields below
+	queued   []func() error
+	tables   map[string]*file // tables with queued writes, by path, because Pebble reads them
+	buffered int              // total bytes of these tables
 
 	closing chan struct{}
 	retries sync.WaitGroup // the goroutine that retries
 }
 
-func newDisk(below vfs.FS, log logger) *diskStorage {
-	return &diskStorage{FS: below, log: log, tables: make(map[string]*file),
+func newQueueingFS(below vfs.FS, log logger) *queueingFS {
+	return &queueingFS{FS: below, log: log, tables: make(map[string]*file),
 		closing: make(chan struct{})}
 }
 
 // do makes a change, now or when there is room. Before a change is queued, do calls keep, which
 // copies any data that the caller may reuse.
-func (d *diskStorage) do(change func() error, keep func()) error {
+func (d *queueingFS) do(change func() error, copyData func()) error {
 	d.mu.RLock()
 	if len(d.queued) == 0 {
 		err := change()
-		if !full(err) {
+		if !isDiskFull(err) {
 			d.mu.RUnlock()
 			return err
 		}
@@ -61,7 +61,7 @@ func (d *diskStorage) do(change func() error, keep func()) error {
 	d.mu.RUnlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	keep()
+	copyData()
 	if len(d.queued) == 0 {
 		d.log.log.Error("disk is full; changes wait in memory")
 		d.retries.Go(d.retry)
@@ -71,17 +71,17 @@ func (d *diskStorage) do(change func() error, keep func()) error {
 }
 
 // retry runs until the queue is empty, or the database is closed.
-func (d *diskStorage) retry() {
+func (d *queueingFS) retry() {
 	tick := time.NewTicker(retryEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-			if d.catchUp() {
+			if d.flushQueue() {
 				return
 			}
 		case <-d.closing:
-			if !d.catchUp() {
+			if !d.flushQueue() {
 				d.log.log.Error("disk is full; the latest changes are not saved, and the next start " +
 					"recovers them")
 			}
@@ -90,13 +90,13 @@ func (d *diskStorage) retry() {
 	}
 }
 
-// catchUp applies the queued changes, and reports whether none is left.
-func (d *diskStorage) catchUp() bool {
+// flushQueue applies the queued changes, and reports whether none is left.
+func (d *queueingFS) flushQueue() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for len(d.queued) > 0 {
 		err := d.queued[0]()
-		if full(err) {
+		if isDiskFull(err) {
 			return false
 		}
 		if err != nil {
@@ -105,14 +105,14 @@ func (d *diskStorage) catchUp() bool {
 		d.queued = d.queued[1:]
 	}
 	d.queued = nil
-	d.held = 0
+	d.buffered = 0
 	clear(d.tables) // open ones keep their copies
 	d.log.log.Info("disk has room again; all changes are saved")
 	return true
 }
 
 // Lock implements vfs.FS. Closing the lock signals that the database is closed.
-func (d *diskStorage) Lock(name string) (io.Closer, error) {
+func (d *queueingFS) Lock(name string) (io.Closer, error) {
 	lock, err := d.FS.Lock(name)
 	if err != nil {
 		return nil, err
@@ -135,19 +135,19 @@ const (
 )
 
 // Create implements vfs.FS.
-func (d *diskStorage) Create(name string, use vfs.DiskWriteCategory) (vfs.File, error) {
+func (d *queueingFS) Create(name string, use vfs.DiskWriteCategory) (vfs.File, error) {
 	if use == compactions || use == flushes {
 		d.mu.RLock()
-		refused := len(d.queued) > 0 && (use == compactions || d.held >= maxHeld)
+		refused := len(d.queued) > 0 && (use == compactions || d.buffered >= maxBuffered)
 		d.mu.RUnlock()
 		if refused {
-			return nil, pause(&fs.PathError{Op: "create", Path: name, Err: syscall.ENOSPC})
+			return nil, delayIfFull(&fs.PathError{Op: "create", Path: name, Err: syscall.ENOSPC})
 		}
 	}
 	if use == compactions {
 		f, err := d.FS.Create(name, use)
 		if err != nil {
-			return nil, pause(err)
+			return nil, delayIfFull(err)
 		}
 		return compactionFile{f, d}, nil
 	}
@@ -160,7 +160,7 @@ func (d *diskStorage) Create(name string, use vfs.DiskWriteCategory) (vfs.File, 
 }
 
 // ReuseForWrite implements vfs.FS.
-func (d *diskStorage) ReuseForWrite(from, to string, use vfs.DiskWriteCategory) (vfs.File, error) {
+func (d *queueingFS) ReuseForWrite(from, to string, use vfs.DiskWriteCategory) (vfs.File, error) {
 	f := &file{disk: d, name: to}
 	err := d.do(func() (err error) {
 		f.File, err = d.FS.ReuseForWrite(from, to, use)
@@ -170,7 +170,7 @@ func (d *diskStorage) ReuseForWrite(from, to string, use vfs.DiskWriteCategory) 
 }
 
 // Open implements vfs.FS.
-func (d *diskStorage) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
+func (d *queueingFS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
 	if f := d.tables[name]; f != nil {
@@ -180,7 +180,7 @@ func (d *diskStorage) Open(name string, options ...vfs.OpenOption) (vfs.File, er
 }
 
 // OpenDir implements vfs.FS.
-func (d *diskStorage) OpenDir(name string) (vfs.File, error) {
+func (d *queueingFS) OpenDir(name string) (vfs.File, error) {
 	f, err := d.FS.OpenDir(name)
 	if err != nil {
 		return nil, err
@@ -189,7 +189,7 @@ func (d *diskStorage) OpenDir(name string) (vfs.File, error) {
 }
 
 // Remove implements vfs.FS. A missing file is not an error.
-func (d *diskStorage) Remove(name string) error {
+func (d *queueingFS) Remove(name string) error {
 	return d.do(func() error {
 		if err := d.FS.Remove(name); !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -199,9 +199,9 @@ func (d *diskStorage) Remove(name string) error {
 }
 
 // Rename implements vfs.FS.
-func (d *diskStorage) Rename(from, to string) error {
+func (d *queueingFS) Rename(from, to string) error {
 	return d.do(func() error { return d.FS.Rename(from, to) }, func() {})
 }
 
 // Unwrap implements vfs.FS.
-func (d *diskStorage) Unwrap() vfs.FS { return d.FS }
+func (d *queueingFS) Unwrap() vfs.FS { return d.FS }

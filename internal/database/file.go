@@ -12,7 +12,7 @@ import (
 // a time changes it, and it is never read.
 type file struct {
 	vfs.File // nil until it is created; guarded by disk.mu
-	disk     *diskStorage
+	disk     *queueingFS
 	name     string
 	table    bool
 	size     int64
@@ -29,7 +29,7 @@ func (f *file) Write(b []byte) (int, error) {
 	}, func() {
 		rest = slices.Clone(rest)
 		if f.table {
-			f.hold(b)
+			f.buffer(b)
 		}
 	})
 	if err != nil {
@@ -39,8 +39,8 @@ func (f *file) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// hold appends b to the in-memory copy of a table with queued writes. The caller holds disk.mu.
-func (f *file) hold(b []byte) {
+// buffer appends b to the in-memory copy of a table with queued writes. The caller holds disk.mu.
+func (f *file) buffer(b []byte) {
 	d := f.disk
 	if d.tables[f.name] != f {
 		d.tables[f.name] = f
@@ -52,7 +52,7 @@ func (f *file) hold(b []byte) {
 		}
 	}
 	f.content = append(f.content, b...)
-	d.held += len(b)
+	d.buffered += len(b)
 }
 
 // Sync implements vfs.File. While the disk is full it promises nothing.
@@ -63,7 +63,7 @@ func (f *file) SyncData() error { return f.sync(vfs.File.SyncData) }
 
 func (f *file) sync(how func(vfs.File) error) error {
 	return f.disk.do(func() error {
-		f.disk.work.CountSync()
+		f.disk.counters.CountSync()
 		if err := how(f.File); err != nil {
 			// Never retried, even for lack of space: the contents of the disk are unknown now.
 			return fmt.Errorf("sync %s: %v", f.name, err)
@@ -118,30 +118,30 @@ func (f *file) Stat() (vfs.FileInfo, error) {
 // compactionFile is written by a compaction. Its writes fail when the disk is full.
 type compactionFile struct {
 	vfs.File
-	disk *diskStorage
+	disk *queueingFS
 }
 
 // Sync implements vfs.File.
 func (f compactionFile) Sync() error {
-	f.disk.work.CountSync()
+	f.disk.counters.CountSync()
 	return f.File.Sync()
 }
 
 // SyncData implements vfs.File.
 func (f compactionFile) SyncData() error {
-	f.disk.work.CountSync()
+	f.disk.counters.CountSync()
 	return f.File.SyncData()
 }
 
 // Write implements vfs.File.
 func (f compactionFile) Write(b []byte) (int, error) {
 	n, err := f.File.Write(b)
-	return n, pause(err)
+	return n, delayIfFull(err)
 }
 
-// pause delays an out-of-space error, because Pebble retries immediately.
-func pause(err error) error {
-	if full(err) {
+// delayIfFull delays an out-of-space error, because Pebble retries immediately.
+func delayIfFull(err error) error {
+	if isDiskFull(err) {
 		time.Sleep(retryEvery)
 	}
 	return err

@@ -18,14 +18,15 @@ import (
 // lines. fatal is called when the database cannot continue, and should exit the process; if it is
 // nil, the process exits immediately. o.FS, which may be nil, becomes the underlying file system.
 // work, which may be nil, counts the syncs.
-func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error), work *disk.Work) {
+func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error),
+	counters *disk.IOCounters) {
 	if o.FS == nil {
 		o.FS = vfs.Default
 	}
 	l := logger{log: log.With("database", name), name: name, fatal: fatal}
 	o.Logger = l
-	storage := newDisk(o.FS, l)
-	storage.work = work
+	storage := newQueueingFS(o.FS, l)
+	storage.counters = counters
 	o.FS = storage
 	// The default scheduler wakes ten times a second to see whether more compactions may run at once.
 	// That number is always one here.
@@ -35,14 +36,14 @@ func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error), 
 		o.EventListener = &pebble.EventListener{}
 	}
 	o.EventListener.BackgroundError = func(err error) {
-		if !full(err) { // the disk logs this once
+		if !isDiskFull(err) { // the disk logs this once
 			l.Errorf("background work failed: %v", err)
 		}
 	}
 }
 
-// full reports whether an error means that a disk has no more space, inodes or quota.
-func full(err error) bool {
+// isDiskFull reports whether an error means that a disk has no more space, inodes or quota.
+func isDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 

@@ -18,10 +18,10 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 )
 
-// Renew reads a whole database and moves it aside if it is damaged, so that its owner creates a new
-// one. Use it only for content that can be rebuilt. The last damaged database is kept as
-// DIR.damaged.
-func Renew(dir string, log *slog.Logger) error {
+// DiscardIfDamaged reads a whole database and moves it aside if it is damaged, so that its owner
+// creates a new one. Use it only for content that can be rebuilt. The last damaged database is kept
+// as DIR.damaged.
+func DiscardIfDamaged(dir string, log *slog.Logger) error {
 	exists, err := Exists(dir)
 	if err == nil && exists {
 		err = check(dir)
@@ -30,11 +30,11 @@ func Renew(dir string, log *slog.Logger) error {
 		return err
 	}
 	log.Error("a database is damaged; creating a new one", "dir", dir, "error", err)
-	away := dir + ".damaged"
-	if err := os.RemoveAll(away); err != nil {
+	damaged := dir + ".damaged"
+	if err := os.RemoveAll(damaged); err != nil {
 		return fmt.Errorf("make room for a damaged database: %w", err)
 	}
-	if err := os.Rename(dir, away); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Rename(dir, damaged); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("move a damaged database away: %w", err)
 	}
 	return nil
@@ -58,7 +58,7 @@ func readAll(dir string, lock *pebble.Lock) (err error) {
 	}()
 	filter := bloom.FilterPolicy(10) // any size reads the filters of all sizes
 	options := &pebble.Options{
-		ReadOnly: true, Lock: lock, Logger: silent{},
+		ReadOnly: true, Lock: lock, Logger: silentLogger{},
 		Filters:       map[string]pebble.FilterPolicy{filter.Name(): filter},
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}},
 	}
@@ -116,11 +116,12 @@ func readFilter(file string, key []byte, o sstable.ReaderOptions) error {
 	return errors.Join(keys.Error(), keys.Close())
 }
 
-// silent drops Pebble's log lines during the check, because its result has the same information.
-type silent struct{}
+// silentLogger drops Pebble's log lines during the check, because its result has the same
+// information.
+type silentLogger struct{}
 
-func (silent) Infof(string, ...any)  {}
-func (silent) Errorf(string, ...any) {}
+func (silentLogger) Infof(string, ...any)  {}
+func (silentLogger) Errorf(string, ...any) {}
 
 // Fatalf is called when Pebble finds an unexpected state, which damage can cause.
-func (silent) Fatalf(format string, args ...any) { panic(fmt.Errorf(format, args...)) }
+func (silentLogger) Fatalf(format string, args ...any) { panic(fmt.Errorf(format, args...)) }

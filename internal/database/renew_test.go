@@ -16,9 +16,9 @@ import (
 
 func TestRenew(t *testing.T) {
 	for _, c := range []struct {
-		name string
-		harm func(file string, content []byte) []byte // nil removes the file
-		away bool
+		name    string
+		harm    func(file string, content []byte) []byte // nil removes the file
+		damaged bool
 	}{
 		{"whole", func(_ string, b []byte) []byte { return b }, false},
 		{"a changed table", change(".sst"), true},
@@ -32,19 +32,19 @@ func TestRenew(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "d[a]ta")
 			fill(t, dir)
 			harmFiles(t, dir, c.harm)
-			if err := Renew(dir, slog.New(slog.NewTextHandler(t.Output(), nil))); err != nil {
+			if err := DiscardIfDamaged(dir, slog.New(slog.NewTextHandler(t.Output(), nil))); err != nil {
 				t.Fatal(err)
 			}
 			_, err := os.Stat(dir + ".damaged")
-			if away := err == nil; away != c.away {
-				t.Errorf("moved away: %t, want %t", away, c.away)
+			if damaged := err == nil; damaged != c.damaged {
+				t.Errorf("moved away: %t, want %t", damaged, c.damaged)
 			}
 			db, err := pebble.Open(dir, &pebble.Options{})
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer db.Close()
-			if _, closer, err := db.Get([]byte("key 7")); (err == nil) == c.away {
+			if _, closer, err := db.Get([]byte("key 7")); (err == nil) == c.damaged {
 				t.Errorf("a value after Renew: %v", err)
 			} else if err == nil {
 				closer.Close()
@@ -61,7 +61,7 @@ func TestRenewInUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	if err := Renew(dir, slog.New(slog.DiscardHandler)); err == nil {
+	if err := DiscardIfDamaged(dir, slog.New(slog.DiscardHandler)); err == nil {
 		t.Error("a database in use was renewed")
 	}
 	if _, err := os.Stat(dir); err != nil {
@@ -70,7 +70,7 @@ func TestRenewInUse(t *testing.T) {
 }
 
 func TestRenewNothing(t *testing.T) {
-	if err := Renew(filepath.Join(t.TempDir(), "none"), slog.New(slog.DiscardHandler)); err != nil {
+	if err := DiscardIfDamaged(filepath.Join(t.TempDir(), "none"), slog.New(slog.DiscardHandler)); err != nil {
 		t.Error(err)
 	}
 }
@@ -138,7 +138,7 @@ func harmFiles(t *testing.T, dir string, harm func(string, []byte) []byte) {
 
 // Only lookups read the filter of a table, so reading all values does not show its damage.
 func TestRenewWithADamagedFilter(t *testing.T) {
-	dir, options := filepath.Join(t.TempDir(), "data"), &pebble.Options{Logger: silent{}}
+	dir, options := filepath.Join(t.TempDir(), "data"), &pebble.Options{Logger: silentLogger{}}
 	options.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
 	db, err := pebble.Open(dir, options)
 	if err != nil {
@@ -148,7 +148,7 @@ func TestRenewWithADamagedFilter(t *testing.T) {
 		t.Fatal(err)
 	}
 	log := slog.New(slog.DiscardHandler)
-	if err := Renew(dir, log); err != nil {
+	if err := DiscardIfDamaged(dir, log); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(dir); err != nil {
@@ -160,7 +160,7 @@ func TestRenewWithADamagedFilter(t *testing.T) {
 		}
 		return content
 	})
-	if err := Renew(dir, log); err != nil {
+	if err := DiscardIfDamaged(dir, log); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(dir + ".damaged"); err != nil {
@@ -188,7 +188,7 @@ func TestRenewKeepsIntactTables(t *testing.T) {
 	for _, format := range []pebble.FormatMajorVersion{pebble.FormatMinSupported,
 		pebble.FormatTableFormatV6, pebble.FormatNewest} {
 		dir := filepath.Join(t.TempDir(), "data")
-		options := &pebble.Options{Logger: silent{}, FormatMajorVersion: format,
+		options := &pebble.Options{Logger: silentLogger{}, FormatMajorVersion: format,
 			DisableAutomaticCompactions: true}
 		options.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
 		db, err := pebble.Open(dir, options)

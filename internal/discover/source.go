@@ -34,9 +34,9 @@ type Instances interface {
 	Tagged(ctx context.Context, tags map[string]string) ([]string, error)
 }
 
-// source returns the current addresses, host:port, of a place. With an error it may still return
-// some.
-type source func(ctx context.Context) ([]string, error)
+// lookupFunc returns the current addresses, host:port, of a place. With an error it may still
+// return some.
+type lookupFunc func(ctx context.Context) ([]string, error)
 
 // Places are the places where peers may be. Only one goroutine at a time may use them.
 type Places struct {
@@ -47,7 +47,7 @@ type Places struct {
 
 type place struct {
 	text string
-	find source
+	find lookupFunc
 	last []string // the result of the last successful search
 }
 
@@ -81,13 +81,13 @@ func KindOf(place string) string {
 }
 
 // kinds maps each kind of place to a parser for the text after the colon.
-func (p *Places) kinds() map[string]func(string) (source, error) {
-	return map[string]func(string) (source, error){
+func (p *Places) kinds() map[string]func(string) (lookupFunc, error) {
+	return map[string]func(string) (lookupFunc, error){
 		"dns": p.hosts, "srv": p.services, "file": file, "ec2": p.tagged,
 	}
 }
 
-func (p *Places) parse(text string) (source, error) {
+func (p *Places) parse(text string) (lookupFunc, error) {
 	name, rest, _ := strings.Cut(text, ":")
 	if kind := p.kinds()[name]; kind != nil {
 		return kind(rest)
@@ -113,7 +113,7 @@ func (p *Places) Addrs(ctx context.Context) (addrs []string, err error) {
 }
 
 // hosts returns all addresses of a name, each with one peer on the same port.
-func (p *Places) hosts(text string) (source, error) {
+func (p *Places) hosts(text string) (lookupFunc, error) {
 	name, port, err := net.SplitHostPort(text)
 	if err != nil || name == "" {
 		return nil, errors.New("must be dns:NAME:PORT")
@@ -125,7 +125,7 @@ func (p *Places) hosts(text string) (source, error) {
 }
 
 // services returns the SRV records of a name.
-func (p *Places) services(name string) (source, error) {
+func (p *Places) services(name string) (lookupFunc, error) {
 	if name == "" || strings.ContainsAny(name, ":/ ") {
 		return nil, errors.New("must be srv:NAME, for example srv:_underlay._tcp.example.org")
 	}
@@ -147,7 +147,7 @@ func ignoreNotFound(err error) error {
 }
 
 // tagged returns the machines with the given tags, each with one peer on the same port.
-func (p *Places) tagged(text string) (source, error) {
+func (p *Places) tagged(text string) (lookupFunc, error) {
 	at := strings.LastIndex(text, ":")
 	if at < 0 {
 		return nil, errors.New("must be ec2:TAG=VALUE,...:PORT")
@@ -166,7 +166,7 @@ func (p *Places) tagged(text string) (source, error) {
 }
 
 // withPort adds a port to the hosts of a source.
-func withPort(port string, hosts source) (source, error) {
+func withPort(port string, hosts lookupFunc) (lookupFunc, error) {
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return nil, errors.New("must have a port from 1 to 65535")
 	}
@@ -180,7 +180,7 @@ func withPort(port string, hosts source) (source, error) {
 }
 
 // file returns the addresses in a file. It is read each time, because another program may write it.
-func file(path string) (source, error) {
+func file(path string) (lookupFunc, error) {
 	if !filepath.IsAbs(path) {
 		return nil, errors.New("must be file:PATH with an absolute path")
 	}
@@ -198,7 +198,7 @@ func readAddrs(path string) ([]string, error) {
 		return nil, err
 	}
 	var addrs []string
-	for line := range strings.Lines(string(textfile.Plain(raw))) {
+	for line := range strings.Lines(string(textfile.ToUTF8(raw))) {
 		line, _, _ = strings.Cut(line, "#")
 		line = strings.TrimSpace(line)
 		if line == "" {

@@ -34,7 +34,7 @@ func spaceOf(s *unix.Statfs_t) Space {
 		const plenty = 1 << 50
 		return Space{Size: plenty, Free: plenty, Unsized: true}
 	}
-	return Space{Size: int64(s.Blocks) * unit(s), Free: int64(s.Bavail) * unit(s),
+	return Space{Size: int64(s.Blocks) * blockSize(s), Free: int64(s.Bavail) * blockSize(s),
 		Inodes: uint64(s.Files), FreeInodes: uint64(s.Ffree)}
 }
 
@@ -44,8 +44,8 @@ func Unreachable(path string) bool {
 	return errors.Is(err, fs.ErrPermission) || errors.Is(err, unix.ENOTDIR)
 }
 
-// Same reports whether two paths exist on one file system.
-func Same(a, b string) bool {
+// SameFileSystem reports whether two paths exist on one file system.
+func SameFileSystem(a, b string) bool {
 	var x, y unix.Stat_t
 	return unix.Stat(a, &x) == nil && unix.Stat(b, &y) == nil && x.Dev == y.Dev
 }

@@ -15,7 +15,7 @@ type Code = api.ErrorCode
 const (
 	Invalid        = api.CodeInvalid
 	NoLeader       = api.CodeNoLeader
-	NoRoom         = api.CodeNoRoom
+	NoSpace        = api.CodeNoRoom
 	OverQuota      = api.CodeOverQuota
 	UnknownOutcome = api.CodeUnknownOutcome
 )
@@ -29,14 +29,14 @@ func NeedsForce(err error) error {
 }
 
 // CodeOf returns the code of err or of an error that it wraps, or "". An error type provides a code
-// with a method ErrorCode() Code. A syscall.ENOSPC has the code NoRoom.
+// with a method ErrorCode() Code. A syscall.ENOSPC has the code NoSpace.
 func CodeOf(err error) Code {
 	var own interface{ ErrorCode() Code }
 	switch {
 	case errors.As(err, &own):
 		return own.ErrorCode()
 	case errors.Is(err, syscall.ENOSPC):
-		return NoRoom
+		return NoSpace
 	}
 	return ""
 }

@@ -23,12 +23,12 @@ func (p Packed) Unpack() error {
 	if p == (Packed{}) {
 		return nil
 	}
-	return unpacked{p}
+	return remoteError{p}
 }
 
-type unpacked struct{ Packed }
+type remoteError struct{ Packed }
 
-func (e unpacked) Error() string        { return e.Message }
-func (e unpacked) HTTPStatus() int      { return e.Status }
-func (e unpacked) ErrorCode() Code      { return e.Code }
-func (e unpacked) Is(target error) bool { return e.Code != "" && e.Code == CodeOf(target) }
+func (e remoteError) Error() string        { return e.Message }
+func (e remoteError) HTTPStatus() int      { return e.Status }
+func (e remoteError) ErrorCode() Code      { return e.Code }
+func (e remoteError) Is(target error) bool { return e.Code != "" && e.Code == CodeOf(target) }

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// linger is how long a connection without a request stays open while the server drains. It is long
-// enough for a request that the client has just sent to arrive.
-const linger = 250 * time.Millisecond
+// drainIdleTimeout is how long a connection without a request stays open while the server drains.
+// It is long enough for a request that the client has just sent to arrive.
+const drainIdleTimeout = 250 * time.Millisecond
 
 // connections maps each open connection to the time when it became idle. Zero means that a request
 // is running.
@@ -20,8 +20,8 @@ type connections struct {
 
 func newConnections() *connections { return &connections{open: make(map[net.Conn]time.Time)} }
 
-// changed records a connection's state, as http.Server.ConnState.
-func (c *connections) changed(conn net.Conn, state http.ConnState) {
+// setState records a connection's state, as http.Server.ConnState.
+func (c *connections) setState(conn net.Conn, state http.ConnState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch state {
@@ -47,7 +47,7 @@ func (c *connections) closeIdle(began time.Time) int {
 		if since.Before(began) {
 			since = began
 		}
-		if now.Sub(since) >= linger {
+		if now.Sub(since) >= drainIdleTimeout {
 			_ = conn.Close() // the client is gone if this fails
 		}
 	}

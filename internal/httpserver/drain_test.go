@@ -153,25 +153,25 @@ func TestDrainTakesNoLongerThanItsConnections(t *testing.T) {
 					t.Error(err)
 				}
 			}
-		}, linger},
+		}, drainIdleTimeout},
 		{"one that has been idle for long", func(t *testing.T, l *pipes) func() {
 			c := kept(t, l)
 			time.Sleep(time.Minute) // by the test's clock
 			return func() { _, _ = c.closed(), c.Close() }
-		}, linger},
+		}, drainIdleTimeout},
 		{"one on which nothing was ever asked", func(t *testing.T, l *pipes) func() {
 			c := l.dial()
 			return func() { _, _ = c.closed(), c.Close() }
-		}, linger},
+		}, drainIdleTimeout},
 		{"one with a last request", func(t *testing.T, l *pipes) func() {
 			c := kept(t, l)
 			return func() {
-				time.Sleep(linger / 2)
+				time.Sleep(drainIdleTimeout / 2)
 				if last, err := c.ask(); err != nil || !last {
 					t.Errorf("the last request: last %t, %v", last, err)
 				}
 			}
-		}, linger / 2},
+		}, drainIdleTimeout / 2},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -209,12 +209,12 @@ func TestDrainLingersAfterALongRequest(t *testing.T) {
 			if err := <-received; err != nil || last {
 				t.Fatalf("the request from before: last %t, %v", last, err)
 			}
-			time.Sleep(linger / 2)
+			time.Sleep(drainIdleTimeout / 2)
 			if last, err := c.ask(); err != nil || !last {
 				t.Errorf("the next one: last %t, %v", last, err)
 			}
 		})
-		if want := time.Second + linger/2; took < want || took > want+drainStep {
+		if want := time.Second + drainIdleTimeout/2; took < want || took > want+drainStep {
 			t.Errorf("stopped after %s, want %s", took, want)
 		}
 	})

@@ -50,7 +50,7 @@ func withRoute(ctx context.Context, c net.Conn) context.Context {
 		switch outer := c.(type) {
 		case *tls.Conn:
 			c = outer.NetConn()
-		case *resumed:
+		case *prefixedConn:
 			c = outer.Conn
 		case *conn:
 			return context.WithValue(ctx, routeKey{}, route{outer, wrapped})
@@ -76,7 +76,7 @@ type tcpConn interface {
 // conn is a TCP connection that can buffer writes. It counts towards the limits until it is closed.
 type conn struct {
 	tcpConn
-	seat    *seat      // nil: not counted
+	slot    *connSlot  // nil: not counted
 	buffers *sync.Pool // of *[gatherLimit]byte
 
 	stallTimeout time.Duration // see Stalls
@@ -86,47 +86,47 @@ type conn struct {
 	mu        sync.Mutex
 	gathering bool
 	buffer    *[gatherLimit]byte // nil: nothing is held
-	held      int                // bytes in buffer
+	buffered  int                // bytes in buffer
 	fields    []byte             // to insert after the next status line
 }
 
 // Close implements net.Conn.
 func (c *conn) Close() error {
-	if c.seat != nil {
-		c.seat.leave()
+	if c.slot != nil {
+		c.slot.release()
 	}
 	return c.tcpConn.Close()
 }
 
-// release sends the held bytes.
-func (c *conn) release() error {
+// flush sends the held bytes.
+func (c *conn) flush() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.releaseLocked(nil)
+	return c.flushLocked(nil)
 }
 
-// releaseLocked sends the held bytes, if there are any, and the rest in the same system call.
-func (c *conn) releaseLocked(rest []byte) (err error) {
+// flushLocked sends the held bytes, if there are any, and the rest in the same system call.
+func (c *conn) flushLocked(rest []byte) (err error) {
 	c.gathering = false
 	c.fields = c.fields[:0]
 	if c.buffer == nil {
 		return nil
 	}
 	if len(rest) == 0 {
-		_, err = c.writeNow(c.buffer[:c.held])
+		_, err = c.writeNow(c.buffer[:c.buffered])
 	} else {
-		both := net.Buffers{c.buffer[:c.held], rest}
+		both := net.Buffers{c.buffer[:c.buffered], rest}
 		err = c.send(func() (int64, error) { return both.WriteTo(c.tcpConn) })
 	}
 	c.buffers.Put(c.buffer)
 	c.buffer = nil
-	c.held = 0
+	c.buffered = 0
 	return err
 }
 
 // Write implements net.Conn.
 func (c *conn) Write(p []byte) (int, error) {
-	switch held, err := c.hold(p); {
+	switch held, err := c.gather(p); {
 	case err != nil:
 		return 0, err
 	case held:
@@ -147,7 +147,7 @@ func (c *conn) writeNow(p []byte) (n int, err error) {
 
 // ReadFrom implements io.ReaderFrom, which the server uses for in-kernel copies.
 func (c *conn) ReadFrom(r io.Reader) (int64, error) {
-	if err := c.release(); err != nil {
+	if err := c.flush(); err != nil {
 		return 0, err
 	}
 	if c.stallTimeout > 0 { // an interrupted copy could not be continued
@@ -156,9 +156,9 @@ func (c *conn) ReadFrom(r io.Reader) (int64, error) {
 	return c.tcpConn.ReadFrom(r)
 }
 
-// hold buffers p while a response is being gathered. If p does not fit, it sends everything. If no
-// response is being gathered, it returns false, and the caller must write p.
-func (c *conn) hold(p []byte) (held bool, err error) {
+// gather buffers p while a response is being gathered. If p does not fit, it sends everything. If
+// no response is being gathered, it returns false, and the caller must write p.
+func (c *conn) gather(p []byte) (held bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.gathering {
@@ -169,15 +169,15 @@ func (c *conn) hold(p []byte) (held bool, err error) {
 	}
 	if len(c.fields) > 0 { // p is the start of the response
 		status := bytes.IndexByte(p, '\n') + 1
-		c.held += copy(c.buffer[c.held:], p[:status])
-		c.held += copy(c.buffer[c.held:], c.fields)
+		c.buffered += copy(c.buffer[c.buffered:], p[:status])
+		c.buffered += copy(c.buffer[c.buffered:], c.fields)
 		p = p[status:]
 		c.fields = c.fields[:0]
 	}
-	if c.held+len(p) > gatherLimit {
-		return true, c.releaseLocked(p)
+	if c.buffered+len(p) > gatherLimit {
+		return true, c.flushLocked(p)
 	}
-	c.held += copy(c.buffer[c.held:], p)
+	c.buffered += copy(c.buffer[c.buffered:], p)
 	return true, nil
 }
 
@@ -188,7 +188,7 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.buffer != nil {
-		if err := c.releaseLocked(nil); err != nil {
+		if err := c.flushLocked(nil); err != nil {
 			return err
 		}
 	}
@@ -199,9 +199,9 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 // CloseWrite sends the held bytes, closes the sending side and reads the rest of the request. The
 // server calls it before it closes a connection with an unfinished request.
 func (c *conn) CloseWrite() error {
-	if err := errors.Join(c.release(), c.tcpConn.CloseWrite()); err != nil {
+	if err := errors.Join(c.flush(), c.tcpConn.CloseWrite()); err != nil {
 		return err
 	}
-	readRest(c.tcpConn, c.tcpConn.SetReadDeadline)
+	discardBody(c.tcpConn, c.tcpConn.SetReadDeadline)
 	return nil
 }

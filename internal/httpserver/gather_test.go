@@ -75,7 +75,7 @@ func (*noting) SetWriteDeadline(time.Time) error { return nil }
 // A deadline before an answer does not split it. One after it sends it.
 func TestGatheredAnswerWithADeadline(t *testing.T) {
 	n := &noting{}
-	c := &conn{tcpConn: n, buffers: &newLimiter(nil, Bounds{}, 0).buffers, gathering: true}
+	c := &conn{tcpConn: n, buffers: &newLimiter(nil, ConnLimits{}, 0).buffers, gathering: true}
 	write := func(text string) {
 		if _, err := io.WriteString(c, text); err != nil {
 			t.Fatal(err)

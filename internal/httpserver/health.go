@@ -16,16 +16,16 @@ func Health(ready func() error, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/healthz":
-			write(w, r, nil)
+			writeHealth(w, r, nil)
 		case "/readyz":
-			write(w, r, ready())
+			writeHealth(w, r, ready())
 		default:
 			next.ServeHTTP(w, r)
 		}
 	})
 }
 
-func write(w http.ResponseWriter, r *http.Request, problem error) {
+func writeHealth(w http.ResponseWriter, r *http.Request, problem error) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
 		w.Header().Set("Cache-Control", "no-store")

@@ -12,11 +12,11 @@ import (
 // preface is the start of an HTTP/2 connection, as an HTTP/1 server reads it.
 const preface = "PRI * HTTP/2.0\r\n\r\n"
 
-// hijacked tracks the hijacked connections whose first request changes the protocol: HTTP/2 without
-// TLS, and tunnels of clients that use this server as their HTTP proxy. A tunnel terminates here.
-// Its requests are served like all others, for any host. Every such connection gets its own
+// hijackedConns tracks the hijacked connections whose first request changes the protocol: HTTP/2
+// without TLS, and tunnels of clients that use this server as their HTTP proxy. A tunnel terminates
+// here. Its requests are served like all others, for any host. Every such connection gets its own
 // http.Server, so that each can be shut down by the rules of this package.
-type hijacked struct {
+type hijackedConns struct {
 	configure func() *http.Server // how to serve a connection
 	conns     *connections
 	http2     bool // accept HTTP/2
@@ -28,26 +28,26 @@ type hijacked struct {
 }
 
 // wrap takes over such connections, and passes other requests to next.
-func (t *hijacked) wrap(next http.Handler) http.Handler {
+func (t *hijackedConns) wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case t.http2 && r.Method == "PRI" && r.ProtoMajor == 2:
-			t.take(w, preface, "")
+			t.hijack(w, preface, "")
 		case t.tunnels && r.Method == http.MethodConnect && r.ProtoMajor == 1:
 			// In HTTP/2 a tunnel is a stream of its own.
-			t.take(w, "", "HTTP/1.1 200 OK\r\n\r\n")
+			t.hijack(w, "", "HTTP/1.1 200 OK\r\n\r\n")
 		default:
 			next.ServeHTTP(w, r)
 		}
 	})
 }
 
-// take answers the request and serves the rest of the connection. It puts back the bytes that were
-// already read.
-func (t *hijacked) take(w http.ResponseWriter, read, answer string) {
-	conn := new(resumed)
-	t.conns.changed(conn, http.StateActive) // before the old one is gone, because a drain counts them
-	defer t.conns.changed(conn, http.StateClosed)
+// hijack answers the request and serves the rest of the connection. It puts back the bytes that
+// were already read.
+func (t *hijackedConns) hijack(w http.ResponseWriter, read, answer string) {
+	conn := new(prefixedConn)
+	t.conns.setState(conn, http.StateActive) // before the old one is gone, because a drain counts them
+	defer t.conns.setState(conn, http.StateClosed)
 	inner, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		w.WriteHeader(http.StatusHTTPVersionNotSupported)
@@ -63,14 +63,14 @@ func (t *hijacked) take(w http.ResponseWriter, read, answer string) {
 }
 
 // serve answers the requests on the connection until it is closed.
-func (t *hijacked) serve(conn *resumed, http2 bool) {
+func (t *hijackedConns) serve(conn *prefixedConn, http2 bool) {
 	server := t.configure()
-	l := &single{conn: make(chan net.Conn, 1), closed: make(chan struct{}),
+	l := &singleConnListener{conn: make(chan net.Conn, 1), closed: make(chan struct{}),
 		addr: conn.LocalAddr()}
 	l.conn <- conn
 	gone := make(chan struct{})
 	server.ConnState = func(c net.Conn, state http.ConnState) {
-		t.conns.changed(c, state)
+		t.conns.setState(c, state)
 		if state == http.StateClosed {
 			_ = l.Close() // never fails
 			close(gone)
@@ -79,11 +79,11 @@ func (t *hijacked) serve(conn *resumed, http2 bool) {
 	server.Protocols = new(http.Protocols)
 	server.Protocols.SetUnencryptedHTTP2(http2)
 	server.Protocols.SetHTTP1(!http2)
-	if !t.enter(server, http2) {
+	if !t.register(server, http2) {
 		_ = conn.Close() // the server has stopped
 		return
 	}
-	defer t.leave(server)
+	defer t.unregister(server)
 	_ = server.Serve(l) // always returns an error, when the connection or the server ends
 	select {
 	case <-l.conn: // the server ended before it accepted the connection
@@ -93,7 +93,7 @@ func (t *hijacked) serve(conn *resumed, http2 bool) {
 	}
 }
 
-func (t *hijacked) enter(server *http.Server, http2 bool) bool {
+func (t *hijackedConns) register(server *http.Server, http2 bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.ended {
@@ -102,7 +102,7 @@ func (t *hijacked) enter(server *http.Server, http2 bool) bool {
 	return !t.ended
 }
 
-func (t *hijacked) leave(server *http.Server) {
+func (t *hijackedConns) unregister(server *http.Server) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.servers, server)
@@ -110,20 +110,20 @@ func (t *hijacked) leave(server *http.Server) {
 
 // sendGoAway sends GOAWAY to HTTP/2 clients, so that they send no more requests on their
 // connections. Requests already sent are answered.
-func (t *hijacked) sendGoAway() {
-	over, cancel := context.WithCancel(context.Background())
+func (t *hijackedConns) sendGoAway() {
+	cancelled, cancel := context.WithCancel(context.Background())
 	cancel() // do not wait for the connections
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for server, http2 := range t.servers {
 		if http2 {
-			_ = server.Shutdown(over) // returns the error of over
+			_ = server.Shutdown(cancelled) // returns the error of over
 		}
 	}
 }
 
 // close cuts all connections, including later ones.
-func (t *hijacked) close() {
+func (t *hijackedConns) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.ended = true
@@ -132,17 +132,17 @@ func (t *hijacked) close() {
 	}
 }
 
-// resumed is a connection with bytes that were already read.
-type resumed struct {
+// prefixedConn is a connection with bytes that were already read.
+type prefixedConn struct {
 	net.Conn
 	in io.Reader
 }
 
 // Read implements net.Conn.
-func (c *resumed) Read(p []byte) (int, error) { return c.in.Read(p) }
+func (c *prefixedConn) Read(p []byte) (int, error) { return c.in.Read(p) }
 
-// single is a listener that accepts one connection.
-type single struct {
+// singleConnListener is a listener that accepts one connection.
+type singleConnListener struct {
 	conn   chan net.Conn
 	closed chan struct{}
 	once   sync.Once
@@ -150,7 +150,7 @@ type single struct {
 }
 
 // Accept implements net.Listener.
-func (l *single) Accept() (net.Conn, error) {
+func (l *singleConnListener) Accept() (net.Conn, error) {
 	select {
 	case conn := <-l.conn:
 		return conn, nil
@@ -160,10 +160,10 @@ func (l *single) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener.
-func (l *single) Close() error {
+func (l *singleConnListener) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return nil
 }
 
 // Addr implements net.Listener.
-func (l *single) Addr() net.Addr { return l.addr }
+func (l *singleConnListener) Addr() net.Addr { return l.addr }

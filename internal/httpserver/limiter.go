@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// Bounds limit the number of open connections. 0 means no limit.
-type Bounds struct {
+// ConnLimits limit the number of open connections. 0 means no limit.
+type ConnLimits struct {
 	// Total bounds all connections. At the limit, the connection that has waited longest for its next
 	// request is closed.
-	Total int
-	Each  int // connections per address; further ones are closed
+	Total      int
+	PerAddress int // connections per address; further ones are closed
 
 	// Key returns the address under which a connection counts toward Each, whether Each applies, and
 	// whether it is counted at all. If Key is nil, all connections count by their own address.
@@ -23,32 +23,33 @@ type Bounds struct {
 // limiter is a listener that enforces Bounds.
 type limiter struct {
 	net.Listener
-	Bounds
+	ConnLimits
 	buffers      sync.Pool     // for its connections
 	stallTimeout time.Duration // likewise
 
-	mu      sync.Mutex
-	open    int
-	by      map[netip.Addr]int
-	waiting list.List // seats without a running handler, longest waiting first
+	mu         sync.Mutex
+	open       int
+	openByAddr map[netip.Addr]int
+	waiting    list.List // seats without a running handler, longest waiting first
 }
 
-// seat is one connection's slot in the limiter. The limiter's mutex guards it.
-type seat struct {
+// connSlot is one connection's slot in the limiter. The limiter's mutex guards it.
+type connSlot struct {
 	limiter *limiter
 	conn    *conn
 	key     netip.Addr // invalid: not counted by address
 	running int        // number of its handlers
 	closed  bool
-	place   *list.Element // in waiting; nil while handlers run, and when it is being replaced
+	element *list.Element // in waiting; nil while handlers run, and when it is being replaced
 }
 
-func newLimiter(l net.Listener, b Bounds, stallTimeout time.Duration) *limiter {
+func newLimiter(l net.Listener, b ConnLimits, stallTimeout time.Duration) *limiter {
 	if b.Key == nil {
 		b.Key = func(a netip.Addr) (netip.Addr, bool, bool) { return a, true, true }
 	}
-	return &limiter{Listener: l, Bounds: b, stallTimeout: stallTimeout, by: make(map[netip.Addr]int),
-		buffers: sync.Pool{New: func() any { return new([gatherLimit]byte) }}}
+	return &limiter{Listener: l, ConnLimits: b, stallTimeout: stallTimeout,
+		openByAddr: make(map[netip.Addr]int),
+		buffers:    sync.Pool{New: func() any { return new([gatherLimit]byte) }}}
 }
 
 // Accept implements net.Listener. It counts only TCP connections.
@@ -87,32 +88,32 @@ func (l *limiter) admit(c *conn) (surplus *conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	full := l.Total > 0 && l.open >= l.Total
-	if l.Each > 0 && l.by[key] >= l.Each || full && l.waiting.Len() == 0 {
+	if l.PerAddress > 0 && l.openByAddr[key] >= l.PerAddress || full && l.waiting.Len() == 0 {
 		return c
 	}
 	if full {
-		longest := l.waiting.Front().Value.(*seat)
+		longest := l.waiting.Front().Value.(*connSlot)
 		longest.stopWaiting()
 		surplus = longest.conn
 	}
 	l.open++
 	if key.IsValid() {
-		l.by[key]++
+		l.openByAddr[key]++
 	}
-	c.seat = &seat{limiter: l, conn: c, key: key}
-	c.seat.place = l.waiting.PushBack(c.seat)
+	c.slot = &connSlot{limiter: l, conn: c, key: key}
+	c.slot.element = l.waiting.PushBack(c.slot)
 	return surplus
 }
 
-func (s *seat) stopWaiting() {
-	if s.place != nil {
-		s.limiter.waiting.Remove(s.place)
-		s.place = nil
+func (s *connSlot) stopWaiting() {
+	if s.element != nil {
+		s.limiter.waiting.Remove(s.element)
+		s.element = nil
 	}
 }
 
-// leave frees the seat. It may be called more than once.
-func (s *seat) leave() {
+// release frees the seat. It may be called more than once.
+func (s *connSlot) release() {
 	s.limiter.mu.Lock()
 	defer s.limiter.mu.Unlock()
 	if s.closed {
@@ -122,22 +123,22 @@ func (s *seat) leave() {
 	s.stopWaiting()
 	s.limiter.open--
 	if s.key.IsValid() {
-		s.limiter.by[s.key]--
-		if s.limiter.by[s.key] == 0 {
-			delete(s.limiter.by, s.key)
+		s.limiter.openByAddr[s.key]--
+		if s.limiter.openByAddr[s.key] == 0 {
+			delete(s.limiter.openByAddr, s.key)
 		}
 	}
 }
 
-// run counts the start (1) or the end (-1) of a handler, which protects its connection from
+// addHandlers counts the start (1) or the end (-1) of a handler, which protects its connection from
 // eviction.
-func (s *seat) run(d int) {
+func (s *connSlot) addHandlers(d int) {
 	s.limiter.mu.Lock()
 	defer s.limiter.mu.Unlock()
 	s.running += d
 	if s.running > 0 {
 		s.stopWaiting()
-	} else if !s.closed && s.place == nil {
-		s.place = s.limiter.waiting.PushBack(s)
+	} else if !s.closed && s.element == nil {
+		s.element = s.limiter.waiting.PushBack(s)
 	}
 }

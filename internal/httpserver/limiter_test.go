@@ -14,7 +14,7 @@ import (
 )
 
 // serveBounded serves with limited connections until the test ends.
-func serveBounded(t *testing.T, b Bounds, h http.Handler) string {
+func serveBounded(t *testing.T, b ConnLimits, h http.Handler) string {
 	t.Helper()
 	l := listenLoopback(t)
 	s := New(l, Options{Name: "pages", Handler: h, Connections: b, ReadHeaderTimeout: time.Minute,
@@ -55,7 +55,7 @@ func (c *client) ends(t *testing.T) {
 }
 
 func TestConnectionsOfOneAddress(t *testing.T) {
-	addr := serveBounded(t, Bounds{Each: 2}, hello())
+	addr := serveBounded(t, ConnLimits{PerAddress: 2}, hello())
 	first, second := dialFrom(t, "127.0.0.2", addr), dialFrom(t, "127.0.0.2", addr)
 	for _, c := range []*client{first, second} {
 		if _, err := c.ask(); err != nil {
@@ -77,7 +77,7 @@ func TestConnectionsOfOneAddress(t *testing.T) {
 // one.
 func TestWaitingConnectionsMakeRoom(t *testing.T) {
 	g := newGate()
-	addr := serveBounded(t, Bounds{Total: 3}, g)
+	addr := serveBounded(t, ConnLimits{Total: 3}, g)
 	busy := dial(t, addr)
 	if err := busy.send(); err != nil {
 		t.Fatal(err)
@@ -108,7 +108,7 @@ func TestWaitingConnectionsMakeRoom(t *testing.T) {
 
 func TestAllConnectionsAtWork(t *testing.T) {
 	g := newGate()
-	addr := serveBounded(t, Bounds{Total: 1}, g)
+	addr := serveBounded(t, ConnLimits{Total: 1}, g)
 	busy := dial(t, addr)
 	if err := busy.send(); err != nil {
 		t.Fatal(err)
@@ -124,7 +124,7 @@ func TestAllConnectionsAtWork(t *testing.T) {
 func TestConnectionsThatAreNotCounted(t *testing.T) {
 	trusted := netip.MustParseAddr("127.0.0.9")
 	addr := serveBounded(t,
-		Bounds{Total: 1, Each: 1, Key: func(a netip.Addr) (netip.Addr, bool, bool) {
+		ConnLimits{Total: 1, PerAddress: 1, Key: func(a netip.Addr) (netip.Addr, bool, bool) {
 			return a, true, a != trusted
 		}}, hello())
 	var all []*client
@@ -141,7 +141,7 @@ func TestConnectionsThatAreNotCounted(t *testing.T) {
 
 func TestCountsReturnToZero(t *testing.T) {
 	l := listenLoopback(t)
-	c := newLimiter(l, Bounds{Total: 2, Each: 1}, 0)
+	c := newLimiter(l, ConnLimits{Total: 2, PerAddress: 1}, 0)
 	defer l.Close()
 	for n := range 5 {
 		there := dialFrom(t, fmt.Sprintf("127.0.0.%d", n+2), l.Addr().String())
@@ -153,14 +153,14 @@ func TestCountsReturnToZero(t *testing.T) {
 		if c.admit(here) != nil {
 			t.Fatalf("connection %d is refused", n)
 		}
-		g := here.seat
-		g.run(1)
+		g := here.slot
+		g.addHandlers(1)
 		_ = here.Close()
 		_ = here.Close()
-		g.run(-1)
+		g.addHandlers(-1)
 		_ = there.Close()
 	}
-	if c.open != 0 || len(c.by) != 0 || c.waiting.Len() != 0 {
-		t.Errorf("%d open, %d addresses, %d waiting", c.open, len(c.by), c.waiting.Len())
+	if c.open != 0 || len(c.openByAddr) != 0 || c.waiting.Len() != 0 {
+		t.Errorf("%d open, %d addresses, %d waiting", c.open, len(c.openByAddr), c.waiting.Len())
 	}
 }

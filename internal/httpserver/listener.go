@@ -24,8 +24,8 @@ func Listen(address string) (net.Listener, error) {
 // has not accepted yet.
 type listener struct{ net.Listener }
 
-// queued is a listener with a kernel queue of established connections.
-type queued interface {
+// backlogListener is a listener with a kernel queue of established connections.
+type backlogListener interface {
 	net.Listener
 	syscall.Conn
 	SetDeadline(time.Time) error
@@ -34,7 +34,7 @@ type queued interface {
 // end makes Accept continue until the queue is empty and then close the listener. It does not
 // block. A listener without a queue is closed immediately.
 func (l listener) end() error {
-	queue, ok := l.Listener.(queued)
+	queue, ok := l.Listener.(backlogListener)
 	if !ok {
 		return l.Close()
 	}
@@ -46,12 +46,12 @@ func (l listener) end() error {
 func (l listener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
-		queue, ok := l.Listener.(queued)
+		queue, ok := l.Listener.(backlogListener)
 		if !ok || !errors.Is(err, os.ErrDeadlineExceeded) {
 			return conn, err
 		}
 		// The listener is closing. The deadline may have expired before the queue was checked.
-		if !waiting(queue) {
+		if !hasBacklog(queue) {
 			return nil, errors.Join(net.ErrClosed, l.Close())
 		}
 		if err := queue.SetDeadline(time.Now().Add(queueWait)); err != nil {

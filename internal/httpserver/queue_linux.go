@@ -15,7 +15,7 @@ const (
 
 // ignoreNew makes the kernel drop the first packet of new connections. Handshakes in progress
 // continue. Other clients retry after a second, and are refused then if the port is closed.
-func ignoreNew(l queued) error {
+func ignoreNew(l backlogListener) error {
 	filter := []unix.SockFilter{
 		{Code: unix.BPF_LD | unix.BPF_B | unix.BPF_ABS, K: tcpFlags},
 		{Code: unix.BPF_ALU | unix.BPF_AND | unix.BPF_K, K: flagSYN | flagACK},
@@ -29,8 +29,8 @@ func ignoreNew(l queued) error {
 	})
 }
 
-// waiting reports whether a connection waits to be accepted.
-func waiting(l queued) bool {
+// hasBacklog reports whether a connection waits to be accepted.
+func hasBacklog(l backlogListener) bool {
 	n := 0
 	err := control(l, func(fd int) (err error) {
 		n, err = unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
@@ -40,7 +40,7 @@ func waiting(l queued) bool {
 }
 
 // control calls f with the listener's descriptor.
-func control(l queued, f func(fd int) error) error {
+func control(l backlogListener, f func(fd int) error) error {
 	raw, err := l.SyscallConn()
 	if err != nil {
 		return err

@@ -8,20 +8,21 @@ import (
 )
 
 const (
-	// restBytes and restTime limit how much of a refused request is read, and for how long.
-	restBytes = 1 << 30
-	restTime  = 30 * time.Second
-	// restPause is how long the client may pause meanwhile.
-	restPause = 2 * time.Second
+	// maxDiscardBytes and discardTimeout limit how much of a refused request is read, and for how
+	// long.
+	maxDiscardBytes = 1 << 30
+	discardTimeout  = 30 * time.Second
+	// discardIdleTimeout is how long the client may pause meanwhile.
+	discardIdleTimeout = 2 * time.Second
 )
 
-// readRest reads the rest of a refused request. Most clients read the response only after they have
-// sent everything, and lose it if the server closes the connection earlier.
-func readRest(from io.Reader, setDeadline func(time.Time) error) {
+// discardBody reads the rest of a refused request. Most clients read the response only after they
+// have sent everything, and lose it if the server closes the connection earlier.
+func discardBody(from io.Reader, setDeadline func(time.Time) error) {
 	part := make([]byte, 32<<10)
-	end := time.Now().Add(restTime)
-	for left := restBytes; left > 0 && time.Now().Before(end); {
-		if setDeadline(time.Now().Add(restPause)) != nil {
+	end := time.Now().Add(discardTimeout)
+	for left := maxDiscardBytes; left > 0 && time.Now().Before(end); {
+		if setDeadline(time.Now().Add(discardIdleTimeout)) != nil {
 			return
 		}
 		n, err := from.Read(part)
@@ -45,7 +46,7 @@ func readBeforeClose(next http.Handler) http.Handler {
 		r.Body = body
 		next.ServeHTTP(w, r)
 		if !body.ended.Load() && (body.begun.Load() || r.Header.Get("Expect") == "") {
-			readRest(body.ReadCloser, http.NewResponseController(w).SetReadDeadline)
+			discardBody(body.ReadCloser, http.NewResponseController(w).SetReadDeadline)
 		}
 	})
 }

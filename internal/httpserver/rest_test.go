@@ -48,7 +48,7 @@ func TestRefusalOfLargeRequest(t *testing.T) {
 			if err == nil {
 				_, err = io.ReadAll(resp.Body)
 			}
-			if err == nil { // the server still reads, so the answer has not waited for restPause
+			if err == nil { // the server still reads, so the answer has not waited for discardIdleTimeout
 				_, err = conn.Write(make([]byte, size-1<<20))
 			}
 			if err != nil {

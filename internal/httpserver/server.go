@@ -31,8 +31,8 @@ const (
 	handlerGrace = 2 * time.Second
 	// drainStep is the interval at which a drain checks the connections.
 	drainStep = 5 * time.Millisecond
-	// streams is the number of concurrent requests on one HTTP/2 connection.
-	streams = 128
+	// maxStreams is the number of concurrent requests on one HTTP/2 connection.
+	maxStreams = 128
 )
 
 // Options configure a server. Request bodies may have any size.
@@ -47,8 +47,8 @@ type Options struct {
 	IdleTimeout       time.Duration // longest wait of a connection for its next request
 	MaxHeaderBytes    int
 	WriteTimeout      time.Duration // for a response whose handler sets no deadline; 0: none
-	Stalls            Stalls
-	Connections       Bounds
+	Stalls            StallOptions
+	Connections       ConnLimits
 	Grace             time.Duration // time for running requests after Serve's context has ended
 	Logger            *slog.Logger
 }
@@ -60,17 +60,17 @@ type Server struct {
 	accepts  net.Listener // listener with limits, and with TLS if configured
 	http     *http.Server
 	conns    *connections
-	taken    *hijacked
+	hijacked *hijackedConns
 	running  atomic.Int64  // handlers; http.Server.Close does not wait for them
 	idle     chan struct{} // gets a token when the last handler ends after cut
 	draining atomic.Bool
 	grace    time.Duration
 	log      *slog.Logger
 
-	base    context.Context // parent of all requests; ends after their connections
-	cut     context.CancelFunc
-	closing context.Context // ends with Close
-	close   context.CancelFunc
+	base           context.Context // parent of all requests; ends after their connections
+	cancelRequests context.CancelFunc
+	closing        context.Context // ends with Close
+	close          context.CancelFunc
 
 	started atomic.Bool
 	serving sync.Mutex // held by Serve, so that Close can wait for it
@@ -86,14 +86,14 @@ func New(l net.Listener, o Options) *Server {
 	if o.TLS != nil {
 		s.accepts = tls.NewListener(s.accepts, o.TLS)
 	}
-	s.base, s.cut = context.WithCancel(context.Background())
+	s.base, s.cancelRequests = context.WithCancel(context.Background())
 	s.closing, s.close = context.WithCancel(context.Background())
 	handler := s.onConnection(resetUnfinished(readBeforeClose(o.Stalls.wrap(o.Handler))))
 	configure := func() *http.Server { return s.configure(o, handler) }
-	s.taken = &hijacked{configure: configure, conns: s.conns, http2: o.ClearHTTP2, tunnels: o.Tunnels,
-		servers: make(map[*http.Server]bool)}
-	s.http = s.configure(o, s.taken.wrap(handler))
-	s.http.ConnState = s.changed
+	s.hijacked = &hijackedConns{configure: configure, conns: s.conns, http2: o.ClearHTTP2,
+		tunnels: o.Tunnels, servers: make(map[*http.Server]bool)}
+	s.http = s.configure(o, s.hijacked.wrap(handler))
+	s.http.ConnState = s.onConnState
 	return s
 }
 
@@ -102,7 +102,7 @@ func (s *Server) configure(o Options, handler http.Handler) *http.Server {
 	return &http.Server{
 		Handler:     s.count(handler),
 		ConnContext: withRoute,
-		HTTP2: &http.HTTP2Config{MaxConcurrentStreams: streams,
+		HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams,
 			WriteByteTimeout: o.WriteTimeout},
 		ReadHeaderTimeout: o.ReadHeaderTimeout,
 		IdleTimeout:       o.IdleTimeout,
@@ -127,13 +127,13 @@ func (s *Server) count(next http.Handler) http.Handler {
 	})
 }
 
-// changed records a connection's state, as http.Server.ConnState. At the end of a response it sends
-// the held bytes.
-func (s *Server) changed(c net.Conn, state http.ConnState) {
+// onConnState records a connection's state, as http.Server.ConnState. At the end of a response it
+// sends the held bytes.
+func (s *Server) onConnState(c net.Conn, state http.ConnState) {
 	if held, ok := c.(*conn); ok && state == http.StateIdle {
-		_ = held.release() // the next read fails too
+		_ = held.flush() // the next read fails too
 	}
-	s.conns.changed(c, state)
+	s.conns.setState(c, state)
 }
 
 // Addr returns the listener's address.
@@ -143,9 +143,9 @@ func (s *Server) Addr() net.Addr { return s.listener.Addr() }
 // send no more requests on it.
 func (s *Server) onConnection(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if c := routeOf(r).conn; c != nil && c.seat != nil {
-			c.seat.run(1)
-			defer c.seat.run(-1)
+		if c := routeOf(r).conn; c != nil && c.slot != nil {
+			c.slot.addHandlers(1)
+			defer c.slot.addHandlers(-1)
 		}
 		if s.draining.Load() {
 			w.Header().Set("Connection", "close")
@@ -200,7 +200,7 @@ func (s *Server) drain(accepting <-chan struct{}) {
 	case <-accepting:
 	case <-ctx.Done():
 	}
-	s.taken.sendGoAway()
+	s.hijacked.sendGoAway()
 	tick := time.NewTicker(drainStep)
 	defer tick.Stop()
 	for open := s.conns.closeIdle(began); open > 0; open = s.conns.closeIdle(began) {
@@ -218,8 +218,8 @@ func (s *Server) drain(accepting <-chan struct{}) {
 // handlers are cancelled, because otherwise their partial output would look complete.
 func (s *Server) halt() error {
 	err := s.http.Close()
-	s.taken.close()
-	s.cut()
+	s.hijacked.close()
+	s.cancelRequests()
 	for timeout := time.After(handlerGrace); s.running.Load() > 0; {
 		select {
 		case <-s.idle:

@@ -22,9 +22,9 @@ const (
 	streamPiece = 64 << 10
 )
 
-// Stalls configure how a server ends the requests of clients that make no progress. Only time in
-// which the server waits for the client counts, so a handler may work or be silent for any time.
-type Stalls struct {
+// StallOptions configure how a server ends the requests of clients that make no progress. Only time
+// in which the server waits for the client counts, so a handler may work or be silent for any time.
+type StallOptions struct {
 	// Timeout is how long a read of the body or a write of the response may be blocked; 0: forever.
 	// A client need not read while it is sending. Writes are limited only on TCP connections.
 	Timeout time.Duration
@@ -42,7 +42,7 @@ func AllowPausedReader(w http.ResponseWriter) {
 
 // wrap limits the pauses of request bodies, and of HTTP/2 responses, which have their own flow
 // control. [conn.send] limits those of the connection.
-func (s Stalls) wrap(next http.Handler) http.Handler {
+func (s StallOptions) wrap(next http.Handler) http.Handler {
 	if s.Timeout == 0 {
 		return next
 	}

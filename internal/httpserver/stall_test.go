@@ -22,7 +22,7 @@ type stallCase struct {
 func (c stallCase) run(t *testing.T, http2 bool, timeout time.Duration) error {
 	result := make(chan error, 1)
 	s := serveOn(t, listenLoopback(t), Options{ClearHTTP2: true,
-		Stalls: Stalls{Timeout: timeout, MayPause: func(*http.Request) bool { return c.exempt }},
+		Stalls: StallOptions{Timeout: timeout, MayPause: func(*http.Request) bool { return c.exempt }},
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			result <- errors.Join(c.handle(w, r, timeout), r.Context().Err())
 		})})

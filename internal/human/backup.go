@@ -10,7 +10,7 @@ func Backup(o api.Overview) string {
 	}
 	text := lastBackup(o)
 	if o.Backup.OwnDisk != "" {
-		text += " The backups are " + OwnDisk(o.Backup.OwnDisk)
+		text += " The backups are " + SameDiskWarning(o.Backup.OwnDisk)
 	}
 	if o.Backup.OldSecret {
 		text += " Keep the old secret until there is a complete backup with the new one."
@@ -46,8 +46,8 @@ func lastBackup(o api.Overview) string {
 	return text + "."
 }
 
-// Filling says that the holders are fetching the content of a restore, or returns "".
-func Filling(b *api.BackupVitals) string {
+// RestoreProgress says that the holders are fetching the content of a restore, or returns "".
+func RestoreProgress(b *api.BackupVitals) string {
 	switch {
 	case b == nil || !b.Filling:
 		return ""

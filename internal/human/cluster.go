@@ -31,7 +31,7 @@ func FurtherLoss(o api.Overview) string {
 			adds = fmt.Sprintf("losing %d can stop adds, ", spare+1)
 		}
 	}
-	if names := Essential(o); names != "" {
+	if names := EssentialPeers(o); names != "" {
 		return fmt.Sprintf("%slosing %s stops writes, losing %d can destroy content", adds, names,
 			m.Content+1)
 	}
@@ -42,9 +42,9 @@ func FurtherLoss(o api.Overview) string {
 		m.Voters+1, m.Content+1)
 }
 
-// Essential names the peers whose loss alone stops writes, because other voters do not reach each
-// other. It returns "" if there is none.
-func Essential(o api.Overview) string {
+// EssentialPeers names the peers whose loss alone stops writes, because other voters do not reach
+// each other. It returns "" if there is none.
+func EssentialPeers(o api.Overview) string {
 	var names []string
 	for _, p := range o.Peers {
 		if p.Essential {
@@ -93,8 +93,8 @@ func Room(r api.Room) string {
 	return Size(r.Free) + " of new content, with " + copies
 }
 
-// Fill returns the used share of a peer's space, or "-" if it is unknown.
-func Fill(d api.DiskVitals) string {
+// DiskUsage returns the used share of a peer's space, or "-" if it is unknown.
+func DiskUsage(d api.DiskVitals) string {
 	if d.Used+d.Free == 0 {
 		return "-"
 	}

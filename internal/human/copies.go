@@ -57,7 +57,7 @@ func Transfers(t *api.Transfers) string {
 	}
 	text := fmt.Sprintf("%s: %s and %s left", what, Plural(t.Pins, "pin"), Size(t.Bytes))
 	if t.SecondsLeft > 0 {
-		text += fmt.Sprintf(", about %s at %s", Span(time.Duration(t.SecondsLeft)*time.Second),
+		text += fmt.Sprintf(", about %s at %s", Duration(time.Duration(t.SecondsLeft)*time.Second),
 			Rate(t.Rate))
 	}
 	return text

@@ -22,8 +22,8 @@ func Size(bytes uint64) string {
 	return fmt.Sprintf("%.1f %ciB", value, "KMGTP"[unit])
 }
 
-// Span formats a duration in its largest unit.
-func Span(d time.Duration) string {
+// Duration formats a duration in its largest unit.
+func Duration(d time.Duration) string {
 	const day = 24 * time.Hour
 	d = d.Abs()
 	switch {
@@ -42,18 +42,18 @@ func Ago(t, now time.Time) string {
 	if t.IsZero() || t.Unix() <= 0 {
 		return "-"
 	}
-	return Span(now.Sub(t)) + " ago"
+	return Duration(now.Sub(t)) + " ago"
 }
 
-// Within formats the time until t.
-func Within(t, now time.Time) string {
+// Until formats the time until t.
+func Until(t, now time.Time) string {
 	switch {
 	case t.IsZero() || t.Unix() <= 0:
 		return "never"
 	case t.Before(now):
 		return "now"
 	}
-	return "in " + Span(t.Sub(now))
+	return "in " + Duration(t.Sub(now))
 }
 
 // Plural formats a count with its noun, such as "1 pin" or "2 pins".

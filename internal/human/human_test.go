@@ -33,7 +33,7 @@ func TestAges(t *testing.T) {
 	}
 	for at, want := range map[time.Time]string{{}: "never", now.Add(time.Hour): "in 1h",
 		now.Add(-time.Hour): "now"} {
-		if got := human.Within(at, now); got != want {
+		if got := human.Until(at, now); got != want {
 			t.Errorf("%s is %s, want %s", at, got, want)
 		}
 	}

@@ -19,7 +19,7 @@ const (
 
 // Visible replaces every invisible character of a name by a code such as [U+202E]. It keeps joiners
 // where languages and emoji need them.
-func Visible(name string) string { return show(name, hidden) }
+func Visible(name string) string { return escapeInvisible(name, isInvisible) }
 
 // verbatim matches the parts of a page that must keep their text: the values of form fields, and
 // elements with the attribute data-verbatim. Templates escape quotes and brackets in all data.
@@ -29,21 +29,21 @@ var verbatim = regexp.MustCompile(
 // VisibleInPage is Visible for all that a page of html/template displays, so that no template can
 // forget it. It keeps line breaks and tabs.
 func VisibleInPage(page []byte) []byte {
-	hides := func(r rune) bool { return r != '\n' && r != '\r' && r != '\t' && hidden(r) }
+	hides := func(r rune) bool { return r != '\n' && r != '\r' && r != '\t' && isInvisible(r) }
 	if !bytes.ContainsFunc(page, hides) {
 		return page
 	}
 	var shown []byte
 	done := 0
 	for _, kept := range verbatim.FindAllIndex(page, -1) {
-		shown = append(shown, show(string(page[done:kept[0]]), hides)...)
+		shown = append(shown, escapeInvisible(string(page[done:kept[0]]), hides)...)
 		shown = append(shown, page[kept[0]:kept[1]]...)
 		done = kept[1]
 	}
-	return append(shown, show(string(page[done:]), hides)...)
+	return append(shown, escapeInvisible(string(page[done:]), hides)...)
 }
 
-func show(text string, hides func(rune) bool) string {
+func escapeInvisible(text string, hides func(rune) bool) string {
 	if !strings.ContainsFunc(text, hides) {
 		return text
 	}
@@ -60,9 +60,9 @@ func show(text string, hides func(rune) bool) string {
 	return shown.String()
 }
 
-// hidden reports whether a character may be invisible. Some fillers count as letters. The
+// isInvisible reports whether a character may be invisible. Some fillers count as letters. The
 // console's events.js follows the same rules.
-func hidden(r rune) bool {
+func isInvisible(r rune) bool {
 	if r < unicode.MaxASCII {
 		return r < ' '
 	}

@@ -130,9 +130,9 @@ func ParseTime(s string) (time.Time, error) {
 	return time.Time{}, errTime
 }
 
-// Home replaces ~, $HOME or ${HOME} at the beginning of a path with the home directory, as a shell
-// does. If home is empty, the path stays unchanged.
-func Home(path, home string) string {
+// ExpandHome replaces ~, $HOME or ${HOME} at the beginning of a path with the home directory, as a
+// shell does. If home is empty, the path stays unchanged.
+func ExpandHome(path, home string) string {
 	for _, name := range []string{"~", "$HOME", "${HOME}"} {
 		rest, found := strings.CutPrefix(path, name)
 		if found && home != "" && (rest == "" || rest[0] == '/') {

@@ -70,11 +70,11 @@ func TestHomeIsExpandedInPaths(t *testing.T) {
 		"~": "/home/a", "~/x": "/home/a/x", "$HOME/x": "/home/a/x", "${HOME}/x": "/home/a/x", "": "",
 		"~b/x": "~b/x", "$HOMER/x": "$HOMER/x", "/x/~": "/x/~", "x": "x",
 	} {
-		if got := Home(path, "/home/a"); got != want {
+		if got := ExpandHome(path, "/home/a"); got != want {
 			t.Errorf("%s: %s, want %s", path, got, want)
 		}
 	}
-	if got := Home("~/x", ""); got != "~/x" {
+	if got := ExpandHome("~/x", ""); got != "~/x" {
 		t.Errorf("without a home: %s", got)
 	}
 }

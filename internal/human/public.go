@@ -7,9 +7,9 @@ import (
 	"github.com/underlay/underlay/api"
 )
 
-// Public says whether the public IPFS network can fetch the cluster's content. It returns "" for a
-// private cluster.
-func Public(o api.Overview) string {
+// PublicReachability says whether the public IPFS network can fetch the cluster's content. It
+// returns "" for a private cluster.
+func PublicReachability(o api.Overview) string {
 	var joined, waiting, names int
 	var public, failing bool
 	var passed time.Time

@@ -41,8 +41,8 @@ func Authentication(result string) string {
 	}[result]
 }
 
-// OwnDisk says that backups are on a disk of a peer, or returns "" without a peer.
-func OwnDisk(peer string) string {
+// SameDiskWarning says that backups are on a disk of a peer, or returns "" without a peer.
+func SameDiskWarning(peer string) string {
 	if peer == "" {
 		return ""
 	}

@@ -12,7 +12,7 @@ func Closest(name string, candidates []string) string {
 	best := ""
 	bestDistance := len(name)/3 + 1
 	for _, c := range candidates {
-		d := distance(plain(name), plain(c))
+		d := distance(normalize(name), normalize(c))
 		if d < bestDistance || (best == "" && d == bestDistance) {
 			best = c
 			bestDistance = d
@@ -28,9 +28,9 @@ func Misspelled(name string, candidates []string) string {
 	if slices.Contains(candidates, name) {
 		return ""
 	}
-	found, name := "", plain(name)
+	found, name := "", normalize(name)
 	for _, c := range candidates {
-		other := plain(c)
+		other := normalize(c)
 		oneLetter := len(c) > 5 && max(len(name)-len(other), len(other)-len(name)) <= 1
 		if other == name || oneLetter && distance(name, other) == 1 {
 			found = c
@@ -39,8 +39,8 @@ func Misspelled(name string, candidates []string) string {
 	return found
 }
 
-// plain removes separators and converts to lower case.
-func plain(name string) string {
+// normalize removes separators and converts to lower case.
+func normalize(name string) string {
 	return strings.Map(func(r rune) rune {
 		if r == '_' || r == '-' || r == ' ' {
 			return -1

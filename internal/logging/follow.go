@@ -18,13 +18,13 @@ const maxLag = 1024
 
 // follower receives new lines in the format of go-log.
 type follower struct {
-	least  slog.Level
-	format slog.Handler // writes to the follower
-	lines  chan []byte
-	lost   int
-	rest   []byte // remainder of a partially read line
-	end    func()
-	ended  chan struct{}
+	minLevel slog.Level
+	format   slog.Handler // writes to the follower
+	lines    chan []byte
+	lost     int
+	rest     []byte // remainder of a partially read line
+	end      func()
+	ended    chan struct{}
 }
 
 // Follow returns new lines of at least the given level (empty: any level), one JSON object each.
@@ -38,7 +38,7 @@ func (s *Stream) Follow(least string) (io.ReadCloser, error) {
 		}
 		level = zapcore.Level(parsed)
 	}
-	f := &follower{least: slogLevel(level), lines: make(chan []byte, maxLag),
+	f := &follower{minLevel: slogLevel(level), lines: make(chan []byte, maxLag),
 		ended: make(chan struct{})}
 	f.format = slog.NewJSONHandler(f, &slog.HandlerOptions{Level: slog.Level(-128),
 		ReplaceAttr: asGoLog})
@@ -60,7 +60,7 @@ func (s *Stream) follow(ctx context.Context, r slog.Record,
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for f := range s.followers {
-		if r.Level >= f.least {
+		if r.Level >= f.minLevel {
 			_ = decorate(f.format).Handle(ctx, r) // Write never fails
 		}
 	}

@@ -16,11 +16,11 @@ const requestKey = "request"
 
 // handler writes the lines of one logger to a stream. It implements slog.Handler.
 type handler struct {
-	stream *Stream
-	name   string
-	level  zapcore.LevelEnabler // level of the name
-	with   []func(slog.Handler) slog.Handler
-	out    slog.Handler // the stream's handler with the name and all of with
+	stream     *Stream
+	name       string
+	level      zapcore.LevelEnabler // level of the name
+	decorators []func(slog.Handler) slog.Handler
+	out        slog.Handler // the stream's handler with the name and all of with
 }
 
 func newHandler(s *Stream, name string) *handler {
@@ -32,7 +32,7 @@ func newHandler(s *Stream, name string) *handler {
 // decorate adds the name, attributes and groups of h to a formatting handler.
 func (h *handler) decorate(out slog.Handler) slog.Handler {
 	out = out.WithAttrs([]slog.Attr{slog.String(Name, h.name)})
-	for _, with := range h.with {
+	for _, with := range h.decorators {
 		out = with(out)
 	}
 	return out
@@ -64,20 +64,20 @@ func (h *handler) WithAttrs(attrs []slog.Attr) slog.Handler {
 		named = newHandler(h.stream, attrs[i].Value.String())
 		attrs = slices.DeleteFunc(slices.Clone(attrs), isName)
 	}
-	named.with = h.with
-	return named.and(func(out slog.Handler) slog.Handler { return out.WithAttrs(attrs) })
+	named.decorators = h.decorators
+	return named.withDecorator(func(out slog.Handler) slog.Handler { return out.WithAttrs(attrs) })
 }
 
 func isName(a slog.Attr) bool { return a.Key == Name }
 
 // WithGroup implements slog.Handler.
 func (h *handler) WithGroup(group string) slog.Handler {
-	return h.and(func(out slog.Handler) slog.Handler { return out.WithGroup(group) })
+	return h.withDecorator(func(out slog.Handler) slog.Handler { return out.WithGroup(group) })
 }
 
-func (h *handler) and(with func(slog.Handler) slog.Handler) *handler {
+func (h *handler) withDecorator(with func(slog.Handler) slog.Handler) *handler {
 	next := *h
-	next.with = append(slices.Clip(h.with), with)
+	next.decorators = append(slices.Clip(h.decorators), with)
 	next.out = next.decorate(h.stream.out)
 	return &next
 }

@@ -24,14 +24,14 @@ const (
 	Standard = "std"
 )
 
-func ours() []string {
+func ownLoggers() []string {
 	return []string{Main, Peer, Consensus, Raft, Blocks, Gateway, API, Access, HTTP,
 		Requests, Standard}
 }
 
-// silent lists libraries that log the errors that they also return. These errors would appear
+// mutedLoggers lists libraries that log the errors that they also return. These errors would appear
 // twice.
-func silent() []string { return []string{"cluster", "config", "p2p-config", "core"} }
+func mutedLoggers() []string { return []string{"cluster", "config", "p2p-config", "core"} }
 
 // SetLevels sets the level of this program's loggers, and sets the libraries' loggers to error.
 // byName has exceptions for single loggers of either kind. It undoes earlier changes, including
@@ -43,10 +43,10 @@ func SetLevels(level string, byName map[string]string) error {
 		}
 	}
 	levels := make(map[string]string)
-	for _, name := range silent() {
+	for _, name := range mutedLoggers() {
 		levels[name] = "fatal"
 	}
-	for _, name := range ours() {
+	for _, name := range ownLoggers() {
 		levels[name] = level
 	}
 	maps.Copy(levels, byName)

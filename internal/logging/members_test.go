@@ -16,7 +16,7 @@ func TestMembersAreNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out strings.Builder
-	log := New(Options{Writer: &out, Keep: 1 << 10}).Logger(Main)
+	log := New(Options{Writer: &out, RecentBytes: 1 << 10}).Logger(Main)
 	NameMember(Named(log, Peer), known, "host-2")
 	log.Error("down", "peer", id, "leader", known, "new", other,
 		"error", fmt.Errorf("dial %s: no", id))

@@ -16,15 +16,15 @@ const Name = "logger"
 
 // Options configure a Stream.
 type Options struct {
-	Writer io.Writer
-	JSON   bool // one object per line; otherwise text
-	Keep   int  // bytes of the latest lines that Recent returns
+	Writer      io.Writer
+	JSON        bool // one object per line; otherwise text
+	RecentBytes int  // bytes of the latest lines that Recent returns
 }
 
 // Stream receives all lines. Any goroutine may call its methods.
 type Stream struct {
 	out    slog.Handler // formats and writes; knows no levels
-	recent *recent
+	recent *recentLines
 	names  sync.Map // member names by ID
 
 	mu        sync.RWMutex
@@ -33,7 +33,8 @@ type Stream struct {
 
 // New returns a stream that writes to o.Writer.
 func New(o Options) *Stream {
-	s := &Stream{recent: &recent{most: o.Keep}, followers: make(map[*follower]struct{})}
+	s := &Stream{recent: &recentLines{maxBytes: o.RecentBytes},
+		followers: make(map[*follower]struct{})}
 	w := io.MultiWriter(s.recent, o.Writer)
 	all := &slog.HandlerOptions{Level: slog.Level(-128)} // handler has already checked the level
 	s.out = slog.NewTextHandler(w, all)
@@ -61,9 +62,9 @@ func (s *Stream) Recent() []byte { return s.recent.bytes() }
 // Named returns a logger with a name. If it writes to a Stream, the levels of that name apply.
 func Named(l *slog.Logger, name string) *slog.Logger { return l.With(slog.String(Name, name)) }
 
-// recent keeps the latest lines, up to most bytes. It drops any line longer than that.
-type recent struct {
-	most int
+// recentLines keeps the latest lines, up to most bytes. It drops any line longer than that.
+type recentLines struct {
+	maxBytes int
 
 	mu    sync.Mutex
 	lines [][]byte // oldest first
@@ -71,8 +72,8 @@ type recent struct {
 }
 
 // Write implements io.Writer. The handlers write whole lines, one at a time.
-func (r *recent) Write(line []byte) (int, error) {
-	if len(line) > r.most {
+func (r *recentLines) Write(line []byte) (int, error) {
+	if len(line) > r.maxBytes {
 		return len(line), nil
 	}
 	r.mu.Lock()
@@ -80,7 +81,7 @@ func (r *recent) Write(line []byte) (int, error) {
 	r.lines = append(r.lines, bytes.Clone(line))
 	r.size += len(line)
 	drop := 0
-	for ; r.size > r.most; drop++ {
+	for ; r.size > r.maxBytes; drop++ {
 		r.size -= len(r.lines[drop])
 		r.lines[drop] = nil
 	}
@@ -88,7 +89,7 @@ func (r *recent) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (r *recent) bytes() []byte {
+func (r *recentLines) bytes() []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return bytes.Join(r.lines, nil)

@@ -55,7 +55,7 @@ func newStream(t *testing.T, level string) (*logging.Stream, *output) {
 	if err := logging.SetLevels(level, nil); err != nil {
 		t.Fatal(err)
 	}
-	return logging.New(logging.Options{Writer: out, JSON: true, Keep: 1 << 16}), out
+	return logging.New(logging.Options{Writer: out, JSON: true, RecentBytes: 1 << 16}), out
 }
 
 func TestHandlerFollowsSlog(t *testing.T) {
@@ -161,7 +161,7 @@ func TestLinesOfARequestCarryItsIdentity(t *testing.T) {
 
 func TestRecentLines(t *testing.T) {
 	out := &output{}
-	s := logging.New(logging.Options{Writer: out, Keep: 1000})
+	s := logging.New(logging.Options{Writer: out, RecentBytes: 1000})
 	if err := logging.SetLevels("info", nil); err != nil {
 		t.Fatal(err)
 	}

@@ -15,27 +15,27 @@ const interval = time.Minute
 
 // Throttle tracks one operation that may fail. Only one goroutine at a time may use it.
 type Throttle struct {
-	Logger *slog.Logger
-	Fails  string // message when it fails
-	Works  string // message when it works again
+	Logger          *slog.Logger
+	FailureMessage  string // message when it fails
+	RecoveryMessage string // message when it works again
 
 	cause  string // cause of the last failure; empty: it works
 	logged time.Time
 }
 
-// Note records the outcome of an attempt. Causes that differ only in digits, such as the port of a
-// DNS request, count as the same.
-func (t *Throttle) Note(err error) {
+// Record records the outcome of an attempt. Causes that differ only in digits, such as the port of
+// a DNS request, count as the same.
+func (t *Throttle) Record(err error) {
 	if err == nil {
 		if t.cause != "" {
-			t.Logger.Info(t.Works)
+			t.Logger.Info(t.RecoveryMessage)
 		}
 		t.cause = ""
 		return
 	}
 	cause := strings.Map(withoutDigits, err.Error())
 	if cause != t.cause || time.Since(t.logged) >= interval {
-		t.Logger.Warn(t.Fails, "error", err)
+		t.Logger.Warn(t.FailureMessage, "error", err)
 		t.cause = cause
 		t.logged = time.Now()
 	}

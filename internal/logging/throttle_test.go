@@ -17,8 +17,8 @@ import (
 func TestThrottleLogsFewLines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		c := logging.Throttle{Logger: slog.New(slog.NewTextHandler(&log, nil)), Fails: "no luck",
-			Works: "luck again"}
+		c := logging.Throttle{Logger: slog.New(slog.NewTextHandler(&log, nil)), FailureMessage: "no luck",
+			RecoveryMessage: "luck again"}
 		for second := range 120 {
 			var err error
 			switch {
@@ -28,7 +28,7 @@ func TestThrottleLogsFewLines(t *testing.T) {
 			case second < 100:
 				err = errors.New("no route")
 			}
-			c.Note(err)
+			c.Record(err)
 			<-time.After(time.Second)
 		}
 		for text, want := range map[string]int{"timeout": 2, "no route": 1, "level=WARN": 3,

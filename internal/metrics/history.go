@@ -18,8 +18,8 @@ import (
 const (
 	// SampleInterval is the time between two samples.
 	SampleInterval = 10 * time.Second
-	// kept is the number of samples in an hour.
-	kept = int(time.Hour / SampleInterval)
+	// maxSamples is the number of samples in an hour.
+	maxSamples = int(time.Hour / SampleInterval)
 )
 
 // Hour is the whole history.
@@ -47,7 +47,7 @@ type History struct {
 
 // NewHistory returns a history of the given lines. It has no samples before Serve.
 func NewHistory(from prometheus.Gatherer, lines ...Line) *History {
-	return &History{from: from, lines: lines, samples: make([]Sample, 0, kept)}
+	return &History{from: from, lines: lines, samples: make([]Sample, 0, maxSamples)}
 }
 
 // Serve takes a sample now and at every interval, until ctx ends.
@@ -55,7 +55,7 @@ func (h *History) Serve(ctx context.Context) error {
 	tick := time.NewTicker(SampleInterval)
 	defer tick.Stop()
 	for {
-		h.take(time.Now())
+		h.sample(time.Now())
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -78,12 +78,12 @@ func (h *History) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	_ = json.NewEncoder(w).Encode(h.Hour()) // fails only if the client has disconnected
 }
 
-func (h *History) take(at time.Time) {
+func (h *History) sample(at time.Time) {
 	families, _ := h.from.Gather() // metrics that failed have no value
 	now := read(at, h.lines, families)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(h.samples) == kept {
+	if len(h.samples) == maxSamples {
 		h.samples = slices.Delete(h.samples, 0, 1)
 	}
 	h.samples = append(h.samples, Sample{At: at.Unix(), Values: now.since(h.last, h.lines)})

@@ -45,15 +45,15 @@ func TestSamplesAreValuesRatesAndMeans(t *testing.T) {
 	start := time.Unix(1000, 0)
 	m.gauge.Set(3)
 	m.requests.WithLabelValues("rpc", "2xx").Add(100)
-	h.take(start)
+	h.sample(start)
 	m.gauge.Set(5)
 	m.requests.WithLabelValues("rpc", "2xx").Add(40)
 	m.requests.WithLabelValues("rpc", "5xx").Add(10) // both have the label
 	m.requests.WithLabelValues("gateway", "2xx").Add(1000)
 	m.durations.Observe(1)
 	m.durations.Observe(2)
-	h.take(start.Add(SampleInterval))
-	h.take(start.Add(2 * SampleInterval))
+	h.sample(start.Add(SampleInterval))
+	h.sample(start.Add(2 * SampleInterval))
 	const want = `[{"at":1000,"values":[3,null,null,0]},{"at":1010,"values":[5,5,1.5,0]},` +
 		`{"at":1020,"values":[5,0,null,0]}]`
 	if got, err := json.Marshal(h.Hour().Samples); string(got) != want {
@@ -72,7 +72,7 @@ func TestHistoryKeepsAnHour(t *testing.T) {
 		}
 		got := h.Hour().Samples
 		span := time.Duration(got[len(got)-1].At-got[0].At) * time.Second
-		if len(got) != kept || cap(h.samples) != kept || span != time.Hour-SampleInterval {
+		if len(got) != maxSamples || cap(h.samples) != maxSamples || span != time.Hour-SampleInterval {
 			t.Errorf("%d samples in %d places over %s", len(got), cap(h.samples), span)
 		}
 	})
@@ -88,7 +88,7 @@ func TestHistoryIsServedAsJSON(t *testing.T) {
 		t.Errorf("without samples: %s, want %s", w.Body, want)
 	}
 	m.gauge.Set(3)
-	h.take(time.Unix(1000, 0))
+	h.sample(time.Unix(1000, 0))
 	w = httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest("GET", "/metrics/history", nil))
 	for _, want := range []string{`{"interval":10,`, `{"name":"queue","kind":"value","unit":""}`,

@@ -26,9 +26,9 @@ func Path(text string) (path.Path, error) {
 	candidates := []string{trimmed}
 	// A line of `ipfs pin ls`, or of `ipfs add`.
 	if fields := strings.Fields(trimmed); len(fields) > 1 {
-		candidates = append(candidates, bare(fields[0]), bare(fields[1]))
+		candidates = append(candidates, trimItem(fields[0]), trimItem(fields[1]))
 	} else {
-		candidates = append(candidates, bare(trimmed))
+		candidates = append(candidates, trimItem(trimmed))
 	}
 	for _, candidate := range candidates {
 		if p, ok := parseForm(candidate); ok {
@@ -36,7 +36,7 @@ func Path(text string) (path.Path, error) {
 		}
 	}
 	for word := range strings.FieldsFuncSeq(text, isSeparator) {
-		if err := IDLength(word); err != nil {
+		if err := CheckIDLength(word); err != nil {
 			return nil, err
 		}
 	}
@@ -51,8 +51,8 @@ func isWrapping(r rune) bool {
 		strings.ContainsRune("\"'`<>"+textfile.TypographicQuotes, r)
 }
 
-// bare returns an item of a list without its quotes and separator.
-func bare(item string) string { return strings.TrimFunc(strings.Trim(item, ",;"), isWrapping) }
+// trimItem returns an item of a list without its quotes and separator.
+func trimItem(item string) string { return strings.TrimFunc(strings.Trim(item, ",;"), isWrapping) }
 
 // CID returns the CID in a text. It refuses IPNS names and paths below a CID, because only the
 // network knows their CIDs.
@@ -135,7 +135,7 @@ func newPath(namespace, root, below string) (path.Path, bool) {
 // rootOf validates the root of a path, and returns it in a usable form. It tries a CID in lower
 // case too, because keyboards may capitalize the first letter. It decodes IPNS labels with Domain.
 func rootOf(namespace, root string) (string, bool) {
-	if IDLength(root) != nil {
+	if CheckIDLength(root) != nil {
 		return "", false
 	}
 	switch namespace {

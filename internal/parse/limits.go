@@ -23,8 +23,8 @@ var (
 	ErrTooDeep = fmt.Errorf("is nested more than %d levels deep", MaxDepth)
 )
 
-// IDLength refuses a text that is too long to be decoded as a CID, a peer ID or a key.
-func IDLength(text string) error {
+// CheckIDLength refuses a text that is too long to be decoded as a CID, a peer ID or a key.
+func CheckIDLength(text string) error {
 	if len(text) > MaxID {
 		return fmt.Errorf("%.20q... %w: it has %d bytes, and the limit is %d", text, ErrTooLong,
 			len(text), MaxID)
@@ -32,8 +32,8 @@ func IDLength(text string) error {
 	return nil
 }
 
-// Nesting refuses a setting whose path has too many levels or bytes.
-func Nesting(depth, length int) error {
+// CheckNesting refuses a setting whose path has too many levels or bytes.
+func CheckNesting(depth, length int) error {
 	switch {
 	case depth > MaxDepth:
 		return ErrTooDeep
@@ -43,9 +43,9 @@ func Nesting(depth, length int) error {
 	return nil
 }
 
-// JSONDepth returns ErrTooDeep if JSON is nested too deeply. It does not check that the text is
-// valid, and allocates nothing.
-func JSONDepth[Text ~string | ~[]byte](text Text) error {
+// CheckJSONDepth returns ErrTooDeep if JSON is nested too deeply. It does not check that the text
+// is valid, and allocates nothing.
+func CheckJSONDepth[Text ~string | ~[]byte](text Text) error {
 	depth, quoted := 0, false
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {

@@ -23,7 +23,7 @@ func TestLargestCIDFitsInEveryBase(t *testing.T) {
 	}
 	for base, name := range multibase.EncodingToStr {
 		text, err := cid.NewCidV1(cid.DagJSON, hash).StringOfBase(base)
-		if err != nil || IDLength(text) != nil {
+		if err != nil || CheckIDLength(text) != nil {
 			t.Errorf("%s: %d bytes, %v", name, len(text), err)
 		}
 	}
@@ -49,7 +49,7 @@ func FuzzJSONDepth(f *testing.F) {
 	}
 	f.Add("[" + strings.Repeat("[],", MaxDepth) + "1]")
 	f.Fuzz(func(t *testing.T, text string) {
-		err := JSONDepth(text)
+		err := CheckJSONDepth(text)
 		if !json.Valid([]byte(text)) {
 			return
 		}
@@ -79,7 +79,7 @@ func TestWords(t *testing.T) {
 		"z" + digits[1:]: false, "b" + digits: false, "z" + digits[1:] + " z" + digits[1:]: false,
 	} {
 		_, read := io.ReadAll(WordReader(iotest.HalfReader(strings.NewReader(text))))
-		for _, err := range []error{Words(text), read} {
+		for _, err := range []error{CheckWords(text), read} {
 			if errors.Is(err, ErrTooLong) != refused {
 				t.Errorf("%.20q of %d bytes: %v", text, len(text), err)
 			}

@@ -7,10 +7,11 @@ import (
 	"strings"
 )
 
-// PinLine refuses a pin in JSON that would take long to decode, because it is nested too deeply or
-// has an overlong ID. The fields name and metadata may have any text. It does not validate the pin.
-func PinLine(line []byte) error {
-	if err := JSONDepth(line); err != nil || len(line) <= MaxID {
+// CheckPinLine refuses a pin in JSON that would take long to decode, because it is nested too
+// deeply or has an overlong ID. The fields name and metadata may have any text. It does not
+// validate the pin.
+func CheckPinLine(line []byte) error {
+	if err := CheckJSONDepth(line); err != nil || len(line) <= MaxID {
 		return err
 	}
 	const byteOrderMark = "\ufeff"
@@ -31,7 +32,7 @@ func checkJSONWords(d *json.Decoder) error {
 		checkElement = checkJSONField
 	default:
 		text, _ := token.(string)
-		return Words(text)
+		return CheckWords(text)
 	}
 	for d.More() {
 		if err := checkElement(d); err != nil {

@@ -26,7 +26,7 @@ func TestPinLine(t *testing.T) {
 		"byte order mark": {"\ufeff" + `{"cid":` + id + `}`, parse.ErrTooLong},
 		"nesting":         {strings.Repeat("[", parse.MaxDepth+1), parse.ErrTooDeep},
 	} {
-		if err := parse.PinLine([]byte(c.line)); !errors.Is(err, c.want) {
+		if err := parse.CheckPinLine([]byte(c.line)); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v, want %v", name, err, c.want)
 		}
 	}
@@ -36,7 +36,7 @@ func FuzzPinLine(f *testing.F) {
 	f.Add(`{"name":"a","cid":{"/":"z2"},"origins":[1,null]}`)
 	f.Fuzz(func(t *testing.T, line string) {
 		// The spaces make the line long enough to be decoded.
-		err := parse.PinLine([]byte(line + strings.Repeat(" ", parse.MaxID+1)))
+		err := parse.CheckPinLine([]byte(line + strings.Repeat(" ", parse.MaxID+1)))
 		if len(line) <= parse.MaxID && errors.Is(err, parse.ErrTooLong) {
 			t.Errorf("a short line was refused: %v", err)
 		}

@@ -12,9 +12,9 @@ const slowPrefixes = "zZkKQ1"
 // errLongWord reports a word that would be slow to decode.
 var errLongWord = fmt.Errorf("a word %w: the limit is %d bytes", ErrTooLong, MaxID)
 
-// Words refuses a text with a word that begins like an ID in base58 or base36, and is longer than
-// MaxID. It guards texts that other libraries search for IDs, such as paths and multiaddrs.
-func Words[Text ~string | ~[]byte](text Text) error {
+// CheckWords refuses a text with a word that begins like an ID in base58 or base36, and is longer
+// than MaxID. It guards texts that other libraries search for IDs, such as paths and multiaddrs.
+func CheckWords[Text ~string | ~[]byte](text Text) error {
 	var w word
 	for i := range len(text) {
 		if !w.add(text[i]) {
@@ -24,7 +24,7 @@ func Words[Text ~string | ~[]byte](text Text) error {
 	return nil
 }
 
-// WordReader returns a reader that fails where [Words] would refuse the text.
+// WordReader returns a reader that fails where [CheckWords] would refuse the text.
 func WordReader(r io.Reader) io.Reader { return &wordReader{from: r} }
 
 type wordReader struct {

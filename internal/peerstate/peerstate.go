@@ -51,9 +51,9 @@ const (
 // State is a peer's state at one moment.
 type State struct {
 	Phase Phase
-	// Why explains the phase to the operator, and may name addresses and files. Without it, a phase
+	// Reason explains the phase to the operator, and may name addresses and files. Without it, a phase
 	// before Restored is expected to end within moments.
-	Why error
+	Reason error
 }
 
 // Refuses reports whether a peer in this state must refuse requests with this need.
@@ -67,8 +67,8 @@ func (s *State) Refuses(need Need) bool {
 	return s.Phase < Electing
 }
 
-// Public returns the reason for a refusal, without details about the cluster.
-func (s *State) Public() error {
+// PublicError returns the reason for a refusal, without details about the cluster.
+func (s *State) PublicError() error {
 	var reason string
 	switch s.Phase {
 	case Starting:
@@ -87,22 +87,22 @@ func (s *State) Public() error {
 	return errors.New(reason + "; " + advice)
 }
 
-// Private returns the reason for a refusal, for the private APIs.
-func (s *State) Private() error {
-	if s.Why == nil {
-		return s.Public()
+// PrivateError returns the reason for a refusal, for the private APIs.
+func (s *State) PrivateError() error {
+	if s.Reason == nil {
+		return s.PublicError()
 	}
-	return fmt.Errorf("%w; %s", s.Why, advice)
+	return fmt.Errorf("%w; %s", s.Reason, advice)
 }
 
 const advice = "use another peer, or retry later"
 
 // Tracker holds a peer's current state. Any goroutine may call its methods.
 type Tracker struct {
-	now     atomic.Pointer[State]
+	current atomic.Pointer[State]
 	changed syncs.Broadcast
 
-	withdrawn atomic.Pointer[time.Time] // until then
+	withdrawnUntil atomic.Pointer[time.Time] // until then
 }
 
 // New returns a tracker in the given phase.
@@ -116,23 +116,23 @@ func New(phase Phase) *Tracker {
 func OrReady(t *Tracker) *Tracker { return cmp.Or(t, New(Ready)) }
 
 // Now returns the current state with one atomic load. The caller must not change it.
-func (t *Tracker) Now() *State { return t.now.Load() }
+func (t *Tracker) Now() *State { return t.current.Load() }
 
 // Set replaces the state.
 func (t *Tracker) Set(s State) {
-	t.now.Store(&s)
+	t.current.Store(&s)
 	t.changed.Wake()
 }
 
 // Withdraw makes the health checks fail for a while, so that load balancers choose other peers.
 // Requests are answered as before.
 func (t *Tracker) Withdraw(duration time.Duration) {
-	t.withdrawn.Store(new(time.Now().Add(duration)))
+	t.withdrawnUntil.Store(new(time.Now().Add(duration)))
 }
 
 // Withdrawn returns the reason for the health checks after Withdraw, and otherwise nil.
 func (t *Tracker) Withdrawn() error {
-	if until := t.withdrawn.Load(); until != nil && time.Now().Before(*until) {
+	if until := t.withdrawnUntil.Load(); until != nil && time.Now().Before(*until) {
 		return errors.New("draining: this peer is about to leave the cluster")
 	}
 	return nil
@@ -141,8 +141,8 @@ func (t *Tracker) Withdrawn() error {
 // IsLeaving reports whether the peer is about to be removed from its cluster, or has been.
 func (t *Tracker) IsLeaving() bool { return t.Withdrawn() != nil || t.Now().Phase == Removed }
 
-// holdFor bounds how long a request waits for a phase that is about to end.
-const holdFor = 3 * time.Second
+// admitTimeout bounds how long a request waits for a phase that is about to end.
+const admitTimeout = 3 * time.Second
 
 // Admit returns nil if the peer may answer a request with this need, and otherwise the state that
 // refuses it. It waits briefly while the peer starts normally, so that a script can send its first
@@ -151,7 +151,7 @@ func (t *Tracker) Admit(ctx context.Context, need Need) (refusing *State) {
 	if !t.Now().Refuses(need) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, holdFor)
+	ctx, cancel := context.WithTimeout(ctx, admitTimeout)
 	defer cancel()
 	for {
 		changed := t.changed.Next()
@@ -159,7 +159,7 @@ func (t *Tracker) Admit(ctx context.Context, need Need) (refusing *State) {
 		if !s.Refuses(need) {
 			return nil
 		}
-		if s.Why != nil || !s.Refuses(Rules) {
+		if s.Reason != nil || !s.Refuses(Rules) {
 			return s
 		}
 		select {

@@ -18,7 +18,7 @@ func TestAdmit(t *testing.T) {
 		took     time.Duration
 	}{
 		"ready in time":   {State{Phase: Starting}, Rules, time.Second, true, time.Second},
-		"ready too late":  {State{Phase: CatchingUp}, Rules, time.Hour, false, holdFor},
+		"ready too late":  {State{Phase: CatchingUp}, Rules, time.Hour, false, admitTimeout},
 		"known obstacle":  {State{Joining, errors.New("no peers")}, Rules, time.Second, false, 0},
 		"status":          {State{Phase: Joining}, Self, time.Second, true, 0},
 		"content":         {State{Phase: NoMajority}, Rules, time.Second, true, 0},
@@ -41,7 +41,7 @@ func TestAdmit(t *testing.T) {
 // Strangers do not learn the addresses of the peers.
 func TestPublicReasonHasNoDetails(t *testing.T) {
 	s := State{Joining, errors.New("no answer from 10.0.0.2:9096")}
-	if strings.Contains(s.Public().Error(), "10.0") || !strings.Contains(s.Private().Error(), "10.0") {
-		t.Errorf("public: %v; private: %v", s.Public(), s.Private())
+	if strings.Contains(s.PublicError().Error(), "10.0") || !strings.Contains(s.PrivateError().Error(), "10.0") {
+		t.Errorf("public: %v; private: %v", s.PublicError(), s.PrivateError())
 	}
 }

@@ -35,17 +35,17 @@ type Rule struct{ networks []netip.Prefix }
 // Networks returns a rule that also allows some networks.
 func Networks(also []netip.Prefix) Rule { return Rule{slices.Clone(also)} }
 
-// refused reports an address that the rule does not allow.
-type refused struct{ addr fmt.Stringer }
+// forbiddenError reports an address that the rule does not allow.
+type forbiddenError struct{ addr fmt.Stringer }
 
 // Error implements error.
-func (r refused) Error() string {
+func (r forbiddenError) Error() string {
 	return fmt.Sprintf("%s is not a public address; the operator can allow its network with "+
 		"api.dial_networks", r.addr)
 }
 
 // HTTPStatus returns the status that the APIs return.
-func (refused) HTTPStatus() int { return http.StatusForbidden }
+func (forbiddenError) HTTPStatus() int { return http.StatusForbidden }
 
 // Resolve replaces a name in addr by its IP addresses, and returns one address for each. The caller
 // must connect to these and not to addr, because the name may change. Resolve fails if one of the
@@ -56,33 +56,33 @@ func (r Rule) Resolve(ctx context.Context, resolver Resolver,
 	for range maxSteps {
 		var next []ma.Multiaddr
 		for _, a := range found {
-			if !named(a) {
+			if !hasDNSName(a) {
 				next = append(next, a)
 				continue
 			}
-			led, err := resolver.Resolve(ctx, keepServerName(a))
+			resolved, err := resolver.Resolve(ctx, keepServerName(a))
 			if err != nil {
 				return nil, fmt.Errorf("resolve %s: %w", a, err)
 			}
-			next = append(next, led...)
+			next = append(next, resolved...)
 		}
 		if len(next) > maxAddresses {
 			return nil, fmt.Errorf("%s leads to more than %d addresses", addr, maxAddresses)
 		}
 		found = next
-		if !slices.ContainsFunc(found, named) {
+		if !slices.ContainsFunc(found, hasDNSName) {
 			break
 		}
 	}
 	for _, a := range found {
 		if !r.allows(a) {
-			return nil, refused{a}
+			return nil, forbiddenError{a}
 		}
 	}
 	return found, nil
 }
 
-func named(a ma.Multiaddr) bool {
+func hasDNSName(a ma.Multiaddr) bool {
 	if len(a) == 0 {
 		return false
 	}
@@ -129,7 +129,7 @@ func (r Rule) Allows(ip netip.Addr) bool {
 	if slices.ContainsFunc(r.networks, func(n netip.Prefix) bool { return n.Contains(ip) }) {
 		return true
 	}
-	if inner, ok := translated(ip); ok {
+	if inner, ok := embeddedIPv4(ip); ok {
 		return r.Allows(inner)
 	}
 	addr, err := manet.FromIP(ip.AsSlice())
@@ -140,14 +140,14 @@ func (r Rule) Allows(ip netip.Addr) bool {
 func (r Rule) Control(_, address string, _ syscall.RawConn) error {
 	at, err := netip.ParseAddrPort(address)
 	if err == nil && !r.Allows(at.Addr()) {
-		return refused{at.Addr()}
+		return forbiddenError{at.Addr()}
 	}
 	return err
 }
 
-// translated returns the IPv4 address into which a gateway translates an IPv6 address (RFC 3056,
+// embeddedIPv4 returns the IPv4 address into which a gateway translates an IPv6 address (RFC 3056,
 // 4380, 6052, 8215). The zero Addr means that it is unknown.
-func translated(ip netip.Addr) (inner netip.Addr, ok bool) {
+func embeddedIPv4(ip netip.Addr) (inner netip.Addr, ok bool) {
 	if !ip.Is6() {
 		return netip.Addr{}, false
 	}

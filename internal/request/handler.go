@@ -31,14 +31,14 @@ type Options struct {
 func Handler(o Options, next http.Handler) http.Handler {
 	report := o.report
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		id := given(r.Header)
+		id := incomingID(r.Header)
 		if id == "" {
 			id = rand.Text()
 		}
 		seen := &recorder{Recorder: Recorder{ResponseWriter: w},
-			served: served{Context: r.Context(), id: [1]string{id}, report: report}}
-		w.Header()[Header] = seen.served.id[:]
-		var ctx context.Context = &seen.served
+			ctx: requestContext{Context: r.Context(), id: [1]string{id}, report: report}}
+		w.Header()[Header] = seen.ctx.id[:]
+		var ctx context.Context = &seen.ctx
 		logged := o.Logger.Enabled(ctx, slog.LevelDebug)
 		if o.Tracer == nil && !logged {
 			o.serve(next, seen, r.WithContext(ctx))
@@ -46,7 +46,7 @@ func Handler(o Options, next http.Handler) http.Handler {
 		}
 		began := time.Now()
 		seen.path = r.URL.Path // handlers change the URL
-		seen.served.shown = &seen.shown
+		seen.ctx.fields = &seen.logFields
 		ctx, span := o.start(ctx, r)
 		defer func() {
 			span.SetName(r.Method + " " + route(seen.path))
@@ -58,52 +58,53 @@ func Handler(o Options, next http.Handler) http.Handler {
 					"status", seen.Status, "bytes", seen.Bytes, "complete", seen.ended, "took", time.Since(began))
 			}
 		}()
-		o.serve(next, seen, below(ctx, r))
+		o.serve(next, seen, withTraceHeader(ctx, r))
 		seen.begin()
 		seen.ended = true
 	})
 }
 
-// served is a context with the identity of a request. Handler allocates it with its recorder.
-type served struct {
+// requestContext is a context with the identity of a request. Handler allocates it with its
+// recorder.
+type requestContext struct {
 	context.Context
 	id     [1]string                  // in the form of a header
 	report func(context.Context, any) // reports a panic; nil outside a Handler
-	shown  *shown                     // nil if the request is neither logged nor traced
+	fields *logFields                 // nil if the request is neither logged nor traced
 }
 
-type servedKey struct{}
+type contextKey struct{}
 
 // Value implements context.Context.
-func (s *served) Value(key any) any {
-	if _, ours := key.(servedKey); ours {
+func (s *requestContext) Value(key any) any {
+	if _, ours := key.(contextKey); ours {
 		return s
 	}
 	return s.Context.Value(key)
 }
 
-// servedOf returns the identity of ctx's request, or the zero value.
-func servedOf(ctx context.Context) served {
-	if s, ok := ctx.Value(servedKey{}).(*served); ok {
+// contextOf returns the identity of ctx's request, or the zero value.
+func contextOf(ctx context.Context) requestContext {
+	if s, ok := ctx.Value(contextKey{}).(*requestContext); ok {
 		return *s
 	}
-	return served{}
+	return requestContext{}
 }
 
-// shown has the parts of a request's log line and span that its handler may set.
-type shown struct{ account, path string }
+// logFields has the parts of a request's log line and span that its handler may set.
+type logFields struct{ account, path string }
 
 // SetAccount sets the account shown in the log line of ctx's request. Only the handler's goroutine
 // may call it.
 func SetAccount(ctx context.Context, account string) {
-	if into := servedOf(ctx).shown; into != nil {
+	if into := contextOf(ctx).fields; into != nil {
 		into.account = account
 	}
 }
 
 // SetPath is like SetAccount for the path, also in the span. It replaces a confidential one.
 func SetPath(ctx context.Context, path string) {
-	if into := servedOf(ctx).shown; into != nil {
+	if into := contextOf(ctx).fields; into != nil {
 		into.path = path
 	}
 }
@@ -125,9 +126,9 @@ func (o Options) start(ctx context.Context, r *http.Request) (context.Context, S
 	return start(ctx, o.Tracer, r.Method, how...)
 }
 
-// below returns the request for next, with the span of ctx in the trace header. next may start
-// spans from that header.
-func below(ctx context.Context, r *http.Request) *http.Request {
+// withTraceHeader returns the request for next, with the span of ctx in the trace header. next may
+// start spans from that header.
+func withTraceHeader(ctx context.Context, r *http.Request) *http.Request {
 	r = r.WithContext(ctx)
 	if trace.SpanContextFromContext(ctx).IsValid() {
 		r.Header = r.Header.Clone()
@@ -149,9 +150,9 @@ func route(path string) string {
 // recorder is the ResponseWriter that Handler passes to next.
 type recorder struct {
 	Recorder
-	served served
-	ended  bool // false: the response was interrupted
-	shown
+	ctx   requestContext
+	ended bool // false: the response was interrupted
+	logFields
 }
 
 // describe adds the response to its span and ends the span.

@@ -49,7 +49,7 @@ func (o Options) serve(next http.Handler, w *recorder, r *http.Request) {
 // would end the process. A panic in f is reported like one in the request's handler, and returned
 // as an error. Without a request in ctx, Run does not recover.
 func Run(ctx context.Context, f func() error) (err error) {
-	report := servedOf(ctx).report
+	report := contextOf(ctx).report
 	if report == nil {
 		return f()
 	}

@@ -39,8 +39,8 @@ func start(ctx context.Context, tracer trace.Tracer, name string,
 	return ctx, Span{span}
 }
 
-// Began is like Start, for work that began earlier. It reports whether the request is traced.
-func Began(ctx context.Context, name string, at time.Time) (Span, bool) {
+// StartAt is like Start, for work that began earlier. It reports whether the request is traced.
+func StartAt(ctx context.Context, name string, at time.Time) (Span, bool) {
 	_, span := Start(ctx, name, trace.WithTimestamp(at))
 	return span, span.SpanContext().IsValid()
 }

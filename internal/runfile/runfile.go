@@ -61,7 +61,7 @@ func (p Peer) Token() string {
 		return ""
 	}
 	raw, _ := io.ReadAll(io.LimitReader(file, textfile.MaxBytes)) // a truncated token is refused
-	return strings.TrimSpace(string(textfile.Plain(raw)))
+	return strings.TrimSpace(string(textfile.ToUTF8(raw)))
 }
 
 const (

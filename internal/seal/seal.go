@@ -18,11 +18,11 @@ const version = 1
 
 // The purposes of keys that are derived from a secret.
 const (
-	Values   = "underlay sealed values 1"  // the first data key of a cluster
-	DataKeys = "underlay data keys 1"      // seals the data keys themselves
-	Exports  = "underlay exports 1"        // seals data that other clusters with the secret can open
-	Mark     = "underlay secret mark 1"    // identifies the secret, and is public
-	Codes    = "underlay snapshot codes 1" // authenticates the snapshots of backups
+	Values       = "underlay sealed values 1"  // the first data key of a cluster
+	DataKeys     = "underlay data keys 1"      // seals the data keys themselves
+	Exports      = "underlay exports 1"        // seals data that other clusters with the secret can open
+	Fingerprint  = "underlay secret mark 1"    // identifies the secret, and is public
+	SnapshotMACs = "underlay snapshot codes 1" // authenticates the snapshots of backups
 )
 
 // ErrSealed reports data that cannot be opened. It is damaged, or was sealed for another place or
@@ -70,7 +70,7 @@ func (s *Sealer) Seal(place string, plain []byte) []byte {
 	sealed[0] = version
 	nonce := sealed[1:]
 	_, _ = rand.Read(nonce) // never fails: it crashes the process instead
-	return s.aead.Seal(sealed, nonce, plain, associated(place))
+	return s.aead.Seal(sealed, nonce, plain, associatedData(place))
 }
 
 // Open decrypts the output of Seal for the same place. The error matches ErrSealed.
@@ -79,11 +79,11 @@ func (s *Sealer) Open(place string, sealed []byte) ([]byte, error) {
 	if len(sealed) < n || sealed[0] != version {
 		return nil, fmt.Errorf("open %s: %w", place, ErrSealed)
 	}
-	plain, err := s.aead.Open(nil, sealed[1:n], sealed[n:], associated(place))
+	plain, err := s.aead.Open(nil, sealed[1:n], sealed[n:], associatedData(place))
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", place, ErrSealed)
 	}
 	return plain, nil
 }
 
-func associated(place string) []byte { return append([]byte{version}, place...) }
+func associatedData(place string) []byte { return append([]byte{version}, place...) }

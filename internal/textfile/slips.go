@@ -21,8 +21,8 @@ func IsFence(line string) bool {
 	return strings.HasPrefix(line, "```") || strings.HasPrefix(line, "~~~")
 }
 
-// Misplaced names a character that a parser has refused, and the remedy if there is a usual one.
-func Misplaced(r rune) (name, remedy string) {
+// DescribeRune names a character that a parser has refused, and the remedy if there is a usual one.
+func DescribeRune(r rune) (name, remedy string) {
 	switch {
 	case r == '\t':
 		return "a tab", "use spaces"
@@ -40,21 +40,21 @@ func Misplaced(r rune) (name, remedy string) {
 	return fmt.Sprintf("the character %c", r), ""
 }
 
-// slip is a common mistake in a line of YAML.
-type slip struct {
+// typo is a common mistake in a line of YAML.
+type typo struct {
 	pattern *regexp.Regexp // its group is the wrong character
 	remedy  string         // empty: the character's usual one
 	silent  bool           // the parser may accept it, and misread it
 }
 
-func slips() []slip {
+func typos() []typo {
 	const (
 		start     = `(?:^ *(?:- +)?|: +|[\[{,] *)` // of a key or value
 		invisible = `([^\x00-\x7f\pL\pM\pN\pP\pS])`
 		quote     = `([` + TypographicQuotes + `])`
 	)
 	r := regexp.MustCompile
-	return []slip{
+	return []typo{
 		{r(`(?:` + start + `|^ *[\w.]+:?|^ *-)` + invisible), "", true},
 		{r(invisible + ` *(?:[,\]}]|$)`), "", true},
 		{r(start + quote), "", true},
@@ -75,31 +75,31 @@ func slips() []slip {
 // quotedOrComment matches the parts of a line in which any character is allowed.
 var quotedOrComment = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'[^']*'|(?:^|[ \t]+)#.*`)
 
-// maxSlips bounds a report, because one mistake is often on every line.
-const maxSlips = 10
+// maxTypos bounds a report, because one mistake is often on every line.
+const maxTypos = 10
 
 // YAMLMistakes returns a [LineError] for each line with a typing or pasting mistake, or nil. Unless
 // the text was refused, it reports only mistakes that parsers accept. It never quotes the text,
 // which may have secrets.
 func YAMLMistakes(text []byte, refused bool) error {
 	var found []error
-	all := slips()
+	all := typos()
 	lines := Lines(strings.NewReader(string(text)))
-	for number := 1; lines.Scan() && len(found) < maxSlips; number++ {
+	for number := 1; lines.Scan() && len(found) < maxTypos; number++ {
 		line := quotedOrComment.ReplaceAllStringFunc(lines.Text(), func(part string) string {
 			if part[0] != '"' && part[0] != '\'' {
 				return ""
 			}
 			return strings.Repeat("+", utf8.RuneCountInString(part)) // keeps the columns
 		})
-		if problem := slipIn(line, all, refused); problem != "" {
+		if problem := typoIn(line, all, refused); problem != "" {
 			found = append(found, &LineError{number, problem})
 		}
 	}
 	return errors.Join(found...)
 }
 
-func slipIn(line string, all []slip, refused bool) (problem string) {
+func typoIn(line string, all []typo, refused bool) (problem string) {
 	if refused && IsFence(line) {
 		return "is a code fence (" + strings.TrimSpace(line)[:3] + ") from a chat or a web page; " +
 			"delete this line"
@@ -110,7 +110,7 @@ func slipIn(line string, all []slip, refused bool) (problem string) {
 			continue
 		}
 		r, _ := utf8.DecodeRuneInString(line[at[2]:])
-		name, remedy := Misplaced(r)
+		name, remedy := DescribeRune(r)
 		if s.remedy != "" {
 			remedy = s.remedy
 		}

@@ -43,7 +43,7 @@ func Read(name string) ([]byte, error) {
 
 // Decode returns a text in UTF-8, or a [LineError] for the first line in another encoding.
 func Decode(data []byte) ([]byte, error) {
-	text := Plain(data)
+	text := ToUTF8(data)
 	if utf8.Valid(text) {
 		return text, nil
 	}
@@ -57,9 +57,9 @@ func Decode(data []byte) ([]byte, error) {
 	return nil, &LineError{number, notUTF8}
 }
 
-// Plain returns a text in UTF-8 without byte-order marks. A mark at its start shows whether it is
+// ToUTF8 returns a text in UTF-8 without byte-order marks. A mark at its start shows whether it is
 // in UTF-16.
-func Plain(data []byte) []byte {
+func ToUTF8(data []byte) []byte {
 	switch {
 	case bytes.HasPrefix(data, []byte{0xff, 0xfe}), bytes.HasPrefix(data, []byte{0xfe, 0xff}):
 		whole := data[:len(data)-len(data)%2]

@@ -28,7 +28,7 @@ func LoadPair(certFile, keyFile string) (tls.Certificate, error) {
 	if err := errors.Join(certErr, keyErr); err != nil {
 		return tls.Certificate{}, fmt.Errorf("read certificate and key: %w", err)
 	}
-	cert, key = tidy(cert), tidy(key)
+	cert, key = normalizePEM(cert), normalizePEM(key)
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
 		return pair, fmt.Errorf("read certificate %s and key %s: %w", certFile, keyFile,
@@ -40,10 +40,10 @@ func LoadPair(certFile, keyFile string) (tls.Certificate, error) {
 // boundary matches the first or last line of a PEM block, with the spaces around it.
 var boundary = regexp.MustCompile(`\s*(-----(?:BEGIN|END) [A-Z0-9 ]+-----)\s*`)
 
-// tidy returns PEM in which each boundary has a line of its own. The decoder silently skips blocks
-// that are indented, or that were joined without a line end.
-func tidy(raw []byte) []byte {
-	return boundary.ReplaceAll(textfile.Plain(raw), []byte("\n$1\n"))
+// normalizePEM returns PEM in which each boundary has a line of its own. The decoder silently skips
+// blocks that are indented, or that were joined without a line end.
+func normalizePEM(raw []byte) []byte {
+	return boundary.ReplaceAll(textfile.ToUTF8(raw), []byte("\n$1\n"))
 }
 
 // ReadAuthorities reads the certificates of a PEM file, and returns when the last one expires. It
@@ -53,7 +53,7 @@ func ReadAuthorities(name string) (pool *x509.CertPool, last time.Time, err erro
 	if err != nil {
 		return nil, last, err
 	}
-	raw = tidy(raw)
+	raw = normalizePEM(raw)
 	pool = x509.NewCertPool()
 	left := bytes.Count(raw, []byte("-----BEGIN "))
 	for block, rest := pem.Decode(raw); block != nil; block, rest = pem.Decode(rest) {

@@ -24,20 +24,20 @@ type Files struct {
 }
 
 // Open reads the files. The error names an invalid one.
-func (f Files) Open(logger *slog.Logger) (*Watched, error) {
+func (f Files) Open(logger *slog.Logger) (*Reloader, error) {
 	now, err := f.read()
 	if err != nil {
 		return nil, err
 	}
-	return &Watched{logger: logger, now: now}, nil
+	return &Reloader{logger: logger, loaded: now}, nil
 }
 
-// Watched has the last valid content of the files. Any goroutine may use it.
-type Watched struct {
+// Reloader has the last valid content of the files. Any goroutine may use it.
+type Reloader struct {
 	logger *slog.Logger
 
-	mu  sync.Mutex
-	now *content
+	mu     sync.Mutex
+	loaded *content
 }
 
 // content is the content of the files at one time.
@@ -52,7 +52,7 @@ type content struct {
 // Config returns a server configuration with the certificate in the files, for TLS 1.2 or later and
 // HTTP/2 or HTTP/1.1. When a client connects and the files have changed, they are read again. If
 // that fails, the previous content stays in use and the error is logged once.
-func (w *Watched) Config() *tls.Config {
+func (w *Reloader) Config() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,
 		NextProtos: []string{"h2", "http/1.1"},
@@ -63,18 +63,18 @@ func (w *Watched) Config() *tls.Config {
 }
 
 // Certificates returns when the certificates in use expire.
-func (w *Watched) Certificates() []api.Certificate { return slices.Clone(w.current().expiry) }
+func (w *Reloader) Certificates() []api.Certificate { return slices.Clone(w.current().expiry) }
 
 // Replace reads other files, or the same ones again. It returns a function that puts them into use.
-func (w *Watched) Replace(f Files) (use func(), err error) {
-	next, err := f.readAfter(w.current())
+func (w *Reloader) Replace(f Files) (use func(), err error) {
+	next, err := f.readReplacement(w.current())
 	if err != nil {
 		return nil, err
 	}
 	return func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.now = next
+		w.loaded = next
 	}, nil
 }
 
@@ -84,26 +84,26 @@ type stamp struct {
 	size     int64
 }
 
-func (w *Watched) current() *content {
+func (w *Reloader) current() *content {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if time.Since(w.now.checked) < checkEvery {
-		return w.now
+	if time.Since(w.loaded.checked) < checkEvery {
+		return w.loaded
 	}
-	w.now.checked = time.Now()
-	stamps := w.now.files.stamps()
-	if slices.Equal(stamps, w.now.stamps) {
-		return w.now
+	w.loaded.checked = time.Now()
+	stamps := w.loaded.files.stamps()
+	if slices.Equal(stamps, w.loaded.stamps) {
+		return w.loaded
 	}
-	next, err := w.now.files.readAfter(w.now)
+	next, err := w.loaded.files.readReplacement(w.loaded)
 	if err != nil {
 		w.logger.Error("the new certificate is unusable; keeping the previous one",
 			"error", err)
-		w.now.stamps = stamps
-		return w.now
+		w.loaded.stamps = stamps
+		return w.loaded
 	}
 	w.logger.Info("reloaded the certificate", "file", next.files.Cert)
-	w.now = next
+	w.loaded = next
 	return next
 }
 
@@ -119,8 +119,8 @@ func (f Files) stamps() (stamps []stamp) {
 	return stamps
 }
 
-// readAfter reads the successor of old. An expired certificate does not replace a valid one.
-func (f Files) readAfter(old *content) (*content, error) {
+// readReplacement reads the successor of old. An expired certificate does not replace a valid one.
+func (f Files) readReplacement(old *content) (*content, error) {
 	next, err := f.read()
 	if err != nil {
 		return nil, err

@@ -79,7 +79,7 @@ func (p place) put(name string, content []byte) {
 	}
 }
 
-func (p place) open(to slog.Handler) *Watched {
+func (p place) open(to slog.Handler) *Reloader {
 	p.t.Helper()
 	w, err := p.Open(slog.New(to))
 	if err != nil {
@@ -291,7 +291,7 @@ func TestExpiredCertificateReplacesNoValidOne(t *testing.T) {
 	if _, err := w.Replace(p.Files); err == nil || !strings.Contains(err.Error(), "expired") {
 		t.Errorf("Replace: %v, want an error", err)
 	}
-	w.now.checked = time.Time{}
+	w.loaded.checked = time.Time{}
 	if serial, _, err := hello(t, w.Config(), anyServer()); serial != 1 {
 		t.Errorf("certificate %d is in use, %v", serial, err)
 	}

@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// DefaultPatience is the usual limit for the silence of a connection.
-	DefaultPatience = time.Minute
-	connectLimit    = 10 * time.Second
-	idleConnections = 64 // for each host
+	// DefaultIdleTimeout is the usual limit for the silence of a connection.
+	DefaultIdleTimeout = time.Minute
+	connectTimeout     = 10 * time.Second
+	idleConnections    = 64 // for each host
 )
 
 // NewClient returns a client that connects only to allowed addresses, even after a redirect. A
@@ -24,23 +24,26 @@ const (
 //
 // All clients follow HTTP_PROXY, HTTPS_PROXY and NO_PROXY, except for loopback. The rule holds
 // through a proxy too.
-func NewClient(rule reach.Rule) *http.Client { return NewPatientClient(&rule, DefaultPatience) }
-
-// NewPatientClient is [NewClient] with another limit for silence. A nil rule allows any address.
-func NewPatientClient(rule *reach.Rule, patience time.Duration) *http.Client {
-	// net/http would read the variables only once in a process.
-	return newClient(rule, patience, httpproxy.FromEnvironment().ProxyFunc())
+func NewClient(rule reach.Rule) *http.Client {
+	return NewClientWithTimeout(&rule, DefaultIdleTimeout)
 }
 
-func newClient(rule *reach.Rule, patience time.Duration, proxyFor proxyFunc) *http.Client {
-	dial := (&net.Dialer{Timeout: connectLimit}).DialContext
+// NewClientWithTimeout is [NewClient] with another limit for silence. A nil rule allows any
+// address.
+func NewClientWithTimeout(rule *reach.Rule, idleTimeout time.Duration) *http.Client {
+	// net/http would read the variables only once in a process.
+	return newClient(rule, idleTimeout, httpproxy.FromEnvironment().ProxyFunc())
+}
+
+func newClient(rule *reach.Rule, idleTimeout time.Duration, proxyFor proxyFunc) *http.Client {
+	dial := (&net.Dialer{Timeout: connectTimeout}).DialContext
 	transport := &http.Transport{MaxIdleConnsPerHost: idleConnections,
 		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			conn, err := dial(ctx, network, addr)
 			if err != nil {
 				return nil, err
 			}
-			return idleTimeoutConn{conn, patience}, nil
+			return idleTimeoutConn{conn, idleTimeout}, nil
 		}}
 	if rule == nil {
 		transport.Proxy = func(r *http.Request) (*url.URL, error) { return proxyFor(r.URL) }
@@ -50,21 +53,21 @@ func newClient(rule *reach.Rule, patience time.Duration, proxyFor proxyFunc) *ht
 	dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		return dialAllowed(ctx, allowed, network, addr)
 	}
-	return &http.Client{Transport: tunnelling{transport, proxyFor}}
+	return &http.Client{Transport: tunnelTransport{transport, proxyFor}}
 }
 
 // idleTimeoutConn is a connection that fails when neither side sends anything.
 type idleTimeoutConn struct {
 	net.Conn
-	patience time.Duration
+	idleTimeout time.Duration
 }
 
 func (c idleTimeoutConn) Read(p []byte) (int, error) {
-	_ = c.SetDeadline(time.Now().Add(c.patience)) // Read reports a closed connection
+	_ = c.SetDeadline(time.Now().Add(c.idleTimeout)) // Read reports a closed connection
 	return c.Conn.Read(p)
 }
 
 func (c idleTimeoutConn) Write(p []byte) (int, error) {
-	_ = c.SetDeadline(time.Now().Add(c.patience)) // so does Write
+	_ = c.SetDeadline(time.Now().Add(c.idleTimeout)) // so does Write
 	return c.Conn.Write(p)
 }

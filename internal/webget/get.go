@@ -18,41 +18,41 @@ import (
 	"github.com/underlay/underlay/internal/weburl"
 )
 
-// Refusal is a response with an error status.
-type Refusal struct {
+// StatusError is a response with an error status.
+type StatusError struct {
 	error
 	Status int
 	Wait   time.Duration // from Retry-After
 }
 
 // HTTPStatus returns the status, for httperr.Status.
-func (e Refusal) HTTPStatus() int { return e.Status }
+func (e StatusError) HTTPStatus() int { return e.Status }
 
-// Get returns the body at a URL, which the caller must close. An error status is a [Refusal].
+// Get returns the body at a URL, which the caller must close. An error status is a [StatusError].
 func Get(ctx context.Context, client *http.Client, url string,
 	header http.Header) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		return nil, weburl.Hide(err)
+		return nil, weburl.RedactError(err)
 	}
 	req.Header = header
 	resp, err := client.Do(req)
 	if err != nil {
-		return nil, weburl.Hide(err)
+		return nil, weburl.RedactError(err)
 	}
 	if resp.StatusCode >= http.StatusMultipleChoices {
 		defer resp.Body.Close()
 		wait, _ := httperr.RetryAfter(resp.Header, time.Now())
-		return nil, Refusal{
+		return nil, StatusError{
 			fmt.Errorf("%s answers %s%s", weburl.URL(url).Bare(), resp.Status, explanation(resp.Body)),
 			resp.StatusCode, wait}
 	}
 	return checkedBody{resp.Body, resp}, nil
 }
 
-// Below returns a URL below the address of a server. The address may end with a usual path, and may
-// have a query, such as a token.
-func Below(address, usual, path, query string) string {
+// JoinURL returns a URL below the address of a server. The address may end with a usual path, and
+// may have a query, such as a token.
+func JoinURL(address, usual, path, query string) string {
 	address, _, _ = strings.Cut(address, "#")
 	base, own, _ := strings.Cut(address, "?")
 	base = strings.TrimSuffix(base, "/")
@@ -62,9 +62,9 @@ func Below(address, usual, path, query string) string {
 	return strings.TrimSuffix(base+path+"?"+strings.Trim(query+"&"+own, "&"), "?")
 }
 
-// AtGateway returns the URL of a CID at a gateway.
-func AtGateway(gateway, cid, query string) string {
-	return Below(gateway, "/ipfs", "/ipfs/"+cid, query)
+// GatewayURL returns the URL of a CID at a gateway.
+func GatewayURL(gateway, cid, query string) string {
+	return JoinURL(gateway, "/ipfs", "/ipfs/"+cid, query)
 }
 
 // Via is the Via header of a peer that asks another gateway for a block. CDNs forward that header,
@@ -99,13 +99,13 @@ func explanation(body io.Reader) string {
 // checkedBody is a body that fails if the server reports an error in the trailer.
 type checkedBody struct {
 	io.ReadCloser
-	of *http.Response
+	response *http.Response
 }
 
 func (b checkedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if err == io.EOF {
-		if text := b.of.Trailer.Get("X-Stream-Error"); text != "" {
+		if text := b.response.Trailer.Get("X-Stream-Error"); text != "" {
 			err = fmt.Errorf("the server broke off: %s", text)
 		}
 	}

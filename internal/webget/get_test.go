@@ -10,7 +10,7 @@ func TestAtGateway(t *testing.T) {
 		"https://h?token=a/b":       "https://h/ipfs/c?f=1&token=a/b",
 		"https://h/x/ipfs/?t=%2F#y": "https://h/x/ipfs/c?f=1&t=%2F",
 	} {
-		if got := AtGateway(address, "c", "f=1"); got != want {
+		if got := GatewayURL(address, "c", "f=1"); got != want {
 			t.Errorf("%s: got %s, want %s", address, got, want)
 		}
 	}

@@ -22,15 +22,15 @@ import (
 // proxyFunc returns the proxy for a URL, or nil.
 type proxyFunc func(*url.URL) (*url.URL, error)
 
-// tunnelling passes the proxy of each request to the dialer, and hides it from the transport.
-type tunnelling struct {
+// tunnelTransport passes the proxy of each request to the dialer, and hides it from the transport.
+type tunnelTransport struct {
 	*http.Transport
 	proxyFor proxyFunc
 }
 
 type proxyKey struct{}
 
-func (t tunnelling) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t tunnelTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	proxy, err := t.proxyFor(r.URL)
 	if err != nil {
 		if r.Body != nil {
@@ -45,7 +45,7 @@ func (t tunnelling) RoundTrip(r *http.Request) (*http.Response, error) {
 func dialAllowed(ctx context.Context, rule reach.Rule, network, addr string) (net.Conn, error) {
 	proxy, _ := ctx.Value(proxyKey{}).(*url.URL)
 	if proxy == nil {
-		dialer := &net.Dialer{Timeout: connectLimit, Control: rule.Control}
+		dialer := &net.Dialer{Timeout: connectTimeout, Control: rule.Control}
 		return dialer.DialContext(ctx, network, addr)
 	}
 	host, port, err := net.SplitHostPort(addr)
@@ -74,7 +74,7 @@ func dialAllowed(ctx context.Context, rule reach.Rule, network, addr string) (ne
 
 // tunnel returns a connection to an IP address and port through a proxy.
 func tunnel(ctx context.Context, proxy *url.URL, target string) (conn net.Conn, err error) {
-	dialer := &net.Dialer{Timeout: connectLimit}
+	dialer := &net.Dialer{Timeout: connectTimeout}
 	at := func(usual string) string {
 		return net.JoinHostPort(proxy.Hostname(), cmp.Or(proxy.Port(), usual))
 	}
@@ -104,7 +104,7 @@ func connect(conn net.Conn, user *url.Userinfo, target string) error {
 		request.Header.Set("Proxy-Authorization",
 			"Basic "+base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password)))
 	}
-	if err := conn.SetDeadline(time.Now().Add(connectLimit)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(connectTimeout)); err != nil {
 		return err
 	}
 	if err := request.Write(conn); err != nil {

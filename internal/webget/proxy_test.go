@@ -20,8 +20,8 @@ func TestProxyVariables(t *testing.T) {
 		t.Setenv(name, value)
 		t.Setenv(strings.ToLower(name), value)
 	}
-	free := NewPatientClient(nil, DefaultPatience).Transport.(*http.Transport)
-	ruled := NewClient(reach.Rule{}).Transport.(tunnelling)
+	free := NewClientWithTimeout(nil, DefaultIdleTimeout).Transport.(*http.Transport)
+	ruled := NewClient(reach.Rule{}).Transport.(tunnelTransport)
 	for target, want := range map[string]string{"http://far.invalid": "http://plain.invalid",
 		"https://far.invalid": "http://secure.invalid", "https://a.near.invalid": "<nil>",
 		"http://127.0.0.1:9000": "<nil>"} {
@@ -86,7 +86,7 @@ func TestProxyIsNoWayAroundTheRule(t *testing.T) {
 	} {
 		proxy, targets := startProxy(t, server.Listener.Addr())
 		proxy.User = url.UserPassword("u", c.password)
-		client := newClient(&c.rule, DefaultPatience,
+		client := newClient(&c.rule, DefaultIdleTimeout,
 			func(*url.URL) (*url.URL, error) { return proxy, nil })
 		body, err := Get(t.Context(), client, "http://"+c.target, http.Header{})
 		got := fmt.Sprint(err)

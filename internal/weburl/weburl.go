@@ -84,38 +84,38 @@ func (u URL) Credentials() (parts []string) {
 	return parts
 }
 
-// Within returns the credentials of all URLs in a tree of JSON values.
-func Within(tree any) (parts []string) {
+// CredentialsIn returns the credentials of all URLs in a tree of JSON values.
+func CredentialsIn(tree any) (parts []string) {
 	switch v := tree.(type) {
 	case string:
 		return URL(v).Credentials()
 	case []any:
 		for _, e := range v {
-			parts = append(parts, Within(e)...)
+			parts = append(parts, CredentialsIn(e)...)
 		}
 	case map[string]any:
 		for _, e := range v {
-			parts = append(parts, Within(e)...)
+			parts = append(parts, CredentialsIn(e)...)
 		}
 	}
 	return parts
 }
 
-// hidden is an error whose text has no credentials.
-type hidden struct {
+// redactedError is an error whose text has no credentials.
+type redactedError struct {
 	error
 	text string
 }
 
-func (e hidden) Error() string { return e.text }
-func (e hidden) Unwrap() error { return e.error }
+func (e redactedError) Error() string { return e.text }
+func (e redactedError) Unwrap() error { return e.error }
 
-// Hide removes the credentials from the text of a net/http or net/url error.
-func Hide(err error) error {
+// RedactError removes the credentials from the text of a net/http or net/url error.
+func RedactError(err error) error {
 	failed, ok := errors.AsType[*url.Error](err)
 	if !ok {
 		return err
 	}
-	return hidden{err, strings.ReplaceAll(err.Error(), fmt.Sprintf("%q", failed.URL),
+	return redactedError{err, strings.ReplaceAll(err.Error(), fmt.Sprintf("%q", failed.URL),
 		fmt.Sprintf("%q", URL(failed.URL)))}
 }

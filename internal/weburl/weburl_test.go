@@ -52,12 +52,12 @@ func TestHidesCredentialsOfErrors(t *testing.T) {
 	_, malformed := http.NewRequest(http.MethodGet, "http://me:SECRET@[/x", nil)
 	for _, err := range []error{err, malformed} {
 		wrapped := fmt.Errorf("fetch: %w", err)
-		if got := Hide(wrapped); strings.Contains(got.Error(), "SECRET") || !errors.Is(got, err) ||
+		if got := RedactError(wrapped); strings.Contains(got.Error(), "SECRET") || !errors.Is(got, err) ||
 			!strings.HasPrefix(got.Error(), "fetch: ") {
 			t.Errorf("the error is %v", got)
 		}
 	}
-	if plain := errors.New("plain"); Hide(plain) != plain || Hide(nil) != nil {
+	if plain := errors.New("plain"); RedactError(plain) != plain || RedactError(nil) != nil {
 		t.Error("other errors change")
 	}
 	for _, part := range URL("https://me:a%2Fb@host/?key=c+d").Credentials() {

@@ -120,7 +120,7 @@ func TestCollectionSparesWhatIsPinned(t *testing.T) {
 
 // A collection looks up no needed leaf in the index, where each lookup may read a page.
 func TestCollectionLooksUpNoLeaves(t *testing.T) {
-	work := new(disk.Work)
+	work := new(disk.IOCounters)
 	node, err := Open(context.Background(), Options{Dir: filepath.Join(t.TempDir(), "ipfs"),
 		Arrange: arranged(), CloseTimeout: 10 * time.Second, Work: work})
 	testkit.Must(t, err)
@@ -134,9 +134,9 @@ func TestCollectionLooksUpNoLeaves(t *testing.T) {
 	root := parentOf(t, "root", leaves...)
 	testkit.Must(t, node.DAG.AddMany(t.Context(), append(leaves, root)))
 	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(root, clusterapi.PinModeRecursive)))
-	before := work.Done().Reads
+	before := work.Counts().Reads
 	removed := collect(t, k)
-	if reads := work.Done().Reads - before; len(removed) > 0 || reads == 0 || reads > 50 {
+	if reads := work.Counts().Reads - before; len(removed) > 0 || reads == 0 || reads > 50 {
 		t.Errorf("%d lookups and scans for %d leaves; removed: %v", reads, len(leaves), removed)
 	}
 }

@@ -20,12 +20,12 @@ import (
 
 // Options configure the embedded node.
 type Options struct {
-	Dir          string        // the IPFS repository; created if absent
-	Public       bool          // join the public IPFS network
-	CloseTimeout time.Duration // bound on the node's Close
-	Space        blocks.Limits // for the blocks
-	Logger       *slog.Logger  // may be nil
-	Work         *disk.Work    // counts the work of the stores; may be nil
+	Dir          string           // the IPFS repository; created if absent
+	Public       bool             // join the public IPFS network
+	CloseTimeout time.Duration    // bound on the node's Close
+	Space        blocks.Limits    // for the blocks
+	Logger       *slog.Logger     // may be nil
+	Work         *disk.IOCounters // counts the work of the stores; may be nil
 	// NoteFailure receives the error from a failed block write, with the request's context, because
 	// kubo returns only its text. May be nil.
 	NoteFailure func(context.Context, error) error

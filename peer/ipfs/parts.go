@@ -44,7 +44,7 @@ type nodeRepo struct {
 }
 
 // newNodeRepo returns a repository whose blocks are in kubo's datastore.
-func newNodeRepo(r repo.Repo, pins datastore.Batching, work *disk.Work) nodeRepo {
+func newNodeRepo(r repo.Repo, pins datastore.Batching, work *disk.IOCounters) nodeRepo {
 	calls := new(syncs.Gate)
 	counted := countedKuboStore{countedStore{Wrapped{r.Datastore()}, work}}
 	return nodeRepo{Repo: r, pins: pins, blocks: new(customStore), calls: calls, watch: new(watch),

@@ -28,7 +28,8 @@ const pinDir = "underlay-pins"
 
 // openPinStore opens the store of the table. It is separate from the node's datastore because most
 // lookups are for CIDs without a pin. Its Bloom filters keep them cheap for any number of pins.
-func openPinStore(repo string, log *slog.Logger, work *disk.Work) (datastore.Batching, error) {
+func openPinStore(repo string, log *slog.Logger,
+	work *disk.IOCounters) (datastore.Batching, error) {
 	dir := filepath.Join(repo, pinDir)
 	options := &pebble.Options{MemTableSize: 2 << 20, CacheSize: 16 << 20}
 	database.Guard(options, "table of local pins", log, nil, work)

@@ -54,7 +54,7 @@ func openRepo(o Options) (repo.Repo, error) {
 		return nil, fmt.Errorf("prepare IPFS repository %s: %w", dir, err)
 	}
 	for _, found := range []string{datastoreDir, pinDir} { // their content can be recovered
-		if err := database.Renew(filepath.Join(dir, found), o.logger()); err != nil {
+		if err := database.DiscardIfDamaged(filepath.Join(dir, found), o.logger()); err != nil {
 			return nil, err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // countedStore counts the reads and writes of a datastore.
 type countedStore struct {
 	Wrapped
-	work *disk.Work
+	work *disk.IOCounters
 }
 
 // Get implements datastore.Datastore.

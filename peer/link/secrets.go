@@ -34,7 +34,7 @@ func (s *Secrets) Use(current []byte, earlier ...[]byte) {
 
 // Mark returns a fingerprint by which members recognise a secret. It does not reveal the secret.
 func Mark(secret []byte) string {
-	mark, err := seal.Derive(secret, seal.Mark)
+	mark, err := seal.Derive(secret, seal.Fingerprint)
 	if err != nil {
 		return ""
 	}

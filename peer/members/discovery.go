@@ -90,13 +90,13 @@ func (d *discoverer) discover(ctx context.Context) error {
 	}
 	loops, ctx := newLoopSet(ctx, d.watchAddr)
 	failures := logging.Throttle{
-		Logger: d.o.Logger, Fails: "peer discovery is incomplete; retrying",
-		Works: "peer discovery works again",
+		Logger: d.o.Logger, FailureMessage: "peer discovery is incomplete; retrying",
+		RecoveryMessage: "peer discovery works again",
 	}
 	for {
 		addrs, err := d.o.Discovery.Addrs(ctx)
 		if ctx.Err() == nil {
-			failures.Note(err)
+			failures.Record(err)
 		}
 		if err == nil || len(addrs) > 0 {
 			d.replace(addrs)

@@ -70,8 +70,8 @@ func Retire(ctx context.Context, o Options, successor peer.ID, removed func(erro
 	}
 	defer h.Close()
 	failures := logging.Throttle{
-		Logger: o.Logger, Fails: "no other member can remove this one yet; retrying",
-		Works: "the other members have removed this one",
+		Logger: o.Logger, FailureMessage: "no other member can remove this one yet; retrying",
+		RecoveryMessage: "the other members have removed this one",
 	}
 	for {
 		addrs, err := o.Discovery.Addrs(ctx)
@@ -91,7 +91,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID, removed func(erro
 		for _, member := range members {
 			err := retireVia(ctx, h, member, successor)
 			if err == nil {
-				failures.Note(nil)
+				failures.Record(nil)
 			}
 			if err == nil || errors.Is(err, ErrTwin) {
 				return err
@@ -102,7 +102,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID, removed func(erro
 			faults = append(faults, err)
 		}
 		if ctx.Err() == nil {
-			failures.Note(errors.Join(faults...))
+			failures.Record(errors.Join(faults...))
 		}
 		if !syncs.Sleep(ctx, joinInterval) {
 			return ctx.Err()

@@ -153,7 +153,7 @@ func addExpiryAlerts(p api.PeerOverview, add func(kind, repair, format string, a
 			repair = "Its renewal fails; \"underlay certs ls\" shows the reason."
 		}
 		if left := time.Until(c.End); left > 0 {
-			when = "expires in " + human.Span(left)
+			when = "expires in " + human.Duration(left)
 		}
 		add(api.AlertExpiry, repair, "The certificate %s of %s %s.", c.Name, p.Label(), when)
 	}

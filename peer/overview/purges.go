@@ -30,7 +30,7 @@ func (o draft) purgeAlerts() []api.Alert {
 		a.Repair = "The leader retries. Its last attempt: " +
 			strings.ReplaceAll(strings.Join(v.Failures, "; "), "\n", "; ") + "."
 	case waited > purgePatience:
-		a.Repair = "The oldest has waited " + human.Span(waited) + ", because the CDN limits the " +
+		a.Repair = "The oldest has waited " + human.Duration(waited) + ", because the CDN limits the " +
 			"rate of purges. If one is urgent, purge the cache by hand."
 	default:
 		return nil

@@ -89,7 +89,7 @@ func (o draft) margin() *api.Margin {
 			m.Content = 0
 		}
 	}
-	if human.Essential(o.Overview) == "" {
+	if human.EssentialPeers(o.Overview) == "" {
 		m.Peers = min(m.Voters, m.Content)
 	}
 	return &m
@@ -114,8 +114,8 @@ func (o draft) nextFailureText() string {
 		return noMarginText + " " + have(o.singleCopyPins()) + " only one reachable copy."
 	case margin <= 0:
 		return noMarginText
-	case human.Essential(o.Overview) != "":
-		return "If " + human.Essential(o.Overview) + " fails, nothing can be changed."
+	case human.EssentialPeers(o.Overview) != "":
+		return "If " + human.EssentialPeers(o.Overview) + " fails, nothing can be changed."
 	case o.singleCopyPins() > 0:
 		return have(o.singleCopyPins()) + " only one reachable copy."
 	case o.MayLose == nil:

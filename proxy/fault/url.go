@@ -42,14 +42,14 @@ func CheckIDs(r *http.Request) error {
 	if len(r.URL.Path)+len(r.URL.RawQuery) <= parse.MaxID {
 		return nil
 	}
-	if err := parse.Words(r.URL.Path); err != nil {
+	if err := parse.CheckWords(r.URL.Path); err != nil {
 		return Errorf(http.StatusBadRequest, "path invalid: %w", err)
 	}
 	for name, values := range r.URL.Query() {
 		if strings.HasSuffix(name, "name") || strings.HasPrefix(name, "meta") {
 			continue
 		}
-		if err := parse.Words(strings.Join(values, " ")); err != nil {
+		if err := parse.CheckWords(strings.Join(values, " ")); err != nil {
 			return Errorf(http.StatusBadRequest, "parameter %.40q invalid: %w", name, err)
 		}
 	}

@@ -111,7 +111,7 @@ func (a *Addressed) send(on route, w http.ResponseWriter, r *http.Request) {
 
 // Find returns the member with the given ID or name.
 func Find(ctx context.Context, peers link.Members, name string) (peer.ID, error) {
-	if err := parse.IDLength(name); err != nil {
+	if err := parse.CheckIDLength(name); err != nil {
 		return "", fault.With(http.StatusBadRequest, err)
 	}
 	if name == peers.ID().String() { // as in every forwarded request

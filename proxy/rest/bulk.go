@@ -214,7 +214,7 @@ func (b *bulkBatch) add(number int, line []byte) {
 
 func parseBulk(line []byte) (bulkChange, error) {
 	var change bulkChange
-	if err := parse.PinLine(line); err != nil {
+	if err := parse.CheckPinLine(line); err != nil {
 		return change, fmt.Errorf("parse change: %w", err)
 	}
 	if err := fault.DecodeJSON(line, &change); err != nil {

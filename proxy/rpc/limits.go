@@ -46,17 +46,17 @@ func checkIDs(next http.Handler) http.Handler {
 // checkNesting refuses a change of settings that is nested too deeply. It must run before kubo,
 // which indents its file, so that the size grows with the square of the depth.
 func checkNesting(r *http.Request, body []byte) error {
-	err := parse.JSONDepth(body)
+	err := parse.CheckJSONDepth(body)
 	args := r.URL.Query()["arg"]
 	if _, inPath := commandAndArgument(r); inPath {
 		args = slices.Insert(args, 0, r.URL.Path)
 	}
 	for i, arg := range args {
 		if err == nil && i == 0 { // the name of the setting
-			err = parse.Nesting(strings.Count(arg, ".")+1, 0)
+			err = parse.CheckNesting(strings.Count(arg, ".")+1, 0)
 		}
 		if err == nil {
-			err = parse.JSONDepth(arg)
+			err = parse.CheckJSONDepth(arg)
 		}
 	}
 	if err != nil {

@@ -33,7 +33,7 @@ func TestRequestsAreWithinLimits(t *testing.T) {
 	_, saveErr := cloud.SaveSecret(ctx, "/underlay/prod/settings", "log.level: debug", "arn:key")
 	_, stackErr := cloud.StackParameters(ctx, "prod")
 	for _, err := range []error{
-		cloud.Explain(ctx, "prod", "a reason"),
+		cloud.SaveBootFailure(ctx, "prod", "a reason"),
 		saveErr, stackErr, cloud.SignalFailure(ctx, "prod", "SlotA"),
 		taggedErr, secretErr, genesis.Create(ctx, "12D3KooW"), cloud.Signal(ctx, "prod", "SlotA"),
 		cloud.CompleteTermination(ctx), cloud.Gone(ctx, "123456789012/us-east-1/"+instanceID),

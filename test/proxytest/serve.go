@@ -30,7 +30,7 @@ func Serve(t testing.TB, l net.Listener, handler http.Handler, grace time.Durati
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Serving{URL: "http://" + l.Addr().String(), Addr: l.Addr().String()}
-	server := proxy.NewServer(l, nil, handler, grace, httpserver.Stalls{Timeout: time.Minute},
+	server := proxy.NewServer(l, nil, handler, grace, httpserver.StallOptions{Timeout: time.Minute},
 		slog.New(slog.DiscardHandler))
 	stopped := make(chan struct{})
 	go func() {

@@ -57,7 +57,7 @@ func fillOf(p api.PeerOverview) string {
 	if !p.Answers() {
 		return "-"
 	}
-	return human.Fill(p.Disk)
+	return human.DiskUsage(p.Disk)
 }
 
 // describeDrain returns a sentence about a draining member.

@@ -228,7 +228,7 @@ func (o overview) print(s *cli.Session) {
 	}
 	printCapacity(s, o.seen)
 	o.printFeatures(s, "", func(f cli.Status) []string { return f.Protection.Lines })
-	if text := human.Public(o.seen); text != "" {
+	if text := human.PublicReachability(o.seen); text != "" {
 		s.Printf("Public  %s", text)
 	}
 	if text := describeUpgrade(o.Upgrade); text != "" {

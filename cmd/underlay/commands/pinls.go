@@ -107,7 +107,7 @@ func pinRows(s *cli.Session, limit int) func(clusterapi.Pin) error {
 	return cli.UpTo(s, limit, func(pin clusterapi.Pin) {
 		cid := pin.Cid.String()
 		s.Row(pin, cid, cid, cmp.Or(pin.Name, "-"), pin.Mode.String(), copies(pin),
-			human.Ago(pin.Timestamp, now), human.Within(pin.ExpireAt, now))
+			human.Ago(pin.Timestamp, now), human.Until(pin.ExpireAt, now))
 	})
 }
 

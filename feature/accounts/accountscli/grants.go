@@ -49,7 +49,7 @@ func (k Credentials) ListCommand(last ...Column) *cobra.Command {
 			pins, bytes := quotaCells(grant.Quota)
 			row := append(k.Cells(grant), strings.Join(grant.Scopes, ","),
 				human.Ago(grant.Created, time.Now()), cmp.Or(grant.Parent, grant.CreatedBy),
-				human.Within(grant.Expires, time.Now()), pins, bytes)
+				human.Until(grant.Expires, time.Now()), pins, bytes)
 			for _, c := range last {
 				row = append(row, c.Cell(grant))
 			}
@@ -189,7 +189,7 @@ func tokenSelfCommand(g *cli.Globals) *cobra.Command {
 			return s.PrintJSON(self)
 		}
 		s.Printf("%s: %s, expires %s", cli.Printable(cli.JoinWords(self.Kind, self.ID, self.Name)),
-			strings.Join(self.Scopes, ","), human.Within(self.Expires, time.Now()))
+			strings.Join(self.Scopes, ","), human.Until(self.Expires, time.Now()))
 		if self.Used != nil {
 			pins, bytes := quotaCells(self.Quota)
 			s.Printf("pins: %s, size: %s", pins, bytes)

@@ -104,7 +104,7 @@ func listSnapshots(ctx context.Context, s *cli.Session, args []string) error {
 	s.EndTable()
 	if found.OwnDisk != "" {
 		s.Warn("warning: %s is %s", cli.Printable(found.Place),
-			human.OwnDisk(cli.Printable(found.OwnDisk)))
+			human.SameDiskWarning(cli.Printable(found.OwnDisk)))
 	}
 	status, statusErr := s.API.Backups(ctx)
 	if latest := status.Latest; err == nil && len(args) == 0 && latest != nil {

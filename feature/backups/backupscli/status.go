@@ -31,7 +31,7 @@ func backupStatus(_ context.Context, _ *cli.Session, o api.Overview) (status cli
 	if text := human.Backup(o); text != "" {
 		status.Protection.Lines = []string{"Backup  " + text}
 	}
-	if text := human.Filling(o.Backup); text != "" {
+	if text := human.RestoreProgress(o.Backup); text != "" {
 		status.Availability = []string{text}
 	}
 	return status

@@ -84,7 +84,7 @@ func placeIn(value []byte) place {
 
 // open opens the database, or a new one if it is damaged.
 func (c *catalog) open() (err error) {
-	if err := database.Renew(c.dir, c.log); err != nil {
+	if err := database.DiscardIfDamaged(c.dir, c.log); err != nil {
 		return err
 	}
 	o := &pebble.Options{DisableWAL: true, CacheSize: catalogCache, MemTableSize: catalogTable,

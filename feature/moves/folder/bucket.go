@@ -57,7 +57,7 @@ func openBucket(ctx context.Context, place string, with Options) (*Bucket, error
 
 // newBucket returns a folder at the endpoint, in the region and with the credentials of o.
 func newBucket(place string, o s3.Options, with Options) *Bucket {
-	o.HTTPClient = cmp.Or(with.Client, webget.NewPatientClient(nil, webget.DefaultPatience))
+	o.HTTPClient = cmp.Or(with.Client, webget.NewClientWithTimeout(nil, webget.DefaultIdleTimeout))
 	o.Retryer, o.HTTPSignerV4 = newRetryer(), newSigner()
 	withSlash := strings.TrimSuffix(strings.TrimPrefix(place, "s3://"), "/") + "/"
 	name, prefix, _ := strings.Cut(withSlash, "/")

@@ -197,7 +197,7 @@ func TestDownloadsResume(t *testing.T) {
 	s := storetest.Start(t, storetest.AWS())
 	s.Put("file", []byte(text))
 	f := open(t, "s3://bucket", Options{S3: accessTo(s),
-		Client: webget.NewPatientClient(nil, time.Second)})
+		Client: webget.NewClientWithTimeout(nil, time.Second)})
 	var stalled atomic.Bool
 	s.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
 		if stalled.Swap(true) {

@@ -171,7 +171,7 @@ func makeDir(dir string) error {
 // fill writes the content of a file, and syncs it.
 func (d directory) fill(file *os.File, write func(io.Writer) error) error {
 	var w io.Writer = markingWriter{file}
-	if d.data != "" && disk.Same(d.path, d.data) {
+	if d.data != "" && disk.SameFileSystem(d.path, d.data) {
 		w = reserveWriter{w, d.data, keepFree}
 	}
 	if err := write(w); err != nil {

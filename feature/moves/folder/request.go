@@ -71,10 +71,10 @@ func (b *Bucket) do(ctx context.Context, request func(*s3.Client) error) error {
 		switch waited := time.Since(began); {
 		case waited >= throttleLimit:
 			return fmt.Errorf("bucket %s still asks to slow down after %s; try again later: %w",
-				*b.name, human.Span(waited), err)
+				*b.name, human.Duration(waited), err)
 		case asked > throttleLimit:
 			return fmt.Errorf("bucket %s asks to wait %s; try again then: %w", *b.name,
-				human.Span(asked), err)
+				human.Duration(asked), err)
 		}
 		if b.waiting != nil {
 			b.waiting(why)

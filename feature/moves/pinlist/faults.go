@@ -74,6 +74,6 @@ func syntaxFault(raw []byte) (at int, problem string) {
 		at--
 	}
 	r, _ := utf8.DecodeRune(raw[at:])
-	name, remedy := textfile.Misplaced(r)
+	name, remedy := textfile.DescribeRune(r)
 	return at, name + "; " + cmp.Or(remedy, `check the commas and the double quotes (") before it`)
 }

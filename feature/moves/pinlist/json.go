@@ -73,7 +73,7 @@ func (l *list) readArray(s *scanner) error {
 
 // checkText refuses JSON that a decoder would garble, or take long to read.
 func checkText(raw []byte, line int) error {
-	if err := parse.JSONDepth(raw); err != nil {
+	if err := parse.CheckJSONDepth(raw); err != nil {
 		return fmt.Errorf("the JSON in line %d %w", line, err)
 	}
 	if !utf8.Valid(raw) {

@@ -188,7 +188,7 @@ func setTimestamp(it *item, f field) error {
 // setMetadata reads an object, which a table has as JSON in a cell.
 func setMetadata(it *item, f field) error {
 	var values map[string]json.RawMessage
-	if parse.JSONDepth(f.text) != nil || f.decode(&values) != nil {
+	if parse.CheckJSONDepth(f.text) != nil || f.decode(&values) != nil {
 		return errDropped
 	}
 	it.AddMetadata(values)
@@ -220,7 +220,7 @@ func ids(target func(*item) any) func(*item, field) error {
 			return err
 		}
 		for _, text := range texts {
-			if err := parse.IDLength(text); err != nil {
+			if err := parse.CheckIDLength(text); err != nil {
 				return fmt.Errorf("%s: %w", f.label, err)
 			}
 		}
@@ -233,7 +233,7 @@ func ids(target func(*item) any) func(*item, field) error {
 func setUpdate(it *item, f field) error {
 	c, err := parse.CID(f.text)
 	if err != nil {
-		return fmt.Errorf("%s: %w", f.label, cmp.Or(parse.IDLength(f.text), notCID(f.text)))
+		return fmt.Errorf("%s: %w", f.label, cmp.Or(parse.CheckIDLength(f.text), notCID(f.text)))
 	}
 	it.PinUpdate = clusterapi.NewCid(c)
 	return nil

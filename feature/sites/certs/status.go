@@ -34,7 +34,7 @@ func (c *Certs) all(ctx context.Context) ([]hostRecord, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.unreadable.Note(faults)
+	c.unreadable.Record(faults)
 	return all, nil
 }
 

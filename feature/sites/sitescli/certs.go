@@ -48,7 +48,7 @@ func listCerts(ctx context.Context, s *cli.Session, _ []string) error {
 			end = c.End.UTC().Format(time.DateOnly)
 		}
 		if !c.Ordering {
-			next = "in " + human.Span(time.Until(c.Next))
+			next = "in " + human.Duration(time.Until(c.Next))
 		}
 		s.Row(c, c.Host, c.Host, strings.ReplaceAll(c.State, "_", " "), end, next,
 			cmp.Or(cli.Printable(c.Error), "-"))
@@ -72,7 +72,7 @@ func renewCert(ctx context.Context, s *cli.Session, args []string) error {
 	}
 	if c.Error != "" {
 		return fmt.Errorf("the order for %s failed, and is repeated in %s: %s", c.Host,
-			human.Span(time.Until(c.Next)), cli.Printable(c.Error))
+			human.Duration(time.Until(c.Next)), cli.Printable(c.Error))
 	}
 	return s.Result(c, c.Host, fmt.Sprintf("%s has a new certificate, valid until %s", c.Host,
 		c.End.UTC().Format(time.DateOnly)))
@@ -94,7 +94,7 @@ func awaitOrder(ctx context.Context, s *cli.Session, host string) (c api.HostCer
 		c = all[i]
 		if c.Ordering && time.Since(began) > renewalWait {
 			return false, fmt.Errorf("the order for %s has not ended after %s; see the leader's log", host,
-				human.Span(renewalWait))
+				human.Duration(renewalWait))
 		}
 		return !c.Ordering, nil
 	})

@@ -25,7 +25,7 @@ type Options struct {
 	Repo   string // the node's repository
 	Limits Limits
 	Logger *slog.Logger
-	Work   *disk.Work // may be nil
+	Work   *disk.IOCounters // may be nil
 	// NoteFailure receives the error and the context of a failed put. May be nil.
 	NoteFailure func(context.Context, error) error
 }

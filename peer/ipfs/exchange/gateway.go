@@ -73,7 +73,7 @@ type flight struct {
 }
 
 func newGateway(url weburl.URL, log *slog.Logger) *gateway {
-	client := webget.NewPatientClient(nil, gatewaySilence)
+	client := webget.NewClientWithTimeout(nil, gatewaySilence)
 	client.CheckRedirect = onSameHost
 	g := &gateway{url: url, client: client, log: log, warning: rate.Sometimes{Interval: time.Minute},
 		slots: make(map[lane]chan struct{}), flights: make(map[flightKey]*flight)}
@@ -114,7 +114,7 @@ func (g *gateway) get(ctx context.Context, c cid.Cid, likely bool,
 }
 
 func statusOf(err error) int {
-	refusal, _ := errors.AsType[webget.Refusal](err)
+	refusal, _ := errors.AsType[webget.StatusError](err)
 	return refusal.Status
 }
 
@@ -200,7 +200,7 @@ func (g *gateway) request(ctx context.Context, c cid.Cid,
 		}
 	}
 	block, err := g.download(ctx, c)
-	refusal, _ := errors.AsType[webget.Refusal](err)
+	refusal, _ := errors.AsType[webget.StatusError](err)
 	if isBusy(err) {
 		g.rest(min(max(refusal.Wait, shortestRest), longestRest))
 	}
@@ -232,7 +232,7 @@ var errOversized = fmt.Errorf("the response is larger than %d MiB", gatewayBlock
 func (g *gateway) download(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	ctx, cancel := context.WithTimeout(ctx, gatewayTime)
 	defer cancel()
-	url := webget.AtGateway(string(g.url), cid.NewCidV1(c.Type(), c.Hash()).String(), "format=raw")
+	url := webget.GatewayURL(string(g.url), cid.NewCidV1(c.Type(), c.Hash()).String(), "format=raw")
 	body, err := webget.Get(ctx, g.client, url,
 		http.Header{"Accept": {"application/vnd.ipld.raw"}, "Via": {webget.Via}})
 	if err != nil {

@@ -90,7 +90,7 @@ func (s *session) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	if _, ok := s.tooLarge.Load(c); ok { // the wider network has even lower limits
 		return nil, store.TooLargeError{Cid: c}
 	}
-	ctx, rejoin := blockhash.Alone(ctx)
+	ctx, rejoin := blockhash.LeaveGroup(ctx)
 	defer rejoin()
 	network, err := s.network(ctx)
 	if err != nil {

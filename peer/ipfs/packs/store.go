@@ -45,7 +45,7 @@ type Options struct {
 	// Room returns an error if the store must not take more bytes. It may call Evict, and may be nil.
 	Room func(class Class, bytes int64) error
 	// Work counts reads and writes of the index, and syncs. It may be nil.
-	Work *disk.Work
+	Work *disk.IOCounters
 
 	step func() // called between steps of a change, for crash tests
 }

@@ -116,8 +116,8 @@ func (s *Secrets) follow() error {
 
 // offer gives the cluster a new secret from this peer's settings.
 func (s *Secrets) offer(ctx context.Context) error {
-	fails := logging.Throttle{Logger: s.o.Logger, Fails: "the cluster has not adopted the new " +
-		"cluster.secret of this peer yet; retrying", Works: "the cluster has the new secret"}
+	fails := logging.Throttle{Logger: s.o.Logger, FailureMessage: "the cluster has not adopted the new " +
+		"cluster.secret of this peer yet; retrying", RecoveryMessage: "the cluster has the new secret"}
 	for syncs.Tick(ctx, offerPause) {
 		if now := s.now.Load(); now.Offered {
 			audited := consensus.WithAction(ctx, &consensus.Action{
@@ -127,7 +127,7 @@ func (s *Secrets) offer(ctx context.Context) error {
 				err = s.follow()
 			}
 			if ctx.Err() == nil {
-				fails.Note(err)
+				fails.Record(err)
 			}
 		}
 	}

@@ -40,7 +40,7 @@ func (s *Secrets) Mark() string { return link.Mark(s.now.Load().withdrawn().Secr
 // cluster has never had that secret.
 func (s *Secrets) Code(mark string, text []byte) []byte {
 	for _, secret := range s.now.Load().Secrets {
-		if key, err := seal.Derive(secret, seal.Codes); err == nil && link.Mark(secret) == mark {
+		if key, err := seal.Derive(secret, seal.SnapshotMACs); err == nil && link.Mark(secret) == mark {
 			code := hmac.New(sha256.New, key)
 			code.Write(text)
 			return code.Sum(nil)

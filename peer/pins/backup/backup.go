@@ -53,7 +53,7 @@ const magic = `{"underlay_backup":`
 func HasHeader(r io.Reader) bool {
 	const enough = 64                                         // also for UTF-16
 	start, _ := io.ReadAll(io.LimitReader(unpack(r), enough)) // unreadable data is not a backup
-	return bytes.HasPrefix(textfile.Plain(start), []byte(magic))
+	return bytes.HasPrefix(textfile.ToUTF8(start), []byte(magic))
 }
 
 // header is the first line.
@@ -305,7 +305,7 @@ func (r *reader) pin(line []byte) error {
 
 func (r *reader) decodePin(line []byte) (p Pin, err error) {
 	if r.summary.Stock { // its own types know all forms that IPFS Cluster writes
-		if err := parse.PinLine(line); err != nil {
+		if err := parse.CheckPinLine(line); err != nil {
 			return p, err
 		}
 		err = json.Unmarshal(line, &p)

@@ -194,7 +194,7 @@ func (r *Reconciler) traceFetch(c cid.Cid, began time.Time, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, ctx := range r.watchers[c] {
-		if span, traced := request.Began(ctx, "fetch", began); traced {
+		if span, traced := request.StartAt(ctx, "fetch", began); traced {
 			span.Done(err)
 			return
 		}

@@ -104,7 +104,7 @@ func (r *Reconciler) describe(info *clusterapi.PinInfo, op operation) {
 func (o operation) failure() string {
 	next := "trying again now"
 	if wait := time.Until(o.next); wait > 0 {
-		next = "next in " + human.Span(wait)
+		next = "next in " + human.Duration(wait)
 	}
 	return fmt.Sprintf("%v; tried %s, %s", o.err, human.Plural(o.attempts, "time"), next)
 }

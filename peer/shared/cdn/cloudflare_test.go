@@ -191,7 +191,7 @@ func TestRulesThatComeLate(t *testing.T) {
 	}
 	timely := api.DenyRule{Rule: "/ipfs/" + v0, At: time.Now().Add(time.Hour)}
 	var many []api.DenyRule
-	for i := range cachetag.MostPerChange {
+	for i := range cachetag.MaxPerChange {
 		many = append(many, old(fmt.Sprint(i)))
 	}
 	var l Lists

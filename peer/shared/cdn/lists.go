@@ -38,7 +38,7 @@ func (l *Lists) Changed(tags []string) {
 
 // add keeps tags for the queue, and bounds them. The caller holds mu.
 func (l *Lists) add(tags []string) {
-	if l.tags = union(l.tags, tags); len(l.tags) > cachetag.MostPerChange {
+	if l.tags = union(l.tags, tags); len(l.tags) > cachetag.MaxPerChange {
 		l.tags = []string{cachetag.All}
 	}
 }
@@ -64,8 +64,8 @@ func (l *Lists) Applied(rules []api.DenyRule, served bool) {
 // Serve queues the changes until ctx ends, and then returns nil.
 func (l *Lists) Serve(ctx context.Context) error {
 	failing := logging.Throttle{Logger: l.Logger,
-		Fails: "cannot queue the purge for a changed denylist; retrying",
-		Works: "the purge for a changed denylist is queued"}
+		FailureMessage:  "cannot queue the purge for a changed denylist; retrying",
+		RecoveryMessage: "the purge for a changed denylist is queued"}
 	for syncs.Tick(ctx, time.Second) {
 		l.mu.Lock()
 		tags := l.tags
@@ -80,7 +80,7 @@ func (l *Lists) Serve(ctx context.Context) error {
 		if err != nil {
 			l.Changed(tags)
 		}
-		failing.Note(err)
+		failing.Record(err)
 	}
 	return nil
 }

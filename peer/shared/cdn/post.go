@@ -32,7 +32,7 @@ func post(ctx context.Context, url, tokenFile string, body any) (*http.Response,
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(encoded))
 	if err != nil {
-		return nil, nil, weburl.Hide(err)
+		return nil, nil, weburl.RedactError(err)
 	}
 	req.Header.Set("Content-Type", "application/json")
 	if tokenFile != "" {
@@ -46,7 +46,7 @@ func post(ctx context.Context, url, tokenFile string, body any) (*http.Response,
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
-		return nil, nil, weburl.Hide(err)
+		return nil, nil, weburl.RedactError(err)
 	}
 	defer resp.Body.Close()
 	answer, _ := io.ReadAll(io.LimitReader(resp.Body, answerBytes)) // the status may be enough

@@ -50,8 +50,8 @@ type Purger struct {
 func New(o Options) *Purger {
 	p := &Purger{o: o, targets: make(map[string]target), failures: make(map[string]error),
 		unreadable: logging.Throttle{Logger: o.Logger,
-			Fails: "a purge is unreadable; the CDN may still serve its content",
-			Works: "no purge is unreadable any more"}}
+			FailureMessage:  "a purge is unreadable; the CDN may still serve its content",
+			RecoveryMessage: "no purge is unreadable any more"}}
 	if o.Cloudflare.Zone != "" {
 		p.targets["Cloudflare"] = newZone(o.Cloudflare)
 	}
@@ -126,7 +126,7 @@ func (p *Purger) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.unreadable.Note(errors.Join(unreadable...))
+	p.unreadable.Record(errors.Join(unreadable...))
 	known := make(map[identity]*pending, len(p.queue))
 	for _, e := range p.queue {
 		known[e.identity] = e

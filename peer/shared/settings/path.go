@@ -64,7 +64,7 @@ func checkNesting(changes []Change) error {
 		for _, name := range c.Path {
 			length += len(name) + 1
 		}
-		if err := parse.Nesting(len(c.Path), length); err != nil {
+		if err := parse.CheckNesting(len(c.Path), length); err != nil {
 			return fmt.Errorf("a setting in %.40s %w", c.Path[0], err)
 		}
 	}
