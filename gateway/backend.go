@@ -26,22 +26,22 @@ import (
 func (g *Gateway) sources(o Options, cfg *config.Config) (c content.Options, err error) {
 	n := o.Node
 	store := n.Blocks.Blockstore()
-	near := blockservice.New(store, o.Held) // blocks from near count as cached
+	inCluster := blockservice.New(store, o.MemberExchange) // blocks from near count as cached
 	all := n.Blocks
 	records := routing.ValueStore(n.Routing)
 	names := n.Namesys
 	if cfg.Gateway.NoFetch {
-		near = blockservice.New(store, offline.Exchange(store))
+		inCluster = blockservice.New(store, offline.Exchange(store))
 		records = offlineroute.NewOfflineRouter(kuborouting.DHTValueDatastore(n.Repo.Datastore()),
 			n.RecordValidator)
 		names, err = localNames(n, cfg, records)
 		if err != nil {
 			return c, err
 		}
-		names = o.NamesOver(names)
+		names = o.WrapNames(names)
 	}
 	if cfg.Gateway.NoFetch || o.HeldOnly {
-		all = near
+		all = inCluster
 	}
 	c.Blocks = allowedBlocks(all, o.Policy)
 	c.ForBlocks = o.ForBlocks
@@ -57,7 +57,7 @@ func (g *Gateway) sources(o Options, cfg *config.Config) (c content.Options, err
 		return c, fmt.Errorf("make gateway backend: %w", err)
 	}
 	c.Backend = limits.Backend(backend, c.Blocks, o.Limits.MaxPathDepth)
-	c.Near, err = boxo.NewBlocksBackend(allowedBlocks(near, o.Policy), opts...)
+	c.ClusterBackend, err = boxo.NewBlocksBackend(allowedBlocks(inCluster, o.Policy), opts...)
 	if err != nil {
 		return c, fmt.Errorf("make gateway backend of cached blocks: %w", err)
 	}

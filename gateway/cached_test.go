@@ -37,7 +37,7 @@ func TestOnlyIfCachedCoversTheCluster(t *testing.T) {
 		{"of a stranger, without members", nil, elsewhere.String() + "/file", 412},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			g := start(t, Options{Node: server, Held: c.held})
+			g := start(t, Options{Node: server, MemberExchange: c.held})
 			for _, method := range []string{"HEAD", "GET"} {
 				if got := ask(t, method, g.url+c.path, "Cache-Control",
 					"only-if-cached"); got.StatusCode != c.status {
@@ -46,7 +46,7 @@ func TestOnlyIfCachedCoversTheCluster(t *testing.T) {
 			}
 		})
 	}
-	g := start(t, Options{Node: server, Held: offline.Exchange(member.Blockstore)})
+	g := start(t, Options{Node: server, MemberExchange: offline.Exchange(member.Blockstore)})
 	if got := ask(t, "GET", g.url+held, "Cache-Control", "only-if-cached"); string(got.body) != string(
 		content["docs/pixel.png"]) {
 		t.Errorf("of another member: %d bytes", len(got.body))

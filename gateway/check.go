@@ -8,22 +8,22 @@ import (
 	"github.com/underlay/underlay/internal/cachetag"
 )
 
-// checkWord matches the values of cachetag.CheckHeader. A CDN may show them to other visitors.
-var checkWord = regexp.MustCompile(`^[0-9A-Za-z]{1,32}$`)
+// checkNonce matches the values of cachetag.CheckHeader. A CDN may show them to other visitors.
+var checkNonce = regexp.MustCompile(`^[0-9A-Za-z]{1,32}$`)
 
-// answerChecks returns the word of "underlay cdn check", which shows that a response is fresh.
-func answerChecks(next http.Handler) http.Handler {
+// echoCDNCheck returns the word of "underlay cdn check", which shows that a response is fresh.
+func echoCDNCheck(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		word := r.Header[cachetag.CheckHeader]
-		if len(word) != 1 || !checkWord.MatchString(word[0]) {
+		nonce := r.Header[cachetag.CheckHeader]
+		if len(nonce) != 1 || !checkNonce.MatchString(nonce[0]) {
 			next.ServeHTTP(w, r)
 			return
 		}
 		// After a 304, a cache may serve its old copy with the old word.
 		r.Header.Del("If-None-Match")
 		r.Header.Del("If-Modified-Since")
-		serveWithLastWord(next, w, r, func(h http.Header) {
-			h.Set(cachetag.CheckHeader, word[0]+" "+strings.Join(h["Cache-Control"], ", "))
+		serveWithHeaderHook(next, w, r, func(h http.Header) {
+			h.Set(cachetag.CheckHeader, nonce[0]+" "+strings.Join(h["Cache-Control"], ", "))
 		})
 	})
 }

@@ -48,7 +48,7 @@ func slowShop(t *testing.T, text string) (s *shop, file cid.Cid, finish func()) 
 	store := lateStore{s.node.Blockstore, root.Links()[len(root.Links())-1].Cid, make(chan struct{})}
 	s.node.Blocks = blockservice.New(store, s.node.Exchange)
 	use, err := s.Replace(complete(Options{Node: s.node, Policy: s.policy, Sites: s,
-		NamesOver: func(namesys.NameSystem) namesys.NameSystem { return s }}))
+		WrapNames: func(namesys.NameSystem) namesys.NameSystem { return s }}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +107,7 @@ func TestSlowCompressionHidesNoFile(t *testing.T) {
 				}
 			}
 			finish()
-			stats := s.now.Load().cache.Stats
+			stats := s.active.Load().cache.Stats
 			testkit.Await(t, "the copy is made", func() bool {
 				return stats()["compressed"].Entries == row.copies
 			})

@@ -188,7 +188,7 @@ func TestFileIsCompressedOnce(t *testing.T) {
 		visitors.Wait()
 		s.awaitCompressed(t, "/app.js", "br")
 	}
-	if got := s.now.Load().cache.Stats()["compressed"]; got.Misses != 1 || got.Hits < 16 {
+	if got := s.active.Load().cache.Stats()["compressed"]; got.Misses != 1 || got.Hits < 16 {
 		t.Errorf("%+v", got)
 	}
 }

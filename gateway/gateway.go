@@ -38,9 +38,9 @@ const (
 type Options struct {
 	Node *core.IpfsNode // the real node, with its local pinner; the caller closes it
 
-	// NamesOver wraps the gateway's own name system, so that it resolves the same names as the node's.
+	// WrapNames wraps the gateway's own name system, so that it resolves the same names as the node's.
 	// The gateway has one only with Gateway.NoFetch.
-	NamesOver func(namesys.NameSystem) namesys.NameSystem
+	WrapNames func(namesys.NameSystem) namesys.NameSystem
 
 	// Sites has the published names.
 	Sites Sites
@@ -64,9 +64,9 @@ type Options struct {
 	Directory  Directory
 	// ProviderURL is the URL at which other nodes may fetch blocks; empty: none. See Gateway.Provider.
 	ProviderURL string
-	// Held fetches blocks that other members of the cluster hold, and no others. These blocks count as
-	// cached.
-	Held exchange.Interface
+	// MemberExchange fetches blocks that other members of the cluster hold, and no others. These
+	// blocks count as cached.
+	MemberExchange exchange.Interface
 	// HeldOnly serves only content of this node and Held. All other content is 404 without a search.
 	HeldOnly bool
 	// ForBlocks marks the contexts with which blocks are fetched for visitors.
@@ -107,15 +107,15 @@ type Options struct {
 // Gateway is a listening public gateway. Any goroutine may call its methods.
 type Gateway struct {
 	*httpserver.Server
-	serving  httpserver.Options
-	now      atomic.Pointer[setup]
-	ready    readiness
-	refusals *prometheus.CounterVec
-	stopping context.Context // ends shortly before the shutdown deadline
-	stop     context.CancelFunc
+	serverOptions httpserver.Options
+	active        atomic.Pointer[setup]
+	ready         readiness
+	refusals      *prometheus.CounterVec
+	stopping      context.Context // ends shortly before the shutdown deadline
+	stop          context.CancelFunc
 
 	background *limits.Background // compresses files, and runs overtime
-	overtime   *limits.Overtime
+	prefetcher *limits.Prefetcher
 }
 
 // setup is the part of a gateway that Replace replaces.
@@ -132,15 +132,16 @@ type setup struct {
 // State, ShutdownTimeout and Logger.
 func New(l net.Listener, o Options) *Gateway {
 	g := &Gateway{refusals: newRefusals(), background: limits.NewBackground()}
-	g.overtime = limits.NewOvertime(g.background)
+	g.prefetcher = limits.NewPrefetcher(g.background)
 	g.ready.peer = peerstate.OrReady(o.State)
 	g.stopping, g.stop = context.WithCancel(context.Background())
-	starting := through(http.HandlerFunc(notYet), keepPrivate, headers(nil), g.ready.answer)
-	g.now.Store(&setup{Options: o, handler: starting})
-	g.serving = httpserver.Options{
+	starting := withSteps(http.HandlerFunc(refuseStarting), keepPrivate, headers(nil),
+		g.ready.serveHealth)
+	g.active.Store(&setup{Options: o, handler: starting})
+	g.serverOptions = httpserver.Options{
 		Name: "gateway",
 		Handler: o.Observe(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			g.now.Load().handler.ServeHTTP(w, r)
+			g.active.Load().handler.ServeHTTP(w, r)
 		})),
 		ClearHTTP2:        true,
 		Tunnels:           true,
@@ -152,7 +153,7 @@ func New(l net.Listener, o Options) *Gateway {
 		Grace:             o.ShutdownTimeout,
 		Logger:            o.Logger,
 	}
-	g.Server = httpserver.New(l, g.serving)
+	g.Server = httpserver.New(l, g.serverOptions)
 	return g
 }
 
@@ -183,17 +184,17 @@ func (g *Gateway) Replace(o Options) (use func(), err error) {
 	if err != nil {
 		return nil, fmt.Errorf("prepare gateway on %s: %w", g.Addr(), err)
 	}
-	return func() { g.now.Store(next) }, nil
+	return func() { g.active.Store(next) }, nil
 }
 
 // Provider returns the address at which other nodes can fetch the cluster's blocks from this
 // gateway, or nil if the options in effect allow none.
-func (g *Gateway) Provider() ma.Multiaddr { return g.now.Load().provider.addr }
+func (g *Gateway) Provider() ma.Multiaddr { return g.active.Load().provider.addr }
 
 // Secure returns a server that serves the gateway over TLS. It owns l, and counts its connections
 // separately. The caller runs its Serve as long as the gateway's.
 func (g *Gateway) Secure(l net.Listener, conf *tls.Config) *httpserver.Server {
-	o := g.serving
+	o := g.serverOptions
 	o.Name = "gateway over TLS"
 	o.TLS = conf
 	o.ClearHTTP2 = false
@@ -202,7 +203,7 @@ func (g *Gateway) Secure(l net.Listener, conf *tls.Config) *httpserver.Server {
 }
 
 // Ready reports whether load balancers may send requests, like /readyz.
-func (g *Gateway) Ready() bool { return g.ready.why() == nil }
+func (g *Gateway) Ready() bool { return g.ready.check() == nil }
 
 // Drain makes /readyz return 503, so that load balancers use other peers. Everything else is still
 // served. Drain does not block.
@@ -214,8 +215,8 @@ func (g *Gateway) Drain() { g.ready.draining.Store(true) }
 // are asked to retry elsewhere. Serve then aborts the rest and returns nil. It may be called once.
 // An error means that the listener failed, or that an aborted handler did not return.
 func (g *Gateway) Serve(ctx context.Context) error {
-	log := g.serving.Logger
-	grace := g.serving.Grace
+	log := g.serverOptions.Logger
+	grace := g.serverOptions.Grace
 	log.Info("gateway serving", "address", g.Addr().String())
 	defer g.stop()
 	defer context.AfterFunc(ctx, func() {

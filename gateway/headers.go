@@ -15,8 +15,8 @@ const (
 		"X-Ipfs-Path, X-Ipfs-Roots, X-Request-Id, X-Stream-Output"
 )
 
-// canonical returns a copy of configured headers, with canonical names.
-func canonical(configured map[string][]string) http.Header {
+// canonicalHeaders returns a copy of configured headers, with canonical names.
+func canonicalHeaders(configured map[string][]string) http.Header {
 	all := make(http.Header)
 	for name, values := range configured {
 		all[http.CanonicalHeaderKey(name)] = slices.Clone(values)
@@ -30,7 +30,7 @@ func canonical(configured map[string][]string) http.Header {
 func headers(configured map[string][]string) step {
 	all := http.Header{"Access-Control-Allow-Origin": {"*"},
 		"Access-Control-Allow-Methods": {"GET, HEAD, OPTIONS"}}
-	maps.Copy(all, canonical(configured))
+	maps.Copy(all, canonicalHeaders(configured))
 	if all.Get("Access-Control-Allow-Origin") == "*" && all["Cross-Origin-Resource-Policy"] == nil {
 		all.Set("Cross-Origin-Resource-Policy", "cross-origin")
 	}

@@ -41,16 +41,16 @@ func ruleOf(h Host) *boxo.PublicGateway {
 // hostRules define the allowed content of each host. Boxo's own table uses the exact text of the
 // Host header, so a wildcard, a port or different letter case would bypass it.
 type hostRules struct {
-	named       map[string]*boxo.PublicGateway
-	others      bool // hosts without an entry serve content by path
-	deserialise bool // these hosts also serve formats that a client cannot verify
-	noDNSLink   bool // these hosts serve no website
+	named        map[string]*boxo.PublicGateway
+	servesOthers bool // hosts without an entry serve content by path
+	deserialise  bool // these hosts also serve formats that a client cannot verify
+	noDNSLink    bool // these hosts serve no website
 }
 
 // newHostRules merges kubo's default, the hosts in the node's settings and the hosts in the
 // options. Later ones have precedence. A host name set to null removes the default.
 func newHostRules(gw config.Gateway, hosts map[string]Host) hostRules {
-	rules := hostRules{others: true, noDNSLink: gw.NoDNSLink,
+	rules := hostRules{servesOthers: true, noDNSLink: gw.NoDNSLink,
 		deserialise: gw.DeserializedResponses.WithDefault(config.DefaultDeserializedResponses)}
 	// kubo leaves DeserializedResponses unset here, so "localhost" serves only raw blocks on port 80,
 	// although all other ports serve pages. Here all ports follow the general setting.
@@ -78,14 +78,14 @@ func newHostRules(gw config.Gateway, hosts map[string]Host) hostRules {
 			continue
 		}
 		rules.noDNSLink = !h.ServesDNSLink()
-		rules.others = h.ServesPaths()
+		rules.servesOthers = h.ServesPaths()
 		rules.deserialise = h.Kind != gatewayconf.Trustless
 	}
 	return rules
 }
 
-// of returns the rule of a host.
-func (h hostRules) of(host string) (*boxo.PublicGateway, bool) {
+// ruleFor returns the rule of a host.
+func (h hostRules) ruleFor(host string) (*boxo.PublicGateway, bool) {
 	if rule, ok := h.named[host]; ok {
 		return rule, true
 	}
@@ -100,10 +100,10 @@ func (h hostRules) of(host string) (*boxo.PublicGateway, bool) {
 
 // serves reports whether a host has one of gatewayconf.Paths.
 func (h hostRules) serves(host, path string) bool {
-	if rule, named := h.of(host); named {
+	if rule, named := h.ruleFor(host); named {
 		return hasPath(rule, path)
 	}
-	return h.others
+	return h.servesOthers
 }
 
 // servesFiles reports whether a request's path is always the content path of a file on its host.
@@ -113,11 +113,11 @@ func (h hostRules) servesFiles(r *http.Request) bool {
 		return false
 	}
 	host, namespace := r.Host, r.URL.Path[:len("/ipfs")]
-	if rule, named := h.of(host); named {
+	if rule, named := h.ruleFor(host); named {
 		return !rule.UseSubdomains && rule.DeserializedResponses && hasPath(rule, namespace) &&
 			h.named[hostOnly(host)] == rule // a published name may have a host below a wildcard
 	}
-	return h.others && h.deserialise && isAddress(hostOnly(host))
+	return h.servesOthers && h.deserialise && isAddress(hostOnly(host))
 }
 
 func hasPath(rule *boxo.PublicGateway, path string) bool {
@@ -136,8 +136,8 @@ func (l locator) hasNoDNSLink(host string) bool {
 	if !strings.Contains(host, ".") {
 		return true
 	}
-	_, named := l.hosts.of(host)
-	return !named && (host == l.public && l.hosts.others || l.isSite(host))
+	_, named := l.hosts.ruleFor(host)
+	return !named && (host == l.public && l.hosts.servesOthers || l.isSite(host))
 }
 
 // origin describes the host of a request that boxo has translated, and reports whether it serves
@@ -147,19 +147,19 @@ func (h hostRules) origin(ctx context.Context) (o content.Origin, served bool) {
 	o.Subdomain = ctx.Value(boxo.SubdomainHostnameKey) != nil
 	if o.Subdomain ||
 		ctx.Value(boxo.DNSLinkHostnameKey) != nil {
-		o.Own = host
+		o.OwnHost = host
 	}
-	o.Trustless = h.others && !h.deserialise
-	if rule, named := h.of(host); named {
+	o.Trustless = h.servesOthers && !h.deserialise
+	if rule, named := h.ruleFor(host); named {
 		o.Trustless = !rule.DeserializedResponses
 	}
-	return o, known || h.others
+	return o, known || h.servesOthers
 }
 
-// onOneHost sets r.Host to the canonical name of the requested host. It removes a trailing dot,
-// normalizes case and uses the name that a balancer forwards. The labels before a namespace are
-// content and stay as they are.
-func onOneHost(next http.Handler) http.Handler {
+// withCanonicalHost sets r.Host to the canonical name of the requested host. It removes a trailing
+// dot, normalizes case and uses the name that a balancer forwards. The labels before a namespace
+// are content and stay as they are.
+func withCanonicalHost(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := r.Host
 		if forwarded := r.Header.Get("X-Forwarded-Host"); forwarded != "" {

@@ -127,7 +127,7 @@ func hotPair(t *testing.T) (cached, plain hotGateway) {
 
 // Every answer from the cache equals that without a cache: status, headers and bytes. Each
 // request comes three times, so that the cache gets its chance.
-func TestHotAnswersAreTheHandlers(t *testing.T) {
+func TestCachedResponsesMatchUncached(t *testing.T) {
 	t.Parallel()
 	cached, plain := hotPair(t)
 	variants := hotVariants()
@@ -154,7 +154,7 @@ func TestHotAnswersAreTheHandlers(t *testing.T) {
 }
 
 // A content host is its own origin, where _redirects applies.
-func TestHotAnswersOnSubdomains(t *testing.T) {
+func TestCachedResponsesOnSubdomains(t *testing.T) {
 	t.Parallel()
 	cached, plain := hotPair(t)
 	for what, p := range hotPaths(t, cached) {

@@ -9,47 +9,47 @@ import (
 	"github.com/underlay/underlay/gateway/content"
 )
 
-// knownHosts is the number of hosts whose names a gateway remembers.
-const knownHosts = 10_000
+// maxCachedHosts is the number of hosts whose names a gateway remembers.
+const maxCachedHosts = 10_000
 
-// routes remembers the hosts that belong to names, so that their cached files need no lookup.
-type routes struct {
-	byHost   *otter.Cache[string, route]
+// hostCache remembers the hosts that belong to names, so that their cached files need no lookup.
+type hostCache struct {
+	byHost   *otter.Cache[string, hostEntry]
 	revision func() (revision uint64, usable bool)
 }
 
-// route is the translation of a host, at one revision of the names.
-type route struct {
+// hostEntry is the translation of a host, at one revision of the names.
+type hostEntry struct {
 	address  string
 	origin   content.Origin
 	revision uint64
 }
 
-func newRoutes(names content.Names) *routes {
-	return &routes{revision: names.Revision, byHost: otter.Must(&otter.Options[string, route]{
-		MaximumSize: knownHosts, Executor: func(work func()) { work() }})} // without goroutines
+func newHostCache(names content.Names) *hostCache {
+	return &hostCache{revision: names.Revision, byHost: otter.Must(&otter.Options[string, hostEntry]{
+		MaximumSize: maxCachedHosts, Executor: func(work func()) { work() }})} // without goroutines
 }
 
-// learn remembers the host of a located request, whose path was asked before. Without an address,
+// add remembers the host of a located request, whose path was asked before. Without an address,
 // the host may still be the subdomain of an IPNS key.
-func (t *routes) learn(r *http.Request, asked string, to route) {
+func (t *hostCache) add(r *http.Request, requested string, to hostEntry) {
 	if to.address == "" {
 		to.address, _, _ = strings.Cut(r.Host, ".")
-		if !to.origin.Subdomain || r.URL.Path != "/ipns/"+to.address+asked {
+		if !to.origin.Subdomain || r.URL.Path != "/ipns/"+to.address+requested {
 			return
 		}
 	}
 	// A client can vary the port, and make it as long as a header.
 	const longestHost = 253 + len(":65535")
 	if known, _ := t.byHost.GetIfPresent(r.Host); known != to && len(r.Host) <= longestHost {
-		to.address, to.origin.Own = strings.Clone(to.address), strings.Clone(to.origin.Own)
+		to.address, to.origin.OwnHost = strings.Clone(to.address), strings.Clone(to.origin.OwnHost)
 		t.byHost.Set(strings.Clone(r.Host), to)
 	}
 }
 
 // translate returns the content path of a request to a remembered host. It leaves out the paths
 // that other steps may claim.
-func (t *routes) translate(r *http.Request) (path string, origin content.Origin, known bool) {
+func (t *hostCache) translate(r *http.Request) (path string, origin content.Origin, known bool) {
 	if isContentPath(r.URL.Path) || isPrivate(r) || !strings.HasPrefix(r.URL.Path, "/") {
 		return "", origin, false
 	}

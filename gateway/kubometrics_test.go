@@ -93,7 +93,7 @@ func newCounted(t *testing.T) counted {
 	}
 	c := counted{site: site.String(), document: path.FromCid(data.Cid()).String(),
 		damaged: damaged.String(), options: Options{Node: node,
-			NamesOver: func(namesys.NameSystem) namesys.NameSystem { return node.Namesys }}}
+			WrapNames: func(namesys.NameSystem) namesys.NameSystem { return node.Namesys }}}
 	c.name = ipns.NameFromPeer(node.Identity).AsPath().String()
 	var made error
 	c.backend, made = boxo.NewBlocksBackend(node.Blocks, boxo.WithNameSystem(node.Namesys),

@@ -53,15 +53,15 @@ func (g *Gateway) connections(l Limits) httpserver.ConnLimits {
 		Total:      l.MaxConnections,
 		PerAddress: l.ClientConnections,
 		Key: func(a netip.Addr) (key netip.Addr, each, total bool) {
-			o := g.now.Load()
+			o := g.active.Load()
 			return forwarded.Client{Addr: a}.Key(), !o.isUnlimited(a), !o.Trust.IsProxy(a)
 		},
 	}
 }
 
-// beforeContent is how long a request may take before the search for content begins. This covers
+// hostLookupTime is how long a request may take before the search for content begins. This covers
 // the DNS lookup of its host name.
-const beforeContent = 20 * time.Second
+const hostLookupTime = 20 * time.Second
 
 // writeTimeout returns the timeout for unpaced responses: the wait for content plus a reader's
 // pause.
@@ -69,18 +69,18 @@ func writeTimeout(l Limits) time.Duration {
 	if l.MinSendRate <= 0 {
 		return 0
 	}
-	return beforeContent + cmp.Or(l.RetrievalTimeout, kubo.DefaultRetrievalTimeout) + l.MaxReadPause
+	return hostLookupTime + cmp.Or(l.RetrievalTimeout, kubo.DefaultRetrievalTimeout) + l.MaxReadPause
 }
 
 // limits returns the limits on requests.
 func (g *Gateway) limits(o Options, p provider) *limits.Options {
-	return &limits.Options{Limits: o.Limits, Send: writeTimeout(o.Limits), Stop: g.stopping,
+	return &limits.Options{Limits: o.Limits, SendTimeout: writeTimeout(o.Limits), Stop: g.stopping,
 		Client: func(r *http.Request) (netip.Addr, bool) {
 			c := o.Trust.Client(r)
 			return c.Key(), !c.Proxy && !o.isUnlimited(c.Addr)
 		},
-		Waits:    p.serves, // after a 429, kubo may never finish its download
-		Overtime: g.overtime,
-		Refused:  func(kind limits.Kind) { g.refusals.WithLabelValues(string(kind)).Inc() },
+		MayWait:    p.serves, // after a 429, kubo may never finish its download
+		Prefetcher: g.prefetcher,
+		OnRefusal:  func(kind limits.Kind) { g.refusals.WithLabelValues(string(kind)).Inc() },
 	}
 }

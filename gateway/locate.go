@@ -23,8 +23,8 @@ import (
 // Name is a published name.
 type Name = content.Name
 
-// Earlier is a version of a name that is no longer current.
-type Earlier = content.Earlier
+// PastVersion is a version of a name that is no longer current.
+type PastVersion = content.PastVersion
 
 // Sites has the published names. The node's name system must resolve the same addresses.
 type Sites interface {
@@ -47,21 +47,21 @@ type locator struct {
 	isSite    func(host string) bool
 	others    http.Handler                 // for requests that are not for content
 	websites  *lru.Cache[string, struct{}] // the hosts that had a DNSLink at their last lookup
-	routes    *routes
+	cache     *hostCache
 	public    string // see Options.PublicHost
 }
 
-// knownWebsites is the number of hosts with a DNSLink that a gateway remembers.
-const knownWebsites = 10_000
+// maxCachedWebsites is the number of hosts with a DNSLink that a gateway remembers.
+const maxCachedWebsites = 10_000
 
 func newLocator(o Options, backend boxo.IPFSBackend, hosts hostRules, p provider,
 	others http.Handler) locator {
-	websites, _ := lru.New[string, struct{}](knownWebsites) // fails only if the size is 0
+	websites, _ := lru.New[string, struct{}](maxCachedWebsites) // fails only if the size is 0
 	isSite := func(host string) bool {
 		_, listed := o.Hosts[host]
 		return !listed && o.Sites.Reserves(host)
 	}
-	return locator{backend, hosts, p, o.Sites.At, isSite, others, websites, newRoutes(o.Sites),
+	return locator{backend, hosts, p, o.Sites.At, isSite, others, websites, newHostCache(o.Sites),
 		o.PublicHost}
 }
 
@@ -76,9 +76,9 @@ func isContentPath(path string) bool {
 	return strings.HasPrefix(path, "/ipfs/") || strings.HasPrefix(path, "/ipns/")
 }
 
-// ownPages serves the built-in pages before host names are translated. The translation knows only
-// content and would return 404 for / on localhost.
-func (l locator) ownPages(own *pages.Pages) step {
+// builtinPages serves the built-in pages before host names are translated. The translation knows
+// only content and would return 404 for / on localhost.
+func (l locator) builtinPages(own *pages.Pages) step {
 	return shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
 		ours := own.Has(r.URL.Path) && r.URL.RawQuery == "" && l.isOwnHost(r)
 		if ours {
@@ -111,11 +111,11 @@ func (l locator) locate(next http.Handler) http.Handler {
 		DisableHTMLErrors: true}
 	byBoxo := boxo.NewHostnameHandler(conf, l,
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			w.(*translation).passed = r.Context()
+			w.(*translationWriter).passed = r.Context()
 		}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		revision, _ := l.routes.revision()
-		asked := r.URL.Path
+		revision, _ := l.cache.revision()
+		requested := r.URL.Path
 		address, moved, err := l.name(r)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -128,7 +128,7 @@ func (l locator) locate(next http.Handler) http.Handler {
 			return
 		}
 		ctx := r.Context()
-		origin := content.Origin{Own: r.Host}
+		origin := content.Origin{OwnHost: r.Host}
 		served := true
 		switch {
 		case address != "":
@@ -137,7 +137,7 @@ func (l locator) locate(next http.Handler) http.Handler {
 		case l.provider.serves(r): // nodes follow no redirect, and a block needs no subdomain
 			origin = content.Origin{Trustless: true, HeldOnly: isFromNode(r)}
 		default:
-			t := &translation{ResponseWriter: w, query: r.URL.RawQuery}
+			t := &translationWriter{ResponseWriter: w, query: r.URL.RawQuery}
 			r.URL.RawQuery = ""
 			byBoxo.ServeHTTP(t, r)
 			r.URL.RawQuery = t.query
@@ -157,22 +157,22 @@ func (l locator) locate(next http.Handler) http.Handler {
 		case !served:
 			http.NotFound(w, r)
 		default:
-			l.routes.learn(r, asked, route{address, origin, revision})
+			l.cache.add(r, requested, hostEntry{address, origin, revision})
 			next.ServeHTTP(w, r.WithContext(context.WithValue(ctx, originKey{}, origin)))
 		}
 	})
 }
 
-// translation is the response for boxo's translation of a host name. Boxo does not see the query,
-// because it would mistake any page's uri parameter for an ipfs:// link.
-type translation struct {
+// translationWriter is the response for boxo's translation of a host name. Boxo does not see the
+// query, because it would mistake any page's uri parameter for an ipfs:// link.
+type translationWriter struct {
 	http.ResponseWriter
 	query  string
 	passed context.Context // of the translated request; nil: boxo has responded
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (t *translation) WriteHeader(status int) {
+func (t *translationWriter) WriteHeader(status int) {
 	if to := t.Header().Get("Location"); to != "" && t.query != "" {
 		t.Header().Set("Location", to+"?"+t.query)
 	}
@@ -201,22 +201,22 @@ func (l locator) name(r *http.Request) (address, moved string, err error) {
 	if _, has, err := l.published(r.Context(), host); has || err != nil {
 		return host, "", err
 	}
-	twin, hadWWW := strings.CutPrefix(r.Host, "www.")
+	alias, hadWWW := strings.CutPrefix(r.Host, "www.")
 	if !hadWWW {
-		twin = "www." + r.Host
+		alias = "www." + r.Host
 	}
-	if isContentPath(r.URL.Path) || !strings.Contains(twin, ".") {
+	if isContentPath(r.URL.Path) || !strings.Contains(alias, ".") {
 		return "", "", nil
 	}
-	if _, has, err := l.published(r.Context(), hostOnly(twin)); !has || err != nil {
+	if _, has, err := l.published(r.Context(), hostOnly(alias)); !has || err != nil {
 		return "", "", err
 	}
-	return "", twin + r.URL.RequestURI(), nil
+	return "", alias + r.URL.RequestURI(), nil
 }
 
 // hasLabel reports whether a published name has a label, and a gateway serves it as a subdomain.
 func (l locator) hasLabel(ctx context.Context, label, gateway string) (bool, error) {
-	rule, named := l.hosts.of(gateway)
+	rule, named := l.hosts.ruleFor(gateway)
 	if !named || !servesLabels(rule) || strings.Contains(label, ".") ||
 		label != strings.ToLower(label) {
 		return false, nil

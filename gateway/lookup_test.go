@@ -35,7 +35,7 @@ func TestWebsiteWhileDNSFails(t *testing.T) {
 	dns := &unsteadyDNS{to: add(t, node, folder(map[string]string{"index.html": "<home>"}))}
 	other := add(t, node, folder(map[string]string{"index.html": "<other>"})).String() + "/"
 	g := start(t, Options{Node: node,
-		NamesOver: func(namesys.NameSystem) namesys.NameSystem { return dns }})
+		WrapNames: func(namesys.NameSystem) namesys.NameSystem { return dns }})
 	g.expect(t, "site.test/", "<home>")
 	for _, failure := range []error{&net.DNSError{Err: "server misbehaving", IsTemporary: true},
 		context.DeadlineExceeded} {
@@ -82,7 +82,7 @@ func TestOwnHostsNeedNoLookup(t *testing.T) {
 	id := s.publish(t, folder(map[string]string{"index.html": "<home>"}), version{})
 	dns, content := &hangingDNS{shop: s}, "/ipfs/"+id+"/"
 	g := start(t, Options{Node: s.node, Sites: s, PublicHost: "public.test",
-		NamesOver: func(namesys.NameSystem) namesys.NameSystem { return dns },
+		WrapNames: func(namesys.NameSystem) namesys.NameSystem { return dns },
 		Hosts: map[string]Host{"files.test": {Kind: gatewayconf.Deserialised},
 			"dweb.test":           {Kind: gatewayconf.Subdomain},
 			"*.linked.sites.test": {Kind: gatewayconf.Website}}})

@@ -35,7 +35,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(
 			prometheus.NewDesc("underlay_gateway_"+name, help, nil, labels), kind, float64(value))
 	}
-	now := c.now.Load()
+	now := c.active.Load()
 	c.refusals.Collect(to)
 	send("denials_total", counter, now.Policy.Refusals(),
 		"Paths, names and blocks that the gateway has not served because a denylist denies them.")

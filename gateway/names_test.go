@@ -49,7 +49,7 @@ func TestNamesOfTheNode(t *testing.T) {
 			{errors.New("broken"), http.StatusInternalServerError},
 			{namesys.ErrMissingDNSLinkRecord, http.StatusNotFound}} {
 			over := func(n namesys.NameSystem) namesys.NameSystem { return oneName{n, name, content, c.err} }
-			o := Options{Node: node, NamesOver: over}
+			o := Options{Node: node, WrapNames: over}
 			if !noFetch {
 				changed := ipfs.CopyNode(node)
 				changed.Namesys = over(node.Namesys)

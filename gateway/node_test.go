@@ -105,8 +105,8 @@ func complete(o Options) Options {
 	if o.WithoutGateways == nil {
 		o.WithoutGateways = o.ForBlocks
 	}
-	if o.NamesOver == nil {
-		o.NamesOver = func(n namesys.NameSystem) namesys.NameSystem { return n }
+	if o.WrapNames == nil {
+		o.WrapNames = func(n namesys.NameSystem) namesys.NameSystem { return n }
 	}
 	if o.Sites == nil {
 		o.Sites = noSites{}
@@ -117,8 +117,8 @@ func complete(o Options) Options {
 	if o.Removals == nil {
 		o.Removals = func() uint64 { return 0 }
 	}
-	if o.Held == nil && o.Node != nil {
-		o.Held = offline.Exchange(o.Node.Blocks.Blockstore())
+	if o.MemberExchange == nil && o.Node != nil {
+		o.MemberExchange = offline.Exchange(o.Node.Blocks.Blockstore())
 	}
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.Policy = cmp.Or(o.Policy, policy.Open(policy.Options{}))

@@ -151,8 +151,8 @@ func TestHeldStaysInside(t *testing.T) {
 	held := add(t, member, tree)
 	elsewhere := add(t, stranger, files.NewBytesFile([]byte("elsewhere")))
 	g := start(t, Options{Node: server, HeldOnly: true,
-		Limits: Limits{RetrievalTimeout: time.Hour}, // the 404 below must not wait for a timeout
-		Held:   offline.Exchange(member.Blocks.Blockstore())})
+		Limits:         Limits{RetrievalTimeout: time.Hour}, // the 404 below must not wait for a timeout
+		MemberExchange: offline.Exchange(member.Blocks.Blockstore())})
 	if got := ask(t, "GET", g.url+held.String()+"/large.bin"); got.StatusCode != 200 ||
 		len(got.body) != len(content["large.bin"]) {
 		t.Errorf("held content: status %d with %d bytes", got.StatusCode, len(got.body))

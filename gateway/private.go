@@ -23,7 +23,7 @@ func keepPrivate(next http.Handler) http.Handler {
 			return
 		}
 		r.RequestURI, _, _ = strings.Cut(r.RequestURI, "?")
-		serveWithLastWord(next, w, r, markPrivate)
+		serveWithHeaderHook(next, w, r, markPrivate)
 	})
 }
 
@@ -54,7 +54,7 @@ func (l locator) privateLinks(handlers map[string]http.Handler, work step) step 
 		if !isPrivate(r) || !l.isGatewayHost(r) {
 			return false
 		}
-		pages.Explain(w, pages.LinkEnded(errors.New("the link is not valid")))
+		pages.Explain(w, pages.InvalidLink(errors.New("the link is not valid")))
 		bounded.ServeHTTP(w, r)
 		return true
 	})
@@ -62,11 +62,11 @@ func (l locator) privateLinks(handlers map[string]http.Handler, work step) step 
 
 // isGatewayHost reports whether a request's host serves the files of all accounts, and no website.
 func (l locator) isGatewayHost(r *http.Request) bool {
-	if rule, named := l.hosts.of(r.Host); named {
+	if rule, named := l.hosts.ruleFor(r.Host); named {
 		return rule.DeserializedResponses && l.isOwnHost(r)
 	}
 	host := hostOnly(r.Host)
-	if !l.hosts.others || !l.hosts.deserialise || isContentHost(r.Host) || l.isSite(host) {
+	if !l.hosts.servesOthers || !l.hosts.deserialise || isContentHost(r.Host) || l.isSite(host) {
 		return false
 	}
 	if isAddress(host) {

@@ -33,7 +33,7 @@ func TestPrivateLinks(t *testing.T) {
 		}
 	}
 	g := start(t, Options{Node: s.node, Sites: s, Logger: slog.New(slog.NewTextHandler(&log, nil)),
-		NamesOver: func(namesys.NameSystem) namesys.NameSystem { return s },
+		WrapNames: func(namesys.NameSystem) namesys.NameSystem { return s },
 		Hosts: map[string]Host{"gw.test": {Kind: gatewayconf.Subdomain},
 			"blocks.test": {Kind: gatewayconf.Trustless}, "web.test": {Kind: gatewayconf.Website}},
 		Private: map[string]http.Handler{path: http.HandlerFunc(link)}})

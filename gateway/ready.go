@@ -22,8 +22,8 @@ type readiness struct {
 	peer             *peerstate.Tracker
 }
 
-// why returns the reasons why the gateway is not ready, or nil.
-func (r *readiness) why() error {
+// check returns the reasons why the gateway is not ready, or nil.
+func (r *readiness) check() error {
 	var reasons []error
 	if !r.opened.Load() {
 		reasons = append(reasons, errStarting())
@@ -38,21 +38,21 @@ func (r *readiness) why() error {
 	return errors.Join(reasons...)
 }
 
-// answer serves /healthz and /readyz before next. On content hosts these paths belong to the
+// serveHealth serves /healthz and /readyz before next. On content hosts these paths belong to the
 // content.
-func (r *readiness) answer(next http.Handler) http.Handler {
-	asked := httpserver.Health(r.why, next)
+func (r *readiness) serveHealth(next http.Handler) http.Handler {
+	health := httpserver.Health(r.check, next)
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if path := req.URL.Path; (path == "/healthz" || path == "/readyz") && !isContentHost(req.Host) {
-			asked.ServeHTTP(w, req)
+			health.ServeHTTP(w, req)
 			return
 		}
 		next.ServeHTTP(w, req)
 	})
 }
 
-// needRules refuses requests while this peer may not know which content is denied.
-func (r *readiness) needRules(next http.Handler) http.Handler {
+// requireDenials refuses requests while this peer may not know which content is denied.
+func (r *readiness) requireDenials(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if s := r.peer.Now(); s.Refuses(peerstate.Rules) {
 			unavailable(w, s.PublicError())
@@ -62,8 +62,8 @@ func (r *readiness) needRules(next http.Handler) http.Handler {
 	})
 }
 
-// notYet handles requests before the gateway has content.
-func notYet(w http.ResponseWriter, _ *http.Request) { unavailable(w, errStarting()) }
+// refuseStarting handles requests before the gateway has content.
+func refuseStarting(w http.ResponseWriter, _ *http.Request) { unavailable(w, errStarting()) }
 
 func unavailable(w http.ResponseWriter, why error) {
 	w.Header().Set("Retry-After", "1")

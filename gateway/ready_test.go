@@ -62,7 +62,7 @@ func TestReadiness(t *testing.T) {
 // A stopping gateway reports that it is not ready, even on open connections.
 func TestEndOfServeIsNotReady(t *testing.T) {
 	ready := readiness{peer: peerstate.New(peerstate.Ready)}
-	h := ready.answer(http.NotFoundHandler())
+	h := ready.serveHealth(http.NotFoundHandler())
 	ready.draining.Store(true)
 	ready.opened.Store(true)
 	answer := httptest.NewRecorder()

@@ -15,9 +15,9 @@ import (
 // step is one layer between a request and the content. It handles the request or passes it on.
 type step func(next http.Handler) http.Handler
 
-// through puts steps before a handler. A request passes through them in list order, its response in
-// reverse.
-func through(last http.Handler, steps ...step) http.Handler {
+// withSteps puts steps before a handler. A request passes through them in list order, its response
+// in reverse.
+func withSteps(last http.Handler, steps ...step) http.Handler {
 	for _, s := range slices.Backward(steps) {
 		last = s(last)
 	}
@@ -38,28 +38,28 @@ func (g *Gateway) newSetup(o Options) (*setup, error) {
 	hosts := newHostRules(cfg.Gateway, o.Hosts)
 	provider := newProvider(o, cfg.Gateway, hosts)
 	limit := g.limits(o, provider)
-	others, err := otherPaths(o, cfg, c.Pages, limit.Work(newRouting(o, hosts, provider)))
+	others, err := otherPaths(o, cfg, c.Pages, limit.Concurrency(newRouting(o, hosts, provider)))
 	if err != nil {
 		return nil, err
 	}
 	names := newLocator(o, c.Backend, hosts, provider, others)
-	c.GoOn = limit.GoOn
+	c.Prefetch = limit.Prefetch
 	files, err := content.New(c)
 	if err != nil {
 		return nil, err
 	}
-	privateLinks := names.privateLinks(o.Private, limit.Work)
+	privateLinks := names.privateLinks(o.Private, limit.Concurrency)
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
-	return &setup{o, through(http.HandlerFunc(serve),
-		answerChecks,                     // a check of the CDN can tell fresh responses
+	return &setup{o, withSteps(http.HandlerFunc(serve),
+		echoCDNCheck,                     // a check of the CDN can tell fresh responses
 		keepPrivate,                      // no cache or log keeps anything of a private link
 		headers(cfg.Gateway.HTTPHeaders), // cross-origin pages can read every response
 		identifyClient(o),                // client, host and scheme are right behind any proxy
-		onOneHost,                        // each host has one canonical name
-		g.ready.answer,                   // health checks work however busy the gateway is
+		withCanonicalHost,                // each host has one canonical name
+		g.ready.serveHealth,              // health checks work however busy the gateway is
 		c.Pages.Errors,                   // errors have the client's format, and are not cached
-		g.ready.needRules,                // a peer that may not know the denials serves nothing
+		g.ready.requireDenials,           // a peer that may not know the denials serves nothing
 		limit.Clients,                    // each client has limits
 		catchUp(o.Sites),                 // acknowledged names and denials are in force
 		o.Sites.Wrap,                     // certificate challenges, domain checks, HTTPS
@@ -68,28 +68,28 @@ func (g *Gateway) newSetup(o Options) (*setup, error) {
 			if hosts.servesFiles(r) {
 				return files.ServeCached(w, r, r.URL.Path, content.Origin{})
 			}
-			path, origin, known := names.routes.translate(r)
+			path, origin, known := names.cache.translate(r)
 			return known && files.ServeCached(w, r, path, origin)
 		}),
-		onCleanPath,             // before host names become a part of paths
-		privateLinks,            // they have no content path, and bypass the cache
-		names.ownPages(c.Pages), // gateway hosts have built-in pages
-		protocolLinks,           // ipfs:// links become paths
-		names.locate,            // from here on, all requests have a content path
-		o.Policy.Wrap,           // denied paths cost no work
+		withCleanPath,               // before host names become a part of paths
+		privateLinks,                // they have no content path, and bypass the cache
+		names.builtinPages(c.Pages), // gateway hosts have built-in pages
+		protocolLinks,               // ipfs:// links become paths
+		names.locate,                // from here on, all requests have a content path
+		o.Policy.Wrap,               // denied paths cost no work
 		// Cached files of the other hosts need no slot either.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
 			return !hosts.servesFiles(r) && files.ServeCached(w, r, r.URL.Path, originOf(r))
 		}),
-		limit.Work, // concurrent requests are bounded
+		limit.Concurrency, // concurrent requests are bounded
 	), c.Cache, provider}, nil
 }
 
 // shortCircuit passes on the requests that a function has not handled.
-func shortCircuit(answered func(http.ResponseWriter, *http.Request) bool) step {
+func shortCircuit(handled func(http.ResponseWriter, *http.Request) bool) step {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if !answered(w, r) {
+			if !handled(w, r) {
 				next.ServeHTTP(w, r)
 			}
 		})
@@ -109,8 +109,8 @@ func identifyClient(o Options) step {
 	return func(next http.Handler) http.Handler { return forwarded.New(o.Trust, o.Logger, next) }
 }
 
-// onCleanPath redirects to the path without empty or dot segments.
-func onCleanPath(next http.Handler) http.Handler {
+// withCleanPath redirects to the path without empty or dot segments.
+func withCleanPath(next http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", next)
 	return mux

@@ -38,7 +38,7 @@ type Directory interface {
 
 // newRouting returns the routing API that answers from Options.Directory.
 func newRouting(o Options, hosts hostRules, p provider) http.Handler {
-	own := ownRouter{directory: o.Directory, names: o.Sites, policy: o.Policy}
+	own := clusterRouter{directory: o.Directory, names: o.Sites, policy: o.Policy}
 	if p.addr != nil {
 		// The gateway has no key. Its ID is the same on all peers, and outlives them.
 		hash, _ := multihash.Sum(p.addr.Bytes(), multihash.SHA2_256, -1) // a known function never fails
@@ -67,31 +67,32 @@ func newRouting(o Options, hosts hostRules, p provider) http.Handler {
 			r.Header.Set("Accept", "application/json") // one format, because many CDNs ignore Vary
 		}
 		tags.Write()
-		serveWithLastWord(boxos, retryable{w}, r, keepBriefly)
+		serveWithHeaderHook(boxos, retryableWriter{w}, r, cacheBriefly)
 	})
 }
 
-// keepBriefly gives an answer the lifetime of a published name. Boxo's would let caches keep an old
-// version, or the providers of denied content, for days.
-func keepBriefly(h http.Header) {
-	h.Set("Cache-Control", content.UntilChanged)
+// cacheBriefly gives an answer the lifetime of a published name. Boxo's would let caches keep an
+// old version, or the providers of denied content, for days.
+func cacheBriefly(h http.Header) {
+	h.Set("Cache-Control", content.CacheUntilChanged)
 	h.Del("Expires")
 	h.Del("Last-Modified")
 }
 
-// retryable turns 500 into 503. Boxo's server has no other status for a peer that is catching up.
-type retryable struct{ http.ResponseWriter }
+// retryableWriter turns 500 into 503. Boxo's server has no other status for a peer that is catching
+// up.
+type retryableWriter struct{ http.ResponseWriter }
 
 // WriteHeader implements http.ResponseWriter.
-func (w retryable) WriteHeader(status int) {
+func (w retryableWriter) WriteHeader(status int) {
 	if status == http.StatusInternalServerError {
 		status = http.StatusServiceUnavailable
 	}
 	w.ResponseWriter.WriteHeader(status)
 }
 
-// ownRouter gives boxo's server the cluster's own content and names. Denied ones are unknown.
-type ownRouter struct {
+// clusterRouter gives boxo's server the cluster's own content and names. Denied ones are unknown.
+type clusterRouter struct {
 	server.DelegatedRouter // nil: newRouting refuses the requests for the other methods
 
 	directory Directory
@@ -110,7 +111,7 @@ func peerRecord(id peer.ID, protocol string, addrs []ma.Multiaddr) *types.PeerRe
 
 // recordOf returns the record of the gateway or of a member's node, or nil if it has no address.
 // Each is a copy, because the server's filters change it.
-func (o ownRouter) recordOf(ctx context.Context, id peer.ID) *types.PeerRecord {
+func (o clusterRouter) recordOf(ctx context.Context, id peer.ID) *types.PeerRecord {
 	if o.gateway != nil && id == *o.gateway.ID {
 		return new(*o.gateway)
 	}
@@ -121,7 +122,7 @@ func (o ownRouter) recordOf(ctx context.Context, id peer.ID) *types.PeerRecord {
 }
 
 // FindProviders implements server.DelegatedRouter. The gateway comes first.
-func (o ownRouter) FindProviders(ctx context.Context, c cid.Cid,
+func (o clusterRouter) FindProviders(ctx context.Context, c cid.Cid,
 	_ int) (iter.ResultIter[types.Record], error) {
 	ids, err := o.directory.Holders(ctx, c)
 	if err != nil {
@@ -143,7 +144,7 @@ func (o ownRouter) FindProviders(ctx context.Context, c cid.Cid,
 }
 
 // FindPeers implements server.DelegatedRouter.
-func (o ownRouter) FindPeers(ctx context.Context, id peer.ID,
+func (o clusterRouter) FindPeers(ctx context.Context, id peer.ID,
 	_ int) (iter.ResultIter[*types.PeerRecord], error) {
 	record := o.recordOf(ctx, id)
 	if record == nil {
@@ -154,7 +155,7 @@ func (o ownRouter) FindPeers(ctx context.Context, id peer.ID,
 
 // GetIPNS implements server.DelegatedRouter. A rule for any address of a name denies its record,
 // and so does a rule for its target.
-func (o ownRouter) GetIPNS(ctx context.Context, name ipns.Name) (*ipns.Record, error) {
+func (o clusterRouter) GetIPNS(ctx context.Context, name ipns.Name) (*ipns.Record, error) {
 	raw, err := o.directory.Record(ctx, name)
 	if err != nil {
 		return nil, err

@@ -124,7 +124,7 @@ func TestOwnRouting(t *testing.T) {
 	}
 	for _, path := range []string{"providers/" + d.block, "ipns/" + d.name, "ipns/" + unknownName} {
 		got := ask(t, "HEAD", base+path)
-		if h := got.Header; got.StatusCode != 200 || h.Get("Cache-Control") != content.UntilChanged ||
+		if h := got.Header; got.StatusCode != 200 || h.Get("Cache-Control") != content.CacheUntilChanged ||
 			h.Get("Expires") != "" || h.Get("Access-Control-Allow-Origin") != "*" ||
 			!strings.Contains(h.Get(cachetag.Header), ",") {
 			t.Errorf("%s: got %s, %v", path, got.Status, h)

@@ -91,7 +91,7 @@ func TestRulesUnderANameAndACID(t *testing.T) {
 		".ipfs.localhost"
 	s.expect(t, "shop.test/articles/9999", "Location: /archive/articles/9999\n")
 	s.expect(t, own+"/articles/1", "500 Int", "cannot exceed 65536")
-	if got := s.now.Load().cache.Stats()["rules"]; got.Misses != 3 || got.Hits != 5 {
+	if got := s.active.Load().cache.Stats()["rules"]; got.Misses != 3 || got.Hits != 5 {
 		t.Errorf("%+v, want each file parsed once for each dialect", got)
 	}
 }
@@ -183,7 +183,7 @@ func TestHashedFilesOfEarlierVersions(t *testing.T) {
 	first := s.publish(t, folder(texts(style+" "+font)), version{})
 	second := s.publish(t, folder(texts(strings.Join([]string{script, font, retired, hidden,
 		"report-20240101.pdf", "assets/page-B4x9Qk2m.html"}, " "))), version{})
-	kept := []Earlier{{Cid: second, Replaced: time.Now()},
+	kept := []PastVersion{{Cid: second, Replaced: time.Now()},
 		{Cid: first, Replaced: time.Now().Add(-23 * time.Hour)}}
 	current := texts("index.html 404.html")
 	// with publishes the current version again, and checks which of the files are served.
@@ -194,17 +194,17 @@ func TestHashedFilesOfEarlierVersions(t *testing.T) {
 			s.expect(t, "shop.test/"+at, map[bool]string{false: "!"}[is]+"<"+at+">")
 		}
 	}
-	with(version{Earlier: kept, SPA: true}, map[string]bool{script: true, retired: true})
+	with(version{PastVersion: kept, SPA: true}, map[string]bool{script: true, retired: true})
 	current["_redirects"] = "/" + retired + " / 410\n/old/* / 404!\n/* /index.html 200"
 	with(version{}, map[string]bool{script: false})
-	with(version{Earlier: kept}, map[string]bool{script: true, style: true, font: true,
+	with(version{PastVersion: kept}, map[string]bool{script: true, style: true, font: true,
 		retired: false, hidden: false, "report-20240101.pdf": false,
 		"assets/page-B4x9Qk2m.html": false})
 	s.expectWith(t, asScript(), "127.0.0.1/ipns/my-shop/"+script, "200 OK", "text/javascript")
 	s.expectWith(t, asPage(), "shop.test/"+script, "<index.html>")
-	with(version{Earlier: kept, Preview: true}, map[string]bool{script: false})
-	with(version{Earlier: kept[1:]}, map[string]bool{script: false, style: true})
-	with(version{Earlier: []Earlier{{Cid: first, Replaced: time.Now().Add(-25 * time.Hour)}}},
+	with(version{PastVersion: kept, Preview: true}, map[string]bool{script: false})
+	with(version{PastVersion: kept[1:]}, map[string]bool{script: false, style: true})
+	with(version{PastVersion: []PastVersion{{Cid: first, Replaced: time.Now().Add(-25 * time.Hour)}}},
 		map[string]bool{style: false})
 
 	file := under(t, s.node, path.FromCid(cid.MustParse(second)), script)
@@ -216,9 +216,9 @@ func TestHashedFilesOfEarlierVersions(t *testing.T) {
 		"/ipns/my-shop/" + script:     {script: false, style: true},
 	} {
 		deny(t, s.policy)
-		with(version{Earlier: kept}, map[string]bool{script: true, font: true})
+		with(version{PastVersion: kept}, map[string]bool{script: true, font: true})
 		deny(t, s.policy, rule)
-		with(version{Earlier: kept}, served)
+		with(version{PastVersion: kept}, served)
 	}
 	s.current.Store(nil)
 	s.expect(t, "shop.test/"+style, "410 Gone")

@@ -21,8 +21,8 @@ func (g *Gateway) contentOptions(o Options, cfg *config.Config) (content.Options
 	c.Policy = o.Policy
 	c.Names = o.Sites
 	c.Metrics = o.BoxoMetrics
-	c.Entries = o.Limits.MaxDirectoryEntries
-	c.Fixed = canonical(gw.HTTPHeaders)
+	c.PageSize = o.Limits.MaxDirectoryEntries
+	c.FixedHeaders = canonicalHeaders(gw.HTTPHeaders)
 	c.Config = boxo.Config{
 		DeserializedResponses: true, // each host decides, see content.Origin
 		DisableHTMLErrors:     true, // package pages has better ones

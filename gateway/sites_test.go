@@ -43,10 +43,10 @@ func folder(texts map[string]string) files.Node {
 }
 
 type version struct {
-	Cid, File string
-	Preview   bool
-	SPA       bool
-	Earlier   []Earlier
+	Cid, File   string
+	Preview     bool
+	SPA         bool
+	PastVersion []PastVersion
 }
 
 // shop is a gateway with one published name, at the label my-shop and the host shop.test.
@@ -77,7 +77,7 @@ func newShop(t *testing.T) *shop {
 		c.Gateway.HTTPHeaders = map[string][]string{"referrer-policy": {"origin"}}
 	})
 	s.running = start(t, Options{Node: s.node, Policy: s.policy, Sites: s,
-		NamesOver: func(namesys.NameSystem) namesys.NameSystem { return s }})
+		WrapNames: func(namesys.NameSystem) namesys.NameSystem { return s }})
 	return s
 }
 
@@ -111,7 +111,7 @@ func (s *shop) At(_ context.Context, address string) (Name, bool, error) {
 	n := Name{Title: "My shop", Addresses: []string{"my-shop", "shop.test"}}
 	if v := s.current.Load(); v != nil {
 		n.Files, n.Preview = map[string]string{v.Cid: v.File}, v.Preview
-		n.SPA, n.Earlier = v.SPA, v.Earlier
+		n.SPA, n.History = v.SPA, v.PastVersion
 	}
 	return n, slices.Contains(n.Addresses, address), nil
 }

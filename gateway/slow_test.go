@@ -71,7 +71,7 @@ func awaitSuccess(t *testing.T, url string) {
 		func() bool { return download(t, url) == http.StatusOK })
 }
 
-func TestFetchGoesOnAfterATimeout(t *testing.T) {
+func TestPrefetchAfterATimeout(t *testing.T) {
 	provider := newNode(t, false, nil)
 	data := slices.Concat(bytes.Repeat([]byte("a"), 256<<10), bytes.Repeat([]byte("b"), 300<<10))
 	file := add(t, provider, files.NewBytesFile(data))

@@ -172,7 +172,7 @@ func (a aliases) Resolve(_ context.Context, p path.Path,
 func TestTagsOfAChainOfNames(t *testing.T) {
 	chain := aliases{to: map[string]string{"a.test": "/ipns/b.test", "b.test": "/ipfs/bafkqaalb"}}
 	g := start(t, Options{Node: newNode(t, false, func(c *config.Config) { c.Gateway.NoFetch = true }),
-		NamesOver: func(namesys.NameSystem) namesys.NameSystem { return chain }})
+		WrapNames: func(namesys.NameSystem) namesys.NameSystem { return chain }})
 	for _, address := range []string{"a.test/", "127.0.0.1/ipns/a.test"} {
 		g.expect(t, address, "200 OK", cachetag.OfName("a.test"), cachetag.OfName("b.test"),
 			cachetag.OfCID(cid.MustParse("bafkqaalb")))

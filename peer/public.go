@@ -77,7 +77,7 @@ func (p *Peer) publicVitals() *api.PublicVitals {
 	if !p.opts.Public {
 		return nil
 	}
-	v := p.public.Vitals()
+	v := p.public.Health()
 	v.Unpublished = p.ipns.Unpublished()
 	return &v
 }

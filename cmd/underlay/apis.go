@@ -104,8 +104,8 @@ func (d *daemon) completeAPIs(ctx context.Context) error {
 	}
 	d.private = proxy.Handler(proxy.Parts{
 		RPC: d.rpc.Clients, REST: d.rest, Features: d.features.handlers(),
-		WebUI: webUI(d.conf, d.peer), Debug: member.OwnOnly(d.debugging()),
-		Metrics: member.OwnOnly(d.meter.Handler(d.logger)),
+		WebUI: webUI(d.conf, d.peer), Debug: member.LocalOnly(d.debugging()),
+		Metrics: member.LocalOnly(d.meter.Handler(d.logger)),
 	})
 	return nil
 }
@@ -113,11 +113,11 @@ func (d *daemon) completeAPIs(ctx context.Context) error {
 func (d *daemon) restOptions(ending context.Context) rest.Options {
 	p := d.peer
 	return rest.Options{
-		Cluster: p.API(), Peers: p, Ready: d.ready, Caution: d.overview.Caution, Ending: ending,
+		Cluster: p.API(), Peers: p, Ready: d.ready, Caution: d.overview.Caution, Stopping: ending,
 		Events: p.Events(), Audit: p.Audit(), Announcements: p.Public(),
 		Verify: p.Verify, Consensus: p.Consensus, IsSpare: p.IsSpare,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
-		Backups: p, Accounts: d.guard, Replicator: p, Upgrader: p, Lead: p.Lead(),
+		Backups: p, Accounts: d.guard, Replicator: p, Upgrader: p, LeaderSelector: p.Lead(),
 		HTTPHeaders: d.node.API.HTTPHeaders, Logger: d.log(logging.API),
 	}
 }
@@ -144,7 +144,7 @@ func (d *daemon) rpcOptions(ending context.Context) rpc.Options {
 		Listener: d.listeners.api,
 		Logger:   d.log(logging.API),
 
-		Agreement: p.API().Membership, Balanced: c.API.BehindBalancer, Ending: ending,
+		Agreement: p.API().Membership, Balanced: c.API.BehindBalancer, Stopping: ending,
 	}
 	if d.logs != nil {
 		o.Logs = d.logs

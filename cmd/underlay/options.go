@@ -228,8 +228,8 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.Sites = d.sites
 	o.Private = d.features.gatewayHandlers()
 	o.Node = p.IPNS().PublicNode()
-	o.NamesOver = p.IPNS().Over
-	o.Held = p.API().Blocks()
+	o.WrapNames = p.IPNS().Over
+	o.MemberExchange = p.API().Blocks()
 	o.HeldOnly = g.PinnedOnly
 	o.LandingPage = g.LandingPage
 	o.RobotsFile = g.RobotsFile

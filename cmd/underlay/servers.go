@@ -74,7 +74,7 @@ func (d *daemon) membersServer() *httpserver.Server {
 }
 
 // isForwarded reports whether a member's request is a client's.
-func isForwarded(r *http.Request) bool { return member.Named(r) != "" }
+func isForwarded(r *http.Request) bool { return member.NamedPeer(r) != "" }
 
 // shedClients closes each connection after its response while the peer leaves the cluster. A
 // balancer of TCP connections, such as a Kubernetes service, would otherwise keep a client here.

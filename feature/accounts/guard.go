@@ -244,7 +244,7 @@ func withoutCredential(r *http.Request) *http.Request {
 // serve aborts the connection, so that the response does not look complete.
 func (g *Guard) serve(next http.Handler, w http.ResponseWriter, r *http.Request, c *credential,
 	need access.Scopes) {
-	ctx, end := g.registry.begin(r.Context(), c, need&c.Scopes.Full(), access.Endless(r))
+	ctx, end := g.registry.begin(r.Context(), c, need&c.Scopes.Full(), access.IsLongRunning(r))
 	defer func() {
 		if end() {
 			panic(http.ErrAbortHandler)

@@ -96,7 +96,7 @@ func onlyInspects(r *http.Request) bool {
 	command, isCommand := strings.CutPrefix(r.URL.Path, access.CommandPath)
 	switch {
 	// A request that is addressed to another member never counts as one that only inspects.
-	case member.Named(r) != "", r.URL.Query().Has(member.Parameter):
+	case member.NamedPeer(r) != "", r.URL.Query().Has(member.Parameter):
 		return false
 	case !isCommand:
 		return r.Method == http.MethodGet || r.Method == http.MethodHead
@@ -131,7 +131,7 @@ func (g *Guard) serveAnybody(next http.Handler, w http.ResponseWriter, r *http.R
 // allow them. It checks no credentials, because the forwarding member has done so.
 func (g *Guard) WrapMembers(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if member.Named(r) != "" {
+		if member.NamedPeer(r) != "" {
 			row, _ := g.Row(r)
 			if s := g.state.Admit(r.Context(), g.knowledgeFor(r, row)); s != nil {
 				g.refuse(Private, w, r, notNow(s.PrivateError()))

@@ -21,10 +21,10 @@ const maxRequest = 64 << 10
 func (b *Backups) routes() []access.Route {
 	read := access.Row{Needs: access.Admin, On: "the cluster"}
 	list := read
-	list.Does = access.Calls + ", reads files of its machine"
+	list.Does = access.CallsHosts + ", reads files of its machine"
 	stop := access.Row{Needs: access.Admin, On: "the cluster", Audited: true}
 	start := stop
-	start.Does = access.Calls + ", reads and writes files of its machine"
+	start.Does = access.CallsHosts + ", reads and writes files of its machine"
 	return []access.Route{
 		{Pattern: "GET /backups", Row: read, Handle: rest.Returns(b.serveStatus)},
 		{Pattern: "POST /backups/snapshots", Row: list, Handle: rest.Returns(b.serveSnapshots)},

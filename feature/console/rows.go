@@ -22,7 +22,7 @@ func accessRows() []access.Route {
 			"GET /ui",
 			"GET /ui/{rest...}",
 		),
-		access.Row{Needs: access.Pin, On: "pins", Does: access.Looks, Shared: true}.For(
+		access.Row{Needs: access.Pin, On: "pins", Does: access.QueriesNetwork, Shared: true}.For(
 			"POST /ui/retry",
 			"POST /ui/pins",
 			"POST /ui/pins/{rest...}",

@@ -15,7 +15,7 @@ func (m *Moves) routes() []access.Route {
 	read := access.Row{Needs: access.Admin, On: "the cluster"}
 	manage := access.Row{Needs: access.Admin, On: "the cluster", Audited: true}
 	start := manage
-	start.Does = access.Calls + ", reads and writes files of its machine"
+	start.Does = access.CallsHosts + ", reads and writes files of its machine"
 	return []access.Route{
 		{Pattern: "GET /moves", Row: read, Handle: rest.Returns(m.serveList)},
 		{Pattern: "POST /moves", Row: start, Handle: rest.Returns(m.serveStart)},

@@ -78,14 +78,14 @@ func (s *Service) findOwn(ctx context.Context, id requestID) (record, error) {
 		return record{}, err
 	}
 	r, err := s.find(ctx, id)
-	if err == nil && !r.isOf(consensus.OwnerOf(ctx)) {
+	if err == nil && !r.ownedBy(consensus.OwnerOf(ctx)) {
 		return record{}, errNoRequest
 	}
 	return r, err
 }
 
-// isOf reports whether an owner may see and change the request.
-func (r request) isOf(who consensus.Owner) bool {
+// ownedBy reports whether an owner may see and change the request.
+func (r request) ownedBy(who consensus.Owner) bool {
 	return who.May(consensus.Change, consensus.AClaim, r.account)
 }
 
@@ -105,13 +105,13 @@ func (s *Service) find(ctx context.Context, id requestID) (record, error) {
 	if err != nil {
 		return record{}, err
 	}
-	return s.owned(ctx, r)
+	return s.withAccount(ctx, r)
 }
 
-// owned decodes the rest of a record. Releases before 0.3 stored the account only in the claim, and
-// only if it had a quota.
-func (s *Service) owned(ctx context.Context, r record) (record, error) {
-	r, err := r.whole()
+// withAccount decodes the rest of a record. Releases before 0.3 stored the account only in the
+// claim, and only if it had a quota.
+func (s *Service) withAccount(ctx context.Context, r record) (record, error) {
+	r, err := r.decodeRest()
 	if err != nil || r.account != consensus.Anybody {
 		return r, err
 	}

@@ -17,8 +17,8 @@ func (r request) owner() string { return consensus.ForRequest + r.id.String() }
 
 func isRequest(c pinset.Claim) bool { return strings.HasPrefix(c.Owner, consensus.ForRequest) }
 
-// wanted returns the requested pin.
-func (r request) wanted() clusterapi.Pin {
+// clusterPin returns the requested pin.
+func (r request) clusterPin() clusterapi.Pin {
 	return clusterapi.PinWithOpts(r.pin.Cid, clusterapi.PinOptions{
 		Name: r.pin.Name, Mode: clusterapi.PinModeRecursive, Origins: slices.Clone(r.pin.Origins),
 		Metadata: maps.Clone(r.pin.Meta),
@@ -27,17 +27,17 @@ func (r request) wanted() clusterapi.Pin {
 
 // cidDraft is the part of a change for one CID.
 type cidDraft struct {
-	pinset.Entry                // after the change
-	before       clusterapi.Pin // undefined if there was no pin
-	held         bool           // it has earlier requests, so the holders are known
-	made, ended  []request
-	successor    clusterapi.Cid // without other requests, the pin stays until this CID is held
-	swept        bool           // it no longer waits for a successor
-	earlier      earlierCounts  // revision 0: none
+	pinset.Entry                    // after the change
+	before           clusterapi.Pin // undefined if there was no pin
+	hadRequests      bool           // it has earlier requests, so the holders are known
+	created, removed []request
+	successor        clusterapi.Cid // without other requests, the pin stays until this CID is held
+	released         bool           // it no longer waits for a successor
+	legacy           legacyCounts   // revision 0: none
 }
 
-// on returns the draft for a CID.
-func (d *draft) on(c clusterapi.Cid) (*cidDraft, error) {
+// forCID returns the draft for a CID.
+func (d *draft) forCID(c clusterapi.Cid) (*cidDraft, error) {
 	for _, known := range d.cids {
 		if known.Cid.Equals(c) {
 			return known, nil
@@ -47,128 +47,129 @@ func (d *draft) on(c clusterapi.Cid) (*cidDraft, error) {
 	if err != nil {
 		return nil, err
 	}
-	on := &cidDraft{Entry: entry, before: entry.Pin, held: slices.ContainsFunc(entry.Claims,
+	cd := &cidDraft{Entry: entry, before: entry.Pin, hadRequests: slices.ContainsFunc(entry.Claims,
 		isRequest)}
-	on.earlier, err = d.readEarlier(c)
+	cd.legacy, err = d.readLegacy(c)
 	if err != nil {
 		return nil, err
 	}
-	d.cids = append(d.cids, on)
-	return on, nil
+	d.cids = append(d.cids, cd)
+	return cd, nil
 }
 
 // finish adds the pin operations and returns all operations.
 func (d *draft) finish() ([]pinset.Op, error) {
-	for _, on := range d.cids {
-		if err := d.finishOn(on); err != nil {
+	for _, cd := range d.cids {
+		if err := d.finishCID(cd); err != nil {
 			return nil, err
 		}
 	}
 	return d.ops, nil
 }
 
-func (d *draft) finishOn(on *cidDraft) error {
-	waits, err := d.notes.Get(d.ctx, on.Cid.String())
+func (d *draft) finishCID(cd *cidDraft) error {
+	marker, err := d.markers.Get(d.ctx, cd.Cid.String())
 	if err != nil {
 		return err
 	}
-	if len(on.made) > 0 && len(waits.Value) > 0 { // the pin no longer waits for a successor
-		if err := d.sweep(on); err != nil {
+	if len(cd.created) > 0 && len(marker.Value) > 0 { // the pin no longer waits for a successor
+		if err := d.dropReplaced(cd); err != nil {
 			return err
 		}
 	}
-	if on.earlier.revision != 0 || len(on.made) > 0 && !on.before.Defined() {
-		if err := d.restore(on); err != nil {
+	if cd.legacy.revision != 0 || len(cd.created) > 0 && !cd.before.Defined() {
+		if err := d.restoreClaims(cd); err != nil {
 			return err
 		}
 	}
-	for _, r := range on.made {
-		if err := d.claim(on, r); err != nil {
+	for _, r := range cd.created {
+		if err := d.claim(cd, r); err != nil {
 			return err
 		}
 	}
-	rest := on.Without(func(c pinset.Claim) bool {
-		return slices.ContainsFunc(on.ended, func(r request) bool { return r.owner() == c.Owner })
+	rest := cd.Without(func(c pinset.Claim) bool {
+		return slices.ContainsFunc(cd.removed, func(r request) bool { return r.owner() == c.Owner })
 	})
 	requested := slices.ContainsFunc(rest.Claims, isRequest)
 	switch {
 	// The note keeps this pin and its predecessors until the successor is held.
-	case !requested && on.successor.Defined():
-		d.ops = append(d.ops, pinset.SetValueOp(waitKey(on.Cid), []byte(on.successor.String())))
-	case !requested && waits.Revision != 0:
-		on.Entry = d.allocator.TrimHolders(d.ctx, pins.Write{}, rest)
-		d.ops = append(d.ops, d.notes.Delete(waits))
+	case !requested && cd.successor.Defined():
+		d.ops = append(d.ops, pinset.SetValueOp(markerKey(cd.Cid), []byte(cd.successor.String())))
+	case !requested && marker.Revision != 0:
+		cd.Entry = d.allocator.TrimHolders(d.ctx, pins.Write{}, rest)
+		d.ops = append(d.ops, d.markers.Delete(marker))
 	default:
-		on.Entry = d.allocator.TrimHolders(d.ctx, pins.Write{}, rest)
-		if on.swept || len(on.made) > 0 && !on.knownToBeHeld() {
-			d.ops = append(d.ops, pinset.SetValueOp(waitKey(on.Cid), nil))
+		cd.Entry = d.allocator.TrimHolders(d.ctx, pins.Write{}, rest)
+		if cd.released || len(cd.created) > 0 && !cd.knownToBeHeld() {
+			d.ops = append(d.ops, pinset.SetValueOp(markerKey(cd.Cid), nil))
 		}
 	}
-	if on.before.Defined() || on.Pin.Defined() {
-		d.ops = append(d.ops, on.Op())
+	if cd.before.Defined() || cd.Pin.Defined() {
+		d.ops = append(d.ops, cd.Op())
 	}
 	return nil
 }
 
 // knownToBeHeld reports whether the change keeps the holders and the depth of the pin.
-func (on *cidDraft) knownToBeHeld() bool {
-	return on.held && on.before.MaxDepth == on.Pin.MaxDepth && slices.Equal(on.before.Allocations,
-		on.Pin.Allocations)
+func (cd *cidDraft) knownToBeHeld() bool {
+	return cd.hadRequests && cd.before.MaxDepth == cd.Pin.MaxDepth &&
+		slices.Equal(cd.before.Allocations, cd.Pin.Allocations)
 }
 
 // claim adds the claim of a request. It belongs to the account of the request, and counts toward a
 // quota only if that account is the payer.
-func (d *draft) claim(on *cidDraft, r request) (err error) {
+func (d *draft) claim(cd *cidDraft, r request) (err error) {
 	account := d.payer
 	if r.account != account.Name {
 		account = consensus.Owner{Name: r.account}
 	}
-	on.Entry, err = d.allocator.Claim(d.ctx, pins.Write{}, on.Entry, account.ClaimOf(r.owner()),
-		r.wanted())
+	cd.Entry, err = d.allocator.Claim(d.ctx, pins.Write{}, cd.Entry, account.ClaimOf(r.owner()),
+		r.clusterPin())
 	return err
 }
 
-// restore adds the missing claims of all requests for a CID. They are missing if the pin was
+// restoreClaims adds the missing claims of all requests for a CID. They are missing if the pin was
 // removed through another API, or if release 0.1 made the requests. It also rewrites the
 // records, so that deleting a request concurrently causes a conflict. A request that a quota has
 // refused gets no claim.
-func (d *draft) restore(on *cidDraft) error {
-	err := d.eachRecord(d.ctx, query{cids: []clusterapi.Cid{on.Cid}}, each(func(r record) error {
-		if refusal, err := d.refused.Get(d.ctx, r.owner()); err != nil || refusal.Revision != 0 {
+func (d *draft) restoreClaims(cd *cidDraft) error {
+	err := d.eachRecord(d.ctx, query{cids: []clusterapi.Cid{cd.Cid}}, perItem(func(r record) error {
+		if refusal, err := d.refusals.Get(d.ctx, r.owner()); err != nil || refusal.Revision != 0 {
 			return err
 		}
-		r, err := r.whole()
+		r, err := r.decodeRest()
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(on.ended, func(e request) bool { return e.id == r.id }) {
+		if !slices.ContainsFunc(cd.removed, func(e request) bool { return e.id == r.id }) {
 			if err := d.store(r.request, r.revision); err != nil {
 				return err
 			}
 		}
-		return d.claim(on, r.request)
+		return d.claim(cd, r.request)
 	}))
-	if err != nil || on.earlier.revision == 0 {
+	if err != nil || cd.legacy.revision == 0 {
 		return err
 	}
-	if on.earlier.made == on.Revision { // the service made the pin
-		on.Entry = on.Without(func(c pinset.Claim) bool { return !isRequest(c) })
+	if cd.legacy.pinRevision == cd.Revision { // the service made the pin
+		cd.Entry = cd.Without(func(c pinset.Claim) bool { return !isRequest(c) })
 	}
-	d.ops = append(d.ops, pinset.DelValueOp(earlierKey(on.Cid)).IfRevision(on.earlier.revision))
+	d.ops = append(d.ops, pinset.DelValueOp(legacyKey(cd.Cid)).IfRevision(cd.legacy.revision))
 	return nil
 }
 
-// sweep removes the claims of replaced requests, which were kept until the successor was held.
-func (d *draft) sweep(on *cidDraft) error {
-	on.swept = true
-	for _, c := range on.Claims {
+// dropReplaced removes the claims of replaced requests, which were kept until the successor was
+// held.
+func (d *draft) dropReplaced(cd *cidDraft) error {
+	cd.released = true
+	for _, c := range cd.Claims {
 		id, ok := parseRequestID(strings.TrimPrefix(c.Owner, consensus.ForRequest))
 		if !isRequest(c) || !ok {
 			continue
 		}
 		switch _, err := d.find(d.ctx, id); {
 		case errors.Is(err, errNoRequest):
-			on.ended = append(on.ended, request{id: id})
+			cd.removed = append(cd.removed, request{id: id})
 		case err != nil:
 			return err
 		}

@@ -17,14 +17,14 @@ func TestCountsOfEarlierBuilds(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := decodeEarlier(pinset.Value{Data: raw, Revision: 9}); err != nil ||
-			got != (earlierCounts{made, 9}) {
+		if got, err := decodeLegacy(pinset.Value{Data: raw, Revision: 9}); err != nil ||
+			got != (legacyCounts{made, 9}) {
 			t.Errorf("%s: decoded as %+v, %v", form, got, err)
 		}
 	}
 	for _, form := range []string{"", "02", "01", "0102", "0102ff"} {
 		raw, _ := hex.DecodeString(form)
-		if c, err := decodeEarlier(pinset.Value{Data: raw}); err == nil {
+		if c, err := decodeLegacy(pinset.Value{Data: raw}); err == nil {
 			t.Errorf("%q: decoded as %+v", form, c)
 		}
 	}

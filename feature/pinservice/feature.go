@@ -29,6 +29,6 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 func (s *Service) Feature() feature.Feature {
 	return feature.Feature{
 		Routes: s.routes(), Path: Path + "/", Handler: http.StripPrefix(Path, s.Handler()),
-		LeaderTasks: []leadertask.Task{s.Settling()}, Resource: s,
+		LeaderTasks: []leadertask.Task{s.SettleTask()}, Resource: s,
 	}
 }

@@ -25,7 +25,7 @@ func FuzzRecord(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if got, err = got.whole(); err != nil {
+		if got, err = got.decodeRest(); err != nil {
 			return
 		}
 		again, err := got.encode()
@@ -87,7 +87,7 @@ func checkBody(t *testing.T, body string) {
 	}
 	got, err := decodeRecord(pinset.Value{Key: made.key(), Data: data})
 	if err == nil {
-		got, err = got.whole()
+		got, err = got.decodeRest()
 	}
 	if err != nil || got.pin.Name != pin.Name || !maps.Equal(got.pin.Meta, pin.Meta) ||
 		len(got.pin.Origins) != len(pin.Origins) || len(pin.Origins) > maxOrigins {

@@ -28,7 +28,7 @@ import (
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 
-const patience = 20 * time.Second
+const timeout = 20 * time.Second
 
 // rig is a service with the real replicated state of one peer. The test sets the status of pins.
 type rig struct {
@@ -44,7 +44,7 @@ func newRig(t testing.TB) *rig {
 	h, c := lone.OpenHost(t, t.TempDir())
 	select {
 	case <-c.Ready(t.Context()):
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		t.Fatal("the peer never got ready")
 	}
 	cluster := &fakeCluster{pins: c.Local(), states: make(map[clusterapi.Cid]pinstatus.Holder),
@@ -103,8 +103,8 @@ func (f *fakeCluster) becomes(c clusterapi.Cid, at pinstatus.Holder) {
 	f.states[c] = at
 }
 
-// questions returns the number of queried CIDs.
-func (f *fakeCluster) questions() int {
+// queries returns the number of queried CIDs.
+func (f *fakeCluster) queries() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.asked
@@ -125,15 +125,15 @@ func cidOf(t testing.TB, n int) clusterapi.Cid {
 	return clusterapi.NewCid(root.Cid())
 }
 
-// answer is an answer of the API.
-type answer struct {
+// response is an answer of the API.
+type response struct {
 	code   int
 	header http.Header
 	body   string
 }
 
 // ask sends a request to the API.
-func (r *rig) ask(method, path, body string, header ...string) answer {
+func (r *rig) ask(method, path, body string, header ...string) response {
 	r.t.Helper()
 	req := httptest.NewRequestWithContext(consensus.AsOperator(r.t.Context()), method, path,
 		strings.NewReader(body))
@@ -146,11 +146,11 @@ func (r *rig) ask(method, path, body string, header ...string) answer {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	return answer{w.Code, w.Header(), string(raw)}
+	return response{w.Code, w.Header(), string(raw)}
 }
 
 // want decodes a successful answer.
-func want[T any](t testing.TB, a answer, code int) (v T) {
+func want[T any](t testing.TB, a response, code int) (v T) {
 	t.Helper()
 	if a.code != code {
 		t.Fatalf("got status %d, want %d: %s", a.code, code, a.body)

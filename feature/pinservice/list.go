@@ -42,14 +42,14 @@ func (s *Service) list(ctx context.Context, q query) (PinResults, error) {
 	if err != nil {
 		return PinResults{}, err
 	}
-	newest = cut(newest, q.limit)
+	newest = truncatePage(newest, q.limit)
 	for i, r := range newest {
-		newest[i], err = r.whole()
+		newest[i], err = r.decodeRest()
 		if err != nil {
 			return PinResults{}, err
 		}
 	}
-	shown, err := tracker.show(ctx, newest)
+	shown, err := tracker.pinStatuses(ctx, newest)
 	if err != nil {
 		return PinResults{}, err
 	}
@@ -62,11 +62,11 @@ func (t *tracker) filter(ctx context.Context, q query, page []record) ([]record,
 	who := consensus.OwnerOf(ctx)
 	for _, r := range page {
 		if who.Confined { // the account is in the undecoded part
-			whole, err := t.owned(ctx, r)
+			whole, err := t.withAccount(ctx, r)
 			if err != nil {
 				return nil, err
 			}
-			if !whole.isOf(who) {
+			if !whole.ownedBy(who) {
 				continue
 			}
 		}
@@ -81,7 +81,7 @@ func (t *tracker) filter(ctx context.Context, q query, page []record) ([]record,
 	if q.statuses == allStatuses {
 		return found, nil
 	}
-	if err := t.ask(ctx, found); err != nil {
+	if err := t.fetchOutcomes(ctx, found); err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(found, func(r record) bool {
@@ -89,9 +89,9 @@ func (t *tracker) filter(ctx context.Context, q query, page []record) ([]record,
 	}), nil
 }
 
-// cut truncates a list. Clients page by the time of the last request, and JavaScript times have
-// only millisecond precision, so a page avoids splitting a millisecond if it can.
-func cut(newest []record, limit int) []record {
+// truncatePage truncates a list. Clients page by the time of the last request, and JavaScript times
+// have only millisecond precision, so a page avoids splitting a millisecond if it can.
+func truncatePage(newest []record, limit int) []record {
 	if len(newest) <= limit {
 		return newest
 	}
@@ -124,7 +124,7 @@ func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) erro
 		prefix := indexKeys(c)
 		first := prefix + from[len(recordSpace):]
 		end := prefix + to[len(recordSpace):]
-		err := eachValue(ctx, s.state, first, end, each(func(v pinset.Value) error {
+		err := eachValue(ctx, s.state, first, end, perItem(func(v pinset.Value) error {
 			found, err := s.state.Values(ctx, recordSpace+v.Key[len(prefix):]) // none if just deleted
 			if err != nil {
 				return err
@@ -141,8 +141,8 @@ func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) erro
 	return decode(slices.CompactFunc(values, sameKey))
 }
 
-// each turns a function for one item into one for a page.
-func each[T any](f func(T) error) func([]T) error {
+// perItem turns a function for one item into one for a page.
+func perItem[T any](f func(T) error) func([]T) error {
 	return func(page []T) error {
 		for _, item := range page {
 			if err := f(item); err != nil {

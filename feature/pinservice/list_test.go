@@ -130,15 +130,15 @@ func TestWhatIsHeldIsNotAskedAgain(t *testing.T) {
 		r.post(cidOf(t, n), "")
 	}
 	r.cluster.becomes(cidOf(t, 3), pinstatus.Holder{Status: clusterapi.TrackerStatusPinning})
-	before := r.cluster.questions()
-	if got := r.list(""); got.Count != 9 || r.cluster.questions() != before+10 {
-		t.Errorf("%d are pinned, %d questions", got.Count, r.cluster.questions()-before)
+	before := r.cluster.queries()
+	if got := r.list(""); got.Count != 9 || r.cluster.queries() != before+10 {
+		t.Errorf("%d are pinned, %d questions", got.Count, r.cluster.queries()-before)
 	}
 	if _, err := r.settle(consensus.AsOperator(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	before = r.cluster.questions()
-	if got := r.list(""); got.Count != 9 || r.cluster.questions() != before+1 {
-		t.Errorf("later %d are pinned, %d questions", got.Count, r.cluster.questions()-before)
+	before = r.cluster.queries()
+	if got := r.list(""); got.Count != 9 || r.cluster.queries() != before+1 {
+		t.Errorf("later %d are pinned, %d questions", got.Count, r.cluster.queries()-before)
 	}
 }

@@ -24,8 +24,8 @@ func (s *Service) isRequested(ctx context.Context, c clusterapi.Cid) (bool, erro
 	return len(requests) > 0, err
 }
 
-// orphansNow returns the current orphans. The caller must not change them.
-func (s *Service) orphansNow(ctx context.Context) (map[clusterapi.Cid]bool, error) {
+// currentOrphans returns the current orphans. The caller must not change them.
+func (s *Service) currentOrphans(ctx context.Context) (map[clusterapi.Cid]bool, error) {
 	o := &s.orphans
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -46,10 +46,10 @@ func (s *Service) orphansNow(ctx context.Context) (map[clusterapi.Cid]bool, erro
 	removed, now, known := s.state.Removed(o.seen)
 	var err error
 	if !known || o.cids == nil { // a restore can bring back requests without their pins
-		err = s.eachRecord(ctx, query{}, each(func(r record) error { return check(r.pin.Cid) }))
+		err = s.eachRecord(ctx, query{}, perItem(func(r record) error { return check(r.pin.Cid) }))
 	}
 	if err == nil {
-		err = each(check)(slices.AppendSeq(removed, maps.Keys(o.cids)))
+		err = perItem(check)(slices.AppendSeq(removed, maps.Keys(o.cids)))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("find requests without a pin: %w", err)

@@ -44,7 +44,7 @@ func readPin(r *http.Request) (Pin, error) {
 	}
 	decoder := json.NewDecoder(bytes.NewReader(raw))
 	if err := decoder.Decode(&body); err != nil {
-		return Pin{}, bodyFault(err)
+		return Pin{}, bodyError(err)
 	}
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
 		return Pin{}, badField("body", "more than one JSON value")
@@ -69,8 +69,8 @@ func readPin(r *http.Request) (Pin, error) {
 	return pin, err
 }
 
-// bodyFault converts a JSON decoding error to a client error.
-func bodyFault(err error) error {
+// bodyError converts a JSON decoding error to a client error.
+func bodyError(err error) error {
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
 		return badField(wrong.Field, "must not be a JSON %s", wrong.Value)
 	}

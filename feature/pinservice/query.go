@@ -62,8 +62,8 @@ func parseQuery(q url.Values) (query, error) {
 	return out, nil
 }
 
-// listed returns the values of a parameter, which are separated by commas or repeated.
-func listed(q url.Values, name string) []string {
+// listParam returns the values of a parameter, which are separated by commas or repeated.
+func listParam(q url.Values, name string) []string {
 	if q.Get(name) == "" {
 		return nil
 	}
@@ -71,7 +71,7 @@ func listed(q url.Values, name string) []string {
 }
 
 func (o *query) parseCids(q url.Values) error {
-	cids := listed(q, "cid")
+	cids := listParam(q, "cid")
 	if len(cids) > maxCids {
 		return badField("cid", "%d CIDs, at most %d", len(cids), maxCids)
 	}
@@ -129,7 +129,7 @@ func (o *query) parseMeta(q url.Values) error {
 }
 
 func (o *query) parseStatuses(q url.Values) error {
-	for _, s := range listed(q, "status") {
+	for _, s := range listParam(q, "status") {
 		if !slices.Contains(statuses(), status(s)) {
 			return badField("status", "%q is not queued, pinning, pinned or failed", s)
 		}
@@ -179,7 +179,7 @@ func (o *query) matches(r record) (bool, error) {
 			return false, nil
 		}
 	}
-	r, err := r.whole()
+	r, err := r.decodeRest()
 	if err != nil {
 		return false, err
 	}

@@ -22,7 +22,7 @@ import (
 const (
 	recordSpace = space.PSA + "/r/" // TIME: a record
 	indexSpace  = space.PSA + "/i/" // CID/TIME: an index entry without data
-	waitSpace   = space.PSA + "/w/" // CID: a note that the pin is not known to be held; see settle
+	markerSpace = space.PSA + "/w/" // CID: a note that the pin is not known to be held; see settle
 )
 
 // Pin is the requested pin.
@@ -85,7 +85,7 @@ func (r request) indexKey() string   { return indexKeys(r.pin.Cid) + timeKey(r.i
 // indexKeys returns the prefix of the index entries of a CID.
 func indexKeys(c clusterapi.Cid) string { return indexSpace + c.String() + "/" }
 
-func waitKey(c clusterapi.Cid) string { return waitSpace + c.String() }
+func markerKey(c clusterapi.Cid) string { return markerSpace + c.String() }
 
 // recordVersion is the first byte of a record. The secret follows, then the CID and the name with
 // their lengths, and the rest as JSON.
@@ -163,8 +163,8 @@ func splitRecord(v pinset.Value) (r record, err error) {
 	return r, nil
 }
 
-// whole returns the record with its JSON part decoded.
-func (r record) whole() (record, error) {
+// decodeRest returns the record with its JSON part decoded.
+func (r record) decodeRest() (record, error) {
 	var rest recordRest
 	if err := json.Unmarshal(r.rest, &rest); err != nil {
 		return r, fmt.Errorf("decode request %s: %w: %w", r.id, consensus.ErrCorrupt, err)

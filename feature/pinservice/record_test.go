@@ -65,7 +65,8 @@ func TestRecordsKeepTheirForm(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err = got.whole(); err != nil || !reflect.DeepEqual(got.request, r) || got.revision != 7 {
+	if got, err = got.decodeRest(); err != nil || !reflect.DeepEqual(got.request, r) ||
+		got.revision != 7 {
 		t.Errorf("decoded as %+v, %v", got, err)
 	}
 }
@@ -79,7 +80,7 @@ func TestDamagedRecords(t *testing.T) {
 	for size := range len(data) - 1 {
 		got, err := decodeRecord(pinset.Value{Key: r.key(), Data: data[:size]})
 		if err == nil {
-			_, err = got.whole()
+			_, err = got.decodeRest()
 		}
 		if !errors.Is(err, consensus.ErrCorrupt) {
 			t.Errorf("cut after %d bytes: %+v, %v", size, got, err)

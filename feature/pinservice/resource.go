@@ -27,8 +27,8 @@ func (*Service) Kind() pins.Kind {
 
 // Roots implements pins.Resource. It includes failed requests, which have lost their claims.
 func (s *Service) Roots(ctx context.Context, f func(pins.Root) error) error {
-	return s.eachRecord(ctx, query{}, each(func(r record) error {
-		r, err := r.whole()
+	return s.eachRecord(ctx, query{}, perItem(func(r record) error {
+		r, err := r.decodeRest()
 		if err != nil {
 			return err
 		}
@@ -70,9 +70,9 @@ func (s *Service) HandOver(ctx context.Context, from string,
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return 0, err
 	}
-	const atOnce = 32 // a log entry fits this many requests of the largest size
+	const batchSize = 32 // a log entry fits this many requests of the largest size
 	err = s.eachRecord(ctx, query{}, func(page []record) error {
-		for some := range slices.Chunk(page, atOnce) {
+		for some := range slices.Chunk(page, batchSize) {
 			n, err := s.handOver(ctx, some, from, to.Name)
 			moved += n
 			if err != nil {
@@ -146,26 +146,26 @@ func (d *draft) store(r request, revision uint64) error {
 }
 
 func (d *draft) add(r request) error {
-	on, err := d.on(r.pin.Cid)
+	cd, err := d.forCID(r.pin.Cid)
 	if err != nil {
 		return err
 	}
-	on.made = append(on.made, r)
+	cd.created = append(cd.created, r)
 	d.ops = append(d.ops, pinset.SetValueOp(r.indexKey(), nil))
 	return d.store(r, 0)
 }
 
 func (d *draft) remove(r record, successor clusterapi.Cid) error {
-	on, err := d.on(r.pin.Cid)
+	cd, err := d.forCID(r.pin.Cid)
 	if err != nil {
 		return err
 	}
-	on.ended, on.successor = append(on.ended, r.request), successor
+	cd.removed, cd.successor = append(cd.removed, r.request), successor
 	d.ops = append(d.ops, pinset.DelValueOp(r.key()).IfRevision(r.revision),
 		pinset.DelValueOp(r.indexKey()))
-	refusal, err := d.refused.Get(d.ctx, r.owner())
+	refusal, err := d.refusals.Get(d.ctx, r.owner())
 	if refusal.Revision != 0 {
-		d.ops = append(d.ops, d.refused.Delete(refusal))
+		d.ops = append(d.ops, d.refusals.Delete(refusal))
 	}
 	return err
 }

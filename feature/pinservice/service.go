@@ -57,16 +57,16 @@ type Service struct {
 	logger    *slog.Logger
 	headers   map[string][]string
 	owner     func(account string) consensus.Owner
-	notes     records.Table[[]byte] // by CID, see waitSpace
-	refused   records.Table[[]byte] // by the owner of a claim, see consensus.RefusedKeys
+	markers   records.Table[[]byte] // by CID, see markerSpace
+	refusals  records.Table[[]byte] // by the owner of a claim, see consensus.RefusedKeys
 	orphans   orphans
 }
 
 func newService(state *consensus.Consensus, cluster Cluster, a Allocator, o Options) *Service {
 	return &Service{state: state, cluster: cluster, logger: o.Logger, headers: o.HTTPHeaders,
 		allocator: a, owner: o.Owner,
-		notes: records.Table[[]byte]{State: state, Prefix: waitSpace, Codec: records.Bytes()},
-		refused: records.Table[[]byte]{State: state, Prefix: consensus.RefusedKeys,
+		markers: records.Table[[]byte]{State: state, Prefix: markerSpace, Codec: records.Bytes()},
+		refusals: records.Table[[]byte]{State: state, Prefix: consensus.RefusedKeys,
 			Codec: records.Bytes()}}
 }
 
@@ -76,7 +76,7 @@ const Path = "/psa"
 // routes returns the routes, with Path in front.
 func (s *Service) routes() []access.Route {
 	read := access.Row{Needs: access.Read, On: "pins"}
-	write := access.Row{Needs: access.Pin, On: "pins", Does: access.Looks, Audited: true,
+	write := access.Row{Needs: access.Pin, On: "pins", Does: access.QueriesNetwork, Audited: true,
 		Frequent: true}
 	return []access.Route{
 		{Pattern: "GET /psa/pins", Row: read, Handle: fault.JSON(http.StatusOK, s.getPins)},
@@ -99,7 +99,7 @@ func (s *Service) Handler() http.Handler {
 		access.Route{Pattern: "/psa/", Handle: refuseRoute},
 	) {
 		pattern := strings.Replace(route.Pattern, Path, "", 1)
-		mux.Handle(pattern, s.answer(func(w http.ResponseWriter, r *http.Request) error {
+		mux.Handle(pattern, s.withErrors(func(w http.ResponseWriter, r *http.Request) error {
 			err := cmp.Or(fault.CheckURL(r, "cid", "status"), fault.CheckNames(r, parameters()))
 			if err != nil {
 				return err
@@ -108,7 +108,7 @@ func (s *Service) Handler() http.Handler {
 		}))
 	}
 	return access.WithCORS(s.headers, cors.Options{AllowedHeaders: []string{"Authorization"}},
-		s.answer(func(w http.ResponseWriter, r *http.Request) error {
+		s.withErrors(func(w http.ResponseWriter, r *http.Request) error {
 			if err := access.CheckOrigin(r); err != nil {
 				return fault.With(http.StatusForbidden, err)
 			}
@@ -117,8 +117,8 @@ func (s *Service) Handler() http.Handler {
 		}))
 }
 
-// answer adapts handle to http.Handler. It logs each error and sends it with its status.
-func (s *Service) answer(handle fault.Handler) http.Handler {
+// withErrors adapts handle to http.Handler. It logs each error and sends it with its status.
+func (s *Service) withErrors(handle fault.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := handle(w, r); err != nil {
 			status := fault.Log(s.logger, "pinning service request failed", r, err)
@@ -174,8 +174,8 @@ func (s *Service) accept(r *http.Request,
 	if err != nil {
 		return nil, err
 	}
-	tracker.unheld[pin.Cid] = outcome{status: statusQueued}
-	return tracker.showOne(r.Context(), record{request: made})
+	tracker.pending[pin.Cid] = outcome{status: statusQueued}
+	return tracker.pinStatus(r.Context(), record{request: made})
 }
 
 func (s *Service) getPin(r *http.Request, id requestID) (any, error) {
@@ -190,7 +190,7 @@ func (s *Service) getPin(r *http.Request, id requestID) (any, error) {
 	if err := tracker.load(ctx, found.request); err != nil {
 		return nil, err
 	}
-	return tracker.showOne(ctx, found)
+	return tracker.pinStatus(ctx, found)
 }
 
 func (s *Service) deletePin(r *http.Request, id requestID) (any, error) {

@@ -15,9 +15,9 @@ import (
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
-// Settling returns the duty that removes the notes of held CIDs, so that lists need not query their
-// peers.
-func (s *Service) Settling() leadertask.Task {
+// SettleTask returns the duty that removes the notes of held CIDs, so that lists need not query
+// their peers.
+func (s *Service) SettleTask() leadertask.Task {
 	return leadertask.Task{Name: "check requested pins", Every: time.Second,
 		Spaces: []string{space.PSA}, Do: func(ctx context.Context) (more bool, err error) {
 			return s.settle(consensus.WithStale(ctx))
@@ -26,23 +26,23 @@ func (s *Service) Settling() leadertask.Task {
 
 // settle checks all CIDs with a note. waiting reports whether some are left.
 func (s *Service) settle(ctx context.Context) (waiting bool, err error) {
-	err = s.eachNote(ctx, func(cids []clusterapi.Cid, notes []pinset.Value) error {
-		settled, err := s.settleSome(ctx, cids, notes)
-		waiting = waiting || settled < len(notes)
+	err = s.eachMarker(ctx, func(cids []clusterapi.Cid, markers []pinset.Value) error {
+		settled, err := s.settlePage(ctx, cids, markers)
+		waiting = waiting || settled < len(markers)
 		return err
 	})
 	return waiting || err != nil, err
 }
 
-// settleSome returns the number of removed notes.
-func (s *Service) settleSome(ctx context.Context, cids []clusterapi.Cid,
-	notes []pinset.Value) (settled int, err error) {
+// settlePage returns the number of removed notes.
+func (s *Service) settlePage(ctx context.Context, cids []clusterapi.Cid,
+	markers []pinset.Value) (settled int, err error) {
 	found, err := s.summaries(ctx, cids)
 	if err != nil {
 		return 0, err
 	}
 	var ops []pinset.Op
-	for i, v := range notes {
+	for i, v := range markers {
 		switch {
 		case len(v.Data) > 0:
 			done, err := s.releaseReplaced(ctx, cids[i], v)
@@ -83,20 +83,20 @@ func (s *Service) summaries(ctx context.Context,
 
 // releaseReplaced removes the claims of replaced requests, unless their successor is pending.
 func (s *Service) releaseReplaced(ctx context.Context, c clusterapi.Cid,
-	note pinset.Value) (done bool, err error) {
-	successor, err := clusterapi.DecodeCid(string(note.Data))
+	marker pinset.Value) (done bool, err error) {
+	successor, err := clusterapi.DecodeCid(string(marker.Data))
 	if err != nil {
-		return false, fmt.Errorf("%w: note %s: %w", consensus.ErrCorrupt, note.Key, err)
+		return false, fmt.Errorf("%w: note %s: %w", consensus.ErrCorrupt, marker.Key, err)
 	}
 	if pending, err := s.isPending(ctx, successor); err != nil || pending {
 		return false, err
 	}
 	err = s.change(ctx, func(d *draft) error {
-		on, err := d.on(c)
+		cd, err := d.forCID(c)
 		if err != nil {
 			return err
 		}
-		return d.sweep(on)
+		return d.dropReplaced(cd)
 	})
 	return err == nil, err
 }
@@ -108,9 +108,9 @@ func (s *Service) isPending(ctx context.Context, c clusterapi.Cid) (bool, error)
 	if err != nil {
 		return false, err
 	}
-	note, err := s.notes.Get(ctx, c.String())
-	if err != nil || note.Revision != 0 || !requested {
-		return note.Revision != 0, err
+	marker, err := s.markers.Get(ctx, c.String())
+	if err != nil || marker.Revision != 0 || !requested {
+		return marker.Revision != 0, err
 	}
 	entry, err := s.state.Local().Entry(ctx, c)
 	if err != nil || !slices.ContainsFunc(entry.Claims, isRequest) {
@@ -123,18 +123,18 @@ func (s *Service) isPending(ctx context.Context, c clusterapi.Cid) (bool, error)
 	return !found[0].Safe(), nil
 }
 
-// eachNote calls f with pages of notes and their CIDs.
-func (s *Service) eachNote(ctx context.Context,
+// eachMarker calls f with pages of notes and their CIDs.
+func (s *Service) eachMarker(ctx context.Context,
 	f func([]clusterapi.Cid, []pinset.Value) error) error {
-	return eachValue(ctx, s.state, waitSpace, waitSpace+"\x7f", func(notes []pinset.Value) error {
-		cids := make([]clusterapi.Cid, len(notes))
-		for i, v := range notes {
-			c, err := clusterapi.DecodeCid(v.Key[len(waitSpace):])
+	return eachValue(ctx, s.state, markerSpace, markerSpace+"\x7f", func(markers []pinset.Value) error {
+		cids := make([]clusterapi.Cid, len(markers))
+		for i, v := range markers {
+			c, err := clusterapi.DecodeCid(v.Key[len(markerSpace):])
 			if err != nil {
 				return fmt.Errorf("%w: note %s: %w", consensus.ErrCorrupt, v.Key, err)
 			}
 			cids[i] = c
 		}
-		return f(cids, notes)
+		return f(cids, markers)
 	})
 }

@@ -20,7 +20,7 @@ import (
 func (r *rig) waiting() int {
 	n := 0
 	for key := range r.stored() {
-		if strings.HasPrefix(key, waitSpace) {
+		if strings.HasPrefix(key, markerSpace) {
 			n++
 		}
 	}
@@ -32,21 +32,21 @@ func TestSettling(t *testing.T) {
 	r := newRig(t)
 	ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 	served := make(chan error, 1)
-	go func() { served <- leadertask.Serve(ctx, r, slog.New(slog.DiscardHandler), r.Settling()) }()
+	go func() { served <- leadertask.Serve(ctx, r, slog.New(slog.DiscardHandler), r.SettleTask()) }()
 	late := cidOf(t, 1)
 	r.cluster.becomes(late, pinstatus.Holder{Status: clusterapi.TrackerStatusPinning})
 	r.post(cidOf(t, 0), "")
 	r.post(late, "")
-	testkit.Eventually(t, patience, "one waits", func() bool { return r.waiting() == 1 })
+	testkit.Eventually(t, timeout, "one waits", func() bool { return r.waiting() == 1 })
 	r.cluster.becomes(late, pinstatus.Holder{Status: clusterapi.TrackerStatusPinned})
-	testkit.Eventually(t, patience, "none waits", func() bool { return r.waiting() == 0 })
+	testkit.Eventually(t, timeout, "none waits", func() bool { return r.waiting() == 0 })
 	r.post(cidOf(t, 2), "later")
-	testkit.Eventually(t, patience, "none waits again", func() bool { return r.waiting() == 0 })
+	testkit.Eventually(t, timeout, "none waits again", func() bool { return r.waiting() == 0 })
 
 	r.cluster.follows.Store(true)
-	asked := r.cluster.questions()
+	asked := r.cluster.queries()
 	r.post(cidOf(t, 3), "")
-	testkit.Eventually(t, patience, "the follower looks on", func() bool {
+	testkit.Eventually(t, timeout, "the follower looks on", func() bool {
 		now, err := r.NextValues(consensus.AsOperator(t.Context()), space.PSA, 0)
 		return err == nil && now > 0
 	})
@@ -56,11 +56,11 @@ func TestSettling(t *testing.T) {
 		if err != nil {
 			t.Errorf("serve: %v", err)
 		}
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		t.Fatal("it does not end")
 	}
-	if r.waiting() != 1 || r.cluster.questions() != asked {
+	if r.waiting() != 1 || r.cluster.queries() != asked {
 		t.Errorf("a follower settled pins: %d wait, %d questions", r.waiting(),
-			r.cluster.questions()-asked)
+			r.cluster.queries()-asked)
 	}
 }

@@ -92,8 +92,8 @@ func outcomeOf(p pinstatus.Summary) outcome {
 type tracker struct {
 	*Service
 	pins consensus.PinReader
-	// unheld has the CIDs that are not known to be held. An outcome is empty until ask sets it.
-	unheld map[clusterapi.Cid]outcome
+	// pending has the CIDs that are not known to be held. An outcome is empty until ask sets it.
+	pending map[clusterapi.Cid]outcome
 	// overQuota has the owners of the requests that a quota has refused. Others may hold their CIDs.
 	overQuota map[string]bool
 }
@@ -111,13 +111,13 @@ func (s *Service) newTracker(ctx context.Context) (context.Context, *tracker, er
 
 // load loads the state of one request.
 func (t *tracker) load(ctx context.Context, r request) error {
-	refusal, err := t.refused.Get(ctx, r.owner())
+	refusal, err := t.refusals.Get(ctx, r.owner())
 	if err != nil {
 		return err
 	}
 	t.overQuota[r.owner()] = refusal.Revision != 0
 	c := r.pin.Cid
-	note, err := t.notes.Get(ctx, c.String())
+	marker, err := t.markers.Get(ctx, c.String())
 	if err != nil {
 		return err
 	}
@@ -126,45 +126,45 @@ func (t *tracker) load(ctx context.Context, r request) error {
 		return err
 	}
 	if !pinned {
-		t.unheld[c] = outcomeOf(pinstatus.Summary{})
-	} else if note.Revision != 0 {
-		t.unheld[c] = outcome{}
+		t.pending[c] = outcomeOf(pinstatus.Summary{})
+	} else if marker.Revision != 0 {
+		t.pending[c] = outcome{}
 	}
 	return nil
 }
 
 // loadAll loads the state of all CIDs.
 func (t *tracker) loadAll(ctx context.Context) error {
-	refusals, err := t.refused.All(ctx)
+	refusals, err := t.refusals.All(ctx)
 	if err != nil {
 		return err
 	}
 	for _, refusal := range refusals {
 		t.overQuota[refusal.ID] = true
 	}
-	gone, err := t.orphansNow(ctx)
+	gone, err := t.currentOrphans(ctx)
 	if err != nil {
 		return err
 	}
-	err = t.eachNote(ctx, func(cids []clusterapi.Cid, _ []pinset.Value) error {
+	err = t.eachMarker(ctx, func(cids []clusterapi.Cid, _ []pinset.Value) error {
 		for _, c := range cids {
-			t.unheld[c] = outcome{}
+			t.pending[c] = outcome{}
 		}
 		return nil
 	})
 	removed := outcomeOf(pinstatus.Summary{})
 	for c := range gone {
-		t.unheld[c] = removed
+		t.pending[c] = removed
 	}
 	return err
 }
 
-// ask queries the peers for the missing outcomes of requests.
-func (t *tracker) ask(ctx context.Context, requests []record) error {
+// fetchOutcomes queries the peers for the missing outcomes of requests.
+func (t *tracker) fetchOutcomes(ctx context.Context, requests []record) error {
 	var cids []clusterapi.Cid
 	for _, r := range requests {
 		if t.outcome(r).status == "" {
-			t.unheld[r.pin.Cid] = outcome{status: statusQueued} // so that a CID is listed once
+			t.pending[r.pin.Cid] = outcome{status: statusQueued} // so that a CID is listed once
 			cids = append(cids, r.pin.Cid)
 		}
 	}
@@ -173,7 +173,7 @@ func (t *tracker) ask(ctx context.Context, requests []record) error {
 		return err
 	}
 	for i, pin := range found {
-		t.unheld[cids[i]] = outcomeOf(pin)
+		t.pending[cids[i]] = outcomeOf(pin)
 	}
 	return nil
 }
@@ -184,7 +184,7 @@ func (t *tracker) outcome(r record) outcome {
 		return outcome{statusFailed, map[string]string{"status_details": "the content exceeds the " +
 			"account's quota (max_bytes); make room, and request it again"}}
 	}
-	if o, ok := t.unheld[r.pin.Cid]; ok {
+	if o, ok := t.pending[r.pin.Cid]; ok {
 		return o
 	}
 	return outcome{status: statusPinned}
@@ -206,9 +206,9 @@ const maxDelegates = 20
 // createdFormat has the full precision of a request.
 const createdFormat = "2006-01-02T15:04:05.000000Z"
 
-// show converts requests to the form of the API.
-func (t *tracker) show(ctx context.Context, requests []record) ([]PinStatus, error) {
-	if err := t.ask(ctx, requests); err != nil {
+// pinStatuses converts requests to the form of the API.
+func (t *tracker) pinStatuses(ctx context.Context, requests []record) ([]PinStatus, error) {
+	if err := t.fetchOutcomes(ctx, requests); err != nil {
 		return nil, err
 	}
 	nodes, err := t.cluster.Nodes(ctx)
@@ -235,8 +235,8 @@ func (t *tracker) show(ctx context.Context, requests []record) ([]PinStatus, err
 	return shown, nil
 }
 
-func (t *tracker) showOne(ctx context.Context, r record) (any, error) {
-	shown, err := t.show(ctx, []record{r})
+func (t *tracker) pinStatus(ctx context.Context, r record) (any, error) {
+	shown, err := t.pinStatuses(ctx, []record{r})
 	if err != nil {
 		return nil, err
 	}

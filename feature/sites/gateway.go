@@ -24,19 +24,19 @@ func (s *Sites) At(ctx context.Context, address string) (gateway.Name, bool, err
 	}
 	return gateway.Name{Title: n.Called(), Files: files, Preview: n.Current().Label != "",
 		Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...), SPA: n.SPA,
-		Earlier: earlier(n)}, true, nil
+		History: earlier(n)}, true, nil
 }
 
 // earlier returns the versions that were replaced since the latest takedown, if they are whole
 // folders and not denied.
-func earlier(n keys.Site) (all []gateway.Earlier) {
+func earlier(n keys.Site) (all []gateway.PastVersion) {
 	var replaced time.Time // zero for the current version
 	for _, v := range n.Versions {
 		if v.Preview {
 			continue
 		}
 		if replaced.After(n.Back) && !v.Denied && v.Path == "" && v.File == "" {
-			all = append(all, gateway.Earlier{Cid: v.Cid, Replaced: replaced})
+			all = append(all, gateway.PastVersion{Cid: v.Cid, Replaced: replaced})
 		}
 		replaced = v.At
 	}

@@ -15,10 +15,10 @@ const maxRequestBytes = 64 << 10
 // routes returns the routes in the REST API.
 func (s *Sites) routes() []access.Route {
 	read := access.Row{Needs: access.Read, On: "names"}
-	check := access.Row{Needs: access.Read, On: "names", Does: access.Calls}
-	write := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.Looks, Audited: true}
-	walk := access.Row{Needs: access.Read, On: "names", Does: access.Looks}
-	try := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.Looks}
+	check := access.Row{Needs: access.Read, On: "names", Does: access.CallsHosts}
+	write := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.QueriesNetwork, Audited: true}
+	walk := access.Row{Needs: access.Read, On: "names", Does: access.QueriesNetwork}
+	try := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.QueriesNetwork}
 	export := access.Row{Needs: access.Add | access.Pin, On: "one's own keys", Audited: true}
 	return []access.Route{
 		{Pattern: "GET /names", Row: read, Handle: rest.Returns(s.serveList)},

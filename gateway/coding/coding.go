@@ -49,8 +49,8 @@ func (c Coding) Suffix() string {
 	return ".br"
 }
 
-// Suits reports whether content of a media type is worth compressing.
-func Suits(mediaType string) bool {
+// IsCompressible reports whether content of a media type is worth compressing.
+func IsCompressible(mediaType string) bool {
 	kind, _, _ := strings.Cut(strings.ToLower(mediaType), ";")
 	switch kind = strings.TrimSpace(kind); kind {
 	case "application/json", "application/javascript", "application/x-javascript",

@@ -18,17 +18,17 @@ import (
 
 // checkArchive refuses impossible TARs and CARs, which boxo would report as server errors. It
 // leaves all other errors to boxo.
-func (v *visit) checkArchive(p place) error {
-	part, err := boxo.NewDagByteRange(v.query.Get("entity-bytes"))
-	hasRange := v.format == "car" && err == nil && part.To != nil &&
-		p.cid().Type() == cid.DagProtobuf && cmp.Or(v.query.Get("dag-scope"), "entity") == "entity"
-	if v.format != "tar" && !hasRange {
+func (cr *contentRequest) checkArchive(p resolvedPath) error {
+	part, err := boxo.NewDagByteRange(cr.query.Get("entity-bytes"))
+	hasRange := cr.format == "car" && err == nil && part.To != nil &&
+		p.cid().Type() == cid.DagProtobuf && cmp.Or(cr.query.Get("dag-scope"), "entity") == "entity"
+	if cr.format != "tar" && !hasRange {
 		return nil
 	}
-	switch n, err := v.o.Cache.Node(v.ctx, p.cid(), true); {
+	switch n, err := cr.o.Cache.Node(cr.ctx, p.cid(), true); {
 	case err != nil:
-	case v.format == "tar" && n.Kind == hot.Other:
-		return refuse(http.StatusNotAcceptable, "%s is not a file or directory; use ?format=car", v.path)
+	case cr.format == "tar" && n.Kind == hot.Other:
+		return refuse(http.StatusNotAcceptable, "%s is not a file or directory; use ?format=car", cr.path)
 	case hasRange && n.Kind == hot.File && isReversed(part.From, *part.To, n.Size):
 		return refuse(http.StatusBadRequest,
 			"entity-bytes ends before it begins in this file of %d bytes", n.Size)
@@ -37,15 +37,15 @@ func (v *visit) checkArchive(p place) error {
 }
 
 // isArchiveOf reports whether the requested format may contain blocks below the end of a path.
-func (v *visit) isArchiveOf(p place) bool {
+func (cr *contentRequest) isArchiveOf(p resolvedPath) bool {
 	return p.cid().Type() != cid.Raw &&
-		(v.format == "tar" || v.format == "car" && v.query.Get("dag-scope") != "block")
+		(cr.format == "tar" || cr.format == "car" && cr.query.Get("dag-scope") != "block")
 }
 
 // tagArchive makes every rule purge the response. Its header is sent before its blocks are known.
-func (v *visit) tagArchive() {
-	v.tags.Add(cachetag.Overflow)
-	v.tags.Write()
+func (cr *contentRequest) tagArchive() {
+	cr.tags.Add(cachetag.Overflow)
+	cr.tags.Write()
 }
 
 // isReversed reports whether a range of a file has a negative length. Negative offsets count from
@@ -61,20 +61,20 @@ func isReversed(from, to, size int64) bool {
 }
 
 // GetAll implements boxo.IPFSBackend. Boxo calls it for a TAR.
-func (b resolved) GetAll(ctx context.Context,
+func (b resolvedBackend) GetAll(ctx context.Context,
 	p path.ImmutablePath) (boxo.ContentPathMetadata, files.Node, error) {
 	md, node, err := b.IPFSBackend.GetAll(ctx, p)
 	if err != nil {
 		return md, nil, err
 	}
-	v := ctx.Value(visitKey{}).(*visit)
-	return md, v.withoutDenied(node, v.below), nil
+	cr := ctx.Value(requestKey{}).(*contentRequest)
+	return md, cr.withoutDenied(node, cr.subpath), nil
 }
 
 // withoutDenied hides the denied paths below a node, which is at the path below the root.
-func (v *visit) withoutDenied(node files.Node, below []string) files.Node {
+func (cr *contentRequest) withoutDenied(node files.Node, subpath []string) files.Node {
 	if dir, ok := node.(files.Directory); ok {
-		return allowedDir{dir, v, below}
+		return allowedDir{dir, cr, subpath}
 	}
 	return node
 }
@@ -82,8 +82,8 @@ func (v *visit) withoutDenied(node files.Node, below []string) files.Node {
 // allowedDir is a directory without the entries whose paths are denied.
 type allowedDir struct {
 	files.Directory
-	v     *visit
-	below []string
+	cr      *contentRequest
+	subpath []string
 }
 
 // Entries implements files.Directory.
@@ -95,24 +95,24 @@ type allowedEntries struct {
 }
 
 // path returns the path of the current entry below the root.
-func (e allowedEntries) path() []string { return append(slices.Clip(e.dir.below), e.Name()) }
+func (e allowedEntries) path() []string { return append(slices.Clip(e.dir.subpath), e.Name()) }
 
 // Next implements files.DirIterator. An error aborts the response here, because boxo keeps only its
 // text.
 func (e allowedEntries) Next() bool {
 	for e.DirIterator.Next() {
-		if e.dir.v.allowed(e.path()) == nil {
+		if e.dir.cr.checkDenied(e.path()) == nil {
 			return true
 		}
 		_ = e.DirIterator.Node().Close() // it was not read
 	}
 	if err := e.Err(); err != nil {
-		limits.Abort(e.dir.v.ctx, http.StatusBadGateway, err)
+		limits.Abort(e.dir.cr.ctx, http.StatusBadGateway, err)
 	}
 	return false
 }
 
 // Node implements files.DirEntry.
 func (e allowedEntries) Node() files.Node {
-	return e.dir.v.withoutDenied(e.DirIterator.Node(), e.path())
+	return e.dir.cr.withoutDenied(e.DirIterator.Node(), e.path())
 }

@@ -10,22 +10,22 @@ import (
 	"github.com/underlay/underlay/gateway/hot"
 )
 
-// leastCompressed is the size of the smallest file that is sent compressed.
-const leastCompressed = 256
+// minCompressedSize is the size of the smallest file that is sent compressed.
+const minCompressedSize = 256
 
 // offerCompression adds the compressed variants to the complete answer for a file. Only published
 // names have any: clients verify other content against its CID, and strangers could choose it.
-func (v *visit) offerCompression(a *hot.Answer, p place) {
+func (cr *contentRequest) offerCompression(a *hot.Response, p resolvedPath) {
 	h := a.Header
-	if !v.isPublished() || a.Size < leastCompressed || a.Size > hot.LargestCompressed ||
-		!coding.Suits(h.Get("Content-Type")) || h["Content-Encoding"] != nil ||
+	if !cr.isPublished() || a.Size < minCompressedSize || a.Size > hot.LargestCompressed ||
+		!coding.IsCompressible(h.Get("Content-Type")) || h["Content-Encoding"] != nil ||
 		strings.Contains(strings.ToLower(strings.Join(h["Cache-Control"], ",")), "no-transform") {
 		return
 	}
-	h.Set("Vary", strings.Join(append(slices.Clip(v.w.Header()["Vary"]), "Accept-Encoding"), ", "))
+	h.Set("Vary", strings.Join(append(slices.Clip(cr.w.Header()["Vary"]), "Accept-Encoding"), ", "))
 	for _, c := range coding.All() {
 		variant := hot.Variant{Header: h.Clone(),
-			Compression: hot.Compression{Coding: c, File: a.Root, Beside: v.beside(p, c.Suffix())}}
+			Compression: hot.Compression{Coding: c, File: a.Root, Precompressed: cr.sibling(p, c.Suffix())}}
 		variant.Header.Set("Content-Encoding", string(c))
 		// The tag is weak, because another release may compress the file to other bytes.
 		variant.Header.Set("Etag", `W/"`+a.Root.String()+c.Suffix()+`"`)
@@ -35,14 +35,14 @@ func (v *visit) offerCompression(a *hot.Answer, p place) {
 	}
 }
 
-// beside returns the file whose name is that of p with a suffix, if it can be served.
-func (v *visit) beside(p place, suffix string) cid.Cid {
-	if len(p.below) == 0 {
+// sibling returns the file whose name is that of p with a suffix, if it can be served.
+func (cr *contentRequest) sibling(p resolvedPath, suffix string) cid.Cid {
+	if len(p.subpath) == 0 {
 		return cid.Undef
 	}
-	below := slices.Clone(p.below)
-	below[len(below)-1] += suffix
-	found, err := v.open(below...)
+	subpath := slices.Clone(p.subpath)
+	subpath[len(subpath)-1] += suffix
+	found, err := cr.open(subpath...)
 	if err != nil || found.Kind != hot.File {
 		return cid.Undef
 	}
@@ -52,18 +52,18 @@ func (v *visit) beside(p place, suffix string) cid.Cid {
 // variant returns the variant that the client likes most, or nil for the file as it is. Among equal
 // ones it prefers the website's own copy. Ranges always refer to the file as it is, and only that
 // has a tag that If-Match can match.
-func (v *visit) variant(a *hot.Answer) (best *hot.Variant) {
-	if len(a.Variants) == 0 || v.r.Header["Range"] != nil || v.r.Header["If-Match"] != nil {
+func (cr *contentRequest) variant(a *hot.Response) (best *hot.Variant) {
+	if len(a.Variants) == 0 || cr.r.Header["Range"] != nil || cr.r.Header["If-Match"] != nil {
 		return nil
 	}
-	accepted := coding.ParseAccepted(v.r.Header["Accept-Encoding"])
-	most := 0.0
+	accepted := coding.ParseAccepted(cr.r.Header["Accept-Encoding"])
+	bestWeight := 0.0
 	for i := range a.Variants {
 		next := &a.Variants[i]
 		weight := accepted.Weight(next.Coding)
-		isOwn := best != nil && next.Beside.Defined() && !best.Beside.Defined()
-		if weight > most || weight == most && isOwn {
-			best, most = next, weight
+		isOwn := best != nil && next.Precompressed.Defined() && !best.Precompressed.Defined()
+		if weight > bestWeight || weight == bestWeight && isOwn {
+			best, bestWeight = next, weight
 		}
 	}
 	return best
@@ -71,25 +71,25 @@ func (v *visit) variant(a *hot.Answer) (best *hot.Variant) {
 
 // compressed returns the answer in the coding that the client wants, or unchanged if that copy is
 // not ready in time. See send for local.
-func (v *visit) compressed(a *hot.Answer, local bool) (*hot.Answer, error) {
-	variant := v.variant(a)
+func (cr *contentRequest) compressed(a *hot.Response, local bool) (*hot.Response, error) {
+	variant := cr.variant(a)
 	if variant == nil {
 		return a, nil
 	}
-	if v.r.Header.Get("If-None-Match") == variant.Header.Get("Etag") {
-		return &hot.Answer{Header: variant.Header}, nil // 304 needs no copy
+	if cr.r.Header.Get("If-None-Match") == variant.Header.Get("Etag") {
+		return &hot.Response{Header: variant.Header}, nil // 304 needs no copy
 	}
-	body, known := v.o.Cache.Compressed(variant.Compression)
+	body, known := cr.o.Cache.Compressed(variant.Compression)
 	if !known && local { // a request that fails after the wait would wait again
-		if err := v.read(a, part{0, 1}, true, func([]byte) error { return nil }); err != nil {
+		if err := cr.read(a, byteRange{0, 1}, true, func([]byte) error { return nil }); err != nil {
 			return nil, err
 		}
 	}
 	if !known { // not v.ctx, whose session for blocks ends with the request
-		body = v.o.Cache.Compress(v.o.ForBlocks(v.r.Context()), variant.Compression)
+		body = cr.o.Cache.Compress(cr.o.ForBlocks(cr.r.Context()), variant.Compression)
 	}
 	if body == nil {
 		return a, nil
 	}
-	return &hot.Answer{Body: body, Size: int64(len(body)), Header: variant.Header}, nil
+	return &hot.Response{Body: body, Size: int64(len(body)), Header: variant.Header}, nil
 }

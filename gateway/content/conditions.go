@@ -6,47 +6,47 @@ import (
 	"time"
 )
 
-// conditions evaluates the request's preconditions against the content's header. If done, it has
-// sent a 304 or returns the error for a 412. net/http applies the rules.
-func (v *visit) conditions(content http.Header) (done bool, err error) {
-	if h := v.r.Header; h["If-None-Match"] == nil && h["If-Modified-Since"] == nil &&
+// checkConditions evaluates the request's preconditions against the content's header. If done, it
+// has sent a 304 or returns the error for a 412. net/http applies the rules.
+func (cr *contentRequest) checkConditions(content http.Header) (done bool, err error) {
+	if h := cr.r.Header; h["If-None-Match"] == nil && h["If-Modified-Since"] == nil &&
 		h["If-Match"] == nil && h["If-Unmodified-Since"] == nil {
 		return false, nil
 	}
-	result := &probe{header: http.Header{"Etag": content["Etag"], "Content-Type": nil}}
-	http.ServeContent(result, v.r, "", v.modified(content), strings.NewReader(""))
+	result := &statusRecorder{header: http.Header{"Etag": content["Etag"], "Content-Type": nil}}
+	http.ServeContent(result, cr.r, "", cr.modTime(content), strings.NewReader(""))
 	switch result.status {
 	case http.StatusPreconditionFailed:
 		return true, refuse(result.status,
 			"the content has another version than If-Match or If-Unmodified-Since asks for")
 	case http.StatusNotModified:
-		h := v.setHeader(content)
+		h := cr.setHeader(content)
 		h.Del("Content-Type")
 		h.Del("Content-Length")
 		h.Del("Content-Encoding")
-		v.writeHeader(result.status)
+		cr.writeHeader(result.status)
 		return true, nil
 	}
 	return false, nil
 }
 
-// modified returns the modification time, or zero if it is unreliable. It is unreliable under a
+// modTime returns the modification time, or zero if it is unreliable. It is unreliable under a
 // name, because a later version may have an older date.
-func (v *visit) modified(content http.Header) (at time.Time) {
-	if date := content.Get("Last-Modified"); date != "" && strings.HasPrefix(v.r.URL.Path, "/ipfs/") {
+func (cr *contentRequest) modTime(content http.Header) (at time.Time) {
+	if date := content.Get("Last-Modified"); date != "" && strings.HasPrefix(cr.r.URL.Path, "/ipfs/") {
 		at, _ = http.ParseTime(date)
 	}
 	return at
 }
 
-// probe is a ResponseWriter that records only the status.
-type probe struct {
+// statusRecorder is a ResponseWriter that records only the status.
+type statusRecorder struct {
 	header http.Header
 	status int
 }
 
-func (p *probe) Header() http.Header { return p.header }
+func (p *statusRecorder) Header() http.Header { return p.header }
 
-func (p *probe) WriteHeader(status int) { p.status = status }
+func (p *statusRecorder) WriteHeader(status int) { p.status = status }
 
-func (p *probe) Write(b []byte) (int, error) { return len(b), nil }
+func (p *statusRecorder) Write(b []byte) (int, error) { return len(b), nil }

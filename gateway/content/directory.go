@@ -20,112 +20,114 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// extraTime bounds each of two optional steps of a listing: reading more entries than it shows, to
-// find the first ones, and reading the entries' own blocks.
-const extraTime = 3 * time.Second
+// listingTimeout bounds each of two optional steps of a listing: reading more entries than it
+// shows, to find the first ones, and reading the entries' own blocks.
+const listingTimeout = 3 * time.Second
 
-func (v *visit) where(p place) pages.Place {
-	return pages.Place{Path: v.path.String(), Root: v.address(nil), Below: p.below, CID: p.cid(),
-		Host: v.origin.Own, Website: v.origin.Own != "" && !v.origin.Subdomain, Title: v.name.Title}
+func (cr *contentRequest) pageLocation(p resolvedPath) pages.Location {
+	return pages.Location{Path: cr.path.String(), Root: cr.address(nil), Below: p.subpath,
+		CID:  p.cid(),
+		Host: cr.origin.OwnHost, Website: cr.origin.OwnHost != "" && !cr.origin.Subdomain, Title: cr.name.Title}
 }
 
-// page sends one of the gateway's own pages about content. build may change its header.
-func (v *visit) page(p place, kind string, build func(http.Header) ([]byte, error)) error {
+// servePage sends one of the gateway's own pages about content. build may change its header.
+func (cr *contentRequest) servePage(p resolvedPath, kind string,
+	build func(http.Header) ([]byte, error)) error {
 	h := p.header()
-	h.Set("Etag", fmt.Sprintf(`"%s-%s_CID-%s"`, kind, v.o.Pages.DesignHash(v.name.Title), p.cid()))
-	v.o.Pages.Secure(h)
-	done, err := v.conditions(h)
+	h.Set("Etag", fmt.Sprintf(`"%s-%s_CID-%s"`, kind, cr.o.Pages.DesignHash(cr.name.Title), p.cid()))
+	cr.o.Pages.SetPageHeaders(h)
+	done, err := cr.checkConditions(h)
 	if done {
 		return err
 	}
 	var body []byte
-	if v.r.Method == http.MethodGet {
+	if cr.r.Method == http.MethodGet {
 		body, err = build(h)
 		if err != nil {
 			return err
 		}
 		h.Set("Content-Length", strconv.Itoa(len(body)))
 	}
-	v.setHeader(h)
-	_, err = v.w.Write(body)
-	v.sent.broken = err != nil // the client has gone
+	cr.setHeader(h)
+	_, err = cr.w.Write(body)
+	cr.sent.broken = err != nil // the client has gone
 	return nil
 }
 
-// list sends the listing of a directory.
-func (v *visit) list(dir place) error {
-	if v.hasUnknownFormat() {
-		return v.unknownFormat()
+// serveListing sends the listing of a directory.
+func (cr *contentRequest) serveListing(dir resolvedPath) error {
+	if cr.hasUnknownFormat() {
+		return cr.unknownFormat()
 	}
-	if !v.path.Mutable() {
-		v.caching = forAWeek
+	if !cr.path.Mutable() {
+		cr.cacheControl = cacheForAWeek
 	}
-	v.sent.body = listingBody
-	return v.page(dir, "DirIndex", func(h http.Header) ([]byte, error) {
-		l := pages.Listing{Place: v.where(dir), After: v.query.Get("after")}
-		if err := v.firstEntries(dir, &l); err != nil {
+	cr.sent.body = listingBody
+	return cr.servePage(dir, "DirIndex", func(h http.Header) ([]byte, error) {
+		l := pages.Listing{Location: cr.pageLocation(dir), After: cr.query.Get("after")}
+		if err := cr.firstEntries(dir, &l); err != nil {
 			return nil, fmt.Errorf("list directory %s: %w", dir.cid(), err)
 		}
 		var err error
 		if l.Size, err = dir.Node.Links.Size(); err != nil {
 			return nil, fmt.Errorf("measure directory %s: %w", dir.cid(), err)
 		}
-		if complete := v.describe(l.Entries); !complete || l.Sample { // a retry may do better
+		if complete := cr.statEntries(l.Entries); !complete || l.Sample { // a retry may do better
 			h.Del("Etag")
-			if !v.path.Mutable() {
-				v.caching = "public, max-age=60"
+			if !cr.path.Mutable() {
+				cr.cacheControl = "public, max-age=60"
 			}
 		}
-		return v.o.Pages.List(v.ctx, l)
+		return cr.o.Pages.List(cr.ctx, l)
 	})
 }
 
 // firstEntries finds the first entries by name. It keeps at most two pages of them in memory.
-func (v *visit) firstEntries(dir place, l *pages.Listing) error {
-	most := cmp.Or(v.o.Entries, pages.MostEntries)
+func (cr *contentRequest) firstEntries(dir resolvedPath, l *pages.Listing) error {
+	limit := cmp.Or(cr.o.PageSize, pages.MaxEntries)
 	trim := func() {
 		slices.SortFunc(l.Entries, func(a, b pages.Entry) int { return strings.Compare(a.Name, b.Name) })
-		l.Entries = l.Entries[:min(most, len(l.Entries))]
+		l.Entries = l.Entries[:min(limit, len(l.Entries))]
 	}
-	ctx, cancel := context.WithCancel(v.ctx)
+	ctx, cancel := context.WithCancel(cr.ctx)
 	defer cancel()
 	enough := time.AfterFunc(time.Hour, cancel)
 	defer enough.Stop()
 	last := "" // entries after last are not on this page
 	seen := 0
-	err := v.eachEntry(ctx, dir.Node, func(link ipld.Link) error {
+	err := cr.eachEntry(ctx, dir.Node, func(link ipld.Link) error {
 		seen++
-		if seen == most+1 {
-			enough.Reset(extraTime)
+		if seen == limit+1 {
+			enough.Reset(listingTimeout)
 		}
 		if link.Name <= l.After || last != "" && link.Name > last {
 			return nil
 		}
-		l.More = l.More || len(l.Entries) == most
+		l.More = l.More || len(l.Entries) == limit
 		l.Entries = append(l.Entries, pages.Entry{Name: link.Name, CID: link.Cid, Size: link.Size})
-		if len(l.Entries) == 2*most {
+		if len(l.Entries) == 2*limit {
 			trim()
-			last = l.Entries[most-1].Name
+			last = l.Entries[limit-1].Name
 		}
 		if last != "" && len(link.Name) < 256 {
 			return nil // it takes the place of a dropped entry
 		}
-		return v.hold(link.Name)
+		return cr.reserveEntry(link.Name)
 	})
 	trim()
 	l.Sample = errors.Is(err, errTooMany) || err != nil && ctx.Err() != nil
 	if l.Sample {
-		return v.ctx.Err()
+		return cr.ctx.Err()
 	}
 	return err
 }
 
-// describe finds the kinds and exact sizes of entries, and reports whether it had enough time.
-func (v *visit) describe(entries []pages.Entry) bool {
-	ctx, cancel := context.WithTimeout(v.ctx, extraTime)
+// statEntries finds the kinds and exact sizes of entries, and reports whether it had enough time.
+func (cr *contentRequest) statEntries(entries []pages.Entry) bool {
+	ctx, cancel := context.WithTimeout(cr.ctx, listingTimeout)
 	defer cancel()
 	var reading errgroup.Group
-	reading.SetLimit(atOnce)
+	reading.SetLimit(parallelReads)
 	for _, typed := range []bool{false, true} { // likely directories come first
 		for i := range entries {
 			e := &entries[i]
@@ -136,7 +138,7 @@ func (v *visit) describe(entries []pages.Entry) bool {
 			}
 			reading.Go(func() error {
 				return request.Run(ctx, func() error {
-					n, err := v.o.Cache.Node(ctx, e.CID, false)
+					n, err := cr.o.Cache.Node(ctx, e.CID, false)
 					if err != nil {
 						return err
 					}

@@ -36,17 +36,17 @@ func encodedForms(name string) (forms []string) {
 
 // walkStored is walk, but under a published name it tries the encoded forms of a missing name. The
 // place has the names as they are stored.
-func (v *visit) walkStored(below []string) (place, error) {
+func (cr *contentRequest) walkStored(subpath []string) (resolvedPath, error) {
 	for {
-		p, err := v.walk(below)
-		missing := v.depthOf(p)
-		if !errors.Is(err, errNoLink) || !v.isPublished() || missing < 0 || p.inside {
+		p, err := cr.walk(subpath)
+		missing := cr.depthOf(p)
+		if !errors.Is(err, errNoLink) || !cr.isPublished() || missing < 0 || p.inBlock {
 			return p, err
 		}
-		forms := encodedForms(below[missing])
+		forms := encodedForms(subpath[missing])
 		var failed error
 		found := slices.IndexFunc(forms, func(form string) bool {
-			_, failed = v.step(p.cid(), []string{form})
+			_, failed = cr.step(p.cid(), []string{form})
 			return !errors.Is(failed, errNoLink)
 		})
 		if found < 0 {
@@ -55,18 +55,18 @@ func (v *visit) walkStored(below []string) (place, error) {
 		if failed != nil {
 			return p, failed
 		}
-		below = slices.Clone(below)
-		below[missing] = forms[found]
+		subpath = slices.Clone(subpath)
+		subpath[missing] = forms[found]
 	}
 }
 
 // depthOf returns the number of names below the root that a walk has found.
-func (v *visit) depthOf(p place) int { return len(p.roots) - len(v.root) + 1 }
+func (cr *contentRequest) depthOf(p resolvedPath) int { return len(p.roots) - len(cr.root) + 1 }
 
 // decodedPath joins the decoded forms of stored names, each after a slash.
-func decodedPath(below []string) string {
+func decodedPath(subpath []string) string {
 	var path strings.Builder
-	for _, name := range below {
+	for _, name := range subpath {
 		if decoded, err := url.PathUnescape(name); err == nil && !strings.Contains(decoded, "/") {
 			name = decoded
 		}

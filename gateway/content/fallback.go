@@ -12,76 +12,76 @@ import (
 
 // fallback serves a path of a published name that has neither a file nor a rule. p and missing are
 // the results of find.
-func (v *visit) fallback(p place, missing error) error {
-	if !v.name.SPA || !v.isRoute() {
-		return v.notFound(p, missing)
+func (cr *contentRequest) fallback(p resolvedPath, missing error) error {
+	if !cr.name.SPA || !cr.isRoute() {
+		return cr.notFound(p, missing)
 	}
-	app, err := v.open(website.FallbackPage)
+	app, err := cr.open(website.FallbackPage)
 	if isAbsent(err) {
-		app, err = v.open("index.html")
+		app, err = cr.open("index.html")
 	}
 	switch {
 	case err != nil && !isAbsent(err):
 		return err
 	case err != nil || app.Kind != hot.File:
-		return v.notFound(p, missing)
+		return cr.notFound(p, missing)
 	}
 	// A script gets 404 at the same address, so no cache may give it the page.
-	v.uncached = true
-	v.dropFileHeaders()
-	h := v.w.Header()
+	cr.uncached = true
+	cr.dropFileHeaders()
+	h := cr.w.Header()
 	h["Vary"] = append(slices.Clip(h["Vary"]), "Sec-Fetch-Dest")
-	if v.looksLikeFile() {
-		v.caching = "private, no-cache" // many CDNs ignore Vary
+	if cr.looksLikeFile() {
+		cr.cacheControl = "private, no-cache" // many CDNs ignore Vary
 	}
-	return v.serveFile(app, app.header())
+	return cr.serveFile(app, app.header())
 }
 
 // isRoute reports whether a request for a missing path asks for a page of a single-page app.
-func (v *visit) isRoute() bool {
+func (cr *contentRequest) isRoute() bool {
 	switch {
-	case slices.Contains(v.below, ".well-known"): // programs take 200 for a statement there
+	case slices.Contains(cr.subpath, ".well-known"): // programs take 200 for a statement there
 		return false
-	case v.navigates():
+	case cr.isNavigation():
 		return true
 	}
-	isPictureOrStyle := strings.HasPrefix(v.r.Header.Get("Accept"), "image/") || v.accepts("text/css")
-	return !v.looksLikeFile() && !v.isEmbedded() && !isPictureOrStyle && v.format == ""
+	isPictureOrStyle := strings.HasPrefix(cr.r.Header.Get("Accept"), "image/") || cr.accepts("text/css")
+	return !cr.looksLikeFile() && !cr.isEmbedded() && !isPictureOrStyle && cr.format == ""
 }
 
-func (v *visit) looksLikeFile() bool {
-	return len(v.below) > 0 && strings.Contains(v.below[len(v.below)-1], ".")
+func (cr *contentRequest) looksLikeFile() bool {
+	return len(cr.subpath) > 0 && strings.Contains(cr.subpath[len(cr.subpath)-1], ".")
 }
 
-// navigates reports whether a browser is going to show the response as a page.
-func (v *visit) navigates() bool { return v.accepts("text/html") && !v.isEmbedded() }
+// isNavigation reports whether a browser is going to show the response as a page.
+func (cr *contentRequest) isNavigation() bool { return cr.accepts("text/html") && !cr.isEmbedded() }
 
 // isEmbedded reports whether a browser says that it loads a script, a picture or the like. It says
 // so only over HTTPS and to localhost.
-func (v *visit) isEmbedded() bool {
+func (cr *contentRequest) isEmbedded() bool {
 	return !slices.Contains([]string{"", "empty", "document", "frame", "iframe"},
-		v.r.Header.Get("Sec-Fetch-Dest"))
+		cr.r.Header.Get("Sec-Fetch-Dest"))
 }
 
 // notFound serves the website's 404.html. Without one, a folder gets its page. p and missing are
 // the results of find.
-func (v *visit) notFound(p place, missing error) error {
-	page, found, err := v.notFoundPage()
+func (cr *contentRequest) notFound(p resolvedPath, missing error) error {
+	page, found, err := cr.notFoundPage()
 	switch {
 	case err != nil:
 		return err
 	case found:
-		return v.errorPage(page, http.StatusNotFound)
+		return cr.errorPage(page, http.StatusNotFound)
 	case missing != nil:
 		return missing
 	}
-	return v.show(p)
+	return cr.serveFound(p)
 }
 
 // refuseByRule serves the status of a rule whose target is no page.
-func (v *visit) refuseByRule(rule website.Match) error {
-	if page, found, _ := v.notFoundPage(); found { // the status is certain without the page
-		return v.errorPage(page, rule.Status)
+func (cr *contentRequest) refuseByRule(rule website.Match) error {
+	if page, found, _ := cr.notFoundPage(); found { // the status is certain without the page
+		return cr.errorPage(page, rule.Status)
 	}
 	err := refuse(rule.Status, "_redirects: line %d: the website does not serve this path", rule.Line)
 	if rule.Status == http.StatusGone { // the usual page would blame the gateway's operator
@@ -92,12 +92,12 @@ func (v *visit) refuseByRule(rule website.Match) error {
 
 // notFoundPage returns the 404.html nearest to the requested path, so that each language can have
 // its own.
-func (v *visit) notFoundPage() (page place, found bool, err error) {
-	reached, _ := v.walkStored(v.below) // folders beyond its end have no page
-	for n := min(v.depthOf(reached), len(v.below)); n >= 0; n-- {
-		if page, err = v.open(append(reached.below[:n:n], "404.html")...); !isAbsent(err) {
+func (cr *contentRequest) notFoundPage() (page resolvedPath, found bool, err error) {
+	reached, _ := cr.walkStored(cr.subpath) // folders beyond its end have no page
+	for n := min(cr.depthOf(reached), len(cr.subpath)); n >= 0; n-- {
+		if page, err = cr.open(append(reached.subpath[:n:n], "404.html")...); !isAbsent(err) {
 			return page, err == nil, err
 		}
 	}
-	return place{}, false, nil
+	return resolvedPath{}, false, nil
 }

@@ -20,66 +20,67 @@ import (
 	"github.com/underlay/underlay/gateway/limits"
 )
 
-// data serves content that is neither a file nor a directory. Browsers get a preview.
-func (v *visit) data(p place) error {
+// serveData serves content that is neither a file nor a directory. Browsers get a preview.
+func (cr *contentRequest) serveData(p resolvedPath) error {
 	codec := p.cid().Type()
 	switch {
-	case v.hasUnknownFormat():
-		return v.unknownFormat()
-	case p.inside, v.settleForStored(codec):
-	case v.needsConversion(codec):
+	case cr.hasUnknownFormat():
+		return cr.unknownFormat()
+	case p.inBlock, cr.fallBackToStored(codec):
+	case cr.needsConversion(codec):
 		return refuse(http.StatusNotAcceptable, "converting to requested format is not supported")
-	case v.format == "" && (codec == cid.DagCBOR || codec == cid.DagJSON) &&
-		strings.Contains(v.r.Header.Get("Accept"), "text/html") && v.query.Get("download") != "true":
-		if !v.hasSlash() {
-			return v.addSlash()
+	case cr.format == "" && (codec == cid.DagCBOR || codec == cid.DagJSON) &&
+		strings.Contains(cr.r.Header.Get("Accept"), "text/html") && cr.query.Get("download") != "true":
+		if !cr.hasSlash() {
+			return cr.addSlash()
 		}
-		v.caching = ""
-		v.w.Header().Set("Cdn-Cache-Control", "no-store") // programs get data here
-		return v.page(p, "DagIndex", func(http.Header) ([]byte, error) {
-			block, err := v.o.Blocks.GetBlock(v.ctx, p.cid())
+		cr.cacheControl = ""
+		cr.w.Header().Set("Cdn-Cache-Control", "no-store") // programs get data here
+		return cr.servePage(p, "DagIndex", func(http.Header) ([]byte, error) {
+			block, err := cr.o.Blocks.GetBlock(cr.ctx, p.cid())
 			if err != nil {
 				return nil, err
 			}
-			return v.o.Pages.Preview(v.ctx, v.where(p), block)
+			return cr.o.Pages.Preview(cr.ctx, cr.pageLocation(p), block)
 		})
 	}
-	return v.otherFormat()
+	return cr.serveWithBoxo()
 }
 
-// otherFormat lets boxo's handler build the whole response. Conditions and ranges are applied here,
-// as for files.
-func (v *visit) otherFormat() error {
-	if strings.HasPrefix(v.format, "dag-") {
-		if p, err := v.walk(v.below); err == nil && !p.inside && v.settleForStored(p.cid().Type()) {
-			return v.site()
+// serveWithBoxo lets boxo's handler build the whole response. Conditions and ranges are applied
+// here, as for files.
+func (cr *contentRequest) serveWithBoxo() error {
+	if strings.HasPrefix(cr.format, "dag-") {
+		if p, err := cr.walk(cr.subpath); err == nil && !p.inBlock &&
+			cr.fallBackToStored(p.cid().Type()) {
+			return cr.serveSite()
 		}
 	}
-	r := v.r.WithContext(context.WithValue(v.ctx, visitKey{}, v))
-	v.query.Del("uri")
-	if v.query.Has("entity-bytes") && !v.query.Has("dag-scope") {
-		v.query.Set("dag-scope", "entity")
+	r := cr.r.WithContext(context.WithValue(cr.ctx, requestKey{}, cr))
+	cr.query.Del("uri")
+	if cr.query.Has("entity-bytes") && !cr.query.Has("dag-scope") {
+		cr.query.Set("dag-scope", "entity")
 	}
-	r.URL = &url.URL{Path: r.URL.Path, RawQuery: v.query.Encode()}
-	r.Header = http.Header{"Accept": {v.accept}}
-	v.sent.body = bodyOf(v.format)
-	f := &formatted{v: v, header: make(http.Header)}
-	v.others.ServeHTTP(f, r)
+	r.URL = &url.URL{Path: r.URL.Path, RawQuery: cr.query.Encode()}
+	r.Header = http.Header{"Accept": {cr.accept}}
+	cr.sent.body = bodyOf(cr.format)
+	f := &boxoWriter{cr: cr, header: make(http.Header)}
+	cr.boxoHandler.ServeHTTP(f, r)
 	f.WriteHeader(http.StatusOK)
 	if f.whole != nil {
-		return v.send(&hot.Answer{Header: f.header, Body: f.whole.Bytes(), Size: int64(f.whole.Len())},
+		return cr.send(&hot.Response{Header: f.header, Body: f.whole.Bytes(), Size: int64(f.whole.Len())},
 			false)
 	}
 	if text := f.header.Get("X-Stream-Error"); text != "" && f.body != nil {
-		v.sent.broken = true
-		limits.Abort(v.ctx, http.StatusBadGateway, errors.New(text))
+		cr.sent.broken = true
+		limits.Abort(cr.ctx, http.StatusBadGateway, errors.New(text))
 	}
 	return f.err
 }
 
-// formatted receives the response of boxo's handler.
-type formatted struct {
-	v      *visit
+// boxoWriter receives the response of boxo's handler.
+type boxoWriter struct {
+	cr     *contentRequest
 	header http.Header
 	begun  bool
 	body   io.Writer     // nil: the client gets none
@@ -88,11 +89,11 @@ type formatted struct {
 }
 
 // Header implements http.ResponseWriter.
-func (f *formatted) Header() http.Header { return f.header }
+func (f *boxoWriter) Header() http.Header { return f.header }
 
 // WriteHeader implements http.ResponseWriter.
-func (f *formatted) WriteHeader(status int) {
-	v := f.v
+func (f *boxoWriter) WriteHeader(status int) {
+	cr := f.cr
 	h := f.header
 	if f.begun {
 		if status == http.StatusInternalServerError { // boxo has recovered from a panic
@@ -104,21 +105,21 @@ func (f *formatted) WriteHeader(status int) {
 	if status == http.StatusOK {
 		f.complete()
 		var done bool
-		done, f.err = v.conditions(h)
+		done, f.err = cr.checkConditions(h)
 		if done {
 			return
 		}
-		if size, ok := number(h.Get("Content-Length")); ok && size <= largestBlock &&
-			v.r.Method == http.MethodGet && v.r.Header["Range"] != nil {
+		if size, ok := parseDigits(h.Get("Content-Length")); ok && size <= largestBlock &&
+			cr.r.Method == http.MethodGet && cr.r.Header["Range"] != nil {
 			f.whole = new(bytes.Buffer)
 			f.body = f.whole
 			return
 		}
 	}
-	maps.Copy(v.w.Header(), h)
-	v.writeHeader(status)
-	if v.r.Method == http.MethodGet || status != http.StatusOK {
-		f.body = v.w
+	maps.Copy(cr.w.Header(), h)
+	cr.writeHeader(status)
+	if cr.r.Method == http.MethodGet || status != http.StatusOK {
+		f.body = cr.w
 	}
 }
 
@@ -126,52 +127,53 @@ func (f *formatted) WriteHeader(status int) {
 const largestBlock = 4 << 20
 
 // complete gives a successful response the same kind of header as a file has.
-func (f *formatted) complete() {
-	v := f.v
+func (f *boxoWriter) complete() {
+	cr := f.cr
 	h := f.header
 	if tag := h.Get("Etag"); !strings.HasSuffix(tag, `"`) { // an IPNS record's Etag is unquoted
 		h.Set("Etag", `"`+tag+`"`)
 	}
-	if v.aliases != nil {
-		h.Set("Cache-Control", v.caching)
+	if cr.aliases != nil {
+		h.Set("Cache-Control", cr.cacheControl)
 		h.Del("Last-Modified")
 	}
-	if name := v.filename(); name != "" {
+	if name := cr.filename(); name != "" {
 		kind, _, _ := strings.Cut(h.Get("Content-Disposition"), ";")
 		h.Set("Content-Disposition", disposition(kind, name))
 	}
-	if v.accept != "" && v.query.Get("format") != v.format {
+	if cr.accept != "" && cr.query.Get("format") != cr.format {
 		// Many CDNs ignore Vary, and would send this format to everybody.
 		h.Set("Cdn-Cache-Control", "no-store")
 	}
 }
 
 // Write implements io.Writer. Its error keeps boxo from building an unused archive.
-func (f *formatted) Write(b []byte) (int, error) {
+func (f *boxoWriter) Write(b []byte) (int, error) {
 	f.WriteHeader(http.StatusOK)
 	if f.body == nil {
 		return 0, http.ErrBodyNotAllowed
 	}
 	n, err := f.body.Write(b)
 	if err != nil {
-		f.v.sent.broken = true
+		f.cr.sent.broken = true
 	}
 	return n, err
 }
 
-// resolved is the backend of boxo's handler. It returns the version that the request resolved to.
-type resolved struct{ boxo.IPFSBackend }
+// resolvedBackend is the backend of boxo's handler. It returns the version that the request
+// resolved to.
+type resolvedBackend struct{ boxo.IPFSBackend }
 
-type visitKey struct{}
+type requestKey struct{}
 
 // ResolveMutable implements boxo.IPFSBackend.
-func (resolved) ResolveMutable(ctx context.Context,
+func (resolvedBackend) ResolveMutable(ctx context.Context,
 	_ path.Path) (path.ImmutablePath, time.Duration, time.Time, error) {
-	return ctx.Value(visitKey{}).(*visit).target, 0, time.Time{}, nil
+	return ctx.Value(requestKey{}).(*contentRequest).target, 0, time.Time{}, nil
 }
 
 // GetIPNSRecord implements boxo.IPFSBackend.
-func (b resolved) GetIPNSRecord(ctx context.Context, name cid.Cid) ([]byte, error) {
+func (b resolvedBackend) GetIPNSRecord(ctx context.Context, name cid.Cid) ([]byte, error) {
 	record, err := b.IPFSBackend.GetIPNSRecord(ctx, name)
 	if errors.Is(err, routing.ErrNotFound) && ctx.Err() == nil {
 		err = refuse(http.StatusNotFound, "%w", err)

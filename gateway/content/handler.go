@@ -42,33 +42,33 @@ import (
 // Options configure a handler. Only Entries and Fixed may be zero. Blocks, Backend, Near and Cache
 // must refuse the blocks and names that Policy denies.
 type Options struct {
-	Config  boxo.Config // must allow all formats for all hosts; see Origin.Trustless
-	Blocks  blockservice.BlockService
-	Backend boxo.IPFSBackend // reads Blocks
-	Near    boxo.IPFSBackend // reads the blocks that count as cached
-	Cache   *hot.Cache
-	Policy  *policy.Policy
-	Pages   *pages.Pages
-	Metrics prometheus.Registerer // for the metrics of kubo's gateway
+	Config         boxo.Config // must allow all formats for all hosts; see Origin.Trustless
+	Blocks         blockservice.BlockService
+	Backend        boxo.IPFSBackend // reads Blocks
+	ClusterBackend boxo.IPFSBackend // reads the blocks that count as cached
+	Cache          *hot.Cache
+	Policy         *policy.Policy
+	Pages          *pages.Pages
+	Metrics        prometheus.Registerer // for the metrics of kubo's gateway
 
 	Names     Names
 	ForBlocks func(context.Context) context.Context // prepares a context for reading blocks
 	// WithoutGateways marks a context whose blocks must not be requested from other gateways.
 	WithoutGateways func(context.Context) context.Context
-	// GoOn runs a fetch after its request has timed out, like limits.Options.GoOn.
-	GoOn func(r *http.Request, key string, fetch func(context.Context, http.ResponseWriter))
+	// Prefetch runs a fetch after its request has timed out, like limits.Options.Prefetch.
+	Prefetch func(r *http.Request, key string, fetch func(context.Context, http.ResponseWriter))
 
-	Entries int         // on one page of a listing; 0: 10,000
-	Fixed   http.Header // the operator's headers, which websites cannot replace
+	PageSize     int         // on one page of a listing; 0: 10,000
+	FixedHeaders http.Header // the operator's headers, which websites cannot replace
 }
 
 // Handler serves content. Any goroutine may call its methods.
 type Handler struct {
-	o      Options
-	dag    ipld.DAGService
-	meter  *meter
-	others http.Handler        // boxo's
-	memory *semaphore.Weighted // bytes for the entries of all running listings and ZIP files
+	o           Options
+	dag         ipld.DAGService
+	meter       *meter
+	boxoHandler http.Handler        // boxo's
+	memory      *semaphore.Weighted // bytes for the entries of all running listings and ZIP files
 
 	resolutions *otter.Cache[string, *resolution] // by address
 	unmetered   *Handler                          // for the fetches that go on after their requests
@@ -86,16 +86,16 @@ func New(o Options) (*Handler, error) {
 	}
 	h := Handler{o: o, dag: merkledag.NewDAGService(o.Blocks),
 		memory: semaphore.NewWeighted(entriesMemory), resolutions: newResolutions()}
-	h.unmetered = h.with(unread)
+	h.unmetered = h.withMeter(unread)
 	h.unmetered.o.Cache = o.Cache.ForBackground()
-	return h.with(m), nil
+	return h.withMeter(m), nil
 }
 
-// with returns a copy of the handler that counts its requests in m.
-func (h Handler) with(m *meter) *Handler {
+// withMeter returns a copy of the handler that counts its requests in m.
+func (h Handler) withMeter(m *meter) *Handler {
 	h.o.Config.MetricsRegistry = prometheus.NewRegistry() // never read: m counts boxo's requests too
 	h.meter = m
-	h.others = boxo.NewHandler(h.o.Config, resolved{timedBackend{h.o.Backend, m}})
+	h.boxoHandler = boxo.NewHandler(h.o.Config, resolvedBackend{timedBackend{h.o.Backend, m}})
 	return &h
 }
 
@@ -104,138 +104,138 @@ func (h Handler) with(m *meter) *Handler {
 // Otherwise it writes nothing and returns false. New denials empty the cache.
 func (h *Handler) ServeCached(w http.ResponseWriter, r *http.Request, contentPath string,
 	origin Origin) bool {
-	if !reads(r) || origin.Trustless || r.Header["Service-Worker"] != nil ||
+	if !isGetOrHead(r) || origin.Trustless || r.Header["Service-Worker"] != nil ||
 		r.Header[cachetag.CheckHeader] != nil { // its answer needs the whole response header
 		return false
 	}
-	v := visit{Handler: h, w: w, r: r, ctx: h.o.ForBlocks(r.Context()), origin: origin}
-	if v.parse() != nil || !v.wantsFile() {
+	cr := contentRequest{Handler: h, w: w, r: r, ctx: h.o.ForBlocks(r.Context()), origin: origin}
+	if cr.parse() != nil || !cr.wantsFile() {
 		return false
 	}
 	if !strings.HasPrefix(contentPath, "/ipfs/") {
-		named := h.recall(contentPath)
+		named := h.cachedResolution(contentPath)
 		if named == nil {
 			return false
 		}
-		v.use(named)
+		cr.useResolution(named)
 	}
-	key := v.key()
+	key := cr.key()
 	key.Path = contentPath
-	a, ok := h.o.Cache.Answer(key)
+	a, ok := h.o.Cache.Response(key)
 	if !ok {
 		return false
 	}
 	began := time.Now()
-	v.markPreview()
-	if v.sendFile(a, true) != nil {
+	cr.markPreview()
+	if cr.sendFile(a, true) != nil {
 		return false
 	}
-	if v.timedOut {
-		v.goOn(contentPath)
+	if cr.timedOut {
+		cr.prefetch(contentPath)
 	}
-	series := h.meter.of(contentPath)
-	series.requests[v.format]().Inc()
-	h.meter.answered(series, v.sent, began)
+	series := h.meter.seriesFor(contentPath)
+	series.requests[cr.format]().Inc()
+	h.meter.observeResponse(series, cr.sent, began)
 	return true
 }
 
 // Serve handles a request whose URL has a content path. Errors are written as by http.Error.
 func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, origin Origin) {
-	if v := h.respond(r.Context(), w, r, origin); limits.Stalled(r.Context()) {
-		v.goOn(r.URL.Path)
+	if cr := h.respond(r.Context(), w, r, origin); limits.Stalled(r.Context()) {
+		cr.prefetch(r.URL.Path)
 	}
 }
 
 func (h *Handler) respond(ctx context.Context, w http.ResponseWriter, r *http.Request,
-	origin Origin) *visit {
+	origin Origin) *contentRequest {
 	began := time.Now()
 	h.meter.running.Inc()
 	defer h.meter.running.Dec()
-	v := &visit{Handler: h, w: w, r: r, origin: origin, generation: h.o.Cache.Generation(),
+	cr := &contentRequest{Handler: h, w: w, r: r, origin: origin, generation: h.o.Cache.Generation(),
 		ctx: blockservice.ContextWithSession(h.o.ForBlocks(ctx), h.o.Blocks)}
-	defer func() { h.memory.Release(v.held) }()
-	v.tags = cachetag.NewSet(w.Header())
-	v.tags.AddPath(r.URL.Path)
-	v.tags.Write()
-	if err := v.serve(); err != nil {
+	defer func() { h.memory.Release(cr.reserved) }()
+	cr.tags = cachetag.NewSet(w.Header())
+	cr.tags.AddPath(r.URL.Path)
+	cr.tags.Write()
+	if err := cr.serve(); err != nil {
 		if why, ok := errors.AsType[*pages.Cause](err); ok {
 			pages.Explain(w, why)
 		}
-		v.sent.status = statusOf(err)
-		http.Error(w, err.Error(), v.sent.status)
+		cr.sent.status = statusOf(err)
+		http.Error(w, err.Error(), cr.sent.status)
 	}
-	h.meter.answered(h.meter.of(r.URL.Path), v.sent, began)
-	return v
+	h.meter.observeResponse(h.meter.seriesFor(r.URL.Path), cr.sent, began)
+	return cr
 }
 
 // serve handles the request, or returns an error with nothing written.
-func (v *visit) serve() error {
-	if !reads(v.r) {
-		v.w.Header().Set("Allow", "GET, HEAD, OPTIONS")
-		return refuse(http.StatusMethodNotAllowed, "Method %s not allowed: read only access", v.r.Method)
+func (cr *contentRequest) serve() error {
+	if !isGetOrHead(cr.r) {
+		cr.w.Header().Set("Allow", "GET, HEAD, OPTIONS")
+		return refuse(http.StatusMethodNotAllowed, "Method %s not allowed: read only access", cr.r.Method)
 	}
-	if to, status := v.canonical(); to != "" {
-		return v.redirect(to, status)
+	if to, status := cr.canonical(); to != "" {
+		return cr.redirect(to, status)
 	}
-	if err := v.check(); err != nil {
+	if err := cr.check(); err != nil {
 		return err
 	}
-	if v.format == "ipns-record" {
-		return v.otherFormat()
+	if cr.format == "ipns-record" {
+		return cr.serveWithBoxo()
 	}
 	// Other requests share their loads with visitors, so the header must not affect them.
-	if v.wantsBlock() && webget.FromPeer(v.r.Header) {
-		v.ctx = v.o.WithoutGateways(v.ctx)
+	if cr.wantsBlock() && webget.FromPeer(cr.r.Header) {
+		cr.ctx = cr.o.WithoutGateways(cr.ctx)
 	}
-	err := v.resolve()
-	if strings.Contains(v.r.Header.Get("Cache-Control"), "only-if-cached") &&
-		(err != nil || !v.isNear()) {
-		return refuse(http.StatusPreconditionFailed, "%q not in local datastore", v.path)
+	err := cr.resolve()
+	if strings.Contains(cr.r.Header.Get("Cache-Control"), "only-if-cached") &&
+		(err != nil || !cr.isInCluster()) {
+		return refuse(http.StatusPreconditionFailed, "%q not in local datastore", cr.path)
 	}
 	if err != nil {
-		return fmt.Errorf("failed to resolve %s: %w", v.path, err)
+		return fmt.Errorf("failed to resolve %s: %w", cr.path, err)
 	}
-	if v.origin.HeldOnly && !v.isNear() {
-		return refuse(http.StatusNotFound, "the cluster does not hold %s", v.path)
+	if cr.origin.HeldOnly && !cr.isInCluster() {
+		return refuse(http.StatusNotFound, "the cluster does not hold %s", cr.path)
 	}
-	if !v.wantsFile() {
-		p, err := v.walk(v.below)
+	if !cr.wantsFile() {
+		p, err := cr.walk(cr.subpath)
 		if err == nil {
-			err = v.checkArchive(p)
+			err = cr.checkArchive(p)
 		}
 		// A CAR proves that a path is missing, so that is not an error here.
 		if err != nil && statusOf(err) != http.StatusNotFound {
 			return err
 		}
-		if v.isArchiveOf(p) {
-			v.tagArchive()
+		if cr.isArchiveOf(p) {
+			cr.tagArchive()
 		}
-		return v.otherFormat()
+		return cr.serveWithBoxo()
 	}
-	if v.path.Mutable() {
-		if a, ok := v.o.Cache.Answer(v.key()); ok {
-			return v.sendFile(a, false)
+	if cr.path.Mutable() {
+		if a, ok := cr.o.Cache.Response(cr.key()); ok {
+			return cr.sendFile(a, false)
 		}
-	} else if tag := v.r.Header.Get("If-None-Match"); tag != "" && !v.hasSlash() && !v.wantsZIP() {
+	} else if tag := cr.r.Header.Get("If-None-Match"); tag != "" && !cr.hasSlash() && !cr.wantsZIP() {
 		// A file that the client has cached need not be fetched.
 		began := time.Now()
-		p, err := v.walk(v.below)
-		v.meter.called("ResolvePath", began, err)
+		p, err := cr.walk(cr.subpath)
+		cr.meter.observeCall("ResolvePath", began, err)
 		if err == nil && tag == `"`+p.cid().String()+`"` {
-			_, err = v.conditions(p.header())
+			_, err = cr.checkConditions(p.header())
 			return err
 		}
 	}
-	return v.site()
+	return cr.serveSite()
 }
 
 // canonical returns the canonical address for a path with a repeated namespace or an old-style key.
-func (v *visit) canonical() (to string, status int) {
-	parts := strings.Split(v.r.URL.Path, "/")
+func (cr *contentRequest) canonical() (to string, status int) {
+	parts := strings.Split(cr.r.URL.Path, "/")
 	switch {
-	case v.origin.Own != "":
+	case cr.origin.OwnHost != "":
 	case parts[1] == "ipfs" && (parts[2] == "ipfs" || parts[2] == "ipns") && len(parts) > 3:
-		return pages.Escape(strings.TrimPrefix(v.r.URL.Path, "/ipfs")), http.StatusMovedPermanently
+		return pages.Escape(strings.TrimPrefix(cr.r.URL.Path, "/ipfs")), http.StatusMovedPermanently
 	case parts[1] == "ipns":
 		if name, err := ipns.NameFromString(parts[2]); err == nil && name.String() != parts[2] {
 			parts[2] = name.String()
@@ -246,58 +246,58 @@ func (v *visit) canonical() (to string, status int) {
 }
 
 // check parses the request, and refuses it if it can do so without a lookup.
-func (v *visit) check() (err error) {
-	v.path, err = path.NewPath(v.r.URL.Path)
+func (cr *contentRequest) check() (err error) {
+	cr.path, err = path.NewPath(cr.r.URL.Path)
 	if err != nil {
 		return refuse(http.StatusBadRequest, "%w", err)
 	}
-	if slices.Contains(strings.Split(v.r.URL.Path, "/"), "..") { // it was encoded
-		return refuse(http.StatusBadRequest, "the path %q leaves its directory", v.r.URL.Path)
+	if slices.Contains(strings.Split(cr.r.URL.Path, "/"), "..") { // it was encoded
+		return refuse(http.StatusBadRequest, "the path %q leaves its directory", cr.r.URL.Path)
 	}
-	v.below = v.path.Segments()[2:]
-	v.locate(v.w.Header())
-	if err := v.parse(); err != nil {
+	cr.subpath = cr.path.Segments()[2:]
+	cr.setPathHeaders(cr.w.Header())
+	if err := cr.parse(); err != nil {
 		return err
 	}
-	v.meter.of(v.r.URL.Path).requests[v.format]().Inc()
-	if v.r.Header.Get("Service-Worker") == "script" && len(v.below) == 0 && !v.hasSlash() {
+	cr.meter.seriesFor(cr.r.URL.Path).requests[cr.format]().Inc()
+	if cr.r.Header.Get("Service-Worker") == "script" && len(cr.subpath) == 0 && !cr.hasSlash() {
 		// The worker would control all content of this origin.
 		return refuse(http.StatusBadRequest,
 			"navigator.serviceWorker: registration is not allowed for this scope")
 	}
-	if v.origin.Trustless && !v.isVerifiable() {
+	if cr.origin.Trustless && !cr.isVerifiable() {
 		return refuse(http.StatusNotAcceptable, "only trustless requests are accepted on this gateway")
 	}
 	return nil
 }
 
 // isVerifiable reports whether the client can verify the response.
-func (v *visit) isVerifiable() bool {
-	if v.path.Mutable() {
-		_, err := ipns.NameFromString(v.path.Segments()[1])
-		return err == nil && v.format == "ipns-record" && len(v.below) == 0
+func (cr *contentRequest) isVerifiable() bool {
+	if cr.path.Mutable() {
+		_, err := ipns.NameFromString(cr.path.Segments()[1])
+		return err == nil && cr.format == "ipns-record" && len(cr.subpath) == 0
 	}
-	return v.format == "car" || v.format == "raw" && len(v.below) == 0
+	return cr.format == "car" || cr.format == "raw" && len(cr.subpath) == 0
 }
 
 // resolve finds the version that the request gets, and how long caches may keep it.
-func (v *visit) resolve() error {
-	defer v.tags.Write()
+func (cr *contentRequest) resolve() error {
+	defer cr.tags.Write()
 	var revision uint64
-	ctx := v.ctx
-	if v.path.Mutable() {
-		ctx = policy.WithTrace(ctx, v.tags.AddPath)
-		revision, _ = v.o.Names.Revision() // first, so that a concurrent change outdates the result
+	ctx := cr.ctx
+	if cr.path.Mutable() {
+		ctx = policy.WithTrace(ctx, cr.tags.AddPath)
+		revision, _ = cr.o.Names.Revision() // first, so that a concurrent change outdates the result
 	}
 	began := time.Now()
-	target, ttl, _, err := v.o.Backend.ResolveMutable(ctx, v.path)
-	if v.path.Mutable() {
-		v.meter.called("ResolveMutable", began, err)
+	target, ttl, _, err := cr.o.Backend.ResolveMutable(ctx, cr.path)
+	if cr.path.Mutable() {
+		cr.meter.observeCall("ResolveMutable", began, err)
 	}
-	address := v.path.Segments()[1]
+	address := cr.path.Segments()[1]
 	_, inDNS := errors.AsType[*net.DNSError](err)
 	switch _, denied := errors.AsType[*policy.Denied](err); {
-	case err != nil && v.ctx.Err() != nil:
+	case err != nil && cr.ctx.Err() != nil:
 		return err
 	case errors.Is(err, namesys.ErrResolveFailed), errors.Is(err, routing.ErrNotFound),
 		inDNS && !strings.Contains(address, "."): // a label, which need not exist in DNS
@@ -308,30 +308,30 @@ func (v *visit) resolve() error {
 		return err
 	}
 	all := target.Segments()
-	v.target = target
-	v.root = all[:max(2, len(all)-len(v.below))]
-	v.caching = forEver
-	if !v.path.Mutable() {
+	cr.target = target
+	cr.root = all[:max(2, len(all)-len(cr.subpath))]
+	cr.cacheControl = cacheForever
+	if !cr.path.Mutable() {
 		return nil
 	}
-	named, err := v.newResolution(address, ttl)
+	named, err := cr.newResolution(address, ttl)
 	if err != nil { // its headers and the rules for its other addresses would not apply
 		return refuse(http.StatusServiceUnavailable, "%w", err)
 	}
-	v.use(named)
-	for _, alias := range v.aliases {
-		v.tags.AddName(alias)
+	cr.useResolution(named)
+	for _, alias := range cr.aliases {
+		cr.tags.AddName(alias)
 	}
-	v.markPreview()
-	v.remember(named, revision, ttl)
-	return v.allowed(v.below)
+	cr.markPreview()
+	cr.cacheResolution(named, revision, ttl)
+	return cr.checkDenied(cr.subpath)
 }
 
-// isNear reports whether the cluster holds the path and the first block at its end. Clients see all
-// peers as one gateway, so that counts as cached.
-func (v *visit) isNear() bool {
-	defer v.meter.called("IsCached", time.Now(), nil)
-	_, first, err := v.o.Near.GetBlock(v.o.ForBlocks(v.r.Context()), v.target)
+// isInCluster reports whether the cluster holds the path and the first block at its end. Clients
+// see all peers as one gateway, so that counts as cached.
+func (cr *contentRequest) isInCluster() bool {
+	defer cr.meter.observeCall("IsCached", time.Now(), nil)
+	_, first, err := cr.o.ClusterBackend.GetBlock(cr.o.ForBlocks(cr.r.Context()), cr.target)
 	return err == nil && first.Close() == nil
 }
 

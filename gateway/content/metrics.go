@@ -12,11 +12,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// body is a kind of response that has a histogram of its own.
-type body int
+// bodyKind is a kind of response that has a histogram of its own.
+type bodyKind int
 
 const (
-	otherBody body = iota
+	otherBody bodyKind = iota
 	fileBody
 	indexBody // a directory's index.html, which also counts as a file
 	listingBody
@@ -26,7 +26,7 @@ const (
 	documentBody
 	recordBody
 	slashBody // the redirect that adds a trailing slash, which boxo counts as a success
-	bodies
+	bodyKinds
 )
 
 // meter keeps the metrics of kubo's gateway, with boxo's names, labels, buckets and help texts. It
@@ -45,7 +45,7 @@ type meter struct {
 type namespaceSeries struct {
 	requests     map[string]func() prometheus.Counter // by format
 	all          func() prometheus.Observer
-	sent, broken [bodies]func() prometheus.Observer // nil: there is no such histogram
+	sent, broken [bodyKinds]func() prometheus.Observer // nil: there is no such histogram
 }
 
 // newMeter registers the metrics. It continues those of an earlier meter or of a handler of boxo.
@@ -136,8 +136,8 @@ func series[S any](find func(...string) S, labels ...string) func() S {
 	return sync.OnceValue(func() S { return find(labels...) })
 }
 
-// of returns the series for a content path.
-func (m *meter) of(contentPath string) *namespaceSeries {
+// seriesFor returns the series for a content path.
+func (m *meter) seriesFor(contentPath string) *namespaceSeries {
 	if strings.HasPrefix(contentPath, "/ipns/") {
 		return &m.ipns
 	}
@@ -147,12 +147,12 @@ func (m *meter) of(contentPath string) *namespaceSeries {
 // outcome is the part of a response that the meter counts.
 type outcome struct {
 	status int // 0 stands for 200
-	body   body
+	body   bodyKind
 	broken bool // the body ended early
 }
 
-// answered counts a response. As in boxo, only complete and successful responses are timed.
-func (m *meter) answered(s *namespaceSeries, o outcome, began time.Time) {
+// observeResponse counts a response. As in boxo, only complete and successful responses are timed.
+func (m *meter) observeResponse(s *namespaceSeries, o outcome, began time.Time) {
 	if o.status == 0 {
 		o.status = http.StatusOK
 	}
@@ -179,9 +179,9 @@ func (m *meter) answered(s *namespaceSeries, o outcome, began time.Time) {
 	}
 }
 
-// called counts a lookup under the name of the method of boxo.IPFSBackend that does the same work.
-// A cached response needs no lookup.
-func (m *meter) called(method string, began time.Time, err error) {
+// observeCall counts a lookup under the name of the method of boxo.IPFSBackend that does the same
+// work. A cached response needs no lookup.
+func (m *meter) observeCall(method string, began time.Time, err error) {
 	result := "success"
 	if err != nil {
 		result = "failure"
@@ -190,13 +190,13 @@ func (m *meter) called(method string, began time.Time, err error) {
 }
 
 // writeHeader sends the status of the response.
-func (v *visit) writeHeader(status int) {
-	v.sent.status = status
-	v.w.WriteHeader(status)
+func (cr *contentRequest) writeHeader(status int) {
+	cr.sent.status = status
+	cr.w.WriteHeader(status)
 }
 
 // bodyOf returns the kind of response that boxo's handler builds for a format.
-func bodyOf(format string) body {
+func bodyOf(format string) bodyKind {
 	switch format {
 	case "raw":
 		return blockBody

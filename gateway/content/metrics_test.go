@@ -13,9 +13,9 @@ func TestCountingACachedResponseAllocatesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n := testing.AllocsPerRun(100, func() {
-		s := m.of("/ipns/example.org/")
+		s := m.seriesFor("/ipns/example.org/")
 		s.requests[""]().Inc()
-		m.answered(s, outcome{status: 206, body: indexBody}, time.Now())
+		m.observeResponse(s, outcome{status: 206, body: indexBody}, time.Now())
 	}); n != 0 {
 		t.Errorf("%v allocations, want none", n)
 	}

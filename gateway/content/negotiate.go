@@ -18,26 +18,26 @@ var formats = [...][2]string{
 }
 
 // parse reads the query and the requested format. The query has precedence over Accept.
-func (v *visit) parse() error {
-	if v.r.URL.RawQuery != "" {
-		v.query = v.r.URL.Query()
-		if err := v.parseFormat(); err != nil {
+func (cr *contentRequest) parse() error {
+	if cr.r.URL.RawQuery != "" {
+		cr.query = cr.r.URL.Query()
+		if err := cr.parseFormat(); err != nil {
 			return err
 		}
 	}
 	unknown := false
-	for element := range strings.SplitSeq(strings.Join(v.r.Header["Accept"], ","), ",") {
+	for element := range strings.SplitSeq(strings.Join(cr.r.Header["Accept"], ","), ",") {
 		kind := typeIn(element)
 		for _, f := range formats {
-			if kind == f[1] && (v.format == "" || v.format == f[0]) && !isExcluded(element) {
-				v.format = f[0]
-				v.accept = strings.ToLower(element)
+			if kind == f[1] && (cr.format == "" || cr.format == f[0]) && !isExcluded(element) {
+				cr.format = f[0]
+				cr.accept = strings.ToLower(element)
 				return nil
 			}
 		}
 		unknown = unknown || strings.HasPrefix(kind, "application/vnd.ip") && !isExcluded(element)
 	}
-	if unknown && v.format == "" {
+	if unknown && cr.format == "" {
 		return refuse(http.StatusBadRequest,
 			"the Accept header asks for a format that this gateway does not know")
 	}
@@ -46,40 +46,40 @@ func (v *visit) parse() error {
 
 // parseFormat reads ?format= in either case. It refuses a misspelt format, because the client would
 // save the plain file in its place.
-func (v *visit) parseFormat() error {
-	asked := strings.ToLower(v.query.Get("format"))
-	if asked == "" {
+func (cr *contentRequest) parseFormat() error {
+	requested := strings.ToLower(cr.query.Get("format"))
+	if requested == "" {
 		return nil
 	}
 	for _, f := range formats {
-		if asked == f[0] {
-			v.format = asked
-			v.query.Set("format", asked) // for boxo's handler
+		if requested == f[0] {
+			cr.format = requested
+			cr.query.Set("format", requested) // for boxo's handler
 			return nil
 		}
 	}
-	words := strings.FieldsFunc(asked, func(c rune) bool { return c < 'a' || c > 'z' })
-	if strings.Contains(asked, "vnd.ip") || slices.Contains([]string{"raw", "car", "carv", "tar",
+	words := strings.FieldsFunc(requested, func(c rune) bool { return c < 'a' || c > 'z' })
+	if strings.Contains(requested, "vnd.ip") || slices.Contains([]string{"raw", "car", "carv", "tar",
 		"ipnsrecord", "dagjson", "dagcbor", "dagpb"}, strings.Join(words, "")) {
-		return v.unknownFormat()
+		return cr.unknownFormat()
 	}
 	return nil
 }
 
 // hasUnknownFormat reports whether ?format= is none of the gateway's. That is a mistake for a
 // listing or for structured data, which have no parameters of their own.
-func (v *visit) hasUnknownFormat() bool {
-	asked := v.query.Get("format")
-	return v.format == "" && asked != "" && asked != "html"
+func (cr *contentRequest) hasUnknownFormat() bool {
+	requested := cr.query.Get("format")
+	return cr.format == "" && requested != "" && requested != "html"
 }
 
-func (v *visit) unknownFormat() error {
+func (cr *contentRequest) unknownFormat() error {
 	var names []string
 	for _, f := range formats {
 		names = append(names, f[0])
 	}
 	return refuse(http.StatusBadRequest, "this gateway does not know the format %.40q; use one of %s",
-		v.query.Get("format"), strings.Join(names, ", "))
+		cr.query.Get("format"), strings.Join(names, ", "))
 }
 
 // typeIn returns the media type of an element of Accept, in lower case.
@@ -89,8 +89,8 @@ func typeIn(element string) string {
 }
 
 // accepts reports whether the Accept header names one of the media types.
-func (v *visit) accepts(kinds ...string) bool {
-	for element := range strings.SplitSeq(strings.Join(v.r.Header["Accept"], ","), ",") {
+func (cr *contentRequest) accepts(kinds ...string) bool {
+	for element := range strings.SplitSeq(strings.Join(cr.r.Header["Accept"], ","), ",") {
 		if slices.Contains(kinds, typeIn(element)) && !isExcluded(element) {
 			return true
 		}
@@ -102,23 +102,23 @@ func (v *visit) accepts(kinds ...string) bool {
 const plainCBOR, plainJSON = 0x51, 0x200
 
 // needsConversion reports whether the requested format is another codec than that of a block.
-func (v *visit) needsConversion(codec uint64) bool {
-	switch v.format {
+func (cr *contentRequest) needsConversion(codec uint64) bool {
+	switch cr.format {
 	case "json":
 		return codec == cid.DagCBOR || codec == plainCBOR
 	case "cbor":
 		return codec == cid.DagJSON || codec == plainJSON
 	case "dag-json":
-		return codec != cid.DagJSON && !v.o.Config.AllowCodecConversion
+		return codec != cid.DagJSON && !cr.o.Config.AllowCodecConversion
 	case "dag-cbor":
-		return codec != cid.DagCBOR && !v.o.Config.AllowCodecConversion
+		return codec != cid.DagCBOR && !cr.o.Config.AllowCodecConversion
 	}
 	return false
 }
 
-// settleForStored drops a format that needs a conversion, if only Accept asks for it and also
+// fallBackToStored drops a format that needs a conversion, if only Accept asks for it and also
 // allows the block as it is stored. It reports whether it did.
-func (v *visit) settleForStored(codec uint64) bool {
+func (cr *contentRequest) fallBackToStored(codec uint64) bool {
 	stored := []string{"*/*"}
 	switch codec {
 	case cid.DagCBOR:
@@ -130,10 +130,10 @@ func (v *visit) settleForStored(codec uint64) bool {
 	case plainJSON:
 		stored = append(stored, "application/*", "application/json")
 	}
-	if !v.needsConversion(codec) || v.query.Get("format") == v.format || !v.accepts(stored...) {
+	if !cr.needsConversion(codec) || cr.query.Get("format") == cr.format || !cr.accepts(stored...) {
 		return false
 	}
-	v.format, v.accept = "", ""
+	cr.format, cr.accept = "", ""
 	return true
 }
 
@@ -144,6 +144,6 @@ func isExcluded(element string) bool {
 }
 
 // wantsFile reports whether a file or directory at the path is served as it is.
-func (v *visit) wantsFile() bool {
-	return v.format == "" || v.format == "json" || v.format == "cbor"
+func (cr *contentRequest) wantsFile() bool {
+	return cr.format == "" || cr.format == "json" || cr.format == "cbor"
 }

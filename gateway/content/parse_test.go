@@ -10,7 +10,7 @@ func FuzzRanges(f *testing.F) {
 		left := int64(size)
 		for _, p := range parts {
 			if left -= p.length; p.first < 0 || p.length <= 0 || p.first+p.length > int64(size) ||
-				left < 0 || len(parts) > mostRanges {
+				left < 0 || len(parts) > maxRanges {
 				t.Fatalf("%v of %d bytes", parts, size)
 			}
 		}

@@ -14,11 +14,11 @@ import (
 	"github.com/underlay/underlay/internal/cachetag"
 )
 
-func (v *visit) dialect() website.Dialect {
-	if v.isPublished() {
+func (cr *contentRequest) dialect() website.Dialect {
+	if cr.isPublished() {
 		return website.Published
 	}
-	return website.Specified
+	return website.IPFSSpec
 }
 
 // isAbsent reports whether an error of open means that a website does without an optional file.
@@ -28,16 +28,16 @@ func isAbsent(err error) bool {
 }
 
 // rulesIn returns the rules in a file of the website, or nil if it has no such file.
-func (v *visit) rulesIn(name string) (*hot.Rules, error) {
-	p, err := v.open(name)
+func (cr *contentRequest) rulesIn(name string) (*hot.Rules, error) {
+	p, err := cr.open(name)
 	if isAbsent(err) {
 		return nil, nil
 	}
 	if err != nil || p.Kind != hot.File {
 		return nil, err
 	}
-	r, err := v.o.Cache.Rules(v.ctx,
-		hot.RulesFile{File: p.cid(), Size: p.Size, Name: name, Dialect: v.dialect()})
+	r, err := cr.o.Cache.Rules(cr.ctx,
+		hot.RulesFile{File: p.cid(), Size: p.Size, Name: name, Dialect: cr.dialect()})
 	if err != nil {
 		return nil, unreadable(err)
 	}
@@ -45,22 +45,24 @@ func (v *visit) rulesIn(name string) (*hot.Rules, error) {
 }
 
 // readHeaders reads the website's headers for the requested path.
-func (v *visit) readHeaders() error {
-	r, err := v.rulesIn(website.HeadersFile)
+func (cr *contentRequest) readHeaders() error {
+	r, err := cr.rulesIn(website.HeadersFile)
 	if r == nil {
 		return err
 	}
-	v.headers = r.Headers.For(v.sitePath(), v.origin.Own == "")
-	maps.DeleteFunc(v.headers, func(name string, _ []string) bool { return v.o.Fixed[name] != nil })
-	v.tags.AddSiteTags(v.headers[cachetag.Header])
-	delete(v.headers, cachetag.Header)
+	cr.headers = r.Headers.For(cr.sitePath(), cr.origin.OwnHost == "")
+	maps.DeleteFunc(cr.headers, func(name string, _ []string) bool {
+		return cr.o.FixedHeaders[name] != nil
+	})
+	cr.tags.AddSiteTags(cr.headers[cachetag.Header])
+	delete(cr.headers, cachetag.Header)
 	return nil
 }
 
 // dropFileHeaders removes the headers that describe the requested file and its lifetime, when a
 // page is sent in its place.
-func (v *visit) dropFileHeaders() {
-	maps.DeleteFunc(v.headers, func(name string, _ []string) bool {
+func (cr *contentRequest) dropFileHeaders() {
+	maps.DeleteFunc(cr.headers, func(name string, _ []string) bool {
 		return strings.HasSuffix(name, "Cache-Control") || slices.Contains(
 			[]string{"Content-Disposition", "Content-Encoding", "Content-Type", "Expires"}, name)
 	})
@@ -68,41 +70,41 @@ func (v *visit) dropFileHeaders() {
 
 // rule returns the rule of _redirects that applies to the request, if any. Published names skip
 // invalid lines, of which the publisher was warned. Otherwise the specification requires an error.
-func (v *visit) rule(hasFile bool) (website.Match, error) {
-	r, err := v.rulesIn(website.RedirectsFile)
+func (cr *contentRequest) rule(hasFile bool) (website.Match, error) {
+	r, err := cr.rulesIn(website.RedirectsFile)
 	if r == nil {
 		return website.Match{}, err
 	}
-	if !v.isPublished() && len(r.Mistakes) > 0 {
+	if !cr.isPublished() && len(r.Mistakes) > 0 {
 		return website.Match{}, pages.WebsiteMistake(fmt.Errorf("could not parse %w", r.Mistakes[0]))
 	}
-	return r.Redirects.Choose(v.sitePath(), hasFile, lookAhead{v}), nil
+	return r.Redirects.Choose(cr.sitePath(), hasFile, siteView{cr}), nil
 }
 
-// lookAhead tells the rules how the gateway would serve the client's next request.
-type lookAhead struct{ v *visit }
+// siteView tells the rules how the gateway would serve the client's next request.
+type siteView struct{ cr *contentRequest }
 
-// Look implements website.Site. It mirrors the redirects of visit.show.
-func (l lookAhead) Look(path string) (hasFile bool, moved string) {
-	below := partsOf(path)
-	p, err := l.v.find(below)
+// Lookup implements website.Site. It mirrors the redirects of visit.show.
+func (l siteView) Lookup(path string) (hasFile bool, moved string) {
+	subpath := partsOf(path)
+	p, err := l.cr.find(subpath)
 	bare, hasSlash := strings.CutSuffix(path, "/")
 	switch {
 	case err != nil:
-	case hasSlash && isCleanURL(below, p):
+	case hasSlash && isCleanURL(subpath, p):
 		moved = bare
 	case !hasSlash && p.Kind == hot.Directory:
 		moved = path + "/"
 	}
-	return !l.v.lacksFile(p, err), moved
+	return !l.cr.isMissingFile(p, err), moved
 }
 
-// IsHere implements website.Site. The gateway redirects a domain's twin with or without www to it,
-// unless the name has both.
-func (l lookAhead) IsHere(host string) bool {
-	here := l.v.path.Segments()[1]
+// IsSameSite implements website.Site. The gateway redirects a domain's twin with or without www to
+// it, unless the name has both.
+func (l siteView) IsSameSite(host string) bool {
+	here := l.cr.path.Segments()[1]
 	host = strings.ToLower(host)
-	isTwin := host == "www."+here || here == "www."+host
-	return l.v.origin.Own != "" &&
-		(host == here || isTwin && !slices.Contains(l.v.name.Addresses, host))
+	isWWWAlias := host == "www."+here || here == "www."+host
+	return l.cr.origin.OwnHost != "" &&
+		(host == here || isWWWAlias && !slices.Contains(l.cr.name.Addresses, host))
 }

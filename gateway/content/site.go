@@ -16,12 +16,14 @@ import (
 )
 
 // hasRules reports whether _redirects applies.
-func (v *visit) hasRules() bool { return v.isPublished() || v.origin.Own != "" && v.format == "" }
+func (cr *contentRequest) hasRules() bool {
+	return cr.isPublished() || cr.origin.OwnHost != "" && cr.format == ""
+}
 
 // sitePath returns the requested path within the website, with its final slash.
-func (v *visit) sitePath() string {
-	path := "/" + strings.Join(v.below, "/")
-	if v.hasSlash() && len(v.below) > 0 {
+func (cr *contentRequest) sitePath() string {
+	path := "/" + strings.Join(cr.subpath, "/")
+	if cr.hasSlash() && len(cr.subpath) > 0 {
 		path += "/"
 	}
 	return path
@@ -32,86 +34,87 @@ func partsOf(path string) []string {
 	return strings.FieldsFunc(gopath.Clean("/"+path), func(c rune) bool { return c == '/' })
 }
 
-// site serves the path as a part of a website. Without a published name it follows the IPFS
+// serveSite serves the path as a part of a website. Without a published name it follows the IPFS
 // specification, in which only a missing path gets a rule.
-func (v *visit) site() error {
-	if v.isPublished() {
-		return v.publishedSite()
+func (cr *contentRequest) serveSite() error {
+	if cr.isPublished() {
+		return cr.servePublished()
 	}
-	p, missing := v.open(v.below...)
+	p, missing := cr.open(cr.subpath...)
 	switch {
 	case missing == nil:
-		return v.show(p)
-	case !errors.Is(missing, errNoLink) || !v.hasRules():
+		return cr.serveFound(p)
+	case !errors.Is(missing, errNoLink) || !cr.hasRules():
 		return missing
-	case v.origin.Subdomain && slices.Equal(v.below, []string{"robots.txt"}):
-		v.o.Pages.ContentRobots(v.w, v.r)
+	case cr.origin.Subdomain && slices.Equal(cr.subpath, []string{"robots.txt"}):
+		cr.o.Pages.ContentRobots(cr.w, cr.r)
 		return nil
 	}
-	rule, err := v.rule(false)
+	rule, err := cr.rule(false)
 	switch {
 	case err != nil:
 		return err
 	case rule.Line == 0:
 		return missing
 	}
-	return v.follow(rule)
+	return cr.applyRule(rule)
 }
 
-// publishedSite serves a path of a published name. The first match wins: a forced rule, the file, a
-// hashed file of an earlier version, another rule, a single-page app, 404.html, the folder's page.
-func (v *visit) publishedSite() error {
-	if err := v.readHeaders(); err != nil {
+// servePublished serves a path of a published name. The first match wins: a forced rule, the file,
+// a hashed file of an earlier version, another rule, a single-page app, 404.html, the folder's
+// page.
+func (cr *contentRequest) servePublished() error {
+	if err := cr.readHeaders(); err != nil {
 		return err
 	}
-	p, failed := v.find(v.below)
-	hasFile := !v.lacksFile(p, failed) || failed == nil && v.wantsZIP()
-	rule, err := v.rule(hasFile)
+	p, failed := cr.find(cr.subpath)
+	hasFile := !cr.isMissingFile(p, failed) || failed == nil && cr.wantsZIP()
+	rule, err := cr.rule(hasFile)
 	if err != nil {
 		return err
 	}
-	if !hasFile && (rule.Line == 0 || rule.CatchAll) && website.IsHashed(v.sitePath()) {
-		v.uncached = true // the response changes with the time and with the name's history
-		if old, ok := v.findEarlier(); ok {
-			return v.serveFile(old, old.header())
+	if !hasFile && (rule.Line == 0 || rule.CatchAll) && website.IsHashed(cr.sitePath()) {
+		cr.uncached = true // the response changes with the time and with the name's history
+		if old, ok := cr.findInHistory(); ok {
+			return cr.serveFile(old, old.header())
 		}
-		if !strings.HasSuffix(rule.To, gopath.Ext(v.sitePath())) {
-			v.dropFileHeaders() // a page must not get the long lifetime of hashed files
+		if !strings.HasSuffix(rule.To, gopath.Ext(cr.sitePath())) {
+			cr.dropFileHeaders() // a page must not get the long lifetime of hashed files
 		}
 	}
 	switch {
 	case rule.Line != 0:
-		return v.follow(rule)
+		return cr.applyRule(rule)
 	case !hasFile:
-		return v.fallback(p, failed)
+		return cr.fallback(p, failed)
 	case failed != nil:
 		return failed
 	}
-	return v.show(p)
+	return cr.serveFound(p)
 }
 
-// lacksFile reports whether a result of find is certainly a missing path, or a folder without
+// isMissingFile reports whether a result of find is certainly a missing path, or a folder without
 // index.html.
-func (v *visit) lacksFile(p place, err error) bool {
+func (cr *contentRequest) isMissingFile(p resolvedPath, err error) bool {
 	if err == nil && p.Kind == hot.Directory {
-		_, err = v.index(p)
+		_, err = cr.index(p)
 	}
 	return errors.Is(err, errNoLink)
 }
 
 // find is open with clean URLs for published names: /about is about.html, unless there is a file
 // about or about/index.html. A single file is also found under its name.
-func (v *visit) find(below []string) (place, error) {
-	p, err := v.open(below...)
-	last := len(below) - 1
-	if !v.isPublished() || last < 0 || v.wantsZIP() {
+func (cr *contentRequest) find(subpath []string) (resolvedPath, error) {
+	p, err := cr.open(subpath...)
+	last := len(subpath) - 1
+	if !cr.isPublished() || last < 0 || cr.wantsZIP() {
 		return p, err
 	}
-	if last == 0 && below[0] == v.file && errors.Is(err, errNoLink) {
-		return v.open()
+	if last == 0 && subpath[0] == cr.file && errors.Is(err, errNoLink) {
+		return cr.open()
 	}
-	if v.lacksFile(p, err) {
-		page, err := v.open(append(below[:last:last], below[last]+".html")...)
+	if cr.isMissingFile(p, err) {
+		page, err := cr.open(append(subpath[:last:last], subpath[last]+".html")...)
 		if !errors.Is(err, errNoLink) {
 			return page, err
 		}
@@ -120,90 +123,90 @@ func (v *visit) find(below []string) (place, error) {
 }
 
 // isCleanURL reports whether p is the page about.html for the path about.
-func isCleanURL(below []string, p place) bool {
-	return p.Kind == hot.File && len(below) > 0 &&
-		decodedPath(p.below) == decodedPath(below)+".html"
+func isCleanURL(subpath []string, p resolvedPath) bool {
+	return p.Kind == hot.File && len(subpath) > 0 &&
+		decodedPath(p.subpath) == decodedPath(subpath)+".html"
 }
 
-func (v *visit) index(dir place) (place, error) {
-	return v.open(append(slices.Clip(dir.below), "index.html")...)
+func (cr *contentRequest) index(dir resolvedPath) (resolvedPath, error) {
+	return cr.open(append(slices.Clip(dir.subpath), "index.html")...)
 }
 
-// show serves existing content.
-func (v *visit) show(p place) error {
+// serveFound serves existing content.
+func (cr *contentRequest) serveFound(p resolvedPath) error {
 	switch {
 	case p.Kind == hot.Other:
-		return v.data(p)
-	case v.isPublished() && v.hasSlash() && isCleanURL(v.below, p): // relative links would break
-		return v.redirect(pages.Escape(v.address(v.below)), http.StatusMovedPermanently)
+		return cr.serveData(p)
+	case cr.isPublished() && cr.hasSlash() && isCleanURL(cr.subpath, p): // relative links would break
+		return cr.redirect(pages.Escape(cr.address(cr.subpath)), http.StatusMovedPermanently)
 	case p.Kind != hot.Directory:
-		return v.serveFile(p, p.header())
-	case v.wantsZIP():
-		return v.zip(p)
-	case !v.hasSlash() && v.query.Get("go-get") != "1" && decodedPath(p.below) == decodedPath(v.below):
-		return v.addSlash()
+		return cr.serveFile(p, p.header())
+	case cr.wantsZIP():
+		return cr.zip(p)
+	case !cr.hasSlash() && cr.query.Get("go-get") != "1" && decodedPath(p.subpath) == decodedPath(cr.subpath):
+		return cr.addSlash()
 	}
-	index, err := v.index(p)
+	index, err := cr.index(p)
 	switch {
 	case errors.Is(err, errNoLink):
-		return v.list(p)
+		return cr.serveListing(p)
 	case err != nil:
 		return err
 	case index.Kind != hot.File:
 		return refuse(http.StatusUnprocessableEntity, "index.html could not be read: not a file")
 	}
-	v.sent.body = indexBody
-	return v.serveFile(index, p.header())
+	cr.sent.body = indexBody
+	return cr.serveFile(index, p.header())
 }
 
-// follow applies a rule to the response.
-func (v *visit) follow(rule website.Match) error {
+// applyRule applies a rule to the response.
+func (cr *contentRequest) applyRule(rule website.Match) error {
 	if to := rule.To; rule.Redirects() {
 		if strings.HasPrefix(to, "/") && !strings.HasPrefix(to, "//") {
-			to = pages.Escape(v.address(nil)) + to
+			to = pages.Escape(cr.address(nil)) + to
 		}
-		return v.redirect(to, rule.Status)
+		return cr.redirect(to, rule.Status)
 	}
 	u, err := url.Parse(rule.To)
 	if err != nil {
 		return pages.WebsiteMistake(fmt.Errorf("_redirects: line %d: %w", rule.Line, err))
 	}
-	p, err := v.find(partsOf(u.Path))
+	p, err := cr.find(partsOf(u.Path))
 	if err != nil {
 		err = fmt.Errorf("_redirects: line %d: %w", rule.Line, err)
 	}
-	switch lacks := v.isPublished() && v.lacksFile(p, err); {
-	case lacks && rule.Status == http.StatusOK:
-		return v.notFound(p, err)
-	case lacks:
-		return v.refuseByRule(rule)
+	switch missing := cr.isPublished() && cr.isMissingFile(p, err); {
+	case missing && rule.Status == http.StatusOK:
+		return cr.notFound(p, err)
+	case missing:
+		return cr.refuseByRule(rule)
 	case err != nil:
 		return err
 	case rule.Status == http.StatusOK:
-		return v.show(p)
+		return cr.serveFound(p)
 	}
-	return v.errorPage(p, rule.Status)
+	return cr.errorPage(p, rule.Status)
 }
 
 // errorPage serves a website's own page for an error. Under a name no cache may keep it, because
 // the next version may have the path.
-func (v *visit) errorPage(p place, status int) (err error) {
+func (cr *contentRequest) errorPage(p resolvedPath, status int) (err error) {
 	if p.Kind == hot.Directory {
-		p, err = v.index(p)
+		p, err = cr.index(p)
 	}
 	if err != nil || p.Kind != hot.File {
 		return refuse(status, "the website's page for this error is not a file")
 	}
-	if err := v.checkSize(p.Size); err != nil {
+	if err := cr.checkSize(p.Size); err != nil {
 		return err
 	}
-	v.dropFileHeaders()
-	a := &hot.Answer{Root: p.cid(), Size: p.Size, Header: p.header()}
-	maps.Copy(a.Header, v.headers)
+	cr.dropFileHeaders()
+	a := &hot.Response{Root: p.cid(), Size: p.Size, Header: p.header()}
+	maps.Copy(a.Header, cr.headers)
 	a.Header.Set("Content-Type", "text/html")
 	a.Header.Set("Content-Length", fmt.Sprint(p.Size))
-	if v.path.Mutable() {
+	if cr.path.Mutable() {
 		a.Header.Set("Cache-Control", "no-store")
 	}
-	return v.sendPart(a, part{0, p.Size}, status, false)
+	return cr.sendPart(a, byteRange{0, p.Size}, status, false)
 }

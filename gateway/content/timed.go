@@ -22,7 +22,7 @@ func (b timedBackend) Get(ctx context.Context, p path.ImmutablePath,
 	ranges ...boxo.ByteRange) (boxo.ContentPathMetadata, *boxo.GetResponse, error) {
 	began := time.Now()
 	md, found, err := b.IPFSBackend.Get(ctx, p, ranges...)
-	b.meter.called("Get", began, err)
+	b.meter.observeCall("Get", began, err)
 	return md, found, err
 }
 
@@ -31,7 +31,7 @@ func (b timedBackend) Head(ctx context.Context,
 	p path.ImmutablePath) (boxo.ContentPathMetadata, *boxo.HeadResponse, error) {
 	began := time.Now()
 	md, found, err := b.IPFSBackend.Head(ctx, p)
-	b.meter.called("Head", began, err)
+	b.meter.observeCall("Head", began, err)
 	return md, found, err
 }
 
@@ -40,7 +40,7 @@ func (b timedBackend) GetAll(ctx context.Context,
 	p path.ImmutablePath) (boxo.ContentPathMetadata, files.Node, error) {
 	began := time.Now()
 	md, found, err := b.IPFSBackend.GetAll(ctx, p)
-	b.meter.called("GetAll", began, err)
+	b.meter.observeCall("GetAll", began, err)
 	return md, found, err
 }
 
@@ -49,7 +49,7 @@ func (b timedBackend) GetBlock(ctx context.Context,
 	p path.ImmutablePath) (boxo.ContentPathMetadata, files.File, error) {
 	began := time.Now()
 	md, found, err := b.IPFSBackend.GetBlock(ctx, p)
-	b.meter.called("GetBlock", began, err)
+	b.meter.observeCall("GetBlock", began, err)
 	return md, found, err
 }
 
@@ -58,7 +58,7 @@ func (b timedBackend) GetCAR(ctx context.Context, p path.ImmutablePath,
 	params boxo.CarParams) (boxo.ContentPathMetadata, io.ReadCloser, error) {
 	began := time.Now()
 	md, found, err := b.IPFSBackend.GetCAR(ctx, p, params)
-	b.meter.called("GetCAR", began, err)
+	b.meter.observeCall("GetCAR", began, err)
 	return md, found, err
 }
 
@@ -66,6 +66,6 @@ func (b timedBackend) GetCAR(ctx context.Context, p path.ImmutablePath,
 func (b timedBackend) GetIPNSRecord(ctx context.Context, name cid.Cid) ([]byte, error) {
 	began := time.Now()
 	record, err := b.IPFSBackend.GetIPNSRecord(ctx, name)
-	b.meter.called("GetIPNSRecord", began, err)
+	b.meter.observeCall("GetIPNSRecord", began, err)
 	return record, err
 }

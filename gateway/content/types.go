@@ -21,7 +21,7 @@ import (
 
 const (
 	// A file's type is sniffed from its first block, within these bounds in bytes.
-	leastSniffed, mostSniffed = 512, 64 << 10
+	minSniffed, maxSniffed = 512, 64 << 10
 	// sniffTimeout is how long a range request waits for the beginning of the file.
 	sniffTimeout = time.Second
 )
@@ -65,7 +65,8 @@ func isText(kind string) bool { return strings.HasPrefix(kind, "text/") && kind 
 
 // typeOf returns the type of a file from its name or, failing that, its first bytes. It is
 // uncertain if a range is requested and those bytes do not arrive soon.
-func (v *visit) typeOf(p place, name string) (kind string, certain bool, err error) {
+func (cr *contentRequest) typeOf(p resolvedPath,
+	name string) (kind string, certain bool, err error) {
 	if p.Kind == hot.Symlink {
 		return "inode/symlink", true, nil
 	}
@@ -73,8 +74,8 @@ func (v *visit) typeOf(p place, name string) (kind string, certain bool, err err
 	if kind != "" && !isText(kind) {
 		return kind, true, nil
 	}
-	ctx := v.ctx
-	parts, _ := parseRanges(v.r.Header.Get("Range"), p.Size)
+	ctx := cr.ctx
+	parts, _ := parseRanges(cr.r.Header.Get("Range"), p.Size)
 	optional := len(parts) > 0 && parts[0].first > 0
 	if optional {
 		var cancel context.CancelFunc
@@ -82,16 +83,16 @@ func (v *visit) typeOf(p place, name string) (kind string, certain bool, err err
 		defer cancel()
 	}
 	var start []byte
-	err = v.o.Cache.Read(ctx, hot.Part{Root: p.cid(), Size: p.Size, Length: min(p.Size, mostSniffed)},
+	err = cr.o.Cache.Read(ctx, hot.Part{Root: p.cid(), Size: p.Size, Length: min(p.Size, maxSniffed)},
 		func(piece []byte) error {
 			start = append(start, piece...)
-			if len(start) >= leastSniffed {
+			if len(start) >= minSniffed {
 				return io.EOF
 			}
 			return nil
 		})
 	switch {
-	case err == nil, errors.Is(err, io.EOF) && len(start) >= leastSniffed:
+	case err == nil, errors.Is(err, io.EOF) && len(start) >= minSniffed:
 		return detect(kind, start, int64(len(start)) < p.Size), true, nil
 	case optional:
 		return cmp.Or(kind, "application/octet-stream"), false, nil

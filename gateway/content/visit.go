@@ -17,26 +17,26 @@ import (
 
 // Values of Cache-Control.
 const (
-	forEver  = "public, max-age=29030400, immutable"
-	forAWeek = "public, max-age=604800, stale-while-revalidate=2678400" // listings under a CID
-	// UntilChanged is for a published name. Browsers revalidate each of its files, so they never mix
-	// files of two versions.
-	UntilChanged = "public, max-age=0, s-maxage=10, must-revalidate"
-	unknownTTL   = time.Minute // for a name without a TTL
+	cacheForever  = "public, max-age=29030400, immutable"
+	cacheForAWeek = "public, max-age=604800, stale-while-revalidate=2678400" // listings under a CID
+	// CacheUntilChanged is for a published name. Browsers revalidate each of its files, so they never
+	// mix files of two versions.
+	CacheUntilChanged = "public, max-age=0, s-maxage=10, must-revalidate"
+	unknownTTL        = time.Minute // for a name without a TTL
 )
 
 // Origin describes the host of a request.
 type Origin struct {
-	// Own is set if the host serves only this content. It is the subdomain gateway's host or the
+	// OwnHost is set if the host serves only this content. It is the subdomain gateway's host or the
 	// website's.
-	Own       string
+	OwnHost   string
 	Subdomain bool
 	Trustless bool // the host serves only what clients can verify
 	HeldOnly  bool // content that the cluster lacks is not found, without a search
 }
 
-// visit is one request.
-type visit struct {
+// contentRequest is one request.
+type contentRequest struct {
 	*Handler
 	w          http.ResponseWriter
 	r          *http.Request
@@ -44,61 +44,61 @@ type visit struct {
 	origin     Origin
 	generation uint64 // of the cache, before anything was read
 	uncached   bool   // the response depends on more than its key, so the cache must not keep it
-	held       int64  // share of Handler.memory
+	reserved   int64  // share of Handler.memory
 	sent       outcome
 	timedOut   bool // a later block of the file has not arrived in time
 	// tags name everything that the response depends on. It is nil in ServeCached, whose responses
 	// bring their own.
 	tags *cachetag.Set
 
-	query  url.Values
-	format string // as in ?format=; empty: the content's native format
-	accept string // the element of Accept that asks for format, with its parameters
-	path   path.Path
-	below  []string // the path after its CID or name
+	query   url.Values
+	format  string // as in ?format=; empty: the content's native format
+	accept  string // the element of Accept that asks for format, with its parameters
+	path    path.Path
+	subpath []string // the path after its CID or name
 
-	target  path.ImmutablePath // path with its name resolved
-	root    []string           // target without below
-	caching string
-	version string      // see resolution
-	aliases []string    // all addresses of the name
-	name    Name        // zero unless the name is published
-	file    string      // of a published single file
-	headers http.Header // from its _headers file
+	target       path.ImmutablePath // path with its name resolved
+	root         []string           // target without below
+	cacheControl string
+	version      string      // see resolution
+	aliases      []string    // all addresses of the name
+	name         Name        // zero unless the name is published
+	file         string      // of a published single file
+	headers      http.Header // from its _headers file
 }
 
-func reads(r *http.Request) bool {
+func isGetOrHead(r *http.Request) bool {
 	return r.Method == http.MethodGet || r.Method == http.MethodHead
 }
 
-func (v *visit) isPublished() bool { return v.name.Title != "" }
-func (v *visit) hasSlash() bool    { return strings.HasSuffix(v.r.URL.Path, "/") }
+func (cr *contentRequest) isPublished() bool { return cr.name.Title != "" }
+func (cr *contentRequest) hasSlash() bool    { return strings.HasSuffix(cr.r.URL.Path, "/") }
 
 // wantsBlock reports whether the request is for one block by its CID, as those of other peers are.
-func (v *visit) wantsBlock() bool { return v.format == "raw" && len(v.below) == 0 }
+func (cr *contentRequest) wantsBlock() bool { return cr.format == "raw" && len(cr.subpath) == 0 }
 
 // filename returns the name under which the client wants to save the response, or "".
-func (v *visit) filename() string { return pages.Filename(v.query.Get("filename")) }
+func (cr *contentRequest) filename() string { return pages.Filename(cr.query.Get("filename")) }
 
 // key returns the response's cache key.
-func (v *visit) key() hot.Key {
-	return hot.Key{Path: v.r.URL.Path, Version: v.version, Filename: v.filename(),
-		Download: v.query.Get("download"), Own: v.origin.Own != "", Subdomain: v.origin.Subdomain,
-		Rules: v.hasRules(), SPA: v.name.SPA}
+func (cr *contentRequest) key() hot.Key {
+	return hot.Key{Path: cr.r.URL.Path, Version: cr.version, Filename: cr.filename(),
+		Download: cr.query.Get("download"), OwnHost: cr.origin.OwnHost != "", Subdomain: cr.origin.Subdomain,
+		Rules: cr.hasRules(), SPA: cr.name.SPA}
 }
 
 // address returns the decoded path by which the client reaches a path below the root.
-func (v *visit) address(below []string) string {
+func (cr *contentRequest) address(subpath []string) string {
 	parts := []string{""}
-	if v.origin.Own == "" {
-		parts = append(parts, v.path.Segments()[:2]...)
+	if cr.origin.OwnHost == "" {
+		parts = append(parts, cr.path.Segments()[:2]...)
 	}
-	return strings.Join(append(parts, below...), "/")
+	return strings.Join(append(parts, subpath...), "/")
 }
 
 // redirect redirects to an encoded address, with the request's query as it was written.
-func (v *visit) redirect(to string, status int) error {
-	if query := v.r.URL.RawQuery; query != "" {
+func (cr *contentRequest) redirect(to string, status int) error {
+	if query := cr.r.URL.RawQuery; query != "" {
 		place, _, _ := strings.Cut(to, "#")
 		separator := "?"
 		if strings.Contains(place, "?") {
@@ -106,35 +106,35 @@ func (v *visit) redirect(to string, status int) error {
 		}
 		to = place + separator + query + to[len(place):]
 	}
-	if v.aliases != nil { // browsers would cache a 301 forever
-		v.w.Header().Set("Cache-Control", v.caching)
+	if cr.aliases != nil { // browsers would cache a 301 forever
+		cr.w.Header().Set("Cache-Control", cr.cacheControl)
 	}
-	v.sent.status = status
-	http.Redirect(v.w, v.r, to, status)
+	cr.sent.status = status
+	http.Redirect(cr.w, cr.r, to, status)
 	return nil
 }
 
 // addSlash redirects to the path with a trailing slash, which relative links need.
-func (v *visit) addSlash() error {
-	v.sent.body = slashBody
-	return v.redirect(pages.Escape(v.address(v.below)+"/"), http.StatusMovedPermanently)
+func (cr *contentRequest) addSlash() error {
+	cr.sent.body = slashBody
+	return cr.redirect(pages.Escape(cr.address(cr.subpath)+"/"), http.StatusMovedPermanently)
 }
 
-// locate sets the headers that name the requested content.
-func (v *visit) locate(h http.Header) {
-	text := v.path.String()
-	first := v.path.Segments()[1]
-	root, below := rootURI(v.path.Namespace(), first), text[len("/ipfs/")+len(first):]
-	if v.o.Config.DeprecatedXIpfsPath && !strings.ContainsFunc(text, isUnprintable) {
+// setPathHeaders sets the headers that name the requested content.
+func (cr *contentRequest) setPathHeaders(h http.Header) {
+	text := cr.path.String()
+	first := cr.path.Segments()[1]
+	root, subpath := rootURI(cr.path.Namespace(), first), text[len("/ipfs/")+len(first):]
+	if cr.o.Config.DeprecatedXIpfsPath && !strings.ContainsFunc(text, isUnprintable) {
 		h["X-Ipfs-Path"] = []string{text}
 	}
 	if root == "" {
 		return
 	}
-	if strings.ContainsFunc(below, isReserved) {
-		below = strings.ReplaceAll(escapeAll(below), "%2F", "/")
+	if strings.ContainsFunc(subpath, isReserved) {
+		subpath = strings.ReplaceAll(escapeAll(subpath), "%2F", "/")
 	}
-	if uri := root + below; len(uri) <= 8<<10 {
+	if uri := root + subpath; len(uri) <= 8<<10 {
 		h["Ipfs-Uri"] = []string{uri}
 	}
 }

@@ -25,18 +25,18 @@ import (
 // errNoLink means that a path certainly does not exist. A missing block is a different error.
 var errNoLink = errors.New("no link")
 
-// place is the end of a path.
-type place struct {
-	below  []string
-	roots  []cid.Cid // one for each part of the path
-	inside bool      // the path ends within a block of structured data
+// resolvedPath is the end of a path.
+type resolvedPath struct {
+	subpath []string
+	roots   []cid.Cid // one for each part of the path
+	inBlock bool      // the path ends within a block of structured data
 	*hot.Node
 }
 
-func (p place) cid() cid.Cid { return p.roots[len(p.roots)-1] }
+func (p resolvedPath) cid() cid.Cid { return p.roots[len(p.roots)-1] }
 
 // header returns the headers common to all responses for the place.
-func (p place) header() http.Header {
+func (p resolvedPath) header() http.Header {
 	roots := make([]string, len(p.roots))
 	for i, id := range p.roots {
 		roots[i] = id.String()
@@ -45,99 +45,99 @@ func (p place) header() http.Header {
 		"Etag": {`"` + roots[len(roots)-1] + `"`}}
 }
 
-// allowed returns an error if a path is denied below the root or below any address of the name.
+// checkDenied returns an error if a path is denied below the root or below any address of the name.
 // A rule for a decoded path covers the percent-encoded one; see walkStored.
-func (v *visit) allowed(below []string) error {
-	rest := strings.Join(append([]string{""}, below...), "/")
-	err := v.checkPath(rest)
+func (cr *contentRequest) checkDenied(subpath []string) error {
+	rest := strings.Join(append([]string{""}, subpath...), "/")
+	err := cr.checkPath(rest)
 	if err == nil && strings.Contains(rest, "%") {
-		return v.checkPath(decodedPath(below))
+		return cr.checkPath(decodedPath(subpath))
 	}
 	return err
 }
 
-func (v *visit) checkPath(rest string) error {
-	for _, address := range v.aliases {
-		if err := v.o.Policy.Check("/ipns/" + address + rest); err != nil {
+func (cr *contentRequest) checkPath(rest string) error {
+	for _, address := range cr.aliases {
+		if err := cr.o.Policy.Check("/ipns/" + address + rest); err != nil {
 			return err
 		}
 	}
-	return v.o.Policy.Check("/" + strings.Join(v.root, "/") + rest)
+	return cr.o.Policy.Check("/" + strings.Join(cr.root, "/") + rest)
 }
 
 // open returns the content at a path below the root.
-func (v *visit) open(below ...string) (place, error) {
+func (cr *contentRequest) open(subpath ...string) (resolvedPath, error) {
 	began := time.Now()
-	p, err := v.walkStored(below)
+	p, err := cr.walkStored(subpath)
 	if err == nil {
-		err = v.allowed(p.below)
+		err = cr.checkDenied(p.subpath)
 	}
 	if err == nil {
-		p.Node, err = v.o.Cache.Node(v.ctx, p.cid(), true)
+		p.Node, err = cr.o.Cache.Node(cr.ctx, p.cid(), true)
 	}
 	switch {
 	case err == nil && p.Kind == hot.Other: // boxo's handler reads it, and that call counts
-	case v.r.Method == http.MethodHead:
-		v.meter.called("Head", began, err)
+	case cr.r.Method == http.MethodHead:
+		cr.meter.observeCall("Head", began, err)
 	default:
-		v.meter.called("Get", began, err)
+		cr.meter.observeCall("Get", began, err)
 	}
 	if err != nil {
-		return p, fmt.Errorf("failed to resolve %s: %w", v.path, err)
+		return p, fmt.Errorf("failed to resolve %s: %w", cr.path, err)
 	}
 	return p, nil
 }
 
 // walk follows a path below the root. It does not read the block at its end. The response
 // gets the tags of the path, as far as it exists.
-func (v *visit) walk(below []string) (place, error) {
-	p := place{below: below, roots: []cid.Cid{v.target.RootCid()}}
-	defer v.tags.Write()
-	v.tags.AddCID(p.cid(), below...)
-	if state := retrieval.StateFromContext(v.ctx); state != nil {
+func (cr *contentRequest) walk(subpath []string) (resolvedPath, error) {
+	p := resolvedPath{subpath: subpath, roots: []cid.Cid{cr.target.RootCid()}}
+	defer cr.tags.Write()
+	cr.tags.AddCID(p.cid(), subpath...)
+	if state := retrieval.StateFromContext(cr.ctx); state != nil {
 		state.SetPhase(retrieval.PhasePathResolution)
 	}
 	var within []string // the path since the beginning of the last block
-	names := slices.Concat(v.root[2:], below)
+	names := slices.Concat(cr.root[2:], subpath)
 	for i, name := range names {
 		within = append(within, name)
-		next, err := v.step(p.cid(), within)
+		next, err := cr.step(p.cid(), within)
 		if errors.Is(err, errNoLink) {
-			above := v.address(below[:max(0, len(below)-len(names)+i)])
+			above := cr.address(subpath[:max(0, len(subpath)-len(names)+i)])
 			return p, pages.Missing(fmt.Errorf("%w named %q under %s", err, name, p.cid()), name, above)
 		}
 		if err != nil {
 			return p, err
 		}
-		p.inside = next == p.cid()
-		if !p.inside {
+		p.inBlock = next == p.cid()
+		if !p.inBlock {
 			within = nil
 		}
 		p.roots = append(p.roots, next)
-		v.tags.AddCID(next)
+		cr.tags.AddCID(next)
 	}
-	return p, v.o.Policy.CheckBlock(p.cid())
+	return p, cr.o.Policy.CheckBlock(p.cid())
 }
 
 // step returns the block to which a path within one block leads.
-func (v *visit) step(from cid.Cid, within []string) (cid.Cid, error) {
-	n, err := v.o.Cache.Node(v.ctx, from, true)
+func (cr *contentRequest) step(from cid.Cid, within []string) (cid.Cid, error) {
+	n, err := cr.o.Cache.Node(cr.ctx, from, true)
 	if err != nil {
 		return cid.Undef, err
 	}
 	var link *ipld.Link
 	switch {
 	case n.Kind == hot.Other:
-		link, err = v.field(from, within)
+		link, err = cr.field(from, within)
 	case n.Kind != hot.Directory:
 		err = errNoLink
 	case n.Fanout == 0:
 		link, err = n.Links.GetNodeLink(within[0])
 	default:
 		var shard *hamt.Shard
-		shard, err = hamt.NewHamtFromDag(v.dag, n.Links)
+		shard, err = hamt.NewHamtFromDag(cr.dag, n.Links)
 		if err == nil {
-			link, err = shard.Find(v.ctx, within[0])
+			link, err = shard.Find(cr.ctx, within[0])
 		}
 	}
 	// Only the bare os.ErrNotExist is about the name. A wrapped one may come from the disk.
@@ -152,7 +152,7 @@ func (v *visit) step(from cid.Cid, within []string) (cid.Cid, error) {
 }
 
 // field follows a path in structured data.
-func (v *visit) field(from cid.Cid, within []string) (*ipld.Link, error) {
+func (cr *contentRequest) field(from cid.Cid, within []string) (*ipld.Link, error) {
 	joined, err := path.Join(path.FromCid(from), within...)
 	if err != nil {
 		return nil, err
@@ -161,7 +161,7 @@ func (v *visit) field(from cid.Cid, within []string) (*ipld.Link, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := v.o.Backend.ResolvePath(v.ctx, p)
+	found, err := cr.o.Backend.ResolvePath(cr.ctx, p)
 	if err != nil {
 		return nil, err
 	}
@@ -169,29 +169,32 @@ func (v *visit) field(from cid.Cid, within []string) (*ipld.Link, error) {
 }
 
 const (
-	// atOnce is how many blocks of a directory are read concurrently.
-	atOnce = 16
-	// mostLinks bounds the entries and shards that a request reads from one directory.
-	mostLinks = 250_000
+	// parallelReads is how many blocks of a directory are read concurrently.
+	parallelReads = 16
+	// maxLinks bounds the entries and shards that a request reads from one directory.
+	maxLinks = 250_000
 	// entriesMemory bounds the memory for the entries that all requests hold, for a host of 4 GiB.
 	entriesMemory = 200 << 20
 )
 
 var errTooMany = errors.New("the directory has too many entries")
 
-// hold reserves memory for an entry that is kept until the request finishes.
-func (v *visit) hold(name string) error { return v.reserve(int64(400 + 4*len(name))) }
+// reserveEntry reserves memory for an entry that is kept until the request finishes.
+func (cr *contentRequest) reserveEntry(name string) error {
+	return cr.reserve(int64(400 + 4*len(name)))
+}
 
-func (v *visit) reserve(size int64) error {
-	if !v.memory.TryAcquire(size) {
+func (cr *contentRequest) reserve(size int64) error {
+	if !cr.memory.TryAcquire(size) {
 		return refuse(http.StatusTooManyRequests, "this gateway is listing too many directories already")
 	}
-	v.held += size
+	cr.reserved += size
 	return nil
 }
 
 // eachEntry calls f for the entries of a directory, in any order, until f fails.
-func (v *visit) eachEntry(ctx context.Context, dir *hot.Node, f func(ipld.Link) error) error {
+func (cr *contentRequest) eachEntry(ctx context.Context, dir *hot.Node,
+	f func(ipld.Link) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	prefix := 0 // length of the shard index that precedes a link's name
@@ -202,7 +205,7 @@ func (v *visit) eachEntry(ctx context.Context, dir *hot.Node, f func(ipld.Link) 
 	for links, seen := dir.Links.Links(), 0; ; {
 		for _, l := range links {
 			seen++
-			if seen > max(mostLinks, 2*v.o.Entries) {
+			if seen > max(maxLinks, 2*cr.o.PageSize) {
 				return errTooMany
 			}
 			if prefix > 0 && len(l.Name) <= prefix {
@@ -214,9 +217,9 @@ func (v *visit) eachEntry(ctx context.Context, dir *hot.Node, f func(ipld.Link) 
 		if len(shards) == 0 {
 			return nil
 		}
-		rest := max(0, len(shards)-atOnce)
+		rest := max(0, len(shards)-parallelReads)
 		links = nil
-		for found := range v.dag.GetMany(ctx, shards[rest:]) {
+		for found := range cr.dag.GetMany(ctx, shards[rest:]) {
 			if found.Err != nil {
 				return refuse(http.StatusBadGateway, "read a part of the directory: %w", found.Err)
 			}

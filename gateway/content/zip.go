@@ -26,71 +26,72 @@ const (
 	packerMemory = 1 << 20
 )
 
-func (v *visit) wantsZIP() bool { return v.query.Get("download") == "zip" }
+func (cr *contentRequest) wantsZIP() bool { return cr.query.Get("download") == "zip" }
 
 // zip sends a directory as a ZIP file, which every desktop opens.
-func (v *visit) zip(dir place) error {
-	name := cmp.Or(v.name.Title, dir.cid().String())
-	if len(dir.below) > 0 {
-		name = dir.below[len(dir.below)-1]
+func (cr *contentRequest) zip(dir resolvedPath) error {
+	name := cmp.Or(cr.name.Title, dir.cid().String())
+	if len(dir.subpath) > 0 {
+		name = dir.subpath[len(dir.subpath)-1]
 	}
-	v.tagArchive()
+	cr.tagArchive()
 	h := dir.header()
 	h.Set("Etag", `W/"`+dir.cid().String()+`.zip"`)
 	h.Set("Content-Type", "application/zip")
 	h.Set("Content-Disposition",
-		disposition("attachment", cmp.Or(v.filename(), name+".zip")))
-	if done, err := v.conditions(h); done {
+		disposition("attachment", cmp.Or(cr.filename(), name+".zip")))
+	if done, err := cr.checkConditions(h); done {
 		return err
 	}
-	v.setHeader(h)
-	if v.r.Method == http.MethodHead {
+	cr.setHeader(h)
+	if cr.r.Method == http.MethodHead {
 		return nil
 	}
-	if err := v.reserve(packerMemory); err != nil {
+	if err := cr.reserve(packerMemory); err != nil {
 		return err
 	}
 	// Compression would be slow. Some programs cannot read a stream of stored entries, so they are
 	// deflated at level 0.
 	packer, _ := flate.NewWriter(nil, flate.NoCompression) // the level is valid
-	z := zip.NewWriter(v.w)
+	z := zip.NewWriter(cr.w)
 	z.RegisterCompressor(zip.Deflate, func(w io.Writer) (io.WriteCloser, error) {
 		packer.Reset(w)
 		return packer, nil
 	})
-	err := v.packAll(z, dir.Node, dir.below, "")
+	err := cr.packAll(z, dir.Node, dir.subpath, "")
 	if err == nil {
 		err = z.Close()
 	}
 	if err != nil {
-		v.sent.broken = true
-		limits.Abort(v.ctx, statusOf(unreadable(err)), err)
+		cr.sent.broken = true
+		limits.Abort(cr.ctx, statusOf(unreadable(err)), err)
 	}
 	return nil
 }
 
 // packAll adds the files and directories below a directory, except denied ones.
-func (v *visit) packAll(z *zip.Writer, dir *hot.Node, below []string, prefix string) error {
-	if err := v.reserve(int64(len(dir.Links.RawData()))); err != nil {
+func (cr *contentRequest) packAll(z *zip.Writer, dir *hot.Node, subpath []string,
+	prefix string) error {
+	if err := cr.reserve(int64(len(dir.Links.RawData()))); err != nil {
 		return err
 	}
-	return v.eachEntry(v.ctx, dir, func(l ipld.Link) error {
-		limits.Yield(v.ctx)
+	return cr.eachEntry(cr.ctx, dir, func(l ipld.Link) error {
+		limits.Yield(cr.ctx)
 		name := prefix + safeName(l.Name)
-		below := append(slices.Clip(below), l.Name)
-		if v.held > zipMemory || strings.Count(name, "/") > zipDepth {
+		subpath := append(slices.Clip(subpath), l.Name)
+		if cr.reserved > zipMemory || strings.Count(name, "/") > zipDepth {
 			return refuse(http.StatusGone, "the directory is too large for a ZIP file; use ?format=tar")
 		}
-		if err := v.ctx.Err(); err != nil {
+		if err := cr.ctx.Err(); err != nil {
 			return err
 		}
-		if err := v.hold(name); err != nil {
+		if err := cr.reserveEntry(name); err != nil {
 			return err
 		}
-		if v.allowed(below) != nil {
+		if cr.checkDenied(subpath) != nil {
 			return nil
 		}
-		n, err := v.o.Cache.Node(v.ctx, l.Cid, false)
+		n, err := cr.o.Cache.Node(cr.ctx, l.Cid, false)
 		if _, denied := errors.AsType[*policy.Denied](err); denied {
 			return nil
 		}
@@ -106,16 +107,16 @@ func (v *visit) packAll(z *zip.Writer, dir *hot.Node, below []string, prefix str
 		if err != nil {
 			return err
 		}
-		if err := v.checkSize(n.Size); err != nil {
+		if err := cr.checkSize(n.Size); err != nil {
 			return err
 		}
 		switch n.Kind {
 		case hot.Directory:
-			return v.packAll(z, n, below, header.Name)
+			return cr.packAll(z, n, subpath, header.Name)
 		case hot.Other:
 			return refuse(http.StatusNotAcceptable, "%s is not a file; use ?format=car", name)
 		}
-		return v.o.Cache.Read(v.ctx, hot.Part{Root: l.Cid, Size: n.Size, Length: n.Size},
+		return cr.o.Cache.Read(cr.ctx, hot.Part{Root: l.Cid, Size: n.Size, Length: n.Size},
 			func(piece []byte) error {
 				_, err := w.Write(piece)
 				return err

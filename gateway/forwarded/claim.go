@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// claim is the content of a request's trusted headers.
-type claim struct {
+// proxyHeaders is the content of a request's trusted headers.
+type proxyHeaders struct {
 	hops        []string // addresses as written, the nearest last
 	host, proto string   // empty: missing or invalid
 }
 
 // read reads the headers that the proxies are trusted to set. The standard header has precedence.
-func (l layer) read(h http.Header) claim {
-	var c claim
+func (l middleware) read(h http.Header) proxyHeaders {
+	var c proxyHeaders
 	if l.trusts[For] {
 		c.hops = elements(h[For])
 	}
@@ -38,7 +38,7 @@ func (l layer) read(h http.Header) claim {
 }
 
 // readStandard reads the elements of RFC 7239, such as for="[2001:db8::1]:80";proto=https.
-func (c *claim) readStandard(list []string) {
+func (c *proxyHeaders) readStandard(list []string) {
 	if len(list) == 0 {
 		return
 	}

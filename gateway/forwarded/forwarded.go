@@ -59,29 +59,29 @@ func (o Options) Origin(r *http.Request) (addr netip.Addr, secure bool) {
 	if !sender.Proxy {
 		return sender.Addr, r.TLS != nil
 	}
-	l := o.layer()
-	claim := l.read(r.Header)
-	secure = claim.proto == "https" || claim.proto == "" && r.TLS != nil
-	return l.origin(sender.Addr, claim.hops[max(0, len(claim.hops)-1):]), secure
+	l := o.middleware()
+	sent := l.read(r.Header)
+	secure = sent.proto == "https" || sent.proto == "" && r.TLS != nil
+	return l.origin(sender.Addr, sent.hops[max(0, len(sent.hops)-1):]), secure
 }
 
 // New sets the RemoteAddr of each request to its client. next sees only trustworthy forwarding
 // headers, with one value each. The first request whose Proto or Host header is dropped is logged.
 func New(o Options, log *slog.Logger, next http.Handler) http.Handler {
-	l := o.layer()
+	l := o.middleware()
 	l.log, l.warned, l.next = log, new([2]sync.Once), next
 	return l
 }
 
-func (o Options) layer() layer {
-	l := layer{Options: o, trusts: make(map[string]bool)}
+func (o Options) middleware() middleware {
+	l := middleware{Options: o, trusts: make(map[string]bool)}
 	for _, name := range o.Headers {
 		l.trusts[http.CanonicalHeaderKey(name)] = true
 	}
 	return l
 }
 
-type layer struct {
+type middleware struct {
 	Options
 	trusts map[string]bool // by header name
 	log    *slog.Logger
@@ -90,8 +90,8 @@ type layer struct {
 }
 
 // ServeHTTP implements http.Handler.
-func (l layer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	taken := take(r.Header)
+func (l middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	taken := stripHeaders(r.Header)
 	if r.TLS != nil { // later steps know the scheme only by this header
 		r.Header.Set(Proto, "https")
 	}
@@ -102,7 +102,7 @@ func (l layer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // apply applies the forwarding headers of a request as far as they are trusted.
-func (l layer) apply(r *http.Request, taken http.Header) {
+func (l middleware) apply(r *http.Request, taken http.Header) {
 	sender := l.Client(r)
 	if !sender.Proxy {
 		if taken[Proto] != nil || taken[Host] != nil || taken[Standard] != nil {
@@ -113,8 +113,8 @@ func (l layer) apply(r *http.Request, taken http.Header) {
 		}
 		return
 	}
-	claim := l.read(taken)
-	for _, h := range [][2]string{{Host, claim.host}, {Proto, claim.proto}} {
+	sent := l.read(taken)
+	for _, h := range [][2]string{{Host, sent.host}, {Proto, sent.proto}} {
 		if h[1] != "" {
 			r.Header.Set(h[0], h[1])
 		} else if taken[h[0]] != nil && !l.trusts[h[0]] && taken.Get(h[0]) != r.Host {
@@ -124,12 +124,12 @@ func (l layer) apply(r *http.Request, taken http.Header) {
 			})
 		}
 	}
-	r.RemoteAddr = netip.AddrPortFrom(l.origin(sender.Addr, claim.hops), 0).String()
+	r.RemoteAddr = netip.AddrPortFrom(l.origin(sender.Addr, sent.hops), 0).String()
 }
 
-// take removes and returns the forwarding headers, including those that other proxies use instead.
-// Most requests have none.
-func take(h http.Header) http.Header {
+// stripHeaders removes and returns the forwarding headers, including those that other proxies use
+// instead. Most requests have none.
+func stripHeaders(h http.Header) http.Header {
 	var taken http.Header
 	for name, values := range h {
 		if name != Standard && name != "X-Real-Ip" && !strings.HasPrefix(name, "X-Forwarded-") {
@@ -152,7 +152,7 @@ func (o Options) IsProxy(a netip.Addr) bool {
 // origin returns the first hop from the end that is not a proxy. The proxy at addr has added the
 // last hop itself; hops before the first non-proxy hop cannot be trusted. At an invalid hop it
 // returns the proxy that added that hop.
-func (l layer) origin(addr netip.Addr, hops []string) netip.Addr {
+func (l middleware) origin(addr netip.Addr, hops []string) netip.Addr {
 	for _, hop := range slices.Backward(hops) {
 		next, ok := parseHop(hop)
 		if !ok {

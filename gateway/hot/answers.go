@@ -12,13 +12,13 @@ type Key struct {
 	Path               string
 	Version            string // the current target of the path's name; empty under a CID
 	Filename, Download string // from the query
-	Own, Subdomain     bool   // the kind of host
+	OwnHost, Subdomain bool   // the kind of host
 	Rules              bool   // _redirects applies
 	SPA                bool   // the name is a single-page app
 }
 
-// Answer is the response for a whole file. It is immutable once cached.
-type Answer struct {
+// Response is the response for a whole file. It is immutable once cached.
+type Response struct {
 	Root   cid.Cid
 	Body   []byte // in place of Root, for uncached responses
 	Size   int64
@@ -34,7 +34,7 @@ type Variant struct {
 	Header http.Header // without Content-Length
 }
 
-func weighAnswer(k Key, a *Answer) uint32 {
+func weighResponse(k Key, a *Response) uint32 {
 	n := nodeOverhead + len(k.Path) + len(k.Version) + len(k.Filename) + len(k.Download)
 	for name, values := range a.Header {
 		n += len(name) + len(strings.Join(values, "")) + nodeOverhead/4
@@ -42,24 +42,24 @@ func weighAnswer(k Key, a *Answer) uint32 {
 	return uint32(n * (1 + len(a.Variants))) // their headers are about the same
 }
 
-// Answer returns a cached response.
-func (c *Cache) Answer(k Key) (*Answer, bool) {
+// Response returns a cached response.
+func (c *Cache) Response(k Key) (*Response, bool) {
 	c.Generation()
-	a, ok := c.answers.get(k)
+	a, ok := c.responses.get(k)
 	if !ok {
-		c.answers.misses.Add(1)
+		c.responses.misses.Add(1)
 	}
 	return a, ok
 }
 
-// Keep caches a response, unless the generation has changed since its request began.
-func (c *Cache) Keep(k Key, a *Answer, generation uint64) {
-	if c.off {
+// PutResponse caches a response, unless the generation has changed since its request began.
+func (c *Cache) PutResponse(k Key, a *Response, generation uint64) {
+	if c.disabled {
 		return
 	}
 	// These are substrings of the request line, which would otherwise stay in memory uncounted.
 	k.Path = strings.Clone(k.Path)
 	k.Filename = strings.Clone(k.Filename)
 	k.Download = strings.Clone(k.Download)
-	c.answers.keep(k, a, generation, c.o.Generation)
+	c.responses.put(k, a, generation, c.o.Generation)
 }

@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// answersShare is the divisor for the share of memory that responses may use.
-	answersShare = 16
+	// responsesShare is the divisor for the share of memory that responses may use.
+	responsesShare = 16
 	// compressedShare is the divisor for the share of compressed files. Nodes get the rest.
 	compressedShare = 4
 	// fileShare is the divisor for the share of memory that one file may use. The content of larger
 	// files is read from the disk.
 	fileShare = 2
-	// aheadShare is the divisor for the additional memory that all requests together may use for
+	// readAheadShare is the divisor for the additional memory that all requests together may use for
 	// reading ahead.
-	aheadShare = 8
+	readAheadShare = 8
 	// minMemory is the minimum size of a cache. With less, files of an ordinary size could not be
 	// read ahead.
 	minMemory = 8 << 20
@@ -55,15 +55,15 @@ type Cache struct {
 
 // cacheState is shared by the views of a cache.
 type cacheState struct {
-	o        Options
-	off      bool
-	nodes    *store[cid.Cid, *Node]
-	answers  *store[Key, *Answer]
-	rules    *store[RulesFile, *Rules]
-	largest  int64        // largest file whose content is cached
-	ahead    atomic.Int64 // bytes being read ahead
-	maxAhead int64
-	slow     slowFiles
+	o              Options
+	disabled       bool
+	nodes          *store[cid.Cid, *Node]
+	responses      *store[Key, *Response]
+	rules          *store[RulesFile, *Rules]
+	largestFile    int64        // largest file whose content is cached
+	readAheadBytes atomic.Int64 // bytes being read ahead
+	maxReadAhead   int64
+	slow           slowFiles
 
 	compressed  *store[Compression, []byte]
 	largestCopy int64         // largest compressed file
@@ -83,16 +83,17 @@ func New(o Options) *Cache {
 		o.Memory = defaultMemory()
 	}
 	o.Memory = max(o.Memory, minMemory)
-	forAnswers, forCompressed := o.Memory/answersShare, o.Memory/compressedShare
-	forNodes := o.Memory - forAnswers - forCompressed
-	s := &cacheState{o: o, off: off, largest: o.Memory / fileShare, maxAhead: o.Memory / aheadShare,
-		nodes:   newStore(forNodes, func(_ cid.Cid, n *Node) uint32 { return n.weight }),
-		answers: newStore(forAnswers, weighAnswer),
-		rules:   newStore(rulesMemory, func(_ RulesFile, r *Rules) uint32 { return r.weight }),
+	forResponses, forCompressed := o.Memory/responsesShare, o.Memory/compressedShare
+	forNodes := o.Memory - forResponses - forCompressed
+	s := &cacheState{o: o, disabled: off, largestFile: o.Memory / fileShare,
+		maxReadAhead: o.Memory / readAheadShare,
+		nodes:        newStore(forNodes, func(_ cid.Cid, n *Node) uint32 { return n.weight }),
+		responses:    newStore(forResponses, weighResponse),
+		rules:        newStore(rulesMemory, func(_ RulesFile, r *Rules) uint32 { return r.weight }),
 		compressed: newStore(forCompressed, func(_ Compression, body []byte) uint32 {
 			return uint32(nodeOverhead + len(body))
 		}),
-		largestCopy: forCompressed / fileShare, compressing: make(chan struct{}, compressAtOnce),
+		largestCopy: forCompressed / fileShare, compressing: make(chan struct{}, maxCompressing),
 		pending: make(map[Compression]*pendingCopy)}
 	return &Cache{cacheState: s}
 }
@@ -106,8 +107,8 @@ type Stats struct{ Hits, Misses, Evictions, Bytes, Entries uint64 }
 
 // Stats returns the statistics of all parts, by name.
 func (c *Cache) Stats() map[string]Stats {
-	return map[string]Stats{"answers": c.answers.figures(), "nodes": c.nodes.figures(),
-		"compressed": c.compressed.figures(), "rules": c.rules.figures()}
+	return map[string]Stats{"answers": c.responses.stats(), "nodes": c.nodes.stats(),
+		"compressed": c.compressed.stats(), "rules": c.rules.stats()}
 }
 
 // Generation returns the current generation. It first empties the cache if the generation has
@@ -120,7 +121,7 @@ func (c *Cache) Generation() uint64 {
 	c.purging.Lock()
 	defer c.purging.Unlock()
 	if c.generation.Load() != now {
-		c.answers.InvalidateAll()
+		c.responses.InvalidateAll()
 		c.nodes.InvalidateAll()
 		c.compressed.InvalidateAll()
 		c.rules.InvalidateAll()

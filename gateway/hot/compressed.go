@@ -17,10 +17,10 @@ import (
 const (
 	// LargestCompressed is the size of the largest file that is sent compressed.
 	LargestCompressed = 32 << 20
-	// compressAtOnce bounds the memory for files that are being compressed.
-	compressAtOnce = 4
-	// mostPending bounds the copies that are being made, or wait for their turn.
-	mostPending = 256
+	// maxCompressing bounds the memory for files that are being compressed.
+	maxCompressing = 4
+	// maxPending bounds the copies that are being made, or wait for their turn.
+	maxPending = 256
 	// compressWait is how long after the first request for a copy its requests wait for it.
 	compressWait = time.Second
 	// compressStep is the number of bytes between two calls of limits.Yield.
@@ -31,21 +31,21 @@ const (
 type Compression struct {
 	Coding coding.Coding
 	File   cid.Cid
-	// Beside is a file that may already be this copy. It is undefined if there is none.
-	Beside cid.Cid
+	// Precompressed is a file that may already be this copy. It is undefined if there is none.
+	Precompressed cid.Cid
 }
 
 // Compressed returns a copy if it is in memory. The copy is nil if the file has no useful one.
 func (c *Cache) Compressed(k Compression) (body []byte, known bool) {
 	c.Generation()
 	body, known = c.compressed.get(k)
-	return body, known || c.off // without a cache, each request would compress the file
+	return body, known || c.disabled // without a cache, each request would compress the file
 }
 
 // pendingCopy is the work on a compressed copy.
 type pendingCopy struct {
-	overdue time.Time // no request waits beyond it
-	done    chan struct{}
+	deadline time.Time // no request waits beyond it
+	done     chan struct{}
 
 	// These are set before done is closed.
 	body       []byte
@@ -66,7 +66,7 @@ func (c *Cache) Compress(ctx context.Context, k Compression) []byte {
 		if p.generation == c.Generation() {
 			return p.body
 		}
-	case <-time.After(time.Until(p.overdue)):
+	case <-time.After(time.Until(p.deadline)):
 	case <-ctx.Done():
 	}
 	return nil
@@ -79,10 +79,10 @@ func (c *Cache) startCopy(ctx context.Context, k Compression) ([]byte, *pendingC
 	if body, known := c.Compressed(k); known {
 		return body, nil
 	}
-	if p := c.pending[k]; p != nil || len(c.pending) >= mostPending {
+	if p := c.pending[k]; p != nil || len(c.pending) >= maxPending {
 		return nil, p
 	}
-	p := &pendingCopy{overdue: time.Now().Add(compressWait), done: make(chan struct{})}
+	p := &pendingCopy{deadline: time.Now().Add(compressWait), done: make(chan struct{})}
 	if !c.o.Background.Go(ctx, func(ctx context.Context) {
 		defer close(p.done)
 		// A request that reads the file itself reports a missing block.
@@ -108,7 +108,7 @@ func (c *Cache) finishCopy(ctx context.Context, k Compression, p *pendingCopy) (
 	if err != nil && !errors.Is(err, coding.ErrUseless) {
 		return err
 	}
-	c.compressed.keep(k, p.body, p.generation, c.o.Generation)
+	c.compressed.put(k, p.body, p.generation, c.o.Generation)
 	return nil
 }
 
@@ -126,8 +126,8 @@ func (c *Cache) makeCopy(ctx context.Context, k Compression) ([]byte, error) {
 	}
 	c.compressed.misses.Add(1)
 	limit := min(file.Size-1, c.largestCopy)
-	if k.Beside.Defined() {
-		body, err := c.readAll(ctx, k.Beside, limit)
+	if k.Precompressed.Defined() {
+		body, err := c.readAll(ctx, k.Precompressed, limit)
 		if err == nil && k.Coding.Verify(body, content) == nil {
 			return body, nil
 		}

@@ -111,16 +111,16 @@ func TestSlowCopiesAreMadeOnce(t *testing.T) {
 		s := newTexts(t, minMemory)
 		s.arrived = make(chan struct{})
 		var files []Compression
-		for range compressAtOnce + 1 {
+		for range maxCompressing + 1 {
 			files = append(files, s.add(1000))
 		}
 		for _, k := range files {
-			impatient, hangUp := context.WithTimeout(t.Context(), compressWait/4)
+			shortCtx, hangUp := context.WithTimeout(t.Context(), compressWait/4)
 			defer hangUp()
 			for _, visit := range []struct {
 				ctx  context.Context
 				wait time.Duration
-			}{{impatient, compressWait / 4}, {t.Context(), compressWait * 3 / 4}, {t.Context(), 0}} {
+			}{{shortCtx, compressWait / 4}, {t.Context(), compressWait * 3 / 4}, {t.Context(), 0}} {
 				began := time.Now()
 				if body := s.Compress(visit.ctx, k); body != nil || time.Since(began) != visit.wait {
 					t.Errorf("%d bytes after %s, want none after %s", len(body), time.Since(began), visit.wait)
@@ -147,7 +147,7 @@ func TestPendingCopiesAreBounded(t *testing.T) {
 		s.arrived = make(chan struct{})
 		s.o.Timeout = time.Minute
 		var last *pendingCopy
-		for range mostPending {
+		for range maxPending {
 			_, last = s.startCopy(t.Context(), s.add(100))
 		}
 		if _, p := s.startCopy(t.Context(), s.add(100)); p != nil {

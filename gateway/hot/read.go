@@ -24,12 +24,12 @@ func (c *Cache) Read(ctx context.Context, p Part, to func([]byte) error) error {
 	s := c.open(ctx, p)
 	defer s.close()
 	if p.Local || p.timed {
-		s.get, s.now = c.nodeWithTimeout, c.nodeWithTimeout
+		s.get, s.getNext = c.nodeWithTimeout, c.nodeWithTimeout
 	}
 	if p.Local {
-		s.now = c.local
+		s.getNext = c.local
 	}
-	for left := p.Length; left > 0; s.now = s.get {
+	for left := p.Length; left > 0; s.getNext = s.get {
 		piece, err := s.next()
 		if err != nil {
 			return err
@@ -89,7 +89,7 @@ func (c *Cache) Node(ctx context.Context, id cid.Cid, keep bool) (*Node, error) 
 	if c.background {
 		return c.load(ctx, id, keep, c.o.Fetch)
 	}
-	return c.nodes.share(ctx, id, func() (*Node, bool) { return c.inMemory(id) },
+	return c.nodes.getOrLoad(ctx, id, func() (*Node, bool) { return c.inMemory(id) },
 		func() (*Node, error) { return c.load(ctx, id, keep, c.o.Fetch) })
 }
 
@@ -111,8 +111,8 @@ func (c *Cache) load(ctx context.Context, id cid.Cid, keep bool, from getBlock) 
 		return nil, err
 	}
 	n := decode(b)
-	if !c.off && (keep || len(n.data) == 0) {
-		c.nodes.keep(id, n, generation, c.o.Generation)
+	if !c.disabled && (keep || len(n.data) == 0) {
+		c.nodes.put(id, n, generation, c.o.Generation)
 	}
 	return n, nil
 }

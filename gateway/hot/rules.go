@@ -36,7 +36,7 @@ func (c *Cache) Rules(ctx context.Context, f RulesFile) (*Rules, error) {
 		c.Generation()
 		return c.rules.get(f)
 	}
-	return c.rules.share(ctx, f, cached, func() (*Rules, error) {
+	return c.rules.getOrLoad(ctx, f, cached, func() (*Rules, error) {
 		c.rules.misses.Add(1)
 		generation := c.Generation()
 		length := min(f.Size, int64(f.Dialect.MaxSize())+1)
@@ -49,7 +49,7 @@ func (c *Cache) Rules(ctx context.Context, f RulesFile) (*Rules, error) {
 			return nil, fmt.Errorf("read %s: %w", f.Name, err)
 		}
 		r := parseRules(f, text)
-		c.rules.keep(f, r, generation, c.o.Generation)
+		c.rules.put(f, r, generation, c.o.Generation)
 		return r, nil
 	})
 }

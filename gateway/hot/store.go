@@ -31,7 +31,7 @@ func newStore[K comparable, V any](bytes int64, weigh func(K, V) uint32) *store[
 	return s
 }
 
-func (s *store[K, V]) figures() Stats {
+func (s *store[K, V]) stats() Stats {
 	return Stats{s.hits.Load(), s.misses.Load(), s.evictions.Load(), s.WeightedSize(),
 		uint64(s.EstimatedSize())}
 }
@@ -45,8 +45,8 @@ func (s *store[K, V]) get(key K) (V, bool) {
 	return value, ok
 }
 
-// keep caches a value, unless the generation has changed since the work on it began.
-func (s *store[K, V]) keep(key K, value V, began uint64, generation func() uint64) {
+// put caches a value, unless the generation has changed since the work on it began.
+func (s *store[K, V]) put(key K, value V, began uint64, generation func() uint64) {
 	if generation() != began {
 		return
 	}
@@ -64,9 +64,9 @@ type load[V any] struct {
 	abandoned bool // its caller has gone, so the others try for themselves
 }
 
-// share returns the cached value, or else produces it. Concurrent callers share that work, but each
-// one waits only as long as its own context lasts.
-func (s *store[K, V]) share(ctx context.Context, key K, cached func() (V, bool),
+// getOrLoad returns the cached value, or else produces it. Concurrent callers share that work, but
+// each one waits only as long as its own context lasts.
+func (s *store[K, V]) getOrLoad(ctx context.Context, key K, cached func() (V, bool),
 	produce func() (V, error)) (none V, _ error) {
 	for ctx.Err() == nil {
 		if value, ok := cached(); ok {

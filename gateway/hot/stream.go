@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// window is the maximum number of bytes that a request reads ahead.
-	window = 4 << 20
+	// readAheadWindow is the maximum number of bytes that a request reads ahead.
+	readAheadWindow = 4 << 20
 	// largestBlock is the largest part of a file that can be a single block.
 	largestBlock = 2 << 20
 	// innerSize is the assumed size of an inner node.
@@ -24,15 +24,15 @@ const (
 // stream reads a file in order from any position. It reads ahead when content is not in memory.
 // Only one goroutine may use it.
 type stream struct {
-	cache   *Cache
-	root    cid.Cid
-	get     getNode // for parts read ahead
-	now     getNode // for the next part
-	keep    bool
-	at      int64 // the next byte
-	horizon int64 // reading ahead ends here
-	queue   []item
-	ahead   int64 // bytes being read ahead
+	cache          *Cache
+	root           cid.Cid
+	get            getNode // for parts read ahead
+	getNext        getNode // for the next part
+	keep           bool
+	offset         int64 // the next byte
+	readAheadEnd   int64 // reading ahead ends here
+	queue          []item
+	readAheadBytes int64 // bytes being read ahead
 
 	ctx     context.Context
 	cancel  context.CancelFunc // nil: nothing was read ahead yet
@@ -57,8 +57,8 @@ type part struct {
 	err      error
 }
 
-// room returns the memory needed to read the part ahead.
-func (p *part) room() int64 {
+// memoryCost returns the memory needed to read the part ahead.
+func (p *part) memoryCost() int64 {
 	if size := p.to - p.from; size <= largestBlock {
 		return size
 	}
@@ -73,8 +73,8 @@ func (c *Cache) open(ctx context.Context, p Part) *stream {
 	}
 	get := c.Node
 	return &stream{
-		cache: c, root: p.Root, get: get, now: get, keep: p.Size <= c.largest, at: p.From,
-		horizon: min(p.From+p.Length, p.Size), ctx: ctx,
+		cache: c, root: p.Root, get: get, getNext: get, keep: p.Size <= c.largestFile, offset: p.From,
+		readAheadEnd: min(p.From+p.Length, p.Size), ctx: ctx,
 		queue: []item{{part: &part{cid: p.Root, to: p.Size}}},
 	}
 }
@@ -85,14 +85,14 @@ func (s *stream) close() {
 		s.cancel()
 		s.reading.Wait()
 	}
-	s.cache.ahead.Add(-s.ahead)
+	s.cache.readAheadBytes.Add(-s.readAheadBytes)
 }
 
 // next returns the next content, up to the end of one node, or io.EOF. The node owns the result.
 func (s *stream) next() ([]byte, error) {
 	for len(s.queue) > 0 {
 		if s.queue[0].node != nil {
-			s.unfold(0)
+			s.expand(0)
 			continue
 		}
 		p := s.queue[0].part
@@ -106,20 +106,20 @@ func (s *stream) next() ([]byte, error) {
 		s.queue = s.queue[1:]
 		if len(n.children) > 0 {
 			first := sort.Search(len(n.children), func(i int) bool {
-				return p.from+n.children[i].end > s.at
+				return p.from+n.children[i].end > s.offset
 			})
 			s.queue = slices.Insert(s.queue, 0, item{node: n, base: p.from, next: first})
 		}
-		if skip := s.at - p.from; skip < int64(len(n.data)) {
-			s.at = p.from + int64(len(n.data))
+		if skip := s.offset - p.from; skip < int64(len(n.data)) {
+			s.offset = p.from + int64(len(n.data))
 			return n.data[skip:], nil
 		}
 	}
 	return nil, io.EOF
 }
 
-// unfold inserts the next child of a node before its remaining children.
-func (s *stream) unfold(i int) {
+// expand inserts the next child of a node before its remaining children.
+func (s *stream) expand(i int) {
 	it := &s.queue[i]
 	if it.next == len(it.node.children) {
 		s.queue = slices.Delete(s.queue, i, i+1)
@@ -146,23 +146,23 @@ func (s *stream) read(p *part) (*Node, error) {
 		if n, ok := s.cache.inMemory(p.cid); ok {
 			return n, nil
 		}
-		s.lookAhead()
-		return s.now(s.ctx, p.cid, s.keep)
+		s.fillWindow()
+		return s.getNext(s.ctx, p.cid, s.keep)
 	}
 	select {
 	case <-p.done:
 	case <-s.ctx.Done():
 		return nil, s.ctx.Err()
 	}
-	s.cache.ahead.Add(-p.room())
-	s.ahead -= p.room()
-	s.lookAhead() // replaces the used part
+	s.cache.readAheadBytes.Add(-p.memoryCost())
+	s.readAheadBytes -= p.memoryCost()
+	s.fillWindow() // replaces the used part
 	return p.node, p.err
 }
 
-// lookAhead reads the following parts ahead, within the limits of this stream and of all streams
+// fillWindow reads the following parts ahead, within the limits of this stream and of all streams
 // together.
-func (s *stream) lookAhead() {
+func (s *stream) fillWindow() {
 	if s.cache.slow.has(s.root) {
 		return
 	}
@@ -171,7 +171,7 @@ func (s *stream) lookAhead() {
 			if it := s.queue[i]; it.next < len(it.node.children) && !s.allows(it.child()) {
 				return
 			}
-			s.unfold(i)
+			s.expand(i)
 			i--
 			continue
 		}
@@ -182,17 +182,19 @@ func (s *stream) lookAhead() {
 		if !s.allows(p) {
 			return
 		}
-		if s.cache.ahead.Add(p.room()) > s.cache.maxAhead {
-			s.cache.ahead.Add(-p.room())
+		if s.cache.readAheadBytes.Add(p.memoryCost()) > s.cache.maxReadAhead {
+			s.cache.readAheadBytes.Add(-p.memoryCost())
 			return
 		}
-		s.ahead += p.room()
+		s.readAheadBytes += p.memoryCost()
 		s.readAhead(p)
 	}
 }
 
 // allows reports whether the part may be read ahead.
-func (s *stream) allows(p *part) bool { return p.from < s.horizon && s.ahead+p.room() <= window }
+func (s *stream) allows(p *part) bool {
+	return p.from < s.readAheadEnd && s.readAheadBytes+p.memoryCost() <= readAheadWindow
+}
 
 func (s *stream) readAhead(p *part) {
 	if s.cancel == nil {

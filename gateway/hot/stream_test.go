@@ -125,11 +125,11 @@ func TestFileFromElsewhereStreams(t *testing.T) {
 			t.Errorf("%d blocks take %s", blocks, took)
 		}
 		// At the start two inner nodes share the window with the leaves, beside the leaf that is needed.
-		if most := source.most.Load(); most > window/blockSize+2 {
+		if most := source.most.Load(); most > readAheadWindow/blockSize+2 {
 			t.Errorf("%d blocks are read at the same time", most)
 		}
-		if ahead := c.ahead.Load(); ahead != 0 {
-			t.Errorf("%d bytes are still accounted as read ahead", ahead)
+		if readAheadBytes := c.readAheadBytes.Load(); readAheadBytes != 0 {
+			t.Errorf("%d bytes are still accounted as read ahead", readAheadBytes)
 		}
 	})
 }
@@ -193,7 +193,7 @@ func TestMemoryIsBounded(t *testing.T) {
 				if !bytes.Equal(got, content) {
 					t.Errorf("file %d: %d bytes", i, len(got))
 				}
-				if used := c.nodes.WeightedSize() + c.answers.WeightedSize(); used > memory+2*largestBlock {
+				if used := c.nodes.WeightedSize() + c.responses.WeightedSize(); used > memory+2*largestBlock {
 					t.Errorf("%d bytes are in memory", used)
 				}
 			})

@@ -13,12 +13,12 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// heldBlocks bounds the CIDs that all CAR streams together have seen, at 40 bytes each.
-const heldBlocks = 4_000_000
+// maxTrackedCIDs bounds the CIDs that all CAR streams together have seen, at 40 bytes each.
+const maxTrackedCIDs = 4_000_000
 
 // Limits for DNS lookups. A request's Host header alone can trigger one.
 const (
-	lookups       = 64
+	maxLookups    = 64
 	lookupTimeout = 5 * time.Second
 )
 
@@ -27,8 +27,8 @@ const (
 // directories. Concurrent DNS lookups are limited.
 func Backend(next *boxo.BlocksBackend, blocks blockservice.BlockService,
 	depth int) boxo.IPFSBackend {
-	return &backend{next, blocks, depth, semaphore.NewWeighted(heldBlocks),
-		semaphore.NewWeighted(lookups)}
+	return &backend{next, blocks, depth, semaphore.NewWeighted(maxTrackedCIDs),
+		semaphore.NewWeighted(maxLookups)}
 }
 
 type backend struct {
@@ -47,7 +47,7 @@ func (b *backend) GetAll(ctx context.Context,
 		return md, nil, err
 	}
 	if dir, ok := node.(files.Directory); ok {
-		node = shallow{dir, ctx, b.depth, maxArchivePath}
+		node = boundedDir{dir, ctx, b.depth, maxArchivePath}
 	}
 	return md, node, nil
 }

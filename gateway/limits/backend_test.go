@@ -149,7 +149,7 @@ func TestCARMatchesStockHandler(t *testing.T) {
 			}
 		}
 	}
-	if !s.cids.TryAcquire(heldBlocks) {
+	if !s.cids.TryAcquire(maxTrackedCIDs) {
 		t.Error("a part of the budget is lost")
 	}
 }
@@ -186,7 +186,7 @@ func TestCARBeyondTheBudget(t *testing.T) {
 
 func TestArchiveOfDeepDirectories(t *testing.T) {
 	s := newStore(t, 16)
-	h := within(bounds{}).Work(
+	h := withLimits(bounds{}).Concurrency(
 		boxo.NewHandler(boxo.Config{DeserializedResponses: true,
 			MetricsRegistry: prometheus.NewRegistry()}, s.backend))
 	server := httptest.NewServer(h)

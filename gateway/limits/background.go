@@ -11,15 +11,15 @@ import (
 // Background runs work that outlasts the request that started it. Where that work calls [Yield],
 // all of it together uses half of the processors.
 type Background struct {
-	processors *rate.Limiter
-	closing    context.Context
-	close      context.CancelFunc
-	running    syncs.Gate
+	cpu     *rate.Limiter
+	closing context.Context
+	close   context.CancelFunc
+	running syncs.Gate
 }
 
 // NewBackground returns a Background without work. The caller must call Close.
 func NewBackground() *Background {
-	b := &Background{processors: newProcessors()}
+	b := &Background{cpu: newCPULimiter()}
 	b.closing, b.close = context.WithCancel(context.Background())
 	return b
 }
@@ -31,7 +31,7 @@ func (b *Background) Go(request context.Context, work func(context.Context)) boo
 		ctx, cancel := context.WithCancel(context.WithoutCancel(request))
 		defer cancel()
 		defer context.AfterFunc(b.closing, cancel)()
-		work(context.WithValue(ctx, jobKey{}, &yielder{processors: b.processors}))
+		work(context.WithValue(ctx, jobKey{}, &yielder{cpu: b.cpu}))
 	})
 }
 

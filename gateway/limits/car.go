@@ -27,10 +27,10 @@ type car struct {
 	in    *bufio.Reader // reads head; nil after its end
 	root  cid.Cid       // the last block on the path
 
-	pending []cid.Cid              // remaining links of the blocks above; the last one is next
-	seen    map[[2]uint64]struct{} // nil: a block may come more than once
-	seeds   [2]maphash.Seed
-	held    int64 // share of backend.cids
+	pending  []cid.Cid              // remaining links of the blocks above; the last one is next
+	seen     map[[2]uint64]struct{} // nil: a block may come more than once
+	seeds    [2]maphash.Seed
+	reserved int64 // share of backend.cids
 
 	out []byte // output that has not been read yet
 	err error
@@ -66,8 +66,8 @@ func (c *car) Read(p []byte) (int, error) {
 
 // Close implements io.Closer.
 func (c *car) Close() error {
-	c.from.cids.Release(c.held)
-	c.held = 0
+	c.from.cids.Release(c.reserved)
+	c.reserved = 0
 	return c.head.Close()
 }
 
@@ -83,7 +83,7 @@ func (c *car) next() error {
 	id := c.pending[last]
 	c.pending = c.pending[:last]
 	c.from.cids.Release(1)
-	c.held--
+	c.reserved--
 	return c.visit(id)
 }
 
@@ -137,7 +137,7 @@ func (c *car) expand(id cid.Cid) ([]byte, error) {
 	for _, link := range slices.Backward(links) {
 		c.pending = append(c.pending, link.Cid)
 	}
-	return node.RawData(), c.hold(int64(len(links)))
+	return node.RawData(), c.reserve(int64(len(links)))
 }
 
 // isNew reports whether a block is new, and records it.
@@ -151,13 +151,13 @@ func (c *car) isNew(id cid.Cid) (bool, error) {
 		return false, nil
 	}
 	c.seen[sum] = struct{}{}
-	return true, c.hold(1)
+	return true, c.reserve(1)
 }
 
-func (c *car) hold(n int64) error {
+func (c *car) reserve(n int64) error {
 	if !c.from.cids.TryAcquire(n) {
 		return errors.New("this gateway is streaming too many blocks already")
 	}
-	c.held += n
+	c.reserved += n
 	return nil
 }

@@ -19,14 +19,14 @@ import (
 
 type bounds = gatewayconf.Limits
 
-// within returns options with these limits, and with room for all paths of the tests.
-func within(l bounds) *Options {
+// withLimits returns options with these limits, and with room for all paths of the tests.
+func withLimits(l bounds) *Options {
 	l.MaxPathLength, l.MaxPathDepth = 1<<10, 16
-	return &Options{Limits: l, Client: byAddress, Stop: context.Background(), Refused: func(Kind) {}}
+	return &Options{Limits: l, Client: byAddress, Stop: context.Background(), OnRefusal: func(Kind) {}}
 }
 
-// roomy returns options that refuse nothing.
-func roomy() *Options { return within(bounds{}) }
+// unlimited returns options that refuse nothing.
+func unlimited() *Options { return withLimits(bounds{}) }
 
 // byAddress counts requests by the address in a header.
 func byAddress(r *http.Request) (netip.Addr, bool) {
@@ -53,7 +53,7 @@ func get(h http.Handler, target, from string, header ...string) *http.Response {
 }
 
 func TestFormOfRequest(t *testing.T) {
-	h := roomy().Clients(hello())
+	h := unlimited().Clients(hello())
 	for _, c := range []struct {
 		name, target string
 		want         int
@@ -77,7 +77,7 @@ func TestFormOfRequest(t *testing.T) {
 }
 
 func TestRateOfAClient(t *testing.T) {
-	h := roomy().clients(newTally(1.0/3600, 3, 0), hello())
+	h := unlimited().clients(newClientTable(1.0/3600, 3, 0), hello())
 	for range 3 {
 		if got := get(h, "/", "192.0.2.1"); got.StatusCode != 200 {
 			t.Fatalf("within the burst: status %d", got.StatusCode)
@@ -98,7 +98,7 @@ func TestRateOfAClient(t *testing.T) {
 }
 
 func TestRequestsOfAClientInProgress(t *testing.T) {
-	o := roomy()
+	o := unlimited()
 	o.ClientRequests = 1
 	entered, proceed := make(chan struct{}), make(chan struct{})
 	h := o.Clients(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
@@ -121,30 +121,30 @@ func TestRequestsOfAClientInProgress(t *testing.T) {
 }
 
 func TestClientsAreForgotten(t *testing.T) {
-	tally := newTally(1.0/3600, 1, 0)
-	tally.keep = 100
+	table := newClientTable(1.0/3600, 1, 0)
+	table.maxIdle = 100
 	address := func(n int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, byte(n >> 8), byte(n)}) }
-	busy, _, refused := tally.enter(netip.MustParseAddr("192.0.2.1"), time.Now(), false)
+	busy, _, refused := table.enter(netip.MustParseAddr("192.0.2.1"), time.Now(), false)
 	if refused != nil {
 		t.Fatal(refused)
 	}
 	for n := range 10_000 {
-		v, _, refused := tally.enter(address(n), time.Now(), false)
+		v, _, refused := table.enter(address(n), time.Now(), false)
 		if refused != nil {
 			t.Fatalf("client %d: %v", n, refused)
 		}
-		tally.leave(v)
-		if _, _, refused := tally.enter(address(n), time.Now(), false); refused == nil {
+		table.leave(v)
+		if _, _, refused := table.enter(address(n), time.Now(), false); refused == nil {
 			t.Fatalf("client %d: a second request passes", n)
 		}
 	}
-	if len(tally.known) > 101 {
-		t.Errorf("%d clients are remembered", len(tally.known))
+	if len(table.known) > 101 {
+		t.Errorf("%d clients are remembered", len(table.known))
 	}
-	if tally.known[busy.key] != busy {
+	if table.known[busy.key] != busy {
 		t.Error("one with a request in progress is forgotten")
 	}
-	tally.leave(busy)
+	table.leave(busy)
 }
 
 // serve serves a handler on loopback and returns a connection to it.
@@ -174,7 +174,7 @@ func TestBodyOfAGet(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			conn := serve(t, roomy().Clients(hello()))
+			conn := serve(t, unlimited().Clients(hello()))
 			fmt.Fprintf(conn, "GET / HTTP/1.1\r\nHost: here\r\n%s", c.rest)
 			_ = conn.SetReadDeadline(time.Now().Add(20 * time.Second))
 			in := bufio.NewReader(conn)
@@ -198,7 +198,7 @@ func TestBodyOfAGet(t *testing.T) {
 // A request with a body ends when its client goes, as others do.
 func TestClientWithABodyGoes(t *testing.T) {
 	begun, ended := make(chan struct{}), make(chan struct{})
-	conn := serve(t, roomy().Clients(http.HandlerFunc(
+	conn := serve(t, unlimited().Clients(http.HandlerFunc(
 		func(_ http.ResponseWriter, r *http.Request) {
 			close(begun)
 			<-r.Context().Done()
@@ -209,7 +209,7 @@ func TestClientWithABodyGoes(t *testing.T) {
 	select {
 	case <-ended:
 		t.Fatal("ended before the client has gone")
-	case <-time.After(unusedTimeout + 100*time.Millisecond):
+	case <-time.After(drainTimeout + 100*time.Millisecond):
 	}
 	conn.Close()
 	<-ended
@@ -229,7 +229,7 @@ func streams(ended chan<- error) http.Handler {
 }
 
 func TestReaderThatStopsIsCut(t *testing.T) {
-	o := roomy()
+	o := unlimited()
 	o.MinSendRate, o.MaxReadPause = 1<<20, 100*time.Millisecond
 	ended := make(chan error, 1)
 	conn := serve(t, o.Clients(streams(ended)))
@@ -249,10 +249,10 @@ func TestSteadyReaderIsServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		clock := &slowWriter{ResponseWriter: httptest.NewRecorder(), delay: time.Millisecond}
 		// 10 ms for each piece.
-		p := &paced{ResponseWriter: clock, rate: piece * 100, grace: 20 * time.Millisecond,
+		p := &pacedWriter{ResponseWriter: clock, rate: pacedChunk * 100, grace: 20 * time.Millisecond,
 			credit: 20 * time.Millisecond}
 		for range 200 {
-			if _, err := p.Write(make([]byte, piece)); err != nil {
+			if _, err := p.Write(make([]byte, pacedChunk)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -262,7 +262,7 @@ func TestSteadyReaderIsServed(t *testing.T) {
 		}
 		clock.delay = 25 * time.Millisecond // slower than the pace by a factor of 2.5
 		for range 2 {
-			_, _ = p.Write(make([]byte, piece))
+			_, _ = p.Write(make([]byte, pacedChunk))
 		}
 		if p.credit > 0 {
 			t.Errorf("a reader below the pace has %s left", p.credit)
@@ -284,8 +284,8 @@ func (s *slowWriter) Write(b []byte) (int, error) {
 // A request that waits keeps the client's rate, and waits for a bounded time.
 func TestWaitForATurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := within(bounds{ClientRate: 2, ClientBurst: 1})
-		o.Waits = func(r *http.Request) bool { return r.URL.Path == "/block" }
+		o := withLimits(bounds{ClientRate: 2, ClientBurst: 1})
+		o.MayWait = func(r *http.Request) bool { return r.URL.Path == "/block" }
 		h, began := o.Clients(hello()), time.Now()
 		statuses := make(chan int)
 		for range 12 {
@@ -295,8 +295,8 @@ func TestWaitForATurn(t *testing.T) {
 		for range 12 {
 			count[<-statuses]++
 		}
-		if took := time.Since(began); count[200] != 11 || count[429] != 1 || took != longestTurn {
-			t.Errorf("got the statuses %v in %s, want 11 of 200 and one 429 in %s", count, took, longestTurn)
+		if took := time.Since(began); count[200] != 11 || count[429] != 1 || took != maxRateDelay {
+			t.Errorf("got the statuses %v in %s, want 11 of 200 and one 429 in %s", count, took, maxRateDelay)
 		}
 		if got := get(h, "/page", "192.0.2.1").StatusCode; got != 429 {
 			t.Errorf("another request gets %d, want 429", got)

@@ -14,23 +14,23 @@ import (
 	"github.com/underlay/underlay/gateway/policy"
 )
 
-// mostHeld bounds the part of a body that is held back. It is more than the server buffers, so a
+// maxBuffered bounds the part of a body that is held back. It is more than the server buffers, so a
 // response aborted later has already sent its status line. Load balancers consider a peer broken if
 // it closes a connection without one.
-const mostHeld = 8 << 10
+const maxBuffered = 8 << 10
 
 // job is the response to a request that holds a slot. It holds back its header and the first bytes
 // of its body, so that a refusal can replace them. Output after cancellation is dropped.
 type job struct {
 	http.ResponseWriter
-	work  *work
-	ctx   context.Context
-	end   context.CancelCauseFunc
-	slot  *slot
-	timer *time.Timer // cancels the request if no content arrives; nil: never
+	limiter *limiter
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	slot    *slot
+	timer   *time.Timer // cancels the request if no content arrives; nil: never
 
 	status  int    // 0: none was set
-	held    []byte // the part of the body that is held back
+	buffer  []byte // the part of the body that is held back
 	size    int64  // bytes of the body so far
 	begun   atomic.Bool
 	sending atomic.Bool // a Write is blocked on the reader
@@ -51,7 +51,7 @@ func Abort(ctx context.Context, status int, why error) {
 		kind = KindSize
 	}
 	if j, ok := ctx.Value(jobKey{}).(*job); ok {
-		j.end(&refusal{kind: kind, status: status, reason: why.Error()})
+		j.cancel(&refusal{kind: kind, status: status, reason: why.Error()})
 	}
 }
 
@@ -67,22 +67,22 @@ func Pause(ctx context.Context) (resume func()) {
 	return func() {
 		j.slot.touch()
 		if timed {
-			j.timer.Reset(j.work.RetrievalTimeout)
+			j.timer.Reset(j.limiter.RetrievalTimeout)
 		}
 	}
 }
 
-// giveWay cancels the request, even during a Write that is blocked on the reader.
-func (j *job) giveWay(cause error) {
-	j.end(cause)
+// preempt cancels the request, even during a Write that is blocked on the reader.
+func (j *job) preempt(cause error) {
+	j.cancel(cause)
 	if j.sending.Load() {
 		// A deadline in the past wakes the writer. Without deadlines the server's own limits apply.
 		_ = http.NewResponseController(j.ResponseWriter).SetWriteDeadline(time.Unix(1, 0))
 	}
 }
 
-// ended returns why this package cancelled the request, or nil.
-func (j *job) ended() *refusal {
+// cancelCause returns why this package cancelled the request, or nil.
+func (j *job) cancelCause() *refusal {
 	if j.ctx.Err() == nil {
 		return nil
 	}
@@ -93,10 +93,10 @@ func (j *job) ended() *refusal {
 // WriteHeader implements http.ResponseWriter.
 func (j *job) WriteHeader(status int) {
 	switch begun := j.begun.Load(); {
-	case !begun && j.ended() != nil:
+	case !begun && j.cancelCause() != nil:
 	case status < http.StatusOK:
 		j.ResponseWriter.WriteHeader(status)
-	case !begun && j.status == 0 && len(j.held) == 0:
+	case !begun && j.status == 0 && len(j.buffer) == 0:
 		j.status = status
 	}
 }
@@ -104,24 +104,24 @@ func (j *job) WriteHeader(status int) {
 // Write implements http.ResponseWriter. Time that the reader takes does not count as waiting for
 // content.
 func (j *job) Write(b []byte) (int, error) {
-	if why := j.ended(); why != nil {
+	if why := j.cancelCause(); why != nil {
 		return 0, why
 	}
-	if most := int64(j.work.MaxResponseSize); most > 0 && j.size+int64(len(b)) > most {
-		j.end(j.work.tooLong)
-		return 0, j.work.tooLong
+	if limit := int64(j.limiter.MaxResponseSize); limit > 0 && j.size+int64(len(b)) > limit {
+		j.cancel(j.limiter.tooLong)
+		return 0, j.limiter.tooLong
 	}
 	if j.size == 0 {
 		retrieval.StateFromContext(j.ctx).SetPhase(retrieval.PhaseDataRetrieval)
 	}
 	if j.timer != nil {
 		j.timer.Stop()
-		defer j.timer.Reset(j.work.RetrievalTimeout)
+		defer j.timer.Reset(j.limiter.RetrievalTimeout)
 	}
 	defer j.slot.touch()
 	j.size += int64(len(b))
-	if !j.begun.Load() && j.size <= mostHeld {
-		j.held = append(j.held, b...)
+	if !j.begun.Load() && j.size <= maxBuffered {
+		j.buffer = append(j.buffer, b...)
 		return len(b), nil
 	}
 	if err := j.begin(); err != nil {
@@ -139,11 +139,11 @@ func (j *job) begin() error {
 	if j.status != 0 {
 		j.ResponseWriter.WriteHeader(j.status)
 	}
-	if len(j.held) == 0 {
+	if len(j.buffer) == 0 {
 		return nil
 	}
-	_, err := j.send(j.held)
-	j.held = nil
+	_, err := j.send(j.buffer)
+	j.buffer = nil
 	return err
 }
 
@@ -156,21 +156,22 @@ func (j *job) send(b []byte) (int, error) {
 // renewDeadline resets the write deadline. The server counts from the arrival of the request. If
 // the wait for content had used up that time, nothing could be sent, not even a status.
 func (j *job) renewDeadline() {
-	if j.work.Send > 0 {
+	if j.limiter.SendTimeout > 0 {
 		// A connection without deadlines needs none.
-		_ = http.NewResponseController(j.ResponseWriter).SetWriteDeadline(time.Now().Add(j.work.Send))
+		_ = http.NewResponseController(
+			j.ResponseWriter).SetWriteDeadline(time.Now().Add(j.limiter.SendTimeout))
 	}
 }
 
 // isIncomplete reports whether the handler gave up before the end of a response that has not begun.
 func (j *job) isIncomplete(method string) bool {
 	length, err := strconv.Atoi(j.Header().Get("Content-Length"))
-	return !j.begun.Load() && method == http.MethodGet && err == nil && length != len(j.held)
+	return !j.begun.Load() && method == http.MethodGet && err == nil && length != len(j.buffer)
 }
 
 // Flush implements http.Flusher.
 func (j *job) Flush() {
-	if j.ended() == nil {
+	if j.cancelCause() == nil {
 		// The next Write reports a client that has gone.
 		_ = j.begin()
 		_ = http.NewResponseController(j.ResponseWriter).Flush()

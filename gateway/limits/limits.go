@@ -10,7 +10,7 @@
 // taken, a stuck request gives way to a new one, starting with the client with the most slots.
 // Requests for unavailable content thus cannot block others.
 //
-// A bounded number of fetches go on after their requests have timed out; see GoOn.
+// A bounded number of fetches go on after their requests have timed out; see Prefetch.
 //
 // Connections without a request are bounded by the server, not here.
 //
@@ -34,21 +34,21 @@ type Options struct {
 
 	// Client returns the key by which a request is counted, and whether per-client limits apply.
 	Client func(r *http.Request) (key netip.Addr, limited bool)
-	// Waits reports whether a request above the client's rate waits for its turn, instead of a 429.
-	Waits func(r *http.Request) bool
-	// Send bounds the time for sending the first bytes; 0: no limit.
-	Send time.Duration
+	// MayWait reports whether a request above the client's rate waits for its turn, instead of a 429.
+	MayWait func(r *http.Request) bool
+	// SendTimeout bounds the time for sending the first bytes; 0: no limit.
+	SendTimeout time.Duration
 	// When Stop is cancelled, requests waiting for content fail with 503.
 	Stop context.Context
-	// Refused is called for each refusal.
-	Refused func(Kind)
-	// Overtime runs the fetches of GoOn.
-	Overtime *Overtime
+	// OnRefusal is called for each refusal.
+	OnRefusal func(Kind)
+	// Prefetcher runs the fetches of Prefetch.
+	Prefetcher *Prefetcher
 }
 
 // refuse counts and writes a refusal. No cache may store the response.
 func (o *Options) refuse(w http.ResponseWriter, why *refusal) {
-	o.Refused(why.kind)
+	o.OnRefusal(why.kind)
 	h := w.Header()
 	for _, ofContent := range []string{"Content-Range", "Etag", "X-Ipfs-Roots"} {
 		h.Del(ofContent)
@@ -65,21 +65,21 @@ type Kind string
 
 // Kinds of refusals.
 const (
-	KindShape    Kind = "shape"    // the request's URL is too long or too deep
-	KindRate     Kind = "rate"     // a client sends too many requests a second
-	KindClient   Kind = "client"   // a client has too many running requests
-	KindFull     Kind = "full"     // no slot is free
-	KindYields   Kind = "yields"   // a stuck request gave way to another
-	KindDuration Kind = "duration" // the response took too long
-	KindStalled  Kind = "stalled"  // no content arrived in time
-	KindSize     Kind = "size"     // the response is too large
-	KindBroken   Kind = "broken"   // content was missing in the middle of the response
-	KindStopped  Kind = "stopped"  // the peer is stopping
+	KindShape     Kind = "shape"    // the request's URL is too long or too deep
+	KindRate      Kind = "rate"     // a client sends too many requests a second
+	KindClient    Kind = "client"   // a client has too many running requests
+	KindFull      Kind = "full"     // no slot is free
+	KindPreempted Kind = "yields"   // a stuck request gave way to another
+	KindDuration  Kind = "duration" // the response took too long
+	KindStalled   Kind = "stalled"  // no content arrived in time
+	KindSize      Kind = "size"     // the response is too large
+	KindBroken    Kind = "broken"   // content was missing in the middle of the response
+	KindStopped   Kind = "stopped"  // the peer is stopping
 )
 
 // Kinds returns all kinds.
 func Kinds() []Kind {
-	return []Kind{KindShape, KindRate, KindClient, KindFull, KindYields, KindDuration, KindStalled,
+	return []Kind{KindShape, KindRate, KindClient, KindFull, KindPreempted, KindDuration, KindStalled,
 		KindSize, KindBroken, KindStopped}
 }
 

@@ -13,16 +13,16 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// overtime counts the running fetches of an Overtime.
-type overtime struct {
+// prefetchRig counts the running fetches of an Overtime.
+type prefetchRig struct {
 	*Options
 	running atomic.Int64
 }
 
-func newOvertime(t *testing.T) *overtime {
+func newPrefetchRig(t *testing.T) *prefetchRig {
 	background := NewBackground()
-	o := &overtime{Options: roomy()}
-	o.Overtime = NewOvertime(background)
+	o := &prefetchRig{Options: unlimited()}
+	o.Prefetcher = NewPrefetcher(background)
 	t.Cleanup(func() {
 		if background.Close(); o.running.Load() != 0 {
 			t.Error("a fetch has outlasted Close")
@@ -32,11 +32,11 @@ func newOvertime(t *testing.T) *overtime {
 }
 
 // start offers a fetch that gets some bytes each second, and reports whether it has started.
-func (o *overtime) start(client int, key string, bytes int) bool {
+func (o *prefetchRig) start(client int, key string, bytes int) bool {
 	r := httptest.NewRequest("GET", "/", nil)
 	r.Header.Set("From", fmt.Sprint("192.0.2.", client))
 	var started atomic.Bool
-	o.GoOn(r, key, func(ctx context.Context, w http.ResponseWriter) {
+	o.Prefetch(r, key, func(ctx context.Context, w http.ResponseWriter) {
 		started.Store(true)
 		o.running.Add(1)
 		defer o.running.Add(-1)
@@ -50,11 +50,11 @@ func (o *overtime) start(client int, key string, bytes int) bool {
 	return started.Load()
 }
 
-func TestOvertimeEnds(t *testing.T) {
-	for bytes, want := range map[int]time.Duration{0: overtimeIdle, 1: overtimeTotal,
-		overtimeBytes / 64: 65 * time.Second} {
+func TestPrefetchEnds(t *testing.T) {
+	for bytes, want := range map[int]time.Duration{0: prefetchIdleTimeout, 1: prefetchTimeout,
+		maxPrefetchBytes / 64: 65 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			o := newOvertime(t)
+			o := newPrefetchRig(t)
 			o.start(1, "a", bytes)
 			time.Sleep(want - time.Millisecond)
 			if o.start(2, "a", bytes) {
@@ -68,20 +68,20 @@ func TestOvertimeEnds(t *testing.T) {
 	}
 }
 
-func TestOvertimeIsShared(t *testing.T) {
+func TestPrefetchSlotsAreShared(t *testing.T) {
 	for _, bytes := range []int{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
-			o := newOvertime(t)
-			for client := range 2 * overtimeFetches {
-				for i := range 2 * overtimeShare {
+			o := newPrefetchRig(t)
+			for client := range 2 * maxPrefetches {
+				for i := range 2 * prefetchesPerClient {
 					o.start(client, fmt.Sprint(client, "/", i), bytes)
 				}
-				if got := o.running.Load(); got != int64(min((client+1)*overtimeShare, overtimeFetches)) {
+				if got := o.running.Load(); got != int64(min((client+1)*prefetchesPerClient, maxPrefetches)) {
 					t.Fatalf("%d clients have %d fetches", client+1, got)
 				}
 			}
-			time.Sleep(overtimePatience / 2)
-			if got := o.start(99, "new", 1); got != (bytes == 0) || o.running.Load() != overtimeFetches {
+			time.Sleep(prefetchStallTimeout / 2)
+			if got := o.start(99, "new", 1); got != (bytes == 0) || o.running.Load() != maxPrefetches {
 				t.Errorf("beside fetches of %d bytes a second: started %t, %d in all", bytes, got,
 					o.running.Load())
 			}

@@ -7,18 +7,18 @@ import (
 )
 
 const (
-	// piece is how many bytes are written under one deadline.
-	piece = 128 << 10
-	small = 16 << 10 // responses up to this size are not paced
+	// pacedChunk is how many bytes are written under one deadline.
+	pacedChunk = 128 << 10
+	maxUnpaced = 16 << 10 // responses up to this size are not paced
 	// deadlineStep is the minimum change of a deadline before it is set again, because that takes a
 	// system lock.
 	deadlineStep = time.Second
 )
 
-// paced is a response whose reader must keep a minimum average rate. Time without data to send does
-// not count, and a pause of grace is always allowed. A download of any length thus succeeds at any
-// rate above the minimum.
-type paced struct {
+// pacedWriter is a response whose reader must keep a minimum average rate. Time without data to
+// send does not count, and a pause of grace is always allowed. A download of any length thus
+// succeeds at any rate above the minimum.
+type pacedWriter struct {
 	http.ResponseWriter
 	rate   float64 // bytes a second
 	grace  time.Duration
@@ -27,12 +27,12 @@ type paced struct {
 }
 
 // Write implements io.Writer.
-func (p *paced) Write(b []byte) (n int, err error) {
+func (p *pacedWriter) Write(b []byte) (n int, err error) {
 	if p.until.IsZero() && isSmall(p.Header()) {
 		return p.ResponseWriter.Write(b)
 	}
 	for {
-		part := b[n:min(len(b), n+piece)]
+		part := b[n:min(len(b), n+pacedChunk)]
 		began := time.Now()
 		allowed := p.credit + p.timeFor(len(part))
 		p.deadline(began.Add(allowed))
@@ -50,15 +50,15 @@ func (p *paced) Write(b []byte) (n int, err error) {
 // small response from memory.
 func isSmall(h http.Header) bool {
 	length, err := strconv.ParseInt(h.Get("Content-Length"), 10, 64)
-	return err == nil && length <= small
+	return err == nil && length <= maxUnpaced
 }
 
 // timeFor returns the time for n bytes at the minimum rate.
-func (p *paced) timeFor(n int) time.Duration {
+func (p *pacedWriter) timeFor(n int) time.Duration {
 	return time.Duration(float64(n) / p.rate * float64(time.Second))
 }
 
-func (p *paced) deadline(at time.Time) {
+func (p *pacedWriter) deadline(at time.Time) {
 	if d := at.Sub(p.until); d > deadlineStep || d < -deadlineStep {
 		p.until = at
 		// Without deadlines the server's own limits apply.
@@ -67,18 +67,18 @@ func (p *paced) deadline(at time.Time) {
 }
 
 // Flush implements http.Flusher.
-func (p *paced) Flush() {
-	p.deadline(time.Now().Add(p.credit + p.timeFor(piece)))
+func (p *pacedWriter) Flush() {
+	p.deadline(time.Now().Add(p.credit + p.timeFor(pacedChunk)))
 	// The next Write reports a client that has gone.
 	_ = http.NewResponseController(p.ResponseWriter).Flush()
 }
 
 // end leaves the reader time for data that the server has not sent yet.
-func (p *paced) end() {
+func (p *pacedWriter) end() {
 	if !p.until.IsZero() {
-		p.deadline(time.Now().Add(p.credit + p.timeFor(piece)))
+		p.deadline(time.Now().Add(p.credit + p.timeFor(pacedChunk)))
 	}
 }
 
 // Unwrap lets http.ResponseController reach the connection.
-func (p *paced) Unwrap() http.ResponseWriter { return p.ResponseWriter }
+func (p *pacedWriter) Unwrap() http.ResponseWriter { return p.ResponseWriter }

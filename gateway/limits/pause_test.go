@@ -12,9 +12,9 @@ import (
 // A wait that the gateway chooses costs a request neither its time nor its slot.
 func TestPausedRequestIsNotStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := within(bounds{RetrievalTimeout: time.Second, MaxConcurrentRequests: 1})
+		o := withLimits(bounds{RetrievalTimeout: time.Second, MaxConcurrentRequests: 1})
 		resumed := make(chan struct{})
-		handler := o.Work(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		handler := o.Concurrency(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			resume := Pause(r.Context())
 			<-resumed
 			resume()

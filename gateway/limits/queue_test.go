@@ -14,7 +14,7 @@ func TestGreedyClientsWaitLonger(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const greedy, modest = "192.0.2.1", "192.0.2.2"
 		o := places(50)
-		h := newWork(o, 100*time.Hour, stuck(make(chan struct{}, o.MaxConcurrentRequests)))
+		h := newLimiter(o, 100*time.Hour, stuck(make(chan struct{}, o.MaxConcurrentRequests)))
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		send := func(client string) *sync.WaitGroup {

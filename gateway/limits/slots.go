@@ -11,20 +11,20 @@ import (
 
 // slots are the slots for concurrent requests.
 type slots struct {
-	most int // 0: any number
+	capacity int // 0: any number
 	// How long a request may make no progress before it gives way to any other.
-	patience time.Duration
+	stallTimeout time.Duration
 
-	mu      sync.Mutex
-	taken   list.List              // slots in use, the oldest first
-	clients map[netip.Addr]*holder // clients with slots
-	leaving int                    // requests that have given way but not returned yet
-	search  search
+	mu        sync.Mutex
+	taken     list.List                 // slots in use, the oldest first
+	clients   map[netip.Addr]*slotOwner // clients with slots
+	preempted int                       // requests that have given way but not returned yet
+	search    victimSearch
 }
 
-// search is the last search for a stuck request. A client with at least as many slots must wait
-// until the next one.
-type search struct {
+// victimSearch is the last search for a stuck request. A client with at least as many slots must
+// wait until the next one.
+type victimSearch struct {
 	share int
 	until time.Time
 }
@@ -46,23 +46,23 @@ const (
 	overSharePause = 10 * time.Millisecond
 )
 
-// holder is a client with slots.
-type holder struct{ places int }
+// slotOwner is a client with slots.
+type slotOwner struct{ slots int }
 
-func (h *holder) count() int {
+func (h *slotOwner) count() int {
 	if h == nil {
 		return 0
 	}
-	return h.places
+	return h.slots
 }
 
 // slot is a slot in use.
 type slot struct {
 	client   netip.Addr
-	of       *holder
+	owner    *slotOwner
 	progress atomic.Int64 // time of the last write, in nanoseconds since 1970
-	end      context.CancelCauseFunc
-	place    *list.Element // nil after the request has given way
+	cancel   context.CancelCauseFunc
+	element  *list.Element // nil after the request has given way
 }
 
 func (s *slot) touch() { s.progress.Store(time.Now().UnixNano()) }
@@ -78,30 +78,30 @@ func (s *slots) heldBy(client netip.Addr) int {
 // given cause. It prefers one from the client with the most slots, if that client has far more than
 // this one would. It returns nil if no request is stuck. The caller must call give.
 func (s *slots) take(client netip.Addr, end context.CancelCauseFunc, cause error) *slot {
-	mine := &slot{client: client, end: end}
+	mine := &slot{client: client, cancel: end}
 	mine.touch()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.most > 0 && s.taken.Len() >= s.most {
+	if s.capacity > 0 && s.taken.Len() >= s.capacity {
 		stuck := s.victim(s.clients[client].count() + 1)
 		if stuck == nil {
 			return nil
 		}
 		s.remove(stuck)
-		s.leaving++
-		stuck.end(cause)
+		s.preempted++
+		stuck.cancel(cause)
 	}
 	if s.clients == nil {
-		s.clients = make(map[netip.Addr]*holder)
+		s.clients = make(map[netip.Addr]*slotOwner)
 	}
 	// The request that gave way may have had the client's last slot.
-	mine.of = s.clients[client]
-	if mine.of == nil {
-		mine.of = new(holder)
-		s.clients[client] = mine.of
+	mine.owner = s.clients[client]
+	if mine.owner == nil {
+		mine.owner = new(slotOwner)
+		s.clients[client] = mine.owner
 	}
-	mine.of.places++
-	mine.place = s.taken.PushBack(mine)
+	mine.owner.slots++
+	mine.element = s.taken.PushBack(mine)
 	return mine
 }
 
@@ -109,11 +109,11 @@ func (s *slots) take(client netip.Addr, end context.CancelCauseFunc, cause error
 // that have given way still cost resources, so there are never more of them than slots.
 func (s *slots) victim(share int) *slot {
 	now := time.Now()
-	if s.leaving >= s.most || share >= s.search.share && now.Before(s.search.until) {
+	if s.preempted >= s.capacity || share >= s.search.share && now.Before(s.search.until) {
 		return nil
 	}
-	greedy := s.longest(now.Add(-s.patience/greedyDivisor), func(one *slot) int {
-		if n := one.of.places; n > share+share/2 { // near equals would only take turns
+	greedy := s.longestStalled(now.Add(-s.stallTimeout/greedyDivisor), func(one *slot) int {
+		if n := one.owner.slots; n > share+share/2 { // near equals would only take turns
 			return n
 		}
 		return 0
@@ -121,23 +121,23 @@ func (s *slots) victim(share int) *slot {
 	if greedy != nil {
 		return greedy
 	}
-	patience := s.patience
+	stallTimeout := s.stallTimeout
 	pause := time.Duration(0)
-	if share > s.most/len(s.clients) {
-		patience = overShareFactor * patience
+	if share > s.capacity/len(s.clients) {
+		stallTimeout = overShareFactor * stallTimeout
 		pause = overSharePause
 	}
-	stuck := s.longest(now.Add(-patience), func(*slot) int { return 1 })
+	stuck := s.longestStalled(now.Add(-stallTimeout), func(*slot) int { return 1 })
 	if stuck == nil {
 		pause = searchPause
 	}
-	s.search = search{share, now.Add(pause)}
+	s.search = victimSearch{share, now.Add(pause)}
 	return stuck
 }
 
-// longest returns the longest-stalled slot among the slots with the greatest weight. Its last
-// progress must be no later than before. Slots with weight 0 do not count.
-func (s *slots) longest(before time.Time, weigh func(*slot) int) (found *slot) {
+// longestStalled returns the longest-stalled slot among the slots with the greatest weight. Its
+// last progress must be no later than before. Slots with weight 0 do not count.
+func (s *slots) longestStalled(before time.Time, weigh func(*slot) int) (found *slot) {
 	oldest := before.UnixNano()
 	heaviest := 0
 	for e := s.taken.Front(); e != nil; e = e.Next() {
@@ -158,18 +158,18 @@ func (s *slots) longest(before time.Time, weigh func(*slot) int) (found *slot) {
 func (s *slots) release(one *slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if one.place == nil {
-		s.leaving--
+	if one.element == nil {
+		s.preempted--
 		return
 	}
 	s.remove(one)
 }
 
 func (s *slots) remove(one *slot) {
-	s.taken.Remove(one.place)
-	one.place = nil
-	one.of.places--
-	if one.of.places == 0 {
+	s.taken.Remove(one.element)
+	one.element = nil
+	one.owner.slots--
+	if one.owner.slots == 0 {
 		delete(s.clients, one.client)
 	}
 }

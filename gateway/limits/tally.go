@@ -11,50 +11,50 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// remembered is how many idle clients are tracked. Others start afresh.
-const remembered = 1 << 16
+// maxIdleClients is how many idle clients are tracked. Others start afresh.
+const maxIdleClients = 1 << 16
 
-// longestTurn bounds the wait of a request for its turn. Kubo waits 10 s for a response.
-const longestTurn = 5 * time.Second
+// maxRateDelay bounds the wait of a request for its turn. Kubo waits 10 s for a response.
+const maxRateDelay = 5 * time.Second
 
-// tally counts requests by client.
-type tally struct {
-	rate  rate.Limit // requests a second; 0: no limit
-	burst int
-	most  int // running requests; 0: no limit
-	keep  int // how many idle clients are tracked
+// clientTable counts requests by client.
+type clientTable struct {
+	rate       rate.Limit // requests a second; 0: no limit
+	burst      int
+	maxRunning int // running requests; 0: no limit
+	maxIdle    int // how many idle clients are tracked
 
 	mu    sync.Mutex
-	known map[netip.Addr]*visitor
+	known map[netip.Addr]*clientState
 	idle  list.List // visitors without a running request, the longest idle first
 }
 
-// visitor is a known client.
-type visitor struct {
+// clientState is a known client.
+type clientState struct {
 	key     netip.Addr
 	bucket  *rate.Limiter
 	running int
 	idle    *list.Element // nil while a request is running
 }
 
-func newTally(perSecond float64, burst, most int) *tally {
-	return &tally{rate: rate.Limit(perSecond), burst: burst, most: most, keep: remembered,
-		known: make(map[netip.Addr]*visitor)}
+func newClientTable(perSecond float64, burst, limit int) *clientTable {
+	return &clientTable{rate: rate.Limit(perSecond), burst: burst, maxRunning: limit,
+		maxIdle: maxIdleClients, known: make(map[netip.Addr]*clientState)}
 }
 
 // enter counts the start of a request. Unless the request is refused, the caller must delay it by
 // wait, and call leave. Only a patient request gets a delay.
-func (t *tally) enter(key netip.Addr, now time.Time,
-	patient bool) (_ *visitor, wait time.Duration, _ *refusal) {
+func (t *clientTable) enter(key netip.Addr, now time.Time,
+	mayWait bool) (_ *clientState, wait time.Duration, _ *refusal) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	v := t.known[key]
 	if v == nil {
-		v = &visitor{key: key, bucket: rate.NewLimiter(t.rate, t.burst)}
+		v = &clientState{key: key, bucket: rate.NewLimiter(t.rate, t.burst)}
 		t.known[key] = v
 		v.idle = t.idle.PushBack(v)
 	}
-	if t.most > 0 && v.running >= t.most {
+	if t.maxRunning > 0 && v.running >= t.maxRunning {
 		return nil, 0, &refusal{kind: KindClient, status: http.StatusTooManyRequests, retry: time.Second,
 			reason: fmt.Sprintf("Your address has %d requests in progress, the most that this gateway "+
 				"answers at once.", v.running)}
@@ -62,7 +62,7 @@ func (t *tally) enter(key netip.Addr, now time.Time,
 	if t.rate > 0 {
 		wait = time.Duration(max(0, 1-v.bucket.TokensAt(now)) / float64(t.rate) * float64(time.Second))
 	}
-	if wait > longestTurn || wait > 0 && !patient {
+	if wait > maxRateDelay || wait > 0 && !mayWait {
 		t.trim()
 		return nil, 0, &refusal{kind: KindRate, status: http.StatusTooManyRequests,
 			retry: max(time.Second, time.Duration(float64(time.Second)/float64(t.rate))),
@@ -81,7 +81,7 @@ func (t *tally) enter(key netip.Addr, now time.Time,
 }
 
 // leave counts the end of a request.
-func (t *tally) leave(v *visitor) {
+func (t *clientTable) leave(v *clientState) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	v.running--
@@ -92,9 +92,9 @@ func (t *tally) leave(v *visitor) {
 }
 
 // trim removes the clients that have been idle for the longest time.
-func (t *tally) trim() {
-	for t.idle.Len() > t.keep {
+func (t *clientTable) trim() {
+	for t.idle.Len() > t.maxIdle {
 		oldest := t.idle.Front()
-		delete(t.known, t.idle.Remove(oldest).(*visitor).key)
+		delete(t.known, t.idle.Remove(oldest).(*clientState).key)
 	}
 }

@@ -12,9 +12,9 @@ import (
 // names above it.
 const maxArchivePath = 16 << 10
 
-// shallow is a directory with a limited depth and path length. Code that archives it is recursive,
-// so a deep enough DAG would use up all memory.
-type shallow struct {
+// boundedDir is a directory with a limited depth and path length. Code that archives it is
+// recursive, so a deep enough DAG would use up all memory.
+type boundedDir struct {
 	files.Directory
 	ctx    context.Context // context of the request, which is aborted at the limit
 	levels int
@@ -22,44 +22,44 @@ type shallow struct {
 }
 
 // Entries implements files.Directory.
-func (s shallow) Entries() files.DirIterator {
-	return &shallowEntries{DirIterator: s.Directory.Entries(), dir: s}
+func (s boundedDir) Entries() files.DirIterator {
+	return &boundedEntries{DirIterator: s.Directory.Entries(), dir: s}
 }
 
-type shallowEntries struct {
+type boundedEntries struct {
 	files.DirIterator
-	dir  shallow
-	deep error
+	dir boundedDir
+	err error
 }
 
 // Next implements files.DirIterator.
-func (e *shallowEntries) Next() bool {
-	if e.deep != nil || !e.DirIterator.Next() {
+func (e *boundedEntries) Next() bool {
+	if e.err != nil || !e.DirIterator.Next() {
 		return false
 	}
 	_, isDir := e.DirIterator.Node().(files.Directory)
 	if len(e.Name()) > e.dir.length || (isDir && e.dir.levels == 0) {
-		e.deep = fmt.Errorf("the directories are nested more deeply, or their paths are longer, than " +
+		e.err = fmt.Errorf("the directories are nested more deeply, or their paths are longer, than " +
 			"this gateway archives")
-		Abort(e.dir.ctx, http.StatusGone, e.deep)
+		Abort(e.dir.ctx, http.StatusGone, e.err)
 		return false
 	}
 	return true
 }
 
 // Node implements files.DirEntry.
-func (e *shallowEntries) Node() files.Node {
+func (e *boundedEntries) Node() files.Node {
 	node := e.DirIterator.Node()
 	if dir, ok := node.(files.Directory); ok {
-		return shallow{dir, e.dir.ctx, e.dir.levels - 1, e.dir.length - len(e.Name()) - 1}
+		return boundedDir{dir, e.dir.ctx, e.dir.levels - 1, e.dir.length - len(e.Name()) - 1}
 	}
 	return node
 }
 
 // Err implements files.DirIterator.
-func (e *shallowEntries) Err() error {
-	if e.deep != nil {
-		return e.deep
+func (e *boundedEntries) Err() error {
+	if e.err != nil {
+		return e.err
 	}
 	return e.DirIterator.Err()
 }

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// patience is how long a request may make no progress before another one may take its slot. Local
-// content is sent much sooner.
-const patience = 500 * time.Millisecond
+// stallTimeout is how long a request may make no progress before another one may take its slot.
+// Local content is sent much sooner.
+const stallTimeout = 500 * time.Millisecond
 
 // A request waits for a slot for at most queueTime, and queuePerSlot longer for each slot that its
 // client holds, up to maxQueueTime. That is backpressure on clients that retry immediately.
@@ -23,21 +23,24 @@ const (
 	maxQueueTime = 4 * time.Second
 )
 
-// Work passes a bounded number of concurrent requests to next, and cancels those that take too
-// long. It returns 429 if all slots are taken, 503 to a request that had to give way, and 504 if no
-// content arrives. It aborts a response that has begun, so that no client considers it complete.
-func (o *Options) Work(next http.Handler) http.Handler { return newWork(o, patience, next) }
+// Concurrency passes a bounded number of concurrent requests to next, and cancels those that take
+// too long. It returns 429 if all slots are taken, 503 to a request that had to give way, and 504
+// if no content arrives. It aborts a response that has begun, so that no client considers it
+// complete.
+func (o *Options) Concurrency(next http.Handler) http.Handler {
+	return newLimiter(o, stallTimeout, next)
+}
 
-func newWork(o *Options, patience time.Duration, next http.Handler) *work {
-	return &work{
-		Options:    o,
-		slots:      &slots{most: o.MaxConcurrentRequests, patience: patience},
-		processors: newProcessors(),
-		next:       next,
+func newLimiter(o *Options, stallTimeout time.Duration, next http.Handler) *limiter {
+	return &limiter{
+		Options: o,
+		slots:   &slots{capacity: o.MaxConcurrentRequests, stallTimeout: stallTimeout},
+		cpu:     newCPULimiter(),
+		next:    next,
 		full: &refusal{kind: KindFull, status: http.StatusTooManyRequests, retry: 5 * time.Second,
 			reason: "This gateway is busy. Please try again later."},
-		yields: &refusal{kind: KindYields, status: http.StatusServiceUnavailable, retry: 10 * time.Second,
-			reason: "This gateway is too busy to keep waiting for this content."},
+		preempted: &refusal{kind: KindPreempted, status: http.StatusServiceUnavailable,
+			retry: 10 * time.Second, reason: "This gateway is too busy to keep waiting for this content."},
 		overdue: &refusal{kind: KindDuration, status: http.StatusGatewayTimeout,
 			reason: fmt.Sprintf("The answer took longer than the %s that this gateway allows.",
 				o.MaxRequestDuration)},
@@ -51,17 +54,17 @@ func newWork(o *Options, patience time.Duration, next http.Handler) *work {
 	}
 }
 
-type work struct {
+type limiter struct {
 	*Options
-	slots      *slots
-	processors *rate.Limiter // see newProcessors
-	next       http.Handler
+	slots *slots
+	cpu   *rate.Limiter // see newCPULimiter
+	next  http.Handler
 
-	full, yields, overdue, tooLong, broken, stopped *refusal
+	full, preempted, overdue, tooLong, broken, stopped *refusal
 }
 
 // ServeHTTP implements http.Handler.
-func (k *work) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (k *limiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, state := retrieval.ContextWithState(r.Context())
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
@@ -70,8 +73,8 @@ func (k *work) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		ctx, stop = context.WithTimeoutCause(ctx, k.MaxRequestDuration, k.overdue)
 		defer stop()
 	}
-	j := &job{ResponseWriter: w, work: k, ctx: ctx, end: end,
-		yielder: yielder{processors: k.processors}}
+	j := &job{ResponseWriter: w, limiter: k, ctx: ctx, cancel: end,
+		yielder: yielder{cpu: k.cpu}}
 	j.since.Store(time.Now().UnixNano())
 	j.slot = k.takeSlot(r, j)
 	if j.slot == nil {
@@ -99,9 +102,9 @@ func (k *work) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // takeSlot waits for a while if all slots are taken. The wait is random: requests that are refused
 // together would return together, and all others, even for content in memory, would wait behind
 // them.
-func (k *work) takeSlot(r *http.Request, j *job) *slot {
+func (k *limiter) takeSlot(r *http.Request, j *job) *slot {
 	client, _ := k.Client(r)
-	if mine := k.slots.take(client, j.giveWay, k.yields); mine != nil {
+	if mine := k.slots.take(client, j.preempt, k.preempted); mine != nil {
 		return mine
 	}
 	longest := min(queueTime+queuePerSlot*time.Duration(k.slots.heldBy(client)), maxQueueTime)
@@ -110,13 +113,13 @@ func (k *work) takeSlot(r *http.Request, j *job) *slot {
 	case <-k.Stop.Done():
 	case <-j.ctx.Done():
 	}
-	return k.slots.take(client, j.giveWay, k.yields)
+	return k.slots.take(client, j.preempt, k.preempted)
 }
 
 // finish sends the rest of a response. If this package cancelled the request, the client gets the
 // reason. If the response has begun, it is aborted instead.
-func (k *work) finish(j *job, r *http.Request) {
-	why := j.ended()
+func (k *limiter) finish(j *job, r *http.Request) {
+	why := j.cancelCause()
 	if why == nil && r.Context().Err() == nil && j.isIncomplete(r.Method) {
 		why = k.broken
 	}
@@ -124,7 +127,7 @@ func (k *work) finish(j *job, r *http.Request) {
 	case why == nil:
 		_ = j.begin() // an error means that the client has gone
 	case j.begun.Load():
-		k.Refused(why.kind)
+		k.OnRefusal(why.kind)
 		// Without the flush, a client may assume that the connection was closed before its request.
 		_ = http.NewResponseController(j.ResponseWriter).Flush()
 		panic(http.ErrAbortHandler) // makes the server abort the connection or its stream

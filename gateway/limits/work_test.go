@@ -41,8 +41,8 @@ func ask(t testing.TB, url string) (*http.Response, string, error) {
 
 func TestContentThatDoesNotCome(t *testing.T) {
 	entered := make(chan struct{}, 1)
-	o := within(bounds{RetrievalTimeout: 50 * time.Millisecond})
-	s := httptest.NewServer(o.Work(stuck(entered)))
+	o := withLimits(bounds{RetrievalTimeout: 50 * time.Millisecond})
+	s := httptest.NewServer(o.Concurrency(stuck(entered)))
 	defer s.Close()
 	res, body, err := ask(t, s.URL)
 	if err != nil || res.StatusCode != 504 || !strings.Contains(body, "50ms") ||
@@ -55,7 +55,7 @@ func TestContentThatDoesNotCome(t *testing.T) {
 }
 
 func TestContentThatStops(t *testing.T) {
-	s := httptest.NewServer(within(bounds{RetrievalTimeout: 50 * time.Millisecond}).Work(
+	s := httptest.NewServer(withLimits(bounds{RetrievalTimeout: 50 * time.Millisecond}).Concurrency(
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.WriteString(w, "begun")
 			_ = http.NewResponseController(w).Flush()
@@ -72,7 +72,7 @@ func TestContentThatStops(t *testing.T) {
 func TestReaderMayTakeItsTime(t *testing.T) {
 	w := &slowWriter{ResponseWriter: httptest.NewRecorder(), delay: 100 * time.Millisecond}
 	var failed error
-	within(bounds{RetrievalTimeout: 60 * time.Millisecond}).Work(
+	withLimits(bounds{RetrievalTimeout: 60 * time.Millisecond}).Concurrency(
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			for range 3 {
 				_, err := io.WriteString(w, "content")
@@ -86,8 +86,8 @@ func TestReaderMayTakeItsTime(t *testing.T) {
 
 // Load balancers consider a peer broken that closes a connection without a status line.
 func TestEachAnswerHasAStatus(t *testing.T) {
-	o := within(bounds{RetrievalTimeout: 50 * time.Millisecond})
-	s := httptest.NewServer(o.Clients(o.Work(
+	o := withLimits(bounds{RetrievalTimeout: 50 * time.Millisecond})
+	s := httptest.NewServer(o.Clients(o.Concurrency(
 		http.HandlerFunc(
 			func(w http.ResponseWriter, r *http.Request) {
 				w.Header().Set("Content-Length", "1000000")
@@ -112,7 +112,7 @@ func TestEachAnswerHasAStatus(t *testing.T) {
 }
 
 func TestAnswerThatTakesTooLong(t *testing.T) {
-	s := httptest.NewServer(within(bounds{MaxRequestDuration: 100 * time.Millisecond}).Work(
+	s := httptest.NewServer(withLimits(bounds{MaxRequestDuration: 100 * time.Millisecond}).Concurrency(
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			for r.Context().Err() == nil {
 				_, _ = io.WriteString(w, "content")
@@ -126,7 +126,7 @@ func TestAnswerThatTakesTooLong(t *testing.T) {
 }
 
 func TestAnswerThatIsTooLong(t *testing.T) {
-	s := httptest.NewServer(within(bounds{MaxResponseSize: 10}).Work(
+	s := httptest.NewServer(withLimits(bounds{MaxResponseSize: 10}).Concurrency(
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			for _, part := range strings.Split(r.URL.Path[1:], "-") {
 				if _, err := io.WriteString(w, part); err != nil {
@@ -147,12 +147,12 @@ func TestAnswerThatIsTooLong(t *testing.T) {
 	}
 }
 
-func places(n int) *Options { return within(bounds{MaxConcurrentRequests: n}) }
+func places(n int) *Options { return withLimits(bounds{MaxConcurrentRequests: n}) }
 
 func TestRequestsWithoutProgressGiveWay(t *testing.T) {
 	entered := make(chan struct{}, 1)
 	waits := stuck(entered)
-	h := newWork(places(2), 0, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	h := newLimiter(places(2), 0, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/here" {
 			_, _ = io.WriteString(w, "here")
 			return
@@ -179,7 +179,7 @@ func TestRequestsWithoutProgressGiveWay(t *testing.T) {
 // requests are.
 func TestPlacesAreShared(t *testing.T) {
 	ended := make(map[*slot]error)
-	places := &slots{most: 10, patience: time.Hour}
+	places := &slots{capacity: 10, stallTimeout: time.Hour}
 	now := time.Now()
 	take := func(client string, age time.Duration) *slot {
 		var one *slot
@@ -209,17 +209,17 @@ func TestPlacesAreShared(t *testing.T) {
 			t.Error("a client does not get its share")
 		}
 	}
-	if len(ended) != 3 || places.taken.Len() != 10 || places.leaving != 3 {
+	if len(ended) != 3 || places.taken.Len() != 10 || places.preempted != 3 {
 		t.Errorf("%d have given way, %d places are taken, %d leave", len(ended), places.taken.Len(),
-			places.leaving)
+			places.preempted)
 	}
 	for one := range ended {
 		places.release(one)
 	}
 	places.release(first)
-	if places.leaving != 0 || places.taken.Len() != 9 || places.clients[first.client].places != 2 {
-		t.Errorf("%d leave, %d are taken, %d by one client", places.leaving, places.taken.Len(),
-			places.clients[first.client].places)
+	if places.preempted != 0 || places.taken.Len() != 9 || places.clients[first.client].slots != 2 {
+		t.Errorf("%d leave, %d are taken, %d by one client", places.preempted, places.taken.Len(),
+			places.clients[first.client].slots)
 	}
 }
 
@@ -227,7 +227,7 @@ func TestPlacesAreShared(t *testing.T) {
 func TestReaderWithoutProgressGivesWay(t *testing.T) {
 	ended := make(chan error, 1)
 	writes := streams(ended)
-	h := newWork(places(1), 0, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	h := newLimiter(places(1), 0, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/here" {
 			_, _ = io.WriteString(w, "here")
 			return
@@ -255,7 +255,7 @@ func TestReaderWithoutProgressGivesWay(t *testing.T) {
 
 // That also applies to a small answer, which is sent after its handler has returned.
 func TestReaderOfSmallAnswerGivesWay(t *testing.T) {
-	h := newWork(places(1), 0, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	h := newLimiter(places(1), 0, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, "here")
 	}))
 	unread := &unreadWriter{ResponseRecorder: httptest.NewRecorder(), writes: make(chan struct{}),
@@ -295,8 +295,8 @@ func (u *unreadWriter) SetWriteDeadline(time.Time) error {
 // An answer that its handler cuts does not look complete.
 func TestHandlerThatFailsInTheMiddle(t *testing.T) {
 	for name, size := range map[string]int{"nothing was sent": 100,
-		"the beginning was sent": 2 * mostHeld} {
-		s := httptest.NewServer(newWork(places(1), time.Hour,
+		"the beginning was sent": 2 * maxBuffered} {
+		s := httptest.NewServer(newLimiter(places(1), time.Hour,
 			http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				w.Header().Set("Etag", `"whole"`)
 				_, _ = w.Write(make([]byte, size))
@@ -304,9 +304,9 @@ func TestHandlerThatFailsInTheMiddle(t *testing.T) {
 			})))
 		res, _, err := ask(t, s.URL)
 		switch {
-		case size > mostHeld && err == nil:
+		case size > maxBuffered && err == nil:
 			t.Errorf("%s: the answer looks complete", name)
-		case size <= mostHeld && (err != nil || res.StatusCode != http.StatusBadGateway ||
+		case size <= maxBuffered && (err != nil || res.StatusCode != http.StatusBadGateway ||
 			res.Header.Get("Etag") != ""):
 			t.Errorf("%s: %v, %v", name, res, err)
 		}
@@ -317,7 +317,7 @@ func TestHandlerThatFailsInTheMiddle(t *testing.T) {
 func TestAllPlacesTaken(t *testing.T) {
 	before := goleak.IgnoreCurrent()
 	entered := make(chan struct{}, 1)
-	s := httptest.NewServer(newWork(places(1), time.Hour, stuck(entered)))
+	s := httptest.NewServer(newLimiter(places(1), time.Hour, stuck(entered)))
 	gone := make(chan error, 1)
 	transport := &http.Transport{}
 	go func() {
@@ -340,7 +340,7 @@ func TestAllPlacesTaken(t *testing.T) {
 }
 
 func BenchmarkLayers(b *testing.B) {
-	o := roomy()
+	o := unlimited()
 	o.ClientRate, o.ClientBurst, o.ClientRequests = 1e9, 1e9, 64
 	o.MinSendRate, o.MaxReadPause = 4096, 30*time.Second
 	o.MaxConcurrentRequests, o.RetrievalTimeout, o.MaxRequestDuration = 1024, 30*time.Second, time.Hour
@@ -349,7 +349,7 @@ func BenchmarkLayers(b *testing.B) {
 	for name, h := range map[string]http.Handler{
 		"bare":    bare,
 		"clients": o.Clients(bare),
-		"both":    o.Clients(o.Work(bare)),
+		"both":    o.Clients(o.Concurrency(bare)),
 	} {
 		b.Run(name, func(b *testing.B) {
 			r := httptest.NewRequest("GET", "/ipfs/x", nil)

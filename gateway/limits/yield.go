@@ -15,23 +15,23 @@ const (
 	// freeYields is how often a request may yield without a wait, because most requests read few
 	// blocks.
 	freeYields = 16
-	// longestWork is the most processor time counted between two yields. Longer times include waits.
-	longestWork = 2 * time.Millisecond
+	// maxTimeSlice is the most processor time counted between two yields. Longer times include waits.
+	maxTimeSlice = 2 * time.Millisecond
 )
 
-// newProcessors returns a limit, in microseconds, that keeps long requests to half of the
+// newCPULimiter returns a limit, in microseconds, that keeps long requests to half of the
 // processors. While all processors are busy, Go checks for new requests only every 10 ms, which
 // also delays responses from memory.
-func newProcessors() *rate.Limiter {
+func newCPULimiter() *rate.Limiter {
 	perSecond := time.Second.Microseconds() * int64(runtime.GOMAXPROCS(0)) / 2
-	return rate.NewLimiter(rate.Limit(perSecond), int(longestWork.Microseconds()))
+	return rate.NewLimiter(rate.Limit(perSecond), int(maxTimeSlice.Microseconds()))
 }
 
 // yielder counts the processor time of one request, or of one piece of background work.
 type yielder struct {
-	processors *rate.Limiter // see newProcessors
-	yields     atomic.Int64
-	since      atomic.Int64 // time of the last yield, in nanoseconds since 1970
+	cpu    *rate.Limiter // see newCPULimiter
+	yields atomic.Int64
+	since  atomic.Int64 // time of the last yield, in nanoseconds since 1970
 }
 
 // Yield pauses until the request of ctx may use more processor time. Long-running work for a
@@ -44,11 +44,11 @@ func Yield(ctx context.Context) {
 
 func (y *yielder) yield(ctx context.Context) {
 	now := time.Now()
-	worked := min(time.Duration(now.UnixNano()-y.since.Swap(now.UnixNano())), longestWork)
+	worked := min(time.Duration(now.UnixNano()-y.since.Swap(now.UnixNano())), maxTimeSlice)
 	if y.yields.Add(1) <= freeYields || worked <= 0 {
 		return
 	}
-	delay := y.processors.ReserveN(now, int(worked.Microseconds())).DelayFrom(now)
+	delay := y.cpu.ReserveN(now, int(worked.Microseconds())).DelayFrom(now)
 	if delay > 0 {
 		syncs.Sleep(ctx, delay)
 		y.since.Store(time.Now().UnixNano())

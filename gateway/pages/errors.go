@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// mostMessage is the maximum length of a handler's error message; the rest is dropped.
-const mostMessage = 4 << 10
+// maxMessage is the maximum length of a handler's error message; the rest is dropped.
+const maxMessage = 4 << 10
 
 // Errors replaces next's errors with explanations, as HTML, JSON or plain text. An error is a
 // response with a status of 400 or more, and with plain text or no body, as http.Error writes it.
@@ -21,7 +21,7 @@ const mostMessage = 4 << 10
 // error. Errors and redirects get cache tags, for a cache that stores them anyway.
 func (p *Pages) Errors(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		held := &holdErrors{ResponseWriter: w, r: r}
+		held := &errorInterceptor{ResponseWriter: w, r: r}
 		next.ServeHTTP(held, r)
 		if held.status != 0 {
 			p.writeError(w, r, held)
@@ -29,8 +29,8 @@ func (p *Pages) Errors(next http.Handler) http.Handler {
 	})
 }
 
-// holdErrors passes a response on unless it is an error.
-type holdErrors struct {
+// errorInterceptor passes a response on unless it is an error.
+type errorInterceptor struct {
 	http.ResponseWriter
 	r       *http.Request
 	begun   bool
@@ -42,7 +42,7 @@ type holdErrors struct {
 // Explain attaches a cause to the error that a handler behind [Pages.Errors] is about to write.
 func Explain(w http.ResponseWriter, cause *Cause) {
 	switch w := w.(type) {
-	case *holdErrors:
+	case *errorInterceptor:
 		w.cause = cause
 	case interface{ Unwrap() http.ResponseWriter }:
 		Explain(w.Unwrap(), cause)
@@ -50,11 +50,11 @@ func Explain(w http.ResponseWriter, cause *Cause) {
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (h *holdErrors) WriteHeader(status int) {
+func (h *errorInterceptor) WriteHeader(status int) {
 	if !h.begun && status >= 300 {
 		cachetag.Ensure(h.Header(), h.r, status)
 	}
-	if !h.begun && status >= 400 && plain(h.Header()) {
+	if !h.begun && status >= 400 && isPlainText(h.Header()) {
 		h.begun = true
 		h.status = status
 	}
@@ -65,23 +65,23 @@ func (h *holdErrors) WriteHeader(status int) {
 	h.ResponseWriter.WriteHeader(status)
 }
 
-func plain(h http.Header) bool {
+func isPlainText(h http.Header) bool {
 	kind := h.Get("Content-Type")
 	return kind == "" || strings.HasPrefix(kind, "text/plain")
 }
 
 // Write implements io.Writer.
-func (h *holdErrors) Write(body []byte) (int, error) {
+func (h *errorInterceptor) Write(body []byte) (int, error) {
 	if h.status == 0 {
 		h.begun = true
 		return h.ResponseWriter.Write(body)
 	}
-	h.message.Write(body[:min(len(body), mostMessage-h.message.Len())])
+	h.message.Write(body[:min(len(body), maxMessage-h.message.Len())])
 	return len(body), nil
 }
 
 // Flush implements http.Flusher.
-func (h *holdErrors) Flush() {
+func (h *errorInterceptor) Flush() {
 	if h.status == 0 {
 		h.begun = true
 		_ = http.NewResponseController(h.ResponseWriter).Flush() // fails only without support for it
@@ -89,7 +89,7 @@ func (h *holdErrors) Flush() {
 }
 
 // Unwrap lets http.ResponseController set deadlines.
-func (h *holdErrors) Unwrap() http.ResponseWriter { return h.ResponseWriter }
+func (h *errorInterceptor) Unwrap() http.ResponseWriter { return h.ResponseWriter }
 
 // isFailure reports whether an error is the gateway's fault. After a client has disconnected, its
 // request may end with any status.
@@ -113,7 +113,7 @@ func isAboutRequest(status int) bool {
 }
 
 // writeError writes an error.
-func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *holdErrors) {
+func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *errorInterceptor) {
 	h := w.Header()
 	status := held.status
 	message := strings.TrimSpace(held.message.String())
@@ -179,7 +179,7 @@ func (p *Pages) encode(r *http.Request, h http.Header, shown problem) []byte {
 			problem
 		}{p.style, shown})
 		if err == nil {
-			p.Secure(h)
+			p.SetPageHeaders(h)
 			return page
 		}
 		p.Logger.Error("could not make an error page", "error", err)

@@ -111,7 +111,7 @@ func TestInternalMessagesStayInTheLog(t *testing.T) {
 	err := errors.New(message)
 	check(404, Unpublished(err), false)
 	check(404, Missing(err, "a", "/ipns/nope"), false)
-	check(404, LinkEnded(err), false)
+	check(404, InvalidLink(err), false)
 	check(410, TakenDown(err), false)
 	check(500, WebsiteMistake(err), true)
 }
@@ -235,7 +235,7 @@ func TestLongMessagesAreCut(t *testing.T) {
 		}
 	})
 	if got := ask(t, p.Errors(endless), "GET", "/x", "Accept", browserAccepts); len(
-		got.body) > 20_000 || strings.Count(got.body, "x") < mostMessage {
+		got.body) > 20_000 || strings.Count(got.body, "x") < maxMessage {
 		t.Errorf("%d bytes", len(got.body))
 	}
 }

@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// MostEntries is the default limit on entries per page, because more would use a lot of memory.
-	MostEntries = 10_000
+	// MaxEntries is the default limit on entries per page, because more would use a lot of memory.
+	MaxEntries = 10_000
 	// largestPicture is the size up to which a folder's page shows a picture.
 	largestPicture = 16 << 20
 )
 
-// Place is the content that a page shows, and its address.
-type Place struct {
+// Location is the content that a page shows, and its address.
+type Location struct {
 	Path    string   // content path
 	Root    string   // the client's path to the CID or name, without a trailing slash
 	Below   []string // the rest of the path
@@ -32,7 +32,7 @@ type Place struct {
 }
 
 // Gateway returns the prefix of links to other content.
-func (p Place) Gateway() string {
+func (p Location) Gateway() string {
 	if p.Host == "" {
 		return ""
 	}
@@ -41,7 +41,7 @@ func (p Place) Gateway() string {
 
 // Listing is one page of a directory.
 type Listing struct {
-	Place
+	Location
 	Size    uint64  // with the blocks of the directories, as in the console
 	After   string  // the last name on the previous page
 	Entries []Entry // by name

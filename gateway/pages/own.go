@@ -20,8 +20,8 @@ var favicon []byte
 // IPFS.
 const defaultRobots = "User-agent: *\nDisallow: /ipfs/\nDisallow: /ipns/\n"
 
-// ownPages returns the pages with fixed paths.
-func (p *Pages) ownPages() (map[string]http.Handler, error) {
+// builtinPages returns the pages with fixed paths.
+func (p *Pages) builtinPages() (map[string]http.Handler, error) {
 	robots := []byte(defaultRobots)
 	if p.Robots != "" {
 		var err error
@@ -36,29 +36,29 @@ func (p *Pages) ownPages() (map[string]http.Handler, error) {
 	}
 	return map[string]http.Handler{
 		"/":            landing,
-		"/robots.txt":  fixed("text/plain; charset=utf-8", robots),
-		"/favicon.ico": fixed("image/png", favicon),
+		"/robots.txt":  staticPage("text/plain; charset=utf-8", robots),
+		"/favicon.ico": staticPage("image/png", favicon),
 	}, nil
 }
 
 // ContentRobots serves the robots.txt of content on a subdomain that has none.
 func (p *Pages) ContentRobots(w http.ResponseWriter, r *http.Request) {
-	page := p.own["/robots.txt"]
+	page := p.builtin["/robots.txt"]
 	if p.Robots == "" {
-		page = fixed("text/plain; charset=utf-8", []byte("User-agent: *\nDisallow: /\n"))
+		page = staticPage("text/plain; charset=utf-8", []byte("User-agent: *\nDisallow: /\n"))
 	}
 	page.ServeHTTP(w, r)
 }
 
 // Has reports whether there is a page at a path.
 func (p *Pages) Has(path string) bool {
-	_, ok := p.own[path]
+	_, ok := p.builtin[path]
 	return ok
 }
 
 // ServeHTTP serves the pages with fixed paths.
 func (p *Pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	page, ok := p.own[r.URL.Path]
+	page, ok := p.builtin[r.URL.Path]
 	switch {
 	case !ok:
 		http.NotFound(w, r)
@@ -79,21 +79,21 @@ func (p *Pages) landing() (http.Handler, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read landing page: %w", err)
 		}
-		return fixed("text/html; charset=utf-8", page), nil
+		return staticPage("text/html; charset=utf-8", page), nil
 	}
 	page, err := p.render(context.Background(), "landing.html", struct{ Style template.CSS }{p.style})
 	if err != nil {
 		return nil, err
 	}
-	ours := fixed("text/html; charset=utf-8", page)
+	ours := staticPage("text/html; charset=utf-8", page)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		p.Secure(w.Header())
+		p.SetPageHeaders(w.Header())
 		ours.ServeHTTP(w, r)
 	}), nil
 }
 
-// fixed serves a constant body.
-func fixed(contentType string, body []byte) http.Handler {
+// staticPage serves a constant body.
+func staticPage(contentType string, body []byte) http.Handler {
 	length := fmt.Sprint(len(body))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()

@@ -39,9 +39,9 @@ type Pages struct {
 	Options
 	templates *template.Template
 	style     template.CSS
-	edition   string // hash of the design of listings and previews
+	designSum string // hash of the design of listings and previews
 	policy    string
-	own       map[string]http.Handler
+	builtin   map[string]http.Handler
 }
 
 // New reads the templates and the files in the options.
@@ -63,8 +63,8 @@ func New(o Options) (*Pages, error) {
 	for _, name := range []string{"top", "more", "listing.html", "folder.html", "preview.html"} {
 		fmt.Fprint(sum, p.policy, p.templates.Lookup(name).Tree.Root)
 	}
-	p.edition = string(sum.Sum(nil))
-	p.own, err = p.ownPages()
+	p.designSum = string(sum.Sum(nil))
+	p.builtin, err = p.builtinPages()
 	if err != nil {
 		return nil, err
 	}
@@ -80,11 +80,11 @@ func contentPolicy(css []byte) string {
 
 // DesignHash returns a short hash of the design of listings and previews and of a title, for Etags.
 func (p *Pages) DesignHash(title string) string {
-	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(p.edition+title)))
+	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(p.designSum+title)))
 }
 
-// Secure sets the headers of our own HTML pages.
-func (p *Pages) Secure(h http.Header) {
+// SetPageHeaders sets the headers of our own HTML pages.
+func (p *Pages) SetPageHeaders(h http.Header) {
 	h.Set("Content-Type", "text/html; charset=utf-8")
 	h.Set("Content-Security-Policy", p.policy)
 	h.Set("X-Content-Type-Options", "nosniff")

@@ -49,13 +49,13 @@ func decode(block blocks.Block) *assets.ParsedNode {
 }
 
 // Preview returns the page for a block of DAG-CBOR or DAG-JSON.
-func (p *Pages) Preview(ctx context.Context, at Place, block blocks.Block) ([]byte, error) {
+func (p *Pages) Preview(ctx context.Context, at Location, block blocks.Block) ([]byte, error) {
 	node := decode(block)
 	codec := multicodec.Code(at.CID.Type()).String()
 	data := previewData{Style: p.style, Path: at.Path, CID: at.CID.String(), Codec: codec,
 		Decoded: node != nil}
 	if node != nil {
-		left := MostEntries
+		left := MaxEntries
 		gateway := at.Gateway() + "/ipfs/"
 		if at.Website {
 			gateway = "https://cid.ipfs.tech/#"

@@ -11,16 +11,16 @@ import (
 
 // problem explains an error to people. As JSON it is a problem document (RFC 9457).
 type problem struct {
-	Title     string `json:"title"`
-	Status    int    `json:"status"`
-	What      string `json:"detail"`
-	Try       []step `json:"try,omitempty"`
-	Detail    string `json:"message,omitempty"` // the handler's message, if visitors may see it
-	RequestID string `json:"request_id,omitempty"`
+	Title     string   `json:"title"`
+	Status    int      `json:"status"`
+	What      string   `json:"detail"`
+	Try       []advice `json:"try,omitempty"`
+	Detail    string   `json:"message,omitempty"` // the handler's message, if visitors may see it
+	RequestID string   `json:"request_id,omitempty"`
 }
 
-// step is advice to the reader.
-type step struct {
+// advice is advice to the reader.
+type advice struct {
 	Text string `json:"text"`
 	Link *link  `json:"link,omitempty"`
 }
@@ -70,9 +70,9 @@ func (c *Cause) HTTPStatus() int { return c.status }
 
 // Missing explains that the directory at the path above has no entry with the given name.
 func Missing(err error, name, above string) error {
-	out := explained("There is no “"+name+"” here", above+"/ exists, but has no entry with this name.",
+	out := newProblem("There is no “"+name+"” here", above+"/ exists, but has no entry with this name.",
 		"Check the spelling. Upper and lower case are different.")
-	out.Try = append(out.Try, step{Text: "Open",
+	out.Try = append(out.Try, advice{Text: "Open",
 		Link: &link{URL: Escape(above + "/"), Name: "the existing part of the path"}})
 	return &Cause{err, http.StatusNotFound, out}
 }
@@ -80,7 +80,7 @@ func Missing(err error, name, above string) error {
 // WebsiteMistake explains an invalid line in a website's rules. Visitors see the text of err,
 // because the rules are public.
 func WebsiteMistake(err error) error {
-	out := explained("This website has a mistake",
+	out := newProblem("This website has a mistake",
 		"The page does not exist, and the website's file _redirects is invalid.",
 		"If it is your website, correct the named line and publish it again.",
 		"Otherwise tell its owner. The gateway's operator cannot correct it.")
@@ -90,21 +90,21 @@ func WebsiteMistake(err error) error {
 
 // Unpublished explains that a name does not resolve.
 func Unpublished(err error) *Cause {
-	return &Cause{err, http.StatusNotFound, explained("Nothing is published at this address",
+	return &Cause{err, http.StatusNotFound, newProblem("Nothing is published at this address",
 		"The name does not exist, or was removed.", "Check the spelling.",
 		"Ask the person who sent you the link.")}
 }
 
-// LinkEnded explains that a private link is not valid.
-func LinkEnded(err error) *Cause {
-	return &Cause{err, http.StatusNotFound, explained("This link does not work",
+// InvalidLink explains that a private link is not valid.
+func InvalidLink(err error) *Cause {
+	return &Cause{err, http.StatusNotFound, newProblem("This link does not work",
 		"It has expired or was revoked, or a part of it is missing.",
 		"Ask the person who sent you the link for a new one.")}
 }
 
 // TakenDown explains that a name was taken down.
 func TakenDown(err error) error {
-	return &Cause{err, http.StatusGone, explained("This is no longer shared",
+	return &Cause{err, http.StatusGone, newProblem("This is no longer shared",
 		"The content at this address was taken down.", "Ask the person who sent you the link.")}
 }
 
@@ -126,29 +126,29 @@ func explainAddress(r *http.Request, message string) problem {
 	root := rootOf(r)
 	switch _, err := cid.Decode(root); {
 	case strings.Contains(message, "DNS label length"): // Foreign text of boxo: it has no type
-		return explained("This CID or name is too long for a host name",
+		return newProblem("This CID or name is too long for a host name",
 			"This gateway puts it into a host name, which allows 63 characters.",
 			"Use a gateway that serves content by path, such as this one under its IP address.",
 			"If it is your content, add it with the default hash function, or within a directory.")
 	case err == nil, root != "" && strings.HasPrefix(r.URL.Path, "/ipns/"):
-		return explained("The gateway does not understand this request",
+		return newProblem("The gateway does not understand this request",
 			"The address is valid, but another part of the request is not.")
 	case len(root) == 46 && strings.HasPrefix(root, "qm"):
-		return explained("This CID has lost its capital letters",
+		return newProblem("This CID has lost its capital letters",
 			"A CID that begins with Qm needs them, but browsers write host names in lower case.",
 			"Put the original CID into the path, as in /ipfs/Qm…, and not into the host name.",
 			"Or convert the original to base32: ipfs cid base32 Qm…")
 	}
-	return explained("This address is incomplete or incorrect",
+	return newProblem("This address is incomplete or incorrect",
 		"It contains neither a valid CID nor a valid name.",
 		"Compare the address with the original. A CID with a single wrong or missing character is "+
 			"invalid.")
 }
 
-func explained(title, what string, try ...string) problem {
+func newProblem(title, what string, try ...string) problem {
 	out := problem{Title: title, What: what}
 	for _, text := range try {
-		out.Try = append(out.Try, step{Text: text})
+		out.Try = append(out.Try, advice{Text: text})
 	}
 	return out
 }
@@ -156,65 +156,65 @@ func explained(title, what string, try ...string) problem {
 func explainStatus(r *http.Request, h http.Header, status int) problem {
 	switch status {
 	case http.StatusForbidden, http.StatusGone:
-		return explained("This gateway does not serve this content",
-			"Its operator has denied the content, or the content exceeds a limit.", mistake)
+		return newProblem("This gateway does not serve this content",
+			"Its operator has denied the content, or the content exceeds a limit.", deniedAdvice)
 	case http.StatusUnavailableForLegalReasons:
-		return explained("This gateway does not serve this content",
-			"Its operator is not allowed to serve it, for legal reasons.", mistake)
+		return newProblem("This gateway does not serve this content",
+			"Its operator is not allowed to serve it, for legal reasons.", deniedAdvice)
 	case http.StatusMethodNotAllowed:
-		return explained("This gateway is read-only", "You cannot add, change or delete content here.")
+		return newProblem("This gateway is read-only", "You cannot add, change or delete content here.")
 	case http.StatusNotAcceptable:
-		return explained("This format is not available",
+		return newProblem("This format is not available",
 			"The gateway serves this content only in other formats.",
 			"Request blocks that you can verify yourself: add ?format=raw or ?format=car to the address.")
 	case http.StatusPreconditionFailed:
 		if r.Header.Get("If-Match") != "" || r.Header.Get("If-Unmodified-Since") != "" {
-			return explained("The content has changed", "It is not the version that the request requires.")
+			return newProblem("The content has changed", "It is not the version that the request requires.")
 		}
-		return explained("This content is not cached",
+		return newProblem("This content is not cached",
 			"The request accepts only cached content, and the gateway would have to fetch it.",
 			"Repeat the request without “Cache-Control: only-if-cached”.")
 	case http.StatusRequestedRangeNotSatisfiable:
-		return explained("The file has no such part",
+		return newProblem("The file has no such part",
 			"The requested range begins after the end of the file.")
 	case http.StatusTooManyRequests:
-		return explained("Too many requests", "The gateway has reached a limit on requests.",
-			"Try again "+after(h)+".")
+		return newProblem("Too many requests", "The gateway has reached a limit on requests.",
+			"Try again "+retryText(h)+".")
 	case http.StatusServiceUnavailable, http.StatusBadGateway:
-		return explained("Not available at the moment",
-			"The gateway cannot answer this request now.", "Try again "+after(h)+".")
+		return newProblem("Not available at the moment",
+			"The gateway cannot answer this request now.", "Try again "+retryText(h)+".")
 	case http.StatusInternalServerError:
-		return explained("Something went wrong", "The gateway failed. It is not your fault.",
+		return newProblem("Something went wrong", "The gateway failed. It is not your fault.",
 			"Try again.", "If it happens again, send the request number below to the gateway's operator.")
 	}
-	return explained("The request failed", "The gateway does not support this request.")
+	return newProblem("The request failed", "The gateway does not support this request.")
 }
 
-// mistake is the advice for denied content.
-const mistake = "If you think that this is a mistake, contact the operator of this gateway."
+// deniedAdvice is the advice for denied content.
+const deniedAdvice = "If you think that this is a mistake, contact the operator of this gateway."
 
 // explainMissing explains a 404.
 func explainMissing(r *http.Request) problem {
 	if rootOf(r) == "" {
-		out := explained("There is nothing at this address",
+		out := newProblem("There is nothing at this address",
 			"Content has addresses such as /ipfs/CID and /ipns/NAME.")
-		out.Try = []step{{Text: "See", Link: &link{URL: "/", Name: "what this gateway serves"}}}
+		out.Try = []advice{{Text: "See", Link: &link{URL: "/", Name: "what this gateway serves"}}}
 		return out
 	}
-	return explained("This content was not found",
+	return newProblem("This content was not found",
 		"No peer of this gateway has it, or the path does not exist.", "Check the address.",
 		"Try another gateway. This one may serve only the content of its owners.")
 }
 
 func (p *Pages) explainTimeout(r *http.Request) problem {
-	out := explained("The content was not found in time",
+	out := newProblem("The content was not found in time",
 		"No peer has sent it. It may still exist.",
 		"Try again in a few minutes. The peers that have it may be offline.",
 		"If it is your content, make sure that your node runs, is reachable from the internet and "+
 			"announces it.")
 	root := rootOf(r)
 	if _, err := cid.Decode(root); p.Diagnostics != "" && err == nil { // others know no labels
-		out.Try = append(out.Try, step{Text: "Find out which peers have it:", Link: &link{
+		out.Try = append(out.Try, advice{Text: "Find out which peers have it:", Link: &link{
 			URL:  strings.TrimSuffix(p.Diagnostics, "/") + "/?cid=" + url.QueryEscape(root),
 			Name: hostOf(p.Diagnostics), Away: true,
 		}})
@@ -222,8 +222,8 @@ func (p *Pages) explainTimeout(r *http.Request) problem {
 	return out
 }
 
-// after returns the time of the next attempt in words.
-func after(h http.Header) string {
+// retryText returns the time of the next attempt in words.
+func retryText(h http.Header) string {
 	switch seconds := h.Get("Retry-After"); seconds {
 	case "":
 		return "a little later"

@@ -71,8 +71,8 @@ func tagsOnlyIn(lists, others []*list) iter.Seq[[]string] {
 
 // lines yields the rules of a list, except the plain double hashes.
 func (l *list) lines(yield func([]byte) bool) {
-	for _, entry := range l.named.index {
-		if !yield(l.named.line(entry)) {
+	for _, entry := range l.indexed.index {
+		if !yield(l.indexed.line(entry)) {
 			return
 		}
 	}

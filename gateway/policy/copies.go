@@ -31,7 +31,7 @@ func wasUsed(dir string) bool { return errors.Is(os.Mkdir(dir, 0o700), fs.ErrExi
 
 // save replaces the copy if it differs, and creates its directory if needed.
 func (c savedCopy) save(data []byte) error {
-	if c == "" || has(string(c), data) {
+	if c == "" || fileEquals(string(c), data) {
 		return nil
 	}
 	if err := os.MkdirAll(filepath.Dir(string(c)), 0o700); err != nil {
@@ -40,8 +40,8 @@ func (c savedCopy) save(data []byte) error {
 	return disk.WritePrivate(string(c), data)
 }
 
-// has reports whether a file has this content.
-func has(name string, data []byte) bool {
+// fileEquals reports whether a file has this content.
+func fileEquals(name string, data []byte) bool {
 	f, err := os.Open(name)
 	if err != nil {
 		return false

@@ -24,13 +24,13 @@ const (
 // directory holds the operator's lists. Only one goroutine at a time may call scan.
 type directory struct {
 	path     string
-	keep     string // directory for copies of the lists; empty: none
+	copyDir  string // directory for copies of the lists; empty: none
 	log      *slog.Logger
 	failures logging.Throttle // about the directory itself
 	ignored  []string         // names of the files that are not lists, as of the last scan
 	files    map[string]*file // by name
 
-	differs func(before, after []*list) // see Policy.take
+	onDiff func(before, after []*list) // see Policy.take
 
 	result atomic.Pointer[scanResult] // any goroutine may read it
 }
@@ -44,9 +44,9 @@ type scanResult struct {
 // file is a denylist in the directory.
 type file struct {
 	path     string
-	kept     savedCopy
+	saved    savedCopy
 	seen     stamp // state at the last scan
-	taken    stamp // state that was read, or could not be read
+	loaded   stamp // state that was read, or could not be read
 	list     *list // the last valid list; nil: there was none
 	broken   bool  // list is older than the file
 	failures logging.Throttle
@@ -59,7 +59,7 @@ type stamp struct {
 }
 
 func newDirectory(path string, o Options) *directory {
-	d := &directory{path: path, keep: o.CopyDir, log: o.Logger, failures: logging.Throttle{
+	d := &directory{path: path, copyDir: o.CopyDir, log: o.Logger, failures: logging.Throttle{
 		Logger:          o.Logger.With("directory", path),
 		FailureMessage:  "cannot read the directory of denylists; the lists that were read stay in force",
 		RecoveryMessage: "the directory of denylists can be read again",
@@ -70,7 +70,7 @@ func newDirectory(path string, o Options) *directory {
 
 func (d *directory) newFile(name string) *file {
 	path := filepath.Join(d.path, name)
-	return &file{path: path, kept: copyOf(d.keep, path), failures: logging.Throttle{
+	return &file{path: path, saved: copyOf(d.copyDir, path), failures: logging.Throttle{
 		Logger:          d.log.With("file", path),
 		FailureMessage:  "cannot read a denylist; the previous version stays in force",
 		RecoveryMessage: "the denylist can be read again",
@@ -102,7 +102,7 @@ func (d *directory) scan(first bool) (changed bool) {
 		}
 		delete(known, e.Name())
 		d.files[e.Name()] = f
-		changed = d.examine(f, first) || changed
+		changed = d.reloadIfChanged(f, first) || changed
 		if f.list != nil {
 			result.lists = append(result.lists, f.list)
 		}
@@ -112,7 +112,7 @@ func (d *directory) scan(first bool) (changed bool) {
 	}
 	for _, f := range known {
 		d.log.Info("a denylist was removed", "file", f.path)
-		_ = os.Remove(string(f.kept)) // there is no copy if the list was never valid
+		_ = os.Remove(string(f.saved)) // there is no copy if the list was never valid
 		changed = true
 	}
 	d.result.Store(result)
@@ -136,8 +136,8 @@ func (d *directory) warnOfOthers(entries []fs.DirEntry) {
 	d.ignored = ignored
 }
 
-// examine reads a file if it has changed, and reports whether the rules have changed.
-func (d *directory) examine(f *file, first bool) (changed bool) {
+// reloadIfChanged reads a file if it has changed, and reports whether the rules have changed.
+func (d *directory) reloadIfChanged(f *file, first bool) (changed bool) {
 	now := stamp{size: -1}
 	info, err := os.Stat(f.path)
 	switch {
@@ -149,19 +149,19 @@ func (d *directory) examine(f *file, first bool) (changed bool) {
 	}
 	settled := first || now == f.seen
 	f.seen = now
-	if now == f.taken || !settled {
+	if now == f.loaded || !settled {
 		return false
 	}
 	var l *list
 	if err == nil {
-		l, err = f.read(d.differs)
+		l, err = f.read(d.onDiff)
 	}
 	if err != nil && f.list == nil {
-		l, _, _ = readFile(filepath.Base(f.path), string(f.kept)) // nil without a copy
+		l, _, _ = readFile(filepath.Base(f.path), string(f.saved)) // nil without a copy
 	}
-	f.taken = now
+	f.loaded = now
 	if _, ok := errors.AsType[*fs.PathError](err); ok {
-		f.taken = stamp{} // try again, since a stamp does not show permissions
+		f.loaded = stamp{} // try again, since a stamp does not show permissions
 	}
 	f.failures.Record(err)
 	f.broken = err != nil
@@ -173,29 +173,29 @@ func (d *directory) examine(f *file, first bool) (changed bool) {
 }
 
 // read reads the list in a file, and saves a copy in case the file is broken at the next start.
-func (f *file) read(differs func(before, after []*list)) (*list, error) {
+func (f *file) read(onDiff func(before, after []*list)) (*list, error) {
 	l, data, err := readFile(filepath.Base(f.path), f.path)
 	if err != nil {
 		return nil, err
 	}
-	if differs != nil && !has(string(f.kept), data) {
-		before, _, _ := readFile(filepath.Base(f.path), string(f.kept)) // nil without a copy
-		differs([]*list{before}, []*list{l})
+	if onDiff != nil && !fileEquals(string(f.saved), data) {
+		before, _, _ := readFile(filepath.Base(f.path), string(f.saved)) // nil without a copy
+		onDiff([]*list{before}, []*list{l})
 	}
-	if err := f.kept.save(data); err != nil {
+	if err := f.saved.save(data); err != nil {
 		f.failures.Logger.Error("the denylist is in force, but its copy cannot be saved", "error", err)
 	}
 	return l, nil
 }
 
 // logList logs a list read from a file or URL, and its invalid lines.
-func logList(log *slog.Logger, place string, l *list) {
-	log.Info("denylist read", "list", place, "rules", l.size, "faults", l.faults)
-	for _, f := range l.faulty {
-		log.Warn("a line of a denylist is invalid", "line", fmt.Sprintf("%s:%d", place, f.line),
+func logList(log *slog.Logger, source string, l *list) {
+	log.Info("denylist read", "list", source, "rules", l.size, "faults", l.faults)
+	for _, f := range l.invalid {
+		log.Warn("a line of a denylist is invalid", "line", fmt.Sprintf("%s:%d", source, f.line),
 			"error", f.why)
 	}
-	if more := l.faults - len(l.faulty); more > 0 {
-		log.Warn("more lines of a denylist are invalid", "list", place, "lines", more)
+	if more := l.faults - len(l.invalid); more > 0 {
+		log.Warn("more lines of a denylist are invalid", "list", source, "lines", more)
 	}
 }

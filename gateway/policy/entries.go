@@ -28,7 +28,7 @@ func readEntries(entries []Entry) (*list, error) {
 	if err != nil {
 		return nil, errors.Join(append(faults, err)...)
 	}
-	l.deep = true
+	l.recursive = true
 	return l, errors.Join(faults...)
 }
 

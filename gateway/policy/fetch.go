@@ -38,16 +38,16 @@ func newClient() *http.Client {
 	}
 }
 
-// tag identifies a server's version of a list.
-type tag struct {
+// validators identifies a server's version of a list.
+type validators struct {
 	ETag         string `json:"etag,omitempty"`
 	LastModified string `json:"last_modified,omitempty"`
 }
 
 // fetch fetches a list, unless the server still has the known version; data is then nil. An
 // incomplete response is an error.
-func fetch(ctx context.Context, client *http.Client, url string, known tag,
-	limit int64) (data []byte, now tag, err error) {
+func fetch(ctx context.Context, client *http.Client, url string, known validators,
+	limit int64) (data []byte, now validators, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, now, err
@@ -64,7 +64,7 @@ func fetch(ctx context.Context, client *http.Client, url string, known tag,
 	}
 	defer resp.Body.Close()
 	switch {
-	case resp.StatusCode == http.StatusNotModified && known != (tag{}):
+	case resp.StatusCode == http.StatusNotModified && known != (validators{}):
 		return nil, known, nil
 	case resp.StatusCode != http.StatusOK:
 		return nil, now, fmt.Errorf("the server returned %s", resp.Status)
@@ -77,7 +77,7 @@ func fetch(ctx context.Context, client *http.Client, url string, known tag,
 		return nil, now, fmt.Errorf("%w: the last line has no newline, so the list may be incomplete",
 			io.ErrUnexpectedEOF)
 	}
-	return data, tag{resp.Header.Get("ETag"), resp.Header.Get("Last-Modified")}, nil
+	return data, validators{resp.Header.Get("ETag"), resp.Header.Get("Last-Modified")}, nil
 }
 
 // readAll reads a list of at most limit bytes. size is its expected length; negative: unknown.

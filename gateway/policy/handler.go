@@ -33,20 +33,20 @@ func (p *Policy) CheckBlock(c cid.Cid) error {
 }
 
 // request returns the verdict on the path of a request.
-func (p *Policy) request(text string) Verdict {
+func (p *Policy) request(text string) Result {
 	r := p.rules.Load()
 	if len(r.lists) == 0 || r.paths.has(text) {
-		return Verdict{}
+		return Result{}
 	}
 	of, err := path.NewPath(text)
 	if err != nil {
-		return Verdict{} // the handler reports the invalid path
+		return Result{} // the handler reports the invalid path
 	}
 	return r.path(of)
 }
 
 // Message returns the public text of a refusal.
-func (v Verdict) Message() string {
+func (v Result) Message() string {
 	if v.Status == http.StatusUnavailableForLegalReasons {
 		return "This content is not available from this gateway for legal reasons."
 	}
@@ -56,7 +56,7 @@ func (v Verdict) Message() string {
 // Denied is the error for denied content.
 type Denied struct {
 	What string // a path or a CID
-	Verdict
+	Result
 }
 
 // Error contains only public information. Boxo's gateway recognizes denied content by this
@@ -64,10 +64,10 @@ type Denied struct {
 func (d *Denied) Error() string { return d.What + " is blocked and cannot be provided" }
 
 // refuse returns the error for a verdict, or nil if it denies nothing.
-func (p *Policy) refuse(what string, v Verdict) error {
+func (p *Policy) refuse(what string, v Result) error {
 	if !v.Denied {
 		return nil
 	}
 	p.refusals.Add(1)
-	return boxo.NewErrorStatusCode(&Denied{What: what, Verdict: v}, v.Status)
+	return boxo.NewErrorStatusCode(&Denied{What: what, Result: v}, v.Status)
 }

@@ -30,7 +30,7 @@ func (h hashes) has(d digest) bool {
 
 // digestsOf returns the two double hashes of a path below a CID, or below a domain if c is
 // undefined.
-func digestsOf(c cid.Cid, domain, below string) []digest {
-	older, newer := cachetag.DoubleHashes(c, domain, below)
+func digestsOf(c cid.Cid, domain, subpath string) []digest {
+	older, newer := cachetag.DoubleHashes(c, domain, subpath)
 	return []digest{older, newer}
 }

@@ -12,15 +12,15 @@ import (
 
 // list is a parsed denylist. It is immutable.
 type list struct {
-	name   string
-	named  named           // the rules for content, names and paths
-	hashes hashes          // the plain double hashes
-	rules  *nopfs.Denylist // the other double hashes; nil: there are none
-	status int             // status of the list; 0: none
-	deep   bool            // a denied path includes everything below it
-	size   int             // number of rules
-	faults int             // number of invalid lines
-	faulty []fault         // the first invalid lines
+	name      string
+	indexed   ruleIndex       // the rules for content, names and paths
+	hashes    hashes          // the plain double hashes
+	rules     *nopfs.Denylist // the other double hashes; nil: there are none
+	status    int             // status of the list; 0: none
+	recursive bool            // a denied path includes everything below it
+	size      int             // number of rules
+	faults    int             // number of invalid lines
+	invalid   []invalidLine   // the first invalid lines
 
 	otherLines []string // the text of the rules for nopfs
 }
@@ -58,69 +58,69 @@ func plainHash(line []byte) (d digest, ok bool) {
 }
 
 // path returns the list's verdict on a path. ok is false if the list has no rule for it.
-func (l *list) path(s *subject) (v Verdict, ok bool) {
-	for p := range s.prefixes(l.deep) {
+func (l *list) path(s *canonicalPath) (v Result, ok bool) {
+	for p := range s.prefixes(l.recursive) {
 		if v, ok := l.prefix(s, p); ok {
 			return v, true
 		}
 	}
-	return l.hashed(s)
+	return l.matchHashes(s)
 }
 
 // prefix returns the list's verdict on a path that a rule may name. Rules for any root come first,
 // as in nopfs.
-func (l *list) prefix(s *subject, p path.Path) (v Verdict, ok bool) {
-	below := strings.Join(p.Segments()[2:], "/")
-	if r, ok := l.named.find(anyRoot, below); ok && below != "" {
-		return l.ruled(r), true
+func (l *list) prefix(s *canonicalPath, p path.Path) (v Result, ok bool) {
+	subpath := strings.Join(p.Segments()[2:], "/")
+	if r, ok := l.indexed.find(anyRoot, subpath); ok && subpath != "" {
+		return l.ruleResult(r), true
 	}
-	if r, ok := l.named.find(targetOf(s.namespace, s.cid, s.root), below); ok {
-		return l.ruled(r), true
+	if r, ok := l.indexed.find(targetOf(s.namespace, s.cid, s.root), subpath); ok {
+		return l.ruleResult(r), true
 	}
 	if l.rules != nil {
-		return l.verdict(l.rules.IsPathBlocked(p))
+		return l.nopfsResult(l.rules.IsPathBlocked(p))
 	}
 	return v, false
 }
 
 // block returns the list's verdict on a block.
-func (l *list) block(s *subject) (v Verdict, ok bool) {
-	if r, ok := l.named.find(string(s.cid.Hash()), ""); ok {
-		return l.ruled(r), true
+func (l *list) block(s *canonicalPath) (v Result, ok bool) {
+	if r, ok := l.indexed.find(string(s.cid.Hash()), ""); ok {
+		return l.ruleResult(r), true
 	}
 	if l.rules != nil {
-		if v, ok := l.verdict(l.rules.IsCidBlocked(s.cid)); ok {
+		if v, ok := l.nopfsResult(l.rules.IsCidBlocked(s.cid)); ok {
 			return v, true
 		}
 	}
-	return l.hashed(s)
+	return l.matchHashes(s)
 }
 
-func (l *list) ruled(r rule) Verdict {
+func (l *list) ruleResult(r rule) Result {
 	if r.exempts {
-		return Verdict{}
+		return Result{}
 	}
-	return Verdict{Denied: true, Status: cmp.Or(r.status, l.status), List: l.name, Rule: r.text}
+	return Result{Denied: true, Status: cmp.Or(r.status, l.status), List: l.name, Rule: r.text}
 }
 
-func (l *list) verdict(answer nopfs.StatusResponse) (v Verdict, ok bool) {
+func (l *list) nopfsResult(answer nopfs.StatusResponse) (v Result, ok bool) {
 	switch answer.Status {
 	case nopfs.StatusBlocked:
 		text := answer.Entry.RawValue
-		return l.ruled(rule{text: text, status: hintedStatus(text)}), true
+		return l.ruleResult(rule{text: text, status: hintedStatus(text)}), true
 	case nopfs.StatusAllowed:
-		return Verdict{}, true
+		return Result{}, true
 	}
 	return v, false
 }
 
-func (l *list) hashed(s *subject) (v Verdict, ok bool) {
+func (l *list) matchHashes(s *canonicalPath) (v Result, ok bool) {
 	if len(l.hashes) == 0 {
 		return v, false
 	}
 	for _, d := range s.digests() {
 		if l.hashes.has(d) {
-			return Verdict{Denied: true, Status: l.status, List: l.name,
+			return Result{Denied: true, Status: l.status, List: l.name,
 				Rule: "//" + hex.EncodeToString(d[:])}, true
 		}
 	}

@@ -273,7 +273,7 @@ func BenchmarkPath(b *testing.B) {
 		}
 	})
 	b.Run("new", func(b *testing.B) {
-		p := newPath(b, "/ipfs/"+rawCID(b, "free").String()+"/"+strings.Repeat("a", recentBytes))
+		p := newPath(b, "/ipfs/"+rawCID(b, "free").String()+"/"+strings.Repeat("a", maxCachedLength))
 		for b.Loop() {
 			r.path(p)
 		}

@@ -12,9 +12,9 @@ import (
 	"github.com/ipfs/boxo/path"
 )
 
-// named holds the rules for content, names and paths. It keeps them as text with an index of 8
+// ruleIndex holds the rules for content, names and paths. It keeps them as text with an index of 8
 // bytes for each rule, and parses a rule only when a request may match it.
-type named struct {
+type ruleIndex struct {
 	text  []byte // one rule per line
 	seed  maphash.Seed
 	index []uint64 // upper half: hash of the target; lower half: position in the text
@@ -24,8 +24,8 @@ type named struct {
 // anyRoot is the target of a rule for a path under any root, such as /private/*.
 const anyRoot = "*"
 
-// mostWords bounds the words of a line that may belong to its path.
-const mostWords = 64
+// maxWords bounds the words of a line that may belong to its path.
+const maxWords = 64
 
 // rule is a line of a denylist about content, a name or a path.
 type rule struct {
@@ -42,22 +42,22 @@ func parseRule(line []byte) (r rule, err error) {
 	r = rule{text: string(line), target: anyRoot, exempts: len(plain) < len(line),
 		status: hintedStatus(plain)}
 	word := strings.Fields(plain)[0]
-	below := word
+	subpath := word
 	if namesContent(line) {
 		parts := append(strings.SplitN(word, "/", 4), "")
-		below = parts[3]
+		subpath = parts[3]
 		r.target, err = parseTarget(parts[1], parts[2])
 		if err != nil {
 			return r, err
 		}
 	}
-	first, err := nopfs.NewBlockedPath(below)
+	first, err := nopfs.NewBlockedPath(subpath)
 	if err != nil {
 		return r, err
 	}
 	r.paths = []nopfs.BlockedPath{first}
-	if below != "" && !r.exempts {
-		r.paths = append(r.paths, literalPaths(below+plain[len(word):])...)
+	if subpath != "" && !r.exempts {
+		r.paths = append(r.paths, literalPaths(subpath+plain[len(word):])...)
 	}
 	return r, nil
 }
@@ -70,7 +70,7 @@ func parseTarget(namespace, text string) (string, error) {
 		return "", fmt.Errorf("%q is not a CID", text)
 	case !c.Defined() && (!strings.Contains(root, ".") || strings.ContainsAny(root, "*?%#:@")):
 		return "", fmt.Errorf("%q is neither a key nor a domain", text)
-	case namespace != path.IPNSNamespace && isSafe(c.Hash()):
+	case namespace != path.IPNSNamespace && isEmptyContent(c.Hash()):
 		return "", errors.New("an empty file or directory cannot be denied, because too much content " +
 			"contains it")
 	}
@@ -86,7 +86,7 @@ func literalPaths(text string) (paths []nopfs.BlockedPath) {
 	for word := range strings.FieldsSeq(text) {
 		end += strings.Index(text[end:], word) + len(word)
 		p, err := nopfs.NewBlockedPath(text[:end])
-		if err != nil || len(paths) == mostWords {
+		if err != nil || len(paths) == maxWords {
 			break
 		}
 		paths = append(paths, p)
@@ -94,13 +94,13 @@ func literalPaths(text string) (paths []nopfs.BlockedPath) {
 	return paths
 }
 
-func (r rule) matches(below string) bool {
-	return slices.ContainsFunc(r.paths, func(p nopfs.BlockedPath) bool { return p.Matches(below) })
+func (r rule) matches(subpath string) bool {
+	return slices.ContainsFunc(r.paths, func(p nopfs.BlockedPath) bool { return p.Matches(subpath) })
 }
 
-// isSafe reports whether a multihash belongs to an empty file or directory. Programs break without
-// those.
-func isSafe(sum []byte) bool {
+// isEmptyContent reports whether a multihash belongs to an empty file or directory. Programs break
+// without those.
+func isEmptyContent(sum []byte) bool {
 	for c := range nopfs.SafeCids {
 		key := c.KeyString() // ends with the multihash
 		if at := len(key) - len(sum); at >= 0 && key[at:] == string(sum) {
@@ -111,9 +111,9 @@ func isSafe(sum []byte) bool {
 }
 
 // add adds the rule at a position of the text.
-func (n *named) add(line []byte, place int) error {
+func (n *ruleIndex) add(line []byte, position int) error {
 	hash := uint64(0)
-	if sum, ok := plainCID(line); ok && !isSafe(sum[:]) {
+	if sum, ok := plainCID(line); ok && !isEmptyContent(sum[:]) {
 		hash = maphash.Bytes(n.seed, sum[:])
 	} else {
 		r, err := parseRule(line)
@@ -123,15 +123,15 @@ func (n *named) add(line []byte, place int) error {
 		hash = maphash.String(n.seed, r.target)
 	}
 	if n.index == nil { // most lists have rules of one length, and of a CID at least
-		n.index = make([]uint64, 0, (len(n.text)-place)/max(len(line)+1, sumBytes)+1)
+		n.index = make([]uint64, 0, (len(n.text)-position)/max(len(line)+1, sumBytes)+1)
 	}
-	n.index = append(n.index, hash>>33<<32|uint64(place))
+	n.index = append(n.index, hash>>33<<32|uint64(position))
 	n.used += len(line) + 1
 	return nil
 }
 
 // finish completes the index. It copies the rules if they are a small part of the text.
-func (n *named) finish() {
+func (n *ruleIndex) finish() {
 	slices.Sort(n.index)
 	if cap(n.index) > 2*len(n.index) {
 		n.index = slices.Clone(n.index)
@@ -148,13 +148,13 @@ func (n *named) finish() {
 }
 
 // line returns the rule for an index entry.
-func (n *named) line(entry uint64) []byte {
+func (n *ruleIndex) line(entry uint64) []byte {
 	line, _, _ := bytes.Cut(n.text[uint32(entry):], []byte("\n"))
 	return bytes.TrimSpace(line)
 }
 
 // find returns the last rule that matches a path below a target.
-func (n *named) find(target, below string) (r rule, ok bool) {
+func (n *ruleIndex) find(target, subpath string) (r rule, ok bool) {
 	if len(n.index) == 0 {
 		return r, false
 	}
@@ -162,7 +162,7 @@ func (n *named) find(target, below string) (r rule, ok bool) {
 	at, _ := slices.BinarySearch(n.index, (hash+1)<<32)
 	for at--; at >= 0 && n.index[at]>>32 == hash; at-- {
 		r, err := parseRule(n.line(n.index[at]))
-		if err == nil && r.target == target && r.matches(below) {
+		if err == nil && r.target == target && r.matches(subpath) {
 			return r, true
 		}
 	}

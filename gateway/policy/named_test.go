@@ -52,7 +52,7 @@ func TestListOfCIDsIsSmall(t *testing.T) {
 	d := newDirectory(filepath.Dir(file), Options{CopyDir: t.TempDir(),
 		Logger: slog.New(slog.DiscardHandler)})
 	f := d.newFile(filepath.Base(file))
-	if err := os.WriteFile(string(f.kept), nil, 0o600); err != nil {
+	if err := os.WriteFile(string(f.saved), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	l, err := f.read(nil)
@@ -66,15 +66,15 @@ func TestListOfCIDsIsSmall(t *testing.T) {
 	if stays := after.HeapAlloc - before.HeapAlloc; stays > size*3/2 {
 		t.Errorf("%d bytes stay of a list of %d", stays, size)
 	}
-	if v, ok := l.path(mustSubject(t, "/ipfs/"+last)); !ok || !v.Denied {
+	if v, ok := l.path(mustCanonicalPath(t, "/ipfs/"+last)); !ok || !v.Denied {
 		t.Error("the last rule is not in force")
 	}
 	runtime.KeepAlive(l)
 }
 
-func mustSubject(t *testing.T, text string) *subject {
+func mustCanonicalPath(t *testing.T, text string) *canonicalPath {
 	t.Helper()
-	s, ok := newSubject(newPath(t, text))
+	s, ok := newCanonicalPath(newPath(t, text))
 	if !ok {
 		t.Fatalf("%s is no subject", text)
 	}
@@ -85,8 +85,8 @@ func mustSubject(t *testing.T, text string) *subject {
 func TestNamedKeepsLittleOfOtherText(t *testing.T) {
 	c := rawCID(t, "a")
 	l, err := readList("list", append(manyHashes(1000), "/ipfs/"+c.String()+"\n"...))
-	if err != nil || len(l.named.text) > 100 {
-		t.Errorf("%v, %d bytes", err, len(l.named.text))
+	if err != nil || len(l.indexed.text) > 100 {
+		t.Errorf("%v, %d bytes", err, len(l.indexed.text))
 	}
 	if !(&rules{lists: []*list{l}}).block(c).Denied {
 		t.Error("the rule is not in force")

@@ -56,12 +56,12 @@ type Policy struct {
 	changed func(tags []string) // may be nil
 	isNew   bool                // see Options.Changed
 
-	mu      sync.Mutex // held while the rules change
-	status  int
-	dirs    []*directory
-	fetched []*subscription
-	entries []*list // the cluster's own list, if any
-	rules   atomic.Pointer[rules]
+	mu            sync.Mutex // held while the rules change
+	status        int
+	dirs          []*directory
+	subscriptions []*subscription
+	entries       []*list // the cluster's own list, if any
+	rules         atomic.Pointer[rules]
 
 	refusals atomic.Uint64
 }
@@ -73,10 +73,10 @@ func Open(o Options) *Policy {
 	p.changed = o.Changed
 	p.rules.Store(&rules{})
 	if o.Changed != nil && wasUsed(o.CopyDir) {
-		p.take(o, p.report)
+		p.loadSources(o, p.report)
 	} else {
 		p.isNew = true
-		p.take(o, nil)
+		p.loadSources(o, nil)
 	}
 	return p
 }
@@ -91,9 +91,9 @@ func (p *Policy) Replace(o Options) {
 	p.next <- o
 }
 
-// take reads the sources and puts their rules into force. differs, if set, gets the copy and the
-// list of each file that differs from its copy.
-func (p *Policy) take(o Options, differs func(before, after []*list)) {
+// loadSources reads the sources and puts their rules into force. differs, if set, gets the copy and
+// the list of each file that differs from its copy.
+func (p *Policy) loadSources(o Options, onDiff func(before, after []*list)) {
 	o.Logger = p.log
 	o.Client = cmp.Or(o.Client, newClient())
 	o.Status = cmp.Or(o.Status, http.StatusGone)
@@ -101,9 +101,9 @@ func (p *Policy) take(o Options, differs func(before, after []*list)) {
 	var dirs []*directory
 	for _, path := range o.Dirs {
 		d := newDirectory(path, o)
-		d.differs = differs
+		d.onDiff = onDiff
 		d.scan(true)
-		d.differs = nil
+		d.onDiff = nil
 		dirs = append(dirs, d)
 	}
 	var fetched []*subscription
@@ -114,21 +114,21 @@ func (p *Policy) take(o Options, differs func(before, after []*list)) {
 	}
 	p.mu.Lock()
 	p.dirs = dirs
-	p.fetched = fetched
+	p.subscriptions = fetched
 	p.status = o.Status
 	p.mu.Unlock()
-	p.renew()
+	p.rebuildRules()
 }
 
 // Serve keeps the lists up to date until ctx ends, and then returns nil.
 func (p *Policy) Serve(ctx context.Context) error {
 	for isNew := p.isNew; ; isNew = false {
-		stop := p.follow(ctx, isNew)
+		stop := p.pollSources(ctx, isNew)
 		select {
 		case o := <-p.next:
 			stop()
 			before := p.lists()
-			p.take(o, nil)
+			p.loadSources(o, nil)
 			p.report(before, p.lists())
 		case <-ctx.Done():
 			stop()
@@ -137,9 +137,9 @@ func (p *Policy) Serve(ctx context.Context) error {
 	}
 }
 
-// follow polls the current sources until stop is called. Only Serve changes the sources.
+// pollSources polls the current sources until stop is called. Only Serve changes the sources.
 // With isNew, the first check of each source reports nothing.
-func (p *Policy) follow(ctx context.Context, isNew bool) (stop func()) {
+func (p *Policy) pollSources(ctx context.Context, isNew bool) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	poll := func(lists func() []*list, check func() (changed bool, next time.Duration)) {
@@ -147,7 +147,7 @@ func (p *Policy) follow(ctx context.Context, isNew bool) (stop func()) {
 			before := lists()
 			changed, next := check()
 			if changed {
-				p.renew()
+				p.rebuildRules()
 			}
 			if changed && !quiet {
 				p.report(before, lists())
@@ -161,7 +161,7 @@ func (p *Policy) follow(ctx context.Context, isNew bool) (stop func()) {
 				func() (bool, time.Duration) { return d.scan(false), syncs.UntilTick(scanEvery) })
 		})
 	}
-	for _, s := range p.fetched {
+	for _, s := range p.subscriptions {
 		running.Go(func() {
 			poll(func() []*list { return []*list{s.list.Load()} },
 				func() (bool, time.Duration) { return s.refresh(ctx) })
@@ -175,7 +175,7 @@ func (p *Policy) lists() (lists []*list) {
 	for _, d := range p.dirs {
 		lists = append(lists, d.result.Load().lists...)
 	}
-	for _, s := range p.fetched {
+	for _, s := range p.subscriptions {
 		if l := s.list.Load(); l != nil {
 			lists = append(lists, l)
 		}
@@ -183,8 +183,8 @@ func (p *Policy) lists() (lists []*list) {
 	return lists
 }
 
-// renew puts the current lists of all sources into force.
-func (p *Policy) renew() {
+// rebuildRules puts the current lists of all sources into force.
+func (p *Policy) rebuildRules() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	lists := slices.Concat(p.entries, p.lists())
@@ -223,10 +223,10 @@ func (p *Policy) Faults() (n int) {
 
 // Path returns the verdict on a content path: /ipfs/CID or /ipns/NAME, with or without a path
 // below. It does no lookups, so it does not know the target of the path; see [Policy.Names].
-func (p *Policy) Path(of path.Path) Verdict { return p.rules.Load().path(of) }
+func (p *Policy) Path(of path.Path) Result { return p.rules.Load().path(of) }
 
 // Block returns the verdict on a block, whichever path leads to it.
-func (p *Policy) Block(c cid.Cid) Verdict { return p.rules.Load().block(c) }
+func (p *Policy) Block(c cid.Cid) Result { return p.rules.Load().block(c) }
 
 // Entry is a rule of the cluster's own list.
 type Entry struct {
@@ -246,7 +246,7 @@ func (p *Policy) SetEntries(entries []Entry) error {
 	p.mu.Lock()
 	p.entries = next
 	p.mu.Unlock()
-	p.renew()
+	p.rebuildRules()
 	if err != nil {
 		return fmt.Errorf("apply the cluster's denylist: %w", err)
 	}

@@ -21,15 +21,15 @@ const (
 	maxHeaderBytes = 1 << 20
 	// maxLineBytes bounds a rule. nopfs refuses a whole list because of one line of 2 MiB.
 	maxLineBytes = 1 << 20
-	// maxFaulty bounds how many of a list's invalid lines are reported in detail.
-	maxFaulty = 20
+	// maxInvalidLines bounds how many of a list's invalid lines are reported in detail.
+	maxInvalidLines = 20
 )
 
 // errNoList: a text is not a denylist.
 var errNoList = errors.New("not a denylist")
 
-// fault is an invalid line of a list.
-type fault struct {
+// invalidLine is an invalid line of a list.
+type invalidLine struct {
 	line int
 	why  string
 }
@@ -37,12 +37,12 @@ type fault struct {
 // reader parses a list.
 type reader struct {
 	*list
-	exempts bool   // the order of the double hashes matters
-	others  []byte // the rules for nopfs
-	places  []int  // their line numbers
-	above   []byte // the lines since the last rule or separator; they may be a header
-	start   int    // number of lines before above
-	certain bool   // a rule names content or a hash, so the text is a denylist
+	exempts     bool   // the order of the double hashes matters
+	nopfsText   []byte // the rules for nopfs
+	lineNumbers []int  // their line numbers
+	pending     []byte // the lines since the last rule or separator; they may be a header
+	start       int    // number of lines before above
+	isDenylist  bool   // a rule names content or a hash, so the text is a denylist
 }
 
 // readList parses a denylist in the compact format. A rule that names content or a hash is in
@@ -53,15 +53,15 @@ func readList(name string, data []byte) (*list, error) {
 	if bytes.Count(data, []byte("\r")) > bytes.Count(data, []byte("\r\n")) { // old Mac newlines
 		data = []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(data)))
 	}
-	r := &reader{list: &list{name: name, named: named{text: data, seed: maphash.MakeSeed()}},
-		exempts: exemptsHashes(data), others: []byte(separator + "\n")}
+	r := &reader{list: &list{name: name, indexed: ruleIndex{text: data, seed: maphash.MakeSeed()}},
+		exempts: exemptsHashes(data), nopfsText: []byte(separator + "\n")}
 	r.read(data)
-	r.named.finish()
+	r.indexed.finish()
 	if err := r.match(); err != nil {
 		return nil, fmt.Errorf("read denylist %s: %w", name, err)
 	}
 	r.hashes.sort()
-	if !r.certain && r.faults > r.size {
+	if !r.isDenylist && r.faults > r.size {
 		return nil, fmt.Errorf("read denylist %s: %w: %d lines are invalid, %d are rules",
 			name, errNoList,
 			r.faults, r.size)
@@ -73,12 +73,12 @@ func readList(name string, data []byte) (*list, error) {
 // headers.
 func (r *reader) read(data []byte) {
 	number := 0
-	place := 0
+	position := 0
 	end := headerEnd(data)
 	for raw := range bytes.SplitSeq(data, []byte("\n")) {
 		number++
-		begin := place
-		place += len(raw) + 1
+		begin := position
+		position += len(raw) + 1
 		line := bytes.TrimSpace(raw)
 		switch {
 		case isSeparator(raw):
@@ -87,21 +87,21 @@ func (r *reader) read(data []byte) {
 			r.noHeader()
 			r.rule(line, number, begin)
 		default:
-			r.above = append(append(r.above, raw...), '\n')
+			r.pending = append(append(r.pending, raw...), '\n')
 			continue
 		}
-		r.above = r.above[:0]
+		r.pending = r.pending[:0]
 		r.start = number
 	}
 	r.noHeader()
 }
 
 // rule adds the rule that begins at place in the text.
-func (r *reader) rule(line []byte, number, place int) {
+func (r *reader) rule(line []byte, number, position int) {
 	if d, ok := plainHash(line); ok && !r.exempts {
 		r.hashes = append(r.hashes, d)
 		r.size++
-		r.certain = true
+		r.isDenylist = true
 		return
 	}
 	if len(line) > maxLineBytes {
@@ -113,21 +113,21 @@ func (r *reader) rule(line []byte, number, place int) {
 		return
 	}
 	if !bytes.HasPrefix(withoutSign(line), []byte("//")) {
-		if err := r.named.add(line, place); err != nil {
+		if err := r.indexed.add(line, position); err != nil {
 			r.fault(number, err.Error())
 			return
 		}
 		r.accept(line, number)
 		return
 	}
-	r.others = append(append(r.others, line...), '\n')
-	r.places = append(r.places, number)
+	r.nopfsText = append(append(r.nopfsText, line...), '\n')
+	r.lineNumbers = append(r.lineNumbers, number)
 }
 
 // accept counts a rule that is in force, and reports words after it that are not hints.
 func (r *reader) accept(line []byte, number int) {
 	r.size++
-	r.certain = r.certain || namesContent(line)
+	r.isDenylist = r.isDenylist || namesContent(line)
 	if err := checkHints(line); err != nil {
 		r.fault(number, err.Error())
 	}
@@ -135,16 +135,16 @@ func (r *reader) accept(line []byte, number int) {
 
 // match lets nopfs parse its rules, and reports the skipped ones.
 func (r *reader) match() error {
-	if len(r.places) == 0 {
+	if len(r.lineNumbers) == 0 {
 		return nil
 	}
-	known, err := nopfs.NewDenylistReader(content{bytes.NewReader(r.others)})
+	known, err := nopfs.NewDenylistReader(content{bytes.NewReader(r.nopfsText)})
 	if err != nil {
 		return err
 	}
 	left := known.Entries
 	known.Entries = nil // only needed for listings
-	for i, number := range r.places {
+	for i, number := range r.lineNumbers {
 		if len(left) == 0 || left[0].Line != uint64(i+2) { // the first line is the separator
 			r.fault(number, "the rule names no content")
 			continue
@@ -160,7 +160,7 @@ func (r *reader) match() error {
 // noHeader reports the lines above that are neither rules nor comments.
 func (r *reader) noHeader() {
 	number := r.start
-	for line := range bytes.SplitSeq(r.above, []byte("\n")) {
+	for line := range bytes.SplitSeq(r.pending, []byte("\n")) {
 		number++
 		line = bytes.TrimSpace(line)
 		if len(line) > 0 && line[0] != '#' {
@@ -171,11 +171,11 @@ func (r *reader) noHeader() {
 
 // header parses the lines above as a header. An invalid one is parsed field by field.
 func (r *reader) header() {
-	if len(r.above) > maxHeaderBytes {
+	if len(r.pending) > maxHeaderBytes {
 		r.noHeader()
 		return
 	}
-	if r.fields(r.above) == nil {
+	if r.fields(r.pending) == nil {
 		return
 	}
 	number := r.start
@@ -186,7 +186,7 @@ func (r *reader) header() {
 			r.fault(first+1, "invalid header: "+err.Error())
 		}
 	}
-	for line := range bytes.SplitAfterSeq(r.above, []byte("\n")) {
+	for line := range bytes.SplitAfterSeq(r.pending, []byte("\n")) {
 		// An indented line belongs to the field above.
 		if len(line) > 0 && bytes.IndexByte([]byte(" \t\r\n#"), line[0]) < 0 {
 			check()
@@ -219,8 +219,8 @@ func (r *reader) fields(text []byte) error {
 
 func (l *list) fault(line int, why string) {
 	l.faults++
-	if len(l.faulty) < maxFaulty {
-		l.faulty = append(l.faulty, fault{line, why})
+	if len(l.invalid) < maxInvalidLines {
+		l.invalid = append(l.invalid, invalidLine{line, why})
 	}
 }
 

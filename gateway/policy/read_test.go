@@ -58,11 +58,11 @@ func TestRulesAfterAnyText(t *testing.T) {
 			t.Errorf("%s: a rule is not in force", name)
 		}
 		var lines []int
-		for _, f := range l.faulty {
+		for _, f := range l.invalid {
 			lines = append(lines, f.line)
 		}
 		if !slices.Equal(lines, test.faults) || l.faults != len(lines) {
-			t.Errorf("%s: %d faults: %v, want lines %v", name, l.faults, l.faulty, test.faults)
+			t.Errorf("%s: %d faults: %v, want lines %v", name, l.faults, l.invalid, test.faults)
 		}
 	}
 }
@@ -156,7 +156,7 @@ func TestBrokenFileAfterStart(t *testing.T) {
 			}
 			running.dirs[0].scan(false)
 			running.dirs[0].scan(false)
-			running.renew()
+			running.rebuildRules()
 			started := Open(o)
 			for when, p := range map[string]*Policy{"while it runs": running, "after a start": started} {
 				if !p.denies(t, a) || p.Faults() != 1 {
@@ -167,7 +167,7 @@ func TestBrokenFileAfterStart(t *testing.T) {
 				t.Fatal(err)
 			}
 			started.dirs[0].scan(false)
-			started.renew()
+			started.rebuildRules()
 			write(t, file, "<html>\n")
 			if started.denies(t, a) || Open(o).denies(t, a) {
 				t.Error("a removed list is in force")

@@ -7,31 +7,31 @@ import (
 )
 
 const (
-	// recentPlaces is the number of texts that are kept, a power of two.
-	recentPlaces = 4096
-	// recentBytes is the longest text that is kept. It bounds the memory that clients can use up.
-	recentBytes = 512
+	// cacheSlots is the number of texts that are kept, a power of two.
+	cacheSlots = 4096
+	// maxCachedLength is the longest text that is kept. It bounds the memory that clients can use up.
+	maxCachedLength = 512
 )
 
-// recent is a small cache of texts. Any goroutine may use it. The zero value is empty.
-type recent struct {
-	once   sync.Once
-	seed   maphash.Seed
-	places [recentPlaces]atomic.Pointer[string]
+// stringCache is a small cache of texts. Any goroutine may use it. The zero value is empty.
+type stringCache struct {
+	once  sync.Once
+	seed  maphash.Seed
+	slots [cacheSlots]atomic.Pointer[string]
 }
 
-func (r *recent) place(text string) *atomic.Pointer[string] {
+func (r *stringCache) slot(text string) *atomic.Pointer[string] {
 	r.once.Do(func() { r.seed = maphash.MakeSeed() })
-	return &r.places[maphash.String(r.seed, text)%recentPlaces]
+	return &r.slots[maphash.String(r.seed, text)%cacheSlots]
 }
 
-func (r *recent) has(text string) bool {
-	known := r.place(text).Load()
+func (r *stringCache) has(text string) bool {
+	known := r.slot(text).Load()
 	return known != nil && *known == text
 }
 
-func (r *recent) add(text string) {
-	if len(text) <= recentBytes {
-		r.place(text).Store(&text)
+func (r *stringCache) add(text string) {
+	if len(text) <= maxCachedLength {
+		r.slot(text).Store(&text)
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// Verdict is the result of a check against the lists. The zero value allows the content.
-type Verdict struct {
+// Result is the result of a check against the lists. The zero value allows the content.
+type Result struct {
 	Denied bool
 	Status int    // 410, or 451 for legal reasons
 	List   string // name of the list with the rule
@@ -20,39 +20,39 @@ type rules struct {
 	lists      []*list // earlier ones have precedence
 	status     int     // for lists without a status
 	generation uint64
-	paths      recent // allowed paths
-	blocks     recent // allowed blocks
+	paths      stringCache // allowed paths
+	blocks     stringCache // allowed blocks
 }
 
 // path returns the verdict on a content path. A path with a denied root is denied.
-func (r *rules) path(p path.Path) Verdict {
+func (r *rules) path(p path.Path) Result {
 	if len(r.lists) == 0 {
-		return Verdict{}
+		return Result{}
 	}
 	text := p.String()
 	if r.paths.has(text) {
-		return Verdict{}
+		return Result{}
 	}
-	s, ok := newSubject(p)
+	s, ok := newCanonicalPath(p)
 	if !ok {
-		return Verdict{}
+		return Result{}
 	}
-	return r.first(&r.paths, text, func(l *list) (Verdict, bool) { return l.path(s) })
+	return r.first(&r.paths, text, func(l *list) (Result, bool) { return l.path(s) })
 }
 
 // block returns the verdict on a block, whichever path leads to it.
-func (r *rules) block(c cid.Cid) Verdict {
+func (r *rules) block(c cid.Cid) Result {
 	if len(r.lists) == 0 || r.blocks.has(c.KeyString()) {
-		return Verdict{}
+		return Result{}
 	}
-	s := &subject{cid: c}
-	return r.first(&r.blocks, c.KeyString(), func(l *list) (Verdict, bool) { return l.block(s) })
+	s := &canonicalPath{cid: c}
+	return r.first(&r.blocks, c.KeyString(), func(l *list) (Result, bool) { return l.block(s) })
 }
 
 // first returns the verdict of the first list that has one, and caches the key of allowed content.
-func (r *rules) first(allowed *recent, key string, ask func(*list) (Verdict, bool)) Verdict {
+func (r *rules) first(allowed *stringCache, key string, match func(*list) (Result, bool)) Result {
 	for _, l := range r.lists {
-		if v, ok := ask(l); ok && v.Denied {
+		if v, ok := match(l); ok && v.Denied {
 			v.Status = cmp.Or(v.Status, r.status)
 			return v
 		} else if ok {
@@ -60,5 +60,5 @@ func (r *rules) first(allowed *recent, key string, ask func(*list) (Verdict, boo
 		}
 	}
 	allowed.add(key)
-	return Verdict{}
+	return Result{}
 }

@@ -242,12 +242,12 @@ func TestBrokenSubscription(t *testing.T) {
 			s := newServer(t, a+"\n")
 			o := Options{URLs: []weburl.URL{weburl.URL(s.URL)}, CopyDir: t.TempDir(), Client: s.Client()}
 			p := Open(o)
-			sub := p.fetched[0]
+			sub := p.subscriptions[0]
 			sub.limit = 1000
 			if changed, err := sub.fetch(t.Context()); !changed || err != nil {
 				t.Fatalf("first fetch: %t, %v", changed, err)
 			}
-			p.renew()
+			p.rebuildRules()
 			s.set("", answer)
 			if changed, next := sub.refresh(t.Context()); changed || next != firstRetry {
 				t.Errorf("changed: %t, next attempt in %s", changed, next)
@@ -255,7 +255,7 @@ func TestBrokenSubscription(t *testing.T) {
 			if changed, next := sub.refresh(t.Context()); changed || next != 2*firstRetry {
 				t.Errorf("again: changed: %t, next attempt in %s", changed, next)
 			}
-			p.renew()
+			p.rebuildRules()
 			if !p.denies(t, a) || !Open(o).denies(t, a) {
 				t.Error("the valid list is no longer in force, or its copy is lost")
 			}
@@ -269,7 +269,7 @@ func TestKeptListDamaged(t *testing.T) {
 	a := "/ipfs/" + rawCID(t, "a").String()
 	s := newServer(t, a+"\n")
 	o := Options{URLs: []weburl.URL{weburl.URL(s.URL)}, CopyDir: t.TempDir(), Client: s.Client()}
-	sub := Open(o).fetched[0]
+	sub := Open(o).subscriptions[0]
 	if _, err := sub.fetch(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -278,7 +278,7 @@ func TestKeptListDamaged(t *testing.T) {
 	if p.denies(t, a) {
 		t.Fatal("the damaged list is in force")
 	}
-	if changed, err := p.fetched[0].fetch(t.Context()); !changed || err != nil {
+	if changed, err := p.subscriptions[0].fetch(t.Context()); !changed || err != nil {
 		t.Fatalf("fetch: %t, %v", changed, err)
 	}
 	if !Open(o).denies(t, a) {
@@ -293,7 +293,7 @@ func TestNoWayBackToHTTP(t *testing.T) {
 	t.Cleanup(tls.Close)
 	client := newClient()
 	client.Transport = tls.Client().Transport
-	if _, _, err := fetch(t.Context(), client, tls.URL, tag{}, maxListBytes); err == nil ||
+	if _, _, err := fetch(t.Context(), client, tls.URL, validators{}, maxListBytes); err == nil ||
 		!strings.Contains(err.Error(), errInsecure.Error()) {
 		t.Errorf("fetched: %v", err)
 	}

@@ -11,11 +11,11 @@ import (
 	"github.com/underlay/underlay/internal/parse"
 )
 
-// subject is a content path in the canonical form of rules.
-type subject struct {
+// canonicalPath is a content path in the canonical form of rules.
+type canonicalPath struct {
 	namespace string
 	root      string   // a CID, or a domain in lower case
-	below     []string // the rest of the path
+	subpath   []string // the rest of the path
 	cid       cid.Cid  // CID of root, undefined if that is a domain
 	hashed    []digest
 }
@@ -49,13 +49,13 @@ func targetOf(namespace string, c cid.Cid, root string) string {
 	return root
 }
 
-// newSubject parses a path. ok is false for an invalid path, which a later handler reports.
-func newSubject(p path.Path) (s *subject, ok bool) {
+// newCanonicalPath parses a path. ok is false for an invalid path, which a later handler reports.
+func newCanonicalPath(p path.Path) (s *canonicalPath, ok bool) {
 	segments := p.Segments()
 	if len(segments) < 2 {
 		return nil, false
 	}
-	s = &subject{namespace: segments[0], below: segments[2:]}
+	s = &canonicalPath{namespace: segments[0], subpath: segments[2:]}
 	s.cid, s.root, ok = rootOf(s.namespace, segments[1])
 	if !ok {
 		return nil, false
@@ -65,13 +65,13 @@ func newSubject(p path.Path) (s *subject, ok bool) {
 
 // prefixes yields the paths that a rule may name: the path itself and its root, and if deep is set
 // all paths between them.
-func (s *subject) prefixes(deep bool) iter.Seq[path.Path] {
+func (s *canonicalPath) prefixes(deep bool) iter.Seq[path.Path] {
 	return func(yield func(path.Path) bool) {
-		for n := len(s.below); n >= 0; n-- {
-			if !deep && n != len(s.below) && n != 0 {
+		for n := len(s.subpath); n >= 0; n-- {
+			if !deep && n != len(s.subpath) && n != 0 {
 				continue
 			}
-			p, err := path.NewPathFromSegments(append([]string{s.namespace, s.root}, s.below[:n]...)...)
+			p, err := path.NewPathFromSegments(append([]string{s.namespace, s.root}, s.subpath[:n]...)...)
 			if err == nil && !yield(p) {
 				return
 			}
@@ -80,13 +80,13 @@ func (s *subject) prefixes(deep bool) iter.Seq[path.Path] {
 }
 
 // digests returns the hashes of the path and of its root. The first call computes them.
-func (s *subject) digests() []digest {
+func (s *canonicalPath) digests() []digest {
 	if s.hashed != nil {
 		return s.hashed
 	}
 	s.hashed = digestsOf(s.cid, s.root, "")
-	if len(s.below) > 0 {
-		s.hashed = append(s.hashed, digestsOf(s.cid, s.root, strings.Join(s.below, "/"))...)
+	if len(s.subpath) > 0 {
+		s.hashed = append(s.hashed, digestsOf(s.cid, s.root, strings.Join(s.subpath, "/"))...)
 	}
 	return s.hashed
 }

@@ -32,7 +32,7 @@ type subscription struct {
 	log      *slog.Logger
 
 	list     atomic.Pointer[list] // nil: never fetched
-	known    tag                  // version of list
+	known    validators           // version of list
 	failures int                  // failed fetches in a row
 }
 
@@ -41,8 +41,8 @@ func newSubscription(url weburl.URL, o Options) *subscription {
 		limit: maxListBytes, client: o.Client, log: o.Logger.With("url", url)}
 }
 
-// tagFile returns the path of the copy's tag.
-func (s *subscription) tagFile() string { return string(s.file) + ".json" }
+// validatorsFile returns the path of the copy's tag.
+func (s *subscription) validatorsFile() string { return string(s.file) + ".json" }
 
 // load reads the copy of the list. The next fetch repairs a broken copy.
 func (s *subscription) load() {
@@ -55,12 +55,12 @@ func (s *subscription) load() {
 		return
 	}
 	s.list.Store(l)
-	raw, err := os.ReadFile(s.tagFile())
+	raw, err := os.ReadFile(s.validatorsFile())
 	if err == nil {
 		err = json.Unmarshal(raw, &s.known)
 	}
 	if err != nil {
-		s.known = tag{}
+		s.known = validators{}
 		s.log.Debug("the version of a denylist's copy is unknown", "error", err)
 	}
 	logList(s.log, s.url.String(), l)
@@ -108,12 +108,12 @@ func (s *subscription) save(data []byte) error {
 	if s.file == "" {
 		return nil
 	}
-	if err := os.Remove(s.tagFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(s.validatorsFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	if err := s.file.save(data); err != nil {
 		return err
 	}
 	raw, _ := json.Marshal(s.known) // two strings
-	return disk.WritePrivate(s.tagFile(), raw)
+	return disk.WritePrivate(s.validatorsFile(), raw)
 }

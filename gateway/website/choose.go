@@ -19,11 +19,11 @@ const (
 
 // Site describes a website to its rules. Paths are decoded, and relative to the website's root.
 type Site interface {
-	// Look reports whether a path has a file. Without a rule the gateway redirects the path to
+	// Lookup reports whether a path has a file. Without a rule the gateway redirects the path to
 	// moved, unless that is empty.
-	Look(path string) (hasFile bool, moved string)
-	// IsHere reports whether a host leads to the same address of the website as the request.
-	IsHere(host string) bool
+	Lookup(path string) (hasFile bool, moved string)
+	// IsSameSite reports whether a host leads to the same address of the website as the request.
+	IsSameSite(host string) bool
 }
 
 // Match is a rule that applies to a path. The zero value means that none does.
@@ -61,7 +61,7 @@ func (all *Redirects) first(path string, hasFile, mayRedirect bool, site Site) M
 		if !ok {
 			continue
 		}
-		stays := all.dialect == Published && pathOf(to, site.IsHere) == path
+		stays := all.dialect == Published && pathOf(to, site.IsSameSite) == path
 		// A rule such as "/assets/* /assets/:splat 200" exempts files from the later ones.
 		exempts := stays && r.status == http.StatusOK
 		if redirects && stays || hasFile && !r.forced && !exempts {
@@ -79,7 +79,7 @@ func (all *Redirects) first(path string, hasFile, mayRedirect bool, site Site) M
 // endless chain. A redirect that merely leads into such a chain is not.
 func (all *Redirects) loops(begin Match, start string, site Site) bool {
 	recurs := false
-	path := pathOf(begin.To, site.IsHere)
+	path := pathOf(begin.To, site.IsSameSite)
 	for hops := 0; path != ""; hops++ {
 		if path == start {
 			return true
@@ -87,12 +87,12 @@ func (all *Redirects) loops(begin Match, start string, site Site) bool {
 		if hops == maxHops || len(path) > maxPath {
 			return recurs
 		}
-		hasFile, moved := site.Look(path)
+		hasFile, moved := site.Lookup(path)
 		switch m := all.first(path, hasFile, true, site); {
 		case m.Redirects():
 			recurs = recurs || m.Line == begin.Line
-			path = pathOf(m.To, site.IsHere)
-		case m.Line == 0 || pathOf(m.To, site.IsHere) == path:
+			path = pathOf(m.To, site.IsSameSite)
+		case m.Line == 0 || pathOf(m.To, site.IsSameSite) == path:
 			path = moved
 		default:
 			return false
@@ -122,14 +122,14 @@ var errLoop = errors.New("this redirect would never end, so the gateway skips it
 func (all *Redirects) findLoops(found *mistakes) {
 	next := make(map[string]string) // for exact paths without their final slash
 	for _, r := range all.rules {
-		from, to := r.from.folder(), pathOf(r.to, nowhere)
+		from, to := r.from.folder(), pathOf(r.to, noHost)
 		if _, known := next[from]; !known && r.status/100 == 3 && r.from.isExact() && to != "" &&
 			strings.TrimSuffix(to, "/") != from {
 			next[from] = strings.TrimSuffix(to, "/")
 		}
 	}
 	for _, r := range all.rules {
-		to := pathOf(r.to, nowhere)
+		to := pathOf(r.to, noHost)
 		switch {
 		case r.status/100 != 3 || to == "":
 		case r.from.isExact() && leadsBack(next, r.from.folder(), to), r.isEndless():
@@ -158,7 +158,7 @@ func (r Redirect) isEndless() bool {
 	path := strings.Replace(string(r.from), "*", "any page", 1)
 	for hops := range 2 {
 		to, ok := r.Target(path)
-		to = pathOf(to, nowhere)
+		to = pathOf(to, noHost)
 		if !ok || !r.forced || len(to) <= len(path) || len(to) > maxPath {
 			return ok && hops == 0 && to == path
 		}
@@ -167,4 +167,4 @@ func (r Redirect) isEndless() bool {
 	return true
 }
 
-func nowhere(string) bool { return false }
+func noHost(string) bool { return false }

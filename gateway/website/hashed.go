@@ -19,8 +19,8 @@ var (
 	hexHash = regexp.MustCompile(`(?:^|[-_~])([0-9a-f]{8,})$`)
 	// shortHash matches a part of a name that ends in a hash of Vite or esbuild.
 	shortHash = regexp.MustCompile(`(?:^|-)([\w-]{8})$`)
-	// counted matches a year or a camera's counter.
-	counted = regexp.MustCompile(`\d{4}`)
+	// counterDigits matches a year or a camera's counter.
+	counterDigits = regexp.MustCompile(`\d{4}`)
 )
 
 // IsHashed reports whether a path names a script, style sheet, font or picture with a build tool's
@@ -63,7 +63,7 @@ func isRandom(hash string) bool {
 		return strings.ContainsFunc(hash, unicode.IsLetter) &&
 			strings.ContainsFunc(hash, unicode.IsDigit)
 	}
-	return strings.ContainsFunc(hash[1:], unicode.IsUpper) && !counted.MatchString(hash)
+	return strings.ContainsFunc(hash[1:], unicode.IsUpper) && !counterDigits.MatchString(hash)
 }
 
 func isUpperOrDigit(c rune) bool { return unicode.IsUpper(c) || unicode.IsDigit(c) }

@@ -165,7 +165,7 @@ func (all *Headers) Memory() int { return len(all.blocks)*ruleMemory + all.count
 // values removes the gateway's own header.
 func (all *Headers) For(path string, shared bool) http.Header {
 	h := make(http.Header)
-	room := maxHeaderBytes
+	remaining := maxHeaderBytes
 	for _, i := range all.index.candidates(path) {
 		values, ok := all.blocks[i].path.match(path)
 		if !ok {
@@ -177,7 +177,7 @@ func (all *Headers) For(path string, shared bool) http.Header {
 				continue
 			}
 			line.value = fill(line.value, values, url.PathEscape)
-			if room -= len(line.name) + len(line.value); room < 0 {
+			if remaining -= len(line.name) + len(line.value); remaining < 0 {
 				return h
 			}
 			line.apply(h, continues)

@@ -23,7 +23,7 @@ func parsePattern(text string, d Dialect) (pattern, error) {
 		return "", fmt.Errorf("the path %q must begin with /", text)
 	case err != nil:
 		return "", fmt.Errorf("the path %q has a stray %%; write it as %%25", text)
-	case d == Specified:
+	case d == IPFSSpec:
 		return pattern(decoded), nil
 	case strings.Contains(text, "?"):
 		return "", errQuery

@@ -43,7 +43,7 @@ func parseRedirects(text []byte, d Dialect, found *mistakes) *Redirects {
 	eachLine(text, d, found, func(n int, line string) error {
 		r, err := parseRedirect(strings.Fields(line), d)
 		switch {
-		case errors.Is(err, errProxy) && d == Specified: // the line is valid there
+		case errors.Is(err, errProxy) && d == IPFSSpec: // the line is valid there
 			return nil
 		case err != nil:
 			return err
@@ -121,7 +121,7 @@ func refuseConditions(fields []string) error {
 
 func parseStatus(field string, d Dialect) (status int, forced bool, err error) {
 	known := []int{200, 301, 302, 303, 307, 308, 403, 404, 410, 451}
-	if d == Specified {
+	if d == IPFSSpec {
 		known = slices.DeleteFunc(known, func(s int) bool { return s == http.StatusForbidden })
 	}
 	number, forced := strings.CutSuffix(field, "!")
@@ -129,7 +129,7 @@ func parseStatus(field string, d Dialect) (status int, forced bool, err error) {
 	switch {
 	case !slices.Contains(known, status):
 		return 0, false, fmt.Errorf("the status %q is not supported; use one of %v", field, known)
-	case forced && d == Specified:
+	case forced && d == IPFSSpec:
 		return 0, false, errors.New("forced redirects work only under a published name")
 	}
 	return status, forced, nil
@@ -142,7 +142,7 @@ func (all *Redirects) Memory() int { return len(all.rules) * ruleMemory }
 func (r Redirect) Target(path string) (string, bool) { return r.target(path, Published) }
 
 func (r Redirect) target(path string, d Dialect) (string, bool) {
-	if d == Specified {
+	if d == IPFSSpec {
 		path = "/" + strings.Trim(path, "/")
 	}
 	values, ok := r.from.match(path)
@@ -152,7 +152,7 @@ func (r Redirect) target(path string, d Dialect) (string, bool) {
 	end := strings.IndexAny(r.to+"?", "?#")
 	if last := len(values) - 1; last >= 0 && values[last].name == splat {
 		switch {
-		case d == Specified && values[last].text == "" && r.from != "/*" &&
+		case d == IPFSSpec && values[last].text == "" && r.from != "/*" &&
 			strings.HasSuffix(string(r.from), "/*"): // /blog/* does not match /blog there
 			return "", false
 		case strings.Contains(r.to[:end], splat) && !strings.HasSuffix(r.to[:end], splat):
@@ -161,7 +161,7 @@ func (r Redirect) target(path string, d Dialect) (string, bool) {
 	}
 	place, query, hasQuery := strings.Cut(r.to, "?")
 	place = fill(place, values, url.PathEscape)
-	if climbs(place) && !climbs(r.to[:end]) { // as /old-* would for /old-../other
+	if hasDotDot(place) && !hasDotDot(r.to[:end]) { // as /old-* would for /old-../other
 		return "", false
 	}
 	if strings.HasPrefix(place, "//") && !strings.HasPrefix(r.to, "//") {
@@ -173,8 +173,8 @@ func (r Redirect) target(path string, d Dialect) (string, bool) {
 	return place, true
 }
 
-// climbs reports whether the path of a target has the part "..".
-func climbs(target string) bool {
+// hasDotDot reports whether the path of a target has the part "..".
+func hasDotDot(target string) bool {
 	path, _, _ := strings.Cut(target, "#")
 	return strings.Contains(path+"/", "/../")
 }

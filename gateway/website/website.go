@@ -44,12 +44,12 @@ type Dialect uint8
 // The dialects.
 const (
 	Published Dialect = iota // as on Netlify and Cloudflare Pages; for published names
-	Specified                // as in the IPFS specification; for CIDs and DNSLinks
+	IPFSSpec                 // as in the IPFS specification; for CIDs and DNSLinks
 )
 
 // MaxSize returns the maximum size in bytes of a file with rules.
 func (d Dialect) MaxSize() int {
-	if d == Specified {
+	if d == IPFSSpec {
 		return specifiedSize
 	}
 	return MaxSize

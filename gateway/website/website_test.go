@@ -12,8 +12,8 @@ import (
 // noFiles is a website without files.
 type noFiles struct{}
 
-func (noFiles) Look(string) (bool, string) { return false, "" }
-func (noFiles) IsHere(string) bool         { return false }
+func (noFiles) Lookup(string) (bool, string) { return false, "" }
+func (noFiles) IsSameSite(string) bool       { return false }
 
 // inUTF16 returns a text in little-endian UTF-16.
 func inUTF16(text string) string {
@@ -120,7 +120,7 @@ func TestTargets(t *testing.T) {
 		{"/* /x/:splat:splat", "/a", "", "/x/aa"},
 		{inUTF16("\ufeff/é /b\r/c /d"), "/é", "/b", same},
 	} {
-		for d, want := range map[Dialect]string{Published: c.published, Specified: c.specified} {
+		for d, want := range map[Dialect]string{Published: c.published, IPFSSpec: c.specified} {
 			if want == same {
 				want = c.published
 			}
@@ -232,7 +232,7 @@ func TestHashedNames(t *testing.T) {
 func FuzzRules(f *testing.F) {
 	f.Add("/a/:b/* /:splat?:b 302!\n/*\n X: :splat\n ! X", "a/b//c")
 	f.Fuzz(func(t *testing.T, text, path string) {
-		path = pathOf("/./"+path, nowhere)
+		path = pathOf("/./"+path, noHost)
 		Check(RedirectsFile, []byte(text))
 		IsHashed(path)
 		redirects, _ := IndexRedirects([]byte(text), Published)

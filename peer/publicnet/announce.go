@@ -45,7 +45,7 @@ const (
 // waits.
 func (s *Service) Pinned(c cid.Cid) {
 	if s.strategy.roots {
-		s.prompt.add(job{c, newPin})
+		s.urgent.add(job{c, newPin})
 	}
 }
 
@@ -59,7 +59,7 @@ func (s *Service) Unpinned(ctx context.Context) context.Context {
 	return exchange.OnStored(ctx, func(fresh []blocks.Block) {
 		for _, b := range fresh {
 			if stored.Add(1) <= smallUpload {
-				s.prompt.add(job{b.Cid(), block})
+				s.urgent.add(job{b.Cid(), block})
 			} else {
 				s.backlog.add(job{b.Cid(), block})
 			}
@@ -67,8 +67,8 @@ func (s *Service) Unpinned(ctx context.Context) context.Context {
 	})
 }
 
-// serveLanes announces the jobs of both lanes until ctx ends.
-func (s *Service) serveLanes(ctx context.Context) {
+// serveQueues announces the jobs of both lanes until ctx ends.
+func (s *Service) serveQueues(ctx context.Context) {
 	report := func(err error) {
 		if err != nil && ctx.Err() == nil {
 			s.o.Logger.Warn("cannot announce new content; the daily round will", "error", err)
@@ -80,12 +80,12 @@ func (s *Service) serveLanes(ctx context.Context) {
 	running.Go(func() {
 		s.backlog.serve(ctx, 2, func(jobs []job) { report(s.announce(ctx, jobs, false)) })
 	})
-	s.prompt.serve(ctx, 16, func(jobs []job) { report(s.announce(ctx, jobs, true)) })
+	s.urgent.serve(ctx, 16, func(jobs []job) { report(s.announce(ctx, jobs, true)) })
 }
 
 // pinJob returns the job for a local pin.
 func (s *Service) pinJob(c cid.Cid, status clusterapi.IPFSPinStatus) job {
-	if s.strategy.inside && status == clusterapi.IPFSPinStatusRecursive && c.Type() != cid.Raw {
+	if s.strategy.descendants && status == clusterapi.IPFSPinStatusRecursive && c.Type() != cid.Raw {
 		return job{c, tree}
 	}
 	return job{c, block}
@@ -93,7 +93,7 @@ func (s *Service) pinJob(c cid.Cid, status clusterapi.IPFSPinStatus) job {
 
 // announce announces the roots of some jobs, and then their files and folders. The prompt lane
 // passes large trees to the backlog.
-func (s *Service) announce(ctx context.Context, jobs []job, prompt bool) error {
+func (s *Service) announce(ctx context.Context, jobs []job, urgent bool) error {
 	var roots []cid.Cid
 	var trees []job
 	for _, j := range jobs {
@@ -116,25 +116,25 @@ func (s *Service) announce(ctx context.Context, jobs []job, prompt bool) error {
 	if err := s.deliver(ctx, roots); err != nil {
 		return err
 	}
-	done, err := s.announceInside(ctx, trees, prompt)
+	done, err := s.announceDescendants(ctx, trees, urgent)
 	if err != nil {
 		return err
 	}
 	return errors.Join(unmarked, s.setUnfinished(ctx, done, false))
 }
 
-// announceInside announces the files and folders of trees, and returns the finished ones.
-func (s *Service) announceInside(ctx context.Context, trees []job,
-	prompt bool) (done []job, err error) {
+// announceDescendants announces the files and folders of trees, and returns the finished ones.
+func (s *Service) announceDescendants(ctx context.Context, trees []job,
+	urgent bool) (done []job, err error) {
 	var batch []cid.Cid
 	for _, j := range trees {
 		begin := len(batch)
-		tooLarge := func() bool { return prompt && len(batch)-begin > smallTree }
-		failure := s.walk(ctx, j.root, j.scope != resumed, func(c cid.Cid) bool {
-			if j.scope != resumed || !s.isFresh(ctx, c) {
+		tooLarge := func() bool { return urgent && len(batch)-begin > smallTree }
+		failure := s.walk(ctx, j.root, j.scope != resumedTree, func(c cid.Cid) bool {
+			if j.scope != resumedTree || !s.isFresh(ctx, c) {
 				batch = append(batch, c)
 			}
-			if !prompt && len(batch) == maxBatch {
+			if !urgent && len(batch) == maxBatch {
 				err = s.deliver(ctx, batch)
 				batch = nil
 			}
@@ -240,7 +240,7 @@ func (s *Service) resume(ctx context.Context) error {
 			return fmt.Errorf("list unfinished announcements: %w", err)
 		}
 		if root, err := cid.Decode(datastore.RawKey(mark.Key).BaseNamespace()); err == nil {
-			s.backlog.add(job{root, resumed})
+			s.backlog.add(job{root, resumedTree})
 		}
 	}
 	return nil

@@ -53,14 +53,14 @@ func provided(t *testing.T, at *core.IpfsNode, blocks ...ipld.Node) (n int) {
 func awaitIdle(t *testing.T, s *Service) {
 	t.Helper()
 	testkit.Eventually(t, time.Minute, "all is announced",
-		func() bool { return s.Vitals().Waiting == 0 })
+		func() bool { return s.Health().Waiting == 0 })
 }
 
 // Files and folders are announced, but not the chunks of a file. A member is no recipient that
 // counts. A new version sends only its difference.
 func TestAnnounceTrees(t *testing.T) {
 	s := newService(t)
-	background(t, s.serveLanes)
+	background(t, s.serveQueues)
 	chunked, err := importer.BuildDagFromReader(s.o.Node.DAG,
 		chunk.NewSizeSplitter(bytes.NewReader([]byte("two parts")), 5))
 	testkit.Must(t, err)
@@ -107,18 +107,18 @@ func TestResumeUnfinishedTree(t *testing.T) {
 	file := rawFiles("late", 1)[0]
 	inner := folder(t, s, file)
 	root := folder(t, s, inner)
-	stop := background(t, s.serveLanes)
+	stop := background(t, s.serveQueues)
 	pinLocally(t, s, root.Cid())
 	s.Pinned(root.Cid())
 	testkit.Eventually(t, time.Minute, "the tree is marked", func() bool {
-		restarted := &Service{o: s.o, strategy: s.strategy, backlog: newLane()}
+		restarted := &Service{o: s.o, strategy: s.strategy, backlog: newJobQueue()}
 		testkit.Must(t, restarted.resume(t.Context()))
 		return restarted.backlog.len() == 1
 	})
 	stop()
 	outside := meet(t, s, false)
 	testkit.Must(t, s.deliver(t.Context(), []cid.Cid{root.Cid(), inner.Cid()}))
-	background(t, s.serveLanes)
+	background(t, s.serveQueues)
 	testkit.Eventually(t, time.Minute, "the file is announced", func() bool {
 		return provided(t, outside, file) == 1
 	})

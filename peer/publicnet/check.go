@@ -26,11 +26,11 @@ import (
 )
 
 const (
-	// stepLimit bounds each step of a check.
-	stepLimit = 20 * time.Second
-	// othersLimit bounds the wait for other providers after one has sent the content. A former holder
-	// never answers.
-	othersLimit = 6 * time.Second
+	// stepTimeout bounds each step of a check.
+	stepTimeout = 20 * time.Second
+	// othersTimeout bounds the wait for other providers after one has sent the content. A former
+	// holder never answers.
+	othersTimeout = 6 * time.Second
 )
 
 // Check looks for a CID or name, with or without a path, from a new node that asks only outside
@@ -64,7 +64,7 @@ func (s *Service) check(ctx context.Context, target path.Path,
 	defer h.Close()
 	p := &probe{Service: s, target: target}
 	p.dht, err = dht.New(h, dht.Mode(dht.ModeClient), dht.DisableAutoRefresh(),
-		dht.AddressFilter(public), dht.QueryFilter(func(d any, node peer.AddrInfo) bool {
+		dht.AddressFilter(publicAddrs), dht.QueryFilter(func(d any, node peer.AddrInfo) bool {
 			return s.isOutsider(node.ID) && dht.PublicQueryFilter(d, node)
 		}), dht.RoutingTableFilter(func(_ any, id peer.ID) bool { return s.isOutsider(id) }))
 	if err != nil {
@@ -94,7 +94,7 @@ func newHost() (host.Host, error) {
 	return libp2p.New(libp2p.NoListenAddrs, libp2p.DisableMetrics())
 }
 
-func public(addrs []ma.Multiaddr) []ma.Multiaddr {
+func publicAddrs(addrs []ma.Multiaddr) []ma.Multiaddr {
 	return ma.FilterAddrs(addrs, manet.IsPublicAddr)
 }
 
@@ -116,9 +116,9 @@ type probe struct {
 	result    api.Check
 }
 
-// take runs a step, and reports whether it has passed.
-func (p *probe) take(ctx context.Context, step func(context.Context) api.CheckStep) bool {
-	ctx, cancel := context.WithTimeout(ctx, stepLimit)
+// runStep runs a step, and reports whether it has passed.
+func (p *probe) runStep(ctx context.Context, step func(context.Context) api.CheckStep) bool {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	done := step(ctx)
 	p.result.Steps = append(p.result.Steps, done)
@@ -127,25 +127,25 @@ func (p *probe) take(ctx context.Context, step func(context.Context) api.CheckSt
 
 // lookUpName runs only the steps that find the target of one of the cluster's names.
 func (p *probe) lookUpName(ctx context.Context) {
-	p.result.Found = p.take(ctx, p.join) && p.take(ctx, p.resolveOwn)
+	p.result.Found = p.runStep(ctx, p.join) && p.runStep(ctx, p.resolveOwn)
 }
 
 // search runs all steps.
 func (p *probe) search(ctx context.Context) {
-	if !p.take(ctx, p.join) || p.ownTarget(ctx) != nil && !p.take(ctx, p.resolveOwn) ||
-		p.target.Mutable() && !p.take(ctx, p.resolve) {
+	if !p.runStep(ctx, p.join) || p.ownTarget(ctx) != nil && !p.runStep(ctx, p.resolveOwn) ||
+		p.target.Mutable() && !p.runStep(ctx, p.resolve) {
 		return
 	}
 	p.result.Cid = p.target.Segments()[1]
 	p.root, _ = cid.Decode(p.result.Cid) // the path is valid
-	p.take(ctx, p.findProviders)
-	ctx, cancel := context.WithTimeout(ctx, stepLimit)
+	p.runStep(ctx, p.findProviders)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	for _, step := range syncs.Parallel(p.providers, func(provider peer.AddrInfo) api.CheckStep {
-		step := visit(ctx, p.withAddresses(ctx, provider), p.target)
+		step := fetchFrom(ctx, p.withAddresses(ctx, provider), p.target)
 		step.Node = provider.ID.String()
 		if step.OK {
-			time.AfterFunc(othersLimit, cancel)
+			time.AfterFunc(othersTimeout, cancel)
 		}
 		return step
 	}) {
@@ -160,7 +160,7 @@ func (p *probe) withAddresses(ctx context.Context, provider peer.AddrInfo) peer.
 		found, _ := p.dht.FindPeer(ctx, provider.ID)
 		provider.Addrs = found.Addrs
 	}
-	provider.Addrs = public(provider.Addrs)
+	provider.Addrs = publicAddrs(provider.Addrs)
 	if provider.ID == p.o.Node.Identity && len(provider.Addrs) > 0 {
 		provider.Addrs = append(provider.Addrs, p.behindOpenNAT()...)
 	}
@@ -168,7 +168,7 @@ func (p *probe) withAddresses(ctx context.Context, provider peer.AddrInfo) peer.
 }
 
 func (p *probe) join(ctx context.Context) api.CheckStep {
-	ids, _ := outsiders(p.o.Node)
+	ids, _ := outsideNodes(p.o.Node)
 	known := addressesOf(p.o.Node, ids)
 	var dialing sync.WaitGroup
 	defer dialing.Wait()
@@ -245,11 +245,11 @@ func (p *probe) findProviders(ctx context.Context) api.CheckStep {
 	case len(p.providers) > 0:
 		return passed(api.StepAnnounced, "%d of its %d providers are members", len(p.providers),
 			len(all))
-	case len(public(p.o.Node.PeerHost.Addrs())) == 0:
-		return failed(api.StepAddress, "this peer has no public address to announce; %s", setAddress)
+	case len(publicAddrs(p.o.Node.PeerHost.Addrs())) == 0:
+		return failed(api.StepAddress, "this peer has no public address to announce; %s", addressAdvice)
 	}
 	return failed(api.StepAnnounced, "no member has announced it, and %d other nodes have; "+
 		"\"underlay status\" shows whether it is pinned; private objects are never announced", len(all))
 }
 
-const setAddress = "open the node's port, and name the address in ipfs.Addresses.AppendAnnounce"
+const addressAdvice = "open the node's port, and name the address in ipfs.Addresses.AppendAnnounce"

@@ -21,13 +21,13 @@ import (
 // self is the ID of the member, an identity hash.
 const self = peer.ID("\x00\x04self")
 
-// alone is a cluster of one member.
-type alone struct{}
+// soleMember is a cluster of one member.
+type soleMember struct{}
 
-func (alone) ID() peer.ID                  { return self }
-func (alone) Transport() http.RoundTripper { return nil }
-func (alone) Handle(string, http.Handler)  {}
-func (alone) MemberNames(context.Context) (map[peer.ID]string, error) {
+func (soleMember) ID() peer.ID                  { return self }
+func (soleMember) Transport() http.RoundTripper { return nil }
+func (soleMember) Handle(string, http.Handler)  {}
+func (soleMember) MemberNames(context.Context) (map[peer.ID]string, error) {
 	return map[peer.ID]string{self: "self"}, nil
 }
 
@@ -38,13 +38,14 @@ func newService(t *testing.T) *Service {
 	node := ipfstest.New(t)
 	pins, err := ipfs.NewLocalPins(node, reach.Rule{})
 	testkit.Must(t, err)
-	s, err := New(Options{Node: node, Pins: pins, Members: alone{},
+	s, err := New(Options{Node: node, Pins: pins, Members: soleMember{},
 		Logger:  slog.New(slog.DiscardHandler),
 		Alive:   func(peer.ID) bool { return true },
 		Holders: func(context.Context, cid.Cid) ([]peer.ID, error) { return []peer.ID{self}, nil },
 		Trees:   func() map[string]cid.Cid { return nil }})
 	testkit.Must(t, err)
-	s.strategy = strategy{roots: true, inside: true, files: true, unpinned: true, repeated: true}
+	s.strategy = strategy{roots: true, descendants: true, files: true, unpinned: true,
+		reprovides: true}
 	return s
 }
 

@@ -33,21 +33,21 @@ import (
 const (
 	// minNodes is the number of connected outside nodes below which a member dials others.
 	minNodes = 4
-	// remembered is the number of outside nodes that each member stores.
-	remembered = 20
+	// maxSavedNodes is the number of outside nodes that each member stores.
+	maxSavedNodes = 20
 	// maxDials bounds the remembered nodes of one attempt.
-	maxDials = 2 * remembered
+	maxDials = 2 * maxSavedNodes
 
-	lookEvery     = 5 * time.Second
-	fewEvery      = 30 * time.Second // between attempts of a node that has some connections
-	routersEvery  = 30 * time.Second
-	rememberEvery = time.Hour
-	dialTimeout   = 10 * time.Second
+	pollEvery    = 5 * time.Second
+	redialEvery  = 30 * time.Second // between attempts of a node that has some connections
+	routersEvery = 30 * time.Second
+	saveEvery    = time.Hour
+	dialTimeout  = 10 * time.Second
 )
 
-// outsiders returns the outside nodes in the table of the DHT, in random order, and how many of
+// outsideNodes returns the outside nodes in the table of the DHT, in random order, and how many of
 // them are connected. A private node has none.
-func outsiders(node *core.IpfsNode) (known []peer.ID, connected int) {
+func outsideNodes(node *core.IpfsNode) (known []peer.ID, connected int) {
 	if node.DHT == nil || node.DHT.WAN == nil {
 		return nil, 0
 	}
@@ -67,7 +67,7 @@ func outsiders(node *core.IpfsNode) (known []peer.ID, connected int) {
 // addressesOf returns the public addresses of some of the nodes.
 func addressesOf(node *core.IpfsNode, ids []peer.ID) (found []peer.AddrInfo) {
 	for _, id := range ids {
-		if addrs := reach.Direct(node.Peerstore.Addrs(id)); len(addrs) > 0 && len(found) < remembered {
+		if addrs := reach.Direct(node.Peerstore.Addrs(id)); len(addrs) > 0 && len(found) < maxSavedNodes {
 			found = append(found, peer.AddrInfo{ID: id, Addrs: addrs})
 		}
 	}
@@ -78,21 +78,21 @@ func addressesOf(node *core.IpfsNode, ids []peer.ID) (found []peer.AddrInfo) {
 func (s *Service) stayJoined(ctx context.Context) {
 	var dialed, asked, saved time.Time
 	savedNodes := 0
-	for wait := time.Second; syncs.Tick(ctx, wait); wait = lookEvery {
+	for wait := time.Second; syncs.Tick(ctx, wait); wait = pollEvery {
 		var err error
-		known, connected := outsiders(s.o.Node)
-		if connected == 0 || connected < minNodes && time.Since(dialed) > fewEvery {
+		known, connected := outsideNodes(s.o.Node)
+		if connected == 0 || connected < minNodes && time.Since(dialed) > redialEvery {
 			dialed = time.Now()
 			err = s.reconnect(ctx, known)
-			known, connected = outsiders(s.o.Node)
+			known, connected = outsideNodes(s.o.Node)
 		}
 		if connected == 0 && time.Since(asked) > routersEvery {
 			asked = time.Now()
-			err = errors.Join(err, s.askRouters(ctx))
+			err = errors.Join(err, s.dialFromRouters(ctx))
 		}
 		some := addressesOf(s.o.Node, known)
-		if connected > 0 && (len(some) > savedNodes || time.Since(saved) > rememberEvery) {
-			failure := s.remember(ctx, some)
+		if connected > 0 && (len(some) > savedNodes || time.Since(saved) > saveEvery) {
+			failure := s.saveNodes(ctx, some)
 			if err = errors.Join(err, failure); failure == nil {
 				saved, savedNodes = time.Now(), len(some)
 			}
@@ -110,9 +110,9 @@ func (s *Service) table() records.Table[[]string] {
 		Codec: records.JSON[[]string](0)}
 }
 
-// remember shares some outside nodes. Its earlier ones fill the list, so that a bad moment erases
+// saveNodes shares some outside nodes. Its earlier ones fill the list, so that a bad moment erases
 // nothing. A full list replaces the lists of former members.
-func (s *Service) remember(ctx context.Context, nodes []peer.AddrInfo) error {
+func (s *Service) saveNodes(ctx context.Context, nodes []peer.AddrInfo) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout) // a cluster without a leader must still dial
 	defer cancel()
 	stored, err := s.table().Readable(ctx, func(records.Unreadable) {})
@@ -123,7 +123,7 @@ func (s *Service) remember(ctx context.Context, nodes []peer.AddrInfo) error {
 	if err != nil {
 		return err
 	}
-	full := len(nodes) == remembered
+	full := len(nodes) == maxSavedNodes
 	var ops []pinset.Op
 	for _, r := range stored {
 		id, _ := peer.Decode(r.ID) // an invalid ID is no member
@@ -135,7 +135,7 @@ func (s *Service) remember(ctx context.Context, nodes []peer.AddrInfo) error {
 		}
 	}
 	nodes = s.distinctOutsiders(nodes)
-	list := kuboconfig.BootstrapPeerStrings(nodes[:min(len(nodes), remembered)])
+	list := kuboconfig.BootstrapPeerStrings(nodes[:min(len(nodes), maxSavedNodes)])
 	ops = append(ops, s.table().Put(s.o.Members.ID().String(), list))
 	return records.Commit(ctx, s.o.Values, ops...)
 }

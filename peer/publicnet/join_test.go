@@ -73,7 +73,7 @@ func TestMembersRememberForEachOther(t *testing.T) {
 func TestRememberKeepsEarlierNodes(t *testing.T) {
 	s := newService(t)
 	var nodes []peer.AddrInfo
-	for range remembered {
+	for range maxSavedNodes {
 		nodes = append(nodes, peer.AddrInfo{ID: test.RandPeerIDFatal(t),
 			Addrs: []ma.Multiaddr{ma.StringCast("/ip4/45.1.0.1/tcp/4001")}})
 	}
@@ -85,12 +85,12 @@ func TestRememberKeepsEarlierNodes(t *testing.T) {
 	values := &memory{values: []pinset.Value{{Key: "public/" + self.String(), Data: earlier},
 		{Key: "public/" + nodes[3].ID.String(), Data: earlier}}}
 	s.o.Values = values
-	testkit.Must(t, s.remember(t.Context(), nodes[:1:1]))
+	testkit.Must(t, s.saveNodes(t.Context(), nodes[:1:1]))
 	want := s.table().Put(self.String(), kuboconfig.BootstrapPeerStrings(nodes[:2]))
 	if !reflect.DeepEqual(values.committed, []pinset.Op{want}) {
 		t.Errorf("got the changes %v, want %v", values.committed, want)
 	}
-	testkit.Must(t, s.remember(t.Context(), nodes))
+	testkit.Must(t, s.saveNodes(t.Context(), nodes))
 	if len(values.committed) != 2 {
 		t.Errorf("got the changes %v; a full list must remove that of a former member", values.committed)
 	}

@@ -28,14 +28,14 @@ type job struct {
 type scope int
 
 const (
-	block   scope = iota // only the root
-	tree                 // also its files and folders, but nothing below an announced folder
-	resumed              // a tree whose announcement was interrupted, so no folder is skipped
-	newPin               // a local pin, which may be another member's to announce
+	block       scope = iota // only the root
+	tree                     // also its files and folders, but nothing below an announced folder
+	resumedTree              // a tree whose announcement was interrupted, so no folder is skipped
+	newPin                   // a local pin, which may be another member's to announce
 )
 
-// lane is a set of jobs. Any goroutine may use it.
-type lane struct {
+// jobQueue is a set of jobs. Any goroutine may use it.
+type jobQueue struct {
 	added chan struct{}
 
 	mu      sync.Mutex
@@ -43,10 +43,12 @@ type lane struct {
 	running int
 }
 
-func newLane() *lane { return &lane{added: make(chan struct{}, 1), jobs: make(map[job]struct{})} }
+func newJobQueue() *jobQueue {
+	return &jobQueue{added: make(chan struct{}, 1), jobs: make(map[job]struct{})}
+}
 
 // add never waits.
-func (l *lane) add(j job) {
+func (l *jobQueue) add(j job) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.jobs) < maxJobs {
@@ -56,14 +58,14 @@ func (l *lane) add(j job) {
 }
 
 // len returns the number of unfinished jobs.
-func (l *lane) len() int {
+func (l *jobQueue) len() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.jobs) + l.running
 }
 
 // serve passes the jobs to do in batches, some at a time, until ctx ends.
-func (l *lane) serve(ctx context.Context, batches int, do func([]job)) {
+func (l *jobQueue) serve(ctx context.Context, batches int, do func([]job)) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	slots := make(chan struct{}, batches)
@@ -83,7 +85,7 @@ func (l *lane) serve(ctx context.Context, batches int, do func([]job)) {
 	}
 }
 
-func (l *lane) take() (batch []job) {
+func (l *jobQueue) take() (batch []job) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for j := range l.jobs {
@@ -94,7 +96,7 @@ func (l *lane) take() (batch []job) {
 	return batch
 }
 
-func (l *lane) finish(jobs int) {
+func (l *jobQueue) finish(jobs int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.running -= jobs

@@ -24,7 +24,7 @@ func savedRoutingTable(t *testing.T, at ma.Multiaddr) (saved []query.Entry) {
 	store := dssync.MutexWrap(datastore.NewMapDatastore())
 	d, err := dht.New(h, dht.Datastore(store), dht.DisableAutoRefresh())
 	testkit.Must(t, err)
-	for range remembered {
+	for range maxSavedNodes {
 		id := test.RandPeerIDFatal(t)
 		h.Peerstore().AddAddr(id, at, peerstore.PermanentAddrTTL)
 		_, err := d.RoutingTable().TryAddPeer(id, true, false)

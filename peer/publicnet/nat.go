@@ -11,16 +11,16 @@ import (
 	"github.com/underlay/underlay/internal/reach"
 )
 
-// openFor is how long a connection from outside proves that the port is open. Other nodes test the
-// port several times in that period, at libp2p's request.
-const openFor = time.Hour
+// openPortTTL is how long a connection from outside proves that the port is open. Other nodes test
+// the port several times in that period, at libp2p's request.
+const openPortTTL = time.Hour
 
-// watchCallers records when outside nodes connect to this one, until stop is called.
-func (s *Service) watchCallers() (stop func()) {
+// watchInbound records when outside nodes connect to this one, until stop is called.
+func (s *Service) watchInbound() (stop func()) {
 	callers := &network.NotifyBundle{ConnectedF: func(_ network.Network, c network.Conn) {
 		if from := c.RemoteMultiaddr(); c.Stat().Direction == network.DirInbound &&
 			manet.IsPublicAddr(from) && !reach.IsRelayed(from) && s.isOutsider(c.RemotePeer()) {
-			s.lastCalled.Store(time.Now().Unix())
+			s.lastInbound.Store(time.Now().Unix())
 		}
 	}}
 	s.o.Node.PeerHost.Network().Notify(callers)
@@ -37,10 +37,10 @@ func (s *Service) behindOpenNAT() []ma.Multiaddr {
 	return local
 }
 
-// isPortOpen also asks libp2p, whose first test may precede watchCallers. Its verdict alone is not
+// isPortOpen also asks libp2p, whose first test may precede watchInbound. Its verdict alone is not
 // enough, because one failed test reverses it.
 func (s *Service) isPortOpen() bool {
 	h, ok := s.o.Node.PeerHost.(interface{ Reachability() network.Reachability })
 	return ok && h.Reachability() == network.ReachabilityPublic ||
-		time.Since(time.Unix(s.lastCalled.Load(), 0)) < openFor
+		time.Since(time.Unix(s.lastInbound.Load(), 0)) < openPortTTL
 }

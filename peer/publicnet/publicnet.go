@@ -63,21 +63,21 @@ type Service struct {
 	strategy strategy
 	absences absences
 
-	prompt, backlog *lane
+	urgent, backlog *jobQueue
 	overdue         atomic.Int64
-	announced       *link.Question[aboutPin, *api.Announcement]
+	announcedMethod *link.Question[pinRequest, *api.Announcement]
 
-	checks     chan struct{} // has a token for each running check
-	selfCheck  atomic.Pointer[api.SelfCheck]
-	lastCalled atomic.Int64 // Unix time of the latest connection from an outside node
+	checks      chan struct{} // has a token for each running check
+	selfCheck   atomic.Pointer[api.SelfCheck]
+	lastInbound atomic.Int64 // Unix time of the latest connection from an outside node
 }
 
 // strategy is the content that the node's settings want announced.
 type strategy struct {
-	roots, inside bool // of pins
-	files         bool
-	unpinned      bool
-	repeated      bool // announcements are renewed, and this package can observe that
+	roots, descendants bool // of pins
+	files              bool
+	unpinned           bool
+	reprovides         bool // announcements are renewed, and this package can observe that
 }
 
 // strategyOf reads the settings. Kubo too reads them only at its start.
@@ -90,18 +90,18 @@ func strategyOf(conf *kuboconfig.Config, hasDHT bool) strategy {
 	all := flags&kuboconfig.ProvideStrategyAll != 0
 	interval := conf.Provide.DHT.Interval.WithDefault(kuboconfig.DefaultProvideDHTInterval)
 	s := strategy{
-		inside:   all || flags&kuboconfig.ProvideStrategyPinned != 0,
-		files:    all || flags&kuboconfig.ProvideStrategyMFS != 0,
-		repeated: hasDHT && interval > 0,
+		descendants: all || flags&kuboconfig.ProvideStrategyPinned != 0,
+		files:       all || flags&kuboconfig.ProvideStrategyMFS != 0,
+		reprovides:  hasDHT && interval > 0,
 	}
-	s.roots = s.inside || flags&kuboconfig.ProvideStrategyRoots != 0
-	s.unpinned = s.inside && s.files && !all // with "all", kubo announces each stored block
+	s.roots = s.descendants || flags&kuboconfig.ProvideStrategyRoots != 0
+	s.unpinned = s.descendants && s.files && !all // with "all", kubo announces each stored block
 	return s
 }
 
 // New returns a service, whose work runs in Serve.
 func New(o Options) (*Service, error) {
-	s := &Service{o: o, checks: make(chan struct{}, 2), prompt: newLane(), backlog: newLane()}
+	s := &Service{o: o, checks: make(chan struct{}, 2), urgent: newJobQueue(), backlog: newJobQueue()}
 	if o.Public {
 		conf, err := o.Node.Repo.Config()
 		if err != nil {
@@ -109,14 +109,14 @@ func New(o Options) (*Service, error) {
 		}
 		s.strategy = strategyOf(conf, o.Node.DHT != nil)
 	}
-	s.announced = link.NewQuestion(o.Members, "/node/announced", link.QuestionTimeout, s.announcement)
+	s.announcedMethod = link.NewQuestion(o.Members, "/node/announced", link.QuestionTimeout, s.announcement)
 	return s, nil
 }
 
 // Serve runs until ctx ends. It dials outside nodes immediately. Announcements wait until ready is
 // closed, when this peer knows the members and the pins.
 func (s *Service) Serve(ctx context.Context, ready <-chan struct{}) {
-	defer s.watchCallers()()
+	defer s.watchInbound()()
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { s.stayJoined(ctx) })
@@ -127,18 +127,18 @@ func (s *Service) Serve(ctx context.Context, ready <-chan struct{}) {
 	}
 	absent := make(chan struct{}, 1)
 	running.Go(func() { s.watch(ctx, absent) })
-	running.Go(func() { s.serveLanes(ctx) })
-	if s.strategy.repeated {
+	running.Go(func() { s.serveQueues(ctx) })
+	if s.strategy.reprovides {
 		running.Go(func() { s.serveReviews(ctx, absent) })
 		running.Go(func() { s.serveSelfChecks(ctx) })
 	}
 }
 
-// Vitals returns this member's state in the public network. It reads only memory.
-func (s *Service) Vitals() api.PublicVitals {
-	v := api.PublicVitals{Waiting: s.prompt.len() + s.backlog.len(), Overdue: int(s.overdue.Load()),
+// Health returns this member's state in the public network. It reads only memory.
+func (s *Service) Health() api.PublicVitals {
+	v := api.PublicVitals{Waiting: s.urgent.len() + s.backlog.len(), Overdue: int(s.overdue.Load()),
 		Check: s.selfCheck.Load()}
-	if known, connected := outsiders(s.o.Node); connected > 0 {
+	if known, connected := outsideNodes(s.o.Node); connected > 0 {
 		v.Known = len(known) // the table keeps unreachable nodes for minutes
 	}
 	return v

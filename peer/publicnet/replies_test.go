@@ -52,7 +52,7 @@ func TestBadRepliesOfADHTServer(t *testing.T) {
 			}
 		},
 		dhtpb.Message_GET_VALUE: func(t *testing.T, _ peer.ID) {
-			if p := newProbe(); p.take(t.Context(), p.resolveOwn) || p.take(t.Context(), p.resolve) {
+			if p := newProbe(); p.runStep(t.Context(), p.resolveOwn) || p.runStep(t.Context(), p.resolve) {
 				t.Errorf("the name resolves: %+v", p.result)
 			}
 		},
@@ -60,7 +60,7 @@ func TestBadRepliesOfADHTServer(t *testing.T) {
 			p := newProbe()
 			p.findProviders(t.Context())
 			for _, provider := range p.providers {
-				if step := visit(t.Context(), p.withAddresses(t.Context(), provider), p.target); step.OK {
+				if step := fetchFrom(t.Context(), p.withAddresses(t.Context(), provider), p.target); step.OK {
 					t.Errorf("%s passes: %+v", provider, step)
 				}
 			}

@@ -25,7 +25,7 @@ const (
 	forgetAfter = 7 * 24 * time.Hour
 )
 
-type aboutPin struct {
+type pinRequest struct {
 	Cid clusterapi.Cid `json:"cid"`
 }
 
@@ -33,12 +33,12 @@ type aboutPin struct {
 // should.
 func (s *Service) Announcements(ctx context.Context,
 	c clusterapi.Cid) ([]*api.Announcement, error) {
-	answers, err := s.announced.All(ctx, aboutPin{c})
+	replies, err := s.announcedMethod.All(ctx, pinRequest{c})
 	if err != nil {
 		return nil, err
 	}
 	all := []*api.Announcement{}
-	for _, a := range answers {
+	for _, a := range replies {
 		if a.Err != nil {
 			a.Value = &api.Announcement{Error: a.Err.Error()}
 		}
@@ -53,7 +53,7 @@ func (s *Service) Announcements(ctx context.Context,
 
 // announcement returns this member's last announcement of a block, or nil if there is none and
 // announcing it is not this member's task.
-func (s *Service) announcement(ctx context.Context, pin aboutPin) (*api.Announcement, error) {
+func (s *Service) announcement(ctx context.Context, pin pinRequest) (*api.Announcement, error) {
 	c := pin.Cid.Cid
 	at, err := ipfs.LastAnnounced(ctx, s.o.Node, c)
 	switch {
@@ -61,7 +61,7 @@ func (s *Service) announcement(ctx context.Context, pin aboutPin) (*api.Announce
 		return nil, err
 	case !at.IsZero():
 		return &api.Announcement{At: at, Until: at.Add(amino.DefaultProvideValidity)}, nil
-	case s.strategy.repeated && s.strategy.roots && s.Announces(c):
+	case s.strategy.reprovides && s.strategy.roots && s.Announces(c):
 		return &api.Announcement{}, nil
 	}
 	return nil, nil
@@ -111,9 +111,9 @@ func (s *Service) countOverdue(ctx context.Context, before *cid.Set) (late *cid.
 // absent members, and pins that arrived just before a restart.
 func (s *Service) review(ctx context.Context) (*cid.Set, error) {
 	late := cid.NewSet()
-	consider := func(j job, isMine func(cid.Cid) bool) error {
+	consider := func(j job, isAnnouncer func(cid.Cid) bool) error {
 		at, err := ipfs.LastAnnounced(ctx, s.o.Node, j.root)
-		if err == nil && time.Since(at) >= dueAfter && isMine(j.root) {
+		if err == nil && time.Since(at) >= dueAfter && isAnnouncer(j.root) {
 			late.Add(j.root)
 			s.backlog.add(j)
 		}

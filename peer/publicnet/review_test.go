@@ -23,7 +23,7 @@ func TestOverdueAfterTwoReviews(t *testing.T) {
 	for want := range 2 {
 		var err error
 		late, err = s.countOverdue(t.Context(), late)
-		if v := s.Vitals(); err != nil || v.Overdue != want || v.Waiting != 1 {
+		if v := s.Health(); err != nil || v.Overdue != want || v.Waiting != 1 {
 			t.Errorf("got %+v, want %d overdue pins and one waiting: %v", v, want, err)
 		}
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// askRouters dials nodes that the delegated routers name. It is the last way into the network.
-func (s *Service) askRouters(ctx context.Context) error {
+// dialFromRouters dials nodes that the delegated routers name. It is the last way into the network.
+func (s *Service) dialFromRouters(ctx context.Context) error {
 	conf, err := s.o.Node.Repo.Config()
 	if err != nil || s.o.Node.DHT == nil {
 		return err
@@ -67,7 +67,7 @@ func readNodes[T types.Record](found iter.ResultIter[T],
 		return nil, err
 	}
 	defer found.Close()
-	for len(nodes) < remembered && found.Next() {
+	for len(nodes) < maxSavedNodes && found.Next() {
 		result := found.Val()
 		if result.Err != nil {
 			return nodes, result.Err

@@ -26,10 +26,10 @@ const (
 	checkEvery = 15 * time.Minute
 	// recheckEvery is the longest interval after a failure.
 	recheckEvery = time.Minute
-	// secondTry is the time that new content gets before a failure counts.
-	secondTry = 10 * time.Second
-	// candidates is the number of local pins among which a check looks for its sample.
-	candidates = 32
+	// retryDelay is the time that new content gets before a failure counts.
+	retryDelay = 10 * time.Second
+	// maxCandidates is the number of local pins among which a check looks for its sample.
+	maxCandidates = 32
 )
 
 // sample is something to check.
@@ -68,7 +68,7 @@ func (s *Service) checkSample(ctx context.Context) (result api.SelfCheck, err er
 	}
 	for _, one := range samples {
 		found, err := s.check(ctx, one.target, one.steps)
-		if err == nil && !found.Found && syncs.Sleep(ctx, secondTry) {
+		if err == nil && !found.Found && syncs.Sleep(ctx, retryDelay) {
 			if !one.current() {
 				continue
 			}
@@ -132,9 +132,9 @@ func (s *Service) drawPins(ctx context.Context) (drawn []job, err error) {
 	}
 	seen := 0
 	err = s.o.Pins.Each(ctx, func(c cid.Cid, status clusterapi.IPFSPinStatus) error {
-		if seen++; len(drawn) < candidates {
+		if seen++; len(drawn) < maxCandidates {
 			drawn = append(drawn, s.pinJob(c, status))
-		} else if i := rand.N(seen); i < candidates {
+		} else if i := rand.N(seen); i < maxCandidates {
 			drawn[i] = s.pinJob(c, status)
 		}
 		return nil

@@ -33,10 +33,10 @@ import (
 // Promise: a block counts as announced when an outside node has accepted its record.
 
 const (
-	// lookups is the number of concurrent lookups of one sweep.
-	lookups = 16
-	// maxRun bounds the records on one stream.
-	maxRun = 1000
+	// maxLookups is the number of concurrent lookups of one sweep.
+	maxLookups = 16
+	// maxRecordsPerStream bounds the records on one stream.
+	maxRecordsPerStream = 1000
 	// sendTimeout bounds a lookup, and the transfer of its records.
 	sendTimeout = time.Minute
 	// The bounds of the pause between attempts.
@@ -108,7 +108,7 @@ type sweep struct {
 // public bootstrapper, it falls back on the DHT of the local network.
 func (s *Service) newSweep() *sweep {
 	w := &sweep{Service: s, dht: s.o.Node.DHT.WAN, protocol: amino.ProtocolID,
-		slots: make(chan struct{}, lookups)}
+		slots: make(chan struct{}, maxLookups)}
 	if !w.hasOutsider() && !s.hasPublicBootstrapper() {
 		w.dht, w.protocol = s.o.Node.DHT.LAN, dht.DefaultPrefix+dual.LanExtension+"/kad/1.0.0"
 	}
@@ -190,10 +190,10 @@ func neighbours(records []record, middle int, nodes []peer.ID) (from, to int) {
 	}
 	near := func(i int) bool { return kbucket.CommonPrefixLen(at, records[i].at) >= prefix }
 	from, to = middle, middle+1
-	for from > 0 && middle-from < maxRun/2 && near(from-1) {
+	for from > 0 && middle-from < maxRecordsPerStream/2 && near(from-1) {
 		from--
 	}
-	for to < len(records) && to-from < maxRun && near(to) {
+	for to < len(records) && to-from < maxRecordsPerStream && near(to) {
 		to++
 	}
 	return from, to

@@ -22,10 +22,11 @@ import (
 
 const (
 	announcers = 2
-	// awayAfter is the absence after which others take over content that has no other announcer.
-	awayAfter = 20 * time.Second
-	// lostAfter is the absence after which others take over all content of a member.
-	lostAfter = 10 * time.Minute
+	// shortAbsenceAfter is the absence after which others take over content that has no other
+	// announcer.
+	shortAbsenceAfter = 20 * time.Second
+	// longAbsenceAfter is the absence after which others take over all content of a member.
+	longAbsenceAfter = 10 * time.Minute
 	// watchEvery is the interval of the looks at the members and the files.
 	watchEvery = time.Second
 )
@@ -35,8 +36,8 @@ type absence int
 
 const (
 	present absence = iota
-	away
-	lost
+	shortAbsence
+	longAbsence
 )
 
 // absences records which members do not answer. The zero value has none.
@@ -46,8 +47,8 @@ type absences struct {
 	grades map[peer.ID]absence
 }
 
-// note records the silent members, and reports whether the grade of one has risen.
-func (a *absences) note(now time.Time, silent []peer.ID) (worse bool) {
+// update records the silent members, and reports whether the grade of one has risen.
+func (a *absences) update(now time.Time, silent []peer.ID) (worse bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	since, grades := make(map[peer.ID]time.Time), make(map[peer.ID]absence)
@@ -57,10 +58,10 @@ func (a *absences) note(now time.Time, silent []peer.ID) (worse bool) {
 			began = now
 		}
 		since[id] = began
-		if now.Sub(began) >= lostAfter {
-			grades[id] = lost
-		} else if now.Sub(began) >= awayAfter {
-			grades[id] = away
+		if now.Sub(began) >= longAbsenceAfter {
+			grades[id] = longAbsence
+		} else if now.Sub(began) >= shortAbsenceAfter {
+			grades[id] = shortAbsence
 		}
 		worse = worse || grades[id] > a.grades[id]
 	}
@@ -73,15 +74,15 @@ func (a *absences) choose(ranked []peer.ID) []peer.ID {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	isPresent := func(id peer.ID) bool { return a.grades[id] == present }
-	chosen := first(ranked, func(id peer.ID) bool { return a.grades[id] < lost })
+	chosen := firstAnnouncers(ranked, func(id peer.ID) bool { return a.grades[id] < longAbsence })
 	if slices.ContainsFunc(chosen, isPresent) {
 		return chosen
 	}
-	return first(ranked, isPresent)
+	return firstAnnouncers(ranked, isPresent)
 }
 
-// first returns as many of the fitting members as content has announcers.
-func first(ranked []peer.ID, fits func(peer.ID) bool) (chosen []peer.ID) {
+// firstAnnouncers returns as many of the fitting members as content has announcers.
+func firstAnnouncers(ranked []peer.ID, fits func(peer.ID) bool) (chosen []peer.ID) {
 	for _, id := range ranked {
 		if len(chosen) < announcers && fits(id) {
 			chosen = append(chosen, id)
@@ -90,12 +91,12 @@ func first(ranked []peer.ID, fits func(peer.ID) bool) (chosen []peer.ID) {
 	return chosen
 }
 
-// isMine reports whether this member announces the content with a key. New content does not wait
-// for an absent member.
-func (s *Service) isMine(key string, holders []peer.ID, isNew bool) bool {
+// isAnnouncer reports whether this member announces the content with a key. New content does not
+// wait for an absent member.
+func (s *Service) isAnnouncer(key string, holders []peer.ID, isNew bool) bool {
 	ranked, self := placement.Rank(key, holders), s.o.Members.ID()
 	return slices.Contains(s.absences.choose(ranked), self) ||
-		isNew && slices.Contains(first(ranked, s.o.Alive), self)
+		isNew && slices.Contains(firstAnnouncers(ranked, s.o.Alive), self)
 }
 
 // Announces reports whether this member announces a pin. Nobody announces private content.
@@ -104,7 +105,7 @@ func (s *Service) Announces(c cid.Cid) bool { return s.announcesPin(c, false) }
 func (s *Service) announcesPin(c cid.Cid, isNew bool) bool {
 	// After an error the pin may be private. The next review tries again.
 	holders, err := s.o.Holders(context.Background(), c) // it reads local state only
-	return err == nil && !dags.IsInline(c) && s.isMine(c.KeyString(), holders, isNew)
+	return err == nil && !dags.IsInline(c) && s.isAnnouncer(c.KeyString(), holders, isNew)
 }
 
 // Trees returns the roots of the trees of files that this member announces.
@@ -117,7 +118,7 @@ func (s *Service) myTrees(ctx context.Context, trees map[string]cid.Cid, isNew b
 	stores, _ := s.o.Stores(ctx) // none outside a cluster
 	var mine []cid.Cid
 	for id, root := range trees {
-		if s.isMine("files"+id, stores, isNew) {
+		if s.isAnnouncer("files"+id, stores, isNew) {
 			mine = append(mine, root)
 		}
 	}
@@ -133,7 +134,7 @@ func (s *Service) watch(ctx context.Context, absent chan<- struct{}) {
 		if now, err := s.o.Stores(ctx); err == nil {
 			left := slices.ContainsFunc(members, func(id peer.ID) bool { return !slices.Contains(now, id) })
 			members = now
-			if s.absences.note(time.Now(), slices.DeleteFunc(slices.Clone(now), s.o.Alive)) || left {
+			if s.absences.update(time.Now(), slices.DeleteFunc(slices.Clone(now), s.o.Alive)) || left {
 				syncs.Notify(absent)
 			}
 		}
@@ -144,7 +145,7 @@ func (s *Service) watch(ctx context.Context, absent chan<- struct{}) {
 		changed := maps.Clone(now)
 		maps.DeleteFunc(changed, func(id string, root cid.Cid) bool { return trees[id] == root })
 		for _, root := range s.myTrees(ctx, changed, trees != nil) {
-			s.prompt.add(job{root, tree})
+			s.urgent.add(job{root, tree})
 		}
 		trees = now
 	}

@@ -24,15 +24,15 @@ import (
 	"github.com/underlay/underlay/internal/reach"
 )
 
-// visit asks one provider for the blocks along an immutable path, from a new node that knows no
+// fetchFrom asks one provider for the blocks along an immutable path, from a new node that knows no
 // other peers. Like kubo, it prefers the provider's gateway.
-func visit(ctx context.Context, provider peer.AddrInfo, target path.Path) api.CheckStep {
+func fetchFrom(ctx context.Context, provider peer.AddrInfo, target path.Path) api.CheckStep {
 	if len(provider.Addrs) == 0 {
-		return failed(api.StepAddress, "it is announced without a public address; %s", setAddress)
+		return failed(api.StepAddress, "it is announced without a public address; %s", addressAdvice)
 	}
 	provider.Addrs = slices.DeleteFunc(provider.Addrs, reach.IsRelayed)
 	if len(provider.Addrs) == 0 {
-		return failed(api.StepRelay, "only a relay leads to it, which fails for many; %s", setAddress)
+		return failed(api.StepRelay, "only a relay leads to it, which fails for many; %s", addressAdvice)
 	}
 	h, err := newHost()
 	if err != nil {
@@ -53,13 +53,13 @@ func visit(ctx context.Context, provider peer.AddrInfo, target path.Path) api.Ch
 		return failed(api.StepPort, "the port is closed at %s; check that the peer runs, and that the "+
 			"port is forwarded", shown)
 	} else if err != nil {
-		return failed(api.StepAddress, "the node does not answer at %s; %s", shown, setAddress)
+		return failed(api.StepAddress, "the node does not answer at %s; %s", shown, addressAdvice)
 	}
-	return follow(ctx, blockservice.New(store, client), target)
+	return fetchPath(ctx, blockservice.New(store, client), target)
 }
 
-// follow fetches the root of a path, and the blocks up to its end.
-func follow(ctx context.Context, blocks blockservice.BlockService,
+// fetchPath fetches the root of a path, and the blocks up to its end.
+func fetchPath(ctx context.Context, blocks blockservice.BlockService,
 	target path.Path) api.CheckStep {
 	whole, err := path.NewImmutablePath(target)
 	if err == nil {

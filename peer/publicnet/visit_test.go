@@ -24,7 +24,7 @@ func TestVisitNamesTheFailedStep(t *testing.T) {
 		defer cancel()
 		target, err := path.NewPath("/ipfs/" + root.Cid().String() + inside)
 		testkit.Must(t, err)
-		got := visit(ctx, peer.AddrInfo{ID: node.Identity, Addrs: addrs}, target)
+		got := fetchFrom(ctx, peer.AddrInfo{ID: node.Identity, Addrs: addrs}, target)
 		if got.Step != step || got.OK != ok {
 			t.Errorf("%s at %s: got %+v, want %t at the step %s", inside, addrs, got, ok, step)
 		}

@@ -21,8 +21,8 @@ const (
 	KuboMetricsPath = "/debug/metrics/prometheus"
 )
 
-// Endless reports whether a request may run for a very long time.
-func Endless(r *http.Request) bool {
+// IsLongRunning reports whether a request may run for a very long time.
+func IsLongRunning(r *http.Request) bool {
 	if command, ok := strings.CutPrefix(r.URL.Path, CommandPath); ok {
 		switch strings.TrimSuffix(command, "/") {
 		case "log/tail", "pubsub/sub", "stats/bw", "ping", "diag/profile":
@@ -85,20 +85,20 @@ func (t *Table) add(route Route) error {
 	return nil
 }
 
-// unlisted is the row of unknown requests.
-func unlisted() Row { return Row{Needs: Admin} }
+// defaultRow is the row of unknown requests.
+func defaultRow() Row { return Row{Needs: Admin} }
 
 // Row returns the row of a request. Non-canonical paths are unknown, because another spelling of a
 // route must not require fewer scopes. Handlers redirect them.
 func (t *Table) Row(r *http.Request) (row Row, known bool) {
 	p := r.URL.Path
 	if clean := path.Clean("/" + p); clean != p && clean+"/" != p {
-		return unlisted(), false
+		return defaultRow(), false
 	}
 	if command, ok := strings.CutPrefix(p, CommandPath); ok {
 		command, known = t.command(command)
 		if !known {
-			return unlisted(), false
+			return defaultRow(), false
 		}
 		row = t.commands[variant(command, r)]
 		row.Adds = t.commands[command].Needs == Add
@@ -111,7 +111,7 @@ func (t *Table) Row(r *http.Request) (row Row, known bool) {
 	_, pattern := t.known.Handler(&http.Request{Method: r.Method, URL: &url.URL{Path: p}})
 	row, known = t.routes[pattern]
 	if !known {
-		return unlisted(), false
+		return defaultRow(), false
 	}
 	row.Adds = row.Needs == Add
 	// The status of one peer covers the pins of all tenants.

@@ -36,9 +36,9 @@ type Row struct {
 
 // Values of Row.Does.
 const (
-	Looks          = "asks the IPFS network"
+	QueriesNetwork = "asks the IPFS network"
 	Dials          = "connects to a given address"
-	Calls          = "connects to given hosts"
+	CallsHosts     = "connects to given hosts"
 	ReadsFiles     = "reads files of its machine"
 	WritesSettings = "writes settings"
 )

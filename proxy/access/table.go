@@ -15,7 +15,7 @@ func commandTable() []commands {
 		{Row{Needs: Read, On: "nothing", Local: true}, `
 			cid/base32 cid/bases cid/codecs cid/format cid/hashes cid/inspect commands key/verify
 			multibase/decode multibase/encode multibase/list multibase/transcode name/inspect`},
-		{Row{Needs: Read, On: "content", Does: Looks}, `
+		{Row{Needs: Read, On: "content", Does: QueriesNetwork}, `
 			block/get block/stat cat dag/export dag/get dag/resolve dag/stat get ls
 			object/data object/diff object/get object/links object/stat refs`},
 		{Row{Needs: Read, On: "content"}, `repo/stat stats/repo`},
@@ -25,8 +25,8 @@ func commandTable() []commands {
 		{Row{Needs: Read, On: "pins"}, `pin/ls pin/verify`},
 		{Row{Needs: Read, On: "files"}, `files/ls files/read files/stat`},
 		{Row{Needs: Read, On: "keys"}, `key/list key/ls`},
-		{Row{Needs: Read, On: "names", Does: Looks}, `name/get name/resolve resolve`},
-		{Row{Needs: Read, On: "the IPFS network", Does: Looks}, `
+		{Row{Needs: Read, On: "names", Does: QueriesNetwork}, `name/get name/resolve resolve`},
+		{Row{Needs: Read, On: "the IPFS network", Does: QueriesNetwork}, `
 			dht/findpeer dht/findprovs dht/get dht/query id ping routing/findpeer routing/findprovs
 			routing/get version/check`},
 		{Row{Needs: Read, On: "settings"}, `bootstrap bootstrap/list`},
@@ -37,8 +37,8 @@ func commandTable() []commands {
 			swarm/filters swarm/peering/ls swarm/peers swarm/resources version version/deps`},
 		{Row{Needs: Read, On: "this peer", Shared: true, Local: true}, `
 			bitswap/ledger bitswap/stat bitswap/wantlist name/pubsub/subs pubsub/ls stats/bitswap`},
-		{Row{Needs: Pin, On: "pins", Does: Looks}, `pin/add pin/rm pin/update`},
-		{Row{Needs: Pin, On: "the IPFS network", Does: Looks},
+		{Row{Needs: Pin, On: "pins", Does: QueriesNetwork}, `pin/add pin/rm pin/update`},
+		{Row{Needs: Pin, On: "the IPFS network", Does: QueriesNetwork},
 			`provide/once routing/provide dht/provide`},
 		{Row{Needs: Add, On: "content"}, `
 			add block/put dag/import dag/put object/new object/put
@@ -46,7 +46,7 @@ func commandTable() []commands {
 		{Row{Needs: Add | Pin, On: "files", Audited: true, Frequent: true}, `
 			add?to-files files/chcid files/chmod files/cp files/flush files/mkdir files/mv files/rm files/touch files/write`},
 		{Row{Needs: Add | Pin, On: "files", Audited: true}, `files/chroot`},
-		{Row{Needs: Add | Pin, On: "names", Does: Looks, Audited: true}, `name/publish name/put`},
+		{Row{Needs: Add | Pin, On: "names", Does: QueriesNetwork, Audited: true}, `name/publish name/put`},
 		{Row{Needs: Add | Pin, On: "one's own keys",
 			Audited: true}, `key/gen key/import key/rename key/rm`},
 		{Row{Needs: Admin, On: "content", Does: ReadsFiles}, `add?nocopy`},
@@ -56,13 +56,13 @@ func commandTable() []commands {
 			bootstrap/add bootstrap/rm bootstrap/rm/all config config/profile/apply config/replace
 			pin/remote/service/add pin/remote/service/rm`},
 		{Row{Needs: Admin, On: "settings"}, `config/show`},
-		{Row{Needs: Admin, On: "other pinning services", Does: Calls},
+		{Row{Needs: Admin, On: "other pinning services", Does: CallsHosts},
 			`pin/remote/add pin/remote/ls pin/remote/rm pin/remote/service/ls`},
 		{Row{Needs: Admin, On: "this peer", Does: Dials, Local: true},
 			`p2p/forward p2p/listen ping?address swarm/connect swarm/peering/add`},
-		{Row{Needs: Admin, On: "the IPFS network", Does: Looks}, `
+		{Row{Needs: Admin, On: "the IPFS network", Does: QueriesNetwork}, `
 			bitswap/reprovide dht/put provide/clear pubsub/pub pubsub/sub routing/reprovide`},
-		{Row{Needs: Admin, On: "the IPFS network", Does: Looks, Audited: true}, `routing/put`},
+		{Row{Needs: Admin, On: "the IPFS network", Does: QueriesNetwork, Audited: true}, `routing/put`},
 		{Row{Needs: Admin, On: "this peer", Local: true}, `
 			diag/cmds diag/cmds/clear diag/cmds/set-time diag/profile diag/sys log/level log/ls log/tail
 			mount name/pubsub/cancel p2p/close p2p/stream/close pubsub/reset shutdown swarm/disconnect
@@ -95,7 +95,7 @@ func clusterRows() []Route {
 			"GET /monitor/metrics/{id}",
 		),
 		Row{Needs: Read, On: "the cluster", Shared: true, Local: true}.For("GET /overview"),
-		Row{Needs: Read, On: "nothing", Does: Looks, Local: true}.For(
+		Row{Needs: Read, On: "nothing", Does: QueriesNetwork, Local: true}.For(
 			"GET /webui",
 			"GET /webui/{rest...}",
 		),
@@ -106,7 +106,7 @@ func clusterRows() []Route {
 			"POST /deny",
 			"DELETE /deny",
 		),
-		Row{Needs: Read, On: "the IPFS network", Does: Looks}.For("GET /check"),
+		Row{Needs: Read, On: "the IPFS network", Does: QueriesNetwork}.For("GET /check"),
 		Row{Needs: Admin, On: "the cluster", Audited: true}.For(
 			"POST /restore",
 			"POST /restore/plan",
@@ -142,12 +142,12 @@ func contentRows() []Route {
 			"GET /pins/{hash}/claims",
 			"GET /events",
 		),
-		Row{Needs: Pin, On: "pins", Does: Looks}.For(
+		Row{Needs: Pin, On: "pins", Does: QueriesNetwork}.For(
 			"POST /pins",
 			"POST /pins/{rest...}",
 			"DELETE /pins/{rest...}",
 		),
-		Row{Needs: Pin, On: "pins", Does: Looks, Shared: true}.For(
+		Row{Needs: Pin, On: "pins", Does: QueriesNetwork, Shared: true}.For(
 			"POST /pins/recover",
 			"POST /pins/{hash}/recover",
 		),

@@ -18,22 +18,23 @@ import (
 // own node only. In a response it names the sender.
 const Header = "X-Underlay-Peer"
 
-// Addressed routes a request to the peer that it names: to Alone if that is this peer, and
-// otherwise over the network. Cluster serves requests that name no peer. Create it with [Address].
-type Addressed struct {
+// Router routes a request to the peer that it names: to Alone if that is this peer, and
+// otherwise over the network. Cluster serves requests that name no peer. Create it with
+// [NewRouter].
+type Router struct {
 	link.Members
-	Alone   http.Handler // responds for this peer's own node
+	Local   http.Handler // responds for this peer's own node
 	Cluster http.Handler // responds for the whole cluster
 	forward http.Handler
 }
 
-// Named returns the peer that the header of a request names, or "".
-func Named(r *http.Request) string { return r.Header.Get(Header) }
+// NamedPeer returns the peer that the header of a request names, or "".
+func NamedPeer(r *http.Request) string { return r.Header.Get(Header) }
 
-// Address makes an Addressed.
-func Address(peers link.Members, alone, cluster http.Handler, logger *slog.Logger) *Addressed {
-	a := &Addressed{Members: peers, Cluster: answering(peers.ID(), cluster),
-		Alone: answering(peers.ID(), alone)}
+// NewRouter makes an Addressed.
+func NewRouter(peers link.Members, local, cluster http.Handler, logger *slog.Logger) *Router {
+	a := &Router{Members: peers, Cluster: withReport(peers.ID(), cluster),
+		Local: withReport(peers.ID(), local)}
 	a.forward = &httputil.ReverseProxy{
 		Transport:     peers.Transport(),
 		FlushInterval: -1, // immediately
@@ -58,19 +59,19 @@ func Address(peers link.Members, alone, cluster http.Handler, logger *slog.Logge
 }
 
 // ServeHTTP implements http.Handler.
-func (a *Addressed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (a *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if id, ok := a.Resolve(w, r); ok {
 		a.ServeOn(id, w, r)
 	}
 }
 
 // ServeOn serves a request on the member with the ID, or for the whole cluster if the ID is empty.
-func (a *Addressed) ServeOn(id peer.ID, w http.ResponseWriter, r *http.Request) {
+func (a *Router) ServeOn(id peer.ID, w http.ResponseWriter, r *http.Request) {
 	switch id {
 	case "":
 		a.Cluster.ServeHTTP(w, r)
 	case a.Members.ID():
-		a.Alone.ServeHTTP(w, r)
+		a.Local.ServeHTTP(w, r)
 	default:
 		a.Send(id, w, r)
 	}
@@ -78,8 +79,8 @@ func (a *Addressed) ServeOn(id peer.ID, w http.ResponseWriter, r *http.Request) 
 
 // Resolve returns the member that a request names, or "" if it names none. If the name leads to no
 // member, Resolve sends the error and returns false.
-func (a *Addressed) Resolve(w http.ResponseWriter, r *http.Request) (peer.ID, bool) {
-	name := Named(r)
+func (a *Router) Resolve(w http.ResponseWriter, r *http.Request) (peer.ID, bool) {
+	name := NamedPeer(r)
 	if name == "" {
 		return "", true
 	}
@@ -96,11 +97,11 @@ func (a *Addressed) Resolve(w http.ResponseWriter, r *http.Request) (peer.ID, bo
 }
 
 // Send forwards the request to a peer and streams its response back.
-func (a *Addressed) Send(id peer.ID, w http.ResponseWriter, r *http.Request) {
+func (a *Router) Send(id peer.ID, w http.ResponseWriter, r *http.Request) {
 	a.send(route{id, id}, w, r)
 }
 
-func (a *Addressed) send(on route, w http.ResponseWriter, r *http.Request) {
+func (a *Router) send(on route, w http.ResponseWriter, r *http.Request) {
 	// A command may respond before it has read all of its input. HTTP/2 always allows that.
 	_ = http.NewResponseController(w).EnableFullDuplex()
 	r = r.Clone(r.Context())

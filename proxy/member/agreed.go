@@ -35,10 +35,10 @@ const leaderTimeout = 5 * time.Second
 // caught up.
 const probePath = "/api/v0/resolve?arg=/ipfs/bafkqaaa"
 
-// Agreed sends requests to the agreed member. Only requests choose or replace that member, so it
-// costs an idle cluster nothing.
-type Agreed struct {
-	Peers  *Addressed
+// AgreedRouter sends requests to the agreed member. Only requests choose or replace that member, so
+// it costs an idle cluster nothing.
+type AgreedRouter struct {
+	Peers  *Router
 	Record Agreement
 }
 
@@ -46,7 +46,7 @@ type Agreed struct {
 type route struct{ to, via peer.ID }
 
 // Prefer serves a request on the agreed member. Without a leader, it serves it on this peer.
-func (a Agreed) Prefer(w http.ResponseWriter, r *http.Request) {
+func (a AgreedRouter) Prefer(w http.ResponseWriter, r *http.Request) {
 	found, err := a.find(r.Context())
 	if err != nil {
 		a.Peers.Cluster.ServeHTTP(w, r)
@@ -57,7 +57,7 @@ func (a Agreed) Prefer(w http.ResponseWriter, r *http.Request) {
 
 // Require serves a request on the agreed member, and aborts the response if that member changes.
 // Without a leader, it uses the last known member, and refuses if that one is unreachable.
-func (a Agreed) Require(w http.ResponseWriter, r *http.Request) {
+func (a AgreedRouter) Require(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -85,23 +85,23 @@ func (a Agreed) Require(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (a Agreed) serve(on route, w http.ResponseWriter, r *http.Request) {
+func (a AgreedRouter) serve(on route, w http.ResponseWriter, r *http.Request) {
 	if on.to == a.Peers.ID() {
-		a.Peers.Alone.ServeHTTP(w, r)
+		a.Peers.Local.ServeHTTP(w, r)
 		return
 	}
 	a.Peers.send(on, w, r)
 }
 
 // lastKnown returns the agreed member according to this peer's own state, or "" if it is unknown.
-func (a Agreed) lastKnown(ctx context.Context) peer.ID {
+func (a AgreedRouter) lastKnown(ctx context.Context) peer.ID {
 	id, _, _ := a.Record.Agreed(consensus.WithStale(ctx))
 	return id
 }
 
 // find returns the route to the agreed member. If no route exists, it replaces that member. That
 // needs the leader, so an isolated peer cannot replace a working member.
-func (a Agreed) find(ctx context.Context) (route, error) {
+func (a AgreedRouter) find(ctx context.Context) (route, error) {
 	for {
 		limited, cancel := context.WithTimeout(ctx, leaderTimeout)
 		id, revision, err := a.Record.Agreed(limited)
@@ -122,7 +122,7 @@ func (a Agreed) find(ctx context.Context) (route, error) {
 }
 
 // replace makes the first reachable nominee the agreed member.
-func (a Agreed) replace(ctx context.Context, revision uint64) error {
+func (a AgreedRouter) replace(ctx context.Context, revision uint64) error {
 	ids, err := a.Record.Nominees(ctx)
 	if err != nil {
 		return err
@@ -138,7 +138,7 @@ func (a Agreed) replace(ctx context.Context, revision uint64) error {
 
 // routeTo returns a working route to a member, the direct one if possible. The route has no next
 // hop if no reachable member reaches that member.
-func (a Agreed) routeTo(ctx context.Context, id peer.ID) route {
+func (a AgreedRouter) routeTo(ctx context.Context, id peer.ID) route {
 	if direct := (route{id, id}); id == "" || id == a.Peers.ID() || a.probe(ctx, direct) {
 		return direct
 	}
@@ -153,7 +153,7 @@ func (a Agreed) routeTo(ctx context.Context, id peer.ID) route {
 
 // probe reports whether a member runs commands that are sent on a route. A connection does not show
 // that, because a stopping member keeps its connections after it has stopped taking requests.
-func (a Agreed) probe(ctx context.Context, on route) bool {
+func (a AgreedRouter) probe(ctx context.Context, on route) bool {
 	ctx, cancel := context.WithTimeout(ctx, link.QuestionTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost,

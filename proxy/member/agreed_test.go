@@ -80,7 +80,7 @@ func TestRoutesToTheAgreedMember(t *testing.T) {
 			if c.edge {
 				nominees = []peer.ID{there.ID(), third.ID()}
 			}
-			a := Agreed{peers, &memoryAgreement{nominees, there.ID(), c.leaderless}}
+			a := AgreedRouter{peers, &memoryAgreement{nominees, there.ID(), c.leaderless}}
 			servedBy := func(serve http.HandlerFunc) string {
 				w := httptest.NewRecorder()
 				serve(w, httptest.NewRequest(http.MethodPost, "/api/v0/id", nil))
@@ -98,10 +98,10 @@ func TestRoutesToTheAgreedMember(t *testing.T) {
 
 // joinNamed adds a member that responds with its name, and has no link to the member cut.
 func joinNamed(t *testing.T, network *proxytest.Network, name string,
-	cut peer.ID) (proxytest.Member, *Addressed) {
+	cut peer.ID) (proxytest.Member, *Router) {
 	m, l := network.Join(t, name), proxytest.Listen(t)
 	h := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(name)) })
-	a := Address(cutMember{m, cut}, h, h, slog.New(slog.DiscardHandler))
+	a := NewRouter(cutMember{m, cut}, h, h, slog.New(slog.DiscardHandler))
 	proxytest.Serve(t, l, a, time.Second)
 	network.Reach(m, l.Addr().String())
 	return m, a

@@ -4,7 +4,7 @@
 //
 // Members trust each other. The peer that a client connects to authorizes its requests.
 //
-// Start reading at [Address]. Package link implements the questions between members.
+// Start reading at [NewRouter]. Package link implements the questions between members.
 package member
 
 import (
@@ -23,8 +23,8 @@ const (
 	VerifyPath    = "/ipfs/verify"
 )
 
-// Everyone lists the members: this peer first, then the others by ID.
-func Everyone(ctx context.Context, peers link.Members) ([]peer.ID, error) {
+// All lists the members: this peer first, then the others by ID.
+func All(ctx context.Context, peers link.Members) ([]peer.ID, error) {
 	names, err := peers.MemberNames(ctx)
 	if err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func Everyone(ctx context.Context, peers link.Members) ([]peer.ID, error) {
 
 // Others lists the other members, except those that the request of ctx has found unreachable.
 func Others(ctx context.Context, peers link.Members) ([]peer.ID, error) {
-	ids, err := Everyone(ctx, peers)
+	ids, err := All(ctx, peers)
 	if err != nil {
 		return nil, err
 	}

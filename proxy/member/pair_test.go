@@ -18,13 +18,13 @@ func newAddressedPair(t *testing.T,
 	self, other = n.Join(t, "here"), n.Join(t, "there")
 	logger := slog.New(slog.DiscardHandler)
 	l := proxytest.Listen(t)
-	proxytest.Serve(t, l, Address(other, handler, http.NotFoundHandler(), logger), time.Second)
+	proxytest.Serve(t, l, NewRouter(other, handler, http.NotFoundHandler(), logger), time.Second)
 	n.Reach(other, l.Addr().String())
-	alone := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "alone") })
+	local := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "alone") })
 	cluster := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, "cluster")
 	})
-	return proxytest.Serve(t, proxytest.Listen(t), Address(self, alone, cluster, logger),
+	return proxytest.Serve(t, proxytest.Listen(t), NewRouter(self, local, cluster, logger),
 		time.Second), self, other
 }
 

@@ -15,7 +15,7 @@ const Parameter = "peer"
 // and other members need to know only the header. It refuses an empty name and conflicting ones.
 func MoveParameter(r *http.Request) (*http.Request, error) {
 	var others []string // as they were written, so that the handler still sees a malformed one
-	name, found := Named(r), false
+	name, found := NamedPeer(r), false
 	for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
 		key, escaped, _ := strings.Cut(pair, "=")
 		if key, _ = url.QueryUnescape(key); key != Parameter {
@@ -52,8 +52,8 @@ func RefuseParameter(r *http.Request) error {
 		"peer; leave it out, or use that peer's own address", Parameter)
 }
 
-// OwnOnly applies [RefuseParameter] to a handler whose responses describe this peer.
-func OwnOnly(next http.Handler) http.Handler {
+// LocalOnly applies [RefuseParameter] to a handler whose responses describe this peer.
+func LocalOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := RefuseParameter(r); err != nil {
 			fault.WriteREST(w, fault.Status(err), err)

@@ -69,13 +69,13 @@ func (r *report) broken() error {
 	return errors.Join(r.errs...)
 }
 
-// answering adds the responding peer and the gaps of the response to the headers and trailers of
+// withReport adds the responding peer and the gaps of the response to the headers and trailers of
 // next.
-func answering(id peer.ID, next http.Handler) http.Handler {
+func withReport(id peer.ID, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		gaps := &report{}
 		w.Header().Set(Header, id.String())
-		next.ServeHTTP(answerWriter{w, gaps},
+		next.ServeHTTP(reportWriter{w, gaps},
 			r.WithContext(context.WithValue(r.Context(), reportKey{}, gaps)))
 		if err := gaps.broken(); err != nil && w.Header().Get(fault.StreamError) == "" {
 			w.Header().Set(fault.StreamError, err.Error())
@@ -83,9 +83,9 @@ func answering(id peer.ID, next http.Handler) http.Handler {
 	})
 }
 
-// answerWriter completes the headers when the response begins. If kubo exposes its headers to
+// reportWriter completes the headers when the response begins. If kubo exposes its headers to
 // scripts of other websites, it exposes ours too.
-type answerWriter struct {
+type reportWriter struct {
 	http.ResponseWriter
 	gaps *report
 }
@@ -94,7 +94,7 @@ type answerWriter struct {
 const ExposeHeader = "Access-Control-Expose-Headers"
 
 // WriteHeader implements http.ResponseWriter.
-func (w answerWriter) WriteHeader(status int) {
+func (w reportWriter) WriteHeader(status int) {
 	ours := Header
 	if missing := w.gaps.unreachable(); missing != "" {
 		w.Header().Set(UnreachableHeader, missing)
@@ -107,7 +107,7 @@ func (w answerWriter) WriteHeader(status int) {
 }
 
 // Flush implements http.Flusher, which kubo needs.
-func (w answerWriter) Flush() { _ = http.NewResponseController(w.ResponseWriter).Flush() }
+func (w reportWriter) Flush() { _ = http.NewResponseController(w.ResponseWriter).Flush() }
 
 // Unwrap lets http.ResponseController use the methods of the underlying writer.
-func (w answerWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+func (w reportWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

@@ -52,7 +52,7 @@ func (a *handlers) add(w http.ResponseWriter, r *http.Request) error {
 	}
 	// After an error the rest of the upload is not read.
 	w.Header().Set("Connection", "close")
-	if u.params.StreamChannels && upload.Streams(r) {
+	if u.params.StreamChannels && upload.CanStream(r) {
 		setAddHeaders(w, u.params)
 		relay := upload.NewRelay(w)
 		defer relay.Close()

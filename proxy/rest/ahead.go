@@ -23,11 +23,11 @@ import (
 // build, and hashes them together. The importer gets such a digest only for the very same bytes, so
 // a wrong forecast costs time and never changes a CID.
 
-// maxAhead bounds the bytes that one upload reads ahead.
-const maxAhead = 8 << 20
+// maxReadAhead bounds the bytes that one upload reads ahead.
+const maxReadAhead = 8 << 20
 
-// forecast has the next leaves of an upload. Only the importer's goroutine uses it.
-type forecast struct {
+// prehasher has the next leaves of an upload. Only the importer's goroutine uses it.
+type prehasher struct {
 	chunkBytes int    // 0: the leaves cannot be foreseen, or that gains nothing
 	head, tail []byte // surround the chunk in a leaf
 
@@ -36,15 +36,15 @@ type forecast struct {
 	leaves  [][]byte // those with digests
 }
 
-func newForecast(p clusterapi.AddParams, prefix cid.Prefix) *forecast {
+func newPrehasher(p clusterapi.AddParams, prefix cid.Prefix) *prehasher {
 	size, _ := strconv.Atoi(strings.TrimPrefix(p.Chunker, "size-")) // 0 for other chunkers
 	if p.Chunker == "" || p.Chunker == "default" {
 		size = int(chunk.DefaultBlockSize)
 	}
 	if size < blockhash.MinBytes || prefix.MhType != multihash.SHA2_256 || !blockhash.UsesLanes() {
-		return new(forecast)
+		return new(prehasher)
 	}
-	f := &forecast{chunkBytes: size}
+	f := &prehasher{chunkBytes: size}
 	if p.RawLeaves {
 		return f
 	}
@@ -63,9 +63,9 @@ func newForecast(p clusterapi.AddParams, prefix cid.Prefix) *forecast {
 
 // readAhead replaces the forecast by the next leaves of a file. It returns their chunks, which are
 // valid until its next call, and the error that follows them, if any.
-func (f *forecast) readAhead(file io.Reader) (chunks [][]byte, err error) {
+func (f *prehasher) readAhead(file io.Reader) (chunks [][]byte, err error) {
 	f.leaves = nil
-	for i := 0; i < min(blockhash.Lanes, maxAhead/f.chunkBytes) && err == nil; i++ {
+	for i := 0; i < min(blockhash.Lanes, maxReadAhead/f.chunkBytes) && err == nil; i++ {
 		if i == len(f.buffers) {
 			f.buffers = append(f.buffers, slices.Concat(f.head, make([]byte, f.chunkBytes), f.tail))
 		}
@@ -84,14 +84,14 @@ func (f *forecast) readAhead(file io.Reader) (chunks [][]byte, err error) {
 	return chunks, err
 }
 
-// foreseenBuilder is a cid.Builder that takes digests from a forecast.
-type foreseenBuilder struct {
+// prehashedBuilder is a cid.Builder that takes digests from a forecast.
+type prehashedBuilder struct {
 	cid.Prefix
-	from *forecast
+	from *prehasher
 }
 
 // Sum implements cid.Builder.
-func (b foreseenBuilder) Sum(data []byte) (cid.Cid, error) {
+func (b prehashedBuilder) Sum(data []byte) (cid.Cid, error) {
 	i := slices.IndexFunc(b.from.leaves, func(leaf []byte) bool { return bytes.Equal(leaf, data) })
 	if i < 0 {
 		return b.Prefix.Sum(data)
@@ -104,62 +104,62 @@ func (b foreseenBuilder) Sum(data []byte) (cid.Cid, error) {
 }
 
 // WithCodec implements cid.Builder.
-func (b foreseenBuilder) WithCodec(codec uint64) cid.Builder {
-	return foreseenBuilder{b.Prefix.WithCodec(codec).(cid.Prefix), b.from}
+func (b prehashedBuilder) WithCodec(codec uint64) cid.Builder {
+	return prehashedBuilder{b.Prefix.WithCodec(codec).(cid.Prefix), b.from}
 }
 
-// watch returns a node whose files are read through the forecast.
-func (f *forecast) watch(node files.Node) files.Node {
+// wrap returns a node whose files are read through the forecast.
+func (f *prehasher) wrap(node files.Node) files.Node {
 	if f.chunkBytes == 0 {
 		return node
 	}
 	switch node := node.(type) {
 	case files.Directory:
-		return foreseenDirectory{node, f}
+		return prehashedDirectory{node, f}
 	case *files.Symlink: // the importer knows it by its type
 	case files.File:
-		return &foreseenFile{File: node, forecast: f, direct: f.chunkBytes}
+		return &prehashedFile{File: node, prehasher: f, direct: f.chunkBytes}
 	}
 	return node
 }
 
-type foreseenDirectory struct {
+type prehashedDirectory struct {
 	files.Directory
-	forecast *forecast
+	prehasher *prehasher
 }
 
 // Entries implements files.Directory.
-func (d foreseenDirectory) Entries() files.DirIterator {
-	return foreseenEntries{d.Directory.Entries(), d.forecast}
+func (d prehashedDirectory) Entries() files.DirIterator {
+	return prehashedEntries{d.Directory.Entries(), d.prehasher}
 }
 
-type foreseenEntries struct {
+type prehashedEntries struct {
 	files.DirIterator
-	forecast *forecast
+	prehasher *prehasher
 }
 
 // Node implements files.DirIterator.
-func (e foreseenEntries) Node() files.Node { return e.forecast.watch(e.DirIterator.Node()) }
+func (e prehashedEntries) Node() files.Node { return e.prehasher.wrap(e.DirIterator.Node()) }
 
-// foreseenFile is a file that is read ahead from its second chunk on, so that a small one costs
+// prehashedFile is a file that is read ahead from its second chunk on, so that a small one costs
 // nothing.
-type foreseenFile struct {
+type prehashedFile struct {
 	files.File
-	forecast *forecast
-	direct   int      // the unread bytes of the first chunk
-	chunks   [][]byte // read ahead
-	err      error    // follows chunks
+	prehasher *prehasher
+	direct    int      // the unread bytes of the first chunk
+	chunks    [][]byte // read ahead
+	err       error    // follows chunks
 }
 
 // Read implements io.Reader.
-func (f *foreseenFile) Read(p []byte) (int, error) {
+func (f *prehashedFile) Read(p []byte) (int, error) {
 	if f.direct > 0 {
 		n, err := f.File.Read(p[:min(len(p), f.direct)])
 		f.direct -= n
 		return n, err
 	}
 	if len(f.chunks) == 0 && f.err == nil {
-		f.chunks, f.err = f.forecast.readAhead(f.File)
+		f.chunks, f.err = f.prehasher.readAhead(f.File)
 	}
 	if len(f.chunks) == 0 {
 		return 0, f.err

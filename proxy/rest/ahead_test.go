@@ -22,7 +22,7 @@ import (
 
 // hitCounter counts the blocks whose digest is in the forecast.
 type hitCounter struct {
-	foreseenBuilder
+	prehashedBuilder
 	hits *int
 }
 
@@ -30,11 +30,11 @@ func (c hitCounter) Sum(data []byte) (cid.Cid, error) {
 	if slices.ContainsFunc(c.from.leaves, func(leaf []byte) bool { return bytes.Equal(leaf, data) }) {
 		*c.hits++
 	}
-	return c.foreseenBuilder.Sum(data)
+	return c.prehashedBuilder.Sum(data)
 }
 
 func (c hitCounter) WithCodec(codec uint64) cid.Builder {
-	return hitCounter{c.foreseenBuilder.WithCodec(codec).(foreseenBuilder), c.hits}
+	return hitCounter{c.prehashedBuilder.WithCodec(codec).(prehashedBuilder), c.hits}
 }
 
 // All whole leaves but the first of a file are foreseen, and the CIDs are those without a forecast.
@@ -71,20 +71,20 @@ func TestForecast(t *testing.T) {
 		prefix, err := prefixOf(p)
 		must(err)
 		content := testkit.RandomBytes(c.bytes)
-		add := func(builder cid.Builder, ahead *forecast) cid.Cid {
+		add := func(builder cid.Builder, ahead *prehasher) cid.Cid {
 			a, err := ipfsadd.NewAdder(t.Context(), dagtest.Mock(), func() []peer.ID { return nil })
 			must(err)
 			a.CidBuilder, a.Chunker = builder, p.Chunker
 			a.RawLeaves, a.Trickle = p.RawLeaves, p.Layout == "trickle"
-			root, err := a.AddAllAndPin(t.Context(), ahead.watch(files.NewMapDirectory(map[string]files.Node{
+			root, err := a.AddAllAndPin(t.Context(), ahead.wrap(files.NewMapDirectory(map[string]files.Node{
 				"file": files.NewReaderFile(iotest.HalfReader(bytes.NewReader(content))),
 				"link": files.NewLinkFile("file", nil), "other": files.NewBytesFile([]byte("small"))})))
 			must(err)
 			return root.Cid()
 		}
-		ahead, hits := newForecast(p, prefix), 0
-		got := add(hitCounter{foreseenBuilder{prefix, ahead}, &hits}, ahead)
-		if want := add(prefix, new(forecast)); got != want || hits != c.hits {
+		ahead, hits := newPrehasher(p, prefix), 0
+		got := add(hitCounter{prehashedBuilder{prefix, ahead}, &hits}, ahead)
+		if want := add(prefix, new(prehasher)); got != want || hits != c.hits {
 			t.Errorf("%+v: got %s with %d hits, want %s", c, got, hits, want)
 		}
 	}
@@ -97,7 +97,7 @@ func TestForecastKeepsErrors(t *testing.T) {
 		for _, cause := range []error{io.ErrUnexpectedEOF, errors.New("connection lost")} {
 			content := testkit.RandomBytes(length)
 			file := files.NewReaderFile(io.MultiReader(bytes.NewReader(content), iotest.ErrReader(cause)))
-			got, err := io.ReadAll((&forecast{chunkBytes: size}).watch(file).(files.File))
+			got, err := io.ReadAll((&prehasher{chunkBytes: size}).wrap(file).(files.File))
 			if !bytes.Equal(got, content) || err != cause {
 				t.Errorf("got %d of %d bytes and %v, want %v", len(got), length, err, cause)
 			}

@@ -40,7 +40,7 @@ type bulkChange struct {
 	Mode string   `json:"mode"`
 	clusterapi.PinOptions
 	Type string `json:"type"` // "pin" (default)
-	listed
+	ignoredFields
 }
 
 // givenCID is a CID, or a URL or path with one.
@@ -63,8 +63,9 @@ func (c *givenCID) UnmarshalJSON(raw []byte) error {
 	return nil
 }
 
-// listed has the fields of GET /allocations that are ignored, because the cluster sets them itself.
-type listed struct {
+// ignoredFields has the fields of GET /allocations that are ignored, because the cluster sets them
+// itself.
+type ignoredFields struct {
 	Allocations json.RawMessage `json:"allocations"`
 	MaxDepth    json.RawMessage `json:"max_depth"`
 	Reference   json.RawMessage `json:"reference"`
@@ -146,12 +147,12 @@ func (a *handlers) runBatches(body io.Reader) producer[*bulkBatch] {
 
 // bulkBatch holds the changes from a run of consecutive lines.
 type bulkBatch struct {
-	changes []pinset.Op
-	places  []int // the index of each change in results
-	results []api.BulkResult
-	cids    map[clusterapi.Cid]bool // the CIDs in changes
-	bytes   int                     // the total length of the lines
-	done    chan struct{}           // closed when the results are complete
+	changes       []pinset.Op
+	resultIndexes []int // the index of each change in results
+	results       []api.BulkResult
+	cids          map[clusterapi.Cid]bool // the CIDs in changes
+	bytes         int                     // the total length of the lines
+	done          chan struct{}           // closed when the results are complete
 }
 
 func newBulkBatch() *bulkBatch {
@@ -179,7 +180,7 @@ func (b *bulkBatch) run(ctx context.Context, pinset Cluster) {
 		errs = slices.Repeat([]error{err}, len(b.changes))
 	}
 	for i, err := range errs {
-		result := &b.results[b.places[i]]
+		result := &b.results[b.resultIndexes[i]]
 		result.Status = http.StatusOK
 		if err != nil {
 			result.Status = fault.Status(err)
@@ -208,7 +209,7 @@ func (b *bulkBatch) add(number int, line []byte) {
 	}
 	b.cids[change.Cid.Cid] = true
 	b.changes = append(b.changes, op)
-	b.places = append(b.places, len(b.results))
+	b.resultIndexes = append(b.resultIndexes, len(b.results))
 	b.results = append(b.results, result)
 }
 

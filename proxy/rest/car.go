@@ -40,7 +40,7 @@ func takeBase(options url.Values) (clusterapi.Cid, error) {
 }
 
 // storeCARs stores the blocks of CAR files, pins their roots, and then emits the roots.
-func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
+func (u *uploadSession) storeCARs(ctx context.Context, dir files.Directory,
 	emit func(api.Added) error) error {
 	var added []api.Added
 	it := dir.Entries()
@@ -89,7 +89,7 @@ func (u *uploaded) storeCARs(ctx context.Context, dir files.Directory,
 }
 
 // storeCAR stores the blocks of one CAR file, of version 1 or 2, and returns its roots.
-func (u *uploaded) storeCAR(ctx context.Context, name string,
+func (u *uploadSession) storeCAR(ctx context.Context, name string,
 	file io.Reader) (roots []api.Added, err error) {
 	in, err := carfile.Open(file)
 	if err != nil {
@@ -142,7 +142,7 @@ func (u *uploaded) storeCAR(ctx context.Context, name string,
 
 // checkStrays refuses an upload if a file without a root has blocks that neither its roots nor an
 // earlier pin keep.
-func (u *uploaded) checkStrays(ctx context.Context, added []api.Added) error {
+func (u *uploadSession) checkStrays(ctx context.Context, added []api.Added) error {
 	for _, o := range added {
 		if _, err := u.strays.Reach(ctx, o.Cid.Cid, u.cluster.StoredLinks); err != nil {
 			return err

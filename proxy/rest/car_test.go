@@ -33,7 +33,7 @@ func TestRESTAddCARWithSeveralRoots(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := newFake()
-			f.lacking = map[string]bool{roots[1].String(): true}
+			f.missing = map[string]bool{roots[1].String(): true}
 			body, contentType := testForm(t, map[string]string{"archive.car": string(c.archive)})
 			got := ask(t, "POST", serve(t, f, nil).URL+"/add?"+c.query, body, "Content-Type", contentType)
 			if got.StatusCode != http.StatusOK {

@@ -22,8 +22,9 @@ type Denylist interface {
 // denyBytes is the limit of the body of POST /deny.
 const denyBytes = 64 << 10
 
-// denied lists the rules. Only those who may make rules see the reasons, which may name people.
-func (a *handlers) denied(r *http.Request) (any, error) {
+// listDenials lists the rules. Only those who may make rules see the reasons, which may name
+// people.
+func (a *handlers) listDenials(r *http.Request) (any, error) {
 	rules, err := a.Denylist.List(r.Context())
 	if err != nil {
 		return nil, err
@@ -37,7 +38,7 @@ func (a *handlers) denied(r *http.Request) (any, error) {
 	return shown, nil
 }
 
-func (a *handlers) deny(r *http.Request) (any, error) {
+func (a *handlers) addDenial(r *http.Request) (any, error) {
 	var body api.DenyRequest
 	if err := fault.ReadJSON(r, denyBytes, &body); err != nil {
 		return nil, fmt.Errorf("read the rule: %w", err)
@@ -48,7 +49,7 @@ func (a *handlers) deny(r *http.Request) (any, error) {
 	})
 }
 
-func (a *handlers) allow(r *http.Request) error {
+func (a *handlers) removeDenial(r *http.Request) error {
 	return a.Denylist.Remove(r.Context(), r.URL.Query().Get("rule"))
 }
 

@@ -41,7 +41,7 @@ func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	defer context.AfterFunc(a.Ending, cancel)()
+	defer context.AfterFunc(a.Stopping, cancel)()
 	texts := start(ctx, 0, func(ctx context.Context, emit func(string) error) error {
 		return a.follow(ctx, after, types, emit)
 	})

@@ -63,7 +63,7 @@ type fakeCluster struct {
 	failAt  int      // streams fail after that many items
 	endless bool     // StatusAll only ends with its context
 	stopped chan struct{}
-	lacking map[string]bool // CIDs with missing blocks
+	missing map[string]bool // CIDs with missing blocks
 }
 
 func newFake() *fakeCluster {
@@ -135,7 +135,7 @@ func (f *fakeCluster) BeginUpload(ctx context.Context,
 
 // Whole implements Cluster.
 func (f *fakeCluster) Whole(_ context.Context, _ pins.Write, c clusterapi.Cid) (bool, error) {
-	return !f.lacking[c.String()], nil
+	return !f.missing[c.String()], nil
 }
 
 // Unheld implements Cluster.
@@ -321,7 +321,7 @@ func (*fakeCluster) Members(context.Context) ([]peer.ID, error) { return nil, ni
 // serve runs the API over the fake.
 func serve(t *testing.T, f *fakeCluster, edit func(*Options)) *httptest.Server {
 	t.Helper()
-	o := Options{Cluster: f, Ending: t.Context(), Logger: slog.New(slog.DiscardHandler),
+	o := Options{Cluster: f, Stopping: t.Context(), Logger: slog.New(slog.DiscardHandler),
 		IsSpare: func(context.Context) (bool, error) { return false, nil },
 		Ready:   func() error { return nil }, Caution: func(context.Context) string { return "" }}
 	if edit != nil {

@@ -84,11 +84,11 @@ func checkParams(t *testing.T, raw string) {
 func checkBulk(t *testing.T, body string) {
 	lines := 0
 	readBulk(strings.NewReader(body), func(b *bulkBatch) bool {
-		if len(b.changes) != len(b.places) {
-			t.Fatalf("%d changes at %d places", len(b.changes), len(b.places))
+		if len(b.changes) != len(b.resultIndexes) {
+			t.Fatalf("%d changes at %d places", len(b.changes), len(b.resultIndexes))
 		}
 		accepted := make(map[int]bool)
-		for i, place := range b.places {
+		for i, place := range b.resultIndexes {
 			accepted[place] = true
 			if c := b.changes[i].Pin.Cid; !c.Defined() || b.results[place].Cid != c.String() || !b.cids[c] {
 				t.Errorf("change %d of %s has the answer %+v", i, c, b.results[place])

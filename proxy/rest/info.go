@@ -60,16 +60,16 @@ func (a *handlers) selectPeer(path string, here fault.Handler) fault.Handler {
 		if err != nil {
 			return err
 		}
-		return Addressed(a.Peers, a.Logger, here)(w, r)
+		return OnNamedPeer(a.Peers, a.Logger, here)(w, r)
 	}
 }
 
-// Addressed forwards a request that names another peer to that peer, and passes others to here. The
-// route must be marked as Forwarded.
-func Addressed(members link.Members, logger *slog.Logger, here fault.Handler) fault.Handler {
+// OnNamedPeer forwards a request that names another peer to that peer, and passes others to here.
+// The route must be marked as Forwarded.
+func OnNamedPeer(members link.Members, logger *slog.Logger, here fault.Handler) fault.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		local := answer(logger, here)
-		member.Address(members, local, local, logger).ServeHTTP(w, r)
+		local := withErrors(logger, here)
+		member.NewRouter(members, local, local, logger).ServeHTTP(w, r)
 		return nil
 	}
 }
@@ -92,7 +92,7 @@ func LinesOn(members link.Members, logger *slog.Logger, holder string,
 	}
 	return func(w http.ResponseWriter, r *http.Request) error {
 		r.Header.Set(member.Header, holder)
-		return Addressed(members, logger, send)(w, r)
+		return OnNamedPeer(members, logger, send)(w, r)
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Lead lets an operator choose the leader. lead.Selector implements it.
-type Lead interface {
+// LeaderSelector lets an operator choose the leader. lead.Selector implements it.
+type LeaderSelector interface {
 	Choose(ctx context.Context, id peer.ID) error
 	Release(ctx context.Context) error
 }
@@ -18,7 +18,9 @@ func (a *handlers) chooseLeader(r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return a.Lead.Choose(r.Context(), id)
+	return a.LeaderSelector.Choose(r.Context(), id)
 }
 
-func (a *handlers) releaseLeader(r *http.Request) error { return a.Lead.Release(r.Context()) }
+func (a *handlers) releaseLeader(r *http.Request) error {
+	return a.LeaderSelector.Release(r.Context())
+}

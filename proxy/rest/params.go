@@ -52,8 +52,8 @@ func pathParam(r *http.Request) (string, error) {
 	return p.String(), nil
 }
 
-// local reports whether the request is for this peer alone.
-func local(r *http.Request) (bool, error) { return boolParam(r, "local") }
+// localParam reports whether the request is for this peer alone.
+func localParam(r *http.Request) (bool, error) { return boolParam(r, "local") }
 
 // boolParam reads a boolean parameter; absent is false.
 func boolParam(r *http.Request, name string) (bool, error) {
@@ -69,14 +69,14 @@ func boolParam(r *http.Request, name string) (bool, error) {
 }
 
 // LimitParam reads the parameter limit, which has a default and a maximum.
-func LimitParam(r *http.Request, fallback, most int) (int, error) {
+func LimitParam(r *http.Request, fallback, limit int) (int, error) {
 	text := r.URL.Query().Get("limit")
 	if text == "" {
 		return fallback, nil
 	}
 	n, err := strconv.Atoi(text)
-	if err != nil || n < 1 || n > most {
-		return 0, badRequest("parameter limit invalid: %q is not a number from 1 to %d", text, most)
+	if err != nil || n < 1 || n > limit {
+		return 0, badRequest("parameter limit invalid: %q is not a number from 1 to %d", text, limit)
 	}
 	return n, nil
 }

@@ -16,7 +16,7 @@ func TestPeerParameterIsNeverIgnored(t *testing.T) {
 	network := proxytest.NewNetwork()
 	here, there := network.Join(t, "here"), network.Join(t, "there")
 	echo := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, _ = w.Write([]byte(member.Named(r) + " " + r.URL.RequestURI()))
+		_, _ = w.Write([]byte(member.NamedPeer(r) + " " + r.URL.RequestURI()))
 	}))
 	defer echo.Close()
 	network.Reach(there, echo.Listener.Addr().String())

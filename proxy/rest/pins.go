@@ -55,7 +55,7 @@ func (a *handlers) allocations(w http.ResponseWriter, r *http.Request) error {
 	}
 	// A single scan returns a consistent snapshot of the pinset.
 	return Stream(a.Logger, w, r, func(ctx context.Context, emit func(clusterapi.Pin) error) error {
-		_, err := a.Cluster.ScanPins(ctx, pinset.Query{}, only(q.Keep, emit))
+		_, err := a.Cluster.ScanPins(ctx, pinset.Query{}, filtered(q.Keep, emit))
 		return err
 	})
 }

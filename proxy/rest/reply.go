@@ -50,8 +50,8 @@ func writeEmpty(w http.ResponseWriter) error {
 // producer calls emit for each item of a stream. It stops when emit fails or ctx ends.
 type producer[T any] = func(ctx context.Context, emit func(T) error) error
 
-// only returns an emit function that drops the items for which keep is false.
-func only[T any](keep func(T) bool, emit func(T) error) func(T) error {
+// filtered returns an emit function that drops the items for which keep is false.
+func filtered[T any](keep func(T) bool, emit func(T) error) func(T) error {
 	return func(item T) error {
 		if !keep(item) {
 			return nil

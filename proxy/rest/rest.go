@@ -31,18 +31,18 @@ import (
 
 // Options configure the REST API. All fields are required unless noted.
 type Options struct {
-	Cluster       Cluster
-	Replicator    Replicator
-	Upgrader      Upgrader
-	Lead          Lead
-	Events        Events
-	Ending        context.Context // ends all event streams
-	Overview      *overview.Collector
-	Announcements Announcements
-	Links         *link.Survey[api.Links]
-	Denylist      Denylist
-	Audit         Audit
-	Peers         link.Members
+	Cluster        Cluster
+	Replicator     Replicator
+	Upgrader       Upgrader
+	LeaderSelector LeaderSelector
+	Events         Events
+	Stopping       context.Context // ends all event streams
+	Overview       *overview.Collector
+	Announcements  Announcements
+	Links          *link.Survey[api.Links]
+	Denylist       Denylist
+	Audit          Audit
+	Peers          link.Members
 	// Routes are those of the features, with path parameters as in http.ServeMux.
 	Routes   []access.Route
 	Backups  Backups
@@ -75,20 +75,20 @@ func New(o Options) http.Handler {
 		if route.Handle != nil {
 			method, path, _ := strings.Cut(route.Pattern, " ")
 			handle := a.selectPeer(path, route.Handle)
-			router.MatcherFunc(beginsLike(method, path)).Path(path).
-				Handler(withPathValues(a.answer(handle)))
+			router.MatcherFunc(matchPrefix(method, path)).Path(path).
+				Handler(withPathValues(a.withErrors(handle)))
 		}
 	}
-	router.NotFoundHandler = a.answer(unrouted(router))
+	router.NotFoundHandler = a.withErrors(unrouted(router))
 	return access.WithCORS(o.HTTPHeaders, cors.Options{
 		ExposedHeaders: []string{"Content-Type", "X-Stream-Output", "X-Chunked-Output",
 			"X-Content-Length"},
 	}, a.check(proxy.WithConsistency(withoutSlash(router))))
 }
 
-// beginsLike matches requests with a route's method, and with its path up to the first parameter.
+// matchPrefix matches requests with a route's method, and with its path up to the first parameter.
 // It spares most routes their regular expression, which the router tries for one after the other.
-func beginsLike(method, path string) mux.MatcherFunc {
+func matchPrefix(method, path string) mux.MatcherFunc {
 	fixed, _, _ := strings.Cut(path, "{")
 	return func(r *http.Request, _ *mux.RouteMatch) bool {
 		return r.Method == method && strings.HasPrefix(r.URL.Path, fixed)
@@ -108,10 +108,12 @@ func withPathValues(next http.Handler) http.Handler {
 	})
 }
 
-// answer adapts handle to http.Handler. It logs each error and sends it with its status.
-func (a *handlers) answer(handle fault.Handler) http.Handler { return answer(a.Logger, handle) }
+// withErrors adapts handle to http.Handler. It logs each error and sends it with its status.
+func (a *handlers) withErrors(handle fault.Handler) http.Handler {
+	return withErrors(a.Logger, handle)
+}
 
-func answer(logger *slog.Logger, handle fault.Handler) http.Handler {
+func withErrors(logger *slog.Logger, handle fault.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := handle(w, r); err != nil {
 			fault.WriteREST(w, fault.Log(logger, "REST request failed", r, err), err)
@@ -165,7 +167,7 @@ func (a *handlers) routes() []access.Route {
 		{Pattern: "POST /restore", Handle: Returns(a.restore)},
 		{Pattern: "POST /restore/plan", Handle: Returns(a.restorePlan)},
 		{Pattern: "POST /restore/part", Handle: Returns(a.restorePart)},
-		{Pattern: "POST /ipfs/gc", Handle: WithParam(local, a.repoGC)},
+		{Pattern: "POST /ipfs/gc", Handle: WithParam(localParam, a.repoGC)},
 		{Pattern: "POST " + member.VerifyPath, Handle: a.verify, Forwarded: true},
 		{Pattern: "GET /events", Handle: a.events},
 		{Pattern: "GET /overview", Handle: Returns(a.overview)},
@@ -176,10 +178,10 @@ func (a *handlers) routes() []access.Route {
 		{Pattern: "GET " + member.ConsensusPath, Handle: Returns(a.consensus), Forwarded: true},
 		{Pattern: "GET /monitor/metrics", Handle: Returns(a.metricNames)},
 		{Pattern: "GET /monitor/metrics/{name}", Handle: Returns(a.metrics)},
-		{Pattern: "GET /deny", Handle: Returns(a.denied)},
+		{Pattern: "GET /deny", Handle: Returns(a.listDenials)},
 		{Pattern: "GET /deny/rule", Handle: Returns(a.denyRule)},
-		{Pattern: "POST /deny", Handle: fault.JSON(http.StatusCreated, a.deny)},
-		{Pattern: "DELETE /deny", Handle: NoContent(a.allow)},
+		{Pattern: "POST /deny", Handle: fault.JSON(http.StatusCreated, a.addDenial)},
+		{Pattern: "DELETE /deny", Handle: NoContent(a.removeDenial)},
 		{Pattern: "GET /audit", Handle: a.audit},
 		{Pattern: "POST /secret", Handle: Returns(a.rotateSecret)},
 	}
@@ -207,7 +209,7 @@ func unrouted(router *mux.Router) fault.Handler {
 // check refuses pages of other sites, ambiguous URLs and unknown parameters. CORS would only hide
 // the response to a write from such a page.
 func (a *handlers) check(next http.Handler) http.Handler {
-	return a.answer(func(w http.ResponseWriter, r *http.Request) error {
+	return a.withErrors(func(w http.ResponseWriter, r *http.Request) error {
 		if err := access.CheckOrigin(r); err != nil {
 			return fault.With(http.StatusForbidden, err)
 		}

@@ -21,7 +21,7 @@ func asGlobal(emit func(clusterapi.GlobalPinInfo) error) func(clusterapi.PinInfo
 
 func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	local, err := local(r)
+	local, err := localParam(r)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	if all {
 		matches := func(info pinstatus.Status) bool { return !allPeers || info.Matches(filter) }
 		return Stream(a.Logger, w, r, func(ctx context.Context, emit func(pinstatus.Status) error) error {
-			return a.Cluster.StatusAll(ctx, peers, only(matches, emit))
+			return a.Cluster.StatusAll(ctx, peers, filtered(matches, emit))
 		})
 	}
 	return writeSelected(a, w, r, selection,
@@ -97,7 +97,7 @@ func (a *handlers) statusOne(ctx context.Context, c clusterapi.Cid,
 }
 
 func (a *handlers) status(r *http.Request, c clusterapi.Cid) (any, error) {
-	local, err := local(r)
+	local, err := localParam(r)
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func (a *handlers) status(r *http.Request, c clusterapi.Cid) (any, error) {
 }
 
 func (a *handlers) recoverOne(r *http.Request, c clusterapi.Cid) (any, error) {
-	local, err := local(r)
+	local, err := localParam(r)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ func (a *handlers) recoverOne(r *http.Request, c clusterapi.Cid) (any, error) {
 }
 
 func (a *handlers) recoverAll(w http.ResponseWriter, r *http.Request) error {
-	local, err := local(r)
+	local, err := localParam(r)
 	switch {
 	case err != nil:
 		return err

@@ -16,13 +16,13 @@ import (
 // statusEncoder encodes the status of pins faster than encoding/json. Most of each line describes
 // the peers, and is the same in all lines. The zero value is ready.
 type statusEncoder struct {
-	b      []byte
-	err    error                 // first error in this line
-	selves map[string]statusSelf // by peer ID
+	b     []byte
+	err   error                  // first error in this line
+	peers map[string]encodedPeer // by peer ID
 }
 
-// statusSelf is the encoded description of a peer.
-type statusSelf struct {
+// encodedPeer is the encoded description of a peer.
+type encodedPeer struct {
 	of   clusterapi.PinInfoShort
 	text []byte
 }
@@ -53,7 +53,7 @@ func (e *statusEncoder) line(s pinstatus.Status) ([]byte, error) {
 			e.b = append(e.b, ',')
 		}
 		info := s.PeerMap[id]
-		e.self(id, info)
+		e.peer(id, info)
 		e.text(`,"status":`, info.Status.String())
 		e.time(`,"timestamp":`, info.TS)
 		e.text(`,"error":`, info.Error)
@@ -68,9 +68,9 @@ func (e *statusEncoder) line(s pinstatus.Status) ([]byte, error) {
 	return e.b, e.err
 }
 
-// self appends the ID and the description of a peer, up to its status.
-func (e *statusEncoder) self(id string, info clusterapi.PinInfoShort) {
-	if known, ok := e.selves[id]; ok && known.fits(info) {
+// peer appends the ID and the description of a peer, up to its status.
+func (e *statusEncoder) peer(id string, info clusterapi.PinInfoShort) {
+	if known, ok := e.peers[id]; ok && known.fits(info) {
 		e.b = append(e.b, known.text...)
 		return
 	}
@@ -83,15 +83,15 @@ func (e *statusEncoder) self(id string, info clusterapi.PinInfoShort) {
 	if len(info.IPFSAddresses) > 0 {
 		e.value(`,"ipfs_peer_addresses":`, info.IPFSAddresses)
 	}
-	if e.selves == nil {
-		e.selves = make(map[string]statusSelf)
+	if e.peers == nil {
+		e.peers = make(map[string]encodedPeer)
 	}
-	e.selves[id] = statusSelf{info, slices.Clone(e.b[begin:])}
+	e.peers[id] = encodedPeer{info, slices.Clone(e.b[begin:])}
 }
 
 // fits reports whether the description is still correct. It compares the address slices by
 // identity, not by content.
-func (s statusSelf) fits(info clusterapi.PinInfoShort) bool {
+func (s encodedPeer) fits(info clusterapi.PinInfoShort) bool {
 	same := len(s.of.IPFSAddresses) == len(info.IPFSAddresses) &&
 		(len(info.IPFSAddresses) == 0 || &s.of.IPFSAddresses[0] == &info.IPFSAddresses[0])
 	return same && s.of.PeerName == info.PeerName && s.of.IPFS == info.IPFS

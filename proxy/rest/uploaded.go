@@ -27,8 +27,9 @@ import (
 
 var errNoFile = badRequest("the upload has no file")
 
-// uploaded stores the blocks of an upload and pins its roots. The adder of IPFS Cluster uses it.
-type uploaded struct {
+// uploadSession stores the blocks of an upload and pins its roots. The adder of IPFS Cluster uses
+// it.
+type uploadSession struct {
 	adder.BaseDAGService
 	cluster   Cluster
 	params    clusterapi.AddParams
@@ -49,7 +50,7 @@ type uploaded struct {
 }
 
 // newUpload parses the options of an upload and chooses its holders.
-func newUpload(ctx context.Context, cluster Cluster, options url.Values) (*uploaded, error) {
+func newUpload(ctx context.Context, cluster Cluster, options url.Values) (*uploadSession, error) {
 	base, err := takeBase(options)
 	if err != nil {
 		return nil, err
@@ -63,13 +64,13 @@ func newUpload(ctx context.Context, cluster Cluster, options url.Values) (*uploa
 		return nil, err
 	}
 	params.Mode = clusterapi.PinModeRecursive
-	return &uploaded{cluster: cluster, params: params, base: base, holders: holders,
+	return &uploadSession{cluster: cluster, params: params, base: base, holders: holders,
 		names: make(map[clusterapi.Cid]string)}, nil
 }
 
 // store stores the upload, pins its roots, and waits until enough peers hold them. It emits a
 // description of each file and folder.
-func (u *uploaded) store(ctx context.Context, form *multipart.Reader,
+func (u *uploadSession) store(ctx context.Context, form *multipart.Reader,
 	emit func(api.Added) error) error {
 	dir, err := files.NewFileFromPartReader(form, "multipart/form-data")
 	if err != nil {
@@ -92,7 +93,7 @@ func (u *uploaded) store(ctx context.Context, form *multipart.Reader,
 }
 
 // storeFiles stores files and folders as UnixFS, and pins them.
-func (u *uploaded) storeFiles(ctx context.Context, dir files.Directory,
+func (u *uploadSession) storeFiles(ctx context.Context, dir files.Directory,
 	emit func(api.Added) error) error {
 	var top []clusterapi.AddedOutput
 	last, err := u.runAdder(ctx, dir, func(o clusterapi.AddedOutput) {
@@ -112,7 +113,7 @@ func (u *uploaded) storeFiles(ctx context.Context, dir files.Directory,
 }
 
 // runAdder calls take with each output of the adder, and returns the last of its roots.
-func (u *uploaded) runAdder(ctx context.Context, dir files.Directory,
+func (u *uploadSession) runAdder(ctx context.Context, dir files.Directory,
 	take func(clusterapi.AddedOutput)) (last clusterapi.Cid, err error) {
 	made := make(chan clusterapi.AddedOutput, buffer)
 	go func() {
@@ -129,7 +130,7 @@ func (u *uploaded) runAdder(ctx context.Context, dir files.Directory,
 }
 
 // addEntries stores each entry of a folder as a root, or the folder itself for the option Wrap.
-func (u *uploaded) addEntries(ctx context.Context, dir files.Directory,
+func (u *uploadSession) addEntries(ctx context.Context, dir files.Directory,
 	made chan clusterapi.AddedOutput) (last clusterapi.Cid, _ error) {
 	p := u.params
 	prefix, err := prefixOf(p)
@@ -140,8 +141,8 @@ func (u *uploaded) addEntries(ctx context.Context, dir files.Directory,
 	if err != nil {
 		return last, err
 	}
-	ahead := newForecast(p, prefix)
-	importer.CidBuilder, importer.Chunker = foreseenBuilder{prefix, ahead}, p.Chunker
+	ahead := newPrehasher(p, prefix)
+	importer.CidBuilder, importer.Chunker = prehashedBuilder{prefix, ahead}, p.Chunker
 	importer.RawLeaves, importer.Trickle = p.RawLeaves, p.Layout == "trickle"
 	importer.Out, importer.Progress = made, p.Progress
 	if p.Wrap {
@@ -150,7 +151,7 @@ func (u *uploaded) addEntries(ctx context.Context, dir files.Directory,
 	entries := dir.Entries()
 	for ctx.Err() == nil && entries.Next() {
 		importer.OutputPrefix = entries.Name()
-		root, err := importer.AddAllAndPin(ctx, ahead.watch(entries.Node())) // it pins nothing
+		root, err := importer.AddAllAndPin(ctx, ahead.wrap(entries.Node())) // it pins nothing
 		if err != nil {
 			return last, err
 		}
@@ -164,7 +165,7 @@ func (u *uploaded) addEntries(ctx context.Context, dir files.Directory,
 
 // setRoots sets the distinct roots and their names, from the top-level entries of the upload. A
 // wrapping folder is the only root, and is named after its content.
-func (u *uploaded) setRoots(top []clusterapi.AddedOutput, last clusterapi.Cid) {
+func (u *uploadSession) setRoots(top []clusterapi.AddedOutput, last clusterapi.Cid) {
 	var names []string
 	for _, o := range top {
 		if _, seen := u.names[o.Cid]; !seen && !u.params.Wrap && o.Cid != last {
@@ -186,7 +187,7 @@ func (u *uploaded) setRoots(top []clusterapi.AddedOutput, last clusterapi.Cid) {
 
 // Add implements ipld.DAGService. The batch gets only the encoded bytes: a leaf has its content a
 // second time, and the adder may change a directory while the batch stores it.
-func (u *uploaded) Add(ctx context.Context, node ipld.Node) error {
+func (u *uploadSession) Add(ctx context.Context, node ipld.Node) error {
 	block, err := blocks.NewBlockWithCid(node.RawData(), node.Cid())
 	if err != nil {
 		return err
@@ -195,7 +196,7 @@ func (u *uploaded) Add(ctx context.Context, node ipld.Node) error {
 }
 
 // AddMany implements ipld.DAGService.
-func (u *uploaded) AddMany(ctx context.Context, nodes []ipld.Node) error {
+func (u *uploadSession) AddMany(ctx context.Context, nodes []ipld.Node) error {
 	for _, node := range nodes {
 		if err := u.Add(ctx, node); err != nil {
 			return err
@@ -205,7 +206,7 @@ func (u *uploaded) AddMany(ctx context.Context, nodes []ipld.Node) error {
 }
 
 // flush waits until all blocks are stored.
-func (u *uploaded) flush() error {
+func (u *uploadSession) flush() error {
 	if err := u.blocks.Commit(); err != nil {
 		return fmt.Errorf("store the upload: %w", err)
 	}
@@ -213,7 +214,7 @@ func (u *uploaded) flush() error {
 }
 
 // pin pins the roots and waits until enough peers hold them.
-func (u *uploaded) pin(ctx context.Context) error {
+func (u *uploadSession) pin(ctx context.Context) error {
 	if u.params.NoPin {
 		return nil
 	}
@@ -234,7 +235,7 @@ func (u *uploaded) pin(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-func (u *uploaded) pinRoot(ctx context.Context,
+func (u *uploadSession) pinRoot(ctx context.Context,
 	c clusterapi.Cid) (func(context.Context) error, error) {
 	write := u.write
 	write.Inherits = u.inherits && u.names[c] != "" // the roots of a CAR file have no names

@@ -13,7 +13,7 @@ import (
 // The adder goes on filling a directory that it has handed over, while the batch stores it.
 func TestUploadKeepsDirectoriesAsTheyWereAdded(t *testing.T) {
 	stored := new(dagOfUpload)
-	u := &uploaded{blocks: ipld.NewBatch(t.Context(), stored)}
+	u := &uploadSession{blocks: ipld.NewBatch(t.Context(), stored)}
 	dir := merkledag.NodeWithData([]byte("a directory"))
 	want := []cid.Cid{dir.Cid()}
 	if err := u.Add(t.Context(), dir); err != nil {

@@ -14,12 +14,12 @@ import (
 // acks collects the acknowledgements that the response to a request waits for. The command itself
 // does not wait: it may pin more meanwhile, and its pin lock would keep garbage from collections.
 type acks struct {
-	mu     sync.Mutex
-	awaits []func(context.Context) error
-	atEnd  []func() // called when the request ends
-	refuse int      // response status if the command fails; 0: the command's own
-	adds   bool     // the command is an add, which stores whole DAGs
-	files  bool     // the command uses the files
+	mu            sync.Mutex
+	awaits        []func(context.Context) error
+	atEnd         []func() // called when the request ends
+	failureStatus int      // response status if the command fails; 0: the command's own
+	adds          bool     // the command is an add, which stores whole DAGs
+	files         bool     // the command uses the files
 
 	storing sync.RWMutex // read-locked while an add stores a batch; see pacedBody
 }
@@ -92,8 +92,8 @@ func NoteFailure(ctx context.Context, err error) error {
 		status == http.StatusForbidden) {
 		a.refuseWith(ctx, status)
 	}
-	if ok && a.files && errors.Is(err, syscall.ENOSPC) && !errors.Is(err, errFilesNeedRoom) {
-		return fmt.Errorf("%w (%w)", err, errFilesNeedRoom)
+	if ok && a.files && errors.Is(err, syscall.ENOSPC) && !errors.Is(err, errFilesNeedSpace) {
+		return fmt.Errorf("%w (%w)", err, errFilesNeedSpace)
 	}
 	return err
 }
@@ -103,19 +103,19 @@ func NoteFailure(ctx context.Context, err error) error {
 func (a *acks) refuseWith(ctx context.Context, status int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.refuse == 0 || !errors.Is(ctx.Err(), context.Canceled) {
-		a.refuse = status
+	if a.failureStatus == 0 || !errors.Is(ctx.Err(), context.Canceled) {
+		a.failureStatus = status
 	}
 }
 
-// errFilesNeedRoom explains why a full peer refuses a change of the files, although others have
+// errFilesNeedSpace explains why a full peer refuses a change of the files, although others have
 // room.
-var errFilesNeedRoom = errors.New("the files are on every peer, and need room on the leader; " +
+var errFilesNeedSpace = errors.New("the files are on every peer, and need room on the leader; " +
 	"content that is only added and pinned may be on any member")
 
 // refusal returns the status recorded by NoteFailure, or 0.
 func (a *acks) refusal() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.refuse
+	return a.failureStatus
 }

@@ -30,7 +30,7 @@ import (
 type clusterBlocks struct {
 	blockstore.GCBlockstore // this node's
 	peers                   link.Members
-	asking                  chan struct{} // semaphore: one token per block being requested
+	requestSlots            chan struct{} // semaphore: one token per block being requested
 
 	get    *link.Question[blockArg, []byte]
 	remove *link.Question[blockArg, removeReply]
@@ -47,16 +47,17 @@ type blockArg struct {
 	Cid clusterapi.Cid `json:"arg"`
 }
 
-// maxAsking limits the blocks that are requested from other peers at a time.
-const maxAsking = 64
+// maxBlockRequests limits the blocks that are requested from other peers at a time.
+const maxBlockRequests = 64
 
 func newClusterBlocks(own blockstore.GCBlockstore, peers link.Members) *clusterBlocks {
-	b := &clusterBlocks{GCBlockstore: own, peers: peers, asking: make(chan struct{}, maxAsking)}
+	b := &clusterBlocks{GCBlockstore: own, peers: peers,
+		requestSlots: make(chan struct{}, maxBlockRequests)}
 	b.get = link.NewQuestion[blockArg, []byte](peers, "/node/api/v0/block/get?offline=true",
 		link.QuestionTimeout, nil)
 	b.remove = link.NewQuestion[blockArg, removeReply](peers,
 		"/node/api/v0/block/rm?force=true", link.QuestionTimeout, nil) // no error without the block
-	b.has = link.NewQuestion(peers, "/node/has", link.QuestionTimeout, b.answerHas)
+	b.has = link.NewQuestion(peers, "/node/has", link.QuestionTimeout, b.handleHas)
 	return b
 }
 
@@ -66,7 +67,7 @@ func (b *clusterBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error
 	if !ipld.IsNotFound(err) {
 		return block, err
 	}
-	return askOthers(ctx, b, err, func(ctx context.Context, id peer.ID) (blocks.Block, error) {
+	return callOthers(ctx, b, err, func(ctx context.Context, id peer.ID) (blocks.Block, error) {
 		data, err := b.get.Ask(ctx, id, blockArg{clusterapi.NewCid(c)})
 		if err != nil {
 			return nil, err
@@ -97,8 +98,8 @@ func (b *clusterBlocks) Has(ctx context.Context, c cid.Cid) (bool, error) {
 	if here || err != nil {
 		return here, err
 	}
-	_, err = askOthers(ctx, b, errNoBlock, func(ctx context.Context, id peer.ID) (bool, error) {
-		absent, err := b.absentOn(ctx, id, []cid.Cid{c})
+	_, err = callOthers(ctx, b, errNoBlock, func(ctx context.Context, id peer.ID) (bool, error) {
+		absent, err := b.missingOn(ctx, id, []cid.Cid{c})
 		if err != nil {
 			return false, err
 		}
@@ -113,8 +114,8 @@ func (b *clusterBlocks) Has(ctx context.Context, c cid.Cid) (bool, error) {
 	return err == nil, err
 }
 
-// absentOn returns the blocks of a batch that a peer lacks.
-func (b *clusterBlocks) absentOn(ctx context.Context, id peer.ID,
+// missingOn returns the blocks of a batch that a peer lacks.
+func (b *clusterBlocks) missingOn(ctx context.Context, id peer.ID,
 	batch []cid.Cid) (absent []cid.Cid, err error) {
 	if len(batch) == 0 {
 		return nil, nil
@@ -138,7 +139,7 @@ func (b *clusterBlocks) absentOn(ctx context.Context, id peer.ID,
 	return absent, nil
 }
 
-func (b *clusterBlocks) answerHas(ctx context.Context, lines []byte) (marks []byte, err error) {
+func (b *clusterBlocks) handleHas(ctx context.Context, lines []byte) (marks []byte, err error) {
 	for text := range strings.FieldsSeq(string(lines)) {
 		has := false
 		c, err := cid.Decode(text)
@@ -160,9 +161,9 @@ func (b *clusterBlocks) answerHas(ctx context.Context, lines []byte) (marks []by
 // errNoBlock means that a peer does not have a block.
 var errNoBlock = errors.New("the block is not on this peer")
 
-// askOthers calls f for all other peers in parallel and returns the first success. If there is
+// callOthers calls f for all other peers in parallel and returns the first success. If there is
 // none, it returns absent, and reports unreachable peers as missing.
-func askOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
+func callOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 	f func(context.Context, peer.ID) (T, error)) (T, error) {
 	var none T
 	others, err := member.Others(ctx, b.peers)
@@ -170,8 +171,8 @@ func askOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 		return none, err
 	}
 	select {
-	case b.asking <- struct{}{}:
-		defer func() { <-b.asking }()
+	case b.requestSlots <- struct{}{}:
+		defer func() { <-b.requestSlots }()
 	case <-ctx.Done():
 		return none, ctx.Err()
 	}
@@ -179,10 +180,10 @@ func askOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 	defer cancel()
 	found := make(chan T, len(others))
 	syncs.Parallel(others, func(id peer.ID) error {
-		answer, err := f(ctx, id)
+		reply, err := f(ctx, id)
 		switch {
 		case err == nil:
-			found <- answer
+			found <- reply
 			cancel() // the other requests
 		case ctx.Err() == nil && errors.Is(err, link.ErrUnreachable):
 			member.ReportMissing(ctx, id)
@@ -197,9 +198,9 @@ func askOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 
 // DeleteBlock removes the block from every peer. Each peer refuses if the pinset needs the block.
 func (b *clusterBlocks) DeleteBlock(ctx context.Context, c cid.Cid) error {
-	answers, err := b.remove.All(ctx, blockArg{clusterapi.NewCid(c)})
+	replies, err := b.remove.All(ctx, blockArg{clusterapi.NewCid(c)})
 	errs := []error{err}
-	for _, a := range answers {
+	for _, a := range replies {
 		if a.Err != nil {
 			errs = append(errs, fmt.Errorf("a peer may still have the block: %w", a.Err))
 		} else if a.Value.Error != "" {

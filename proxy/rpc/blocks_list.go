@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	listBatch = 1024             // blocks per lookup
-	listStall = 30 * time.Second // longest pause in another peer's list of blocks
+	listBatch        = 1024             // blocks per lookup
+	listStallTimeout = 30 * time.Second // longest pause in another peer's list of blocks
 )
 
 // AllKeysChan lists the blocks of all peers without duplicates, in constant memory: from each
@@ -73,12 +73,12 @@ func (b *clusterBlocks) sendUnlisted(ctx context.Context, l *blockList, listed [
 		if len(batch) == 0 {
 			return nil
 		}
-		batch, err = b.absentOn(ctx, b.peers.ID(), batch)
+		batch, err = b.missingOn(ctx, b.peers.ID(), batch)
 		if err != nil {
 			return err
 		}
 		for _, earlier := range listed {
-			batch, err = b.absentOn(ctx, earlier.id, batch)
+			batch, err = b.missingOn(ctx, earlier.id, batch)
 			if err != nil {
 				return err
 			}
@@ -116,7 +116,7 @@ func (b *clusterBlocks) openList(ctx context.Context, id peer.ID) *blockList {
 
 // next returns the next batch, which is empty after the last.
 func (l *blockList) next() (batch []cid.Cid, err error) {
-	defer time.AfterFunc(listStall, l.cancel).Stop()
+	defer time.AfterFunc(listStallTimeout, l.cancel).Stop()
 	for len(batch) < listBatch && l.lines.Scan() {
 		c, err := cid.Decode(l.lines.Text())
 		if err != nil {

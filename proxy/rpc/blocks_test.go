@@ -327,10 +327,10 @@ func TestBlockRmSparesPinsAndFiles(t *testing.T) {
 	for name, c := range map[string]cid.Cid{"pin": root.Cid(), "block below a pin": leaf.Cid(),
 		"files": files} {
 		for _, codec := range []uint64{cid.DagProtobuf, cid.Raw} {
-			again := cid.NewCidV1(codec, c.Hash())
-			if reply := r.post("block/rm", []string{again.String()}); !strings.Contains(reply.Text,
+			replay := cid.NewCidV1(codec, c.Hash())
+			if reply := r.post("block/rm", []string{replay.String()}); !strings.Contains(reply.Text,
 				"pinned") {
-				t.Errorf("%s as %s: %s, want an error about its pin", name, again, reply.Text)
+				t.Errorf("%s as %s: %s, want an error about its pin", name, replay, reply.Text)
 			}
 		}
 	}

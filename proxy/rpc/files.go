@@ -58,8 +58,8 @@ type filesAPI struct {
 	all   *core.IpfsNode // with the blocks of all peers
 }
 
-// use serves commands that use the files, and passes the others to next.
-func (a *filesAPI) use(next http.Handler) http.Handler {
+// intercept serves commands that use the files, and passes the others to next.
+func (a *filesAPI) intercept(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch usesFiles(r) {
 		case filesRead:
@@ -76,8 +76,8 @@ func (a *filesAPI) use(next http.Handler) http.Handler {
 	})
 }
 
-// on returns a copy of the node with the given root.
-func (a *filesAPI) on(r *http.Request, root *mfs.Root) *core.IpfsNode {
+// nodeWithRoot returns a copy of the node with the given root.
+func (a *filesAPI) nodeWithRoot(r *http.Request, root *mfs.Root) *core.IpfsNode {
 	node := a.node
 	if option(r, "with-local") {
 		node = a.all
@@ -89,7 +89,7 @@ func (a *filesAPI) on(r *http.Request, root *mfs.Root) *core.IpfsNode {
 
 func (a *filesAPI) read(w http.ResponseWriter, r *http.Request) {
 	a.kubo.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
-		if member.Named(r) == "" { // a named peer reports its own state
+		if member.NamedPeer(r) == "" { // a named peer reports its own state
 			if err := a.files.Sync(r.Context()); err != nil {
 				return nil, NoteFailure(r.Context(), err)
 			}
@@ -99,13 +99,13 @@ func (a *filesAPI) read(w http.ResponseWriter, r *http.Request) {
 			return nil, NoteFailure(r.Context(), err)
 		}
 		atEnd(r.Context(), release)
-		return a.on(r, root), nil
+		return a.nodeWithRoot(r, root), nil
 	}).ServeHTTP(w, r)
 }
 
 // routeFiles sends commands that change the files to the leader, even if the request names another
 // peer. The peer that receives such a forwarded command never forwards it again.
-func routeFiles(files Files, next *member.Addressed) http.Handler {
+func routeFiles(files Files, next *member.Router) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		use := usesFiles(r)
 		// A CORS preflight runs no command, and has no owner.
@@ -129,7 +129,7 @@ func routeFiles(files Files, next *member.Addressed) http.Handler {
 		}
 		leader := files.Place(r.Context())
 		if leader == next.ID() {
-			next.Alone.ServeHTTP(w, r)
+			next.Local.ServeHTTP(w, r)
 			return
 		}
 		r = r.Clone(r.Context())

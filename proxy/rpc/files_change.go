@@ -28,14 +28,14 @@ func (a *filesAPI) change(w http.ResponseWriter, r *http.Request) {
 	body := &replayBody{Reader: r.Body}
 	defer body.copy.Close()
 	for attempt := 1; ; attempt++ {
-		answer, err := a.attempt(r, body)
+		response, err := a.attempt(r, body)
 		switch {
 		case err == nil:
-			answer.Replay(w)
+			response.Replay(w)
 			return
 		case attempt == maxConflicts || !errors.Is(err, consensus.ErrConflict) ||
 			r.Context().Err() != nil:
-			answer.fail(w, NoteFailure(r.Context(), err))
+			response.fail(w, NoteFailure(r.Context(), err))
 			return
 		}
 	}
@@ -46,9 +46,9 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 	var end func() func(context.Context) error
 	var refused error
 	commit := func(context.Context) error { return nil } // for a command that fails before Begin
-	again := flushed(r)
+	replay := withFlush(r)
 	if r.Body != http.NoBody { // kubo treats that value as no input
-		again.Body = io.NopCloser(body)
+		replay.Body = io.NopCloser(body)
 	}
 	command := a.kubo.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
 		if err := body.rewind(); err != nil {
@@ -64,20 +64,20 @@ func (a *filesAPI) attempt(r *http.Request, body *replayBody) (*recording, error
 		if err := checkMove(r, root); err != nil {
 			return nil, err
 		}
-		return a.on(r, root), nil
+		return a.nodeWithRoot(r, root), nil
 	})
-	answer := func() *recording {
+	response := func() *recording {
 		defer func() {
 			if end != nil {
 				commit = end()
 			}
 		}()
-		return record(command, again)
+		return record(command, replay)
 	}()
 	if errors.Is(refused, consensus.ErrConflict) {
-		return answer, refused
+		return response, refused
 	}
-	return answer, commit(r.Context())
+	return response, commit(r.Context())
 }
 
 // replayBody is a request body that can be read again.
@@ -98,9 +98,9 @@ func (b *replayBody) rewind() error {
 	return b.err
 }
 
-// flushed returns a copy of the request with flush=true in place of flush=false. Every change is
+// withFlush returns a copy of the request with flush=true in place of flush=false. Every change is
 // committed anyway, and kubo would refuse more than 256 unflushed ones in a row.
-func flushed(r *http.Request) *http.Request {
+func withFlush(r *http.Request) *http.Request {
 	query := r.URL.Query()
 	for _, name := range []string{"flush", "f"} {
 		flush, err := strconv.ParseBool(query.Get(name))
@@ -112,9 +112,9 @@ func flushed(r *http.Request) *http.Request {
 	return r.Clone(r.Context())
 }
 
-// sourceReserve is the part of a command's timeout that fetchSource leaves to the command, so that
+// sourceMargin is the part of a command's timeout that fetchSource leaves to the command, so that
 // the command itself reports the timeout.
-const sourceReserve = 50 * time.Millisecond
+const sourceMargin = 50 * time.Millisecond
 
 // fetchSource fetches the source of a copy before the operation begins, so that other operations
 // need not wait for it. It ignores errors, because the command reports them.
@@ -126,7 +126,7 @@ func (a *filesAPI) fetchSource(r *http.Request) {
 	ctx := r.Context()
 	if limit, err := time.ParseDuration(r.URL.Query().Get("timeout")); err == nil {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit-sourceReserve)
+		ctx, cancel = context.WithTimeout(ctx, limit-sourceMargin)
 		defer cancel()
 	}
 	api, err := coreapi.NewCoreAPI(a.node)

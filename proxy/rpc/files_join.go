@@ -15,7 +15,7 @@ func (a *filesAPI) join(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return nil, NoteFailure(r.Context(), err)
 		}
-		node := a.on(r, root)
+		node := a.nodeWithRoot(r, root)
 		// Nothing else protects an unpinned file before it is in a committed directory.
 		lock := node.Blockstore.PinLock(r.Context())
 		committed := false

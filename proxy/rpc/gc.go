@@ -39,7 +39,7 @@ type collection struct {
 // run implements the command.
 func (c collection) run(req *cmds.Request, res cmds.ResponseEmitter, _ cmds.Environment) error {
 	ctx := c.request.Context()
-	ids, err := member.Everyone(ctx, c.peers)
+	ids, err := member.All(ctx, c.peers)
 	if err != nil {
 		return NoteFailure(ctx, fault.With(http.StatusServiceUnavailable, err))
 	}

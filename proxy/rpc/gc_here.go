@@ -26,8 +26,8 @@ type Collector interface {
 // errStreamed is the last error of a collection with stream-errors, as in kubo.
 var errStreamed = errors.New("encountered errors during gc run")
 
-// collectHere serves repo/gc for this peer's node, through kubo's handler next.
-func collectHere(c Collector, next http.Handler) http.Handler {
+// collectLocal serves repo/gc for this peer's node, through kubo's handler next.
+func collectLocal(c Collector, next http.Handler) http.Handler {
 	return withAcks(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		run := func(req *cmds.Request, res cmds.ResponseEmitter, _ cmds.Environment) error {
 			ctx := req.Context
@@ -47,25 +47,25 @@ func collectHere(c Collector, next http.Handler) http.Handler {
 			}
 			return NoteFailure(ctx, err)
 		}
-		out := &rarelyFlushed{ResponseWriter: w, buffer: bufio.NewWriter(w)}
+		out := &batchingWriter{ResponseWriter: w, buffer: bufio.NewWriter(w)}
 		next.ServeHTTP(out, withRun(r, run))
 		_ = out.buffer.Flush() // the client is gone if this fails
 	}))
 }
 
-// rarelyFlushed sends the CIDs of a collection together. Kubo's handler flushes after each, which
+// batchingWriter sends the CIDs of a collection together. Kubo's handler flushes after each, which
 // costs more than the removal of its block. The last few may wait until the collection has ended.
-type rarelyFlushed struct {
+type batchingWriter struct {
 	http.ResponseWriter
 	buffer *bufio.Writer
 	last   time.Time
 }
 
 // Write implements http.ResponseWriter.
-func (w *rarelyFlushed) Write(p []byte) (int, error) { return w.buffer.Write(p) }
+func (w *batchingWriter) Write(p []byte) (int, error) { return w.buffer.Write(p) }
 
 // Flush implements http.Flusher.
-func (w *rarelyFlushed) Flush() {
+func (w *batchingWriter) Flush() {
 	if time.Since(w.last) > 100*time.Millisecond {
 		w.last = time.Now()
 		_ = w.buffer.Flush()                                     // the next write fails too

@@ -61,8 +61,8 @@ func (s *shortOutput) release() []byte {
 
 // withItemErrors returns the final error of a command, followed by the errors in its output.
 func withItemErrors(final string, output io.Reader) string {
-	const most = 1 << 20
-	lines, _ := io.ReadAll(io.LimitReader(output, most)) // the final error is reported in any case
+	const limit = 1 << 20
+	lines, _ := io.ReadAll(io.LimitReader(output, limit)) // the final error is reported in any case
 	var items []string
 	for line := range bytes.Lines(lines) {
 		if text := itemError(line); !strings.Contains(final, text) {

@@ -47,7 +47,7 @@ func importKey(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment
 	if err != nil {
 		return err
 	}
-	if anyType, _ := req.Options["allow-any-key-type"].(bool); !anyType && !generated(key) {
+	if anyType, _ := req.Options["allow-any-key-type"].(bool); !anyType && !canGenerate(key) {
 		return fmt.Errorf("key type %T is not allowed to be imported, only RSA or Ed25519;"+
 			" use flag --allow-any-key-type if you are sure of what you're doing", key)
 	}
@@ -68,8 +68,8 @@ func importKey(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment
 	return cmds.EmitOnce(res, &corecommands.KeyOutput{Name: name, Id: encoder.FormatID(id)})
 }
 
-// generated reports whether `key gen` can make keys of this type.
-func generated(key crypto.PrivKey) bool {
+// canGenerate reports whether `key gen` can make keys of this type.
+func canGenerate(key crypto.PrivKey) bool {
 	switch key.(type) {
 	case *crypto.RsaPrivateKey, *crypto.Ed25519PrivateKey, *crypto.Secp256k1PrivateKey:
 		return true

@@ -37,7 +37,7 @@ func FuzzDecodeKey(f *testing.F) {
 		if err != nil {
 			t.Fatalf("store key: %v", err)
 		}
-		if again, err := decodeKey(stored, formatProtobuf); err != nil || !again.Equals(key) {
+		if replay, err := decodeKey(stored, formatProtobuf); err != nil || !replay.Equals(key) {
 			t.Errorf("stored as another key: %v", err)
 		}
 	})

@@ -69,8 +69,8 @@ func (k kubo) onNodeOf(node func(*http.Request) (*core.IpfsNode, error)) http.Ha
 	})
 }
 
-// at serves commands that open the repository by its path, on another repository.
-func (k kubo) at(repo string, node *core.IpfsNode) http.Handler {
+// onRepo serves commands that open the repository by its path, on another repository.
+func (k kubo) onRepo(repo string, node *core.IpfsNode) http.Handler {
 	k.repo = repo
 	return k.onNodeOf(func(*http.Request) (*core.IpfsNode, error) { return node, nil })
 }

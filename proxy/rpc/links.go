@@ -26,24 +26,24 @@ const (
 	linksBytes  = 16 << 20
 )
 
-// knownLinks is a DAG that reads links from the blocks of all peers. It fetches and stores no
+// clusterLinks is a DAG that reads links from the blocks of all peers. It fetches and stores no
 // block, so a walk over the pins of other peers does not transfer their content. A block that no
 // peer has counts as one without links, so that one missing pin does not hide the others.
-type knownLinks struct {
+type clusterLinks struct {
 	ipld.DAGService // with the blocks of all peers
 	own             ipld.DAGService
 	blocks          *clusterBlocks
-	// below returns the links of a block and of some blocks below it. Each line is the CID of a
+	// remoteLinks returns the links of a block and of some blocks below it. Each line is the CID of a
 	// block, followed by the CIDs of its links.
-	below *link.Question[blockArg, []byte]
+	remoteLinks *link.Question[blockArg, []byte]
 }
 
-var _ ipld.LinkGetter = knownLinks{}
+var _ ipld.LinkGetter = clusterLinks{}
 
-func newKnownLinks(blocks *clusterBlocks) knownLinks {
-	k := knownLinks{DAGService: offlineDAG(blocks), own: offlineDAG(blocks.GCBlockstore),
+func newClusterLinks(blocks *clusterBlocks) clusterLinks {
+	k := clusterLinks{DAGService: offlineDAG(blocks), own: offlineDAG(blocks.GCBlockstore),
 		blocks: blocks}
-	k.below = link.NewQuestion(blocks.peers, "/node/blocks/links", link.QuestionTimeout, k.answerBelow)
+	k.remoteLinks = link.NewQuestion(blocks.peers, "/node/blocks/links", link.QuestionTimeout, k.handleLinks)
 	return k
 }
 
@@ -52,7 +52,7 @@ func offlineDAG(blocks blockstore.Blockstore) ipld.DAGService {
 }
 
 // GetLinks implements ipld.LinkGetter.
-func (k knownLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, error) {
+func (k clusterLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, error) {
 	links, err := ipld.GetLinks(ctx, k.own, c)
 	if !ipld.IsNotFound(err) {
 		return links, err
@@ -64,9 +64,9 @@ func (k knownLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, erro
 	if line, ok := cache.LoadAndDelete(c.String()); ok { // a walk reads each block once
 		return parseLinks(line.(string))
 	}
-	lines, err := askOthers(ctx, k.blocks, errNoBlock,
+	lines, err := callOthers(ctx, k.blocks, errNoBlock,
 		func(ctx context.Context, id peer.ID) ([]byte, error) {
-			return k.below.Ask(ctx, id, blockArg{clusterapi.NewCid(c)})
+			return k.remoteLinks.Ask(ctx, id, blockArg{clusterapi.NewCid(c)})
 		})
 	if errors.Is(err, errNoBlock) {
 		return nil, nil
@@ -102,8 +102,8 @@ func withLinkCache(next http.Handler) http.Handler {
 	})
 }
 
-// answerBelow fails if this peer lacks the first block.
-func (k knownLinks) answerBelow(ctx context.Context, root blockArg) (lines []byte, err error) {
+// handleLinks fails if this peer lacks the first block.
+func (k clusterLinks) handleLinks(ctx context.Context, root blockArg) (lines []byte, err error) {
 	seen := cid.NewSet()
 	size := 0
 	for next := []cid.Cid{root.Cid.Cid}; len(next) > 0 && seen.Len() < linksBlocks &&

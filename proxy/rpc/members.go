@@ -32,7 +32,7 @@ func serveMembers(o Options, forClients, own http.Handler) {
 	o.Peers.Handle("/", forClients)
 	o.Peers.Handle(tenantPath+"/", http.StripPrefix(tenantPath, forClients))
 	o.Peers.Handle(nodePath+"/", http.StripPrefix(nodePath, own))
-	part := outlastCaller(o.Ending, own)
+	part := detachFromCaller(o.Stopping, own)
 	o.Peers.Handle(ownFanOutPath+"/", http.StripPrefix(ownFanOutPath, part))
 	o.Peers.Handle(fanOutPath+"/",
 		http.StripPrefix(fanOutPath, checkDials(o.Dials, o.Node.DNSResolver, part)))

@@ -20,8 +20,8 @@ import (
 // This file bounds the memory that kubo's commands take for an upload.
 
 const (
-	// maxAhead is how much an add reads while it stores earlier blocks.
-	maxAhead = 2 << 20
+	// maxReadAhead is how much an add reads while it stores earlier blocks.
+	maxReadAhead = 2 << 20
 	// importBatch is the default of Import.BatchMaxSize. Kubo's is 100 MiB.
 	importBatch = 8 << 20
 	// maxInput and maxBigInput bound the input for one block, without and with allow-big-block. They
@@ -38,8 +38,8 @@ func UploadCost(r *http.Request) int64 {
 	return upload.UsualCost
 }
 
-// pacedBody is the body of an add, which stays at most maxAhead ahead of the store. While the store
-// is busy, kubo's adder would queue up to 16 MiB of leaves, each of them twice.
+// pacedBody is the body of an add, which stays at most maxReadAhead ahead of the store. While the
+// store is busy, kubo's adder would queue up to 16 MiB of leaves, each of them twice.
 type pacedBody struct {
 	io.ReadCloser
 	storing *sync.RWMutex
@@ -49,7 +49,7 @@ type pacedBody struct {
 // Read implements io.Reader.
 func (b *pacedBody) Read(p []byte) (int, error) {
 	idle := b.storing.TryLock()
-	if !idle && b.ahead >= maxAhead {
+	if !idle && b.ahead >= maxReadAhead {
 		b.storing.Lock()
 		idle = true
 	}
@@ -64,13 +64,13 @@ func (b *pacedBody) Read(p []byte) (int, error) {
 
 // onNodeCopy returns an environment with a copy of env's node, which change adapts.
 func onNodeCopy(env cmds.Environment, change func(*core.IpfsNode) error) cmds.Environment {
-	usual, ok := env.(*commands.Context)
+	original, ok := env.(*commands.Context)
 	if !ok {
 		return env
 	}
-	return &commands.Context{ConfigRoot: usual.ConfigRoot, ReqLog: usual.ReqLog,
-		Plugins: usual.Plugins, ConstructNode: func() (*core.IpfsNode, error) {
-			node, err := usual.GetNode()
+	return &commands.Context{ConfigRoot: original.ConfigRoot, ReqLog: original.ReqLog,
+		Plugins: original.Plugins, ConstructNode: func() (*core.IpfsNode, error) {
+			node, err := original.GetNode()
 			if err != nil {
 				return nil, err
 			}

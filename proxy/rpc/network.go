@@ -11,8 +11,8 @@ import (
 
 // routeNetwork applies the rules of ruleOf to requests that come through a balancer and name no
 // peer. It passes all others to next.
-func routeNetwork(o Options, peers *member.Addressed, next http.Handler) http.Handler {
-	agreed := member.Agreed{Peers: peers, Record: o.Agreement}
+func routeNetwork(o Options, peers *member.Router, next http.Handler) http.Handler {
+	agreed := member.AgreedRouter{Peers: peers, Record: o.Agreement}
 	all := fanOut{peers: o.Peers, node: o.Node}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch ruleFor(o, r) {
@@ -33,7 +33,7 @@ func ruleFor(o Options, r *http.Request) nodeRule {
 	command := commandOf(r)
 	rule := ruleOf(command)
 	switch {
-	case rule == noRule, r.Method != http.MethodPost, member.Named(r) != "",
+	case rule == noRule, r.Method != http.MethodPost, member.NamedPeer(r) != "",
 		!proxy.ThroughBalancer(r, o.Balanced):
 		return thisPeer
 	case rule == agreedForNames && o.Node.PSRouter == nil,

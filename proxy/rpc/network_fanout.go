@@ -49,9 +49,9 @@ type fanOut struct {
 }
 
 // wrap runs a command on the other members and then here, and merges their results.
-func (f fanOut) wrap(usual cmds.Function) cmds.Function {
+func (f fanOut) wrap(original cmds.Function) cmds.Function {
 	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
-		ids, err := member.Everyone(req.Context, f.peers)
+		ids, err := member.All(req.Context, f.peers)
 		if err != nil {
 			return NoteFailure(req.Context, err)
 		}
@@ -72,7 +72,7 @@ func (f fanOut) wrap(usual cmds.Function) cmds.Function {
 		case "bitswap/wantlist":
 			res = listEditor{res, others.mergeKeys}
 		}
-		return usual(req, res, env)
+		return original(req, res, env)
 	}
 }
 
@@ -183,13 +183,13 @@ func (f fanOut) needsNoCheck(ctx context.Context, req *cmds.Request) bool {
 	})
 }
 
-// outlastCaller lets a command continue after the calling member has stopped waiting for it, unless
-// ending is cancelled.
-func outlastCaller(ending context.Context, next http.Handler) http.Handler {
+// detachFromCaller lets a command continue after the calling member has stopped waiting for it,
+// unless ending is cancelled.
+func detachFromCaller(stopping context.Context, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), connectTimeout)
 		defer cancel()
-		defer context.AfterFunc(ending, func() { context.AfterFunc(r.Context(), cancel) })()
+		defer context.AfterFunc(stopping, func() { context.AfterFunc(r.Context(), cancel) })()
 		next.ServeHTTP(w, r.WithContext(ctx))
 	})
 }

@@ -23,7 +23,7 @@ var errMemberNode = errors.New("it is the node of a member, and members stay con
 	`use "underlay peers rm" to remove one`)
 
 // guardPeering refuses swarm/peering/rm if it names a member's node.
-func guardPeering(usual cmds.Function) cmds.Function {
+func guardPeering(original cmds.Function) cmds.Function {
 	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
 		node, err := cmdenv.GetNode(env)
 		if err != nil {
@@ -35,24 +35,24 @@ func guardPeering(usual cmds.Function) cmds.Function {
 					fault.Errorf(http.StatusForbidden, "remove %s: %w", id, errMemberNode))
 			}
 		}
-		return usual(req, res, env)
+		return original(req, res, env)
 	}
 }
 
 // guardProtocols refuses p2p/listen for the protocols between members.
-func guardProtocols(usual cmds.Function) cmds.Function {
+func guardProtocols(original cmds.Function) cmds.Function {
 	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
 		if name := req.Arguments[0]; strings.HasPrefix(name, "/underlay/") {
 			return NoteFailure(req.Context, fault.Errorf(http.StatusForbidden,
 				"listen for %s: the members use the protocols under /underlay/; choose another name", name))
 		}
-		return usual(req, res, env)
+		return original(req, res, env)
 	}
 }
 
 // guardConnections makes swarm/disconnect report a failure for each member's node. The arguments
 // would not show these nodes, because a DNS name may resolve to one.
-func guardConnections(usual cmds.Function) cmds.Function {
+func guardConnections(original cmds.Function) cmds.Function {
 	return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
 		node, err := cmdenv.GetNode(env)
 		if err != nil {
@@ -60,7 +60,7 @@ func guardConnections(usual cmds.Function) cmds.Function {
 		}
 		guarded := ipfs.CopyNode(node)
 		guarded.PeerHost = guardedHost{node.PeerHost, node}
-		return usual(req, res,
+		return original(req, res,
 			&commands.Context{ConstructNode: func() (*core.IpfsNode, error) { return guarded, nil }})
 	}
 }

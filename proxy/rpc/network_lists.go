@@ -32,9 +32,9 @@ func hideMembers(node *core.IpfsNode, next http.Handler) http.Handler {
 		id, err := peer.Decode(idOfEntry(entry))
 		return err == nil && id != node.Identity && ipfs.IsMember(node, id)
 	}
-	hide := func(usual cmds.Function) cmds.Function {
+	hide := func(original cmds.Function) cmds.Function {
 		return func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
-			return usual(req, listEditor{res, func(list reflect.Value) {
+			return original(req, listEditor{res, func(list reflect.Value) {
 				deleteEntries(list, hidden)
 				if list.Len() == 0 && commandIn(req) == "swarm/peers" {
 					list.SetZero() // kubo sends null

@@ -18,7 +18,7 @@ func TestPeerParameterEqualsTheHeader(t *testing.T) {
 	here, there := rigs[0], rigs[1].self
 	// No command runs on the other peer. It reports the request that has reached it.
 	echo := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, _ = w.Write([]byte(member.Named(r) + " " + r.URL.RequestURI()))
+		_, _ = w.Write([]byte(member.NamedPeer(r) + " " + r.URL.RequestURI()))
 	}))
 	defer echo.Close()
 	there.Reach(there, echo.Listener.Addr().String())

@@ -43,16 +43,16 @@ func useRequestEnvironment(command *cmds.Command, done map[*cmds.Command]bool) {
 		return
 	}
 	done[command] = true
-	if usual := command.Run; usual != nil {
+	if original := command.Run; original != nil {
 		command.Run = func(req *cmds.Request, res cmds.ResponseEmitter, env cmds.Environment) error {
 			o := optionsOf(req.Context)
 			if o.env != nil {
 				env = o.env
 			}
 			if o.wrap != nil {
-				return o.wrap(usual)(req, res, env)
+				return o.wrap(original)(req, res, env)
 			}
-			return usual(req, res, env)
+			return original(req, res, env)
 		}
 	}
 	for _, sub := range command.Subcommands {
@@ -76,7 +76,7 @@ func withOptions(r *http.Request, change func(*callOptions)) *http.Request {
 }
 
 // wrapper returns the implementation of a command, given its usual one.
-type wrapper func(usual cmds.Function) cmds.Function
+type wrapper func(original cmds.Function) cmds.Function
 
 // withWrapper makes wrap supply the implementation of a request's command.
 func withWrapper(r *http.Request, wrap wrapper) *http.Request {

@@ -53,8 +53,8 @@ func TestPinOutOfTime(t *testing.T) {
 			if !errors.Is(err, c.want) || err.Error() != c.want.Error() {
 				t.Errorf("says %q, want %q", err, c.want)
 			}
-			if pending.refuse != c.refuse {
-				t.Errorf("the status is %d, want %d", pending.refuse, c.refuse)
+			if pending.failureStatus != c.refuse {
+				t.Errorf("the status is %d, want %d", pending.failureStatus, c.refuse)
 			}
 		})
 	}

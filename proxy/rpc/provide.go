@@ -43,9 +43,9 @@ func provideAnywhere(k kubo, nodes nodes, peers link.Members) http.Handler {
 
 // announcer announces a block on this peer if it is here, and otherwise on a peer that has it.
 type announcer struct {
-	own       blockstore.Blockstore
-	peers     link.Members
-	elsewhere *link.Question[blockArg, []byte] // fails on a peer without the block
+	own           blockstore.Blockstore
+	peers         link.Members
+	remoteProvide *link.Question[blockArg, []byte] // fails on a peer without the block
 }
 
 func (a announcer) announce(ctx context.Context, c cid.Cid, here func() error) error {
@@ -64,7 +64,7 @@ func (a announcer) announce(ctx context.Context, c cid.Cid, here func() error) e
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	errs := syncs.Parallel(ids, func(id peer.ID) error {
-		_, err := a.elsewhere.Ask(ctx, id, blockArg{clusterapi.NewCid(c)})
+		_, err := a.remoteProvide.Ask(ctx, id, blockArg{clusterapi.NewCid(c)})
 		if err == nil {
 			cancel()
 		}

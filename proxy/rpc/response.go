@@ -27,13 +27,13 @@ func withAcks(next http.Handler) http.Handler {
 			httpserver.AllowPausedReader(w)
 		}
 		a := &heldResponse{
-			ResponseWriter: w, acks: pending, hold: !upload.Streams(r), upload: r.ContentLength != 0,
+			ResponseWriter: w, acks: pending, hold: !upload.CanStream(r), upload: r.ContentLength != 0,
 			proxied: access.ThroughProxy(r), reads: traits.reads,
 			connection: w.Header().Values("Connection"),
 		}
 		a.items = a.proxied && failsAfterItems(r)
 		a.short.holding = a.items
-		defer a.kept.Close()
+		defer a.backlog.Close()
 		if (a.upload || traits.locks) && !a.hold {
 			a.relay = upload.NewRelay(w)
 			defer a.relay.Close()
@@ -60,14 +60,14 @@ func withAcks(next http.Handler) http.Handler {
 // too. A later error goes into the trailer that kubo's clients read; see proxy.ExposeLateErrors.
 type heldResponse struct {
 	http.ResponseWriter
-	acks   *acks
-	hold   bool // delay all output
-	upload bool // the request has a body
-	status int  // set by the command; 0: none yet
-	sent   bool // the header is sent
-	short  shortOutput
-	kept   upload.Backlog
-	relay  *upload.Relay // nil if the command may wait for its client to read
+	acks    *acks
+	hold    bool // delay all output
+	upload  bool // the request has a body
+	status  int  // set by the command; 0: none yet
+	sent    bool // the header is sent
+	short   shortOutput
+	backlog upload.Backlog
+	relay   *upload.Relay // nil if the command may wait for its client to read
 
 	proxied    bool     // the request came through a proxy
 	reads      bool     // the command only reads content
@@ -92,8 +92,8 @@ func (a *heldResponse) Write(p []byte) (int, error) {
 }
 
 func (a *heldResponse) write(p []byte) (int, error) {
-	if a.keeps() {
-		return a.kept.Write(p)
+	if a.isBuffering() {
+		return a.backlog.Write(p)
 	}
 	a.sendHeader()
 	if a.relay != nil && (a.upload || a.status == http.StatusOK) { // a refusal keeps its length
@@ -105,7 +105,7 @@ func (a *heldResponse) write(p []byte) (int, error) {
 // Flush implements http.Flusher, which kubo needs.
 func (a *heldResponse) Flush() {
 	// Kubo also flushes after it has failed to read the first block, which can still set the status.
-	if a.keeps() || a.proxied && a.reads && !a.sent {
+	if a.isBuffering() || a.proxied && a.reads && !a.sent {
 		return
 	}
 	a.WriteHeader(http.StatusOK)
@@ -120,8 +120,8 @@ func (a *heldResponse) Flush() {
 // Unwrap lets http.ResponseController use the methods of the underlying writer.
 func (a *heldResponse) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-func (a *heldResponse) keeps() bool {
-	return a.hold || a.short.holding || a.kept.Size() > 0 || !a.upload && a.acks.pending()
+func (a *heldResponse) isBuffering() bool {
+	return a.hold || a.short.holding || a.backlog.Size() > 0 || !a.upload && a.acks.pending()
 }
 
 // failed reports whether the command itself responded with an error.
@@ -150,7 +150,7 @@ func (a *heldResponse) finish(body io.Reader, unacknowledged error) {
 	if a.relay != nil {
 		a.relay.Close()
 	}
-	if _, err := a.kept.Write(a.short.release()); err != nil {
+	if _, err := a.backlog.Write(a.short.release()); err != nil {
 		unacknowledged = errors.Join(unacknowledged, err)
 	}
 	late := a.Header().Get(fault.StreamError)
@@ -160,7 +160,7 @@ func (a *heldResponse) finish(body io.Reader, unacknowledged error) {
 	}
 	text := late
 	if late != "" && a.items {
-		text = withItemErrors(late, a.kept.Reader())
+		text = withItemErrors(late, a.backlog.Reader())
 	}
 	if unacknowledged != nil {
 		status = fault.Status(unacknowledged)
@@ -170,7 +170,7 @@ func (a *heldResponse) finish(body io.Reader, unacknowledged error) {
 	case a.sent && unacknowledged != nil:
 		a.Header().Set(fault.StreamError, text)
 	case a.sent:
-		_, _ = a.kept.WriteTo(a.ResponseWriter) // the client is gone if this fails
+		_, _ = a.backlog.WriteTo(a.ResponseWriter) // the client is gone if this fails
 	case text != "" && status != 0:
 		fault.WriteKubo(a.ResponseWriter, status, errors.New(text))
 	default:
@@ -180,7 +180,7 @@ func (a *heldResponse) finish(body io.Reader, unacknowledged error) {
 			a.Header()["Connection"] = a.connection
 		}
 		a.sendHeader()
-		_, _ = a.kept.WriteTo(a.ResponseWriter)
+		_, _ = a.backlog.WriteTo(a.ResponseWriter)
 		if late != "" {
 			a.Header().Set(fault.StreamError, late)
 		}

@@ -44,8 +44,8 @@ type Options struct {
 	Agreement member.Agreement
 	// Balanced says that all clients on other machines come through a balancer.
 	Balanced bool
-	// Ending is cancelled when the peer begins to stop.
-	Ending context.Context
+	// Stopping is cancelled when the peer begins to stop.
+	Stopping context.Context
 	// Copies returns the usual number of holders of a pin; all peers if it is not positive.
 	Copies func(context.Context) (int, error)
 	// Stores lists the members that hold content, which are all but the edges.
@@ -70,7 +70,7 @@ func New(o Options) (*API, error) {
 		return nil, err
 	}
 	blocks := newClusterBlocks(removingStore{o.Node.Blockstore, o.Collect.NoteRemoval}, o.Peers)
-	links := newKnownLinks(blocks)
+	links := newClusterLinks(blocks)
 	nodes := newNodes(o, blocks, links)
 	var own, cluster, members, listing http.Handler
 	for _, on := range []struct {
@@ -82,20 +82,20 @@ func New(o Options) (*API, error) {
 		if err != nil {
 			return nil, fmt.Errorf("serve RPC API: %w", err)
 		}
-		*on.handler = mark(ipfsblocks.ForVisitor, removesBlocks, commands)
+		*on.handler = withContextIf(ipfsblocks.ForVisitor, removesBlocks, commands)
 	}
 	own = withKeys(kubo, nodes, o.Keys, own)
 	files := &filesAPI{files: o.Files, kubo: kubo, node: nodes.own, all: nodes.cluster}
 	settings := settingsAPI{kubo: kubo, node: nodes.own, own: own, settings: o.Settings,
 		sync: newSync(o)}
 	common := func(next http.Handler) http.Handler {
-		next = mark(o.Unpinned, storesUnpinned, requirePinset(o.Pinset, files.use(next)))
-		return mark(o.ForReads, onlyReads, settings.use(proxy.WithConsistency(
+		next = withContextIf(o.Unpinned, storesUnpinned, requirePinset(o.Pinset, files.intercept(next)))
+		return withContextIf(o.ForReads, onlyReads, settings.intercept(proxy.WithConsistency(
 			withAcks(withWrite(o.Writes, next)))))
 	}
 	alone := commandMux{
-		"repo/gc":   collectHere(o.Collect, own),
-		"repo/stat": statHere(kubo, nodes.own, o.Size),
+		"repo/gc":   collectLocal(o.Collect, own),
+		"repo/stat": statLocal(kubo, nodes.own, o.Size),
 		"shutdown":  refuseShutdown(kubo),
 		"log/tail":  withLogs(o.Logs, own),
 		"pin/ls":    pinLister(listing),
@@ -112,7 +112,7 @@ func New(o Options) (*API, error) {
 	whole["repo/stat"] = statCluster(kubo, o, blocks)
 	whole["stats/repo"] = whole["repo/stat"]
 	whole[""] = common(byBlocks(own, withLinkCache(cluster)))
-	addressed := member.Address(o.Peers, alone, whole, o.Logger)
+	addressed := member.NewRouter(o.Peers, alone, whole, o.Logger)
 	serveMembers(o, addressed, commandMux{"repo/stat": alone["repo/stat"], "": withLinkCache(members)})
 	routed := routeNetwork(o, addressed, routeReplace(o.Peers, routeFiles(o.Files, addressed)))
 	return &API{Clients: checkInput(o, routed)}, nil
@@ -134,7 +134,7 @@ type nodes struct {
 	listing *core.IpfsNode // like members, but it never fetches a block
 }
 
-func newNodes(o Options, blocks *clusterBlocks, links knownLinks) nodes {
+func newNodes(o Options, blocks *clusterBlocks, links clusterLinks) nodes {
 	pins := newClusterPinner(o.Pinset, o.Node.DAG)
 	reading := newClusterPinner(o.Pinset, links)
 	pins.files = o.Files
@@ -179,8 +179,8 @@ func byBlocks(own, cluster http.Handler) http.Handler {
 	})
 }
 
-// mark changes the context of some requests, unless with is nil.
-func mark(with func(context.Context) context.Context, some func(*http.Request) bool,
+// withContextIf changes the context of some requests, unless with is nil.
+func withContextIf(with func(context.Context) context.Context, some func(*http.Request) bool,
 	next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if with != nil && some(r) {

@@ -87,9 +87,9 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 		Node: node, Repo: dir, Pinset: pinset, Keys: r.keys, Peers: r.self, Collect: r,
 		Settings: r.settings, Files: r.files,
 		Size: ipfs.NewConnector(node, pins, dir).RepoStat, Prefetch: http.NotFoundHandler(),
-		Stores:   func(ctx context.Context) ([]peer.ID, error) { return member.Everyone(ctx, r.self) },
+		Stores:   func(ctx context.Context) ([]peer.ID, error) { return member.All(ctx, r.self) },
 		Copies:   func(context.Context) (int, error) { return -1, nil },
-		Listener: l, Logger: slog.New(slog.DiscardHandler), Ending: t.Context(),
+		Listener: l, Logger: slog.New(slog.DiscardHandler), Stopping: t.Context(),
 	}
 	rpc, err := New(r.options)
 	if err != nil {
@@ -374,13 +374,13 @@ func TestRPCReportsAPinThatFails(t *testing.T) {
 // Garbage collection keeps the node's own pins. A pin held by another peer protects nothing here.
 func TestRPCCollectsByTheNodesOwnPins(t *testing.T) {
 	r := newRPCRig(t)
-	leaf, elsewhere, loose := branch(t, "leaf"), branch(t, "elsewhere"), branch(t, "loose")
+	leaf, remoteProvide, loose := branch(t, "leaf"), branch(t, "elsewhere"), branch(t, "loose")
 	root := branch(t, "root", leaf)
-	r.store(leaf, root, elsewhere, loose)
+	r.store(leaf, root, remoteProvide, loose)
 	if err := r.node.Pinning.PinWithMode(t.Context(), root.Cid(), pin.Recursive, ""); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.pinset.PinAndCommit(t.Context(), elsewhere.Cid(), clusterapi.PinModeRecursive, "",
+	if _, err := r.pinset.PinAndCommit(t.Context(), remoteProvide.Cid(), clusterapi.PinModeRecursive, "",
 		true); err != nil {
 		t.Fatal(err)
 	}
@@ -394,7 +394,7 @@ func TestRPCCollectsByTheNodesOwnPins(t *testing.T) {
 		kept bool
 	}{
 		{"local root", root, true}, {"local leaf", leaf, true},
-		{"pinned elsewhere", elsewhere, false}, {"pinned nowhere", loose, false},
+		{"pinned elsewhere", remoteProvide, false}, {"pinned nowhere", loose, false},
 	} {
 		if got := r.has(c.node); got != c.kept {
 			t.Errorf("%s: kept %t, want %t", c.name, got, c.kept)

@@ -42,8 +42,8 @@ type settingsAPI struct {
 	sync     *link.Question[struct{}, struct{}]
 }
 
-// use serves commands that read or change the settings, and passes the others to next.
-func (s settingsAPI) use(next http.Handler) http.Handler {
+// intercept serves commands that read or change the settings, and passes the others to next.
+func (s settingsAPI) intercept(next http.Handler) http.Handler {
 	read := proxy.WithConsistency(http.HandlerFunc(s.read))
 	change := proxy.WithConsistency(http.HandlerFunc(s.change))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -111,21 +111,21 @@ func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 // runOn runs a command on a scratch repository. The output of applying a profile contains the whole
 // configuration, so it comes from a dry run on the node's own repository.
 func (s settingsAPI) runOn(r *http.Request, repo string, body []byte) *recording {
-	again := func() *http.Request {
-		again := r.Clone(r.Context())
-		again.Body = http.NoBody
+	replay := func() *http.Request {
+		replay := r.Clone(r.Context())
+		replay.Body = http.NoBody
 		if len(body) > 0 {
-			again.Body = io.NopCloser(bytes.NewReader(body))
+			replay.Body = io.NopCloser(bytes.NewReader(body))
 		}
-		return again
+		return replay
 	}
-	done := record(s.kubo.at(repo, s.node), again())
+	done := record(s.kubo.onRepo(repo, s.node), replay())
 	if commandOf(r) != applyProfile || done.failed() {
 		return done
 	}
 	query := r.URL.Query()
 	query.Set("dry-run", "true")
-	return record(s.own, withQuery(again(), query))
+	return record(s.own, withQuery(replay(), query))
 }
 
 // newSync returns the question that a peer answers when it has the newest settings. Peers that miss

@@ -70,8 +70,8 @@ func memberOfNode(ctx context.Context, peers link.Members, node string) peer.ID 
 		ID string `json:"ID"`
 	}
 	id := link.NewQuestion[struct{}, idReply](peers, "/node/api/v0/id", link.QuestionTimeout, nil)
-	answers, _ := id.Others(ctx, struct{}{}) // on an error this peer takes the request
-	for _, a := range answers {
+	replies, _ := id.Others(ctx, struct{}{}) // on an error this peer takes the request
+	for _, a := range replies {
 		if a.Value.ID == node {
 			return a.ID
 		}

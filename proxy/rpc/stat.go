@@ -48,8 +48,8 @@ func (r statRepo) Config() (*kuboconfig.Config, error) {
 	return &conf, nil
 }
 
-// statHere serves repo/stat for this peer's node.
-func statHere(k kubo, node *core.IpfsNode, measure Sizer) http.Handler {
+// statLocal serves repo/stat for this peer's node.
+func statLocal(k kubo, node *core.IpfsNode, measure Sizer) http.Handler {
 	return k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
 		size, err := measure(r.Context())
 		if err != nil {
@@ -77,7 +77,7 @@ func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
 		if err != nil {
 			return nil, err
 		}
-		sizes, err := askSizes(r.Context(), size, stores, copies)
+		sizes, err := fetchSizes(r.Context(), size, stores, copies)
 		if err != nil {
 			return nil, err
 		}
@@ -88,16 +88,17 @@ func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
 	})
 }
 
-// askSizes returns the combined size of some peers. It reports those that do not answer as missing.
-func askSizes(ctx context.Context, size *link.Question[struct{}, corerepo.SizeStat],
+// fetchSizes returns the combined size of some peers. It reports those that do not answer as
+// missing.
+func fetchSizes(ctx context.Context, size *link.Question[struct{}, corerepo.SizeStat],
 	ids []peer.ID, copies int) (corerepo.SizeStat, error) {
-	answers := syncs.Parallel(ids, func(id peer.ID) link.Answer[corerepo.SizeStat] {
+	replies := syncs.Parallel(ids, func(id peer.ID) link.Answer[corerepo.SizeStat] {
 		value, err := size.Ask(ctx, id, struct{}{})
 		return link.Answer[corerepo.SizeStat]{ID: id, Value: value, Err: err}
 	})
 	err := errors.New("all of them are edges")
 	var known []corerepo.SizeStat
-	for _, a := range answers {
+	for _, a := range replies {
 		if a.Err != nil {
 			member.ReportMissing(ctx, a.ID)
 			err = a.Err
@@ -119,20 +120,20 @@ func clusterSize(peers []corerepo.SizeStat, copies int) corerepo.SizeStat {
 	if copies <= 0 || copies > len(peers) {
 		copies = len(peers)
 	}
-	var total, most uint64
+	var total, largest uint64
 	limits := make([]uint64, len(peers))
 	for i, p := range peers {
 		total += p.RepoSize
-		most = max(most, p.RepoSize)
+		largest = max(largest, p.RepoSize)
 		limits[i] = p.StorageMax
 	}
-	return corerepo.SizeStat{RepoSize: max(most, total/uint64(copies)),
-		StorageMax: room(limits, copies)}
+	return corerepo.SizeStat{RepoSize: max(largest, total/uint64(copies)),
+		StorageMax: usableSpace(limits, copies)}
 }
 
-// room returns the largest amount that fits copies times on different peers: the greatest x for
-// which copies * x <= the sum of min(limit, x).
-func room(limits []uint64, copies int) uint64 {
+// usableSpace returns the largest amount that fits copies times on different peers: the greatest x
+// for which copies * x <= the sum of min(limit, x).
+func usableSpace(limits []uint64, copies int) uint64 {
 	slices.Sort(limits)
 	var below uint64 // sum of the limits below x
 	for full, limit := range limits {

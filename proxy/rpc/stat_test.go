@@ -21,10 +21,10 @@ func TestClusterSize(t *testing.T) {
 		return peers
 	}
 	for _, c := range []struct {
-		name       string
-		peers      []corerepo.SizeStat
-		copies     int
-		size, room uint64
+		name        string
+		peers       []corerepo.SizeStat
+		copies      int
+		size, space uint64
 	}{
 		{"one peer", sizes(5, gb), -1, 5, gb},
 		{"copies on all peers", sizes(5, gb, 5, gb, 5, gb), -1, 5, gb},
@@ -41,7 +41,7 @@ func TestClusterSize(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := clusterSize(c.peers, c.copies)
-			if want := (corerepo.SizeStat{RepoSize: c.size, StorageMax: c.room}); got != want {
+			if want := (corerepo.SizeStat{RepoSize: c.size, StorageMax: c.space}); got != want {
 				t.Errorf("got %+v, want %+v", got, want)
 			}
 		})
@@ -50,9 +50,9 @@ func TestClusterSize(t *testing.T) {
 
 func TestStatMeasuresTheCluster(t *testing.T) {
 	rigs := newRPCRigs(t, 3)
-	const most = 100 << 20
+	const limit = 100 << 20
 	for _, r := range rigs {
-		ipfs.NewKeeper(r.node, r.pins, r.options.Logger).Limit(blocks.Limits{Max: most})
+		ipfs.NewKeeper(r.node, r.pins, r.options.Logger).Limit(blocks.Limits{Max: limit})
 	}
 	large := strings.Repeat("on the last", 1<<15)
 	everywhere, first, last := branch(t, "everywhere"), branch(t, "on the first"), branch(t, large)
@@ -76,8 +76,8 @@ func TestStatMeasuresTheCluster(t *testing.T) {
 		if own.NumObjects != empty.NumObjects+2 {
 			t.Errorf("%s of one peer: %+v", command, own)
 		}
-		if all.RepoSize < uint64(len(large)) || all.StorageMax > own.StorageMax || own.StorageMax > most+
-			10_000 || all.StorageMax < most*9/10 {
+		if all.RepoSize < uint64(len(large)) || all.StorageMax > own.StorageMax || own.StorageMax > limit+
+			10_000 || all.StorageMax < limit*9/10 {
 			t.Errorf("%s: all %+v, the fullest %+v", command, all.SizeStat, own.SizeStat)
 		}
 	}

@@ -48,8 +48,8 @@ const (
 	settingsUnused settingsUse = iota
 	settingsRead
 	settingsChanged
-	settingsSet   // reads with one argument, changes with two
-	settingsTried // reads with the option dry-run, otherwise changes
+	settingsSet    // reads with one argument, changes with two
+	settingsDryRun // reads with the option dry-run, otherwise changes
 )
 
 // traitsOf is the table of all commands that run differently than on a plain node. [New] lists the
@@ -104,7 +104,7 @@ func traitsOf(command string) traits {
 	case "config":
 		return traits{settings: settingsSet}
 	case applyProfile:
-		return traits{settings: settingsTried}
+		return traits{settings: settingsDryRun}
 	}
 	return traits{}
 }
@@ -204,7 +204,7 @@ func changesSettings(r *http.Request) bool {
 		return true
 	case settingsSet:
 		return arguments(r) > 1
-	case settingsTried:
+	case settingsDryRun:
 		return !option(r, "dry-run")
 	}
 	return false

@@ -52,7 +52,7 @@ func TestStreams(t *testing.T) {
 		{"progress=true", 5, false}} {
 		got := make(chan bool, 1)
 		s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			got <- Streams(r)
+			got <- CanStream(r)
 		}))
 		request, err := http.NewRequest(http.MethodPost, s.URL+"?"+c.query, strings.NewReader("hello"))
 		if err != nil {

@@ -7,19 +7,19 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// Streams reports whether the response may start during the upload. Some proxies, such as nginx,
+// CanStream reports whether the response may start during the upload. Some proxies, such as nginx,
 // stop forwarding a request when its response starts. The upload would then stall, and hold the pin
 // lock of the node. An early response therefore goes only to direct clients with a body of unknown
 // length, like kubo's own. A proxy that adds no header buffers the body first and sends its length.
-func Streams(r *http.Request) bool {
+func CanStream(r *http.Request) bool {
 	if r.ContentLength == 0 {
 		return true
 	}
-	return r.ContentLength < 0 && direct(r)
+	return r.ContentLength < 0 && isDirect(r)
 }
 
-// direct reports whether the client seems to be connected without a proxy.
-func direct(r *http.Request) bool {
+// isDirect reports whether the client seems to be connected without a proxy.
+func isDirect(r *http.Request) bool {
 	if access.ThroughProxy(r) {
 		return false
 	}

@@ -3,7 +3,7 @@
 //
 // Not promised: a timeout for stalled clients, which the server has (httpserver.Stalls).
 //
-// Start reading at [Budget] and [Streams].
+// Start reading at [Budget] and [CanStream].
 package upload
 
 import (
