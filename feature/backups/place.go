@@ -49,7 +49,7 @@ func (b *Backups) isSetting(at location) bool {
 func (b *Backups) open(ctx context.Context, at location,
 	waiting func(error)) (_ folder.Folder, place string, _ error) {
 	o := folder.Options{S3: api.S3Access(at.S3), Client: b.web, Data: b.peer.Options().Dir,
-		Waiting: waiting}
+		OnThrottle: waiting}
 	s := b.o.Settings()
 	place = cmp.Or(at.From, s.To)
 	switch {

@@ -101,5 +101,5 @@ func changeAccounts(c *call) (err error) {
 	if err != nil {
 		return err
 	}
-	return c.done(accountsRoot, "saved")
+	return c.redirectDone(accountsRoot, "saved")
 }

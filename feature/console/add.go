@@ -42,11 +42,11 @@ func (pg *addPages) routes() []route {
 	page := withOverview(addPage)
 	return []route{
 		{"GET", addRoot, page},
-		{"GET", uploadRoot, withLeader(pg.private.askAboutPrivate)},
+		{"GET", uploadRoot, withLeader(pg.private.promptReplacePrivate)},
 		{"POST", uploadRoot, withUpload(pg.storeFor).orShow(page)},
 		{"POST", addRoot, withUpload(onlyFor(forCID, pg.add)).orShow(page)},
 		{"POST", namesRoot, withUpload(onlyFor(forAnybody, pg.publisher.publishUpload))},
-		{"POST", publishRoot, withForm(pg.publisher.answerQuestion)},
+		{"POST", publishRoot, withForm(pg.publisher.handlePromptAnswer)},
 		{"POST", pinsRoot, withForm(pg.pinByCID)},
 	}
 }
@@ -105,10 +105,10 @@ func (pg *addPages) add(c *call) error {
 		return err
 	}
 	var d addData
-	c.failed = pg.uploader.feedAdder(c, options, mergeOptions,
+	c.err = pg.uploader.streamToAdder(c, options, mergeOptions,
 		func(o clusterapi.AddedOutput) { d.addStored(c, o) })
 	// A failed upload may have pinned some of its content. List only those pins.
-	if c.failed != nil {
+	if c.err != nil {
 		// Read local state, because the upload may have failed for lack of a leader.
 		c.ctx = consensus.WithStale(c.ctx)
 		d.More = 0
@@ -214,5 +214,5 @@ func (pg *addPages) pinByCID(c *call) error {
 	} else if err != nil {
 		return err
 	}
-	return c.done(pinPath(pin.Cid), "pinned")
+	return c.redirectDone(pinPath(pin.Cid), "pinned")
 }

@@ -97,7 +97,7 @@ func (pg *adminPages) showAdmin(c *call, d adminData) error {
 		d.NewAccount = human.AccountOfToken(*d.NewToken, slices.Collect(maps.Values(owners)))
 	}
 	d.Backups = pg.readBackups(c)
-	d.Rights = rights()
+	d.Rights = scopeOptions()
 	d.Open = len(d.Credentials) == 0 && isAnonymous(c)
 	d.Done = noticeOf(c.r)
 	q := c.r.URL.Query()

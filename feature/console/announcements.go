@@ -9,9 +9,9 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// foundData is the input of the template that shows whether a pin can be found in the public IPFS
-// network.
-type foundData struct {
+// announcementsData is the input of the template that shows whether a pin can be found in the
+// public IPFS network.
+type announcementsData struct {
 	CID       string
 	Announced []string
 	Check     *api.Check
@@ -20,7 +20,7 @@ type foundData struct {
 // announcementsPage shows the announcements of a pin to the public IPFS network. With ?check, it
 // also tests whether an outside node can find the pin.
 func announcementsPage(c *call) error {
-	d := foundData{CID: c.r.PathValue("cid")}
+	d := announcementsData{CID: c.r.PathValue("cid")}
 	var all []api.Announcement
 	err := c.callAPI(http.MethodGet, "/pins/"+url.PathEscape(d.CID)+"/announcements", nil, &all)
 	if err == nil && c.r.URL.Query().Has("check") {

@@ -42,9 +42,9 @@ func (r commandRunner) run(ctx context.Context, name string, options url.Values,
 	return invoke(r.handler, commandRequest(ctx, name, options), out)
 }
 
-// feedCommand runs a command with the files of the upload as its input.
-func (c *call) feedCommand(name string, options url.Values, out any) error {
-	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
+// streamToCommand runs a command with the files of the upload as its input.
+func (c *call) streamToCommand(name string, options url.Values, out any) error {
+	return c.upload.stream(c.ctx, func(boundary string, files io.Reader) error {
 		r := commandRequest(c.ctx, name, options)
 		r.Header.Set("Content-Type", "multipart/form-data; boundary="+boundary)
 		r.Body = io.NopCloser(files)

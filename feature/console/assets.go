@@ -29,8 +29,8 @@ var static embed.FS
 // them forever.
 type assets map[string]asset
 
-// immutable is the Cache-Control of responses that never change.
-const immutable = "private, max-age=31536000, immutable"
+// cacheForever is the Cache-Control of responses that never change.
+const cacheForever = "private, max-age=31536000, immutable"
 
 type asset struct {
 	url    string
@@ -81,7 +81,7 @@ func (a assets) serve(c *call) error {
 		http.Error(c.w, "no such file", http.StatusNotFound)
 		return nil
 	}
-	caching := immutable
+	caching := cacheForever
 	// Do not cache a file whose hash differs from the requested one. Behind a load balancer, the page
 	// may come from a peer with another version of the file.
 	if c.r.URL.Path != file.url {

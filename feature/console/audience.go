@@ -96,11 +96,11 @@ func (pg *addPages) storeFor(c *call) error {
 	}
 	switch a.Value {
 	case forAnybody:
-		return pg.publisher.publishOrAsk(c)
+		return pg.publisher.publishOrPrompt(c)
 	case forLink:
 		return pg.private.shareUpload(c)
 	case forMe:
-		return pg.private.keepUpload(c)
+		return pg.private.storeUpload(c)
 	}
 	return pg.add(c)
 }

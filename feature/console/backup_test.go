@@ -37,7 +37,7 @@ func TestBackupCard(t *testing.T) {
 	set := &api.BackupVitals{Destination: true}
 	latest := api.Snapshot{ID: "s1", Taken: noon().Add(-time.Hour), Roots: 2, Bytes: 9, Lacking: 1}
 	for name, test := range map[string]struct {
-		vitals       *api.BackupVitals
+		health       *api.BackupVitals
 		backups      backups
 		says, button string
 	}{
@@ -56,7 +56,7 @@ func TestBackupCard(t *testing.T) {
 			State: api.JobDone, Warning: "same disk"}}}, "Warning: same disk", offered},
 	} {
 		f := withLeader(&clusterAPI{t: t})
-		f.overview.Backup, f.backups = test.vitals, test.backups
+		f.overview.Backup, f.backups = test.health, test.backups
 		c := newConsole(t, f)
 		for _, path := range []string{"/ui/admin", "/ui/admin/backup"} {
 			page := get(c, path).Body.String()

@@ -36,7 +36,7 @@ func (pg *bucketPages) routes() []route {
 		{"GET", base, withLeader(pg.bucketPage)},
 		{"POST", base, withForm(pg.changeBucket)},
 		{"GET", base + "/object", withLeader(pg.sendObject)},
-		{"GET", base + "/upload", withLeader(pg.withObjectFolder(askAboutObjects))},
+		{"GET", base + "/upload", withLeader(pg.withObjectFolder(promptReplaceObjects))},
 		{"POST", base + "/upload", withUpload(pg.withObjectFolder(uploadObjects))},
 	}
 }
@@ -203,7 +203,7 @@ func (pg *bucketPages) changeBucket(c *call) error {
 		if err := pg.shares.Revoke(c.ctx, b, c.r.FormValue("id")); err != nil {
 			return err
 		}
-		return c.done(next, "unshared")
+		return c.redirectDone(next, "unshared")
 	case api.Private, api.OnIPFS:
 		act.Action = buckets.SetKind
 		kind := buckets.Kind(c.r.FormValue("do"))

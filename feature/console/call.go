@@ -27,9 +27,9 @@ const (
 	electionTimeout = 1500 * time.Millisecond
 )
 
-// frame is the part of the console that all areas share. It renders pages, and sends requests to
-// this peer's APIs on behalf of the user.
-type frame struct {
+// baseHandler is the part of the console that all areas share. It renders pages, and sends requests
+// to this peer's APIs on behalf of the user.
+type baseHandler struct {
 	// templates has the template of each page, by file name without the extension.
 	templates   map[string]func() *template.Template
 	overview    func(context.Context) (api.Overview, error)
@@ -45,7 +45,7 @@ type frame struct {
 
 // call is one request to the console, with its response writer and its parsed input.
 type call struct {
-	*frame
+	*baseHandler
 	w   http.ResponseWriter
 	r   *http.Request
 	ctx context.Context
@@ -54,11 +54,12 @@ type call struct {
 	cluster api.Overview
 	form    url.Values // the form's fields, set by withForm and withUpload
 	upload  *upload    // the form's files, set by withUpload
-	failed  error      // the error that the page shows
+	err     error      // the error that the page shows
 	// logged is set if the guard logs this request's error. The console then does not log it again.
-	logged        bool
-	censusResults map[*census]censusResult // the result of each census, cached for this request
-	section       string                   // the active menu entry; if empty, the request path decides
+	logged      bool
+	objectScans map[*objectScan]objectScanResult // the result of each census, cached for this request
+	// the active menu entry; if empty, the request path decides
+	section string
 	// status is the HTTP status of the page; the status of c.failed overrides it.
 	status int
 }
@@ -67,9 +68,9 @@ type call struct {
 type handler func(*call) error
 
 // serve converts a console handler to an HTTP handler, which renders any error as an error page.
-func (f *frame) serve(handle handler) http.HandlerFunc {
+func (f *baseHandler) serve(handle handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		_ = handle.orShow(errorPage)(&call{frame: f, w: w, r: r, ctx: r.Context(),
+		_ = handle.orShow(errorPage)(&call{baseHandler: f, w: w, r: r, ctx: r.Context(),
 			status: http.StatusOK}) // there is no error to handle, because errorPage never fails
 	}
 }
@@ -84,7 +85,7 @@ func (action handler) orShow(page handler) handler {
 			c.status = q.HTTPStatus()
 			return c.show("question", "Before you publish", q)
 		}
-		c.failed = err
+		c.err = err
 		if err != nil && page(c) != nil {
 			return err
 		}
@@ -93,7 +94,7 @@ func (action handler) orShow(page handler) handler {
 }
 
 func errorPage(c *call) error {
-	title, advice := explain(fault.Status(c.failed))
+	title, advice := explain(fault.Status(c.err))
 	return c.show("error", title, advice)
 }
 
@@ -194,8 +195,8 @@ func (c *call) seeOther(to string) error {
 	return nil
 }
 
-// done redirects to a page that shows the success notice of an action; see noticeOf.
-func (c *call) done(to, action string) error {
+// redirectDone redirects to a page that shows the success notice of an action; see noticeOf.
+func (c *call) redirectDone(to, action string) error {
 	return c.seeOther(withQuery(to, url.Values{"done": {action}}))
 }
 

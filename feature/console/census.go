@@ -14,35 +14,37 @@ import (
 )
 
 const (
-	// censusTimePerRequest is how long one request works on a census. The next request continues it.
-	censusTimePerRequest = 400 * time.Millisecond
-	// censusCacheFactor is how long a census stays cached, as a multiple of the duration of its scan.
-	censusCacheFactor = 20
+	// objectScanBudget is how long one request works on a census. The next request continues it.
+	objectScanBudget = 400 * time.Millisecond
+	// objectScanCacheFactor is how long a census stays cached, as a multiple of the duration of its
+	// scan.
+	objectScanCacheFactor = 20
 	// minObjectRun is the minimum number of consecutive objects that a census records as a run.
 	minObjectRun = 64
 )
 
-// census records where the objects of buckets lie in one index of the pinset. The content list
+// objectScan records where the objects of buckets lie in one index of the pinset. The content list
 // hides objects, and the pinset has no index without them. The list skips the recorded runs of
 // objects, so a page costs the same with a million objects as with none.
 //
 // In the index by date, new pins follow all runs, so the list shows them at once. A pin that sorts
 // into a run appears after the next census.
-type census struct {
-	mu    sync.Mutex   // held while a request continues the census
-	last  censusResult // the result of the last complete census
-	until time.Time    // when the result of the last complete census expires
+type objectScan struct {
+	mu      sync.Mutex       // held while a request continues the census
+	last    objectScanResult // the result of the last complete census
+	expires time.Time        // when the result of the last complete census expires
 
-	next  censusResult // the partial result of the census in progress
-	after string
-	open  objectRun // the run of objects that the scan is currently in
-	spent time.Duration
+	partial objectScanResult // the partial result of the census in progress
+	cursor  string
+	openRun objectRun // the run of objects that the scan is currently in
+	elapsed time.Duration
 }
 
-// censusResult has the runs of objects in an index, and the number of pins that are not objects.
-type censusResult struct {
+// objectScanResult has the runs of objects in an index, and the number of pins that are not
+// objects.
+type objectScanResult struct {
 	hasObjects bool
-	others     uint64      // pins that are not objects; 0 until the first census is complete
+	otherPins  uint64      // pins that are not objects; 0 until the first census is complete
 	runs       []objectRun // the runs of objects, in descending order of their keys
 }
 
@@ -62,7 +64,7 @@ func keyOf(index pinset.Query, p clusterapi.Pin) string {
 
 // endOfRun returns the cursor at which a scan continues after the run of objects that contains p.
 // ok is false if p is in no run.
-func (t censusResult) endOfRun(q pinset.Query, p clusterapi.Pin) (cursor string, ok bool) {
+func (t objectScanResult) endOfRun(q pinset.Query, p clusterapi.Pin) (cursor string, ok bool) {
 	if len(t.runs) == 0 {
 		return "", false
 	}
@@ -80,10 +82,10 @@ func (t censusResult) endOfRun(q pinset.Query, p clusterapi.Pin) (cursor string,
 	return base64.RawURLEncoding.EncodeToString([]byte(end)), true
 }
 
-// censusOf returns the latest result of a census. Each request advances the census at most once. A
-// failed read only makes the list slower, and the next request retries it.
-func (pf *pinFinder) censusOf(c *call, s *census, index pinset.Query) censusResult {
-	t, ok := c.censusResults[s]
+// scanObjects returns the latest result of a census. Each request advances the census at most once.
+// A failed read only makes the list slower, and the next request retries it.
+func (pf *pinFinder) scanObjects(c *call, s *objectScan, index pinset.Query) objectScanResult {
+	t, ok := c.objectScans[s]
 	if ok {
 		return t
 	}
@@ -91,10 +93,10 @@ func (pf *pinFinder) censusOf(c *call, s *census, index pinset.Query) censusResu
 		t = s.advance(c, pf.pins, index)
 		t.hasObjects = true
 	}
-	if c.censusResults == nil {
-		c.censusResults = make(map[*census]censusResult)
+	if c.objectScans == nil {
+		c.objectScans = make(map[*objectScan]objectScanResult)
 	}
-	c.censusResults[s] = t
+	c.objectScans[s] = t
 	return t
 }
 
@@ -111,13 +113,13 @@ func (ps pinStore) hasObjects(c *call) (found bool) {
 
 // advance continues the census unless its cached result is still valid. It returns the last
 // complete result, or the partial one during the first census.
-func (s *census) advance(c *call, pins pinStore, index pinset.Query) censusResult {
+func (s *objectScan) advance(c *call, pins pinStore, index pinset.Query) objectScanResult {
 	const chunk = 1000
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	index.Backward, index.Limit = true, chunk
-	for begin := time.Now(); time.Now().After(s.until) && time.Since(begin) < censusTimePerRequest; {
-		index.After = s.after
+	for begin := time.Now(); time.Now().After(s.expires) && time.Since(begin) < objectScanBudget; {
+		index.After = s.cursor
 		scanning := time.Now()
 		next, err := pins.ScanPins(consensus.WithStale(c.ctx), index, func(p clusterapi.Pin) error {
 			isObject := pins.isObject(c, p)
@@ -126,10 +128,10 @@ func (s *census) advance(c *call, pins pinStore, index pinset.Query) censusResul
 				return err
 			}
 			s.count(keyOf(index, p), isObject)
-			s.after = index.CursorAfter(p)
+			s.cursor = index.CursorAfter(p)
 			return nil
 		})
-		s.spent += time.Since(scanning)
+		s.elapsed += time.Since(scanning)
 		if err != nil {
 			break
 		}
@@ -138,36 +140,36 @@ func (s *census) advance(c *call, pins pinStore, index pinset.Query) censusResul
 			break
 		}
 	}
-	if s.until.IsZero() {
-		return censusResult{runs: s.withOpenRun()}
+	if s.expires.IsZero() {
+		return objectScanResult{runs: s.withOpenRun()}
 	}
 	return s.last
 }
 
 // count adds one pin to the census in progress. Pins must arrive in descending order of their keys.
-func (s *census) count(key string, isObject bool) {
+func (s *objectScan) count(key string, isObject bool) {
 	if isObject {
-		s.open = objectRun{low: key, high: cmp.Or(s.open.high, key), length: s.open.length + 1}
+		s.openRun = objectRun{low: key, high: cmp.Or(s.openRun.high, key), length: s.openRun.length + 1}
 		return
 	}
-	s.next.others++
-	if s.open.length >= minObjectRun {
-		s.next.runs = append(s.next.runs, s.open)
+	s.partial.otherPins++
+	if s.openRun.length >= minObjectRun {
+		s.partial.runs = append(s.partial.runs, s.openRun)
 	}
-	s.open = objectRun{}
+	s.openRun = objectRun{}
 }
 
 // withOpenRun returns the runs that the current census has found, including the unfinished one. It
 // does not modify slices that it has returned before.
-func (s *census) withOpenRun() []objectRun {
-	if s.open.length < minObjectRun {
-		return s.next.runs
+func (s *objectScan) withOpenRun() []objectRun {
+	if s.openRun.length < minObjectRun {
+		return s.partial.runs
 	}
-	return append(slices.Clip(s.next.runs), s.open)
+	return append(slices.Clip(s.partial.runs), s.openRun)
 }
 
-func (s *census) finish() {
-	s.last = censusResult{others: s.next.others, runs: s.withOpenRun()}
-	s.until = time.Now().Add(censusCacheFactor * s.spent)
-	s.next, s.after, s.open, s.spent = censusResult{}, "", objectRun{}, 0
+func (s *objectScan) finish() {
+	s.last = objectScanResult{otherPins: s.partial.otherPins, runs: s.withOpenRun()}
+	s.expires = time.Now().Add(objectScanCacheFactor * s.elapsed)
+	s.partial, s.cursor, s.openRun, s.elapsed = objectScanResult{}, "", objectRun{}, 0
 }

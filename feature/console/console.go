@@ -26,8 +26,8 @@ import (
 // Root is the path of the console.
 const Root = "/ui/"
 
-// policy is the Content-Security-Policy of every page.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; " +
+// securityPolicy is the Content-Security-Policy of every page.
+const securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; " +
 	"connect-src 'self'; form-action 'self'; " +
 	"frame-ancestors 'none'; base-uri 'none'"
 
@@ -94,7 +94,7 @@ type Survey[T any] func(context.Context) (link.Answers[T], error)
 
 // Console serves the pages. It is safe for concurrent use.
 type Console struct {
-	frame  *frame
+	base   *baseHandler
 	routes []access.Route
 	mux    http.ServeMux
 }
@@ -102,14 +102,14 @@ type Console struct {
 // New creates the console, which serves all paths below Root.
 func New(s Sources) *Console {
 	files := loadAssets()
-	c := &Console{frame: &frame{
+	c := &Console{base: &baseHandler{
 		templates: loadPages(files), overview: s.Overview, api: s.API,
 		commands: commandRunner{s.Commands}, clock: s.Pins, accountName: s.AccountName,
 		gateway: s.Gateway, hasBuckets: s.Buckets != nil, version: s.Version, logger: s.Logger,
 	}}
 	for _, page := range slices.Concat(contentRoutes(s), clusterRoutes(s), files.routes()) {
 		pattern := page.method + " " + page.path
-		serve := c.frame.serve(page.handler())
+		serve := c.base.serve(page.handler())
 		c.mux.Handle(pattern, serve)
 		c.routes = append(c.routes, access.Route{Pattern: pattern,
 			Handle: func(w http.ResponseWriter, r *http.Request) error {
@@ -117,7 +117,7 @@ func New(s Sources) *Console {
 				return nil
 			}})
 	}
-	c.mux.Handle("/", c.frame.serve(func(*call) error {
+	c.mux.Handle("/", c.base.serve(func(*call) error {
 		return fault.Errorf(http.StatusNotFound, "there is no such page")
 	}))
 	return c
@@ -126,7 +126,7 @@ func New(s Sources) *Console {
 // ServeHTTP implements http.Handler.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h.Set("Content-Security-Policy", policy)
+	h.Set("Content-Security-Policy", securityPolicy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	// With the stricter policy "no-referrer", browsers would send forms without the Origin header that
 	// access.CheckOrigin needs.
@@ -139,7 +139,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		err = access.CheckHost(r)
 	}
 	if err != nil {
-		c.frame.serve(func(*call) error { return fault.With(http.StatusForbidden, err) })(w, r)
+		c.base.serve(func(*call) error { return fault.With(http.StatusForbidden, err) })(w, r)
 		return
 	}
 	c.mux.ServeHTTP(w, r)

@@ -37,7 +37,7 @@ type describer func(ctx context.Context, c clusterapi.Cid) (bytes uint64, kind s
 type contentIndex struct {
 	describe describer
 	peers    link.Members
-	question *link.Question[[]clusterapi.Cid, map[clusterapi.Cid]ContentInfo]
+	method   *link.Question[[]clusterapi.Cid, map[clusterapi.Cid]ContentInfo]
 	cache    *lru.Cache[clusterapi.Cid, ContentInfo]
 }
 
@@ -47,13 +47,13 @@ func newContentIndex(describe describer, peers link.Members) *contentIndex {
 	s := &contentIndex{describe: describe, peers: peers}
 	// lru.New fails only for a size below 1.
 	s.cache, _ = lru.New[clusterapi.Cid, ContentInfo](maxCachedContents)
-	s.question = link.NewQuestion(peers, "/node/contents", contentsTimeout, s.answer)
+	s.method = link.NewQuestion(peers, "/node/contents", contentsTimeout, s.handleRequest)
 	return s
 }
 
-func (s *contentIndex) answer(ctx context.Context,
+func (s *contentIndex) handleRequest(ctx context.Context,
 	cids []clusterapi.Cid) (map[clusterapi.Cid]ContentInfo, error) {
-	found, _ := s.local(ctx, cids)
+	found, _ := s.describeLocal(ctx, cids)
 	return found, nil
 }
 
@@ -61,18 +61,18 @@ func (s *contentIndex) answer(ctx context.Context,
 // other members.
 func (s *contentIndex) Describe(ctx context.Context,
 	cids []clusterapi.Cid) map[clusterapi.Cid]ContentInfo {
-	found, missing := s.local(ctx, cids)
+	found, missing := s.describeLocal(ctx, cids)
 	missing = missing[:min(len(missing), maxCids)]
 	if len(missing) == 0 {
 		return found
 	}
-	s.askOthers(ctx, missing, found)
+	s.callMembers(ctx, missing, found)
 	return found
 }
 
-// askOthers asks the other members to describe the missing CIDs, and adds their answers to the map
-// found. It stops waiting as soon as all CIDs are described.
-func (s *contentIndex) askOthers(ctx context.Context, missing []clusterapi.Cid,
+// callMembers asks the other members to describe the missing CIDs, and adds their answers to the
+// map found. It stops waiting as soon as all CIDs are described.
+func (s *contentIndex) callMembers(ctx context.Context, missing []clusterapi.Cid,
 	found map[clusterapi.Cid]ContentInfo) {
 	// If listing the members fails, nobody is asked and the CIDs stay unknown.
 	members, _ := s.peers.MemberNames(ctx)
@@ -80,28 +80,28 @@ func (s *contentIndex) askOthers(ctx context.Context, missing []clusterapi.Cid,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var mu sync.Mutex
-	var asking sync.WaitGroup
+	var calls sync.WaitGroup
 	for id := range members {
-		asking.Go(func() {
+		calls.Go(func() {
 			// A failed request counts as an empty answer.
-			answer, _ := s.question.Ask(ctx, id, missing)
+			reply, _ := s.method.Ask(ctx, id, missing)
 			mu.Lock()
 			defer mu.Unlock()
-			if s.learn(answer, missing, found) {
+			if s.mergeReply(reply, missing, found) {
 				cancel()
 			}
 		})
 	}
-	asking.Wait()
+	calls.Wait()
 }
 
-// learn adds a member's descriptions to the map found and to the cache. It reports whether all
+// mergeReply adds a member's descriptions to the map found and to the cache. It reports whether all
 // requested CIDs now have a description.
-func (s *contentIndex) learn(answer map[clusterapi.Cid]ContentInfo, asked []clusterapi.Cid,
+func (s *contentIndex) mergeReply(reply map[clusterapi.Cid]ContentInfo, requested []clusterapi.Cid,
 	found map[clusterapi.Cid]ContentInfo) (complete bool) {
 	complete = true
-	for _, c := range asked {
-		if about, ok := answer[c]; ok {
+	for _, c := range requested {
+		if about, ok := reply[c]; ok {
 			found[c] = about
 			s.cache.Add(c, about)
 		}
@@ -111,9 +111,9 @@ func (s *contentIndex) learn(answer map[clusterapi.Cid]ContentInfo, asked []clus
 	return complete
 }
 
-// local describes CIDs from the cache and from this peer's blocks. It also returns the CIDs that it
-// cannot describe.
-func (s *contentIndex) local(ctx context.Context,
+// describeLocal describes CIDs from the cache and from this peer's blocks. It also returns the CIDs
+// that it cannot describe.
+func (s *contentIndex) describeLocal(ctx context.Context,
 	cids []clusterapi.Cid) (found map[clusterapi.Cid]ContentInfo, missing []clusterapi.Cid) {
 	found = make(map[clusterapi.Cid]ContentInfo, len(cids))
 	for _, c := range cids {

@@ -35,8 +35,9 @@ func quotasOf(c api.Quota) (all []quotaData) {
 	return all
 }
 
-// rights lists the permissions that a form offers. Each value is a comma-separated list of scopes.
-func rights() []option {
+// scopeOptions lists the permissions that a form offers. Each value is a comma-separated list of
+// scopes.
+func scopeOptions() []option {
 	return []option{
 		{"add", "add content"},
 		{"add,pin", "publish, add and remove content"},
@@ -48,7 +49,7 @@ func rights() []option {
 // rightsText describes scopes in words.
 func rightsText(scopes []string) string {
 	sorted := strings.Join(slices.Sorted(slices.Values(scopes)), ",")
-	for _, r := range rights() {
+	for _, r := range scopeOptions() {
 		if r.Value == sorted {
 			return r.Title
 		}

@@ -41,7 +41,7 @@ func Dialect(others accounts.Dialect) accounts.Dialect {
 			others(w, r, status, err)
 			return
 		}
-		w.Header().Set("Content-Security-Policy", policy)
+		w.Header().Set("Content-Security-Policy", securityPolicy)
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		w.Header().Set("Cache-Control", "no-store")
 		w.WriteHeader(status)

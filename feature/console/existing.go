@@ -50,10 +50,10 @@ func checkFingerprint(c *call, name string, look stateLookup) error {
 	}) {
 		return nil
 	}
-	return changedMeanwhile(name)
+	return errChanged(name)
 }
 
-func changedMeanwhile(name string) error {
+func errChanged(name string) error {
 	return fault.Errorf(http.StatusConflict, "%q has changed since you were asked, so it was not "+
 		"replaced; look at it, and add yours again", name)
 }
@@ -77,7 +77,7 @@ func storedNameFor(c *call, name string, look stateLookup) (string, error) {
 	stem := titleOf(name)
 	for n, next := 2, name; n <= most; n++ {
 		state, err := look(next)
-		if err != nil || state == "" && !c.upload.tops[next] {
+		if err != nil || state == "" && !c.upload.topLevel[next] {
 			return next, err
 		}
 		next = fmt.Sprintf("%s (%d)%s", stem, n, name[len(stem):])
@@ -92,9 +92,9 @@ func allowUpload(c *call) error {
 	return nil
 }
 
-// askAboutExisting shows a prompt if some names of an upload already exist. The names of folders
+// promptReplace shows a prompt if some names of an upload already exist. The names of folders
 // end with a slash. The argument effect is the prompt's text about the consequences of replacing.
-func askAboutExisting(c *call, names []string, look stateLookup, effect string) error {
+func promptReplace(c *call, names []string, look stateLookup, effect string) error {
 	var found, marks []string
 	for _, name := range names {
 		name = strings.TrimSuffix(name, "/")
@@ -122,8 +122,8 @@ func askAboutExisting(c *call, names []string, look stateLookup, effect string) 
 	return c.show("question", "Replace?", &q)
 }
 
-// askAboutEntries asks whether an upload should replace entries of a folder.
-func askAboutEntries(c *call, pl place) error {
+// promptReplaceEntries asks whether an upload should replace entries of a folder.
+func promptReplaceEntries(c *call, pl fileTree) error {
 	p, err := c.path("")
 	if err != nil {
 		return err
@@ -132,11 +132,11 @@ func askAboutEntries(c *call, pl place) error {
 	if pl.name != nil {
 		effect = "Replacing publishes a new version. The earlier version keeps the old content."
 	}
-	return askAboutExisting(c, c.r.URL.Query()["name"], pl.lookupIn(p), effect)
+	return promptReplace(c, c.r.URL.Query()["name"], pl.lookupIn(p), effect)
 }
 
 // lookupIn returns the function that looks up the entries of a folder.
-func (pl place) lookupIn(folder string) stateLookup {
+func (pl fileTree) lookupIn(folder string) stateLookup {
 	return func(name string) (string, error) {
 		e, err := pl.stat(path.Join(folder, name))
 		if err != nil && fault.Status(err) == http.StatusNotFound {

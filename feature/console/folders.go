@@ -25,9 +25,9 @@ const folderType = 1
 
 func (e entry) isFolder() bool { return e.Type == folderType }
 
-// listings caches the entries of folders. The key is the folder's CID, so the cache never goes
+// listingCache caches the entries of folders. The key is the folder's CID, so the cache never goes
 // stale.
-type listings struct {
+type listingCache struct {
 	mu      sync.Mutex
 	folders map[string][]entry
 	entries int
@@ -71,14 +71,14 @@ func (cr *contentReader) list(ctx context.Context, cid string) ([]entry, error) 
 	return entries, nil
 }
 
-// placedEntry is a file or folder, together with its place and its path in that place.
-type placedEntry struct {
+// treeEntry is a file or folder, together with its place and its path in that place.
+type treeEntry struct {
 	entry
-	place place
-	path  string
+	tree fileTree
+	path string
 }
 
-func hashes(all []placedEntry) (cids []string) {
+func hashes(all []treeEntry) (cids []string) {
 	for _, at := range all {
 		cids = append(cids, at.Hash)
 	}
@@ -87,8 +87,8 @@ func hashes(all []placedEntry) (cids []string) {
 
 // findFiles searches the queued folders breadth first, and returns up to entriesShown entries with
 // matching names. complete is false if the search has reached a limit or an unreadable folder.
-func (cr *contentReader) findFiles(ctx context.Context, queue []placedEntry,
-	words matcher) (found []placedEntry, complete bool) {
+func (cr *contentReader) findFiles(ctx context.Context, queue []treeEntry,
+	words matcher) (found []treeEntry, complete bool) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
 	for complete = true; len(queue) > 0; queue = queue[1:] {
@@ -101,7 +101,7 @@ func (cr *contentReader) findFiles(ctx context.Context, queue []placedEntry,
 			if checkName(e.Name) != nil {
 				continue
 			}
-			at := placedEntry{e, queue[0].place, path.Join(queue[0].path, e.Name)}
+			at := treeEntry{e, queue[0].tree, path.Join(queue[0].path, e.Name)}
 			if words.matches(e.Name) {
 				if len(found) == entriesShown {
 					return found, false
@@ -116,9 +116,9 @@ func (cr *contentReader) findFiles(ctx context.Context, queue []placedEntry,
 	return found, complete
 }
 
-// readBeginning reads the beginning of a file. It reads only from the cluster, not from the IPFS
+// readHead reads the beginning of a file. It reads only from the cluster, not from the IPFS
 // network.
-func (cr *contentReader) readBeginning(ctx context.Context, cid string,
+func (cr *contentReader) readHead(ctx context.Context, cid string,
 	length int) (data []byte, err error) {
 	err = cr.commands.run(ctx, "cat", url.Values{"arg": {"/ipfs/" + cid}, "offline": {"true"},
 		"length": {strconv.Itoa(length)}}, &data)

@@ -43,7 +43,7 @@ func (pub *publisher) publishChecked(c *call, address string, req api.NameReques
 			return api.Name{}, err
 		}
 		if len(warnings) > 0 {
-			q := pub.questionFor(c, address, req, do)
+			q := pub.promptFor(c, address, req, do)
 			q.Title, q.Text = "This website may not work", "Nothing is published yet."
 			q.Warnings, q.Answers = warnings, []promptButton{{do, "Publish anyway", false}}
 			return api.Name{}, q
@@ -52,13 +52,13 @@ func (pub *publisher) publishChecked(c *call, address string, req api.NameReques
 	return pub.sites.Change(c.ctx, address, req)
 }
 
-// questionFor returns a prompt whose hidden fields carry the publish request req. The argument
+// promptFor returns a prompt whose hidden fields carry the publish request req. The argument
 // checked is the form value of one of the prompt's buttons. That button publishes without checking
 // the website for warnings again.
-func (pub *publisher) questionFor(c *call, address string, req api.NameRequest,
+func (pub *publisher) promptFor(c *call, address string, req api.NameRequest,
 	checked string) *prompt {
 	fields := url.Values{"name": {address}, "cid": {req.Cid}, "file": {req.File},
-		"title": {req.Title}, "over": {req.Over}, "checked": {checked}, leftOutField: leftOut(c)}
+		"title": {req.Title}, "over": {req.Over}, "checked": {checked}, omittedField: omittedNames(c)}
 	if req.Uploaded {
 		fields.Set("uploaded", "1")
 		pub.pins.markWaiting(c, req.Cid)
@@ -101,7 +101,7 @@ func (pub *publisher) mayReplace(c *call, n api.Name) bool {
 func (pub *publisher) offerToReplace(c *call, n api.Name, req api.NameRequest) error {
 	current := n.Current()
 	req.Over = cmp.Or(current.Cid, current.Path, api.OverNothing)
-	q := pub.questionFor(c, n.IPNS, req, asVersion)
+	q := pub.promptFor(c, n.IPNS, req, asVersion)
 	q.Title = "“" + human.Visible(n.Called()) + "” is already published"
 	replace := promptButton{asVersion, "Replace", true}
 	if !owns(c, n) {
@@ -132,8 +132,8 @@ func (pub *publisher) offerToReplace(c *call, n api.Name, req api.NameRequest) e
 	return q
 }
 
-// answerQuestion publishes or discards an upload, as the user has answered the prompt.
-func (pub *publisher) answerQuestion(c *call) error {
+// handlePromptAnswer publishes or discards an upload, as the user has answered the prompt.
+func (pub *publisher) handlePromptAnswer(c *call) error {
 	req := api.NameRequest{Cid: c.form.Get("cid"), File: c.form.Get("file"),
 		Title: c.form.Get("title"), Over: c.form.Get("over"), Uploaded: c.form.Has("uploaded"),
 		Preview: c.form.Has("preview")}
@@ -149,7 +149,7 @@ func (pub *publisher) answerQuestion(c *call) error {
 			// If the unpin fails, the temporary pin expires by itself.
 			_ = c.callAPI(http.MethodDelete, "/pins/"+req.Cid, nil, nil)
 		}
-		return c.done(pinsRoot, "cancelled")
+		return c.redirectDone(pinsRoot, "cancelled")
 	case err != nil && fault.Status(notPinned(content, err)) == http.StatusNotFound:
 		return fault.Errorf(http.StatusConflict, "the upload has expired; add it again")
 	case err != nil:

@@ -58,7 +58,7 @@ const (
 func newGraph(links link.Answers[api.Links]) graphData {
 	g := graphData{Width: graphWidth, Height: graphHeight}
 	for i := range links.All {
-		g.Peers = append(g.Peers, positioned(newGraphPeer(links, i), i, len(links.All)))
+		g.Peers = append(g.Peers, withPosition(newGraphPeer(links, i), i, len(links.All)))
 	}
 	var missing []string
 	add := func(kind, state, text string, from, to point) {
@@ -75,8 +75,9 @@ func newGraph(links link.Answers[api.Links]) graphData {
 		add(ownNode, state, p.Label+" and its node", p.At, p.NodeAt)
 		for j, q := range g.Peers[:i] {
 			pair := q.Label + " and " + p.Label
-			add(betweenPeers, linkState(peerHas(links, i, j), peerHas(links, j, i)), pair, p.At, q.At)
-			add(betweenNodes, linkState(nodeHas(links, i, j), nodeHas(links, j, i)), "nodes of "+pair,
+			add(betweenPeers, linkState(peersConnected(links, i, j), peersConnected(links, j, i)), pair,
+				p.At, q.At)
+			add(betweenNodes, linkState(nodesConnected(links, i, j), nodesConnected(links, j, i)), "nodes of "+pair,
 				p.NodeAt, q.NodeAt)
 		}
 	}
@@ -98,7 +99,7 @@ func newGraph(links link.Answers[api.Links]) graphData {
 func newGraphPeer(links link.Answers[api.Links], i int) graphPeer {
 	a := links.All[i]
 	p := graphPeer{ID: a.ID.String(), Label: a.Label(), Short: a.Label(), Node: a.Value.Node,
-		Answers: a.Err == nil, Others: unknown, Nodes: unknown}
+		Answers: a.Err == nil, Others: unknownValue, Nodes: unknownValue}
 	if name := []rune(p.Label); len(name) > maxNameLength {
 		p.Short = string(name[:maxNameLength]) + "…"
 	}
@@ -107,10 +108,10 @@ func newGraphPeer(links link.Answers[api.Links], i int) graphPeer {
 	}
 	var noPeer, noNode []string
 	for j, other := range links.All {
-		if j != i && !peerHas(links, i, j) {
+		if j != i && !peersConnected(links, i, j) {
 			noPeer = append(noPeer, other.Label())
 		}
-		if j != i && !nodeHas(links, i, j) {
+		if j != i && !nodesConnected(links, i, j) {
 			noNode = append(noNode, other.Label())
 		}
 	}
@@ -133,14 +134,14 @@ func connectionText(others int, missing []string) string {
 	return text
 }
 
-// peerHas reports whether a peer says that it is connected to another.
-func peerHas(links link.Answers[api.Links], i, other int) bool {
+// peersConnected reports whether a peer says that it is connected to another.
+func peersConnected(links link.Answers[api.Links], i, other int) bool {
 	return links.All[i].Err == nil && slices.Contains(links.All[i].Value.Peers,
 		links.All[other].ID.String())
 }
 
-// nodeHas reports whether a peer says that its node is connected to another peer's node.
-func nodeHas(links link.Answers[api.Links], i, other int) bool {
+// nodesConnected reports whether a peer says that its node is connected to another peer's node.
+func nodesConnected(links link.Answers[api.Links], i, other int) bool {
 	node := links.All[other].Value.Node
 	return links.All[i].Err == nil && node != "" && slices.Contains(links.All[i].Value.Swarm, node)
 }
@@ -155,9 +156,9 @@ func linkState(one, other bool) string {
 	return "bad"
 }
 
-// positioned returns peer i of n with its coordinates in the drawing. The inner circle of IPFS
+// withPosition returns peer i of n with its coordinates in the drawing. The inner circle of IPFS
 // nodes is rotated a little, so that links do not cover each other.
-func positioned(p graphPeer, i, n int) graphPeer {
+func withPosition(p graphPeer, i, n int) graphPeer {
 	step := 2 * math.Pi / float64(n)
 	angle := float64(i)*step - math.Pi/2
 	inner := angle + min(0.3, step/3)

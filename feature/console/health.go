@@ -30,7 +30,7 @@ func (pg *healthPages) routes() []route {
 // healthData is the input of the template for the health page.
 type healthData struct {
 	Graph   graphData
-	Figures []figure
+	Figures []chart
 	Absent  string // names of the peers that do not answer
 }
 
@@ -44,7 +44,7 @@ func (pg *healthPages) healthPage(c *call) error {
 	if err != nil {
 		return err
 	}
-	past := newHour(hours)
+	past := newHourCharts(hours)
 	return c.show("health", "Health",
 		healthData{newGraph(links), past.Figures, strings.Join(past.Absent, ", ")})
 }
@@ -55,7 +55,7 @@ func (pg *healthPages) hourJSON(c *call) error {
 	if err != nil {
 		return err
 	}
-	body, err := json.Marshal(newHour(hours))
+	body, err := json.Marshal(newHourCharts(hours))
 	if err != nil {
 		return err
 	}
@@ -65,9 +65,9 @@ func (pg *healthPages) hourJSON(c *call) error {
 	return c.send(http.StatusOK, "application/json", "no-store", body)
 }
 
-// figures lists the charts of the health page. Each has the name of the metric that it shows.
-func figures() []figure {
-	return []figure{
+// charts lists the charts of the health page. Each has the name of the metric that it shows.
+func charts() []chart {
+	return []chart{
 		{Name: "commit", Title: "Time to commit a change"},
 		{Name: "operations", Title: "Pinset changes"},
 		{Name: "unsettled", Title: "Unfinished pins"},
@@ -80,40 +80,40 @@ func figures() []figure {
 	}
 }
 
-// figure is a chart of one metric of all peers over the last hour.
-type figure struct {
-	Name  string  `json:"name"`
-	Title string  `json:"title"`
-	Unit  string  `json:"unit"`
-	Scale float64 `json:"scale"` // divides the values, to convert them to Unit
-	Lines []line  `json:"lines"`
+// chart is a chart of one metric of all peers over the last hour.
+type chart struct {
+	Name  string   `json:"name"`
+	Title string   `json:"title"`
+	Unit  string   `json:"unit"`
+	Scale float64  `json:"scale"` // divides the values, to convert them to Unit
+	Lines []series `json:"lines"`
 }
 
-// line is the curve of one peer in a chart.
-type line struct {
+// series is the curve of one peer in a chart.
+type series struct {
 	Label         string     `json:"label"`
 	Values        []*float64 `json:"values"`
 	Now, Min, Max string     `json:"-"` // empty without values
 	Hue, Dash     int        `json:"-"` // CSS classes
 }
 
-// styles is the number of line colours, and of dash patterns. Consecutive lines differ in both.
-const styles = 5
+// lineStyles is the number of line colours, and of dash patterns. Consecutive lines differ in both.
+const lineStyles = 5
 
-// hour has the charts of the last hour.
-type hour struct {
+// hourCharts has the charts of the last hour.
+type hourCharts struct {
 	Times   []int64  `json:"times"`
-	Figures []figure `json:"figures"`
+	Figures []chart  `json:"figures"`
 	Absent  []string `json:"-"` // peers that do not answer
 }
 
-// newHour builds the charts of the last hour from the metric samples of all peers. It rounds the
-// samples' times down to the sampling interval, so that the peers' curves align.
-func newHour(answers link.Answers[metrics.Hour]) hour {
+// newHourCharts builds the charts of the last hour from the metric samples of all peers. It rounds
+// the samples' times down to the sampling interval, so that the peers' curves align.
+func newHourCharts(replies link.Answers[metrics.Hour]) hourCharts {
 	const interval = int64(metrics.SampleInterval / time.Second)
-	h := hour{Times: []int64{}, Figures: figures()}
+	h := hourCharts{Times: []int64{}, Figures: charts()}
 	first, last := int64(math.MaxInt64), int64(0)
-	for _, a := range answers.All {
+	for _, a := range replies.All {
 		if a.Err != nil {
 			h.Absent = append(h.Absent, a.Label())
 		}
@@ -128,8 +128,8 @@ func newHour(answers link.Answers[metrics.Hour]) hour {
 	}
 	for i := range h.Figures {
 		f := &h.Figures[i]
-		for n, a := range answers.All {
-			l := line{Label: a.Label(), Hue: n % styles, Dash: (n + n/styles) % styles,
+		for n, a := range replies.All {
+			l := series{Label: a.Label(), Hue: n % lineStyles, Dash: (n + n/lineStyles) % lineStyles,
 				Values: make([]*float64, len(h.Times))}
 			if column := column(a.Value, f); column >= 0 {
 				for _, s := range a.Value.Samples {
@@ -147,7 +147,7 @@ func newHour(answers link.Answers[metrics.Hour]) hour {
 
 // column returns the index of a metric in a peer's samples, and sets the unit of its chart. It
 // returns -1 if the peer runs a version that lacks this metric.
-func column(h metrics.Hour, f *figure) int {
+func column(h metrics.Hour, f *chart) int {
 	i := slices.IndexFunc(h.Lines, func(l metrics.Line) bool { return l.Name == f.Name })
 	if i >= 0 {
 		f.Unit = h.Lines[i].Unit
@@ -157,7 +157,7 @@ func column(h metrics.Hour, f *figure) int {
 
 // format chooses the unit that suits the chart's largest value. It also formats the latest, lowest
 // and highest value of each curve.
-func (f *figure) format() {
+func (f *chart) format() {
 	var largest float64
 	known := make([][]float64, len(f.Lines))
 	for i, l := range f.Lines {

@@ -42,12 +42,12 @@ func lines(page, state string) int {
 func TestGraph(t *testing.T) {
 	for _, n := range []int{1, 2, 3, 15} {
 		page := get(newConsole(t, &fake{links: connected(n)}), "/ui/health").Body.String()
-		places := make(map[string]bool)
+		trees := make(map[string]bool)
 		for _, m := range regexp.MustCompile(`<circle class="vertex (?:peer|node) good" cx="(\d+)" cy="(\d+)" r="\d+">`).FindAllStringSubmatch(page, -1) {
-			places[m[1]+","+m[2]] = true
+			trees[m[1]+","+m[2]] = true
 		}
-		if len(places) != 2*n || lines(page, "good") != n*n || lines(page, "(?:warn|bad)") != 0 {
-			t.Errorf("%d peers: %d places, %d links, %d faults", n, len(places), lines(page, "good"),
+		if len(trees) != 2*n || lines(page, "good") != n*n || lines(page, "(?:warn|bad)") != 0 {
+			t.Errorf("%d peers: %d places, %d links, %d faults", n, len(trees), lines(page, "good"),
 				lines(page, "(?:warn|bad)"))
 		}
 		if n > 1 && !strings.Contains(page, "peers and their IPFS nodes are connected.") {

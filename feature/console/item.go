@@ -23,10 +23,10 @@ const (
 	previewText = 1500
 )
 
-// placePages is the area that browses and changes places: published names, and the tree of `ipfs
+// treePages is the area that browses and changes places: published names, and the tree of `ipfs
 // files`.
-type placePages struct {
-	places        *placeFinder
+type treePages struct {
+	trees         *treeFinder
 	reader        *contentReader
 	sites         Sites
 	pins          pinStore
@@ -35,22 +35,22 @@ type placePages struct {
 	cannotPublish func(account string) bool
 }
 
-func (pg *placePages) routes() []route {
+func (pg *treePages) routes() []route {
 	name := namePath("{name}")
-	withPlace, changeItem := pg.places.withPlace, pg.places.changeItem
-	item := withOverview(withPlace(pg.itemPage))
+	withTree, changeItem := pg.trees.withTree, pg.trees.changeItem
+	item := withOverview(withTree(pg.itemPage))
 	all := []route{
-		{"GET", filesRoot, withLeader(withPlace(pg.itemPage))},
+		{"GET", filesRoot, withLeader(withTree(pg.itemPage))},
 		{"GET", name, item},
-		{"POST", name, withForm(withPlace(pg.changeName)).orShow(item)},
-		{"GET", name + "/domains", withPlace(pg.domainsPage)},
+		{"POST", name, withForm(withTree(pg.changeName)).orShow(item)},
+		{"GET", name + "/domains", withTree(pg.domainsPage)},
 	}
 	for _, base := range []string{filesRoot, name} {
 		all = append(all, []route{
 			{"POST", base + "/folder", withForm(changeItem(makeFolder)).orShow(item)},
 			{"POST", base + "/move", withForm(changeItem(moveItem)).orShow(item)},
 			{"POST", base + "/remove", withForm(changeItem(removeItem)).orShow(item)},
-			{"GET", base + "/upload", withLeader(withPlace(askAboutEntries))},
+			{"GET", base + "/upload", withLeader(withTree(promptReplaceEntries))},
 			{"POST", base + "/upload", withUpload(changeItem(uploadInto)).orShow(item)},
 			{"POST", base + "/replace", withUpload(changeItem(replaceItem)).orShow(item)},
 		}...)
@@ -82,7 +82,7 @@ type preview struct {
 }
 
 // itemPage shows the file or folder at the path of the request.
-func (pg *placePages) itemPage(c *call, pl place) error {
+func (pg *treePages) itemPage(c *call, pl fileTree) error {
 	p, err := c.path("/")
 	if err != nil {
 		return err
@@ -92,10 +92,10 @@ func (pg *placePages) itemPage(c *call, pl place) error {
 	if err != nil && (pl.name == nil || p != "/") {
 		return err
 	}
-	at := placedEntry{e, pl, p}
+	at := treeEntry{e, pl, p}
 	d := itemData{row: pg.reader.rows(c, at)[0], Base: pl.Base, Path: p, Above: pl.crumbs(p),
 		CanChange: pl.Base == filesRoot && mayChangeFiles(c), Limits: explainLimits(c, pl, p),
-		Begun: c.upload != nil && c.upload.begun && c.r.URL.Path == filesRoot+"/upload"}
+		Begun: c.upload != nil && c.upload.started && c.r.URL.Path == filesRoot+"/upload"}
 	d.Preview = pg.reader.previewOf(c, at, d.row, previewTimeout)
 	if pl.name != nil {
 		if err := pg.describeName(c, &d, *pl.name); err != nil {
@@ -110,7 +110,7 @@ func (pg *placePages) itemPage(c *call, pl place) error {
 
 // moveTargets returns the ancestor and sibling folders of a path, as suggested targets of a move.
 // It ignores read errors, because the user can also type a target.
-func (cr *contentReader) moveTargets(c *call, pl place, p string) (folders []anchor) {
+func (cr *contentReader) moveTargets(c *call, pl fileTree, p string) (folders []anchor) {
 	dir := path.Dir(p)
 	for up := dir; up != "/"; {
 		up = path.Dir(up)
@@ -127,7 +127,7 @@ func (cr *contentReader) moveTargets(c *call, pl place, p string) (folders []anc
 }
 
 // previewOf returns the preview of a file or folder. It reads only content that the cluster has.
-func (cr *contentReader) previewOf(c *call, at placedEntry, shown row,
+func (cr *contentReader) previewOf(c *call, at treeEntry, shown row,
 	timeout time.Duration) (p preview) {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
@@ -135,7 +135,7 @@ func (cr *contentReader) previewOf(c *call, at placedEntry, shown row,
 	case shown.Picture != "":
 		p.Picture = shown.Picture + "?large"
 	case shown.Kind == "text", shown.Kind == "table", shown.Kind == "file":
-		if text, err := cr.readBeginning(ctx, at.Hash, previewText); err == nil && isText(text) {
+		if text, err := cr.readHead(ctx, at.Hash, previewText); err == nil && isText(text) {
 			p.Text = strings.ToValidUTF8(string(text), "")
 		}
 	case shown.Folder():
@@ -144,12 +144,12 @@ func (cr *contentReader) previewOf(c *call, at placedEntry, shown row,
 		if err != nil {
 			p.Fault = "cannot list this folder: " + err.Error()
 		}
-		entries, p.pager = pageOf(c.r, entries, at.place.page(at.path))
-		below := make([]placedEntry, len(entries))
+		entries, p.pager = pageOf(c.r, entries, at.tree.page(at.path))
+		below := make([]treeEntry, len(entries))
 		for i, e := range entries {
-			below[i] = placedEntry{entry: e}
+			below[i] = treeEntry{entry: e}
 			if checkName(e.Name) == nil { // an entry with an invalid name gets no page in the console
-				below[i] = placedEntry{e, at.place, path.Join(at.path, e.Name)}
+				below[i] = treeEntry{e, at.tree, path.Join(at.path, e.Name)}
 			}
 		}
 		p.Entries = cr.rows(c, below...)

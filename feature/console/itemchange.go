@@ -11,7 +11,7 @@ import (
 )
 
 // redirectAfterChange redirects to the page of a path in a place, after a change there.
-func redirectAfterChange(c *call, pl place, p string) error {
+func redirectAfterChange(c *call, pl fileTree, p string) error {
 	if pl.name != nil {
 		return redirectToName(c, pl.page(p))
 	}
@@ -19,15 +19,15 @@ func redirectAfterChange(c *call, pl place, p string) error {
 }
 
 // redirectToName redirects to a page of a name, which then offers to undo the latest change.
-func redirectToName(c *call, page string) error { return c.done(withLeftOut(c, page), "1") }
+func redirectToName(c *call, page string) error { return c.redirectDone(withOmitted(c, page), "1") }
 
-// change applies a submitted form to the file or folder at the path p of a place. next is the path
-// to show afterwards.
-type change func(c *call, pl place, p string) (next string, err error)
+// itemChange applies a submitted form to the file or folder at the path p of a place. next is the
+// path to show afterwards.
+type itemChange func(c *call, pl fileTree, p string) (next string, err error)
 
 // changeItem returns a handler that applies a change to the place and path of the request.
-func (pf *placeFinder) changeItem(do change) handler {
-	return pf.withPlace(func(c *call, pl place) error {
+func (pf *treeFinder) changeItem(do itemChange) handler {
+	return pf.withTree(func(c *call, pl fileTree) error {
 		p, err := c.path("")
 		if err != nil {
 			return err
@@ -46,7 +46,7 @@ func (pf *placeFinder) changeItem(do change) handler {
 }
 
 // makeFolder creates a folder in the folder p.
-func makeFolder(c *call, pl place, p string) (next string, err error) {
+func makeFolder(c *call, pl fileTree, p string) (next string, err error) {
 	name := c.form.Get("name")
 	if err := checkName(name); err != nil {
 		return "", err
@@ -58,7 +58,7 @@ func makeFolder(c *call, pl place, p string) (next string, err error) {
 }
 
 // moveItem renames or moves a file or folder. It never overwrites another one.
-func moveItem(c *call, pl place, p string) (next string, err error) {
+func moveItem(c *call, pl fileTree, p string) (next string, err error) {
 	to, err := moveTarget(p, c.form.Get("to"))
 	if err != nil {
 		return "", err
@@ -106,7 +106,7 @@ func errRoot() error { return badRequest("the root folder cannot be moved, repla
 
 // removeItem removes a file or a folder. In `ipfs files`, removing a folder needs the form field
 // "folder".
-func removeItem(c *call, pl place, p string) (next string, err error) {
+func removeItem(c *call, pl fileTree, p string) (next string, err error) {
 	if p == "/" {
 		return "", errRoot()
 	}
@@ -118,22 +118,22 @@ func removeItem(c *call, pl place, p string) (next string, err error) {
 
 // checkUnchanged returns an error if a path does not exist, or no longer has the content that the
 // form was rendered with.
-func checkUnchanged(c *call, pl place, p string) error {
+func checkUnchanged(c *call, pl fileTree, p string) error {
 	now, err := pl.stat(p)
 	if seen := c.form.Get("seen"); err == nil && seen != "" && seen != now.Hash {
-		return staleForm(pl.nameAt(p))
+		return errStaleForm(pl.nameAt(p))
 	}
 	return err
 }
 
-func staleForm(what string) error {
+func errStaleForm(what string) error {
 	return fault.Errorf(http.StatusConflict, "%q has changed since you opened the page; reload it, "+
 		"and try again", what)
 }
 
 // uploadInto adds an upload to the folder p. Entries appear only when they are complete.
-func uploadInto(c *call, pl place, p string) (next string, err error) {
-	c.upload.inside = true
+func uploadInto(c *call, pl fileTree, p string) (next string, err error) {
+	c.upload.intoFolder = true
 	c.upload.rename = func(name string) (string, error) {
 		return storedNameFor(c, name, pl.lookupIn(p))
 	}
@@ -146,7 +146,7 @@ func uploadInto(c *call, pl place, p string) (next string, err error) {
 }
 
 // replaceItem replaces a file or folder with an upload.
-func replaceItem(c *call, pl place, p string) (next string, err error) {
+func replaceItem(c *call, pl fileTree, p string) (next string, err error) {
 	old, err := pl.stat(p)
 	if err != nil {
 		return "", err
@@ -155,12 +155,12 @@ func replaceItem(c *call, pl place, p string) (next string, err error) {
 		return "", badRequest("%q is a folder; choose a folder to replace it, or add the file to it",
 			pl.nameAt(p))
 	}
-	return p, uploadTo(c, pl, p, pl.swap)
+	return p, uploadTo(c, pl, p, pl.replace)
 }
 
 // uploadTo calls the callback store for an upload to the path p, and describes the upload for the
 // audit log. It fails first if p is missing, or has changed since the form was rendered.
-func uploadTo(c *call, pl place, p string, store func(p string) error) error {
+func uploadTo(c *call, pl fileTree, p string, store func(p string) error) error {
 	consensus.Describe(c.ctx, "uploaded to %s", path.Join(pl.Title, p))
 	if pl.name != nil {
 		if err := c.upload.excludeHiddenFiles(); err != nil {

@@ -45,8 +45,8 @@ type keyRow struct {
 	Owner, Can string
 }
 
-// keyRights lists the choices of permissions for an S3 key.
-func keyRights() []option {
+// keyScopeOptions lists the choices of permissions for an S3 key.
+func keyScopeOptions() []option {
 	return []option{
 		{"buckets", "manage buckets and objects"},
 		{"objects", "read, write and delete objects"},
@@ -78,7 +78,7 @@ func showKeys(c *call, created *api.S3Key) error {
 	if err := c.callAPI(http.MethodGet, keysRoute, nil, &all); err != nil {
 		return err
 	}
-	d := keysData{Done: noticeOf(c.r), Rights: keyRights(), New: created}
+	d := keysData{Done: noticeOf(c.r), Rights: keyScopeOptions(), New: created}
 	for _, key := range all {
 		d.Keys = append(d.Keys, keyRow{key, c.accountName(key.Account), keyRightsText(key)})
 	}
@@ -144,5 +144,5 @@ func revokeKey(c *call) error {
 	if err := c.callAPI(http.MethodDelete, route, nil, nil); err != nil {
 		return err
 	}
-	return c.done(keysRoot, "revoked")
+	return c.redirectDone(keysRoot, "revoked")
 }

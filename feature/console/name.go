@@ -91,7 +91,7 @@ func onlineState(n api.Name) state {
 }
 
 // describeName adds the versions and changes of a name to a page.
-func (pg *placePages) describeName(c *call, d *itemData, n api.Name) error {
+func (pg *treePages) describeName(c *call, d *itemData, n api.Name) error {
 	changes, err := pg.sites.History(c.ctx, n.IPNS, changesShown)
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func (pg *placePages) describeName(c *call, d *itemData, n api.Name) error {
 }
 
 // domainsPage shows the checks of a name's custom domains. The page of the name embeds it.
-func (pg *placePages) domainsPage(c *call, pl place) error {
+func (pg *treePages) domainsPage(c *call, pl fileTree) error {
 	checks, err := pg.sites.Domains(c.ctx, pl.name.IPNS)
 	if err != nil {
 		return err
@@ -134,7 +134,7 @@ func (pg *placePages) domainsPage(c *call, pl place) error {
 }
 
 // changeName applies the form of a name. Its field "do" has the action, and "value" the argument.
-func (pg *placePages) changeName(c *call, pl place) error {
+func (pg *treePages) changeName(c *call, pl fileTree) error {
 	do := c.form.Get("do")
 	value := c.field("value")
 	req, err := nameRequest(*pl.name, do, value, c.form)
@@ -149,10 +149,10 @@ func (pg *placePages) changeName(c *call, pl place) error {
 	switch {
 	case err != nil:
 	case do == "return" && pl.name.Gone != nil:
-		err = takenDown()
+		err = errTakenDown()
 	case do == "delete":
 		if err = pg.sites.Remove(c.ctx, pl.name.IPNS); err == nil {
-			return c.done(pinsRoot, "deleted")
+			return c.redirectDone(pinsRoot, "deleted")
 		}
 	case do == "rename":
 		err = withFreeLabel(value, change)
@@ -167,12 +167,12 @@ func (pg *placePages) changeName(c *call, pl place) error {
 
 // checkLatest refuses an undo, given as a JSON request, unless it reverts the name's most recent
 // change.
-func (pg *placePages) checkLatest(c *call, pl place, undo string) error {
+func (pg *treePages) checkLatest(c *call, pl fileTree, undo string) error {
 	changes, err := pg.sites.History(c.ctx, pl.name.IPNS, 1)
 	if err == nil && (len(changes) == 0 || pg.history.changeLines(c, changes)[0].Undo != undo) &&
 		// Report the outdated undo only if the user may change the name; others are refused later.
 		(mayManage(c, pl.name.Account) || mayEdit(c, *pl.name)) {
-		return staleForm(pl.Title)
+		return errStaleForm(pl.Title)
 	}
 	return err
 }

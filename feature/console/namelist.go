@@ -46,16 +46,16 @@ func (pg *listPages) addNames(c *call, d *pinsData, all []api.Name) {
 		return !words.matches(append([]string{n.Title, n.Label, n.Current().File}, n.Hosts...)...)
 	}), d.url())
 	states := pg.pins.nameStates(c, all...)
-	for i, shown := range pg.reader.rows(c, pg.places.rootsOfNames(c, all)...) {
+	for i, shown := range pg.reader.rows(c, pg.trees.rootsOfNames(c, all)...) {
 		d.Names = append(d.Names, nameRow{shown, all[i], states[i]})
 	}
 }
 
 // rootsOfNames returns the root entry of each name's current version. An entry's CID is empty if
 // the version points to a path rather than a CID.
-func (pf *placeFinder) rootsOfNames(c *call, names []api.Name) (tops []placedEntry) {
+func (pf *treeFinder) rootsOfNames(c *call, names []api.Name) (tops []treeEntry) {
 	for _, n := range names {
-		top := placedEntry{place: pf.namePlace(c, n), path: "/"}
+		top := treeEntry{tree: pf.nameTree(c, n), path: "/"}
 		if v := n.Current(); v.Path == "" {
 			top.Name = v.File
 			top.Hash = v.Cid
@@ -89,7 +89,7 @@ func isOwnClaim(c pinset.Claim) bool { return !strings.HasPrefix(c.Owner, consen
 func (pg *listPages) sortNames(c *call, names []api.Name, sort string) {
 	var known map[string]ContentInfo
 	if sort == bySize {
-		known = pg.reader.describe(c.ctx, hashes(pg.places.rootsOfNames(c, names))...)
+		known = pg.reader.describe(c.ctx, hashes(pg.trees.rootsOfNames(c, names))...)
 	}
 	slices.SortStableFunc(names, func(a, b api.Name) int {
 		if sort == byName {
@@ -105,25 +105,25 @@ func (pg *listPages) sortNames(c *call, names []api.Name, sort string) {
 // foldersToSearch returns the root folders in which a search looks for files. complete is false if
 // a read has failed.
 func (pg *listPages) foldersToSearch(c *call, names []api.Name,
-	hides func(clusterapi.Pin) bool) (tops []placedEntry, complete bool) {
-	tops = pg.places.rootsOfNames(c, names)
+	hides func(clusterapi.Pin) bool) (tops []treeEntry, complete bool) {
+	tops = pg.trees.rootsOfNames(c, names)
 	q := pins.Query{ByDate: true, Backward: true, Limit: searchedPins,
 		Keep: func(p clusterapi.Pin) bool { return !hides(p) },
 		Stop: func(scanned int) bool { return scanned >= maxScanned }}
 	latest, _, err := pins.CollectMatches(c.ctx, pg.finder.listScanner(c), q)
 	complete = err == nil
 	for _, p := range latest {
-		tops = append(tops, pg.places.rootOfPin(c, nameOr(p.Name, p.Cid), p.Cid))
+		tops = append(tops, pg.trees.rootOfPin(c, nameOr(p.Name, p.Cid), p.Cid))
 	}
 	known := pg.reader.describe(c.ctx, hashes(tops)...)
-	tops = slices.DeleteFunc(tops, func(at placedEntry) bool { return !isFolder(known[at.Hash].Kind) })
-	files := filesPlace(c)
+	tops = slices.DeleteFunc(tops, func(at treeEntry) bool { return !isFolder(known[at.Hash].Kind) })
+	files := mfsTree(c)
 	if !consensus.IsStale(c.ctx) && c.can(filesRoot, access.Read) {
 		root, err := files.stat("/")
 		if err != nil {
 			return tops, false
 		}
-		tops = append(tops, placedEntry{root, files, "/"})
+		tops = append(tops, treeEntry{root, files, "/"})
 	}
 	return tops, complete
 }

@@ -13,8 +13,8 @@ import (
 // This file decides which changes of names and files a page offers, and explains why it does not
 // offer the others.
 
-// lacksScopes is the notice for users whose scopes allow no changes to names or files.
-const lacksScopes = "Your account is not allowed to make changes here. An administrator can " +
+// missingScopesNotice is the notice for users whose scopes allow no changes to names or files.
+const missingScopesNotice = "Your account is not allowed to make changes here. An administrator can " +
 	"allow it."
 
 func mayPublish(c *call) bool { return c.can(namesRoot, access.Add|access.Pin) }
@@ -50,7 +50,7 @@ func (nh nameHistory) mayUndo(c *call, did api.NameChange) bool {
 
 // explainLimits returns a text that says why the user cannot make some changes at a path, and whom
 // to ask. It is empty if the user may make all changes.
-func explainLimits(c *call, pl place, p string) string {
+func explainLimits(c *call, pl fileTree, p string) string {
 	n := pl.name
 	switch {
 	case n == nil && pl.Base != filesRoot:
@@ -61,7 +61,7 @@ func explainLimits(c *call, pl place, p string) string {
 		return "This is shared with you, but your account is not allowed to make changes. An " +
 			"administrator can allow it."
 	case n == nil || !mayPublish(c):
-		return lacksScopes
+		return missingScopesNotice
 	}
 	owner, contact := c.Who(n.Account), contactFor(c, n.Account)
 	switch {
@@ -98,7 +98,7 @@ type sharingData struct {
 }
 
 // sharingOf returns the accounts that a name can be shared with, or handed over to.
-func (pg *placePages) sharingOf(c *call, n api.Name) (d sharingData) {
+func (pg *treePages) sharingOf(c *call, n api.Name) (d sharingData) {
 	all, err := c.AccountChoices()
 	if err != nil { // show the error in the sharing section, so that the rest of the page still works
 		return sharingData{Fault: "cannot list the accounts: " + err.Error()}

@@ -14,8 +14,8 @@ import (
 func checkPage(t *testing.T, what, page string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
-		if part, lacks := strings.CutPrefix(part, "!"); strings.Contains(page, part) == lacks {
-			t.Errorf("%s: the page has %s: %t", what, part, lacks)
+		if part, negated := strings.CutPrefix(part, "!"); strings.Contains(page, part) == negated {
+			t.Errorf("%s: the page has %s: %t", what, part, negated)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func (pg *bucketPages) withObjectFolder(handle func(objectFolder) error) handler
 // published as a website.
 func uploadObjects(f objectFolder) error {
 	if f.bucket.Site.On {
-		f.c.upload.inside = true
+		f.c.upload.intoFolder = true
 		if err := f.c.upload.excludeHiddenFiles(); err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func uploadObjects(f objectFolder) error {
 	if err := f.putUpload(); err != nil {
 		return err
 	}
-	return f.c.seeOther(withLeftOut(f.c, bucketPath(f.bucket.Name, f.prefix)))
+	return f.c.seeOther(withOmitted(f.c, bucketPath(f.bucket.Name, f.prefix)))
 }
 
 func (f objectFolder) putUpload() error {
@@ -85,10 +85,10 @@ func (f objectFolder) put(name, contentType string, content io.Reader) error {
 			return fault.Errorf(http.StatusConflict, "%q already exists; delete it first", key)
 		}
 		if current.Exists() && userAgreesToReplace(f.c) && current.Stamp != f.stamps[key] {
-			return changedMeanwhile(key)
+			return errChanged(key)
 		}
 		if current.StaysPrivate && !o.StaysPrivate {
-			return staleForm(key)
+			return errStaleForm(key)
 		}
 		return nil
 	})
@@ -132,13 +132,13 @@ func (f objectFolder) stateOf(name string) (string, error) {
 	return string(sum.Sum(nil)), nil
 }
 
-// askAboutObjects asks whether an upload should replace objects.
-func askAboutObjects(f objectFolder) error { return f.ask(f.c.r.URL.Query()["name"]) }
+// promptReplaceObjects asks whether an upload should replace objects.
+func promptReplaceObjects(f objectFolder) error { return f.promptReplace(f.c.r.URL.Query()["name"]) }
 
-func (f objectFolder) ask(names []string) error {
+func (f objectFolder) promptReplace(names []string) error {
 	effect := "Replacing overwrites files with the same names, and ends their share links. "
 	if f.bucket.Versioning == buckets.Enabled {
-		return askAboutExisting(f.c, names, f.stateOf, effect+"The bucket keeps their earlier versions.")
+		return promptReplace(f.c, names, f.stateOf, effect+"The bucket keeps their earlier versions.")
 	}
-	return askAboutExisting(f.c, names, f.stateOf, effect+"It cannot be undone.")
+	return promptReplace(f.c, names, f.stateOf, effect+"It cannot be undone.")
 }

@@ -16,9 +16,9 @@ const (
 	orientationTag = 0x0112
 )
 
-// rotated shows an image upright. Cameras store photos unrotated, with their orientation as Exif
-// data.
-type rotated struct {
+// rotatedImage shows an image upright. Cameras store photos unrotated, with their orientation as
+// Exif data.
+type rotatedImage struct {
 	image.Image
 	orientation uint16 // the Exif orientation, from 1 to 8
 }
@@ -26,13 +26,13 @@ type rotated struct {
 // rotate returns the decoded image of a file in its Exif orientation.
 func rotate(file []byte, decoded image.Image) image.Image {
 	if o := orientationOf(file); o > 1 && o <= 8 {
-		return rotated{decoded, o}
+		return rotatedImage{decoded, o}
 	}
 	return decoded
 }
 
 // Bounds implements image.Image.
-func (t rotated) Bounds() image.Rectangle {
+func (t rotatedImage) Bounds() image.Rectangle {
 	size := t.Image.Bounds().Size()
 	if t.orientation >= 5 { // orientations 5 to 8 swap the width and the height
 		size.X, size.Y = size.Y, size.X
@@ -41,7 +41,7 @@ func (t rotated) Bounds() image.Rectangle {
 }
 
 // At implements image.Image.
-func (t rotated) At(x, y int) color.Color {
+func (t rotatedImage) At(x, y int) color.Color {
 	from := t.Image.Bounds()
 	if t.orientation >= 5 {
 		x, y = y, x

@@ -119,13 +119,13 @@ func retryAll(c *call) error {
 	return c.seeOther(Root)
 }
 
-// unknown is the placeholder for a value that a peer has not reported.
-const unknown = "–"
+// unknownValue is the placeholder for a value that a peer has not reported.
+const unknownValue = "–"
 
 func newDiskData(disk api.DiskVitals) diskData {
 	all := disk.Used + disk.Free
 	if all == 0 {
-		return diskData{Use: unknown}
+		return diskData{Use: unknownValue}
 	}
 	d := diskData{Use: human.Size(disk.Used) + " of " + human.Size(all), Bar: barOf(disk.Used, all)}
 	if left := time.Duration(disk.FullIn) * time.Second; left > 0 {

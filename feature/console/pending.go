@@ -38,22 +38,22 @@ type PendingQuery struct {
 
 // PendingList is a page of pins, sorted by the bytes of the CIDs.
 type PendingList struct {
-	Cids     []clusterapi.Cid
-	More     bool     // there is another page
-	Scanning bool     // a peer is still searching for its unfinished pins
-	Away     []string // the names of peers that did not answer
+	Cids        []clusterapi.Cid
+	More        bool     // there is another page
+	Scanning    bool     // a peer is still searching for its unfinished pins
+	Unreachable []string // the names of peers that did not answer
 }
 
-// pendingQuestion is a PendingQuery as it is sent to a member.
-type pendingQuestion struct {
+// pendingRequest is a PendingQuery as it is sent to a member.
+type pendingRequest struct {
 	Filter   int            `json:"filter,string"`
 	From     clusterapi.Cid `json:"from,omitzero"`
 	Backward bool           `json:"backward,string"`
 	Limit    int            `json:"limit,string"`
 }
 
-// pendingAnswer is one member's page of its unfinished pins.
-type pendingAnswer struct {
+// pendingReply is one member's page of its unfinished pins.
+type pendingReply struct {
 	Cids     []clusterapi.Cid `json:"cids"`
 	Scanning bool             `json:"scanning"`
 }
@@ -62,13 +62,13 @@ type pendingAnswer struct {
 // member keeps a table of its unfinished pins, so listing them does not scan the pinset. That table
 // may be incomplete just after the member has started. The lister is safe for concurrent use.
 type pendingLister struct {
-	question *link.Question[pendingQuestion, pendingAnswer]
+	method *link.Question[pendingRequest, pendingReply]
 }
 
 // newPendingLister returns a pendingLister, which also answers other members' requests for this
 // peer's unfinished pins.
 func newPendingLister(self pendingSource, peers link.Members) *pendingLister {
-	here := func(_ context.Context, q pendingQuestion) (a pendingAnswer, err error) {
+	handle := func(_ context.Context, q pendingRequest) (a pendingReply, err error) {
 		if q.Limit < 1 || q.Limit > maxPending+1 {
 			return a, fmt.Errorf("limit: %d is not a number from 1 to %d", q.Limit, maxPending+1)
 		}
@@ -76,21 +76,21 @@ func newPendingLister(self pendingSource, peers link.Members) *pendingLister {
 			q.Limit)
 		return a, nil
 	}
-	return &pendingLister{link.NewQuestion(peers, "/node/unfinished", pendingTimeout, here)}
+	return &pendingLister{link.NewQuestion(peers, "/node/unfinished", pendingTimeout, handle)}
 }
 
 // List returns a page of the unfinished pins of all members. It only fails if this peer does not
 // know the members.
 func (l *pendingLister) List(ctx context.Context, q PendingQuery) (list PendingList, err error) {
 	// Ask for one more pin than the limit, to learn whether there is another page.
-	answers, err := l.question.All(ctx,
-		pendingQuestion{int(q.Filter), q.From, q.Backward, q.Limit + 1})
+	replies, err := l.method.All(ctx,
+		pendingRequest{int(q.Filter), q.From, q.Backward, q.Limit + 1})
 	if err != nil {
 		return PendingList{}, fmt.Errorf("list unfinished pins: %w", err)
 	}
-	for _, a := range answers {
+	for _, a := range replies {
 		if a.Err != nil {
-			list.Away = append(list.Away, a.Name)
+			list.Unreachable = append(list.Unreachable, a.Name)
 		}
 		list.Cids = append(list.Cids, a.Value.Cids...)
 		list.Scanning = list.Scanning || a.Value.Scanning

@@ -15,15 +15,15 @@ import (
 	"github.com/underlay/underlay/test/proxytest"
 )
 
-// left has the unfinished pins of a peer, in order.
-type left struct {
+// fakePending has the unfinished pins of a peer, in order.
+type fakePending struct {
 	cids     []clusterapi.Cid
 	scanning bool
 }
 
 // UnfinishedPins implements pendingSource.
-func (l left) UnfinishedPins(filter clusterapi.TrackerStatus, from clusterapi.Cid, backward bool,
-	limit int) (cids []clusterapi.Cid, scanning bool) {
+func (l fakePending) UnfinishedPins(filter clusterapi.TrackerStatus, from clusterapi.Cid,
+	backward bool, limit int) (cids []clusterapi.Cid, scanning bool) {
 	if filter != clusterapi.TrackerStatusPinError {
 		return nil, l.scanning
 	}
@@ -60,7 +60,7 @@ func some(from, to int) (cids []clusterapi.Cid) {
 // The list merges those of all members that answer, in both directions, and names the others.
 func TestPendingPinsOfAllMembers(t *testing.T) {
 	network := proxytest.NewNetwork()
-	lists := []left{{cids: some(0, 60)}, {cids: some(40, 100)}, {}}
+	lists := []fakePending{{cids: some(0, 60)}, {cids: some(40, 100)}, {}}
 	var here *pendingLister
 	for i, l := range lists {
 		m := network.Join(t, fmt.Sprint("peer", i))
@@ -78,7 +78,7 @@ func TestPendingPinsOfAllMembers(t *testing.T) {
 		q := PendingQuery{Filter: clusterapi.TrackerStatusPinError, Backward: backward, Limit: 30}
 		for pages := 0; ; pages++ {
 			l, err := here.List(t.Context(), q)
-			if err != nil || !slices.Equal(l.Away, []string{"peer2"}) || l.Scanning ||
+			if err != nil || !slices.Equal(l.Unreachable, []string{"peer2"}) || l.Scanning ||
 				len(l.Cids) > q.Limit || pages > 4 {
 				t.Fatalf("%+v, %v", l, err)
 			}
@@ -97,7 +97,7 @@ func TestPendingPinsOfAllMembers(t *testing.T) {
 // Invalid queries are refused.
 func TestPendingRefuses(t *testing.T) {
 	h := proxytest.NewNetwork().Join(t, "alone")
-	newPendingLister(left{scanning: true}, h)
+	newPendingLister(fakePending{scanning: true}, h)
 	for query, status := range map[string]int{
 		"filter=0&backward=false&limit=5": 200, "": 500, "filter=x&backward=false&limit=5": 400,
 		"filter=0&backward=x&limit=5":    400,

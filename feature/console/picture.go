@@ -57,7 +57,7 @@ func (pg *picturePages) picture(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.send(http.StatusOK, "image/jpeg", immutable, made)
+	return c.send(http.StatusOK, "image/jpeg", cacheForever, made)
 }
 
 // pictureOf returns the picture of a CID, and caches small ones. It scales one image at a time.
@@ -73,7 +73,7 @@ func (pg *picturePages) pictureOf(c *call, cid string, side int) ([]byte, error)
 	if err := c.ctx.Err(); err != nil {
 		return nil, err // the browser has disconnected
 	}
-	file, err := pg.reader.readBeginning(c.ctx, cid, maxImage)
+	file, err := pg.reader.readHead(c.ctx, cid, maxImage)
 	if err != nil {
 		return nil, err
 	}

@@ -20,8 +20,8 @@ import (
 type pinPages struct {
 	pins      pinStore
 	reader    *contentReader
-	places    *placeFinder
-	items     *placePages // renders the files and folders inside a pin
+	trees     *treeFinder
+	items     *treePages // renders the files and folders inside a pin
 	uploader  uploader
 	publisher *publisher
 }
@@ -77,7 +77,7 @@ type pinData struct {
 	State      pinState
 	Owner      string
 	Preview    preview
-	Names      []place // published names that have this pin as a version
+	Names      []fileTree // published names that have this pin as a version
 	Holders    []string
 	Peers      []pinPeer
 
@@ -109,7 +109,7 @@ func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 	if p, err := c.path("/"); err != nil {
 		return err
 	} else if p != "/" {
-		return pg.items.itemPage(c, pg.places.rootOfPin(c, nameOr(pin.Name, pin.Cid), pin.Cid).place)
+		return pg.items.itemPage(c, pg.trees.rootOfPin(c, nameOr(pin.Name, pin.Cid), pin.Cid).tree)
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, statusTimeout)
 	defer cancel()
@@ -124,7 +124,7 @@ func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 	about := pg.reader.contents(c.ctx, []clusterapi.Cid{pin.Cid})[pin.Cid]
 	d := pinData{pinWithRevision: pin, Size: sizeOf(about), Done: noticeOf(c.r),
 		Owner: pg.pins.ownerNames(c, pin.Cid), Change: changeOf(asked, c.form),
-		Fault: failureText(c.failed)}
+		Fault: failureText(c.err)}
 	d.CanPin = c.can(pin.Path(), access.Pin)
 	d.CanAdd = c.can(pin.Path()+"/replace", access.Add|access.Pin)
 	d.addStatus(*found[0], about.Bytes)
@@ -133,12 +133,12 @@ func (pg *pinPages) pinPage(c *call, pin pinWithRevision) error {
 		d.ReadOnly = pg.pins.checkEditable(c, pin.Cid)
 		d.Removable = pg.pins.mayRemove(c, pin.Cid)
 		d.Link, _ = c.links(pin.Cid.String(), pin.Name, isFolder(about.Kind))
-		at := pg.places.rootOfPin(c, d.Title(), pin.Cid)
+		at := pg.trees.rootOfPin(c, d.Title(), pin.Cid)
 		if !d.Stuck {
 			// Use a short timeout, so that a slow preview does not hold up the pin's page.
 			d.Preview = pg.reader.previewOf(c, at, pg.reader.rows(c, at)[0], scanTimeout)
 		}
-		d.Names, err = pg.places.namesOf(c, pin.Cid)
+		d.Names, err = pg.trees.namesOf(c, pin.Cid)
 		if err != nil {
 			return err
 		}

@@ -98,14 +98,14 @@ func (pg *pinPages) changePin(c *call, pin pinWithRevision) error {
 	if _, err := pg.pins.RepinAt(c.ctx, pin.Cid, o, pin.Revision); err != nil {
 		return pg.pins.explainRefusal(c, pin.Cid, err)
 	}
-	return c.done(pin.Path(), "changed")
+	return c.redirectDone(pin.Path(), "changed")
 }
 
 // unpinPage asks the user to confirm the removal of a pin.
 func (pg *pinPages) unpinPage(c *call, pin pinWithRevision) error {
 	return c.show("unpin", "Remove from the cluster", pinData{pinWithRevision: pin,
 		CanPin: c.can(pin.Path(), access.Pin), Removable: pg.pins.mayRemove(c, pin.Cid),
-		ReadOnly: pg.pins.checkEditable(c, pin.Cid), Fault: failureText(c.failed)})
+		ReadOnly: pg.pins.checkEditable(c, pin.Cid), Fault: failureText(c.err)})
 }
 
 func (pg *pinPages) unpin(c *call, pin pinWithRevision) error {

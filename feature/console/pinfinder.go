@@ -16,7 +16,7 @@ import (
 type pinFinder struct {
 	pins           pinStore
 	unfinished     UnfinishedFunc
-	byDate, byName census // a census of each index that the content list reads
+	byDate, byName objectScan // a census of each index that the content list reads
 }
 
 // scannerFor returns a scanner of the unfinished pins whose status matches filter, and makes q use
@@ -66,7 +66,7 @@ func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
 		next = list.Cids[len(list.Cids)-1].String()
 	}
 	*s.notes = nil
-	for _, name := range list.Away {
+	for _, name := range list.Unreachable {
 		*s.notes = append(*s.notes, name+" does not answer, so its unfinished pins are missing here.")
 	}
 	if list.Scanning {
@@ -80,8 +80,8 @@ func (s unfinishedPins) ScanPins(ctx context.Context, q pinset.Query,
 // waiting uploads.
 func (pf *pinFinder) countListed(c *call, versions int) uint64 {
 	total := c.cluster.Pins
-	if t := pf.censusOf(c, &pf.byDate, pinset.Query{ByDate: true}); t.hasObjects {
-		total = t.others
+	if t := pf.scanObjects(c, &pf.byDate, pinset.Query{ByDate: true}); t.hasObjects {
+		total = t.otherPins
 	}
 	return total - min(total, uint64(versions))
 }
@@ -102,13 +102,13 @@ var errSkip = errors.New("a run of objects begins")
 // ScanPins implements pins.Scanner.
 func (s skippingScanner) ScanPins(ctx context.Context, q pinset.Query,
 	f func(clusterapi.Pin) error) (next string, err error) {
-	var known censusResult
+	var known objectScanResult
 	switch {
 	case q.MetaKey != "" || q.NamePrefix != "":
 	case q.ByName:
-		known = s.censusOf(s.c, &s.byName, pinset.Query{ByName: true})
+		known = s.scanObjects(s.c, &s.byName, pinset.Query{ByName: true})
 	case q.ByDate:
-		known = s.censusOf(s.c, &s.byDate, pinset.Query{ByDate: true})
+		known = s.scanObjects(s.c, &s.byDate, pinset.Query{ByDate: true})
 	}
 	for {
 		passed, resume := 0, ""

@@ -99,10 +99,10 @@ func (pg *listPages) indexedPage(c *call, s pinSearch, q pins.Query,
 		span.First, span.Next = span.Next, span.First
 	}
 	if q.After != "" && span.First != "" {
-		l.Earlier = s.at("", span.First)
+		l.Earlier = s.pageURL("", span.First)
 	}
 	if span.Next != "" {
-		l.Later = s.at(span.Next, "")
+		l.Later = s.pageURL(span.Next, "")
 	}
 	return l, err
 }
@@ -128,12 +128,12 @@ func (pg *listPages) sortedPage(c *call, s pinSearch, q pins.Query,
 	l.Found = len(found)
 	from = min(from, len(found))
 	if from > pageSize {
-		l.Earlier = s.at(strconv.Itoa(from-pageSize), "")
+		l.Earlier = s.pageURL(strconv.Itoa(from-pageSize), "")
 	} else if from > 0 {
-		l.Earlier = s.at("", "")
+		l.Earlier = s.pageURL("", "")
 	}
 	if from+pageSize < len(found) {
-		l.Later = s.at(strconv.Itoa(from+pageSize), "")
+		l.Later = s.pageURL(strconv.Itoa(from+pageSize), "")
 	}
 	l.Rows, err = pg.pins.withStates(c.ctx, found[from:min(from+pageSize, len(found))])
 	return l, span.Next == "", err

@@ -25,7 +25,7 @@ func (pg *pinPages) retry(c *call, pin pinWithRevision, action string) error {
 	if _, err := pg.pins.Recover(c.ctx, pin.Cid); err != nil {
 		return err
 	}
-	return c.done(pin.Path(), action)
+	return c.redirectDone(pin.Path(), action)
 }
 
 // uploadMissing repairs a pin whose content no peer could fetch. It stores the content that the
@@ -40,16 +40,16 @@ func (pg *pinPages) uploadMissing(c *call, pin pinWithRevision) error {
 // storeMissing stores an upload without pinning it. The upload is a file or folder that must have
 // the wanted CID, or a CAR file.
 func storeMissing(c *call, wanted clusterapi.Cid) error {
-	name := c.upload.first
+	name := c.upload.firstPath
 	c.upload.onTopLevel = onlyOne()
 	if strings.HasSuffix(name, ".car") {
 		options := url.Values{"pin-roots": {"false"}, "allow-big-block": {"true"}}
-		return c.feedCommand("dag/import", options, nil)
+		return c.streamToCommand("dag/import", options, nil)
 	}
 	options := cidFormatOptions(wanted)
 	options.Set("pin", "false")
 	var output []byte
-	if err := c.feedCommand("add", options, &output); err != nil {
+	if err := c.streamToCommand("add", options, &output); err != nil {
 		return err
 	}
 	lines := bytes.Split(bytes.TrimSpace(output), []byte("\n"))

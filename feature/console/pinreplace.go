@@ -16,7 +16,7 @@ var errOldPinKept = errors.New("the old pin was not removed")
 // replacePin replaces a pin with an upload, and keeps its name, labels and number of copies. If a
 // published name points to the pin, the upload becomes the next version of that name instead.
 func (pg *pinPages) replacePin(c *call, old pinWithRevision) error {
-	names, err := pg.places.namesOf(c, old.Cid)
+	names, err := pg.trees.namesOf(c, old.Cid)
 	if err != nil {
 		return err
 	}
@@ -48,13 +48,13 @@ func (pg *pinPages) replacePin(c *call, old pinWithRevision) error {
 		return err
 	}
 	if next.Cid == old.Cid.String() {
-		return sameContent()
+		return errSameContent()
 	}
 	undo, err := pg.pins.removePin(c, old, "Earlier version of "+nameOr(old.Name, old.Cid))
 	if err != nil {
 		return fmt.Errorf("the upload is pinned as %s, but %w: %w", next.Cid, errOldPinKept, err)
 	}
-	return c.seeOther(withLeftOut(c, pinsRoot+"/"+next.Cid+"?done=replaced&undo="+undo))
+	return c.seeOther(withOmitted(c, pinsRoot+"/"+next.Cid+"?done=replaced&undo="+undo))
 }
 
 // optionsLike returns the options with which an upload gets the same pin options and CID format as

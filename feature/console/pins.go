@@ -19,7 +19,7 @@ type listPages struct {
 	pins     pinStore
 	finder   *pinFinder
 	reader   *contentReader
-	places   *placeFinder
+	trees    *treeFinder
 	private  privateStore
 	sites    Sites
 	projects *projectCache
@@ -128,16 +128,16 @@ func (pg *listPages) addResults(c *call, d *pinsData) error {
 	}
 	l.Notes = append(d.Notes, l.Notes...)
 	d.pinList = l
-	tops := make([]placedEntry, len(d.Rows))
+	tops := make([]treeEntry, len(d.Rows))
 	for i, p := range d.Rows {
-		tops[i] = pg.places.rootOfPin(c, p.Pin.Name, p.Pin.Cid)
+		tops[i] = pg.trees.rootOfPin(c, p.Pin.Name, p.Pin.Cid)
 		p.Owner = pg.pins.ownerNames(c, p.Pin.Cid)
 	}
 	for i, shown := range pg.reader.rows(c, tops...) {
 		d.Rows[i].row = shown
 	}
 	if d.After+d.Before != "" {
-		d.First = d.at("", "")
+		d.First = d.pageURL("", "")
 	}
 	return nil
 }

@@ -88,7 +88,7 @@ func (s pinSearch) needsSort() bool {
 
 // query converts a search to a query of the pinset, and a filter on the state of the pins.
 func (s pinSearch) query() (pins.Query, pinFilter, error) {
-	q := pins.Query{NamePrefix: s.Name, Meta: make(map[string]string), Keep: s.keeps()}
+	q := pins.Query{NamePrefix: s.Name, Meta: make(map[string]string), Keep: s.predicate()}
 	if key, value, _ := strings.Cut(s.Meta, "="); key != "" {
 		q.Meta[key] = value
 	} else if s.Meta != "" {
@@ -106,9 +106,9 @@ func (s pinSearch) query() (pins.Query, pinFilter, error) {
 	return q, pinFilter{}, badRequest("unknown state %q", s.State)
 }
 
-// keeps returns a function that reports whether a pin matches the search's project, text and CID,
-// and is not excluded by s.hides.
-func (s pinSearch) keeps() func(clusterapi.Pin) bool {
+// predicate returns a function that reports whether a pin matches the search's project, text and
+// CID, and is not excluded by s.hides.
+func (s pinSearch) predicate() func(clusterapi.Pin) bool {
 	hasText, hasCID := pinMatcher(s.Text), pinMatcher(s.CID)
 	return func(p clusterapi.Pin) bool {
 		return (s.Project == "" || p.Metadata[projectKey] == s.Project) && hasText(p) && hasCID(p) &&
@@ -168,8 +168,8 @@ func (s pinSearch) url() string {
 	return pinsRoot + "?" + q.Encode()
 }
 
-// at returns the URL of another page of the same search.
-func (s pinSearch) at(after, before string) string {
+// pageURL returns the URL of another page of the same search.
+func (s pinSearch) pageURL(after, before string) string {
 	s.After, s.Before = after, before
 	return s.url()
 }

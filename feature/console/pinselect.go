@@ -53,7 +53,7 @@ func (pg *listPages) changeSelected(c *call) error {
 			}
 		}
 	}
-	c.failed = err
+	c.err = err
 	if err != nil {
 		return pg.showPins(c, pinsData{pinSearch: s.search,
 			Done: notice{Text: err.Error(), Undo: result.Get("undo"), Bad: true}})

@@ -16,16 +16,16 @@ import (
 
 const filesRoot = Root + "files"
 
-// place is a tree of files that the user can browse: a published name, a pin, or the tree of `ipfs
-// files`.
-type place struct {
+// fileTree is a tree of files that the user can browse: a published name, a pin, or the tree of
+// `ipfs files`.
+type fileTree struct {
 	Title, Base string    // Base is the path of the place's page, and the prefix of its action routes
 	name        *api.Name // nil unless the place is a published name
-	tree
+	treeBackend
 }
 
-// placeFinder builds the places of names and pins, with the trees that read and change them.
-type placeFinder struct {
+// treeFinder builds the places of names and pins, with the trees that read and change them.
+type treeFinder struct {
 	sites     Sites
 	pins      pinStore
 	reader    *contentReader
@@ -33,35 +33,35 @@ type placeFinder struct {
 	publisher *publisher
 }
 
-func filesPlace(c *call) place { return place{"Files", filesRoot, nil, filesTree{c}} }
+func mfsTree(c *call) fileTree { return fileTree{"Files", filesRoot, nil, mfsBackend{c}} }
 
-func (pf *placeFinder) namePlace(c *call, n api.Name) place {
-	return place{n.Called(), namePath(n.IPNS), &n, versionTree{c, pf, n.Current(), n}}
+func (pf *treeFinder) nameTree(c *call, n api.Name) fileTree {
+	return fileTree{n.Called(), namePath(n.IPNS), &n, versionBackend{c, pf, n.Current(), n}}
 }
 
 // rootOfPin returns the root entry of a pin's content, as a read-only place.
-func (pf *placeFinder) rootOfPin(c *call, title string, cid clusterapi.Cid) placedEntry {
-	content := versionTree{c: c, places: pf, at: api.Version{Cid: cid.String()}}
-	return placedEntry{entry{Hash: cid.String()}, place{title, pinPath(cid), nil, content}, "/"}
+func (pf *treeFinder) rootOfPin(c *call, title string, cid clusterapi.Cid) treeEntry {
+	content := versionBackend{c: c, trees: pf, version: api.Version{Cid: cid.String()}}
+	return treeEntry{entry{Hash: cid.String()}, fileTree{title, pinPath(cid), nil, content}, "/"}
 }
 
-// withPlace passes a place to a handler: the published name in the request path if there is one,
+// withTree passes a place to a handler: the published name in the request path if there is one,
 // and otherwise the tree of `ipfs files`.
-func (pf *placeFinder) withPlace(handle func(*call, place) error) handler {
+func (pf *treeFinder) withTree(handle func(*call, fileTree) error) handler {
 	return func(c *call) error {
 		if c.r.PathValue("name") == "" {
-			return handle(c, filesPlace(c))
+			return handle(c, mfsTree(c))
 		}
 		n, err := pf.sites.Get(c.ctx, c.r.PathValue("name"))
 		if err != nil {
 			return err
 		}
-		return handle(c, pf.namePlace(c, n))
+		return handle(c, pf.nameTree(c, n))
 	}
 }
 
 // page returns the URL of the page for a path.
-func (pl place) page(p string) string {
+func (pl fileTree) page(p string) string {
 	if p == "/" {
 		return pl.Base
 	}
@@ -77,7 +77,7 @@ func withQuery(to string, q url.Values) string {
 }
 
 // nameAt returns the name of the file or folder at a path.
-func (pl place) nameAt(p string) string {
+func (pl fileTree) nameAt(p string) string {
 	if p == "/" {
 		return pl.Title
 	}
@@ -85,7 +85,7 @@ func (pl place) nameAt(p string) string {
 }
 
 // crumbs returns the breadcrumb links for a path, beginning with the content list.
-func (pl place) crumbs(p string) (above []anchor) {
+func (pl fileTree) crumbs(p string) (above []anchor) {
 	for p != "/" {
 		p = path.Dir(p)
 		above = append(above, anchor{Title: pl.nameAt(p), Path: pl.page(p)})
@@ -96,7 +96,7 @@ func (pl place) crumbs(p string) (above []anchor) {
 }
 
 // checkFree returns an error if a path already exists, or if its parent is not a folder.
-func (pl place) checkFree(p string) error {
+func (pl fileTree) checkFree(p string) error {
 	if _, err := pl.stat(p); err == nil {
 		return fault.Errorf(http.StatusConflict, "%s already exists", p)
 	} else if fault.Status(err) != http.StatusNotFound {
@@ -135,14 +135,14 @@ func cleanPath(p string) (string, error) {
 }
 
 // namesOf returns the published names that have the given CID among their versions.
-func (pf *placeFinder) namesOf(c *call, cid clusterapi.Cid) (found []place, err error) {
+func (pf *treeFinder) namesOf(c *call, cid clusterapi.Cid) (found []fileTree, err error) {
 	all, err := pf.sites.List(c.ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range all {
 		if slices.ContainsFunc(n.Versions, func(v api.Version) bool { return v.Cid == cid.String() }) {
-			found = append(found, pf.namePlace(c, n))
+			found = append(found, pf.nameTree(c, n))
 		}
 	}
 	return found, nil

@@ -95,8 +95,8 @@ func (ps privateStore) openOwnFolder(c *call) (objectFolder, error) {
 	return folderOf(c, b, may, ""), err
 }
 
-// keepUpload stores an upload in the user's private files.
-func (ps privateStore) keepUpload(c *call) error {
+// storeUpload stores an upload in the user's private files.
+func (ps privateStore) storeUpload(c *call) error {
 	to, err := ps.openOwnFolder(c)
 	if err == nil {
 		err = to.putUpload()
@@ -104,7 +104,7 @@ func (ps privateStore) keepUpload(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.done(bucketPath(to.bucket.Name, ""), "private")
+	return c.redirectDone(bucketPath(to.bucket.Name, ""), "private")
 }
 
 // shareUpload stores an upload as one private object, and shows a link to it.
@@ -153,10 +153,10 @@ func archiveName(first string, several bool) string {
 // a single file unchanged, and anything else as a ZIP file.
 func (f objectFolder) putAsOne() (key string, err error) {
 	u := f.c.upload
-	key, _, _ = strings.Cut(u.first, "/")
+	key, _, _ = strings.Cut(u.firstPath, "/")
 	write := u.writeOnlyFile
 	if !isOneFile(f.c) {
-		key, write = archiveName(key, u.several), u.writeArchive
+		key, write = archiveName(key, u.multiRoot), u.writeArchive
 	}
 	key, err = storedNameFor(f.c, key, f.stateOf)
 	if err != nil {
@@ -169,7 +169,7 @@ func (f objectFolder) putAsOne() (key string, err error) {
 		_ = to.CloseWithError(err) // closing a pipe never fails
 		done <- err
 	}()
-	err = f.put(key, u.next.Header.Get("Content-Type"), from)
+	err = f.put(key, u.firstPart.Header.Get("Content-Type"), from)
 	_ = from.CloseWithError(errConsumerDone) // closing a pipe never fails
 	if own := <-done; own != nil && !errors.Is(own, errConsumerDone) {
 		return "", own
@@ -205,9 +205,9 @@ func (u *upload) writeArchive(w io.Writer) error {
 	return archive.Close()
 }
 
-// askAboutPrivate runs before an upload to the page Add, and shows a prompt if the upload would
-// replace private files. It does not check uploads that become published names.
-func (ps privateStore) askAboutPrivate(c *call) error {
+// promptReplacePrivate runs before an upload to the page Add, and shows a prompt if the upload
+// would replace private files. It does not check uploads that become published names.
+func (ps privateStore) promptReplacePrivate(c *call) error {
 	q := c.r.URL.Query()
 	names, who := q["name"], q.Get("who")
 	b, err := ps.ownBucket(c)
@@ -225,5 +225,5 @@ func (ps privateStore) askAboutPrivate(c *call) error {
 	if err != nil {
 		return err
 	}
-	return folderOf(c, b, may, "").ask(names)
+	return folderOf(c, b, may, "").promptReplace(names)
 }

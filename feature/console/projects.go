@@ -62,22 +62,22 @@ type projectCache struct {
 	pins     pinStore
 	contents ContentsFunc
 
-	mu    sync.Mutex // held while the sizes of the projects are computed
-	last  projects
-	until time.Time
+	mu      sync.Mutex // held while the sizes of the projects are computed
+	last    projects
+	expires time.Time
 }
 
 func (pc *projectCache) listProjects(ctx context.Context) (projects, error) {
 	pc.mu.Lock()
 	defer pc.mu.Unlock()
 	begin := time.Now()
-	if begin.Before(pc.until) {
+	if begin.Before(pc.expires) {
 		return pc.last, nil
 	}
 	found, err := pc.sumProjects(ctx)
 	if err == nil {
 		pc.last = found
-		pc.until = time.Now().Add(projectsCacheFactor * time.Since(begin))
+		pc.expires = time.Now().Add(projectsCacheFactor * time.Since(begin))
 	}
 	return found, err
 }

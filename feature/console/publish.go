@@ -23,13 +23,13 @@ type publisher struct {
 	buckets  *buckets.Store
 }
 
-func sameContent() error {
+func errSameContent() error {
 	return fault.Errorf(http.StatusConflict, "the new version has the same content")
 }
 
-// takenDown returns the error that refuses a new version of a taken-down name. Publishing that
+// errTakenDown returns the error that refuses a new version of a taken-down name. Publishing that
 // version would put the name back online.
-func takenDown() error {
+func errTakenDown() error {
 	return fault.Errorf(http.StatusConflict, "it is taken down; bring it back first")
 }
 
@@ -42,9 +42,9 @@ func (pub *publisher) publishUpload(c *call) error {
 	return pub.createName(c, req)
 }
 
-// publishOrAsk publishes an upload under a new name. If a similar name exists, it returns a prompt
-// that offers to replace that name.
-func (pub *publisher) publishOrAsk(c *call) error {
+// publishOrPrompt publishes an upload under a new name. If a similar name exists, it returns a
+// prompt that offers to replace that name.
+func (pub *publisher) publishOrPrompt(c *call) error {
 	req, err := pub.uploader.addPublic(c)
 	if err != nil {
 		return err
@@ -92,7 +92,7 @@ func withFreeLabel(title string, try func(label string) error) error {
 // replaceName publishes an upload as the next version of a name, or as a preview.
 func (pub *publisher) replaceName(c *call, n api.Name) error {
 	if n.Gone != nil {
-		return takenDown()
+		return errTakenDown()
 	}
 	req, err := pub.uploader.addTemporary(c)
 	if err != nil {
@@ -106,12 +106,12 @@ func (pub *publisher) replaceName(c *call, n api.Name) error {
 // addVersion publishes stored content under an existing name, which keeps its title.
 func (pub *publisher) addVersion(c *call, n api.Name, req api.NameRequest) error {
 	if n.Gone != nil {
-		return takenDown()
+		return errTakenDown()
 	}
 	req.Title = ""
 	after, err := pub.publishChecked(c, n.IPNS, req, asVersion)
 	if err == nil && !req.Preview && after.Current() == n.Current() {
-		return sameContent()
+		return errSameContent()
 	}
 	return err
 }

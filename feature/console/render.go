@@ -159,11 +159,11 @@ func (c *call) show(name, title string, data any) error {
 				l.Path == adminRoot && !c.can(adminRoot, access.Admin)
 		})
 	}
-	if c.failed != nil {
-		v.Form.Fault = errorText(c.failed)
-		c.status = fault.Status(c.failed)
+	if c.err != nil {
+		v.Form.Fault = errorText(c.err)
+		c.status = fault.Status(c.err)
 		if !c.logged {
-			fault.Log(c.logger, "console request failed", c.r, c.failed)
+			fault.Log(c.logger, "console request failed", c.r, c.err)
 		}
 		if c.status == http.StatusServiceUnavailable {
 			c.w.Header().Set("Retry-After", fault.RetryAfter)

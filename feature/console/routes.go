@@ -31,15 +31,15 @@ func contentRoutes(s Sources) []route {
 	uploads := uploader{add: s.Add}
 	private := privateStore{buckets: s.Buckets, shares: s.Shares}
 	names := &publisher{sites: s.Sites, pins: pins, uploader: uploads, buckets: s.Buckets}
-	places := &placeFinder{sites: s.Sites, pins: pins, reader: reader, uploader: uploads,
+	trees := &treeFinder{sites: s.Sites, pins: pins, reader: reader, uploader: uploads,
 		publisher: names}
 
 	overview := &overviewPages{pins: pins, finder: finder}
-	list := &listPages{pins: pins, finder: finder, reader: reader, places: places,
+	list := &listPages{pins: pins, finder: finder, reader: reader, trees: trees,
 		private: private, sites: s.Sites, projects: &projectCache{pins: pins, contents: s.Contents}}
-	items := &placePages{places: places, reader: reader, sites: s.Sites, pins: pins,
+	items := &treePages{trees: trees, reader: reader, sites: s.Sites, pins: pins,
 		history: nameHistory{s.Sites}, publisher: names, cannotPublish: s.CannotPublish}
-	onePin := &pinPages{pins: pins, reader: reader, places: places, items: items,
+	onePin := &pinPages{pins: pins, reader: reader, trees: trees, items: items,
 		uploader: uploads, publisher: names}
 	add := &addPages{pins: pins, uploader: uploads, publisher: names, private: private}
 	buckets := &bucketPages{buckets: s.Buckets, shares: s.Shares}

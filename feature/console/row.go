@@ -30,7 +30,7 @@ func (r row) Folder() bool { return isFolder(r.Kind) }
 type contentReader struct {
 	contents ContentsFunc
 	commands commandRunner
-	listings listings
+	listings listingCache
 }
 
 // describe returns the kinds and sizes of content by CID, as far as they are known.
@@ -50,7 +50,7 @@ func (cr *contentReader) describe(ctx context.Context, texts ...string) map[stri
 
 // rows converts files and folders to rows. For an entry of a published name, the link that opens it
 // always points to the name's current version.
-func (cr *contentReader) rows(c *call, all ...placedEntry) []row {
+func (cr *contentReader) rows(c *call, all ...treeEntry) []row {
 	known := cr.describe(c.ctx, hashes(all)...)
 	rows := make([]row, len(all))
 	for i, at := range all {
@@ -61,9 +61,9 @@ func (cr *contentReader) rows(c *call, all ...placedEntry) []row {
 		}
 		d := row{Name: at.Name, CID: at.Hash}
 		if at.path != "" {
-			d.Name = at.place.nameAt(at.path)
-			d.Page = at.place.page(at.path)
-			d.In = at.place.Title + strings.TrimSuffix(path.Dir(at.path), "/")
+			d.Name = at.tree.nameAt(at.path)
+			d.Page = at.tree.page(at.path)
+			d.In = at.tree.Title + strings.TrimSuffix(path.Dir(at.path), "/")
 			file = cmp.Or(at.Name, d.Name)
 		}
 		d.Kind = kindOf(file, about.Kind)
@@ -72,7 +72,7 @@ func (cr *contentReader) rows(c *call, all ...placedEntry) []row {
 			d.Picture = pinsRoot + "/" + at.Hash + "/picture"
 		}
 		d.Open, d.Download = c.links(at.Hash, file, d.Folder())
-		if n := at.place.name; n != nil {
+		if n := at.tree.name; n != nil {
 			d.Open = c.addressOf(*n)
 			if at.path != "/" {
 				d.Open = strings.TrimSuffix(d.Open, "/") + (&url.URL{Path: at.path}).EscapedPath()

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// groupWithin is the longest pause between two events that share a line of the history.
-	groupWithin = 10 * time.Minute
+	// maxGroupGap is the longest pause between two events that share a line of the history.
+	maxGroupGap = 10 * time.Minute
 	// namedPins is how many pins a history line lists by name. Further pins are only counted.
 	namedPins = 3
 	// distinctPins is how many CIDs a history line remembers, to avoid counting a pin twice.
@@ -58,14 +58,14 @@ func (s *historyBuilder) add(e api.Event) bool {
 		return false
 	}
 	if e.Name == uploadPin {
-		s.forget(e)
+		s.removePin(e)
 	}
 	if e.Name == uploadPin || s.versions[e.Cid] {
 		return true
 	}
 	bucket, isObject := bucketNamed(e.Name)
 	if isObject {
-		s.forget(e)
+		s.removePin(e)
 	}
 	if strings.HasPrefix(bucket, privatePrefix) && isObject { // the history omits private uploads
 		return true
@@ -75,7 +75,7 @@ func (s *historyBuilder) add(e api.Event) bool {
 		key += " " + bucket
 	}
 	line := s.latest[key]
-	begins := line == nil || line.from.Sub(e.At) > groupWithin
+	begins := line == nil || line.from.Sub(e.At) > maxGroupGap
 	full := s.seen >= historyEvents || begins && len(s.lines) >= historyLines
 	s.more = full && !e.At.Equal(s.oldest)
 	// The history page is full. Events with the same time are never split across pages.
@@ -90,7 +90,7 @@ func (s *historyBuilder) add(e api.Event) bool {
 	s.oldest = e.At
 	line.from = e.At
 	if !isObject {
-		s.name(line, e)
+		s.addPin(line, e)
 	}
 	s.seen++
 	return true
@@ -120,9 +120,9 @@ func (s *historyBuilder) newLine(e api.Event) *historyLine {
 	return line
 }
 
-// name adds the pin of an event to a history line. An unpin event lacks the pin's name; the name is
-// filled in later, from the older event that created the pin.
-func (s *historyBuilder) name(line *historyLine, e api.Event) {
+// addPin adds the pin of an event to a history line. An unpin event lacks the pin's name; the name
+// is filled in later, from the older event that created the pin.
+func (s *historyBuilder) addPin(line *historyLine, e api.Event) {
 	if e.Name != "" {
 		for _, p := range s.nameless[e.Cid] {
 			p.Name = e.Name
@@ -146,10 +146,10 @@ func (s *historyBuilder) name(line *historyLine, e api.Event) {
 	}
 }
 
-// forget removes a temporary pin or an object from the history lines that already list it. Events
-// are read newest first, and an unpin event lacks the pin's name. Such a pin is therefore only
-// recognized later, at the event that created it.
-func (s *historyBuilder) forget(e api.Event) {
+// removePin removes a temporary pin or an object from the history lines that already list it.
+// Events are read newest first, and an unpin event lacks the pin's name. Such a pin is therefore
+// only recognized later, at the event that created it.
+func (s *historyBuilder) removePin(e api.Event) {
 	for _, line := range s.lines {
 		if !line.cids[e.Cid] {
 			continue

@@ -1,7 +1,7 @@
 package console
 
-// tree reads and changes the files of a place. Paths start with a slash.
-type tree interface {
+// treeBackend reads and changes the files of a place. Paths start with a slash.
+type treeBackend interface {
 	// stat returns the entry at a path. Its error has the status 404 if nothing is there.
 	stat(p string) (entry, error)
 	mkdir(p string) error
@@ -9,6 +9,6 @@ type tree interface {
 	remove(p string, folder bool) error
 	// addInto stores the request's upload in a folder.
 	addInto(folder string) error
-	// swap replaces the file or folder p with the request's upload.
-	swap(p string) error
+	// replace replaces the file or folder p with the request's upload.
+	replace(p string) error
 }

@@ -13,10 +13,10 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// filesTree is the tree of `ipfs files`.
-type filesTree struct{ c *call }
+// mfsBackend is the tree of `ipfs files`.
+type mfsBackend struct{ c *call }
 
-func (t filesTree) stat(p string) (entry, error) {
+func (t mfsBackend) stat(p string) (entry, error) {
 	var s struct {
 		Hash string `json:"Hash"`
 		Type string `json:"Type"`
@@ -33,15 +33,15 @@ func (t filesTree) stat(p string) (entry, error) {
 	return entry{Hash: s.Hash}, err
 }
 
-func (t filesTree) mkdir(p string) error {
+func (t mfsBackend) mkdir(p string) error {
 	return t.c.commands.run(t.c.ctx, "files/mkdir", url.Values{"arg": {p}}, nil)
 }
 
-func (t filesTree) mv(from, to string) error {
+func (t mfsBackend) mv(from, to string) error {
 	return t.c.commands.run(t.c.ctx, "files/mv", url.Values{"arg": {from, to}}, nil)
 }
 
-func (t filesTree) move(from, to string, moved entry) error {
+func (t mfsBackend) move(from, to string, moved entry) error {
 	if err := t.mv(from, to); err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (t filesTree) move(from, to string, moved entry) error {
 	return nil
 }
 
-func (t filesTree) remove(p string, folder bool) error {
+func (t mfsBackend) remove(p string, folder bool) error {
 	options := url.Values{"arg": {p}}
 	if folder {
 		options.Set("recursive", "true")
@@ -65,7 +65,7 @@ func (t filesTree) remove(p string, folder bool) error {
 	return t.c.commands.run(t.c.ctx, "files/rm", options, nil)
 }
 
-func (t filesTree) addInto(folder string) error {
+func (t mfsBackend) addInto(folder string) error {
 	if userAgreesToReplace(t.c) {
 		return t.replaceIn(folder)
 	}
@@ -74,7 +74,7 @@ func (t filesTree) addInto(folder string) error {
 
 // replaceIn stores an upload in a temporary folder. When the upload is complete, it moves the new
 // entries into the given folder, and replaces entries with the same names.
-func (t filesTree) replaceIn(folder string) error {
+func (t mfsBackend) replaceIn(folder string) error {
 	temporary := temporaryIn(folder)
 	if err := t.mkdir(temporary); err != nil {
 		return err
@@ -83,14 +83,14 @@ func (t filesTree) replaceIn(folder string) error {
 		return errors.Join(err, t.discard(temporary))
 	}
 	// Check again, because the entries to replace may have changed during the upload.
-	for name := range t.c.upload.tops {
-		if err := checkFingerprint(t.c, name, filesPlace(t.c).lookupIn(folder)); err != nil {
+	for name := range t.c.upload.topLevel {
+		if err := checkFingerprint(t.c, name, mfsTree(t.c).lookupIn(folder)); err != nil {
 			return errors.Join(err, t.discard(temporary))
 		}
 	}
-	for name := range t.c.upload.tops {
+	for name := range t.c.upload.topLevel {
 		p := path.Join(folder, name)
-		err := t.moveAside(p, temporaryIn(temporary))
+		err := t.moveExisting(p, temporaryIn(temporary))
 		if err == nil {
 			err = t.mv(path.Join(temporary, name), p)
 		}
@@ -102,11 +102,11 @@ func (t filesTree) replaceIn(folder string) error {
 	return t.discard(temporary)
 }
 
-// moveAside moves the entry at p, if there is one, to make way for an upload. `ipfs files` has no
-// conditional move, so moveAside checks the entry after the move. If the entry has changed since
-// the user agreed to replace it, moveAside moves it back and fails.
-func (t filesTree) moveAside(p, to string) error {
-	pl := filesPlace(t.c)
+// moveExisting moves the entry at p, if there is one, to make way for an upload. `ipfs files` has
+// no conditional move, so moveExisting checks the entry after the move. If the entry has changed
+// since the user agreed to replace it, moveExisting moves it back and fails.
+func (t mfsBackend) moveExisting(p, to string) error {
+	pl := mfsTree(t.c)
 	state, err := pl.lookupIn(path.Dir(p))(path.Base(p))
 	if err == nil && state != "" {
 		err = t.mv(p, to)
@@ -124,20 +124,20 @@ func (t filesTree) moveAside(p, to string) error {
 func temporaryIn(folder string) string { return path.Join(folder, ".replacing-"+rand.Text()[:8]) }
 
 // discard removes a temporary folder, even if the browser has disconnected.
-func (t filesTree) discard(temporary string) error {
+func (t mfsBackend) discard(temporary string) error {
 	return t.c.commands.run(context.WithoutCancel(t.c.ctx), "files/rm",
 		url.Values{"arg": {temporary}, "recursive": {"true"}}, nil)
 }
 
-func (t filesTree) store(folder string) error {
+func (t mfsBackend) store(folder string) error {
 	options := url.Values{"to-files": {strings.TrimSuffix(folder, "/") + "/"}, "pin": {"false"},
 		"silent": {"true"}}
-	return t.c.feedCommand("add", options, nil)
+	return t.c.streamToCommand("add", options, nil)
 }
 
-// swap replaces the file or folder p with the request's upload. It keeps the upload in a temporary
-// folder beside p until it is complete.
-func (t filesTree) swap(p string) error {
+// replace replaces the file or folder p with the request's upload. It keeps the upload in a
+// temporary folder beside p until it is complete.
+func (t mfsBackend) replace(p string) error {
 	if p == "/" {
 		return errRoot()
 	}
@@ -154,7 +154,7 @@ func (t filesTree) swap(p string) error {
 	err := t.store(temporary)
 	// Check again, because the old file or folder may have changed during the upload.
 	if err == nil {
-		err = checkUnchanged(t.c, filesPlace(t.c), p)
+		err = checkUnchanged(t.c, mfsTree(t.c), p)
 	}
 	if err == nil {
 		err = t.mv(p, temporary+"/.old")

@@ -23,29 +23,29 @@ const (
 	uploadPin = "Upload into a published folder"
 )
 
-// versionTree is the tree of files in one version of a name, or in a pin. Each change publishes a
-// new version of the name. A change fails if another user has published a version meanwhile.
-type versionTree struct {
-	c      *call
-	places *placeFinder
-	at     api.Version
-	name   api.Name
+// versionBackend is the tree of files in one version of a name, or in a pin. Each change publishes
+// a new version of the name. A change fails if another user has published a version meanwhile.
+type versionBackend struct {
+	c       *call
+	trees   *treeFinder
+	version api.Version
+	name    api.Name
 }
 
-func (v versionTree) stat(p string) (entry, error) {
-	e := entry{Name: v.at.File, Hash: v.at.Cid}
-	switch kind := v.places.reader.describe(v.c.ctx, e.Hash)[e.Hash].Kind; {
+func (v versionBackend) stat(p string) (entry, error) {
+	e := entry{Name: v.version.File, Hash: v.version.Cid}
+	switch kind := v.trees.reader.describe(v.c.ctx, e.Hash)[e.Hash].Kind; {
 	case isFolder(kind):
 		e.Type = folderType
 	case kind == "" && p != "/":
 		return entry{}, fault.Errorf(http.StatusServiceUnavailable,
 			"cannot look up %s, because no reachable peer has the folder; try again later", p)
 	}
-	for name := range strings.FieldsFuncSeq(v.below()+p, func(r rune) bool { return r == '/' }) {
+	for name := range strings.FieldsFuncSeq(v.subpath()+p, func(r rune) bool { return r == '/' }) {
 		if !e.isFolder() {
 			return entry{}, noSuchPath(p)
 		}
-		entries, err := v.places.reader.list(v.c.ctx, e.Hash)
+		entries, err := v.trees.reader.list(v.c.ctx, e.Hash)
 		if err != nil {
 			return entry{}, err
 		}
@@ -58,29 +58,31 @@ func (v versionTree) stat(p string) (entry, error) {
 	return e, nil
 }
 
-// below returns the part of the version's path after its CID. Only `ipfs name publish` creates
+// subpath returns the part of the version's path after its CID. Only `ipfs name publish` creates
 // versions with such a part.
-func (v versionTree) below() string { return strings.TrimPrefix(v.at.Path, "/ipfs/"+v.at.Cid) }
+func (v versionBackend) subpath() string {
+	return strings.TrimPrefix(v.version.Path, "/ipfs/"+v.version.Cid)
+}
 
-func (v versionTree) mkdir(p string) error {
+func (v versionBackend) mkdir(p string) error {
 	return v.publish(map[string]string{p: emptyFolderCID})
 }
 
-func (v versionTree) move(from, to string, moved entry) error {
+func (v versionBackend) move(from, to string, moved entry) error {
 	return v.publish(map[string]string{to: moved.Hash, from: ""})
 }
 
-func (v versionTree) remove(p string, _ bool) error {
+func (v versionBackend) remove(p string, _ bool) error {
 	return v.publish(map[string]string{p: ""})
 }
 
-func (v versionTree) addInto(folder string) error {
+func (v versionBackend) addInto(folder string) error {
 	return v.upload(func(top string) string { return path.Join(folder, top) })
 }
 
-func (v versionTree) swap(p string) error {
+func (v versionBackend) replace(p string) error {
 	if p == "/" {
-		return v.places.publisher.replaceName(v.c, v.name)
+		return v.trees.publisher.replaceName(v.c, v.name)
 	}
 	v.c.upload.onTopLevel = onlyOne()
 	return v.upload(func(string) string { return p })
@@ -88,7 +90,7 @@ func (v versionTree) swap(p string) error {
 
 // upload publishes a version with the uploaded files and folders. The callback maps the name of
 // each top-level entry to its path in the new version.
-func (v versionTree) upload(to func(top string) string) error {
+func (v versionBackend) upload(to func(top string) string) error {
 	// Wrap the upload in a randomly named folder, so that its temporary pin has a CID that no user has
 	// pinned.
 	v.c.upload.folder = rand.Text() + "/"
@@ -97,7 +99,7 @@ func (v versionTree) upload(to func(top string) string) error {
 	root := clusterapi.CidUndef
 	options.Set("name", uploadPin)
 	options.Set("wrap-with-directory", "true")
-	if err := v.places.uploader.feedAdder(v.c, options, replaceOptions,
+	if err := v.trees.uploader.streamToAdder(v.c, options, replaceOptions,
 		func(o clusterapi.AddedOutput) {
 			root = o.Cid // the adder reports the upload's root last
 			if top, ok := strings.CutPrefix(o.Name, v.c.upload.folder); ok && !strings.Contains(top, "/") {
@@ -113,9 +115,9 @@ func (v versionTree) upload(to func(top string) string) error {
 }
 
 // publish publishes a version with new CIDs at the given paths. An empty CID removes its path.
-func (v versionTree) publish(edits map[string]string) error {
+func (v versionBackend) publish(edits map[string]string) error {
 	if v.name.Gone != nil {
-		return takenDown()
+		return errTakenDown()
 	}
 	top, err := v.stat("/")
 	if err != nil {
@@ -128,16 +130,16 @@ func (v versionTree) publish(edits map[string]string) error {
 	for p, hash := range edits {
 		child, _ := cid.Decode(hash) // an empty hash gives cid.Undef, which removes the path
 		var release func()
-		root, release, err = v.places.pins.Graft(v.c.ctx, root, p, child)
+		root, release, err = v.trees.pins.Graft(v.c.ctx, root, p, child)
 		if err != nil {
 			return err
 		}
 		defer release()
 	}
-	if root.String() == v.at.Cid {
-		return sameContent()
+	if root.String() == v.version.Cid {
+		return errSameContent()
 	}
-	_, err = v.places.sites.Change(v.c.ctx, v.name.IPNS,
-		api.NameRequest{Cid: root.String(), Over: v.at.Cid})
+	_, err = v.trees.sites.Change(v.c.ctx, v.name.IPNS,
+		api.NameRequest{Cid: root.String(), Over: v.version.Cid})
 	return err
 }

@@ -33,18 +33,18 @@ type upload struct {
 	// rename returns the name under which a top-level file or folder is stored. It may be nil.
 	rename func(name string) (string, error)
 	// folder is prepended to the path of each file. It is empty, or ends with a slash.
-	folder  string
-	public  bool            // others can read the upload, so its hidden files are omitted
-	inside  bool            // the upload goes into an existing folder
-	begun   bool            // storing has begun, so some files may be stored even after an error
-	omitted []string        // the first few names of omitted hidden files
-	tops    map[string]bool // the names of the top-level files and folders that have been read
+	folder     string
+	public     bool            // others can read the upload, so its hidden files are omitted
+	intoFolder bool            // the upload goes into an existing folder
+	started    bool            // storing has begun, so some files may be stored even after an error
+	omitted    []string        // the first few names of omitted hidden files
+	topLevel   map[string]bool // the names of the top-level files and folders that have been read
 
-	parts   *multipart.Reader
-	next    *multipart.Part // the form part with the upload's first file
-	first   string          // the path of the first file
-	encoded bool            // the console's script has percent-encoded the file names
-	several bool            // the upload has several top-level files or folders
+	parts     *multipart.Reader
+	firstPart *multipart.Part // the form part with the upload's first file
+	firstPath string          // the path of the first file
+	encoded   bool            // the console's script has percent-encoded the file names
+	multiRoot bool            // the upload has several top-level files or folders
 }
 
 // onlyOne returns a callback for upload.onTopLevel that fails if the upload has more than one
@@ -67,7 +67,7 @@ func withUpload(handle handler) handler {
 		// always allows that.
 		_ = http.NewResponseController(c.w).EnableFullDuplex()
 		c.form = make(url.Values)
-		c.upload = &upload{onTopLevel: func(string) error { return nil }, tops: make(map[string]bool)}
+		c.upload = &upload{onTopLevel: func(string) error { return nil }, topLevel: make(map[string]bool)}
 		if err := c.upload.readFields(c.r, c.form); err != nil {
 			return err
 		}
@@ -83,31 +83,31 @@ func (u *upload) readFields(r *http.Request, fields url.Values) (err error) {
 		return fault.With(http.StatusBadRequest, err)
 	}
 	for range maxFields {
-		u.next, err = u.parts.NextPart()
+		u.firstPart, err = u.parts.NextPart()
 		if errors.Is(err, io.EOF) {
 			return badRequest("choose a file or a folder first")
 		}
 		if err != nil {
 			return badUpload(err)
 		}
-		name, isFile, err := u.nameOf(u.next)
+		name, isFile, err := u.nameOf(u.firstPart)
 		switch {
 		case err != nil:
 			return err
 		case isFile && name != "":
-			u.first = name
+			u.firstPath = name
 			return nil
 		case !isFile:
-			value, err := io.ReadAll(io.LimitReader(u.next, maxField+1))
+			value, err := io.ReadAll(io.LimitReader(u.firstPart, maxField+1))
 			if err != nil {
 				return badUpload(err)
 			}
 			if len(value) > maxField || !utf8.Valid(value) {
-				return badRequest("%s is too long, or not UTF-8", u.next.FormName())
+				return badRequest("%s is too long, or not UTF-8", u.firstPart.FormName())
 			}
-			fields.Add(u.next.FormName(), string(value))
+			fields.Add(u.firstPart.FormName(), string(value))
 			u.encoded = fields.Get("encoded") != ""
-			u.several = fields.Get("wrap") != ""
+			u.multiRoot = fields.Get("wrap") != ""
 		}
 	}
 	return badRequest("the form has too many fields")
@@ -161,10 +161,11 @@ func checkName(name string) error {
 // returned.
 var errConsumerDone = errors.New("the consumer of the upload has returned")
 
-// feed passes the upload's files to a callback as a multipart stream, with file names encoded as
+// stream passes the upload's files to a callback as a multipart stream, with file names encoded as
 // the APIs expect. An error in reading the upload takes precedence over the callback's error.
-func (u *upload) feed(ctx context.Context, use func(boundary string, form io.Reader) error) error {
-	u.begun = true
+func (u *upload) stream(ctx context.Context,
+	use func(boundary string, form io.Reader) error) error {
+	u.started = true
 	from, to := io.Pipe()
 	form := multipart.NewWriter(to)
 	done := make(chan error, 1)
@@ -191,16 +192,16 @@ func (u *upload) feed(ctx context.Context, use func(boundary string, form io.Rea
 // eachFile calls f for the files of the upload, and stops at the first error.
 func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error {
 	last, storedAs := "", ""
-	for part := u.next; ; {
+	for part := u.firstPart; ; {
 		name, _, err := u.nameOf(part)
 		if err != nil {
 			return err
 		}
 		top, _, _ := strings.Cut(name, "/")
-		if name != "" && !u.leavesOut(name) {
+		if name != "" && !u.omits(name) {
 			if top != last {
 				last = top
-				if storedAs, err = u.begin(top); err != nil {
+				if storedAs, err = u.beginTopLevel(top); err != nil {
 					return err
 				}
 			}
@@ -218,15 +219,15 @@ func (u *upload) eachFile(f func(name string, file *multipart.Part) error) error
 	}
 }
 
-// begin calls the hooks rename and onTopLevel for a top-level file or folder. It returns the name
-// under which that file or folder is stored.
-func (u *upload) begin(top string) (_ string, err error) {
+// beginTopLevel calls the hooks rename and onTopLevel for a top-level file or folder. It returns
+// the name under which that file or folder is stored.
+func (u *upload) beginTopLevel(top string) (_ string, err error) {
 	if u.rename != nil {
 		if top, err = u.rename(top); err != nil {
 			return "", err
 		}
 	}
-	u.tops[top] = true
+	u.topLevel[top] = true
 	return top, u.onTopLevel(top)
 }
 

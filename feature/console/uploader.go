@@ -25,10 +25,10 @@ const (
 	replaceOptions = false
 )
 
-// feedAdder streams the files of the upload to the AddFunc, which stores and pins them.
-func (up uploader) feedAdder(c *call, options url.Values, merge bool,
+// streamToAdder streams the files of the upload to the AddFunc, which stores and pins them.
+func (up uploader) streamToAdder(c *call, options url.Values, merge bool,
 	added func(clusterapi.AddedOutput)) error {
-	return c.upload.feed(c.ctx, func(boundary string, files io.Reader) error {
+	return c.upload.stream(c.ctx, func(boundary string, files io.Reader) error {
 		return up.add(c.ctx, options, merge, multipart.NewReader(files, boundary), added)
 	})
 }
@@ -37,18 +37,18 @@ func (up uploader) feedAdder(c *call, options url.Values, merge bool,
 // of several files must set the form field "wrap", and becomes a folder.
 func (up uploader) addAsOneRoot(c *call, options url.Values, merge bool) (api.NameRequest, error) {
 	form := c.upload
-	top, _, _ := strings.Cut(form.first, "/")
+	top, _, _ := strings.Cut(form.firstPath, "/")
 	req := api.NameRequest{Title: top, Uploaded: true}
 	var tops []string
-	options.Set("wrap-with-directory", strconv.FormatBool(form.several))
+	options.Set("wrap-with-directory", strconv.FormatBool(form.multiRoot))
 	form.onTopLevel = onlyOne()
-	if form.several {
+	if form.multiRoot {
 		form.onTopLevel = func(top string) error { tops = append(tops, top); return nil }
 	} else if isOneFile(c) {
 		req.File = top
 		req.Title = titleOf(top)
 	}
-	err := up.feedAdder(c, options, merge, func(o clusterapi.AddedOutput) {
+	err := up.streamToAdder(c, options, merge, func(o clusterapi.AddedOutput) {
 		req.Cid = o.Cid.String() // the adder reports the upload's root last
 	})
 	if len(tops) > 0 {
@@ -77,14 +77,14 @@ func (up uploader) addPublic(c *call) (api.NameRequest, error) {
 	if err := c.upload.excludeHiddenFiles(); err != nil {
 		return api.NameRequest{}, err
 	}
-	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.first, "/")[0])
+	consensus.Describe(c.ctx, "uploaded %s to publish it", strings.Split(c.upload.firstPath, "/")[0])
 	return up.addTemporary(c)
 }
 
 // isOneFile reports whether the upload is a single file.
 func isOneFile(c *call) bool {
-	return !c.upload.several && !strings.Contains(c.upload.first, "/") &&
-		!isEmptyFolder(c.upload.next)
+	return !c.upload.multiRoot && !strings.Contains(c.upload.firstPath, "/") &&
+		!isEmptyFolder(c.upload.firstPart)
 }
 
 // titleOf returns the name of a file without its extension.

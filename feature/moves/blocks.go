@@ -60,7 +60,7 @@ func (r *run) links(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	}
 	b, err := r.block(ctx, c)
 	if err != nil {
-		return nil, missing{fmt.Errorf("block %s is missing or damaged", c)}
+		return nil, missingError{fmt.Errorf("block %s is missing or damaged", c)}
 	}
 	if err := store.CheckSize(c, len(b.RawData())); err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func (r *run) store(ctx context.Context, b blocks.Block) error {
 	if err := checkCID(b.Cid()); err != nil {
 		return err
 	}
-	_, err, _ := r.storing.Do(string(b.Cid().Hash()), func() (any, error) {
+	_, err, _ := r.storeGroup.Do(string(b.Cid().Hash()), func() (any, error) {
 		return nil, r.storeIfAbsent(ctx, b)
 	})
 	return err
@@ -109,8 +109,8 @@ func (r *run) storeIfAbsent(ctx context.Context, b blocks.Block) error {
 		return nil
 	}
 	if err := r.o.Node.Blocks.AddBlock(ctx, b); err != nil {
-		return fatal{fmt.Errorf("store block %s: %w", b.Cid(), err)}
+		return fatalError{fmt.Errorf("store block %s: %w", b.Cid(), err)}
 	}
-	r.copied(len(b.RawData()))
+	r.countBytes(len(b.RawData()))
 	return nil
 }

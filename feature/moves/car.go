@@ -40,10 +40,12 @@ func importCAR(ctx context.Context, in *carfile.File, store func(blocks.Block) e
 	return err
 }
 
-// takeCAR adopts the CAR file of an entry.
-func (r *run) takeCAR(ctx context.Context, d *round, e pinlist.Entry, open opener) error {
+// adoptCAR adopts the CAR file of an entry.
+func (r *run) adoptCAR(ctx context.Context, d *round, e pinlist.Entry, open opener) error {
 	if c, err := parse.CID(e.Cid); err == nil && e.Published != nil {
-		r.afterwards(func(ctx context.Context, _ *round) error { return r.foresee(ctx, pinOf(c, e)) })
+		r.deferStep(func(ctx context.Context, _ *round) error {
+			return r.predictMissing(ctx, pinOf(c, e))
+		})
 	}
 	file, err := open(ctx, e.CAR)
 	if err != nil {
@@ -69,12 +71,12 @@ func (r *run) readCAR(ctx context.Context, d *round, file io.Reader, e pinlist.E
 	if len(roots) == 0 {
 		return r.readRootless(ctx, d, in, redacted(e.CAR))
 	}
-	lacks := func(c cid.Cid) bool {
+	isMissing := func(c cid.Cid) bool {
 		// After an error the root counts as not held, so the CAR file is imported.
 		held, _ := r.o.Local.Has(ctx, pinOf(c, e))
 		return !held
 	}
-	if slices.ContainsFunc(roots, lacks) {
+	if slices.ContainsFunc(roots, isMissing) {
 		err := importCAR(ctx, in, func(b blocks.Block) error { return r.store(ctx, b) })
 		if err != nil {
 			return err
@@ -85,7 +87,7 @@ func (r *run) readCAR(ctx context.Context, d *round, file io.Reader, e pinlist.E
 		if e.Published != nil {
 			r.shards.add(pinOf(c, e))
 			d.noteDeferred(pinOf(c, e))
-		} else if err := r.takeWhenComplete(ctx, d, c, e); err != nil {
+		} else if err := r.adoptWhenComplete(ctx, d, c, e); err != nil {
 			return err
 		}
 	}
@@ -104,8 +106,8 @@ func namedAfterFile(e pinlist.Entry, roots []cid.Cid) pinlist.Entry {
 	return e
 }
 
-// takeRoot pins the root of a CAR file, or stores it as the object that it was exported from.
-func (r *run) takeRoot(ctx context.Context, d *round, c cid.Cid, e pinlist.Entry) error {
+// adoptRoot pins the root of a CAR file, or stores it as the object that it was exported from.
+func (r *run) adoptRoot(ctx context.Context, d *round, c cid.Cid, e pinlist.Entry) error {
 	isObject := strings.HasPrefix(e.Name, "s3://") && e.Metadata["etag"] != ""
 	ofBucket := e.KeptBy == nil || strings.HasPrefix(e.KeptBy.Claim, consensus.ForBucket)
 	if !ofBucket || !isObject && !s3.IsConcealed(e.PinOptions) {

@@ -21,7 +21,7 @@ import (
 // holder is preferred as a new holder. IPFS Cluster writes its default number of copies into each
 // pin, so a number equal to this cluster's default is treated as "use the default".
 func (r *run) readCluster(ctx context.Context) error {
-	source := &server{run: r}
+	source := &webSource{run: r}
 	successors, err := r.connectCluster(ctx, source)
 	if err != nil {
 		return fmt.Errorf("list the peers of the IPFS Cluster: %w", err)
@@ -63,7 +63,7 @@ func (r *run) readCluster(ctx context.Context) error {
 
 // connectCluster connects to the nodes of an IPFS Cluster. It returns a map from that cluster's
 // peers to the members of this cluster that have adopted their repositories.
-func (r *run) connectCluster(ctx context.Context, source *server) (map[string]peer.ID, error) {
+func (r *run) connectCluster(ctx context.Context, source *webSource) (map[string]peer.ID, error) {
 	earlier, err := r.all(ctx)
 	if err != nil {
 		return nil, err

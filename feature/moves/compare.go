@@ -74,16 +74,16 @@ func (r *run) absentKeys(ctx context.Context, state *kuborepo.State) (absent []p
 		absent = append(absent, problem{What: "the keystore", Reason: err.Error()})
 	}
 	for _, k := range keys {
-		if k.Err != nil || r.lacksKey(ctx, state, k) {
+		if k.Err != nil || r.isKeyMissing(ctx, state, k) {
 			absent = append(absent, problem{What: "key " + k.Name, Reason: cmp.Or(k.Err, errAbsent).Error()})
 		}
 	}
 	return absent
 }
 
-// lacksKey reports whether the cluster lacks a key of the repository. It ignores the node's own key
-// "self" if no IPNS name was published with it.
-func (r *run) lacksKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key) bool {
+// isKeyMissing reports whether the cluster lacks a key of the repository. It ignores the node's own
+// key "self" if no IPNS name was published with it.
+func (r *run) isKeyMissing(ctx context.Context, state *kuborepo.State, k kuborepo.Key) bool {
 	if id, err := peer.IDFromPrivateKey(k.Key); err == nil && k.Name == "self" {
 		if record, err := state.Record(ctx, id); err == nil && record == nil {
 			return false
@@ -94,7 +94,7 @@ func (r *run) lacksKey(ctx context.Context, state *kuborepo.State, k kuborepo.Ke
 }
 
 func (r *run) absentFiles(ctx context.Context, state *kuborepo.State) ([]problem, error) {
-	theirs, err := topFolder(ctx, dags.LocalDAG(withRepo{r.o.Node.Blockstore, r}), state)
+	theirs, err := topFolder(ctx, dags.LocalDAG(repoBlockstore{r.o.Node.Blockstore, r}), state)
 	if err != nil {
 		return []problem{{What: "the files", Reason: err.Error()}}, nil
 	}

@@ -31,7 +31,7 @@ func (r *run) download(ctx context.Context, pin clusterapi.Pin) (here bool, err 
 		if err == nil {
 			return true, nil
 		}
-		if ctx.Err() != nil || errors.As(err, new(fatal)) {
+		if ctx.Err() != nil || errors.As(err, new(fatalError)) {
 			return false, err
 		}
 		if isTooLarge(err) {
@@ -63,7 +63,7 @@ func (r *run) downloadFrom(ctx context.Context, gateway string, pin clusterapi.P
 		query += "&dag-scope=block"
 	}
 	url := webget.GatewayURL(gateway, pin.Cid.String(), query)
-	source := &server{run: r, isGateway: true}
+	source := &webSource{run: r, isGateway: true}
 	body, err := source.getCAR(ctx, url, "application/vnd.ipld.car; version=1; order=dfs; dups=n")
 	if err != nil {
 		return err

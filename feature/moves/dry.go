@@ -26,7 +26,7 @@ type dryBlock struct {
 func (r *run) storeLinks(b blocks.Block) {
 	links, err := decodeLinks(b)
 	if _, again := r.dryBlocks.LoadOrStore(string(b.Cid().Hash()), dryBlock{links, err}); !again {
-		r.copied(len(b.RawData()))
+		r.countBytes(len(b.RawData()))
 	}
 }
 
@@ -39,13 +39,14 @@ func decodeLinks(b blocks.Block) ([]cid.Cid, error) {
 	return links, nil
 }
 
-// foresee, in a dry run, reports a pin as a problem if the members together lack any of its blocks.
-func (r *run) foresee(ctx context.Context, pin clusterapi.Pin) error {
+// predictMissing, in a dry run, reports a pin as a problem if the members together lack any of its
+// blocks.
+func (r *run) predictMissing(ctx context.Context, pin clusterapi.Pin) error {
 	if !r.dry {
 		return nil
 	}
 	err := r.checkComplete(ctx, pin)
-	if errors.As(err, new(missing)) {
+	if errors.As(err, new(missingError)) {
 		err = r.checkInCluster(ctx, pin)
 	}
 	return r.report(ctx, pin.Cid.String(), pin.Name, err)
@@ -53,13 +54,13 @@ func (r *run) foresee(ctx context.Context, pin clusterapi.Pin) error {
 
 // checkInCluster returns nil if the members together have all blocks of a pin.
 func (r *run) checkInCluster(ctx context.Context, pin clusterapi.Pin) error {
-	read, err := r.fromMembers(ctx)
+	read, err := r.memberReader(ctx)
 	if err != nil {
 		return err
 	}
 	return r.walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
 		links, err := r.links(ctx, c)
-		if errors.As(err, new(missing)) {
+		if errors.As(err, new(missingError)) {
 			if b := read(c); b != nil {
 				return decodeLinks(b)
 			}
@@ -68,9 +69,9 @@ func (r *run) checkInCluster(ctx context.Context, pin clusterapi.Pin) error {
 	})
 }
 
-// foreseeRoom reports a problem if the new content of a dry run does not fit on the peers, or in
+// predictNoSpace reports a problem if the new content of a dry run does not fit on the peers, or in
 // the quota of its account.
-func (r *run) foreseeRoom(ctx context.Context) error {
+func (r *run) predictNoSpace(ctx context.Context) error {
 	if !r.dry {
 		return nil
 	}
@@ -87,7 +88,7 @@ func (r *run) checkQuota(ctx context.Context) error {
 	}
 	used, err := r.o.State.Usage(ctx, account.Name)
 	if err != nil {
-		return fatal{err}
+		return fatalError{err}
 	}
 	pins := uint64(max(0, r.record.Pins-r.record.Known))
 	if pins > 0 && account.MaxPins > 0 && used.Pins+pins > account.MaxPins {

@@ -51,10 +51,10 @@ func isExported(name string) bool {
 
 // exportedFile is a CAR file of an export.
 type exportedFile struct {
-	name    string
-	size    int64            // 0 if the file does not exist
-	whole   bool             // the file exists and is known to be complete
-	entries []*pinlist.Entry // the list entries for the file, all with one CID and pin mode
+	name     string
+	size     int64            // 0 if the file does not exist
+	complete bool             // the file exists and is known to be complete
+	entries  []*pinlist.Entry // the list entries for the file, all with one CID and pin mode
 }
 
 // export writes a CAR file for each root that has no complete file yet, and then the list.
@@ -67,7 +67,7 @@ func (r *run) export(ctx context.Context) error {
 	if err != nil && (folder.IsBucket(r.request.To) || !errors.Is(err, fs.ErrNotExist)) {
 		return fmt.Errorf("list %s: %w", r.request.To, err)
 	}
-	entries, err := r.selected(ctx)
+	entries, err := r.selectEntries(ctx)
 	if err != nil {
 		return err
 	}
@@ -75,13 +75,13 @@ func (r *run) export(ctx context.Context) error {
 	if entries, err = r.concealPrivate(ctx, entries); err != nil {
 		return err
 	}
-	files := filesFor(entries, existing, listedWhole(ctx, to, existing))
+	files := filesFor(entries, existing, completeFiles(ctx, to, existing))
 	err = r.withWorkers(ctx, func(ctx context.Context) error {
 		for _, file := range files {
 			if ctx.Err() != nil {
 				break
 			}
-			r.work.Go(func() error { return r.exportFile(ctx, to, file) })
+			r.group.Go(func() error { return r.exportFile(ctx, to, file) })
 		}
 		return ctx.Err()
 	})
@@ -110,7 +110,7 @@ func (r *run) withoutOwnFiles(entries []*pinlist.Entry,
 // that still has unencrypted content is reported as a problem, and its entries are dropped.
 func (r *run) concealPrivate(ctx context.Context,
 	entries []*pinlist.Entry) ([]*pinlist.Entry, error) {
-	private, refused := 0, make(map[pinlist.Keeper]bool)
+	private, refused := 0, make(map[pinlist.RetentionReason]bool)
 	for _, e := range entries {
 		if !strings.HasPrefix(e.KeptBy.Claim, consensus.ForBucket) || refused[*e.KeptBy] {
 			continue
@@ -143,7 +143,7 @@ func filesFor(entries []*pinlist.Entry, existing map[string]folder.File,
 			name = e.Cid + directSuffix
 		}
 		if files[name] == nil {
-			files[name] = &exportedFile{name: name, size: existing[name].Size, whole: whole[name]}
+			files[name] = &exportedFile{name: name, size: existing[name].Size, complete: whole[name]}
 		}
 		files[name].entries = append(files[name].entries, e)
 	}
@@ -172,9 +172,9 @@ func (r *run) writeList(ctx context.Context, to folder.Folder, entries []*pinlis
 	})
 }
 
-// listedWhole returns the CAR files whose size matches the list of an earlier export. These files
+// completeFiles returns the CAR files whose size matches the list of an earlier export. These files
 // count as complete.
-func listedWhole(ctx context.Context, in folder.Folder,
+func completeFiles(ctx context.Context, in folder.Folder,
 	files map[string]folder.File) map[string]bool {
 	whole := make(map[string]bool)
 	for name := range files {

@@ -29,13 +29,13 @@ import (
 // in the target, and not in the items.
 const maxFailedWrites = 2 * workers
 
-// counter counts the bytes that it writes.
-type counter struct {
+// countingWriter counts the bytes that it writes.
+type countingWriter struct {
 	io.Writer
 	bytes int64
 }
 
-func (c *counter) Write(p []byte) (int, error) {
+func (c *countingWriter) Write(p []byte) (int, error) {
 	c.bytes += int64(len(p))
 	return c.Writer.Write(p)
 }
@@ -49,11 +49,11 @@ func (r *run) exportFile(ctx context.Context, to folder.Folder, file *exportedFi
 		err = verifcid.ValidateCid(verifcid.DefaultAllowlist, c)
 	}
 	if err != nil {
-		return r.report(ctx, first.Cid, first.Name, missing{fmt.Errorf("no peer can hold it: %w", err)})
+		return r.report(ctx, first.Cid, first.Name, missingError{fmt.Errorf("no peer can hold it: %w", err)})
 	}
-	err = r.completeFile(ctx, to, file, pinOf(c, first))
-	if lacks, ok := errors.AsType[missing](err); ok {
-		return r.report(ctx, first.Cid, first.Name, errors.Join(lacks, r.savePartial(ctx, to, file, c)))
+	err = r.ensureFile(ctx, to, file, pinOf(c, first))
+	if missing, ok := errors.AsType[missingError](err); ok {
+		return r.report(ctx, first.Cid, first.Name, errors.Join(missing, r.savePartial(ctx, to, file, c)))
 	}
 	if err != nil {
 		err = fmt.Errorf("write %s: %w", file.name, err)
@@ -62,30 +62,30 @@ func (r *run) exportFile(ctx context.Context, to folder.Folder, file *exportedFi
 		}
 		return r.report(ctx, first.Cid, first.Name, err)
 	}
-	if !file.whole {
+	if !file.complete {
 		r.failedWrites.Store(0)
 	}
 	for _, e := range file.entries {
 		e.CAR = file.name
 		e.CARBytes = file.size
 		if e.Published != nil {
-			r.count(&r.record.Names, file.whole)
+			r.count(&r.record.Names, file.complete)
 		} else {
-			r.count(&r.record.Pins, file.whole)
+			r.count(&r.record.Pins, file.complete)
 		}
 	}
 	return nil
 }
 
-// completeFile writes a CAR file, unless the file is known to be complete or already has the
+// ensureFile writes a CAR file, unless the file is known to be complete or already has the
 // expected size.
-func (r *run) completeFile(ctx context.Context, to folder.Folder, file *exportedFile,
+func (r *run) ensureFile(ctx context.Context, to folder.Folder, file *exportedFile,
 	pin clusterapi.Pin) error {
-	if file.whole {
+	if file.complete {
 		return nil
 	}
 	measure := sync.OnceValues(func() (int64, error) {
-		wanted := &counter{Writer: io.Discard}
+		wanted := &countingWriter{Writer: io.Discard}
 		err := r.writeCAR(ctx, wanted, pin, func(int) {})
 		return wanted.bytes, err
 	})
@@ -99,13 +99,13 @@ func (r *run) completeFile(ctx context.Context, to folder.Folder, file *exported
 			return err
 		}
 		if wanted == file.size {
-			file.whole = true
+			file.complete = true
 			return nil
 		}
 	}
 	write := func(w io.Writer) error {
-		written := &counter{Writer: w}
-		err := r.writeCAR(ctx, written, pin, r.copied)
+		written := &countingWriter{Writer: w}
+		err := r.writeCAR(ctx, written, pin, r.countBytes)
 		file.size = written.bytes
 		return err
 	}
@@ -114,7 +114,7 @@ func (r *run) completeFile(ctx context.Context, to folder.Folder, file *exported
 	}
 	// For a huge file, createFile passes the size to the target in advance. A file that is being
 	// replaced also counts as huge, because its size has already been computed.
-	huge := file.size > 0 || folder.IsBucket(r.request.To) && r.claimsToBeHuge(ctx, pin.Cid.Cid)
+	huge := file.size > 0 || folder.IsBucket(r.request.To) && r.declaresHugeSize(ctx, pin.Cid.Cid)
 	return createFile(ctx, to, file.name, huge, measure, write)
 }
 
@@ -133,7 +133,7 @@ func createFile(ctx context.Context, to folder.Folder, name string, huge bool,
 		return err
 	}
 	return to.Create(ctx, name, func(w io.Writer) error {
-		if err := folder.Expect(w, size); err != nil {
+		if err := folder.SetSizeHint(w, size); err != nil {
 			return err
 		}
 		return write(w)
@@ -143,8 +143,9 @@ func createFile(ctx context.Context, to folder.Folder, name string, huge bool,
 // hugeBytes is the size above which a pin's CAR size is computed before its upload to a bucket.
 const hugeBytes = 64 << 30
 
-// claimsToBeHuge reports whether root is a local dag-pb block that declares a size above hugeBytes.
-func (r *run) claimsToBeHuge(ctx context.Context, root cid.Cid) bool {
+// declaresHugeSize reports whether root is a local dag-pb block that declares a size above
+// hugeBytes.
+func (r *run) declaresHugeSize(ctx context.Context, root cid.Cid) bool {
 	if root.Type() != cid.DagProtobuf {
 		return false
 	}
@@ -188,7 +189,7 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin clusterapi.Pin,
 	if r.dry && r.checkComplete(ctx, pin) != nil {
 		s, err := r.o.Pinset.Summaries(ctx, []clusterapi.Cid{pin.Cid})
 		if err == nil && s[0].Wanted() > 0 && s[0].Held() == 0 {
-			return missing{errUnheld}
+			return missingError{errUnheld}
 		}
 	}
 	put, err := newCAR(w, pin.Cid.Cid)
@@ -199,15 +200,15 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin clusterapi.Pin,
 	defer end()
 	session := blockservice.NewSession(ctx, r.o.Node.Blocks)
 	return r.walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
-		limited, cancel := context.WithTimeout(ctx, r.patience)
+		limited, cancel := context.WithTimeout(ctx, r.stallTimeout)
 		defer cancel()
 		b, err := session.GetBlock(limited, c)
 		if err != nil {
-			return nil, missing{fmt.Errorf("no peer has sent block %s: %w", c, err)}
+			return nil, missingError{fmt.Errorf("no peer has sent block %s: %w", c, err)}
 		}
 		links, err := dags.DecodeLinks(b)
 		if err != nil && pin.MaxDepth != 0 {
-			return nil, missing{fmt.Errorf("decode block %s: %w", c, err)}
+			return nil, missingError{fmt.Errorf("decode block %s: %w", c, err)}
 		}
 		copied(len(b.RawData()))
 		return links, put(b)
@@ -223,7 +224,7 @@ func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedF
 	if r.dry || last.CAR != "" || last.KeptBy.Claim != "" {
 		return nil
 	}
-	get, err := r.fromMembers(ctx)
+	get, err := r.memberReader(ctx)
 	if err != nil || get(root) == nil {
 		return err
 	}
@@ -245,10 +246,10 @@ func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedF
 			})
 	}
 	err = createFile(ctx, to, name, false, func() (int64, error) {
-		wanted := &counter{Writer: io.Discard}
+		wanted := &countingWriter{Writer: io.Discard}
 		err := write(wanted, func(int) {})
 		return wanted.bytes, err
-	}, func(w io.Writer) error { return write(w, r.copied) })
+	}, func(w io.Writer) error { return write(w, r.countBytes) })
 	if err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
@@ -258,9 +259,9 @@ func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedF
 	return nil
 }
 
-// fromMembers returns a function that reads a block from this peer or another member. The function
+// memberReader returns a function that reads a block from this peer or another member. The function
 // returns nil for an unavailable block.
-func (r *run) fromMembers(ctx context.Context) (func(cid.Cid) blocks.Block, error) {
+func (r *run) memberReader(ctx context.Context) (func(cid.Cid) blocks.Block, error) {
 	members, err := ipfs.Members(r.o.Node)
 	if err != nil {
 		return nil, err

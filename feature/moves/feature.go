@@ -20,7 +20,7 @@ type Options struct {
 // Open returns a peer's adoptions and exports.
 func Open(p *peer.Peer, o Options) (*Moves, error) {
 	conf := p.Options()
-	return newMoves(parts{
+	return newMoves(dependencies{
 		ID: p.ID(), Name: conf.Name, Dir: filepath.Join(conf.Dir, "moves"), Public: conf.Public,
 		Dials: conf.Dials, Logger: conf.Logger,
 		State: p.Replicated(), Sealer: p.Secrets(), Node: p.Node(), Local: p.LocalPins(),

@@ -22,19 +22,19 @@ import (
 // filesPerChange is the maximum number of entries that one commit adds to the cluster's file tree.
 const filesPerChange = 256
 
-// withRepo is a blockstore that, in a dry run, also reads from the source repository.
-type withRepo struct {
+// repoBlockstore is a blockstore that, in a dry run, also reads from the source repository.
+type repoBlockstore struct {
 	blockstore.Blockstore
 	r *run
 }
 
-func (s withRepo) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+func (s repoBlockstore) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	return s.r.block(ctx, c)
 }
 
-// takeFiles links the entries of a repository's top folder into the cluster's top folder.
-func (r *run) takeFiles(ctx context.Context, state *kuborepo.State) error {
-	dag := dags.LocalDAG(withRepo{r.o.Node.Blockstore, r})
+// adoptFiles links the entries of a repository's top folder into the cluster's top folder.
+func (r *run) adoptFiles(ctx context.Context, state *kuborepo.State) error {
+	dag := dags.LocalDAG(repoBlockstore{r.o.Node.Blockstore, r})
 	entries, err := topFolder(ctx, dag, state)
 	if err != nil {
 		return r.report(ctx, "the files", "", err)
@@ -102,7 +102,7 @@ func (r *run) topOfFiles(ctx context.Context) (map[cid.Cid]bool, error) {
 // link adds entries to the cluster's top folder in one commit, and returns a result for each.
 func (r *run) link(ctx context.Context, dag ipld.DAGService, entries []*ipld.Link) (
 	results []error, err error) {
-	root, end, err := r.o.Files.Begin(adopting(ctx, "files"))
+	root, end, err := r.o.Files.Begin(withAdoptAudit(ctx, "files"))
 	if err != nil {
 		return nil, err
 	}

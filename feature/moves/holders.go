@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	askPins    = 4096 // pins in one status request to the holders
-	askWorkers = 2    // the maximum number of concurrent status requests
+	statusBatchSize = 4096 // pins in one status request to the holders
+	statusWorkers   = 2    // the maximum number of concurrent status requests
 )
 
 // awaitHolders waits until the holders have all pending pins. After r.patience without progress, it
@@ -38,9 +38,9 @@ func (r *run) awaitHolders(ctx context.Context) (err error) {
 		if r.pending, err = watch.poll(ctx, r.pending); err != nil {
 			return err
 		}
-		if len(r.pending) == 0 || watch.idle() > r.patience {
+		if len(r.pending) == 0 || watch.idle() > r.stallTimeout {
 			r.update(func(m *move) { m.Pending = 0 })
-			return r.listUnsafe(ctx)
+			return r.reportUnderReplicated(ctx)
 		}
 		// Estimate the duration of the next poll from the number of remaining pins, and sleep three times
 		// as long, so that polling takes at most about a quarter of the wait.
@@ -54,11 +54,11 @@ func (r *run) awaitHolders(ctx context.Context) (err error) {
 // holderWatch detects whether the holders of pins are still fetching blocks, or have stalled.
 type holderWatch struct {
 	r *run
-	// best is the highest progress seen for each pin. The maximum is kept because a holder's count of
-	// fetched blocks restarts when it retries.
-	best     map[clusterapi.Cid]uint64
-	retried  map[clusterapi.Cid]bool
-	advanced time.Time
+	// maxProgress is the highest progress seen for each pin. The maximum is kept because a holder's
+	// count of fetched blocks restarts when it retries.
+	maxProgress  map[clusterapi.Cid]uint64
+	retried      map[clusterapi.Cid]bool
+	lastProgress time.Time
 }
 
 func (r *run) watchHolders() *holderWatch {
@@ -67,30 +67,30 @@ func (r *run) watchHolders() *holderWatch {
 
 // poll returns the pins that still lack holders.
 func (w *holderWatch) poll(ctx context.Context, pins []clusterapi.Cid) ([]clusterapi.Cid, error) {
-	left, err := w.r.unsafeAmong(ctx, pins, func(c clusterapi.Cid, s pinstatus.Summary) error {
+	left, err := w.r.underReplicated(ctx, pins, func(c clusterapi.Cid, s pinstatus.Summary) error {
 		// Retry a failed pin once right away, because its holders' backoff may be long.
 		if s.Any(clusterapi.TrackerStatusPinError) && !w.retried[c] {
 			w.retried[c] = true
 			_, _ = w.r.o.Recover(ctx, c) // errors are ignored: the next poll shows the pin's status
 		}
-		if reached := fetched(s); reached > w.best[c] {
-			w.best[c] = reached
-			w.advanced = time.Now()
+		if reached := fetchProgress(s); reached > w.maxProgress[c] {
+			w.maxProgress[c] = reached
+			w.lastProgress = time.Now()
 		}
 		return nil
 	})
 	if len(left) < len(pins) {
-		w.advanced = time.Now()
+		w.lastProgress = time.Now()
 	}
 	return left, err
 }
 
 // idle returns the time since the last progress.
-func (w *holderWatch) idle() time.Duration { return time.Since(w.advanced) }
+func (w *holderWatch) idle() time.Duration { return time.Since(w.lastProgress) }
 
-// fetched returns a number that grows as a pin's holders fetch its blocks. One more complete copy
-// raises it more than any number of blocks.
-func fetched(s pinstatus.Summary) uint64 {
+// fetchProgress returns a number that grows as a pin's holders fetch its blocks. One more complete
+// copy raises it more than any number of blocks.
+func fetchProgress(s pinstatus.Summary) uint64 {
 	total := uint64(s.Held()) << 48
 	for _, h := range s.Holders {
 		total += uint64(h.Nodes)
@@ -98,24 +98,24 @@ func fetched(s pinstatus.Summary) uint64 {
 	return total
 }
 
-// eachUnsafe calls f for each pending pin that too few peers hold. It removes the other pins from
-// r.pending.
-func (r *run) eachUnsafe(ctx context.Context,
+// eachUnderReplicated calls f for each pending pin that too few peers hold. It removes the other
+// pins from r.pending.
+func (r *run) eachUnderReplicated(ctx context.Context,
 	f func(clusterapi.Cid, pinstatus.Summary) error) error {
-	left, err := r.unsafeAmong(ctx, r.pending, f)
+	left, err := r.underReplicated(ctx, r.pending, f)
 	r.pending = left
 	return err
 }
 
-// unsafeAmong calls f for the pins that too few peers hold, and returns them.
-func (r *run) unsafeAmong(ctx context.Context, pins []clusterapi.Cid,
+// underReplicated calls f for the pins that too few peers hold, and returns them.
+func (r *run) underReplicated(ctx context.Context, pins []clusterapi.Cid,
 	f func(clusterapi.Cid, pinstatus.Summary) error) ([]clusterapi.Cid, error) {
 	var left []clusterapi.Cid
 	var mu sync.Mutex
-	var asking errgroup.Group
-	asking.SetLimit(askWorkers)
-	for some := range slices.Chunk(pins, askPins) {
-		asking.Go(func() error {
+	var requests errgroup.Group
+	requests.SetLimit(statusWorkers)
+	for some := range slices.Chunk(pins, statusBatchSize) {
+		requests.Go(func() error {
 			summaries, err := r.summaries(ctx, some)
 			// If the status request fails, its pins count as unsafe, and the next poll asks again.
 			if err != nil {
@@ -134,7 +134,7 @@ func (r *run) unsafeAmong(ctx context.Context, pins []clusterapi.Cid,
 			return nil
 		})
 	}
-	err := asking.Wait()
+	err := requests.Wait()
 	return left, cmp.Or(err, ctx.Err())
 }
 
@@ -157,15 +157,15 @@ func (r *run) summaries(ctx context.Context, cids []clusterapi.Cid) ([]pinstatus
 	return found, nil
 }
 
-// listUnsafe reports the pins in r.pending that still lack holders.
-func (r *run) listUnsafe(ctx context.Context) error {
-	return r.eachUnsafe(ctx, func(c clusterapi.Cid, s pinstatus.Summary) error {
+// reportUnderReplicated reports the pins in r.pending that still lack holders.
+func (r *run) reportUnderReplicated(ctx context.Context) error {
+	return r.eachUnderReplicated(ctx, func(c clusterapi.Cid, s pinstatus.Summary) error {
 		// The pin is read only for its name. After an error, the problem is reported without a name.
 		pin, _ := r.o.State.Local().Get(ctx, c)
-		why := fmt.Sprintf("no block has arrived for %s", r.patience)
+		why := fmt.Sprintf("no block has arrived for %s", r.stallTimeout)
 		for _, h := range s.Holders {
 			why = cmp.Or(h.Error, why)
 		}
-		return r.report(ctx, c.String(), pin.Name, missing{fmt.Errorf("%s: %s", s, why)})
+		return r.report(ctx, c.String(), pin.Name, missingError{fmt.Errorf("%s: %s", s, why)})
 	})
 }

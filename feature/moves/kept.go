@@ -26,10 +26,10 @@ import (
 // export begin with it.
 const treesKind = "files"
 
-// leaveToOwner reports whether this cluster already keeps an entry's content for the owner that it
-// had in the exporting cluster, as after a restore. Such content needs no new pin. leaveToOwner
+// skipIfOwned reports whether this cluster already keeps an entry's content for the owner that it
+// had in the exporting cluster, as after a restore. Such content needs no new pin. skipIfOwned
 // then increments the given counter, and has the move check that the content is complete.
-func (r *run) leaveToOwner(ctx context.Context, c cid.Cid, e pinlist.Entry,
+func (r *run) skipIfOwned(ctx context.Context, c cid.Cid, e pinlist.Entry,
 	field *int) (bool, error) {
 	claimed, err := r.isClaimed(ctx, c, e)
 	if err != nil {
@@ -41,7 +41,7 @@ func (r *run) leaveToOwner(ctx context.Context, c cid.Cid, e pinlist.Entry,
 		if kept, err := r.isUnclaimedRoot(ctx, c, e); err != nil || !kept {
 			return false, err
 		}
-		if err := r.report(ctx, c.String(), e.Name, r.spread(ctx, c)); err != nil {
+		if err := r.report(ctx, c.String(), e.Name, r.replicateUnclaimed(ctx, c)); err != nil {
 			return false, err
 		}
 	}
@@ -55,8 +55,8 @@ func (r *run) leaveToOwner(ctx context.Context, c cid.Cid, e pinlist.Entry,
 
 // awaitLater makes the move wait for the holders of an existing pin.
 func (r *run) awaitLater(c cid.Cid) {
-	r.pinning.Lock()
-	defer r.pinning.Unlock()
+	r.pinMu.Lock()
+	defer r.pinMu.Unlock()
 	r.addPending(clusterapi.NewCid(c))
 }
 
@@ -68,7 +68,7 @@ func (r *run) isClaimed(ctx context.Context, c cid.Cid, e pinlist.Entry) (bool, 
 	}
 	entry, err := r.o.State.Local().Entry(ctx, clusterapi.NewCid(c))
 	if err != nil {
-		return false, fatal{err}
+		return false, fatalError{err}
 	}
 	return slices.ContainsFunc(entry.Claims, func(claim pinset.Claim) bool {
 		pin := claim.Pin
@@ -105,8 +105,8 @@ func (r *run) isUnclaimedRoot(ctx context.Context, c cid.Cid, e pinlist.Entry) (
 	if !mayBeUnclaimed(e) {
 		return false, nil
 	}
-	r.listing.Lock()
-	defer r.listing.Unlock()
+	r.unclaimedMu.Lock()
+	defer r.unclaimedMu.Unlock()
 	if r.unclaimed == nil {
 		roots := make(map[cid.Cid]bool)
 		for _, resource := range r.o.Pinset.Resources.All() {
@@ -116,8 +116,8 @@ func (r *run) isUnclaimedRoot(ctx context.Context, c cid.Cid, e pinlist.Entry) (
 			err := r.retry(ctx, func() error { return addUnclaimedRoots(ctx, resource, roots) })
 			// Only a transient error aborts the move. After any other error, the content of the unreadable
 			// record is adopted as an ordinary pin.
-			if transient(err) {
-				return false, fatal{fmt.Errorf("list the %s: %w", resource.Kind().Name, err)}
+			if isTransient(err) {
+				return false, fatalError{fmt.Errorf("list the %s: %w", resource.Kind().Name, err)}
 			}
 		}
 		r.unclaimed = roots
@@ -134,15 +134,15 @@ func addUnclaimedRoots(ctx context.Context, from pins.Resource, to map[cid.Cid]b
 	})
 }
 
-// spread checks that content without a claim is complete. If the content is a file tree, a real run
-// first copies it to a majority of the peers.
-func (r *run) spread(ctx context.Context, c cid.Cid) error {
+// replicateUnclaimed checks that content without a claim is complete. If the content is a file
+// tree, a real run first copies it to a majority of the peers.
+func (r *run) replicateUnclaimed(ctx context.Context, c cid.Cid) error {
 	var err error
 	if !r.dry {
 		err = r.retry(ctx, func() error { return r.o.Files.Spread(ctx, c) })
 	}
 	if err != nil {
-		err = missing{fmt.Errorf("copy it to the other peers: %w", err)}
+		err = missingError{fmt.Errorf("copy it to the other peers: %w", err)}
 	}
 	return errors.Join(err, r.checkComplete(ctx, clusterapi.PinCid(clusterapi.NewCid(c))))
 }
@@ -158,7 +158,7 @@ func needsRecord(e pinlist.Entry) bool {
 // from the exporting cluster.
 func (r *run) pinEntry(ctx context.Context, c cid.Cid, e pinlist.Entry,
 	pin func(context.Context, clusterapi.Pin) error) error {
-	if kept, err := r.leaveToOwner(ctx, c, e, &r.record.Pins); kept || err != nil {
+	if kept, err := r.skipIfOwned(ctx, c, e, &r.record.Pins); kept || err != nil {
 		return err
 	}
 	if e.KeptBy != nil && e.KeptBy.Kind == treesKind {

@@ -118,7 +118,7 @@ func TestAdoptAfterRestore(t *testing.T) {
 		}
 	}
 	t.Run("same moment", func(t *testing.T) { fills(t, dir) })
-	t.Run("list of an earlier release", func(t *testing.T) { fills(t, withoutKeepers(t, dir)) })
+	t.Run("list of an earlier release", func(t *testing.T) { fills(t, withoutOwners(t, dir)) })
 	t.Run("files of an earlier export", func(t *testing.T) {
 		unlisted := t.TempDir()
 		testkit.Must(t, os.CopyFS(unlisted, os.DirFS(dir)))
@@ -136,8 +136,8 @@ func TestAdoptAfterRestore(t *testing.T) {
 	})
 }
 
-// withoutKeepers returns a copy of an export whose list names no owners.
-func withoutKeepers(t *testing.T, dir string) string {
+// withoutOwners returns a copy of an export whose list names no owners.
+func withoutOwners(t *testing.T, dir string) string {
 	var list bytes.Buffer
 	for _, e := range listed(t, dir) {
 		e.KeptBy = nil

@@ -96,7 +96,7 @@ func (r *run) readRepo(ctx context.Context) error {
 		return err
 	}
 	for _, step := range []func(context.Context, *kuborepo.State) error{
-		r.takePins, r.takeKeys, r.takeFiles, r.takeSettings,
+		r.adoptPins, r.adoptKeys, r.adoptFiles, r.adoptSettings,
 	} {
 		if err := step(ctx, state); err != nil {
 			return err
@@ -140,7 +140,7 @@ func (r *run) checkSizes(ctx context.Context, pin clusterapi.Pin) error {
 	})
 }
 
-func (r *run) takePins(ctx context.Context, state *kuborepo.State) error {
+func (r *run) adoptPins(ctx context.Context, state *kuborepo.State) error {
 	return r.pinAll(ctx, func(ctx context.Context) error {
 		return state.Pins(ctx, func(p pinner.Pinned, damage error) error {
 			if damage != nil {
@@ -159,12 +159,12 @@ func (r *run) takePins(ctx context.Context, state *kuborepo.State) error {
 	})
 }
 
-// takeKeys imports the repository's keys and their IPNS names. The old node's identity becomes an
+// adoptKeys imports the repository's keys and their IPNS names. The old node's identity becomes an
 // ordinary IPNS key.
-func (r *run) takeKeys(ctx context.Context, state *kuborepo.State) error {
+func (r *run) adoptKeys(ctx context.Context, state *kuborepo.State) error {
 	all, keystoreErr := state.Keys() // even with an error, Keys returns the readable keys
 	for _, k := range all {
-		err := r.takeKey(ctx, state, k)
+		err := r.adoptKey(ctx, state, k)
 		if err := r.report(ctx, "key "+k.Name, "", err); err != nil {
 			return err
 		}
@@ -172,7 +172,7 @@ func (r *run) takeKeys(ctx context.Context, state *kuborepo.State) error {
 	return r.report(ctx, "the keystore", "", keystoreErr)
 }
 
-func (r *run) takeKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key) error {
+func (r *run) adoptKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key) error {
 	if k.Err != nil {
 		return k.Err
 	}
@@ -183,7 +183,7 @@ func (r *run) takeKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key
 	var called string
 	var known bool
 	err = r.retry(ctx, func() (err error) {
-		called, known, err = r.o.Keys.Adopt(adopting(ctx, "the key "+k.Name), k.Name, k.Key, r.dry)
+		called, known, err = r.o.Keys.Adopt(withAdoptAudit(ctx, "the key "+k.Name), k.Name, k.Key, r.dry)
 		return err
 	})
 	if err != nil {
@@ -198,7 +198,7 @@ func (r *run) takeKey(ctx context.Context, state *kuborepo.State, k kuborepo.Key
 		return err
 	}
 	err = r.retry(ctx, func() (err error) {
-		ctx := adopting(ctx, "the name of the key "+called)
+		ctx := withAdoptAudit(ctx, "the name of the key "+called)
 		known, err = r.o.IPNS.Adopt(ctx, ipns.NameFromPeer(id), k.Key, record, r.dry)
 		return err
 	})

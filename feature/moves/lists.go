@@ -48,7 +48,7 @@ func (r *run) readFile(ctx context.Context) error {
 		return err
 	}
 	return pinlist.Read(fromStart(list), clusterapi.PinOptions{}, func(e pinlist.Entry) error {
-		return r.take(ctx, e, r.open)
+		return r.adoptEntry(ctx, e, r.open)
 	})
 }
 
@@ -76,7 +76,7 @@ func (r *run) openLocal(_ context.Context, path string) (car io.ReadCloser, list
 // a temporary file, because it is read twice.
 func (r *run) openOnWeb(ctx context.Context, url string) (car io.ReadCloser, list *os.File,
 	err error) {
-	source := &server{run: r}
+	source := &webSource{run: r}
 	err = source.retry(ctx, func() error {
 		body, err := r.getOnce(ctx, url, "", "*/*")
 		if err != nil {
@@ -85,7 +85,7 @@ func (r *run) openOnWeb(ctx context.Context, url string) (car io.ReadCloser, lis
 		in := bufio.NewReader(body)
 		head, err := in.Peek(headBytes)
 		if beginsCAR(head) {
-			car = source.resuming(ctx, readCloser{in, body}, url, "*/*")
+			car = source.resumable(ctx, readCloser{in, body}, url, "*/*")
 			return nil
 		}
 		defer body.Close()
@@ -199,7 +199,7 @@ func (r *run) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	default:
 		return folder.OpenRegular(filepath.Join(filepath.Dir(from), name))
 	}
-	return (&server{run: r}).getCAR(ctx, name, "*/*")
+	return (&webSource{run: r}).getCAR(ctx, name, "*/*")
 }
 
 // pinOf returns the pin of an entry, without options that name peers or pins of another cluster.
@@ -211,8 +211,8 @@ func pinOf(c cid.Cid, e pinlist.Entry) clusterapi.Pin {
 	return pin
 }
 
-// take adopts an entry of a list.
-func (r *run) take(ctx context.Context, e pinlist.Entry, open opener) error {
+// adoptEntry adopts an entry of a list.
+func (r *run) adoptEntry(ctx context.Context, e pinlist.Entry, open opener) error {
 	c, err := e.Root()
 	switch {
 	case err != nil:
@@ -227,8 +227,8 @@ func (r *run) take(ctx context.Context, e pinlist.Entry, open opener) error {
 			return r.pinEntry(ctx, c, e, r.pinRemote)
 		}
 	case e.Published != nil:
-		r.afterwards(func(ctx context.Context, _ *round) error {
-			kept, err := r.leaveToOwner(ctx, c, e, &r.record.Names)
+		r.deferStep(func(ctx context.Context, _ *round) error {
+			kept, err := r.skipIfOwned(ctx, c, e, &r.record.Names)
 			if !kept && err == nil {
 				err = r.publish(ctx, c, *e.Published)
 			}
@@ -238,9 +238,9 @@ func (r *run) take(ctx context.Context, e pinlist.Entry, open opener) error {
 		return r.pinEntry(ctx, c, e, r.pinRemote)
 	}
 	if e.CAR != "" {
-		r.work.Go(func() error {
-			err := r.inRoundWithRoom(ctx, func(ctx context.Context, d *round) error {
-				return r.takeCAR(ctx, d, e, open)
+		r.group.Go(func() error {
+			err := r.inRoundWithRetry(ctx, func(ctx context.Context, d *round) error {
+				return r.adoptCAR(ctx, d, e, open)
 			})
 			return r.report(ctx, redacted(e.CAR), e.Name, err)
 		})

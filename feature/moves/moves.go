@@ -71,8 +71,8 @@ import (
 	"github.com/underlay/underlay/peer/shared/settings"
 )
 
-// parts are the parts of a peer and of other features that moves use. All are required.
-type parts struct {
+// dependencies are the parts of a peer and of other features that moves use. All are required.
+type dependencies struct {
 	ID     peer.ID
 	Name   string
 	Dir    string // the directory for the moves' lists and problems; created on demand
@@ -106,17 +106,17 @@ type parts struct {
 // Moves starts, runs and lists the moves of a cluster. It is safe for concurrent use. Its callers
 // must be administrators.
 type Moves struct {
-	o     parts
+	o     dependencies
 	table records.Table[move]
-	// tidying keeps tidy from removing a list whose record is not committed yet.
-	tidying sync.Mutex
+	// cleanupMu keeps tidy from removing a list whose record is not committed yet.
+	cleanupMu sync.Mutex
 
-	noting     sync.Mutex
+	logMu      sync.Mutex
 	unreadable logging.Throttle
 }
 
 // newMoves returns a Moves, which runs no move until Serve is called.
-func newMoves(o parts) *Moves {
+func newMoves(o dependencies) *Moves {
 	return &Moves{
 		o: o,
 		table: records.Table[move]{State: o.State, Prefix: space.Move + "/",
@@ -137,18 +137,18 @@ func (m *Moves) Start(ctx context.Context, r api.MoveRequest,
 	if err := m.o.Settings.Sync(ctx); err != nil {
 		return api.MoveStatus{}, err
 	}
-	if err := m.complete(&r); err != nil {
+	if err := m.normalize(&r); err != nil {
 		return api.MoveStatus{}, httperr.With(http.StatusBadRequest, err)
 	}
 	now, who := time.Now().UTC(), consensus.OwnerOf(ctx)
 	next := move{
 		ID: digest(r, who.Name, m.o.ID), Kind: r.Kind, Place: placeOf(r), Peer: m.o.ID.String(),
 		PeerName: m.o.Name, DryRun: r.DryRun, Release: r.Release, State: api.MoveWaiting,
-		Started: now, Updated: now, Request: requestOf(r), Owner: who, Anywhere: anywhere,
+		Started: now, Updated: now, Request: requestOf(r), Owner: who, DialAnywhere: anywhere,
 	}
-	next.noteStarter(ctx)
-	m.tidying.Lock()
-	defer m.tidying.Unlock()
+	next.recordInitiator(ctx)
+	m.cleanupMu.Lock()
+	defer m.cleanupMu.Unlock()
 	if err := m.saveList(next.ID, r.List); err != nil {
 		return api.MoveStatus{}, fmt.Errorf("prepare the move: %w", err)
 	}
@@ -179,13 +179,13 @@ func (m *Moves) List(ctx context.Context) ([]api.MoveStatus, error) {
 	}
 	list := make([]api.MoveStatus, len(all))
 	for i, r := range all {
-		list[i] = m.shown(r.Value.status())
+		list[i] = m.withPeerDown(r.Value.status())
 	}
 	return list, nil
 }
 
-// shown sets PeerDown in the status of an unfinished move whose peer is unreachable.
-func (m *Moves) shown(s api.MoveStatus) api.MoveStatus {
+// withPeerDown sets PeerDown in the status of an unfinished move whose peer is unreachable.
+func (m *Moves) withPeerDown(s api.MoveStatus) api.MoveStatus {
 	if id, err := peer.Decode(s.Peer); err == nil {
 		s.PeerDown = !s.Ended() && id != m.o.ID && !m.o.Connected(id)
 	}
@@ -208,7 +208,7 @@ func (m *Moves) Get(ctx context.Context, id string) (api.MoveStatus, error) {
 	if r.Revision == 0 {
 		return api.MoveStatus{}, noMove(id)
 	}
-	return m.shown(r.Value.status()), nil
+	return m.withPeerDown(r.Value.status()), nil
 }
 
 // Stop cancels a move of any member within seconds. Adopted items stay.

@@ -16,7 +16,7 @@ import (
 func TestTidyKeepsFilesOfUnreadableMoves(t *testing.T) {
 	var log strings.Builder
 	state := lone.Open(t, t.TempDir())
-	m := newMoves(parts{State: state, Dir: t.TempDir(),
+	m := newMoves(dependencies{State: state, Dir: t.TempDir(),
 		Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	later := pinset.SetValueOp(m.table.Prefix+"later", []byte(`{"version":99}`))
 	if err := records.Commit(consensus.AsOperator(t.Context()), state, later); err != nil {
@@ -27,7 +27,7 @@ func TestTidyKeepsFilesOfUnreadableMoves(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := m.tidy(consensus.AsOperator(t.Context())); err != nil {
+	if err := m.cleanUp(consensus.AsOperator(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	left, err := os.ReadDir(m.o.Dir)

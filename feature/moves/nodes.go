@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// connectLimit is the timeout for connecting to the source nodes of moves.
-const connectLimit = 10 * time.Second
+// connectTimeout is the timeout for connecting to the source nodes of moves.
+const connectTimeout = 10 * time.Second
 
 // maxNodes bounds the addresses of nodes in the record of a move.
 const maxNodes = 64
@@ -26,7 +26,7 @@ func (r *run) addNode(ctx context.Context, address string) error {
 		return err
 	}
 	allowed := []ma.Multiaddr{addr}
-	if !r.anywhere {
+	if !r.dialAnywhere {
 		allowed, err = r.o.Dials.Resolve(ctx, r.o.Node.DNSResolver, addr)
 		if err != nil {
 			return err
@@ -52,7 +52,7 @@ func (m *Moves) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, connectLimit)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	var dialing sync.WaitGroup
 	for _, r := range all {

@@ -16,8 +16,8 @@ import (
 	"github.com/underlay/underlay/internal/webget"
 )
 
-// server decides which failures of a web server are retried, and when. One goroutine uses it.
-type server struct {
+// webSource decides which failures of a web server are retried, and when. One goroutine uses it.
+type webSource struct {
 	run *run
 	// isGateway is set for an IPFS gateway. Its errors other than 429 and 503 get few retries,
 	// because they may mean that it cannot find the content, which the next gateway may have.
@@ -26,12 +26,12 @@ type server struct {
 	failures  int  // a gateway's failures, not counting 429 and 503
 }
 
-// extraTries limits how often a failed gateway request is retried, and how often an interrupted
+// maxRetries limits how often a failed gateway request is retried, and how often an interrupted
 // download is resumed.
-const extraTries = 2
+const maxRetries = 2
 
 // retry repeats f while the server's errors are temporary, for at most the move's patience.
-func (s *server) retry(ctx context.Context, f func() error) error {
+func (s *webSource) retry(ctx context.Context, f func() error) error {
 	var notBefore time.Time
 	return s.run.retry(ctx, func() error {
 		if wait := time.Until(notBefore); wait > 0 && !syncs.Sleep(ctx, wait) {
@@ -43,7 +43,7 @@ func (s *server) retry(ctx context.Context, f func() error) error {
 		switch {
 		case err == nil || ctx.Err() != nil || !s.mayRecover(err):
 			return err
-		case refused.Wait > s.run.patience:
+		case refused.Wait > s.run.stallTimeout:
 			// The error is not wrapped, because its HTTP status would cause another retry.
 			return fmt.Errorf("%s, and asks to wait %s; repeat the move then, or raise its patience",
 				err.Error(), human.Duration(refused.Wait))
@@ -53,15 +53,15 @@ func (s *server) retry(ctx context.Context, f func() error) error {
 	})
 }
 
-func (s *server) mayRecover(err error) bool {
-	if transient(err) {
+func (s *webSource) mayRecover(err error) bool {
+	if isTransient(err) {
 		return true
 	}
 	// A gateway's timeout is not retried, because it means that the gateway cannot find the content.
 	if s.isGateway {
 		s.failures++
 		status := httperr.Status(err)
-		return s.failures <= extraTries && (isCutOff(err) ||
+		return s.failures <= maxRetries && (isCutOff(err) ||
 			status == http.StatusInternalServerError || status == http.StatusBadGateway)
 	}
 	if refused, ok := errors.AsType[webget.StatusError](err); ok {

@@ -30,7 +30,7 @@ func (r *run) pinLocal(ctx context.Context, w pins.Write, pin clusterapi.Pin) er
 	if err != nil || !added {
 		return err
 	}
-	return r.foresee(ctx, pin)
+	return r.predictMissing(ctx, pin)
 }
 
 // fetchAndPin pins content that a gateway sends, or that the holders fetch from other nodes.
@@ -42,7 +42,7 @@ func (r *run) fetchAndPin(ctx context.Context, pin clusterapi.Pin) error {
 // a gateway to a background worker.
 func (r *run) pinRemote(ctx context.Context, pin clusterapi.Pin) error {
 	return r.pinWith(ctx, pin, func() error {
-		r.work.Go(func() error { return r.downloadAndPin(ctx, pin) })
+		r.group.Go(func() error { return r.downloadAndPin(ctx, pin) })
 		return ctx.Err()
 	})
 }
@@ -51,7 +51,7 @@ func (r *run) pinRemote(ctx context.Context, pin clusterapi.Pin) error {
 // pins, and the holders fetch the content.
 func (r *run) pinWith(ctx context.Context, pin clusterapi.Pin, download func() error) error {
 	if !r.downloads() {
-		return r.pinElsewhere(ctx, pins.Write{}, pin)
+		return r.pinWithoutBlocks(ctx, pins.Write{}, pin)
 	}
 	if wanted, err := r.admitDownload(ctx, pin); !wanted {
 		return err
@@ -65,19 +65,19 @@ func (r *run) downloads() bool { return !r.dry && len(r.request.Gateways) > 0 }
 // pins before anything is fetched.
 func (r *run) admitDownload(ctx context.Context, pin clusterapi.Pin) (bool, error) {
 	if _, err := encodedSize(pin); err != nil {
-		return false, r.report(ctx, pin.Cid.String(), cut(pin.Name, textBytes), err)
+		return false, r.report(ctx, pin.Cid.String(), truncate(pin.Name, textBytes), err)
 	}
-	r.pinning.Lock()
-	defer r.pinning.Unlock()
-	if r.skips(pin) || hasAsDeep(r.fetching, pin) {
+	r.pinMu.Lock()
+	defer r.pinMu.Unlock()
+	if r.skips(pin) || covers(r.downloading, pin) {
 		return false, ctx.Err()
 	}
-	r.fetching[pin.Cid] = pin.MaxDepth != 0
+	r.downloading[pin.Cid] = pin.MaxDepth != 0
 	return true, nil
 }
 
 func (r *run) downloadAndPin(ctx context.Context, pin clusterapi.Pin) error {
-	return r.inRoundWithRoom(ctx, func(ctx context.Context, d *round) error {
+	return r.inRoundWithRetry(ctx, func(ctx context.Context, d *round) error {
 		d.noteRoot(pin)
 		here, err := r.download(ctx, pin)
 		if err != nil {
@@ -86,7 +86,7 @@ func (r *run) downloadAndPin(ctx context.Context, pin clusterapi.Pin) error {
 		if here {
 			return r.pinLocal(ctx, d.write, pin)
 		}
-		return r.pinElsewhere(ctx, d.write, pin)
+		return r.pinWithoutBlocks(ctx, d.write, pin)
 	})
 }
 
@@ -98,7 +98,7 @@ func (r *run) checkAccepted(ctx context.Context, pin clusterapi.Pin) error {
 		return err
 	})
 	if err != nil {
-		return fatal{fmt.Errorf("check the pin of %s: %w", pin.Cid, err)}
+		return fatalError{fmt.Errorf("check the pin of %s: %w", pin.Cid, err)}
 	}
 	if errors.Is(refused[0], pins.ErrPinned) {
 		return nil
@@ -106,19 +106,19 @@ func (r *run) checkAccepted(ctx context.Context, pin clusterapi.Pin) error {
 	return refused[0]
 }
 
-// pinElsewhere pins content that the holders fetch from other nodes.
-func (r *run) pinElsewhere(ctx context.Context, w pins.Write, pin clusterapi.Pin) error {
+// pinWithoutBlocks pins content that the holders fetch from other nodes.
+func (r *run) pinWithoutBlocks(ctx context.Context, w pins.Write, pin clusterapi.Pin) error {
 	added, err := r.pin(ctx, w, pin)
 	if err != nil || !added || !r.dry {
 		return err
 	}
 	err = r.checkComplete(ctx, pin)
-	if errors.As(err, new(missing)) {
+	if errors.As(err, new(missingError)) {
 		refusal := r.checkAccepted(ctx, pin)
 		if refusal == nil {
 			r.count(&r.record.Pending, false)
 		}
-		if errors.As(refusal, new(fatal)) {
+		if errors.As(refusal, new(fatalError)) {
 			return refusal
 		}
 		// If the cluster would refuse the pin, flush reports that later.
@@ -143,12 +143,12 @@ func (r *run) skips(pin clusterapi.Pin) bool {
 		r.expired++
 		return true
 	}
-	return hasAsDeep(r.seen, pin)
+	return covers(r.seen, pin)
 }
 
-// hasAsDeep reports whether a set already covers a pin. The set maps each CID to whether it is
+// covers reports whether a set already covers a pin. The set maps each CID to whether it is
 // pinned recursively.
-func hasAsDeep(set map[clusterapi.Cid]bool, pin clusterapi.Pin) bool {
+func covers(set map[clusterapi.Cid]bool, pin clusterapi.Pin) bool {
 	recursive, found := set[pin.Cid]
 	return found && (recursive || pin.MaxDepth == 0)
 }
@@ -157,16 +157,16 @@ func hasAsDeep(set map[clusterapi.Cid]bool, pin clusterapi.Pin) bool {
 func (r *run) pin(ctx context.Context, w pins.Write, pin clusterapi.Pin) (added bool, err error) {
 	size, err := encodedSize(pin)
 	if err != nil {
-		return false, r.report(ctx, pin.Cid.String(), cut(pin.Name, textBytes), err)
+		return false, r.report(ctx, pin.Cid.String(), truncate(pin.Name, textBytes), err)
 	}
-	r.pinning.Lock()
-	defer r.pinning.Unlock()
+	r.pinMu.Lock()
+	defer r.pinMu.Unlock()
 	if r.skips(pin) {
 		return false, ctx.Err()
 	}
 	_, again := r.seen[pin.Cid]
 	if again || len(r.batch) == batchPins || r.batchSize > batchBytes ||
-		time.Since(r.flushed) > jobs.SaveEvery {
+		time.Since(r.lastFlush) > jobs.SaveEvery {
 		if err := r.flush(ctx, w); err != nil {
 			return false, err
 		}
@@ -198,7 +198,7 @@ func (r *run) flush(ctx context.Context, w pins.Write) error {
 		return err
 	})
 	if err != nil {
-		return fatal{fmt.Errorf("commit %d pins: %w", len(r.batch), err)}
+		return fatalError{fmt.Errorf("commit %d pins: %w", len(r.batch), err)}
 	}
 	for i, pin := range r.batch {
 		known := errors.Is(refused[i], pins.ErrPinned)
@@ -215,7 +215,7 @@ func (r *run) flush(ctx context.Context, w pins.Write) error {
 	}
 	r.batch = r.batch[:0]
 	r.batchSize = 0
-	r.flushed = time.Now()
+	r.lastFlush = time.Now()
 	return nil
 }
 

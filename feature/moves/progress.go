@@ -33,24 +33,24 @@ func (r *run) count(field *int, known bool) {
 	})
 }
 
-func (r *run) copied(bytes int) { r.update(func(m *move) { m.Bytes += uint64(bytes) }) }
+func (r *run) countBytes(bytes int) { r.update(func(m *move) { m.Bytes += uint64(bytes) }) }
 
 func (r *run) note(format string, args ...any) {
 	r.update(func(m *move) {
-		text := cut(fmt.Sprintf(format, args...), 2*textBytes)
+		text := truncate(fmt.Sprintf(format, args...), 2*textBytes)
 		if len(m.Notes) < maxListed && !slices.Contains(m.Notes, text) {
 			m.Notes = append(m.Notes, text)
 		}
 	})
 }
 
-// missing is the error for content that lacks blocks.
-type missing struct{ error }
+// missingError is the error for content that lacks blocks.
+type missingError struct{ error }
 
 var errUnheld = errors.New("no reachable peer has all its blocks")
 
-// fatal is an error that aborts the move, because every further item would fail too.
-type fatal struct{ error }
+// fatalError is an error that aborts the move, because every further item would fail too.
+type fatalError struct{ error }
 
 // report records an item as a problem if err is not nil. It returns an error only if the move must
 // end: after a fatal error, or when ctx has ended.
@@ -58,11 +58,11 @@ func (r *run) report(ctx context.Context, what, name string, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err == nil || errors.As(err, new(fatal)) {
+	if err == nil || errors.As(err, new(fatalError)) {
 		return err
 	}
 	p := problem{What: what, Name: name, Reason: err.Error(),
-		Incomplete: errors.As(err, new(missing))}
+		Incomplete: errors.As(err, new(missingError))}
 	r.update(func(m *move) {
 		r.problems.Add(p)
 		if p.Incomplete {
@@ -71,17 +71,17 @@ func (r *run) report(ctx context.Context, what, name string, err error) error {
 			m.Refused++
 		}
 		if len(m.Problems) < maxListed {
-			p.What = cut(what, textBytes)
-			p.Name = cut(name, textBytes/2)
-			p.Reason = cut(p.Reason, textBytes)
+			p.What = truncate(what, textBytes)
+			p.Name = truncate(name, textBytes/2)
+			p.Reason = truncate(p.Reason, textBytes)
 			m.Problems = append(m.Problems, p)
 		}
 	})
 	return nil
 }
 
-// cut truncates a text to the given number of bytes, and appends an ellipsis if it did.
-func cut(text string, bytes int) string {
+// truncate truncates a text to the given number of bytes, and appends an ellipsis if it did.
+func truncate(text string, bytes int) string {
 	if len(text) <= bytes {
 		return text
 	}

@@ -31,7 +31,7 @@ func (r *run) readFolder(ctx context.Context) error {
 	readsCARs := r.request.Kind == api.MoveFolder
 	var taken map[string]bool
 	if readsCARs {
-		taken, err = r.takeExports(ctx, from, names)
+		taken, err = r.adoptExports(ctx, from, names)
 		if err != nil {
 			return err
 		}
@@ -50,15 +50,15 @@ func (r *run) readFolder(ctx context.Context) error {
 				// If the folder has export lists, an unlisted CAR file was left by another export. The file's
 				// original owner is unknown, so any existing claim on its CID makes a new pin unnecessary.
 				if len(taken) > 0 {
-					e.KeptBy = &pinlist.Keeper{Claim: consensus.Anybody}
+					e.KeptBy = &pinlist.RetentionReason{Claim: consensus.Anybody}
 				}
 			}
-			if err := r.take(ctx, e, from.Open); err != nil {
+			if err := r.adoptEntry(ctx, e, from.Open); err != nil {
 				return err
 			}
 		case inBucket:
-			r.work.Go(func() error {
-				err := r.takeObject(ctx, objects, name)
+			r.group.Go(func() error {
+				err := r.pinObjectCID(ctx, objects, name)
 				return r.report(ctx, name, "", err)
 			})
 		default:
@@ -103,9 +103,9 @@ func (r *run) listSource(ctx context.Context) (folder.Folder, []string, error) {
 	return from, names, nil
 }
 
-// takeExports adopts each of the named files that is an export list. It returns the names of those
+// adoptExports adopts each of the named files that is an export list. It returns the names of those
 // lists, and of the CAR files in them.
-func (r *run) takeExports(ctx context.Context, from folder.Folder,
+func (r *run) adoptExports(ctx context.Context, from folder.Folder,
 	names []string) (map[string]bool, error) {
 	taken := make(map[string]bool)
 	for _, name := range names {
@@ -115,7 +115,7 @@ func (r *run) takeExports(ctx context.Context, from folder.Folder,
 		taken[name] = true
 		err := readExport(ctx, from, name, func(e pinlist.Entry) error {
 			taken[e.CAR] = true
-			return r.take(ctx, e, from.Open)
+			return r.adoptEntry(ctx, e, from.Open)
 		})
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", name, err)
@@ -151,8 +151,8 @@ func readExport(ctx context.Context, from folder.Folder, list string,
 	})
 }
 
-// takeObject pins the CID in the metadata of an object.
-func (r *run) takeObject(ctx context.Context, from *folder.Bucket, name string) error {
+// pinObjectCID pins the CID in the metadata of an object.
+func (r *run) pinObjectCID(ctx context.Context, from *folder.Bucket, name string) error {
 	metadata, err := from.Metadata(ctx, name)
 	if err != nil {
 		return err

@@ -25,11 +25,11 @@ type move struct {
 
 	progress
 
-	Request  request         `json:"request"` // cleared when the move ends
-	Owner    consensus.Owner `json:"owner"`
-	Anywhere bool            `json:"anywhere,omitempty"` // the move may connect to any address
-	Nodes    []string        `json:"nodes,omitempty"`    // source nodes that all members dial
-	Identity string          `json:"identity,omitempty"` // the adopted repository's peer ID
+	Request      request         `json:"request"` // cleared when the move ends
+	Owner        consensus.Owner `json:"owner"`
+	DialAnywhere bool            `json:"anywhere,omitempty"` // the move may connect to any address
+	Nodes        []string        `json:"nodes,omitempty"`    // source nodes that all members dial
+	Identity     string          `json:"identity,omitempty"` // the adopted repository's peer ID
 
 	// Credential and Client identify the sender of the request that started the move, for the audit
 	// log.
@@ -64,26 +64,26 @@ type problem struct {
 // request is the stored form of api.MoveRequest. It omits the request's list of pins, which is
 // stored in a file on the peer that runs the move.
 type request struct {
-	From       string        `json:"from,omitempty"`
-	To         string        `json:"to,omitempty"`
-	Kind       string        `json:"kind,omitempty"`
-	DryRun     bool          `json:"dry_run,omitempty"`
-	Patience   string        `json:"patience,omitempty"`
-	Gateways   []string      `json:"gateways,omitempty"`
-	Nodes      []string      `json:"nodes,omitempty"`
-	Token      string        `json:"token,omitempty"`
-	S3         folder.Access `json:"s3,omitzero"`
-	BlocksOnly bool          `json:"blocks_only,omitempty"`
-	Release    bool          `json:"release,omitempty"`
-	Lost       bool          `json:"lost,omitempty"`
-	Name       string        `json:"name,omitempty"`
-	Label      string        `json:"label,omitempty"`
-	Account    string        `json:"account,omitempty"`
+	From         string        `json:"from,omitempty"`
+	To           string        `json:"to,omitempty"`
+	Kind         string        `json:"kind,omitempty"`
+	DryRun       bool          `json:"dry_run,omitempty"`
+	StallTimeout string        `json:"patience,omitempty"`
+	Gateways     []string      `json:"gateways,omitempty"`
+	Nodes        []string      `json:"nodes,omitempty"`
+	Token        string        `json:"token,omitempty"`
+	S3           folder.Access `json:"s3,omitzero"`
+	BlocksOnly   bool          `json:"blocks_only,omitempty"`
+	Release      bool          `json:"release,omitempty"`
+	Lost         bool          `json:"lost,omitempty"`
+	Name         string        `json:"name,omitempty"`
+	Label        string        `json:"label,omitempty"`
+	Account      string        `json:"account,omitempty"`
 }
 
 func requestOf(r api.MoveRequest) request {
 	return request{
-		From: r.From, To: r.To, Kind: r.Kind, DryRun: r.DryRun, Patience: r.Patience,
+		From: r.From, To: r.To, Kind: r.Kind, DryRun: r.DryRun, StallTimeout: r.Patience,
 		Gateways: r.Gateways, Nodes: r.Nodes, Token: r.Token, S3: folder.Access(r.S3),
 		BlocksOnly: r.BlocksOnly, Release: r.Release, Lost: r.Lost,
 		Name: r.Name, Label: r.Label, Account: r.Account,

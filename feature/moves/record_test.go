@@ -33,7 +33,7 @@ const (
 )
 
 func TestRecordKeepsItsBytes(t *testing.T) {
-	codec := newMoves(parts{}).table.Codec
+	codec := newMoves(dependencies{}).table.Codec
 	for _, stored := range []string{storedFull, storedEnded} {
 		record, err := codec.Decode([]byte(stored))
 		if err != nil {
@@ -48,7 +48,7 @@ func TestRecordKeepsItsBytes(t *testing.T) {
 
 // A new field of the API fails here until the record has it too.
 func TestRecordHasAllPublicFields(t *testing.T) {
-	record, err := newMoves(parts{}).table.Codec.Decode([]byte(storedFull))
+	record, err := newMoves(dependencies{}).table.Codec.Decode([]byte(storedFull))
 	if err != nil {
 		t.Fatal(err)
 	}

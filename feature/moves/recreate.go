@@ -79,7 +79,7 @@ func (r *run) publish(ctx context.Context, c cid.Cid, as pinlist.Published) erro
 	}
 	if !r.dry {
 		first := api.NameRequest{Cid: c.String(), Title: as.Title, File: as.File, Over: api.OverNothing}
-		if _, err := r.o.Sites.Change(adopting(ctx, "a name"), as.Label, first); err != nil {
+		if _, err := r.o.Sites.Change(withAdoptAudit(ctx, "a name"), as.Label, first); err != nil {
 			return err
 		}
 	}

@@ -72,7 +72,7 @@ func (r *run) copyBlocks(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			r.copied(size)
+			r.countBytes(size)
 			return nil
 		})
 	}
@@ -81,7 +81,7 @@ func (r *run) copyBlocks(ctx context.Context) error {
 		_ = r.report(ctx, "block "+cid.NewCidV1(cid.Raw, hash).String(), "",
 			errors.New("it is damaged; if a pin needs it, the peer asks other nodes for it"))
 	}
-	if err := r.o.Local.Adopted().Release(ctx, r.request.From, r.copied, damaged); err != nil {
+	if err := r.o.Local.Adopted().Release(ctx, r.request.From, r.countBytes, damaged); err != nil {
 		return err
 	}
 	return r.o.Local.FindDamaged(ctx, func(c cid.Cid) { r.seen[clusterapi.NewCid(c)] = true })
@@ -128,12 +128,12 @@ func (r *run) isFullAdoption(old records.Record[move]) bool {
 // blocks on this peer.
 func (r *run) reportUnheld(ctx context.Context) error {
 	r.pending = slices.Collect(maps.Keys(r.seen))
-	return r.eachUnsafe(ctx, func(c clusterapi.Cid, s pinstatus.Summary) error {
+	return r.eachUnderReplicated(ctx, func(c clusterapi.Cid, s pinstatus.Summary) error {
 		if s.Held() > 0 || s.Sharded {
 			return nil
 		}
 		// The pin is read only for its name. After an error, the problem is reported without a name.
 		pin, _ := r.o.State.Local().Get(ctx, c)
-		return r.report(ctx, c.String(), pin.Name, missing{errUnheld})
+		return r.report(ctx, c.String(), pin.Name, missingError{errUnheld})
 	})
 }

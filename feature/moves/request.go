@@ -24,12 +24,12 @@ import (
 // move's replicated record.
 const requestBytes = 8 << 10
 
-func parsePatience(text string) (time.Duration, error) {
+func parseStallTimeout(text string) (time.Duration, error) {
 	return human.ParseDuration(cmp.Or(text, "2m"))
 }
 
-// complete checks a request and sets its kind.
-func (m *Moves) complete(r *api.MoveRequest) error {
+// normalize checks a request and sets its kind.
+func (m *Moves) normalize(r *api.MoveRequest) error {
 	if err := check(*r); err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func check(r api.MoveRequest) error {
 	if raw, _ := json.Marshal(r); len(raw) > requestBytes {
 		return fmt.Errorf("the request has more than %d bytes besides its list", requestBytes)
 	}
-	if patience, err := parsePatience(r.Patience); err != nil || patience < time.Second {
+	if stallTimeout, err := parseStallTimeout(r.Patience); err != nil || stallTimeout < time.Second {
 		return fmt.Errorf("patience: %q is not a time of at least 1s", r.Patience)
 	}
 	for _, gateway := range r.Gateways {

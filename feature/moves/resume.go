@@ -15,8 +15,8 @@ type resumingBody struct {
 	resumes int
 }
 
-// resuming wraps the unread body of a response in a resumingBody.
-func (s *server) resuming(ctx context.Context, body io.ReadCloser,
+// resumable wraps the unread body of a response in a resumingBody.
+func (s *webSource) resumable(ctx context.Context, body io.ReadCloser,
 	url, accept string) io.ReadCloser {
 	return &resumingBody{ReadCloser: body,
 		reopen: func() (io.ReadCloser, error) { return s.get(ctx, url, accept) }}
@@ -25,7 +25,7 @@ func (s *server) resuming(ctx context.Context, body io.ReadCloser,
 func (b *resumingBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.read += int64(n)
-	for err != io.EOF && isCutOff(err) && b.resumes < extraTries {
+	for err != io.EOF && isCutOff(err) && b.resumes < maxRetries {
 		b.resumes++
 		err = b.resume()
 	}

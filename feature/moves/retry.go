@@ -20,14 +20,14 @@ func (r *run) retry(ctx context.Context, f func() error) error {
 			first = time.Now()
 		}
 		wait := syncs.Backoff(250*time.Millisecond, 30*time.Second, failures)
-		if !transient(err) || time.Since(first) > r.patience || !syncs.Sleep(ctx, wait) {
+		if !isTransient(err) || time.Since(first) > r.stallTimeout || !syncs.Sleep(ctx, wait) {
 			return err
 		}
 	}
 }
 
-// transient reports whether a later attempt may succeed.
-func transient(err error) bool {
+// isTransient reports whether a later attempt may succeed.
+func isTransient(err error) bool {
 	if status := httperr.Status(err); status != 0 {
 		return status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests
 	}

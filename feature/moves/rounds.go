@@ -24,24 +24,24 @@ import (
 const (
 	// A round's budget in bytes is the free space of the emptiest member, divided by roundShare.
 	roundShare = 4
-	// roundPatience is how long the end of a round waits for holders that make no progress.
-	roundPatience = 15 * time.Second
-	roundPoll     = 50 * time.Millisecond
-	// roomPatience is how long an item that found no disk space is retried, while the members delete
+	// roundStallTimeout is how long the end of a round waits for holders that make no progress.
+	roundStallTimeout = 15 * time.Second
+	roundPoll         = 50 * time.Millisecond
+	// noSpaceTimeout is how long an item that found no disk space is retried, while the members delete
 	// the copies that are no longer protected.
-	roomPatience = 30 * time.Second
+	noSpaceTimeout = 30 * time.Second
 )
 
 // rounds tracks the current round of an adoption, and the protection left from earlier rounds.
 type rounds struct {
-	life context.Context // the context of the whole adoption
+	ctx context.Context // the context of the whole adoption
 
-	beginning sync.Mutex     // held while an item joins a round, or a new round begins
-	running   sync.WaitGroup // counts the current round's unfinished items
-	current   *round         // nil before the first item
-	items     uint64         // the number of items so far, in all rounds
-	waiting   []protection   // protects the pins of earlier rounds that still lack holders
-	deferred  []func()       // functions that unprotect the roots that deferred steps need
+	joinMu   sync.Mutex     // held while an item joins a round, or a new round begins
+	running  sync.WaitGroup // counts the current round's unfinished items
+	current  *round         // nil before the first item
+	items    uint64         // the number of items so far, in all rounds
+	waiting  []protection   // protects the pins of earlier rounds that still lack holders
+	deferred []func()       // functions that unprotect the roots that deferred steps need
 }
 
 // round is a part of an adoption whose blocks are protected together, here or on a lender.
@@ -54,7 +54,7 @@ type round struct {
 	unprotect    func()
 	budget       uint64      // the bytes that the round may store
 	bytes, items uint64      // the adoption's byte and item counts when the budget was set
-	starved      atomic.Bool // an item has run out of disk space since the budget was set
+	outOfSpace   atomic.Bool // an item has run out of disk space since the budget was set
 	rootless     atomic.Bool // the round has stored a CAR file without a root
 
 	mu       sync.Mutex
@@ -93,26 +93,26 @@ func (r *run) inRound(ctx context.Context, item roundStep) error {
 	}
 	d, err := r.joinRound(ctx)
 	if err != nil {
-		return fatal{err}
+		return fatalError{err}
 	}
 	defer r.rounds.running.Done()
-	borrowing, cancel := context.WithCancel(d.ctx)
+	itemCtx, cancel := context.WithCancel(d.ctx)
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	err = item(borrowing, d)
-	if lacksRoom(err) {
-		d.starved.Store(true)
+	err = item(itemCtx, d)
+	if isNoSpace(err) {
+		d.outOfSpace.Store(true)
 	}
 	return err
 }
 
-// inRoundWithRoom is like inRound, but retries an item that runs out of disk space. A later round
+// inRoundWithRetry is like inRound, but retries an item that runs out of disk space. A later round
 // may have space, because the earlier round's blocks are then no longer protected.
-func (r *run) inRoundWithRoom(ctx context.Context, item roundStep) error {
+func (r *run) inRoundWithRetry(ctx context.Context, item roundStep) error {
 	err := r.inRound(ctx, item)
-	giveUp := time.Now().Add(min(r.patience, roomPatience))
-	for failures := 0; lacksRoom(err) && time.Now().Before(giveUp); failures++ {
-		if !syncs.Sleep(ctx, syncs.Backoff(roundPoll, roomPatience/8, failures)) {
+	giveUp := time.Now().Add(min(r.stallTimeout, noSpaceTimeout))
+	for failures := 0; isNoSpace(err) && time.Now().Before(giveUp); failures++ {
+		if !syncs.Sleep(ctx, syncs.Backoff(roundPoll, noSpaceTimeout/8, failures)) {
 			break
 		}
 		err = r.inRound(ctx, item)
@@ -120,8 +120,8 @@ func (r *run) inRoundWithRoom(ctx context.Context, item roundStep) error {
 	return err
 }
 
-func lacksRoom(err error) bool {
-	cause, ok := errors.AsType[fatal](err)
+func isNoSpace(err error) bool {
+	cause, ok := errors.AsType[fatalError](err)
 	return ok && spill.IsFull(cause.error)
 }
 
@@ -129,8 +129,8 @@ func lacksRoom(err error) bool {
 // full, it first begins the next one.
 func (r *run) joinRound(ctx context.Context) (*round, error) {
 	all := r.rounds
-	all.beginning.Lock()
-	defer all.beginning.Unlock()
+	all.joinMu.Lock()
+	defer all.joinMu.Unlock()
 	if d := all.current; d == nil || r.isFull(d) {
 		all.running.Wait()
 		if err := r.nextRound(ctx); err != nil {
@@ -148,7 +148,7 @@ func (r *run) isFull(d *round) bool {
 	var bytes uint64
 	r.update(func(m *move) { bytes = m.Bytes })
 	expected := bytes / max(1, r.rounds.items) * (r.rounds.items - d.items)
-	return max(bytes-d.bytes, expected) > d.budget || d.starved.Load()
+	return max(bytes-d.bytes, expected) > d.budget || d.outOfSpace.Load()
 }
 
 // nextRound ends the current round and begins a new one. If canEnd is false, the current round
@@ -163,16 +163,16 @@ func (r *run) nextRound(ctx context.Context) error {
 	}
 	if all.current == nil {
 		d := &round{unprotect: r.o.Local.ProtectNew(), deferred: make(map[carRoot]bool)}
-		d.ctx, d.write = r.o.Pinset.BeginWrite(all.life, pins.WriteOptions{Borrow: true})
+		d.ctx, d.write = r.o.Pinset.BeginWrite(all.ctx, pins.WriteOptions{Borrow: true})
 		all.current = d
 	}
 	d := all.current
 	d.items = all.items
-	d.starved.Store(false)
+	d.outOfSpace.Store(false)
 	r.update(func(m *move) { d.bytes = m.Bytes })
 	return r.retry(ctx, func() error {
-		room, err := r.o.Pinset.Allocator.MostRoom(ctx)
-		d.budget = room / roundShare
+		freeSpace, err := r.o.Pinset.Allocator.MostRoom(ctx)
+		d.budget = freeSpace / roundShare
 		return err
 	})
 }
@@ -194,9 +194,9 @@ func (r *run) canEnd(d *round) bool {
 // endRound commits the pins of a round and waits for their holders. It then stops protecting the
 // round's blocks from garbage collection, except for unsafe pins and roots that are not pinned yet.
 func (r *run) endRound(ctx context.Context, d *round) error {
-	r.pinning.Lock()
+	r.pinMu.Lock()
 	err := r.flush(d.ctx, d.write)
-	r.pinning.Unlock()
+	r.pinMu.Unlock()
 	if err != nil {
 		return err
 	}
@@ -209,7 +209,7 @@ func (r *run) endRound(ctx context.Context, d *round) error {
 	}
 	all := r.rounds
 	all.waiting = slices.DeleteFunc(all.waiting, func(p protection) bool {
-		left, err := r.unsafeAmong(ctx, p.roots, func(clusterapi.Cid, pinstatus.Summary) error {
+		left, err := r.underReplicated(ctx, p.roots, func(clusterapi.Cid, pinstatus.Summary) error {
 			return nil
 		})
 		if err != nil || len(left) > 0 {
@@ -249,7 +249,7 @@ func (r *run) protect(d *round, roots []clusterapi.Cid) protection {
 func (r *run) awaitRound(ctx context.Context,
 	left []clusterapi.Cid) (_ []clusterapi.Cid, err error) {
 	watch := r.watchHolders()
-	for len(left) > 0 && watch.idle() <= min(r.patience, roundPatience) {
+	for len(left) > 0 && watch.idle() <= min(r.stallTimeout, roundStallTimeout) {
 		began := time.Now()
 		if left, err = watch.poll(ctx, left); err != nil {
 			return nil, err

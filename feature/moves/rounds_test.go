@@ -31,20 +31,20 @@ func TestRoundProtectsOnlyWhatIsNotPinned(t *testing.T) {
 		"no root": {root: func(cid.Cid) cid.Cid { return cid.Undef }, stays: true},
 	} {
 		leaf, adoption := merkledag.NewRawNode([]byte(name)), newRun(r.Moves, move{})
-		adoption.rounds = &rounds{life: ctx}
+		adoption.rounds = &rounds{ctx: ctx}
 		testkit.Must(t, adoption.inRound(ctx, func(ctx context.Context, d *round) error {
 			return adoption.readCAR(ctx, d, bytes.NewReader(carOf(c.root(leaf.Cid()), leaf)), c.entry)
 		}))
 		attempts := 0
-		testkit.Must(t, adoption.inRoundWithRoom(ctx,
+		testkit.Must(t, adoption.inRoundWithRetry(ctx,
 			func(context.Context, *round) error { // ends the round
 				if attempts++; attempts == 1 {
-					return fatal{fmt.Errorf("store a block: %w", syscall.ENOSPC)}
+					return fatalError{fmt.Errorf("store a block: %w", syscall.ENOSPC)}
 				}
 				return nil
 			}))
 		collected := func() bool {
-			adoption.rounds.current.starved.Store(true) // a collection's own walk counts as a use
+			adoption.rounds.current.outOfSpace.Store(true) // a collection's own walk counts as a use
 			testkit.Must(t, adoption.inRound(ctx, func(context.Context, *round) error { return nil }))
 			_, err := r.peer.API().RepoGCLocal(ctx)
 			testkit.Must(t, err)
@@ -53,7 +53,7 @@ func TestRoundProtectsOnlyWhatIsNotPinned(t *testing.T) {
 		if !c.stays {
 			_, err := r.peer.Pinset().Unpin(ctx, clusterapi.NewCid(leaf.Cid()))
 			testkit.Must(t, err)
-			testkit.Eventually(t, roomPatience, name+" is collected", collected)
+			testkit.Eventually(t, noSpaceTimeout, name+" is collected", collected)
 		} else if collected() {
 			t.Errorf("%s was collected before its pin", name)
 		}

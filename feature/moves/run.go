@@ -27,25 +27,25 @@ const workers = 8
 // run is one attempt at a move.
 type run struct {
 	*Moves
-	id       string
-	request  request
-	dry      bool
-	resumed  bool // an earlier attempt at this move had begun
-	anywhere bool
-	patience time.Duration
-	web      *http.Client
-	work     *errgroup.Group // the worker group; valid while withWorkers runs
-	repo     *kuborepo.Repo  // nil unless the source is a kubo repository
-	rounds   *rounds         // nil if the move stores no blocks
+	id           string
+	request      request
+	dry          bool
+	resumed      bool // an earlier attempt at this move had begun
+	dialAnywhere bool
+	stallTimeout time.Duration
+	web          *http.Client
+	group        *errgroup.Group // the worker group; valid while withWorkers runs
+	repo         *kuborepo.Repo  // nil unless the source is a kubo repository
+	rounds       *rounds         // nil if the move stores no blocks
 
-	oversized bool     // the repository has a block that is too large
-	dryBlocks sync.Map // in a dry run, maps the hash of each new block to its dryBlock
-	shards    shards
-	storing   singleflight.Group // merges concurrent stores of a block, keyed by its hash
+	oversized  bool     // the repository has a block that is too large
+	dryBlocks  sync.Map // in a dry run, maps the hash of each new block to its dryBlock
+	shards     shards
+	storeGroup singleflight.Group // merges concurrent stores of a block, keyed by its hash
 
 	failedWrites atomic.Int32 // the number of consecutive failed file writes of an export
 
-	listing sync.Mutex
+	unclaimedMu sync.Mutex
 	// unclaimed caches the roots that are kept without a claim, such as file trees. It is nil until
 	// first needed.
 	unclaimed map[cid.Cid]bool
@@ -56,33 +56,35 @@ type run struct {
 	record   move
 	deferred []roundStep // steps that run after the whole source is read
 
-	pinning   sync.Mutex
+	pinMu     sync.Mutex
 	batch     []clusterapi.Pin
 	batchSize int // the encoded bytes of the pins in the batch
-	flushed   time.Time
-	expired   int                     // the number of pins that were skipped because they had expired
-	seen      map[clusterapi.Cid]bool // the pins that this run has handled; true for a recursive pin
-	fetching  map[clusterapi.Cid]bool // the CIDs to download from gateways; true for a recursive pin
-	pending   []clusterapi.Cid        // the committed pins whose holders the move still waits for
-	awaited   map[clusterapi.Cid]bool // all pins ever added to the field pending, to avoid duplicates
+	lastFlush time.Time
+	// the number of pins that were skipped because they had expired
+	expired     int
+	seen        map[clusterapi.Cid]bool // the pins that this run has handled; true for a recursive pin
+	downloading map[clusterapi.Cid]bool // the CIDs to download from gateways; true for a recursive pin
+	pending     []clusterapi.Cid        // the committed pins whose holders the move still waits for
+	// all pins ever added to the field pending, to avoid duplicates
+	awaited map[clusterapi.Cid]bool
 }
 
 func newRun(m *Moves, of move) *run {
 	resumed := of.State != api.MoveWaiting
 	of.State = api.MoveReading
 	of.progress = progress{}
-	r := &run{Moves: m, id: of.ID, request: of.Request, dry: of.DryRun, anywhere: of.Anywhere,
-		record: of, resumed: resumed, flushed: time.Now(), seen: make(map[clusterapi.Cid]bool),
-		awaited: make(map[clusterapi.Cid]bool), fetching: make(map[clusterapi.Cid]bool)}
+	r := &run{Moves: m, id: of.ID, request: of.Request, dry: of.DryRun, dialAnywhere: of.DialAnywhere,
+		record: of, resumed: resumed, lastFlush: time.Now(), seen: make(map[clusterapi.Cid]bool),
+		awaited: make(map[clusterapi.Cid]bool), downloading: make(map[clusterapi.Cid]bool)}
 	// Parsing cannot fail, because Start has validated the patience.
-	r.patience, _ = parsePatience(of.Request.Patience)
+	r.stallTimeout, _ = parseStallTimeout(of.Request.StallTimeout)
 	r.web = r.newClient()
 	return r
 }
 
 // Work implements jobs.Attempt. Problems with individual items are not errors.
 func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
-	ctx = r.record.asStarter(ctx)
+	ctx = r.record.asInitiator(ctx)
 	defer r.web.CloseIdleConnections()
 	r.problems = problems
 	for _, node := range r.request.Nodes {
@@ -109,23 +111,23 @@ func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
 // adopt pins the content of a source, and waits until its holders have it.
 func (r *run) adopt(ctx context.Context, source func(context.Context) error) error {
 	if !r.dry {
-		r.rounds = &rounds{life: ctx}
+		r.rounds = &rounds{ctx: ctx}
 		defer r.rounds.end()
 	}
 	if err := r.pinAll(ctx, source); err != nil {
-		r.advise(err)
+		r.noteRemedy(err)
 		return err
 	}
-	if err := r.foreseeRoom(ctx); err != nil {
+	if err := r.predictNoSpace(ctx); err != nil {
 		return err
 	}
 	return r.awaitHolders(ctx)
 }
 
-// advise adds a note with the likely remedy for an HTTP error from the source.
-func (r *run) advise(err error) {
+// noteRemedy adds a note with the likely remedy for an HTTP error from the source.
+func (r *run) noteRemedy(err error) {
 	status := httperr.Status(err)
-	if status == 0 || transient(err) || !isWeb(r.request.From) || r.request.Token != "" {
+	if status == 0 || isTransient(err) || !isWeb(r.request.From) || r.request.Token != "" {
 		return
 	}
 	if hasUser(r.request.From) && status == http.StatusUnauthorized {
@@ -174,14 +176,14 @@ func (r *run) catchUp(ctx context.Context) error {
 
 // withWorkers calls f, and waits for the work that it has started in r.work.
 func (r *run) withWorkers(ctx context.Context, f func(context.Context) error) error {
-	r.work, ctx = errgroup.WithContext(ctx)
-	r.work.SetLimit(workers + 1)
-	r.work.Go(func() error { return f(ctx) })
-	return r.work.Wait()
+	r.group, ctx = errgroup.WithContext(ctx)
+	r.group.SetLimit(workers + 1)
+	r.group.Go(func() error { return f(ctx) })
+	return r.group.Wait()
 }
 
-// afterwards defers a step until the whole source is read.
-func (r *run) afterwards(step roundStep) {
+// deferStep defers a step until the whole source is read.
+func (r *run) deferStep(step roundStep) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.deferred = append(r.deferred, step)

@@ -38,9 +38,9 @@ type selection struct {
 // reference is a CID and its owner.
 type reference struct{ owner, cid string }
 
-// selected returns the entries that the request selects, and adds notes about the content that is
-// left out.
-func (r *run) selected(ctx context.Context) ([]*pinlist.Entry, error) {
+// selectEntries returns the entries that the request selects, and adds notes about the content that
+// is left out.
+func (r *run) selectEntries(ctx context.Context) ([]*pinlist.Entry, error) {
 	q := r.request
 	s := &selection{run: r, account: q.Account, objects: make(map[reference]bool),
 		versions: make(map[reference]bool), plain: make(map[string]int)}
@@ -87,7 +87,7 @@ func (s *selection) hasAccount(id string) bool {
 func (s *selection) addAll(ctx context.Context) error {
 	q := s.run.request
 	names, err := s.run.o.Sites.List(ctx)
-	if err := s.tolerate(ctx, "the names", err); err != nil {
+	if err := s.reportReadError(ctx, "the names", err); err != nil {
 		return err
 	}
 	for _, n := range names {
@@ -116,10 +116,11 @@ func (s *selection) addAll(ctx context.Context) error {
 	return s.addUnclaimed(ctx)
 }
 
-// tolerate reports a failed read as a problem, so that the export continues. It returns an error if
-// the cluster is unavailable. An unreadable record's content is still exported through its claims.
-func (s *selection) tolerate(ctx context.Context, what string, err error) error {
-	if transient(err) {
+// reportReadError reports a failed read as a problem, so that the export continues. It returns an
+// error if the cluster is unavailable. An unreadable record's content is still exported through its
+// claims.
+func (s *selection) reportReadError(ctx context.Context, what string, err error) error {
+	if isTransient(err) {
 		return fmt.Errorf("list %s: %w", what, err)
 	}
 	return s.run.report(ctx, what, "", err)
@@ -143,14 +144,14 @@ func (s *selection) addObjects(ctx context.Context) error {
 	kind := s.run.o.Buckets.Buckets.Kind().Name
 	err := s.run.o.Buckets.EachObject(ctx, func(o s3.Exported, err error) error {
 		if err != nil {
-			if o.Claim != "" && !s.hasAccount(o.Account) && !transient(err) {
+			if o.Claim != "" && !s.hasAccount(o.Account) && !isTransient(err) {
 				return nil
 			}
-			return s.tolerate(ctx, "the "+kind, err)
+			return s.reportReadError(ctx, "the "+kind, err)
 		}
 		s.objects[reference{o.Account, o.Cid}] = true
 		s.addPin(o.Account, pinlist.Entry{Cid: o.Cid, PinOptions: o.As,
-			KeptBy: &pinlist.Keeper{Kind: kind, Claim: o.Claim}})
+			KeptBy: &pinlist.RetentionReason{Kind: kind, Claim: o.Claim}})
 		return nil
 	})
 	if err != nil {
@@ -182,7 +183,8 @@ func (s *selection) addClaims(saved backup.Pin) error {
 		kind := s.run.o.Pinset.Resources.KindOf(claim)
 		e := pinlist.Entry{Cid: c, Timestamp: pin.Timestamp, PinOptions: clusterapi.PinOptions{
 			Name: pin.Name, Mode: pin.Mode, Metadata: pin.Metadata, ExpireAt: pin.ExpireAt},
-			KeptBy: &pinlist.Keeper{Kind: kind.Name, Claim: cmp.Or(claim.Owner, consensus.ByCluster)}}
+			KeptBy: &pinlist.RetentionReason{Kind: kind.Name,
+				Claim: cmp.Or(claim.Owner, consensus.ByCluster)}}
 		if kind.Counted {
 			e.Metadata = nil // a counted claim's metadata is only a reference count
 		}
@@ -223,7 +225,8 @@ func (s *selection) addNames(names []api.Name) {
 		s.entries = append(s.entries, &pinlist.Entry{Cid: v.Cid,
 			PinOptions: clusterapi.PinOptions{Name: n.Label},
 			Published:  &pinlist.Published{Label: n.Label, Title: n.Title, File: v.File},
-			KeptBy:     &pinlist.Keeper{Kind: s.run.o.Sites.Kind().Name, Claim: consensus.ForName + n.IPNS}})
+			KeptBy: &pinlist.RetentionReason{Kind: s.run.o.Sites.Kind().Name, Claim: consensus.ForName +
+				n.IPNS}})
 		added = append(added, n.Label)
 		if v.Path != "" {
 			withPath = append(withPath, n.Label)
@@ -254,7 +257,7 @@ func (s *selection) addUnclaimed(ctx context.Context) error {
 			}
 			return nil
 		})
-		if err := s.tolerate(ctx, "the "+kind, err); err != nil {
+		if err := s.reportReadError(ctx, "the "+kind, err); err != nil {
 			return err
 		}
 	}
@@ -265,7 +268,7 @@ func (s *selection) addUnclaimed(ctx context.Context) error {
 // the account's name to the entry's name, except for the operator's roots.
 func (s *selection) entryFor(kind string, root pins.Root) pinlist.Entry {
 	e := pinlist.Entry{Cid: root.Cid.String(), PinOptions: clusterapi.PinOptions{Name: root.Name},
-		KeptBy: &pinlist.Keeper{Kind: kind}}
+		KeptBy: &pinlist.RetentionReason{Kind: kind}}
 	if root.Account == "" {
 		return e
 	}

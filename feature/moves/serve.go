@@ -17,7 +17,7 @@ import (
 // of every member's moves.
 func (m *Moves) Serve(ctx context.Context) error {
 	runner := jobs.Runner{State: m.o.State, Space: space.Move, Logger: m.o.Logger, Begin: m.begin,
-		Tidy: m.tidy}
+		Tidy: m.cleanUp}
 	return runner.Serve(ctx, runner.OnChange(m.connect))
 }
 
@@ -58,7 +58,7 @@ func (r *run) Save(ctx context.Context) error {
 func (r *run) End(ctx context.Context, failure error) error {
 	if failure != nil {
 		r.record.end(api.MoveFailed)
-		r.record.Error = cut(failure.Error(), 1000)
+		r.record.Error = truncate(failure.Error(), 1000)
 	} else {
 		r.record.end(api.MoveDone)
 	}

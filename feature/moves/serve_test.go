@@ -30,9 +30,9 @@ func TestStop(t *testing.T) {
 
 	_, err = r.Stop(operator(t), id)
 	testkit.Must(t, err)
-	impatient := r.await(t, next, api.MoveStatus.Ended)
-	if impatient.State != api.MoveDone || impatient.Incomplete != 1 || impatient.Known != 1 {
-		t.Errorf("the next move is %+v, want it done with the known pin as incomplete", impatient)
+	timedOut := r.await(t, next, api.MoveStatus.Ended)
+	if timedOut.State != api.MoveDone || timedOut.Incomplete != 1 || timedOut.Known != 1 {
+		t.Errorf("the next move is %+v, want it done with the known pin as incomplete", timedOut)
 	}
 	record, err := r.table.Get(operator(t), id)
 	if err != nil || record.Value.State != api.MoveStopped || record.Value.Request.Token != "" {
@@ -87,9 +87,9 @@ func TestTidy(t *testing.T) {
 	}
 	testkit.WriteTree(t, r.o.Dir,
 		map[string]string{"ended0.problems": "", "ended1.problems": "", "ended1.list": ""})
-	testkit.Must(t, r.tidy(operator(t)))
+	testkit.Must(t, r.cleanUp(operator(t)))
 	// This removes the files of the moves that the first call has deleted.
-	testkit.Must(t, r.tidy(operator(t)))
+	testkit.Must(t, r.cleanUp(operator(t)))
 
 	all, err := r.List(operator(t))
 	testkit.Must(t, err)

@@ -59,7 +59,7 @@ func (t *serviceTime) UnmarshalJSON(raw []byte) error {
 
 // readService reads the pins of a pinning service, and connects to their delegates.
 func (r *run) readService(ctx context.Context) error {
-	source, limit := &server{run: r}, 1000
+	source, limit := &webSource{run: r}, 1000
 	nextPage := func(before time.Time) (servicePage, error) {
 		for {
 			page, err := source.getPage(ctx, before, limit)
@@ -79,7 +79,7 @@ func (r *run) readService(ctx context.Context) error {
 				_ = r.addNode(ctx, addr)
 			}
 		}
-		return r.takeRequest(ctx, s)
+		return r.adoptRequest(ctx, s)
 	})
 	if err != nil || unseen <= 0 {
 		return err
@@ -88,9 +88,9 @@ func (r *run) readService(ctx context.Context) error {
 		"but no page has them; adopt the list that its website offers"))
 }
 
-// takeRequest pins the content of a pinning request. A dry run reports a problem if neither the
+// adoptRequest pins the content of a pinning request. A dry run reports a problem if neither the
 // service nor this peer has the content yet.
-func (r *run) takeRequest(ctx context.Context, s serviceRequest) error {
+func (r *run) adoptRequest(ctx context.Context, s serviceRequest) error {
 	c, err := pinlist.Entry{Cid: s.Pin.Cid}.Root()
 	if err != nil {
 		return r.report(ctx, "request "+s.RequestID, s.Pin.Name, err)
@@ -99,7 +99,7 @@ func (r *run) takeRequest(ctx context.Context, s serviceRequest) error {
 	e.AddMetadata(s.Pin.Meta)
 	pin := pinOf(c, e)
 	if r.dry && s.Status != "pinned" && r.checkComplete(ctx, pin) != nil {
-		unpinned := missing{fmt.Errorf("its status at the service is %s", s.Status)}
+		unpinned := missingError{fmt.Errorf("its status at the service is %s", s.Status)}
 		if err := r.report(ctx, s.Pin.Cid, e.Name, unpinned); err != nil {
 			return err
 		}
@@ -112,7 +112,7 @@ const pageBytes = 128 << 20
 
 // getPage reads one page of a service's requests. It asks for all statuses, because the default is
 // only "pinned".
-func (s *server) getPage(ctx context.Context, before time.Time,
+func (s *webSource) getPage(ctx context.Context, before time.Time,
 	limit int) (page servicePage, err error) {
 	query := fmt.Sprintf("limit=%d&status=queued,pinning,pinned,failed", limit)
 	if !before.IsZero() {

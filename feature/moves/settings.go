@@ -15,9 +15,9 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
-// portable returns the keys of the kubo settings that an adoption imports. Settings for one machine
-// or its network access are not among them.
-func portable(conf map[string]any) []string {
+// portableKeys returns the keys of the kubo settings that an adoption imports. Settings for one
+// machine or its network access are not among them.
+func portableKeys(conf map[string]any) []string {
 	all := []string{"Ipns.RecordLifetime", "Ipns.RepublishPeriod", "Ipns.MaxCacheTTL",
 		"Peering.Peers", "Pinning.RemoteServices"}
 	imports, _ := conf["Import"].(map[string]any)
@@ -29,8 +29,8 @@ func portable(conf map[string]any) []string {
 	return all
 }
 
-// unset reports whether a decoded JSON value is null or empty.
-func unset(value any) bool {
+// isUnset reports whether a decoded JSON value is null or empty.
+func isUnset(value any) bool {
 	switch v := reflect.ValueOf(value); v.Kind() {
 	case reflect.String, reflect.Slice, reflect.Map:
 		return v.Len() == 0
@@ -38,14 +38,14 @@ func unset(value any) bool {
 	return value == nil
 }
 
-// takeSettings imports the portable settings that the cluster has not set.
-func (r *run) takeSettings(ctx context.Context, state *kuborepo.State) error {
+// adoptSettings imports the portable settings that the cluster has not set.
+func (r *run) adoptSettings(ctx context.Context, state *kuborepo.State) error {
 	if err := r.retry(ctx, func() error { return r.o.Settings.Sync(ctx) }); err != nil {
 		return err
 	}
-	for _, key := range portable(state.Config) {
+	for _, key := range portableKeys(state.Config) {
 		theirs, _ := common.MapGetKV(state.Config, key) // on error the setting counts as unset
-		err := r.takeSetting(ctx, key, theirs)
+		err := r.adoptSetting(ctx, key, theirs)
 		if err := r.report(ctx, "setting "+key, "", err); err != nil {
 			return err
 		}
@@ -53,14 +53,14 @@ func (r *run) takeSettings(ctx context.Context, state *kuborepo.State) error {
 	return nil
 }
 
-func (r *run) takeSetting(ctx context.Context, key string, theirs any) error {
-	if unset(theirs) {
+func (r *run) adoptSetting(ctx context.Context, key string, theirs any) error {
+	if isUnset(theirs) {
 		return nil
 	}
 	// A missing setting returns an error and nil, which counts as unset.
 	ours, _ := r.o.Node.Repo.GetConfigKey(key)
 	known := reflect.DeepEqual(ours, theirs)
-	if !known && !unset(ours) {
+	if !known && !isUnset(ours) {
 		r.note("the cluster keeps its own setting %s", key)
 		return nil
 	}
@@ -76,7 +76,7 @@ func (r *run) takeSetting(ctx context.Context, key string, theirs any) error {
 // changeSetting changes a setting on all members.
 func (r *run) changeSetting(ctx context.Context, key string, value any) error {
 	var editErr error
-	_, err := r.o.Settings.Change(adopting(ctx, "the setting "+key), func(dir string) bool {
+	_, err := r.o.Settings.Change(withAdoptAudit(ctx, "the setting "+key), func(dir string) bool {
 		editErr = editConfig(dir, key, value)
 		return editErr == nil
 	})

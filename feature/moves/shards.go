@@ -23,16 +23,16 @@ import (
 type shards struct {
 	strays carfile.Strays
 
-	listing sync.Once
-	unheld  []cid.Cid // the pins that were incomplete when the first rootless file was read
-	listErr error
+	unheldOnce sync.Once
+	unheld     []cid.Cid // the pins that were incomplete when the first rootless file was read
+	listErr    error
 
 	mu    sync.Mutex
 	roots map[carRoot]bool // all roots that the files have named
 
-	// verdicts caches whether each deferred root may be pinned, see checkLateRoot. Only the deferred
-	// steps use the map, and they run one at a time, so it has no lock.
-	verdicts map[carRoot]error
+	// checkResults caches whether each deferred root may be pinned, see checkDeferredRoot. Only the
+	// deferred steps use the map, and they run one at a time, so it has no lock.
+	checkResults map[carRoot]error
 }
 
 // carRoot is a root CID of a CAR file, and whether its pin is direct or recursive.
@@ -63,49 +63,49 @@ func (s *shards) add(pin clusterapi.Pin) bool {
 	return !known
 }
 
-// takeWhenComplete adopts a root at once if its DAG is complete after the first file that names it.
-// Otherwise it defers the root until all files are read, because walking the DAG after every shard
-// would take quadratic time.
-func (r *run) takeWhenComplete(ctx context.Context, d *round, c cid.Cid, e pinlist.Entry) error {
+// adoptWhenComplete adopts a root at once if its DAG is complete after the first file that names
+// it. Otherwise it defers the root until all files are read, because walking the DAG after every
+// shard would take quadratic time.
+func (r *run) adoptWhenComplete(ctx context.Context, d *round, c cid.Cid, e pinlist.Entry) error {
 	pin := pinOf(c, e)
 	if r.shards.add(pin) && r.checkComplete(ctx, pin) == nil {
 		d.noteRoot(pin)
-		return r.takeRoot(ctx, d, c, e)
+		return r.adoptRoot(ctx, d, c, e)
 	}
 	d.noteDeferred(pin)
-	r.afterwards(func(ctx context.Context, d *round) error {
-		if usable, err := r.checkLateRoot(ctx, pin); !usable {
+	r.deferStep(func(ctx context.Context, d *round) error {
+		if usable, err := r.checkDeferredRoot(ctx, pin); !usable {
 			return err
 		}
-		return r.takeRoot(ctx, d, c, e)
+		return r.adoptRoot(ctx, d, c, e)
 	})
 	return nil
 }
 
-// checkLateRoot reports whether a deferred root may be pinned. An invalid root is reported as a
+// checkDeferredRoot reports whether a deferred root may be pinned. An invalid root is reported as a
 // problem, once. A root that only lacks blocks may be pinned, because other nodes may have them.
-func (r *run) checkLateRoot(ctx context.Context, pin clusterapi.Pin) (bool, error) {
-	if r.shards.verdicts == nil {
-		r.shards.verdicts = make(map[carRoot]error)
+func (r *run) checkDeferredRoot(ctx context.Context, pin clusterapi.Pin) (bool, error) {
+	if r.shards.checkResults == nil {
+		r.shards.checkResults = make(map[carRoot]error)
 	}
-	if verdict, known := r.shards.verdicts[rootOf(pin)]; known {
-		return verdict == nil, nil
+	if result, known := r.shards.checkResults[rootOf(pin)]; known {
+		return result == nil, nil
 	}
-	verdict := r.checkComplete(ctx, pin)
-	if errors.As(verdict, new(missing)) {
-		verdict = nil
+	result := r.checkComplete(ctx, pin)
+	if errors.As(result, new(missingError)) {
+		result = nil
 	}
-	r.shards.verdicts[rootOf(pin)] = verdict
-	return verdict == nil, r.report(ctx, pin.Cid.String(), pin.Name, verdict)
+	r.shards.checkResults[rootOf(pin)] = result
+	return result == nil, r.report(ctx, pin.Cid.String(), pin.Name, result)
 }
 
 // readRootless stores the blocks of a CAR file that names no root. It records them, so that
 // checkStrays can find those that no pin needs.
 func (r *run) readRootless(ctx context.Context, d *round, in *carfile.File, name string) error {
 	s := &r.shards
-	s.listing.Do(func() { s.unheld, s.listErr = r.o.Pinset.Unheld(ctx) })
+	s.unheldOnce.Do(func() { s.unheld, s.listErr = r.o.Pinset.Unheld(ctx) })
 	if s.listErr != nil {
-		return fatal{s.listErr}
+		return fatalError{s.listErr}
 	}
 	d.rootless.Store(true)
 	var stored []cid.Cid
@@ -166,7 +166,7 @@ func (r *run) completeEarlierPins(ctx context.Context) error {
 		}
 		r.count(&r.record.Pins, true)
 		r.awaitLater(c)
-		if err := r.foresee(ctx, clusterapi.PinCid(clusterapi.NewCid(c))); err != nil {
+		if err := r.predictMissing(ctx, clusterapi.PinCid(clusterapi.NewCid(c))); err != nil {
 			return err
 		}
 	}
@@ -188,7 +188,7 @@ func (r *run) supply(ctx context.Context, root cid.Cid) (bool, error) {
 // linksInCluster returns the links of a block that is on this peer or on another member.
 func (r *run) linksInCluster(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 	links, err := r.links(ctx, c)
-	if errors.As(err, new(missing)) {
+	if errors.As(err, new(missingError)) {
 		return r.o.Pinset.StoredLinks(ctx, c)
 	}
 	return links, err

@@ -285,12 +285,12 @@ func repoWithBlock(t *testing.T, b blocks.Block) string {
 }
 
 // A real run ends when the account or the peer is full.
-func TestDryRunFindsALackOfRoom(t *testing.T) {
+func TestDryRunPredictsNoSpace(t *testing.T) {
 	t.Parallel()
-	const room = 4 << 20
+	const freeSpace = 4 << 20
 	r := newIdleRigOn(t, peertest.Start(t, func(o *peer.Options) {
 		withSecret(o)
-		o.Space.Max = room
+		o.Space.Max = freeSpace
 	}))
 	r.serve(t)
 	var q api.MoveRequest
@@ -306,7 +306,7 @@ func TestDryRunFindsALackOfRoom(t *testing.T) {
 			contains(t, fmt.Sprint(done.Error, done.Problems), says)
 		}
 	}
-	q.From = tempFile(t, "large.car", testkit.TextCAR(string(make([]byte, room+1))))
+	q.From = tempFile(t, "large.car", testkit.TextCAR(string(make([]byte, freeSpace+1))))
 	for _, q.DryRun = range []bool{true, false} {
 		done := r.finish(t, q)
 		contains(t, fmt.Sprint(done.Error, done.Problems), "storage.max")

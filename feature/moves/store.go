@@ -56,12 +56,12 @@ func (m *Moves) change(ctx context.Context, id string,
 
 // all returns the moves that this program can read, latest first, and logs the others.
 func (m *Moves) all(ctx context.Context) ([]records.Record[move], error) {
-	all, _, err := m.stored(ctx)
+	all, _, err := m.loadAll(ctx)
 	return all, err
 }
 
-// stored returns the readable moves, latest first, and the IDs of the unreadable ones.
-func (m *Moves) stored(ctx context.Context) (
+// loadAll returns the readable moves, latest first, and the IDs of the unreadable ones.
+func (m *Moves) loadAll(ctx context.Context) (
 	all []records.Record[move], unreadable []string, err error) {
 	var faults error
 	all, err = m.table.Readable(ctx, func(u records.Unreadable) {
@@ -74,17 +74,17 @@ func (m *Moves) stored(ctx context.Context) (
 	slices.SortFunc(all, func(a, b records.Record[move]) int {
 		return b.Value.Started.Compare(a.Value.Started)
 	})
-	m.noting.Lock()
-	defer m.noting.Unlock()
+	m.logMu.Lock()
+	defer m.logMu.Unlock()
 	m.unreadable.Record(faults)
 	return all, unreadable, nil
 }
 
-// tidy deletes old moves, and the files on this peer that no move needs.
-func (m *Moves) tidy(ctx context.Context) error {
-	m.tidying.Lock()
-	defer m.tidying.Unlock()
-	all, unreadable, err := m.stored(ctx)
+// cleanUp deletes old moves, and the files on this peer that no move needs.
+func (m *Moves) cleanUp(ctx context.Context) error {
+	m.cleanupMu.Lock()
+	defer m.cleanupMu.Unlock()
+	all, unreadable, err := m.loadAll(ctx)
 	if err != nil {
 		return err
 	}

@@ -14,30 +14,30 @@ import (
 // newClient returns a client that connects only to the addresses that the move may use.
 func (r *run) newClient() *http.Client {
 	rule := &r.o.Dials
-	if r.anywhere {
+	if r.dialAnywhere {
 		rule = nil
 	}
-	return webget.NewClientWithTimeout(rule, max(r.patience, connectLimit))
+	return webget.NewClientWithTimeout(rule, max(r.stallTimeout, connectTimeout))
 }
 
 // openFolder opens a directory, or a bucket with the S3 credentials of the move's request.
 func (r *run) openFolder(ctx context.Context, place string) (folder.Folder, error) {
 	return folder.Open(ctx, place, folder.Options{S3: api.S3Access(r.request.S3), Client: r.web,
-		Data:    filepath.Dir(r.o.Dir),
-		Waiting: func(error) { r.note("the bucket has asked to slow down, so the move takes longer") }})
+		Data:       filepath.Dir(r.o.Dir),
+		OnThrottle: func(error) { r.note("the bucket has asked to slow down, so the move takes longer") }})
 }
 
 // getCAR returns the CAR file at a URL. It retries until the body begins, and resumes a body that
 // is cut off.
-func (s *server) getCAR(ctx context.Context, url, accept string) (io.ReadCloser, error) {
+func (s *webSource) getCAR(ctx context.Context, url, accept string) (io.ReadCloser, error) {
 	body, err := s.get(ctx, url, accept)
 	if err != nil {
 		return nil, err
 	}
-	return s.resuming(ctx, body, url, accept), nil
+	return s.resumable(ctx, body, url, accept), nil
 }
 
-func (s *server) get(ctx context.Context, url, accept string) (body io.ReadCloser, err error) {
+func (s *webSource) get(ctx context.Context, url, accept string) (body io.ReadCloser, err error) {
 	err = s.retry(ctx, func() (err error) {
 		body, err = s.run.getOnce(ctx, url, "", accept)
 		return err
@@ -47,7 +47,7 @@ func (s *server) get(ctx context.Context, url, accept string) (body io.ReadClose
 
 // readAPI sends a request to the API of the source, and passes the response body to a callback. It
 // repeats the request and the callback if the connection breaks.
-func (s *server) readAPI(ctx context.Context, path, query string,
+func (s *webSource) readAPI(ctx context.Context, path, query string,
 	read func(io.Reader) error) error {
 	url := webget.JoinURL(s.run.request.From, "/pins", path, query)
 	return s.retry(ctx, func() error {

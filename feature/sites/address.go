@@ -29,7 +29,7 @@ func addressesOf(n keys.Site) []string {
 func unique(texts []string) []string { return slices.Compact(slices.Sorted(slices.Values(texts))) }
 
 // updateAddresses changes the table so that exactly the name's addresses lead to it.
-func (s *Sites) updateAddresses(ctx context.Context, st *step) error {
+func (s *Sites) updateAddresses(ctx context.Context, st *attempt) error {
 	had, has := addressesOf(st.before.stored.Value), addressesOf(st.after)
 	for _, address := range slices.Concat(had, has) {
 		at, err := s.addresses.Get(ctx, address)
@@ -42,7 +42,7 @@ func (s *Sites) updateAddresses(ctx context.Context, st *step) error {
 			st.add(s.addresses.Delete(at))
 		case ours, slices.Contains(had, address):
 		case at.Revision != 0:
-			return taken(address)
+			return errTaken(address)
 		default:
 			if err := s.checkFree(ctx, st, address); err != nil {
 				return err
@@ -56,7 +56,7 @@ func (s *Sites) updateAddresses(ctx context.Context, st *step) error {
 
 // checkFree refuses a new address that another account uses without a record: as the name of a key,
 // or as a domain's www counterpart.
-func (s *Sites) checkFree(ctx context.Context, st *step, address string) error {
+func (s *Sites) checkFree(ctx context.Context, st *attempt, address string) error {
 	used := address
 	if slices.Contains(st.after.Hosts, address) {
 		used = domains.WWWCounterpart(address)
@@ -68,8 +68,8 @@ func (s *Sites) checkFree(ctx context.Context, st *step, address string) error {
 	if other.IPNS == "" || other.IPNS == st.after.IPNS {
 		return nil
 	}
-	if !other.may(ctx, consensus.Change) || used == address && other.exists() {
-		return taken(address)
+	if !other.allows(ctx, consensus.Change) || used == address && other.exists() {
+		return errTaken(address)
 	}
 	return nil
 }

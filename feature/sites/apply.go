@@ -17,11 +17,11 @@ func (r request) configures() bool {
 		r.Copies != nil || r.SPA != nil || r.Share != ""
 }
 
-// checkOver refuses a request that expects another current version.
-func (r request) checkOver(n keys.Site, names api.AccountNames) error {
+// checkExpectedVersion refuses a request that expects another current version.
+func (r request) checkExpectedVersion(n keys.Site, names api.AccountNames) error {
 	current := n.Current()
 	if r.Over != "" && !sameCID(r.Over, cmp.Or(current.Cid, current.Path, api.OverNothing)) {
-		return changed(n, names)
+		return errChanged(n, names)
 	}
 	return nil
 }
@@ -30,13 +30,13 @@ func (r request) checkOver(n keys.Site, names api.AccountNames) error {
 // request does not fit the name's versions.
 func (r request) version(n keys.Site) (keys.SiteVersion, error) {
 	if slices.ContainsFunc(n.Versions, r.takesLabelOf) {
-		return keys.SiteVersion{}, taken(r.Label)
+		return keys.SiteVersion{}, errTaken(r.Label)
 	}
 	if r.Return == "" {
 		return keys.SiteVersion{Cid: r.Cid, File: r.File, Preview: r.Preview,
 			Project: r.Project}, nil
 	}
-	old, err := r.returnsTo(n)
+	old, err := r.rollbackVersion(n)
 	if err != nil {
 		return keys.SiteVersion{}, err
 	}
@@ -46,8 +46,8 @@ func (r request) version(n keys.Site) (keys.SiteVersion, error) {
 // takesLabelOf reports whether the request gives the name the label of a preview.
 func (r request) takesLabelOf(v keys.SiteVersion) bool { return v.Preview && v.Label == r.Label }
 
-// returnsTo returns the kept version that Return names.
-func (r request) returnsTo(n keys.Site) (keys.SiteVersion, error) {
+// rollbackVersion returns the kept version that Return names.
+func (r request) rollbackVersion(n keys.Site) (keys.SiteVersion, error) {
 	if r.Return == api.ReturnPrevious {
 		v, ok := previousVersion(n)
 		if !ok {
@@ -82,7 +82,7 @@ func (r request) apply(n *keys.Site, v keys.SiteVersion) {
 	case *r.Gone:
 		r.takeDown(n)
 	default:
-		r.bringBack(n)
+		r.reinstate(n)
 	}
 }
 
@@ -123,8 +123,8 @@ func (r request) takeDown(n *keys.Site) {
 	}
 }
 
-// bringBack ends a takedown, and allows all versions again.
-func (r request) bringBack(n *keys.Site) {
+// reinstate ends a takedown, and allows all versions again.
+func (r request) reinstate(n *keys.Site) {
 	endTakedown(n, r.stamp.At)
 	for i := range n.Versions {
 		n.Versions[i].Denied = false

@@ -19,7 +19,7 @@ import (
 // These limits end a list of blocks early. The publisher then sends more than it has to.
 const (
 	maxListedBlocks = 250_000
-	listLimit       = 20 * time.Second
+	listTimeout     = 20 * time.Second
 )
 
 // Blocks lists the blocks of a name's current version, or of its latest preview if it has none. It
@@ -40,7 +40,7 @@ func (s *Sites) Blocks(ctx context.Context, address string,
 		return list, nil
 	}
 	list.Base = v.Cid
-	walk, cancel := context.WithTimeout(blocks.ForReader(ctx), listLimit)
+	walk, cancel := context.WithTimeout(blocks.ForReader(ctx), listTimeout)
 	defer cancel()
 	if len(positions) > 0 {
 		list.Links, err = s.linksAt(walk, root, positions)

@@ -35,7 +35,7 @@ func TestLargeFolderIsReadByItsChange(t *testing.T) {
 	}
 	folder, err := hamt.NewShard(store, 256)
 	must(err)
-	for i := range comparedEntries {
+	for i := range maxComparedEntries {
 		must(folder.SetLink(ctx, fmt.Sprint("page", i), &ipld.Link{Cid: merkledag.NewRawNode(nil).Cid()}))
 	}
 	var roots []cid.Cid
@@ -47,7 +47,7 @@ func TestLargeFolderIsReadByItsChange(t *testing.T) {
 	}
 	root := roots[1]
 	c := comparison{dag: countingDAG{store, &reads}}
-	must(c.walk(ctx, difference{was: roots[0], is: root}))
+	must(c.walk(ctx, difference{before: roots[0], after: root}))
 	if got := summarize(c.found); reads > 8 || got == nil ||
 		*got != (fileChange{Did: api.FileReplaced, Path: "page7"}) {
 		t.Errorf("the history has %+v after %d reads, want page7 after at most 8", got, reads)

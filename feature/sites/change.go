@@ -47,26 +47,26 @@ func (s *Sites) applyRequest(ctx context.Context, address string, b api.NameRequ
 	if err != nil {
 		return api.Name{}, err
 	}
-	if err := s.admit(ctx, c.of, r); err != nil {
+	if err := s.admit(ctx, c.target, r); err != nil {
 		return api.Name{}, err
 	}
-	if err := s.findEditor(ctx, c.of.Site, &r); err != nil {
+	if err := s.findEditor(ctx, c.target.Site, &r); err != nil {
 		return api.Name{}, err
 	}
 	if err := s.checkCopies(ctx, r); err != nil {
 		return api.Name{}, err
 	}
-	if _, err := r.version(c.of.Site); err != nil { // refuses before content is fetched
+	if _, err := r.version(c.target.Site); err != nil { // refuses before content is fetched
 		return api.Name{}, err
 	}
 	if content, err := clusterapi.DecodeCid(r.Cid); err == nil {
-		c.gained = []pins.Gain{{Cid: content, Previous: c.of.shown()}}
+		c.newContent = []pins.Gain{{Cid: content, Previous: c.target.currentCID()}}
 	}
 	c.request = r.NameRequest
 	c.onlyIfUp = onlyIfUp
 	var warnings []keys.SiteWarning
 	c.edit = func(ctx context.Context, n *keys.Site) (err error) {
-		if !c.of.may(ctx, consensus.Change) { // the share may have ended during the upload
+		if !c.target.allows(ctx, consensus.Change) { // the share may have ended during the upload
 			if err := s.checkEditor(ctx, *n); err != nil {
 				return err
 			}
@@ -91,7 +91,7 @@ func (s *Sites) edit(ctx context.Context, n *keys.Site, r request) ([]keys.SiteW
 			return nil, err
 		}
 	}
-	if err := r.checkOver(*n, s.names()); err != nil {
+	if err := r.checkExpectedVersion(*n, s.names()); err != nil {
 		return nil, err
 	}
 	v, err := r.version(*n)
@@ -122,8 +122,8 @@ func (s *Sites) Remove(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	if !c.of.may(ctx, consensus.Change) {
-		return s.onlyContent(c.of.Site)
+	if !c.target.allows(ctx, consensus.Change) {
+		return s.errOwnerOnly(c.target.Site)
 	}
 	c.edit = func(_ context.Context, n *keys.Site) error {
 		n.Versions = nil
@@ -142,7 +142,7 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	if err != nil {
 		return err
 	}
-	c := change{of: n, account: n.Account, record: ops}
+	c := change{target: n, account: n.Account, record: ops}
 	if len(ops) > 1 { // the extra ops make the caller the owner
 		c.account = consensus.OwnerOf(ctx).Name
 	}
@@ -150,7 +150,7 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	stamp := s.stamp(ctx)
 	v.At, v.By, v.Person = stamp.At, stamp.By, stamp.Person
 	if content, err := clusterapi.DecodeCid(v.Cid); err == nil && s.releasesContent(n.Site, v) {
-		c.gained = []pins.Gain{{Cid: content, Previous: n.shown()}}
+		c.newContent = []pins.Gain{{Cid: content, Previous: n.currentCID()}}
 	}
 	c.edit = func(ctx context.Context, n *keys.Site) error {
 		if to.String() == n.Target() {
@@ -199,16 +199,16 @@ func (s *Sites) begin(ctx context.Context, address string, create bool) (change,
 		n.Account = consensus.OwnerOf(ctx).Name
 	}
 	switch {
-	case !create && !(n.exists() && n.may(ctx, consensus.See)):
+	case !create && !(n.exists() && n.allows(ctx, consensus.See)):
 		return change{}, notFound(address)
-	case !n.may(ctx, consensus.See):
-		return change{}, taken(address)
-	case !n.may(ctx, consensus.Change):
+	case !n.allows(ctx, consensus.See):
+		return change{}, errTaken(address)
+	case !n.allows(ctx, consensus.Change):
 		if err := s.checkEditor(ctx, n.Site); err != nil {
 			return change{}, err
 		}
 	}
-	return change{of: n, account: n.Account, newKey: newKey}, nil
+	return change{target: n, account: n.Account, newKey: newKey}, nil
 }
 
 // admit refuses a request before its content is fetched. It checks the rights for the name's
@@ -218,12 +218,12 @@ func (s *Sites) admit(ctx context.Context, n name, r request) error {
 	switch {
 	case who.Publishes != "" && (r.NeedsOwner() || r.SPA != nil && r.Cid == ""):
 		return forbidden("this token may only publish versions of %s", who.Publishes)
-	case r.NeedsOwner() && !n.may(ctx, consensus.Change):
-		return s.onlyContent(n.Site)
+	case r.NeedsOwner() && !n.allows(ctx, consensus.Change):
+		return s.errOwnerOnly(n.Site)
 	case who.Apart && r.Account != "":
 		return forbidden("only an administrator can hand a name over to another tenant")
 	}
-	if err := r.checkOver(n.Site, s.names()); err != nil || r.Hosts == nil {
+	if err := r.checkExpectedVersion(n.Site, s.names()); err != nil || r.Hosts == nil {
 		return err
 	}
 	for _, host := range *r.Hosts {
@@ -251,7 +251,7 @@ func (s *Sites) adopt(ctx context.Context, n *keys.Site, wanted string) error {
 	}
 	var kept []keys.SiteVersion
 	for _, v := range n.Versions {
-		pinned, err := s.pinned(ctx, v)
+		pinned, err := s.isPinned(ctx, v)
 		if err != nil {
 			return fmt.Errorf("look up the pin of version %s: %w", v.Cid, err)
 		}

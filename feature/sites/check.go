@@ -36,18 +36,18 @@ func (s *Sites) Check(ctx context.Context, address string,
 	if err != nil {
 		return nil, err
 	}
-	if err := s.admit(ctx, c.of, r); err != nil {
+	if err := s.admit(ctx, c.target, r); err != nil {
 		return nil, err
 	}
-	v, err := r.version(c.of.Site)
+	v, err := r.version(c.target.Site)
 	if err != nil {
 		return nil, err
 	}
 	if !s.canRead(ctx, v) {
 		return nil, httperr.With(http.StatusServiceUnavailable, fmt.Errorf("cannot check %s: it "+
-			"was not found within %s; pin it first", v.Cid, inspectLimit))
+			"was not found within %s; pin it first", v.Cid, inspectTimeout))
 	}
-	after := clone(c.of.Site)
+	after := clone(c.target.Site)
 	after.Plain = false
 	r.apply(&after, v)
 	after.Warnings = s.inspect(ctx, v)
@@ -58,7 +58,7 @@ func (s *Sites) Check(ctx context.Context, address string,
 		}
 		return warnings, nil
 	}
-	follows, err := s.checkBucket(ctx, c.of)
+	follows, err := s.checkBucket(ctx, c.target)
 	if err != nil {
 		return nil, err
 	}
@@ -66,11 +66,11 @@ func (s *Sites) Check(ctx context.Context, address string,
 	if slices.ContainsFunc(warnings, func(w api.Warning) bool { return w.Kind == api.WarnEmpty }) {
 		return warnings, nil
 	}
-	return append(warnings, s.compare(ctx, c.of.Site, v, after.SPA)...), nil
+	return append(warnings, s.compare(ctx, c.target.Site, v, after.SPA)...), nil
 }
 
 func (s *Sites) canRead(ctx context.Context, v keys.SiteVersion) bool {
-	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	return s.root(ctx, v) != nil
 }
@@ -83,15 +83,15 @@ func (s *Sites) compare(ctx context.Context, n keys.Site, next keys.SiteVersion,
 	if current.Path != "" || sameCID(current.Cid, next.Cid) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(blocks.ForReader(ctx), inspectLimit)
+	ctx, cancel := context.WithTimeout(blocks.ForReader(ctx), inspectTimeout)
 	defer cancel()
 	from, fromErr := unixfs.NewDirectoryFromNode(s.o.DAG, s.root(ctx, current))
 	to, toErr := unixfs.NewDirectoryFromNode(s.o.DAG, s.root(ctx, next))
 	if fromErr != nil || toErr != nil {
 		return nil
 	}
-	if !lacks(ctx, from, homeFile) && lacks(ctx, to, homeFile) &&
-		lacks(ctx, to, website.RedirectsFile) && (!spa || lacks(ctx, to, website.FallbackPage)) {
+	if !isMissing(ctx, from, homeFile) && isMissing(ctx, to, homeFile) &&
+		isMissing(ctx, to, website.RedirectsFile) && (!spa || isMissing(ctx, to, website.FallbackPage)) {
 		return []api.Warning{{Kind: api.WarnNoHomePage, Breaks: true, Text: fmt.Sprintf("the folder "+
 			"has no %s, so a list of its files replaces the website %s", homeFile, n.Label)}}
 	}
@@ -100,10 +100,10 @@ func (s *Sites) compare(ctx context.Context, n keys.Site, next keys.SiteVersion,
 		!named && !shareNoWord(s.homeOf(ctx, from).title, s.homeOf(ctx, to).title) {
 		return nil
 	}
-	was, is := s.survey(ctx, from, false), s.survey(ctx, to, false)
+	was, is := s.scanFolder(ctx, from, false), s.scanFolder(ctx, to, false)
 	var text string
 	switch {
-	case named && !is.continues(was):
+	case named && !is.isVersionOf(was):
 		text = fmt.Sprintf("%s shows the project %q, and this replaces it with the project %q",
 			n.Label, current.Project, next.Project)
 	case !named && is.isUnrelatedTo(was):
@@ -116,15 +116,15 @@ func (s *Sites) compare(ctx context.Context, n keys.Site, next keys.SiteVersion,
 		Text: text + "; to keep both, choose another name"}}
 }
 
-// lacks reports whether a folder certainly has no entry with a name.
-func lacks(ctx context.Context, folder unixfs.Directory, name string) bool {
+// isMissing reports whether a folder certainly has no entry with a name.
+func isMissing(ctx context.Context, folder unixfs.Directory, name string) bool {
 	_, err := folder.Find(ctx, name)
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// continues reports whether a folder is evidently a new version of an old one. It has the same
+// isVersionOf reports whether a folder is evidently a new version of an old one. It has the same
 // title and most of the old paths. Without a title, most files must be unchanged.
-func (s survey) continues(old survey) bool {
+func (s folderScan) isVersionOf(old folderScan) bool {
 	kept := 0
 	for at, was := range old.files {
 		if is, ok := s.files[at]; ok && (s.home.title != "" || is == was) {
@@ -137,7 +137,7 @@ func (s survey) continues(old survey) bool {
 // isUnrelatedTo reports whether a website is evidently not a new version of an old one. Their
 // titles share no word, and most of the old pages are missing. Other files count only if there are
 // no pages, because websites with the same theme share them.
-func (s survey) isUnrelatedTo(old survey) bool {
+func (s folderScan) isUnrelatedTo(old folderScan) bool {
 	if !s.complete || !shareNoWord(s.home.title, old.home.title) {
 		return false
 	}

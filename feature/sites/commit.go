@@ -24,12 +24,12 @@ import (
 
 // change describes a requested change of a published name, which commit then attempts.
 type change struct {
-	of      name   // the name as it was when the caller's rights were checked
-	account string // the owner, unless the request hands the name over
-	request api.NameRequest
-	newKey  bool        // the key is not stored yet
-	gained  []pins.Gain // content to fetch first
-	record  []pinset.Op // operations that store the caller's own IPNS record
+	target     name   // the name as it was when the caller's rights were checked
+	account    string // the owner, unless the request hands the name over
+	request    api.NameRequest
+	newKey     bool        // the key is not stored yet
+	newContent []pins.Gain // content to fetch first
+	record     []pinset.Op // operations that store the caller's own IPNS record
 	// onlyIfUp refuses the change if the name has been taken down or removed.
 	onlyIfUp    bool
 	maintenance bool // see consensus.CommitOptions
@@ -37,19 +37,19 @@ type change struct {
 	edit func(context.Context, *keys.Site) error
 }
 
-// step is one attempt to commit a change, with the name before and after it, and the log
+// attempt is one attempt to commit a change, with the name before and after it, and the log
 // operations.
-type step struct {
+type attempt struct {
 	change
-	before     name
-	after      keys.Site
-	ops        []pinset.Op
-	signed     []byte             // the IPNS record that the step has made
-	copies     replication.Copies // the name's own number of copies after the step
-	renumbered bool               // the step changes the number of copies
+	before        name
+	after         keys.Site
+	ops           []pinset.Op
+	signedRecord  []byte             // the IPNS record that the step has made
+	copies        replication.Copies // the name's own number of copies after the step
+	copiesChanged bool               // the step changes the number of copies
 }
 
-func (st *step) add(ops ...pinset.Op) { st.ops = append(st.ops, ops...) }
+func (st *attempt) add(ops ...pinset.Op) { st.ops = append(st.ops, ops...) }
 
 // commit makes a change in one log entry, and returns the name afterwards.
 func (s *Sites) commit(ctx context.Context, c change) (keys.Site, error) {
@@ -57,30 +57,30 @@ func (s *Sites) commit(ctx context.Context, c change) (keys.Site, error) {
 	if err != nil {
 		return keys.Site{}, err
 	}
-	var st *step // the last attempt
+	var st *attempt // the last attempt
 	decide := func(ctx context.Context) ([]records.Use, []pinset.Op, error) {
 		if st != nil {
 			if err := s.checkRevisions(ctx, c.record); err != nil {
 				return nil, nil, err
 			}
 		}
-		next, err := s.attempt(ctx, c, owner.Name)
+		next, err := s.prepare(ctx, c, owner.Name)
 		if err != nil {
 			return nil, nil, err
 		}
 		st = next
 		return st.uses(), st.ops, nil
 	}
-	claimant := consensus.ForName + c.of.key.Name.String()
+	claimant := consensus.ForName + c.target.key.Name.String()
 	options := consensus.CommitOptions{Payer: &owner, Maintenance: c.maintenance}
-	await, err := s.o.Pins.CommitUses(ctx, options, claimant, c.gained, decide)
+	await, err := s.o.Pins.CommitUses(ctx, options, claimant, c.newContent, decide)
 	if err != nil {
 		return keys.Site{}, err
 	}
-	if st.signed != nil {
-		s.o.IPNS.Announce(c.of.key.Name, st.signed)
+	if st.signedRecord != nil {
+		s.o.IPNS.Announce(c.target.key.Name, st.signedRecord)
 	}
-	if c.gained == nil {
+	if c.newContent == nil {
 		return st.after, nil
 	}
 	return st.after, await(ctx)
@@ -119,16 +119,16 @@ func (s *Sites) ownerAfter(ctx context.Context, c change) (consensus.Owner, erro
 	return owner, err
 }
 
-// attempt applies a change to the name as it is now, and collects the operations that commit it.
-func (s *Sites) attempt(ctx context.Context, c change, owner string) (*step, error) {
-	before, err := s.load(ctx, c.of.key)
+// prepare applies a change to the name as it is now, and collects the operations that commit it.
+func (s *Sites) prepare(ctx context.Context, c change, owner string) (*attempt, error) {
+	before, err := s.load(ctx, c.target.key)
 	if err != nil {
 		return nil, err
 	}
 	if err := c.checkStillAllowed(ctx, before); err != nil {
 		return nil, err
 	}
-	st := &step{change: c, before: before, after: clone(before.Site)}
+	st := &attempt{change: c, before: before, after: clone(before.Site)}
 	st.after.Account = owner
 	// The hand-over of an account changes only the owner of the key, and not the name's record.
 	st.add(s.o.Keys.RequireOwner(before.owner))
@@ -137,13 +137,13 @@ func (s *Sites) attempt(ctx context.Context, c change, owner string) (*step, err
 	}
 	if len(st.after.Former) > maxFormer {
 		return nil, conflict("%s has %d earlier labels, which is the limit; choose one of them",
-			c.of.Label, maxFormer)
+			c.target.Label, maxFormer)
 	}
 	trim(&st.after, s.now())
-	if err := s.fit(&st.after); err != nil {
+	if err := s.trimToFit(&st.after); err != nil {
 		return nil, err
 	}
-	for _, part := range []func(context.Context, *step) error{
+	for _, part := range []func(context.Context, *attempt) error{
 		s.updateAddresses, s.storeKey, s.store, s.storeCopies, s.updateRecord, s.deny, s.logChange,
 	} {
 		if err := part(ctx, st); err != nil {
@@ -156,24 +156,24 @@ func (s *Sites) attempt(ctx context.Context, c change, owner string) (*step, err
 // checkStillAllowed refuses a change that the name, as it is now, no longer allows.
 func (c change) checkStillAllowed(ctx context.Context, now name) error {
 	switch {
-	case c.record != nil && now.Account != c.of.Account:
+	case c.record != nil && now.Account != c.target.Account:
 		return consensus.ErrConflict // the caller checks its rights again
 	case c.record != nil: // the record's operations have their own conditions
 	case c.onlyIfUp && (now.Gone != nil || !now.exists()):
 		return ErrNotUp
-	case c.of.exists() && !now.exists():
-		return notFound(c.of.Label)
-	case !c.newKey && now.Account != c.of.Account:
-		return conflict("%s has just been handed over; try again", c.of.Label)
+	case c.target.exists() && !now.exists():
+		return notFound(c.target.Label)
+	case !c.newKey && now.Account != c.target.Account:
+		return conflict("%s has just been handed over; try again", c.target.Label)
 	case consensus.OwnerOf(ctx).Publishes != "" && now.Gone != nil:
-		return forbidden("%s was taken down; its owner can bring it back", c.of.Label)
+		return forbidden("%s was taken down; its owner can bring it back", c.target.Label)
 	}
 	return nil
 }
 
-// fit drops the oldest versions of a name until its record fits in one replicated value. Only very
-// long paths or file names make a record too large.
-func (s *Sites) fit(n *keys.Site) error {
+// trimToFit drops the oldest versions of a name until its record fits in one replicated value. Only
+// very long paths or file names make a record too large.
+func (s *Sites) trimToFit(n *keys.Site) error {
 	for last := len(n.Versions) - 1; last > 0 && n.Versions[last] != n.Current(); last-- {
 		data, err := s.published.Codec.Encode(*n)
 		if err != nil {
@@ -188,8 +188,8 @@ func (s *Sites) fit(n *keys.Site) error {
 }
 
 // storeKey adds the operations that store a name's new IPNS key, or the key's new owner.
-func (s *Sites) storeKey(ctx context.Context, st *step) error {
-	key := st.of.key
+func (s *Sites) storeKey(ctx context.Context, st *attempt) error {
+	key := st.target.key
 	switch {
 	case st.newKey:
 		other, err := s.o.Keys.ByName(ctx, key.Called)
@@ -213,7 +213,7 @@ func (s *Sites) storeKey(ctx context.Context, st *step) error {
 
 // store adds the operation that stores or deletes the name's record. The record's revision orders
 // concurrent changes.
-func (s *Sites) store(_ context.Context, st *step) error {
+func (s *Sites) store(_ context.Context, st *attempt) error {
 	record := st.before.stored
 	switch {
 	case len(st.after.Versions) > 0:
@@ -226,45 +226,45 @@ func (s *Sites) store(_ context.Context, st *step) error {
 }
 
 // updateRecord adds the operations that point the name's IPNS record at its current version.
-func (s *Sites) updateRecord(ctx context.Context, st *step) error {
+func (s *Sites) updateRecord(ctx context.Context, st *attempt) error {
 	is := st.after.Target()
 	switch {
 	case st.record != nil, is == st.before.Target():
 		st.add(st.record...)
 		return nil
-	case st.of.key.Private == nil && is == keys.EmptyFolder:
+	case st.target.key.Private == nil && is == keys.EmptyFolder:
 		return nil
-	case st.of.key.Private == nil:
-		return conflict("the key of %s is missing; import it, or remove the name", st.of.Label)
+	case st.target.key.Private == nil:
+		return conflict("the key of %s is missing; import it, or remove the name", st.target.Label)
 	}
 	to, err := path.NewPath(is)
 	if err != nil {
-		return fmt.Errorf("read a version of %s: %w", st.of.Label, err)
+		return fmt.Errorf("read a version of %s: %w", st.target.Label, err)
 	}
-	op, err := s.o.IPNS.Next(ctx, st.of.key, to)
+	op, err := s.o.IPNS.Next(ctx, st.target.key, to)
 	if err != nil {
 		return err
 	}
-	st.signed = op.Value.Data
+	st.signedRecord = op.Value.Data
 	st.add(op)
 	return nil
 }
 
 // unchanged reports whether the step leaves the name as it is.
-func (st *step) unchanged() bool {
-	return !st.renumbered && reflect.DeepEqual(st.before.Site, st.after)
+func (st *attempt) unchanged() bool {
+	return !st.copiesChanged && reflect.DeepEqual(st.before.Site, st.after)
 }
 
 // uses returns the changes to the claims that keep the name's versions pinned.
-func (st *step) uses() (uses []records.Use) {
+func (st *attempt) uses() (uses []records.Use) {
 	had, has := contentOf(st.before.stored.Value), contentOf(st.after)
 	anew := st.before.Account != st.after.Account || st.before.Label != st.after.Label
 	for c := range has {
 		uploaded := st.request.Uploaded &&
-			slices.ContainsFunc(st.gained, func(g pins.Gain) bool { return g.Cid == c })
+			slices.ContainsFunc(st.newContent, func(g pins.Gain) bool { return g.Cid == c })
 		if !had[c] || anew || uploaded {
 			uses = append(uses, records.Use{Cid: c, Name: st.after.Label, Relabel: had[c],
-				Uploaded: uploaded, Previous: st.before.shown()})
+				Uploaded: uploaded, Previous: st.before.currentCID()})
 		}
 	}
 	for c := range had {

@@ -21,7 +21,7 @@ func (s *Sites) checkCopies(ctx context.Context, r request) error {
 }
 
 // storeCopies stores the number of a request, or deletes the number along with the name.
-func (s *Sites) storeCopies(ctx context.Context, st *step) error {
+func (s *Sites) storeCopies(ctx context.Context, st *attempt) error {
 	switch {
 	case len(st.after.Versions) == 0:
 	case st.request.Copies != nil:
@@ -33,7 +33,7 @@ func (s *Sites) storeCopies(ctx context.Context, st *step) error {
 	if err != nil {
 		return err
 	}
-	st.renumbered = len(ops) > 0
+	st.copiesChanged = len(ops) > 0
 	st.add(ops...)
 	return nil
 }

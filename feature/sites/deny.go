@@ -17,7 +17,7 @@ import (
 // no longer kept stays.
 //
 // It needs an administrator, because any account can make any CID a version.
-func (s *Sites) deny(ctx context.Context, st *step) (err error) {
+func (s *Sites) deny(ctx context.Context, st *attempt) (err error) {
 	who := consensus.OwnerOf(ctx)
 	for i, v := range st.after.Versions {
 		denied := denies(st.after, v)
@@ -29,7 +29,7 @@ func (s *Sites) deny(ctx context.Context, st *step) (err error) {
 		switch {
 		case who.Confined:
 			return forbidden("only an administrator can deny the content of %s under its CID, or "+
-				"allow it again", st.of.Label)
+				"allow it again", st.target.Label)
 		case denied:
 			more, err = denylist.TakeDown(ctx, s.o.State, api.DenyRule{Rule: v.Target(), At: s.now(),
 				By: cmp.Or(consensus.ActorOf(ctx), consensus.ByCluster)})

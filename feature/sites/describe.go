@@ -12,7 +12,7 @@ import (
 // describe returns the history entry for the main effect of a step. Did is empty if the step has
 // none; the expiry of old versions does not count. The entry has an undo only if that request
 // restores the earlier state.
-func (st *step) describe() historyEntry {
+func (st *attempt) describe() historyEntry {
 	was, is := st.before.Site, st.after
 	e := historyEntry{Title: is.Called(), IPNS: is.IPNS, Account: is.Account}
 	switch {
@@ -47,7 +47,7 @@ func hasDenied(n keys.Site) bool {
 }
 
 // describeVersion describes a step that has changed the current version.
-func (st *step) describeVersion(e *historyEntry) {
+func (st *attempt) describeVersion(e *historyEntry) {
 	was, is := st.before.Site, st.after
 	from, to := was.Current(), is.Current()
 	e.Cid = to.Cid
@@ -73,7 +73,7 @@ func (st *step) describeVersion(e *historyEntry) {
 }
 
 // describeSettings describes a step that shows visitors the same content as before.
-func (st *step) describeSettings(e *historyEntry) {
+func (st *attempt) describeSettings(e *historyEntry) {
 	was, is := st.before.Site, st.after
 	switch {
 	case was.Account != is.Account:
@@ -100,7 +100,7 @@ func (st *step) describeSettings(e *historyEntry) {
 		e.Undo = &undo{Hosts: new(append([]string{}, was.Hosts...))} // null would change nothing
 	case was.Keep != is.Keep, was.KeepFor != is.KeepFor:
 		e.Did = api.DidSet // expired versions cannot be restored
-	case st.renumbered:
+	case st.copiesChanged:
 		e.Did = api.DidSet
 	case was.SPA != is.SPA:
 		e.Did = api.DidSet

@@ -25,10 +25,10 @@ import (
 
 // A comparison delays its publish. It gives up at any of these limits.
 const (
-	compareLimit    = time.Second
-	comparedEntries = 10_000
-	comparedChanges = 100
-	comparedPath    = 1000 // bytes
+	compareTimeout     = time.Second
+	maxComparedEntries = 10_000
+	maxComparedChanges = 100
+	maxComparedPath    = 1000 // bytes
 )
 
 var errTooDifferent = errors.New("the versions differ in too many files")
@@ -51,12 +51,12 @@ func (s *Sites) changedFiles(ctx context.Context, from, to keys.SiteVersion) *fi
 	case from.File+to.File+from.Path+to.Path != "":
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(blocks.ForReader(ctx), compareLimit)
+	ctx, cancel := context.WithTimeout(blocks.ForReader(ctx), compareTimeout)
 	defer cancel()
 	was, _ := cid.Decode(from.Cid) // undefined if there is none
 	is, _ := cid.Decode(to.Cid)
 	c := comparison{dag: s.o.DAG}
-	if c.walk(ctx, difference{was: was, is: is}) != nil {
+	if c.walk(ctx, difference{before: was, after: is}) != nil {
 		return nil
 	}
 	return summarize(c.found)
@@ -64,15 +64,15 @@ func (s *Sites) changedFiles(ctx context.Context, from, to keys.SiteVersion) *fi
 
 // difference is a path with its CIDs in two versions. A CID is undefined if the path is absent.
 type difference struct {
-	path    string // empty: the root
-	was, is cid.Cid
+	path          string // empty: the root
+	before, after cid.Cid
 }
 
-func (d difference) did() string {
+func (d difference) kind() string {
 	switch {
-	case !d.was.Defined():
+	case !d.before.Defined():
 		return api.FileAdded
-	case !d.is.Defined():
+	case !d.after.Defined():
 		return api.FileRemoved
 	}
 	return api.FileReplaced
@@ -88,11 +88,11 @@ type comparison struct {
 // walk adds a difference or, for two folders, the differences inside them.
 func (c *comparison) walk(ctx context.Context, d difference) error {
 	switch {
-	case d.was == d.is:
+	case d.before == d.after:
 		return nil
-	case len(c.found) >= comparedChanges, len(d.path) > comparedPath:
+	case len(c.found) >= maxComparedChanges, len(d.path) > maxComparedPath:
 		return errTooDifferent
-	case d.did() != api.FileReplaced:
+	case d.kind() != api.FileReplaced:
 		c.found = append(c.found, d)
 		return nil
 	}
@@ -117,7 +117,7 @@ func (c *comparison) walk(ctx context.Context, d difference) error {
 func (c *comparison) listBoth(ctx context.Context,
 	d difference) (was, is map[string]cid.Cid, err error) {
 	was, is = make(map[string]cid.Cid), make(map[string]cid.Cid)
-	old, next := map[cid.Cid]bool{d.was: true}, map[cid.Cid]bool{d.is: true}
+	old, next := map[cid.Cid]bool{d.before: true}, map[cid.Cid]bool{d.after: true}
 	for len(old)+len(next) > 0 {
 		for shard := range old {
 			if next[shard] {
@@ -144,7 +144,7 @@ func (c *comparison) list(ctx context.Context, parts map[cid.Cid]bool,
 		if err != nil {
 			return nil, err
 		}
-		if c.entries += len(links); c.entries > comparedEntries {
+		if c.entries += len(links); c.entries > maxComparedEntries {
 			return nil, errTooDifferent
 		}
 		for _, link := range links {
@@ -188,10 +188,10 @@ func summarize(all []difference) *fileChange {
 	}
 	if len(all) == 2 {
 		from, to := all[0], all[1]
-		if from.is.Defined() {
+		if from.after.Defined() {
 			from, to = to, from
 		}
-		if !from.is.Defined() && !to.was.Defined() && from.was == to.is {
+		if !from.after.Defined() && !to.before.Defined() && from.before == to.after {
 			did := api.FileMoved
 			if path.Dir(from.path) == path.Dir(to.path) {
 				did = api.FileRenamed
@@ -199,8 +199,8 @@ func summarize(all []difference) *fileChange {
 			return &fileChange{Did: did, Path: from.path, To: to.path}
 		}
 	}
-	change := &fileChange{Did: all[0].did(), Path: all[0].path, More: len(all) - 1}
-	if slices.ContainsFunc(all, func(d difference) bool { return d.did() != all[0].did() }) {
+	change := &fileChange{Did: all[0].kind(), Path: all[0].path, More: len(all) - 1}
+	if slices.ContainsFunc(all, func(d difference) bool { return d.kind() != all[0].kind() }) {
 		change.Did = api.FileChanged
 	}
 	return change

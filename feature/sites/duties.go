@@ -12,30 +12,30 @@ import (
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-// batch bounds the values that one log entry deletes.
-const batch = 500
+// deleteBatch bounds the values that one log entry deletes.
+const deleteBatch = 500
 
 // LeaderTasks returns the leader's work for names.
 func (s *Sites) LeaderTasks() []leadertask.Task {
-	return []leadertask.Task{{Name: "end old versions of names", Every: time.Minute, Do: s.tidy}}
+	return []leadertask.Task{{Name: "end old versions of names", Every: time.Minute, Do: s.prune}}
 }
 
-// tidy removes old versions, old history, and plain names without a key.
-func (s *Sites) tidy(ctx context.Context) (more bool, err error) {
+// prune removes old versions, old history, and plain names without a key.
+func (s *Sites) prune(ctx context.Context) (more bool, err error) {
 	all, err := s.all(ctx)
 	if err != nil {
 		return false, err
 	}
 	var failures []error // one name must not hold up the others
 	for _, n := range all {
-		failures = append(failures, s.tidyName(ctx, n))
+		failures = append(failures, s.pruneName(ctx, n))
 	}
 	failures = append(failures, s.trimHistory(ctx))
 	return false, errors.Join(failures...)
 }
 
-// tidyName makes the record of a name match the name.
-func (s *Sites) tidyName(ctx context.Context, n name) error {
+// pruneName makes the record of a name match the name.
+func (s *Sites) pruneName(ctx context.Context, n name) error {
 	if n.stored.Revision == 0 {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (s *Sites) tidyName(ctx context.Context, n name) error {
 	}
 	noEdit := func(context.Context, *keys.Site) error { return nil }
 	_, err := s.commit(consensus.WithActor(ctx, consensus.ByCluster),
-		change{of: n, account: n.Account, edit: noEdit, maintenance: true})
+		change{target: n, account: n.Account, edit: noEdit, maintenance: true})
 	return err
 }
 
@@ -64,10 +64,10 @@ func (s *Sites) trimHistory(ctx context.Context) error {
 		return err
 	}
 	var deletes []pinset.Op
-	for _, v := range entries[min(len(entries), keptChanges):] {
+	for _, v := range entries[min(len(entries), maxHistory):] {
 		deletes = append(deletes, pinset.DelValueOp(v.Key))
 	}
-	for some := range slices.Chunk(deletes, batch) {
+	for some := range slices.Chunk(deletes, deleteBatch) {
 		if _, err := s.o.State.Commit(ctx, consensus.CommitOptions{}, some...); err != nil {
 			return err
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-func (p publisher) tidy() {
+func (p publisher) prune() {
 	p.t.Helper()
 	_, err := p.sites.LeaderTasks()[0].Do(p.admin)
 	p.check(err)
@@ -37,7 +37,7 @@ func TestTidyPinsVersionsOfEarlierReleases(t *testing.T) {
 	p.check(err)
 	p.check(records.Commit(p.admin, p.Replicated(), op))
 	p.counts("alice", 1)
-	p.tidy()
+	p.prune()
 	p.counts("alice", 2)
 	p.leads(second, "site")
 }
@@ -56,7 +56,7 @@ func TestTidyRemovesPlainNamesWithoutAKey(t *testing.T) {
 	if stored := p.keysBelow("name/"); len(stored) != 2 {
 		t.Fatalf("the stored names are %q, want two", stored)
 	}
-	p.tidy()
+	p.prune()
 	if stored := p.keysBelow("name/"); !slices.Equal(stored, []string{p.get("stays").IPNS}) {
 		t.Errorf("the stored names are %q, want the one with a key", stored)
 	}
@@ -75,7 +75,7 @@ func TestTidyKeepsTheLatestHistory(t *testing.T) {
 		p.check(records.Commit(p.admin, p.Replicated(), some...))
 	}
 	p.change(p.admin, "site", api.NameRequest{Cid: p.content("first")})
-	p.tidy()
+	p.prune()
 	if left := len(p.keysBelow("name-log/")); left != kept || len(p.history("site", 9)) != 1 {
 		t.Errorf("%d entries are left, want %d with the latest", left, kept)
 	}

@@ -43,8 +43,8 @@ func (s *Sites) checkEditor(ctx context.Context, n keys.Site) error {
 	return nil
 }
 
-// onlyContent is the error for an editor's request that needs the owner.
-func (s *Sites) onlyContent(n keys.Site) error {
+// errOwnerOnly is the error for an editor's request that needs the owner.
+func (s *Sites) errOwnerOnly(n keys.Site) error {
 	return forbidden("editors may change only the content of %s; ask its owner, %s", n.Label,
 		s.names().Of(n.Account))
 }
@@ -118,9 +118,9 @@ func isAccount(id string) func(keys.SiteEditor) bool {
 	return func(e keys.SiteEditor) bool { return e.Account == id }
 }
 
-// keepUnshared removes the saved editors that the current name no longer has, so that a restore
-// undoes no revocation. It reports whether that is a change.
-func keepUnshared(saved *keys.Site, now keys.Site) (changed bool) {
+// dropRevokedEditors removes the saved editors that the current name no longer has, so that a
+// restore undoes no revocation. It reports whether that is a change.
+func dropRevokedEditors(saved *keys.Site, now keys.Site) (changed bool) {
 	had := len(saved.Editors)
 	saved.Editors = slices.DeleteFunc(saved.Editors, func(e keys.SiteEditor) bool {
 		return len(now.Versions) > 0 && !slices.Contains(now.Editors, e)

@@ -27,10 +27,10 @@ func conflict(format string, args ...any) error {
 	return httperr.With(http.StatusConflict, fmt.Errorf(format, args...))
 }
 
-func taken(address string) error { return conflict("%s is taken; choose another one", address) }
+func errTaken(address string) error { return conflict("%s is taken; choose another one", address) }
 
-// changed returns the error for a publisher that lost to a concurrent change.
-func changed(n keys.Site, names api.AccountNames) error {
+// errChanged returns the error for a publisher that lost to a concurrent change.
+func errChanged(n keys.Site, names api.AccountNames) error {
 	now := n.Current()
 	if now.At.IsZero() {
 		return conflict("%s now leads to %s; look at it, then try again", n.Label,

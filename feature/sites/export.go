@@ -39,11 +39,11 @@ func (s *Sites) export(ctx context.Context, address string) (out api.ExportedKey
 	}
 	who := consensus.OwnerOf(ctx)
 	switch {
-	case n.key.Private == nil, !n.may(ctx, consensus.See):
+	case n.key.Private == nil, !n.allows(ctx, consensus.See):
 		return out, notFound(address)
 	case n.key.IsSelf() && who.Confined:
 		return out, forbidden("%s has the key self, which only an administrator may export", address)
-	case who.Publishes != "", !n.may(ctx, consensus.Change):
+	case who.Publishes != "", !n.allows(ctx, consensus.Change):
 		return out, forbidden("%s belongs to %s; only its owner or an administrator may export its key",
 			address, s.names().Of(n.Account))
 	}

@@ -35,7 +35,7 @@ func Open(p *peer.Peer, o Options) (*Sites, error) {
 			Sealer: p.Secrets(), Hosts: domains.New(hosts), Now: p.Now, Logger: o.Logger})
 		hosts.Certs = issued
 	}
-	s := newSites(parts{Options: o, State: p.Replicated(), IPNS: p.IPNS(), Keys: p.SharedKeys(),
+	s := newSites(dependencies{Options: o, State: p.Replicated(), IPNS: p.IPNS(), Keys: p.SharedKeys(),
 		Domains: domains.New(hosts), Certs: issued, Pins: p.Pinset(), DAG: p.Node().DAG, Now: p.Now,
 		CheckCopies: p.CheckCopies})
 	p.UseSites(s)

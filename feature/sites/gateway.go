@@ -24,12 +24,12 @@ func (s *Sites) At(ctx context.Context, address string) (gateway.Name, bool, err
 	}
 	return gateway.Name{Title: n.Called(), Files: files, Preview: n.Current().Label != "",
 		Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...), SPA: n.SPA,
-		History: earlier(n)}, true, nil
+		History: earlierVersions(n)}, true, nil
 }
 
-// earlier returns the versions that were replaced since the latest takedown, if they are whole
-// folders and not denied.
-func earlier(n keys.Site) (all []gateway.PastVersion) {
+// earlierVersions returns the versions that were replaced since the latest takedown, if they are
+// whole folders and not denied.
+func earlierVersions(n keys.Site) (all []gateway.PastVersion) {
 	var replaced time.Time // zero for the current version
 	for _, v := range n.Versions {
 		if v.Preview {

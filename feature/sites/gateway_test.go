@@ -24,7 +24,7 @@ func TestReserves(t *testing.T) {
 		{"", "https://gateway.test", "localhost", false},
 	} {
 		hosts := domains.Settings{Sites: c.sites, Gateway: c.gateway}
-		s := newSites(parts{Options: Options{Hosts: hosts}})
+		s := newSites(dependencies{Options: Options{Hosts: hosts}})
 		if got := s.Reserves(c.host); got != c.want {
 			t.Errorf("%+v: got %v", c, got)
 		}
@@ -53,7 +53,7 @@ func TestEarlierVersionsEndWithATakedown(t *testing.T) {
 			r.apply(&n, v)
 		}
 		var got []string
-		for _, v := range earlier(n) {
+		for _, v := range earlierVersions(n) {
 			got = append(got, v.Cid)
 		}
 		if strings.Join(got, " ") != want {

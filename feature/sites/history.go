@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// keptChanges is the length of the history of all names together.
-const keptChanges = 10_000
+// maxHistory is the length of the history of all names together.
+const maxHistory = 10_000
 
 // historyEntry is the stored record of one change. It reads as the sentence "By Did Title".
 type historyEntry struct {
@@ -92,7 +92,7 @@ func (s *Sites) changeID(name string) string {
 }
 
 // logChange stores the history entry and the pending CDN purge.
-func (s *Sites) logChange(ctx context.Context, st *step) error {
+func (s *Sites) logChange(ctx context.Context, st *attempt) error {
 	if st.unchanged() {
 		return nil
 	}
@@ -107,7 +107,7 @@ func (s *Sites) logChange(ctx context.Context, st *step) error {
 			c.Credential = a.Credential
 		}
 		consensus.Describe(ctx, "%s %s", publicChange(c).Action(s.names()), c.Title)
-		if st.renumbered && c.Did == api.DidSet {
+		if st.copiesChanged && c.Did == api.DidSet {
 			consensus.Describe(ctx, "set the copies of %s to %s", c.Title, st.copies)
 		}
 		st.add(s.history.Put(id, c))

@@ -21,14 +21,14 @@ import (
 )
 
 const (
-	// inspectLimit bounds the wait for blocks that this peer lacks.
-	inspectLimit = 3 * time.Second
+	// inspectTimeout bounds the wait for blocks that this peer lacks.
+	inspectTimeout = 3 * time.Second
 	// maxWarnings bounds the warnings for each file.
 	maxWarnings = 20
 )
 
-// pinned reports whether some account has pinned a version, or it points to another name.
-func (s *Sites) pinned(ctx context.Context, v keys.SiteVersion) (bool, error) {
+// isPinned reports whether some account has pinned a version, or it points to another name.
+func (s *Sites) isPinned(ctx context.Context, v keys.SiteVersion) (bool, error) {
 	c, err := clusterapi.DecodeCid(v.Cid)
 	if err != nil {
 		return true, nil
@@ -38,9 +38,9 @@ func (s *Sites) pinned(ctx context.Context, v keys.SiteVersion) (bool, error) {
 
 // checkAvailable refuses a version that is neither pinned nor still stored.
 func (s *Sites) checkAvailable(ctx context.Context, v keys.SiteVersion) error {
-	ctx, cancel := context.WithTimeout(ctx, inspectLimit)
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
-	pinned, err := s.pinned(ctx, v)
+	pinned, err := s.isPinned(ctx, v)
 	if err != nil {
 		return err
 	}
@@ -64,16 +64,16 @@ func (s *Sites) root(ctx context.Context, v keys.SiteVersion) ipld.Node {
 }
 
 // inspect returns the problems of a website that depend only on its content. Other content has
-// none. [Sites.relevant] hides those that a name's settings solve.
+// none. [Sites.relevantWarnings] hides those that a name's settings solve.
 func (s *Sites) inspect(ctx context.Context, v keys.SiteVersion) []keys.SiteWarning {
-	ctx, cancel := context.WithTimeout(blocks.ForReader(ctx), inspectLimit)
+	ctx, cancel := context.WithTimeout(blocks.ForReader(ctx), inspectTimeout)
 	defer cancel()
 	folder, err := unixfs.NewDirectoryFromNode(s.o.DAG, s.root(ctx, v))
 	if err != nil || v.Path != "" {
 		return nil
 	}
 	warnings := s.inspectRules(ctx, folder)
-	site := s.survey(ctx, folder, true)
+	site := s.scanFolder(ctx, folder, true)
 	if site.complete && len(site.files) == 0 {
 		warnings = append(warnings, keys.SiteWarning{Kind: api.WarnEmpty,
 			Text: "the folder has no files, so visitors see nothing"})

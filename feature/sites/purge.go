@@ -13,8 +13,8 @@ import (
 
 // queuePurge returns the operation that makes the CDN drop all addresses of a name, as they are
 // before and after a step.
-func (s *Sites) queuePurge(id string, st *step) pinset.Op {
-	return s.purgeOp(id, st.of.key.Name, st.before.Site, st.after)
+func (s *Sites) queuePurge(id string, st *attempt) pinset.Op {
+	return s.purgeOp(id, st.target.key.Name, st.before.Site, st.after)
 }
 
 // purgeOp is queuePurge for the two states of a name.

@@ -32,14 +32,14 @@ type name struct {
 
 func (n name) exists() bool { return len(n.Versions) > 0 }
 
-// shown returns the content of the current version. It is undefined for a new name.
-func (n name) shown() clusterapi.Cid {
+// currentCID returns the content of the current version. It is undefined for a new name.
+func (n name) currentCID() clusterapi.Cid {
 	c, _ := clusterapi.DecodeCid(n.Current().Cid)
 	return c
 }
 
-// may reports whether the owner of ctx may see a name, or change it as its owner.
-func (n name) may(ctx context.Context, do consensus.Act) bool {
+// allows reports whether the owner of ctx may see a name, or change it as its owner.
+func (n name) allows(ctx context.Context, do consensus.Act) bool {
 	who := consensus.OwnerOf(ctx)
 	if who.Publishes != "" {
 		return who.Publishes == n.Label || slices.Contains(n.Former, who.Publishes)
@@ -60,7 +60,7 @@ func (s *Sites) List(ctx context.Context) (list []api.Name, err error) {
 		return nil, err
 	}
 	for _, n := range all {
-		if !n.exists() || !n.may(ctx, consensus.See) {
+		if !n.exists() || !n.allows(ctx, consensus.See) {
 			continue
 		}
 		public, err := s.withCopies(ctx, n.Site)
@@ -110,7 +110,7 @@ func (s *Sites) Get(ctx context.Context, address string) (api.Name, error) {
 	if err != nil {
 		return api.Name{}, err
 	}
-	if !n.exists() || !n.may(ctx, consensus.See) {
+	if !n.exists() || !n.allows(ctx, consensus.See) {
 		return api.Name{}, notFound(address)
 	}
 	return s.withCopies(ctx, n.Site)

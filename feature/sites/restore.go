@@ -25,27 +25,28 @@ import (
 // lacks it. Package ipns makes the IPNS records follow the restored names.
 
 const (
-	keptDown     = "names that were taken down"
-	keptUnshared = "removals of editors"
+	takedownsNote      = "names that were taken down"
+	revokedEditorsNote = "removals of editors"
 )
 
-// restoring is one restore.
-type restoring struct {
+// restoreRun is one restore.
+type restoreRun struct {
 	*Sites
 	only string // the IPNS name of the only name to restore, if any
-	// older has the IPNS names that the restore turns back as a whole, whatever is written meanwhile:
-	// those with a key or a record before it, and those that lose an address.
-	older map[string]bool
+	// revertedNames has the IPNS names that the restore turns back as a whole, whatever is written
+	// meanwhile: those with a key or a record before it, and those that lose an address.
+	revertedNames map[string]bool
 	// The names that were taken down, and that the backup lacks:
-	stays    map[string]bool               // the keys of their values
-	used     map[string]bool               // their addresses that other names get back
-	replaced map[string]*keys.SiteTakedown // by label, if another name gets that back
+	retainedKeys    map[string]bool               // the keys of their values
+	reusedAddresses map[string]bool               // their addresses that other names get back
+	takedowns       map[string]*keys.SiteTakedown // by label, if another name gets that back
 }
 
 // Restoring implements restore.Keeper.
 func (s *Sites) Restoring(ctx context.Context, from restore.Source) (_ restore.Rules, err error) {
-	r := &restoring{Sites: s, stays: make(map[string]bool), used: make(map[string]bool),
-		replaced: make(map[string]*keys.SiteTakedown), older: make(map[string]bool)}
+	r := &restoreRun{Sites: s, retainedKeys: make(map[string]bool),
+		reusedAddresses: make(map[string]bool),
+		takedowns:       make(map[string]*keys.SiteTakedown), revertedNames: make(map[string]bool)}
 	rules := restore.Rules{Decide: r.decide,
 		Spaces: []string{space.Name, space.Address, space.Key, space.Self, space.NameOwner}}
 	switch {
@@ -69,7 +70,7 @@ func (*Sites) Selection(only api.RestorePart) restore.Selection {
 
 // holdTakenDown finds the names that were taken down, and that the backup lacks. It returns the
 // owners of the claims of those that stay.
-func (r *restoring) holdTakenDown(ctx context.Context,
+func (r *restoreRun) holdTakenDown(ctx context.Context,
 	from restore.Source) (held []string, _ error) {
 	all, err := r.published.Readable(ctx, func(records.Unreadable) {}) // a restore repairs those
 	if err != nil {
@@ -80,11 +81,11 @@ func (r *restoring) holdTakenDown(ctx context.Context,
 		return nil, err
 	}
 	for name := range known {
-		r.older[name.String()] = true
+		r.revertedNames[name.String()] = true
 	}
 	down := make(map[string]keys.Site)
 	for _, n := range all {
-		r.older[n.ID] = true
+		r.revertedNames[n.ID] = true
 		if n.Value.Gone != nil {
 			down[n.ID] = n.Value
 		}
@@ -94,7 +95,7 @@ func (r *restoring) holdTakenDown(ctx context.Context,
 	}
 	err = from.Values([]string{space.Address, space.Name}, func(key string, _ []byte) error {
 		if address, ok := strings.CutPrefix(key, r.addresses.Prefix); ok {
-			r.used[address] = true
+			r.reusedAddresses[address] = true
 		}
 		delete(down, strings.TrimPrefix(key, r.published.Prefix))
 		return nil
@@ -104,16 +105,16 @@ func (r *restoring) holdTakenDown(ctx context.Context,
 	}
 	for id, n := range down {
 		name, err := boxoipns.NameFromString(id)
-		if err != nil || !n.Plain && r.used[n.Label] {
-			r.replaced[n.Label] = n.Gone
+		if err != nil || !n.Plain && r.reusedAddresses[n.Label] {
+			r.takedowns[n.Label] = n.Gone
 			continue
 		}
 		key := known[name]
 		key.Name = name
 		for _, value := range append(r.valuesOf(id, n), key.Values()...) {
-			r.stays[value] = true
+			r.retainedKeys[value] = true
 		}
-		delete(r.older, id)
+		delete(r.revertedNames, id)
 		held = append(held, consensus.ForName+id)
 	}
 	return held, nil
@@ -128,8 +129,8 @@ func (s *Sites) valuesOf(id string, n keys.Site) []string {
 	return values
 }
 
-func (r *restoring) decide(_ context.Context, c *restore.Change) error {
-	stays := r.stays[c.Key] && !c.Saved.Exists
+func (r *restoreRun) decide(_ context.Context, c *restore.Change) error {
+	stays := r.retainedKeys[c.Key] && !c.Saved.Exists
 	if stays {
 		c.Stay()
 	}
@@ -141,7 +142,7 @@ func (r *restoring) decide(_ context.Context, c *restore.Change) error {
 		return nil
 	}
 	if c.IsLate() && !stays {
-		if !r.older[id] {
+		if !r.revertedNames[id] {
 			return nil
 		}
 		c.Remove()
@@ -154,22 +155,22 @@ func (r *restoring) decide(_ context.Context, c *restore.Change) error {
 }
 
 // decideAddress makes an address that is written during the restore share the fate of its name.
-func (r *restoring) decideAddress(address string, c *restore.Change) error {
+func (r *restoreRun) decideAddress(address string, c *restore.Change) error {
 	at, absent := r.addresses.Codec.Decode(c.Current.Data)
 	switch {
 	case absent != nil: // or damaged
 	case r.only != "" && at.Name != r.only:
 		return addressInUse(address) // it was taken during the restore
-	case c.IsLate() && r.older[at.Name]:
+	case c.IsLate() && r.revertedNames[at.Name]:
 		c.Remove()
 	case c.Written != 0 && c.Saved.Exists:
-		r.older[at.Name] = true
+		r.revertedNames[at.Name] = true
 	}
 	return nil
 }
 
 // purge makes the CDN drop a name that the restore changes.
-func (r *restoring) purge(id string, c *restore.Change) {
+func (r *restoreRun) purge(id string, c *restore.Change) {
 	name, err := boxoipns.NameFromString(id)
 	if err != nil || !r.o.HasCDN || bytes.Equal(c.Result.Data, c.Current.Data) {
 		return
@@ -181,7 +182,7 @@ func (r *restoring) purge(id string, c *restore.Change) {
 
 // decideName keeps the takedown of a name, and the removals of its editors. stays says that the
 // backup lacks the name.
-func (r *restoring) decideName(c *restore.Change, stays bool) error {
+func (r *restoreRun) decideName(c *restore.Change, stays bool) error {
 	now, _ := r.published.Codec.Decode(c.Current.Data) // a restore repairs a damaged one
 	c.Describe("names", now.Called())
 	if !c.Result.Exists {
@@ -190,13 +191,13 @@ func (r *restoring) decideName(c *restore.Change, stays bool) error {
 	after, err := r.published.Codec.Decode(c.Result.Data)
 	if err != nil && now.Gone != nil { // unreadable, so it cannot take the takedown
 		c.Stay()
-		c.Kept(keptDown, now.Called())
+		c.Kept(takedownsNote, now.Called())
 	}
 	if err != nil {
 		return nil
 	}
-	if keepUnshared(&after, now) {
-		c.Kept(keptUnshared, after.Called())
+	if dropRevokedEditors(&after, now) {
+		c.Kept(revokedEditorsNote, after.Called())
 		data, err := r.published.Codec.Encode(after)
 		if err != nil {
 			return err
@@ -204,22 +205,22 @@ func (r *restoring) decideName(c *restore.Change, stays bool) error {
 		c.Set(data)
 	}
 	if stays {
-		isUsed := func(address string) bool { return r.used[address] }
+		isUsed := func(address string) bool { return r.reusedAddresses[address] }
 		after.Hosts = slices.DeleteFunc(after.Hosts, isUsed)
 		after.Former = slices.DeleteFunc(after.Former, isUsed)
-	} else if !r.keepDown(&after, now) {
+	} else if !r.carryTakedown(&after, now) {
 		return nil
 	}
-	c.Kept(keptDown, after.Called())
+	c.Kept(takedownsNote, after.Called())
 	data, err := r.published.Codec.Encode(after)
 	c.Set(data)
 	return err
 }
 
-// keepDown adds the takedown and the denials of the current name to the saved one. It reports
+// carryTakedown adds the takedown and the denials of the current name to the saved one. It reports
 // whether that is a change.
-func (r *restoring) keepDown(saved *keys.Site, now keys.Site) (changed bool) {
-	for _, gone := range []*keys.SiteTakedown{now.Gone, r.replaced[saved.Label]} {
+func (r *restoreRun) carryTakedown(saved *keys.Site, now keys.Site) (changed bool) {
+	for _, gone := range []*keys.SiteTakedown{now.Gone, r.takedowns[saved.Label]} {
 		if saved.Gone == nil && gone != nil {
 			saved.Gone, changed = gone, true
 		}
@@ -233,7 +234,7 @@ func (r *restoring) keepDown(saved *keys.Site, now keys.Site) (changed bool) {
 }
 
 // selectName returns the name to restore alone, or nil if the backup lacks it.
-func (r *restoring) selectName(ctx context.Context, from restore.Source) (*restore.Part, error) {
+func (r *restoreRun) selectName(ctx context.Context, from restore.Source) (*restore.Part, error) {
 	saved, err := r.savedName(from)
 	if err != nil || saved.IPNS == "" {
 		return nil, err
@@ -268,7 +269,7 @@ func (r *restoring) selectName(ctx context.Context, from restore.Source) (*resto
 
 // savedName returns the name of the backup at an address, or the zero name. An address takes
 // precedence over the label of a plain name.
-func (r *restoring) savedName(from restore.Source) (found keys.Site, err error) {
+func (r *restoreRun) savedName(from restore.Source) (found keys.Site, err error) {
 	address := from.Only.Name
 	err = from.Values([]string{space.Name}, func(key string, data []byte) error {
 		n, err := r.published.Codec.Decode(data)
@@ -286,7 +287,7 @@ func (r *restoring) savedName(from restore.Source) (found keys.Site, err error) 
 }
 
 // checkAddresses refuses a saved name if another name has one of its addresses.
-func (r *restoring) checkAddresses(ctx context.Context, saved keys.Site) error {
+func (r *restoreRun) checkAddresses(ctx context.Context, saved keys.Site) error {
 	for _, address := range addressesOf(saved) {
 		other, err := r.find(ctx, address)
 		if err != nil && !r.leadsTo(ctx, address, saved.IPNS) { // a restore repairs its own record
@@ -297,17 +298,17 @@ func (r *restoring) checkAddresses(ctx context.Context, saved keys.Site) error {
 		}
 	}
 	for _, host := range saved.Hosts {
-		twin := domains.WWWCounterpart(host)
-		other, err := r.find(ctx, twin)
+		counterpart := domains.WWWCounterpart(host)
+		other, err := r.find(ctx, counterpart)
 		if err == nil && other.exists() && other.IPNS != saved.IPNS &&
 			!r.leadsTo(ctx, host, saved.IPNS) {
-			return addressInUse(twin)
+			return addressInUse(counterpart)
 		}
 	}
 	return nil
 }
 
-func (r *restoring) leadsTo(ctx context.Context, address, id string) bool {
+func (r *restoreRun) leadsTo(ctx context.Context, address, id string) bool {
 	at, err := r.addresses.Get(ctx, address)
 	return err == nil && at.Value.Name == id
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-// parts are the parts of a peer that the names use.
-type parts struct {
+// dependencies are the parts of a peer that the names use.
+type dependencies struct {
 	Options
 	State   *consensus.Consensus
 	IPNS    *ipns.Service
@@ -38,14 +38,14 @@ type parts struct {
 // may be called from any goroutine. They find a name by an address: a label, a custom domain or an
 // IPNS name.
 type Sites struct {
-	o         parts
+	o         dependencies
 	published records.Table[keys.Site]
 	addresses records.Table[ipns.Address]
 	history   records.Table[historyEntry]
 	bucketOf  BucketFinder // nil: there are no buckets
 }
 
-func newSites(o parts) *Sites {
+func newSites(o dependencies) *Sites {
 	return &Sites{o: o, published: keys.Sites(o.State), addresses: ipns.Addresses(o.State),
 		history: records.NewTable[historyEntry](o.State, space.NameLog+"/")}
 }

@@ -42,7 +42,7 @@ func TestStoredNames(t *testing.T) {
 			`"warnings":[{"file":"_headers","line":2,"text":"no colon"},{"file":"_redirects","text":"x"}]}`
 		plain = `"versions":[{"cid":"","path":"/ipns/example.test",` + at + `}]}`
 	)
-	s := newSites(parts{Domains: domains.New(domains.Options{
+	s := newSites(dependencies{Domains: domains.New(domains.Options{
 		Settings: domains.Settings{Gateway: "https://gateway.test", Sites: "sites.test"}})})
 	for _, c := range []struct{ stored, public string }{
 		{
@@ -70,7 +70,7 @@ func TestStoredNames(t *testing.T) {
 // Editors and restored versions keep their stored form.
 func TestStoredEditorsAndRestores(t *testing.T) {
 	const may, june = `"at":"2026-05-01T10:00:00Z"`, `"at":"2026-06-01T10:00:00Z"`
-	n := reencode(t, newSites(parts{}).published.Codec, `{"version":1,"label":"a","versions":[`+
+	n := reencode(t, newSites(dependencies{}).published.Codec, `{"version":1,"label":"a","versions":[`+
 		`{"cid":"bafya",`+june+`,"by":"team","person":"ben","restored":true,"first":{`+may+
 		`,"by":"anna"}}],"spa":true,"editors":[{"account":"team","tenure":"5f0c"}]}`)
 	checkJSON(t, publicVersion(n.Current()),
@@ -80,7 +80,7 @@ func TestStoredEditorsAndRestores(t *testing.T) {
 // The entries of the history are those of earlier releases, and the API shows all their fields.
 func TestStoredHistory(t *testing.T) {
 	const at = `"at":"2026-03-01T10:00:00.123Z",`
-	s := newSites(parts{})
+	s := newSites(dependencies{})
 	for _, fields := range []string{
 		`"did":"previewed","title":"a","ipns":"k51","cid":"bafya","credential":"token 1"}`,
 		`"did":"shared","title":"a","ipns":"k51","undo":{"unshare":"bob"},"person":"al","editor":"bob"}`,

@@ -11,22 +11,22 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 )
 
-// maxSurveyed bounds the files and folders that a survey looks at.
-const maxSurveyed = 2000
+// maxScanned bounds the files and folders that a survey looks at.
+const maxScanned = 2000
 
-var errSurveyEnds = errors.New("the survey has seen enough")
+var errStopScan = errors.New("the survey has seen enough")
 
-// survey is the outline of a folder.
-type survey struct {
+// folderScan is the outline of a folder.
+type folderScan struct {
 	home     homePage           // zero if there is none
 	files    map[string]cid.Cid // by path; those near the root come first if not all fit
 	complete bool
 }
 
-// survey lists a folder, as far as time and maxSurveyed allow. A brief survey ends as soon as it
+// scanFolder lists a folder, as far as time and maxScanned allow. A brief survey ends as soon as it
 // can tell that the folder is neither empty nor a single-page app.
-func (s *Sites) survey(ctx context.Context, root unixfs.Directory, brief bool) survey {
-	found := survey{home: s.homeOf(ctx, root), files: make(map[string]cid.Cid)}
+func (s *Sites) scanFolder(ctx context.Context, root unixfs.Directory, brief bool) folderScan {
+	found := folderScan{home: s.homeOf(ctx, root), files: make(map[string]cid.Cid)}
 	type folder struct {
 		unixfs.Directory
 		path string
@@ -34,8 +34,8 @@ func (s *Sites) survey(ctx context.Context, root unixfs.Directory, brief bool) s
 	seen := 0
 	for queue := []folder{{root, ""}}; len(queue) > 0; queue = queue[1:] {
 		err := queue[0].ForEachLink(ctx, func(link *ipld.Link) error {
-			if seen++; seen > maxSurveyed {
-				return errSurveyEnds
+			if seen++; seen > maxScanned {
+				return errStopScan
 			}
 			at := path.Join(queue[0].path, link.Name)
 			below, err := s.folderAt(ctx, link.Cid)
@@ -48,7 +48,7 @@ func (s *Sites) survey(ctx context.Context, root unixfs.Directory, brief bool) s
 			}
 			found.files[at] = link.Cid
 			if brief && (!found.home.isShell() || isPage(at)) {
-				return errSurveyEnds
+				return errStopScan
 			}
 			return nil
 		})
@@ -91,7 +91,7 @@ func isPage(at string) bool {
 }
 
 // pages returns the paths of the pages.
-func (s survey) pages() (paths []string) {
+func (s folderScan) pages() (paths []string) {
 	for at := range s.files {
 		if isPage(at) {
 			paths = append(paths, at)
@@ -101,4 +101,4 @@ func (s survey) pages() (paths []string) {
 }
 
 // isApp reports whether the only page is a home page that a script fills.
-func (s survey) isApp() bool { return s.home.isShell() && len(s.pages()) == 0 }
+func (s folderScan) isApp() bool { return s.home.isShell() && len(s.pages()) == 0 }

@@ -19,7 +19,7 @@ func (s *Sites) addURLs(n *api.Name) {
 	for i, v := range n.Versions {
 		n.Versions[i].URL, n.Versions[i].LocalURL = s.urlsOf(v.Label, forPath || v.File != "")
 	}
-	n.Warnings = s.relevant(*n)
+	n.Warnings = s.relevantWarnings(*n)
 }
 
 // urlsOf returns the URL of a label's own host, which is public, local or absent. Some content is
@@ -32,8 +32,8 @@ func (s *Sites) urlsOf(label string, fineBelowPath bool) (public, local string) 
 	return s.o.Domains.SubdomainURL(label)
 }
 
-// relevant returns the warnings of a name that apply with its settings and this peer's.
-func (s *Sites) relevant(n api.Name) (warnings []api.Warning) {
+// relevantWarnings returns the warnings of a name that apply with its settings and this peer's.
+func (s *Sites) relevantWarnings(n api.Name) (warnings []api.Warning) {
 	hasURL := n.URL != "" || n.LocalURL != ""
 	hasHost := hasURL || len(n.Hosts) > 0
 	for _, w := range n.Warnings {

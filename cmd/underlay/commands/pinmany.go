@@ -124,7 +124,7 @@ func writeChanges(w io.Writer, in io.Reader, template change) (found findings, e
 		if errors.Is(e.Err, pinlist.ErrColumns) {
 			e.Err, guessed = nil, template.Op == "pin"
 		}
-		if template.Op == "unpin" && pinlist.InOption(e.Err) {
+		if template.Op == "unpin" && pinlist.IsOptionError(e.Err) {
 			e.Err, e.PinOptions = nil, template.PinOptions
 		}
 		if e.Cid == "" && e.Err == nil {

@@ -21,12 +21,12 @@ import (
 
 // Bucket is a folder in an S3 bucket.
 type Bucket struct {
-	s3      atomic.Pointer[s3.Client] // for the bucket's region
-	name    *string
-	prefix  string // empty, or ends with a slash
-	own     bool   // the requests have the peer's own credentials
-	atAWS   bool   // no endpoint was set
-	waiting func(why error)
+	s3             atomic.Pointer[s3.Client] // for the bucket's region
+	name           *string
+	prefix         string // empty, or ends with a slash
+	ownCredentials bool   // the requests have the peer's own credentials
+	atAWS          bool   // no endpoint was set
+	onThrottle     func(why error)
 }
 
 // openBucket returns the folder s3://BUCKET/PREFIX.
@@ -51,7 +51,7 @@ func openBucket(ctx context.Context, place string, with Options) (*Bucket, error
 			access.Session)
 	}
 	b := newBucket(place, o, with)
-	b.own = own
+	b.ownCredentials = own
 	return b, nil
 }
 
@@ -61,7 +61,8 @@ func newBucket(place string, o s3.Options, with Options) *Bucket {
 	o.Retryer, o.HTTPSignerV4 = newRetryer(), newSigner()
 	withSlash := strings.TrimSuffix(strings.TrimPrefix(place, "s3://"), "/") + "/"
 	name, prefix, _ := strings.Cut(withSlash, "/")
-	b := &Bucket{name: &name, prefix: prefix, atAWS: o.BaseEndpoint == nil, waiting: with.Waiting}
+	b := &Bucket{name: &name, prefix: prefix, atAWS: o.BaseEndpoint == nil,
+		onThrottle: with.OnThrottle}
 	b.s3.Store(s3.New(o))
 	return b
 }
@@ -90,7 +91,7 @@ func (b *Bucket) List(ctx context.Context, dir string) (map[string]File, error) 
 		for _, object := range page.Contents {
 			if key := aws.ToString(object.Key); !strings.HasSuffix(key, "/") {
 				files[strings.TrimPrefix(key, b.prefix)] = File{Size: aws.ToInt64(object.Size),
-					Archived: needsThaw(object.StorageClass)}
+					Archived: isArchived(object.StorageClass)}
 			}
 		}
 		if !aws.ToBool(page.IsTruncated) {
@@ -105,9 +106,9 @@ func (b *Bucket) List(ctx context.Context, dir string) (map[string]File, error) 
 	}
 }
 
-// needsThaw reports whether a class is unreadable without a request to restore it. GLACIER_IR and
+// isArchived reports whether a class is unreadable without a request to restore it. GLACIER_IR and
 // Google's ARCHIVE are readable. Listings do not show the archive tiers of INTELLIGENT_TIERING.
-func needsThaw(class types.ObjectStorageClass) bool {
+func isArchived(class types.ObjectStorageClass) bool {
 	return class == types.ObjectStorageClassGlacier || class == types.ObjectStorageClassDeepArchive
 }
 

@@ -75,7 +75,7 @@ func TestRefusalsOfProviders(t *testing.T) {
 func waitsForEveryRequest(t *testing.T, b *Bucket, s *storetest.Store, busy storetest.Refusal) {
 	const refusals = 12
 	requests, pauses := 0, 0
-	b.waiting = func(error) { pauses++ }
+	b.onThrottle = func(error) { pauses++ }
 	s.SetPage(1)
 	s.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
 		if requests++; requests%(refusals+1) == 0 {
@@ -97,7 +97,7 @@ func waitsForEveryRequest(t *testing.T, b *Bucket, s *storetest.Store, busy stor
 	}
 }
 
-func TestPatience(t *testing.T) {
+func TestThrottling(t *testing.T) {
 	const forever, second, minute = 1000, time.Second, time.Minute
 	slow, many := storetest.SlowDown(), storetest.TooManyRequests()
 	for name, c := range map[string]struct {
@@ -253,8 +253,8 @@ func TestParts(t *testing.T) {
 	})
 	const size = partBytes + 2
 	err := b.Create(t.Context(), "new", func(w io.Writer) error {
-		wantError(t, Expect(w, 5<<40), ErrTooLarge, "directory")
-		testkit.Must(t, Expect(w, maxParts*(size-1)+1))
+		wantError(t, SetSizeHint(w, 5<<40), ErrTooLarge, "directory")
+		testkit.Must(t, SetSizeHint(w, maxParts*(size-1)+1))
 		u := w.(*upload)
 		u.parts = make([]types.CompletedPart, maxParts-3) // as if these were sent
 		_, err := w.Write(make([]byte, 3*size))

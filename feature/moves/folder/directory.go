@@ -16,8 +16,8 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 )
 
-// Unfinished ends the name of a file in a directory until its write is complete.
-const Unfinished = ".part"
+// PartialSuffix ends the name of a file in a directory until its write is complete.
+const PartialSuffix = ".part"
 
 // directory is a local folder. Writes to it never fill the peer's data disk.
 type directory struct {
@@ -121,7 +121,7 @@ func (d directory) replace(name string, write func(io.Writer) error) error {
 		return markFull(err)
 	}
 	// After a crash, the next attempt uses the same file.
-	file, err := os.OpenFile(name+Unfinished, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	file, err := os.OpenFile(name+PartialSuffix, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return markFull(err)
 	}
@@ -145,10 +145,10 @@ func markFull(err error) error {
 	return err
 }
 
-// markingWriter applies markFull to the errors of a file.
-type markingWriter struct{ file *os.File }
+// diskFullWriter applies markFull to the errors of a file.
+type diskFullWriter struct{ file *os.File }
 
-func (m markingWriter) Write(p []byte) (int, error) {
+func (m diskFullWriter) Write(p []byte) (int, error) {
 	n, err := m.file.Write(p)
 	return n, markFull(err)
 }
@@ -170,9 +170,9 @@ func makeDir(dir string) error {
 
 // fill writes the content of a file, and syncs it.
 func (d directory) fill(file *os.File, write func(io.Writer) error) error {
-	var w io.Writer = markingWriter{file}
+	var w io.Writer = diskFullWriter{file}
 	if d.data != "" && disk.SameFileSystem(d.path, d.data) {
-		w = reserveWriter{w, d.data, keepFree}
+		w = minFreeWriter{w, d.data, minFreeSpace}
 	}
 	if err := write(w); err != nil {
 		return err
@@ -193,19 +193,19 @@ func (d directory) Remove(_ context.Context, name string) error {
 	return disk.SyncDirIfSupported(filepath.Dir(name))
 }
 
-// keepFree is the space that a write leaves on the peer's disk. A peer without space cannot even
-// record the failure.
-const keepFree = 96 << 20
+// minFreeSpace is the space that a write leaves on the peer's disk. A peer without space cannot
+// even record the failure.
+const minFreeSpace = 96 << 20
 
-// reserveWriter refuses writes that would leave less than keep bytes on the disk of dir.
-type reserveWriter struct {
+// minFreeWriter refuses writes that would leave less than keep bytes on the disk of dir.
+type minFreeWriter struct {
 	io.Writer
-	dir  string
-	keep int64
+	dir     string
+	minFree int64
 }
 
-func (s reserveWriter) Write(p []byte) (int, error) {
-	if space, err := disk.Measure(s.dir); err == nil && space.Free-int64(len(p)) < s.keep {
+func (s minFreeWriter) Write(p []byte) (int, error) {
+	if space, err := disk.Measure(s.dir); err == nil && space.Free-int64(len(p)) < s.minFree {
 		return 0, fmt.Errorf("%w: it would fill the disk of the peer's data; write to another disk",
 			ErrFull)
 	}

@@ -16,12 +16,12 @@ func TestFullDirectory(t *testing.T) {
 	dir := t.TempDir()
 	f := open(t, dir, Options{})
 	for _, size := range []int{1, 1 << 20} { // below and above the buffer
-		testkit.Must(t, os.Symlink("/dev/full", filepath.Join(dir, "new"+Unfinished)))
+		testkit.Must(t, os.Symlink("/dev/full", filepath.Join(dir, "new"+PartialSuffix)))
 		wantError(t, create(t.Context(), f, size), ErrFull, "free space")
 		wantList(t, f, "", nil)
 	}
 	wantError(t, markFull(&os.PathError{Err: syscall.EDQUOT}), ErrFull, "quota")
-	_, err := reserveWriter{io.Discard, dir, math.MaxInt64}.Write(nil)
+	_, err := minFreeWriter{io.Discard, dir, math.MaxInt64}.Write(nil)
 	wantError(t, err, ErrFull, "another disk")
 
 	err = f.Create(t.Context(), "new", func(io.Writer) error { return syscall.ENOSPC })

@@ -94,12 +94,12 @@ func (d *download) Read(p []byte) (int, error) {
 		if err == nil || err == io.EOF {
 			return n, err
 		}
-		d.body = failed{d.body, err}
+		d.body = failedBody{d.body, err}
 		if n > 0 {
 			return n, nil
 		}
-		if d.failures++; d.failures >= attempts || !syncs.Sleep(d.ctx, pause(d.failures)) {
-			return 0, fmt.Errorf("read %s at byte %d: %w", d.name, d.offset, broken(d.ctx, err))
+		if d.failures++; d.failures >= maxAttempts || !syncs.Sleep(d.ctx, backoff(d.failures)) {
+			return 0, fmt.Errorf("read %s at byte %d: %w", d.name, d.offset, readError(d.ctx, err))
 		}
 		_ = d.body.Close() // it has failed already
 		if err := d.request(); err != nil {
@@ -108,17 +108,17 @@ func (d *download) Read(p []byte) (int, error) {
 	}
 }
 
-// failed is a body that repeats its error. A plain body may return io.EOF after one.
-type failed struct {
+// failedBody is a body that repeats its error. A plain body may return io.EOF after one.
+type failedBody struct {
 	io.Closer
 	err error
 }
 
-func (f failed) Read([]byte) (int, error) { return 0, f.err }
+func (f failedBody) Read([]byte) (int, error) { return 0, f.err }
 
-// broken returns the reason for a failed read. It never is [io.ErrUnexpectedEOF], which callers
+// readError returns the reason for a failed read. It never is [io.ErrUnexpectedEOF], which callers
 // would take for a truncated file.
-func broken(ctx context.Context, err error) error {
+func readError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

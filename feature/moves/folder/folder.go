@@ -24,7 +24,8 @@ import (
 type Folder interface {
 	// List returns the files at any depth below dir, by their names; "" is the whole folder. A
 	// missing dir is empty. If the folder's directory or bucket is missing, the error is
-	// [fs.ErrNotExist]. A directory also lists interrupted writes, whose names end with [Unfinished].
+	// [fs.ErrNotExist]. A directory also lists interrupted writes, whose names end with
+	// [PartialSuffix].
 	List(ctx context.Context, dir string) (map[string]File, error)
 	// Open returns the content of a file. If the file is missing, the error is [fs.ErrNotExist].
 	Open(ctx context.Context, name string) (io.ReadCloser, error)
@@ -32,7 +33,7 @@ type Folder interface {
 	ReadAt(ctx context.Context, name string, p []byte, offset int64) (int, error)
 	// Create writes a file as a stream, and creates the directories above it. It replaces an
 	// existing file. If write fails, Create returns its error and changes no file. A file above
-	// 78 GiB needs [Expect].
+	// 78 GiB needs [SetSizeHint].
 	Create(ctx context.Context, name string, write func(io.Writer) error) error
 	// Put is Create for content in memory, up to 5 GB. It copies nothing, and sends one request.
 	Put(ctx context.Context, name string, data []byte) error
@@ -55,7 +56,7 @@ var (
 	ErrFull = errors.New("there is no room left")
 	// ErrKeyRefused reports an unknown key, a wrong secret, or an expired session.
 	ErrKeyRefused = errors.New("the bucket refuses the key")
-	// ErrTooLarge refuses a file that needs more parts than a bucket allows. See [Expect].
+	// ErrTooLarge refuses a file that needs more parts than a bucket allows. See [SetSizeHint].
 	ErrTooLarge = errors.New("the file is too large for an upload to a bucket")
 )
 
@@ -69,8 +70,8 @@ type Options struct {
 	Client *http.Client
 	// Data is the peer's data directory. A write never fills its disk.
 	Data string
-	// Waiting is called before each pause for a bucket that asks to slow down, from any goroutine.
-	Waiting func(why error)
+	// OnThrottle is called before each pause for a bucket that asks to slow down, from any goroutine.
+	OnThrottle func(why error)
 }
 
 // Access is the stored form of api.S3Access, for the records of moves and backups.

@@ -21,7 +21,7 @@ func (b *Bucket) explain(err error) error {
 	}
 	switch codeOf(err) {
 	case "NoSuchKey", "NoSuchBucket", "NotFound":
-		return absent{err}
+		return notExistError{err}
 	case "InvalidObjectState":
 		return fmt.Errorf("%w; restore the object with the provider's tools, and try again: %w",
 			ErrArchived, err)
@@ -36,7 +36,7 @@ func (b *Bucket) explain(err error) error {
 		return fmt.Errorf("bucket %s is not in the region %s; set its region and endpoint: %w",
 			*b.name, b.s3.Load().Options().Region, err)
 	case "AccessDenied", "Forbidden": // the response to HEAD has no body with a code
-		if b.own {
+		if b.ownCredentials {
 			return fmt.Errorf("%w; allow this to the peer's AWS role, which the stack does with "+
 				"AdoptFrom, ExportTo and BackupTo", err)
 		}
@@ -88,7 +88,7 @@ func codeOf(err error) string {
 	return ""
 }
 
-// absent is the error for a missing object or bucket.
-type absent struct{ error }
+// notExistError is the error for a missing object or bucket.
+type notExistError struct{ error }
 
-func (a absent) Unwrap() []error { return []error{a.error, fs.ErrNotExist} }
+func (a notExistError) Unwrap() []error { return []error{a.error, fs.ErrNotExist} }

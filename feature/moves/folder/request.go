@@ -23,26 +23,26 @@ import (
 // This file signs and repeats the requests to a bucket.
 
 const (
-	// attempts is the number of times that a request is sent before it fails. They take a few
+	// maxAttempts is the number of times that a request is sent before it fails. They take a few
 	// seconds, so a wrong endpoint is reported soon.
-	attempts = 5
-	// throttleLimit is how long a request is repeated while the bucket asks to slow down.
-	throttleLimit = 5 * time.Minute
-	longestPause  = 30 * time.Second // unless Retry-After asks for more
+	maxAttempts = 5
+	// throttleTimeout is how long a request is repeated while the bucket asks to slow down.
+	throttleTimeout = 5 * time.Minute
+	maxBackoff      = 30 * time.Second // unless Retry-After asks for more
 )
 
-// pause returns the delay after a failed attempt. It doubles with each attempt.
-func pause(attempt int) time.Duration {
-	least := syncs.Backoff(50*time.Millisecond, longestPause/2, attempt)
+// backoff returns the delay after a failed attempt. It doubles with each attempt.
+func backoff(attempt int) time.Duration {
+	least := syncs.Backoff(50*time.Millisecond, maxBackoff/2, attempt)
 	return least + rand.N(least)
 }
 
 // newRetryer retries the failures for which [Bucket.do] does not wait.
 func newRetryer() aws.Retryer {
 	return retry.NewStandard(func(r *retry.StandardOptions) {
-		r.MaxAttempts, r.RateLimiter = attempts, ratelimit.None
+		r.MaxAttempts, r.RateLimiter = maxAttempts, ratelimit.None
 		r.Backoff = retry.BackoffDelayerFunc(func(attempt int, _ error) (time.Duration, error) {
-			return pause(attempt), nil
+			return backoff(attempt), nil
 		})
 		r.Retryables = append([]retry.IsErrorRetryable{retry.IsErrorRetryableFunc(
 			func(err error) aws.Ternary {
@@ -69,17 +69,17 @@ func (b *Bucket) do(ctx context.Context, request func(*s3.Client) error) error {
 		why = fmt.Errorf("bucket %s asks to slow down: %w", *b.name, err)
 		asked, _ := httperr.RetryAfter(headerOf(err), time.Now())
 		switch waited := time.Since(began); {
-		case waited >= throttleLimit:
+		case waited >= throttleTimeout:
 			return fmt.Errorf("bucket %s still asks to slow down after %s; try again later: %w",
 				*b.name, human.Duration(waited), err)
-		case asked > throttleLimit:
+		case asked > throttleTimeout:
 			return fmt.Errorf("bucket %s asks to wait %s; try again then: %w", *b.name,
 				human.Duration(asked), err)
 		}
-		if b.waiting != nil {
-			b.waiting(why)
+		if b.onThrottle != nil {
+			b.onThrottle(why)
 		}
-		if !syncs.Sleep(ctx, max(pause(attempt), asked+pause(0))) {
+		if !syncs.Sleep(ctx, max(backoff(attempt), asked+backoff(0))) {
 			break
 		}
 	}

@@ -21,8 +21,8 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// abortLimit bounds the request that aborts a failed upload.
-const abortLimit = 10 * time.Second
+// abortTimeout bounds the request that aborts a failed upload.
+const abortTimeout = 10 * time.Second
 
 // checksum is the checksum of an upload, in Base64. One field is set.
 type checksum struct{ crc32, md5 *string }
@@ -68,7 +68,7 @@ func (b *Bucket) put(ctx context.Context, name string, content func() io.Reader)
 // Upload stores a local file of up to 5 GB as the object s3://BUCKET/KEY, for a command that has
 // its own AWS settings. It needs only s3:PutObject. waiting is as in [Options].
 func Upload(ctx context.Context, account *cloud.Cloud, file, object string,
-	waiting func(why error)) error {
+	onThrottle func(why error)) error {
 	bucket, key, _ := strings.Cut(strings.TrimPrefix(object, "s3://"), "/")
 	if !IsBucket(object) || key == "" {
 		return fmt.Errorf("%s is not of the form s3://BUCKET/KEY", object)
@@ -84,7 +84,7 @@ func Upload(ctx context.Context, account *cloud.Cloud, file, object string,
 	}
 	o, err := account.S3(ctx)
 	if err == nil {
-		err = newBucket("s3://"+bucket, o, Options{Waiting: waiting}).put(ctx, key,
+		err = newBucket("s3://"+bucket, o, Options{OnThrottle: onThrottle}).put(ctx, key,
 			func() io.Reader { return io.NewSectionReader(body, 0, info.Size()) })
 	}
 	if err != nil {
@@ -101,7 +101,7 @@ func (b *Bucket) Create(ctx context.Context, name string, write func(io.Writer) 
 		err = u.finish()
 	}
 	if err != nil && u.id != nil {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortLimit)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 		defer cancel()
 		_ = b.do(ctx, func(client *s3.Client) error { // the first error matters more
 			_, err := client.AbortMultipartUpload(ctx,
@@ -119,12 +119,13 @@ const (
 	maxPartBytes = 512 << 20 // enough for 4.8 TiB; most providers allow 5 TiB
 )
 
-// Expect announces the most bytes that a file will have. w is the writer of [Folder.Create], before
-// its first write. A bucket takes 78 GiB without this call, and up to 4.8 TiB with it; beyond that
-// the error is [ErrTooLarge]. The upload then keeps a ten-thousandth of the size in memory.
-func Expect(w io.Writer, bytes int64) error {
+// SetSizeHint announces the most bytes that a file will have. w is the writer of [Folder.Create],
+// before its first write. A bucket takes 78 GiB without this call, and up to 4.8 TiB with it;
+// beyond that the error is [ErrTooLarge]. The upload then keeps a ten-thousandth of the size in
+// memory.
+func SetSizeHint(w io.Writer, bytes int64) error {
 	u, ok := w.(*upload)
-	if !ok || u.id != nil || len(u.rest) > 0 {
+	if !ok || u.id != nil || len(u.buffer) > 0 {
 		return nil
 	}
 	if bytes > maxParts*maxPartBytes {
@@ -147,22 +148,22 @@ type upload struct {
 	partSize int
 	id       *string
 	parts    []types.CompletedPart
-	rest     []byte
+	buffer   []byte
 }
 
 func (u *upload) Write(p []byte) (int, error) {
 	for written := 0; written < len(p); {
-		if len(u.rest) == u.partSize {
+		if len(u.buffer) == u.partSize {
 			if len(u.parts) == maxParts-1 {
 				return written, tooLarge(u.partSize)
 			}
 			if err := u.sendPart(); err != nil {
 				return written, err
 			}
-			u.rest = make([]byte, 0, u.partSize) // the transport may still read the old buffer
+			u.buffer = make([]byte, 0, u.partSize) // the transport may still read the old buffer
 		}
-		n := min(len(p)-written, u.partSize-len(u.rest))
-		u.rest = append(u.rest, p[written:written+n]...)
+		n := min(len(p)-written, u.partSize-len(u.buffer))
+		u.buffer = append(u.buffer, p[written:written+n]...)
 		written += n
 	}
 	return len(p), nil
@@ -189,13 +190,13 @@ func (u *upload) sendPart() error {
 		}
 	}
 	number := aws.Int32(int32(len(u.parts) + 1))
-	sum, err := u.to.checksumOf(bytes.NewReader(u.rest))
+	sum, err := u.to.checksumOf(bytes.NewReader(u.buffer))
 	if err != nil {
 		return err
 	}
 	return u.to.do(u.ctx, func(client *s3.Client) error {
 		sent, err := client.UploadPart(u.ctx, &s3.UploadPartInput{Bucket: u.to.name,
-			Key: u.to.key(u.name), UploadId: u.id, PartNumber: number, Body: bytes.NewReader(u.rest),
+			Key: u.to.key(u.name), UploadId: u.id, PartNumber: number, Body: bytes.NewReader(u.buffer),
 			ChecksumCRC32: sum.crc32, ContentMD5: sum.md5}, unsignedPayload)
 		if err == nil {
 			u.parts = append(u.parts,
@@ -207,7 +208,7 @@ func (u *upload) sendPart() error {
 
 func (u *upload) finish() error {
 	if u.id == nil {
-		return u.to.Put(u.ctx, u.name, u.rest)
+		return u.to.Put(u.ctx, u.name, u.buffer)
 	}
 	if err := u.sendPart(); err != nil {
 		return err

@@ -18,7 +18,7 @@ import (
 func followMove(ctx context.Context, s *cli.Session, id string) error {
 	var m api.MoveStatus
 	shown := "" // the state and the progress at the previous poll
-	look := func() (done bool, err error) {
+	poll := func() (done bool, err error) {
 		wasDown := m.PeerDown
 		m, err = s.API.Move(ctx, id)
 		if err != nil || m.Ended() {
@@ -35,11 +35,11 @@ func followMove(ctx context.Context, s *cli.Session, id string) error {
 		shown = m.State + text
 		return false, err
 	}
-	err := cli.Follow(ctx, cli.Often, look)
+	err := cli.Follow(ctx, cli.Often, poll)
 	if errors.Is(err, context.DeadlineExceeded) {
 		// Repeat the request with the expired ctx, to get the usual error text and exit code of a
 		// timeout.
-		_, err = look()
+		_, err = poll()
 	}
 	if err == nil {
 		return showMove(ctx, s, m)

@@ -43,7 +43,7 @@ func AdoptCommand(g *cli.Globals) *cobra.Command {
 	f.BoolVar(&r.Release, "release", false, "copy the blocks of an adopted repository, so that you "+
 		"can delete it")
 	f.BoolVar(&r.Lost, "lost", false, "with --release: forget a repository that is gone for good")
-	return moving(g, cmd, &r, func(s *cli.Session, args []string) error {
+	return withMove(g, cmd, &r, func(s *cli.Session, args []string) error {
 		r.Token = cli.Variable(s.Lookup, "UNDERLAY_SOURCE_TOKEN")
 		return setSource(&r, s.Stdin, args)
 	})
@@ -63,7 +63,7 @@ func exportCommand(g *cli.Globals) *cobra.Command {
 		"pins with the metadata KEY=VALUE")
 	cmd.Flags().StringVar(&r.Account, "account", "",
 		"only content of the account with this `name` or ID")
-	return moving(g, cmd, &r, func(_ *cli.Session, args []string) error {
+	return withMove(g, cmd, &r, func(_ *cli.Session, args []string) error {
 		r.To = AbsolutePlace(args[0])
 		return nil
 	})
@@ -143,9 +143,9 @@ func hasRelativePaths(list string) (found bool) {
 	return found
 }
 
-// moving turns cmd into a command that starts a move. The callback prepare fills in the request r
+// withMove turns cmd into a command that starts a move. The callback prepare fills in the request r
 // from the arguments.
-func moving(g *cli.Globals, cmd *cobra.Command, r *api.MoveRequest,
+func withMove(g *cli.Globals, cmd *cobra.Command, r *api.MoveRequest,
 	prepare func(*cli.Session, []string) error) *cobra.Command {
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show what would happen")
 	cmd.Flags().StringVar(&r.Patience, "patience", "", "list missing content after this `time` "+

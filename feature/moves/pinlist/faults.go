@@ -18,8 +18,8 @@ type optionError struct{ error }
 
 func (e optionError) Unwrap() error { return e.error }
 
-// InOption reports whether the error of an entry concerns only an option, and not its CID.
-func InOption(err error) bool { return errors.As(err, new(optionError)) }
+// IsOptionError reports whether the error of an entry concerns only an option, and not its CID.
+func IsOptionError(err error) bool { return errors.As(err, new(optionError)) }
 
 func notCID(text string) error {
 	if text == "pending" { // Pinata

@@ -10,8 +10,8 @@ import (
 	"unicode"
 )
 
-// meaning is one thing that a field of an object, or a column of a table, may say about a pin.
-type meaning struct {
+// fieldRule is one thing that a field of an object, or a column of a table, may say about a pin.
+type fieldRule struct {
 	// names are in the form of normal. If an item has several, the first one with a value counts.
 	names string
 	set   func(*item, field) error
@@ -25,9 +25,9 @@ const (
 	linkNames     = "cid rootcid root hash link pinupdate"
 )
 
-// meanings is the table of field names, in the order in which they apply.
-func meanings() []meaning {
-	return []meaning{
+// fieldRules is the table of field names, in the order in which they apply.
+func fieldRules() []fieldRule {
+	return []fieldRule{
 		{cidNames + " " + looseCIDNames, setCID},
 		{"name filename pinname metadataname title key", setName},
 		{"dateunpinned unpinnedat deletedat deleted isdeleted", setDeleted},
@@ -56,8 +56,8 @@ func meanings() []meaning {
 	}
 }
 
-// normal returns a label in lower case, with only its letters and digits.
-func normal(label string) string {
+// normalize returns a label in lower case, with only its letters and digits.
+func normalize(label string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) {
 			return unicode.ToLower(r)
@@ -66,8 +66,8 @@ func normal(label string) string {
 	}, label)
 }
 
-// among reports whether a word is one of the words in a text.
-func among(word, words string) bool {
+// inWords reports whether a word is one of the words in a text.
+func inWords(word, words string) bool {
 	for w := range strings.FieldsSeq(words) {
 		if w == word {
 			return true
@@ -84,11 +84,13 @@ type field struct {
 	isRaw bool   // text is a JSON object or array
 }
 
-func cell(label, text string) field { return field{label: label, name: normal(label), text: text} }
+func cell(label, text string) field {
+	return field{label: label, name: normalize(label), text: text}
+}
 
 // member returns a field for valid JSON. A link, {"/": CID}, becomes its CID.
 func member(label string, raw json.RawMessage) field {
-	f := field{label: label, name: normal(label)}
+	f := field{label: label, name: normalize(label)}
 	switch raw[0] {
 	case 'n':
 	case '"':
@@ -97,7 +99,7 @@ func member(label string, raw json.RawMessage) field {
 		var link map[string]string
 		if len(bytes.TrimSpace(raw[1:len(raw)-1])) == 0 {
 			f.text = string([]byte{raw[0], raw[len(raw)-1]})
-		} else if among(f.name, linkNames) && json.Unmarshal(raw, &link) == nil && link["/"] != "" {
+		} else if inWords(f.name, linkNames) && json.Unmarshal(raw, &link) == nil && link["/"] != "" {
 			f.text = link["/"]
 			return f
 		} else {
@@ -119,8 +121,8 @@ func (f field) isObject() bool { return f.isRaw && f.text[0] == '{' }
 // word returns the text of a field for comparison with keywords.
 func (f field) word() string { return strings.ToLower(strings.TrimSpace(f.text)) }
 
-// whole is word without the decimal place that spreadsheets add to a whole number.
-func (f field) whole() string { return strings.TrimSuffix(f.word(), ".0") }
+// integerText is word without the decimal place that spreadsheets add to a whole number.
+func (f field) integerText() string { return strings.TrimSuffix(f.word(), ".0") }
 
 func (f field) textTo(to *string) error {
 	if f.isRaw {
@@ -148,18 +150,18 @@ func (f field) decode(to any) error {
 var errDropped = errors.New("the field is dropped")
 
 // fields finds the meaning of a name.
-type fields map[string]rankedMeaning
+type fields map[string]rankedRule
 
-type rankedMeaning struct {
-	meaning
+type rankedRule struct {
+	fieldRule
 	row, rank int // of the meaning in the table, and of the name among all names
 }
 
 func newFields() fields {
 	all := make(fields)
-	for row, m := range meanings() {
+	for row, m := range fieldRules() {
 		for name := range strings.FieldsSeq(m.names) {
-			all[name] = rankedMeaning{m, row, len(all)}
+			all[name] = rankedRule{m, row, len(all)}
 		}
 	}
 	return all
@@ -205,7 +207,7 @@ func isPin(record []field) bool {
 		if f.isEmpty() || f.isRaw {
 			return false
 		}
-		return f.name == carName || among(f.name, cidNames) ||
-			among(f.name, looseCIDNames) && (isContent(f.text) || locatesCAR(f.text))
+		return f.name == carName || inWords(f.name, cidNames) ||
+			inWords(f.name, looseCIDNames) && (isContent(f.text) || locatesCAR(f.text))
 	})
 }

@@ -30,16 +30,16 @@ type Entry struct {
 
 	Cid string `json:"cid"` // as written, but without credentials
 	clusterapi.PinOptions
-	Timestamp   time.Time  `json:"timestamp,omitzero"`
-	Allocations []string   `json:"allocations,omitempty"`
-	CAR         string     `json:"car,omitempty"`       // path or URL of a file with the blocks
-	CARBytes    int64      `json:"car_bytes,omitempty"` // its size, in the list of an export
-	Published   *Published `json:"published,omitempty"`
-	KeptBy      *Keeper    `json:"kept_by,omitempty"`
+	Timestamp   time.Time        `json:"timestamp,omitzero"`
+	Allocations []string         `json:"allocations,omitempty"`
+	CAR         string           `json:"car,omitempty"`       // path or URL of a file with the blocks
+	CARBytes    int64            `json:"car_bytes,omitempty"` // its size, in the list of an export
+	Published   *Published       `json:"published,omitempty"`
+	KeptBy      *RetentionReason `json:"kept_by,omitempty"`
 }
 
-// Keeper says why the exporting cluster kept the content of an entry.
-type Keeper struct {
+// RetentionReason says why the exporting cluster kept the content of an entry.
+type RetentionReason struct {
 	Kind  string `json:"kind,omitempty"`  // of the resource; empty for the pin of an account
 	Claim string `json:"claim,omitempty"` // the owner of the claim; empty if the resource has none
 }
@@ -115,9 +115,9 @@ type list struct {
 // item is an entry that is being read.
 type item struct {
 	Entry
-	notes *notes
-	skip  string // why it is not a pin
-	doubt string // why its content may be missing
+	notes   *notes
+	skip    string // why it is not a pin
+	warning string // why its content may be missing
 }
 
 // newItem begins the item on a line, or the next item of an array if the line is 0.
@@ -135,13 +135,13 @@ func (l *list) emit(it *item) error {
 		return nil
 	}
 	it.Cid = withoutCredentials(it.Cid)
-	if it.CAR == "" && (it.Err == nil || InOption(it.Err)) {
+	if it.CAR == "" && (it.Err == nil || IsOptionError(it.Err)) {
 		if err := checkCID(it.Cid); err != nil {
 			it.Err = err
 		}
 	}
-	if it.doubt != "" && it.Err == nil {
-		l.notes.count("the content of %s may be missing, "+it.doubt, it.Entry)
+	if it.warning != "" && it.Err == nil {
+		l.notes.count("the content of %s may be missing, "+it.warning, it.Entry)
 	}
 	return l.f(it.Entry)
 }

@@ -32,7 +32,7 @@ func expand(text string) string {
 
 func shapes() map[string]shape {
 	all := ofPrograms()
-	for _, more := range []map[string]shape{ofServices(), ofPeople(), slips()} {
+	for _, more := range []map[string]shape{ofServices(), ofPeople(), mistakes()} {
 		maps.Copy(all, more)
 	}
 	return all
@@ -92,8 +92,8 @@ func matches(got []string, want string) bool {
 	})
 }
 
-// savings returns the forms in which programs save one list.
-func savings(list string) map[string]string {
+// encodings returns the forms in which programs save one list.
+func encodings(list string) map[string]string {
 	windows := strings.ReplaceAll(list, "\n", "\r\n")
 	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(windows)
 	all := map[string]string{"as it is": list, "with a mark": "\ufeff" + list, "on Windows": windows,
@@ -107,7 +107,7 @@ func savings(list string) map[string]string {
 
 func TestShapes(t *testing.T) {
 	for name, c := range shapes() {
-		for how, list := range savings(expand(c.list)) {
+		for how, list := range encodings(expand(c.list)) {
 			if got := summary(strings.NewReader(list)); !matches(got, c.want) {
 				t.Errorf("%s, %s: got %q, want %q", name, how, got, c.want)
 			}
@@ -155,7 +155,7 @@ func TestEntriesDoNotChangeTheDefaults(t *testing.T) {
 func TestEntriesOfExportsComeBack(t *testing.T) {
 	want := Entry{Number: 1, Cid: expand("@key"), CAR: "x.car", CARBytes: 5 << 30,
 		Timestamp: time.Date(2024, 1, 2, 3, 4, 5, 6, time.UTC), Allocations: []string{"x"},
-		Published: &Published{"a", "b", "c"}, KeptBy: &Keeper{"d", "e"},
+		Published: &Published{"a", "b", "c"}, KeptBy: &RetentionReason{"d", "e"},
 		PinOptions: clusterapi.PinOptions{Name: " x\n", Mode: clusterapi.PinModeDirect, ShardSize: 7,
 			Metadata: map[string]string{"/": "v"}, ExpireAt: time.Date(2090, 1, 2, 3, 4, 5, 0, time.UTC)}}
 	line, _ := json.Marshal(want)

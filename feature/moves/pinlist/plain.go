@@ -13,7 +13,7 @@ import (
 // The lines of known programs. Each begins with a CID, after its prefix if it has one.
 var (
 	// `ipfs add`, `ipfs pin add`, `ipfs pin rm`, their equivalents here, and `w3 list`
-	prefixed = regexp.MustCompile(`^(added|pinned|unpinned|⁂) +(\S+) *(.*)$`)
+	prefixedLine = regexp.MustCompile(`^(added|pinned|unpinned|⁂) +(\S+) *(.*)$`)
 	// `ipfs pin ls`
 	kuboPin = regexp.MustCompile(`^ (recursive|direct|indirect)(?:[ \t]+(.*))?$`)
 	// `ipfs pin remote ls`; a terminal turns its tabs into spaces
@@ -36,43 +36,43 @@ var (
 )
 
 // readPlain reads a line outside a table, and the following lines that belong to it.
-func (t *text) readPlain(line string) error {
+func (t *textReader) readPlain(line string) error {
 	if m := uploadsFooter.FindStringSubmatch(line); m != nil {
 		total, _ := strconv.Atoi(m[1]) // too many digits give the largest number
 		t.total = max(t.total, total)
 		return nil
 	}
 	it := t.newItem(t.in.number)
-	if record := t.ofProgram(it, line); record != nil {
+	if record := t.programFields(it, line); record != nil {
 		t.fields.apply(it, record)
 	} else {
-		it.Err = it.readTyped(line)
+		it.Err = it.readHandwritten(line)
 	}
-	if shardsBranch.MatchString(t.in.ahead()) {
-		for t.in.take(); shardsLeaf.MatchString(t.in.ahead()); t.in.take() {
+	if shardsBranch.MatchString(t.in.peek()) {
+		for t.in.next(); shardsLeaf.MatchString(t.in.peek()); t.in.next() {
 			t.notes.count("skipped %s "+skipShard, Entry{Number: t.in.number + 1})
 		}
 	}
 	return t.emit(it)
 }
 
-// ofProgram returns the fields of a line that a known program has printed, or nil.
-func (t *text) ofProgram(it *item, line string) []field {
-	if m := prefixed.FindStringSubmatch(line); m != nil {
-		return it.ofPrefixed(m[1], m[2], m[3])
+// programFields returns the fields of a line that a known program has printed, or nil.
+func (t *textReader) programFields(it *item, line string) []field {
+	if m := prefixedLine.FindStringSubmatch(line); m != nil {
+		return it.prefixedFields(m[1], m[2], m[3])
 	}
 	first, rest := cutWord(line)
-	if peerStatus.MatchString(t.in.ahead()) {
+	if peerStatus.MatchString(t.in.peek()) {
 		if bare, unnamed := strings.CutSuffix(line, ":"); unnamed && rest == "" {
 			first, rest = bare, ":"
 		}
 		if m := clusterStatus.FindStringSubmatch(rest); m != nil {
-			it.setStatuses(t.takeStatuses())
+			it.setStatuses(t.readStatuses())
 			return []field{cell("cid", first), cell("name", m[1])}
 		}
 	}
 	if m := clusterPin.FindStringSubmatch(rest); m != nil {
-		return it.ofCluster(first, m)
+		return it.clusterFields(first, m)
 	}
 	if m := kuboPin.FindStringSubmatch(rest); m != nil {
 		if m[1] == "indirect" {
@@ -84,7 +84,7 @@ func (t *text) ofProgram(it *item, line string) []field {
 		return []field{cell("cid", first), cell("name", withoutDash(m[1])), cell("mode", m[2]),
 			cell("COPIES", m[3]), cell("EXPIRES", m[4])}
 	}
-	if among(strings.TrimSpace(rest), "queued pinning pinned failed unpinned") && isCID(first) {
+	if inWords(strings.TrimSpace(rest), "queued pinning pinned failed unpinned") && isCID(first) {
 		return []field{cell("cid", first), cell("status", rest)}
 	}
 	if m := remotePin.FindStringSubmatch(rest); m != nil {
@@ -93,20 +93,20 @@ func (t *text) ofProgram(it *item, line string) []field {
 	return nil
 }
 
-func (it *item) ofPrefixed(prefix, c, rest string) []field {
+func (it *item) prefixedFields(prefix, c, rest string) []field {
 	record := []field{cell("cid", c)}
 	switch {
 	case prefix == "unpinned":
 		return append(record, cell("status", prefix))
-	case prefix == "pinned" && among(rest, "recursively directly"):
+	case prefix == "pinned" && inWords(rest, "recursively directly"):
 		return append(record, cell("mode", strings.TrimSuffix(rest, "ly")))
 	}
 	it.Name = cmp.Or(it.Name, unescaped(rest))
 	return record
 }
 
-// ofCluster returns the fields in a match of clusterPin.
-func (it *item) ofCluster(c string, m []string) []field {
+// clusterFields returns the fields in a match of clusterPin.
+func (it *item) clusterFields(c string, m []string) []field {
 	name, kind, copies, mode, metadata, expires, added := m[1], m[2], m[3], m[4], m[5], m[6], m[7]
 	if metadata == "yes" {
 		it.notes.add(noteMetadata)
@@ -119,10 +119,10 @@ func (it *item) ofCluster(c string, m []string) []field {
 		cell("added", strings.TrimPrefix(added, "unknown"))}
 }
 
-// takeStatuses reads the lines of the peers below a pin.
-func (t *text) takeStatuses() (statuses []string) {
-	for peerStatus.MatchString(t.in.ahead()) {
-		statuses = append(statuses, peerStatus.FindStringSubmatch(t.in.take())[1])
+// readStatuses reads the lines of the peers below a pin.
+func (t *textReader) readStatuses() (statuses []string) {
+	for peerStatus.MatchString(t.in.peek()) {
+		statuses = append(statuses, peerStatus.FindStringSubmatch(t.in.next())[1])
 	}
 	return statuses
 }
@@ -130,9 +130,9 @@ func (t *text) takeStatuses() (statuses []string) {
 // bullet matches the beginning of an item in Markdown or YAML.
 var bullet = regexp.MustCompile(`^(?:[-*+•]|\d{1,9}[.)])[ \t]+`)
 
-// readTyped reads a line that a person has written: the location of a CAR file, or a CID with an
-// optional name.
-func (it *item) readTyped(line string) error {
+// readHandwritten reads a line that a person has written: the location of a CAR file, or a CID with
+// an optional name.
+func (it *item) readHandwritten(line string) error {
 	line = withoutComment(line[len(bullet.FindString(line)):])
 	first, rest := cutWord(line)
 	first = strings.TrimRight(first, ",;")

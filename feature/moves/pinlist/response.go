@@ -64,15 +64,15 @@ func (r *response) search(record []field, path string, level int) {
 	for _, f := range record {
 		f.label = path + f.label
 		switch {
-		case among(f.name, totalNames) && !f.isRaw:
+		case inWords(f.name, totalNames) && !f.isRaw:
 			n, _ := strconv.Atoi(f.word()) // anything else is no total
 			r.total = max(r.total, n)
-		case among(f.name, moreNames):
+		case inWords(f.name, moreNames):
 			if !f.isEmpty() && f.word() != "false" {
 				r.more = fmt.Sprintf("%.60s", f.label)
 			}
 		case f.isEmpty():
-			r.isBlank = r.isBlank || f.isRaw || among(f.name, "files rows results")
+			r.isBlank = r.isBlank || f.isRaw || inWords(f.name, "files rows results")
 		case !f.isRaw:
 			_, notNumber := strconv.Atoi(f.text)
 			r.isOther = r.isOther || notNumber != nil && f.text != "true"
@@ -96,7 +96,7 @@ func (r *response) search(record []field, path string, level int) {
 // hasPins reports whether an array has pins. Bare strings count only under a name that says so,
 // because older peer IDs look like CIDs.
 func hasPins(array field) bool {
-	return among(array.name, "pins cids") ||
+	return inWords(array.name, "pins cids") ||
 		slices.ContainsFunc(itemsOf([]byte(array.text)), func(item json.RawMessage) bool {
 			return item[0] == '{' && isPin(flattened(membersOf(item)))
 		})

@@ -171,8 +171,8 @@ func ofPeople() map[string]shape {
 	}
 }
 
-// slips has lists that must be refused with their cause.
-func slips() map[string]shape {
+// mistakes has lists that must be refused with their cause.
+func mistakes() map[string]shape {
 	return map[string]shape{
 		"no CID":       {"a slip\nsee @a", "fault: \"a slip\" is not a CID|fault: needs a header"},
 		"several CIDs": {"@a @b\n@a,@b", "fault: several CIDs|fault: several CIDs"},

@@ -53,8 +53,8 @@ func (t *table) column(names string) int {
 	return -1
 }
 
-// repeated returns the label of a known column that the table has twice, or "".
-func (t *table) repeated(known fields) string {
+// duplicateColumn returns the label of a known column that the table has twice, or "".
+func (t *table) duplicateColumn(known fields) string {
 	for i, c := range t.columns {
 		if _, isKnown := known[c.name]; isKnown && t.column(c.name) != i {
 			return c.label

@@ -22,50 +22,50 @@ const (
 	titleLines = 10
 )
 
-// lines reads a text with one line of lookahead.
-type lines struct {
+// lineReader reads a text with one line of lookahead.
+type lineReader struct {
 	scanner *bufio.Scanner
 	number  int // of the latest line that take has returned
 	more    bool
 }
 
-// ahead returns the next line, or "" at the end.
-func (in *lines) ahead() string {
+// peek returns the next line, or "" at the end.
+func (in *lineReader) peek() string {
 	if !in.more {
 		return ""
 	}
 	return in.scanner.Text()
 }
 
-func (in *lines) take() string {
-	text := in.ahead()
+func (in *lineReader) next() string {
+	text := in.peek()
 	in.number++
 	in.more = in.scanner.Scan()
 	return text
 }
 
-// numbered is a line with its number.
-type numbered struct {
+// numberedLine is a line with its number.
+type numberedLine struct {
 	number int
 	text   string
 }
 
-// text is the part of a list that is read line by line.
-type text struct {
+// textReader is the part of a list that is read line by line.
+type textReader struct {
 	*list
-	in     *lines
-	table  *table     // nil before its header
-	titles []numbered // lines without content, while a header may still follow
+	in     *lineReader
+	table  *table         // nil before its header
+	titles []numberedLine // lines without content, while a header may still follow
 }
 
 // readText reads the rest of a list, which begins on a line.
 func (l *list) readText(r io.Reader, line int) error {
 	blank := strings.NewReader(strings.Repeat("\n", line-1)) // keeps the line numbers in errors
-	in := &lines{scanner: textfile.Lines(io.MultiReader(blank, r))}
+	in := &lineReader{scanner: textfile.Lines(io.MultiReader(blank, r))}
 	in.more = in.scanner.Scan()
-	t := &text{list: l, in: in}
+	t := &textReader{list: l, in: in}
 	for in.more {
-		if err := t.readLine(in.take()); err != nil {
+		if err := t.readLine(in.next()); err != nil {
 			return err
 		}
 	}
@@ -78,7 +78,7 @@ func (l *list) readText(r io.Reader, line int) error {
 // jsonPart matches a line from the inside of indented JSON.
 var jsonPart = regexp.MustCompile(`^(?:"[^"]*"\s*:|[\]}],?$|[\[{]$)`)
 
-func (t *text) readLine(raw string) error {
+func (t *textReader) readLine(raw string) error {
 	line, number := strings.TrimSpace(raw), t.in.number
 	isJSON := t.table == nil && line != "" && isOneOf(line[0], "{[")
 	// A line keeps its no-break spaces unless they hide its CID, because a name may contain them.
@@ -103,7 +103,7 @@ func (t *text) readLine(raw string) error {
 			return t.beginTable()
 		}
 		if len(t.titles) < titleLines {
-			t.titles = append(t.titles, numbered{number, line})
+			t.titles = append(t.titles, numberedLine{number, line})
 			return nil
 		}
 	}
@@ -117,20 +117,20 @@ func (t *text) readLine(raw string) error {
 }
 
 // beginTable checks the header, and skips the lines above it.
-func (t *text) beginTable() error {
+func (t *textReader) beginTable() error {
 	if len(t.titles) > 0 {
 		t.notes.add(fmt.Sprintf("skipped %s of text above the header; the header is line %d",
 			human.Plural(len(t.titles), "line"), t.in.number))
 	}
 	t.titles = nil
-	if label := t.table.repeated(t.fields); label != "" {
+	if label := t.table.duplicateColumn(t.fields); label != "" {
 		return fmt.Errorf("the header has two columns %q; remove or rename one", label)
 	}
 	return nil
 }
 
 // refuseTitles emits the lines that were held back, because no header has followed them.
-func (t *text) refuseTitles() error {
+func (t *textReader) refuseTitles() error {
 	for _, title := range t.titles {
 		it := t.newItem(title.number)
 		it.Cid = withoutComment(title.text) // it is not valid
@@ -142,7 +142,7 @@ func (t *text) refuseTitles() error {
 	return nil
 }
 
-func (t *text) readJSONLine(raw []byte) error {
+func (t *textReader) readJSONLine(raw []byte) error {
 	if err := checkText(raw, t.in.number); err != nil {
 		return err
 	}
@@ -152,7 +152,7 @@ func (t *text) readJSONLine(raw []byte) error {
 	return t.readValue(bytes.TrimSpace(raw), t.in.number, 0)
 }
 
-func (t *text) readRow(row string) error {
+func (t *textReader) readRow(row string) error {
 	number := t.in.number
 	if isComment(row) {
 		if t.table.cid == 0 || !t.table.isRow(row) {
@@ -161,8 +161,8 @@ func (t *text) readRow(row string) error {
 		return t.refuse(number,
 			errors.New("the row begins like a comment; put its first cell in quotes, or remove it"))
 	}
-	for t.in.more && t.table.continues(row, t.in.ahead()) {
-		row += "\n" + t.in.take()
+	for t.in.more && t.table.continues(row, t.in.peek()) {
+		row += "\n" + t.in.next()
 	}
 	record, err := t.table.record(row)
 	switch {

@@ -24,7 +24,7 @@ func setCID(it *item, f field) error {
 	switch text := strings.TrimSpace(f.text); {
 	case f.isRaw:
 		return errDropped
-	case among(f.name, looseCIDNames) && locatesCAR(text):
+	case inWords(f.name, looseCIDNames) && locatesCAR(text):
 		it.CAR = text
 	default:
 		it.Cid = text
@@ -40,8 +40,8 @@ const noValue = `- null none nan nat n/a \n`
 // setDeleted reads a flag, or the date of a deletion in any form.
 func setDeleted(it *item, f field) error {
 	switch word := f.word(); {
-	case among(word, "false no 0 "+noValue) || strings.HasPrefix(word, "0001-01-01"):
-	case among(word, "true yes") || strings.ContainsAny(word, "123456789"):
+	case inWords(word, "false no 0 "+noValue) || strings.HasPrefix(word, "0001-01-01"):
+	case inWords(word, "true yes") || strings.ContainsAny(word, "123456789"):
 		it.skip = skipDeleted
 	default:
 		return fmt.Errorf("%s: %.40q is neither a date nor true or false", f.label, f.text)
@@ -57,10 +57,10 @@ func setStatus(it *item, f field) error {
 	switch word := f.word(); {
 	case f.isRaw:
 		return errDropped
-	case among(word, goneStatuses):
+	case inWords(word, goneStatuses):
 		it.skip = skipDeleted
 	case word != "pinned":
-		it.doubt = "because the source has a status other than pinned"
+		it.warning = "because the source has a status other than pinned"
 	}
 	return nil
 }
@@ -87,7 +87,7 @@ func (it *item) setStatuses(statuses []string) {
 	gone, wanted := false, false
 	for _, status := range statuses {
 		status = strings.ToLower(status)
-		isGone := among(status, goneStatuses)
+		isGone := inWords(status, goneStatuses)
 		gone = gone || isGone
 		wanted = wanted || !isGone && status != "remote"
 	}
@@ -105,7 +105,7 @@ func setDepth(it *item, f field) error {
 
 func setMode(it *item, f field) error {
 	switch word := f.word(); {
-	case among(word, "recursive direct indirect"):
+	case inWords(word, "recursive direct indirect"):
 		return setType(it, f)
 	case len(word) >= len("644") && strings.Trim(word, "01234567") == "": // a file's, in `ipfs add`
 		return errDropped
@@ -132,10 +132,10 @@ func setType(it *item, f field) error {
 }
 
 func setCopies(it *item, f field) error {
-	if f.whole() == "0" { // the default
+	if f.integerText() == "0" { // the default
 		return nil
 	}
-	low, high, err := human.ParseCopies(fmt.Sprintf("%.40s", f.whole()))
+	low, high, err := human.ParseCopies(fmt.Sprintf("%.40s", f.integerText()))
 	if err != nil {
 		return fmt.Errorf("%s: %w", f.label, err)
 	}
@@ -145,7 +145,7 @@ func setCopies(it *item, f field) error {
 
 func number(set func(*item, int)) func(*item, field) error {
 	return func(it *item, f field) error {
-		n, err := strconv.Atoi(f.whole())
+		n, err := strconv.Atoi(f.integerText())
 		if err != nil {
 			return fmt.Errorf("%s must be a whole number", f.label)
 		}
@@ -156,7 +156,7 @@ func number(set func(*item, int)) func(*item, field) error {
 
 func setExpiry(it *item, f field) error {
 	switch word := f.word(); {
-	case among(word, "never ∞ 0 "+noValue):
+	case inWords(word, "never ∞ 0 "+noValue):
 		it.ExpireAt = time.Time{}
 		return nil
 	case word == "now", strings.HasPrefix(word, "in "):

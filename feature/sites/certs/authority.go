@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	orderLimit  = 3 * time.Minute
-	adviceLimit = 30 * time.Second
+	orderTimeout       = 3 * time.Minute
+	renewalInfoTimeout = 30 * time.Second
 )
 
 // authority is the ACME server, through certmagic. Any goroutine may use it.
@@ -63,21 +63,21 @@ func hostAndPort(address string) (string, int) {
 func (a *authority) close() { a.cache.Stop() }
 
 // watchedBy returns an issuer for one exchange. It shares the connections and the account.
-func (a *authority) watchedBy(w *watcher) *certmagic.ACMEIssuer {
+func (a *authority) watchedBy(w *logWatcher) *certmagic.ACMEIssuer {
 	issuer := *a.issuer
 	issuer.Logger = zap.New(w)
 	return &issuer
 }
 
-// outcome is the result of an order.
-type outcome struct {
+// orderResult is the result of an order.
+type orderResult struct {
 	pem  string
 	cert *tls.Certificate
 	err  error
 
-	refusals   int           // failed authorizations
-	retryAfter time.Duration // up to maxHold; 0: the authority has asked for no pause
-	limitsAll  bool          // the pause applies to every host
+	authFailures int           // failed authorizations
+	retryAfter   time.Duration // up to maxRetryAfter; 0: the authority has asked for no pause
+	limitsAll    bool          // the pause applies to every host
 }
 
 // sharedLimit matches Let's Encrypt's messages for the limits of an account or an IP address.
@@ -85,11 +85,11 @@ var sharedLimit = regexp.MustCompile(`too many new (orders|registrations)`)
 
 // order has certmagic obtain or renew a certificate, in one attempt. With replaces, the order names
 // the old certificate, which exempts it from rate limits.
-func (a *authority) order(ctx context.Context, host, oldPEM string, replaces bool) (o outcome) {
-	ctx, cancel := context.WithTimeout(ctx, orderLimit)
+func (a *authority) order(ctx context.Context, host, oldPEM string, replaces bool) (o orderResult) {
+	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
-	w := &watcher{done: ctx.Done(), abort: cancel}
-	files := make(scratch)
+	w := &logWatcher{done: ctx.Done(), abort: cancel}
+	files := make(memoryStorage)
 	config := certmagic.New(a.cache, certmagic.Config{Storage: files, Logger: zap.NewNop(),
 		Issuers: []certmagic.Issuer{a.watchedBy(w)},
 		OnEvent: func(_ context.Context, event string, data map[string]any) error {
@@ -110,9 +110,9 @@ func (a *authority) order(ctx context.Context, host, oldPEM string, replaces boo
 	} else {
 		err = config.ObtainCertAsync(ctx, host)
 	}
-	o.refusals = w.refusals
+	o.authFailures = w.authFailures
 	if err != nil {
-		o.err, o.retryAfter = cmp.Or(w.refusal, o.err, err), w.retryAfter
+		o.err, o.retryAfter = cmp.Or(w.abortErr, o.err, err), w.retryAfter
 		// Foreign text of Let's Encrypt: all its rate limits have one problem type.
 		o.limitsAll = w.status == http.StatusServiceUnavailable || sharedLimit.MatchString(o.err.Error())
 		return o
@@ -123,33 +123,34 @@ func (a *authority) order(ctx context.Context, host, oldPEM string, replaces boo
 }
 
 var (
-	errNoAdvice  = errors.New("the authority has no renewal information")
-	errNotIssued = errors.New("the authority does not know the certificate")
+	errNoRenewalInfo = errors.New("the authority has no renewal information")
+	errNotIssued     = errors.New("the authority does not know the certificate")
 )
 
-// advice returns the renewal information for a certificate. Its window is valid.
-func (a *authority) advice(ctx context.Context, cert *tls.Certificate) (acme.RenewalInfo, error) {
-	ctx, cancel := context.WithTimeout(ctx, adviceLimit)
+// renewalInfo returns the renewal information for a certificate. Its window is valid.
+func (a *authority) renewalInfo(ctx context.Context,
+	cert *tls.Certificate) (acme.RenewalInfo, error) {
+	ctx, cancel := context.WithTimeout(ctx, renewalInfoTimeout)
 	defer cancel()
-	w := &watcher{done: ctx.Done(), abort: cancel, impatient: true}
+	w := &logWatcher{done: ctx.Done(), abort: cancel, failFast: true}
 	info, err := a.watchedBy(w).GetRenewalInfo(ctx, certmagic.Certificate{Certificate: *cert})
 	switch {
 	case errors.Is(err, acme.ErrUnsupported):
-		return info, errNoAdvice
+		return info, errNoRenewalInfo
 	case w.isAboutCertificate(cert) &&
 		(w.status == http.StatusNotFound || w.status == http.StatusBadRequest):
 		return info, errNotIssued
 	case err != nil:
-		return info, cmp.Or(w.refusal, err)
+		return info, cmp.Or(w.abortErr, err)
 	case !info.HasWindow() || !info.SuggestedWindow.End.After(info.SuggestedWindow.Start):
 		return info, errors.New("the window for the renewal is invalid")
 	}
 	return info, nil
 }
 
-// issuerOfOld names the authority of a certificate that release 0.3 has stored without it.
+// legacyIssuer names the authority of a certificate that release 0.3 has stored without it.
 // Only an authority at which the cluster has an account can have issued it.
-func (a *authority) issuerOfOld(ctx context.Context) (name string, assumed bool, err error) {
+func (a *authority) legacyIssuer(ctx context.Context) (name string, assumed bool, err error) {
 	folders, err := a.magic.Storage.List(ctx, "acme", false)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", false, fmt.Errorf("list the ACME accounts: %w", err)

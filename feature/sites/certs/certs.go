@@ -33,9 +33,10 @@ import (
 )
 
 const (
-	// handshakeWait bounds the wait for a new certificate. The server aborts a handshake after 10 s.
-	handshakeWait = 9 * time.Second
-	pollEvery     = 100 * time.Millisecond
+	// handshakeTimeout bounds the wait for a new certificate. The server aborts a handshake after 10
+	// s.
+	handshakeTimeout = 9 * time.Second
+	pollEvery        = 100 * time.Millisecond
 	// challengeProtocol is the protocol name of the TLS-ALPN challenge (RFC 8737).
 	challengeProtocol = "acme-tls/1"
 )
@@ -65,8 +66,8 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// parsed caches the parsed certificate for one revision of a record.
-type parsed struct {
+// cachedCert caches the parsed certificate for one revision of a record.
+type cachedCert struct {
 	revision uint64
 	cert     *tls.Certificate
 }
@@ -80,10 +81,10 @@ type Certs struct {
 	parsed    sync.Map // by host
 	unsaved   sync.Map // by host: a *tls.Certificate that is issued, but not stored yet
 
-	starting sync.Mutex    // held while a duty starts jobs
-	slots    chan struct{} // one element for each job
-	busy     sync.Map      // the hosts of the jobs
-	jobs     sync.WaitGroup
+	startMu sync.Mutex    // held while a duty starts jobs
+	slots   chan struct{} // one element for each job
+	busy    sync.Map      // the hosts of the jobs
+	jobs    sync.WaitGroup
 
 	mu         sync.Mutex
 	unreadable logging.Throttle
@@ -126,12 +127,12 @@ func (c *Certs) Wrap(next http.Handler) http.Handler {
 // TLS returns the configuration of the HTTPS listener. It answers TLS-ALPN challenges too. The
 // first visitor of a host waits for its certificate.
 func (c *Certs) TLS() *tls.Config {
-	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: c.forHello,
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: c.getCertificate,
 		NextProtos: []string{"h2", "http/1.1", challengeProtocol}}
 }
 
-func (c *Certs) forHello(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	ctx, cancel := context.WithTimeout(hello.Context(), handshakeWait)
+func (c *Certs) getCertificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	ctx, cancel := context.WithTimeout(hello.Context(), handshakeTimeout)
 	defer cancel()
 	host := strings.ToLower(hello.ServerName)
 	if served, err := c.o.Hosts.Serves(ctx, host); err != nil || !served {
@@ -144,7 +145,7 @@ func (c *Certs) forHello(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		if cert := c.valid(ctx, host); cert != nil {
 			return cert, nil
 		}
-		if err := c.request(ctx, host, lastRetry); err != nil && !errors.Is(err, errOrdered) {
+		if err := c.request(ctx, host, maxRetry); err != nil && !errors.Is(err, errOrdered) {
 			return nil, err
 		}
 		if !syncs.Sleep(ctx, pollEvery) {
@@ -164,14 +165,14 @@ func (c *Certs) valid(ctx context.Context, host string) *tls.Certificate {
 		return nil
 	}
 	found, _ := c.parsed.Load(host)
-	known, _ := found.(parsed)
+	known, _ := found.(cachedCert)
 	if known.revision != stored.Revision {
 		r, _ := c.hosts.Get(ctx, host) // request replaces an unreadable record
 		cert, err := parsePEM(r.Value.PEM)
 		if err != nil {
 			return nil
 		}
-		known = parsed{r.Revision, cert}
+		known = cachedCert{r.Revision, cert}
 		c.parsed.Store(host, known)
 	}
 	if c.o.Now().After(known.cert.Leaf.NotAfter) {

@@ -16,11 +16,11 @@ import (
 const (
 	maxJobs = 4
 	// The pauses between requests for renewal information, as RFC 9773 suggests them.
-	usualAdvicePause = 6 * time.Hour
-	minAdvicePause   = time.Minute
-	maxAdvicePause   = 24 * time.Hour
-	// lastSaveLimit bounds the last attempt to store a result while the peer stops.
-	lastSaveLimit = 2 * time.Second
+	defaultARIInterval = 6 * time.Hour
+	minARIInterval     = time.Minute
+	maxARIInterval     = 24 * time.Hour
+	// lastSaveTimeout bounds the last attempt to store a result while the peer stops.
+	lastSaveTimeout = 2 * time.Second
 )
 
 // hostRecord is a record with its host and revision.
@@ -38,8 +38,8 @@ func (c *Certs) LeaderTasks() []leadertask.Task {
 
 // startDue starts the work that is due. It does not wait, so that a slow order delays no other.
 func (c *Certs) startDue(ctx context.Context) (more bool, err error) {
-	c.starting.Lock()
-	defer c.starting.Unlock()
+	c.startMu.Lock()
+	defer c.startMu.Unlock()
 	all, err := c.all(ctx)
 	if err != nil {
 		return false, err
@@ -48,10 +48,10 @@ func (c *Certs) startDue(ctx context.Context) (more bool, err error) {
 	if changed, err := c.chooseAuthority(ctx, all); changed || err != nil {
 		return true, err
 	}
-	now, held := c.o.Now(), c.heldUntil(all)
+	now, held := c.o.Now(), c.pausedUntil(all)
 	var failures []error
 	for _, r := range all {
-		due := r.Value.needsAdvice(now) || !now.Before(r.Value.Due)
+		due := r.Value.needsRenewalInfo(now) || !now.Before(r.Value.Due)
 		if !due || now.Before(held) || r.Value.Authority != c.authority.name {
 			continue
 		}
@@ -72,11 +72,11 @@ func (c *Certs) startDue(ctx context.Context) (more bool, err error) {
 	return more, errors.Join(failures...)
 }
 
-// heldUntil returns the end of the pause that the authority has asked of all hosts.
-func (c *Certs) heldUntil(all []hostRecord) (until time.Time) {
+// pausedUntil returns the end of the pause that the authority has asked of all hosts.
+func (c *Certs) pausedUntil(all []hostRecord) (until time.Time) {
 	for _, r := range all {
-		if r.Value.HoldsAll && r.Value.Authority == c.authority.name {
-			until = latest(until, r.Value.Hold)
+		if r.Value.PausesAll && r.Value.Authority == c.authority.name {
+			until = latest(until, r.Value.PausedUntil)
 		}
 	}
 	return until
@@ -87,11 +87,11 @@ func (c *Certs) heldUntil(all []hostRecord) (until time.Time) {
 func (c *Certs) chooseAuthority(ctx context.Context, all []hostRecord) (changed bool, err error) {
 	for _, r := range all {
 		v, now := &r.Value, c.o.Now()
-		if !v.isAhead(now) && (v.Authority == c.authority.name || !v.yieldsTo(c.started, now)) {
+		if !v.hasFutureTime(now) && (v.Authority == c.authority.name || !v.yieldsTo(c.started, now)) {
 			continue
 		}
 		if v.PEM != "" && v.Issuer == "" {
-			if v.Issuer, v.Assumed, err = c.authority.issuerOfOld(ctx); err != nil {
+			if v.Issuer, v.IssuerAssumed, err = c.authority.legacyIssuer(ctx); err != nil {
 				return changed, err
 			}
 			if cert, err := parsePEM(v.PEM); err == nil {
@@ -120,8 +120,8 @@ func (c *Certs) start(ctx context.Context, r hostRecord, now time.Time) error {
 	switch {
 	case !wanted && !now.Before(r.Value.Due):
 		return records.Commit(ctx, c.o.State, c.hosts.Delete(r))
-	case r.Value.needsAdvice(now):
-		job, r.Value.Advice.Check = c.askAdvice, now.Add(usualAdvicePause)
+	case r.Value.needsRenewalInfo(now):
+		job, r.Value.RenewalInfo.Check = c.fetchRenewalInfo, now.Add(defaultARIInterval)
 	default:
 		r.Value.begin(now)
 	}
@@ -140,7 +140,7 @@ func (c *Certs) start(ctx context.Context, r hostRecord, now time.Time) error {
 
 // isWanted reports whether the orders for a host go on.
 func (c *Certs) isWanted(ctx context.Context, r hostRecord, now time.Time) (bool, error) {
-	if r.Value.Failures >= maxFailures && !r.Value.isValid(now) && !r.Value.Demanded {
+	if r.Value.Failures >= maxFailures && !r.Value.isValid(now) && !r.Value.Forced {
 		return c.o.Hosts.Lists(ctx, r.ID)
 	}
 	return c.o.Hosts.Serves(ctx, r.ID)
@@ -150,7 +150,8 @@ func (c *Certs) isWanted(ctx context.Context, r hostRecord, now time.Time) (bool
 func (c *Certs) order(ctx context.Context, r hostRecord) {
 	host, v := r.ID, r.Value
 	// Authorities refuse to replace the certificate of another account, so some retries do without.
-	replaces := v.isValid(c.o.Now()) && !v.isForeign() && !v.Advice.From.IsZero() && v.Failures%3 != 0
+	replaces := v.isValid(c.o.Now()) && !v.isForeign() && !v.RenewalInfo.From.IsZero() &&
+		v.Failures%3 != 0
 	o := c.authority.order(ctx, host, v.PEM, replaces)
 	switch {
 	case o.err == nil:
@@ -169,42 +170,42 @@ func (c *Certs) order(ctx context.Context, r hostRecord) {
 			*stored = v
 		}
 		// A failure counts only for the order that is still the latest.
-		if stored.Authority == v.Authority && (o.err == nil || stored.Tried.Equal(v.Tried)) {
+		if stored.Authority == v.Authority && (o.err == nil || stored.LastOrder.Equal(v.LastOrder)) {
 			stored.finish(o, ended)
 		}
 	})
 }
 
-// askAdvice asks the authority when to renew a certificate, and records the answer.
-func (c *Certs) askAdvice(ctx context.Context, r hostRecord) {
+// fetchRenewalInfo asks the authority when to renew a certificate, and records the answer.
+func (c *Certs) fetchRenewalInfo(ctx context.Context, r hostRecord) {
 	cert, err := parsePEM(r.Value.PEM)
 	if err != nil {
 		return // chooseAuthority and order store only readable ones
 	}
-	info, err := c.authority.advice(ctx, cert)
+	info, err := c.authority.renewalInfo(ctx, cert)
 	var change func(*record)
 	switch window := info.SuggestedWindow; {
-	case errors.Is(err, errNotIssued) && r.Value.Assumed:
+	case errors.Is(err, errNotIssued) && r.Value.IssuerAssumed:
 		change = func(v *record) {
-			v.Issuer, v.Assumed, v.Due = earlierAuthority, false, latest(c.o.Now(), v.allowed())
+			v.Issuer, v.IssuerAssumed, v.Due = earlierAuthority, false, latest(c.o.Now(), v.earliestOrder())
 		}
-	case errors.Is(err, errNoAdvice) || ctx.Err() != nil:
+	case errors.Is(err, errNoRenewalInfo) || ctx.Err() != nil:
 		return
 	case err != nil:
 		c.o.Logger.Warn("could not get renewal information; retrying", "host", r.ID, "error", err)
 		return
 	default:
-		pause := usualAdvicePause
+		pause := defaultARIInterval
 		if info.RetryAfter != nil {
-			pause = min(max(time.Until(*info.RetryAfter), minAdvicePause), maxAdvicePause)
+			pause = min(max(time.Until(*info.RetryAfter), minARIInterval), maxARIInterval)
 		}
-		if info.ExplanationURL != "" && !window.Start.Equal(r.Value.Advice.From) {
+		if info.ExplanationURL != "" && !window.Start.Equal(r.Value.RenewalInfo.From) {
 			c.o.Logger.Info("the authority has scheduled a renewal", "host", r.ID, "from", window.Start,
 				"explanation", info.ExplanationURL)
 		}
 		change = func(v *record) {
-			v.Assumed, v.Advice.Check = false, c.o.Now().Add(pause)
-			v.advise(window.Start, window.End, info.SelectedTime)
+			v.IssuerAssumed, v.RenewalInfo.Check = false, c.o.Now().Add(pause)
+			v.setRenewalWindow(window.Start, window.End, info.SelectedTime)
 		}
 	}
 	c.save(ctx, r.ID, func(v *record) {
@@ -228,7 +229,7 @@ func (c *Certs) save(ctx context.Context, host string, change func(*record)) {
 		}
 		syncs.Sleep(ctx, syncs.Backoff(pollEvery, 5*time.Second, failures))
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSaveLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSaveTimeout)
 	defer cancel()
 	if _, err := c.update(ctx, host, always); err != nil {
 		c.o.Logger.Warn("could not store the authority's answer; the next leader asks again",

@@ -107,8 +107,8 @@ func TestRecordsOfEarlierReleases(t *testing.T) {
 	}
 }
 
-// advise makes the authority suggest a window for the current certificate.
-func (c *cluster) advise(a *pebble, from, to time.Duration) {
+// setRenewalWindow makes the authority suggest a window for the current certificate.
+func (c *cluster) setRenewalWindow(a *pebble, from, to time.Duration) {
 	at := func(d time.Duration) string { return c.now().Add(d).Format(time.RFC3339) }
 	if err := a.db.SetARIResponse(c.leaf().SerialNumber,
 		fmt.Sprintf(`{"suggestedWindow": {"start": %q, "end": %q}}`, at(from), at(to))); err != nil {
@@ -122,24 +122,24 @@ func TestRenewalInformation(t *testing.T) {
 	c.lead(a)
 	c.after(0)
 	asked := a.count(advicePath)
-	if c.record().Advice.From.IsZero() {
+	if c.record().RenewalInfo.From.IsZero() {
 		t.Error("a new certificate has no window")
 	}
 	c.lead(a)
 	c.after(5 * time.Hour)
 	a.expect(t, advicePath, asked, "before its Retry-After of six hours")
 
-	c.advise(a, 70*day, 71*day)
+	c.setRenewalWindow(a, 70*day, 71*day)
 	c.after(65 * day)
 	a.expect(t, orderPath, 1, "before a late window")
-	c.advise(a, 100*day, 101*day)
+	c.setRenewalWindow(a, 100*day, 101*day)
 	c.after(7 * time.Hour)
 	if r := c.record(); r.End.Sub(r.Due) < day {
 		t.Errorf("a window after the end at %v moves the renewal to %v", r.End, r.Due)
 	}
 
 	old, _ := acme.ARIUniqueIdentifier(c.leaf())
-	c.advise(a, -2*time.Hour, -time.Hour) // as before a revocation
+	c.setRenewalWindow(a, -2*time.Hour, -time.Hour) // as before a revocation
 	c.after(7 * time.Hour)
 	a.expect(t, orderPath, 2, "after a window in the past")
 	if now, _ := acme.ARIUniqueIdentifier(c.leaf()); a.lastReplaces() != old || now == old {
@@ -244,7 +244,7 @@ func TestBusyAuthorityKeepsTheOrder(t *testing.T) {
 	_, _ = c.Renew(c.ctx, c.host)
 	began = time.Now()
 	c.after(0)
-	if c.leaf().Equal(old) || time.Since(began) >= orderLimit {
+	if c.leaf().Equal(old) || time.Since(began) >= orderTimeout {
 		t.Errorf("the order has waited for renewal information: %s", c.record().Error)
 	}
 	a.expect(t, orderPath, 2, "for two certificates")
@@ -313,7 +313,7 @@ func TestRenewOnDemand(t *testing.T) {
 	a := c.startPebble()
 	c.lead(a)
 	c.after(0)
-	for range demandBurst {
+	for range forceBurst {
 		old := c.leaf()
 		for range 2 { // the second request joins the first
 			if got, err := c.Renew(c.ctx, c.host); err != nil || !got.Ordering {
@@ -332,8 +332,8 @@ func TestRenewOnDemand(t *testing.T) {
 			t.Errorf("%s: %v, want status %d", host, err, want)
 		}
 	}
-	c.after(demandRefill)
-	a.expect(t, orderPath, 1+demandBurst, "after a refusal")
+	c.after(forceRefill)
+	a.expect(t, orderPath, 1+forceBurst, "after a refusal")
 	if _, err := c.Renew(c.ctx, c.host); err != nil {
 		t.Errorf("two days later: %v", err)
 	}

@@ -11,19 +11,19 @@ import (
 	"github.com/caddyserver/certmagic"
 )
 
-// scratch is the certmagic.Storage for the certificate of one order. certmagic writes three files
-// one by one, and drops the certificate if a write fails. The host's record holds them instead.
-// Only one goroutine uses it, so its locks do nothing.
-type scratch map[string][]byte
+// memoryStorage is the certmagic.Storage for the certificate of one order. certmagic writes three
+// files one by one, and drops the certificate if a write fails. The host's record holds them
+// instead. Only one goroutine uses it, so its locks do nothing.
+type memoryStorage map[string][]byte
 
 // Store implements certmagic.Storage.
-func (s scratch) Store(_ context.Context, key string, value []byte) error {
+func (s memoryStorage) Store(_ context.Context, key string, value []byte) error {
 	s[key] = value
 	return nil
 }
 
 // Load implements certmagic.Storage.
-func (s scratch) Load(_ context.Context, key string) ([]byte, error) {
+func (s memoryStorage) Load(_ context.Context, key string) ([]byte, error) {
 	value, ok := s[key]
 	if !ok {
 		return nil, fs.ErrNotExist
@@ -32,32 +32,32 @@ func (s scratch) Load(_ context.Context, key string) ([]byte, error) {
 }
 
 // Delete implements certmagic.Storage.
-func (s scratch) Delete(_ context.Context, key string) error {
+func (s memoryStorage) Delete(_ context.Context, key string) error {
 	delete(s, key)
 	return nil
 }
 
 // Exists implements certmagic.Storage.
-func (s scratch) Exists(_ context.Context, key string) bool {
+func (s memoryStorage) Exists(_ context.Context, key string) bool {
 	_, ok := s[key]
 	return ok
 }
 
 // Stat implements certmagic.Storage. Orders do not call it.
-func (scratch) Stat(context.Context, string) (certmagic.KeyInfo, error) {
+func (memoryStorage) Stat(context.Context, string) (certmagic.KeyInfo, error) {
 	return certmagic.KeyInfo{}, errors.ErrUnsupported
 }
 
 // List implements certmagic.Storage. Orders do not call it.
-func (scratch) List(context.Context, string, bool) ([]string, error) {
+func (memoryStorage) List(context.Context, string, bool) ([]string, error) {
 	return nil, errors.ErrUnsupported
 }
 
 // Lock implements certmagic.Locker.
-func (scratch) Lock(context.Context, string) error { return nil }
+func (memoryStorage) Lock(context.Context, string) error { return nil }
 
 // Unlock implements certmagic.Locker.
-func (scratch) Unlock(context.Context, string) error { return nil }
+func (memoryStorage) Unlock(context.Context, string) error { return nil }
 
 // parsePEM reads the key and the chain of a record.
 func parsePEM(text string) (*tls.Certificate, error) {

@@ -48,7 +48,7 @@ func (c *Certs) List(ctx context.Context) ([]api.HostCertificate, error) {
 		return nil, err
 	}
 	slices.SortFunc(all, func(a, b hostRecord) int { return strings.Compare(a.ID, b.ID) })
-	list, held := []api.HostCertificate{}, c.heldUntil(all)
+	list, held := []api.HostCertificate{}, c.pausedUntil(all)
 	for _, r := range all {
 		// A host whose name cannot be read stays in the list.
 		if served, err := c.o.Hosts.Serves(ctx, r.ID); served || err != nil {
@@ -83,8 +83,8 @@ func (c *Certs) Problems(ctx context.Context) (late []api.Certificate, missing [
 	now, own := c.o.Now(), c.o.Hosts.Own()
 	for _, r := range all {
 		v := r.Value
-		stuck := v.Error != "" || now.Sub(v.Due) > orderLimit || v.Failures > 1 ||
-			v.Running && now.Sub(v.Tried) > orderLimit
+		stuck := v.Error != "" || now.Sub(v.Due) > orderTimeout || v.Failures > 1 ||
+			v.Running && now.Sub(v.LastOrder) > orderTimeout
 		if !stuck && (v.isValid(now) || v.PEM == "" && !slices.Contains(own, r.ID)) {
 			continue
 		}
@@ -117,14 +117,14 @@ func (c *Certs) Renew(ctx context.Context, host string) (api.HostCertificate, er
 	if err != nil {
 		return api.HostCertificate{}, err
 	}
-	held := c.heldUntil(all)
+	held := c.pausedUntil(all)
 	consensus.Describe(ctx, "renew the certificate of %s", host)
 	r, err := c.update(ctx, host, func(r *record) error {
 		now := c.o.Now()
-		if r.Running && now.Sub(r.Tried) < orderLimit {
+		if r.Running && now.Sub(r.LastOrder) < orderTimeout {
 			return nil
 		}
-		if limit, until := r.demand(now, held); limit != "" {
+		if limit, until := r.forceRenewal(now, held); limit != "" {
 			return httperr.With(http.StatusTooManyRequests, httperr.WithCode(api.CodeRenewalLimit,
 				fmt.Errorf("cannot renew the certificate of %s: %s; try again after %s", host, limit,
 					timeText(until))))
@@ -152,8 +152,8 @@ func (c *Certs) Order(ctx context.Context, host string) error {
 func (c *Certs) request(ctx context.Context, host string, longest time.Duration) error {
 	r, err := c.hosts.Get(consensus.WithStale(ctx), host)
 	v, now := &r.Value, c.o.Now()
-	retry := earliest(v.Due, latest(v.Tried.Add(longest), v.allowed()))
-	early := !v.Tried.IsZero() && now.Before(v.Due) && !now.Before(retry)
+	retry := earliest(v.Due, latest(v.LastOrder.Add(longest), v.earliestOrder()))
+	early := !v.LastOrder.IsZero() && now.Before(v.Due) && !now.Before(retry)
 	switch {
 	case r.Revision == 0 || err != nil || early:
 		v.Due = now

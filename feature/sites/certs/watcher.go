@@ -17,28 +17,28 @@ import (
 // issued already. A longer one ends the exchange, and is recorded.
 const maxPause = 10 * time.Second
 
-// watcher follows one exchange with the authority through the log of certmagic's ACME client. That
-// client ignores Retry-After on errors, retries a 503 at once, and takes no transport of ours. It
-// logs each response before it acts, on the caller's goroutine. The tests pin the messages.
-type watcher struct {
-	done      <-chan struct{}
-	abort     func()
-	impatient bool // any 4xx ends the exchange
+// logWatcher follows one exchange with the authority through the log of certmagic's ACME client.
+// That client ignores Retry-After on errors, retries a 503 at once, and takes no transport of ours.
+// It logs each response before it acts, on the caller's goroutine. The tests pin the messages.
+type logWatcher struct {
+	done     <-chan struct{}
+	abort    func()
+	failFast bool // any 4xx ends the exchange
 
-	finalizing bool
-	url        string // of the last response
-	status     int
-	retryAfter time.Duration // of the last response, if it is an error
-	refusal    error         // why the watcher has ended the exchange
-	refusals   int           // failed authorizations
+	finalizing   bool
+	url          string // of the last response
+	status       int
+	retryAfter   time.Duration // of the last response, if it is an error
+	abortErr     error         // why the watcher has ended the exchange
+	authFailures int           // failed authorizations
 }
 
 // Write implements zapcore.Core.
-func (w *watcher) Write(entry zapcore.Entry, fields []zapcore.Field) error {
+func (w *logWatcher) Write(entry zapcore.Entry, fields []zapcore.Field) error {
 	// Foreign text of acmez: it reports these steps only in its log.
 	switch entry.Message {
 	case "challenge failed":
-		w.refusals++
+		w.authFailures++
 	case "validations succeeded; finalizing order":
 		w.finalizing = true
 	case "http request":
@@ -59,20 +59,21 @@ func (w *watcher) Write(entry zapcore.Entry, fields []zapcore.Field) error {
 		// The client asks for renewal information between two downloads of a new certificate. It goes
 		// on without an answer, and a pause there could lose the certificate.
 		if !w.finalizing || method != http.MethodGet {
-			w.obey(header)
+			w.honorRetryAfter(header)
 		}
 	}
 	return nil
 }
 
-// obey keeps the client from repeating a request too early. The client itself gives up on a 429.
-func (w *watcher) obey(header http.Header) {
+// honorRetryAfter keeps the client from repeating a request too early. The client itself gives up
+// on a 429.
+func (w *logWatcher) honorRetryAfter(header http.Header) {
 	w.retryAfter = 0
 	if w.status < http.StatusBadRequest {
 		return
 	}
 	pause, _ := httperr.RetryAfter(header, time.Now())
-	w.retryAfter = min(pause, maxHold)
+	w.retryAfter = min(pause, maxRetryAfter)
 	repeats := w.status >= http.StatusInternalServerError
 	switch {
 	case repeats && (w.retryAfter <= maxPause || w.finalizing):
@@ -80,28 +81,28 @@ func (w *watcher) obey(header http.Header) {
 		case <-time.After(w.retryAfter):
 		case <-w.done:
 		}
-	case repeats || w.impatient:
-		w.refusal = fmt.Errorf("the authority returns status %d for %s", w.status, w.url)
+	case repeats || w.failFast:
+		w.abortErr = fmt.Errorf("the authority returns status %d for %s", w.status, w.url)
 		w.abort()
 	}
 }
 
 // isAboutCertificate reports whether the last request asked for a certificate's information.
-func (w *watcher) isAboutCertificate(cert *tls.Certificate) bool {
+func (w *logWatcher) isAboutCertificate(cert *tls.Certificate) bool {
 	id, err := acme.ARIUniqueIdentifier(cert.Leaf)
 	return err == nil && strings.HasSuffix(w.url, id)
 }
 
 // Enabled implements zapcore.Core.
-func (*watcher) Enabled(zapcore.Level) bool { return true }
+func (*logWatcher) Enabled(zapcore.Level) bool { return true }
 
 // With implements zapcore.Core.
-func (w *watcher) With([]zapcore.Field) zapcore.Core { return w }
+func (w *logWatcher) With([]zapcore.Field) zapcore.Core { return w }
 
 // Check implements zapcore.Core.
-func (w *watcher) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapcore.CheckedEntry {
+func (w *logWatcher) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapcore.CheckedEntry {
 	return checked.AddCore(e, w)
 }
 
 // Sync implements zapcore.Core.
-func (*watcher) Sync() error { return nil }
+func (*logWatcher) Sync() error { return nil }

@@ -19,9 +19,10 @@ func isRegistrable(host string) bool {
 	return err == nil && domain == host
 }
 
-// suggest lists the record that leads to the gateway. It never lists the addresses behind a host
-// name: DNS does not show whether they change, because an alias of a balancer looks like A records.
-func (c *check) suggest() {
+// suggestRecord lists the record that leads to the gateway. It never lists the addresses behind a
+// host name: DNS does not show whether they change, because an alias of a balancer looks like A
+// records.
+func (c *check) suggestRecord() {
 	gateway := c.gateway.Hostname()
 	record := api.DNSRecord{Name: c.result.Host, Type: "CNAME", Value: gateway + "."}
 	if ip, err := netip.ParseAddr(gateway); err == nil {

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	checkLimit = 5 * time.Second
-	probeLimit = 2 * time.Second
-	maxProbes  = 4 // addresses probed per domain
+	checkTimeout = 5 * time.Second
+	probeTimeout = 2 * time.Second
+	maxProbes    = 4 // addresses probed per domain
 )
 
 // check is one check of a domain.
@@ -37,7 +37,7 @@ type check struct {
 // Check tests whether visitors to host reach the given IPNS name. If only the certificate is
 // missing, it orders one.
 func (d *Domains) Check(ctx context.Context, host, name string) api.Domain {
-	ctx, cancel := context.WithTimeout(ctx, checkLimit)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	c := check{Domains: d, name: name,
 		result: api.Domain{Host: host, URL: d.URL(host), Records: []api.DNSRecord{}}}
@@ -64,7 +64,7 @@ func (c *check) checkRoute(ctx context.Context) (err error) {
 	}
 	zone, server, zoneErr := c.zoneOf(ctx, host)
 	c.apex = zone == host || isRegistrable(host)
-	c.suggest() // even if the gateway has no route
+	c.suggestRecord() // even if the gateway has no route
 	if err != nil {
 		return err
 	}
@@ -72,11 +72,11 @@ func (c *check) checkRoute(ctx context.Context) (err error) {
 	switch {
 	case err != nil:
 		return err
-	case c.isRight(seen):
+	case c.leadsToGateway(seen):
 		c.checkGateway(ctx, seen)
 	case zoneErr != nil: // the advice depends on the zone
 		return zoneErr
-	case c.isRight(c.uncached(ctx, server, host)):
+	case c.leadsToGateway(c.authoritativeRoute(ctx, server, host)):
 		c.report(api.DomainCached, "The record is right, but DNS resolvers still have the old "+
 			"answer. Wait up to %.0f minutes.", cmp.Or(seen.ttl, time.Hour).Minutes()+1)
 	case len(seen.addrs)+len(seen.aliases) == 0:
@@ -95,7 +95,7 @@ func (c *check) foreignAddrs(r route) []netip.Addr {
 	return slices.DeleteFunc(slices.Clone(r.addrs), c.isGateway)
 }
 
-func (c *check) isRight(r route) bool {
+func (c *check) leadsToGateway(r route) bool {
 	return slices.Contains(r.aliases, c.gateway.Hostname()) ||
 		len(r.addrs) > 0 && len(c.foreignAddrs(r)) == 0
 }
@@ -163,8 +163,8 @@ func (c *check) checkForeignRoute(ctx context.Context, seen route) {
 	}
 }
 
-// answer is the result of a probe. The zero value means no response.
-type answer struct {
+// probeResult is the result of a probe. The zero value means no response.
+type probeResult struct {
 	status                      int
 	redirect                    string // the host in the Location header
 	ours, proxy, badCertificate bool
@@ -180,21 +180,21 @@ func (c *check) probeOrigin() string {
 }
 
 // probe asks the server at an address which name it has for the host. It follows no redirect.
-func (c *check) probe(ctx context.Context, ip netip.Addr) (a answer) {
-	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+func (c *check) probe(ctx context.Context, ip netip.Addr) (a probeResult) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.probeOrigin()+probePath, nil)
 	if err != nil || !c.isGateway(ip) && !c.o.Dials.Allows(ip) {
 		return a
 	}
-	transport := &http.Transport{DisableKeepAlives: true, TLSHandshakeTimeout: probeLimit,
+	transport := &http.Transport{DisableKeepAlives: true, TLSHandshakeTimeout: probeTimeout,
 		DialContext: func(_ context.Context, network, address string) (net.Conn, error) {
 			_, port, _ := net.SplitHostPort(address)
 			return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(ip.String(), port))
 		}}
 	resp, err := transport.RoundTrip(req)
 	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return answer{badCertificate: true,
+		return probeResult{badCertificate: true,
 			gatewayCertificate: bad.UnverifiedCertificates[0].VerifyHostname(c.gateway.Hostname()) == nil}
 	}
 	if err != nil {

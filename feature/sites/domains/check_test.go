@@ -31,10 +31,10 @@ func (authority) Order(context.Context, string) error       { return nil }
 func (authority) Issuers(context.Context) ([]string, error) { return []string{"ca.test"}, nil }
 
 func shop(_ context.Context, host string) (keys.Site, bool, error) {
-	if within(host, "unreadable.test") {
+	if inDomain(host, "unreadable.test") {
 		return keys.Site{}, false, errors.New("the record is damaged")
 	}
-	return keys.Site{IPNS: "k51shop"}, within(host, "shop.test"), nil
+	return keys.Site{IPNS: "k51shop"}, inDomain(host, "shop.test"), nil
 }
 
 // web is a gateway at 127.0.0.1, and other servers on the same port.

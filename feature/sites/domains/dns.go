@@ -56,11 +56,11 @@ func (d *Domains) query(ctx context.Context, server, name string, kind uint16) (
 // isReserved reports whether a name cannot be registered (RFC 2606).
 func isReserved(name string) bool {
 	return slices.ContainsFunc([]string{"test", "example", "invalid", "localhost", "example.com",
-		"example.net", "example.org"}, func(domain string) bool { return within(name, domain) })
+		"example.net", "example.org"}, func(domain string) bool { return inDomain(name, domain) })
 }
 
-// only returns the records of one type.
-func only[T dns.RR](records []dns.RR) (found []T) {
+// recordsOfType returns the records of one type.
+func recordsOfType[T dns.RR](records []dns.RR) (found []T) {
 	for _, r := range records {
 		if t, ok := r.(T); ok {
 			found = append(found, t)
@@ -80,7 +80,7 @@ type route struct {
 
 // routeOf asks a server where a host name or an IP address leads.
 func (d *Domains) routeOf(ctx context.Context, server, host string) (r route, err error) {
-	if within(host, "localhost") { // as in browsers
+	if inDomain(host, "localhost") { // as in browsers
 		host = "127.0.0.1"
 	}
 	if ip, err := netip.ParseAddr(host); err == nil {
@@ -120,7 +120,7 @@ func (d *Domains) zoneOf(ctx context.Context, host string) (zone, server string,
 		if err != nil {
 			return "", "", err
 		}
-		for _, ns := range only[*dns.NS](records) {
+		for _, ns := range recordsOfType[*dns.NS](records) {
 			if normalize(ns.Hdr.Name) == zone { // not an alias's zone
 				return zone, normalize(ns.Ns), nil
 			}
@@ -129,8 +129,9 @@ func (d *Domains) zoneOf(ctx context.Context, host string) (zone, server string,
 	return "", "", nil
 }
 
-// uncached asks the name server of a host's zone where it leads. On failure the route is empty.
-func (d *Domains) uncached(ctx context.Context, server, host string) (r route) {
+// authoritativeRoute asks the name server of a host's zone where it leads. On failure the route is
+// empty.
+func (d *Domains) authoritativeRoute(ctx context.Context, server, host string) (r route) {
 	if server == "" {
 		return r
 	}
@@ -147,7 +148,7 @@ func (d *Domains) allowedIssuers(ctx context.Context,
 	host string) (issuers []string, at string, err error) {
 	for _, at := range withParents(host) {
 		records, err := d.query(ctx, "", at, dns.TypeCAA)
-		rules := only[*dns.CAA](records)
+		rules := recordsOfType[*dns.CAA](records)
 		for _, rule := range rules {
 			if strings.EqualFold(rule.Tag, "issue") {
 				issuer, _, _ := strings.Cut(rule.Value, ";")

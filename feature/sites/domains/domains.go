@@ -123,7 +123,8 @@ func (d *Domains) Own() []string {
 	hosts := slices.DeleteFunc(d.own(), func(host string) bool {
 		valid, ok := parse.Host(host)
 		_, public := publicsuffix.PublicSuffix(host)
-		return !ok || valid != host || within(host, localhost) || !public && host != d.gateway.Hostname()
+		return !ok || valid != host || inDomain(host, localhost) || !public &&
+			host != d.gateway.Hostname()
 	})
 	slices.Sort(hosts)
 	return slices.Compact(hosts)
@@ -157,20 +158,20 @@ func (d *Domains) Serves(ctx context.Context, host string) (bool, error) {
 	return slices.Contains(n.Hosts, WWWCounterpart(host)), nil
 }
 
-func within(host, domain string) bool { return strings.HasSuffix("."+host, "."+domain) }
+func inDomain(host, domain string) bool { return strings.HasSuffix("."+host, "."+domain) }
 
 // Admit returns an error if the owner of ctx may not assign host to the given IPNS name. A name
 // must not capture the visitors of the gateway, of other names, or of a DNSLink website. The error
 // has the status 503 if DNS fails, and none otherwise.
 func (d *Domains) Admit(ctx context.Context, host, name string) error {
-	if within(host, d.o.Sites) {
+	if inDomain(host, d.o.Sites) {
 		return fmt.Errorf("%s is in the domain for labels; rename the name instead", host)
 	}
 	confined := consensus.OwnerOf(ctx).Confined
 	for _, own := range append(d.own(), "localhost") {
 		below, star := strings.CutPrefix(own, "*.")
-		listed := host == own || star && within(host, below)
-		if host == d.gateway.Hostname() || within(host, "ipfs."+own) || within(host, "ipns."+own) ||
+		listed := host == own || star && inDomain(host, below)
+		if host == d.gateway.Hostname() || inDomain(host, "ipfs."+own) || inDomain(host, "ipns."+own) ||
 			confined && listed {
 			return fmt.Errorf("%s is a host name of the gateway itself; choose another one", host)
 		}
@@ -178,13 +179,13 @@ func (d *Domains) Admit(ctx context.Context, host, name string) error {
 	if !confined {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkLimit)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	if err := d.checkDNSLink(ctx, host, name); err != nil {
 		return err
 	}
-	if twin := WWWCounterpart(host); strings.Contains(twin, ".") { // it would redirect to host
-		return d.checkDNSLink(ctx, twin, name)
+	if counterpart := WWWCounterpart(host); strings.Contains(counterpart, ".") { // it would redirect to host
+		return d.checkDNSLink(ctx, counterpart, name)
 	}
 	return nil
 }
@@ -196,7 +197,7 @@ func (d *Domains) checkDNSLink(ctx context.Context, host, name string) error {
 		return httperr.With(http.StatusServiceUnavailable, fmt.Errorf("cannot tell whether %s has "+
 			"another website: %w; try again later, or ask an administrator", host, err))
 	}
-	for _, txt := range only[*dns.TXT](links) {
+	for _, txt := range recordsOfType[*dns.TXT](links) {
 		to, ok := strings.CutPrefix(strings.Join(txt.Txt, ""), "dnslink=")
 		if ok && strings.TrimSuffix(to, "/") != "/ipns/"+name {
 			return fmt.Errorf("%s has a DNSLink record for other content; remove the record, or ask an "+

@@ -16,8 +16,8 @@ import (
 	"github.com/underlay/underlay/internal/parse"
 )
 
-// renewalWait bounds the wait for a certificate order. It exceeds the order's own timeout.
-const renewalWait = 4 * time.Minute
+// renewalTimeout bounds the wait for a certificate order. It exceeds the order's own timeout.
+const renewalTimeout = 4 * time.Minute
 
 func certsCommand(g *cli.Globals) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{
@@ -92,9 +92,9 @@ func awaitOrder(ctx context.Context, s *cli.Session, host string) (c api.HostCer
 			return false, fmt.Errorf("%s: %w: the gateway no longer serves it", host, cli.ErrNotFound)
 		}
 		c = all[i]
-		if c.Ordering && time.Since(began) > renewalWait {
+		if c.Ordering && time.Since(began) > renewalTimeout {
 			return false, fmt.Errorf("the order for %s has not ended after %s; see the leader's log", host,
-				human.Duration(renewalWait))
+				human.Duration(renewalTimeout))
 		}
 		return !c.Ordering, nil
 	})

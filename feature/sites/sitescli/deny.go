@@ -116,7 +116,7 @@ func denyRemoveCommand(g *cli.Globals) *cobra.Command {
 		Short: "Stop denying content",
 		Long: "Remove rules. The command warns if another rule of the cluster still denies the same " +
 			"address. It does not look at hashes and denylists.",
-		ValidArgsFunction: g.Completing(offerRules),
+		ValidArgsFunction: g.Completing(completeRules),
 	}
 	content := cmd.Flags().Bool("content", false, "also remove the rules for the CID that each path "+
 		"leads to now, and for that of its index.html")
@@ -220,8 +220,8 @@ func labelsOf(ctx context.Context, s *cli.Session, rules []api.DenyRule) map[str
 	return byRule
 }
 
-// offerRules returns the deny rules, with their reasons, as shell completions.
-func offerRules(ctx context.Context, s *cli.Session, _ string) (offers []cobra.Completion) {
+// completeRules returns the deny rules, with their reasons, as shell completions.
+func completeRules(ctx context.Context, s *cli.Session, _ string) (offers []cobra.Completion) {
 	all, _ := s.API.Denied(ctx)
 	for _, r := range all {
 		offers = append(offers, cobra.CompletionWithDesc(cli.Printable(r.Rule), cli.Printable(r.Reason)))

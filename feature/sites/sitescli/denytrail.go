@@ -12,22 +12,23 @@ import (
 	"github.com/underlay/underlay/cli"
 )
 
-// trailWait bounds the lookups that a command makes only to print warnings.
-const trailWait = 5 * time.Second
+// warningTimeout bounds the lookups that a command makes only to print warnings.
+const warningTimeout = 5 * time.Second
 
-// trail is the result of resolving a rule's path in the cluster, without searching the network.
-type trail struct {
-	// forms are paths to the same content: the rule's own path, and for each CID resolved on the way,
+// resolvedRule is the result of resolving a rule's path in the cluster, without searching the
+// network.
+type resolvedRule struct {
+	// paths are paths to the same content: the rule's own path, and for each CID resolved on the way,
 	// that CID followed by the rest of the path.
-	forms []string
+	paths []string
 	// missing is true if the path certainly does not exist, and false if it exists or that is unknown.
 	missing bool
 }
 
-// followRule resolves the path of a canonical rule. It resolves one component at a time, because
+// resolveRule resolves the path of a canonical rule. It resolves one component at a time, because
 // the lookup of a whole path can mistake a missing block for a missing folder entry.
-func followRule(ctx context.Context, s *cli.Session, rule string) trail {
-	t := trail{forms: []string{rule}}
+func resolveRule(ctx context.Context, s *cli.Session, rule string) resolvedRule {
+	t := resolvedRule{paths: []string{rule}}
 	at, steps := splitRule(rule)
 	if key, isName := strings.CutPrefix(at, "/ipns/"); isName {
 		n, err := s.API.Name(ctx, key)
@@ -42,7 +43,7 @@ func followRule(ctx context.Context, s *cli.Session, rule string) trail {
 		return t
 	}
 	for i, step := range append(slices.Clip(steps), "index.html") {
-		t.forms = append(t.forms, strings.Join(append([]string{at}, steps[i:]...), "/"))
+		t.paths = append(t.paths, strings.Join(append([]string{at}, steps[i:]...), "/"))
 		var err error
 		if at, err = s.API.ResolveOffline(ctx, at+"/"+step); err != nil {
 			// Foreign text of kubo: its RPC API has no error code for a missing link.
@@ -50,7 +51,7 @@ func followRule(ctx context.Context, s *cli.Session, rule string) trail {
 			return t
 		}
 	}
-	t.forms = append(t.forms, at)
+	t.paths = append(t.paths, at)
 	return t
 }
 
@@ -63,9 +64,9 @@ func splitRule(rule string) (root string, below []string) {
 
 // isDeniedBy reports whether a rule covers any of the equivalent paths in t.forms. A rule that has
 // only the hash of a path never matches.
-func (t trail) isDeniedBy(r api.DenyRule) bool {
+func (t resolvedRule) isDeniedBy(r api.DenyRule) bool {
 	rule := withoutCodec(r.Rule)
-	return slices.ContainsFunc(t.forms, func(form string) bool {
+	return slices.ContainsFunc(t.paths, func(form string) bool {
 		return strings.HasPrefix(withoutCodec(form)+"/", rule+"/")
 	})
 }
@@ -84,10 +85,10 @@ func withoutCodec(path string) string {
 
 // warnMissing warns about the rules whose paths do not exist, and returns the other rules.
 func warnMissing(ctx context.Context, s *cli.Session, rules []string) []string {
-	ctx, cancel := context.WithTimeout(ctx, trailWait)
+	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
 	defer cancel()
 	return slices.DeleteFunc(slices.Clone(rules), func(rule string) bool {
-		if _, below := splitRule(rule); len(below) == 0 || !followRule(ctx, s, rule).missing {
+		if _, below := splitRule(rule); len(below) == 0 || !resolveRule(ctx, s, rule).missing {
 			return false
 		}
 		s.Warn("warning: there is no file or folder at %s now; check the spelling. The rule stays.",
@@ -98,14 +99,14 @@ func warnMissing(ctx context.Context, s *cli.Session, rules []string) []string {
 
 // warnDenied warns about each rule that still denies one of the paths. It ignores failed lookups.
 func warnDenied(ctx context.Context, s *cli.Session, paths ...string) {
-	ctx, cancel := context.WithTimeout(ctx, trailWait)
+	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
 	defer cancel()
 	all, _ := s.API.Denied(ctx)
 	if len(all) == 0 {
 		return
 	}
 	for _, path := range paths {
-		t := followRule(ctx, s, path)
+		t := resolveRule(ctx, s, path)
 		for _, r := range all {
 			if t.isDeniedBy(r) {
 				s.Warn("warning: the rule %s still denies %s; \"underlay deny rm\" removes a rule",

@@ -27,7 +27,7 @@ func namesCommand(g *cli.Globals) *cobra.Command {
 		namesHistoryCommand(g), namesDownCommand(g), namesUpCommand(g), namesRemoveCommand(g),
 		namesExportCommand(g))
 	for _, takesName := range cmd.Commands() {
-		takesName.ValidArgsFunction = g.Completing(offerNames)
+		takesName.ValidArgsFunction = g.Completing(completeNames)
 	}
 	cmd.AddCommand(namesListCommand(g))
 	return cmd
@@ -159,7 +159,7 @@ func changeName(ctx context.Context, s *cli.Session, name string, change api.Nam
 	return s.Result(n, n.Label, done(n))
 }
 
-func leadsNow(n api.Name) string {
+func currentVersionText(n api.Name) string {
 	return n.Label + " now leads to " + cmp.Or(n.Current().Cid, n.Current().Path)
 }
 
@@ -175,7 +175,7 @@ func namesRollbackCommand(g *cli.Globals) *cobra.Command {
 				s.Note("warning: %s follows the bucket %s, whose next change replaces this version",
 					n.Label, b.Name)
 			}
-			return leadsNow(n)
+			return currentVersionText(n)
 		}
 		if len(args) == 1 || args[1] == api.ReturnPrevious {
 			return changeName(ctx, s, args[0], api.NameRequest{Return: api.ReturnPrevious}, done)
@@ -291,7 +291,7 @@ func namesUpCommand(g *cli.Globals) *cobra.Command {
 		Use:   "up NAME",
 		Short: "Bring back a name that was taken down",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
-		return changeName(ctx, s, args[0], api.NameRequest{Gone: new(false)}, leadsNow)
+		return changeName(ctx, s, args[0], api.NameRequest{Gone: new(false)}, currentVersionText)
 	})
 }
 
@@ -313,8 +313,8 @@ func namesRemoveCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// offerNames returns the published names as shell completions.
-func offerNames(ctx context.Context, s *cli.Session, _ string) (offers []cobra.Completion) {
+// completeNames returns the published names as shell completions.
+func completeNames(ctx context.Context, s *cli.Session, _ string) (offers []cobra.Completion) {
 	all, _ := s.API.Names(ctx)
 	for _, n := range all {
 		offers = append(offers, n.Label)

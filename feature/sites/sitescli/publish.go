@@ -116,7 +116,7 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 			return err
 		}
 	}
-	n, err := o.goLive(ctx, s, name, change)
+	n, err := o.checkAndPublish(ctx, s, name, change)
 	if err != nil {
 		dropUpload(ctx, s, name, change)
 		return err
@@ -130,9 +130,9 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 	return s.Result(n, address, address)
 }
 
-// goLive asks the peer to check a change of a name, and then applies the change. If the peer cannot
-// check in advance, the warnings are printed afterwards.
-func (o *publishOptions) goLive(ctx context.Context, s *cli.Session, name string,
+// checkAndPublish asks the peer to check a change of a name, and then applies the change. If the
+// peer cannot check in advance, the warnings are printed afterwards.
+func (o *publishOptions) checkAndPublish(ctx context.Context, s *cli.Session, name string,
 	change api.NameRequest) (api.Name, error) {
 	warnings, unchecked := s.API.CheckName(ctx, name, change)
 	showWarnings(s, warnings)

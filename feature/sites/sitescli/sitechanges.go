@@ -36,9 +36,9 @@ func (f *changeFile) Close() error {
 	return os.RemoveAll(f.file.Name())
 }
 
-// askLinks asks the peer for the links of blocks in the name's current version. A position
+// linksFunc asks the peer for the links of blocks in the name's current version. A position
 // identifies a block by the indexes of the links that lead to it from the root.
-type askLinks func(positions []string) (api.NameBlocks, error)
+type linksFunc func(positions []string) (api.NameBlocks, error)
 
 // findChanges returns the blocks of a site that the name's current version lacks. top has the links
 // of that version's root. The error is errNoBase if the site or the version changes meanwhile.
@@ -46,7 +46,7 @@ type askLinks func(positions []string) (api.NameBlocks, error)
 // It builds the DAG locally with the same code as the peer, so the CID equals that of a full upload
 // with these options. File content is not kept in memory, so changed files are read twice.
 func findChanges(ctx context.Context, site *siteFiles, options url.Values, top api.NameBlocks,
-	ask askLinks) (*changeFile, error) {
+	getLinks linksFunc) (*changeFile, error) {
 	params, err := clusterapi.AddParamsFromQuery(options)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func findChanges(ctx context.Context, site *siteFiles, options url.Values, top a
 	if err != nil {
 		return nil, err
 	}
-	if err := dag.compare(top, ask); err != nil {
+	if err := dag.compare(top, getLinks); err != nil {
 		return nil, err
 	}
 	file, err := os.CreateTemp("", "underlay-*.car")
@@ -99,11 +99,11 @@ func outlineOf(ctx context.Context, site *siteFiles,
 		return err
 	}}
 	added, ended := make(chan clusterapi.AddedOutput, 256), make(chan struct{})
-	var noting sync.WaitGroup
-	noting.Go(func() { o.notePaths(added, ended) })
+	var collector sync.WaitGroup
+	collector.Go(func() { o.notePaths(added, ended) })
 	root, err := adder.New(keep, params, added).FromFiles(ctx, site.content())
 	close(ended)
-	noting.Wait()
+	collector.Wait()
 	o.root = root.Cid
 	return o, err
 }
@@ -126,19 +126,19 @@ func (o *outline) notePaths(added <-chan clusterapi.AddedOutput, ended <-chan st
 	}
 }
 
-// positionBytes bounds the total length of the block positions (see askLinks) in one request,
+// positionBytes bounds the total length of the block positions (see linksFunc) in one request,
 // because proxies refuse long URLs.
 const positionBytes = 4000
 
 // compare fills o.known with the blocks that both versions share. It reads the current version from
 // the root, and skips shared subtrees, so the peer's work is proportional to the change.
-func (o *outline) compare(answer api.NameBlocks, ask askLinks) (err error) {
-	base, seen := answer.Base, make(map[string]bool)
-	for open := []string{api.RootPosition}; len(answer.Links) > 0; {
-		if len(answer.Links) > len(open) {
+func (o *outline) compare(reply api.NameBlocks, getLinks linksFunc) (err error) {
+	base, seen := reply.Base, make(map[string]bool)
+	for open := []string{api.RootPosition}; len(reply.Links) > 0; {
+		if len(reply.Links) > len(open) {
 			return errNoBase
 		}
-		for i, links := range answer.Links {
+		for i, links := range reply.Links {
 			for n, link := range links {
 				if o.markIfShared(link) && !seen[link] {
 					seen[link] = true
@@ -146,19 +146,19 @@ func (o *outline) compare(answer api.NameBlocks, ask askLinks) (err error) {
 				}
 			}
 		}
-		if open = open[len(answer.Links):]; len(open) == 0 {
+		if open = open[len(reply.Links):]; len(open) == 0 {
 			break
 		}
 		some := 0
 		for size := 0; some < len(open) && size < positionBytes; some++ {
 			size += len("&at=") + len(open[some])
 		}
-		if answer, err = ask(open[:some]); err != nil || answer.Base != base {
+		if reply, err = getLinks(open[:some]); err != nil || reply.Base != base {
 			return errNoBase
 		}
 	}
 	// A peer of release 0.4 returns a list of all blocks instead of their links.
-	for _, c := range append(answer.Blocks, base) {
+	for _, c := range append(reply.Blocks, base) {
 		o.markIfShared(c)
 	}
 	return nil

@@ -20,7 +20,7 @@ import (
 
 // linksAt answers for a version as a peer does.
 func (o *outline) linksAt(positions []string) api.NameBlocks {
-	answer := api.NameBlocks{Base: o.root.String()}
+	reply := api.NameBlocks{Base: o.root.String()}
 	for _, position := range positions {
 		links := []cid.Cid{o.root}
 		for step := range strings.SplitSeq(position, ".") {
@@ -31,9 +31,9 @@ func (o *outline) linksAt(positions []string) api.NameBlocks {
 		for _, c := range links {
 			texts = append(texts, c.String())
 		}
-		answer.Links = append(answer.Links, texts)
+		reply.Links = append(reply.Links, texts)
 	}
-	return answer
+	return reply
 }
 
 // The upload has all new blocks. It and the questions grow with the change, not with the folder.
@@ -78,19 +78,19 @@ func TestChangesAreFoundFromTheTop(t *testing.T) {
 			t.Fatal(err)
 		}
 		sent := blocksOf(t, changes)
-		lacking := 0
+		missing := 0
 		_ = dags.Walk(t.Context(), next.root, cid.NewSet().Visit, func(c cid.Cid) ([]cid.Cid, error) {
 			if _, had := old.nodes[c]; !had && !sent[c] {
-				lacking++
+				missing++
 			}
 			if next.nodes[c] == nil {
 				return nil, nil
 			}
 			return dags.DecodeLinks(next.nodes[c])
 		})
-		if asked > c.most || lacking > 0 || len(sent) > 6 {
+		if asked > c.most || missing > 0 || len(sent) > 6 {
 			t.Errorf("%.20q: asked for %d positions, sent %d blocks, and left out %d",
-				slices.Collect(maps.Keys(c.change)), asked, len(sent), lacking)
+				slices.Collect(maps.Keys(c.change)), asked, len(sent), missing)
 		}
 		old = next
 	}

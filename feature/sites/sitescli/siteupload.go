@@ -113,10 +113,10 @@ func sendChanges(ctx context.Context, s *cli.Session, site *siteFiles, name stri
 // failed. That is so if the peer runs a release before 0.4, or the earlier version is gone or has
 // lost its blocks.
 func needsAllFiles(err error) bool {
-	answer, ok := errors.AsType[*client.Error](err)
+	reply, ok := errors.AsType[*client.Error](err)
 	return ok && slices.Contains([]int{http.StatusBadRequest, http.StatusConflict,
 		http.StatusInternalServerError, http.StatusBadGateway, http.StatusServiceUnavailable,
-		http.StatusGatewayTimeout}, answer.Status)
+		http.StatusGatewayTimeout}, reply.Status)
 }
 
 // sendVersion uploads one file or folder of about size bytes, and returns its CID.
