@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestMajorityCountsOnlyLaterQuestions(t *testing.T) {
+func TestMajorityCountsOnlyLaterRequests(t *testing.T) {
 	servers := []raft.Server{{ID: "self"}, {ID: "a"}, {ID: "b"},
 		{ID: "learner", Suffrage: raft.Nonvoter}}
 	r := newLeaderAcks()

@@ -95,7 +95,7 @@ func TestWhereActionsAreLogged(t *testing.T) {
 		}
 		err := c.EventsBefore(ctx, time.Time{}, func(e pinset.Event) bool {
 			described := e.Detail == "put x"
-			if e.By != "user bob" || DecodeSource(e.Source) != source || len(e.Shares) > 0 ||
+			if e.By != "user bob" || DecodeSource(e.Source) != source || len(e.Accounts) > 0 ||
 				described != ActionOf(ctx).Frequent {
 				t.Errorf("%s: the event is %+v", test.name, e)
 			}

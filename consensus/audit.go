@@ -79,7 +79,7 @@ func shorten(text string) string {
 type auditTrail struct {
 	before []pinset.Op // operations that name the author of the call's pin events
 	after  []pinset.Op // operations that store the audit entry
-	logs   *Action     // the action to mark as logged if the call succeeds; may be nil
+	action *Action     // the action to mark as logged if the call succeeds; may be nil
 }
 
 // trailOf returns the audit operations to add to a call.
@@ -89,13 +89,13 @@ func (c *Consensus) trailOf(ctx context.Context, ops []pinset.Op) auditTrail {
 	if slices.ContainsFunc(ops, pinset.Op.ChangesPin) {
 		t.before = c.attribution(ctx)
 		if a != nil && a.Frequent {
-			t.logs = a
+			t.action = a
 			return t
 		}
 	}
 	t.after = c.AuditOps(ctx)
 	if len(t.after) > 0 {
-		t.logs = a
+		t.action = a
 	}
 	return t
 }
@@ -117,11 +117,11 @@ func (c *Consensus) attribution(ctx context.Context) []pinset.Op {
 	return []pinset.Op{by(account), by(c.sourceOf(a).Encode())}
 }
 
-// settle marks the action as logged if the call has succeeded. It returns only the results of the
+// finish marks the action as logged if the call has succeeded. It returns only the results of the
 // caller's operations.
-func (t auditTrail) settle(results []error) []error {
-	if t.logs != nil && results[len(results)-1] == nil {
-		t.logs.logged.Store(true)
+func (t auditTrail) finish(results []error) []error {
+	if t.action != nil && results[len(results)-1] == nil {
+		t.action.logged.Store(true)
 	}
 	return results[len(t.before) : len(results)-len(t.after)]
 }

@@ -162,7 +162,7 @@ func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 	ctx, cancel := context.WithTimeout(ctx, statsTimeout)
 	defer cancel()
 	ids := slices.Collect(maps.Keys(servers))
-	answers := syncs.Parallel(ids, func(id raft.ServerID) *autopilot.ServerStats {
+	replies := syncs.Parallel(ids, func(id raft.ServerID) *autopilot.ServerStats {
 		return d.statsOf(ctx, id)
 	})
 	d.mu.Lock()
@@ -171,14 +171,14 @@ func (d *autopilotDelegate) FetchServerStats(ctx context.Context,
 	d.lastPoll = time.Now()
 	stats := make(map[raft.ServerID]*autopilot.ServerStats)
 	for i, id := range ids {
-		if answers[i] == nil {
+		if replies[i] == nil {
 			continue
 		}
 		// Record the member's return only if it was silent for more than half of Stabilization.
 		if before.Sub(d.lastSeen[id]) > d.opts.Stabilization/2 {
 			d.returned[id] = d.lastPoll
 		}
-		stats[id] = answers[i]
+		stats[id] = replies[i]
 		d.lastSeen[id] = d.lastPoll
 	}
 	return stats

@@ -22,7 +22,7 @@ type readBarriers struct {
 	id          peer.ID
 	opts        *Options
 	raft        *raft.Raft
-	guard       *guard
+	guard       *raftGuard
 	machine     *pinset.Machine
 	leaders     *leaderWatch
 	config      *RaftConfig
@@ -35,11 +35,11 @@ type readBarriers struct {
 
 	mu      sync.Mutex
 	running bool
-	next    *round
+	next    *readRound
 }
 
-// round is one request for a read index, which several barriers share.
-type round struct {
+// readRound is one request for a read index, which several barriers share.
+type readRound struct {
 	done  chan struct{} // closed when reply and err are set
 	reply readIndex
 	err   error
@@ -57,9 +57,9 @@ type readIndex struct {
 // Local that follows is linearizable, whichever peer acknowledged the write. Any goroutine may call
 // it. It retries until ctx ends or CommitTimeout expires, then fails with ErrNoLeader, ErrClosed or
 // ctx's error. A peer without a cluster fails immediately with ErrNotMember. With WithStale or
-// within AtOneMoment it returns immediately and fails only with ErrClosed.
+// within InReadSnapshot it returns immediately and fails only with ErrClosed.
 func (c *Consensus) Barrier(ctx context.Context) error {
-	if IsStale(ctx) || c.machine.IsFrozen(ctx) {
+	if IsStale(ctx) || c.machine.HasReadSnapshot(ctx) {
 		if c.life.isClosing() {
 			return ErrClosed
 		}
@@ -68,7 +68,8 @@ func (c *Consensus) Barrier(ctx context.Context) error {
 	return c.reads.barrier(ctx)
 }
 
-// barrier is Barrier, but asks the leader even if ctx allows stale reads or is within AtOneMoment.
+// barrier is Barrier, but asks the leader even if ctx allows stale reads or is within
+// InReadSnapshot.
 func (b *readBarriers) barrier(ctx context.Context) error {
 	if err := b.leaders.checkInCluster(); err != nil {
 		return err
@@ -92,7 +93,7 @@ func (b *readBarriers) barrier(ctx context.Context) error {
 
 // awaitRound waits for a round, but at most CommitTimeout. The limit is needed because the round
 // starts only after the previous one, which may itself wait CommitTimeout for a leader.
-func (b *readBarriers) awaitRound(ctx context.Context, r *round) error {
+func (b *readBarriers) awaitRound(ctx context.Context, r *readRound) error {
 	timeout := time.NewTimer(b.opts.CommitTimeout)
 	defer timeout.Stop()
 	select {
@@ -110,11 +111,11 @@ func (b *readBarriers) awaitRound(ctx context.Context, r *round) error {
 	return b.leaders.noLeader(context.DeadlineExceeded)
 }
 
-func (b *readBarriers) joinRound() (*round, error) {
+func (b *readBarriers) joinRound() (*readRound, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.next == nil {
-		b.next = &round{done: make(chan struct{})}
+		b.next = &readRound{done: make(chan struct{})}
 	}
 	r := b.next
 	if !b.running {
@@ -143,7 +144,7 @@ func (b *readBarriers) runRounds() {
 		b.mu.Unlock()
 		ctx, cancel := context.WithTimeout(b.life.ctx, b.opts.CommitTimeout)
 		// The term must be read after the last caller has joined the round; see confirmLeadership.
-		r.reply, r.err = askLeader(ctx, b.leaders, b.methods.readIndex, b.raft.CurrentTerm())
+		r.reply, r.err = callLeader(ctx, b.leaders, b.methods.readIndex, b.raft.CurrentTerm())
 		cancel()
 		close(r.done)
 	}
@@ -152,9 +153,9 @@ func (b *readBarriers) runRounds() {
 // readIndexAsLeader returns this leader's applied index, after making sure that the index covers
 // every acknowledged operation. This leader applies operations before it acknowledges them. A raft
 // barrier, once per term, applies the operations of earlier leaders. The reply also grants the
-// asking member a lease. askingTerm is that member's term after its reads began, or 0 if unknown.
-func (b *readBarriers) readIndexAsLeader(_ context.Context, asking peer.ID,
-	askingTerm uint64) (readIndex, error) {
+// asking member a lease. callerTerm is that member's term after its reads began, or 0 if unknown.
+func (b *readBarriers) readIndexAsLeader(_ context.Context, caller peer.ID,
+	callerTerm uint64) (readIndex, error) {
 	if !b.life.gate.Enter() {
 		return readIndex{}, errStopping
 	}
@@ -165,18 +166,18 @@ func (b *readBarriers) readIndexAsLeader(_ context.Context, asking peer.ID,
 			return readIndex{}, errNotLeader
 		}
 		b.barrierTerm.Store(term)
-		b.guard.announce()
+		b.guard.announceCommit()
 	}
-	b.grants.Record(term, asking)
+	b.grants.Record(term, caller)
 	index := b.machine.Applied()
 	inTerm := []raft.ServerID{raft.ServerID(b.id.String())}
-	if askingTerm == term && asking != b.id {
-		inTerm = append(inTerm, raft.ServerID(asking.String()))
+	if callerTerm == term && caller != b.id {
+		inTerm = append(inTerm, raft.ServerID(caller.String()))
 	}
 	if err := b.confirmLeadership(term, inTerm); err != nil {
 		return readIndex{}, err
 	}
-	if asking == b.id {
+	if caller == b.id {
 		return readIndex{index: index}, nil
 	}
 	return readIndex{index: index, term: term}, nil
@@ -199,7 +200,7 @@ func (b *readBarriers) confirmLeadership(term uint64, inTerm []raft.ServerID) er
 		if b.guard.acks.majority(b.config.servers(), term, since, inTerm...) {
 			return nil
 		}
-		b.guard.notices.hurry()
+		b.guard.tracker.releaseHeartbeats()
 		if err := b.raft.VerifyLeader().Error(); err != nil {
 			return errNotLeader
 		}

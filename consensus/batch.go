@@ -24,7 +24,7 @@ type proposer struct {
 	id      peer.ID
 	opts    *Options
 	raft    *raft.Raft
-	guard   *guard
+	guard   *raftGuard
 	disk    *diskWatch
 	leaders *leaderWatch
 	methods *methods
@@ -32,7 +32,7 @@ type proposer struct {
 
 	client  pinset.ClientID
 	queue   *queue
-	window  *window
+	window  *seqWindow
 	ctx     context.Context // cancels entries in flight
 	cancel  context.CancelFunc
 	workers sync.WaitGroup
@@ -43,7 +43,7 @@ func (p *proposer) start() {
 	// crypto/rand never fails on the supported systems.
 	_, _ = rand.Read(p.client[:])
 	p.ctx, p.cancel = context.WithCancel(context.Background())
-	p.window = newWindow()
+	p.window = newSeqWindow()
 	for range p.opts.InFlight {
 		p.workers.Add(1)
 		go p.work()
@@ -78,13 +78,13 @@ func (p *proposer) send(calls []*call, ops int) {
 	defer p.window.end(seq)
 	bodies, of := make([][]byte, len(calls)), make(requests, len(calls))
 	for i, c := range calls {
-		bodies[i], of[i] = c.body, c.of
+		bodies[i], of[i] = c.body, c.ctx
 	}
 	w := of.begin("propose")
 	ctx, cancel := context.WithTimeout(p.ctx, p.opts.CommitTimeout)
 	defer cancel()
 	var errs []error
-	o, err := p.sendToLeader(ctx, pinset.EncodeEntry(p.client, seq, bodies...), w.of)
+	o, err := p.sendToLeader(ctx, pinset.EncodeEntry(p.client, seq, bodies...), w.requests)
 	if err == nil {
 		errs, err = pinset.UnpackResults(o.packed, ops)
 	}
@@ -103,30 +103,30 @@ func (p *proposer) send(calls []*call, ops int) {
 // ends.
 func (p *proposer) close(ctx context.Context) {
 	p.queue.close()
-	if err := within(ctx, p.workers.Wait); err != nil {
+	if err := waitContext(ctx, p.workers.Wait); err != nil {
 		p.cancel()
 		p.workers.Wait()
 	}
 	p.cancel()
 }
 
-// window assigns sequence numbers to entries. It blocks while the oldest unfinished entry is
+// seqWindow assigns sequence numbers to entries. It blocks while the oldest unfinished entry is
 // pinset.ClientWindow numbers behind the next one, because the state machine would otherwise forget
 // that entry's outcome.
-type window struct {
+type seqWindow struct {
 	mu     sync.Mutex
 	ended  *sync.Cond
 	next   uint64
 	active map[uint64]struct{}
 }
 
-func newWindow() *window {
-	w := &window{next: 1, active: make(map[uint64]struct{})}
+func newSeqWindow() *seqWindow {
+	w := &seqWindow{next: 1, active: make(map[uint64]struct{})}
 	w.ended = sync.NewCond(&w.mu)
 	return w
 }
 
-func (w *window) begin() uint64 {
+func (w *seqWindow) begin() uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for w.full() {
@@ -138,16 +138,16 @@ func (w *window) begin() uint64 {
 	return seq
 }
 
-func (w *window) full() bool {
+func (w *seqWindow) full() bool {
 	for seq := range w.active {
-		if pinset.Expired(w.next, seq) {
+		if pinset.OutsideWindow(w.next, seq) {
 			return true
 		}
 	}
 	return false
 }
 
-func (w *window) end(seq uint64) {
+func (w *seqWindow) end(seq uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.active, seq)
@@ -236,7 +236,7 @@ func (c *Consensus) submit(ctx context.Context, o CommitOptions,
 	if err := CheckOwner(ctx); err != nil {
 		return Commit{}, err
 	}
-	ctx, span := request.Start(WithoutMoment(ctx), "commit")
+	ctx, span := request.Start(WithoutReadSnapshot(ctx), "commit")
 	defer func() { span.Done(err) }()
 	if len(ops) == 0 {
 		return Commit{Index: c.Applied()}, nil
@@ -257,15 +257,15 @@ func (c *Consensus) submit(ctx context.Context, o CommitOptions,
 		return done, err
 	}
 	c.opts.Observe.Commit(time.Since(began).Seconds())
-	return done, c.settle(ctx, done, ops)
+	return done, c.awaitLeases(ctx, done, ops)
 }
 
 func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.Op) (Commit, error) {
 	if err := c.leaders.checkInCluster(); err != nil {
 		return Commit{}, err
 	}
-	if !c.disk.hasRoom() && !slices.ContainsFunc(ops, pinset.Op.Urgent) {
-		return Commit{}, fmt.Errorf("%w on this peer; %s", ErrDiskFull, freeDisk)
+	if !c.disk.hasSpace() && !slices.ContainsFunc(ops, pinset.Op.Urgent) {
+		return Commit{}, fmt.Errorf("%w on this peer; %s", ErrDiskFull, diskFullAdvice)
 	}
 	if err := c.awaitFinish(ctx, ops); err != nil {
 		return Commit{}, err
@@ -297,7 +297,7 @@ func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.O
 	}
 	done, err := c.proposer.await(ctx, outer, call)
 	if len(done.Errs) > 0 {
-		done.Errs = charged.results(trail.settle(done.Errs))
+		done.Errs = charged.results(trail.finish(done.Errs))
 	}
 	if account := o.PayerFor(ctx); account.Limited() && err == nil {
 		c.Quotas.explainQuotaErrors(ctx, account, charged, done)

@@ -25,8 +25,8 @@ type founder struct {
 func asFounder(t *testing.T, m *member) founder {
 	t.Helper()
 	m.stop()
-	return founder{t, m.id, newRaftTransport(newStreams(m.opts.Host), newRaftLogger(testLogger(t))), m,
-		termOf(time.Now(), 0)}
+	return founder{t, m.id, newRaftTransport(newStreamLayer(m.opts.Host),
+		newRaftLogger(testLogger(t))), m, termOf(time.Now(), 0)}
 }
 
 // die ends the founder for good.
@@ -44,8 +44,8 @@ func (f founder) header() raft.RPCHeader {
 		Addr: []byte(f.id.String())}
 }
 
-// askForVote stands for election in a term. It fails the test unless m grants its vote.
-func (f founder) askForVote(m *member, term uint64) {
+// requestVote stands for election in a term. It fails the test unless m grants its vote.
+func (f founder) requestVote(m *member, term uint64) {
 	f.t.Helper()
 	to := raft.ServerID(m.id.String())
 	req := &raft.RequestVoteRequest{RPCHeader: f.header(), Term: f.first + term,
@@ -74,18 +74,18 @@ func (f founder) beat(m *member, term uint64) {
 func TestFounderDiesBeforeItReplicates(t *testing.T) {
 	for name, reach := range map[string]func(founder, *member, *member){
 		"it stood for election": func(f founder, a, b *member) {
-			f.askForVote(a, 2)
-			f.askForVote(b, 2)
+			f.requestVote(a, 2)
+			f.requestVote(b, 2)
 		},
 		"it stood for election, and the others have been restarted since": func(f founder, a, b *member) {
 			for _, m := range []*member{a, b} {
-				f.askForVote(m, 2)
+				f.requestVote(m, 2)
 				m.stop()
 				m.start()
 			}
 		},
 		"it led": func(f founder, a, b *member) {
-			f.askForVote(a, 2)
+			f.requestVote(a, 2)
 			f.beat(a, 2)
 			f.beat(b, 2)
 		},
@@ -117,7 +117,7 @@ func TestFounderDiesBeforeItReplicates(t *testing.T) {
 func TestBootstrapKeepsTermAndVote(t *testing.T) {
 	tc := openPeers(t, 3, nil)
 	f, m := asFounder(t, tc.peers[0]), tc.peers[1]
-	f.askForVote(m, 7)
+	f.requestVote(m, 7)
 	term := f.first + 7
 	f.die()
 	tc.peers[2].stop() // no voter is left to elect the peer

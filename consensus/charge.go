@@ -10,8 +10,9 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// bill is a call with its quota charges, and with the extra operations that those charges need.
-type bill struct {
+// chargedCall is a call with its quota charges, and with the extra operations that those charges
+// need.
+type chargedCall struct {
 	options  CommitOptions
 	ops      []pinset.Op // the caller's operations
 	extra    []pinset.Op // added operations, which precede ops in the call
@@ -22,15 +23,15 @@ type bill struct {
 	interimPins int               // number of the payer's interim pins at billing time
 }
 
-// precede adds an operation that the caller's operation i needs.
-func (b *bill) precede(i int, op pinset.Op) {
+// addBefore adds an operation that the caller's operation i needs.
+func (b *chargedCall) addBefore(i int, op pinset.Op) {
 	b.extra = append(b.extra, op)
 	b.neededBy = append(b.neededBy, i)
 }
 
 // results extracts the results of the caller's operations from errs, which include those of the
 // extra operations. The error of an extra operation is reported for the operation that needed it.
-func (b *bill) results(errs []error) []error {
+func (b *chargedCall) results(errs []error) []error {
 	own := errs[len(b.extra):]
 	for i, err := range errs[:len(b.extra)] {
 		if errors.Is(err, ErrConflict) && isInterimGuard(b.extra[i]) {
@@ -44,8 +45,9 @@ func (b *bill) results(errs []error) []error {
 }
 
 // charge returns the bill for ops. If the payer has a quota, the bill charges the pins to it.
-func (q *Quotas) charge(ctx context.Context, o CommitOptions, ops []pinset.Op) (*bill, error) {
-	b := &bill{options: o, ops: slices.Clone(ops), changes: make(map[int]pinChange)}
+func (q *Quotas) charge(ctx context.Context, o CommitOptions,
+	ops []pinset.Op) (*chargedCall, error) {
+	b := &chargedCall{options: o, ops: slices.Clone(ops), changes: make(map[int]pinChange)}
 	payer := o.PayerFor(ctx)
 	for i, op := range ops {
 		b.frees = b.frees || op.Kind == pinset.OpUnpin
@@ -56,7 +58,7 @@ func (q *Quotas) charge(ctx context.Context, o CommitOptions, ops []pinset.Op) (
 		if err != nil {
 			return nil, err
 		}
-		if err := q.noteUnsettled(b, i, change); err != nil {
+		if err := q.markUnsettled(b, i, change); err != nil {
 			return nil, err
 		}
 		b.frees = b.frees || change.releases()
@@ -80,7 +82,7 @@ func (q *Quotas) charge(ctx context.Context, o CommitOptions, ops []pinset.Op) (
 }
 
 // limitsFor returns the payer with the quota limits that apply to an atomic call.
-func (q *Quotas) limitsFor(ctx context.Context, b *bill, payer Owner) (Owner, error) {
+func (q *Quotas) limitsFor(ctx context.Context, b *chargedCall, payer Owner) (Owner, error) {
 	all, err := q.machine.Account(payer.Name)
 	if err != nil {
 		return payer, err
@@ -88,7 +90,7 @@ func (q *Quotas) limitsFor(ctx context.Context, b *bill, payer Owner) (Owner, er
 	if b.options.Interim {
 		payer = payer.withMorePins(b.options.ExtraPins)
 	} else if b.dependsOnInterim(payer, all) {
-		return q.limitsBesideInterim(ctx, b, payer)
+		return q.limitsWithInterim(ctx, b, payer)
 	}
 	if b.frees {
 		payer = payer.atLeast(all)
@@ -108,25 +110,26 @@ func (o Owner) atLeast(usage pinset.Account) Owner {
 	return o
 }
 
-// noteUnsettled adds operations that mark a pin's charges of unknown size as provisional. It does
+// markUnsettled adds operations that mark a pin's charges of unknown size as provisional. It does
 // so only if the bill's operation i would make the state machine record a size of 0 for those
 // charges.
-func (q *Quotas) noteUnsettled(b *bill, i int, change pinChange) error {
+func (q *Quotas) markUnsettled(b *chargedCall, i int, change pinChange) error {
 	if !change.op.Recounts() {
 		return nil
 	}
-	notes, err := q.provisionalOps(change.op.Pin.Cid, change.counted)
+	notes, err := q.provisionalOps(change.op.Pin.Cid, change.charges)
 	if err != nil {
 		return err
 	}
 	for _, op := range notes {
-		b.precede(i, op)
+		b.addBefore(i, op)
 	}
 	return nil
 }
 
 // chargePin attaches the payer's charge to the pin operation at index i of a bill.
-func (q *Quotas) chargePin(ctx context.Context, b *bill, i int, change pinChange, payer Owner) {
+func (q *Quotas) chargePin(ctx context.Context, b *chargedCall, i int, change pinChange,
+	payer Owner) {
 	op := b.ops[i]
 	charge := pinset.Charge{Account: payer.Name, MaxPins: payer.MaxPins, MaxBytes: payer.MaxBytes}
 	size, known := op.KnownSize()
@@ -144,15 +147,15 @@ func (q *Quotas) chargePin(ctx context.Context, b *bill, i int, change pinChange
 	case change.endsInterim:
 		charge.Bytes, charge.Known = max(charge.Bytes, change.own.Bytes), true
 		var drop pinset.Op
-		drop, op = op.Recharging(payer.Name)
-		b.precede(i, drop)
+		drop, op = op.RechargeOps(payer.Name)
+		b.addBefore(i, drop)
 	case !measured, stale && charge.Known && charge.Bytes <= change.own.Bytes:
 	case stale && charge.Known && b.options.Atomic:
 		var drop pinset.Op
-		drop, op = op.Recharging(payer.Name)
-		b.precede(i, drop)
+		drop, op = op.RechargeOps(payer.Name)
+		b.addBefore(i, drop)
 	case stale, op.Recounts() && !charge.Known:
-		b.precede(i, noteProvisional(op.Pin.Cid, payer.Name))
+		b.addBefore(i, markProvisionalOp(op.Pin.Cid, payer.Name))
 	}
 	op.Bytes = charge.Bytes
 	b.ops[i] = op.WithCharge(charge)
@@ -164,10 +167,10 @@ type pinChange struct {
 	op          pinset.Op
 	account     string
 	old         pinset.Entry
-	counted     []pinset.Counted
-	own         pinset.Counted // the account's charge for old; zero if there is none
-	provisional bool           // the account's charge is marked as provisional
-	endsInterim bool           // the pin was interim, and now counts toward MaxPins
+	charges     []pinset.StoredCharge
+	own         pinset.StoredCharge // the account's charge for old; zero if there is none
+	provisional bool                // the account's charge is marked as provisional
+	endsInterim bool                // the pin was interim, and now counts toward MaxPins
 }
 
 func (q *Quotas) changeOf(ctx context.Context, op pinset.Op, account string) (pinChange, error) {
@@ -177,11 +180,11 @@ func (q *Quotas) changeOf(ctx context.Context, op pinset.Op, account string) (pi
 	if err != nil || !change.old.Pin.Defined() {
 		return change, err
 	}
-	change.counted, err = q.machine.Counted(ctx, op.Pin.Cid)
+	change.charges, err = q.machine.Charges(ctx, op.Pin.Cid)
 	if err != nil {
 		return change, err
 	}
-	for _, counted := range change.counted {
+	for _, counted := range change.charges {
 		if counted.Account == account {
 			change.own = counted
 			change.provisional, err = q.isProvisional(ctx, op.Pin.Cid, account)

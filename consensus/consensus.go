@@ -49,9 +49,9 @@ type Consensus struct {
 
 	stores   *stores
 	machine  *pinset.Machine
-	streams  *streams
+	streams  *streamLayer
 	raft     *raft.Raft
-	guard    *guard // filters the calls between the network and raft
+	guard    *raftGuard // filters the calls between the network and raft
 	leaders  *leaderWatch
 	methods  methods
 	proposer *proposer
@@ -99,9 +99,9 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 		electNow: make(chan struct{}, 1), disk: newDiskWatch(o), ready: make(chan struct{}),
 		life: &lifetime{closing: make(chan struct{})},
 	}
-	c.lease = lease.New(leasing{c}, time.Now)
+	c.lease = lease.New(leaseCluster{c}, time.Now)
 	c.life.ctx, c.life.cancel = context.WithCancel(AsOperator(context.Background()))
-	c.stores, err = openStores(o, on, c.life.closing, c.disk.hasRoom)
+	c.stores, err = openStores(o, on, c.life.closing, c.disk.hasSpace)
 	if err != nil {
 		c.life.cancel()
 		return nil, fmt.Errorf("open consensus: %w", err)
@@ -114,7 +114,7 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 	c.serveMembers()
 	c.proposer.start()
 	c.life.background.Go(func() { c.lease.Serve(c.life.ctx) })
-	if o.Frozen {
+	if o.ReadOnly {
 		return c, nil
 	}
 	c.life.background.Go(c.awaitReady)
@@ -137,14 +137,14 @@ const (
 // startRaft starts raft with its transport, and creates the parts that use it.
 func (c *Consensus) startRaft() error {
 	logger := newRaftLogger(c.log)
-	c.streams = newStreams(c.host)
+	c.streams = newStreamLayer(c.host)
 	transport := newGuard(newRaftTransport(c.streams, logger.Named(netPart)), c.stores, c.opts)
-	transport.hangs, transport.abstains = c.disk.hangs, c.disk.abstains
+	transport.diskHung, transport.abstains = c.disk.isHung, c.disk.abstains
 	conf := raft.DefaultConfig()
 	conf.LocalID = raft.ServerID(c.id.String())
 	// A peer that is opened only for stale reads takes an ID that no voter has, so that raft never
 	// campaigns.
-	if c.opts.Frozen {
+	if c.opts.ReadOnly {
 		conf.LocalID += " (frozen)"
 	}
 	conf.Logger = logger
@@ -169,12 +169,12 @@ func (c *Consensus) startRaft() error {
 	if err != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 		defer cancel()
-		return errors.Join(fmt.Errorf("start raft: %w", err), c.streams.cut(ctx), transport.Close())
+		return errors.Join(fmt.Errorf("start raft: %w", err), c.streams.disconnect(ctx), transport.Close())
 	}
 	c.stores.log.Arm()
 	c.raft, c.guard = r, transport
 	transport.serve(r)
-	c.leaders = watchLeader(r, c.disk.hangs, &c.opts, c.life.closing)
+	c.leaders = watchLeader(r, c.disk.isHung, &c.opts, c.life.closing)
 	c.createParts()
 	if len(c.RaftConfig.servers()) > 1 && slices.Equal(c.RaftConfig.Voters(), []peer.ID{c.id}) {
 		// A sole voter sends no vote requests, so the guard would never notice that its term is below its
@@ -195,7 +195,7 @@ func (c *Consensus) createParts() {
 	c.reads = &readBarriers{id: c.id, opts: o, raft: c.raft, guard: c.guard, machine: c.machine,
 		leaders: c.leaders, config: c.RaftConfig, methods: &c.methods, life: c.life,
 		waitApplied: c.WaitApplied}
-	c.Leadership = &Leadership{id: c.id, opts: o, raft: c.raft, notices: &c.guard.notices,
+	c.Leadership = &Leadership{id: c.id, opts: o, raft: c.raft, tracker: &c.guard.tracker,
 		disk: c.disk, leaders: c.leaders, config: c.RaftConfig, methods: &c.methods, life: c.life}
 	c.succession = &succession{d: &autopilotDelegate{id: c.id, opts: o, raft: c.raft,
 		leaders: c.leaders, config: c.RaftConfig, leadership: c.Leadership, methods: &c.methods,
@@ -207,7 +207,7 @@ func (c *Consensus) createParts() {
 
 // newRaft is raft.NewRaft with its panic converted to an error. Upstream: NewRaft panics when it
 // cannot read an entry of the log.
-func (c *Consensus) newRaft(conf *raft.Config, t *guard) (r *raft.Raft, err error) {
+func (c *Consensus) newRaft(conf *raft.Config, t *raftGuard) (r *raft.Raft, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%v", p)
@@ -274,8 +274,8 @@ func (c *Consensus) close() error {
 	defer cancel()
 	// raft is still running here, so every call waiting for it returns.
 	return errors.Join(
-		withAction("wait for calls of raft", within(step, c.stopCalls)),
-		withAction("wait for background work", within(step, c.life.background.Close)),
+		wrapError("wait for calls of raft", waitContext(step, c.stopCalls)),
+		wrapError("wait for background work", waitContext(step, c.life.background.Close)),
 		c.stopRaft(),
 		c.stores.close())
 }
@@ -305,13 +305,13 @@ func (c *Consensus) stopRaft() error {
 	defer cancel()
 	// A running snapshot or restore would delay raft's shutdown.
 	c.machine.Stop()
-	cut := c.streams.cut(ctx)
+	cut := c.streams.disconnect(ctx)
 	c.leaders.close()
-	c.guard.notices.hurry() // raft waits for the heartbeats that are held back
-	return errors.Join(cut, withAction("stop raft", c.raft.Shutdown().Error()))
+	c.guard.tracker.releaseHeartbeats() // raft waits for the heartbeats that are held back
+	return errors.Join(cut, wrapError("stop raft", c.raft.Shutdown().Error()))
 }
 
-func withAction(what string, err error) error {
+func wrapError(what string, err error) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}

@@ -20,8 +20,8 @@ const (
 	abstainBeats = 5
 )
 
-// freeDisk is the advice in the message of ErrDiskFull.
-const freeDisk = "enlarge that disk, delete other files on it, or remove pins"
+// diskFullAdvice is the advice in the message of ErrDiskFull.
+const diskFullAdvice = "enlarge that disk, delete other files on it, or remove pins"
 
 // diskWatch tracks the responsiveness and free space of the data directory's disk. With less than
 // Options.MinFree bytes free, this peer accepts only urgent calls (see pinset.Op.Urgent). Such
@@ -34,10 +34,10 @@ type diskWatch struct {
 
 	bytesFree atomic.Int64 // free space at the last check
 
-	hangsAfter time.Duration // a log write that takes longer counts as hung
-	opened     time.Time
-	writing    atomic.Int64 // start of the running log write, as a duration since opened; 0: none
-	hung       bool         // whether the disk was hung at the last check
+	hangTimeout time.Duration // a log write that takes longer counts as hung
+	opened      time.Time
+	writing     atomic.Int64 // start of the running log write, as a duration since opened; 0: none
+	hung        bool         // whether the disk was hung at the last check
 
 	abstainsFor   time.Duration
 	abstainsUntil atomic.Int64 // end of the ban on campaigning, as a duration since opened
@@ -46,17 +46,17 @@ type diskWatch struct {
 // newDiskWatch returns a watch that assumes enough space until its first check.
 func newDiskWatch(o Options) *diskWatch {
 	w := &diskWatch{dir: o.Dir, min: o.MinFree, free: o.freeBytes, log: o.Logger,
-		hangsAfter: hangBeats * o.Heartbeat, abstainsFor: abstainBeats * o.Heartbeat,
+		hangTimeout: hangBeats * o.Heartbeat, abstainsFor: abstainBeats * o.Heartbeat,
 		opened: time.Now()}
 	w.bytesFree.Store(o.MinFree)
 	return w
 }
 
-func (w *diskWatch) hasRoom() bool { return w.bytesFree.Load() >= w.min }
+func (w *diskWatch) hasSpace() bool { return w.bytesFree.Load() >= w.min }
 
-// write records the start of a log write. The caller must call end with its result. Writes never
-// overlap.
-func (w *diskWatch) write() (end func(error)) {
+// beginWrite records the start of a log write. The caller must call end with its result. Writes
+// never overlap.
+func (w *diskWatch) beginWrite() (end func(error)) {
 	w.writing.Store(max(1, int64(time.Since(w.opened))))
 	return func(err error) {
 		w.writing.Store(0)
@@ -71,16 +71,16 @@ func (w *diskWatch) abstains() bool {
 	return time.Since(w.opened) < time.Duration(w.abstainsUntil.Load())
 }
 
-// hangs reports whether the running log write is taking too long.
-func (w *diskWatch) hangs() bool {
+// isHung reports whether the running log write is taking too long.
+func (w *diskWatch) isHung() bool {
 	since := w.writing.Load()
-	return since > 0 && time.Since(w.opened)-time.Duration(since) > w.hangsAfter
+	return since > 0 && time.Since(w.opened)-time.Duration(since) > w.hangTimeout
 }
 
 // check reads the free space. It logs when the disk becomes full or has room again, and when it
 // starts or stops hanging.
 func (w *diskWatch) check() {
-	if hangs := w.hangs(); hangs != w.hung {
+	if hangs := w.isHung(); hangs != w.hung {
 		w.hung = hangs
 		if hangs {
 			w.log.Error("the disk does not answer, so this peer cannot lead; check the volume", "directory",
@@ -94,7 +94,7 @@ func (w *diskWatch) check() {
 		w.log.Warn("free space is unknown", "directory", w.dir, "error", err)
 		return
 	}
-	had := w.hasRoom()
+	had := w.hasSpace()
 	w.bytesFree.Store(free)
 	switch {
 	case had && free < w.min:
@@ -122,7 +122,7 @@ func freeBytes(dir string) (int64, error) {
 func (l *Leadership) watchDisk() {
 	for {
 		l.disk.check()
-		if leader, _ := l.leaders.refresh(); leader == l.id && !l.disk.hasRoom() {
+		if leader, _ := l.leaders.refresh(); leader == l.id && !l.disk.hasSpace() {
 			l.handOverForSpace()
 		}
 		if !syncs.Tick(l.life.ctx, diskInterval) {

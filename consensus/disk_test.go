@@ -105,7 +105,7 @@ func TestFullLeaderReportsItToFollowers(t *testing.T) {
 		}
 		few.Store(false)
 		for _, m := range tc.peers {
-			eventually(t, m.disk.hasRoom)
+			eventually(t, m.disk.hasSpace)
 		}
 		mustCommit(t, followers[0], pinset.PinOp(plainPin(1)))
 	})

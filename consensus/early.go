@@ -23,31 +23,31 @@ type sentAppend struct {
 }
 
 // send makes the append.
-func (g *guard) send(id raft.ServerID, target raft.ServerAddress, a *sentAppend) {
+func (g *raftGuard) send(id raft.ServerID, target raft.ServerAddress, a *sentAppend) {
 	a.seq = g.acks.nextSeq()
 	a.err = g.NetworkTransport.AppendEntries(id, target, &a.req, &a.resp)
 }
 
 // sendEarly starts an early append to each follower that has acknowledged all earlier entries.
 // raft's main loop calls it before it stores entries, also on a follower, where it does nothing.
-func (g *guard) sendEarly(entries []*raft.Log) {
+func (g *raftGuard) sendEarly(entries []*raft.Log) {
 	if len(entries) == 0 || len(entries) > maxAppendEntries || entries[0].Type != raft.LogCommand {
 		return
 	}
-	first, n := entries[0], &g.notices
+	first, n := entries[0], &g.tracker
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for id, f := range n.followers {
 		// A follower's acknowledgement in the current term shows that this peer is that term's leader.
-		if f.lost || f.notice.Term != first.Term || first.Term != g.raft.CurrentTerm() ||
-			f.notice.PrevLogEntry != first.Index-1 {
+		if f.unreachable || f.commitNotice.Term != first.Term || first.Term != g.raft.CurrentTerm() ||
+			f.commitNotice.PrevLogEntry != first.Index-1 {
 			continue
 		}
 		// A removed member may have acknowledged its own removal, and must get no later entry.
 		if !slices.ContainsFunc(serversOf(g.raft), func(s raft.Server) bool { return s.ID == id }) {
 			continue
 		}
-		a := &sentAppend{req: f.notice, done: make(chan struct{})}
+		a := &sentAppend{req: f.commitNotice, done: make(chan struct{})}
 		a.req.Entries = entries
 		a.req.LeaderCommitIndex = g.raft.CommitIndex()
 		n.early[id] = a
@@ -59,9 +59,9 @@ func (g *guard) sendEarly(entries []*raft.Log) {
 }
 
 // sendOnce makes one of raft's appends, unless an early append has carried the same entries.
-func (g *guard) sendOnce(id raft.ServerID, target raft.ServerAddress,
+func (g *raftGuard) sendOnce(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest) *sentAppend {
-	if early := g.notices.takeEarly(id, req); early != nil {
+	if early := g.tracker.takeEarly(id, req); early != nil {
 		<-early.done
 		if len(early.req.Entries) == len(req.Entries) {
 			return early
@@ -73,7 +73,7 @@ func (g *guard) sendOnce(id raft.ServerID, target raft.ServerAddress,
 }
 
 // takeEarly returns the early append to a follower if it begins with the same entry as req.
-func (n *notices) takeEarly(id raft.ServerID, req *raft.AppendEntriesRequest) *sentAppend {
+func (n *followerTracker) takeEarly(id raft.ServerID, req *raft.AppendEntriesRequest) *sentAppend {
 	if len(req.Entries) == 0 {
 		return nil
 	}

@@ -48,7 +48,7 @@ func (c *campaign) speedUpElections(wake chan struct{}, closing <-chan struct{})
 		settled := leader != "" && c.config.isReachable(leader)
 		if eager {
 			eager = false // raft has acted on the shortened heartbeat timeout, so restore it
-			c.setEager(false)
+			c.shortenTimeouts(false)
 		}
 		var tick <-chan time.Time
 		if settled || !c.config.isVoter() {
@@ -57,7 +57,7 @@ func (c *campaign) speedUpElections(wake chan struct{}, closing <-chan struct{})
 			if c.due(leader) {
 				// Shortening the heartbeat timeout makes a raft follower campaign immediately.
 				eager = true
-				c.setEager(true)
+				c.shortenTimeouts(true)
 			}
 			tick = time.After(electionTick)
 		}
@@ -118,8 +118,8 @@ func (c *campaign) due(leader peer.ID) bool {
 	return true
 }
 
-// setEager shortens or restores raft's timeouts. Shorter ones take effect immediately.
-func (c *campaign) setEager(eager bool) {
+// shortenTimeouts shortens or restores raft's timeouts. Shorter ones take effect immediately.
+func (c *campaign) shortenTimeouts(eager bool) {
 	conf := c.raft.ReloadableConfig()
 	conf.HeartbeatTimeout = c.opts.Heartbeat
 	if eager {

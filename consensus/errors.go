@@ -23,8 +23,9 @@ var (
 	ErrDiskFull = httperr.WithCode(httperr.NoSpace, errors.New("disk is full"))
 	// ErrClosed: this peer's consensus is closed or closing.
 	ErrClosed = pinset.ErrClosed
-	// ErrMomentEnded: a snapshot has replaced the state during AtOneMoment. A new call may succeed.
-	ErrMomentEnded = pinset.ErrMomentEnded
+	// ErrReadSnapshotEnded: a snapshot has replaced the state during InReadSnapshot. A new call may
+	// succeed.
+	ErrReadSnapshotEnded = pinset.ErrReadSnapshotEnded
 	// ErrInvalid: an operation cannot be represented in the log. Nothing was
 	// changed.
 	ErrInvalid = pinset.ErrInvalid
@@ -35,9 +36,9 @@ var (
 	ErrNotMember = errors.New("not in a cluster")
 	// ErrCorrupt: stored or received bytes fail their checks.
 	ErrCorrupt = disk.ErrCorrupt
-	// ErrForeign: this peer holds changes unknown to the cluster, because other peers' disks were
+	// ErrDiverged: this peer holds changes unknown to the cluster, because other peers' disks were
 	// rolled back. It must not return under its old ID.
-	ErrForeign = pinset.ErrForeign
+	ErrDiverged = pinset.ErrDiverged
 	// ErrConflict is the result of an operation whose condition fails.
 	ErrConflict = pinset.ErrConflict
 	// ErrOverPins and ErrOverBytes: the pin exceeds its account's quota. A QuotaError has the numbers.

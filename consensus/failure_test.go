@@ -159,7 +159,7 @@ func TestLostMajority(t *testing.T) {
 func TestOutside(t *testing.T) {
 	reason := errors.New("waiting for others")
 	tc := openPeers(t, 1, func(o *Options) {
-		o.CommitTimeout, o.Outside = time.Hour, func() error { return reason }
+		o.CommitTimeout, o.NotMemberReason = time.Hour, func() error { return reason }
 	})
 	m := tc.peers[0]
 	ctx := AsOperator(t.Context())

@@ -26,7 +26,7 @@ const finishPoll = 20 * time.Millisecond
 // ErrUnfinishedUpgrade reports a cluster that may still have members of release 0.4, which halt at
 // a requirement. Nothing was changed.
 var ErrUnfinishedUpgrade = httperr.With(http.StatusServiceUnavailable, errors.New(
-	"the upgrade to release 0.5 is not finished yet; upgrade or remove any member that is older, " +
+	"the upgrade to release 0.5 is not finished yet; upgrade or remove any member that is older, "+
 		"or else wait for the check of old data"))
 
 // awaitFinish keeps requirements out of the log until FinishKey exists. It waits for at most
@@ -36,7 +36,7 @@ func (c *Consensus) awaitFinish(ctx context.Context, ops []pinset.Op) error {
 		return nil
 	}
 	for began := time.Now(); time.Since(began) < c.opts.CommitTimeout; {
-		_, err := c.Value(WithStale(WithoutMoment(ctx)), FinishKey)
+		_, err := c.Value(WithStale(WithoutReadSnapshot(ctx)), FinishKey)
 		if !errors.Is(err, state.ErrNotFound) {
 			return err
 		}

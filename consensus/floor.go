@@ -55,15 +55,15 @@ func termOf(now time.Time, known uint64) uint64 {
 
 // belowFloor reports whether a vote request is for a term in which this peer may have voted before
 // its start. Requests that follow a leadership transfer are exempt.
-func (g *guard) belowFloor(req *raft.RequestVoteRequest) bool {
-	return req.Term < g.floor && !req.LeadershipTransfer
+func (g *raftGuard) belowFloor(req *raft.RequestVoteRequest) bool {
+	return req.Term < g.termFloor && !req.LeadershipTransfer
 }
 
 // noteTerm records the higher term of a member that has rejected this leader's append. Upstream:
 // raft's handleStaleTerm makes the leader step down, but not adopt that term. raft expects the
 // member's next campaign to spread the term, but voters ignore campaigns of a member without a
 // vote. Such a member would depose every leader.
-func (g *guard) noteTerm(term uint64) {
+func (g *raftGuard) noteTerm(term uint64) {
 	for known := g.deposedBy.Load(); term > known; known = g.deposedBy.Load() {
 		g.deposedBy.CompareAndSwap(known, term)
 	}
@@ -73,17 +73,17 @@ func (g *guard) noteTerm(term uint64) {
 // has reported in a refusal (deposedBy). It passes raft a vote request with no candidate and an
 // empty log, so raft adopts the request's term and refuses the vote. raft ignores the request if it
 // knows a leader.
-func (g *guard) raiseTerm() {
+func (g *raftGuard) raiseTerm() {
 	now, term := g.raft.CurrentTerm(), g.deposedBy.Load()
-	if now < g.floor {
+	if now < g.termFloor {
 		// The term from the clock can be below g.floor, if the clock was set back after this peer
 		// started.
-		term = max(term, g.floor, termOf(time.Now(), g.floor))
+		term = max(term, g.termFloor, termOf(time.Now(), g.termFloor))
 	}
 	if now >= term {
 		return
 	}
-	g.pass(raft.RPC{RespChan: make(chan raft.RPCResponse, 1), Command: &raft.RequestVoteRequest{
+	g.deliver(raft.RPC{RespChan: make(chan raft.RPCResponse, 1), Command: &raft.RequestVoteRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax},
 		Term:      term,
 	}})
@@ -92,7 +92,7 @@ func (g *guard) raiseTerm() {
 // RequestVote implements raft.Transport. It sends no request for a term below this peer's floor or
 // below one that a follower has reported (deposedBy). Instead it signals the guard's goroutine to
 // raise the term. Raising the term here could block, and keep raft from shutting down.
-func (g *guard) RequestVote(id raft.ServerID, target raft.ServerAddress,
+func (g *raftGuard) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	if g.belowFloor(req) {
 		syncs.Notify(g.termTooLow)

@@ -12,7 +12,7 @@ import (
 // lacks a committed entry, but voters whose disks were rolled back may elect one. A follower would
 // then drop such "foreign" entries from its log, and keep their effects in its state. The guard
 // therefore compares a leader's entries with this peer's committed ones before raft sees them. If
-// they differ, this peer stops with ErrForeign, and must not return under its old ID.
+// they differ, this peer stops with ErrDiverged, and must not return under its old ID.
 //
 // Two entries can be compared by their terms, because no term has two leaders: see floor.go.
 
@@ -30,12 +30,12 @@ func positions(req *raft.AppendEntriesRequest) []position {
 
 // lastCommitted returns the highest index that this peer has applied or that raft reports as
 // committed. It does not consult the snapshot.
-func (g *guard) lastCommitted() uint64 { return max(g.applied(), g.raft.CommitIndex()) }
+func (g *raftGuard) lastCommitted() uint64 { return max(g.applied(), g.raft.CommitIndex()) }
 
 // compare reports whether the leader's entry e differs from this peer's entry at the same index,
 // and returns the term of this peer's entry. If that entry was compacted into the snapshot, the
 // snapshot's term serves as an upper bound for its term.
-func (g *guard) compare(e, snapshot position) (own uint64, differs bool) {
+func (g *raftGuard) compare(e, snapshot position) (own uint64, differs bool) {
 	var entry raft.Log
 	switch {
 	case e.index == snapshot.index:
@@ -48,10 +48,10 @@ func (g *guard) compare(e, snapshot position) (own uint64, differs bool) {
 	return own, own != e.term
 }
 
-// checkAppend fails with ErrForeign if an append contradicts an entry that this peer has committed.
-// It skips appends that continue this peer's log, and those from an earlier term, which raft
-// ignores.
-func (g *guard) checkAppend(req *raft.AppendEntriesRequest) error {
+// checkAppend fails with ErrDiverged if an append contradicts an entry that this peer has
+// committed. It skips appends that continue this peer's log, and those from an earlier term, which
+// raft ignores.
+func (g *raftGuard) checkAppend(req *raft.AppendEntriesRequest) error {
 	last, err := g.log.LastIndex()
 	if err == nil && last > 0 && req.PrevLogEntry == last || req.Term < g.raft.CurrentTerm() {
 		return nil
@@ -66,7 +66,7 @@ func (g *guard) checkAppend(req *raft.AppendEntriesRequest) error {
 			continue
 		}
 		if e.index <= max(snapshot.index, g.lastCommitted()) {
-			return foreign(e, own)
+			return divergedError(e, own)
 		}
 		g.logger.Warn("dropping log entries that the cluster does not have", "from", e.index, "to", last)
 		break
@@ -74,31 +74,31 @@ func (g *guard) checkAppend(req *raft.AppendEntriesRequest) error {
 	return nil
 }
 
-// checkSnapshot fails with ErrForeign if the last entry of a leader's snapshot differs from this
+// checkSnapshot fails with ErrDiverged if the last entry of a leader's snapshot differs from this
 // peer's entry at that index. Even an uncommitted entry counts, because raft could not resume after
 // such a snapshot.
-func (g *guard) checkSnapshot(req *raft.InstallSnapshotRequest) error {
+func (g *raftGuard) checkSnapshot(req *raft.InstallSnapshotRequest) error {
 	end := position{req.LastLogIndex, req.LastLogTerm}
 	if own, differs := g.compare(end, g.snapshot()); differs {
-		return foreign(end, own)
+		return divergedError(end, own)
 	}
 	return nil
 }
 
-func foreign(theirs position, own uint64) error {
-	return fmt.Errorf("%w: entry %d is of term %d here, and of term %d in the cluster", ErrForeign,
+func divergedError(theirs position, own uint64) error {
+	return fmt.Errorf("%w: entry %d is of term %d here, and of term %d in the cluster", ErrDiverged,
 		theirs.index, own, theirs.term)
 }
 
 // halt makes the guard refuse all calls, and reports the reason.
-func (g *guard) halt(err error) {
+func (g *raftGuard) halt(err error) {
 	if g.halted.CompareAndSwap(nil, &err) {
 		g.fatal(err)
 	}
 }
 
 // refuse rejects a call if halt was called, and reports whether it did.
-func (g *guard) refuse(rpc raft.RPC) bool {
+func (g *raftGuard) refuse(rpc raft.RPC) bool {
 	err := g.halted.Load()
 	if err == nil {
 		return false

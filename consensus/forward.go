@@ -33,7 +33,7 @@ type methods struct {
 	endpoint *streamrpc.Endpoint
 
 	// These methods are called on the leader.
-	propose      *streamrpc.Method[forwarded, proposal]
+	propose      *streamrpc.Method[forwardedEntry, proposal]
 	readIndex    *streamrpc.Method[uint64, readIndex] // takes the caller's term
 	changeMember *streamrpc.Method[memberChange, struct{}]
 	leases       *streamrpc.Method[[]peer.ID, []time.Duration]
@@ -66,7 +66,7 @@ func (c *Consensus) serveMembers() {
 		position: streamrpc.NewMethod(e, "position", empty, streamrpc.JSON[logPosition](), c.ownPosition),
 		canLead: streamrpc.NewMethod(e, "has room", empty, streamrpc.JSON[bool](),
 			func(context.Context, peer.ID, struct{}) (bool, error) {
-				return c.Leadership.Unfit() == "", nil
+				return c.Leadership.UnfitReason() == "", nil
 			}),
 		confirm: streamrpc.NewMethod(e, "confirm", streamrpc.JSON[uint64](), empty,
 			func(ctx context.Context, _ peer.ID, index uint64) (struct{}, error) {
@@ -105,25 +105,25 @@ func callMember[Q, A any](ctx context.Context, self peer.ID, method *streamrpc.M
 	return method.Call(ctx, member, in)
 }
 
-// forwarded is an entry on its way to the leader.
-type forwarded struct {
-	Entry []byte
-	For   []string // the requests whose calls are in the entry, encoded by request.Pack
+// forwardedEntry is an entry on its way to the leader.
+type forwardedEntry struct {
+	Entry    []byte
+	Requests []string // the requests whose calls are in the entry, encoded by request.Pack
 }
 
-func forwardedCodec() streamrpc.Codec[forwarded] {
-	return streamrpc.Codec[forwarded]{
-		Append: func(to []byte, in forwarded) []byte {
-			to = binary.AppendUvarint(streamrpc.AppendBytes(to, in.Entry), uint64(len(in.For)))
-			for _, packed := range in.For {
+func forwardedCodec() streamrpc.Codec[forwardedEntry] {
+	return streamrpc.Codec[forwardedEntry]{
+		Append: func(to []byte, in forwardedEntry) []byte {
+			to = binary.AppendUvarint(streamrpc.AppendBytes(to, in.Entry), uint64(len(in.Requests)))
+			for _, packed := range in.Requests {
 				to = streamrpc.AppendBytes(to, packed)
 			}
 			return to
 		},
-		Read: func(f *streamrpc.Fields) forwarded {
-			in := forwarded{Entry: f.Bytes("entry", streamrpc.MaxMessage)}
+		Read: func(f *streamrpc.Fields) forwardedEntry {
+			in := forwardedEntry{Entry: f.Bytes("entry", streamrpc.MaxMessage)}
 			for n := f.Number("number of requests"); n > 0 && f.Err() == nil; n-- {
-				in.For = append(in.For, f.Text("request", streamrpc.MaxMessage))
+				in.Requests = append(in.Requests, f.Text("request", streamrpc.MaxMessage))
 			}
 			return in
 		},

@@ -15,8 +15,8 @@ func TestRefusalsKeepTheirKind(t *testing.T) {
 	tc := startCluster(t, 3, func(o *Options) { o.Heartbeat = steadyHeartbeat })
 	leader, followers := tc.leader()
 	ctx, from, other := limit(t), followers[0], followers[1].id
-	entry := func(seq uint64) forwarded {
-		return forwarded{Entry: pinset.EncodeEntry(pinset.ClientID{1}, seq,
+	entry := func(seq uint64) forwardedEntry {
+		return forwardedEntry{Entry: pinset.EncodeEntry(pinset.ClientID{1}, seq,
 			encodeCall(t, pinset.PinOp(plainPin(1))))}
 	}
 	_, proposing := from.methods.propose.Call(ctx, other, entry(1))
@@ -41,7 +41,7 @@ func TestRefusalsKeepTheirKind(t *testing.T) {
 	if want := (readIndex{leader.Applied(), leader.raft.CurrentTerm()}); index != want {
 		t.Errorf("the read index is %+v, %v, want %+v", index, err, want)
 	}
-	if room, err := from.methods.canLead.Call(ctx, other, struct{}{}); !room {
+	if hasSpace, err := from.methods.canLead.Call(ctx, other, struct{}{}); !hasSpace {
 		t.Errorf("a follower has no room: %v", err)
 	}
 	for _, remove := range []bool{false, true} {
@@ -54,7 +54,7 @@ func TestRefusalsKeepTheirKind(t *testing.T) {
 
 // FuzzForwarded checks that a message is refused, or reads the same after it is written again.
 func FuzzForwarded(f *testing.F) {
-	f.Add(forwardedCodec().Append(nil, forwarded{[]byte("entry"), []string{"a", ""}}))
+	f.Add(forwardedCodec().Append(nil, forwardedEntry{[]byte("entry"), []string{"a", ""}}))
 	f.Add(proposalCodec().Append(nil, proposal{300, []byte{1}, true}))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		testkit.DecodesAgain(t, "entry", raw, forwardedCodec())

@@ -14,12 +14,12 @@ import (
 
 var (
 	errNewTerm  = errors.New("this peer has not reached the snapshot's term")
-	errHangs    = errors.New("the disk of this peer does not answer")
+	errDiskHung = errors.New("the disk of this peer does not answer")
 	errAbstains = errors.New("the log of this peer refuses entries")
 )
 
-// guard filters calls between the network and a follower's raft. It keeps raft from going back to
-// an older snapshot or an earlier term (see terms), from electing two leaders for a term (see
+// raftGuard filters calls between the network and a follower's raft. It keeps raft from going back
+// to an older snapshot or an earlier term (see terms), from electing two leaders for a term (see
 // floor.go), and from overwriting committed entries (see foreign.go).
 //
 // Upstream: when a follower's responses are lost, the leader may underestimate how far it has
@@ -28,18 +28,18 @@ var (
 // is older than the follower's log. The follower then drops acknowledged entries, its state goes
 // back, and it panics or restarts endlessly. The guard corrects such calls, which is safe because
 // every snapshot holds only committed entries.
-type guard struct {
+type raftGuard struct {
 	*raft.NetworkTransport
-	terms     *terms
+	terms     *termStore
 	acks      *leaderAcks
-	notices   notices
+	tracker   followerTracker
 	log       raft.LogStore
 	snapshots raft.SnapshotStore
 	applied   func() uint64 // the state machine's applied index
 	logger    *slog.Logger
 	fatal     func(error)
-	raft      progress      // raft's term and commit index; set by serve
-	floor     uint64        // the lowest term in which this peer votes
+	raft      raftProgress  // raft's term and commit index; set by serve
+	termFloor uint64        // the lowest term in which this peer votes
 	deposedBy atomic.Uint64 // highest term in a follower's refusal, see noteTerm
 	// termTooLow is signalled when this peer campaigns in a term below its floor, or below one that a
 	// follower has reported.
@@ -49,8 +49,8 @@ type guard struct {
 	agreedTerm atomic.Uint64
 	halted     atomic.Pointer[error] // the error with which the guard refuses all calls
 	rpcs       chan raft.RPC
-	passing    chan struct{} // a lock, held while a call is passed to raft
-	hangs      func() bool   // whether this peer's disk is hung
+	deliverMu  chan struct{} // a lock, held while a call is passed to raft
+	diskHung   func() bool   // whether this peer's disk is hung
 	abstains   func() bool   // whether a recent failed log write forbids a campaign
 	stop       chan struct{}
 	once       sync.Once
@@ -58,37 +58,37 @@ type guard struct {
 }
 
 var (
-	_ raft.Transport   = (*guard)(nil)
-	_ raft.WithClose   = (*guard)(nil)
-	_ raft.WithPreVote = (*guard)(nil)
+	_ raft.Transport   = (*raftGuard)(nil)
+	_ raft.WithClose   = (*raftGuard)(nil)
+	_ raft.WithPreVote = (*raftGuard)(nil)
 )
 
-// progress is the part of raft that the guard reads. *raft.Raft implements it.
-type progress interface {
+// raftProgress is the part of raft that the guard reads. *raft.Raft implements it.
+type raftProgress interface {
 	CurrentTerm() uint64
 	CommitIndex() uint64
 	GetConfiguration() raft.ConfigurationFuture
 }
 
-func newGuard(t *raft.NetworkTransport, s *stores, o Options) *guard {
-	return &guard{
+func newGuard(t *raft.NetworkTransport, s *stores, o Options) *raftGuard {
+	return &raftGuard{
 		NetworkTransport: t, terms: s.terms, acks: newLeaderAcks(), log: s.log, snapshots: s.snapshots,
 		applied: s.machine.Applied, logger: o.Logger, fatal: o.Fatal,
-		floor:      termOf(time.Now(), s.terms.current.Load()),
+		termFloor:  termOf(time.Now(), s.terms.current.Load()),
 		termTooLow: make(chan struct{}, 1),
-		rpcs:       make(chan raft.RPC), passing: make(chan struct{}, 1),
-		notices: notices{heartbeat: o.Heartbeat, followers: make(map[raft.ServerID]*follower),
+		rpcs:       make(chan raft.RPC), deliverMu: make(chan struct{}, 1),
+		tracker: followerTracker{heartbeat: o.Heartbeat, followers: make(map[raft.ServerID]*follower),
 			early: make(map[raft.ServerID]*sentAppend)},
-		stop: make(chan struct{}), hangs: func() bool { return false },
+		stop: make(chan struct{}), diskHung: func() bool { return false },
 		abstains: func() bool { return false },
 	}
 }
 
 // Consumer implements raft.Transport.
-func (g *guard) Consumer() <-chan raft.RPC { return g.rpcs }
+func (g *raftGuard) Consumer() <-chan raft.RPC { return g.rpcs }
 
 // Close implements raft.WithClose. It waits for the guard's goroutine. It may be called twice.
-func (g *guard) Close() error {
+func (g *raftGuard) Close() error {
 	g.once.Do(func() { close(g.stop) })
 	err := g.NetworkTransport.Close()
 	g.serving.Wait()
@@ -96,7 +96,7 @@ func (g *guard) Close() error {
 }
 
 // serve passes calls to raft until Close.
-func (g *guard) serve(r progress) {
+func (g *raftGuard) serve(r raftProgress) {
 	g.raft = r
 	g.serving.Go(func() {
 		for {
@@ -111,7 +111,7 @@ func (g *guard) serve(r progress) {
 			}
 			g.exclusively(func() {
 				if !g.refuse(rpc) && !g.intercept(rpc) {
-					g.pass(rpc)
+					g.deliver(rpc)
 				}
 			})
 		}
@@ -120,22 +120,22 @@ func (g *guard) serve(r progress) {
 
 // exclusively calls f while calls from other peers, except heartbeats, are held back. Once the
 // guard is closed it may skip f.
-func (g *guard) exclusively(f func()) {
+func (g *raftGuard) exclusively(f func()) {
 	select {
-	case g.passing <- struct{}{}:
+	case g.deliverMu <- struct{}{}:
 	case <-g.stop:
 		return
 	}
-	defer func() { <-g.passing }()
+	defer func() { <-g.deliverMu }()
 	f()
 }
 
 // append passes this peer's own entries to raft as if a leader had sent them.
-func (g *guard) append(req *raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
-	answer := make(chan raft.RPCResponse, 1)
-	g.pass(raft.RPC{Command: req, RespChan: answer})
+func (g *raftGuard) append(req *raft.AppendEntriesRequest) (*raft.AppendEntriesResponse, error) {
+	reply := make(chan raft.RPCResponse, 1)
+	g.deliver(raft.RPC{Command: req, RespChan: reply})
 	select {
-	case a := <-answer:
+	case a := <-reply:
 		if a.Error != nil {
 			return nil, a.Error
 		}
@@ -145,8 +145,8 @@ func (g *guard) append(req *raft.AppendEntriesRequest) (*raft.AppendEntriesRespo
 	}
 }
 
-// pass passes a call to raft's main loop.
-func (g *guard) pass(rpc raft.RPC) {
+// deliver passes a call to raft's main loop.
+func (g *raftGuard) deliver(rpc raft.RPC) {
 	select {
 	case g.rpcs <- rpc:
 	case <-g.stop:
@@ -158,20 +158,20 @@ func (g *guard) pass(rpc raft.RPC) {
 // A leader with a hung disk sends nothing, so that the others elect another one. Upstream: raft's
 // heartbeat goroutines never write, so they would go on, while leaderLoop waits for the disk and
 // never reaches checkLeaderLease.
-func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
+func (g *raftGuard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	g.notices.holdHeartbeat(id, req)
-	if g.hangs() {
-		return errHangs
+	g.tracker.holdHeartbeat(id, req)
+	if g.diskHung() {
+		return errDiskHung
 	}
-	if g.notices.isRepetition(id, req) {
+	if g.tracker.isRedundant(id, req) {
 		// This response is not recorded in acks, so it confirms no read.
 		*resp = raft.AppendEntriesResponse{Term: req.Term, LastLog: req.PrevLogEntry, Success: true}
 		return nil
 	}
 	sent := g.sendOnce(id, target, req)
 	*resp = sent.resp
-	g.notices.reached(id, sent.err == nil)
+	g.tracker.recordContact(id, sent.err == nil)
 	if sent.err == nil && resp.Term > req.Term {
 		g.noteTerm(resp.Term)
 	}
@@ -180,9 +180,9 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	}
 	g.acks.ack(id, req.Term, sent.seq)
 	if !isHeartbeat(req) {
-		g.notices.acknowledged(id, target, sent.req)
+		g.tracker.recordAck(id, target, sent.req)
 	}
-	g.announce()
+	g.announceCommit()
 	return nil
 }
 
@@ -192,7 +192,7 @@ func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 // keeps it from campaigning. The former leader campaigns first, and would win and step down again
 // and again. Here it does not campaign for a while. The ban ends because the peer may have disk
 // space again, and be the only reachable voter with all committed entries.
-func (g *guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
+func (g *raftGuard) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if g.abstains() {
 		return errAbstains
@@ -202,18 +202,18 @@ func (g *guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 
 // SetHeartbeatHandler implements raft.Transport. Heartbeats from any term but the current one go to
 // raft's main loop. Upstream: processHeartbeat would set the term outside that loop, see terms.
-func (g *guard) SetHeartbeatHandler(handle func(raft.RPC)) {
+func (g *raftGuard) SetHeartbeatHandler(handle func(raft.RPC)) {
 	g.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
 		if !ok || !g.terms.whileCurrent(req.Term, func() { handle(rpc) }) {
-			g.pass(rpc)
+			g.deliver(rpc)
 		}
 	})
 }
 
 // intercept checks an incoming RPC. It returns true if it has taken care of the response, and false
 // if the caller must still pass the RPC to raft.
-func (g *guard) intercept(rpc raft.RPC) bool {
+func (g *raftGuard) intercept(rpc raft.RPC) bool {
 	switch req := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
 		if g.belowFloor(req) {
@@ -224,7 +224,7 @@ func (g *guard) intercept(rpc raft.RPC) bool {
 			g.halt(err)
 			return g.refuse(rpc)
 		}
-		g.follow(rpc, req)
+		g.relayAppend(rpc, req)
 		return true
 	case *raft.InstallSnapshotRequest:
 		now := g.raft.CurrentTerm()
@@ -254,7 +254,7 @@ func (g *guard) intercept(rpc raft.RPC) bool {
 }
 
 // covers reports whether this peer's log or snapshot includes the given committed entry.
-func (g *guard) covers(index, term uint64) bool {
+func (g *raftGuard) covers(index, term uint64) bool {
 	var e raft.Log
 	if g.log.GetLog(index, &e) == nil && e.Term == term {
 		return true
@@ -262,9 +262,9 @@ func (g *guard) covers(index, term uint64) bool {
 	return index <= g.snapshot().index
 }
 
-// follow passes an append to raft and relays the response. On success, this peer's log matches the
-// leader's up to the request's last entry.
-func (g *guard) follow(rpc raft.RPC, req *raft.AppendEntriesRequest) {
+// relayAppend passes an append to raft and relays the response. On success, this peer's log matches
+// the leader's up to the request's last entry.
+func (g *raftGuard) relayAppend(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 	reach := req.PrevLogEntry + uint64(len(req.Entries))
 	g.trim(req)
 	resp, err := g.append(req)
@@ -283,7 +283,7 @@ func (g *guard) follow(rpc raft.RPC, req *raft.AppendEntriesRequest) {
 // It also removes the entries that this peer's snapshot covers. The rest then claims to follow
 // entry 0, for which appendEntries looks up no previous entry. That is safe, since the leader's
 // entries and ours are equal up to the snapshot.
-func (g *guard) trim(req *raft.AppendEntriesRequest) {
+func (g *raftGuard) trim(req *raft.AppendEntriesRequest) {
 	if last, err := g.log.LastIndex(); err != nil || req.PrevLogEntry >= last || isHeartbeat(req) {
 		// No change is needed if the request begins at or after the end of this peer's log.
 		return
@@ -303,7 +303,7 @@ func (g *guard) trim(req *raft.AppendEntriesRequest) {
 }
 
 // snapshot returns the last entry of this peer's snapshot; it is zero if there is none.
-func (g *guard) snapshot() position {
+func (g *raftGuard) snapshot() position {
 	list, err := g.snapshots.List()
 	if err != nil || len(list) == 0 {
 		return position{} // a failed listing counts as no snapshot

@@ -50,20 +50,20 @@ type memLog struct{ *raft.InmemStore }
 func (memLog) Close() error { return nil }
 func (memLog) Arm()         {}
 
-// standing is raft at some moment.
-type standing struct{ term, committed uint64 }
+// fixedProgress is raft at some moment.
+type fixedProgress struct{ term, committed uint64 }
 
-func (s standing) CurrentTerm() uint64 { return s.term }
-func (s standing) CommitIndex() uint64 { return s.committed }
+func (s fixedProgress) CurrentTerm() uint64 { return s.term }
+func (s fixedProgress) CommitIndex() uint64 { return s.committed }
 
-func (standing) GetConfiguration() raft.ConfigurationFuture { panic("only a leader needs it") }
+func (fixedProgress) GetConfiguration() raft.ConfigurationFuture { panic("only a leader needs it") }
 
 // testGuard returns the guard of a peer with a snapshot of entry 10 and the entries 11 to 14 of
 // term 3.
-func testGuard(t *testing.T) *guard {
+func testGuard(t *testing.T) *raftGuard {
 	t.Helper()
 	log, snapshots := raft.NewInmemStore(), raft.NewInmemSnapshotStore()
-	terms, err := newTerms(raft.NewInmemStore())
+	terms, err := newTermStore(raft.NewInmemStore())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func testGuard(t *testing.T) *guard {
 	}
 	g := newGuard(testTransport(t), &stores{terms: terms, log: memLog{log}, snapshots: snapshots},
 		Options{Logger: testLogger(t), Fatal: func(err error) { t.Error(err) }})
-	g.raft, g.applied = standing{5, 12}, func() uint64 { return 12 }
+	g.raft, g.applied = fixedProgress{5, 12}, func() uint64 { return 12 }
 	t.Cleanup(func() {
 		if err := g.Close(); err != nil {
 			t.Error(err)
@@ -192,7 +192,7 @@ func TestForeignEntries(t *testing.T) {
 			for _, e := range c.entries[1:] {
 				req.Entries = append(req.Entries, &raft.Log{Index: e.index, Term: e.term})
 			}
-			if err := g.checkAppend(req); errors.Is(err, ErrForeign) != c.foreign {
+			if err := g.checkAppend(req); errors.Is(err, ErrDiverged) != c.foreign {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -211,11 +211,11 @@ func TestGuardEnds(t *testing.T) {
 		Command: &raft.RequestVoteRequest{Term: 7}}) {
 		t.Error("the guard has not refused a call")
 	}
-	if len(reports) != 1 || !errors.Is(reports[0], ErrForeign) {
+	if len(reports) != 1 || !errors.Is(reports[0], ErrDiverged) {
 		t.Errorf("reported %v", reports)
 	}
 	for range 2 {
-		if a := <-answers; !errors.Is(a.Error, ErrForeign) {
+		if a := <-answers; !errors.Is(a.Error, ErrDiverged) {
 			t.Errorf("answer %+v", a)
 		}
 	}
@@ -224,17 +224,17 @@ func TestGuardEnds(t *testing.T) {
 // No call reaches raft while a peer founds the cluster.
 func TestGuardExcludesCalls(t *testing.T) {
 	here, there := tcpTransport(t), tcpTransport(t)
-	terms, err := newTerms(raft.NewInmemStore())
+	terms, err := newTermStore(raft.NewInmemStore())
 	if err != nil {
 		t.Fatal(err)
 	}
 	g := newGuard(here, &stores{terms: terms, log: memLog{raft.NewInmemStore()},
 		snapshots: raft.NewInmemSnapshotStore()}, Options{})
-	g.serve(standing{})
+	g.serve(fixedProgress{})
 	answered := make(chan error, 1)
 	g.exclusively(func() {
 		go func() {
-			answered <- there.RequestVote("here", here.LocalAddr(), &raft.RequestVoteRequest{Term: g.floor},
+			answered <- there.RequestVote("here", here.LocalAddr(), &raft.RequestVoteRequest{Term: g.termFloor},
 				&raft.RequestVoteResponse{})
 		}()
 		select {

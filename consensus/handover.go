@@ -60,7 +60,7 @@ const (
 func (l *Leadership) MoveLead(ctx context.Context, to peer.ID) (term uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, max(minMoveTime, moveBeats*l.opts.Heartbeat))
 	defer cancel()
-	term, err = askLeader(ctx, l.leaders, l.methods.moveLead, to)
+	term, err = callLeader(ctx, l.leaders, l.methods.moveLead, to)
 	if leader, _ := l.leaders.refresh(); errors.Is(err, context.DeadlineExceeded) && leader != "" {
 		return 0, httperr.With(http.StatusServiceUnavailable, fmt.Errorf("peer %s has not taken the "+
 			"lead in time; check that it reaches the leader and has caught up", to))
@@ -87,15 +87,15 @@ func (l *Leadership) moveLeadAsLeader(_ context.Context, _, to peer.ID) (term ui
 // BeginStop tells the consensus that this peer will close soon, so that it is not given the lead.
 func (l *Leadership) BeginStop() { l.stopping.Store(true) }
 
-// Unfit returns the reason why this peer should not be given the lead now, or "". It can still win
-// an election.
-func (l *Leadership) Unfit() string {
+// UnfitReason returns the reason why this peer should not be given the lead now, or "". It can
+// still win an election.
+func (l *Leadership) UnfitReason() string {
 	switch {
 	case l.stopping.Load():
 		return "it is stopping"
-	case !l.disk.hasRoom():
+	case !l.disk.hasSpace():
 		return "its disk is full"
-	case l.disk.hangs():
+	case l.disk.isHung():
 		return "its disk does not answer"
 	}
 	return ""

@@ -112,7 +112,7 @@ func TestHandoverAfterVotersCatchUp(t *testing.T) {
 
 // A full leader asks its voters for room, which takes a second for each silent one. A handover
 // before a stop does not wait for that.
-func TestHandoverPassesASearchForRoom(t *testing.T) {
+func TestHandoverPassesASearchForSpace(t *testing.T) {
 	inWorld(t, 3, func(t *testing.T, w *world) {
 		old := w.leader()
 		handOver := sync.OnceValue(func() error { return old.up().Leadership.transfer(anyVoter) })

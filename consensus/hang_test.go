@@ -30,7 +30,7 @@ func TestHangingDisk(t *testing.T) {
 					cancel()
 				}
 				time.Sleep(hangBeats * w.opts.Heartbeat)
-				if s := stuck.up().Status(); s.Leader == stuck.id || !s.Hangs {
+				if s := stuck.up().Status(); s.Leader == stuck.id || !s.DiskHung {
 					t.Errorf("the peer with the hanging disk reports %+v", s)
 				}
 			})

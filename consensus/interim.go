@@ -37,8 +37,8 @@ type InterimPins struct{ Before, After map[clusterapi.Cid]bool }
 // assumes that the operations in ops, which may be empty, have been applied.
 type InterimFinder func(ctx context.Context, account string, ops []pinset.Op) (InterimPins, error)
 
-// FindInterimWith sets the finder of interim pins. Without one there are none.
-func (q *Quotas) FindInterimWith(find InterimFinder) { q.findInterim.Store(&find) }
+// SetInterimFinder sets the finder of interim pins. Without one there are none.
+func (q *Quotas) SetInterimFinder(find InterimFinder) { q.findInterim.Store(&find) }
 
 // EndInterimOp returns the operation that must accompany the release of an account's interim pins,
 // if the account has a MaxPins.
@@ -56,7 +56,7 @@ type accountUsage struct {
 // usageOf reads an account's usage and its interim pins from this peer's applied state.
 func (q *Quotas) usageOf(ctx context.Context, account string,
 	ops []pinset.Op) (usage accountUsage, err error) {
-	ctx = WithStale(WithoutMoment(ctx))
+	ctx = WithStale(WithoutReadSnapshot(ctx))
 	find := q.findInterim.Load()
 	usage.revision, err = q.interimRevision(ctx, account)
 	if err != nil {
@@ -102,7 +102,7 @@ func (o Owner) withMorePins(more uint64) Owner {
 // dependsOnInterim reports whether interim pins can affect a bill: the account would exceed MaxPins
 // if they counted, or the bill changes a pin that may be interim. Most calls thus skip the search
 // for interim pins.
-func (b *bill) dependsOnInterim(payer Owner, all pinset.Account) bool {
+func (b *chargedCall) dependsOnInterim(payer Owner, all pinset.Account) bool {
 	if payer.MaxPins == 0 {
 		return false
 	}
@@ -116,7 +116,7 @@ func (b *bill) dependsOnInterim(payer Owner, all pinset.Account) bool {
 
 // mayFitNow reports whether a call refused with ErrOverPins might succeed if it is charged again
 // with the latest usage.
-func (b *bill) mayFitNow(payer Owner, usage accountUsage) bool {
+func (b *chargedCall) mayFitNow(payer Owner, usage accountUsage) bool {
 	// The bill has charged no pin, so charging the call again would change nothing.
 	if len(b.changes) == 0 {
 		return false
@@ -125,9 +125,10 @@ func (b *bill) mayFitNow(payer Owner, usage accountUsage) bool {
 		usage.Pins+uint64(len(b.changes)) <= payer.MaxPins
 }
 
-// limitsBesideInterim returns the payer with MaxPins raised by the number of its interim pins. It
+// limitsWithInterim returns the payer with MaxPins raised by the number of its interim pins. It
 // marks the changes that turn an interim pin into an ordinary one.
-func (q *Quotas) limitsBesideInterim(ctx context.Context, b *bill, payer Owner) (Owner, error) {
+func (q *Quotas) limitsWithInterim(ctx context.Context, b *chargedCall,
+	payer Owner) (Owner, error) {
 	usage, err := q.usageOf(ctx, payer.Name, b.ops)
 	if err != nil {
 		return payer, err
@@ -145,7 +146,7 @@ func (q *Quotas) limitsBesideInterim(ctx context.Context, b *bill, payer Owner) 
 		payer = payer.atLeast(usage.Account)
 	}
 	if len(interim.Before)+len(interim.After) > 0 {
-		b.precede(last, EndInterimOp(payer.Name).IfRevision(usage.revision))
+		b.addBefore(last, EndInterimOp(payer.Name).IfRevision(usage.revision))
 	}
 	return payer.withMorePins(uint64(len(interim.After))), nil
 }

@@ -21,7 +21,7 @@ import (
 // and fail as soon as the consensus closes.
 type leaderWatch struct {
 	raft     *raft.Raft
-	hangs    func() bool // whether this peer's disk is hung
+	diskHung func() bool // whether this peer's disk is hung
 	opts     *Options
 	closing  <-chan struct{} // closed before raft and this watch stop
 	observer *raft.Observer
@@ -44,13 +44,13 @@ type leaderWatch struct {
 func watchLeader(r *raft.Raft, hangs func() bool, o *Options,
 	closing <-chan struct{}) *leaderWatch {
 	w := &leaderWatch{
-		raft: r, hangs: hangs, opts: o, closing: closing,
+		raft: r, diskHung: hangs, opts: o, closing: closing,
 		// One buffered event is enough, because refresh asks raft for the current leader.
 		events: make(chan raft.Observation, 1),
 		stop:   make(chan struct{}),
 		done:   make(chan struct{}),
 	}
-	contacts := newContacts(o.Logger)
+	contacts := newContactLog(o.Logger)
 	w.observer = raft.NewObserver(w.events, false, func(o *raft.Observation) bool {
 		contacts.observe(o.Data)
 		switch o.Data.(type) {
@@ -93,7 +93,7 @@ func (w *leaderWatch) refresh() (peer.ID, <-chan struct{}) {
 		w.decoded, _ = peer.Decode(string(server)) // an invalid ID counts as no leader
 	}
 	id := w.decoded
-	if w.raft.State() == raft.Leader && w.hangs() {
+	if w.raft.State() == raft.Leader && w.diskHung() {
 		// A leader with a hung disk does not count as the leader, although raft still names it.
 		id = ""
 	}
@@ -141,9 +141,9 @@ func (w *leaderWatch) wait(ctx context.Context,
 	}
 }
 
-// askLeader calls an idempotent method on the current leader, which may be this peer. It retries
+// callLeader calls an idempotent method on the current leader, which may be this peer. It retries
 // until the call succeeds, the leader refuses it with ErrInvalid, or ctx ends.
-func askLeader[Q, A any](ctx context.Context, w *leaderWatch, method *streamrpc.Method[Q, A],
+func callLeader[Q, A any](ctx context.Context, w *leaderWatch, method *streamrpc.Method[Q, A],
 	in Q) (none A, _ error) {
 	for {
 		leader, changed, err := w.wait(ctx, w.opts.ExpectsNoLeader)
@@ -192,7 +192,7 @@ func (w *leaderWatch) checkInCluster() error {
 	if leader, _ := w.refresh(); leader != "" {
 		return nil
 	}
-	why := w.opts.Outside()
+	why := w.opts.NotMemberReason()
 	switch {
 	case errors.Is(why, ErrNotMember):
 	case why != nil:

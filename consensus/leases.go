@@ -25,12 +25,13 @@ func (c *Consensus) Lease() *lease.Lease { return c.lease }
 // moment before LastLeased reports it.
 func (c *Consensus) LastLeased() uint64 { return c.machine.LastLeased() }
 
-// settle waits until no member can read, under its lease, a value that the commit has replaced.
-func (c *Consensus) settle(ctx context.Context, done Commit, ops []pinset.Op) error {
+// awaitLeases waits until no member can read, under its lease, a value that the commit has
+// replaced.
+func (c *Consensus) awaitLeases(ctx context.Context, done Commit, ops []pinset.Op) error {
 	if !slices.Contains(done.Errs, nil) { // every operation has failed, so no value has changed
 		return nil
 	}
-	if err := c.lease.Settle(ctx, done.Index, ops); err != nil {
+	if err := c.lease.AwaitMembers(ctx, done.Index, ops); err != nil {
 		return fmt.Errorf("wait until all peers have the change: %w: %w", ErrUnknownOutcome, err)
 	}
 	return nil
@@ -55,22 +56,22 @@ func (c *Consensus) confirmEntry(ctx context.Context, index uint64) error {
 	return c.lease.Confirm(ctx, index)
 }
 
-// leasing implements lease.Cluster.
-type leasing struct{ *Consensus }
+// leaseCluster implements lease.Cluster.
+type leaseCluster struct{ *Consensus }
 
 // Barrier asks the leader even if ctx allows stale reads, because only the leader can grant a
 // lease.
-func (c leasing) Barrier(ctx context.Context) error { return c.reads.barrier(ctx) }
+func (c leaseCluster) Barrier(ctx context.Context) error { return c.reads.barrier(ctx) }
 
-func (c leasing) Others() []peer.ID {
+func (c leaseCluster) Others() []peer.ID {
 	return slices.DeleteFunc(c.RaftConfig.LastMembers(), func(id peer.ID) bool { return id == c.id })
 }
 
-func (c leasing) Connected(member peer.ID) bool {
+func (c leaseCluster) Connected(member peer.ID) bool {
 	return c.host.Network().Connectedness(member) == network.Connected
 }
 
-func (c leasing) Remaining(ctx context.Context, members []peer.ID) ([]time.Duration, error) {
+func (c leaseCluster) Remaining(ctx context.Context, members []peer.ID) ([]time.Duration, error) {
 	leader, changed := c.leaders.refresh()
 	if leader == "" {
 		return nil, errors.New("no leader is known")
@@ -78,13 +79,13 @@ func (c leasing) Remaining(ctx context.Context, members []peer.ID) ([]time.Durat
 	return callMember(ctx, c.id, c.methods.leases, leader, changed, members)
 }
 
-func (c leasing) Confirm(ctx context.Context, member peer.ID, index uint64) error {
+func (c leaseCluster) Confirm(ctx context.Context, member peer.ID, index uint64) error {
 	_, err := callMember(ctx, c.id, c.methods.confirm, member, c.life.closing, index)
 	return err
 }
 
 // Expect tells a member that a published name is about to change. It ignores failures, because the
 // call only helps the member to see that change sooner.
-func (c leasing) Expect(ctx context.Context, member peer.ID) {
+func (c leaseCluster) Expect(ctx context.Context, member peer.ID) {
 	_, _ = callMember(ctx, c.id, c.methods.expect, member, c.life.closing, struct{}{})
 }

@@ -17,9 +17,9 @@ func TestLeasesOfMembers(t *testing.T) {
 	tc := startCluster(t, 3, nil)
 	ctx := limit(t)
 	_, followers := tc.leader()
-	writer, other := leasing{followers[0].Consensus}, followers[1]
+	writer, other := leaseCluster{followers[0].Consensus}, followers[1]
 	var derived atomic.Uint64
-	other.Lease().Derive(func(context.Context) error {
+	other.Lease().AddCache(func(context.Context) error {
 		derived.Store(other.machine.LastLeased())
 		return nil
 	})

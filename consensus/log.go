@@ -43,7 +43,7 @@ func (s slogSink) Accept(name string, level hclog.Level, msg string, args ...any
 // silent members itself, once each. Most other failures are also returned as errors, so they are
 // warnings here.
 func slogLevel(part string, l hclog.Level, args []any) slog.Level {
-	if l < hclog.Error || part == netPart || ofPeer(args) {
+	if l < hclog.Error || part == netPart || namesPeer(args) {
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn
@@ -52,9 +52,9 @@ func slogLevel(part string, l hclog.Level, args []any) slog.Level {
 // netPart is the name of raft's transport in its log lines.
 const netPart = "net"
 
-// ofPeer reports whether the arguments of one of raft's log lines name a peer, as those about
+// namesPeer reports whether the arguments of one of raft's log lines name a peer, as those about
 // failed calls do.
-func ofPeer(args []any) bool {
+func namesPeer(args []any) bool {
 	for i := 0; i < len(args); i += 2 {
 		if args[i] == "peer" || args[i] == "target" {
 			return true

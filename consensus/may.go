@@ -7,26 +7,26 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Act is an action that an account performs on a resource.
-type Act int
+// Permission is an action that an account performs on a resource.
+type Permission int
 
 // The values of Act.
 const (
-	See    Act = iota // read a resource, and find it in lists
-	Change            // replace, rename, hand over or remove a resource
+	See    Permission = iota // read a resource, and find it in lists
+	Change                   // replace, rename, hand over or remove a resource
 )
 
-// Thing is a kind of resource that accounts own.
-type Thing int
+// ResourceKind is a kind of resource that accounts own.
+type ResourceKind int
 
 // The kinds of resources. Use AClaim for any other resource that only its account may see and
 // change.
 const (
-	APin    Thing = iota // a pinned CID
-	AClaim               // an account's options for a CID that it has pinned or requested
-	AKey                 // a key, and the name that is published with it
-	AFile                // a tree of `ipfs files`
-	AnEvent              // a change of a pin
+	KindPin   ResourceKind = iota // a pinned CID
+	KindClaim                     // an account's options for a CID that it has pinned or requested
+	KindKey                       // a key, and the name that is published with it
+	KindFile                      // a tree of `ipfs files`
+	KindEvent                     // a change of a pin
 )
 
 // Anybody is the pseudo-account that owns the shared file tree. It also owns the pinning service
@@ -41,14 +41,14 @@ const Anybody = "anybody"
 // Accounts may see and change their own resources. Owners that are not Confined also act for the
 // operator, and may see and change everything. Confined owners may see everybody's pins, keys and
 // events, unless Apart is set. A context without an owner has no rights.
-func (o Owner) May(do Act, what Thing, owner string) bool {
+func (o Owner) May(do Permission, what ResourceKind, owner string) bool {
 	switch {
 	case o.Name == nobody:
 		return false
 	case !o.Confined, owner == o.Name:
 		return true
-	case owner == Anybody, do == See && what != AClaim && what != AFile:
-		return !o.Apart
+	case owner == Anybody, do == See && what != KindClaim && what != KindFile:
+		return !o.Tenant
 	default:
 		return false
 	}
@@ -57,29 +57,29 @@ func (o Owner) May(do Act, what Thing, owner string) bool {
 // Sees reports whether the owner may see a pin. A pin belongs to the accounts of all its claims.
 func (o Owner) Sees(e pinset.Entry) bool {
 	if len(e.Claims) == 0 { // a pin stored without claims belongs to the operator
-		return o.May(See, APin, "")
+		return o.May(See, KindPin, "")
 	}
 	return slices.ContainsFunc(e.Claims, func(c pinset.Claim) bool {
-		return o.May(See, APin, AccountOf(c))
+		return o.May(See, KindPin, AccountOf(c))
 	})
 }
 
-// Edits returns the claim that changes when the owner edits a pin. That is the owner's own claim,
-// if there is one. Otherwise it is the pin's only claim, provided that the owner may change it and
-// that it is not a resource's claim.
-func (o Owner) Edits(claims []pinset.Claim) (_ pinset.Claim, ok bool) {
+// EditableClaim returns the claim that changes when the owner edits a pin. That is the owner's own
+// claim, if there is one. Otherwise it is the pin's only claim, provided that the owner may change
+// it and that it is not a resource's claim.
+func (o Owner) EditableClaim(claims []pinset.Claim) (_ pinset.Claim, ok bool) {
 	for _, c := range claims {
 		sole := len(claims) == 1 && !IsResource(c.Owner)
-		if c.Owner == o.Name || sole && o.May(Change, AClaim, c.Owner) {
+		if c.Owner == o.Name || sole && o.May(Change, KindClaim, c.Owner) {
 			return c, true
 		}
 	}
 	return pinset.Claim{}, false
 }
 
-// Files returns the account whose file tree the owner uses. It is empty for the shared tree.
-func (o Owner) Files() string {
-	if o.May(Change, AFile, Anybody) {
+// FilesAccount returns the account whose file tree the owner uses. It is empty for the shared tree.
+func (o Owner) FilesAccount() string {
+	if o.May(Change, KindFile, Anybody) {
 		return ""
 	}
 	return o.Name
@@ -87,31 +87,31 @@ func (o Owner) Files() string {
 
 // Mask returns a pin without the names, metadata and origins of accounts hidden from the owner.
 func (o Owner) Mask(e pinset.Entry) pinset.Entry {
-	if o.Apart && len(e.Claims) > 1 {
-		own := e.Without(func(c pinset.Claim) bool { return !o.May(See, APin, AccountOf(c)) }).Pin
+	if o.Tenant && len(e.Claims) > 1 {
+		own := e.Without(func(c pinset.Claim) bool { return !o.May(See, KindPin, AccountOf(c)) }).Pin
 		e.Pin.Name, e.Pin.Metadata = own.Name, own.Metadata
 		e.Pin.Origins, e.Pin.PinUpdate = own.Origins, own.PinUpdate
 	}
 	return e
 }
 
-// Event returns a pinset change as the owner sees it. For an owner that sees only its own pins, the
-// removal of its last claim appears as an unpin.
-func (o Owner) Event(e pinset.Event) (_ pinset.Event, sees bool) {
-	if o.May(See, AnEvent, Anybody) {
+// VisibleEvent returns a pinset change as the owner sees it. For an owner that sees only its own
+// pins, the removal of its last claim appears as an unpin.
+func (o Owner) VisibleEvent(e pinset.Event) (_ pinset.Event, sees bool) {
+	if o.May(See, KindEvent, Anybody) {
 		return e, true
 	}
-	i := slices.IndexFunc(e.Shares, func(s pinset.Share) bool {
-		return o.May(See, AnEvent, s.Account)
+	i := slices.IndexFunc(e.Accounts, func(s pinset.AccountChange) bool {
+		return o.May(See, KindEvent, s.Account)
 	})
 	if i < 0 {
-		return e, len(e.Shares) == 0 && o.May(See, AnEvent, "")
+		return e, len(e.Accounts) == 0 && o.May(See, KindEvent, "")
 	}
-	e.Name = e.Shares[i].Name
-	if e.Shares[i].Gone {
+	e.Name = e.Accounts[i].Name
+	if e.Accounts[i].Gone {
 		e.Kind = pinset.OpUnpin
 	}
-	if !o.May(See, AnEvent, e.By) {
+	if !o.May(See, KindEvent, e.By) {
 		e.By = ByCluster
 	}
 	return e, true

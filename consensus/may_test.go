@@ -6,21 +6,21 @@ import "testing"
 func TestMay(t *testing.T) {
 	ann := Owner{Name: "user ann", Confined: true}
 	tenant := ann
-	tenant.Apart = true
+	tenant.Tenant = true
 	callers := []Owner{{}, {Name: "user root"}, ann, tenant, {Confined: true}}
 	for _, c := range []struct {
-		do    Act
-		what  Thing
+		do    Permission
+		what  ResourceKind
 		owner string
 		may   string // one letter for each caller
 	}{
-		{See, APin, "user ann", "yyyyy"}, {See, APin, "user bob", "yyyny"}, {See, APin, "", "yyyny"},
-		{See, AKey, "user bob", "yyyny"}, {See, AClaim, "user ann", "yyyyn"},
-		{See, AClaim, "user bob", "yynnn"}, {See, AClaim, "", "yynny"},
-		{See, AClaim, Anybody, "yyyny"}, {Change, AClaim, Anybody, "yyyny"},
-		{Change, AClaim, "user ann", "yyyyn"}, {Change, AClaim, "user bob", "yynnn"},
-		{Change, AClaim, "", "yynny"}, {Change, AKey, "user bob", "yynnn"},
-		{Change, AKey, "", "yynny"},
+		{See, KindPin, "user ann", "yyyyy"}, {See, KindPin, "user bob", "yyyny"}, {See, KindPin, "", "yyyny"},
+		{See, KindKey, "user bob", "yyyny"}, {See, KindClaim, "user ann", "yyyyn"},
+		{See, KindClaim, "user bob", "yynnn"}, {See, KindClaim, "", "yynny"},
+		{See, KindClaim, Anybody, "yyyny"}, {Change, KindClaim, Anybody, "yyyny"},
+		{Change, KindClaim, "user ann", "yyyyn"}, {Change, KindClaim, "user bob", "yynnn"},
+		{Change, KindClaim, "", "yynny"}, {Change, KindKey, "user bob", "yynnn"},
+		{Change, KindKey, "", "yynny"},
 	} {
 		if OwnerOf(t.Context()).May(c.do, c.what, c.owner) {
 			t.Errorf("nobody may do %d to %d of %q", c.do, c.what, c.owner)

@@ -47,7 +47,7 @@ func (c *Consensus) changeMember(ctx context.Context, change memberChange) error
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.opts.CommitTimeout)
 	defer cancel()
-	_, err := askLeader(ctx, c.leaders, c.methods.changeMember, change)
+	_, err := callLeader(ctx, c.leaders, c.methods.changeMember, change)
 	return err
 }
 
@@ -112,8 +112,8 @@ type Status struct {
 	// LastContact is the time since the leader's last message. It is 0 on the leader and negative if
 	// there never was one.
 	LastContact time.Duration
-	// Hangs reports that a write to this peer's log has been running for several heartbeats.
-	Hangs bool
+	// DiskHung reports that a write to this peer's log has been running for several heartbeats.
+	DiskHung bool
 	// Waiting lists the new members that cannot vote yet because another member of their slot still
 	// votes, each with the reason. Only the leader sets it.
 	Waiting map[peer.ID]string
@@ -130,7 +130,7 @@ func (c *Consensus) Status() Status {
 		Term:      c.raft.CurrentTerm(),
 		Applied:   c.Applied(),
 		LastIndex: c.raft.LastIndex(),
-		Hangs:     c.disk.hangs(),
+		DiskHung:  c.disk.isHung(),
 		Waiting:   c.succession.waitingMembers(),
 	}
 	switch last := c.raft.LastContact(); {

@@ -7,21 +7,21 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// AtOneMoment calls f with a context under which all reads of pins, claims, charges and values see
-// one state. That state has every change that was acknowledged before the call. A nested call uses
-// the outer moment. The context must not be used for reads after f has returned.
+// InReadSnapshot calls f with a context under which all reads of pins, claims, charges and values
+// see one state. That state has every change that was acknowledged before the call. A nested call
+// uses the outer moment. The context must not be used for reads after f has returned.
 //
-// f may take minutes, and blocks nothing. Its reads fail with ErrMomentEnded when this peer
+// f may take minutes, and blocks nothing. Its reads fail with ErrReadSnapshotEnded when this peer
 // installs a snapshot, and with ErrClosed. Commits, transactions, Usage and Sums ignore the moment,
 // and use the current state.
-func (c *Consensus) AtOneMoment(ctx context.Context, f func(context.Context) error) error {
-	if c.machine.IsFrozen(ctx) {
+func (c *Consensus) InReadSnapshot(ctx context.Context, f func(context.Context) error) error {
+	if c.machine.HasReadSnapshot(ctx) {
 		return f(ctx)
 	}
 	if err := c.Barrier(ctx); err != nil {
 		return fmt.Errorf("read the current state: %w", err)
 	}
-	ctx, release, err := c.machine.Freeze(ctx)
+	ctx, release, err := c.machine.OpenReadSnapshot(ctx)
 	if err != nil {
 		return fmt.Errorf("read the current state: %w", err)
 	}
@@ -29,5 +29,7 @@ func (c *Consensus) AtOneMoment(ctx context.Context, f func(context.Context) err
 	return f(ctx)
 }
 
-// WithoutMoment returns a context for reads of the current state, even within AtOneMoment.
-func WithoutMoment(ctx context.Context) context.Context { return pinset.Thaw(ctx) }
+// WithoutReadSnapshot returns a context for reads of the current state, even within InReadSnapshot.
+func WithoutReadSnapshot(ctx context.Context) context.Context {
+	return pinset.WithoutReadSnapshot(ctx)
+}

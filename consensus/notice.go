@@ -17,27 +17,27 @@ import (
 // A notice follows the last entry that the follower has acknowledged, and commits nothing beyond
 // that entry. raft does not see it, and a lost one only costs time.
 
-// notices tracks the state of each follower, as seen from the leader's appends.
-type notices struct {
+// followerTracker tracks the state of each follower, as seen from the leader's appends.
+type followerTracker struct {
 	heartbeat time.Duration // Options.Heartbeat
 	// proposing counts the proposals in progress. While there are any, no notices are sent, because
 	// the appends for those proposals carry the commit index.
 	proposing atomic.Int64
 
-	mu        sync.Mutex
-	followers map[raft.ServerID]*follower
-	early     map[raft.ServerID]*sentAppend // the early appends that raft has yet to make
-	hurriedAt time.Time                     // the last call of hurry
-	hurried   syncs.Broadcast               // releases the heartbeats that are held back
+	mu         sync.Mutex
+	followers  map[raft.ServerID]*follower
+	early      map[raft.ServerID]*sentAppend // the early appends that raft has yet to make
+	releasedAt time.Time                     // the last call of hurry
+	released   syncs.Broadcast               // releases the heartbeats that are held back
 }
 
 // follower records the leader's last successful append to one member.
 type follower struct {
 	target raft.ServerAddress
-	// notice is an empty append after the member's last acknowledged entry. It has the commit index
-	// that the member knows.
-	notice raft.AppendEntriesRequest
-	lost   bool // the last append to the member got no response
+	// commitNotice is an empty append after the member's last acknowledged entry. It has the commit
+	// index that the member knows.
+	commitNotice raft.AppendEntriesRequest
+	unreachable  bool // the last append to the member got no response
 	// replied is when the member last responded to an append or a heartbeat.
 	replied time.Time
 	// confirmed is the commit index of raft's last successful append, and confirmedAt is when the
@@ -51,15 +51,15 @@ func isHeartbeat(req *raft.AppendEntriesRequest) bool {
 	return req.PrevLogEntry == 0 && len(req.Entries) == 0
 }
 
-// reached records whether a call has reached a member. After a failure the member may have
+// recordContact records whether a call has reached a member. After a failure the member may have
 // restarted, and forgotten the commit index.
-func (n *notices) reached(id raft.ServerID, ok bool) {
+func (n *followerTracker) recordContact(id raft.ServerID, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if f := n.followers[id]; f != nil {
-		f.lost = !ok
-		if f.lost {
-			f.notice.LeaderCommitIndex = 0
+		f.unreachable = !ok
+		if f.unreachable {
+			f.commitNotice.LeaderCommitIndex = 0
 			f.confirmedAt = time.Time{}
 		} else {
 			f.replied = time.Now()
@@ -67,8 +67,8 @@ func (n *notices) reached(id raft.ServerID, ok bool) {
 	}
 }
 
-// acknowledged records a successful append.
-func (n *notices) acknowledged(id raft.ServerID, target raft.ServerAddress,
+// recordAck records a successful append.
+func (n *followerTracker) recordAck(id raft.ServerID, target raft.ServerAddress,
 	req raft.AppendEntriesRequest) {
 	if last := len(req.Entries) - 1; last >= 0 {
 		req.PrevLogEntry, req.PrevLogTerm = req.Entries[last].Index, req.Entries[last].Term
@@ -78,25 +78,25 @@ func (n *notices) acknowledged(id raft.ServerID, target raft.ServerAddress,
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
-	n.followers[id] = &follower{target: target, notice: req, replied: now,
+	n.followers[id] = &follower{target: target, commitNotice: req, replied: now,
 		confirmed: req.LeaderCommitIndex, confirmedAt: now}
 }
 
 // lastAcknowledged returns the last entry that a member has acknowledged in a term, or 0.
-func (n *notices) lastAcknowledged(id raft.ServerID, term uint64) uint64 {
+func (n *followerTracker) lastAcknowledged(id raft.ServerID, term uint64) uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if f := n.followers[id]; f != nil && f.notice.Term == term {
-		return f.notice.PrevLogEntry
+	if f := n.followers[id]; f != nil && f.commitNotice.Term == term {
+		return f.commitNotice.PrevLogEntry
 	}
 	return 0
 }
 
-// announce sends a notice to each follower that has not yet learned that its entries are committed.
-// It does not wait for the responses. It cannot race with Close, because its callers are raft's
-// goroutines or have entered lifetime.gate, and Close waits for both.
-func (g *guard) announce() {
-	n := &g.notices
+// announceCommit sends a notice to each follower that has not yet learned that its entries are
+// committed. It does not wait for the responses. It cannot race with Close, because its callers are
+// raft's goroutines or have entered lifetime.gate, and Close waits for both.
+func (g *raftGuard) announceCommit() {
+	n := &g.tracker
 	if n.proposing.Load() > 0 {
 		return
 	}
@@ -107,12 +107,12 @@ func (g *guard) announce() {
 	commit := g.raft.CommitIndex()
 	term := g.raft.CurrentTerm()
 	for id, f := range n.followers {
-		known := min(commit, f.notice.PrevLogEntry)
-		if f.lost || f.notice.Term != term || known <= f.notice.LeaderCommitIndex {
+		known := min(commit, f.commitNotice.PrevLogEntry)
+		if f.unreachable || f.commitNotice.Term != term || known <= f.commitNotice.LeaderCommitIndex {
 			continue
 		}
-		f.notice.LeaderCommitIndex = known
-		notice := f.notice
+		f.commitNotice.LeaderCommitIndex = known
+		notice := f.commitNotice
 		g.serving.Go(func() {
 			_ = g.NetworkTransport.AppendEntries(id, f.target, &notice, new(raft.AppendEntriesResponse))
 		})

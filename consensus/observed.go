@@ -29,7 +29,7 @@ func (l observedLog) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Lo
 func (l observedLog) StoreLogs(entries []*raft.Log) error {
 	l.before(entries)
 	began := time.Now()
-	end := l.disk.write()
+	end := l.disk.beginWrite()
 	err := l.logStore.StoreLogs(entries)
 	end(err)
 	l.observe(time.Since(began).Seconds())

@@ -44,10 +44,10 @@ type Options struct {
 	// Draining returns the members that are leaving, from the applied state. Others are preferred as
 	// voters. nil: there are none.
 	Draining func(context.Context, *Consensus) ([]peer.ID, error)
-	// Gone returns nil if the machine in a peer's record is gone for good, and otherwise an error that
-	// explains the doubt. If the field is nil, no machine counts as gone. The leader calls it for a
-	// silent member that shares its slot with another member.
-	Gone func(context.Context, pinset.MemberRecord) error
+	// CheckGone returns nil if the machine in a peer's record is gone for good, and otherwise an error
+	// that explains the doubt. If the field is nil, no machine counts as gone. The leader calls it for
+	// a silent member that shares its slot with another member.
+	CheckGone func(context.Context, pinset.MemberRecord) error
 	// Replaced reports whether the new member fresh runs in place of the member silent, which means
 	// that the data of silent is lost. The parameter others lists the remaining members that respond.
 	// If the field is nil, no member counts as replaced.
@@ -60,24 +60,25 @@ type Options struct {
 	// exit the process, because the peer refuses all work afterwards.
 	Fatal func(error)
 
-	// Outside returns the reason why this peer belongs to no cluster yet, or nil if it may find a
-	// leader at any moment. While there is a reason, calls that need a leader fail immediately with
-	// ErrNotMember and the reason. If the field is nil, there is never a reason.
-	Outside func() error
+	// NotMemberReason returns the reason why this peer belongs to no cluster yet, or nil if it may
+	// find a leader at any moment. While there is a reason, calls that need a leader fail immediately
+	// with ErrNotMember and the reason. If the field is nil, there is never a reason.
+	NotMemberReason func() error
 	// ExpectsNoLeader reports that a leader has been missing for longer than an election takes. New
 	// and waiting calls to the leader then fail with ErrNoLeader. nil: they always wait.
 	ExpectsNoLeader func() bool
-	// Frozen opens the state for stale reads only. The peer is not a member, and never campaigns. Host
-	// must be unreachable for other peers.
-	Frozen bool
+	// ReadOnly opens the state for stale reads only. The peer is not a member, and never campaigns.
+	// Host must be unreachable for other peers.
+	ReadOnly bool
 
 	// Now returns the current time for pin expiry; nil: this machine's clock.
 	Now func() time.Time
 
 	// Observe receives durations and sizes of commits and disk writes.
 	Observe Observers
-	// Work counts the reads, writes and syncs of the state and the log; nil: they are not counted.
-	Work *disk.IOCounters
+	// IOCounters counts the reads, writes and syncs of the state and the log; nil: they are not
+	// counted.
+	IOCounters *disk.IOCounters
 	// Tracer starts the spans for entries that this peer commits for other peers' requests; nil: none.
 	Tracer trace.Tracer
 
@@ -157,21 +158,21 @@ func (o Options) defaults() Options {
 	if o.Draining == nil {
 		o.Draining = func(context.Context, *Consensus) ([]peer.ID, error) { return nil, nil }
 	}
-	if o.Gone == nil {
-		o.Gone = func(context.Context, pinset.MemberRecord) error { return errCannotTell }
+	if o.CheckGone == nil {
+		o.CheckGone = func(context.Context, pinset.MemberRecord) error { return errCannotTell }
 	}
 	if o.Replaced == nil {
 		o.Replaced = func(pinset.MemberRecord, pinset.MemberRecord, []pinset.MemberRecord) bool {
 			return false
 		}
 	}
-	if o.Outside == nil {
-		o.Outside = func() error { return nil }
+	if o.NotMemberReason == nil {
+		o.NotMemberReason = func() error { return nil }
 	}
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	o.Observe = o.Observe.filled()
+	o.Observe = o.Observe.withDefaults()
 	setDefault(&o.Heartbeat, time.Second)
 	setDefault(&o.CommitTimeout, 20*time.Second)
 	setDefault(&o.Stabilization, 10*time.Second)

@@ -13,8 +13,8 @@ type Owner struct {
 	Name string `json:"Name"`
 	// Confined owners can change only their own resources, see May.
 	Confined bool `json:"Confined"`
-	// Apart owners are further limited to seeing only their own resources.
-	Apart bool `json:"Apart"`
+	// Tenant owners are further limited to seeing only their own resources.
+	Tenant bool `json:"Apart"`
 	// Publishes is the label of the only name that the request may see and publish; empty: no limit.
 	Publishes string `json:"Publishes"`
 	// MaxPins and MaxBytes bound the owner's pins; 0 means no limit.
@@ -38,7 +38,7 @@ func identityOf(ctx context.Context) identity {
 	if id, ok := ctx.Value(identityKey{}).(*identity); ok {
 		return *id
 	}
-	return identity{owner: Owner{Name: nobody, Confined: true, Apart: true}}
+	return identity{owner: Owner{Name: nobody, Confined: true, Tenant: true}}
 }
 
 // withIdentity returns a context with a changed copy of the identity of ctx.

@@ -49,8 +49,8 @@ func EachPage(ctx context.Context, pins PinReader, size int, keep func(clusterap
 	}
 }
 
-// Every selects all pins, for EachPage.
-func Every(clusterapi.Pin) bool { return true }
+// AllPins selects all pins, for EachPage.
+func AllPins(clusterapi.Pin) bool { return true }
 
 // appliedState reads this peer's applied state, which may lag behind the cluster. Consensus embeds
 // this interface, and pinset.Machine documents them.
@@ -59,22 +59,22 @@ type appliedState interface {
 	Len(context.Context) (uint64, error)
 	Entries(ctx context.Context, after clusterapi.Cid, limit int) ([]pinset.Entry, error)
 	ExpiredPins(ctx context.Context, now time.Time, limit int) ([]clusterapi.Cid, error)
-	CountedEntries(ctx context.Context, after clusterapi.Cid, limit int) ([]pinset.Entry,
-		[][]pinset.Counted, error)
-	Counted(context.Context, clusterapi.Cid) ([]pinset.Counted, error)
+	ChargedEntries(ctx context.Context, after clusterapi.Cid, limit int) ([]pinset.Entry,
+		[][]pinset.StoredCharge, error)
+	Charges(context.Context, clusterapi.Cid) ([]pinset.StoredCharge, error)
 	Unsettled(ctx context.Context, after clusterapi.Cid, limit int) ([]clusterapi.Cid, error)
 	Members(context.Context) ([]pinset.MemberRecord, error)
 	Next(context.Context) (pinset.Changes, error)
-	Unhandled() pinset.Changes
+	UnhandledChanges() pinset.Changes
 	Totals() (_ pinset.Totals, counted bool)
-	KeepTotals(context.Context) error
+	MaintainTotals(context.Context) error
 	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
 	NextValuesIn(ctx context.Context, spaces []string, seen uint64) (uint64, error)
 	Sums(prefix string) (map[string]space.Sum, error)
 	WatchValues(prefix string) *pinset.Watch
-	Removed(seen uint64) (cids []clusterapi.Cid, now uint64, ok bool)
-	Remembers(pinset.Position) bool
-	Recent(limit int) []pinset.Event
+	UnpinnedSince(seen uint64) (cids []clusterapi.Cid, now uint64, ok bool)
+	HasEventsSince(pinset.Position) bool
+	RecentEvents(limit int) []pinset.Event
 	Events(ctx context.Context, after pinset.Position, limit int) ([]pinset.Event, error)
 	EventsBefore(ctx context.Context, until time.Time, f func(pinset.Event) bool) error
 }

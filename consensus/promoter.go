@@ -71,15 +71,15 @@ func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 	slots := make(map[string]bool) // slots with a stable member that has no vote
 	for _, m := range all {
 		member := voters.Member{ID: m.id, Zone: m.Zone, Voter: m.voter, Leader: m.id == s.d.id,
-			Draining: slices.Contains(draining, m.id), Barred: m.Edge || m.Removed || s.waits(all, m),
+			Draining: slices.Contains(draining, m.id), Ineligible: m.Edge || m.Removed || s.mustWait(all, m),
 			Health: s.health(m, conf.ServerStabilizationTime)}
 		// Autopilot decides how long a non-voter must be healthy. It waives that time just after an
 		// election, so that the new leader can replace missing voters immediately.
 		if !m.voter {
 			member.Health = s.health(m, state.ServerStabilizationTime(conf))
 		}
-		if m.Slot != "" && !m.voter && !member.Barred && member.Health == voters.Stable {
-			member.Barred = slots[m.Slot] // only one member of a slot may get a vote
+		if m.Slot != "" && !m.voter && !member.Ineligible && member.Health == voters.Stable {
+			member.Ineligible = slots[m.Slot] // only one member of a slot may get a vote
 			slots[m.Slot] = true
 		}
 		members = append(members, member)
@@ -92,7 +92,7 @@ func (s *succession) nextStep(ctx context.Context, conf *autopilot.Config,
 // lose their vote, and stable new ones that neither get a vote nor wait for one.
 func (s *succession) newSpares(all []candidate, step voters.Step) (ids []peer.ID) {
 	for _, m := range all {
-		passedOver := m.isNew() && !slices.Contains(step.Promote, m.id) && !s.waits(all, m) &&
+		passedOver := m.isNew() && !slices.Contains(step.Promote, m.id) && !s.mustWait(all, m) &&
 			!s.hasReplaced(all, m) && s.health(m, s.d.opts.Stabilization) == voters.Stable
 		if passedOver || m.id == step.Demote && !m.spare {
 			ids = append(ids, m.id)
@@ -114,5 +114,5 @@ func (s *succession) health(m candidate, stableAfter time.Duration) voters.Healt
 		time.Since(s.d.returnedAt(m.server.Server.ID)) >= stableAfter:
 		return voters.Stable
 	}
-	return voters.Answers
+	return voters.Responsive
 }

@@ -57,7 +57,7 @@ func (p *proposer) sendToLeader(ctx context.Context, entry []byte, of requests) 
 			done, err = p.appendTraced(p.id, entry, of.begin("replicate"))
 		} else {
 			done, err = callMember(ctx, p.id, p.methods.propose, leader, changed,
-				forwarded{entry, of.pack()})
+				forwardedEntry{entry, of.pack()})
 		}
 		switch code := httperr.CodeOf(err); {
 		case err == nil && done.forgotten:
@@ -67,7 +67,7 @@ func (p *proposer) sendToLeader(ctx context.Context, entry []byte, of requests) 
 		case code == httperr.Invalid:
 			return proposal{}, fmt.Errorf("%w: refused by the leader %s", ErrInvalid, leader)
 		case code == httperr.NoSpace:
-			err := fmt.Errorf("%w on the leader %s; %s", ErrDiskFull, leader, freeDisk)
+			err := fmt.Errorf("%w on the leader %s; %s", ErrDiskFull, leader, diskFullAdvice)
 			if sent {
 				err = fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 			}
@@ -83,13 +83,13 @@ func (p *proposer) sendToLeader(ctx context.Context, entry []byte, of requests) 
 
 // appendForwarded appends the entry of another member, if it is valid.
 func (p *proposer) appendForwarded(ctx context.Context, from peer.ID,
-	in forwarded) (proposal, error) {
-	step := receive(in.For, p.opts.Tracer, "replicate")
+	in forwardedEntry) (proposal, error) {
+	step := receiveStep(in.Requests, p.opts.Tracer, "replicate")
 	// A bad entry must not reach the log, because it would stop every peer.
 	if err := pinset.CheckEntry(in.Entry); err != nil {
 		step.end(err)
 		p.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "refused a forwarded entry",
-			append(step.of.logAttrs(), slog.String("proposer", from.String()), slog.Any("error", err))...)
+			append(step.requests.logAttrs(), slog.String("proposer", from.String()), slog.Any("error", err))...)
 		return proposal{}, invalid(err)
 	}
 	return p.appendTraced(from, in.Entry, step)
@@ -120,7 +120,7 @@ func (p *proposer) appendTraced(from peer.ID, entry []byte, step tracedStep) (pr
 		message = "entry applied late"
 	}
 	if ctx := context.Background(); p.opts.Logger.Enabled(ctx, level) {
-		attrs := append(step.of.logAttrs(), slog.String("proposer", from.String()),
+		attrs := append(step.requests.logAttrs(), slog.String("proposer", from.String()),
 			slog.Int("bytes", len(entry)),
 			slog.Duration("took", took))
 		if err != nil {
@@ -140,14 +140,14 @@ func (p *proposer) appendAsLeader(entry []byte) (proposal, error) {
 		return proposal{}, errStopping
 	}
 	defer p.life.gate.Leave()
-	if !p.disk.hasRoom() && !pinset.Urgent(entry) {
+	if !p.disk.hasSpace() && !pinset.IsUrgentEntry(entry) {
 		return proposal{}, ErrDiskFull
 	}
-	p.guard.notices.proposing.Add(1)
+	p.guard.tracker.proposing.Add(1)
 	f := p.raft.Apply(entry, enqueueTimeout)
 	err := f.Error()
-	p.guard.notices.proposing.Add(-1)
-	p.guard.announce()
+	p.guard.tracker.proposing.Add(-1)
+	p.guard.announceCommit()
 	if leftLogUnchanged(err) {
 		return proposal{}, errNotLeader
 	}

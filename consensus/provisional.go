@@ -28,50 +28,50 @@ const (
 	RefusedKeys = space.Quota + "/refused/"
 )
 
-// Provisional is a charge that may lack the size of its pin.
-type Provisional struct {
+// ProvisionalCharge is a charge that may lack the size of its pin.
+type ProvisionalCharge struct {
 	Cid     clusterapi.Cid
 	Account string
-	note    pinset.Value
+	marker  pinset.Value
 }
 
-// Done returns the operation that removes the charge's provisional mark. The operation fails if the
-// mark was set again since Provisionals read it.
-func (p Provisional) Done() pinset.Op {
-	return pinset.DelValueOp(p.note.Key).IfRevision(p.note.Revision)
+// ClearOp returns the operation that removes the charge's provisional mark. The operation fails if
+// the mark was set again since Provisionals read it.
+func (p ProvisionalCharge) ClearOp() pinset.Op {
+	return pinset.DelValueOp(p.marker.Key).IfRevision(p.marker.Revision)
 }
 
-// Provisionals returns up to limit provisional charges from this peer's applied state. To get the
-// next page, pass the last charge of the previous page as after; the zero value starts at the
+// ProvisionalCharges returns up to limit provisional charges from this peer's applied state. To get
+// the next page, pass the last charge of the previous page as after; the zero value starts at the
 // beginning.
-func (q *Quotas) Provisionals(ctx context.Context, after Provisional,
-	limit int) ([]Provisional, error) {
-	from := max(provisionalKeys, after.note.Key+"\x00")
+func (q *Quotas) ProvisionalCharges(ctx context.Context, after ProvisionalCharge,
+	limit int) ([]ProvisionalCharge, error) {
+	from := max(provisionalKeys, after.marker.Key+"\x00")
 	notes, err := q.machine.ValuesBetween(ctx, from, provisionalKeys+"\x7f", limit)
 	if err != nil {
 		return nil, err
 	}
-	all := make([]Provisional, len(notes))
+	all := make([]ProvisionalCharge, len(notes))
 	for i, note := range notes {
 		text, account, _ := strings.Cut(string(note.Data), " ")
 		pinned, err := clusterapi.DecodeCid(text)
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", note.Key, err)
 		}
-		all[i] = Provisional{Cid: pinned, Account: account, note: note}
+		all[i] = ProvisionalCharge{Cid: pinned, Account: account, marker: note}
 	}
 	return all, nil
 }
 
-// noteProvisional returns the operation that marks an account's charge for a pin as provisional.
-func noteProvisional(c clusterapi.Cid, account string) pinset.Op {
+// markProvisionalOp returns the operation that marks an account's charge for a pin as provisional.
+func markProvisionalOp(c clusterapi.Cid, account string) pinset.Op {
 	data := []byte(c.String() + " " + account)
 	return pinset.SetValueOp(fmt.Sprintf("%s%x", provisionalKeys, sha256.Sum256(data)), data)
 }
 
 func (q *Quotas) isProvisional(ctx context.Context, pinned clusterapi.Cid,
 	account string) (bool, error) {
-	_, err := q.machine.Value(ctx, noteProvisional(pinned, account).Value.Key)
+	_, err := q.machine.Value(ctx, markProvisionalOp(pinned, account).Value.Key)
 	if errors.Is(err, state.ErrNotFound) {
 		return false, nil
 	}
@@ -81,7 +81,7 @@ func (q *Quotas) isProvisional(ctx context.Context, pinned clusterapi.Cid,
 // provisionalOps returns the operations that mark the unsettled charges of a pin as provisional,
 // for accounts with a limit on bytes.
 func (q *Quotas) provisionalOps(pinned clusterapi.Cid,
-	counted []pinset.Counted) ([]pinset.Op, error) {
+	counted []pinset.StoredCharge) ([]pinset.Op, error) {
 	var ops []pinset.Op
 	for _, charge := range counted {
 		if charge.Settled {
@@ -92,7 +92,7 @@ func (q *Quotas) provisionalOps(pinned clusterapi.Cid,
 			return nil, err
 		}
 		if usage.MaxBytes > 0 {
-			ops = append(ops, noteProvisional(pinned, charge.Account))
+			ops = append(ops, markProvisionalOp(pinned, charge.Account))
 		}
 	}
 	return ops, nil

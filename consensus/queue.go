@@ -11,7 +11,7 @@ import (
 
 // call is one Commit in progress.
 type call struct {
-	of    context.Context // the caller's context, which identifies the request
+	ctx   context.Context // the caller's context, which identifies the request
 	count int             // number of operations
 	body  []byte          // the encoded operations
 	done  chan callResult
@@ -26,7 +26,7 @@ type callResult struct {
 }
 
 func newCall(of context.Context, count int, body []byte) *call {
-	return &call{of: of, count: count, body: body, done: make(chan callResult, 1)}
+	return &call{ctx: of, count: count, body: body, done: make(chan callResult, 1)}
 }
 
 // queue holds the calls that are not in an entry yet, bounded by operations and bytes.

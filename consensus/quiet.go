@@ -16,61 +16,64 @@ import (
 // notice a lost leader no later.
 
 const (
-	// pulses is the number of pulses per Heartbeat. A pulse is as long as raft's own longest pause
-	// between heartbeats. With a longer one, a shorter stall would make the leader step down.
-	pulses = 5
+	// ticksPerHeartbeat is the number of pulses per Heartbeat. A pulse is as long as raft's own
+	// longest pause between heartbeats. With a longer one, a shorter stall would make the leader step
+	// down.
+	ticksPerHeartbeat = 5
 	// repeatBeats is after how many Heartbeats an empty append is sent although it has no news.
 	repeatBeats = 5
 )
 
 // holdHeartbeat delays a heartbeat until the first pulse after the member's last response. It
 // returns immediately for any other append.
-func (n *notices) holdHeartbeat(id raft.ServerID, req *raft.AppendEntriesRequest) {
+func (n *followerTracker) holdHeartbeat(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	if !isHeartbeat(req) {
 		return
 	}
-	hurried := n.hurried.Next()
-	if wait := n.untilPulse(id, req.Term); wait > 0 {
+	released := n.released.Next()
+	if wait := n.untilTick(id, req.Term); wait > 0 {
 		select {
 		case <-time.After(wait):
-		case <-hurried:
+		case <-released:
 		}
 	}
 }
 
-// untilPulse returns how long a heartbeat of the given term can wait. It cannot wait if the member
+// untilTick returns how long a heartbeat of the given term can wait. It cannot wait if the member
 // is not known to follow, or if hurry was called within the last Heartbeat.
-func (n *notices) untilPulse(id raft.ServerID, term uint64) time.Duration {
+func (n *followerTracker) untilTick(id raft.ServerID, term uint64) time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f := n.followers[id]
-	if f == nil || f.lost || f.notice.Term != term || time.Since(n.hurriedAt) < n.heartbeat {
+	if f == nil || f.unreachable || f.commitNotice.Term != term ||
+		time.Since(n.releasedAt) < n.heartbeat {
 		return 0
 	}
-	pulse := n.heartbeat / pulses
-	return pulse - f.replied.Sub(f.replied.Truncate(pulse)) - time.Since(f.replied)
+	tick := n.heartbeat / ticksPerHeartbeat
+	return tick - f.replied.Sub(f.replied.Truncate(tick)) - time.Since(f.replied)
 }
 
-// hurry releases the heartbeats that are held back, and holds none back for one Heartbeat. Call it
-// before waiting for responses to heartbeats.
-func (n *notices) hurry() {
+// releaseHeartbeats releases the heartbeats that are held back, and holds none back for one
+// Heartbeat. Call it before waiting for responses to heartbeats.
+func (n *followerTracker) releaseHeartbeats() {
 	n.mu.Lock()
-	n.hurriedAt = time.Now()
+	n.releasedAt = time.Now()
 	n.mu.Unlock()
-	n.hurried.Wake()
+	n.released.Wake()
 }
 
-// isRepetition reports whether an append need not be sent, because the member has acknowledged the
+// isRedundant reports whether an append need not be sent, because the member has acknowledged the
 // same state. raft counts the append as contact with the member, so that member must have responded
 // within the last pulse. An isolated leader thus still steps down before another one is elected.
-func (n *notices) isRepetition(id raft.ServerID, req *raft.AppendEntriesRequest) bool {
+func (n *followerTracker) isRedundant(id raft.ServerID, req *raft.AppendEntriesRequest) bool {
 	if len(req.Entries) > 0 || isHeartbeat(req) {
 		return false
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f := n.followers[id]
-	return f != nil && f.notice.Term == req.Term && f.notice.PrevLogEntry == req.PrevLogEntry &&
-		f.confirmed == req.LeaderCommitIndex && time.Since(f.replied) < n.heartbeat/pulses &&
+	return f != nil && f.commitNotice.Term == req.Term &&
+		f.commitNotice.PrevLogEntry == req.PrevLogEntry &&
+		f.confirmed == req.LeaderCommitIndex && time.Since(f.replied) < n.heartbeat/ticksPerHeartbeat &&
 		time.Since(f.confirmedAt) < repeatBeats*n.heartbeat
 }

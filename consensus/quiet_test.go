@@ -28,8 +28,8 @@ func TestIdleLeaderIsQuiet(t *testing.T) {
 		term, first := leader.raft.CurrentTerm(), leader.guard.acks.nextSeq()
 		time.Sleep(seconds * time.Second)
 		sent := float64(leader.guard.acks.nextSeq()-first) / seconds / float64(len(followers))
-		if sent < pulses || sent > pulses+0.5 {
-			t.Errorf("%.1f messages a second to each follower, want about %d", sent, pulses)
+		if sent < ticksPerHeartbeat || sent > ticksPerHeartbeat+0.5 {
+			t.Errorf("%.1f messages a second to each follower, want about %d", sent, ticksPerHeartbeat)
 		}
 		if !leader.Leads() || leader.raft.CurrentTerm() != term {
 			t.Error("the idle leader was deposed")
@@ -57,39 +57,39 @@ func TestReadsReleaseHeartbeats(t *testing.T) {
 // The leader sends each append that may tell a member something, or may show that it is gone.
 func TestOnlyRepetitionsAreNotSent(t *testing.T) {
 	type request = raft.AppendEntriesRequest
-	later := func(d time.Duration, replies bool) func(*notices, *request) {
-		return func(n *notices, _ *request) {
+	later := func(d time.Duration, replies bool) func(*followerTracker, *request) {
+		return func(n *followerTracker, _ *request) {
 			if time.Sleep(d); replies {
-				n.reached("member", true)
+				n.recordContact("member", true)
 			}
 		}
 	}
 	for name, c := range map[string]struct {
-		change func(*notices, *request)
+		change func(*followerTracker, *request)
 		sent   bool
 	}{
 		"the same again":             {later(time.Second, true), false},
 		"the same after a long time": {later(repeatBeats*time.Second, true), true},
-		"a heartbeat is overdue":     {later(time.Second/pulses, false), true},
-		"a heartbeat":                {func(_ *notices, r *request) { *r = request{Term: 2} }, true},
-		"an entry":                   {func(_ *notices, r *request) { r.Entries = []*raft.Log{{}} }, true},
-		"another term":               {func(_ *notices, r *request) { r.Term++ }, true},
-		"another position":           {func(_ *notices, r *request) { r.PrevLogEntry-- }, true},
-		"a commit whose notice may be lost": {func(n *notices, r *request) {
+		"a heartbeat is overdue":     {later(time.Second/ticksPerHeartbeat, false), true},
+		"a heartbeat":                {func(_ *followerTracker, r *request) { *r = request{Term: 2} }, true},
+		"an entry":                   {func(_ *followerTracker, r *request) { r.Entries = []*raft.Log{{}} }, true},
+		"another term":               {func(_ *followerTracker, r *request) { r.Term++ }, true},
+		"another position":           {func(_ *followerTracker, r *request) { r.PrevLogEntry-- }, true},
+		"a commit whose notice may be lost": {func(n *followerTracker, r *request) {
 			r.LeaderCommitIndex++
-			n.followers["member"].notice.LeaderCommitIndex++
+			n.followers["member"].commitNotice.LeaderCommitIndex++
 		}, true},
-		"the member may have restarted": {func(n *notices, _ *request) {
-			n.reached("member", false)
-			n.reached("member", true)
+		"the member may have restarted": {func(n *followerTracker, _ *request) {
+			n.recordContact("member", false)
+			n.recordContact("member", true)
 		}, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			n := &notices{heartbeat: time.Second, followers: make(map[raft.ServerID]*follower)}
+			n := &followerTracker{heartbeat: time.Second, followers: make(map[raft.ServerID]*follower)}
 			req := request{Term: 2, PrevLogEntry: 9, PrevLogTerm: 2, LeaderCommitIndex: 8}
-			n.acknowledged("member", "address", req)
+			n.recordAck("member", "address", req)
 			c.change(n, &req)
-			if sent := !n.isRepetition("member", &req); sent != c.sent {
+			if sent := !n.isRedundant("member", &req); sent != c.sent {
 				t.Errorf("%s: sent is %v", name, sent)
 			}
 		})

@@ -82,9 +82,9 @@ func (q *Quotas) CheckSize(account Owner, bytes uint64) error {
 	return q.OverBytes(account, bytes)
 }
 
-// NameAccounts sets the function that maps an account ID to its name, or to the ID itself if it is
-// unknown. Without one, quota errors show IDs.
-func (c *Consensus) NameAccounts(name func(id string) string) { c.accountName.Store(&name) }
+// SetAccountNamer sets the function that maps an account ID to its name, or to the ID itself if it
+// is unknown. Without one, quota errors show IDs.
+func (c *Consensus) SetAccountNamer(name func(id string) string) { c.accountName.Store(&name) }
 
 // AccountName returns the name of an account, or its ID if that is unknown.
 func (c *Consensus) AccountName(id string) string {
@@ -137,11 +137,11 @@ func (c *Consensus) protectPinned(ctx context.Context, call []pinset.Op) error {
 		if op.Kind != pinset.OpPin || !cid.Defined() {
 			continue
 		}
-		counted, err := c.Counted(ctx, cid)
+		counted, err := c.Charges(ctx, cid)
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(counted, func(c pinset.Counted) bool {
+		if slices.ContainsFunc(counted, func(c pinset.StoredCharge) bool {
 			return c.Account != account.Name && !c.Settled
 		}) {
 			notes, err := c.Quotas.provisionalOps(cid, counted)
@@ -165,7 +165,8 @@ func (c *Consensus) protectPinned(ctx context.Context, call []pinset.Op) error {
 // explainQuotaErrors replaces the quota errors among the results with a detailed QuotaError. An
 // atomic call instead gets errStaleLimit, which causes a retry, if interim pins may have caused the
 // refusal.
-func (q *Quotas) explainQuotaErrors(ctx context.Context, account Owner, b *bill, done Commit) {
+func (q *Quotas) explainQuotaErrors(ctx context.Context, account Owner, b *chargedCall,
+	done Commit) {
 	for i, err := range done.Errs {
 		if !errors.Is(err, ErrOverPins) && !errors.Is(err, ErrOverBytes) {
 			continue

@@ -28,7 +28,7 @@ type RaftConfig struct {
 
 func (c *RaftConfig) servers() []raft.Server { return serversOf(c.raft) }
 
-func serversOf(r progress) []raft.Server {
+func serversOf(r raftProgress) []raft.Server {
 	// GetConfiguration reads from memory, and does not block.
 	f := r.GetConfiguration()
 	if f.Error() != nil {
@@ -88,7 +88,7 @@ func (c *RaftConfig) Peers(context.Context) ([]peer.ID, error) {
 		member = member || id == c.id
 		ids = append(ids, id)
 	}
-	if member && !c.opts.Frozen {
+	if member && !c.opts.ReadOnly {
 		return ids, nil
 	}
 	if err := c.leaders.checkInCluster(); errors.Is(err, ErrNotMember) {

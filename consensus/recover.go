@@ -38,7 +38,7 @@ func Recover(dir string, id peer.ID, log *slog.Logger) error {
 	_, transport := raft.NewInmemTransport(address)
 	members := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: conf.LocalID,
 		Address: address}}}
-	err = raft.RecoverCluster(conf, releasing{s.machine}, s.log, s.log, s.snapshots,
+	err = raft.RecoverCluster(conf, releasingFSM{s.machine}, s.log, s.log, s.snapshots,
 		transport, members)
 	if err = errors.Join(err, transport.Close(), s.close()); err != nil {
 		return fmt.Errorf("recover: %w", err)
@@ -46,12 +46,12 @@ func Recover(dir string, id peer.ID, log *slog.Logger) error {
 	return nil
 }
 
-// releasing wraps a state machine so that each snapshot is released after it is written. Upstream:
-// raft's RecoverCluster never calls Release.
-type releasing struct{ raft.FSM }
+// releasingFSM wraps a state machine so that each snapshot is released after it is written.
+// Upstream: raft's RecoverCluster never calls Release.
+type releasingFSM struct{ raft.FSM }
 
 // Snapshot implements raft.FSM.
-func (r releasing) Snapshot() (raft.FSMSnapshot, error) {
+func (r releasingFSM) Snapshot() (raft.FSMSnapshot, error) {
 	s, err := r.FSM.Snapshot()
 	if err != nil {
 		return nil, err

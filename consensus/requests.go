@@ -45,14 +45,14 @@ func (rs requests) logAttrs() []slog.Attr {
 
 // tracedStep is a step of the work on an entry, with a span for each traced request.
 type tracedStep struct {
-	of    requests
-	spans []request.Span
+	requests requests
+	spans    []request.Span
 }
 
 // begin starts a tracedStep with a span for each traced request. It allocates nothing if no request
 // is traced. The caller must call end.
 func (rs requests) begin(name string) tracedStep {
-	w := tracedStep{of: rs}
+	w := tracedStep{requests: rs}
 	for i, above := range rs {
 		ctx, span := request.Start(above, name)
 		if !span.SpanContext().IsValid() {
@@ -61,19 +61,19 @@ func (rs requests) begin(name string) tracedStep {
 		if w.spans == nil {
 			w = tracedStep{slices.Clone(rs), make([]request.Span, 0, len(rs))}
 		}
-		w.of[i] = ctx
+		w.requests[i] = ctx
 		w.spans = append(w.spans, span)
 	}
 	return w
 }
 
-// receive decodes the request contexts that another peer has sent with an entry, and starts a span
-// for each traced request.
-func receive(packed []string, tracer trace.Tracer, name string) tracedStep {
-	w := tracedStep{of: make(requests, len(packed))}
+// receiveStep decodes the request contexts that another peer has sent with an entry, and starts a
+// span for each traced request.
+func receiveStep(packed []string, tracer trace.Tracer, name string) tracedStep {
+	w := tracedStep{requests: make(requests, len(packed))}
 	for i, p := range packed {
 		ctx, span := request.Receive(context.Background(), p, tracer, name)
-		w.of[i] = ctx
+		w.requests[i] = ctx
 		if span.SpanContext().IsValid() {
 			w.spans = append(w.spans, span)
 		}

@@ -22,8 +22,8 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// witness collects the logs and traces of a test's peers.
-type witness struct {
+// recorder collects the logs and traces of a test's peers.
+type recorder struct {
 	spans  *tracetest.SpanRecorder
 	tracer trace.Tracer
 
@@ -31,14 +31,14 @@ type witness struct {
 	lines []string
 }
 
-func newWitness() *witness {
-	w := &witness{spans: tracetest.NewSpanRecorder()}
+func newRecorder() *recorder {
+	w := &recorder{spans: tracetest.NewSpanRecorder()}
 	w.tracer = sdk.NewTracerProvider(sdk.WithSpanProcessor(w.spans)).Tracer(request.Scope)
 	return w
 }
 
 // Write implements io.Writer for a logger, which writes a line at a time.
-func (w *witness) Write(line []byte) (int, error) {
+func (w *recorder) Write(line []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.lines = append(w.lines, string(line))
@@ -46,14 +46,14 @@ func (w *witness) Write(line []byte) (int, error) {
 }
 
 // watch sends a peer's log to the witness. Requests of the peer itself are traced with request.
-func (w *witness) watch(o *Options) {
+func (w *recorder) watch(o *Options) {
 	o.Logger = slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug})).With(
 		"peer", o.Host.ID())
 	o.Tracer, o.Heartbeat = w.tracer, steadyHeartbeat
 }
 
 // containing returns the log lines that contain all of these texts.
-func (w *witness) containing(texts ...string) (found []string) {
+func (w *recorder) containing(texts ...string) (found []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 lines:
@@ -69,12 +69,12 @@ lines:
 }
 
 // request returns the context of a traced request.
-func (w *witness) request(t testing.TB, id string) (context.Context, trace.Span) {
+func (w *recorder) request(t testing.TB, id string) (context.Context, trace.Span) {
 	return w.tracer.Start(request.WithID(limit(t), id), "request")
 }
 
 // named returns the only ended span with a name in a trace.
-func (w *witness) named(t testing.TB, name string, of trace.Span) sdk.ReadOnlySpan {
+func (w *recorder) named(t testing.TB, name string, of trace.Span) sdk.ReadOnlySpan {
 	t.Helper()
 	var found []sdk.ReadOnlySpan
 	for _, s := range w.spans.Ended() {
@@ -100,7 +100,7 @@ func encodeCall(t testing.TB, ops ...pinset.Op) []byte {
 // Two requests share an entry and one call of the leader, which gets both IDs. Their traces stay
 // separate, and the log has none of them.
 func TestLeaderReceivesRequests(t *testing.T) {
-	w := newWitness()
+	w := newRecorder()
 	tc := startCluster(t, 3, w.watch)
 	leader, followers := tc.leader()
 	follower := followers[0]
@@ -149,7 +149,7 @@ func TestLeaderReceivesRequests(t *testing.T) {
 
 // A commit on the leader has the same trace except for the call.
 func TestRequestOnTheLeader(t *testing.T) {
-	w := newWitness()
+	w := newRecorder()
 	tc := startCluster(t, 1, w.watch)
 	ctx, root := w.request(t, "here")
 	if _, err := tc.peers[0].Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(1))); err != nil {
@@ -175,7 +175,7 @@ func TestRequestOnTheLeader(t *testing.T) {
 // The leader logs late and lost entries as warnings.
 func TestLateAndLostEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWitness()
+		w := newRecorder()
 		var slow atomic.Bool
 		tc := openPeersOn(t, simulatedHosts(t, 3), func(o *Options) {
 			w.watch(o)
@@ -223,11 +223,11 @@ func TestLateAndLostEntries(t *testing.T) {
 
 // The leader checks a forwarded entry, which need not come with requests.
 func TestForwardedEntryWithoutRequests(t *testing.T) {
-	w := newWitness()
+	w := newRecorder()
 	tc := startCluster(t, 3, w.watch)
 	leader, followers := tc.leader()
 	propose := func(entry []byte) (proposal, error) {
-		return followers[0].methods.propose.Call(limit(t), leader.id, forwarded{Entry: entry})
+		return followers[0].methods.propose.Call(limit(t), leader.id, forwardedEntry{Entry: entry})
 	}
 	out, err := propose(pinset.EncodeEntry(pinset.ClientID{1}, 1,
 		encodeCall(t, pinset.PinOp(plainPin(1)))))
@@ -253,12 +253,12 @@ func TestForwardedEntryWithoutRequests(t *testing.T) {
 
 // Invalid request IDs are ignored and have no effect.
 func TestInvalidRequestsAreIgnored(t *testing.T) {
-	w := newWitness()
+	w := newRecorder()
 	tc := startCluster(t, 3, w.watch)
 	leader, followers := tc.leader()
-	in := forwarded{
+	in := forwardedEntry{
 		Entry: pinset.EncodeEntry(pinset.ClientID{1}, 1, encodeCall(t, pinset.PinOp(plainPin(1)))),
-		For: []string{"", " ", "a\nb", "ok 00-0-0-0", strings.Repeat("x", 1<<16), "more",
+		Requests: []string{"", " ", "a\nb", "ok 00-0-0-0", strings.Repeat("x", 1<<16), "more",
 			"than", "calls"},
 	}
 	out, err := followers[0].methods.propose.Call(limit(t), leader.id, in)

@@ -41,7 +41,7 @@ func (c *simCloud) tune(o *Options) {
 		_, machine, _ := strings.Cut(string(silent.Record), " ")
 		return strings.HasSuffix(string(fresh.Record), " "+machine)
 	}
-	o.Gone = func(_ context.Context, r pinset.MemberRecord) error { return c.answer(r) }
+	o.CheckGone = func(_ context.Context, r pinset.MemberRecord) error { return c.answer(r) }
 }
 
 func (c *simCloud) answer(r pinset.MemberRecord) error {
@@ -66,7 +66,7 @@ func (c *simCloud) set(f func(*simCloud)) {
 	f(c)
 }
 
-func (c *simCloud) questions() int {
+func (c *simCloud) calls() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.asked

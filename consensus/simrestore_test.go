@@ -35,7 +35,7 @@ func TestSimulatedRestore(t *testing.T) {
 	var total restoreStats
 	t.Run("seeds", func(t *testing.T) {
 		eachSeed(t, first, count, func(t *testing.T, seed uint64) error {
-			stats, err := simulateRestore(t, seed, (*restoring).run)
+			stats, err := simulateRestore(t, seed, (*restoreSim).run)
 			mu.Lock()
 			defer mu.Unlock()
 			total.add(stats)
@@ -57,10 +57,10 @@ func (s *restoreStats) add(o restoreStats) {
 }
 
 func simulateRestore(t *testing.T, seed uint64,
-	script func(*restoring)) (stats restoreStats, err error) {
-	var r *restoring
+	script func(*restoreSim)) (stats restoreStats, err error) {
+	var r *restoreSim
 	synctest.Test(t, func(*testing.T) {
-		if r, err = newRestoring(seed); err == nil {
+		if r, err = newRestoreSim(seed); err == nil {
 			script(r)
 			stats = r.finish()
 		}
@@ -74,9 +74,9 @@ func simulateRestore(t *testing.T, seed uint64,
 	return stats, err
 }
 
-// restoring is a world whose disks go back in time. Each slot has one running peer. Like package
+// restoreSim is a world whose disks go back in time. Each slot has one running peer. Like package
 // peer, it replaces a peer that holds foreign entries by a new one.
-type restoring struct {
+type restoreSim struct {
 	*world
 	rng   *rand.Rand
 	size  int // number of slots
@@ -99,8 +99,8 @@ type ackedPin struct {
 	unsafe      bool  // a restore has left it on less than a majority of the disks
 }
 
-func newRestoring(seed uint64) (*restoring, error) {
-	r := &restoring{rng: rand.New(rand.NewPCG(seed, 7)), size: simPeers(seed), began: time.Now()}
+func newRestoreSim(seed uint64) (*restoreSim, error) {
+	r := &restoreSim{rng: rand.New(rand.NewPCG(seed, 7)), size: simPeers(seed), began: time.Now()}
 	var err error
 	if r.world, err = newWorld(seed, r.size, simSabotage{}, func(o *Options) {
 		o.Stabilization = time.Second
@@ -126,21 +126,21 @@ func newRestoring(seed uint64) (*restoring, error) {
 	return r, nil
 }
 
-func (r *restoring) tell(format string, args ...any) {
+func (r *restoreSim) tell(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.story = append(r.story, fmt.Sprintf("%7v ", time.Since(r.began).Round(time.Millisecond))+
 		fmt.Sprintf(format, args...))
 }
 
-func (r *restoring) slot(i int) *simPeer {
+func (r *restoreSim) slot(i int) *simPeer {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.slots[i]
 }
 
 // run makes one to three restores, each from images that were taken before it.
-func (r *restoring) run() {
+func (r *restoreSim) run() {
 	ctx, stop := context.WithCancel(AsOperator(context.Background()))
 	var writers sync.WaitGroup
 	for i := range r.size {
@@ -162,7 +162,7 @@ func (r *restoring) run() {
 	writers.Wait()
 }
 
-func (r *restoring) pause(most time.Duration) {
+func (r *restoreSim) pause(most time.Duration) {
 	time.Sleep(time.Duration(r.rng.Int64N(int64(most))))
 }
 
@@ -174,7 +174,7 @@ type image struct {
 }
 
 // takeImages copies the disks of some peers, at different moments.
-func (r *restoring) takeImages() (images []image) {
+func (r *restoreSim) takeImages() (images []image) {
 	for _, i := range r.rng.Perm(r.size)[:1+r.rng.IntN(r.size)] {
 		r.pause(time.Second)
 		p := r.slot(i)
@@ -187,7 +187,7 @@ func (r *restoring) takeImages() (images []image) {
 }
 
 // goBack puts the images into the places of the disks: all at once, or one after the other.
-func (r *restoring) goBack(images []image, atOnce bool) {
+func (r *restoreSim) goBack(images []image, atOnce bool) {
 	for _, m := range images {
 		rng := rand.New(rand.NewPCG(r.rng.Uint64(), 0)) // a skipped image must not change later draws
 		if r.slot(m.slot) != m.of {
@@ -220,7 +220,7 @@ func (r *restoring) goBack(images []image, atOnce bool) {
 }
 
 // countDisks finds the changes that less than a majority of the disks has now.
-func (r *restoring) countDisks() {
+func (r *restoreSim) countDisks() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.restores++
@@ -242,7 +242,7 @@ func (r *restoring) countDisks() {
 }
 
 // write pins through the peer of a slot until ctx ends.
-func (r *restoring) write(ctx context.Context, slot int, rng *rand.Rand) {
+func (r *restoreSim) write(ctx context.Context, slot int, rng *rand.Rand) {
 	for n := slot; ctx.Err() == nil; n += r.size {
 		time.Sleep(time.Duration(20+rng.IntN(200)) * time.Millisecond)
 		if l := r.slot(slot).up(); l != nil {
@@ -252,7 +252,7 @@ func (r *restoring) write(ctx context.Context, slot int, rng *rand.Rand) {
 }
 
 // pin pins pintest.Cid(n) and records an acknowledgement.
-func (r *restoring) pin(ctx context.Context, l *life, n int) bool {
+func (r *restoreSim) pin(ctx context.Context, l *life, n int) bool {
 	r.mu.Lock()
 	before := r.restores
 	r.mu.Unlock()
@@ -271,7 +271,7 @@ func (r *restoring) pin(ctx context.Context, l *life, n int) bool {
 }
 
 // replace lets the other peers replace one that holds foreign entries.
-func (r *restoring) replace(p *simPeer) {
+func (r *restoreSim) replace(p *simPeer) {
 	r.mu.Lock()
 	i := slices.Index(r.slots, p)
 	if i < 0 || len(r.spares) == 0 {
@@ -307,7 +307,7 @@ func (r *restoring) replace(p *simPeer) {
 }
 
 // awaitHealth waits until the peers of all slots have a vote and take changes.
-func (r *restoring) awaitHealth() {
+func (r *restoreSim) awaitHealth() {
 	began := time.Now()
 	for i := 0; i < r.size; {
 		p := r.slot(i)
@@ -335,7 +335,7 @@ func (r *restoring) awaitHealth() {
 }
 
 // finish compares the states, checks which changes are kept, and ends the world.
-func (r *restoring) finish() restoreStats {
+func (r *restoreSim) finish() restoreStats {
 	r.awaitHealth()
 	r.peers = r.slots
 	if len(r.faults) == 0 {
@@ -352,7 +352,7 @@ func (r *restoring) finish() restoreStats {
 	return r.stats
 }
 
-func (r *restoring) checkKept() {
+func (r *restoreSim) checkKept() {
 	l := r.slots[0].up()
 	for _, a := range r.acked {
 		has, err := l.Local().Has(context.Background(), pintest.Cid(a.n))

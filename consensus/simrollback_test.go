@@ -13,7 +13,7 @@ import (
 // its lost changes and is replaced. Its successor gets a snapshot of the whole log, and then a
 // vote, although no client writes any more.
 func TestTwoDisksGoBackWithoutTheThird(t *testing.T) {
-	stats, err := simulateRestore(t, 27, (*restoring).outvoteTheThird)
+	stats, err := simulateRestore(t, 27, (*restoreSim).outvoteTheThird)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func TestTwoDisksGoBackWithoutTheThird(t *testing.T) {
 	}
 }
 
-func (r *restoring) outvoteTheThird() {
+func (r *restoreSim) outvoteTheThird() {
 	r.awaitHealth()
 	third := r.slot(0) // awaitHealth waits for this slot before it writes
 	var images []image
@@ -57,14 +57,14 @@ func (r *restoring) outvoteTheThird() {
 }
 
 // mustPin pins pintest.Cid(n) through a peer, and retries until that is acknowledged.
-func (r *restoring) mustPin(p *simPeer, n int) {
+func (r *restoreSim) mustPin(p *simPeer, n int) {
 	r.await("the pin is acknowledged", func() bool {
 		return r.pin(AsOperator(context.Background()), p.up(), n)
 	})
 }
 
 // await polls a condition, and records a fault if it stays false.
-func (r *restoring) await(event string, ok func() bool) {
+func (r *restoreSim) await(event string, ok func() bool) {
 	for began := time.Now(); !ok(); time.Sleep(100 * time.Millisecond) {
 		if time.Since(began) > simRecovery {
 			r.fault("still not true: %s", event)

@@ -16,7 +16,7 @@ import (
 
 // A follower whose answer to a snapshot is lost gets the snapshot again. It must not restore it
 // again and drop later entries.
-func TestLostAnswersAfterSnapshot(t *testing.T) {
+func TestLostRepliesAfterSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, err := newWorld(1, 3, simSabotage{}, func(o *Options) {
 			o.Heartbeat, o.SnapshotInterval = 300*time.Millisecond, 100*time.Millisecond

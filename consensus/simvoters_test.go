@@ -245,7 +245,7 @@ func loseBesideEdge(e *electorate) error {
 func advanceSpare(e *electorate) error {
 	spare := e.inZone("a", false)[0].up()
 	term := spare.Status().Term + 10*termStep
-	spare.guard.pass(raft.RPC{RespChan: make(chan raft.RPCResponse, 1),
+	spare.guard.deliver(raft.RPC{RespChan: make(chan raft.RPCResponse, 1),
 		Command: &raft.RequestVoteRequest{Term: term, LeadershipTransfer: true,
 			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}})
 	if err := e.settle("abc"); err != nil {
@@ -271,8 +271,8 @@ func restartOnlyVoter(e *electorate) error {
 	if err := errors.Join(voter.start(), e.settle("a")); err != nil {
 		return err
 	}
-	if l := voter.up(); l.Status().Term < l.guard.floor {
-		return fmt.Errorf("it leads term %d, below its floor %d", l.Status().Term, l.guard.floor)
+	if l := voter.up(); l.Status().Term < l.guard.termFloor {
+		return fmt.Errorf("it leads term %d, below its floor %d", l.Status().Term, l.guard.termFloor)
 	}
 	return nil
 }

@@ -210,7 +210,7 @@ func (p *simPeer) start() error {
 	o.Fatal = func(err error) {
 		switch {
 		case l.crashed.Load():
-		case errors.Is(err, ErrForeign) && p.w.foreign != nil:
+		case errors.Is(err, ErrDiverged) && p.w.foreign != nil:
 			p.w.foreign(p, err)
 		default:
 			p.w.fault("peer %s: fatal: %w", p.id, err)

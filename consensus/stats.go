@@ -17,8 +17,8 @@ type Observers struct {
 	Snapshot func(seconds float64)    // time to write a snapshot, this peer's own or the leader's
 }
 
-// filled replaces nil observers with no-ops.
-func (o Observers) filled() Observers {
+// withDefaults replaces nil observers with no-ops.
+func (o Observers) withDefaults() Observers {
 	for _, observe := range []*func(float64){&o.Commit, &o.Batch, &o.Log, &o.Snapshot} {
 		if *observe == nil {
 			*observe = func(float64) {}

@@ -19,7 +19,7 @@ import (
 type stores struct {
 	machine   *pinset.Machine
 	log       logStore
-	terms     *terms // raft's term and vote, which the logStore holds
+	terms     *termStore // raft's term and vote, which the logStore holds
 	snapshots raft.SnapshotStore
 
 	incomplete bool // the state started empty, and had not caught up when opened
@@ -37,7 +37,7 @@ type logStore interface {
 type storage struct {
 	fs            vfs.FS                                   // the file system of the state
 	renew         func(dir string, log *slog.Logger) error // swaps a damaged state for an empty one
-	openLog       func(o Options, room func() bool) (logStore, error)
+	openLog       func(o Options, hasSpace func() bool) (logStore, error)
 	openSnapshots func(Options) (raft.SnapshotStore, error)
 }
 
@@ -51,7 +51,7 @@ func onDisk() storage {
 // from the other two. Damage to the log or snapshots is ErrCorrupt: this peer may have lost entries
 // that it acknowledged, so it must not return under its old ID.
 func openStores(o Options, on storage, closing <-chan struct{},
-	room func() bool) (s *stores, err error) {
+	hasSpace func() bool) (s *stores, err error) {
 	if err := on.fs.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create directory: %w", err)
 	}
@@ -72,17 +72,17 @@ func openStores(o Options, on storage, closing <-chan struct{},
 	}
 	s.machine, err = pinset.Open(pinset.Options{
 		FS: on.fs, Dir: filepath.Join(o.Dir, stateDir), Scratch: filepath.Join(o.Dir, restoreDir),
-		CacheBytes: o.CacheBytes, Work: o.Work,
+		CacheBytes: o.CacheBytes, IOCounters: o.IOCounters,
 		Logger: o.Logger, Fatal: o.Fatal, Done: closing,
 	})
 	if err != nil {
 		return s, err
 	}
-	s.log, err = on.openLog(o, room)
+	s.log, err = on.openLog(o, hasSpace)
 	if err != nil {
 		return s, err
 	}
-	s.terms, err = newTerms(s.log)
+	s.terms, err = newTermStore(s.log)
 	if err != nil {
 		return s, err
 	}
@@ -195,10 +195,10 @@ func (s *stores) extent() (first, last, snapshot uint64, err error) {
 	return first, last, snapshot, nil
 }
 
-func openLog(o Options, room func() bool) (logStore, error) {
+func openLog(o Options, hasSpace func() bool) (logStore, error) {
 	l, err := raftstore.OpenLog(raftstore.Options{
 		Dir: filepath.Join(o.Dir, logDir), SegmentBytes: o.SegmentBytes,
-		Logger: newRaftLogger(o.Logger), Fatal: o.Fatal, Room: room, Work: o.Work,
+		Logger: newRaftLogger(o.Logger), Fatal: o.Fatal, HasSpace: hasSpace, IOCounters: o.IOCounters,
 	})
 	if err != nil {
 		return nil, err
@@ -241,7 +241,7 @@ func (s *stores) checkConsistent(dir string) error {
 func (s *stores) close() error {
 	var faults []error
 	if s.log != nil {
-		faults = append(faults, withAction("close raft log", s.log.Close()))
+		faults = append(faults, wrapError("close raft log", s.log.Close()))
 	}
 	if s.machine != nil {
 		faults = append(faults, s.machine.Close())

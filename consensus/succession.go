@@ -39,15 +39,15 @@ type succession struct {
 	autopilot.StablePromoter
 	d *autopilotDelegate
 
-	// answers caches the results of Options.Gone. Only autopilot's goroutine uses it.
-	answers map[peer.ID]goneAnswer
+	// goneResults caches the results of Options.Gone. Only autopilot's goroutine uses it.
+	goneResults map[peer.ID]goneResult
 
 	mu      sync.Mutex
 	waiting map[peer.ID]string // why each new member is still waiting for its slot's vote
 }
 
-// goneAnswer is the cached result of Options.Gone for a member's record.
-type goneAnswer struct {
+// goneResult is the cached result of Options.Gone for a member's record.
+type goneResult struct {
 	record string
 	at     time.Time
 	err    error
@@ -84,11 +84,11 @@ func (s *succession) hasReplaced(all []candidate, fresh candidate) bool {
 	return slices.ContainsFunc(all, func(old candidate) bool { return s.replaced(all, old, fresh) })
 }
 
-// waits reports whether a member must not get a vote yet. The heir of a voter waits. A member that
-// has replaced a spare waits too, until that spare is removed: with a vote it would no longer be
-// recognized as the replacement. That second wait is skipped with fewer than minVoters voters,
+// mustWait reports whether a member must not get a vote yet. The heir of a voter waits. A member
+// that has replaced a spare waits too, until that spare is removed: with a vote it would no longer
+// be recognized as the replacement. That second wait is skipped with fewer than minVoters voters,
 // since the removal might never come.
-func (s *succession) waits(all []candidate, fresh candidate) bool {
+func (s *succession) mustWait(all []candidate, fresh candidate) bool {
 	if fresh.voter {
 		return false
 	}
@@ -113,7 +113,7 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 	ctx, cancel := context.WithTimeout(s.d.life.ctx, passTimeout)
 	defer cancel()
 	now := time.Now()
-	answers := make(map[peer.ID]goneAnswer)
+	goneResults := make(map[peer.ID]goneResult)
 	waiting := make(map[peer.ID]string)
 	all, err := s.candidates(ctx, state)
 	if err != nil {
@@ -131,7 +131,7 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 		}
 		why := "answers"
 		if old.silence > s.d.opts.Stabilization {
-			err := s.gone(ctx, all, old, heirs, answers)
+			err := s.checkGone(ctx, all, old, heirs, goneResults)
 			if err == nil {
 				failed = withGone(failed, old)
 				continue
@@ -145,33 +145,33 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 			}
 		}
 	}
-	s.answers = answers
+	s.goneResults = goneResults
 	s.setWaiting(waiting)
 	return failed
 }
 
-// gone returns nil if the silent member old can never come back, and otherwise an error that
+// checkGone returns nil if the silent member old can never come back, and otherwise an error that
 // explains the doubt. It stores any result of Options.Gone in answers.
-func (s *succession) gone(ctx context.Context, all []candidate, old candidate, heirs []candidate,
-	answers map[peer.ID]goneAnswer) error {
+func (s *succession) checkGone(ctx context.Context, all []candidate, old candidate,
+	heirs []candidate, goneResults map[peer.ID]goneResult) error {
 	if slices.ContainsFunc(heirs, func(m candidate) bool { return s.replaced(all, old, m) }) {
 		return nil
 	}
-	answers[old.id] = s.askGone(ctx, old)
-	return answers[old.id].err
+	goneResults[old.id] = s.checkGoneCached(ctx, old)
+	return goneResults[old.id].err
 }
 
-// askGone returns the result of Options.Gone for a silent member. While the member's record is
-// unchanged, it caches a nil result indefinitely, and an error for the duration of
+// checkGoneCached returns the result of Options.Gone for a silent member. While the member's record
+// is unchanged, it caches a nil result indefinitely, and an error for the duration of
 // Options.Stabilization.
-func (s *succession) askGone(ctx context.Context, m candidate) goneAnswer {
-	last, asked := s.answers[m.id]
-	if asked && last.record == string(m.record.Record) &&
+func (s *succession) checkGoneCached(ctx context.Context, m candidate) goneResult {
+	last, cached := s.goneResults[m.id]
+	if cached && last.record == string(m.record.Record) &&
 		(last.err == nil || time.Since(last.at) < s.d.opts.Stabilization) {
 		return last
 	}
-	err := s.d.opts.Gone(ctx, m.record)
-	return goneAnswer{string(m.record.Record), time.Now(), err}
+	err := s.d.opts.CheckGone(ctx, m.record)
+	return goneResult{string(m.record.Record), time.Now(), err}
 }
 
 // withGone adds a member whose machine is gone to the members to remove.

@@ -104,7 +104,7 @@ func TestSuccessionOfTheLiving(t *testing.T) {
 			return err
 		}
 		time.Sleep(10 * time.Second)
-		if n := r.cloud.questions(); n > 0 {
+		if n := r.cloud.calls(); n > 0 {
 			return fmt.Errorf("the cloud was asked %d times about a member that answers", n)
 		}
 		r.old.crash(rand.New(rand.NewPCG(1, 1)))
@@ -118,7 +118,7 @@ func TestSuccessionOfTheLiving(t *testing.T) {
 
 // While the cloud does not answer, no member is removed. The log reports that once, and the leader
 // does not ask all the time.
-func TestSuccessionWithoutAnAnswer(t *testing.T) {
+func TestSuccessionWithoutAReply(t *testing.T) {
 	lines := &lineCounter{text: "a new member waits for a vote"}
 	replace(t, func(ctx context.Context, r *replacement) error {
 		r.opts.Logger = slog.New(slog.NewTextHandler(lines, nil))
@@ -136,7 +136,7 @@ func TestSuccessionWithoutAnAnswer(t *testing.T) {
 		if n := lines.count(); n != 1 {
 			return fmt.Errorf("said %d times that a member waits", n)
 		}
-		if n := r.cloud.questions(); n < 3 || n > 12 {
+		if n := r.cloud.calls(); n < 3 || n > 12 {
 			return fmt.Errorf("the cloud was asked %d times", n)
 		}
 		if err := r.awaitVoters(r.peers[:3]...); err != nil {

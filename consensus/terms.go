@@ -14,7 +14,7 @@ const (
 	keyVoteCandidate = "LastVoteCand"
 )
 
-// terms is raft's stable store with two more guarantees.
+// termStore is raft's stable store with two more guarantees.
 //
 // This peer's term never decreases. If it went back from term 4 to 3, the peer could vote a second
 // time in both terms. Upstream: raft's processHeartbeat runs appendEntries in parallel with the
@@ -27,25 +27,25 @@ const (
 // If the peer dies in between, the previous candidate gets a vote that requestVote mistakes for a
 // repeat, without checking the candidate's log. terms stores the candidate first, so a crash leaves
 // an old term instead.
-type terms struct {
+type termStore struct {
 	raft.StableStore
 	changing chan struct{} // a lock, held while the term rises or a heartbeat is handled
 	current  atomic.Uint64
 	vote     uint64 // the term of a vote, held back until Set has stored the vote's candidate
 }
 
-func newTerms(s raft.StableStore) (*terms, error) {
+func newTermStore(s raft.StableStore) (*termStore, error) {
 	current, err := s.GetUint64([]byte(keyCurrentTerm))
 	if err != nil {
 		return nil, fmt.Errorf("read raft's term: %w", err)
 	}
-	t := &terms{StableStore: s, changing: make(chan struct{}, 1)}
+	t := &termStore{StableStore: s, changing: make(chan struct{}, 1)}
 	t.current.Store(current)
 	return t, nil
 }
 
 // SetUint64 implements raft.StableStore. raft stores the term before it acts on it.
-func (t *terms) SetUint64(key []byte, value uint64) error {
+func (t *termStore) SetUint64(key []byte, value uint64) error {
 	switch string(key) {
 	case keyCurrentTerm:
 		return t.set(value)
@@ -57,14 +57,14 @@ func (t *terms) SetUint64(key []byte, value uint64) error {
 }
 
 // Set implements raft.StableStore.
-func (t *terms) Set(key, value []byte) error {
+func (t *termStore) Set(key, value []byte) error {
 	if err := t.StableStore.Set(key, value); err != nil || string(key) != keyVoteCandidate {
 		return err
 	}
 	return t.StableStore.SetUint64([]byte(keyVoteTerm), t.vote)
 }
 
-func (t *terms) set(value uint64) error {
+func (t *termStore) set(value uint64) error {
 	switch current := t.current.Load(); {
 	case value == current:
 		// Do not take the lock t.changing: raft stores the unchanged term while it handles a heartbeat,
@@ -84,7 +84,7 @@ func (t *terms) set(value uint64) error {
 
 // whileCurrent calls handle and returns true if term is the current term. The term cannot change
 // until handle returns.
-func (t *terms) whileCurrent(term uint64, handle func()) bool {
+func (t *termStore) whileCurrent(term uint64, handle func()) bool {
 	t.changing <- struct{}{}
 	defer func() { <-t.changing }()
 	if term != t.current.Load() {

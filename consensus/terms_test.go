@@ -10,12 +10,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func testTerms(t *testing.T, store raft.StableStore, term uint64) *terms {
+func testTerms(t *testing.T, store raft.StableStore, term uint64) *termStore {
 	t.Helper()
 	if err := store.SetUint64([]byte(keyCurrentTerm), term); err != nil {
 		t.Fatal(err)
 	}
-	terms, err := newTerms(store)
+	terms, err := newTermStore(store)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,13 +193,13 @@ func TestHeartbeatMeetsElection(t *testing.T) {
 		}}); err != nil {
 		t.Fatal(err)
 	}
-	terms, err := newTerms(store)
+	terms, err := newTermStore(store)
 	if err != nil {
 		t.Fatal(err)
 	}
 	guard := newGuard(here, &stores{terms: terms, log: memLog{store.InmemStore},
 		snapshots: snapshots}, Options{})
-	guard.floor, guard.applied = 0, func() uint64 { return 0 }
+	guard.termFloor, guard.applied = 0, func() uint64 { return 0 }
 	r, err := raft.NewRaft(conf, &raft.MockFSM{}, store, terms, snapshots, guard)
 	if err != nil {
 		t.Fatal(err)

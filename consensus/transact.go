@@ -27,7 +27,7 @@ func (c *Consensus) Transact(ctx context.Context,
 	if err := CheckOwner(ctx); err != nil {
 		return Commit{}, err
 	}
-	ctx = WithoutMoment(ctx)
+	ctx = WithoutReadSnapshot(ctx)
 	o.Atomic, o.OnLeader = true, true
 	for current := false; ; current = true {
 		if current {
@@ -46,13 +46,13 @@ func (c *Consensus) Transact(ctx context.Context,
 		if err != nil {
 			return done, err
 		}
-		if err = done.Err(); err == nil || !outdated(err) {
+		if err = done.Err(); err == nil || !isOutdated(err) {
 			return done, err
 		}
 	}
 }
 
-// outdated reports whether an operation failed because it was based on a stale state.
-func outdated(err error) bool {
+// isOutdated reports whether an operation failed because it was based on a stale state.
+func isOutdated(err error) bool {
 	return errors.Is(err, ErrConflict) || errors.Is(err, state.ErrNotFound)
 }

@@ -28,7 +28,7 @@ type Leadership struct {
 	id      peer.ID
 	opts    *Options
 	raft    *raft.Raft
-	notices *notices
+	tracker *followerTracker
 	disk    *diskWatch
 	leaders *leaderWatch
 	config  *RaftConfig
@@ -79,9 +79,9 @@ func anyVoter(peer.ID) bool { return true }
 // the next election.
 //
 // suits may make network calls, because it runs without a lock.
-func (l *Leadership) transfer(suits func(peer.ID) bool) error {
+func (l *Leadership) transfer(eligible func(peer.ID) bool) error {
 	candidates := l.successors(l.raft.CurrentTerm())
-	i := slices.IndexFunc(candidates, suits)
+	i := slices.IndexFunc(candidates, eligible)
 	if i < 0 {
 		return errNoSuccessor
 	}
@@ -127,7 +127,7 @@ func (l *Leadership) successors(term uint64) []peer.ID {
 	reach := make(map[peer.ID]uint64)
 	var ids []peer.ID
 	for _, id := range l.config.Voters() {
-		reach[id] = l.notices.lastAcknowledged(raft.ServerID(id.String()), term)
+		reach[id] = l.tracker.lastAcknowledged(raft.ServerID(id.String()), term)
 		if id != l.id && l.config.isReachable(id) && reach[id] >= failed[id].lastIndex {
 			ids = append(ids, id)
 		}

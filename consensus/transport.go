@@ -21,14 +21,14 @@ import (
 
 const raftProtocol protocol.ID = "/underlay/raft/1"
 
-// holdDial is how long a dial waits for an unreachable peer to return. raft doubles its pause after
+// dialWait is how long a dial waits for an unreachable peer to return. raft doubles its pause after
 // each failed call, up to ten seconds. A waiting dial causes fewer failures and so keeps that pause
 // short. A restarted peer then gets its entries immediately.
-const holdDial = 15 * time.Second
+const dialWait = 15 * time.Second
 
-// streams carries raft's calls over libp2p streams. It implements raft.StreamLayer. Unlike raft's
-// own transport it can wait for the handlers of incoming streams: see cut.
-type streams struct {
+// streamLayer carries raft's calls over libp2p streams. It implements raft.StreamLayer. Unlike
+// raft's own transport it can wait for the handlers of incoming streams: see cut.
+type streamLayer struct {
 	host     host.Host
 	incoming chan net.Conn
 	// ctx is the context of outgoing dials. The method cut cancels it.
@@ -38,17 +38,17 @@ type streams struct {
 	once     sync.Once
 	notifiee network.Notifiee
 
-	mu        sync.Mutex
-	isCut     bool
-	open      map[*conn]struct{}
-	handlers  sync.WaitGroup  // incoming conns that raft has not closed yet
-	connected syncs.Broadcast // signalled when any peer connects
+	mu           sync.Mutex
+	disconnected bool
+	open         map[*conn]struct{}
+	handlers     sync.WaitGroup  // incoming conns that raft has not closed yet
+	connected    syncs.Broadcast // signalled when any peer connects
 }
 
-var _ raft.StreamLayer = (*streams)(nil)
+var _ raft.StreamLayer = (*streamLayer)(nil)
 
-func newStreams(h host.Host) *streams {
-	s := &streams{
+func newStreamLayer(h host.Host) *streamLayer {
+	s := &streamLayer{
 		host:     h,
 		incoming: make(chan net.Conn),
 		closed:   make(chan struct{}),
@@ -73,7 +73,7 @@ func newRaftTransport(layer raft.StreamLayer, logger hclog.Logger) *raft.Network
 	})
 }
 
-func (s *streams) handle(st network.Stream) {
+func (s *streamLayer) handle(st network.Stream) {
 	c := s.wrap(st, true)
 	if c == nil {
 		return
@@ -87,11 +87,11 @@ func (s *streams) handle(st network.Stream) {
 
 // wrap registers a stream. After the method cut has shut the transport down, it resets the stream
 // and returns nil.
-func (s *streams) wrap(st network.Stream, incoming bool) *conn {
+func (s *streamLayer) wrap(st network.Stream, incoming bool) *conn {
 	c := &conn{Stream: st, layer: s, incoming: incoming}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.isCut {
+	if s.disconnected {
 		_ = st.Reset()
 		return nil
 	}
@@ -104,7 +104,7 @@ func (s *streams) wrap(st network.Stream, incoming bool) *conn {
 
 // Accept implements net.Listener. After the method cut has reset all streams, Accept blocks until
 // Close.
-func (s *streams) Accept() (net.Conn, error) {
+func (s *streamLayer) Accept() (net.Conn, error) {
 	select {
 	case c := <-s.incoming:
 		return c, nil
@@ -114,21 +114,21 @@ func (s *streams) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener. raft calls it when it shuts down.
-func (s *streams) Close() error {
+func (s *streamLayer) Close() error {
 	s.once.Do(func() { close(s.closed) })
 	return nil
 }
 
 // Addr implements net.Listener.
-func (s *streams) Addr() net.Addr { return peerAddr(s.host.ID()) }
+func (s *streamLayer) Addr() net.Addr { return peerAddr(s.host.ID()) }
 
 // Dial implements raft.StreamLayer.
-func (s *streams) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	id, err := peer.Decode(string(address))
 	if err != nil {
 		return nil, fmt.Errorf("dial raft peer %q: %w", address, err)
 	}
-	hold := time.NewTimer(holdDial)
+	hold := time.NewTimer(dialWait)
 	defer hold.Stop()
 	for {
 		connected := s.connected.Next()
@@ -143,7 +143,7 @@ func (s *streams) Dial(address raft.ServerAddress, timeout time.Duration) (net.C
 	}
 }
 
-func (s *streams) dial(id peer.ID, timeout time.Duration) (net.Conn, error) {
+func (s *streamLayer) dial(id peer.ID, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
 	st, err := s.host.NewStream(ctx, id, raftProtocol)
@@ -160,7 +160,7 @@ func (s *streams) dial(id peer.ID, timeout time.Duration) (net.Conn, error) {
 // awaitPeer waits until a disconnected peer connects to this one. It returns false if the timer
 // hold fires or the transport shuts down first. It returns false immediately for a connected peer,
 // because that peer has refused the stream.
-func (s *streams) awaitPeer(id peer.ID, connected <-chan struct{}, hold <-chan time.Time) bool {
+func (s *streamLayer) awaitPeer(id peer.ID, connected <-chan struct{}, hold <-chan time.Time) bool {
 	if s.host.Network().Connectedness(id) == network.Connected {
 		return false
 	}
@@ -179,14 +179,14 @@ func (s *streams) awaitPeer(id peer.ID, connected <-chan struct{}, hold <-chan t
 	}
 }
 
-// cut resets every stream, refuses new ones and waits until raft has closed the incoming ones.
-// Closing its stream is a handler's last act, so afterwards no remote call can reach raft or its
-// stores. cut may be called twice.
-func (s *streams) cut(ctx context.Context) error {
+// disconnect resets every stream, refuses new ones and waits until raft has closed the incoming
+// ones. Closing its stream is a handler's last act, so afterwards no remote call can reach raft or
+// its stores. cut may be called twice.
+func (s *streamLayer) disconnect(ctx context.Context) error {
 	s.host.RemoveStreamHandler(raftProtocol)
 	s.host.Network().StopNotify(s.notifiee)
 	s.mu.Lock()
-	s.isCut = true
+	s.disconnected = true
 	open := s.open
 	s.open = make(map[*conn]struct{})
 	s.mu.Unlock()
@@ -194,7 +194,7 @@ func (s *streams) cut(ctx context.Context) error {
 	for c := range open {
 		_ = c.Reset()
 	}
-	if err := within(ctx, s.handlers.Wait); err != nil {
+	if err := waitContext(ctx, s.handlers.Wait); err != nil {
 		return fmt.Errorf("wait for raft's stream handlers: %w", err)
 	}
 	return nil
@@ -203,7 +203,7 @@ func (s *streams) cut(ctx context.Context) error {
 // conn is a stream as a net.Conn.
 type conn struct {
 	network.Stream
-	layer    *streams
+	layer    *streamLayer
 	incoming bool
 	once     sync.Once
 }
@@ -246,8 +246,8 @@ func (peerAddr) Network() string { return "libp2p" }
 
 func (a peerAddr) String() string { return peer.ID(a).String() }
 
-// within calls wait, and returns when wait returns or ctx ends.
-func within(ctx context.Context, wait func()) error {
+// waitContext calls wait, and returns when wait returns or ctx ends.
+func waitContext(ctx context.Context, wait func()) error {
 	done := make(chan struct{})
 	go func() {
 		wait()

@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// A cluster is vacant only without other members, pins and unknown values. VacantOffline gives the
-// same result for the closed consensus.
+// A cluster is vacant only without other members, pins and unknown values. CheckEmptyOffline gives
+// the same result for the closed consensus.
 func TestVacant(t *testing.T) {
 	for name, test := range map[string]struct {
 		use    func(*testing.T, *testCluster)
@@ -56,15 +56,15 @@ func TestVacant(t *testing.T) {
 			test.use(t, tc)
 			check := func(when string, err error) {
 				t.Helper()
-				if (err == nil) != test.vacant || err != nil && !errors.Is(err, ErrOccupied) {
+				if (err == nil) != test.vacant || err != nil && !errors.Is(err, ErrNotEmpty) {
 					t.Errorf("%s: %v", when, err)
 				}
 			}
-			check("open", peer.Vacant(AsOperator(t.Context())))
+			check("open", peer.CheckEmpty(AsOperator(t.Context())))
 			for _, m := range tc.peers {
 				m.stop()
 			}
-			check("closed", VacantOffline(peer.opts.Dir, peer.id, testLogger(t)))
+			check("closed", CheckEmptyOffline(peer.opts.Dir, peer.id, testLogger(t)))
 		})
 	}
 }
@@ -83,7 +83,7 @@ func TestVacantAfterACrash(t *testing.T) {
 		}
 		return err == nil
 	})
-	if err := VacantOffline(left, peer.id, testLogger(t)); !errors.Is(err, ErrOccupied) {
+	if err := CheckEmptyOffline(left, peer.id, testLogger(t)); !errors.Is(err, ErrNotEmpty) {
 		t.Errorf("a pin was acknowledged: %v", err)
 	}
 }

@@ -27,5 +27,5 @@ func (a API) BacklogAt(ctx context.Context, index uint64) (reconcile.Backlog, er
 	if err := p.consensus.WaitApplied(ctx, index); err != nil {
 		return reconcile.Backlog{}, fmt.Errorf("wait for log entry %d: %w", index, err)
 	}
-	return p.reconciler.Backlog(ctx, p.consensus.Unhandled())
+	return p.reconciler.Backlog(ctx, p.consensus.UnhandledChanges())
 }

@@ -13,15 +13,15 @@ import (
 	"github.com/underlay/underlay/peer/restore"
 )
 
-// AtOneMoment calls f with a context under which all reads of the replicated state see one point in
-// time, see [consensus.Consensus.AtOneMoment].
-func (p *Peer) AtOneMoment(ctx context.Context, f func(ctx context.Context) error) error {
-	return p.consensus.AtOneMoment(ctx, f)
+// InReadSnapshot calls f with a context under which all reads of the replicated state see one point
+// in time, see [consensus.Consensus.InReadSnapshot].
+func (p *Peer) InReadSnapshot(ctx context.Context, f func(ctx context.Context) error) error {
+	return p.consensus.InReadSnapshot(ctx, f)
 }
 
 // Backup returns a function that writes the pinset and the other replicated values as a backup
-// file. The file has the state as of the call of that function. If ctx comes from AtOneMoment, it
-// has the state of that moment instead. Backup fails at once if this peer cannot read the state.
+// file. The file has the state as of the call of that function. If ctx comes from InReadSnapshot,
+// it has the state of that moment instead. Backup fails at once if this peer cannot read the state.
 func (p *Peer) Backup(ctx context.Context) (write func(io.Writer) error, err error) {
 	if _, err := p.consensus.Pins(ctx); err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func (p *Peer) Backup(ctx context.Context) (write func(io.Writer) error, err err
 		used[m.ID.String()] = m.Used
 	}
 	return func(w io.Writer) error {
-		return p.AtOneMoment(ctx, func(ctx context.Context) error {
+		return p.InReadSnapshot(ctx, func(ctx context.Context) error {
 			return backup.Write(w, p.savedState(ctx, proof, used))
 		})
 	}, nil

@@ -78,7 +78,7 @@ func TestBackupIsOneMoment(t *testing.T) {
 	if err := check(ctx, albums); err != nil {
 		t.Fatal(err)
 	}
-	if err := p.AtOneMoment(ctx, func(ctx context.Context) error {
+	if err := p.InReadSnapshot(ctx, func(ctx context.Context) error {
 		then := albums
 		add(5)
 		return check(ctx, then)
@@ -99,7 +99,7 @@ func TestTransactionWithinAMoment(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), patience)
 	defer cancel()
-	if err := p.AtOneMoment(ctx, func(ctx context.Context) error {
+	if err := p.InReadSnapshot(ctx, func(ctx context.Context) error {
 		for range 2 {
 			if _, err := p.consensus.Transact(ctx, count, consensus.CommitOptions{}); err != nil {
 				return err
@@ -119,7 +119,7 @@ func TestEachKept(t *testing.T) {
 	p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	p.awaitReady()
 	ctx := consensus.AsOperator(t.Context())
-	p.consensus.NameAccounts(func(id string) string { return strings.TrimPrefix(id, "user ") })
+	p.consensus.SetAccountNamer(func(id string) string { return strings.TrimPrefix(id, "user ") })
 	direct := clusterapi.PinWithOpts(pintest.Cid(1), clusterapi.PinOptions{Name: "one", Mode: clusterapi.PinModeDirect})
 	shared := clusterapi.PinWithOpts(pintest.Cid(2), clusterapi.PinOptions{Name: "two"})
 	entry := pinset.Entry{Cid: shared.Cid}.With(pinset.Claim{Owner: "user ann", Pin: shared}).

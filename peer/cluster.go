@@ -19,23 +19,23 @@ const memberTimeout = 15 * time.Second
 
 // questions are the typed calls to other members that implement IPFS Cluster's API.
 type questions struct {
-	id         *link.Question[struct{}, clusterapi.ID]
-	collect    *link.Question[struct{}, clusterapi.RepoGC]
-	recover    *link.Question[clusterapi.Cid, clusterapi.PinInfo]
-	recoverAll *link.Question[struct{}, []clusterapi.PinInfo]
-	size       *link.Question[clusterapi.Cid, uint64]
+	id         *link.Method[struct{}, clusterapi.ID]
+	collect    *link.Method[struct{}, clusterapi.RepoGC]
+	recover    *link.Method[clusterapi.Cid, clusterapi.PinInfo]
+	recoverAll *link.Method[struct{}, []clusterapi.PinInfo]
+	size       *link.Method[clusterapi.Cid, uint64]
 }
 
 func (p *Peer) openQuestions(context.Context) error {
 	const path = "/node/cluster/"
 	a, rpc := p.API(), p.calls.ForClusterRPC(p)
 	p.questions = questions{
-		link.NewQuestion(rpc, path+"id", memberTimeout,
+		link.NewMethod(rpc, path+"id", memberTimeout,
 			func(ctx context.Context, _ struct{}) (clusterapi.ID, error) { return a.ID(ctx), nil }),
-		link.NewQuestion(rpc, path+"gc", 0,
+		link.NewMethod(rpc, path+"gc", 0,
 			func(ctx context.Context, _ struct{}) (clusterapi.RepoGC, error) { return a.RepoGCLocal(ctx) }),
-		link.NewQuestion(rpc, path+"recover", memberTimeout, a.RecoverLocal),
-		link.NewQuestion(rpc, path+"recover/all", 0,
+		link.NewMethod(rpc, path+"recover", memberTimeout, a.RecoverLocal),
+		link.NewMethod(rpc, path+"recover/all", 0,
 			func(ctx context.Context, _ struct{}) (all []clusterapi.PinInfo, err error) {
 				err = a.RecoverAllLocal(ctx, func(info clusterapi.PinInfo) error {
 					all = append(all, info)
@@ -43,18 +43,18 @@ func (p *Peer) openQuestions(context.Context) error {
 				})
 				return all, err
 			}),
-		link.NewQuestion(p, "/node/pin/size", 0, p.pinset.LocalSize),
+		link.NewMethod(p, "/node/pin/size", 0, p.pinset.LocalSize),
 	}
 	return nil
 }
 
 // askAll asks all members. Outside a cluster it fails.
-func askAll[Q, A any](ctx context.Context, p *Peer, q *link.Question[Q, A],
-	in Q) ([]link.Answer[A], error) {
+func askAll[Q, A any](ctx context.Context, p *Peer, q *link.Method[Q, A],
+	in Q) ([]link.Reply[A], error) {
 	if _, err := p.consensus.RaftConfig.Peers(ctx); err != nil {
 		return nil, err
 	}
-	return q.All(ctx, in)
+	return q.CallAll(ctx, in)
 }
 
 // Peers calls f with the description of each member. The description of a member that does not
@@ -110,7 +110,7 @@ func (a API) Recover(ctx context.Context, c clusterapi.Cid) (clusterapi.GlobalPi
 		c = pin.Cid
 		holders := slices.DeleteFunc(slices.Clone(members), pin.IsRemotePin)
 		syncs.Parallel(holders, func(id peer.ID) error {
-			_, err := a.peer.questions.recover.Ask(ctx, id, c)
+			_, err := a.peer.questions.recover.Call(ctx, id, c)
 			return err
 		})
 	}

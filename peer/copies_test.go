@@ -177,7 +177,8 @@ func TestCopyStopsNoOriginal(t *testing.T) {
 	member := startPeer(t, testOptions(filepath.Join(dir, "member"), addrs[0], addrs...))
 	original := startPeer(t, testOptions(filepath.Join(dir, "original"), addrs[1], addrs...))
 	awaitAlive(t, original, member)
-	h, err := link.OpenCaller(libp2p.Identity(original.identity.PrivateKey), original.secrets.Network)
+	h, err := link.OpenDialOnlyHost(libp2p.Identity(original.identity.PrivateKey),
+		original.secrets.Network)
 	if err != nil {
 		t.Fatal(err)
 	}

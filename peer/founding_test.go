@@ -204,7 +204,7 @@ func hearOfTerm(t *testing.T, o Options, term uint64) {
 	log, err := raftstore.OpenLog(raftstore.Options{
 		Dir: filepath.Join(o.Dir, "cluster", "log"), SegmentBytes: 64 << 10,
 		Logger: hclog.NewNullLogger(),
-		Fatal:  func(err error) { t.Error(err) }, Room: func() bool { return true },
+		Fatal:  func(err error) { t.Error(err) }, HasSpace: func() bool { return true },
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -128,10 +128,10 @@ func succeed(dir *datadir.Dir, logger *slog.Logger) error {
 // endConsensus handles a fatal consensus error on this peer.
 func (p *Peer) endConsensus(err error) {
 	switch {
-	case errors.Is(err, consensus.ErrForeign):
+	case errors.Is(err, consensus.ErrDiverged):
 		select {
 		case p.foreign <- err:
-		default: // the channel already holds an ErrForeign, which awaitForeign will read
+		default: // the channel already holds an ErrDiverged, which awaitForeign will read
 		}
 	case p.opts.Fatal != nil:
 		p.opts.Fatal(err)
@@ -140,7 +140,7 @@ func (p *Peer) endConsensus(err error) {
 	}
 }
 
-// awaitForeign returns consensus.ErrForeign when this peer turns out to have applied changes that
+// awaitForeign returns consensus.ErrDiverged when this peer turns out to have applied changes that
 // the cluster has lost. It marks the data directory, so that the peer restarts as a new member.
 func (p *Peer) awaitForeign(ctx context.Context) error {
 	select {
@@ -156,7 +156,7 @@ func (p *Peer) awaitForeign(ctx context.Context) error {
 
 // Vacate takes a closed peer out of its empty cluster, after Serve has returned
 // members.ErrJoinsOther. The peer keeps its ID and its blocks. If the cluster is no longer empty,
-// Vacate changes nothing and returns consensus.ErrOccupied.
+// Vacate changes nothing and returns consensus.ErrNotEmpty.
 func Vacate(root string, logger *slog.Logger) (err error) {
 	dir, err := datadir.Open(root)
 	if err != nil {
@@ -167,7 +167,7 @@ func Vacate(root string, logger *slog.Logger) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := consensus.VacantOffline(dir.Cluster(), ident.ID, logger); err != nil {
+	if err := consensus.CheckEmptyOffline(dir.Cluster(), ident.ID, logger); err != nil {
 		return err
 	}
 	kept, err := dir.StartOver(ident)

@@ -144,8 +144,8 @@ func TestCopyJoinsAnew(t *testing.T) {
 	})
 
 	// A peer that finds foreign entries in its data does the same at its next start.
-	again.endConsensus(fmt.Errorf("%w: in a test", consensus.ErrForeign))
-	if err := <-again.served; !errors.Is(err, consensus.ErrForeign) {
+	again.endConsensus(fmt.Errorf("%w: in a test", consensus.ErrDiverged))
+	if err := <-again.served; !errors.Is(err, consensus.ErrDiverged) {
 		t.Errorf("serve: %v", err)
 	}
 	again.served <- nil

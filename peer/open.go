@@ -166,7 +166,7 @@ func (p *Peer) openHost(context.Context) (err error) {
 	var h host.Host
 	// A restored peer does not listen, because no other peer may reach it under its old identity.
 	if p.restored {
-		h, err = link.OpenCaller(libp2p.Identity(p.identity.PrivateKey), p.secrets.Network)
+		h, err = link.OpenDialOnlyHost(libp2p.Identity(p.identity.PrivateKey), p.secrets.Network)
 	} else {
 		h, err = link.OpenHost(link.HostOptions{
 			Listen: p.opts.Listen, Announce: p.opts.Announce, Key: p.identity.PrivateKey,
@@ -193,22 +193,22 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		DeadAfter: p.opts.DeadAfter,
 		Profile:   members.ProfileOf,
 		Draining:  members.Draining,
-		Gone:      members.Gone(p.opts.Machines),
+		CheckGone: members.Gone(p.opts.Machines),
 		Replaced:  members.Replaced,
 		PinSize: func(ctx context.Context, pin clusterapi.Pin, most uint64) (bytes uint64, known bool) {
 			bytes, known, err := p.localPins.Size(ctx, pin, most)
 			return bytes, known && err == nil
 		},
-		Outside:         p.whyOutside,
+		NotMemberReason: p.whyOutside,
 		ExpectsNoLeader: p.expectsNoLeader,
-		Frozen:          p.restored,
+		ReadOnly:        p.restored,
 		Now:             p.Now,
 		Observe:         p.opts.Observe,
-		Work:            &p.work,
+		IOCounters:      &p.work,
 		Tracer:          p.opts.Tracer,
 		Fatal:           p.endConsensus,
 	})
-	if errors.Is(err, consensus.ErrCorrupt) || errors.Is(err, consensus.ErrForeign) {
+	if errors.Is(err, consensus.ErrCorrupt) || errors.Is(err, consensus.ErrDiverged) {
 		err = fmt.Errorf("%w: %w", datadir.ErrDamaged, err)
 	}
 	if err != nil {
@@ -285,7 +285,7 @@ func (p *Peer) openPins(context.Context) error {
 		SizeOn: func(ctx context.Context, member peer.ID, c clusterapi.Cid) (uint64, error) {
 			ctx, stop := link.UntilSilent(ctx, member, p.members.Contacts.Alive)
 			defer stop()
-			return p.questions.size.Ask(ctx, member, c)
+			return p.questions.size.Call(ctx, member, c)
 		},
 		Blocks: p.node.Blockstore, MemberBlocks: p.members.Blocks(), Transport: p.Transport(),
 		Prefetcher: p.prefetcher, EarlyHolders: p.earlyHolders,

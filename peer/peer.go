@@ -88,7 +88,7 @@ type Peer struct {
 	restored bool
 	// startedEmpty is set if the peer had no cluster data when it was opened.
 	startedEmpty bool
-	// foreign passes a consensus.ErrForeign to awaitForeign. That error means that this peer has
+	// foreign passes a consensus.ErrDiverged to awaitForeign. That error means that this peer has
 	// applied changes that the cluster has lost.
 	foreign chan error
 
@@ -111,7 +111,7 @@ type closer struct {
 // It runs with the operator's rights, and fails if the configuration prevents this work. The peer
 // keeps serving other peers until Close.
 //
-// After consensus.ErrForeign or members.ErrReadmitted, close the peer and open it again. After
+// After consensus.ErrDiverged or members.ErrReadmitted, close the peer and open it again. After
 // ErrReplaced, close it, call Succeed, and open it again.
 func (p *Peer) Serve(ctx context.Context) error {
 	ctx = consensus.AsOperator(ctx)
@@ -122,7 +122,7 @@ func (p *Peer) Serve(ctx context.Context) error {
 	g.Go(func() error { return p.members.Serve(ctx) })
 	g.Go(func() error { return p.awaitForeign(ctx) })
 	g.Go(func() error { return p.reconciler.Serve(ctx) })
-	g.Go(func() error { return p.consensus.KeepTotals(ctx) })
+	g.Go(func() error { return p.consensus.MaintainTotals(ctx) })
 	g.Go(func() error { return p.pinset.Serve(ctx) })
 	g.Go(func() error { return p.watchOutages(ctx) })
 	g.Go(func() error { return p.servePublic(ctx) })
@@ -183,7 +183,7 @@ func (p *Peer) Ready() error {
 	switch status := p.consensus.Status(); {
 	case !p.consensus.CaughtUp(), p.exclusion.Removal() != nil:
 		return cmp.Or(p.whyOutside(), errors.New("catching up with the cluster"))
-	case status.Hangs:
+	case status.DiskHung:
 		return errors.New("the disk does not answer; check the volume")
 	case status.Leader == "":
 		return consensus.ErrNoLeader

@@ -20,9 +20,9 @@ import (
 // list before it reads the other peers' lists. If two members are removed concurrently, at least
 // one check thus sees both removals, and relies on the copies of neither member.
 type removals struct {
-	running   *link.Question[struct{}, []peer.ID]
-	withFiles *link.Question[struct{}, bool]
-	withdraw  *link.Question[struct{}, time.Duration]
+	running   *link.Method[struct{}, []peer.ID]
+	withFiles *link.Method[struct{}, bool]
+	withdraw  *link.Method[struct{}, time.Duration]
 
 	mu  sync.Mutex
 	ids []peer.ID
@@ -30,14 +30,14 @@ type removals struct {
 
 func (p *Peer) openRemovals(context.Context) error {
 	r := &p.removals
-	r.running = link.NewQuestion(p, "/node/removals", link.QuestionTimeout,
+	r.running = link.NewMethod(p, "/node/removals", link.CallTimeout,
 		func(context.Context, struct{}) ([]peer.ID, error) {
 			p.keeper.FindLost() // the caller is about to rely on this peer's copies
 			return r.list(), nil
 		})
-	r.withFiles = link.NewQuestion(p, "/node/files/whole", link.QuestionTimeout,
+	r.withFiles = link.NewMethod(p, "/node/files/whole", link.CallTimeout,
 		func(ctx context.Context, _ struct{}) (bool, error) { return p.files.Whole(ctx) })
-	r.withdraw = link.NewQuestion(p, "/node/withdraw", link.QuestionTimeout, p.withdraw)
+	r.withdraw = link.NewMethod(p, "/node/withdraw", link.CallTimeout, p.withdraw)
 	return nil
 }
 
@@ -73,7 +73,7 @@ func (p *Peer) awaitWithdrawal(ctx context.Context, id peer.ID) error {
 	if err := p.checkDispensable(ctx, id); err != nil {
 		return err
 	}
-	delay, err := p.removals.withdraw.Ask(ctx, id, struct{}{})
+	delay, err := p.removals.withdraw.Call(ctx, id, struct{}{})
 	if err != nil {
 		return keepMember("cannot take %s out of the load balancers: %w; try again", id, err)
 	}

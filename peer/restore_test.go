@@ -196,7 +196,7 @@ func TestRepeatedRestoreKeepsChanges(t *testing.T) {
 			t.Fatal(err)
 		}
 		entry, err := p.consensus.Local().Entry(ctx, pin.Cid)
-		if err != nil || !entry.Of("bob").Defined() || !entry.Of("").Defined() {
+		if err != nil || !entry.PinOf("bob").Defined() || !entry.PinOf("").Defined() {
 			t.Errorf("the claims are %v, %v, want the saved one and that of bob", entry.Claims, err)
 		}
 		if tokens, err := p.consensus.Values(ctx, "access/token/"); len(tokens) != n-1 {

@@ -32,7 +32,7 @@ func TestUpgradeFinishesAfterAWeek(t *testing.T) {
 	if capability.Finished(ctx, p.consensus, capability.Current+1) {
 		t.Error("the upgrade to a later release is finished")
 	}
-	must(p.consensus.Vacant(ctx))
+	must(p.consensus.CheckEmpty(ctx))
 	eventually(t, "the peer has its record", func() bool {
 		all, _ := p.consensus.Members(ctx)
 		return len(all) == 1

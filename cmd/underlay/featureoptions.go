@@ -127,7 +127,7 @@ func (d *daemon) consoleOptions() (console.Options, error) {
 	api := func(w http.ResponseWriter, r *http.Request) { d.private.ServeHTTP(w, r) }
 	return console.Options{
 		Overview: d.overview.Overview, Sites: d.sites, Buckets: d.s3.Buckets(), Shares: d.s3.Shares(),
-		Commands: d.rpc.Clients, API: http.HandlerFunc(api), Links: d.links.Ask, Hours: hours.Ask,
+		Commands: d.rpc.Clients, API: http.HandlerFunc(api), Links: d.links.Collect, Hours: hours.Collect,
 		Settings: d.settings.shown, Gateway: gatewayLinks(d.conf.Gateway), Backups: d.backups,
 		Sessions: d.guard, AccountName: d.guard.AccountName, CannotPublish: d.guard.CannotPublish,
 		Version: version(), Logger: d.log(logging.API),

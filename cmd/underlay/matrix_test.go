@@ -232,23 +232,23 @@ func thingsTable() string {
 	const own, other, operator = "the caller", "another account", ""
 	for _, thing := range []struct {
 		name   string
-		kind   consensus.Thing
+		kind   consensus.ResourceKind
 		owners []string
 	}{
-		{"pin", consensus.APin, []string{own, other, operator}},
-		{"claim, request", consensus.AClaim, []string{own, other, operator, consensus.Anybody}},
-		{"key, name", consensus.AKey, []string{own, other, operator}},
-		{"files", consensus.AFile, []string{own, other, consensus.Anybody}},
-		{"event", consensus.AnEvent, []string{own, other, operator}},
+		{"pin", consensus.KindPin, []string{own, other, operator}},
+		{"claim, request", consensus.KindClaim, []string{own, other, operator, consensus.Anybody}},
+		{"key, name", consensus.KindKey, []string{own, other, operator}},
+		{"files", consensus.KindFile, []string{own, other, consensus.Anybody}},
+		{"event", consensus.KindEvent, []string{own, other, operator}},
 	} {
 		for _, owner := range thing.owners {
 			table += "| " + thing.name + " | " + cmp.Or(owner, "the operator") + " |"
 			for _, who := range []consensus.Owner{{Name: own, Confined: true},
-				{Name: own, Confined: true, Apart: true}, {Name: own}} {
+				{Name: own, Confined: true, Tenant: true}, {Name: own}} {
 				if who.May(consensus.See, thing.kind, owner) {
 					table += " see"
 				}
-				if thing.kind != consensus.AnEvent && who.May(consensus.Change, thing.kind, owner) {
+				if thing.kind != consensus.KindEvent && who.May(consensus.Change, thing.kind, owner) {
 					table += ", change"
 				}
 				table += " |"

@@ -138,7 +138,7 @@ func (pr *process) serveUntilDone(ctx context.Context, timeout time.Duration) er
 func (pr *process) serveAndRejoin(ctx context.Context) error {
 	for {
 		err := pr.serve(ctx)
-		if errors.Is(err, consensus.ErrForeign) && ctx.Err() == nil {
+		if errors.Is(err, consensus.ErrDiverged) && ctx.Err() == nil {
 			continue
 		}
 		if errors.Is(err, members.ErrReadmitted) {

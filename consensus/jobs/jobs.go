@@ -56,20 +56,20 @@ type Runner struct {
 	// Begin records a new attempt at this peer's next job. It returns nil or ErrStopped if there is
 	// no such job. It is called after each change in Space, and again after an error.
 	Begin func(context.Context) (Attempt, error)
-	// Tidy is called after a job has ended or was stopped. It may be nil.
-	Tidy func(context.Context) error
+	// Cleanup is called after a job has ended or was stopped. It may be nil.
+	Cleanup func(context.Context) error
 }
 
 // Serve waits until this peer has caught up with the cluster. It then runs the jobs and the given
 // tasks concurrently, until ctx ends or a task fails.
-func (r Runner) Serve(ctx context.Context, beside ...func(context.Context) error) error {
+func (r Runner) Serve(ctx context.Context, tasks ...func(context.Context) error) error {
 	select {
 	case <-r.State.Ready(ctx):
 	case <-ctx.Done():
 		return nil
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	for _, task := range append(beside, r.OnChange(r.runNext)) {
+	for _, task := range append(tasks, r.OnChange(r.runNext)) {
 		g.Go(func() error { return task(ctx) })
 	}
 	return g.Wait()
@@ -95,10 +95,10 @@ func (r Runner) runNext(ctx context.Context) error {
 	if err != nil && !errors.Is(err, ErrStopped) {
 		return err
 	}
-	if r.Tidy == nil {
+	if r.Cleanup == nil {
 		return nil
 	}
-	return r.Tidy(ctx)
+	return r.Cleanup(ctx)
 }
 
 // supervise runs an attempt, saves its progress meanwhile, and commits its result.

@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// scripted is an attempt that reports one problem, and then works for three and a half saves.
-type scripted struct {
+// fakeAttempt is an attempt that reports one problem, and then works for three and a half saves.
+type fakeAttempt struct {
 	problem                  any
 	saveErr, workErr, endErr error
 
@@ -23,9 +23,9 @@ type scripted struct {
 	failure error // that End has got
 }
 
-func (s *scripted) ProblemsFile() string { return s.file }
+func (s *fakeAttempt) ProblemsFile() string { return s.file }
 
-func (s *scripted) Work(ctx context.Context, problems *Problems) error {
+func (s *fakeAttempt) Work(ctx context.Context, problems *Problems) error {
 	problems.Add(s.problem)
 	if !syncs.Sleep(ctx, 7*SaveEvery/2) {
 		return context.Cause(ctx)
@@ -33,12 +33,12 @@ func (s *scripted) Work(ctx context.Context, problems *Problems) error {
 	return s.workErr
 }
 
-func (s *scripted) Save(context.Context) error {
+func (s *fakeAttempt) Save(context.Context) error {
 	s.saves++
 	return s.saveErr
 }
 
-func (s *scripted) End(_ context.Context, failure error) error {
+func (s *fakeAttempt) End(_ context.Context, failure error) error {
 	s.ended, s.failure = true, failure
 	return s.endErr
 }
@@ -46,19 +46,19 @@ func (s *scripted) End(_ context.Context, failure error) error {
 func TestAttempts(t *testing.T) {
 	broken := errors.New("broken")
 	for name, row := range map[string]struct {
-		attempt       scripted
+		attempt       fakeAttempt
 		life          time.Duration // of the peer
 		saves         int
 		ended         bool
 		failure, want error
 	}{
-		"done":          {scripted{}, time.Hour, 3, true, nil, nil},
-		"failed":        {scripted{workErr: broken}, time.Hour, 3, true, broken, nil},
-		"failing saves": {scripted{saveErr: broken}, time.Hour, 3, true, nil, nil},
-		"stopped": {scripted{saveErr: ErrStopped, endErr: ErrStopped}, time.Hour, 1, true,
+		"done":          {fakeAttempt{}, time.Hour, 3, true, nil, nil},
+		"failed":        {fakeAttempt{workErr: broken}, time.Hour, 3, true, broken, nil},
+		"failing saves": {fakeAttempt{saveErr: broken}, time.Hour, 3, true, nil, nil},
+		"stopped": {fakeAttempt{saveErr: ErrStopped, endErr: ErrStopped}, time.Hour, 1, true,
 			ErrStopped, nil},
-		"no result":      {scripted{endErr: broken}, time.Hour, 3, true, nil, broken},
-		"the peer stops": {scripted{}, 3 * SaveEvery / 2, 1, false, nil, context.DeadlineExceeded},
+		"no result":      {fakeAttempt{endErr: broken}, time.Hour, 3, true, nil, broken},
+		"the peer stops": {fakeAttempt{}, 3 * SaveEvery / 2, 1, false, nil, context.DeadlineExceeded},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -67,7 +67,7 @@ func TestAttempts(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), row.life)
 				defer cancel()
 				err := Runner{Begin: func(context.Context) (Attempt, error) { return a, nil },
-					Tidy: func(context.Context) error { tidied = true; return nil }}.runNext(ctx)
+					Cleanup: func(context.Context) error { tidied = true; return nil }}.runNext(ctx)
 				if !errors.Is(err, row.want) || tidied != (row.want == nil) || a.saves != row.saves ||
 					a.ended != row.ended || !errors.Is(a.failure, row.failure) {
 					t.Errorf("got %v and %+v; tidied: %t", err, a, tidied)
@@ -82,7 +82,7 @@ func TestAttempts(t *testing.T) {
 
 func TestAnUnlistedProblemFailsTheAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := &scripted{file: filepath.Join(t.TempDir(), "problems"), problem: func() {}}
+		a := &fakeAttempt{file: filepath.Join(t.TempDir(), "problems"), problem: func() {}}
 		if err := supervise(t.Context(), a); err != nil || a.failure == nil {
 			t.Errorf("got %v, and the result %v", err, a.failure)
 		}

@@ -20,13 +20,14 @@ import (
 const (
 	// checkInterval is how often an elected member checks whether it may begin to work.
 	checkInterval = time.Second
-	// firstRetry is the pause after a failure. It doubles with each further failure, up to lastRetry.
+	// firstRetry is the pause after a failure. It doubles with each further failure, up to maxRetry.
 	firstRetry = time.Second
-	lastRetry  = time.Minute
+	maxRetry   = time.Minute
 	// warnAfter is the retry pause above which failures log warnings. Shorter outages are transient.
 	warnAfter = 10 * time.Second
-	// share bounds a duty's share of time: a pause lasts this many times as long as the preceding run.
-	share = 10
+	// pauseFactor bounds a duty's share of time: a pause lasts this many times as long as the
+	// preceding run.
+	pauseFactor = 10
 )
 
 // Task is one kind of work. Do and Every are required.
@@ -41,8 +42,8 @@ type Task struct {
 	// Spaces, if set, name the values that the duty works on. When nothing is left to do, the duty
 	// rests until one of them changes.
 	Spaces []string
-	// LongestRest, if set, ends a rest even without a change in Spaces.
-	LongestRest time.Duration
+	// MaxIdle, if set, ends a rest even without a change in Spaces.
+	MaxIdle time.Duration
 	// Begin is called when this member becomes the leader; may be nil.
 	Begin func()
 	// Do does the work that is due. more reports whether work is left.
@@ -113,7 +114,7 @@ func (r *runner) lead(ctx, term context.Context) error {
 	}
 	for pause := r.First; ; {
 		due := time.Now().Add(syncs.UntilTick(pause))
-		changed, err := r.rest(term)
+		changed, err := r.awaitChange(term)
 		if err != nil {
 			return err
 		}
@@ -127,15 +128,15 @@ func (r *runner) lead(ctx, term context.Context) error {
 	}
 }
 
-// rest waits for an unprocessed change in Spaces, and returns the index of the last change. Without
-// Spaces, it returns immediately.
-func (r *runner) rest(term context.Context) (changed uint64, err error) {
+// awaitChange waits for an unprocessed change in Spaces, and returns the index of the last change.
+// Without Spaces, it returns immediately.
+func (r *runner) awaitChange(term context.Context) (changed uint64, err error) {
 	if len(r.Spaces) == 0 {
 		return 0, nil
 	}
-	if r.LongestRest > 0 {
+	if r.MaxIdle > 0 {
 		var cancel context.CancelFunc
-		term, cancel = context.WithTimeout(term, syncs.UntilTick(r.LongestRest))
+		term, cancel = context.WithTimeout(term, syncs.UntilTick(r.MaxIdle))
 		defer cancel()
 	}
 	changed, err = r.state.NextValuesIn(term, r.Spaces, r.seen)
@@ -151,7 +152,7 @@ func (r *runner) run(ctx context.Context, changed uint64) (time.Duration, error)
 	more, err := r.Do(ctx)
 	if err != nil {
 		r.seen = 0 // so that no rest delays the retry
-		retry := syncs.Backoff(firstRetry, lastRetry, r.failures)
+		retry := syncs.Backoff(firstRetry, maxRetry, r.failures)
 		r.failures++
 		level := slog.LevelDebug
 		if retry > warnAfter {
@@ -169,5 +170,5 @@ func (r *runner) run(ctx context.Context, changed uint64) (time.Duration, error)
 	if r.Paced {
 		return r.Every, nil
 	}
-	return max(r.Every, share*time.Since(began)), nil
+	return max(r.Every, pauseFactor*time.Since(began)), nil
 }

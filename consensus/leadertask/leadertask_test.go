@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// office lets a test decide who leads, and which change of the values is the last.
-type office struct {
+// fakeState lets a test decide who leads, and which change of the values is the last.
+type fakeState struct {
 	leads  atomic.Bool
 	barred atomic.Bool // an elected member may not work yet
 	last   atomic.Uint64
@@ -22,28 +22,28 @@ type office struct {
 	elections, changes syncs.Broadcast
 }
 
-func (o *office) elect(leads bool) {
+func (o *fakeState) elect(leads bool) {
 	o.leads.Store(leads)
 	o.elections.Wake()
 }
 
-func (o *office) change(index uint64) {
+func (o *fakeState) change(index uint64) {
 	o.last.Store(index)
 	o.changes.Wake()
 }
 
-func (o *office) Elected() (bool, <-chan struct{}) {
+func (o *fakeState) Elected() (bool, <-chan struct{}) {
 	o.calls.Add(1)
 	changed := o.elections.Next()
 	return o.leads.Load(), changed
 }
 
-func (o *office) Leads() bool {
+func (o *fakeState) Leads() bool {
 	o.calls.Add(1)
 	return o.leads.Load() && !o.barred.Load()
 }
 
-func (o *office) NextValuesIn(ctx context.Context, _ []string, seen uint64) (uint64, error) {
+func (o *fakeState) NextValuesIn(ctx context.Context, _ []string, seen uint64) (uint64, error) {
 	o.calls.Add(1)
 	for changed := o.changes.Next(); o.last.Load() <= seen; changed = o.changes.Next() {
 		select {
@@ -56,9 +56,9 @@ func (o *office) NextValuesIn(ctx context.Context, _ []string, seen uint64) (uin
 }
 
 // run serves one duty in virtual time, until the function ends.
-func run(t *testing.T, d Task, f func(o *office)) {
+func run(t *testing.T, d Task, f func(o *fakeState)) {
 	synctest.Test(t, func(t *testing.T) {
-		o := &office{}
+		o := &fakeState{}
 		ctx, cancel := context.WithCancel(t.Context())
 		served := make(chan error, 1)
 		go func() { served <- Serve(ctx, o, slog.New(slog.DiscardHandler), d) }()
@@ -82,7 +82,7 @@ func TestOnlyTheLeaderWorks(t *testing.T) {
 	d := Task{Name: "test", Every: 10 * time.Second, First: time.Minute,
 		Begin: func() { terms.Add(1) },
 		Do:    func(context.Context) (bool, error) { runs.Add(1); return false, nil }}
-	run(t, d, func(o *office) {
+	run(t, d, func(o *fakeState) {
 		check := func(when string, want int64) {
 			t.Helper()
 			if runs.Load() != want {
@@ -118,7 +118,7 @@ func TestFailuresAreRepeated(t *testing.T) {
 		}
 		return false, nil
 	}}
-	run(t, d, func(o *office) {
+	run(t, d, func(o *fakeState) {
 		o.elect(true)
 		wait(time.Hour)
 		if runs.Load() < 60 || runs.Load() > 70 {
@@ -135,12 +135,12 @@ func TestFailuresAreRepeated(t *testing.T) {
 }
 
 // A duty on values rests until one of them changes, unless work is left.
-func TestTaskPauses(t *testing.T) {
+func TestTaskWaitsForChanges(t *testing.T) {
 	var runs atomic.Int64
 	var finished atomic.Bool
 	d := Task{Name: "test", Every: time.Second, Spaces: []string{"test"},
 		Do: func(context.Context) (bool, error) { runs.Add(1); return !finished.Load(), nil }}
-	run(t, d, func(o *office) {
+	run(t, d, func(o *fakeState) {
 		o.elect(true)
 		wait(time.Minute)
 		if runs.Load() != 0 {
@@ -167,10 +167,10 @@ func TestTaskPauses(t *testing.T) {
 }
 
 // Neither a follower nor a resting leader polls.
-func TestIdleDutiesSleep(t *testing.T) {
+func TestIdleTasksSleep(t *testing.T) {
 	d := Task{Name: "test", Every: time.Second / 10, Spaces: []string{"test"},
 		Do: func(context.Context) (bool, error) { return false, nil }}
-	run(t, d, func(o *office) {
+	run(t, d, func(o *fakeState) {
 		o.change(1)
 		for _, leads := range []bool{false, true, false} {
 			o.elect(leads)
@@ -186,11 +186,11 @@ func TestIdleDutiesSleep(t *testing.T) {
 
 // Each reason for work ends a rest within a second.
 func TestRestEnds(t *testing.T) {
-	for name, cause := range map[string]func(*office){
-		"a change":                          func(o *office) { o.change(2) },
-		"the longest rest is over":          func(*office) { wait(30 * time.Second) },
-		"a new term, without a visible gap": func(o *office) { o.elect(true) },
-		"the member may work at last": func(o *office) {
+	for name, cause := range map[string]func(*fakeState){
+		"a change":                          func(o *fakeState) { o.change(2) },
+		"the longest rest is over":          func(*fakeState) { wait(30 * time.Second) },
+		"a new term, without a visible gap": func(o *fakeState) { o.elect(true) },
+		"the member may work at last": func(o *fakeState) {
 			o.barred.Store(true)
 			o.change(2)
 			wait(time.Hour)
@@ -200,9 +200,9 @@ func TestRestEnds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var runs atomic.Int64
 			d := Task{Name: "test", Every: time.Second, Spaces: []string{"test"},
-				LongestRest: time.Minute,
-				Do:          func(context.Context) (bool, error) { runs.Add(1); return false, nil }}
-			run(t, d, func(o *office) {
+				MaxIdle: time.Minute,
+				Do:      func(context.Context) (bool, error) { runs.Add(1); return false, nil }}
+			run(t, d, func(o *fakeState) {
 				o.change(1)
 				o.elect(true)
 				wait(30 * time.Second)

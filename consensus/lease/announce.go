@@ -19,8 +19,8 @@ import (
 // announceTimeout bounds the delay that a connected, silent member causes.
 const announceTimeout = 250 * time.Millisecond
 
-// expectation is an announced change.
-type expectation struct {
+// announcement is an announced change.
+type announcement struct {
 	revision uint64 // before the change
 	since    time.Time
 }
@@ -28,23 +28,23 @@ type expectation struct {
 // Announce calls Expect on the connected members if ops change a published name. Call it before
 // their commit.
 func (l *Lease) Announce(ctx context.Context, ops []pinset.Op) {
-	if !slices.ContainsFunc(ops, changes(space.Name)) {
+	if !slices.ContainsFunc(ops, changesSpace(space.Name)) {
 		return
 	}
 	l.Expect()
 	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
-	var asking sync.WaitGroup
+	var calls sync.WaitGroup
 	for _, member := range l.cluster.Others() {
 		if l.cluster.Connected(member) {
-			asking.Go(func() { l.cluster.Expect(ctx, member) })
+			calls.Go(func() { l.cluster.Expect(ctx, member) })
 		}
 	}
-	asking.Wait()
+	calls.Wait()
 }
 
 // Expect makes Recent ask the leader until a leased value changes, for one Duration at most.
-func (l *Lease) Expect() { l.expected.Store(&expectation{l.cluster.LastLeased(), l.now()}) }
+func (l *Lease) Expect() { l.expected.Store(&announcement{l.cluster.LastLeased(), l.now()}) }
 
 // expects reports whether an announced change is still missing at a revision.
 func (l *Lease) expects(revision uint64) bool {

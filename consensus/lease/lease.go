@@ -10,7 +10,7 @@
 // Not promised: anything about a peer without a lease. [Lease.Ensure] refuses then, while
 // [Lease.Await] and [Lease.Recent] let a peer without a leader use its last known state.
 //
-// Start reading at [Lease.Renew] and [Lease.Settle].
+// Start reading at [Lease.Renew] and [Lease.AwaitMembers].
 package lease
 
 import (
@@ -32,12 +32,13 @@ const (
 	Duration = 2 * time.Second
 	// expiry is Duration with a margin for peers with slower clocks.
 	expiry = Duration + Duration/10
-	// askTimeout bounds a question to the leader.
-	askTimeout = 5 * time.Second
-	// patience is how long a renewal may take before it is overdue. It covers a usual election.
-	patience = 1500 * time.Millisecond
-	// step is the pause between two attempts of a renewal, and the unit in which patience is counted.
-	step = 100 * time.Millisecond
+	// barrierTimeout bounds a question to the leader.
+	barrierTimeout = 5 * time.Second
+	// overdueAfter is how long a renewal may take before it is overdue. It covers a usual election.
+	overdueAfter = 1500 * time.Millisecond
+	// retryPause is the pause between two attempts of a renewal, and the unit in which patience is
+	// counted.
+	retryPause = 100 * time.Millisecond
 )
 
 // Cluster is the consensus as a lease needs it.
@@ -67,15 +68,15 @@ type Lease struct {
 	cluster Cluster
 	now     func() time.Time
 
-	mu      sync.Mutex // held while derived values are updated, and while held is replaced
-	derived []func(context.Context) error
-	held    atomic.Pointer[grant]
+	mu     sync.Mutex // held while derived values are updated, and while held is replaced
+	caches []func(context.Context) error
+	held   atomic.Pointer[grant]
 
-	expected atomic.Pointer[expectation] // see announce.go
+	expected atomic.Pointer[announcement] // see announce.go
 
-	wanted  chan struct{} // signals Serve to renew the lease
-	overdue atomic.Bool   // the running renewal has outlasted patience, or cannot succeed
-	changed syncs.Broadcast
+	renewNow chan struct{} // signals Serve to renew the lease
+	overdue  atomic.Bool   // the running renewal has outlasted patience, or cannot succeed
+	changed  syncs.Broadcast
 }
 
 // grant is the result of one renewal.
@@ -85,25 +86,25 @@ type grant struct {
 
 // New returns a lease that is not held yet. now is this machine's clock. The caller runs Serve.
 func New(c Cluster, now func() time.Time) *Lease {
-	l := &Lease{cluster: c, now: now, wanted: make(chan struct{}, 1)}
+	l := &Lease{cluster: c, now: now, renewNow: make(chan struct{}, 1)}
 	l.held.Store(&grant{})
 	return l
 }
 
-// Derive extends the promise to a value in memory, such as compiled rules. update must bring it up
-// to date with this peer's applied state, and be cheap if nothing has changed.
-func (l *Lease) Derive(update func(context.Context) error) {
+// AddCache extends the promise to a value in memory, such as compiled rules. update must bring it
+// up to date with this peer's applied state, and be cheap if nothing has changed.
+func (l *Lease) AddCache(update func(context.Context) error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.derived = append(l.derived, update)
+	l.caches = append(l.caches, update)
 }
 
-// updateDerived brings the derived values up to date. A caller's context may show an earlier state,
+// updateCaches brings the derived values up to date. A caller's context may show an earlier state,
 // so it is not used.
-func (l *Lease) updateDerived() error {
+func (l *Lease) updateCaches() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, update := range l.derived {
+	for _, update := range l.caches {
 		if err := update(context.Background()); err != nil {
 			return err
 		}
@@ -115,12 +116,12 @@ func (l *Lease) updateDerived() error {
 // acknowledged before the call. The errors are those of Barrier and of the derived values.
 func (l *Lease) Renew(ctx context.Context) error {
 	next := &grant{since: l.now()}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
 	if err := l.cluster.Barrier(ctx); err != nil {
 		return err
 	}
-	if err := l.updateDerived(); err != nil {
+	if err := l.updateCaches(); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -132,14 +133,14 @@ func (l *Lease) Renew(ctx context.Context) error {
 	return nil
 }
 
-// holds reports whether this peer has a lease. From the middle of the lease on, it requests the
+// isHeld reports whether this peer has a lease. From the middle of the lease on, it requests the
 // next one.
-func (l *Lease) holds() bool {
+func (l *Lease) isHeld() bool {
 	since, now := l.held.Load().since, l.now()
 	if within(since, now, Duration/2) {
 		return true
 	}
-	syncs.Notify(l.wanted)
+	syncs.Notify(l.renewNow)
 	return within(since, now, Duration)
 }
 
@@ -156,7 +157,7 @@ func within(since, now time.Time, d time.Duration) bool {
 // Ensure returns nil once this peer has every acknowledged change of a leased value. It fails like
 // Renew.
 func (l *Lease) Ensure(ctx context.Context) error {
-	if l.holds() {
+	if l.isHeld() {
 		return nil
 	}
 	return l.Renew(ctx)
@@ -165,10 +166,10 @@ func (l *Lease) Ensure(ctx context.Context) error {
 // Await waits until this peer holds its lease, or the renewal is overdue. Only the first requests
 // of an outage wait.
 func (l *Lease) Await(ctx context.Context) {
-	if l.holds() || l.overdue.Load() {
+	if l.isHeld() || l.overdue.Load() {
 		return
 	}
-	for changed := l.changed.Next(); !l.holds() && !l.overdue.Load(); changed = l.changed.Next() {
+	for changed := l.changed.Next(); !l.isHeld() && !l.overdue.Load(); changed = l.changed.Next() {
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -180,24 +181,24 @@ func (l *Lease) Await(ctx context.Context) {
 // Revision returns a number that changes with the leased values. usable reports that Recent would
 // return nil without a wait.
 func (l *Lease) Revision() (revision uint64, usable bool) {
-	held := l.holds()
+	held := l.isHeld()
 	revision = l.cluster.LastLeased() // second, because a renewal may raise it
 	return revision, held && !l.expects(revision) || l.overdue.Load() && !l.cluster.HasLeader()
 }
 
-// Recent returns nil once this peer has every acknowledged change of a leased value, or has lost
-// its leader. It fails if the peer has a leader and cannot catch up in time.
-func (l *Lease) Recent(ctx context.Context) error {
+// EnsureUnlessLeaderless returns nil once this peer has every acknowledged change of a leased
+// value, or has lost its leader. It fails if the peer has a leader and cannot catch up in time.
+func (l *Lease) EnsureUnlessLeaderless(ctx context.Context) error {
 	l.Await(ctx)
 	if l.usable() {
 		return nil
 	}
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
 	watching.Go(func() { // the leader may go meanwhile
-		for syncs.Sleep(ctx, step) && !l.usable() {
+		for syncs.Sleep(ctx, retryPause) && !l.usable() {
 		}
 		cancel()
 	})
@@ -221,27 +222,27 @@ func (l *Lease) Serve(ctx context.Context) {
 	defer l.setOverdue(true)
 	for {
 		select {
-		case <-l.wanted:
+		case <-l.renewNow:
 		case <-ctx.Done():
 			return
 		}
 		if !within(l.held.Load().since, l.now(), Duration/2) {
-			l.insist(ctx)
+			l.renewWithRetries(ctx)
 			l.setOverdue(false)
 		}
 	}
 }
 
-// insist tries to renew the lease until it succeeds or ctx ends.
-func (l *Lease) insist(ctx context.Context) {
+// renewWithRetries tries to renew the lease until it succeeds or ctx ends.
+func (l *Lease) renewWithRetries(ctx context.Context) {
 	var counting sync.WaitGroup
 	defer counting.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	counting.Go(func() {
 		// Steps are counted instead of time, so that a suspended process is still patient afterwards.
-		for range patience / step {
-			if !syncs.Sleep(ctx, step) {
+		for range overdueAfter / retryPause {
+			if !syncs.Sleep(ctx, retryPause) {
 				return
 			}
 		}
@@ -255,7 +256,7 @@ func (l *Lease) insist(ctx context.Context) {
 		if err != nil && !errors.Is(err, context.DeadlineExceeded) { // no leader is expected
 			l.setOverdue(true)
 		}
-		if !syncs.Sleep(ctx, step) {
+		if !syncs.Sleep(ctx, retryPause) {
 			return
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// world is a cluster of this peer and one other member, in virtual time.
-type world struct {
+// fakeCluster is a cluster of this peer and one other member, in virtual time.
+type fakeCluster struct {
 	Grants
 	leaderless, lagging, silent, leaderGone atomic.Bool
 	// The other member is connected; has joined in an entry that this peer has not applied.
@@ -28,7 +28,7 @@ type world struct {
 
 const other = peer.ID("other")
 
-func (w *world) Barrier(ctx context.Context) error {
+func (w *fakeCluster) Barrier(ctx context.Context) error {
 	w.barriers.Add(1)
 	for w.leaderless.Load() || w.lagging.Load() {
 		if time.Sleep(10 * time.Millisecond); ctx.Err() != nil {
@@ -38,44 +38,44 @@ func (w *world) Barrier(ctx context.Context) error {
 	return nil
 }
 
-func (w *world) LastLeased() uint64              { return w.changes.Load() }
-func (w *world) Expect(context.Context, peer.ID) { w.announcements.Add(1) }
-func (w *world) HasLeader() bool                 { return !w.leaderless.Load() }
-func (w *world) Connected(peer.ID) bool          { return w.connected.Load() }
+func (w *fakeCluster) LastLeased() uint64              { return w.changes.Load() }
+func (w *fakeCluster) Expect(context.Context, peer.ID) { w.announcements.Add(1) }
+func (w *fakeCluster) HasLeader() bool                 { return !w.leaderless.Load() }
+func (w *fakeCluster) Connected(peer.ID) bool          { return w.connected.Load() }
 
-func (w *world) WaitApplied(context.Context, uint64) error {
+func (w *fakeCluster) WaitApplied(context.Context, uint64) error {
 	if w.joined.Load() {
-		time.Sleep(step)
+		time.Sleep(retryPause)
 		w.joined.Store(false)
 	}
 	return nil
 }
 
-func (w *world) Others() []peer.ID {
+func (w *fakeCluster) Others() []peer.ID {
 	if w.joined.Load() {
 		return nil
 	}
 	return []peer.ID{other}
 }
 
-func (w *world) Remaining(_ context.Context, members []peer.ID) ([]time.Duration, error) {
+func (w *fakeCluster) Remaining(_ context.Context, members []peer.ID) ([]time.Duration, error) {
 	if w.leaderGone.Load() {
 		return nil, errors.New("no leader")
 	}
 	return w.Grants.Remaining(1, members), nil
 }
 
-func (w *world) Confirm(context.Context, peer.ID, uint64) error {
+func (w *fakeCluster) Confirm(context.Context, peer.ID, uint64) error {
 	if w.silent.Load() {
 		return errors.New("no answer")
 	}
 	return nil
 }
 
-// inWorld runs a test with a served lease.
-func inWorld(t *testing.T, test func(*testing.T, *world, *Lease)) {
+// withCluster runs a test with a served lease.
+func withCluster(t *testing.T, test func(*testing.T, *fakeCluster, *Lease)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := new(world)
+		w := new(fakeCluster)
 		l := New(w, time.Now)
 		var serving sync.WaitGroup
 		serving.Go(func() { l.Serve(t.Context()) })
@@ -108,7 +108,7 @@ func TestSettle(t *testing.T) {
 		"an idle member and a name": {"name/a", time.Minute, "silent connected", 0},
 		"an idle member and a user": {"access/a", time.Minute, "silent connected", expiry},
 	} {
-		test := func(t *testing.T, w *world, l *Lease) {
+		test := func(t *testing.T, w *fakeCluster, l *Lease) {
 			w.Record(1, other)
 			time.Sleep(c.asked)
 			facts := map[string]*atomic.Bool{"silent": &w.silent, "leaderGone": &w.leaderGone,
@@ -117,13 +117,13 @@ func TestSettle(t *testing.T) {
 				facts[fact].Store(true)
 			}
 			took, err := timed(t, func(ctx context.Context) error {
-				return l.Settle(ctx, 1, []pinset.Op{pinset.DelValueOp(c.key)})
+				return l.AwaitMembers(ctx, 1, []pinset.Op{pinset.DelValueOp(c.key)})
 			})
 			if took != c.want || err != nil {
 				t.Errorf("took %s, want %s; error %v", took, c.want, err)
 			}
 		}
-		t.Run(name, func(t *testing.T) { inWorld(t, test) })
+		t.Run(name, func(t *testing.T) { withCluster(t, test) })
 	}
 }
 
@@ -143,15 +143,15 @@ func TestNewLeaderAssumesLeases(t *testing.T) {
 
 // Steady requests never wait, and cost one question a second. An idle peer asks nothing.
 func TestRenewal(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world, l *Lease) {
+	withCluster(t, func(t *testing.T, w *fakeCluster, l *Lease) {
 		var updates atomic.Int64
-		l.Derive(func(context.Context) error { updates.Add(1); return nil })
+		l.AddCache(func(context.Context) error { updates.Add(1); return nil })
 		l.Await(t.Context())
 		for range 100 {
 			if _, usable := l.Revision(); !usable {
 				t.Fatal("the lease has expired between two requests")
 			}
-			time.Sleep(step)
+			time.Sleep(retryPause)
 		}
 		time.Sleep(time.Hour)
 		if n := w.barriers.Load(); n != 10 || updates.Load() != n {
@@ -162,10 +162,10 @@ func TestRenewal(t *testing.T) {
 
 // A peer without a lease uses its last known state only if it has no leader.
 func TestWithoutALease(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world, l *Lease) {
+	withCluster(t, func(t *testing.T, w *fakeCluster, l *Lease) {
 		w.leaderless.Store(true)
-		for _, want := range []time.Duration{patience, 0} {
-			if took, err := timed(t, l.Recent); took != want || err != nil {
+		for _, want := range []time.Duration{overdueAfter, 0} {
+			if took, err := timed(t, l.EnsureUnlessLeaderless); took != want || err != nil {
 				t.Errorf("without a leader: took %s, want %s; error %v", took, want, err)
 			}
 		}
@@ -174,14 +174,14 @@ func TestWithoutALease(t *testing.T) {
 		}
 		w.lagging.Store(true)
 		w.leaderless.Store(false)
-		if _, usable := l.Revision(); usable || l.Recent(t.Context()) == nil {
+		if _, usable := l.Revision(); usable || l.EnsureUnlessLeaderless(t.Context()) == nil {
 			t.Error("a peer that lags behind its leader resolves names")
 		}
 		w.lagging.Store(false)
 		time.Sleep(time.Minute) // it recovers without a request
 		w.leaderless.Store(true)
 		time.AfterFunc(time.Second, func() { w.leaderless.Store(false) })
-		if took, err := timed(t, l.Recent); took < time.Second || err != nil {
+		if took, err := timed(t, l.EnsureUnlessLeaderless); took < time.Second || err != nil {
 			t.Errorf("a short election was not waited out: took %s; error %v", took, err)
 		}
 	})
@@ -189,7 +189,7 @@ func TestWithoutALease(t *testing.T) {
 
 // Each request asks the leader while a new version is on its way, or until it is overdue.
 func TestAnnouncedChange(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world, l *Lease) {
+	withCluster(t, func(t *testing.T, w *fakeCluster, l *Lease) {
 		w.connected.Store(true)
 		for i, end := range []func(){func() { w.changes.Add(1) }, func() { time.Sleep(Duration) }} {
 			l.Await(t.Context())

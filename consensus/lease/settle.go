@@ -14,28 +14,28 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// Settle waits until no peer trusts a state without the committed entry index, which has ops. It
-// returns immediately unless they change a leased value. The only error is ctx's.
-func (l *Lease) Settle(ctx context.Context, index uint64, ops []pinset.Op) error {
+// AwaitMembers waits until no peer trusts a state without the committed entry index, which has ops.
+// It returns immediately unless they change a leased value. The only error is ctx's.
+func (l *Lease) AwaitMembers(ctx context.Context, index uint64, ops []pinset.Op) error {
 	if !slices.ContainsFunc(ops, pinset.Op.Leased) {
 		return nil
 	}
 	all, cancel := context.WithTimeout(ctx, expiry) // every earlier lease has expired by then
 	defer cancel()
 	// This peer comes first, because it may not know all members before it has the entry.
-	for l.Confirm(all, index) != nil && syncs.Sleep(all, step) {
+	for l.Confirm(all, index) != nil && syncs.Sleep(all, retryPause) {
 	}
-	members, credentials := l.cluster.Others(), slices.ContainsFunc(ops, changes(space.Access))
+	members, credentials := l.cluster.Others(), slices.ContainsFunc(ops, changesSpace(space.Access))
 	var waiting sync.WaitGroup
 	for i, remaining := range l.remaining(all, members) {
-		waiting.Go(func() { l.settleWith(all, members[i], index, remaining, credentials) })
+		waiting.Go(func() { l.awaitMember(all, members[i], index, remaining, credentials) })
 	}
 	waiting.Wait()
 	return ctx.Err()
 }
 
-// settleWith waits until a member has confirmed an entry, or its lease has expired, or ctx ends.
-func (l *Lease) settleWith(ctx context.Context, member peer.ID, index uint64,
+// awaitMember waits until a member has confirmed an entry, or its lease has expired, or ctx ends.
+func (l *Lease) awaitMember(ctx context.Context, member peer.ID, index uint64,
 	remaining time.Duration, credentials bool) {
 	leased, cancel := context.WithTimeout(ctx, remaining)
 	defer cancel()
@@ -44,12 +44,12 @@ func (l *Lease) settleWith(ctx context.Context, member peer.ID, index uint64,
 		ctx = leased
 	}
 	for ctx.Err() == nil && l.cluster.Confirm(ctx, member, index) != nil {
-		syncs.Sleep(ctx, step)
+		syncs.Sleep(ctx, retryPause)
 	}
 }
 
-// changes selects the operations on the values of a space.
-func changes(name string) func(pinset.Op) bool {
+// changesSpace selects the operations on the values of a space.
+func changesSpace(name string) func(pinset.Op) bool {
 	prefix := name + "/"
 	return func(op pinset.Op) bool {
 		return op.Value.Key == name || strings.HasPrefix(op.Value.Key, prefix)
@@ -75,15 +75,15 @@ func (l *Lease) Confirm(ctx context.Context, index uint64) error {
 	if err := l.cluster.WaitApplied(ctx, index); err != nil {
 		return err
 	}
-	return l.updateDerived()
+	return l.updateCaches()
 }
 
 // Grants is the leader's record of the leases. Its zero value is ready to use.
 type Grants struct {
-	mu    sync.Mutex
-	term  uint64
-	began time.Time // no lease of an earlier term has started later
-	asked map[peer.ID]time.Time
+	mu          sync.Mutex
+	term        uint64
+	began       time.Time // no lease of an earlier term has started later
+	lastBarrier map[peer.ID]time.Time
 }
 
 // Record notes a member's barrier, which may start a lease. The leader of term must call it before
@@ -91,8 +91,8 @@ type Grants struct {
 func (g *Grants) Record(term uint64, member peer.ID) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.enter(term)
-	g.asked[member] = time.Now()
+	g.startTerm(term)
+	g.lastBarrier[member] = time.Now()
 }
 
 // Remaining returns how long the lease of each member may still last. It is not positive for a
@@ -100,10 +100,10 @@ func (g *Grants) Record(term uint64, member peer.ID) {
 func (g *Grants) Remaining(term uint64, members []peer.ID) []time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.enter(term)
+	g.startTerm(term)
 	times := make([]time.Duration, len(members))
 	for i, id := range members {
-		since, asked := g.asked[id]
+		since, asked := g.lastBarrier[id]
 		if !asked {
 			since = g.began
 		}
@@ -112,9 +112,9 @@ func (g *Grants) Remaining(term uint64, members []peer.ID) []time.Duration {
 	return times
 }
 
-// enter starts afresh in a new term, because any member may have a lease from another leader.
-func (g *Grants) enter(term uint64) {
-	if term > g.term || g.asked == nil {
-		g.term, g.began, g.asked = term, time.Now(), make(map[peer.ID]time.Time)
+// startTerm starts afresh in a new term, because any member may have a lease from another leader.
+func (g *Grants) startTerm(term uint64) {
+	if term > g.term || g.lastBarrier == nil {
+		g.term, g.began, g.lastBarrier = term, time.Now(), make(map[peer.ID]time.Time)
 	}
 }

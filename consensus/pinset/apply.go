@@ -30,8 +30,8 @@ func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0
 // and reach the disk together. It returns a Reply for each new entry that holds operations.
 func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	replies := make([]any, len(logs))
-	a := application{Machine: m, batch: m.db.NewBatch(), slots: make(map[string]*slot),
-		index: m.Applied(), difference: make(groups)}
+	a := batchApplier{Machine: m, batch: m.db.NewBatch(), slots: make(map[string]*slot),
+		index: m.Applied(), totalsDelta: make(groups)}
 	defer a.batch.Close()
 	for i, l := range logs {
 		// Skip entries without operations, and entries that raft repeats after a restart. Leaders of
@@ -39,7 +39,7 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 		if l.Type != raft.LogCommand || len(l.Data) == 0 || l.Index <= a.index {
 			continue
 		}
-		if m.broken != nil {
+		if m.failure != nil {
 			break
 		}
 		r, err := a.apply(l)
@@ -48,22 +48,22 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 		}
 		replies[i] = r
 	}
-	if m.broken == nil {
+	if m.failure == nil {
 		if err := a.commit(); err != nil {
 			m.fail(fmt.Errorf("apply up to entry %d: %w", a.index, err))
 		}
 	}
-	if m.broken != nil {
+	if m.failure != nil {
 		for i := range replies {
-			replies[i] = Reply{Err: m.broken}
+			replies[i] = Reply{Err: m.failure}
 		}
 	}
 	return replies
 }
 
-// application is one ApplyBatch in progress. Operations change only slots, the in-memory copies of
+// batchApplier is one ApplyBatch in progress. Operations change only slots, the in-memory copies of
 // keys; commit writes the changed slots.
-type application struct {
+type batchApplier struct {
 	*Machine
 	batch database.Batch
 	index uint64           // index of the last entry applied
@@ -71,7 +71,7 @@ type application struct {
 	slots map[string]*slot // the keys read or changed so far
 	undo  []undo           // the current call's changes, to undo if it fails
 
-	difference groups // the batch's changes to the Totals
+	totalsDelta groups // the batch's changes to the Totals
 
 	events []Event
 	first  int       // a.events[first:] are the events of the current log entry
@@ -81,7 +81,7 @@ type application struct {
 	detail string    // Event.Detail of the current call
 }
 
-func (a *application) apply(l *raft.Log) (Reply, error) {
+func (a *batchApplier) apply(l *raft.Log) (Reply, error) {
 	e, err := decodeEntry(l.Data)
 	if err != nil {
 		return Reply{}, err
@@ -112,12 +112,12 @@ func (a *application) apply(l *raft.Log) (Reply, error) {
 
 // applyCall applies the operations in order; each sees the effects of the earlier ones. If one
 // operation of an atomic call fails, all are undone.
-func (a *application) applyCall(call entryCall) ([]byte, error) {
+func (a *batchApplier) applyCall(call entryCall) ([]byte, error) {
 	a.undo = a.undo[:0]
 	before := len(a.events)
-	a.by = call.by(0)
-	a.source = call.by(1)
-	a.detail = call.by(2)
+	a.by = call.attribution(0)
+	a.source = call.attribution(1)
+	a.detail = call.attribution(2)
 	codes := make([]byte, len(call.ops))
 	failed := false
 	for i := range call.ops {
@@ -144,7 +144,7 @@ func (a *application) applyCall(call entryCall) ([]byte, error) {
 	return codes, nil
 }
 
-func (a *application) applyOp(op *Op) (byte, error) {
+func (a *batchApplier) applyOp(op *Op) (byte, error) {
 	switch op.Kind {
 	case OpSetMember, OpDelMember:
 		return resultOK, a.applyMember(op)
@@ -186,7 +186,7 @@ func (a *application) applyOp(op *Op) (byte, error) {
 }
 
 // remove removes the pin or value of the operation, if there is one.
-func (a *application) remove(op *Op, s *slot) (byte, error) {
+func (a *batchApplier) remove(op *Op, s *slot) (byte, error) {
 	if s.value == nil {
 		return resultNotFound, nil
 	}
@@ -195,28 +195,28 @@ func (a *application) remove(op *Op, s *slot) (byte, error) {
 	if err != nil || op.Kind != OpUnpin {
 		return resultOK, err
 	}
-	return resultOK, a.countFor(op.Pin.Cid)
+	return resultOK, a.setCharges(op.Pin.Cid)
 }
 
 // addEvent records the event of a pin or unpin operation. The parameter stored is the encoded pin
 // before the change.
-func (a *application) addEvent(op *Op, stored []byte) error {
+func (a *batchApplier) addEvent(op *Op, stored []byte) error {
 	if !op.ChangesPin() {
 		return nil
 	}
-	shares, err := sharesOf(stored, op, a.by)
+	shares, err := accountChanges(stored, op, a.by)
 	if err != nil {
 		return err
 	}
 	at := Position{a.index, uint64(len(a.events)-a.first) + 1}
 	a.events = append(a.events, Event{At: at, Kind: op.Kind, Cid: op.Pin.Cid, Name: op.Pin.Name,
-		Time: a.time, By: a.by, Source: a.source, Detail: a.detail, Shares: shares})
+		Time: a.time, By: a.by, Source: a.source, Detail: a.detail, Accounts: shares})
 	return nil
 }
 
-// by returns the data that the call's operation i writes to the reserved key ByKey. It returns ""
-// for any other operation.
-func (call entryCall) by(i int) string {
+// attribution returns the data that the call's operation i writes to the reserved key ByKey. It
+// returns "" for any other operation.
+func (call entryCall) attribution(i int) string {
 	if i < len(call.ops) && call.ops[i].Kind == OpSetValue && call.ops[i].Value.Key == ByKey {
 		return string(call.ops[i].Value.Data)
 	}
@@ -231,7 +231,7 @@ func (op *Op) storeKey() []byte {
 	return pinKey(op.Pin.Cid)
 }
 
-func (a *application) applyMember(op *Op) error {
+func (a *batchApplier) applyMember(op *Op) error {
 	var record []byte
 	if op.Kind == OpSetMember {
 		// An empty record must not be nil, because set would delete the key.

@@ -93,9 +93,10 @@ func (m *Machine) Next(ctx context.Context) (Changes, error) {
 	}
 }
 
-// Unhandled returns the changes that the consumer of Next may not have handled yet: the waiting
-// ones, and those that it has last received. A CID may appear twice. Any goroutine may call it.
-func (m *Machine) Unhandled() Changes {
+// UnhandledChanges returns the changes that the consumer of Next may not have handled yet: the
+// waiting ones, and those that it has last received. A CID may appear twice. Any goroutine may call
+// it.
+func (m *Machine) UnhandledChanges() Changes {
 	d := m.dirty
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -10,9 +10,9 @@ import (
 
 // charge counts a pin toward its account's quota, or returns the code of the quota that it exceeds.
 // s is the slot of the pin before the operation.
-func (a *application) charge(op *Op, s *slot) (byte, error) {
+func (a *batchApplier) charge(op *Op, s *slot) (byte, error) {
 	want := op.charge
-	held, err := a.counted(op.Pin.Cid)
+	held, err := a.charges(op.Pin.Cid)
 	if err != nil {
 		return 0, err
 	}
@@ -23,11 +23,11 @@ func (a *application) charge(op *Op, s *slot) (byte, error) {
 			return 0, err
 		}
 	}
-	mine := slices.IndexFunc(held, func(c Counted) bool { return c.Account == want.Account })
+	mine := slices.IndexFunc(held, func(c StoredCharge) bool { return c.Account == want.Account })
 	if !fresh && (mine < 0 || held[mine].Settled || !want.Known) {
 		return resultOK, nil
 	}
-	var before Counted
+	var before StoredCharge
 	if mine >= 0 {
 		before = held[mine]
 	}
@@ -35,42 +35,42 @@ func (a *application) charge(op *Op, s *slot) (byte, error) {
 	if err != nil || code != resultOK {
 		return code, err
 	}
-	return resultOK, a.countFor(op.Pin.Cid, want.counted(want.Known))
+	return resultOK, a.setCharges(op.Pin.Cid, want.stored(want.Known))
 }
 
 // recount removes the charges of accounts that no longer have a claim on the pin. It adds the
 // operation's charge if that account has a claim but no charge yet, and the pin fits its quota. It
 // settles unknown sizes at 0 bytes, so that one owner's quota cannot remove a pin with several
 // owners.
-func (a *application) recount(op *Op) (byte, error) {
+func (a *batchApplier) recount(op *Op) (byte, error) {
 	claimed := func(account string) bool {
 		return slices.ContainsFunc(op.claims, func(c Claim) bool { return c.Account == account })
 	}
-	held, err := a.counted(op.Pin.Cid)
+	held, err := a.charges(op.Pin.Cid)
 	if err != nil {
 		return 0, err
 	}
-	held = slices.DeleteFunc(held, func(c Counted) bool { return !claimed(c.Account) })
+	held = slices.DeleteFunc(held, func(c StoredCharge) bool { return !claimed(c.Account) })
 	for i := range held {
 		held[i].Settled = true
 	}
 	want := op.charge
-	if want == nil || !claimed(want.Account) || slices.ContainsFunc(held, func(c Counted) bool {
+	if want == nil || !claimed(want.Account) || slices.ContainsFunc(held, func(c StoredCharge) bool {
 		return c.Account == want.Account
 	}) {
-		return resultOK, a.countFor(op.Pin.Cid, held...)
+		return resultOK, a.setCharges(op.Pin.Cid, held...)
 	}
-	code, err := a.admit(want, Counted{}, true)
+	code, err := a.admit(want, StoredCharge{}, true)
 	if err != nil || code != resultOK {
 		return code, err
 	}
-	return resultOK, a.countFor(op.Pin.Cid, append(held, want.counted(true))...)
+	return resultOK, a.setCharges(op.Pin.Cid, append(held, want.stored(true))...)
 }
 
 // admit checks that a new charge fits its account's quota, and then stores the charge's limits in
 // the account. The parameter before is the account's existing charge for the pin, which the new one
 // replaces.
-func (a *application) admit(want *Charge, before Counted, known bool) (byte, error) {
+func (a *batchApplier) admit(want *Charge, before StoredCharge, known bool) (byte, error) {
 	account, err := a.account(want.Account)
 	if err != nil {
 		return 0, err
@@ -82,7 +82,7 @@ func (a *application) admit(want *Charge, before Counted, known bool) (byte, err
 		after.Bytes -= before.Bytes
 		pins = 0
 	}
-	if code := after.checkLimits(pins, want.counted(known).Bytes, known); code != resultOK {
+	if code := after.checkLimits(pins, want.stored(known).Bytes, known); code != resultOK {
 		return code, nil
 	}
 	return resultOK, a.set(accountKey(want.Account), account.encode())
@@ -99,12 +99,12 @@ func becomesRecursive(stored []byte, pin clusterapi.Pin) (bool, error) {
 
 // settle sets the size of a pin charged to an account, or removes the pin if the size exceeds the
 // quota.
-func (a *application) settle(op *Op, s *slot) (byte, error) {
-	held, err := a.counted(op.Pin.Cid)
+func (a *batchApplier) settle(op *Op, s *slot) (byte, error) {
+	held, err := a.charges(op.Pin.Cid)
 	if err != nil {
 		return 0, err
 	}
-	open := slices.IndexFunc(held, func(c Counted) bool { return !c.Settled })
+	open := slices.IndexFunc(held, func(c StoredCharge) bool { return !c.Settled })
 	if s.value == nil || open < 0 {
 		return resultNotFound, nil
 	}
@@ -118,12 +118,12 @@ func (a *application) settle(op *Op, s *slot) (byte, error) {
 	}
 	held[open].Bytes = op.Bytes
 	held[open].Settled = true
-	return resultOK, a.countFor(op.Pin.Cid, held...)
+	return resultOK, a.setCharges(op.Pin.Cid, held...)
 }
 
-// countFor charges a pin to exactly these accounts.
-func (a *application) countFor(c clusterapi.Cid, next ...Counted) error {
-	before, err := a.counted(c)
+// setCharges charges a pin to exactly these accounts.
+func (a *batchApplier) setCharges(c clusterapi.Cid, next ...StoredCharge) error {
+	before, err := a.charges(c)
 	if err != nil || len(before) == 0 && len(next) == 0 {
 		return err
 	}
@@ -173,7 +173,7 @@ func (a *application) countFor(c clusterapi.Cid, next ...Counted) error {
 }
 
 // set sets the value of a key; nil deletes it.
-func (a *application) set(key, value []byte) error {
+func (a *batchApplier) set(key, value []byte) error {
 	s, err := a.slot(key)
 	if err != nil {
 		return err
@@ -182,16 +182,16 @@ func (a *application) set(key, value []byte) error {
 	return nil
 }
 
-// counted returns the accounts that a pin is charged to.
-func (a *application) counted(c clusterapi.Cid) ([]Counted, error) {
+// charges returns the accounts that a pin is charged to.
+func (a *batchApplier) charges(c clusterapi.Cid) ([]StoredCharge, error) {
 	s, err := a.slot(chargeKey(c))
 	if err != nil || s.value == nil {
 		return nil, err
 	}
-	return decodeCounted(s.value)
+	return decodeStoredCharges(s.value)
 }
 
-func (a *application) account(name string) (Account, error) {
+func (a *batchApplier) account(name string) (Account, error) {
 	s, err := a.slot(accountKey(name))
 	if err != nil || s.value == nil {
 		return Account{}, err
@@ -208,13 +208,13 @@ func (s *Store) Account(name string) (Account, error) {
 	return decodeAccount(stored)
 }
 
-// Counted returns the accounts that a pin is charged to.
-func (s *Store) Counted(ctx context.Context, c clusterapi.Cid) ([]Counted, error) {
-	stored, err := s.lookUp(s.at(ctx), chargeKey(c))
+// Charges returns the accounts that a pin is charged to.
+func (s *Store) Charges(ctx context.Context, c clusterapi.Cid) ([]StoredCharge, error) {
+	stored, err := s.lookUp(s.sourceFor(ctx), chargeKey(c))
 	if err != nil || stored == nil {
 		return nil, err
 	}
-	return decodeCounted(stored)
+	return decodeStoredCharges(stored)
 }
 
 // Unsettled returns up to limit CIDs, in byte order, whose pins are charged to an account but have

@@ -16,16 +16,16 @@ import (
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
-// teller applies calls one by one, each in its own entry.
-type teller struct {
+// quotaRig applies calls one by one, each in its own entry.
+type quotaRig struct {
 	*testing.T
 	machine *Machine
 	last    uint64
 }
 
-func newTeller(t *testing.T) *teller { return &teller{t, testMachine(t, t.TempDir()), 0} }
+func newQuotaRig(t *testing.T) *quotaRig { return &quotaRig{t, testMachine(t, t.TempDir()), 0} }
 
-func (b *teller) do(atomic bool, ops ...Op) []error {
+func (b *quotaRig) do(atomic bool, ops ...Op) []error {
 	b.Helper()
 	body, err := EncodeCall(atomic, ops...)
 	if err != nil {
@@ -45,7 +45,7 @@ func (b *teller) do(atomic bool, ops ...Op) []error {
 }
 
 // gives checks the result of one operation.
-func (b *teller) gives(want error, op Op) {
+func (b *quotaRig) gives(want error, op Op) {
 	b.Helper()
 	if got := b.do(false, op)[0]; !errors.Is(got, want) {
 		b.Errorf("operation on %s: %v, want %v", op.Pin.Cid, got, want)
@@ -53,7 +53,7 @@ func (b *teller) gives(want error, op Op) {
 }
 
 // has checks the usage of an account.
-func (b *teller) has(name string, pins, bytes uint64) {
+func (b *quotaRig) has(name string, pins, bytes uint64) {
 	b.Helper()
 	got, err := b.machine.Account(name)
 	if err != nil || got.Pins != pins || got.Bytes != bytes {
@@ -61,7 +61,7 @@ func (b *teller) has(name string, pins, bytes uint64) {
 	}
 }
 
-func (b *teller) unsettled(want ...clusterapi.Cid) {
+func (b *quotaRig) unsettled(want ...clusterapi.Cid) {
 	b.Helper()
 	got, err := b.machine.Unsettled(b.Context(), clusterapi.CidUndef, 100)
 	slices.SortFunc(want, func(x, y clusterapi.Cid) int { return bytes.Compare(x.Bytes(), y.Bytes()) })
@@ -80,7 +80,7 @@ func ofUnknownSize(name string, n int, maxPins, maxBytes uint64) Op {
 
 // Pins within the quota are stored. Others change nothing. An unpin by any account frees quota.
 func TestPinsCountForAnAccount(t *testing.T) {
-	b := newTeller(t)
+	b := newQuotaRig(t)
 	b.gives(nil, ofSize("a", 1, 60, 2, 100))
 	b.gives(ErrOverBytes, ofSize("a", 2, 41, 2, 100))
 	b.gives(nil, ofSize("a", 2, 40, 2, 100))
@@ -103,7 +103,7 @@ func TestPinsCountForAnAccount(t *testing.T) {
 
 // A changed pin counts for the same accounts as before, unless it was direct and becomes recursive.
 func TestChangedPinsCountAsBefore(t *testing.T) {
-	b := newTeller(t)
+	b := newQuotaRig(t)
 	b.gives(nil, PinOp(plainPin(1)))
 	b.gives(nil, ofSize("a", 1, 10, 1, 10)) // another account's already
 	b.has("a", 0, 0)
@@ -127,7 +127,7 @@ func TestChangedPinsCountAsBefore(t *testing.T) {
 // Pins of unknown size count with 0 bytes until they are settled. Those that prove too large are
 // removed.
 func TestPinsOfUnknownSize(t *testing.T) {
-	b := newTeller(t)
+	b := newQuotaRig(t)
 	b.gives(nil, ofUnknownSize("a", 1, 9, 100))
 	b.gives(nil, ofUnknownSize("a", 2, 9, 100))
 	b.gives(nil, ofUnknownSize("a", 3, 9, 100))
@@ -141,7 +141,7 @@ func TestPinsOfUnknownSize(t *testing.T) {
 	if _, err := b.machine.Get(t.Context(), pintest.Cid(2)); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("a pin that is too large: %v", err)
 	}
-	if cids, _, ok := b.machine.Removed(0); !ok ||
+	if cids, _, ok := b.machine.UnpinnedSince(0); !ok ||
 		!slices.Equal(cids, []clusterapi.Cid{pintest.Cid(2)}) {
 		t.Errorf("removed are %v, %v", cids, ok)
 	}
@@ -164,7 +164,7 @@ func TestPinsOfUnknownSize(t *testing.T) {
 // A failed atomic call counts for no account. Within a call, earlier operations free quota for
 // later ones.
 func TestAtomicCallsCountOnce(t *testing.T) {
-	b := newTeller(t)
+	b := newQuotaRig(t)
 	b.gives(nil, ofSize("a", 1, 10, 1, 10))
 	errs := b.do(true, UnpinOp(pintest.Cid(1)), ofSize("a", 2, 11, 1, 10))
 	if !errors.Is(errs[0], ErrNotApplied) || !errors.Is(errs[1], ErrOverBytes) {
@@ -181,7 +181,7 @@ func TestAtomicCallsCountOnce(t *testing.T) {
 // In a random sequence of pins, settlements and unpins, no account exceeds its quota, the sums stay
 // right, and a snapshot has the same numbers.
 func TestAccountsAddUp(t *testing.T) {
-	b := newTeller(t)
+	b := newQuotaRig(t)
 	random := rand.New(rand.NewPCG(1, 2)) // a test
 	names := []string{"a", "b", "c"}
 	const maxPins, maxBytes = 10, 500
@@ -210,7 +210,7 @@ func TestAccountsAddUp(t *testing.T) {
 	}
 	sums := make(map[string]Account)
 	for _, pin := range listPins(t, b.machine) {
-		counted, err := b.machine.Counted(t.Context(), pin.Cid)
+		counted, err := b.machine.Charges(t.Context(), pin.Cid)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -238,7 +238,7 @@ func TestAccountsAddUp(t *testing.T) {
 
 // A snapshot is refused if its accounts are not the sums of its charges.
 func TestSnapshotWithWrongAccountsIsRefused(t *testing.T) {
-	b := newTeller(t)
+	b := newQuotaRig(t)
 	b.gives(nil, ofSize("a", 1, 10, 1, 10))
 	if err := b.machine.db.Set(accountKey("a"), Account{Pins: 1, Bytes: 9}.encode(),
 		pebble.NoSync); err != nil {
@@ -272,7 +272,7 @@ func goldenCharges(t testing.TB) []byte {
 // goldenRecount is an entry that replaces the charge of a pin. Its operations use every flag.
 func goldenRecount(t testing.TB) []byte {
 	t.Helper()
-	drop, add := ofSize("token 1", 1, 300, 5, 6000).IfRevision(7).Recharging("token 1")
+	drop, add := ofSize("token 1", 1, 300, 5, 6000).IfRevision(7).RechargeOps("token 1")
 	call, err := EncodeCall(true, drop, add)
 	if err != nil {
 		t.Fatal(err)

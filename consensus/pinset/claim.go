@@ -34,17 +34,17 @@ type Entry struct {
 	Layout
 
 	recount bool // storing the entry updates the pin's charges, see application.recount
-	// implied keeps the Copies value of a pin that is stored without claims, until withImpliedClaim
-	// creates the pin's only claim.
-	implied Copies
+	// impliedCopies keeps the Copies value of a pin that is stored without claims, until
+	// withImpliedClaim creates the pin's only claim.
+	impliedCopies Copies
 }
 
 // maxOrigins limits how many origins (addresses to fetch a pin from) are merged from several
 // claims.
 const maxOrigins = 20
 
-// Of returns the pin with an owner's options, undefined if the owner has no claim.
-func (e Entry) Of(owner string) clusterapi.Pin { return e.ClaimOf(owner).Pin }
+// PinOf returns the pin with an owner's options, undefined if the owner has no claim.
+func (e Entry) PinOf(owner string) clusterapi.Pin { return e.ClaimOf(owner).Pin }
 
 // ClaimOf returns an owner's claim. Its Pin is undefined if there is none.
 func (e Entry) ClaimOf(owner string) Claim {
@@ -56,10 +56,10 @@ func (e Entry) ClaimOf(owner string) Claim {
 	return Claim{}
 }
 
-// As returns the pin as an owner sees it. If the owner has an unexpired claim, the result has that
-// claim's options and the pin's holders.
-func (e Entry) As(owner string, now time.Time) clusterapi.Pin {
-	own := e.Of(owner)
+// SeenBy returns the pin as an owner sees it. If the owner has an unexpired claim, the result has
+// that claim's options and the pin's holders.
+func (e Entry) SeenBy(owner string, now time.Time) clusterapi.Pin {
+	own := e.PinOf(owner)
 	if !own.Defined() || own.ExpiredAt(now) {
 		return e.Pin
 	}
@@ -125,15 +125,15 @@ func (e Entry) Op() Op {
 	if len(e.Claims) > 1 || e.Claims[0].Owner != "" {
 		op.claims = e.Claims
 	} else {
-		op.implied = e.Claims[0].Copies
+		op.impliedCopies = e.Claims[0].Copies
 	}
 	return op
 }
 
-// Counting returns the operations that store the entry and update the pin's charges, regardless of
-// quotas. They belong in one atomic call. An existing charge stays only if its account has a claim.
-// Each account in counted gets a charge if it has a claim but no charge yet.
-func (e Entry) Counting(counted []Counted) []Op {
+// OpsWithCharges returns the operations that store the entry and update the pin's charges,
+// regardless of quotas. They belong in one atomic call. An existing charge stays only if its
+// account has a claim. Each account in counted gets a charge if it has a claim but no charge yet.
+func (e Entry) OpsWithCharges(counted []StoredCharge) []Op {
 	e.recount = e.recount || e.Revision > 0 || len(counted) > 0
 	op := e.Op()
 	if len(counted) == 0 || op.Kind != OpPin {
@@ -148,10 +148,10 @@ func (e Entry) Counting(counted []Counted) []Op {
 	return ops
 }
 
-// Recharging splits an OpPin into two operations that replace an account's charge for the pin. drop
-// has the condition of o, and removes the old charge. add stores the pin, and the caller attaches
-// the new charge to it. They belong in one atomic call, in this order.
-func (o Op) Recharging(account string) (drop, add Op) {
+// RechargeOps splits an OpPin into two operations that replace an account's charge for the pin.
+// drop has the condition of o, and removes the old charge. add stores the pin, and the caller
+// attaches the new charge to it. They belong in one atomic call, in this order.
+func (o Op) RechargeOps(account string) (drop, add Op) {
 	o.recount = true
 	drop = o
 	add = o
@@ -245,8 +245,8 @@ func appendClaims(proto []byte, claims []Claim) ([]byte, error) {
 	return proto, nil
 }
 
-// decodeAdditions reads the claims and the layout of a pin in its log entry form.
-func decodeAdditions(pin []byte) (e Entry, err error) {
+// decodeExtensions reads the claims and the layout of a pin in its log entry form.
+func decodeExtensions(pin []byte) (e Entry, err error) {
 	r := newReader(pin)
 	var copies []byte
 	err = eachField(r.Bytes(), func(number protowire.Number, field []byte) (err error) {
@@ -267,7 +267,7 @@ func decodeAdditions(pin []byte) (e Entry, err error) {
 		if i < len(e.Claims) {
 			e.Claims[i].Copies = Copies(c)
 		} else if i == 0 {
-			e.implied = Copies(c)
+			e.impliedCopies = Copies(c)
 		}
 	}
 	return e, nil

@@ -34,19 +34,19 @@ type client struct {
 	last   uint64             // highest log index in window
 }
 
-type verdict byte
+type entryStatus byte
 
 const (
-	entryFresh     verdict = iota // the entry is new, and must be applied
-	entryRepeated                 // the entry was applied before, and its outcome is known
-	entryForgotten                // the entry is too old to tell whether it was applied
+	entryFresh     entryStatus = iota // the entry is new, and must be applied
+	entryRepeated                     // the entry was applied before, and its outcome is known
+	entryForgotten                    // the entry is too old to tell whether it was applied
 )
 
 func newClientTable() *clientTable {
 	return &clientTable{clients: make(map[ClientID]*client)}
 }
 
-func (t *clientTable) lookup(id ClientID, seq uint64) (outcome, verdict) {
+func (t *clientTable) lookup(id ClientID, seq uint64) (outcome, entryStatus) {
 	c := t.clients[id]
 	if c == nil {
 		return outcome{}, entryFresh
@@ -54,15 +54,15 @@ func (t *clientTable) lookup(id ClientID, seq uint64) (outcome, verdict) {
 	if o, ok := c.window[seq]; ok {
 		return o, entryRepeated
 	}
-	if Expired(c.newest, seq) {
+	if OutsideWindow(c.newest, seq) {
 		return outcome{}, entryForgotten
 	}
 	return outcome{}, entryFresh
 }
 
-// Expired reports whether the sequence number seq is at least ClientWindow behind a client's newest
-// one. The machine no longer keeps the outcome of such an entry.
-func Expired(newest, seq uint64) bool {
+// OutsideWindow reports whether the sequence number seq is at least ClientWindow behind a client's
+// newest one. The machine no longer keeps the outcome of such an entry.
+func OutsideWindow(newest, seq uint64) bool {
 	return newest >= ClientWindow && seq <= newest-ClientWindow
 }
 
@@ -100,7 +100,7 @@ func (t *clientTable) record(b database.Batch, id ClientID, seq uint64, o outcom
 		return err
 	}
 	for s := range c.window {
-		if !Expired(c.newest, s) {
+		if !OutsideWindow(c.newest, s) {
 			continue
 		}
 		delete(c.window, s)

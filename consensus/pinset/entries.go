@@ -10,7 +10,7 @@ import (
 
 // Entry returns a pin with its claims. If c is not pinned, the entry has no claims.
 func (s *Store) Entry(ctx context.Context, c clusterapi.Cid) (Entry, error) {
-	stored, err := s.lookUp(s.at(ctx), pinKey(c))
+	stored, err := s.lookUp(s.sourceFor(ctx), pinKey(c))
 	if err != nil || stored == nil {
 		return Entry{Cid: c}, err
 	}
@@ -21,7 +21,7 @@ func (s *Store) Entry(ctx context.Context, c clusterapi.Cid) (Entry, error) {
 	if len(e.Claims) > 0 {
 		return e, nil
 	}
-	counted, err := s.Counted(ctx, c)
+	counted, err := s.Charges(ctx, c)
 	if err != nil {
 		return Entry{Cid: c}, err
 	}
@@ -31,13 +31,13 @@ func (s *Store) Entry(ctx context.Context, c clusterapi.Cid) (Entry, error) {
 // Entries returns the first limit entries after a CID, ordered by the bytes of their CIDs. An
 // undefined CID is the beginning.
 func (s *Store) Entries(ctx context.Context, after clusterapi.Cid, limit int) ([]Entry, error) {
-	page, _, err := s.CountedEntries(ctx, after, limit)
+	page, _, err := s.ChargedEntries(ctx, after, limit)
 	return page, err
 }
 
-// CountedEntries is Entries, and also returns the result of Counted for each entry.
-func (s *Store) CountedEntries(ctx context.Context, after clusterapi.Cid,
-	limit int) (page []Entry, counted [][]Counted, err error) {
+// ChargedEntries is Entries, and also returns the result of Counted for each entry.
+func (s *Store) ChargedEntries(ctx context.Context, after clusterapi.Cid,
+	limit int) (page []Entry, counted [][]StoredCharge, err error) {
 	bounds := keysOf(keyPin)
 	if after.Defined() {
 		bounds.LowerBound = append(pinKey(after), 0) // the smallest key after the given CID's
@@ -45,7 +45,7 @@ func (s *Store) CountedEntries(ctx context.Context, after clusterapi.Cid,
 	page, err = collect(ctx, s, bounds, limit,
 		func(_, value []byte) (Entry, error) { return decodeStoredEntry(value) })
 	if err == nil && len(page) > 0 {
-		counted, err = s.countedOf(ctx, page)
+		counted, err = s.chargesOf(ctx, page)
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the pins after %s: %w", after, err)
@@ -56,23 +56,23 @@ func (s *Store) CountedEntries(ctx context.Context, after clusterapi.Cid,
 	return page, counted, nil
 }
 
-// countedOf reads the charges of consecutive entries in one pass.
-func (s *Store) countedOf(ctx context.Context, page []Entry) ([][]Counted, error) {
+// chargesOf reads the charges of consecutive entries in one pass.
+func (s *Store) chargesOf(ctx context.Context, page []Entry) ([][]StoredCharge, error) {
 	if err := s.enter(); err != nil {
 		return nil, err
 	}
 	defer s.mu.RUnlock()
-	counted := make([][]Counted, len(page))
+	counted := make([][]StoredCharge, len(page))
 	bounds := between(chargeKey(page[0].Cid), append(chargeKey(page[len(page)-1].Cid), 0))
 	i := 0
-	err := s.walkIn(s.at(ctx), bounds, func(it *pebble.Iterator) (more bool, err error) {
+	err := s.walkIn(s.sourceFor(ctx), bounds, func(it *pebble.Iterator) (more bool, err error) {
 		raw := it.Key()[1:]
 		// i stays below len(page), because the iterator's bounds end at the last CID in page.
 		for page[i].Cid.KeyString() < string(raw) {
 			i++
 		}
 		if page[i].Cid.KeyString() == string(raw) {
-			counted[i], err = decodeCounted(it.Value())
+			counted[i], err = decodeStoredCharges(it.Value())
 		}
 		return true, err
 	})
@@ -82,17 +82,17 @@ func (s *Store) countedOf(ctx context.Context, page []Entry) ([][]Counted, error
 // withImpliedClaim adds a claim to a pin that is stored without any. The claim's owner is the
 // account that the pin is charged to, or otherwise the cluster. Builds that predate claims stored
 // all pins this way.
-func (e Entry) withImpliedClaim(counted []Counted) Entry {
+func (e Entry) withImpliedClaim(counted []StoredCharge) Entry {
 	if len(e.Claims) > 0 {
 		return e
 	}
-	claim := Claim{Pin: e.Pin, Copies: e.implied}
+	claim := Claim{Pin: e.Pin, Copies: e.impliedCopies}
 	if len(counted) > 0 {
 		claim.Owner = counted[0].Account
 		claim.Account = counted[0].Account
 	}
 	e.Claims = []Claim{claim}
-	e.implied = UnknownCopies
+	e.impliedCopies = UnknownCopies
 	return e
 }
 
@@ -106,7 +106,7 @@ func decodeStoredEntry(stored []byte) (Entry, error) {
 	if err != nil {
 		return Entry{}, err
 	}
-	e, err := decodeAdditions(data)
+	e, err := decodeExtensions(data)
 	if err != nil {
 		return Entry{}, err
 	}

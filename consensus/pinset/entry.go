@@ -86,13 +86,13 @@ func EncodeCall(atomic bool, ops ...Op) ([]byte, error) {
 func (o Op) appendHead(b []byte) []byte {
 	kind := byte(o.Kind)
 	if o.hasCondition {
-		kind |= conditional
+		kind |= flagConditional
 	}
 	if o.charge != nil {
-		kind |= charged
+		kind |= flagCharged
 	}
 	if o.recount {
-		kind |= recounted
+		kind |= flagRecount
 	}
 	b = append(b, kind)
 	if o.hasCondition {
@@ -127,8 +127,8 @@ func CheckEntry(data []byte) error {
 	return err
 }
 
-// Urgent reports whether each call of an entry has an urgent operation, see [Op.Urgent].
-func Urgent(data []byte) bool {
+// IsUrgentEntry reports whether each call of an entry has an urgent operation, see [Op.Urgent].
+func IsUrgentEntry(data []byte) bool {
 	e, err := decodeEntry(data)
 	return err == nil && !slices.ContainsFunc(e.calls, func(call entryCall) bool {
 		return !slices.ContainsFunc(call.ops, Op.Urgent)
@@ -195,16 +195,16 @@ func decodeHead(r *varint.Reader) (op Op, err error) {
 	if r.Err != nil {
 		return op, r.Err
 	}
-	op.Kind = OpKind(kind[0] &^ (conditional | charged | recounted))
-	op.recount = kind[0]&recounted != 0
+	op.Kind = OpKind(kind[0] &^ (flagConditional | flagCharged | flagRecount))
+	op.recount = kind[0]&flagRecount != 0
 	if op.recount && op.Kind != OpPin {
 		return op, fmt.Errorf("%w: accounts of an operation of kind %d", ErrCorrupt, op.Kind)
 	}
-	op.hasCondition = kind[0]&conditional != 0
+	op.hasCondition = kind[0]&flagConditional != 0
 	if op.hasCondition {
 		op.revision = r.Uvarint()
 	}
-	if kind[0]&charged != 0 {
+	if kind[0]&flagCharged != 0 {
 		op.charge, err = decodeCharge(r.Bytes(), op.Kind)
 	}
 	return op, err
@@ -221,8 +221,8 @@ func (op *Op) decode(payload []byte) (err error) {
 		if err != nil {
 			return err
 		}
-		more, err := decodeAdditions(payload)
-		op.claims, op.layout, op.implied = more.Claims, more.Layout, more.implied
+		more, err := decodeExtensions(payload)
+		op.claims, op.layout, op.impliedCopies = more.Claims, more.Layout, more.impliedCopies
 		return err
 	case OpUnpin:
 		op.Pin.Cid, err = clusterapi.CastCid(payload)

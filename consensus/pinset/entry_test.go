@@ -215,11 +215,11 @@ func TestBadEntriesAreRefused(t *testing.T) {
 		"empty key":          join(head, []byte{1, 1, 0, 1, byte(OpSetValue), 1, 0}),
 		"garbage key":        join(head, []byte{1, 1, 0, 1, byte(OpSetValue), 2, 1, 0xff}),
 		"deleted with data":  join(head, []byte{1, 1, 0, 1, byte(OpDelValue), 3, 1, 'k', 'd'}),
-		"member condition":   join(head, []byte{1, 1, 0, 1, byte(OpDelMember) | conditional, 1, 0}),
+		"member condition":   join(head, []byte{1, 1, 0, 1, byte(OpDelMember) | flagConditional, 1, 0}),
 		"bare requirement":   join(head, []byte{1, 1, 1, 1, byte(OpRequire), 2, 1, 'k'}),
-		"nothing required":   join(head, []byte{1, 1, 1, 1, byte(OpRequire) | conditional, 0, 1, 0}),
+		"nothing required":   join(head, []byte{1, 1, 1, 1, byte(OpRequire) | flagConditional, 0, 1, 0}),
 		"two counts": join(head,
-			[]byte{1, 1, 1, 1, byte(OpRequire) | conditional, 0, 4, 1, 'k', 0, 0}),
+			[]byte{1, 1, 1, 1, byte(OpRequire) | flagConditional, 0, 4, 1, 'k', 0, 0}),
 	}
 	for name, data := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -14,9 +14,9 @@ var (
 	ErrInvalid = errors.New("invalid operation")
 	// ErrCorrupt: stored or received bytes fail their checks.
 	ErrCorrupt = disk.ErrCorrupt
-	// ErrForeign: this peer holds changes unknown to the cluster, because other peers' disks were
+	// ErrDiverged: this peer holds changes unknown to the cluster, because other peers' disks were
 	// rolled back.
-	ErrForeign = errors.New("this peer holds changes that the cluster does not know")
+	ErrDiverged = errors.New("this peer holds changes that the cluster does not know")
 	// ErrConflict is the result of an operation whose condition fails.
 	ErrConflict = errors.New("changed by another request meanwhile")
 	// ErrNotApplied: the operation had no effect, because another operation of the same atomic call

@@ -49,7 +49,7 @@ func (e Event) encode() []byte {
 	}
 	b = appendBytes(appendBytes(b, e.Cid.Bytes()), short(e.Name))
 	b = appendBytes(appendBytes(b, []byte(e.By)), []byte(e.Source))
-	for _, s := range e.Shares {
+	for _, s := range e.Accounts {
 		b = append(appendBytes(appendBytes(b, []byte(s.Account)), short(s.Name)), 0)
 		if s.Gone {
 			b[len(b)-1] = 1
@@ -78,7 +78,7 @@ func decodeEvent(key, value []byte) (e Event, err error) {
 		if mark == detailMark {
 			e.Detail = text
 		} else {
-			e.Shares = append(e.Shares, Share{Account: account, Name: text, Gone: mark == 1})
+			e.Accounts = append(e.Accounts, AccountChange{Account: account, Name: text, Gone: mark == 1})
 		}
 	}
 	if err = r.End(); err == nil && len(key) != 17 {
@@ -97,7 +97,7 @@ func decodeEvent(key, value []byte) (e Event, err error) {
 }
 
 // storeEvents stores events in the current batch, and removes the oldest if there are too many.
-func (a *application) storeEvents(events []Event) error {
+func (a *batchApplier) storeEvents(events []Event) error {
 	for _, e := range events {
 		if err := a.batch.Set(eventKey(e.At), e.encode(), nil); err != nil {
 			return err
@@ -121,14 +121,14 @@ func (a *application) storeEvents(events []Event) error {
 	return a.batch.DeleteRange([]byte{keyEvent}, append(last, 0), nil)
 }
 
-// EventsAfter returns up to limit stored events after a position, or ErrForgotten.
+// EventsAfter returns up to limit stored events after a position, or ErrCompacted.
 func (s *Store) EventsAfter(ctx context.Context, p Position, limit int) ([]Event, error) {
 	oldest, err := s.OldestEvent()
 	if err != nil {
 		return nil, err
 	}
 	if p.Index < oldest.Index {
-		return nil, ErrForgotten
+		return nil, ErrCompacted
 	}
 	return collect(ctx, s, between(append(eventKey(p), 0), []byte{keyEvent + 1}), limit, decodeEvent)
 }

@@ -41,7 +41,7 @@ func testMachineFatal(t testing.TB, dir string, fatal func(error)) *Machine {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if !m.closed && m.broken == nil {
+		if !m.closed && m.failure == nil {
 			if _, bench := t.(*testing.B); !bench {
 				verify(context.Background(), t, m)
 			}

@@ -14,9 +14,9 @@ import (
 // the pinset.
 const maxRemoved = 1 << 16
 
-// ErrForgotten reports that events after the given position are no longer kept. The caller must
+// ErrCompacted reports that events after the given position are no longer kept. The caller must
 // read the whole state again.
-var ErrForgotten = errors.New("these changes are no longer kept")
+var ErrCompacted = errors.New("these changes are no longer kept")
 
 // Position is a position in the history of the state: after the first Count events of entry Index.
 // It means the same on every peer.
@@ -38,18 +38,18 @@ type Event struct {
 	// Detail describes the request's action, such as the write of an object, see ByKey. It may be
 	// empty.
 	Detail string
-	// Shares lists the accounts whose claims changed. It is empty if only the cluster has a claim.
-	Shares []Share
+	// Accounts lists the accounts whose claims changed. It is empty if only the cluster has a claim.
+	Accounts []AccountChange
 }
 
-// Remembers reports whether all pinset changes after a position are still kept.
-func (m *Machine) Remembers(p Position) bool {
+// HasEventsSince reports whether all pinset changes after a position are still kept.
+func (m *Machine) HasEventsSince(p Position) bool {
 	_, err := m.EventsAfter(context.Background(), p, 0)
 	return err == nil
 }
 
-// Recent returns up to limit of the latest pinset changes, oldest first.
-func (m *Machine) Recent(limit int) (found []Event) {
+// RecentEvents returns up to limit of the latest pinset changes, oldest first.
+func (m *Machine) RecentEvents(limit int) (found []Event) {
 	// After an error, such as ErrClosed, Recent returns the events that it has read so far.
 	_ = m.EventsBefore(context.Background(), time.Time{}, func(e Event) bool {
 		found = append(found, e)
@@ -61,7 +61,7 @@ func (m *Machine) Recent(limit int) (found []Event) {
 }
 
 // Events waits for pinset changes after a position and returns up to limit of them. It fails with
-// ErrForgotten, ErrClosed or ctx's error.
+// ErrCompacted, ErrClosed or ctx's error.
 func (m *Machine) Events(ctx context.Context, after Position, limit int) ([]Event, error) {
 	for {
 		// Read the applied index before the events, so that the wait below misses no entry.
@@ -76,10 +76,10 @@ func (m *Machine) Events(ctx context.Context, after Position, limit int) ([]Even
 	}
 }
 
-// Removed returns the CIDs that were unpinned after the given log index, oldest first, and the
-// index to pass to the next call. Some of the CIDs may have been pinned again. ok is false if the
-// changes after that index are too many or no longer kept.
-func (m *Machine) Removed(seen uint64) (cids []clusterapi.Cid, applied uint64, ok bool) {
+// UnpinnedSince returns the CIDs that were unpinned after the given log index, oldest first, and
+// the index to pass to the next call. Some of the CIDs may have been pinned again. ok is false if
+// the changes after that index are too many or no longer kept.
+func (m *Machine) UnpinnedSince(seen uint64) (cids []clusterapi.Cid, applied uint64, ok bool) {
 	// Read the applied index before the events. The next call may then repeat a CID, but misses none.
 	applied = m.Applied()
 	events, err := m.EventsAfter(context.Background(), EndOf(seen), maxRemoved)

@@ -54,7 +54,7 @@ func TestHistory(t *testing.T) {
 	for limit, want := range map[int][]string{0: {}, 1: {"two again"}, 3: {"two", "", "two again"},
 		9: {"one", "two", "", "two again"}} {
 		got := []string{}
-		for _, e := range m.Recent(limit) {
+		for _, e := range m.RecentEvents(limit) {
 			got = append(got, e.Name)
 		}
 		if !slices.Equal(got, want) {
@@ -99,7 +99,7 @@ func TestHistoryForgets(t *testing.T) {
 	if err := restoreBytes(m, takeSnapshot(t, source)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := m.Events(t.Context(), EndOf(uint64(entries)), 1); !errors.Is(err, ErrForgotten) {
+	if _, err := m.Events(t.Context(), EndOf(uint64(entries)), 1); !errors.Is(err, ErrCompacted) {
 		t.Errorf("after a restore: got %v", err)
 	}
 	m.Apply(command(t, uint64(entries+6), 5, 1, namedPin(1, "after")))
@@ -119,7 +119,7 @@ func TestRemoved(t *testing.T) {
 	}
 	expect := func(what string, ok bool, want ...clusterapi.Cid) {
 		t.Helper()
-		cids, now, known := m.Removed(seen)
+		cids, now, known := m.UnpinnedSince(seen)
 		if known != ok || !slices.Equal(cids, want) || now != index {
 			t.Errorf("%s: got %v up to %d, %t, want %v up to %d, %t", what, cids, now, known,
 				want, index, ok)
@@ -152,11 +152,11 @@ func TestRemoved(t *testing.T) {
 		apply(pins...)
 		apply(unpins...)
 	}
-	if cids, _, ok := m.Removed(start); ok {
+	if cids, _, ok := m.UnpinnedSince(start); ok {
 		t.Errorf("of %d removals %d are known", maxRemoved, len(cids))
 	}
 	seen = index - 2
-	if cids, _, ok := m.Removed(seen); !ok || len(cids) != 1000 {
+	if cids, _, ok := m.UnpinnedSince(seen); !ok || len(cids) != 1000 {
 		t.Errorf("of the last 1000 removals %d are known, %t", len(cids), ok)
 	}
 }

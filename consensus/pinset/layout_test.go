@@ -32,12 +32,12 @@ func TestLayoutAndOriginsAreStored(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := decodeAdditions(data)
+		got, err := decodeExtensions(data)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if got.Claims == nil {
-			got.Claims = []Claim{{Copies: got.implied}}
+			got.Claims = []Claim{{Copies: got.impliedCopies}}
 		}
 		if got.Layout != want.Layout || len(got.Claims) != len(want.Claims) {
 			t.Fatalf("%s: got %+v, want %+v", name, got, want)
@@ -56,7 +56,7 @@ func TestPinWithoutLayout(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := decodeAdditions(old)
+	got, err := decodeExtensions(old)
 	if err != nil || got.Layout != (Layout{}) || len(got.Claims) != 2 {
 		t.Fatalf("got %+v, %v; want two claims and no layout", got, err)
 	}

@@ -35,7 +35,7 @@ func allKeys(p clusterapi.Pin, claims []Claim) [][]byte {
 
 // timeKeys returns the keys of a pin in the date and expiry indexes.
 func timeKeys(p clusterapi.Pin, claims []Claim) [][]byte {
-	if end := endKey(p, claims); end != nil {
+	if end := expiryKey(p, claims); end != nil {
 		return [][]byte{dateKey(p), end}
 	}
 	return [][]byte{dateKey(p)}
@@ -45,8 +45,8 @@ func dateKey(p clusterapi.Pin) []byte {
 	return append(timeKey(keyDate, p.Timestamp), p.Cid.KeyString()...)
 }
 
-// endKey returns a pin's key in the expiry index, or nil if none of its claims expires.
-func endKey(p clusterapi.Pin, claims []Claim) []byte {
+// expiryKey returns a pin's key in the expiry index, or nil if none of its claims expires.
+func expiryKey(p clusterapi.Pin, claims []Claim) []byte {
 	// A shard of a sharded pin has no expiry key, because it expires with that pin.
 	if p.Type != clusterapi.DataType && p.Type != clusterapi.MetaType {
 		return nil
@@ -60,7 +60,7 @@ func endKey(p clusterapi.Pin, claims []Claim) []byte {
 	if first.IsZero() {
 		return nil
 	}
-	return append(timeKey(keyEnd, first), p.Cid.KeyString()...)
+	return append(timeKey(keyExpiry, first), p.Cid.KeyString()...)
 }
 
 func claimKeys(claims []Claim) (keys [][]byte) {
@@ -69,27 +69,27 @@ func claimKeys(claims []Claim) (keys [][]byte) {
 	}
 	for _, c := range claims {
 		for _, key := range append(indexKeys(c.Pin), dateKey(c.Pin)) {
-			keys = append(keys, append(claimsOf(c.Owner), key...))
+			keys = append(keys, append(claimKeyPrefix(c.Owner), key...))
 		}
 	}
 	slices.SortFunc(keys, bytes.Compare)
 	return keys
 }
 
-// claimsOf returns the prefix of an owner's keys in the index of claims.
-func claimsOf(owner string) []byte { return appendTerm([]byte{keyClaim}, owner) }
+// claimKeyPrefix returns the prefix of an owner's keys in the index of claims.
+func claimKeyPrefix(owner string) []byte { return appendTerm([]byte{keyClaim}, owner) }
 
 // ExpiredPins returns the CIDs of the first limit pins on which a claim has expired by now.
 func (s *Store) ExpiredPins(ctx context.Context, now time.Time,
 	limit int) ([]clusterapi.Cid, error) {
-	until := timeKey(keyEnd, now)
-	return s.firstCids(ctx, between([]byte{keyEnd}, until), len(until), limit)
+	until := timeKey(keyExpiry, now)
+	return s.firstCids(ctx, between([]byte{keyExpiry}, until), len(until), limit)
 }
 
 // isLocal reports whether a key belongs to the local indexes or the events, which each peer builds
 // itself. Such keys are not in snapshots.
 func isLocal(key []byte) bool {
-	return bytes.IndexByte([]byte{keyDate, keyEnd, keyEvent, keyClaim}, key[0]) >= 0 ||
+	return bytes.IndexByte([]byte{keyDate, keyExpiry, keyEvent, keyClaim}, key[0]) >= 0 ||
 		string(key) == metaLocal || string(key) == metaFloor
 }
 
@@ -120,7 +120,7 @@ func (s *Store) buildIndexes() error {
 
 // rebuildIndexes replaces the local indexes, and marks them as complete up to the applied entry.
 func (s *Store) rebuildIndexes(applied uint64) error {
-	for _, space := range []byte{keyDate, keyEnd, keyEvent, keyClaim} {
+	for _, space := range []byte{keyDate, keyExpiry, keyEvent, keyClaim} {
 		if err := s.db.DeleteRange([]byte{space}, []byte{space + 1}, pebble.NoSync); err != nil {
 			return err
 		}

@@ -26,8 +26,8 @@ type Options struct {
 	Scratch string
 	// CacheBytes is the size of the block cache; 0: Pebble's default.
 	CacheBytes int64
-	// Work counts reads, writes and syncs.
-	Work *disk.IOCounters
+	// IOCounters counts reads, writes and syncs.
+	IOCounters *disk.IOCounters
 	// Logger receives Pebble's log lines.
 	Logger *slog.Logger
 	// Fatal is called when entries can no longer be applied. It should exit the process, because the
@@ -50,7 +50,7 @@ type Machine struct {
 	applied  atomic.Uint64   // index of the last applied entry with operations
 	advanced syncs.Broadcast // signalled when applied changes
 	dirty    *dirtySet
-	spaces   *spaces
+	spaces   *spaceTracker
 	totals   runningTotals
 	watches  watches
 
@@ -58,7 +58,7 @@ type Machine struct {
 	clients      *clientTable
 	count        uint64 // number of pins
 	storedEvents uint64 // number of events on disk
-	broken       error  // why this machine stopped applying
+	failure      error  // why this machine stopped applying
 
 	replaying       bool // Replay is running
 	committedSynced bool // the directory was synced after committedName was written
@@ -77,7 +77,7 @@ func Open(o Options) (*Machine, error) {
 	}
 	m := &Machine{
 		Store: s, scratch: o.Scratch, fatal: o.Fatal, done: o.Done,
-		dirty: newDirtySet(), spaces: newSpaces(),
+		dirty: newDirtySet(), spaces: newSpaceTracker(),
 		totals: runningTotals{wanted: make(chan struct{}, 1)},
 	}
 	if err := m.load(); err != nil {
@@ -121,7 +121,7 @@ func (m *Machine) load() error {
 		return err
 	}
 	m.totals.reset(index)
-	m.watches.loseAll()
+	m.watches.endAll()
 	m.spaces.changedAll(index)
 	m.setApplied(index)
 	return nil
@@ -130,7 +130,7 @@ func (m *Machine) load() error {
 // fail stops the machine for good. Continuing after a failed entry would make this peer's pinset
 // silently differ from those of the other peers.
 func (m *Machine) fail(err error) {
-	m.broken = err
+	m.failure = err
 	m.fatal(err)
 }
 

@@ -30,7 +30,7 @@ func verify(ctx context.Context, t testing.TB, m *Machine) {
 	defer it.Close()
 	for it.First(); it.Valid(); it.Next() {
 		switch it.Key()[0] {
-		case keyName, keyMetadata, keyEnd, keyDate, keyClaim:
+		case keyName, keyMetadata, keyExpiry, keyDate, keyClaim:
 			if key := string(it.Key()); key < prefixSums || key > keySummed {
 				got[key] = true
 			}

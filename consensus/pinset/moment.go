@@ -10,8 +10,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// ErrMomentEnded fails a read of a moment that is no longer available, see [Store.Freeze].
-var ErrMomentEnded = errors.New("the state that was being read is gone, because this peer has " +
+// ErrReadSnapshotEnded fails a read of a moment that is no longer available, see
+// [Store.OpenReadSnapshot].
+var ErrReadSnapshotEnded = errors.New("the state that was being read is gone, because this peer has " +
 	"received a newer one from the leader; try again")
 
 // source is the current state, or a moment of it.
@@ -20,8 +21,8 @@ type source interface {
 	NewIter(*pebble.IterOptions) (*pebble.Iterator, error)
 }
 
-// moment is the state at one point in time. Iterators that are open when it ends stay valid.
-type moment struct {
+// readSnapshot is the state at one point in time. Iterators that are open when it ends stay valid.
+type readSnapshot struct {
 	store *Store
 
 	mu       sync.RWMutex
@@ -29,79 +30,81 @@ type moment struct {
 	ended    error // the error for reads once the moment has ended; nil before
 }
 
-type momentKey struct{}
+type readSnapshotKey struct{}
 
-// Freeze returns a context under which all reads of this store see the state as of this call, until
-// release is called. It blocks nothing. When a snapshot replaces the state, those reads fail with
-// ErrMomentEnded. Methods without a context always read the current state.
-func (s *Store) Freeze(ctx context.Context) (_ context.Context, release func(), err error) {
+// OpenReadSnapshot returns a context under which all reads of this store see the state as of this
+// call, until release is called. It blocks nothing. When a snapshot replaces the state, those reads
+// fail with ErrReadSnapshotEnded. Methods without a context always read the current state.
+func (s *Store) OpenReadSnapshot(ctx context.Context) (_ context.Context, release func(),
+	err error) {
 	if err := s.enter(); err != nil {
 		return nil, nil, err
 	}
 	defer s.mu.RUnlock()
-	s.summing.RLock() // wait for a running restore, which replaces the state
-	defer s.summing.RUnlock()
-	m := &moment{store: s, snapshot: s.db.NewSnapshot()}
-	s.moments.Store(m, nil)
+	s.restoreMu.RLock() // wait for a running restore, which replaces the state
+	defer s.restoreMu.RUnlock()
+	m := &readSnapshot{store: s, snapshot: s.db.NewSnapshot()}
+	s.readSnapshots.Store(m, nil)
 	release = func() { m.end(fmt.Errorf("%w: read of a released moment", ErrInvalid)) }
-	return context.WithValue(ctx, momentKey{}, m), release, nil
+	return context.WithValue(ctx, readSnapshotKey{}, m), release, nil
 }
 
-// IsFrozen reports whether ctx comes from this store's Freeze.
-func (s *Store) IsFrozen(ctx context.Context) bool {
-	_, frozen := s.at(ctx).(*moment)
+// HasReadSnapshot reports whether ctx comes from this store's Freeze.
+func (s *Store) HasReadSnapshot(ctx context.Context) bool {
+	_, frozen := s.sourceFor(ctx).(*readSnapshot)
 	return frozen
 }
 
-// Thaw returns a context for reads of the current state, even if ctx comes from Freeze.
-func Thaw(ctx context.Context) context.Context {
-	if ctx.Value(momentKey{}) == nil {
+// WithoutReadSnapshot returns a context for reads of the current state, even if ctx comes from
+// Freeze.
+func WithoutReadSnapshot(ctx context.Context) context.Context {
+	if ctx.Value(readSnapshotKey{}) == nil {
 		return ctx
 	}
-	return context.WithValue(ctx, momentKey{}, nil)
+	return context.WithValue(ctx, readSnapshotKey{}, nil)
 }
 
-// at returns the state that reads under ctx see.
-func (s *Store) at(ctx context.Context) source {
-	if m, ok := ctx.Value(momentKey{}).(*moment); ok && m.store == s {
+// sourceFor returns the state that reads under ctx see.
+func (s *Store) sourceFor(ctx context.Context) source {
+	if m, ok := ctx.Value(readSnapshotKey{}).(*readSnapshot); ok && m.store == s {
 		return m
 	}
 	return s.db
 }
 
-// endMoments makes all later reads of the open moments fail.
-func (s *Store) endMoments(why error) {
-	for m := range s.moments.Range {
-		m.(*moment).end(why)
+// endReadSnapshots makes all later reads of the open moments fail.
+func (s *Store) endReadSnapshots(why error) {
+	for m := range s.readSnapshots.Range {
+		m.(*readSnapshot).end(why)
 	}
 }
 
-func (m *moment) end(why error) {
+func (m *readSnapshot) end(why error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.ended == nil {
 		m.ended = why
 		_ = m.snapshot.Close() // closing a Pebble snapshot never fails
-		m.store.moments.Delete(m)
+		m.store.readSnapshots.Delete(m)
 	}
 }
 
-func (m *moment) Get(key []byte) ([]byte, io.Closer, error) {
+func (m *readSnapshot) Get(key []byte) ([]byte, io.Closer, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if m.ended != nil {
 		return nil, nil, m.ended
 	}
-	m.store.work.CountRead()
+	m.store.counters.CountRead()
 	return m.snapshot.Get(key)
 }
 
-func (m *moment) NewIter(bounds *pebble.IterOptions) (*pebble.Iterator, error) {
+func (m *readSnapshot) NewIter(bounds *pebble.IterOptions) (*pebble.Iterator, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if m.ended != nil {
 		return nil, m.ended
 	}
-	m.store.work.CountRead()
+	m.store.counters.CountRead()
 	return m.snapshot.NewIter(bounds)
 }

@@ -21,7 +21,7 @@ func readAll(ctx context.Context, m *Machine) (results string, errs []error) {
 	note(m.Get(ctx, pintest.Cid(1)))
 	note(m.Entry(ctx, pintest.Cid(1)))
 	note(m.Entries(ctx, clusterapi.CidUndef, 10))
-	note(m.Counted(ctx, pintest.Cid(1)))
+	note(m.Charges(ctx, pintest.Cid(1)))
 	note(m.Len(ctx))
 	note(m.Value(ctx, "key/a"))
 	note(m.Values(ctx, "key/"))
@@ -30,7 +30,7 @@ func readAll(ctx context.Context, m *Machine) (results string, errs []error) {
 }
 
 // A moment sees no later change. It ends with an error, and never with another state.
-func TestMoment(t *testing.T) {
+func TestReadSnapshot(t *testing.T) {
 	for name, test := range map[string]struct {
 		end  func(m *Machine, release func()) error
 		want error
@@ -39,13 +39,13 @@ func TestMoment(t *testing.T) {
 		"closed":   {func(m *Machine, _ func()) error { return m.Close() }, ErrClosed},
 		"replaced": {func(m *Machine, _ func()) error {
 			return restoreBytes(m, takeSnapshot(t, m))
-		}, ErrMomentEnded},
+		}, ErrReadSnapshotEnded},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newTeller(t)
+			b := newQuotaRig(t)
 			b.do(true, ofSize("ann", 1, 10, 5, 100), SetValueOp("key/a", []byte("old")))
 			before, _ := readAll(t.Context(), b.machine)
-			ctx, release, err := b.machine.Freeze(t.Context())
+			ctx, release, err := b.machine.OpenReadSnapshot(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -55,7 +55,7 @@ func TestMoment(t *testing.T) {
 			if got, errs := readAll(ctx, b.machine); got != before || errors.Join(errs...) != nil {
 				t.Errorf("the moment has\n%s\nwant\n%s\n%v", got, before, errs)
 			}
-			if got, _ := readAll(Thaw(ctx), b.machine); got == before {
+			if got, _ := readAll(WithoutReadSnapshot(ctx), b.machine); got == before {
 				t.Error("a thawed context still reads the moment")
 			}
 			if err := test.end(b.machine, release); err != nil {

@@ -37,13 +37,13 @@ const (
 )
 
 const (
-	// conditional is the flag in the kind byte that marks an operation with a condition.
-	conditional = 0x80
-	// charged is the flag of a pin charged to an account.
-	charged = 0x40
-	// recounted is the flag of a pin operation that brings the pin's charges in line with its claims,
-	// see application.recount. A peer of release 0.1 halts at a log entry with this flag.
-	recounted = 0x20
+	// flagConditional is the flag in the kind byte that marks an operation with a condition.
+	flagConditional = 0x80
+	// flagCharged is the flag of a pin charged to an account.
+	flagCharged = 0x40
+	// flagRecount is the flag of a pin operation that brings the pin's charges in line with its
+	// claims, see application.recount. A peer of release 0.1 halts at a log entry with this flag.
+	flagRecount = 0x20
 )
 
 // MaxRecordBytes bounds a member record.
@@ -65,18 +65,18 @@ type Op struct {
 	Value  Value
 	Bytes  uint64 // size of the pin, for OpSettle
 
-	hasCondition bool
-	revision     uint64
-	isPrefix     bool   // the key of this OpRequire is a prefix
-	count        uint64 // number of values that a prefix requirement expects
-	charge       *Charge
-	knownSize    *uint64 // the content's size, if set by WithKnownSize
-	claims       []Claim
-	layout       Layout
-	implied      Copies // the Copies value of the cluster's claim, if the pin has no other claim
-	recount      bool
-	failure      error  // the error of a FailedOp
-	encoded      []byte // Pin and its claims in log entry form; set by decoding
+	hasCondition  bool
+	revision      uint64
+	isPrefix      bool   // the key of this OpRequire is a prefix
+	count         uint64 // number of values that a prefix requirement expects
+	charge        *Charge
+	knownSize     *uint64 // the content's size, if set by WithKnownSize
+	claims        []Claim
+	layout        Layout
+	impliedCopies Copies // the Copies value of the cluster's claim, if the pin has no other claim
+	recount       bool
+	failure       error  // the error of a FailedOp
+	encoded       []byte // Pin and its claims in log entry form; set by decoding
 }
 
 // PinOp returns the operation that pins p.

@@ -160,7 +160,7 @@ func (s *ownersSim) pin(owner string, p, n int) {
 			claim.Pin.ExpireAt = time.Unix(w.end, 0).UTC()
 		}
 		if again {
-			claim.Pin = Strictest(claim.Pin, e.Of(owner))
+			claim.Pin = Strictest(claim.Pin, e.PinOf(owner))
 		}
 		next := e.With(claim)
 		next.Pin.Allocations = []peer.ID{testPeer(s.random.IntN(3))}
@@ -213,7 +213,7 @@ func (s *ownersSim) update(owner string, from, to int) {
 	s.catchUp(1, len(s.log))
 	old, _ := s.peers[1].Entry(s.Context(), pintest.Cid(from))
 	next, _ := s.peers[1].Entry(s.Context(), pintest.Cid(to))
-	pin := old.Of(owner)
+	pin := old.PinOf(owner)
 	if from == to || !pin.Defined() {
 		return
 	}
@@ -292,7 +292,7 @@ func (s *ownersSim) check() {
 		}
 		end, copies := int64(1), 0
 		for owner, w := range wishes {
-			got := e.Of(owner)
+			got := e.PinOf(owner)
 			if got.Name != w.name || got.ReplicationFactorMin != w.copies ||
 				!got.ExpireAt.IsZero() != (w.end != 0) || w.end != 0 && got.ExpireAt.Unix() != w.end {
 				s.Fatalf("CID %d: %s has %+v, promised is %+v", n, owner, got, w)

@@ -26,7 +26,7 @@ func (s OwnerView) Get(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, e
 	if err == nil && (!e.Pin.Defined() || !s.Sees(e)) {
 		return clusterapi.Pin{}, state.ErrNotFound
 	}
-	return s.of(e), err
+	return s.visiblePin(e), err
 }
 
 // Has implements state.ReadOnly.
@@ -49,17 +49,17 @@ func (s OwnerView) Scan(ctx context.Context, q Query,
 	return s.scan(ctx, q, &s, f)
 }
 
-// of returns a pin as the owner sees it.
-func (s OwnerView) of(e Entry) clusterapi.Pin {
+// visiblePin returns a pin as the owner sees it.
+func (s OwnerView) visiblePin(e Entry) clusterapi.Pin {
 	if s.Mask != nil {
 		e = s.Mask(e)
 	}
-	return e.As(s.Owner, s.Now)
+	return e.SeenBy(s.Owner, s.Now)
 }
 
-// hasOwn reports whether the pin has several claims, including an unexpired claim of the view's
-// owner. A scan then finds the pin under that claim's index keys, not under the pin's.
-func (s OwnerView) hasOwn(e Entry) bool {
-	own := e.Of(s.Owner)
+// hasOwnClaim reports whether the pin has several claims, including an unexpired claim of the
+// view's owner. A scan then finds the pin under that claim's index keys, not under the pin's.
+func (s OwnerView) hasOwnClaim(e Entry) bool {
+	own := e.PinOf(s.Owner)
 	return len(e.Claims) > 1 && own.Defined() && !own.ExpiredAt(s.Now)
 }

@@ -36,7 +36,7 @@ func encodePin(o Op) ([]byte, error) {
 		return nil, err
 	}
 	if len(claims) == 0 {
-		claims = []Claim{{Copies: o.implied}}
+		claims = []Claim{{Copies: o.impliedCopies}}
 	}
 	proto = appendLayout(proto, o.layout, claims)
 	b := make([]byte, 0, len(proto)+8)

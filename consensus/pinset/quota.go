@@ -70,9 +70,9 @@ func decodeCharge(b []byte, kind OpKind) (*Charge, error) {
 	return &c, nil
 }
 
-// counted converts the charge to the form that is stored for its pin.
-func (c Charge) counted(settled bool) Counted {
-	n := Counted{Account: c.Account, Settled: settled}
+// stored converts the charge to the form that is stored for its pin.
+func (c Charge) stored(settled bool) StoredCharge {
+	n := StoredCharge{Account: c.Account, Settled: settled}
 	if c.Known {
 		n.Bytes = c.Bytes
 	}
@@ -123,8 +123,8 @@ func (a Account) checkLimits(pins, bytes uint64, known bool) byte {
 	}
 }
 
-// Counted names an account that a pin is charged to, with the pin's size if that is known.
-type Counted struct {
+// StoredCharge names an account that a pin is charged to, with the pin's size if that is known.
+type StoredCharge struct {
 	Account string
 	Bytes   uint64
 	Settled bool
@@ -133,7 +133,7 @@ type Counted struct {
 func chargeKey(c clusterapi.Cid) []byte    { return append([]byte{keyCharge}, c.Bytes()...) }
 func unsettledKey(c clusterapi.Cid) []byte { return append([]byte{keyUnsettled}, c.Bytes()...) }
 
-func (c Counted) encode() []byte {
+func (c StoredCharge) encode() []byte {
 	b := appendBytes(nil, []byte(c.Account))
 	if !c.Settled {
 		return append(b, 0)
@@ -141,10 +141,10 @@ func (c Counted) encode() []byte {
 	return binary.AppendUvarint(b, c.Bytes+1)
 }
 
-func decodeCounted(b []byte) (all []Counted, err error) {
+func decodeStoredCharges(b []byte) (all []StoredCharge, err error) {
 	r := newReader(b)
 	for len(r.Rest) > 0 {
-		c := Counted{Account: string(r.Bytes())}
+		c := StoredCharge{Account: string(r.Bytes())}
 		if n := r.Uvarint(); n > 0 {
 			c.Bytes = n - 1
 			c.Settled = true
@@ -157,14 +157,14 @@ func decodeCounted(b []byte) (all []Counted, err error) {
 	return all, nil
 }
 
-// countedSum checks in one pass that the usage of a snapshot's accounts equals the sum of the
+// chargeSum checks in one pass that the usage of a snapshot's accounts equals the sum of the
 // snapshot's charges.
-type countedSum struct {
+type chargeSum struct {
 	accounts, charges Account // totals of the account records, and of the pins' charges
 	open, unsettled   uint64
 }
 
-func (s *countedSum) add(key, value []byte) error {
+func (s *chargeSum) add(key, value []byte) error {
 	switch key[0] {
 	case keyAccount:
 		a, err := decodeAccount(value)
@@ -175,7 +175,7 @@ func (s *countedSum) add(key, value []byte) error {
 		s.accounts.Bytes += a.Bytes
 		return nil
 	case keyCharge:
-		all, err := decodeCounted(value)
+		all, err := decodeStoredCharges(value)
 		if err != nil {
 			return err
 		}
@@ -193,7 +193,7 @@ func (s *countedSum) add(key, value []byte) error {
 	}
 }
 
-func (s *countedSum) check() error {
+func (s *chargeSum) check() error {
 	if s.accounts != s.charges || s.open != s.unsettled {
 		return fmt.Errorf("%w: the accounts of the snapshot do not match its pins", ErrCorrupt)
 	}

@@ -24,9 +24,9 @@ func (s *Store) List(ctx context.Context, out chan<- clusterapi.Pin) error {
 	return s.list(ctx, nil, out)
 }
 
-func (s *Store) list(ctx context.Context, as *OwnerView, out chan<- clusterapi.Pin) error {
+func (s *Store) list(ctx context.Context, view *OwnerView, out chan<- clusterapi.Pin) error {
 	defer close(out)
-	_, err := s.scan(ctx, Query{}, as, func(p clusterapi.Pin) error {
+	_, err := s.scan(ctx, Query{}, view, func(p clusterapi.Pin) error {
 		select {
 		case out <- p:
 			return nil
@@ -41,7 +41,7 @@ func (s *Store) list(ctx context.Context, as *OwnerView, out chan<- clusterapi.P
 
 // Has implements state.ReadOnly.
 func (s *Store) Has(ctx context.Context, c clusterapi.Cid) (bool, error) {
-	stored, err := s.lookUp(s.at(ctx), pinKey(c))
+	stored, err := s.lookUp(s.sourceFor(ctx), pinKey(c))
 	if err != nil {
 		return false, err
 	}
@@ -51,7 +51,7 @@ func (s *Store) Has(ctx context.Context, c clusterapi.Cid) (bool, error) {
 // Get implements state.ReadOnly. If c is not pinned, the error is state.ErrNotFound itself, because
 // callers in ipfs-cluster compare it.
 func (s *Store) Get(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
-	stored, err := s.lookUp(s.at(ctx), pinKey(c))
+	stored, err := s.lookUp(s.sourceFor(ctx), pinKey(c))
 	if err != nil {
 		return clusterapi.Pin{}, err
 	}
@@ -66,7 +66,9 @@ func (s *Store) Get(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, erro
 }
 
 // Len returns the number of pins, from a counter.
-func (s *Store) Len(ctx context.Context) (uint64, error) { return s.counter(s.at(ctx), metaCount) }
+func (s *Store) Len(ctx context.Context) (uint64, error) {
+	return s.counter(s.sourceFor(ctx), metaCount)
+}
 
 // Members returns all member records, ordered by the bytes of their IDs.
 func (s *Store) Members(ctx context.Context) ([]MemberRecord, error) {
@@ -107,7 +109,7 @@ func collect[T any](ctx context.Context, s *Store, bounds *pebble.IterOptions, l
 		return nil, err
 	}
 	defer s.mu.RUnlock()
-	if err := s.walkIn(s.at(ctx), bounds, func(it *pebble.Iterator) (bool, error) {
+	if err := s.walkIn(s.sourceFor(ctx), bounds, func(it *pebble.Iterator) (bool, error) {
 		if len(all) >= limit {
 			return false, nil
 		}

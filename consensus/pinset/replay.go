@@ -62,7 +62,7 @@ func (m *Machine) writeCommitted(e entryID) error {
 		return err
 	}
 	if _, err = f.WriteAt(e.encode(), 0); err == nil {
-		m.work.CountSync()
+		m.counters.CountSync()
 		err = f.SyncData()
 	}
 	if err = errors.Join(err, f.Close()); err != nil || m.committedSynced {
@@ -73,7 +73,7 @@ func (m *Machine) writeCommitted(e entryID) error {
 	if err != nil {
 		return err
 	}
-	m.work.CountSync()
+	m.counters.CountSync()
 	err = errors.Join(dir.Sync(), dir.Close())
 	m.committedSynced = err == nil
 	return err
@@ -111,7 +111,7 @@ func (m *Machine) Replay(log raft.LogStore, snapshot uint64) error {
 	}
 	m.replaying = true
 	defer func() { m.replaying = false }()
-	for done < goal.index && m.broken == nil {
+	for done < goal.index && m.failure == nil {
 		entries := make([]*raft.Log, min(replayEntries, goal.index-done))
 		for i := range entries {
 			done++
@@ -122,5 +122,5 @@ func (m *Machine) Replay(log raft.LogStore, snapshot uint64) error {
 		}
 		m.ApplyBatch(entries)
 	}
-	return m.broken
+	return m.failure
 }

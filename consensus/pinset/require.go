@@ -70,7 +70,7 @@ func (op *Op) decodeRequire(payload []byte) error {
 }
 
 // require returns the result of a requirement. It sees the earlier operations of the batch.
-func (a *application) require(op *Op) (byte, error) {
+func (a *batchApplier) require(op *Op) (byte, error) {
 	holds := a.keyIsUnchanged
 	if op.isPrefix {
 		holds = a.prefixIsUnchanged
@@ -81,7 +81,7 @@ func (a *application) require(op *Op) (byte, error) {
 	return resultOK, nil
 }
 
-func (a *application) keyIsUnchanged(op *Op) (bool, error) {
+func (a *batchApplier) keyIsUnchanged(op *Op) (bool, error) {
 	s, err := a.slot(valueKey(op.Value.Key))
 	if err != nil {
 		return false, err
@@ -92,7 +92,7 @@ func (a *application) keyIsUnchanged(op *Op) (bool, error) {
 // prefixIsUnchanged reports whether the values with a prefix have the number and the highest
 // revision that a requirement expects. It includes the changes of the current batch, and stops
 // reading the store once it has found too many values.
-func (a *application) prefixIsUnchanged(op *Op) (bool, error) {
+func (a *batchApplier) prefixIsUnchanged(op *Op) (bool, error) {
 	prefix := valueKey(op.Value.Key)
 	var count, newest uint64
 	for _, s := range a.slots {

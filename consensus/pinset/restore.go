@@ -21,7 +21,7 @@ func (m *Machine) Restore(source io.ReadCloser) error {
 		return nil
 	}
 	err = fmt.Errorf("restore snapshot: %w", err)
-	if changed || errors.Is(err, ErrForeign) {
+	if changed || errors.Is(err, ErrDiverged) {
 		m.fail(err)
 	}
 	return err
@@ -45,10 +45,10 @@ func (m *Machine) restore(source io.Reader) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	m.summing.Lock()
-	defer m.summing.Unlock()
+	m.restoreMu.Lock()
+	defer m.restoreMu.Unlock()
 	// End the open moments, because their Pebble snapshots do not survive IngestAndExcise.
-	m.endMoments(ErrMomentEnded)
+	m.endReadSnapshots(ErrReadSnapshotEnded)
 	// This span covers every key space, so nothing of the old state remains.
 	span := pebble.KeyRange{Start: []byte{0}, End: []byte{0xff}}
 	if _, err := m.db.IngestAndExcise(context.Background(), files, nil, nil, span); err != nil {
@@ -68,7 +68,7 @@ func (m *Machine) writeTables(source io.Reader) (files []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	t := newTables(m.Store, m.scratch)
+	t := newTableWriter(m.Store, m.scratch)
 	for {
 		if err := m.interrupted(context.Background()); err != nil {
 			return nil, errors.Join(err, t.finish())
@@ -92,7 +92,7 @@ func (m *Machine) writeTables(source io.Reader) (files []string, err error) {
 	}
 	id, seq, index := m.clients.latest()
 	if index > 0 && index <= s.applied && !t.clients.has(id, seq, index) {
-		return nil, fmt.Errorf("%w: entry %d is not in the cluster's snapshot of entry %d", ErrForeign,
+		return nil, fmt.Errorf("%w: entry %d is not in the cluster's snapshot of entry %d", ErrDiverged,
 			index, s.applied)
 	}
 	return t.files, nil

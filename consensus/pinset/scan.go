@@ -117,7 +117,7 @@ func (s *Store) Scan(ctx context.Context, q Query,
 }
 
 // scan is Scan with the pins as an OwnerView shows them. With a nil view they are as stored.
-func (s *Store) scan(ctx context.Context, q Query, as *OwnerView,
+func (s *Store) scan(ctx context.Context, q Query, view *OwnerView,
 	f func(clusterapi.Pin) error) (next string, err error) {
 	bounds, err := q.bounds()
 	if err != nil {
@@ -127,11 +127,11 @@ func (s *Store) scan(ctx context.Context, q Query, as *OwnerView,
 		return "", err
 	}
 	defer s.mu.RUnlock()
-	it, err := s.at(ctx).NewIter(bounds)
+	it, err := s.sourceFor(ctx).NewIter(bounds)
 	if err != nil {
 		return "", fmt.Errorf("scan pins: %w", err)
 	}
-	c := cursor{Store: s, as: as, ranges: []keyRange{{Iterator: it}}}
+	c := cursor{Store: s, view: view, ranges: []keyRange{{Iterator: it}}}
 	if q.keyPrefix()[0] != keyPin {
 		err = c.openIndex(bounds)
 	}
@@ -147,7 +147,7 @@ func (s *Store) scan(ctx context.Context, q Query, as *OwnerView,
 // cursor is one scan in progress.
 type cursor struct {
 	*Store
-	as     *OwnerView
+	view   *OwnerView
 	ranges []keyRange       // the ranges that the scan merges
 	pins   *pebble.Iterator // looks up the pins of index keys; nil if no index is scanned
 }
@@ -169,10 +169,10 @@ func (c *cursor) openIndex(bounds *pebble.IterOptions) (err error) {
 		return c.ranges[0].Clone(pebble.CloneOptions{IterOptions: bounds})
 	}
 	c.pins, err = clone(keysOf(keyPin))
-	if err != nil || c.as == nil {
+	if err != nil || c.view == nil {
 		return err
 	}
-	own := claimsOf(c.as.Owner)
+	own := claimKeyPrefix(c.view.Owner)
 	it, err := clone(between(slices.Concat(own, bounds.LowerBound),
 		slices.Concat(own, bounds.UpperBound)))
 	if err == nil {
@@ -274,15 +274,15 @@ func (c *cursor) pin(r *keyRange) (p clusterapi.Pin, found bool, err error) {
 			return p, false, fmt.Errorf("%w: the index has a missing pin, %x", ErrCorrupt, raw)
 		}
 	}
-	if c.as == nil {
+	if c.view == nil {
 		p, err = decodeStored(stored.Value())
 		return p, true, err
 	}
 	e, err := decodeStoredEntry(stored.Value())
-	if err != nil || !c.as.Sees(e) || c.pins != nil && c.as.hasOwn(e) != (r.prefix > 0) {
+	if err != nil || !c.view.Sees(e) || c.pins != nil && c.view.hasOwnClaim(e) != (r.prefix > 0) {
 		return p, false, err
 	}
-	p = c.as.of(e)
+	p = c.view.visiblePin(e)
 	if by := r.key()[0]; len(e.Claims) > 1 && (by == keyName || by == keyMetadata) {
 		// Skip a key whose name or metadata is hidden from the viewer, because the cursor would reveal
 		// that text.

@@ -6,24 +6,24 @@ import (
 	"slices"
 )
 
-// Share is an event as one account sees it.
-type Share struct {
+// AccountChange is an event as one account sees it.
+type AccountChange struct {
 	Account string
 	Name    string // the pin's name in the account's latest claim
 	Gone    bool   // the account has no claim any more
 }
 
-// sharesOf returns a Share for each account whose claims an operation changes. The parameter stored
-// is the encoded pin before the operation, or nil. The parameter by names the acting account, whose
-// claims always count as changed.
-func sharesOf(stored []byte, op *Op, by string) (shares []Share, err error) {
+// accountChanges returns a Share for each account whose claims an operation changes. The parameter
+// stored is the encoded pin before the operation, or nil. The parameter by names the acting
+// account, whose claims always count as changed.
+func accountChanges(stored []byte, op *Op, by string) (shares []AccountChange, err error) {
 	var before []Claim
 	if stored != nil {
 		_, data, err := splitStored(stored)
 		if err != nil {
 			return nil, err
 		}
-		old, err := decodeAdditions(data)
+		old, err := decodeExtensions(data)
 		if err != nil {
 			return nil, err
 		}
@@ -33,20 +33,20 @@ func sharesOf(stored []byte, op *Op, by string) (shares []Share, err error) {
 	case len(before) == 0 && len(op.claims) == 0:
 		return nil, nil
 	case len(before) == 0 && len(op.claims) == 1: // usually a new pin with one claim
-		return []Share{{Account: op.claims[0].payer(), Name: op.claims[0].Pin.Name}}, nil
+		return []AccountChange{{Account: op.claims[0].payer(), Name: op.claims[0].Pin.Name}}, nil
 	}
 	was, now := byPayer(before), byPayer(op.claims)
 	for account, claims := range now {
 		if account == by || !reflect.DeepEqual(claims, was[account]) {
-			shares = append(shares, Share{Account: account, Name: claims[len(claims)-1].Pin.Name})
+			shares = append(shares, AccountChange{Account: account, Name: claims[len(claims)-1].Pin.Name})
 		}
 	}
 	for account := range was {
 		if now[account] == nil && (account != "" || op.Kind == OpUnpin || len(now) > 0) {
-			shares = append(shares, Share{Account: account, Gone: true})
+			shares = append(shares, AccountChange{Account: account, Gone: true})
 		}
 	}
-	slices.SortFunc(shares, func(a, b Share) int { return cmp.Compare(a.Account, b.Account) })
+	slices.SortFunc(shares, func(a, b AccountChange) int { return cmp.Compare(a.Account, b.Account) })
 	return shares, nil
 }
 

@@ -33,7 +33,7 @@ type undo struct {
 }
 
 // slot returns the slot of a key. The first call reads it from the store.
-func (a *application) slot(key []byte) (*slot, error) {
+func (a *batchApplier) slot(key []byte) (*slot, error) {
 	if s := a.slots[string(key)]; s != nil {
 		return s, nil
 	}
@@ -53,14 +53,14 @@ func (a *application) slot(key []byte) (*slot, error) {
 }
 
 // change replaces the content of a slot.
-func (a *application) change(s *slot, v version) {
+func (a *batchApplier) change(s *slot, v version) {
 	a.undo = append(a.undo, undo{slot: s, before: s.version})
 	s.version = v
 }
 
 // commit makes the entries visible. It does not sync the state, because after a crash raft replays
 // its log, which is synced.
-func (a *application) commit() error {
+func (a *batchApplier) commit() error {
 	if a.index == a.Applied() {
 		return nil
 	}
@@ -105,7 +105,7 @@ func (a *application) commit() error {
 	if err := a.storeEvents(a.events); err != nil {
 		return err
 	}
-	if err := a.totals.commit(a.batch, a.index, a.difference); err != nil {
+	if err := a.totals.commit(a.batch, a.index, a.totalsDelta); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(values, func(key string) bool { return space.Of(key).Replayed }) {
@@ -130,7 +130,7 @@ func present(v []byte) uint64 {
 	return 1
 }
 
-func (a *application) writeValue(s *slot) error {
+func (a *batchApplier) writeValue(s *slot) error {
 	switch {
 	case s.value != nil:
 		return a.batch.Set(s.key, s.value, nil)
@@ -142,7 +142,7 @@ func (a *application) writeValue(s *slot) error {
 }
 
 // writeIndexes updates the index keys of a changed pin, and records the change for the Totals.
-func (a *application) writeIndexes(s *slot) error {
+func (a *batchApplier) writeIndexes(s *slot) error {
 	var old [][]byte
 	if s.before != nil {
 		e, err := decodeStoredEntry(s.before)
@@ -150,10 +150,10 @@ func (a *application) writeIndexes(s *slot) error {
 			return err
 		}
 		old = allKeys(e.Pin, e.Claims)
-		a.difference.add(e.Pin, -1)
+		a.totalsDelta.add(e.Pin, -1)
 	}
 	if s.pin != nil {
-		a.difference.add(*s.pin, 1)
+		a.totalsDelta.add(*s.pin, 1)
 	}
 	added, removed := difference(s.index, old)
 	for _, k := range added {

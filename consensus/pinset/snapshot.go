@@ -13,8 +13,8 @@ import (
 
 // Snapshot implements raft.FSM.
 func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
-	if m.broken != nil {
-		return nil, m.broken
+	if m.failure != nil {
+		return nil, m.failure
 	}
 	return m.view()
 }

@@ -206,7 +206,7 @@ func TestImpossibleSnapshotsAreRefused(t *testing.T) {
 	}
 }
 
-func TestSnapshotIsOneMoment(t *testing.T) {
+func TestSnapshotIsConsistent(t *testing.T) {
 	m := filledMachine(t, t.TempDir(), 10)
 	want := dump(t, m.Store)
 	snap, err := m.Snapshot()
@@ -338,7 +338,7 @@ func TestForeignSnapshot(t *testing.T) {
 			m.Apply(command(t, 50, 255, 2, PinOp(plainPin(5000))))
 			before := dump(t, m.Store)
 			err := restoreBytes(m, takeSnapshot(t, source))
-			if errors.Is(err, ErrForeign) != c.foreign || errors.Is(fatal, ErrForeign) != c.foreign {
+			if errors.Is(err, ErrDiverged) != c.foreign || errors.Is(fatal, ErrDiverged) != c.foreign {
 				t.Errorf("got %v, reported %v", err, fatal)
 			}
 			if maps.Equal(dump(t, m.Store), before) != c.foreign {

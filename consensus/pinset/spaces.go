@@ -11,8 +11,9 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// spaces records when the values of each space last changed. Callers can wait for the next change.
-type spaces struct {
+// spaceTracker records when the values of each space last changed. Callers can wait for the next
+// change.
+type spaceTracker struct {
 	mu   sync.Mutex
 	all  uint64            // log index at which the whole state was last loaded
 	last map[string]uint64 // log index of the last change in each space
@@ -21,12 +22,12 @@ type spaces struct {
 	leased  atomic.Uint64 // log index of the last change in any space that is read under a lease
 }
 
-func newSpaces() *spaces {
-	return &spaces{last: make(map[string]uint64), waiting: make(map[chan struct{}][]string)}
+func newSpaceTracker() *spaceTracker {
+	return &spaceTracker{last: make(map[string]uint64), waiting: make(map[chan struct{}][]string)}
 }
 
 // changed records that the log entry at index has changed the values of the given keys.
-func (s *spaces) changed(index uint64, keys []string) {
+func (s *spaceTracker) changed(index uint64, keys []string) {
 	if len(keys) == 0 {
 		return
 	}
@@ -47,7 +48,7 @@ func (s *spaces) changed(index uint64, keys []string) {
 }
 
 // changedAll records that a snapshot of entry index replaced the whole state.
-func (s *spaces) changedAll(index uint64) {
+func (s *spaceTracker) changedAll(index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.all = index
@@ -59,7 +60,7 @@ func (s *spaces) changedAll(index uint64) {
 }
 
 // lastChange returns the log index of the last change in any of the named spaces.
-func (s *spaces) lastChange(names []string) uint64 {
+func (s *spaceTracker) lastChange(names []string) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	index := s.all
@@ -71,7 +72,7 @@ func (s *spaces) lastChange(names []string) uint64 {
 
 // subscribe returns a channel that gets a token after each change in the named spaces, until stop
 // is called.
-func (s *spaces) subscribe(names []string) (_ <-chan struct{}, stop func()) {
+func (s *spaceTracker) subscribe(names []string) (_ <-chan struct{}, stop func()) {
 	wake := make(chan struct{}, 1)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -20,7 +20,7 @@ const (
 	keyMember    = 'b' // member records, by peer ID
 	keyCharge    = 'c' // charges of a pin, by CID
 	keyDate      = 'd' // index of pins by date, see local.go
-	keyEnd       = 'e' // index of pins by expiry, see local.go
+	keyExpiry    = 'e' // index of pins by expiry, see local.go
 	keyEvent     = 'h' // events, see eventstore.go
 	keyName      = 'i' // index of pins by name, see index.go
 	keyMetadata  = 'k' // index of pins by metadata, see index.go
@@ -48,20 +48,20 @@ const (
 // Store holds the state on disk. Any goroutine may read it while the state machine writes. Reads
 // after Close fail with ErrClosed.
 type Store struct {
-	fs      vfs.FS
-	dir     string
-	opened  *atomic.Bool // Open has succeeded
-	db      *database.DB
-	work    *disk.IOCounters
-	lock    *pebble.Lock
-	closing chan struct{} // closed to cancel long reads
-	stopped sync.Once
+	fs       vfs.FS
+	dir      string
+	opened   *atomic.Bool // Open has succeeded
+	db       *database.DB
+	counters *disk.IOCounters
+	lock     *pebble.Lock
+	closing  chan struct{} // closed to cancel long reads
+	stopped  sync.Once
 
 	mu     sync.RWMutex // held by readers, so that close can wait for them
 	closed bool
-	// summing is held by a restore until it has rebuilt the sums (sums.go), which snapshots lack.
-	summing sync.RWMutex
-	moments sync.Map // the set of open moments, as *moment keys
+	// restoreMu is held by a restore until it has rebuilt the sums (sums.go), which snapshots lack.
+	restoreMu     sync.RWMutex
+	readSnapshots sync.Map // the set of open moments, as *moment keys
 }
 
 // openStore opens the state in o.Dir, or creates an empty one.
@@ -91,7 +91,7 @@ func openStore(o Options) (*Store, error) {
 			},
 		},
 	}
-	database.Guard(po, "state in "+o.Dir, o.Logger, o.Fatal, o.Work)
+	database.Guard(po, "state in "+o.Dir, o.Logger, o.Fatal, o.IOCounters)
 	// Lock the directory before opening Pebble, which leaks a goroutine if it fails to take the lock
 	// itself.
 	lock, err := pebble.LockDirectory(o.Dir, po.FS)
@@ -102,11 +102,11 @@ func openStore(o Options) (*Store, error) {
 	for i := range po.Levels {
 		po.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 	}
-	db, err := database.Open(o.Dir, po, o.Work)
+	db, err := database.Open(o.Dir, po, o.IOCounters)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open state in %s: %w", o.Dir, err), lock.Close())
 	}
-	s := &Store{fs: o.FS, dir: o.Dir, opened: opened, db: db, work: o.Work, lock: lock,
+	s := &Store{fs: o.FS, dir: o.Dir, opened: opened, db: db, counters: o.IOCounters, lock: lock,
 		closing: make(chan struct{})}
 	if err := s.checkVersion(); err != nil {
 		return nil, errors.Join(err, s.close())
@@ -141,7 +141,7 @@ func (s *Store) close() error {
 		return nil
 	}
 	s.closed = true
-	s.endMoments(ErrClosed)
+	s.endReadSnapshots(ErrClosed)
 	// A failed flush loses no data: raft replays the missing entries at the next start.
 	if err := errors.Join(s.db.Flush(), s.db.Close(), s.lock.Close()); err != nil {
 		return fmt.Errorf("close state in %s: %w", s.dir, err)

@@ -52,8 +52,8 @@ func (s *Store) Sums(prefix string) (map[string]space.Sum, error) {
 		return nil, err
 	}
 	defer s.mu.RUnlock()
-	s.summing.RLock()
-	defer s.summing.RUnlock()
+	s.restoreMu.RLock()
+	defer s.restoreMu.RUnlock()
 	sums := make(map[string]space.Sum)
 	bounds := between([]byte(prefixSums+prefix), []byte(prefixSums+prefix+"\xff"))
 	err := s.walk(bounds, func(it *pebble.Iterator) (more bool, err error) {
@@ -102,7 +102,7 @@ func (c sumChanges) note(key string, before, after []byte) error {
 }
 
 // updateSums updates the sums for the values that a batch of entries has changed.
-func (a *application) updateSums(keys []string) error {
+func (a *batchApplier) updateSums(keys []string) error {
 	changes := make(sumChanges)
 	for _, key := range keys {
 		s := a.slots[string(valueKey(key))]

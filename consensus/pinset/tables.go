@@ -15,9 +15,9 @@ import (
 // restoreFileBytes is the approximate size of the table files that a restore writes.
 const restoreFileBytes = 64 << 20
 
-// tables writes sorted records to a series of table files, and checks that together they form a
-// valid state.
-type tables struct {
+// tableWriter writes sorted records to a series of table files, and checks that together they form
+// a valid state.
+type tableWriter struct {
 	store *Store
 	dir   string
 	files []string
@@ -29,16 +29,16 @@ type tables struct {
 	version, applied, count []byte
 	pins                    uint64
 	indexed, expected       indexSum // index keys in the snapshot, and those derived from its pins
-	counted                 countedSum
+	charges                 chargeSum
 	clients                 *clientTable
 }
 
-func newTables(s *Store, dir string) *tables {
-	return &tables{store: s, dir: dir, indexed: newIndexSum(), expected: newIndexSum(),
+func newTableWriter(s *Store, dir string) *tableWriter {
+	return &tableWriter{store: s, dir: dir, indexed: newIndexSum(), expected: newIndexSum(),
 		clients: newClientTable()}
 }
 
-func (t *tables) add(key, value []byte) error {
+func (t *tableWriter) add(key, value []byte) error {
 	if bytes.Compare(key, t.last) <= 0 {
 		return fmt.Errorf("%w: keys out of order", ErrCorrupt)
 	}
@@ -62,7 +62,7 @@ func (t *tables) add(key, value []byte) error {
 }
 
 // inspect refuses a record that could not be read back.
-func (t *tables) inspect(key, value []byte) error {
+func (t *tableWriter) inspect(key, value []byte) error {
 	switch key[0] {
 	case keyMeta:
 		switch string(key) {
@@ -103,7 +103,7 @@ func (t *tables) inspect(key, value []byte) error {
 		_, _, err := splitStored(value)
 		return err
 	case keyAccount, keyCharge, keyUnsettled:
-		return t.counted.add(key, value)
+		return t.charges.add(key, value)
 	case keyOutcome:
 		return t.clients.load(key, value)
 	default:
@@ -111,7 +111,7 @@ func (t *tables) inspect(key, value []byte) error {
 	}
 }
 
-func (t *tables) open() error {
+func (t *tableWriter) open() error {
 	name := filepath.Join(t.dir, fmt.Sprintf("%06d.sst", len(t.files)))
 	f, err := t.store.fs.Create(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -125,7 +125,7 @@ func (t *tables) open() error {
 }
 
 // finish completes and syncs the open file, if any.
-func (t *tables) finish() error {
+func (t *tableWriter) finish() error {
 	if t.w == nil {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (t *tables) finish() error {
 }
 
 // check compares the state's version, index and counters with the snapshot's header and content.
-func (t *tables) check(applied uint64) error {
+func (t *tableWriter) check(applied uint64) error {
 	if len(t.version) != 1 || t.version[0] != storeVersion {
 		return fmt.Errorf("%w: snapshot of state version %x", ErrCorrupt, t.version)
 	}
@@ -151,7 +151,7 @@ func (t *tables) check(applied uint64) error {
 	if t.indexed.count != t.expected.count || t.indexed.sum != t.expected.sum {
 		return fmt.Errorf("%w: the indexes of the snapshot do not match its pins", ErrCorrupt)
 	}
-	return t.counted.check()
+	return t.charges.check()
 }
 
 // bigEndian decodes a stored counter. A missing one is 0.

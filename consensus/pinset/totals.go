@@ -16,8 +16,8 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// Totals counts the pins by their holders. The counts are only in memory: KeepTotals computes them
-// once after a start or a restore, and each applied entry updates them.
+// Totals counts the pins by their holders. The counts are only in memory: MaintainTotals computes
+// them once after a start or a restore, and each applied entry updates them.
 type Totals struct {
 	Index  uint64  // index of the last log entry that the totals include
 	Groups []Group // in no order
@@ -25,8 +25,8 @@ type Totals struct {
 
 // Group counts the pins with the same type, holders and number of copies.
 type Group struct {
-	Like clusterapi.Pin // a read-only pin with only the group's type, holders and copies
-	Pins int
+	Template clusterapi.Pin // a read-only pin with only the group's type, holders and copies
+	Pins     int
 }
 
 // groups maps the encoded type, copies and holders of a Group to that Group. In a difference
@@ -115,9 +115,9 @@ func (m *Machine) Totals() (_ Totals, counted bool) {
 	return Totals{Index: t.index, Groups: slices.Collect(maps.Values(t.groups))}, true
 }
 
-// KeepTotals counts the pins after the start and after each restore, while entries are applied. It
-// returns nil when ctx ends or the machine closes. Only one call may run.
-func (m *Machine) KeepTotals(ctx context.Context) error {
+// MaintainTotals counts the pins after the start and after each restore, while entries are applied.
+// It returns nil when ctx ends or the machine closes. Only one call may run.
+func (m *Machine) MaintainTotals(ctx context.Context) error {
 	for m.await(ctx, m.totals.wanted) == nil {
 		err := m.countTotals(ctx)
 		if ctx.Err() != nil || errors.Is(err, ErrClosed) {

@@ -16,11 +16,11 @@ import (
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
-// keepTotals runs KeepTotals until stop is called.
+// keepTotals runs MaintainTotals until stop is called.
 func keepTotals(t *testing.T, m *Machine) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
-	go func() { done <- m.KeepTotals(ctx) }()
+	go func() { done <- m.MaintainTotals(ctx) }()
 	return func() {
 		cancel()
 		if err := <-done; err != nil {
@@ -52,7 +52,7 @@ func compareTotals(t *testing.T, m *Machine, totals Totals) {
 	t.Helper()
 	got, want := make(map[string]int), make(map[string]int)
 	for _, g := range totals.Groups {
-		got[groupName(g.Like)] = g.Pins
+		got[groupName(g.Template)] = g.Pins
 	}
 	for _, p := range listPins(t, m) {
 		want[groupName(p)]++
@@ -129,13 +129,13 @@ func TestUnhandledChanges(t *testing.T) {
 	for n := range 2 {
 		index := uint64(n + 1)
 		m.Apply(command(t, index, 1, index, PinOp(plainPin(n))))
-		if got := m.Unhandled().CIDs; !slices.Contains(got, pintest.Cid(n)) {
+		if got := m.UnhandledChanges().CIDs; !slices.Contains(got, pintest.Cid(n)) {
 			t.Errorf("before Next: %v", got)
 		}
 		if _, err := m.Next(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := m.Unhandled().CIDs; !slices.Equal(got, []clusterapi.Cid{pintest.Cid(n)}) {
+		if got := m.UnhandledChanges().CIDs; !slices.Equal(got, []clusterapi.Cid{pintest.Cid(n)}) {
 			t.Errorf("after Next: %v", got)
 		}
 	}

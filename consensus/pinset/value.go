@@ -48,7 +48,7 @@ func valueKey(key string) []byte { return append([]byte{keyValue}, key...) }
 // Value returns the value of a key. If there is none, the error is state.ErrNotFound itself, and
 // the revision for a condition is 0.
 func (s *Store) Value(ctx context.Context, key string) (Value, error) {
-	stored, err := s.lookUp(s.at(ctx), valueKey(key))
+	stored, err := s.lookUp(s.sourceFor(ctx), valueKey(key))
 	if err != nil {
 		return Value{}, err
 	}

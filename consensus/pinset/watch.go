@@ -13,7 +13,7 @@ const maxWatched = 1 << 16
 // Watch collects the keys under one prefix whose values are set or deleted. It never blocks the
 // state machine. Any goroutine may call its methods.
 type Watch struct {
-	of     *watches
+	set    *watches
 	prefix string
 	keys   map[string]struct{} // nil once the watch has ended; guarded by of.mu
 }
@@ -34,7 +34,7 @@ func (m *Machine) WatchValues(prefix string) *Watch {
 	if all.byPrefix == nil {
 		all.byPrefix = make(map[string][]*Watch)
 	}
-	w := &Watch{of: all, prefix: prefix, keys: make(map[string]struct{})}
+	w := &Watch{set: all, prefix: prefix, keys: make(map[string]struct{})}
 	all.byPrefix[prefix] = append(all.byPrefix[prefix], w)
 	return w
 }
@@ -43,22 +43,22 @@ func (m *Machine) WatchValues(prefix string) *Watch {
 // up to the applied index. complete is false if the watch has ended: it was closed, a snapshot was
 // restored, or there were too many changes.
 func (w *Watch) Take() (keys []string, complete bool) {
-	w.of.mu.Lock()
-	defer w.of.mu.Unlock()
+	w.set.mu.Lock()
+	defer w.set.mu.Unlock()
 	if w.keys == nil {
 		return nil, false
 	}
 	keys = slices.Sorted(maps.Keys(w.keys))
-	w.of.keys -= len(keys)
+	w.set.keys -= len(keys)
 	w.keys = make(map[string]struct{})
 	return keys, true
 }
 
 // Close ends the watch. It may be called twice.
 func (w *Watch) Close() {
-	w.of.mu.Lock()
-	defer w.of.mu.Unlock()
-	w.of.end(w)
+	w.set.mu.Lock()
+	defer w.set.mu.Unlock()
+	w.set.end(w)
 }
 
 // end removes a watch. The caller holds mu.
@@ -96,8 +96,8 @@ func (all *watches) changed(keys []string) {
 	}
 }
 
-// loseAll ends all watches, because any value may have changed.
-func (all *watches) loseAll() {
+// endAll ends all watches, because any value may have changed.
+func (all *watches) endAll() {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, w := range all.list() {

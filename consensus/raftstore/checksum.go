@@ -14,15 +14,15 @@ import (
 // when it reads an entry.
 const sumLen = 4
 
-func seal(e *raft.Log) *raft.Log {
+func withChecksum(e *raft.Log) *raft.Log {
 	sealed := *e
 	sealed.Extensions = binary.BigEndian.AppendUint32(append([]byte(nil), e.Extensions...),
 		checksum(e))
 	return &sealed
 }
 
-// unseal verifies the checksum of an entry and removes it.
-func unseal(index uint64, e *raft.Log) error {
+// stripChecksum verifies the checksum of an entry and removes it.
+func stripChecksum(index uint64, e *raft.Log) error {
 	n := len(e.Extensions) - sumLen
 	if n < 0 {
 		return errors.New("no checksum")

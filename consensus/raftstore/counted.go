@@ -9,7 +9,7 @@ import (
 // countedFiles counts the syncs of raft-wal's files.
 type countedFiles struct {
 	types.VFS
-	work *disk.IOCounters
+	counters *disk.IOCounters
 }
 
 // Create implements types.VFS.
@@ -26,16 +26,16 @@ func (c countedFiles) counted(f types.WritableFile, err error) (types.WritableFi
 	if err != nil {
 		return nil, err
 	}
-	return countedFile{f, c.work}, nil
+	return countedFile{f, c.counters}, nil
 }
 
 type countedFile struct {
 	types.WritableFile
-	work *disk.IOCounters
+	counters *disk.IOCounters
 }
 
 // Sync implements types.WritableFile.
 func (f countedFile) Sync() error {
-	f.work.CountSync()
+	f.counters.CountSync()
 	return f.WritableFile.Sync()
 }

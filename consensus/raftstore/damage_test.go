@@ -96,7 +96,7 @@ func TestDamagedLogIsDetected(t *testing.T) {
 func inspect(t *testing.T, dir string) (last uint64, err error) {
 	l, err := OpenLog(Options{
 		Dir: dir, SegmentBytes: 4096, Logger: discard(), Fatal: func(error) {},
-		Room: func() bool { return true },
+		HasSpace: func() bool { return true },
 	})
 	if err != nil {
 		return 0, err

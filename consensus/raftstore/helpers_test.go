@@ -81,7 +81,7 @@ func testLog(t testing.TB, dir string, d *testDisk) (*Log, *[]error) {
 	var fatal []error
 	o := Options{
 		Dir: dir, SegmentBytes: 4096, Logger: discard(),
-		Fatal: func(err error) { fatal = append(fatal, err) }, Room: func() bool { return true },
+		Fatal: func(err error) { fatal = append(fatal, err) }, HasSpace: func() bool { return true },
 	}
 	if d != nil {
 		o.vfs = d

@@ -33,23 +33,23 @@ type Options struct {
 	// Fatal is called, after Arm, when a write has failed or a stored entry is damaged. It should exit
 	// the process, because the log refuses all writes afterwards.
 	Fatal func(error)
-	// Room reports whether the disk has space. After a write that failed for lack of space, the log is
-	// repaired only when there is room.
-	Room func() bool
-	// Work counts the syncs of entries.
-	Work *disk.IOCounters
+	// HasSpace reports whether the disk has space. After a write that failed for lack of space, the
+	// log is repaired only when there is room.
+	HasSpace func() bool
+	// IOCounters counts the syncs of entries.
+	IOCounters *disk.IOCounters
 
 	vfs types.VFS // of the log's files, nil: the real one
 }
 
 // Log is raft's log and stable store. Every entry carries a checksum.
 type Log struct {
-	opts  Options
-	meta  *meta
-	mark  *mark
-	last  atomic.Uint64 // last entry whose write was reported as successful
-	stuck atomic.Bool   // a write failed for lack of space
-	armed atomic.Bool
+	opts        Options
+	meta        *meta
+	mark        *endMarker
+	last        atomic.Uint64 // last entry whose write was reported as successful
+	needsRepair atomic.Bool   // a write failed for lack of space
+	armed       atomic.Bool
 
 	writeMu sync.Mutex // serializes writes, so that last is right
 
@@ -78,7 +78,7 @@ func OpenLog(o Options) (*Log, error) {
 	if err != nil {
 		return nil, disk.CorruptionOf(err)
 	}
-	l.mark, err = openMark(filepath.Join(o.Dir, markName))
+	l.mark, err = openEndMarker(filepath.Join(o.Dir, markName))
 	if err != nil {
 		return nil, errors.Join(err, l.wal.Close())
 	}
@@ -116,7 +116,7 @@ func (l *Log) files() *segment.Filer {
 	if below == nil {
 		below = zeroedFiles{fs.New()}
 	}
-	return segment.NewFiler(l.opts.Dir, countedFiles{below, l.opts.Work})
+	return segment.NewFiler(l.opts.Dir, countedFiles{below, l.opts.IOCounters})
 }
 
 // Arm makes later failures fatal. Until then, they are returned to the caller that starts raft.
@@ -167,7 +167,7 @@ func (l *Log) GetLog(index uint64, out *raft.Log) error {
 		err = l.wal.GetLog(index, out) // appended meanwhile, or damaged
 	}
 	if err == nil {
-		err = unseal(index, out)
+		err = stripChecksum(index, out)
 	}
 	switch {
 	case err == nil, errors.Is(err, wal.ErrClosed):
@@ -208,7 +208,7 @@ func (l *Log) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e}) }
 func (l *Log) StoreLogs(entries []*raft.Log) error {
 	sealed := make([]*raft.Log, len(entries))
 	for i, e := range entries {
-		sealed[i] = seal(e)
+		sealed[i] = withChecksum(e)
 	}
 	return l.write("append to", func(w *wal.WAL) error {
 		if err := w.StoreLogs(sealed); err != nil || len(entries) == 0 {
@@ -237,7 +237,7 @@ func (l *Log) write(action string, f func(*wal.WAL) error) error {
 	if err := l.failure(); err != nil {
 		return err
 	}
-	if l.stuck.Load() {
+	if l.needsRepair.Load() {
 		if err := l.repair(); err != nil {
 			return err
 		}
@@ -260,7 +260,7 @@ func (l *Log) write(action string, f func(*wal.WAL) error) error {
 	case isFull(err), errors.Is(err, wal.ErrSealed):
 		// Upstream: raft-wal's runRotate only logs its failure to create the next file. Later appends
 		// then fail with ErrSealed. The repair determines the cause.
-		l.stuck.Store(true)
+		l.needsRepair.Store(true)
 		return err
 	default:
 		return l.fail(err)
@@ -271,7 +271,7 @@ func (l *Log) write(action string, f func(*wal.WAL) error) error {
 // remains of that write. Readers use the old log until then. Upstream: raft-wal never retries a
 // failed rotation, and its Open may recover entries whose append has returned an error.
 func (l *Log) repair() error {
-	if !l.opts.Room() {
+	if !l.opts.HasSpace() {
 		return fmt.Errorf("write raft log in %s: %w", l.opts.Dir, syscall.ENOSPC)
 	}
 	l.mu.Lock()
@@ -279,7 +279,7 @@ func (l *Log) repair() error {
 	if l.closed {
 		return wal.ErrClosed
 	}
-	if !l.stuck.Load() {
+	if !l.needsRepair.Load() {
 		return nil
 	}
 	fresh, err := l.open()
@@ -305,7 +305,7 @@ func (l *Log) repair() error {
 	}
 	old := l.wal
 	l.wal = fresh
-	l.stuck.Store(false)
+	l.needsRepair.Store(false)
 	if err := old.Close(); err != nil {
 		l.opts.Logger.Warn("could not close the log that was repaired", "error", err)
 	}

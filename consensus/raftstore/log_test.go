@@ -111,13 +111,13 @@ func TestFullDiskIsNotFatal(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			dir, d := t.TempDir(), newDisk()
 			l, fatal := testLog(t, dir, d)
-			room := true
-			l.opts.Room = func() bool { return room }
+			hasSpace := true
+			l.opts.HasSpace = func() bool { return hasSpace }
 			if err := appendEntries(l, 1, 100); err != nil {
 				t.Fatal(err)
 			}
 			p(d).Store(&full)
-			room = false
+			hasSpace = false
 			// Creating a file fails only when the next one is due, writes fail at once.
 			stored := uint64(100)
 			var err error
@@ -137,7 +137,7 @@ func TestFullDiskIsNotFatal(t *testing.T) {
 			if err := l.SetUint64([]byte("term"), 9); err != nil {
 				t.Errorf("a vote meanwhile: %v", err)
 			}
-			room = true // wrongly
+			hasSpace = true // wrongly
 			if err := appendEntries(l, stored+1, stored+1); err == nil {
 				t.Fatal("an entry was stored without space")
 			}

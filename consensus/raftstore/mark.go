@@ -13,24 +13,24 @@ const (
 	markLen  = 12 // the entry (8 bytes, big endian) and the CRC-32C of these (4 bytes, big endian)
 )
 
-// mark is a file with the index of the log's last entry. Upstream: raft-wal's recoverTail silently
-// drops a damaged end of the log, because a power cut may have torn an append that was never
-// acknowledged. The mark distinguishes that from the loss of acknowledged entries.
+// endMarker is a file with the index of the log's last entry. Upstream: raft-wal's recoverTail
+// silently drops a damaged end of the log, because a power cut may have torn an append that was
+// never acknowledged. The mark distinguishes that from the loss of acknowledged entries.
 //
 // It is written after each append without a sync. After a power cut it may be behind the log, but
 // never ahead.
-type mark struct {
+type endMarker struct {
 	file *os.File
 	at   atomic.Uint64 // 0: unknown, or the log is empty
 }
 
-// openMark reads the mark. A missing or damaged one counts as unknown.
-func openMark(path string) (*mark, error) {
+// openEndMarker reads the mark. A missing or damaged one counts as unknown.
+func openEndMarker(path string) (*endMarker, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open end of raft log: %w", err)
 	}
-	m := &mark{file: f}
+	m := &endMarker{file: f}
 	b := make([]byte, markLen)
 	if n, _ := f.ReadAt(b, 0); n == markLen && crc32c(b[:8]) == binary.BigEndian.Uint32(b[8:]) {
 		m.at.Store(binary.BigEndian.Uint64(b))
@@ -38,7 +38,7 @@ func openMark(path string) (*mark, error) {
 	return m, nil
 }
 
-func (m *mark) set(last uint64) error {
+func (m *endMarker) set(last uint64) error {
 	if last == m.at.Load() {
 		return nil
 	}
@@ -52,11 +52,11 @@ func (m *mark) set(last uint64) error {
 }
 
 // clear makes the mark unknown, before the end of the log is deleted.
-func (m *mark) clear() error {
+func (m *endMarker) clear() error {
 	if err := m.set(0); err != nil {
 		return err
 	}
 	return m.file.Sync()
 }
 
-func (m *mark) close() error { return errors.Join(m.file.Sync(), m.file.Close()) }
+func (m *endMarker) close() error { return errors.Join(m.file.Sync(), m.file.Close()) }

@@ -34,8 +34,8 @@ type State interface {
 		o consensus.CommitOptions) (consensus.Commit, error)
 }
 
-// Leased is a State with a lease, during which a peer may trust its local copy of some values.
-type Leased interface {
+// LeasedState is a State with a lease, during which a peer may trust its local copy of some values.
+type LeasedState interface {
 	State
 	Lease() *lease.Lease
 }
@@ -93,15 +93,15 @@ func (t Table[T]) All(ctx context.Context) ([]Record[T], error) {
 // Read is All for values that the caller has already read.
 func (t Table[T]) Read(values []pinset.Value) ([]Record[T], error) {
 	var faults []error
-	all := t.decodeEach(values, func(u Unreadable) { faults = append(faults, u.Err) })
+	all := t.decodeEach(values, func(u UnreadableRecord) { faults = append(faults, u.Err) })
 	if len(faults) > 0 {
 		return nil, errors.Join(faults...)
 	}
 	return all, nil
 }
 
-// Unreadable is a record that exists but cannot be decoded, such as one of a later release.
-type Unreadable struct {
+// UnreadableRecord is a record that exists but cannot be decoded, such as one of a later release.
+type UnreadableRecord struct {
 	ID       string
 	Revision uint64
 	Err      error // names the key
@@ -110,7 +110,8 @@ type Unreadable struct {
 // Readable is All for work that must go on despite unreadable records. It leaves them out, and
 // calls report with each. Callers must not delete or permit anything because a record is missing
 // from the result.
-func (t Table[T]) Readable(ctx context.Context, report func(Unreadable)) ([]Record[T], error) {
+func (t Table[T]) Readable(ctx context.Context,
+	report func(UnreadableRecord)) ([]Record[T], error) {
 	values, err := t.State.Values(ctx, t.Prefix)
 	if err != nil {
 		return nil, err
@@ -118,12 +119,12 @@ func (t Table[T]) Readable(ctx context.Context, report func(Unreadable)) ([]Reco
 	return t.decodeEach(values, report), nil
 }
 
-func (t Table[T]) decodeEach(values []pinset.Value, report func(Unreadable)) []Record[T] {
+func (t Table[T]) decodeEach(values []pinset.Value, report func(UnreadableRecord)) []Record[T] {
 	all := make([]Record[T], 0, len(values))
 	for _, v := range values {
 		r, err := t.decode(v)
 		if err != nil {
-			report(Unreadable{ID: r.ID, Revision: r.Revision, Err: err})
+			report(UnreadableRecord{ID: r.ID, Revision: r.Revision, Err: err})
 			continue
 		}
 		all = append(all, r)

@@ -65,7 +65,9 @@ func TestTable(t *testing.T) {
 				t.Errorf("all, with an unreadable record: %+v, %v", all, err)
 			}
 			var skipped []string
-			all, err := table.Readable(ctx, func(u records.Unreadable) { skipped = append(skipped, u.ID) })
+			all, err := table.Readable(ctx, func(u records.UnreadableRecord) {
+				skipped = append(skipped, u.ID)
+			})
 			if err != nil || !slices.Equal(skipped, []string{"later"}) || len(all) != 2 ||
 				all[0].Value.Colour != "red" {
 				t.Fatalf("readable: %+v, without %v, %v", all, skipped, err)

@@ -25,8 +25,8 @@ type Space struct {
 	// Initial values appear without a client's change, so their cluster still counts as empty. They
 	// must be Overwritten too.
 	Initial bool
-	// Unsaved values are not in backups.
-	Unsaved bool
+	// NoBackup values are not in backups.
+	NoBackup bool
 	// Sealed values are encrypted again when the data key changes. Their table needs a Sealer.
 	Sealed bool
 	// Urgent values take content down, or make room. They can be changed on a full disk.
@@ -78,16 +78,16 @@ var all = [...]Space{
 	{Name: Access, Replayed: true, Leased: true, Overwritten: true},
 	{Name: Address, Replayed: true, Leased: true},
 	{Name: Audit, Overwritten: true, Initial: true},
-	{Name: Backup, Overwritten: true, Initial: true, Unsaved: true, Sealed: true, Urgent: true},
+	{Name: Backup, Overwritten: true, Initial: true, NoBackup: true, Sealed: true, Urgent: true},
 	{Name: Bucket},
-	{Name: By, Overwritten: true, Initial: true, Unsaved: true},
+	{Name: By, Overwritten: true, Initial: true, NoBackup: true},
 	{Name: Cert, Replayed: true, Overwritten: true, Initial: true, Sealed: true},
 	{Name: Deny, Replayed: true, Leased: true, Urgent: true},
 	{Name: Files},
 	{Name: IPNS, Leased: true},
 	{Name: Key, Sealed: true},
-	{Name: Member, Overwritten: true, Initial: true, Unsaved: true, Urgent: true},
-	{Name: Move, Overwritten: true, Unsaved: true, Sealed: true},
+	{Name: Member, Overwritten: true, Initial: true, NoBackup: true, Urgent: true},
+	{Name: Move, Overwritten: true, NoBackup: true, Sealed: true},
 	{Name: Name, Replayed: true, Leased: true, Urgent: true},
 	{Name: NameLog, Overwritten: true},
 	{Name: NameOwner},
@@ -96,15 +96,15 @@ var all = [...]Space{
 	{Name: Policy, Overwritten: true, Initial: true, Urgent: true},
 	{Name: PSA},
 	{Name: Public, Overwritten: true, Initial: true},
-	{Name: Purge, Overwritten: true, Unsaved: true},
+	{Name: Purge, Overwritten: true, NoBackup: true},
 	{Name: Quota, Overwritten: true},
 	{Name: Record, Leased: true},
 	{Name: Removed, Overwritten: true},
-	{Name: Restore, Overwritten: true, Initial: true, Unsaved: true},
-	{Name: Secret, Overwritten: true, Initial: true, Unsaved: true},
+	{Name: Restore, Overwritten: true, Initial: true, NoBackup: true},
+	{Name: Secret, Overwritten: true, Initial: true, NoBackup: true},
 	{Name: Self, Overwritten: true, Initial: true, Sealed: true}, // even a listing creates it
 	{Name: Setting, Sealed: true},
-	{Name: Share, Overwritten: true, Unsaved: true, Urgent: true}, // no restore undoes a revocation
+	{Name: Share, Overwritten: true, NoBackup: true, Urgent: true}, // no restore undoes a revocation
 }
 
 // All returns all spaces.

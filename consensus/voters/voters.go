@@ -21,24 +21,24 @@ type Health int
 
 // The conditions of a member, from best to worst.
 const (
-	Stable  Health = iota // has kept up with the log for a while
-	Answers               // but is new, has just returned, or lags
-	Silent                // for no longer than a restart takes
-	Lost                  // silent for longer
+	Stable     Health = iota // has kept up with the log for a while
+	Responsive               // but is new, has just returned, or lags
+	Silent                   // for no longer than a restart takes
+	Lost                     // silent for longer
 )
 
 // Member describes one member of the cluster.
 type Member struct {
-	ID       peer.ID
-	Zone     string // members without one share the empty zone
-	Health   Health
-	Voter    bool
-	Leader   bool
-	Draining bool
-	Barred   bool // it must not vote
+	ID         peer.ID
+	Zone       string // members without one share the empty zone
+	Health     Health
+	Voter      bool
+	Leader     bool
+	Draining   bool
+	Ineligible bool // it must not vote
 }
 
-func (m Member) answers() bool { return m.Health <= Answers }
+func (m Member) responds() bool { return m.Health <= Responsive }
 
 // Step is the next change. At most one of its fields is set.
 type Step struct {
@@ -62,7 +62,7 @@ func Next(members []Member, limit int) Step {
 		return Step{Successors: successors}
 	}
 	for _, m := range p.surplus {
-		if !m.answers() && p.canSpare(m) {
+		if !m.responds() && p.canDemote(m) {
 			return Step{Demote: m.ID}
 		}
 	}
@@ -72,7 +72,7 @@ func Next(members []Member, limit int) Step {
 	}
 	// A vote moves between members that answer only in calm times, or away from a barred one.
 	movable := slices.DeleteFunc(slices.Clone(p.surplus), func(m Member) bool {
-		return !m.Barred && !p.calm()
+		return !m.Ineligible && !p.isStable()
 	})
 	if len(movable) == 0 {
 		return Step{}
@@ -81,7 +81,7 @@ func Next(members []Member, limit int) Step {
 		return Step{Promote: ids(p.missing[:1])}
 	}
 	for _, m := range movable {
-		if p.canSpare(m) {
+		if p.canDemote(m) {
 			return Step{Demote: m.ID}
 		}
 	}
@@ -111,7 +111,7 @@ func newPlan(members []Member, limit int) plan {
 		}
 	}
 	slices.SortFunc(p.surplus, func(a, b Member) int {
-		return cmp.Or(falseFirst(b.Barred, a.Barred), bySuitability(b, a))
+		return cmp.Or(falseFirst(b.Ineligible, a.Ineligible), bySuitability(b, a))
 	})
 	return p
 }
@@ -120,7 +120,7 @@ func newPlan(members []Member, limit int) plan {
 // far. A lost voter stays only if no other member can replace it.
 func choose(members []Member, limit int) []Member {
 	left := slices.DeleteFunc(slices.Clone(members), func(m Member) bool {
-		return m.Barred || !m.Voter && m.Health != Stable
+		return m.Ineligible || !m.Voter && m.Health != Stable
 	})
 	var chosen []Member
 	inZone := make(map[string]int)
@@ -146,8 +146,8 @@ func bySuitability(a, b Member) int {
 		cmp.Compare(a.ID, b.ID))
 }
 
-// calm reports whether none of the kept voters is restarting, and most of them are stable.
-func (p plan) calm() bool {
+// isStable reports whether none of the kept voters is restarting, and most of them are stable.
+func (p plan) isStable() bool {
 	stable := 0
 	for _, m := range p.kept {
 		if m.Health == Silent {
@@ -160,29 +160,29 @@ func (p plan) calm() bool {
 	return stable > len(p.kept)/2 || len(p.kept) == 0
 }
 
-// canSpare reports whether a voter can lose its vote now: it does not lead, and a majority of the
+// canDemote reports whether a voter can lose its vote now: it does not lead, and a majority of the
 // others answers.
-func (p plan) canSpare(voter Member) bool {
-	others, answering := 0, 0
+func (p plan) canDemote(voter Member) bool {
+	others, responding := 0, 0
 	for _, m := range slices.Concat(p.kept, p.surplus) {
 		if m.ID == voter.ID {
 			continue
 		}
 		others++
-		if m.answers() {
-			answering++
+		if m.responds() {
+			responding++
 		}
 	}
-	return !voter.Leader && answering > others/2
+	return !voter.Leader && responding > others/2
 }
 
 // successors returns the voters that can take over from a leader that must lose its vote.
 func (p plan) successors() []peer.ID {
 	i := slices.IndexFunc(p.surplus, func(m Member) bool { return m.Leader })
-	if i < 0 || !p.surplus[i].Barred && !p.calm() {
+	if i < 0 || !p.surplus[i].Ineligible && !p.isStable() {
 		return nil
 	}
-	return ids(slices.DeleteFunc(slices.Clone(p.kept), func(m Member) bool { return !m.answers() }))
+	return ids(slices.DeleteFunc(slices.Clone(p.kept), func(m Member) bool { return !m.responds() }))
 }
 
 func ids(members []Member) []peer.ID {

@@ -17,8 +17,8 @@ func parse(text string) (members []Member) {
 		name, flags, _ := strings.Cut(word, ":")
 		has := func(flag string) bool { return strings.Contains(flags, flag) }
 		m := Member{ID: peer.ID(name), Zone: name[:1], Voter: has("V"), Leader: has("L"),
-			Draining: has("D"), Barred: has("E")}
-		for flag, health := range map[string]Health{"a": Answers, "s": Silent, "l": Lost} {
+			Draining: has("D"), Ineligible: has("E")}
+		for flag, health := range map[string]Health{"a": Responsive, "s": Silent, "l": Lost} {
 			if has(flag) {
 				m.Health = health
 			}
@@ -145,11 +145,11 @@ func disturb(rng *rand.Rand, members []Member) {
 	case 0:
 		m.Draining = !m.Draining
 	case 1:
-		m.Barred = !m.Barred
+		m.Ineligible = !m.Ineligible
 	default:
 		m.Health = Health(rng.IntN(4))
 	}
-	if _, margin := count(members); margin < 0 || m.Leader && !m.answers() {
+	if _, margin := count(members); margin < 0 || m.Leader && !m.responds() {
 		*m = before
 	}
 }
@@ -160,7 +160,7 @@ func count(members []Member) (voters, margin int) {
 		if m.Voter {
 			voters++
 		}
-		if m.Voter && m.answers() {
+		if m.Voter && m.responds() {
 			margin++
 		}
 	}
@@ -174,11 +174,11 @@ func checkedStep(members []Member, limit int) (did string, err error) {
 	voters, margin := count(members)
 	mayShrink := votersBefore > limit
 	for i, m := range members {
-		mayShrink = mayShrink || m.Barred && before[i].Voter && !m.Voter
-		if m.Voter && !before[i].Voter && (m.Barred || m.Health != Stable) {
+		mayShrink = mayShrink || m.Ineligible && before[i].Voter && !m.Voter
+		if m.Voter && !before[i].Voter && (m.Ineligible || m.Health != Stable) {
 			return "", fmt.Errorf("%s promotes an unfit member of %+v", did, before)
 		}
-		if m.Leader && (!m.Voter || !m.answers()) {
+		if m.Leader && (!m.Voter || !m.responds()) {
 			return "", fmt.Errorf("%s leaves an unfit leader of %+v", did, before)
 		}
 	}
@@ -196,7 +196,7 @@ func checkResult(members []Member, limit int) error {
 	fit := 0
 	inZone := make(map[string]int)
 	for _, m := range members {
-		if !m.Barred && m.Health == Stable {
+		if !m.Ineligible && m.Health == Stable {
 			fit++
 		}
 		if m.Voter {
@@ -211,7 +211,7 @@ func checkResult(members []Member, limit int) error {
 	}
 	for _, voter := range members {
 		for _, spare := range members {
-			if !voter.Voter || spare.Voter || spare.Barred || spare.Health != Stable {
+			if !voter.Voter || spare.Voter || spare.Ineligible || spare.Health != Stable {
 				continue
 			}
 			if inZone[voter.Zone] > inZone[spare.Zone]+1 ||
@@ -219,7 +219,7 @@ func checkResult(members []Member, limit int) error {
 				return fmt.Errorf("%s should have the vote of %s: %+v", spare.ID, voter.ID, members)
 			}
 		}
-		if voter.Voter && (voter.Barred || voter.Health == Lost) {
+		if voter.Voter && (voter.Ineligible || voter.Health == Lost) {
 			return fmt.Errorf("%s must not vote: %+v", voter.ID, members)
 		}
 	}

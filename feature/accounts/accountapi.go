@@ -161,7 +161,7 @@ func (g *Guard) parties(ctx context.Context, giver,
 	}
 	actors, _ := b.actors(g.now())
 	to = actors[next.id].owner()
-	to.Apart = to.Confined && g.registry.tenants()
+	to.Tenant = to.Confined && g.registry.tenants()
 	return from, to, nil
 }
 
@@ -198,7 +198,7 @@ func (g *Guard) HasAccount(id string) bool { return g.registry.cached().accounts
 // Owner returns the account with an ID as a consensus.Owner, which has the account's quota and may
 // change only its own resources.
 func (g *Guard) Owner(id string) consensus.Owner {
-	o := consensus.Owner{Name: id, Confined: true, Apart: g.registry.tenants()}
+	o := consensus.Owner{Name: id, Confined: true, Tenant: g.registry.tenants()}
 	if a := g.registry.cached().accounts[id]; a != nil {
 		o.MaxPins, o.MaxBytes = a.MaxPins, a.MaxBytes
 	}

@@ -16,7 +16,7 @@ import (
 func (g *Guard) callerContext(r *http.Request, who Identity, row access.Row) context.Context {
 	who.person = g.registry.cached().personFor(who)
 	owner := who.Owner()
-	owner.Apart = owner.Confined && g.registry.tenants()
+	owner.Tenant = owner.Confined && g.registry.tenants()
 	request.SetAccount(r.Context(), cmp.Or(owner.Name, consensus.ByCluster))
 	action := &consensus.Action{Source: SourceOf(r, who.String()), Frequent: row.Frequent}
 	action.Via = g.registry.peers.ID()

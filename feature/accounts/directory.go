@@ -20,7 +20,7 @@ func (g *Guard) directory(r *http.Request) (any, error) {
 	who := consensus.OwnerOf(r.Context())
 	list := []api.AccountName{}
 	for _, a := range g.registry.cached().accountsWhere(func(a *account) bool {
-		return !who.Apart || a.id == cmp.Or(who.Name, consensus.ByCluster)
+		return !who.Tenant || a.id == cmp.Or(who.Name, consensus.ByCluster)
 	}) {
 		list = append(list, api.AccountName{ID: a.id, Name: a.Name})
 	}

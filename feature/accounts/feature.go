@@ -17,7 +17,7 @@ func Open(p *peer.Peer, o Options) (*Guard, error) {
 		return nil, err
 	}
 	g.handOver = p.HandOver
-	p.Replicated().NameAccounts(g.AccountName)
+	p.Replicated().SetAccountNamer(g.AccountName)
 	return g, nil
 }
 

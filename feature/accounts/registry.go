@@ -21,7 +21,7 @@ import (
 
 // Values is the replicated state.
 type Values interface {
-	records.Leased
+	records.LeasedState
 	// UsageWithInterim returns the number of pins and bytes that an account uses.
 	UsageWithInterim(ctx context.Context, account string) (pinset.Account, error)
 }
@@ -66,7 +66,7 @@ func OpenRegistry(values Values, peers Peers, logger *slog.Logger) (*Registry, e
 	if err := r.update(context.Background()); err != nil {
 		return nil, fmt.Errorf("read the credentials of the cluster: %w", err)
 	}
-	values.Lease().Derive(r.update)
+	values.Lease().AddCache(r.update)
 	return r, nil
 }
 

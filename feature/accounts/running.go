@@ -50,7 +50,7 @@ func (q *inFlight) mayContinue(b *snapshot, now time.Time) bool {
 func (r *Registry) begin(ctx context.Context, c *credential, need access.Scopes,
 	endless bool) (_ context.Context, end func() (cut bool)) {
 	return r.track(ctx, &inFlight{key: c.key, hash: c.Hash, need: need, endless: endless,
-		seesAll: !consensus.OwnerOf(ctx).Apart})
+		seesAll: !consensus.OwnerOf(ctx).Tenant})
 }
 
 // track registers a running request, with or without a credential. Its results are described at

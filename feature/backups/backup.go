@@ -139,7 +139,7 @@ func (b *Backups) concealed(ctx context.Context) (repository.Concealed, error) {
 }
 
 func (r *run) capture(ctx context.Context, f func(repository.Moment) error) error {
-	return r.peer.AtOneMoment(ctx, func(ctx context.Context) error {
+	return r.peer.InReadSnapshot(ctx, func(ctx context.Context) error {
 		concealed, err := r.concealed(ctx)
 		if err != nil {
 			return err
@@ -281,5 +281,5 @@ func explain(place string, err error) error {
 // isOutage reports whether an error means that the consensus is unavailable for now.
 func isOutage(err error) bool {
 	return fault.Unavailable(err) || errors.Is(err, consensus.ErrUnknownOutcome) ||
-		errors.Is(err, consensus.ErrMomentEnded)
+		errors.Is(err, consensus.ErrReadSnapshotEnded)
 }

@@ -108,10 +108,10 @@ type Backups struct {
 	web, restricted *http.Client
 
 	looks     atomic.Int32 // the number of destination listings in progress, see maxLooks
-	sightings *link.Question[*snapshotQuery, sighting]
-	listings  *link.Question[*fileRequest, fileListing]
-	pieces    *link.Question[*fileRequest, []byte]
-	needs     *link.Question[*string, need]
+	sightings *link.Method[*snapshotQuery, sighting]
+	listings  *link.Method[*fileRequest, fileListing]
+	pieces    *link.Method[*fileRequest, []byte]
+	needs     *link.Method[*string, need]
 }
 
 // Open returns a peer's backups.
@@ -128,10 +128,10 @@ func Open(p *peer.Peer, o Options) (*Backups, error) {
 		sources:    records.NewTable[sourceList](p.Replicated(), space.Backup+"/")}
 	// The ledger and the sources are sealed, because they may contain S3 access keys.
 	b.ledger.Sealer, b.sources.Sealer = p.Secrets(), p.Secrets()
-	b.sightings = link.NewQuestion(p, "/backups/sighting", lookLimit, b.sight)
-	b.listings = link.NewQuestion(p, "/backups/listing", 0, b.listHere)
-	b.pieces = link.NewQuestion(p, "/backups/piece", patience, b.readHere)
-	b.needs = link.NewQuestion(p, "/backups/need", link.QuestionTimeout, b.needHere)
+	b.sightings = link.NewMethod(p, "/backups/sighting", lookLimit, b.sight)
+	b.listings = link.NewMethod(p, "/backups/listing", 0, b.listHere)
+	b.pieces = link.NewMethod(p, "/backups/piece", patience, b.readHere)
+	b.needs = link.NewMethod(p, "/backups/need", link.CallTimeout, b.needHere)
 	if err := b.removeCatalogs(); err != nil {
 		o.Logger.Warn("cannot remove the catalog of an earlier restore", "error", err)
 	}

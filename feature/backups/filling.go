@@ -110,7 +110,7 @@ func (b *Backups) review(ctx context.Context, before source, restore *job, stall
 }
 
 // recordDamage adds the damaged files that the members have found to the ledger.
-func (b *Backups) recordDamage(ctx context.Context, answers []link.Answer[need]) error {
+func (b *Backups) recordDamage(ctx context.Context, answers []link.Reply[need]) error {
 	err := b.change(ctx, func(r *stored) error {
 		for _, a := range answers {
 			r.addUnnoted(a.Value.Unnoted)
@@ -127,7 +127,7 @@ func (b *Backups) recordDamage(ctx context.Context, answers []link.Answer[need])
 
 // summarize merges the members' answers about a source. It returns a text that names the members
 // that still need the source, the first reported error, and the answer with the most damage.
-func summarize(answers []link.Answer[need]) (waiting, failure string, worst need) {
+func summarize(answers []link.Reply[need]) (waiting, failure string, worst need) {
 	var reasons []string
 	for _, a := range answers {
 		if a.Err != nil {
@@ -205,7 +205,7 @@ func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (str
 	if partial || b.peer.Options().Edge { // an edge keeps no files
 		return "", nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, link.QuestionTimeout/2)
+	ctx, cancel := context.WithTimeout(ctx, link.CallTimeout/2)
 	defer cancel()
 	if whole, _ := b.peer.Files().Whole(ctx); !whole { // an error counts as an incomplete file tree
 		return "is fetching files", nil

@@ -146,7 +146,7 @@ func (b *Backups) learn(ctx context.Context, before ledger, place string,
 	if before.running() || reflect.DeepEqual(before, after) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(consensus.AsSideEffect(ctx), link.QuestionTimeout)
+	ctx, cancel := context.WithTimeout(consensus.AsSideEffect(ctx), link.CallTimeout)
 	defer cancel()
 	err := b.change(ctx, func(r *stored) error {
 		if !reflect.DeepEqual(r.Job, before.Job) {

@@ -230,7 +230,7 @@ func (b *Backups) hasRotated(l ledger) bool {
 // stored no fingerprint, so an empty mark stands for the cluster's first secret.
 func (b *Backups) isOld(mark string) bool {
 	secrets := b.peer.Secrets()
-	return cmp.Or(mark, link.Mark(secrets.First())) != secrets.Mark()
+	return cmp.Or(mark, link.Fingerprint(secrets.First())) != secrets.Mark()
 }
 
 func (s source) shown() api.Filling {

@@ -48,11 +48,11 @@ type fileRequest struct {
 type fileListing map[string]int64
 
 // askAny asks one member after the other, until one answers.
-func askAny[A any](ctx context.Context, r remote, q *link.Question[*fileRequest, A],
+func askAny[A any](ctx context.Context, r remote, q *link.Method[*fileRequest, A],
 	in fileRequest) (out A, err error) {
 	in.Where, in.Archives = r.where, true
 	for _, id := range r.through {
-		if out, err = q.Ask(ctx, id, &in); err == nil {
+		if out, err = q.Call(ctx, id, &in); err == nil {
 			break
 		}
 	}

@@ -45,9 +45,9 @@ func (r *stored) setShortfall(id string, s shortfall) {
 
 // askMembers asks the members whether they still need a source. If none does, unplaced describes a
 // restored pin with too few holders, if there is one.
-func (b *Backups) askMembers(ctx context.Context, id string) (answers []link.Answer[need],
+func (b *Backups) askMembers(ctx context.Context, id string) (answers []link.Reply[need],
 	unplaced string, err error) {
-	answers, err = b.needs.All(ctx, &id)
+	answers, err = b.needs.CallAll(ctx, &id)
 	if waiting, _, _ := summarize(answers); err != nil || waiting != "" {
 		return answers, "", err
 	}
@@ -55,7 +55,7 @@ func (b *Backups) askMembers(ctx context.Context, id string) (answers []link.Ans
 		return nil, "", err
 	}
 	// Ask again, because the mover may have added a holder since the first answers.
-	answers, err = b.needs.All(ctx, &id)
+	answers, err = b.needs.CallAll(ctx, &id)
 	return answers, unplaced, err
 }
 
@@ -73,7 +73,7 @@ func (b *Backups) unplaced(ctx context.Context, id string) (text string, err err
 		return pin.Type != clusterapi.MetaType && holders(pin) < pin.ReplicationFactorMin
 	}
 	if totals, counted := b.state.Totals(); counted &&
-		!slices.ContainsFunc(totals.Groups, func(g pinset.Group) bool { return short(g.Like) }) {
+		!slices.ContainsFunc(totals.Groups, func(g pinset.Group) bool { return short(g.Template) }) {
 		return "", nil
 	}
 	all, err := b.reserve.current()
@@ -105,8 +105,8 @@ type stalls map[string]time.Time
 
 // note records the members' answers about a source, and reports whether it is stalled. missing
 // describes its missing copies, if any.
-func (s stalls) note(id, missing string, answers []link.Answer[need]) bool {
-	busy := slices.ContainsFunc(answers, func(a link.Answer[need]) bool {
+func (s stalls) note(id, missing string, answers []link.Reply[need]) bool {
+	busy := slices.ContainsFunc(answers, func(a link.Reply[need]) bool {
 		return a.Err != nil || a.Value.Why != "" && !a.Value.Full
 	})
 	if missing == "" || busy {

@@ -123,13 +123,13 @@ func missingError(place string) error {
 }
 
 // witness is a member's ID and name, with its report on a destination.
-type witness = link.Answer[sighting]
+type witness = link.Reply[sighting]
 
 // witnesses returns the members that can read a location, and those that did not respond. The
 // former are sorted by their latest matching snapshot, newest first. This peer wins a tie.
 func (b *Backups) witnesses(ctx context.Context,
 	q snapshotQuery) (able, silent []witness, err error) {
-	all, err := b.sightings.All(ctx, &q)
+	all, err := b.sightings.CallAll(ctx, &q)
 	if err != nil {
 		return nil, nil, err
 	}

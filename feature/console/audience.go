@@ -36,7 +36,7 @@ type audience struct {
 // isTenant reports whether the user sees only their own resources. It is false on pages that need
 // no sign-in, whose requests have no owner.
 func (c *call) isTenant() bool {
-	return consensus.CheckOwner(c.ctx) == nil && consensus.OwnerOf(c.ctx).Apart
+	return consensus.CheckOwner(c.ctx) == nil && consensus.OwnerOf(c.ctx).Tenant
 }
 
 // audiences returns the audiences that the user may choose. The first one is the default.

@@ -90,7 +90,7 @@ type Sites interface {
 }
 
 // Survey asks all members for a value of type T, and returns their answers.
-type Survey[T any] func(context.Context) (link.Answers[T], error)
+type Survey[T any] func(context.Context) (link.Replies[T], error)
 
 // Console serves the pages. It is safe for concurrent use.
 type Console struct {

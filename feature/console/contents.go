@@ -37,7 +37,7 @@ type describer func(ctx context.Context, c clusterapi.Cid) (bytes uint64, kind s
 type contentIndex struct {
 	describe describer
 	peers    link.Members
-	method   *link.Question[[]clusterapi.Cid, map[clusterapi.Cid]ContentInfo]
+	method   *link.Method[[]clusterapi.Cid, map[clusterapi.Cid]ContentInfo]
 	cache    *lru.Cache[clusterapi.Cid, ContentInfo]
 }
 
@@ -47,7 +47,7 @@ func newContentIndex(describe describer, peers link.Members) *contentIndex {
 	s := &contentIndex{describe: describe, peers: peers}
 	// lru.New fails only for a size below 1.
 	s.cache, _ = lru.New[clusterapi.Cid, ContentInfo](maxCachedContents)
-	s.method = link.NewQuestion(peers, "/node/contents", contentsTimeout, s.handleRequest)
+	s.method = link.NewMethod(peers, "/node/contents", contentsTimeout, s.handleRequest)
 	return s
 }
 
@@ -84,7 +84,7 @@ func (s *contentIndex) callMembers(ctx context.Context, missing []clusterapi.Cid
 	for id := range members {
 		calls.Go(func() {
 			// A failed request counts as an empty answer.
-			reply, _ := s.method.Ask(ctx, id, missing)
+			reply, _ := s.method.Call(ctx, id, missing)
 			mu.Lock()
 			defer mu.Unlock()
 			if s.mergeReply(reply, missing, found) {

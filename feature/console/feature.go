@@ -26,7 +26,7 @@ func Open(p *peer.Peer, o Options) (*Console, error) {
 		Unfinished: newPendingLister(p, p).List,
 		Add:        rest.NewAdder(p.API()).Add,
 		Events:     p.Events(),
-		Outages:    link.NewSurvey(p, "/node/outages", time.Second, p.Outages).Ask,
+		Outages:    link.NewSurvey(p, "/node/outages", time.Second, p.Outages).Collect,
 		Audit:      p.Audit(),
 	}), nil
 }

@@ -55,7 +55,7 @@ const (
 )
 
 // newGraph draws the links between all pairs of peers, and between all pairs of nodes.
-func newGraph(links link.Answers[api.Links]) graphData {
+func newGraph(links link.Replies[api.Links]) graphData {
 	g := graphData{Width: graphWidth, Height: graphHeight}
 	for i := range links.All {
 		g.Peers = append(g.Peers, withPosition(newGraphPeer(links, i), i, len(links.All)))
@@ -96,7 +96,7 @@ func newGraph(links link.Answers[api.Links]) graphData {
 }
 
 // newGraphPeer describes a peer and its connections.
-func newGraphPeer(links link.Answers[api.Links], i int) graphPeer {
+func newGraphPeer(links link.Replies[api.Links], i int) graphPeer {
 	a := links.All[i]
 	p := graphPeer{ID: a.ID.String(), Label: a.Label(), Short: a.Label(), Node: a.Value.Node,
 		Answers: a.Err == nil, Others: unknownValue, Nodes: unknownValue}
@@ -135,13 +135,13 @@ func connectionText(others int, missing []string) string {
 }
 
 // peersConnected reports whether a peer says that it is connected to another.
-func peersConnected(links link.Answers[api.Links], i, other int) bool {
+func peersConnected(links link.Replies[api.Links], i, other int) bool {
 	return links.All[i].Err == nil && slices.Contains(links.All[i].Value.Peers,
 		links.All[other].ID.String())
 }
 
 // nodesConnected reports whether a peer says that its node is connected to another peer's node.
-func nodesConnected(links link.Answers[api.Links], i, other int) bool {
+func nodesConnected(links link.Replies[api.Links], i, other int) bool {
 	node := links.All[other].Value.Node
 	return links.All[i].Err == nil && node != "" && slices.Contains(links.All[i].Value.Swarm, node)
 }

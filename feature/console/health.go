@@ -109,7 +109,7 @@ type hourCharts struct {
 
 // newHourCharts builds the charts of the last hour from the metric samples of all peers. It rounds
 // the samples' times down to the sampling interval, so that the peers' curves align.
-func newHourCharts(replies link.Answers[metrics.Hour]) hourCharts {
+func newHourCharts(replies link.Replies[metrics.Hour]) hourCharts {
 	const interval = int64(metrics.SampleInterval / time.Second)
 	h := hourCharts{Times: []int64{}, Figures: charts()}
 	first, last := int64(math.MaxInt64), int64(0)

@@ -17,9 +17,9 @@ import (
 )
 
 // connected returns n peers that are all connected, named peer1 and so on.
-func connected(n int) (all link.Answers[api.Links]) {
+func connected(n int) (all link.Replies[api.Links]) {
 	for i := range n {
-		a := link.Answer[api.Links]{ID: peer.ID(fmt.Sprint("id", i)), Name: fmt.Sprint("peer", i+1),
+		a := link.Reply[api.Links]{ID: peer.ID(fmt.Sprint("id", i)), Name: fmt.Sprint("peer", i+1),
 			Value: api.Links{Node: fmt.Sprint("node", i)}}
 		for j := range n {
 			if j != i {
@@ -62,7 +62,7 @@ func TestGraphWithFaults(t *testing.T) {
 	all := f.links.All
 	all[0].Value.Peers = all[0].Value.Peers[1:] // only peer2 reports this connection
 	all[0].Value.Swarm = append(all[0].Value.Swarm, "stranger")
-	all[3] = link.Answer[api.Links]{ID: all[3].ID, Name: "<b>peer4",
+	all[3] = link.Reply[api.Links]{ID: all[3].ID, Name: "<b>peer4",
 		Err: errors.New("no route")}
 	page := get(newConsole(t, f), "/ui/health").Body.String()
 	// The others report their connections to peer4. Its node is unknown.
@@ -103,7 +103,7 @@ func hourOf(at int64, values ...float64) metrics.Hour {
 // The charts combine the samples of all peers, and the tables have the same values.
 func TestHour(t *testing.T) {
 	f := &fake{links: connected(3)}
-	f.hours.All = []link.Answer[metrics.Hour]{
+	f.hours.All = []link.Reply[metrics.Hour]{
 		{ID: "a", Name: "a", Value: hourOf(1003, .002, -1, .0045)},
 		{ID: "b", Name: "b", Value: hourOf(1018, .001)},
 		{ID: "c", Name: "c", Err: errors.New("no route")},
@@ -158,7 +158,7 @@ func TestHour(t *testing.T) {
 // The page works for a single peer without samples.
 func TestHealthWithoutSamples(t *testing.T) {
 	c := newConsole(t,
-		&fake{hours: link.Answers[metrics.Hour]{All: []link.Answer[metrics.Hour]{
+		&fake{hours: link.Replies[metrics.Hour]{All: []link.Reply[metrics.Hour]{
 			{ID: "a", Name: "a"}}}})
 	if w := get(c, "/ui/health"); w.Code != http.StatusOK {
 		t.Errorf("%d %s", w.Code, w.Body)

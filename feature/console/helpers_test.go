@@ -23,10 +23,10 @@ import (
 // fake is a cluster with the state that a test sets.
 type fake struct {
 	overview api.Overview
-	links    link.Answers[api.Links]
-	hours    link.Answers[metrics.Hour]
+	links    link.Replies[api.Links]
+	hours    link.Replies[metrics.Hour]
 	recent   []api.Event
-	outages  link.Answers[[]api.Outage]
+	outages  link.Replies[[]api.Outage]
 	settings []console.Setting
 	audit    []api.AuditEntry
 	err      error
@@ -68,8 +68,8 @@ func (f *fake) Entries(context.Context, api.AuditQuery) ([]api.AuditEntry, error
 }
 
 // answers returns fixed answers of the members.
-func answers[T any](all link.Answers[T], err error) console.Survey[T] {
-	return func(context.Context) (link.Answers[T], error) { return all, err }
+func answers[T any](all link.Replies[T], err error) console.Survey[T] {
+	return func(context.Context) (link.Replies[T], error) { return all, err }
 }
 
 // newConsole creates the console of a fake cluster.

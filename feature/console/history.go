@@ -164,7 +164,7 @@ func (nh nameHistory) changeLines(c *call, changes []api.NameChange) (lines []*h
 
 // mergeOutages merges the outages that the members have recorded. Members notice the same outage at
 // slightly different times.
-func mergeOutages(seen link.Answers[[]api.Outage], o api.Overview) (all []api.Outage) {
+func mergeOutages(seen link.Replies[[]api.Outage], o api.Overview) (all []api.Outage) {
 	for _, a := range seen.All {
 		for _, outage := range a.Value {
 			if p, ok := o.Peer(outage.Peer); ok && outage.To.IsZero() && p.Answers() {

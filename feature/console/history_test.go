@@ -32,7 +32,7 @@ func past() *fake {
 			Name: fmt.Sprint("photo ", i/2), By: "token 7",
 			At: at(time.Hour - time.Duration(i)*time.Second)})
 	}
-	f.outages.All = []link.Answer[[]api.Outage]{
+	f.outages.All = []link.Reply[[]api.Outage]{
 		{Value: []api.Outage{{Peer: "q", From: at(2 * time.Hour), To: at(time.Hour)}}},
 		{Value: []api.Outage{{Peer: "q", From: at(2*time.Hour - time.Second), To: at(time.Hour)},
 			{From: at(day), To: at(day - 10*time.Second)}}},

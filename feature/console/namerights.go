@@ -21,7 +21,7 @@ func mayPublish(c *call) bool { return c.can(namesRoot, access.Add|access.Pin) }
 
 // mayManage reports whether the user may make all changes to the names of an account.
 func mayManage(c *call, account string) bool {
-	return mayPublish(c) && consensus.OwnerOf(c.ctx).May(consensus.Change, consensus.AKey, account)
+	return mayPublish(c) && consensus.OwnerOf(c.ctx).May(consensus.Change, consensus.KindKey, account)
 }
 
 // owns reports whether a name belongs to the user's own account.

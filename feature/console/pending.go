@@ -62,7 +62,7 @@ type pendingReply struct {
 // member keeps a table of its unfinished pins, so listing them does not scan the pinset. That table
 // may be incomplete just after the member has started. The lister is safe for concurrent use.
 type pendingLister struct {
-	method *link.Question[pendingRequest, pendingReply]
+	method *link.Method[pendingRequest, pendingReply]
 }
 
 // newPendingLister returns a pendingLister, which also answers other members' requests for this
@@ -76,14 +76,14 @@ func newPendingLister(self pendingSource, peers link.Members) *pendingLister {
 			q.Limit)
 		return a, nil
 	}
-	return &pendingLister{link.NewQuestion(peers, "/node/unfinished", pendingTimeout, handle)}
+	return &pendingLister{link.NewMethod(peers, "/node/unfinished", pendingTimeout, handle)}
 }
 
 // List returns a page of the unfinished pins of all members. It only fails if this peer does not
 // know the members.
 func (l *pendingLister) List(ctx context.Context, q PendingQuery) (list PendingList, err error) {
 	// Ask for one more pin than the limit, to learn whether there is another page.
-	replies, err := l.method.All(ctx,
+	replies, err := l.method.CallAll(ctx,
 		pendingRequest{int(q.Filter), q.From, q.Backward, q.Limit + 1})
 	if err != nil {
 		return PendingList{}, fmt.Errorf("list unfinished pins: %w", err)

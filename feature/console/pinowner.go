@@ -33,7 +33,7 @@ func (ps pinStore) checkEditable(c *call, cid clusterapi.Cid) error {
 			"that right")
 	}
 	claims, err := ps.Owners(c.ctx, cid)
-	if _, ok := consensus.OwnerOf(c.ctx).Edits(claims); ok || err != nil {
+	if _, ok := consensus.OwnerOf(c.ctx).EditableClaim(claims); ok || err != nil {
 		return notPinned(cid, err)
 	}
 	var owners []string

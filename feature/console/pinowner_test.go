@@ -98,7 +98,7 @@ func TestFailuresAreExplained(t *testing.T) {
 }
 
 func TestTenantsSeeTheirPages(t *testing.T) {
-	c := as(consensus.Owner{Name: "user bob", Confined: true, Apart: true}, newConsole(t, &fake{}))
+	c := as(consensus.Owner{Name: "user bob", Confined: true, Tenant: true}, newConsole(t, &fake{}))
 	page := get(c, "/ui/account").Body.String()
 	if !strings.Contains(page, `"/ui/buckets"`) || strings.Contains(page, `"/ui/pins"`) ||
 		strings.Contains(page, `"/ui/add"`) {

@@ -151,7 +151,7 @@ func (r *run) summaries(ctx context.Context, cids []clusterapi.Cid) ([]pinstatus
 			return nil, err
 		}
 		if len(entry.Claims) > 1 {
-			found[i].Enough = entry.Of(consensus.OwnerOf(ctx).Name).ReplicationFactorMax
+			found[i].Enough = entry.PinOf(consensus.OwnerOf(ctx).Name).ReplicationFactorMax
 		}
 	}
 	return found, nil

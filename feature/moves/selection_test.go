@@ -29,7 +29,7 @@ import (
 )
 
 func tenant(t *testing.T, id string) context.Context {
-	return consensus.WithOwner(t.Context(), consensus.Owner{Name: id, Confined: true, Apart: true})
+	return consensus.WithOwner(t.Context(), consensus.Owner{Name: id, Confined: true, Tenant: true})
 }
 
 // The following methods create a resource for the owner of ctx, and return the CID of its content.

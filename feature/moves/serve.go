@@ -17,7 +17,7 @@ import (
 // of every member's moves.
 func (m *Moves) Serve(ctx context.Context) error {
 	runner := jobs.Runner{State: m.o.State, Space: space.Move, Logger: m.o.Logger, Begin: m.begin,
-		Tidy: m.cleanUp}
+		Cleanup: m.cleanUp}
 	return runner.Serve(ctx, runner.OnChange(m.connect))
 }
 

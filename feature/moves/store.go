@@ -64,7 +64,7 @@ func (m *Moves) all(ctx context.Context) ([]records.Record[move], error) {
 func (m *Moves) loadAll(ctx context.Context) (
 	all []records.Record[move], unreadable []string, err error) {
 	var faults error
-	all, err = m.table.Readable(ctx, func(u records.Unreadable) {
+	all, err = m.table.Readable(ctx, func(u records.UnreadableRecord) {
 		unreadable = append(unreadable, u.ID)
 		faults = errors.Join(faults, u.Err)
 	})

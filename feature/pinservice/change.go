@@ -86,7 +86,7 @@ func (s *Service) findOwn(ctx context.Context, id requestID) (record, error) {
 
 // ownedBy reports whether an owner may see and change the request.
 func (r request) ownedBy(who consensus.Owner) bool {
-	return who.May(consensus.Change, consensus.AClaim, r.account)
+	return who.May(consensus.Change, consensus.KindClaim, r.account)
 }
 
 // find reads a request.

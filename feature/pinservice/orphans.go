@@ -43,7 +43,7 @@ func (s *Service) currentOrphans(ctx context.Context) (map[clusterapi.Cid]bool, 
 		}
 		return nil
 	}
-	removed, now, known := s.state.Removed(o.seen)
+	removed, now, known := s.state.UnpinnedSince(o.seen)
 	var err error
 	if !known || o.cids == nil { // a restore can bring back requests without their pins
 		err = s.eachRecord(ctx, query{}, perItem(func(r record) error { return check(r.pin.Cid) }))

@@ -34,7 +34,7 @@ func TestRequestDuringARestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	entry, err := p.Replicated().Local().Entry(ctx, pin.Cid)
-	if err != nil || len(entry.Claims) != 1 || !entry.Of(meanwhile.owner()).Defined() {
+	if err != nil || len(entry.Claims) != 1 || !entry.PinOf(meanwhile.owner()).Defined() {
 		t.Errorf("the claims are %v, %v, want only %s", entry.Claims, err, meanwhile.owner())
 	}
 }

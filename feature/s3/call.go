@@ -65,7 +65,7 @@ func (c *call) account() auth.Account {
 // asVisitor returns the context of a request until admit knows its key. A visitor owns nothing, and
 // may do only what a bucket's policy or grants allow to everybody.
 func asVisitor(ctx context.Context) context.Context {
-	return consensus.WithOwner(ctx, consensus.Owner{Name: "anonymous", Confined: true, Apart: true})
+	return consensus.WithOwner(ctx, consensus.Owner{Name: "anonymous", Confined: true, Tenant: true})
 }
 
 // admit applies the limits of the request's key, which no policy lifts.

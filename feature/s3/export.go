@@ -228,7 +228,7 @@ func (m Exporter) bucketFor(ctx context.Context, name string, kind buckets.Kind,
 	if err != nil {
 		return nil, err
 	}
-	if !consensus.OwnerOf(ctx).May(consensus.Change, consensus.AClaim, b.Account) {
+	if !consensus.OwnerOf(ctx).May(consensus.Change, consensus.KindClaim, b.Account) {
 		return nil, foreignBucket(name)
 	}
 	return b, nil

@@ -42,7 +42,7 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 		DAG: p.Node().DAG, Owner: o.Accounts.Owner, Now: p.Now, Documents: NewDocuments(o.Proxies),
 		CheckCopies: p.CheckCopies, Sealer: p.Secrets(),
 		DefaultKind: o.DefaultKind})
-	p.Replicated().Quotas.FindInterimWith(store.InterimPins)
+	p.Replicated().Quotas.SetInterimFinder(store.InterimPins)
 	o.Sites.UseBuckets(store.FollowedBy)
 	links := shares.New(p.Replicated(), store, p.Now)
 	if !o.Listens {

@@ -220,7 +220,7 @@ func (s *Sites) admit(ctx context.Context, n name, r request) error {
 		return forbidden("this token may only publish versions of %s", who.Publishes)
 	case r.NeedsOwner() && !n.allows(ctx, consensus.Change):
 		return s.errOwnerOnly(n.Site)
-	case who.Apart && r.Account != "":
+	case who.Tenant && r.Account != "":
 		return forbidden("only an administrator can hand a name over to another tenant")
 	}
 	if err := r.checkExpectedVersion(n.Site, s.names()); err != nil || r.Hosts == nil {

@@ -14,7 +14,7 @@ import (
 
 // editorsOf returns the accounts that may edit a name besides its owner. Tenants share nothing.
 func (s *Sites) editorsOf(ctx context.Context, n keys.Site) (editors []string) {
-	if consensus.OwnerOf(ctx).Apart {
+	if consensus.OwnerOf(ctx).Tenant {
 		return nil
 	}
 	for _, e := range n.Editors {
@@ -54,7 +54,7 @@ func (s *Sites) findEditor(ctx context.Context, n keys.Site, r *request) error {
 	switch {
 	case r.Share == "" && r.Unshare == "":
 		return nil
-	case consensus.OwnerOf(ctx).Apart: // before any lookup, which would reveal other accounts
+	case consensus.OwnerOf(ctx).Tenant: // before any lookup, which would reveal other accounts
 		return forbidden("tenants cannot share names; an administrator can create a token with the "+
 			"scope publish:%s", n.Label)
 	case r.Share != "":

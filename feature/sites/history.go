@@ -79,7 +79,7 @@ func (s *Sites) History(ctx context.Context, address string,
 		if err != nil { // an entry of a later release
 			continue
 		}
-		if only != "" || who.May(consensus.See, consensus.AKey, e.Account) {
+		if only != "" || who.May(consensus.See, consensus.KindKey, e.Account) {
 			changes = append(changes, publicChange(e))
 		}
 	}

@@ -39,12 +39,12 @@ func (n name) currentCID() clusterapi.Cid {
 }
 
 // allows reports whether the owner of ctx may see a name, or change it as its owner.
-func (n name) allows(ctx context.Context, do consensus.Act) bool {
+func (n name) allows(ctx context.Context, do consensus.Permission) bool {
 	who := consensus.OwnerOf(ctx)
 	if who.Publishes != "" {
 		return who.Publishes == n.Label || slices.Contains(n.Former, who.Publishes)
 	}
-	return who.May(do, consensus.AKey, n.Account)
+	return who.May(do, consensus.KindKey, n.Account)
 }
 
 // List returns the names that the owner of ctx may see, by label.

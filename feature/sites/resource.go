@@ -40,7 +40,7 @@ func (s *Sites) Roots(ctx context.Context, f func(pins.Root) error) error {
 func (s *Sites) RootsOf(ctx context.Context, prefix string, f func(pins.Root),
 	unreadable func(prefix string, err error)) error {
 	selects := func(id string) bool { return strings.HasPrefix(consensus.ForName+id, prefix) }
-	all, err := s.published.Readable(ctx, func(u records.Unreadable) {
+	all, err := s.published.Readable(ctx, func(u records.UnreadableRecord) {
 		if selects(u.ID) {
 			unreadable(consensus.ForName+u.ID, u.Err)
 		}

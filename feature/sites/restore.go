@@ -72,7 +72,7 @@ func (*Sites) Selection(only api.RestorePart) restore.Selection {
 // owners of the claims of those that stay.
 func (r *restoreRun) holdTakenDown(ctx context.Context,
 	from restore.Source) (held []string, _ error) {
-	all, err := r.published.Readable(ctx, func(records.Unreadable) {}) // a restore repairs those
+	all, err := r.published.Readable(ctx, func(records.UnreadableRecord) {}) // a restore repairs those
 	if err != nil {
 		return nil, fmt.Errorf("look for names that were taken down: %w", err)
 	}

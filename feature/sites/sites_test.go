@@ -203,7 +203,7 @@ func TestNameRefusals(t *testing.T) {
 		}
 	}
 	p.refuses(p.bob, 403, "site", api.NameRequest{Cid: second})
-	tenant := consensus.WithOwner(p.admin, consensus.Owner{Name: "bob", Confined: true, Apart: true})
+	tenant := consensus.WithOwner(p.admin, consensus.Owner{Name: "bob", Confined: true, Tenant: true})
 	p.refuses(tenant, 404, "site", api.NameRequest{Gone: new(true)})
 	p.refuses(tenant, 409, "site", api.NameRequest{Cid: second})
 	p.refuses(tenant, 403, "blog", api.NameRequest{Account: "alice"})
@@ -333,7 +333,7 @@ func TestNameOfATenantsKey(t *testing.T) {
 	t.Parallel()
 	p := startPublisher(t)
 	for _, account := range []string{"alice", "bob"} {
-		ctx := consensus.WithOwner(p.admin, consensus.Owner{Name: account, Confined: true, Apart: true})
+		ctx := consensus.WithOwner(p.admin, consensus.Owner{Name: account, Confined: true, Tenant: true})
 		keys, _, err := p.Keys(ctx, false)
 		p.check(err)
 		key, content := testkit.Key(t), p.content(account)

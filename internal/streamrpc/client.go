@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	// trustAnswered is how long a stream takes new calls after a frame has arrived on it. It must not
-	// exceed the time after which package members treats a silent peer as frozen.
-	trustAnswered = 3 * time.Second
-	// trustNew is how long a new stream takes calls before its first frame arrives.
-	trustNew = 250 * time.Millisecond
+	// reuseAfterReply is how long a stream takes new calls after a frame has arrived on it. It must
+	// not exceed the time after which package members treats a silent peer as frozen.
+	reuseAfterReply = 3 * time.Second
+	// reuseAfterOpen is how long a new stream takes calls before its first frame arrives.
+	reuseAfterOpen = 250 * time.Millisecond
 	// cancelDelay is how long the client waits after a caller has given up, before it cancels the
 	// handler. Most handlers finish within this time, which saves the cancel frame.
 	cancelDelay = 250 * time.Millisecond
@@ -32,14 +32,14 @@ type client struct {
 	// callSlots is a semaphore with one token for each open call.
 	callSlots chan struct{}
 
-	mu           sync.Mutex
-	trustedUntil time.Time
+	mu            sync.Mutex
+	reusableUntil time.Time
 	// retired is set once the stream takes no new calls. The stream ends after its last call.
 	retired bool
 	// reserved is the number of calls that are open, or that wait because the stream has reached its
 	// limit of open calls.
 	reserved int
-	last     uint64
+	lastCall uint64
 	// open has the calls that wait for their last frame, by call number.
 	open map[uint64]*call
 }
@@ -55,14 +55,14 @@ type call struct {
 
 	unread []byte // bytes of a feed that the caller has not read
 	final  frame  // the frame that ended the call; its kind is 0 until then
-	// abandoned is the timer that cancels the handler after the caller has given up.
-	abandoned *time.Timer
+	// cancelTimer is the timer that cancels the handler after the caller has given up.
+	cancelTimer *time.Timer
 }
 
 // newClient returns the client of a new stream, reserved for one call. The caller must call run.
 func newClient(ctx context.Context, stream network.Stream) *client {
 	return &client{out: newOutbox(ctx, stream), callSlots: make(chan struct{}, maxCalls), reserved: 1,
-		trustedUntil: time.Now().Add(trustNew), open: make(map[uint64]*call)}
+		reusableUntil: time.Now().Add(reuseAfterOpen), open: make(map[uint64]*call)}
 }
 
 // run writes and reads the stream until it ends.
@@ -86,7 +86,7 @@ func (c *client) run() {
 func (c *client) receive(f frame) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.trustedUntil = time.Now().Add(trustAnswered)
+	c.reusableUntil = time.Now().Add(reuseAfterReply)
 	to := c.open[f.call]
 	// Drop a frame for a call that is no longer open, because the caller has cancelled it.
 	if to == nil {
@@ -111,7 +111,7 @@ func (c *client) receive(f frame) error {
 func (c *client) reserve() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.out.ctx.Err() == nil && time.Now().Before(c.trustedUntil) {
+	if c.out.ctx.Err() == nil && time.Now().Before(c.reusableUntil) {
 		c.reserved++
 		return true
 	}
@@ -143,8 +143,8 @@ func (c *client) begin(ctx context.Context, body []byte) (_ *call, err error) {
 		c.endIfUnused()
 		return nil, notDelivered(err)
 	}
-	c.last++
-	sent := &call{client: c, number: c.last, changed: make(chan struct{}, 1)}
+	c.lastCall++
+	sent := &call{client: c, number: c.lastCall, changed: make(chan struct{}, 1)}
 	c.open[sent.number] = sent
 	sent.batch = c.out.post(frame{kindCall, sent.number, body})
 	return sent, nil
@@ -152,8 +152,8 @@ func (c *client) begin(ctx context.Context, body []byte) (_ *call, err error) {
 
 // remove unregisters an open call, so that another call may begin. The caller must hold c.mu.
 func (c *client) remove(done *call) {
-	if done.abandoned != nil {
-		done.abandoned.Stop()
+	if done.cancelTimer != nil {
+		done.cancelTimer.Stop()
 	}
 	delete(c.open, done.number)
 	<-c.callSlots
@@ -169,7 +169,7 @@ func (s *call) abandon() {
 	if s.final.kind != 0 || c.out.ctx.Err() != nil {
 		return
 	}
-	s.abandoned = time.AfterFunc(cancelDelay, func() {
+	s.cancelTimer = time.AfterFunc(cancelDelay, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if s.final.kind == 0 {
@@ -201,7 +201,7 @@ func (s *call) next(ctx context.Context) (data []byte, done bool, err error) {
 		case final.kind == kindRefusal:
 			return nil, false, notDelivered(errors.New(string(final.body)))
 		case ended:
-			return nil, false, s.lost()
+			return nil, false, s.streamEndError()
 		}
 		select {
 		case <-s.changed:
@@ -212,9 +212,10 @@ func (s *call) next(ctx context.Context) (data []byte, done bool, err error) {
 	}
 }
 
-// lost returns the error of a call whose stream has ended. It does not wrap the stream's error,
-// because the caller could mistake that for the end of a feed, or for its own context's error.
-func (s *call) lost() error {
+// streamEndError returns the error of a call whose stream has ended. It does not wrap the stream's
+// error, because the caller could mistake that for the end of a feed, or for its own context's
+// error.
+func (s *call) streamEndError() error {
 	out := s.client.out
 	if out.mayHaveSent(s.batch) {
 		return fmt.Errorf("%w: %v", ErrLost, context.Cause(out.ctx))

@@ -30,9 +30,9 @@ type Endpoint struct {
 	handlers  map[string]handler
 	listening bool
 
-	// open is the context of the handlers and of the outgoing streams. Close cancels it at once.
-	open context.Context
-	shut context.CancelFunc
+	// ctx is the context of the handlers and of the outgoing streams. Close cancels it at once.
+	ctx    context.Context
+	cancel context.CancelFunc
 	// drained is cancelled by Close when all handlers have returned.
 	drained context.Context
 	drain   context.CancelFunc
@@ -63,7 +63,7 @@ type route struct {
 func NewEndpoint(ctx context.Context, h host.Host, id protocol.ID) *Endpoint {
 	e := &Endpoint{host: h, protocol: id, handlers: make(map[string]handler),
 		clients: make(map[route]*client)}
-	e.open, e.shut = context.WithCancel(context.WithoutCancel(ctx))
+	e.ctx, e.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	e.drained, e.drain = context.WithCancel(context.Background())
 	e.flushing, e.abort = context.WithCancel(context.Background())
 	return e
@@ -83,7 +83,7 @@ func (e *Endpoint) Close() {
 		e.host.RemoveStreamHandler(e.protocol)
 	}
 	e.running.Shut()
-	e.shut()
+	e.cancel()
 	e.running.Close()
 	e.drain()
 	late := time.AfterFunc(flushTimeout, e.abort)
@@ -98,7 +98,7 @@ func (e *Endpoint) begin(ctx context.Context, to peer.ID, body []byte) (*call, e
 	switch {
 	case ctx.Err() != nil:
 		return nil, notDelivered(ctx.Err())
-	case e.open.Err() != nil:
+	case e.ctx.Err() != nil:
 		return nil, notDelivered(errClosed)
 	case len(body) > MaxMessage:
 		return nil, notDelivered(errTooLarge(len(body)))
@@ -134,7 +134,7 @@ func (e *Endpoint) clientFor(r route, opened network.Stream) (_ *client, used bo
 	if opened == nil || !e.streams.Enter() {
 		return nil, false
 	}
-	c := newClient(e.open, opened)
+	c := newClient(e.ctx, opened)
 	e.clients[r] = c
 	go func() {
 		defer e.streams.Leave()

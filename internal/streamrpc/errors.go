@@ -31,13 +31,13 @@ func errTooLarge(size int) error {
 	return fmt.Errorf("the message has %d bytes, more than %d", size, MaxMessage)
 }
 
-// refusal returns the frame for a request that cannot be decoded.
-func refusal(err error) (kind uint64, body []byte) {
+// refusalFrame returns the frame for a request that cannot be decoded.
+func refusalFrame(err error) (kind uint64, body []byte) {
 	return kindRefusal, []byte("invalid request: " + err.Error())
 }
 
-// failure returns the frame for a handler's error: its text, its code and its HTTP status.
-func failure(err error) (kind uint64, body []byte) {
+// failureFrame returns the frame for a handler's error: its text, its code and its HTTP status.
+func failureFrame(err error) (kind uint64, body []byte) {
 	packed := httperr.Pack(err)
 	body = AppendBytes(nil, packed.Message[:min(len(packed.Message), maxErrorText)])
 	body = AppendBytes(body, string(packed.Code))

@@ -12,19 +12,19 @@ import (
 // Feed sends a request Q to a peer, which replies with a stream of bytes. It is safe for concurrent
 // use.
 type Feed[Q any] struct {
-	endpoint *Endpoint
-	name     string
-	request  Codec[Q]
-	patience time.Duration
-	handle   func(context.Context, Q, io.Writer) error
+	endpoint    *Endpoint
+	name        string
+	request     Codec[Q]
+	idleTimeout time.Duration
+	handle      func(context.Context, Q, io.Writer) error
 }
 
 // NewFeed adds a feed to an endpoint that does not listen yet. The handler's writes block while the
 // caller does not read. A read fails if no bytes arrive for the duration patience; 0 means no
 // limit.
-func NewFeed[Q any](e *Endpoint, name string, request Codec[Q], patience time.Duration,
+func NewFeed[Q any](e *Endpoint, name string, request Codec[Q], idleTimeout time.Duration,
 	handle func(ctx context.Context, in Q, reply io.Writer) error) *Feed[Q] {
-	f := &Feed[Q]{endpoint: e, name: name, request: request, patience: patience, handle: handle}
+	f := &Feed[Q]{endpoint: e, name: name, request: request, idleTimeout: idleTimeout, handle: handle}
 	e.handlers[name] = f.serve
 	return f
 }
@@ -38,17 +38,17 @@ func (f *Feed[Q]) Open(ctx context.Context, to peer.ID, in Q) (io.Reader, error)
 		return nil, err
 	}
 	context.AfterFunc(ctx, sent.abandon)
-	return &feedReader{ctx: ctx, call: sent, patience: f.patience}, nil
+	return &feedReader{ctx: ctx, call: sent, idleTimeout: f.idleTimeout}, nil
 }
 
 func (f *Feed[Q]) serve(c *servedCall, request []byte) (kind uint64, body []byte) {
 	in, err := f.request.Decode(request)
 	if err != nil {
-		return refusal(err)
+		return refusalFrame(err)
 	}
 	c.credit.Add(feedWindow)
 	if err := f.handle(c.ctx, in, feedWriter{c}); err != nil {
-		return failure(err)
+		return failureFrame(err)
 	}
 	return kindReply, nil
 }
@@ -82,9 +82,9 @@ func (w feedWriter) Write(p []byte) (written int, _ error) {
 // feedReader reads the bytes of a feed. It acknowledges them with kindCredit frames, which let the
 // handler send more.
 type feedReader struct {
-	ctx      context.Context
-	call     *call
-	patience time.Duration
+	ctx         context.Context
+	call        *call
+	idleTimeout time.Duration
 
 	buffered []byte
 	// uncredited is the number of received bytes that no kindCredit frame has acknowledged yet.
@@ -106,14 +106,14 @@ func (r *feedReader) Read(p []byte) (int, error) {
 // fill waits for more bytes.
 func (r *feedReader) fill() error {
 	ctx := r.ctx
-	if r.patience > 0 {
+	if r.idleTimeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, r.patience)
+		ctx, cancel = context.WithTimeout(ctx, r.idleTimeout)
 		defer cancel()
 	}
 	data, done, err := r.call.next(ctx)
 	if err != nil && ctx.Err() != nil && r.ctx.Err() == nil {
-		return fmt.Errorf("the peer has sent nothing for %s: %w", r.patience, err)
+		return fmt.Errorf("the peer has sent nothing for %s: %w", r.idleTimeout, err)
 	}
 	if err != nil {
 		return err

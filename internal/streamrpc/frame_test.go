@@ -16,7 +16,7 @@ import (
 
 // Members of other releases depend on these bytes.
 func TestWireFormat(t *testing.T) {
-	kind, body := failure(syscall.ENOSPC)
+	kind, body := failureFrame(syscall.ENOSPC)
 	for want, f := range map[string]frame{
 		"\x01\xac\x02\x05\x02do\x017": {kindCall, 300, callBody("do", JSON[int](), 7)},
 
@@ -47,7 +47,7 @@ func (anonymousConn) RemotePeer() peer.ID { return "" }
 // FuzzFrames checks that a frame is refused or reads the same after it is written again, and that
 // no input makes either end of a stream panic or hang.
 func FuzzFrames(f *testing.F) {
-	kind, body := failure(syscall.ENOSPC)
+	kind, body := failureFrame(syscall.ENOSPC)
 	f.Add(frame{kind, 1, body}.append(frame{kindPart, 1, []byte("part")}.append(nil)))
 	f.Add(frame{kindReply, 1, nil}.append(frame{kindRefusal, 1, nil}.append(nil)))
 	for _, name := range []string{"m", "f", "unknown"} {

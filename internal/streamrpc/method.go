@@ -7,8 +7,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// usualBytes is the initial size of a message's buffer. Most messages fit.
-const usualBytes = 128
+// initialBufferBytes is the initial size of a message's buffer. Most messages fit.
+const initialBufferBytes = 128
 
 // Method sends a request Q to a peer, which returns a reply A. It is safe for concurrent use.
 type Method[Q, A any] struct {
@@ -54,16 +54,16 @@ func (m *Method[Q, A]) Call(ctx context.Context, to peer.ID, in Q) (none A, _ er
 func (m *Method[Q, A]) serve(c *servedCall, request []byte) (kind uint64, body []byte) {
 	in, err := m.request.Decode(request)
 	if err != nil {
-		return refusal(err)
+		return refusalFrame(err)
 	}
 	out, err := m.handle(c.ctx, c.server.from, in)
 	if err != nil {
-		return failure(err)
+		return failureFrame(err)
 	}
-	return kindReply, m.reply.Append(make([]byte, 0, usualBytes), out)
+	return kindReply, m.reply.Append(make([]byte, 0, initialBufferBytes), out)
 }
 
 // callBody returns the body of a frame of kindCall.
 func callBody[Q any](name string, codec Codec[Q], in Q) []byte {
-	return codec.Append(AppendBytes(make([]byte, 0, usualBytes), name), in)
+	return codec.Append(AppendBytes(make([]byte, 0, initialBufferBytes), name), in)
 }

@@ -57,7 +57,7 @@ func (e *Endpoint) serve(stream network.Stream) {
 	var writing sync.WaitGroup
 	defer writing.Wait()
 	writing.Go(func() { s.out.run(e.drained.Done()) })
-	ctx, cancel := context.WithCancel(e.open)
+	ctx, cancel := context.WithCancel(e.ctx)
 	defer cancel()
 	for in := bufio.NewReader(stream); ; {
 		f, err := readFrame(in)
@@ -122,7 +122,7 @@ func (s *server) start(ctx context.Context, f frame) error {
 func (c *servedCall) finish(kind uint64, body []byte) {
 	c.cancel()
 	if len(body) > MaxMessage {
-		kind, body = failure(errTooLarge(len(body)))
+		kind, body = failureFrame(errTooLarge(len(body)))
 	}
 	s := c.server
 	s.mu.Lock()

@@ -19,8 +19,8 @@ import (
 const (
 	// bufferSize bounds the bytes that wait while as many are being sent.
 	bufferSize = 128 << 10
-	// grace is the time that accepted bytes get to leave, after Close or a new deadline.
-	grace = time.Second
+	// flushTimeout is the time that accepted bytes get to leave, after Close or a new deadline.
+	flushTimeout = time.Second
 )
 
 // conn is a connection whose writes return once they are buffered.
@@ -105,7 +105,7 @@ func (c *conn) refuse(err error) {
 // SetWriteDeadline implements net.Conn. It postpones an early deadline, because TLS sets an expired
 // one right after its last write.
 func (c *conn) SetWriteDeadline(t time.Time) error {
-	if soonest := time.Now().Add(grace); !t.IsZero() && t.Before(soonest) {
+	if soonest := time.Now().Add(flushTimeout); !t.IsZero() && t.Before(soonest) {
 		t = soonest
 	}
 	return c.Conn.SetWriteDeadline(t)
@@ -114,7 +114,7 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 // Close implements net.Conn. It first sends the buffered bytes, if the other side reads.
 func (c *conn) Close() error {
 	c.refuse(net.ErrClosed)
-	giveUp := time.AfterFunc(grace, func() { _ = c.Conn.Close() })
+	giveUp := time.AfterFunc(flushTimeout, func() { _ = c.Conn.Close() })
 	c.sender.Wait()
 	if !giveUp.Stop() {
 		return nil

@@ -93,7 +93,7 @@ func (l *AuditLog) stored(ctx context.Context, q api.AuditQuery) ([]api.AuditEnt
 			At: r.At, Account: r.Account, Credential: r.Credential, From: r.From, Via: r.Via,
 			What: r.What, Detail: r.Detail})
 	}
-	readable, err := l.table.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
+	readable, err := l.table.Readable(consensus.WithStale(ctx), func(u records.UnreadableRecord) {
 		add(u.ID, u.Revision, consensus.AuditRecord{What: "unreadable entry: " + u.Err.Error()})
 	})
 	if err != nil {
@@ -149,7 +149,7 @@ func entryOf(e pinset.Event) api.AuditEntry {
 // does not count a hand-over to a third account.
 func unpins(e pinset.Event) bool {
 	var gone, received bool
-	for _, s := range e.Shares {
+	for _, s := range e.Accounts {
 		gone = gone || s.Gone
 		received = received || !s.Gone && s.Account != e.By // the actor always has its share
 	}

@@ -26,19 +26,19 @@ func TestFrequentEntriesDisplaceNoOthers(t *testing.T) {
 }
 
 func TestEventsThatUnpin(t *testing.T) {
-	annLeaves := pinset.Share{Account: "ann", Gone: true}
+	annLeaves := pinset.AccountChange{Account: "ann", Gone: true}
 	for name, test := range map[string]struct {
 		by     string
-		shares []pinset.Share
+		shares []pinset.AccountChange
 		want   bool
 	}{
-		"a new claim":                  {"ann", []pinset.Share{{Account: "ann"}}, false},
-		"the owner leaves":             {"ann", []pinset.Share{annLeaves}, true},
-		"another removes the claim":    {"bob", []pinset.Share{annLeaves}, true},
-		"another, who keeps the pin":   {"bob", []pinset.Share{annLeaves, {Account: "bob"}}, true},
-		"a hand-over to a third party": {"root", []pinset.Share{annLeaves, {Account: "bob"}}, false},
+		"a new claim":                  {"ann", []pinset.AccountChange{{Account: "ann"}}, false},
+		"the owner leaves":             {"ann", []pinset.AccountChange{annLeaves}, true},
+		"another removes the claim":    {"bob", []pinset.AccountChange{annLeaves}, true},
+		"another, who keeps the pin":   {"bob", []pinset.AccountChange{annLeaves, {Account: "bob"}}, true},
+		"a hand-over to a third party": {"root", []pinset.AccountChange{annLeaves, {Account: "bob"}}, false},
 	} {
-		e := pinset.Event{Kind: pinset.OpPin, By: test.by, Shares: test.shares}
+		e := pinset.Event{Kind: pinset.OpPin, By: test.by, Accounts: test.shares}
 		if got := unpins(e); got != test.want {
 			t.Errorf("%s: unpins is %t", name, got)
 		}

@@ -59,7 +59,7 @@ func NewFeed(o FeedOptions) *Feed { return &Feed{o} }
 // emit fails or ctx ends, with that error.
 //
 // Pinset changes start after the given position, or now if it is nil. They are complete, unique and
-// in log order. The error is pinset.ErrForgotten if this peer no longer has them, and
+// in log order. The error is pinset.ErrCompacted if this peer no longer has them, and
 // consensus.ErrInvalid if the position is after the end of the log.
 //
 // Status and membership changes start now. Some may be missed.
@@ -103,8 +103,8 @@ func (f *Feed) eventsFrom(ctx context.Context,
 // followPinset sends the changes of the pinset.
 func (f *Feed) followPinset(ctx context.Context, after pinset.Position,
 	send func(api.Event) error) error {
-	if !f.o.Log.Remembers(after) {
-		return pinset.ErrForgotten
+	if !f.o.Log.HasEventsSince(after) {
+		return pinset.ErrCompacted
 	}
 	if err := send(api.Event{ID: eventID(after), Index: after.Index, Type: api.EventStart,
 		At: time.Now()}); err != nil {
@@ -117,7 +117,7 @@ func (f *Feed) followPinset(ctx context.Context, after pinset.Position,
 		}
 		for _, e := range found {
 			after = e.At
-			e, sees := consensus.OwnerOf(ctx).Event(e)
+			e, sees := consensus.OwnerOf(ctx).VisibleEvent(e)
 			if !sees {
 				continue
 			}
@@ -158,7 +158,7 @@ func changeEvent(e pinset.Event) api.Event {
 func (f *Feed) RecentEvents(limit int) (recent []api.Event, since string) {
 	// Read the position first. Later changes are then in the list.
 	since = eventID(pinset.EndOf(f.o.Log.Applied()))
-	for _, e := range f.o.Log.Recent(limit) {
+	for _, e := range f.o.Log.RecentEvents(limit) {
 		recent = append(recent, changeEvent(e))
 		since = eventID(e.At)
 	}
@@ -173,7 +173,7 @@ func (f *Feed) EventsBefore(ctx context.Context, until time.Time,
 		return err
 	}
 	return f.o.Log.EventsBefore(ctx, until, func(e pinset.Event) bool {
-		e, sees := consensus.OwnerOf(ctx).Event(e)
+		e, sees := consensus.OwnerOf(ctx).VisibleEvent(e)
 		return !sees || each(changeEvent(e))
 	})
 }
@@ -248,7 +248,7 @@ func (f *Feed) followStatus(ctx context.Context, id peer.ID, send func(api.Event
 	for {
 		var unsent error
 		_ = f.o.Follow(ctx, id, func(c reconcile.Change) error {
-			if !who.May(consensus.See, consensus.AnEvent, consensus.Anybody) {
+			if !who.May(consensus.See, consensus.KindEvent, consensus.Anybody) {
 				if pin, err := f.o.Log.Local().Entry(ctx, c.Cid); err != nil || !who.Sees(pin) {
 					return err
 				}

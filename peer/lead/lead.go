@@ -32,9 +32,9 @@ const (
 	checkInterval = 3 * time.Second
 	// reportPoll is how often a command looks for new reports.
 	reportPoll = 100 * time.Millisecond
-	// lastingChecks is the number of checks in a row that must show a gain. They span 15 seconds. They
+	// minStreak is the number of checks in a row that must show a gain. They span 15 seconds. They
 	// are counted and not timed, so that a suspension of the process adds nothing.
-	lastingChecks = 6
+	minStreak = 6
 	// cooldown is the shortest time between two automatic moves. A failed attempt counts too, because
 	// it also delays writes.
 	cooldown = 3 * time.Minute
@@ -118,7 +118,7 @@ func (s *Selector) LeaderTask() leadertask.Task {
 				streaks[m.ID] = before[m.ID] + 1
 			}
 			// Wait for the best voter, because the cooldown would keep the lead on a lesser one.
-			if len(better) == 0 || streaks[better[0].ID] < lastingChecks {
+			if len(better) == 0 || streaks[better[0].ID] < minStreak {
 				return false, nil
 			}
 			return false, s.moveIfAllowed(ctx, table, better[0])

@@ -55,7 +55,7 @@ func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		req.Header.Set(accountHeader, url.Values{
 			"name": {o.Name}, "pins": {strconv.FormatUint(o.MaxPins, 10)},
 			"bytes":    {strconv.FormatUint(o.MaxBytes, 10)},
-			"confined": {strconv.FormatBool(o.Confined)}, "apart": {strconv.FormatBool(o.Apart)},
+			"confined": {strconv.FormatBool(o.Confined)}, "apart": {strconv.FormatBool(o.Tenant)},
 			"publishes": {o.Publishes},
 		}.Encode())
 	}
@@ -91,7 +91,7 @@ func parseOwner(sent string) (o consensus.Owner, err error) {
 		return o, err
 	}
 	o.Name, o.Confined = values.Get("name"), values.Get("confined") == "true"
-	o.Apart = values.Get("apart") == "true"
+	o.Tenant = values.Get("apart") == "true"
 	o.Publishes = values.Get("publishes")
 	pins, pinsErr := strconv.ParseUint(values.Get("pins"), 10, 64)
 	bytes, bytesErr := strconv.ParseUint(values.Get("bytes"), 10, 64)

@@ -15,9 +15,9 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// admissionWait is how long a stream waits for SetCheck to be called. It also bounds the opening of
-// a stream on a peer's other connection, after the first connection has failed the check.
-const admissionWait = 5 * time.Second
+// admissionTimeout is how long a stream waits for SetCheck to be called. It also bounds the opening
+// of a stream on a peer's other connection, after the first connection has failed the check.
+const admissionTimeout = 5 * time.Second
 
 var errNotAdmitted = errors.New("another process may have its identity")
 
@@ -80,13 +80,13 @@ func (a *Admission) NewStream(ctx context.Context, id peer.ID,
 	if i < 0 {
 		return nil, fmt.Errorf("open stream to peer %s: %w", id, errNotAdmitted)
 	}
-	ctx, cancel := context.WithTimeout(ctx, admissionWait)
+	ctx, cancel := context.WithTimeout(ctx, admissionTimeout)
 	defer cancel()
-	s, err = OverConn(a.Host, conns[i]).NewStream(ctx, id, protocols...)
+	s, err = SingleConnHost(a.Host, conns[i]).NewStream(ctx, id, protocols...)
 	if err != nil {
 		return nil, err
 	}
-	// Clear the deadline that OverConn has set, because ctx should bound only the opening of the
+	// Clear the deadline that SingleConnHost has set, because ctx should bound only the opening of the
 	// stream.
 	_ = s.SetDeadline(time.Time{})
 	return s, nil
@@ -105,7 +105,7 @@ func (a *Admission) admits(conn network.Conn) bool {
 	}
 	select {
 	case <-a.ready:
-	case <-time.After(admissionWait):
+	case <-time.After(admissionTimeout):
 		return false
 	}
 	_, err, _ := a.running.Do(conn.ID(), func() (any, error) {

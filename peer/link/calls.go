@@ -26,11 +26,11 @@ const callProtocol = "/underlay/http/1"
 const callDialTimeout = 5 * time.Second
 
 const (
-	// reuseWithin is how long a stream takes another request after its latest response. It is short,
+	// idleTimeout is how long a stream takes another request after its latest response. It is short,
 	// because the member of an idle stream may have stopped answering since.
-	reuseWithin = time.Second
-	// idleStreams bounds the idle streams to one member.
-	idleStreams = 8
+	idleTimeout = time.Second
+	// maxIdleStreams bounds the idle streams to one member.
+	maxIdleStreams = 8
 	// requestBuffer is the size of a stream's write buffer. A request that fits is one message.
 	requestBuffer = 32 << 10
 )
@@ -46,9 +46,9 @@ type Calls struct {
 
 	incoming  chan net.Conn
 	transport *http.Transport
-	// cluster counts the bytes of the questions that replace IPFS Cluster's RPC calls, see
+	// clusterRPC counts the bytes of the questions that replace IPFS Cluster's RPC calls, see
 	// ForClusterRPC.
-	cluster *metrics.BandwidthCounter
+	clusterRPC *metrics.BandwidthCounter
 
 	// gate tracks the incoming streams that wait for Accept, so that Close can abort them.
 	gate *Gate
@@ -60,11 +60,11 @@ var _ net.Listener = (*Calls)(nil)
 // returns. The caller must call Close.
 func NewCalls(h host.Host, members func(context.Context) ([]peer.ID, error)) *Calls {
 	c := &Calls{host: h, members: members, incoming: make(chan net.Conn), gate: NewGate(),
-		cluster: metrics.NewBandwidthCounter()}
+		clusterRPC: metrics.NewBandwidthCounter()}
 	c.transport = &http.Transport{
 		DialContext:         c.dial,
-		IdleConnTimeout:     reuseWithin,
-		MaxIdleConnsPerHost: idleStreams,
+		IdleConnTimeout:     idleTimeout,
+		MaxIdleConnsPerHost: maxIdleStreams,
 		WriteBufferSize:     requestBuffer,
 		DisableCompression:  true,
 	}
@@ -95,7 +95,7 @@ func (c *Calls) deliver(ctx context.Context, conn net.Conn) error {
 	select {
 	case c.incoming <- conn:
 		return nil
-	case <-c.gate.ending.Done():
+	case <-c.gate.ctx.Done():
 		return ErrClosed
 	case <-ctx.Done():
 		return ctx.Err()
@@ -138,7 +138,7 @@ func (c *Calls) Accept() (net.Conn, error) {
 	select {
 	case conn := <-c.incoming:
 		return conn, nil
-	case <-c.gate.ending.Done():
+	case <-c.gate.ctx.Done():
 		return nil, net.ErrClosed
 	}
 }
@@ -195,20 +195,20 @@ func (c *callConn) RemoteAddr() net.Addr { return callAddr(c.Conn().RemotePeer()
 // request, so that a removed peer cannot keep using it.
 type servedConn struct {
 	callConn
-	calls    *Calls
-	answered atomic.Bool // bytes were written since the latest check
+	calls   *Calls
+	replied atomic.Bool // bytes were written since the latest check
 }
 
 // Write implements net.Conn.
 func (c *servedConn) Write(p []byte) (int, error) {
-	c.answered.Store(true)
+	c.replied.Store(true)
 	return c.Stream.Write(p)
 }
 
 // Read implements net.Conn.
 func (c *servedConn) Read(p []byte) (int, error) {
 	n, err := c.Stream.Read(p)
-	if n > 0 && c.answered.Swap(false) && !c.calls.isFromMember(c.Stream) {
+	if n > 0 && c.replied.Swap(false) && !c.calls.isFromMember(c.Stream) {
 		return 0, errors.Join(consensus.ErrNotMember, c.Reset())
 	}
 	return n, err

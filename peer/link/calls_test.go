@@ -96,7 +96,7 @@ func TestCallsStreamBothWaysAndCarryTrailers(t *testing.T) {
 		}
 		w.Header().Set("X-End", r.URL.RequestURI())
 	}))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	body, send := io.Pipe()
 	go func() { _, _ = send.Write([]byte("one")) }() // the pipe's reader shows whether it came
@@ -148,7 +148,7 @@ func TestCallsEndWithTheirCaller(t *testing.T) {
 	}
 	select {
 	case <-ended:
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		t.Error("the handler runs on although nobody waits for it")
 	}
 }
@@ -157,7 +157,7 @@ func TestCallsOfStrangersAreRefused(t *testing.T) {
 	r := newCallRig(t, false, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		t.Error("a stranger's request is served")
 	}))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if resp, err := r.from.transport.RoundTrip(r.request(ctx, t, nil)); err == nil {
 		resp.Body.Close()
@@ -174,7 +174,7 @@ func TestCallsReuseStreams(t *testing.T) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		_, _ = io.WriteString(w, "served")
 	}))
-	r.from.transport.IdleConnTimeout = patience // the machine may be slow
+	r.from.transport.IdleConnTimeout = waitTimeout // the machine may be slow
 	call := func(body io.Reader) error {
 		resp, err := r.from.Transport().RoundTrip(r.request(t.Context(), t, body))
 		if err != nil {

@@ -9,16 +9,16 @@ import (
 
 // Gate runs the handlers for requests of other peers, so that Close can cancel and await them.
 type Gate struct {
-	// ending is cancelled by Close, which cancels the contexts of the running handlers.
-	ending  context.Context
-	end     context.CancelFunc
+	// ctx is cancelled by Close, which cancels the contexts of the running handlers.
+	ctx     context.Context
+	cancel  context.CancelFunc
 	running syncs.Gate
 }
 
 // NewGate returns an open gate. Close must be called.
 func NewGate() *Gate {
 	g := &Gate{}
-	g.ending, g.end = context.WithCancel(context.Background())
+	g.ctx, g.cancel = context.WithCancel(context.Background())
 	return g
 }
 
@@ -31,13 +31,13 @@ func (g *Gate) Run(ctx context.Context, f func(context.Context) error) error {
 	defer g.running.Leave()
 	ctx, cancel := context.WithCancel(consensus.AsOperator(ctx))
 	defer cancel()
-	defer context.AfterFunc(g.ending, cancel)()
+	defer context.AfterFunc(g.ctx, cancel)()
 	return f(ctx)
 }
 
 // Close refuses further calls, cancels running ones and waits for them. It may be called twice.
 func (g *Gate) Close() {
 	g.running.Shut()
-	g.end()
+	g.cancel()
 	g.running.Close()
 }

@@ -25,22 +25,22 @@ import (
 // transport returns libp2p's TCP transport, protected by the secrets.
 func (s *Secrets) transport(u transport.Upgrader, limits network.ResourceManager) (
 	transport.Transport, error) {
-	return tcp.NewTCPTransport(guard{u, s}, limits, nil, tcp.DisableReuseport())
+	return tcp.NewTCPTransport(pskUpgrader{u, s}, limits, nil, tcp.DisableReuseport())
 }
 
-// guard encrypts connections before libp2p sets them up.
-type guard struct {
+// pskUpgrader encrypts connections before libp2p sets them up.
+type pskUpgrader struct {
 	transport.Upgrader
 	secrets *Secrets
 }
 
 // Upgrade implements transport.Upgrader for outgoing connections.
-func (g guard) Upgrade(ctx context.Context, t transport.Transport, raw manet.Conn,
+func (g pskUpgrader) Upgrade(ctx context.Context, t transport.Transport, raw manet.Conn,
 	dir network.Direction, id peer.ID, scope network.ConnManagementScope) (
 	transport.CapableConn, error) {
-	conn := newGuarded(raw, g.secrets)
+	conn := newPSKConn(raw, g.secrets)
 	if dir == network.DirOutbound {
-		conn.begin.Do(func() {
+		conn.setup.Do(func() {
 			conn.inner, conn.err = pnet.NewProtectedConn(g.secrets.Current(), conn.wire)
 		})
 	}
@@ -48,56 +48,56 @@ func (g guard) Upgrade(ctx context.Context, t transport.Transport, raw manet.Con
 }
 
 // UpgradeGatedMaListener implements transport.Upgrader for incoming connections.
-func (g guard) UpgradeGatedMaListener(t transport.Transport,
+func (g pskUpgrader) UpgradeGatedMaListener(t transport.Transport,
 	l transport.GatedMaListener) transport.Listener {
-	return g.Upgrader.UpgradeGatedMaListener(t, guardedListener{l, g.secrets})
+	return g.Upgrader.UpgradeGatedMaListener(t, pskListener{l, g.secrets})
 }
 
-type guardedListener struct {
+type pskListener struct {
 	transport.GatedMaListener
 	secrets *Secrets
 }
 
 // Accept implements transport.GatedMaListener.
-func (l guardedListener) Accept() (manet.Conn, network.ConnManagementScope, error) {
+func (l pskListener) Accept() (manet.Conn, network.ConnManagementScope, error) {
 	raw, scope, err := l.GatedMaListener.Accept()
 	if err != nil {
 		return nil, scope, err
 	}
-	return newGuarded(raw, l.secrets), scope, nil
+	return newPSKConn(raw, l.secrets), scope, nil
 }
 
-// guarded is an encrypted connection. On an incoming one, the first bytes show which secret the
+// pskConn is an encrypted connection. On an incoming one, the first bytes show which secret the
 // other side uses.
-type guarded struct {
+type pskConn struct {
 	manet.Conn
 	// wire wraps the embedded Conn, and merges small writes into larger ones.
 	wire    net.Conn
 	secrets *Secrets
 
-	begin sync.Once
+	setup sync.Once
 	inner net.Conn
 	err   error
-	// earlier is set if the other side uses one of the cluster's previous secrets.
-	earlier bool
+	// oldSecret is set if the other side uses one of the cluster's previous secrets.
+	oldSecret bool
 }
 
-func newGuarded(raw manet.Conn, secrets *Secrets) *guarded {
-	return &guarded{Conn: raw, wire: coalesce.Writes(raw), secrets: secrets}
+func newPSKConn(raw manet.Conn, secrets *Secrets) *pskConn {
+	return &pskConn{Conn: raw, wire: coalesce.Writes(raw), secrets: secrets}
 }
 
-func (c *guarded) Close() error { return c.wire.Close() }
+func (c *pskConn) Close() error { return c.wire.Close() }
 
-func (c *guarded) Read(b []byte) (int, error) {
-	c.begin.Do(c.recognise)
+func (c *pskConn) Read(b []byte) (int, error) {
+	c.setup.Do(c.selectSecret)
 	if c.err != nil {
 		return 0, c.err
 	}
 	return c.inner.Read(b)
 }
 
-func (c *guarded) Write(b []byte) (int, error) {
-	c.begin.Do(c.recognise)
+func (c *pskConn) Write(b []byte) (int, error) {
+	c.setup.Do(c.selectSecret)
 	if c.err != nil {
 		return 0, c.err
 	}
@@ -107,11 +107,11 @@ func (c *guarded) Write(b []byte) (int, error) {
 // nonceLen is the length of the nonce with which each direction of a protected connection begins.
 const nonceLen = 24
 
-// recognise reads libp2p's first message on an incoming connection, and selects the secret that
+// selectSecret reads libp2p's first message on an incoming connection, and selects the secret that
 // decrypts it. If none does, it selects the current secret, so that the other side also detects the
 // mismatch.
-func (c *guarded) recognise() {
-	head := make([]byte, nonceLen+len(greeting))
+func (c *pskConn) selectSecret() {
+	head := make([]byte, nonceLen+len(multistreamHeader))
 	_, c.err = io.ReadFull(c.Conn, head)
 	if c.err != nil {
 		return
@@ -119,27 +119,27 @@ func (c *guarded) recognise() {
 	all := *c.secrets.all.Load()
 	secret := all[0]
 	for i, s := range all {
-		first := make([]byte, len(greeting))
-		conn, err := pnet.NewProtectedConn(s, &replayed{unread: bytes.Clone(head)})
+		first := make([]byte, len(multistreamHeader))
+		conn, err := pnet.NewProtectedConn(s, &replayConn{unread: bytes.Clone(head)})
 		if err == nil {
 			_, err = io.ReadFull(conn, first)
 		}
-		if err == nil && string(first) == greeting {
+		if err == nil && string(first) == multistreamHeader {
 			secret = s
-			c.earlier = i > 0
+			c.oldSecret = i > 0
 			break
 		}
 	}
-	c.inner, c.err = pnet.NewProtectedConn(secret, &replayed{c.wire, head})
+	c.inner, c.err = pnet.NewProtectedConn(secret, &replayConn{c.wire, head})
 }
 
-// replayed is a connection that returns its first, already consumed bytes again.
-type replayed struct {
+// replayConn is a connection that returns its first, already consumed bytes again.
+type replayConn struct {
 	net.Conn
 	unread []byte
 }
 
-func (c *replayed) Read(b []byte) (int, error) {
+func (c *replayConn) Read(b []byte) (int, error) {
 	if len(c.unread) > 0 {
 		n := copy(b, c.unread)
 		c.unread = c.unread[n:]
@@ -154,8 +154,8 @@ type gater struct{ secrets *Secrets }
 // InterceptSecured implements connmgr.ConnectionGater.
 func (g gater) InterceptSecured(_ network.Direction, id peer.ID,
 	addrs network.ConnMultiaddrs) bool {
-	conn, ok := addrs.(*guarded)
-	return !ok || !conn.earlier || g.secrets.isMember(id)
+	conn, ok := addrs.(*pskConn)
+	return !ok || !conn.oldSecret || g.secrets.isMember(id)
 }
 
 func (gater) InterceptPeerDial(peer.ID) bool               { return true }

@@ -61,47 +61,47 @@ func Identify(ctx context.Context, hostport string, key crypto.PrivKey,
 	return conn.RemotePeer(), nil
 }
 
-// greeting is the first message that a libp2p peer sends on a connection, before it reads anything.
-// It is the length-prefixed name of multistream, the protocol that negotiates all others.
-const greeting = "\x13/multistream/1.0.0\n"
+// multistreamHeader is the first message that a libp2p peer sends on a connection, before it reads
+// anything. It is the length-prefixed name of multistream, the protocol that negotiates all others.
+const multistreamHeader = "\x13/multistream/1.0.0\n"
 
-// greetedConn fails with ErrSecretDiffers unless a connection starts with the constant greeting.
-// With another pre-shared key, the first bytes decrypt to random data. A parser could take those
-// for the length of a huge message, and wait for it.
-type greetedConn struct {
-	replayed
+// headerCheckConn fails with ErrSecretDiffers unless a connection starts with the constant
+// greeting. With another pre-shared key, the first bytes decrypt to random data. A parser could
+// take those for the length of a huge message, and wait for it.
+type headerCheckConn struct {
+	replayConn
 	checked bool
 	// err is ErrSecretDiffers if the first bytes were wrong, or the error of reading them.
 	err error
 }
 
-func (c *greetedConn) Read(b []byte) (int, error) {
+func (c *headerCheckConn) Read(b []byte) (int, error) {
 	if !c.checked {
 		c.checked = true
-		c.unread = make([]byte, len(greeting))
+		c.unread = make([]byte, len(multistreamHeader))
 		_, c.err = io.ReadFull(c.Conn, c.unread)
-		if c.err == nil && string(c.unread) != greeting {
+		if c.err == nil && string(c.unread) != multistreamHeader {
 			c.err = ErrSecretDiffers
 		}
 	}
 	if c.err != nil {
 		return 0, c.err
 	}
-	return c.replayed.Read(b)
+	return c.replayConn.Read(b)
 }
 
 // selectNoise negotiates the noise security protocol. A network error is returned unchanged. Any
 // unexpected reply is reported as ErrSecretDiffers.
 func selectNoise(conn net.Conn) error {
-	greeted := &greetedConn{replayed: replayed{Conn: conn}}
-	_, err := multistream.SelectOneOf([]protocol.ID{noise.ID}, greeted)
+	checked := &headerCheckConn{replayConn: replayConn{Conn: conn}}
+	_, err := multistream.SelectOneOf([]protocol.ID{noise.ID}, checked)
 	var netErr net.Error
 	switch {
 	case err == nil:
 		return nil
 	// Report wrong first bytes as ErrSecretDiffers, even if the negotiation returned a write error.
-	case errors.Is(greeted.err, ErrSecretDiffers):
-		return greeted.err
+	case errors.Is(checked.err, ErrSecretDiffers):
+		return checked.err
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.As(err, &netErr):
 		return err
 	default:

@@ -18,7 +18,7 @@ import (
 )
 
 // listen calls answer with every connection, and closes the connection afterwards.
-func listen(t testing.TB, answer func(net.Conn)) (hostport string) {
+func listen(t testing.TB, reply func(net.Conn)) (hostport string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -33,7 +33,7 @@ func listen(t testing.TB, answer func(net.Conn)) (hostport string) {
 			}
 			all.Go(func() {
 				defer c.Close()
-				answer(c)
+				reply(c)
 			})
 		}
 	})
@@ -128,24 +128,25 @@ func TestIdentifyNeedsAProperSecret(t *testing.T) {
 
 // FuzzGreeting checks that a wrong greeting is refused.
 func FuzzGreeting(f *testing.F) {
-	f.Add([]byte(greeting + "\x07/noise\n"))
+	f.Add([]byte(multistreamHeader + "\x07/noise\n"))
 	f.Add([]byte("HTTP/1.1 400 Bad Request"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		if err := selectNoise(answering{in: bytes.NewReader(raw)}); !bytes.HasPrefix(raw,
-			[]byte(greeting)) && err == nil {
+		if err := selectNoise(cannedConn{in: bytes.NewReader(raw)}); !bytes.HasPrefix(raw,
+			[]byte(multistreamHeader)) && err == nil {
 			t.Errorf("%q passes for a peer with our secret", raw)
-		} else if len(raw) >= len(greeting) && !bytes.HasPrefix(raw, []byte(greeting)) &&
+		} else if len(raw) >= len(multistreamHeader) &&
+			!bytes.HasPrefix(raw, []byte(multistreamHeader)) &&
 			!errors.Is(err, ErrSecretDiffers) {
 			t.Errorf("%q is answered with %v", raw, err)
 		}
 	})
 }
 
-// answering is a connection with fixed input. It discards all output.
-type answering struct {
+// cannedConn is a connection with fixed input. It discards all output.
+type cannedConn struct {
 	net.Conn
 	in io.Reader
 }
 
-func (a answering) Read(b []byte) (int, error)  { return a.in.Read(b) }
-func (a answering) Write(b []byte) (int, error) { return len(b), nil }
+func (a cannedConn) Read(b []byte) (int, error)  { return a.in.Read(b) }
+func (a cannedConn) Write(b []byte) (int, error) { return len(b), nil }

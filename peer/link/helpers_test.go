@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// patience bounds waits. It is long enough for a loaded machine.
-const patience = 20 * time.Second
+// waitTimeout bounds waits. It is long enough for a loaded machine.
+const waitTimeout = 20 * time.Second
 
 var testSecret = bytes.Repeat([]byte{1}, 32)
 

@@ -74,8 +74,8 @@ func OpenHost(o HostOptions) (host.Host, error) {
 	return h, nil
 }
 
-// OpenCaller starts a host of the private network that makes connections and accepts none.
-func OpenCaller(identity libp2p.Option, secrets *Secrets) (host.Host, error) {
+// OpenDialOnlyHost starts a host of the private network that makes connections and accepts none.
+func OpenDialOnlyHost(identity libp2p.Option, secrets *Secrets) (host.Host, error) {
 	return libp2p.New(
 		identity, libp2p.NoListenAddrs, libp2p.NoTransports, libp2p.Transport(secrets.transport),
 		libp2p.Security(noise.ID, noise.New),

@@ -11,17 +11,17 @@ import (
 	"github.com/multiformats/go-multistream"
 )
 
-// OverConn returns a host whose streams all use one connection. It thus reaches one particular
-// process, even if two have the same identity.
-func OverConn(h host.Host, conn network.Conn) host.Host { return over{h, conn} }
+// SingleConnHost returns a host whose streams all use one connection. It thus reaches one
+// particular process, even if two have the same identity.
+func SingleConnHost(h host.Host, conn network.Conn) host.Host { return singleConnHost{h, conn} }
 
-type over struct {
+type singleConnHost struct {
 	host.Host
 	conn network.Conn
 }
 
 // NewStream implements host.Host. The deadline of ctx applies to the whole stream.
-func (o over) NewStream(ctx context.Context, _ peer.ID,
+func (o singleConnHost) NewStream(ctx context.Context, _ peer.ID,
 	protocols ...protocol.ID) (network.Stream, error) {
 	s, err := o.conn.NewStream(ctx)
 	if err != nil {

@@ -27,11 +27,11 @@ func Post(ctx context.Context, t http.RoundTripper, id peer.ID, target string,
 		return nil, err
 	}
 	defer resp.Body.Close()
-	answer, err := io.ReadAll(resp.Body)
+	reply, err := io.ReadAll(resp.Body)
 	if err != nil {
 		return nil, fmt.Errorf("read the answer of peer %s: %w: %w", id, ErrUnreachable, err)
 	}
-	return answer, nil
+	return reply, nil
 }
 
 // PostStream is like Post, but streams the response. The caller closes its body.
@@ -58,7 +58,7 @@ func PostStream(ctx context.Context, t http.RoundTripper, id peer.ID, target str
 	failure := httperr.Packed{Message: cmp.Or(string(bytes.TrimSpace(text)), resp.Status)}
 	// If the body is not JSON, its plain text stays the error's message.
 	_ = json.Unmarshal(text, &failure)
-	return nil, fmt.Errorf("ask peer %s: %w", id, &Refusal{resp.StatusCode, failure})
+	return nil, fmt.Errorf("ask peer %s: %w", id, &RemoteError{resp.StatusCode, failure})
 }
 
 // WriteError answers a member's request with an error. [Post] returns that error to the member with
@@ -72,15 +72,15 @@ func WriteError(w http.ResponseWriter, err error) {
 	_ = json.NewEncoder(w).Encode(httperr.Pack(err))
 }
 
-// Refusal is a member's error response.
-type Refusal struct {
+// RemoteError is a member's error response.
+type RemoteError struct {
 	// Status is the HTTP status of the member's response. httperr.Status does not return it, so it is
 	// not passed on to this peer's own client.
 	Status int
 	cause  httperr.Packed
 }
 
-func (r *Refusal) Error() string { return r.cause.Message }
+func (r *RemoteError) Error() string { return r.cause.Message }
 
 // Unwrap returns the member's error, with the status and the code that the response's body names.
-func (r *Refusal) Unwrap() error { return r.cause.Unpack() }
+func (r *RemoteError) Unwrap() error { return r.cause.Unpack() }

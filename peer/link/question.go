@@ -29,11 +29,11 @@ import (
 //
 // The paths and JSON of questions are a protocol between releases: add fields, but change none.
 
-// QuestionTimeout is the usual time limit for a short answer.
-const QuestionTimeout = 5 * time.Second
+// CallTimeout is the usual time limit for a short answer.
+const CallTimeout = 5 * time.Second
 
-// maxQuestion bounds the size of a question in bytes.
-const maxQuestion = 1 << 20
+// maxRequestBytes bounds the size of a question in bytes.
+const maxRequestBytes = 1 << 20
 
 // Members gives access to the members of the cluster.
 type Members interface {
@@ -48,40 +48,40 @@ type Members interface {
 	Handle(pattern string, h http.Handler)
 }
 
-// Question sends a request of type Q to members, which return an answer of type A. It is safe for
+// Method sends a request of type Q to members, which return an answer of type A. It is safe for
 // concurrent use.
 //
 // Both are sent as JSON, with three exceptions. A []byte is sent unchanged. A request that is a
 // struct becomes the URL's query parameters, so its fields must be strings in JSON. An answer of
 // type struct{} is sent as the status 204.
-type Question[Q, A any] struct {
+type Method[Q, A any] struct {
 	members Members
 	path    string
 	timeout time.Duration
-	answer  func(context.Context, Q) (A, error)
+	handle  func(context.Context, Q) (A, error)
 }
 
-// NewQuestion returns the question with the given URL path, and registers the function answer as
+// NewMethod returns the question with the given URL path, and registers the function answer as
 // this peer's handler for it. If the function is nil, the caller must serve the path itself, and
 // the path may include query parameters. A timeout of 0 means none.
-func NewQuestion[Q, A any](m Members, path string, timeout time.Duration,
-	answer func(context.Context, Q) (A, error)) *Question[Q, A] {
-	q := &Question[Q, A]{members: m, path: path, timeout: timeout, answer: answer}
-	if answer != nil {
+func NewMethod[Q, A any](m Members, path string, timeout time.Duration,
+	handle func(context.Context, Q) (A, error)) *Method[Q, A] {
+	q := &Method[Q, A]{members: m, path: path, timeout: timeout, handle: handle}
+	if handle != nil {
 		m.Handle(path, http.HandlerFunc(q.serve))
 	}
 	return q
 }
 
-// Ask returns the answer of one member, which may be this peer.
-func (q *Question[Q, A]) Ask(ctx context.Context, id peer.ID, in Q) (out A, err error) {
+// Call returns the answer of one member, which may be this peer.
+func (q *Method[Q, A]) Call(ctx context.Context, id peer.ID, in Q) (out A, err error) {
 	if q.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, q.timeout)
 		defer cancel()
 	}
-	if id == q.members.ID() && q.answer != nil {
-		return q.answer(ctx, in)
+	if id == q.members.ID() && q.handle != nil {
+		return q.handle(ctx, in)
 	}
 	target := q.path
 	body, err := encode(in)
@@ -102,8 +102,8 @@ func (q *Question[Q, A]) Ask(ctx context.Context, id peer.ID, in Q) (out A, err 
 	return out, nil
 }
 
-// Answer is the answer of one member, or the error that prevented it.
-type Answer[A any] struct {
+// Reply is the answer of one member, or the error that prevented it.
+type Reply[A any] struct {
 	ID    peer.ID
 	Name  string
 	Value A
@@ -111,20 +111,20 @@ type Answer[A any] struct {
 }
 
 // Label returns the member's name, or its ID if it has no name.
-func (a Answer[A]) Label() string { return cmp.Or(a.Name, a.ID.String()) }
+func (a Reply[A]) Label() string { return cmp.Or(a.Name, a.ID.String()) }
 
-// All asks all members concurrently, and sorts their answers by name. It fails only if this peer
-// cannot list the members.
-func (q *Question[Q, A]) All(ctx context.Context, in Q) ([]Answer[A], error) {
-	return q.allBut(ctx, "", in)
+// CallAll asks all members concurrently, and sorts their answers by name. It fails only if this
+// peer cannot list the members.
+func (q *Method[Q, A]) CallAll(ctx context.Context, in Q) ([]Reply[A], error) {
+	return q.callAllBut(ctx, "", in)
 }
 
-// Others asks all members except this peer, in the same way as All.
-func (q *Question[Q, A]) Others(ctx context.Context, in Q) ([]Answer[A], error) {
-	return q.allBut(ctx, q.members.ID(), in)
+// CallOthers asks all members except this peer, in the same way as All.
+func (q *Method[Q, A]) CallOthers(ctx context.Context, in Q) ([]Reply[A], error) {
+	return q.callAllBut(ctx, q.members.ID(), in)
 }
 
-func (q *Question[Q, A]) allBut(ctx context.Context, skip peer.ID, in Q) ([]Answer[A], error) {
+func (q *Method[Q, A]) callAllBut(ctx context.Context, skip peer.ID, in Q) ([]Reply[A], error) {
 	names, err := q.members.MemberNames(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the members: %w", err)
@@ -133,16 +133,16 @@ func (q *Question[Q, A]) allBut(ctx context.Context, skip peer.ID, in Q) ([]Answ
 	ids := slices.SortedFunc(maps.Keys(names), func(a, b peer.ID) int {
 		return cmp.Or(cmp.Compare(names[a], names[b]), cmp.Compare(a, b))
 	})
-	return syncs.Parallel(ids, func(id peer.ID) Answer[A] {
-		value, err := q.Ask(ctx, id, in)
-		return Answer[A]{id, names[id], value, err}
+	return syncs.Parallel(ids, func(id peer.ID) Reply[A] {
+		value, err := q.Call(ctx, id, in)
+		return Reply[A]{id, names[id], value, err}
 	}), nil
 }
 
 // serve answers another member.
-func (q *Question[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
+func (q *Method[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
 	var in Q
-	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxQuestion))
+	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxRequestBytes))
 	if inURL[Q]() {
 		body, err = parameters(r)
 	}
@@ -153,7 +153,7 @@ func (q *Question[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "invalid question: "+err.Error(), http.StatusBadRequest)
 		return
 	}
-	out, err := q.answer(r.Context(), in)
+	out, err := q.handle(r.Context(), in)
 	if err == nil {
 		body, err = encode(out)
 	}

@@ -67,13 +67,13 @@ type page struct {
 }
 
 // No member hides the answers of the others, whatever is wrong with it.
-func TestQuestionToAllMembers(t *testing.T) {
-	var question *link.Question[page, string]
+func TestCallToAllMembers(t *testing.T) {
+	var question *link.Method[page, string]
 	for _, m := range members("slow", "old", "fine", "fails", "down", "self") {
 		if m.id == "old" {
 			continue
 		}
-		question = link.NewQuestion(m, "/q", time.Second,
+		question = link.NewMethod(m, "/q", time.Second,
 			func(ctx context.Context, p page) (string, error) {
 				switch m.id {
 				case "slow":
@@ -84,39 +84,39 @@ func TestQuestionToAllMembers(t *testing.T) {
 				return fmt.Sprint(string(m.id), p), nil
 			})
 	}
-	answers, err := question.All(t.Context(), page{"a&b", 7})
+	replies, err := question.CallAll(t.Context(), page{"a&b", 7})
 	wants := []string{"down: .*no route", "fails: .*out of order", "fine: fine{a&b 7}",
 		"old: .*404 Not Found", "self: self{a&b 7}", "slow: .*deadline exceeded"}
-	if err != nil || len(answers) != len(wants) {
-		t.Fatalf("%+v, %v", answers, err)
+	if err != nil || len(replies) != len(wants) {
+		t.Fatalf("%+v, %v", replies, err)
 	}
 	for i, want := range wants {
-		a := answers[i]
+		a := replies[i]
 		name, fault, fails := strings.Cut(want, ": .*")
 		if fails && (a.Name != name || !strings.Contains(fmt.Sprint(a.Err), fault)) ||
 			!fails && (a.Name+": "+a.Value != want || a.Err != nil) {
 			t.Errorf("got %+v, want %s", a, want)
 		}
 	}
-	if !errors.Is(answers[0].Err, link.ErrUnreachable) ||
-		errors.Is(answers[1].Err, link.ErrUnreachable) {
-		t.Errorf("unreachable: %v, but not %v", answers[0].Err, answers[1].Err)
+	if !errors.Is(replies[0].Err, link.ErrUnreachable) ||
+		errors.Is(replies[1].Err, link.ErrUnreachable) {
+		t.Errorf("unreachable: %v, but not %v", replies[0].Err, replies[1].Err)
 	}
 }
 
 // An error has the same text, status and code, whichever member has answered.
-func TestQuestionKeepsTheKindOfAnError(t *testing.T) {
+func TestMethodKeepsTheKindOfAnError(t *testing.T) {
 	kinds := []error{consensus.ErrNoLeader, consensus.ErrUnknownOutcome, syscall.ENOSPC}
 	for _, cause := range append(kinds, errors.New("plain"), &consensus.QuotaError{},
 		httperr.With(http.StatusNotFound, errors.New("no such snapshot"))) {
 		sent := fmt.Errorf("look it up: %w", cause)
 		all := members("there", "here")
-		var question *link.Question[int, int]
+		var question *link.Method[int, int]
 		for _, m := range all {
-			question = link.NewQuestion(m, "/q", 0,
+			question = link.NewMethod(m, "/q", 0,
 				func(context.Context, int) (int, error) { return 0, sent })
 		}
-		_, got := question.Ask(t.Context(), all[0].id, 1)
+		_, got := question.Call(t.Context(), all[0].id, 1)
 		want := httperr.Pack(fmt.Errorf("ask peer %s: %w", all[0].id, sent))
 		if httperr.Pack(got) != want {
 			t.Errorf("got %+v, want %+v", httperr.Pack(got), want)
@@ -139,7 +139,7 @@ func TestRefusalsOfOtherHandlers(t *testing.T) {
 			fmt.Fprint(w, body)
 		})
 		_, err := link.Post(t.Context(), all[0], all[1].id, "/q", nil)
-		refusal, _ := errors.AsType[*link.Refusal](err)
+		refusal, _ := errors.AsType[*link.RemoteError](err)
 		if refusal == nil || refusal.Status != http.StatusBadRequest ||
 			httperr.Pack(refusal) != (httperr.Packed{Message: "the reason"}) {
 			t.Errorf("%s: %+v", body, httperr.Pack(err))
@@ -148,7 +148,7 @@ func TestRefusalsOfOtherHandlers(t *testing.T) {
 }
 
 // Members of other releases depend on these forms.
-func TestQuestionWireFormat(t *testing.T) {
+func TestMethodWireFormat(t *testing.T) {
 	all := members("here", "there")
 	var sent string
 	all[1].HandleFunc("/q", func(w http.ResponseWriter, r *http.Request) {
@@ -162,15 +162,15 @@ func TestQuestionWireFormat(t *testing.T) {
 		}
 	}
 	ctx, there := t.Context(), all[1].id
-	none, err := link.NewQuestion[page, struct{}](all[0], "/q?a=b", 0, nil).Ask(ctx, there,
+	none, err := link.NewMethod[page, struct{}](all[0], "/q?a=b", 0, nil).Call(ctx, there,
 		page{Limit: 7})
 	check("a=b&limit=7|", none, err)
-	none, err = link.NewQuestion[[]int, struct{}](all[0], "/q", 0, nil).Ask(ctx, there, []int{1, 2})
+	none, err = link.NewMethod[[]int, struct{}](all[0], "/q", 0, nil).Call(ctx, there, []int{1, 2})
 	check("|[1,2]", none, err)
-	none, err = link.NewQuestion[[]byte, struct{}](all[0], "/q", 0, nil).Ask(ctx, there, []byte("a\n"))
+	none, err = link.NewMethod[[]byte, struct{}](all[0], "/q", 0, nil).Call(ctx, there, []byte("a\n"))
 	check("|a\n", none, err)
 
-	link.NewQuestion(all[0], "/q", 0,
+	link.NewMethod(all[0], "/q", 0,
 		func(context.Context, page) (struct{}, error) { return none, nil })
 	for target, want := range map[string]int{"/q?limit=1&new=x": 204, "/q?limit=x": 400} {
 		w := httptest.NewRecorder()

@@ -32,13 +32,14 @@ func (s *Secrets) Use(current []byte, earlier ...[]byte) {
 	s.all.Store(&all)
 }
 
-// Mark returns a fingerprint by which members recognise a secret. It does not reveal the secret.
-func Mark(secret []byte) string {
-	mark, err := seal.Derive(secret, seal.Fingerprint)
+// Fingerprint returns a fingerprint by which members recognise a secret. It does not reveal the
+// secret.
+func Fingerprint(secret []byte) string {
+	derived, err := seal.Derive(secret, seal.Fingerprint)
 	if err != nil {
 		return ""
 	}
-	return hex.EncodeToString(mark[:8])
+	return hex.EncodeToString(derived[:8])
 }
 
 // Current returns the current secret.

@@ -14,8 +14,8 @@ import (
 const (
 	// maxSilence is how long a request waits for a member that does not answer.
 	maxSilence = 15 * time.Second
-	// silenceRound is how often UntilSilent checks whether the member is alive.
-	silenceRound = time.Second
+	// silencePoll is how often UntilSilent checks whether the member is alive.
+	silencePoll = time.Second
 )
 
 // UntilSilent returns a context that is cancelled when the callback has reported a member as not
@@ -26,7 +26,7 @@ func UntilSilent(ctx context.Context, id peer.ID,
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for heard := time.Now(); syncs.Sleep(ctx, silenceRound); {
+		for heard := time.Now(); syncs.Sleep(ctx, silencePoll); {
 			if alive(id) {
 				heard = time.Now()
 			} else if time.Since(heard) >= maxSilence {

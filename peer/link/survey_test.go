@@ -15,7 +15,7 @@ import (
 type respondent struct {
 	proxytest.Member
 	survey *link.Survey[string]
-	asked  atomic.Int64
+	called atomic.Int64
 	fails  atomic.Bool
 	hangs  atomic.Bool
 }
@@ -28,7 +28,7 @@ func respondents(t *testing.T, fresh time.Duration, names ...string) (all []*res
 		r := &respondent{Member: n.Join(t, name)}
 		r.survey = link.NewSurvey(r.Member, "/question", fresh,
 			func(ctx context.Context) (string, error) {
-				r.asked.Add(1)
+				r.called.Add(1)
 				if r.hangs.Load() {
 					<-ctx.Done()
 				}
@@ -50,7 +50,7 @@ func TestSurvey(t *testing.T) {
 	all[3].hangs.Store(true)
 	all[0].Reach(all[1].Member, "")
 	begun := time.Now()
-	got, err := all[0].survey.Ask(t.Context())
+	got, err := all[0].survey.Collect(t.Context())
 	if err != nil || len(got.All) != 4 || got.At.Before(begun) {
 		t.Fatalf("%+v, %v", got, err)
 	}
@@ -71,30 +71,30 @@ func TestSurvey(t *testing.T) {
 }
 
 // Cached answers do not depend on the context of the first caller.
-func TestSurveyAsksOnce(t *testing.T) {
+func TestSurveyCallsOnce(t *testing.T) {
 	all := respondents(t, time.Hour, "a", "b")
 	gone, leave := context.WithCancel(t.Context())
 	leave()
 	for range 10 {
-		got, err := all[0].survey.Ask(gone)
+		got, err := all[0].survey.Collect(gone)
 		if err != nil || len(got.All) != 2 || got.All[1].Value != "b" {
 			t.Fatalf("%+v, %v", got, err)
 		}
 	}
-	if n := all[1].asked.Load(); n != 1 {
+	if n := all[1].called.Load(); n != 1 {
 		t.Errorf("asked %d times", n)
 	}
 }
 
-func TestSurveyAsksAgain(t *testing.T) {
+func TestSurveyCallsAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		asked := 0
+		called := 0
 		alone := proxytest.NewNetwork().Join(t, "alone")
 		s := link.NewSurvey(alone, "/question", time.Second,
-			func(context.Context) (int, error) { asked++; return asked, nil })
+			func(context.Context) (int, error) { called++; return called, nil })
 		for i, pause := range []time.Duration{0, time.Second - 1, 1} {
 			<-time.After(pause)
-			if got, err := s.Ask(t.Context()); err != nil || got.All[0].Value != []int{1, 1, 2}[i] {
+			if got, err := s.Collect(t.Context()); err != nil || got.All[0].Value != []int{1, 1, 2}[i] {
 				t.Errorf("answer %d is %+v, %v", i, got, err)
 			}
 		}

@@ -13,7 +13,7 @@ import (
 // callProtocol to the entry of the given protocol. The latter entry is created even if there was no
 // traffic.
 func (c *Calls) MoveClusterTraffic(all map[protocol.ID]metrics.Stats, to protocol.ID) {
-	share := c.cluster.GetBandwidthTotals()
+	share := c.clusterRPC.GetBandwidthTotals()
 	sum := all[to]
 	all[to] = metrics.Stats{TotalIn: sum.TotalIn + share.TotalIn,
 		TotalOut: sum.TotalOut + share.TotalOut, RateIn: sum.RateIn + share.RateIn,
@@ -30,7 +30,7 @@ func (c *Calls) MoveClusterTraffic(all map[protocol.ID]metrics.Stats, to protoco
 // ForClusterRPC wraps m for the questions that replace the RPC calls of IPFS Cluster. The wrapper
 // counts the bytes of their URLs and bodies for MoveClusterTraffic, on both the asking and the
 // answering member.
-func (c *Calls) ForClusterRPC(m Members) Members { return countedMembers{m, c.cluster} }
+func (c *Calls) ForClusterRPC(m Members) Members { return countedMembers{m, c.clusterRPC} }
 
 // countedMembers counts the bytes of the questions that it sends and serves.
 type countedMembers struct {
@@ -47,7 +47,7 @@ func (m countedMembers) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.counter.LogSentMessage(questionBytes(req))
+	m.counter.LogSentMessage(requestBytes(req))
 	resp.Body = countedBody{resp.Body, m.counter}
 	return resp, nil
 }
@@ -55,12 +55,12 @@ func (m countedMembers) RoundTrip(req *http.Request) (*http.Response, error) {
 // Handle implements Members.
 func (m countedMembers) Handle(pattern string, h http.Handler) {
 	m.Members.Handle(pattern, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		m.counter.LogRecvMessage(questionBytes(r))
+		m.counter.LogRecvMessage(requestBytes(r))
 		h.ServeHTTP(countedWriter{w, m.counter}, r)
 	}))
 }
 
-func questionBytes(r *http.Request) int64 {
+func requestBytes(r *http.Request) int64 {
 	return int64(len(r.URL.RequestURI())) + max(r.ContentLength, 0)
 }
 

@@ -23,13 +23,13 @@ func (m rigMember) ID() peer.ID { return m.host.ID() }
 func (rigMember) MemberNames(context.Context) (map[peer.ID]string, error) { return nil, nil }
 
 // Both members list the questions of IPFS Cluster's API apart, and no byte counts twice.
-func TestClusterTrafficIsListedApart(t *testing.T) {
+func TestClusterTrafficIsListedSeparately(t *testing.T) {
 	t.Parallel() // the counters are updated once a second
 	const size, total, cluster = 10_000, 1_000_000, "/cluster"
 	routes := http.NewServeMux()
 	r := newCallRig(t, true, routes)
-	question := func(m Members, path string) *Question[struct{}, []byte] {
-		return NewQuestion(m, path, 0,
+	question := func(m Members, path string) *Method[struct{}, []byte] {
+		return NewMethod(m, path, 0,
 			func(context.Context, struct{}) ([]byte, error) { return make([]byte, size), nil })
 	}
 	here, there := rigMember{r.from, http.NewServeMux()}, rigMember{r.to, routes}
@@ -43,9 +43,9 @@ func TestClusterTrafficIsListedApart(t *testing.T) {
 	if _, listed := traffic(r.from)[cluster]; !listed {
 		t.Error("the protocol is not listed before its first call")
 	}
-	for _, q := range []*Question[struct{}, []byte]{question(here, "/other"),
+	for _, q := range []*Method[struct{}, []byte]{question(here, "/other"),
 		question(r.from.ForClusterRPC(here), "/id")} {
-		if _, err := q.Ask(t.Context(), there.ID(), struct{}{}); err != nil {
+		if _, err := q.Call(t.Context(), there.ID(), struct{}{}); err != nil {
 			t.Fatal(err)
 		}
 	}

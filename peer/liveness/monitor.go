@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// QuietAfter is how long a connection may be unused before it is pinged. It is longer than the
+	// IdleAfter is how long a connection may be unused before it is pinged. It is longer than the
 	// interval between two greetings.
-	QuietAfter = 2500 * time.Millisecond
+	IdleAfter = 2500 * time.Millisecond
 	// suspectAfter is how long a ping may stay unanswered before its connection is suspect.
 	suspectAfter = 900 * time.Millisecond
 )
@@ -30,27 +30,27 @@ const (
 // call its methods.
 type Monitor struct {
 	mu      sync.Mutex
-	conns   map[network.Conn]*entry
+	conns   map[network.Conn]*connState
 	running sync.WaitGroup
 }
 
-// entry is a connection's activity, and its latest ping.
-type entry struct {
+// connState is a connection's activity, and its latest ping.
+type connState struct {
 	*activity
 	pinged time.Time
 	cancel context.CancelFunc
 }
 
-// PingQuiet pings those of the connections that are quiet in either direction. It does not block,
+// PingIdle pings those of the connections that are quiet in either direction. It does not block,
 // and must be called about once a second. The pings end with ctx.
 //
 // A side that only receives must ping too. The sender's own ping waits behind its data, so the
 // sender has no other sign that the connection works.
-func (m *Monitor) PingQuiet(ctx context.Context, conns []network.Conn) {
+func (m *Monitor) PingIdle(ctx context.Context, conns []network.Conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.conns == nil {
-		m.conns = make(map[network.Conn]*entry)
+		m.conns = make(map[network.Conn]*connState)
 	}
 	for conn, w := range m.conns {
 		if conn.IsClosed() {
@@ -61,13 +61,13 @@ func (m *Monitor) PingQuiet(ctx context.Context, conns []network.Conn) {
 	for _, conn := range conns {
 		w := m.conns[conn]
 		if w == nil {
-			w = &entry{activity: activityOf(conn), cancel: func() {}}
+			w = &connState{activity: activityOf(conn), cancel: func() {}}
 			w.watched.Store(true)
 			m.conns[conn] = w
 		}
 		last := w.times()
 		if last.received.Before(w.pinged) ||
-			max(time.Since(last.received), time.Since(last.sent)) < QuietAfter {
+			max(time.Since(last.received), time.Since(last.sent)) < IdleAfter {
 			continue
 		}
 		w.cancel()
@@ -115,7 +115,7 @@ func (m *Monitor) Suspects() (suspects []Suspect) {
 		// A side that only receives pings early. Its data arrives in whole encrypted frames of up to
 		// 64 KiB, so it must also wait as long as any other.
 		if s.Silent() && time.Since(w.pinged) >= suspectAfter &&
-			time.Since(w.times().received) >= QuietAfter+suspectAfter {
+			time.Since(w.times().received) >= IdleAfter+suspectAfter {
 			suspects = append(suspects, s)
 		}
 	}

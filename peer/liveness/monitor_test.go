@@ -42,7 +42,7 @@ func TestEveryTransportAnswersPings(t *testing.T) {
 	defer cancel()
 	for _, conn := range conns {
 		testkit.Eventually(t, time.Minute, "an answer on "+conn.RemoteMultiaddr().String(), func() bool {
-			m.PingQuiet(ctx, conns)
+			m.PingIdle(ctx, conns)
 			took := m.conns[conn].times().received.Sub(m.conns[conn].pinged)
 			return took > 0 && took < suspectAfter
 		})

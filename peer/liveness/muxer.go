@@ -10,8 +10,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 )
 
-// slowWrite is about how long half of a send buffer of 4 MiB takes at an eighth of 1 Mbit/s.
-const slowWrite = 2 * time.Minute
+// slowWriteTimeout is about how long half of a send buffer of 4 MiB takes at an eighth of 1 Mbit/s.
+const slowWriteTimeout = 2 * time.Minute
 
 // RecordActivity is a libp2p option that lets a Monitor see the traffic of a host's TCP
 // connections. It must follow the options that set the multiplexers.
@@ -84,7 +84,7 @@ func (c recordingConn) Write(b []byte) (int, error) {
 // the kernel accepts more only when a large part of its buffer is free.
 func (c recordingConn) SetWriteDeadline(t time.Time) error {
 	if !t.IsZero() && c.activity.watched.Load() {
-		t = t.Add(slowWrite)
+		t = t.Add(slowWriteTimeout)
 	}
 	return c.Conn.SetWriteDeadline(t)
 }

@@ -85,7 +85,7 @@ func (d *discoverer) outsiders(members []peer.ID) (others []neighbour, refusing 
 func contents(ctx context.Context, c *consensus.Consensus) (pins uint64, vacant bool) {
 	// If the pins cannot be counted, their number is reported as 0.
 	pins, _ = c.Len(ctx)
-	return pins, c.CaughtUp() && c.Vacant(ctx) == nil
+	return pins, c.CaughtUp() && c.CheckEmpty(ctx) == nil
 }
 
 // checkSplit looks for neighbours in other clusters, and stores the result for Apart and Misplaced.

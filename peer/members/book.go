@@ -245,7 +245,7 @@ func (b *AddressBook) SecretsOfMembers(ctx context.Context) (all []secrets.Membe
 		}
 		if id == b.o.Host.ID() {
 			m.Name = b.o.Name
-			m.Mark = link.Mark(b.o.Secrets.Current())
+			m.Mark = link.Fingerprint(b.o.Secrets.Current())
 		}
 		all = append(all, m)
 	}
@@ -256,7 +256,7 @@ func (b *AddressBook) SecretsOfMembers(ctx context.Context) (all []secrets.Membe
 func (b *AddressBook) self(ctx context.Context) member {
 	return member{
 		ID: b.o.Host.ID(), Name: b.o.Name, Version: b.o.Version, Addrs: b.ownAddrs().Addrs,
-		Slot: b.o.Slot, Machine: b.machine.name(ctx), Secret: link.Mark(b.o.Secrets.Current()),
+		Slot: b.o.Slot, Machine: b.machine.name(ctx), Secret: link.Fingerprint(b.o.Secrets.Current()),
 		Tags: b.o.Tags, Copies: &b.o.Copies, Edge: b.o.Edge, Voters: b.o.MaxVoters,
 		Capability: capability.Current, Node: b.o.Node.Identity,
 	}

@@ -46,7 +46,7 @@ func (w *connWatch) run(ctx context.Context) {
 	defer w.monitor.Wait()
 	comparisons, ctx := newLoopSet(ctx, w.compareWith)
 	for pause := watchInterval; syncs.Tick(ctx, pause); {
-		w.monitor.PingQuiet(ctx, w.connsInUse())
+		w.monitor.PingIdle(ctx, w.connsInUse())
 		controls := w.controls()
 		comparisons.runFor(controls)
 		if pause = watchInterval; len(controls) > 0 {
@@ -64,7 +64,7 @@ func (w *connWatch) connsInUse() []network.Conn {
 		// A peer of release 0.5 is silent while it receives data on a slow link.
 		return nil
 	}
-	if time.Since(c.received) < liveness.QuietAfter {
+	if time.Since(c.received) < liveness.IdleAfter {
 		conns = slices.DeleteFunc(conns, func(c network.Conn) bool { return c.Stat().NumStreams == 0 })
 	}
 	return append(conns, w.nodeNetwork.ConnsToPeer(c.Node)...)

@@ -81,7 +81,7 @@ func slowUpload(p *watchedPair) {
 		_, _ = io.Copy(io.Discard, s) // the sender gets the error too
 		s.Close()
 	})
-	s, err := link.OverConn(p.home.node, p.nodeConn).NewStream(p.t.Context(), "", "/upload")
+	s, err := link.SingleConnHost(p.home.node, p.nodeConn).NewStream(p.t.Context(), "", "/upload")
 	for sent := 0; err == nil && sent < size; sent += 4 << 10 {
 		_, err = s.Write(make([]byte, 4<<10))
 	}
@@ -111,7 +111,7 @@ func newWatchedPair(t *testing.T, oldServer bool) *watchedPair {
 	p.link, p.nodes = newRelay(t, p.server.peer), newRelay(t, p.server.node)
 	p.linkConn, p.nodeConn = p.dial(p.home.peer, p.link), p.dial(p.home.node, p.nodes)
 	for range 5 { // the streams of a member, which make libp2p prefer this connection
-		_, err := link.OverConn(p.home.peer, p.linkConn).NewStream(t.Context(), "", serviceProtocol)
+		_, err := link.SingleConnHost(p.home.peer, p.linkConn).NewStream(t.Context(), "", serviceProtocol)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -33,7 +33,7 @@ type liveProcess struct {
 
 // lifeBehind asks the process at the other end of a connection to identify itself.
 func lifeBehind(ctx context.Context, h host.Host, conn network.Conn) (Life, error) {
-	return askLife(ctx, link.OverConn(h, conn), conn.RemotePeer())
+	return askLife(ctx, link.SingleConnHost(h, conn), conn.RemotePeer())
 }
 
 // processBehind identifies the process at the other end of a connection, and adds its IP address.
@@ -61,7 +61,7 @@ func (g *cloneGuard) processAt(ctx context.Context, at peer.AddrInfo) (liveProce
 // to.
 func withNewConn(ctx context.Context, secrets *link.Secrets, at peer.AddrInfo,
 	use func(context.Context, host.Host, network.Conn) error) error {
-	caller, err := link.OpenCaller(libp2p.RandomIdentity, secrets)
+	caller, err := link.OpenDialOnlyHost(libp2p.RandomIdentity, secrets)
 	if err != nil {
 		return err
 	}

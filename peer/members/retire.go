@@ -64,7 +64,7 @@ func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 // one of them agrees. If an operator has removed that peer, Retire passes ErrRemoved to removed
 // and keeps asking. The only other options that it uses are Discovery, Secrets and Logger.
 func Retire(ctx context.Context, o Options, successor peer.ID, removed func(error)) error {
-	h, err := link.OpenCaller(libp2p.Identity(o.Key), o.Secrets)
+	h, err := link.OpenDialOnlyHost(libp2p.Identity(o.Key), o.Secrets)
 	if err != nil {
 		return fmt.Errorf("open a host to ask the other members: %w", err)
 	}

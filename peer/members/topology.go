@@ -60,7 +60,7 @@ func (p *Membership) unfit() string {
 	if p.o.Edge {
 		return "it is an edge"
 	}
-	return p.o.Consensus.Leadership.Unfit()
+	return p.o.Consensus.Leadership.UnfitReason()
 }
 
 // Topology returns the links between the members, from the latest greetings. It calls no other peer

@@ -21,7 +21,7 @@ func (c *Collector) Caution(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	if id := c.self.Topology(ctx).BetterObserver(c.peers.ID()); id != "" {
-		if caution, err := c.cautions.Ask(ctx, id, struct{}{}); err == nil {
+		if caution, err := c.cautions.Call(ctx, id, struct{}{}); err == nil {
 			return caution
 		}
 	}

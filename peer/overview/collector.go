@@ -58,7 +58,7 @@ type Collector struct {
 	self     Self
 	peers    link.Members
 	survey   *link.Survey[api.Vitals]
-	cautions *link.Question[struct{}, string]
+	cautions *link.Method[struct{}, string]
 	counter  *counter
 	latest   atomic.Pointer[api.Overview]
 
@@ -78,7 +78,7 @@ func New(self Self, peers link.Members, pins Pins, logger *slog.Logger) *Collect
 	c := &Collector{self: self, peers: peers, counter: newCounter(pins, peers, logger),
 		seen: make(map[peer.ID]lastReport)}
 	c.survey = link.NewSurvey(peers, "/node/vitals", maxAge, c.vitals)
-	c.cautions = link.NewQuestion(peers, "/node/caution", countTimeout,
+	c.cautions = link.NewMethod(peers, "/node/caution", countTimeout,
 		func(ctx context.Context, _ struct{}) (string, error) { return c.ownCaution(ctx), nil })
 	return c
 }
@@ -93,7 +93,7 @@ func (c *Collector) Serve(ctx context.Context) error {
 // Overview returns an overview that is at most a second old. It fails only if this peer cannot
 // read its own state.
 func (c *Collector) Overview(ctx context.Context) (api.Overview, error) {
-	answers, err := c.survey.Ask(ctx)
+	answers, err := c.survey.Collect(ctx)
 	if err != nil {
 		return api.Overview{}, err
 	}
@@ -124,7 +124,7 @@ func (c *Collector) Overview(ctx context.Context) (api.Overview, error) {
 }
 
 // combine merges the reports of the members. It uses the last report of an unreachable member.
-func (c *Collector) combine(answers link.Answers[api.Vitals]) draft {
+func (c *Collector) combine(answers link.Replies[api.Vitals]) draft {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o := draft{Overview: api.Overview{At: answers.At, Asked: c.peers.ID().String()}}

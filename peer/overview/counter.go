@@ -46,7 +46,7 @@ type memberState struct {
 // concurrent use.
 type counter struct {
 	pins     Pins
-	backlogs *link.Question[uint64, reconcile.Backlog]
+	backlogs *link.Method[uint64, reconcile.Backlog]
 	recount  *recounter
 	logger   *slog.Logger
 
@@ -69,7 +69,7 @@ type derivedCount struct {
 
 func newCounter(pins Pins, peers link.Members, logger *slog.Logger) *counter {
 	return &counter{pins: pins, logger: logger, recount: newRecounter(pins, logger),
-		backlogs:  link.NewQuestion(peers, "/node/backlog", link.QuestionTimeout, pins.BacklogAt),
+		backlogs:  link.NewMethod(peers, "/node/backlog", link.CallTimeout, pins.BacklogAt),
 		countLock: make(chan struct{}, 1)}
 }
 
@@ -141,7 +141,7 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 	}
 	found := newCount()
 	for _, group := range totals.Groups {
-		found.add(idleStatus(group.Like, reports), group.Pins)
+		found.add(idleStatus(group.Template, reports), group.Pins)
 	}
 	lacking := byPin(reports)
 	for key, statuses := range lacking {
@@ -184,7 +184,7 @@ func (c *counter) ask(ctx context.Context, s memberState, index uint64) backlogR
 	r := backlogReport{memberState: s, name: s.id.String()}
 	if s.answers {
 		var err error
-		r.Backlog, err = c.backlogs.Ask(ctx, s.id, index)
+		r.Backlog, err = c.backlogs.Call(ctx, s.id, index)
 		r.answers = err == nil
 	}
 	return r

@@ -44,7 +44,7 @@ func (m *model) Totals() (pinset.Totals, bool) {
 		if _, known := place[key]; !known {
 			place[key] = len(totals.Groups)
 			p.Timestamp = time.Time{}
-			totals.Groups = append(totals.Groups, pinset.Group{Like: p})
+			totals.Groups = append(totals.Groups, pinset.Group{Template: p})
 		}
 		totals.Groups[place[key]].Pins++
 	}

@@ -17,7 +17,7 @@ import (
 func TestGraph(t *testing.T) {
 	n := proxytest.NewNetwork()
 	a, b, node := n.Join(t, "a").ID(), n.Join(t, "b").ID(), n.Join(t, "node").ID()
-	g := overview.Graph(a, link.Answers[api.Links]{All: []link.Answer[api.Links]{
+	g := overview.Graph(a, link.Replies[api.Links]{All: []link.Reply[api.Links]{
 		{ID: a, Name: "a", Value: api.Links{Peers: []string{b.String(), "nonsense"},
 			Node: node.String(), Swarm: []string{b.String()}}},
 		{ID: b, Name: "b", Err: errors.New("no route")},

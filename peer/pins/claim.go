@@ -51,7 +51,7 @@ func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, made pin
 	case e.Pin.Defined() && e.Pin.Type != wanted.Type:
 		return e, badPin("%s is pinned as %s; unpin it first", wanted.Cid, e.Pin.Type)
 	}
-	if err := checkMode(wanted, e.Of(made.Owner)); err != nil {
+	if err := checkMode(wanted, e.PinOf(made.Owner)); err != nil {
 		return e, err
 	}
 	// A pin update inherits its preferred holders, so they are not checked again.
@@ -72,7 +72,7 @@ func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, made pin
 	wanted.Timestamp, wanted.Allocations = a.now(), nil
 	made.Pin, made.Copies = wanted, origin
 	next, err := a.withHolders(ctx, w, e.With(made), e.Pin, request)
-	if err != nil && asksFewerCopies(wanted, e.WithoutExpired(a.now()).Of(made.Owner)) {
+	if err != nil && asksFewerCopies(wanted, e.WithoutExpired(a.now()).PinOf(made.Owner)) {
 		request.Need = 0
 		next, err = a.withHolders(ctx, w, e.With(made), e.Pin, request)
 	}
@@ -143,7 +143,7 @@ func (a *Allocator) decideEntry(ctx context.Context, w Write, entry pinset.Entry
 	if replication.CopiesOf(pin.PinOptions) != (replication.Copies{}) {
 		// The request names a number of copies. To compare it, mergeAdd needs the old claim with the
 		// default copies filled in.
-		mine = entry.Of(who.Name)
+		mine = entry.PinOf(who.Name)
 	}
 	return a.Claim(ctx, w, entry, who.ClaimOf(who.Name), a.mergeAdd(w, pin, mine, held))
 }

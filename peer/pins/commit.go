@@ -100,7 +100,7 @@ func (p *Pinset) RepinAt(ctx context.Context, c clusterapi.Cid, opts clusterapi.
 	}
 	who := consensus.OwnerOf(ctx)
 	options := consensus.CommitOptions{OnLeader: true}
-	claim, ok := who.Edits(entry.Claims)
+	claim, ok := who.EditableClaim(entry.Claims)
 	switch {
 	case !ok:
 		return clusterapi.Pin{}, notYours(c)
@@ -117,7 +117,7 @@ func (p *Pinset) RepinAt(ctx context.Context, c clusterapi.Cid, opts clusterapi.
 	if err := cmp.Or(err, done.Err()); err != nil {
 		return clusterapi.Pin{}, fmt.Errorf("commit pin of %s: %w", c, err)
 	}
-	return entry.As(claim.Owner, p.o.Now()), nil
+	return entry.SeenBy(claim.Owner, p.o.Now()), nil
 }
 
 // entryAtRevision returns a pin if it has the given revision.

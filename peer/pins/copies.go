@@ -67,7 +67,7 @@ func (p *Pinset) AskedCopies(ctx context.Context, c clusterapi.Cid) (low, high i
 		return 0, 0, err
 	}
 	pin := entry.Pin
-	if claim, editable := consensus.OwnerOf(ctx).Edits(entry.Claims); editable {
+	if claim, editable := consensus.OwnerOf(ctx).EditableClaim(entry.Claims); editable {
 		pin, err = p.Allocator.requestedPin(ctx, claim)
 		if err != nil {
 			return 0, 0, err

@@ -54,7 +54,7 @@ func (a *AccountPins) HandOver(ctx context.Context, from string,
 	if err != nil {
 		return 0, err
 	}
-	err = consensus.EachPage(ctx, pins, handOverPage, consensus.Every,
+	err = consensus.EachPage(ctx, pins, handOverPage, consensus.AllPins,
 		func(page []clusterapi.Pin) error {
 			cids := make([]clusterapi.Cid, len(page))
 			for i, pin := range page {
@@ -137,7 +137,7 @@ func (a *AccountPins) sizesToCharge(ctx context.Context, cids []clusterapi.Cid, 
 		if !slices.ContainsFunc(entry.Claims, givenBy(from)) {
 			continue
 		}
-		charges, err := a.state.Counted(ctx, c)
+		charges, err := a.state.Charges(ctx, c)
 		if err != nil {
 			return nil, err
 		}
@@ -183,7 +183,7 @@ func (a *AccountPins) handOverOps(ctx context.Context, c clusterapi.Cid, bytes u
 		claim.Pin = old.Pin
 		if old.Owner == from && ofAccount(old) {
 			claim = to.ClaimOf(to.Name)
-			claim.Pin = entry.Of(to.Name)
+			claim.Pin = entry.PinOf(to.Name)
 			claim.Copies = entry.ClaimOf(to.Name).Copies
 			claim, err = a.allocator.mergedClaim(ctx, claim, old)
 			if err != nil {
@@ -194,7 +194,7 @@ func (a *AccountPins) handOverOps(ctx context.Context, c clusterapi.Cid, bytes u
 	}
 	next = next.Without(ofAccount)
 	if !to.Limited() {
-		return next.Counting(nil), nil
+		return next.OpsWithCharges(nil), nil
 	}
-	return next.Counting([]pinset.Counted{{Account: to.Name, Bytes: bytes}}), nil
+	return next.OpsWithCharges([]pinset.StoredCharge{{Account: to.Name, Bytes: bytes}}), nil
 }

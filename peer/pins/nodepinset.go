@@ -36,7 +36,7 @@ func (p NodePinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, err
 	if err != nil {
 		return false, fmt.Errorf("read pin of %s: %w", c, err)
 	}
-	own := entry.Of(consensus.OwnerOf(ctx).Name)
+	own := entry.PinOf(consensus.OwnerOf(ctx).Name)
 	return own.Defined() && own.MaxDepth != 0 && !own.ExpiredAt(p.o.Now()), nil
 }
 
@@ -60,7 +60,7 @@ func (p NodePinset) PinAndCommit(ctx context.Context, c cid.Cid, mode clusterapi
 			return nil, err
 		}
 		// Refuse a change from recursive to direct now, before the local pin is changed.
-		if err := checkMode(wanted, old.Of(consensus.OwnerOf(ctx).Name)); err != nil {
+		if err := checkMode(wanted, old.PinOf(consensus.OwnerOf(ctx).Name)); err != nil {
 			return nil, err
 		}
 		wanted = pinset.Strictest(wanted, old.Pin) // other claims may need the whole DAG
@@ -84,7 +84,7 @@ func (p *Pinset) pinContent(ctx context.Context, w Write, wanted clusterapi.Pin,
 	if err != nil {
 		return nil, err
 	}
-	claim := done.Of(consensus.OwnerOf(ctx).Name)
+	claim := done.PinOf(consensus.OwnerOf(ctx).Name)
 	return p.awaitHolders(done.Pin, claim, done.index, gathered.source(wanted.Cid, p.o.ID)), nil
 }
 
@@ -173,7 +173,7 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, 
 	// Let the reconciler check the local pin, because this peer may not be a holder.
 	p.o.Reconciler.Hint(pin.Cid.Cid)
 	source := gathered.source(pin.Cid, p.o.ID)
-	return p.awaitHolders(done.Pin, done.Of(who.Name), done.index, source), nil
+	return p.awaitHolders(done.Pin, done.PinOf(who.Name), done.index, source), nil
 }
 
 // keepOptions returns the decision for a pin made by a kubo command. It keeps the options of an

@@ -186,7 +186,7 @@ func (p *Pinset) PinRevision(ctx context.Context,
 // visiblePin returns a pin as the owner of ctx sees it.
 func (p *Pinset) visiblePin(ctx context.Context, e pinset.Entry) clusterapi.Pin {
 	who := consensus.OwnerOf(ctx)
-	return who.Mask(e).As(who.Name, p.o.Now())
+	return who.Mask(e).SeenBy(who.Name, p.o.Now())
 }
 
 // currentEntry returns a pin with its claims. It includes every acknowledged change. The error is
@@ -206,13 +206,13 @@ func (p *Pinset) currentEntry(ctx context.Context, c clusterapi.Cid) (pinset.Ent
 // Claims returns the claims on a CID that the owner of ctx may see. The error is state.ErrNotFound
 // when there is no pin.
 func (p *Pinset) Claims(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, error) {
-	return p.visibleClaims(ctx, c, consensus.AClaim)
+	return p.visibleClaims(ctx, c, consensus.KindClaim)
 }
 
 // Owners returns the claims on a CID without their options. It includes all accounts whose pins the
 // owner of ctx may see.
 func (p *Pinset) Owners(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, error) {
-	claims, err := p.visibleClaims(ctx, c, consensus.APin)
+	claims, err := p.visibleClaims(ctx, c, consensus.KindPin)
 	for i := range claims {
 		claims[i].Pin = clusterapi.Pin{}
 	}
@@ -220,7 +220,7 @@ func (p *Pinset) Owners(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, 
 }
 
 func (p *Pinset) visibleClaims(ctx context.Context, c clusterapi.Cid,
-	as consensus.Thing) ([]pinset.Claim, error) {
+	as consensus.ResourceKind) ([]pinset.Claim, error) {
 	entry, err := p.currentEntry(ctx, c)
 	who := consensus.OwnerOf(ctx)
 	if err == nil && !who.Sees(entry) {
@@ -248,7 +248,7 @@ func (p *Pinset) Pin(ctx context.Context, c clusterapi.Cid,
 func (p *Pinset) PinWith(ctx context.Context, w Write, c clusterapi.Cid,
 	opts clusterapi.PinOptions) (clusterapi.Pin, error) {
 	done, err := p.commitClaim(ctx, w, c, p.withOptions(ctx, c, opts))
-	return done.As(consensus.OwnerOf(ctx).Name, p.o.Now()), err
+	return done.SeenBy(consensus.OwnerOf(ctx).Name, p.o.Now()), err
 }
 
 // Unpin removes the claim of the owner of ctx, and returns the pin as it was. The cluster holds the

@@ -15,8 +15,8 @@ import (
 // correctCharges corrects the provisional charges whose size this peer knows. It continues after
 // a failure.
 func (m *sizeMeter) correctCharges(ctx context.Context) (failed error) {
-	for after := (consensus.Provisional{}); ; {
-		open, err := m.state.Quotas.Provisionals(ctx, after, sizeBatch)
+	for after := (consensus.ProvisionalCharge{}); ; {
+		open, err := m.state.Quotas.ProvisionalCharges(ctx, after, sizeBatch)
 		if err != nil || len(open) == 0 {
 			return errors.Join(failed, err)
 		}
@@ -38,7 +38,7 @@ func (m *sizeMeter) correctCharges(ctx context.Context) (failed error) {
 // correctCharge replaces a provisional charge with the pin's size. If the size exceeds the
 // account's quota, it removes the account's claims on the pin instead, see unpaidClaims. Other
 // accounts keep their claims.
-func (m *sizeMeter) correctCharge(ctx context.Context, open consensus.Provisional,
+func (m *sizeMeter) correctCharge(ctx context.Context, open consensus.ProvisionalCharge,
 	fetching fetches) error {
 	ctx = consensus.WithStale(ctx)
 	entry, paid, due, err := m.chargeOf(ctx, open)
@@ -46,7 +46,7 @@ func (m *sizeMeter) correctCharge(ctx context.Context, open consensus.Provisiona
 		return err
 	}
 	if !due {
-		return m.commitCorrection(ctx, open.Done())
+		return m.commitCorrection(ctx, open.ClearOp())
 	}
 	usage, err := m.state.UsageWithInterim(ctx, open.Account)
 	if err != nil {
@@ -64,12 +64,12 @@ func (m *sizeMeter) correctCharge(ctx context.Context, open consensus.Provisiona
 	case !whole:
 		return nil
 	case bytes <= paid:
-		return m.commitCorrection(ctx, open.Done())
+		return m.commitCorrection(ctx, open.ClearOp())
 	case tooLarge: // a counted claim stays even if it exceeds the quota, so raise this charge's limit
 		usage.MaxBytes = usage.Bytes + bytes
 	}
-	drop, add := entry.Op().Recharging(open.Account)
-	return m.commitCorrection(ctx, open.Done(), drop, add.WithCharge(
+	drop, add := entry.Op().RechargeOps(open.Account)
+	return m.commitCorrection(ctx, open.ClearOp(), drop, add.WithCharge(
 		pinset.Charge{Account: open.Account, MaxBytes: usage.MaxBytes, Bytes: bytes, Known: true}))
 }
 
@@ -82,17 +82,19 @@ func (m *sizeMeter) commitCorrection(ctx context.Context, ops ...pinset.Op) erro
 
 // chargeOf returns the pin of a provisional charge, and the bytes charged so far. due is false if
 // the account has no claim left that could need more bytes than it was charged.
-func (m *sizeMeter) chargeOf(ctx context.Context, open consensus.Provisional) (
+func (m *sizeMeter) chargeOf(ctx context.Context, open consensus.ProvisionalCharge) (
 	entry pinset.Entry, paid uint64, due bool, err error) {
 	entry, err = m.state.Local().Entry(ctx, open.Cid)
 	if err != nil {
 		return entry, 0, false, err
 	}
-	counted, err := m.state.Counted(ctx, open.Cid)
+	counted, err := m.state.Charges(ctx, open.Cid)
 	if err != nil {
 		return entry, 0, false, err
 	}
-	i := slices.IndexFunc(counted, func(c pinset.Counted) bool { return c.Account == open.Account })
+	i := slices.IndexFunc(counted, func(c pinset.StoredCharge) bool {
+		return c.Account == open.Account
+	})
 	if i < 0 || !counted[i].Settled { // a charge that is not settled yet is left to settleAll
 		return entry, 0, false, nil
 	}

@@ -140,8 +140,8 @@ func (m *sizeMeter) measure(ctx context.Context, pin clusterapi.Pin,
 
 // quotaLeftFor returns the bytes left in the quota of the account that pays for an unmeasured pin.
 func (m *sizeMeter) quotaLeftFor(ctx context.Context, c clusterapi.Cid) (uint64, error) {
-	counted, err := m.state.Counted(ctx, c)
-	open := slices.IndexFunc(counted, func(c pinset.Counted) bool { return !c.Settled })
+	counted, err := m.state.Charges(ctx, c)
+	open := slices.IndexFunc(counted, func(c pinset.StoredCharge) bool { return !c.Settled })
 	if err != nil || open < 0 {
 		return math.MaxUint64, err
 	}

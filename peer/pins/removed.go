@@ -115,7 +115,7 @@ func (p *Pinset) Remove(ctx context.Context, id string, c clusterapi.Cid, revisi
 // removedClaims lists the claims of the first entry that are missing from the second.
 func removedClaims(entry, rest pinset.Entry) (gone []pinset.Claim) {
 	for _, claim := range entry.Claims {
-		if !rest.Of(claim.Owner).Defined() {
+		if !rest.PinOf(claim.Owner).Defined() {
 			gone = append(gone, claim)
 		}
 	}
@@ -165,7 +165,7 @@ func restorable(ctx context.Context, values []pinset.Value) ([]removedPin, error
 			return nil, fmt.Errorf("read removed pin %s: %w", value.Key, err)
 		}
 		for _, claim := range gone[i].Claims {
-			if !who.May(consensus.Change, consensus.AClaim, consensus.AccountOf(claim)) {
+			if !who.May(consensus.Change, consensus.KindClaim, consensus.AccountOf(claim)) {
 				return nil, notYours(gone[i].Cid)
 			}
 		}
@@ -244,7 +244,7 @@ func (p *Pinset) restoreClaim(ctx context.Context, c clusterapi.Cid, claim pinse
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: claim.Owner})
 	}
 	_, err := p.updateEntry(ctx, Write{}, "pin", c, func(e pinset.Entry) (pinset.Entry, error) {
-		if e.Of(claim.Owner).Defined() {
+		if e.PinOf(claim.Owner).Defined() {
 			return e, ErrPinned
 		}
 		asked, err := p.Allocator.requestedPin(ctx, claim)

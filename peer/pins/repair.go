@@ -254,13 +254,13 @@ func (r repair) repairOps(ctx context.Context, c clusterapi.Cid, byOwner map[str
 	if err != nil {
 		return nil, err
 	}
-	charges, err := r.state.Counted(ctx, c)
+	charges, err := r.state.Charges(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	repaired := false
 	for owner, t := range byOwner {
-		if records.Uses(entry.Of(owner)) != t.uses || t.uses > 0 && entry.Revision != t.revision {
+		if records.Uses(entry.PinOf(owner)) != t.uses || t.uses > 0 && entry.Revision != t.revision {
 			changed[claimID{owner, c}] = true
 			continue
 		}
@@ -287,21 +287,21 @@ func (r repair) repairOps(ctx context.Context, c clusterapi.Cid, byOwner map[str
 		return nil, nil
 	}
 	// Drop the charges of accounts that have no claim left.
-	charges = slices.DeleteFunc(charges, func(charge pinset.Counted) bool {
+	charges = slices.DeleteFunc(charges, func(charge pinset.StoredCharge) bool {
 		return !slices.ContainsFunc(entry.Claims,
 			func(c pinset.Claim) bool { return consensus.AccountOf(c) == charge.Account })
 	})
-	return entry.Counting(charges), nil
+	return entry.OpsWithCharges(charges), nil
 }
 
 // asAccountPin replaces the claim of a resource with a claim of the account that owns the resource.
 func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
-	charges []pinset.Counted) (pinset.Entry, error) {
+	charges []pinset.StoredCharge) (pinset.Entry, error) {
 	ofResource := func(c pinset.Claim) bool { return c.Owner == owner }
 	old := e.Claims[slices.IndexFunc(e.Claims, ofResource)]
 	old.Pin.Metadata = nil // the metadata has the use count, which an account's claim lacks
 	account := consensus.AccountOf(old)
-	claim := pinset.Claim{Owner: account, Pin: e.Of(account), Copies: e.ClaimOf(account).Copies}
+	claim := pinset.Claim{Owner: account, Pin: e.PinOf(account), Copies: e.ClaimOf(account).Copies}
 	claim, err := r.allocator.mergedClaim(ctx, claim, old)
 	if err != nil {
 		return e, err
@@ -315,7 +315,7 @@ func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
 // chargeRepaired adds an account to the charges of a pin, if the account has a quota. The charge
 // may exceed that quota.
 func (r repair) chargeRepaired(ctx context.Context, pin clusterapi.Pin, account string,
-	charges []pinset.Counted) ([]pinset.Counted, error) {
+	charges []pinset.StoredCharge) ([]pinset.StoredCharge, error) {
 	if account == "" || isCharged(charges, account) {
 		return charges, nil
 	}
@@ -330,5 +330,5 @@ func (r repair) chargeRepaired(ctx context.Context, pin clusterapi.Pin, account 
 		return charges, nil
 	}
 	bytes := r.allocator.sizeOnAnyHolder(ctx, pin)
-	return append(charges, pinset.Counted{Account: account, Bytes: bytes}), nil
+	return append(charges, pinset.StoredCharge{Account: account, Bytes: bytes}), nil
 }

@@ -201,7 +201,7 @@ func TestUnpinAsksTheResource(t *testing.T) {
 	w := startWithAlbum(t)
 	w.use(w.root.Owner, 1)
 	as := func(name string, apart bool) context.Context {
-		return consensus.WithOwner(w.ctx, consensus.Owner{Name: name, Confined: true, Apart: apart})
+		return consensus.WithOwner(w.ctx, consensus.Owner{Name: name, Confined: true, Tenant: apart})
 	}
 	for _, test := range []struct {
 		who    string

@@ -222,7 +222,7 @@ type Kept struct {
 //
 // A collection also spares the blocks of running uploads, which the list leaves out.
 func (reg *Registry) EachKept(ctx context.Context, f func(Kept) error) error {
-	return reg.state.AtOneMoment(ctx, func(ctx context.Context) error {
+	return reg.state.InReadSnapshot(ctx, func(ctx context.Context) error {
 		err := eachEntry(ctx, reg.state, func(e pinset.Entry) error {
 			return f(Kept{Cid: e.Cid, Direct: e.Pin.MaxDepth == 0, Name: e.Pin.Name, Pinned: true})
 		})

@@ -21,27 +21,30 @@ const savedPage = 512
 // EachSaved calls f with all pins and their owners, ordered by the bytes of their CIDs. It includes
 // every change acknowledged before the call.
 func EachSaved(ctx context.Context, c *consensus.Consensus, f func(backup.Pin) error) error {
-	return eachCounted(ctx, c, func(entry pinset.Entry, counted []pinset.Counted) error {
+	return eachCounted(ctx, c, func(entry pinset.Entry, counted []pinset.StoredCharge) error {
 		return f(backupPinOf(entry, counted))
 	})
 }
 
 // eachEntry calls f with all pins and their claims, in the order of EachSaved.
 func eachEntry(ctx context.Context, c *consensus.Consensus, f func(pinset.Entry) error) error {
-	return eachCounted(ctx, c, func(entry pinset.Entry, _ []pinset.Counted) error { return f(entry) })
+	return eachCounted(ctx, c, func(entry pinset.Entry, _ []pinset.StoredCharge) error {
+		return f(entry)
+	})
 }
 
 // eachCounted is like eachEntry, but also passes each pin's charges. Unless ctx is from
-// consensus.AtOneMoment, an entry may be outdated when f gets it, because pins are read in batches.
+// consensus.InReadSnapshot, an entry may be outdated when f gets it, because pins are read in
+// batches.
 func eachCounted(ctx context.Context, c *consensus.Consensus,
-	f func(pinset.Entry, []pinset.Counted) error) error {
+	f func(pinset.Entry, []pinset.StoredCharge) error) error {
 	// The result is unused: the call checks that ctx has an owner, and waits for all acknowledged
 	// changes.
 	if _, err := c.Pins(ctx); err != nil {
 		return err
 	}
 	for after := clusterapi.CidUndef; ; {
-		page, counted, err := c.CountedEntries(ctx, after, savedPage)
+		page, counted, err := c.ChargedEntries(ctx, after, savedPage)
 		if err != nil {
 			return err
 		}
@@ -73,7 +76,7 @@ func EachValue(ctx context.Context, c *consensus.Consensus, from, to string,
 			return err
 		}
 		for _, v := range page {
-			if space.Of(v.Key).Unsaved {
+			if space.Of(v.Key).NoBackup {
 				continue
 			}
 			if err := f(v.Key, v.Data); err != nil {
@@ -90,7 +93,7 @@ func EachValue(ctx context.Context, c *consensus.Consensus, from, to string,
 // EndOfKeys is greater than every key, because keys are UTF-8.
 const EndOfKeys = "\xff"
 
-func backupPinOf(e pinset.Entry, counted []pinset.Counted) backup.Pin {
+func backupPinOf(e pinset.Entry, counted []pinset.StoredCharge) backup.Pin {
 	s := backup.Pin{Pin: e.Pin, Bytes: e.Bytes, Family: []byte(e.Family)}
 	for _, c := range e.Claims {
 		claim := backup.Claim{Owner: c.Owner, Account: c.Account, Copies: byte(c.Copies)}
@@ -176,7 +179,7 @@ func (r *Restore) restoreOps(ctx context.Context, pin backup.Pin, place *placer,
 		entry = kept
 	}
 	for _, c := range pin.Claims {
-		if !kept.Of(c.Owner).Defined() {
+		if !kept.PinOf(c.Owner).Defined() {
 			claim := pinset.Claim{Owner: c.Owner, Account: c.Account, Pin: *cmp.Or(c.Pin, &pin.Pin),
 				Copies: pinset.Copies(c.Copies)}
 			entry = entry.With(claim)
@@ -201,34 +204,36 @@ func (r *Restore) restoreOps(ctx context.Context, pin backup.Pin, place *placer,
 	if err != nil {
 		return nil, err
 	}
-	return entry.Counting(counted), nil
+	return entry.OpsWithCharges(counted), nil
 }
 
 // chargesAfterRestore returns the current charges of the accounts whose claims are kept, and those
 // of the backup for all others.
 func (r *Restore) chargesAfterRestore(ctx context.Context, pin backup.Pin,
-	kept pinset.Entry) ([]pinset.Counted, error) {
-	var charges []pinset.Counted
+	kept pinset.Entry) ([]pinset.StoredCharge, error) {
+	var charges []pinset.StoredCharge
 	if kept.Pin.Defined() {
-		current, err := r.state.Counted(ctx, pin.Cid)
+		current, err := r.state.Charges(ctx, pin.Cid)
 		if err != nil {
 			return nil, err
 		}
-		charges = slices.DeleteFunc(current, func(charge pinset.Counted) bool {
+		charges = slices.DeleteFunc(current, func(charge pinset.StoredCharge) bool {
 			return !slices.ContainsFunc(kept.Claims,
 				func(c pinset.Claim) bool { return c.Account == charge.Account })
 		})
 	}
 	for _, c := range pin.Counted {
 		if !isCharged(charges, c.Account) {
-			charges = append(charges, pinset.Counted{Account: c.Account, Bytes: c.Bytes})
+			charges = append(charges, pinset.StoredCharge{Account: c.Account, Bytes: c.Bytes})
 		}
 	}
 	return charges, nil
 }
 
-func isCharged(charges []pinset.Counted, account string) bool {
-	return slices.ContainsFunc(charges, func(c pinset.Counted) bool { return c.Account == account })
+func isCharged(charges []pinset.StoredCharge, account string) bool {
+	return slices.ContainsFunc(charges, func(c pinset.StoredCharge) bool {
+		return c.Account == account
+	})
 }
 
 // holdersOf returns the holders of a restored pin: the backup's, if they are all storing members.

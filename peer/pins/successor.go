@@ -30,7 +30,7 @@ func replacesContent(uses []records.Use) bool {
 func (a *Allocator) secureSuccessor(ctx context.Context, w Write, e pinset.Entry,
 	owner string) (pinset.Entry, error) {
 	g := w.gathered[e.Cid]
-	if g == nil || !e.Of(owner).Defined() {
+	if g == nil || !e.PinOf(owner).Defined() {
 		return e, nil
 	}
 	source := w.gathered.source(e.Cid, a.self)
@@ -38,7 +38,7 @@ func (a *Allocator) secureSuccessor(ctx context.Context, w Write, e pinset.Entry
 	if err != nil {
 		return e, err
 	}
-	need := max(1, min(a.copiesToAck(e.Pin, e.Of(owner), holders), len(holders)))
+	need := max(1, min(a.copiesToAck(e.Pin, e.PinOf(owner), holders), len(holders)))
 	synced, untried := g.sortHolders(holders, source)
 	if synced+len(untried) < need && !e.Pin.IsPinEverywhere() {
 		e, err = a.withSubstitutes(ctx, w, e, need, source, slices.Concat(g.full, g.failed))

@@ -49,20 +49,20 @@ func (reg *Registry) withoutUnpinnedClaims(ctx context.Context,
 	if !e.Pin.Defined() || !who.Sees(e) {
 		return e, state.ErrNotFound
 	}
-	if e.Of(who.Name).Defined() {
+	if e.PinOf(who.Name).Defined() {
 		return e.Without(func(c pinset.Claim) bool { return c.Owner == who.Name }), nil
 	}
 	var reason error // the refusal for the first visible claim that a resource still needs
 	rest := e.Without(func(c pinset.Claim) bool {
 		account := consensus.AccountOf(c)
-		if !who.May(consensus.See, consensus.APin, account) {
+		if !who.May(consensus.See, consensus.KindPin, account) {
 			return false
 		}
 		if err := reg.whyNeeded(ctx, e.Cid, c); err != nil {
 			reason = cmp.Or(reason, err)
 			return false
 		}
-		return who.May(consensus.Change, consensus.AClaim, account)
+		return who.May(consensus.Change, consensus.KindClaim, account)
 	})
 	if len(rest.Claims) == len(e.Claims) {
 		return e, cmp.Or(reason, notYours(e.Cid))

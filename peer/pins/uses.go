@@ -110,7 +110,7 @@ func (p *Pinset) awaitAll(ctx context.Context, owner string, gathered gatheredPi
 			errs = append(errs, err)
 		} else if entry.Pin.Defined() {
 			source := gathered.source(c, p.o.ID)
-			waits = append(waits, p.awaitHolders(entry.Pin, entry.Of(owner), index, source))
+			waits = append(waits, p.awaitHolders(entry.Pin, entry.PinOf(owner), index, source))
 		}
 		if !entry.Pin.Defined() || !p.o.Reconciler.Wants(entry.Pin) {
 			p.o.Reconciler.Hint(c.Cid) // this peer need not hold the content, so remove its local pin
@@ -194,7 +194,7 @@ func (a *Allocator) claimUses(ctx context.Context, w Write, owner string,
 		if !next.Pin.Defined() && !entry.Pin.Defined() {
 			continue
 		}
-		ops = append(ops, next.Counting(nil)...) // update the quota charges to match the new claims
+		ops = append(ops, next.OpsWithCharges(nil)...) // update the quota charges to match the new claims
 	}
 	return ops, nil
 }
@@ -210,7 +210,7 @@ func temporaryClaimOf(owner string, now time.Time) func(pinset.Claim) bool {
 // an increase needs holders to be chosen.
 func (a *Allocator) addUses(ctx context.Context, w Write, entry pinset.Entry, owner string,
 	change useChange) (pinset.Entry, error) {
-	pin := entry.Of(owner)
+	pin := entry.PinOf(owner)
 	name, delta := change.name, change.delta
 	count := records.Uses(pin) + delta
 	if count <= 0 {

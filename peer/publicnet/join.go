@@ -115,7 +115,7 @@ func (s *Service) table() records.Table[[]string] {
 func (s *Service) saveNodes(ctx context.Context, nodes []peer.AddrInfo) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout) // a cluster without a leader must still dial
 	defer cancel()
-	stored, err := s.table().Readable(ctx, func(records.Unreadable) {})
+	stored, err := s.table().Readable(ctx, func(records.UnreadableRecord) {})
 	if err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func (s *Service) dial(ctx context.Context, nodes []peer.AddrInfo) {
 // this peer's applied state, so it works without a leader.
 func (s *Service) storedNodes(ctx context.Context) ([]peer.AddrInfo, error) {
 	var faults error
-	stored, err := s.table().Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
+	stored, err := s.table().Readable(consensus.WithStale(ctx), func(u records.UnreadableRecord) {
 		faults = errors.Join(faults, u.Err)
 	})
 	if err != nil {

@@ -65,7 +65,7 @@ type Service struct {
 
 	urgent, backlog *jobQueue
 	overdue         atomic.Int64
-	announcedMethod *link.Question[pinRequest, *api.Announcement]
+	announcedMethod *link.Method[pinRequest, *api.Announcement]
 
 	checks      chan struct{} // has a token for each running check
 	selfCheck   atomic.Pointer[api.SelfCheck]
@@ -109,7 +109,7 @@ func New(o Options) (*Service, error) {
 		}
 		s.strategy = strategyOf(conf, o.Node.DHT != nil)
 	}
-	s.announcedMethod = link.NewQuestion(o.Members, "/node/announced", link.QuestionTimeout, s.announcement)
+	s.announcedMethod = link.NewMethod(o.Members, "/node/announced", link.CallTimeout, s.announcement)
 	return s, nil
 }
 

@@ -33,7 +33,7 @@ type pinRequest struct {
 // should.
 func (s *Service) Announcements(ctx context.Context,
 	c clusterapi.Cid) ([]*api.Announcement, error) {
-	replies, err := s.announcedMethod.All(ctx, pinRequest{c})
+	replies, err := s.announcedMethod.CallAll(ctx, pinRequest{c})
 	if err != nil {
 		return nil, err
 	}

@@ -18,19 +18,19 @@ import (
 )
 
 const (
-	// askOthersAfter is how long a request waits for the quickest members before it asks all.
-	askOthersAfter = 25 * time.Millisecond
-	// raceEvery is the number of requests after which one asks all members at once, to find out
+	// hedgeDelay is how long a request waits for the quickest members before it asks all.
+	hedgeDelay = 25 * time.Millisecond
+	// rerankEvery is the number of requests after which one asks all members at once, to find out
 	// which of them are the quickest now.
-	raceEvery = 32
+	rerankEvery = 32
 )
 
 // Request is a request to any of several members.
 type Request struct {
 	Members []peer.ID
 	Need    int // the number of members that must succeed
-	// Ask sends the request to one member. Its context ends when the outcome no longer matters.
-	Ask func(context.Context, peer.ID) error
+	// Call sends the request to one member. Its context ends when the outcome no longer matters.
+	Call func(context.Context, peer.ID) error
 	// GiveUp, unless nil, is called after each failure, with all failures so far. If it returns true,
 	// the request does not wait for the remaining members.
 	GiveUp func(failures []error) bool
@@ -42,9 +42,9 @@ type Request struct {
 // If each request went to all members, files/write on three peers would take 11 % longer, and 16 %
 // more processor time.
 type Ranking struct {
-	mu       sync.Mutex
-	requests int             // the number of requests so far
-	last     map[peer.ID]int // for each member, that number at its latest success
+	mu          sync.Mutex
+	requests    int             // the number of requests so far
+	lastSuccess map[peer.ID]int // for each member, that number at its latest success
 }
 
 // Send asks members until enough have succeeded. It first asks only as many as are needed, and the
@@ -53,21 +53,21 @@ func (r *Ranking) Send(ctx context.Context, q Request) (succeeded int, failures 
 	if q.Need <= 0 {
 		return 0, nil
 	}
-	var asking sync.WaitGroup
-	defer asking.Wait()
+	var calls sync.WaitGroup
+	defer calls.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	outcomes := make(chan outcome, len(q.Members))
-	ask := func(ids []peer.ID) {
+	call := func(ids []peer.ID) {
 		for _, id := range ids {
-			asking.Go(func() {
-				outcomes <- outcome{id, request.Run(ctx, func() error { return q.Ask(ctx, id) })}
+			calls.Go(func() {
+				outcomes <- outcome{id, request.Run(ctx, func() error { return q.Call(ctx, id) })}
 			})
 		}
 	}
 	first, others := r.choose(q)
-	ask(first)
-	slow := time.NewTimer(askOthersAfter)
+	call(first)
+	slow := time.NewTimer(hedgeDelay)
 	defer slow.Stop()
 	for succeeded < q.Need && succeeded+len(failures) < len(q.Members) {
 		select {
@@ -82,7 +82,7 @@ func (r *Ranking) Send(ctx context.Context, q Request) (succeeded int, failures 
 				return succeeded, failures
 			}
 		}
-		ask(others)
+		call(others)
 		others = nil
 	}
 	return succeeded, failures
@@ -99,7 +99,7 @@ func (r *Ranking) choose(q Request) (first, others []peer.ID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.requests++
-	if r.requests%raceEvery == 1 || q.Need >= len(q.Members) {
+	if r.requests%rerankEvery == 1 || q.Need >= len(q.Members) {
 		return q.Members, nil
 	}
 	ids := r.sorted(q.Members)
@@ -115,15 +115,15 @@ func (r *Ranking) Sorted(ids []peer.ID) []peer.ID {
 
 func (r *Ranking) sorted(ids []peer.ID) []peer.ID {
 	ids = slices.Clone(ids)
-	slices.SortStableFunc(ids, func(a, b peer.ID) int { return r.last[b] - r.last[a] })
+	slices.SortStableFunc(ids, func(a, b peer.ID) int { return r.lastSuccess[b] - r.lastSuccess[a] })
 	return ids
 }
 
 func (r *Ranking) noteSuccess(id peer.ID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.last == nil {
-		r.last = make(map[peer.ID]int)
+	if r.lastSuccess == nil {
+		r.lastSuccess = make(map[peer.ID]int)
 	}
-	r.last[id] = r.requests
+	r.lastSuccess[id] = r.requests
 }

@@ -25,21 +25,21 @@ func TestRequestsPreferTheQuickestMember(t *testing.T) {
 		worst time.Duration // of one request after the change
 		slow  int           // the most requests that may take longer than usual
 	}{
-		"slower": {delay: 10 * time.Millisecond, worst: 10 * time.Millisecond, slow: raceEvery},
+		"slower": {delay: 10 * time.Millisecond, worst: 10 * time.Millisecond, slow: rerankEvery},
 		"fails":  {delay: quick, err: errDown, worst: quick + usual, slow: 1},
-		"hangs":  {delay: time.Hour, worst: askOthersAfter + usual, slow: 1},
+		"hangs":  {delay: time.Hour, worst: hedgeDelay + usual, slow: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var r Ranking
-				var asked atomic.Int32
+				var called atomic.Int32
 				delays := map[peer.ID]time.Duration{"a": usual, "b": quick}
 				errs := make(map[peer.ID]error)
 				send := func() time.Duration {
 					began := time.Now()
 					n, failures := r.Send(t.Context(), Request{Members: []peer.ID{"a", "b"}, Need: 1,
-						Ask: func(ctx context.Context, id peer.ID) error {
-							asked.Add(1)
+						Call: func(ctx context.Context, id peer.ID) error {
+							called.Add(1)
 							if !syncs.Sleep(ctx, delays[id]) {
 								return ctx.Err()
 							}
@@ -55,12 +55,12 @@ func TestRequestsPreferTheQuickestMember(t *testing.T) {
 						t.Errorf("a request took %s, want %s", took, quick)
 					}
 				}
-				if n := asked.Load(); n != 11 {
+				if n := called.Load(); n != 11 {
 					t.Errorf("ten requests asked %d times, want 11", n)
 				}
 				delays["b"], errs["b"] = later.delay, later.err
 				slow := 0
-				for range 3 * raceEvery {
+				for range 3 * rerankEvery {
 					took := send()
 					if took > usual {
 						slow++
@@ -88,7 +88,7 @@ func TestRequestsEndWithTheirOutcome(t *testing.T) {
 			succeeded, failures := new(Ranking).Send(t.Context(), Request{
 				Members: []peer.ID{"a", "b", "c", "d"}, Need: 2,
 				GiveUp: func(failures []error) bool { return len(failures) > 2 },
-				Ask: func(ctx context.Context, id peer.ID) error {
+				Call: func(ctx context.Context, id peer.ID) error {
 					err, answers := c.outcomes[id]
 					if !answers {
 						<-ctx.Done()

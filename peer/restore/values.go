@@ -80,7 +80,7 @@ func (j *job) selects(key string) bool {
 	begins := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
 	switch {
 	// Spaces that backups omit are never restored, even if a backup of an older release has them.
-	case space.Of(key).Unsaved:
+	case space.Of(key).NoBackup:
 		return false
 	case j.part != nil:
 		return slices.Contains(j.part.Keys, key) || slices.ContainsFunc(j.part.Prefixes, begins)

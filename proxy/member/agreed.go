@@ -154,7 +154,7 @@ func (a AgreedRouter) routeTo(ctx context.Context, id peer.ID) route {
 // probe reports whether a member runs commands that are sent on a route. A connection does not show
 // that, because a stopping member keeps its connections after it has stopped taking requests.
 func (a AgreedRouter) probe(ctx context.Context, on route) bool {
-	ctx, cancel := context.WithTimeout(ctx, link.QuestionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, link.CallTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost,
 		"http://"+on.via.String()+probePath, nil)

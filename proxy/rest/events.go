@@ -51,7 +51,7 @@ func (a *handlers) events(w http.ResponseWriter, r *http.Request) error {
 		data, _ := json.Marshal(map[string]string{"message": err.Error()}) // never fails for a string
 		_ = sendText(w, fmt.Sprintf("event: error\ndata: %s\n\n", data))
 	case begun:
-	case errors.Is(err, pinset.ErrForgotten):
+	case errors.Is(err, pinset.ErrCompacted):
 		return fault.Errorf(http.StatusGone, "%w; list the pins again, and follow from now on", err)
 	default:
 		return err

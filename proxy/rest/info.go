@@ -181,7 +181,7 @@ func (a *handlers) overview(r *http.Request) (any, error) {
 }
 
 func (a *handlers) graph(r *http.Request) (any, error) {
-	links, err := a.Links.Ask(r.Context())
+	links, err := a.Links.Collect(r.Context())
 	if err != nil {
 		return nil, err
 	}

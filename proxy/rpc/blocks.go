@@ -32,9 +32,9 @@ type clusterBlocks struct {
 	peers                   link.Members
 	requestSlots            chan struct{} // semaphore: one token per block being requested
 
-	get    *link.Question[blockArg, []byte]
-	remove *link.Question[blockArg, removeReply]
-	has    *link.Question[[]byte, []byte] // one CID per line; the reply has 1 or 0 for each
+	get    *link.Method[blockArg, []byte]
+	remove *link.Method[blockArg, removeReply]
+	has    *link.Method[[]byte, []byte] // one CID per line; the reply has 1 or 0 for each
 }
 
 // removeReply is the output of block/rm.
@@ -53,11 +53,11 @@ const maxBlockRequests = 64
 func newClusterBlocks(own blockstore.GCBlockstore, peers link.Members) *clusterBlocks {
 	b := &clusterBlocks{GCBlockstore: own, peers: peers,
 		requestSlots: make(chan struct{}, maxBlockRequests)}
-	b.get = link.NewQuestion[blockArg, []byte](peers, "/node/api/v0/block/get?offline=true",
-		link.QuestionTimeout, nil)
-	b.remove = link.NewQuestion[blockArg, removeReply](peers,
-		"/node/api/v0/block/rm?force=true", link.QuestionTimeout, nil) // no error without the block
-	b.has = link.NewQuestion(peers, "/node/has", link.QuestionTimeout, b.handleHas)
+	b.get = link.NewMethod[blockArg, []byte](peers, "/node/api/v0/block/get?offline=true",
+		link.CallTimeout, nil)
+	b.remove = link.NewMethod[blockArg, removeReply](peers,
+		"/node/api/v0/block/rm?force=true", link.CallTimeout, nil) // no error without the block
+	b.has = link.NewMethod(peers, "/node/has", link.CallTimeout, b.handleHas)
 	return b
 }
 
@@ -68,7 +68,7 @@ func (b *clusterBlocks) Get(ctx context.Context, c cid.Cid) (blocks.Block, error
 		return block, err
 	}
 	return callOthers(ctx, b, err, func(ctx context.Context, id peer.ID) (blocks.Block, error) {
-		data, err := b.get.Ask(ctx, id, blockArg{clusterapi.NewCid(c)})
+		data, err := b.get.Call(ctx, id, blockArg{clusterapi.NewCid(c)})
 		if err != nil {
 			return nil, err
 		}
@@ -124,7 +124,7 @@ func (b *clusterBlocks) missingOn(ctx context.Context, id peer.ID,
 	for _, c := range batch {
 		lines = fmt.Appendln(lines, c)
 	}
-	marks, err := b.has.Ask(ctx, id, lines)
+	marks, err := b.has.Call(ctx, id, lines)
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +198,7 @@ func callOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 
 // DeleteBlock removes the block from every peer. Each peer refuses if the pinset needs the block.
 func (b *clusterBlocks) DeleteBlock(ctx context.Context, c cid.Cid) error {
-	replies, err := b.remove.All(ctx, blockArg{clusterapi.NewCid(c)})
+	replies, err := b.remove.CallAll(ctx, blockArg{clusterapi.NewCid(c)})
 	errs := []error{err}
 	for _, a := range replies {
 		if a.Err != nil {

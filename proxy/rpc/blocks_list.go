@@ -103,7 +103,7 @@ type blockList struct {
 // nil.
 func (b *clusterBlocks) openList(ctx context.Context, id peer.ID) *blockList {
 	ctx, cancel := context.WithCancel(ctx)
-	defer time.AfterFunc(link.QuestionTimeout, cancel).Stop()
+	defer time.AfterFunc(link.CallTimeout, cancel).Stop()
 	resp, err := link.PostStream(ctx, b.peers.Transport(), id,
 		"/node/api/v0/refs/local?encoding=text", nil)
 	if err != nil {

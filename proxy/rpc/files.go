@@ -118,7 +118,7 @@ func routeFiles(files Files, next *member.Router) http.Handler {
 			return
 		}
 		prefix := ""
-		if consensus.OwnerOf(r.Context()).Files() != "" {
+		if consensus.OwnerOf(r.Context()).FilesAccount() != "" {
 			r.Header.Del(member.Header) // see tenantPath
 			named = ""
 			prefix = tenantPath

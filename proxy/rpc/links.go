@@ -35,7 +35,7 @@ type clusterLinks struct {
 	blocks          *clusterBlocks
 	// remoteLinks returns the links of a block and of some blocks below it. Each line is the CID of a
 	// block, followed by the CIDs of its links.
-	remoteLinks *link.Question[blockArg, []byte]
+	remoteLinks *link.Method[blockArg, []byte]
 }
 
 var _ ipld.LinkGetter = clusterLinks{}
@@ -43,7 +43,7 @@ var _ ipld.LinkGetter = clusterLinks{}
 func newClusterLinks(blocks *clusterBlocks) clusterLinks {
 	k := clusterLinks{DAGService: offlineDAG(blocks), own: offlineDAG(blocks.GCBlockstore),
 		blocks: blocks}
-	k.remoteLinks = link.NewQuestion(blocks.peers, "/node/blocks/links", link.QuestionTimeout, k.handleLinks)
+	k.remoteLinks = link.NewMethod(blocks.peers, "/node/blocks/links", link.CallTimeout, k.handleLinks)
 	return k
 }
 
@@ -66,7 +66,7 @@ func (k clusterLinks) GetLinks(ctx context.Context, c cid.Cid) ([]*ipld.Link, er
 	}
 	lines, err := callOthers(ctx, k.blocks, errNoBlock,
 		func(ctx context.Context, id peer.ID) ([]byte, error) {
-			return k.remoteLinks.Ask(ctx, id, blockArg{clusterapi.NewCid(c)})
+			return k.remoteLinks.Call(ctx, id, blockArg{clusterapi.NewCid(c)})
 		})
 	if errors.Is(err, errNoBlock) {
 		return nil, nil

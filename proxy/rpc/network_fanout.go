@@ -58,7 +58,7 @@ func (f fanOut) wrap(original cmds.Function) cmds.Function {
 		if commandIn(req) == "swarm/connect" {
 			return f.connect(req, res, ids)
 		}
-		ctx, cancel := context.WithTimeout(req.Context, link.QuestionTimeout)
+		ctx, cancel := context.WithTimeout(req.Context, link.CallTimeout)
 		defer cancel()
 		var others memberResult
 		for _, r := range syncs.Parallel(ids[1:],

@@ -26,9 +26,9 @@ import (
 // record leads to the node that has sent it, so only a node that has a block may announce it.
 func provideAnywhere(k kubo, nodes nodes, peers link.Members) http.Handler {
 	own := nodes.own.Blockstore
-	queued := announcer{own, peers, link.NewQuestion[blockArg, []byte](peers,
-		nodePath+"/api/v0/provide/once", link.QuestionTimeout, nil)}
-	immediate := announcer{own, peers, link.NewQuestion[blockArg, []byte](peers,
+	queued := announcer{own, peers, link.NewMethod[blockArg, []byte](peers,
+		nodePath+"/api/v0/provide/once", link.CallTimeout, nil)}
+	immediate := announcer{own, peers, link.NewMethod[blockArg, []byte](peers,
 		nodePath+"/api/v0/routing/provide", 0, nil)}
 	return k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
 		node := ipfs.CopyNode(nodes.cluster)
@@ -45,7 +45,7 @@ func provideAnywhere(k kubo, nodes nodes, peers link.Members) http.Handler {
 type announcer struct {
 	own           blockstore.Blockstore
 	peers         link.Members
-	remoteProvide *link.Question[blockArg, []byte] // fails on a peer without the block
+	remoteProvide *link.Method[blockArg, []byte] // fails on a peer without the block
 }
 
 func (a announcer) announce(ctx context.Context, c cid.Cid, here func() error) error {
@@ -64,7 +64,7 @@ func (a announcer) announce(ctx context.Context, c cid.Cid, here func() error) e
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	errs := syncs.Parallel(ids, func(id peer.ID) error {
-		_, err := a.remoteProvide.Ask(ctx, id, blockArg{clusterapi.NewCid(c)})
+		_, err := a.remoteProvide.Call(ctx, id, blockArg{clusterapi.NewCid(c)})
 		if err == nil {
 			cancel()
 		}

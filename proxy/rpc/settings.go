@@ -39,7 +39,7 @@ type settingsAPI struct {
 	node     *core.IpfsNode
 	own      http.Handler // serves reads
 	settings Settings
-	sync     *link.Question[struct{}, struct{}]
+	sync     *link.Method[struct{}, struct{}]
 }
 
 // intercept serves commands that read or change the settings, and passes the others to next.
@@ -103,7 +103,7 @@ func (s settingsAPI) change(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if changed {
-		_, _ = s.sync.Others(r.Context(), struct{}{})
+		_, _ = s.sync.CallOthers(r.Context(), struct{}{})
 	}
 	done.Replay(w)
 }
@@ -130,7 +130,7 @@ func (s settingsAPI) runOn(r *http.Request, repo string, body []byte) *recording
 
 // newSync returns the question that a peer answers when it has the newest settings. Peers that miss
 // it sync before their next read of settings.
-func newSync(o Options) *link.Question[struct{}, struct{}] {
-	return link.NewQuestion(o.Peers, "/node/settings", settingsTimeout,
+func newSync(o Options) *link.Method[struct{}, struct{}] {
+	return link.NewMethod(o.Peers, "/node/settings", settingsTimeout,
 		func(ctx context.Context, none struct{}) (struct{}, error) { return none, o.Settings.Sync(ctx) })
 }

@@ -69,8 +69,8 @@ func memberOfNode(ctx context.Context, peers link.Members, node string) peer.ID 
 	type idReply struct {
 		ID string `json:"ID"`
 	}
-	id := link.NewQuestion[struct{}, idReply](peers, "/node/api/v0/id", link.QuestionTimeout, nil)
-	replies, _ := id.Others(ctx, struct{}{}) // on an error this peer takes the request
+	id := link.NewMethod[struct{}, idReply](peers, "/node/api/v0/id", link.CallTimeout, nil)
+	replies, _ := id.CallOthers(ctx, struct{}{}) // on an error this peer takes the request
 	for _, a := range replies {
 		if a.Value.ID == node {
 			return a.ID

@@ -65,9 +65,9 @@ func statLocal(k kubo, node *core.IpfsNode, measure Sizer) http.Handler {
 // statCluster serves repo/stat for the cluster: the sizes and blocks of all peers as those of one
 // node.
 func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
-	size := link.NewQuestion[struct{}, corerepo.SizeStat](o.Peers,
+	size := link.NewMethod[struct{}, corerepo.SizeStat](o.Peers,
 		"/node/api/v0/repo/stat?size-only=true",
-		link.QuestionTimeout, nil)
+		link.CallTimeout, nil)
 	return k.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
 		copies, err := o.Copies(r.Context())
 		if err != nil {
@@ -90,11 +90,11 @@ func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
 
 // fetchSizes returns the combined size of some peers. It reports those that do not answer as
 // missing.
-func fetchSizes(ctx context.Context, size *link.Question[struct{}, corerepo.SizeStat],
+func fetchSizes(ctx context.Context, size *link.Method[struct{}, corerepo.SizeStat],
 	ids []peer.ID, copies int) (corerepo.SizeStat, error) {
-	replies := syncs.Parallel(ids, func(id peer.ID) link.Answer[corerepo.SizeStat] {
-		value, err := size.Ask(ctx, id, struct{}{})
-		return link.Answer[corerepo.SizeStat]{ID: id, Value: value, Err: err}
+	replies := syncs.Parallel(ids, func(id peer.ID) link.Reply[corerepo.SizeStat] {
+		value, err := size.Call(ctx, id, struct{}{})
+		return link.Reply[corerepo.SizeStat]{ID: id, Value: value, Err: err}
 	})
 	err := errors.New("all of them are edges")
 	var known []corerepo.SizeStat

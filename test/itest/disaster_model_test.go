@@ -84,7 +84,7 @@ func newBackupModel(t *testing.T, provider storetest.Provider, seed uint64) *bac
 
 func (m *backupModel) newSecret() string {
 	secret := testkit.RandomBytes(32)
-	m.secrets[link.Mark(secret)] = hex.EncodeToString(secret)
+	m.secrets[link.Fingerprint(secret)] = hex.EncodeToString(secret)
 	return hex.EncodeToString(secret)
 }
 
@@ -203,7 +203,7 @@ func (m *backupModel) rotate(refused bool) {
 		out := u.run("", "secret", "rotate", "-q")
 		secret, err := hex.DecodeString(strings.TrimSpace(out.stdout))
 		m.must(nil, err)
-		m.secrets[link.Mark(secret)] = hex.EncodeToString(secret)
+		m.secrets[link.Fingerprint(secret)] = hex.EncodeToString(secret)
 		m.must(nil, contains(out.stderr, "the new secret opens snapshot"))
 	}
 	m.awaitBackups(m.p, "a backup with the new secret", func(b api.Backups) bool {

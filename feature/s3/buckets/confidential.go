@@ -59,7 +59,7 @@ type askedBucket struct {
 func (s *Store) EachConcealed(ctx context.Context,
 	f func(id string, since time.Time, done bool)) error {
 	// Unreadable buckets are skipped here, because the backup reports them.
-	all, err := s.buckets.Readable(ctx, func(records.Unreadable) {})
+	all, err := s.buckets.Readable(ctx, func(records.UnreadableRecord) {})
 	for _, record := range all {
 		if b := record.Value; b.IsPrivate() && !b.Turned.IsZero() {
 			_, err := s.o.State.Value(ctx, kindNotes+record.ID)

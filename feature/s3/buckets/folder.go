@@ -155,7 +155,7 @@ func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root clusterapi.
 	err = b.s.o.Pins.Keep(ctx, consensus.CommitOptions{}, owner, b.asFolder(&root, may, ""),
 		func(ctx context.Context, _ consensus.Owner) ([]records.Use, []pinset.Op, error) {
 			pinned, err := b.s.o.State.Local().Entry(ctx, root)
-			if err != nil || pinned.Of(owner).Defined() {
+			if err != nil || pinned.PinOf(owner).Defined() {
 				return nil, nil, err
 			}
 			return []records.Use{{Cid: root, Name: "s3://" + b.Name, CopiesOf: b.claimant()}}, nil, nil

@@ -26,7 +26,7 @@ func storeOf(t testing.TB, p *peer.Peer) *Store {
 		DAG: p.Node().DAG, Owner: func(id string) consensus.Owner { return consensus.Owner{Name: id} },
 		Now: p.Now, CheckCopies: p.CheckCopies, Sealer: p.Secrets(),
 		Documents: noReaders{}})
-	p.Replicated().Quotas.FindInterimWith(s.InterimPins)
+	p.Replicated().Quotas.SetInterimFinder(s.InterimPins)
 	return s
 }
 

@@ -75,7 +75,8 @@ func (s *Store) partsOf(ctx context.Context, account string) (map[string]cluster
 		if b, err := s.Bucket(ctx, name); err != nil || b.ID != id || b.Account != account {
 			continue
 		}
-		all, err := records.NewTable[Content](s.o.State, group).Readable(ctx, func(records.Unreadable) {})
+		all, err := records.NewTable[Content](s.o.State, group).Readable(ctx,
+			func(records.UnreadableRecord) {})
 		if err != nil {
 			return nil, fmt.Errorf("read the parts in bucket %s: %w", name, err)
 		}
@@ -100,11 +101,12 @@ func countByCid(parts map[string]clusterapi.Cid) map[clusterapi.Cid]int {
 // otherwise nil.
 func (s *Store) claimsIfCharged(ctx context.Context, id clusterapi.Cid,
 	account string) ([]pinset.Claim, error) {
-	charges, err := s.o.State.Counted(ctx, id)
+	charges, err := s.o.State.Charges(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(charges, func(c pinset.Counted) bool { return c.Account == account }) {
+	if !slices.ContainsFunc(charges,
+		func(c pinset.StoredCharge) bool { return c.Account == account }) {
 		return nil, nil
 	}
 	entry, err := s.o.State.Local().Entry(ctx, id)

@@ -73,7 +73,7 @@ func (g gift) expectHeirPays() {
 		if !claim.Pin.Defined() {
 			continue
 		}
-		charges, err := g.s.o.State.Counted(g.ctx, entry.Cid)
+		charges, err := g.s.o.State.Charges(g.ctx, entry.Cid)
 		testkit.Must(g.t, err)
 		if claim.Account != heir || len(charges) != 1 || charges[0].Account != heir {
 			g.t.Errorf("%s belongs to %q, with the charges %+v", claim.Pin.Name, claim.Account, charges)

@@ -134,7 +134,7 @@ func (c *change) replace(ctx context.Context, of original) (Content, error) {
 	if err != nil {
 		return old, err
 	}
-	if records.Uses(entry.Of(c.claimant())) > 1 {
+	if records.Uses(entry.PinOf(c.claimant())) > 1 {
 		c.add(c.replacements().Require(prepared))
 	} else {
 		c.release(prepared.Value)

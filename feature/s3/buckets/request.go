@@ -59,7 +59,7 @@ func (s *Store) cached(ctx context.Context, name string) (*Bucket, error) {
 	lastLeased := s.o.State.LastLeased()
 	known, ok := s.recent.Get(name)
 	if !ok || known.lastLeased != lastLeased {
-		b, err := s.Bucket(consensus.WithStale(consensus.WithoutMoment(ctx)), name)
+		b, err := s.Bucket(consensus.WithStale(consensus.WithoutReadSnapshot(ctx)), name)
 		if err != nil {
 			return nil, err
 		}

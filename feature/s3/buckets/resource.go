@@ -38,7 +38,7 @@ func (s *Store) Roots(ctx context.Context, f func(pins.Root) error) error {
 // RootsOf implements pins.RootsByOwner.
 func (s *Store) RootsOf(ctx context.Context, prefix string, f func(pins.Root),
 	unreadable func(prefix string, err error)) error {
-	all, err := s.buckets.Readable(ctx, func(u records.Unreadable) {
+	all, err := s.buckets.Readable(ctx, func(u records.UnreadableRecord) {
 		if owners := consensus.ForBucket + u.ID + "~"; strings.HasPrefix(owners, prefix) {
 			unreadable(owners, u.Err)
 		}

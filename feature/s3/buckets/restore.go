@@ -51,7 +51,7 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 	rules := restore.Rules{Spaces: []string{space.Bucket, space.Object}, Decide: r.decide,
 		Finish: r.finish}
 	// Unreadable buckets are skipped here, because the restore overwrites their records.
-	all, err := s.buckets.Readable(ctx, func(records.Unreadable) {})
+	all, err := s.buckets.Readable(ctx, func(records.UnreadableRecord) {})
 	if err != nil {
 		return rules, fmt.Errorf("list the buckets: %w", err)
 	}

@@ -59,7 +59,7 @@ func (s scene) isClaimed(b *Bucket, o Object) bool {
 	testkit.Must(s.t, err)
 	entry, err := s.o.State.Local().Entry(s.ctx, c)
 	testkit.Must(s.t, err)
-	return entry.Of(b.claimant()).Defined()
+	return entry.PinOf(b.claimant()).Defined()
 }
 
 // expect checks that a bucket has the records of exactly these versions, and their claims.

@@ -158,7 +158,7 @@ func (s *Store) OwnBucket(ctx context.Context, name string) (*Bucket, error) {
 }
 
 func (b *Bucket) belongsTo(who consensus.Owner) bool {
-	return who.May(consensus.Change, consensus.AClaim, b.Account)
+	return who.May(consensus.Change, consensus.KindClaim, b.Account)
 }
 
 // List returns the buckets that the owner of ctx may change, by name.
@@ -176,7 +176,7 @@ func (s *Store) Readable(ctx context.Context) (list []*Bucket, unreadable []erro
 		return nil, nil, fmt.Errorf("list buckets: %w", err)
 	}
 	all, err := s.buckets.Readable(ctx,
-		func(u records.Unreadable) { unreadable = append(unreadable, u.Err) })
+		func(u records.UnreadableRecord) { unreadable = append(unreadable, u.Err) })
 	for _, r := range all {
 		if b := s.bucketOf(r); b.belongsTo(consensus.OwnerOf(ctx)) {
 			list = append(list, b)

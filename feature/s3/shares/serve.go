@@ -38,7 +38,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "only GET and HEAD are allowed here", http.StatusMethodNotAllowed)
 		return
 	}
-	visitor := consensus.Owner{Name: "anonymous", Confined: true, Apart: true}
+	visitor := consensus.Owner{Name: "anonymous", Confined: true, Tenant: true}
 	r = r.WithContext(consensus.WithOwner(r.Context(), visitor))
 	b, o, err := s.open(r)
 	switch {

@@ -20,7 +20,7 @@ import (
 func (c *Certs) all(ctx context.Context) ([]hostRecord, error) {
 	var faults error
 	unreadable := make(map[string]uint64)
-	all, err := c.hosts.Readable(consensus.WithStale(ctx), func(u records.Unreadable) {
+	all, err := c.hosts.Readable(consensus.WithStale(ctx), func(u records.UnreadableRecord) {
 		faults = errors.Join(faults, u.Err)
 		unreadable[u.ID] = u.Revision
 	})

@@ -146,7 +146,7 @@ func (s *Secrets) RotateSecret(ctx context.Context,
 	if err := s.change(ctx, secret); err != nil {
 		return nil, nil, err
 	}
-	mark := link.Mark(secret)
+	mark := link.Fingerprint(secret)
 	for end := time.Now().Add(adoptTimeout); ; {
 		members, err := s.members.SecretsOfMembers(ctx)
 		late = nil

@@ -34,13 +34,14 @@ func (s *Secrets) OpenPortable(place string, sealed []byte) ([]byte, error) {
 }
 
 // Mark identifies the cluster's current secret, without revealing it.
-func (s *Secrets) Mark() string { return link.Mark(s.now.Load().withdrawn().Secrets[0]) }
+func (s *Secrets) Mark() string { return link.Fingerprint(s.now.Load().withdrawn().Secrets[0]) }
 
 // Code returns the HMAC-SHA256 of a text under the secret with a mark. It returns nil if the
 // cluster has never had that secret.
 func (s *Secrets) Code(mark string, text []byte) []byte {
 	for _, secret := range s.now.Load().Secrets {
-		if key, err := seal.Derive(secret, seal.SnapshotMACs); err == nil && link.Mark(secret) == mark {
+		if key, err := seal.Derive(secret, seal.SnapshotMACs); err == nil &&
+			link.Fingerprint(secret) == mark {
 			code := hmac.New(sha256.New, key)
 			code.Write(text)
 			return code.Sum(nil)

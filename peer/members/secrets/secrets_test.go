@@ -34,7 +34,7 @@ func newFleet(t *testing.T) *fleet { return &fleet{t: t, state: lone.Open(t, t.T
 // SecretsOfMembers implements Members.
 func (f *fleet) SecretsOfMembers(context.Context) (all []Member, err error) {
 	for _, p := range f.peers {
-		all = append(all, Member{Name: "new", Mark: link.Mark(p.Network.Current())})
+		all = append(all, Member{Name: "new", Mark: link.Fingerprint(p.Network.Current())})
 	}
 	for _, name := range f.older {
 		all = append(all, Member{Name: name})

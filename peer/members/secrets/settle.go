@@ -44,7 +44,7 @@ func (s *Secrets) settle(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	for _, m := range members {
-		if m.Mark != link.Mark(now.Secrets[0]) {
+		if m.Mark != link.Fingerprint(now.Secrets[0]) {
 			return true, nil
 		}
 	}

@@ -45,7 +45,7 @@ func (h *Holdings) Confirmed(ctx context.Context, pin clusterapi.Pin, index uint
 		}
 		return err
 	}
-	held, _ := h.ranking.Send(ctx, quickest.Request{Members: others, Need: need, Ask: holds})
+	held, _ := h.ranking.Send(ctx, quickest.Request{Members: others, Need: need, Call: holds})
 	return held >= need
 }
 

@@ -47,7 +47,7 @@ func (h *Holdings) StatusAll(ctx context.Context, filter clusterapi.TrackerStatu
 		return err
 	}
 	defer end()
-	return consensus.EachPage(ctx, pins, surveyPage, consensus.Every,
+	return consensus.EachPage(ctx, pins, surveyPage, consensus.AllPins,
 		func(page []clusterapi.Pin) error {
 			for _, pin := range page {
 				info, matches := merge(pin, reports, filter)

@@ -127,7 +127,7 @@ func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int,
 		holders = slices.DeleteFunc(holders, func(id peer.ID) bool { return id == h.o.Host.ID() })
 	}
 	others, failures := h.ranking.Send(ctx, quickest.Request{Members: holders, Need: need - held,
-		Ask: func(ctx context.Context, id peer.ID) error {
+		Call: func(ctx context.Context, id peer.ID) error {
 			return h.wait(ctx, id, r, func() bool { return failing.find(ctx, r, id) })
 		},
 		GiveUp: func(all []error) bool { return errors.Is(all[len(all)-1], errChanged) }})

@@ -46,10 +46,10 @@ type LiveOptions struct {
 // Live is the World of a running peer. Look must not be called concurrently.
 type Live struct {
 	o     LiveOptions
-	weigh *link.Question[[]clusterapi.Cid, []uint64]
-	size  *link.Question[[]clusterapi.Cid, []uint64]
-	lacks *link.Question[[][]clusterapi.Cid, []*uint64]
-	stuck *link.Question[struct{}, []clusterapi.Cid]
+	weigh *link.Method[[]clusterapi.Cid, []uint64]
+	size  *link.Method[[]clusterapi.Cid, []uint64]
+	lacks *link.Method[[][]clusterapi.Cid, []*uint64]
+	stuck *link.Method[struct{}, []clusterapi.Cid]
 
 	known Situation // has the policy at its revision
 }
@@ -57,14 +57,14 @@ type Live struct {
 // NewLive returns the world of a peer, and answers the questions of other members' movers.
 func NewLive(o LiveOptions) *Live {
 	w := &Live{o: o}
-	w.weigh = link.NewQuestion(o.Link, "/node/pins/weights", weighTimeout, w.each(o.Node.Weigh))
-	w.size = link.NewQuestion(o.Link, "/node/pins/sizes", weighTimeout,
+	w.weigh = link.NewMethod(o.Link, "/node/pins/weights", weighTimeout, w.each(o.Node.Weigh))
+	w.size = link.NewMethod(o.Link, "/node/pins/sizes", weighTimeout,
 		w.each(func(ctx context.Context, pin clusterapi.Pin) (uint64, error) {
 			bytes, _, err := o.Node.Size(ctx, pin, 0)
 			return bytes, err
 		}))
-	w.lacks = link.NewQuestion(o.Link, "/node/pins/lacks", weighTimeout, w.answerLacks)
-	w.stuck = link.NewQuestion(o.Link, "/node/pins/stuck", link.QuestionTimeout,
+	w.lacks = link.NewMethod(o.Link, "/node/pins/lacks", weighTimeout, w.answerLacks)
+	w.stuck = link.NewMethod(o.Link, "/node/pins/stuck", link.CallTimeout,
 		func(context.Context, struct{}) ([]clusterapi.Cid, error) {
 			return o.Reconciler.Stuck(maxStuck), nil
 		})
@@ -222,7 +222,7 @@ func (w *Live) Weigh(ctx context.Context, member peer.ID, cids []clusterapi.Cid,
 	if exact {
 		question = w.size
 	}
-	sizes, err := question.Ask(ctx, member, cids)
+	sizes, err := question.Call(ctx, member, cids)
 	if err == nil && len(sizes) != len(cids) {
 		err = fmt.Errorf("%s has sent %d sizes for %d pins", member, len(sizes), len(cids))
 	}
@@ -232,7 +232,7 @@ func (w *Live) Weigh(ctx context.Context, member peer.ID, cids []clusterapi.Cid,
 // Lacks implements World.
 func (w *Live) Lacks(ctx context.Context, member peer.ID,
 	groups [][]clusterapi.Cid) ([]*uint64, error) {
-	answers, err := w.lacks.Ask(ctx, member, groups)
+	answers, err := w.lacks.Call(ctx, member, groups)
 	if err == nil && len(answers) != len(groups) {
 		err = fmt.Errorf("%s has sent %d sizes for %d groups of pins", member, len(answers), len(groups))
 	}
@@ -241,7 +241,7 @@ func (w *Live) Lacks(ctx context.Context, member peer.ID,
 
 // Stuck implements World.
 func (w *Live) Stuck(ctx context.Context, member peer.ID) ([]clusterapi.Cid, error) {
-	return w.stuck.Ask(ctx, member, struct{}{})
+	return w.stuck.Call(ctx, member, struct{}{})
 }
 
 // Tidy implements World.

@@ -67,7 +67,7 @@ func (m *Mover) reset() {
 // LeaderTask returns the duty that runs the mover while leads returns true.
 func (m *Mover) LeaderTask(leads func() bool) leadertask.Task {
 	return leadertask.Task{Name: "change the holders of pins", Every: reactInterval, Paced: true,
-		Spaces: []string{space.Member, space.Policy}, LongestRest: lookInterval, Begin: m.reset,
+		Spaces: []string{space.Member, space.Policy}, MaxIdle: lookInterval, Begin: m.reset,
 		Do: func(ctx context.Context) (more bool, err error) {
 			for leads() {
 				pause, err := m.Step(ctx)

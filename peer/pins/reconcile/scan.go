@@ -54,7 +54,7 @@ func (r *Reconciler) scanWhenAsked(ctx context.Context) error {
 
 // scan queues every CID whose local pin differs from the pinset.
 func (r *Reconciler) scan(ctx context.Context) error {
-	err := consensus.EachPage(ctx, r.feed.Local(), scanPage, consensus.Every,
+	err := consensus.EachPage(ctx, r.feed.Local(), scanPage, consensus.AllPins,
 		func(page []clusterapi.Pin) error { return r.scanPins(ctx, page) })
 	if err != nil {
 		return fmt.Errorf("compare pinset with local pins: %w", err)
@@ -130,7 +130,7 @@ func (r *Reconciler) enqueueScanned(ctx context.Context, c cid.Cid) error {
 // eachPin calls f for every pin of this peer's applied state. It may miss pins that are added or
 // removed meanwhile.
 func (r *Reconciler) eachPin(ctx context.Context, f func(clusterapi.Pin) error) error {
-	return consensus.EachPage(ctx, r.feed.Local(), scanPage, consensus.Every,
+	return consensus.EachPage(ctx, r.feed.Local(), scanPage, consensus.AllPins,
 		func(page []clusterapi.Pin) error {
 			for _, pin := range page {
 				if err := f(pin); err != nil {

@@ -123,7 +123,7 @@ func New(state records.State, setting Copies) *Policy {
 
 // For returns the rules for the claims of one owner, from this peer's state, which may lag.
 func (p *Policy) For(ctx context.Context, owner string) (Rules, error) {
-	ctx = consensus.WithStale(consensus.WithoutMoment(ctx))
+	ctx = consensus.WithStale(consensus.WithoutReadSnapshot(ctx))
 	rules, err := p.cachedDefault(ctx)
 	if err != nil || !consensus.IsResource(owner) {
 		return rules, err

@@ -59,7 +59,7 @@ func TestSharedContentKeepsTheLargestNumber(t *testing.T) {
 	e := pinset.Entry{Cid: pintest.Cid(1)}.With(claimWith("ann", pinset.DefaultCopies, -1)).
 		With(claimWith("bob", pinset.OwnCopies, 3))
 	got, _ := Rules{Default: exactly(2), Agreed: true}.Apply(e)
-	if CopiesOf(got.Pin.PinOptions) != exactly(3) || CopiesOf(got.Of("ann").PinOptions) != exactly(2) {
+	if CopiesOf(got.Pin.PinOptions) != exactly(3) || CopiesOf(got.PinOf("ann").PinOptions) != exactly(2) {
 		t.Errorf("got %+v, want 3 copies of the pin and 2 in Ann's claim", got)
 	}
 }

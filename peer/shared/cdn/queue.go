@@ -139,7 +139,7 @@ type pending struct {
 // readQueue returns the readable entries, those of rules first. The others stay for a leader of a
 // later release.
 func readQueue(ctx context.Context, s records.State) (all []*pending, unreadable []error, _ error) {
-	skip := func(u records.Unreadable) { unreadable = append(unreadable, u.Err) }
+	skip := func(u records.UnreadableRecord) { unreadable = append(unreadable, u.Err) }
 	rules, rulesErr := read(ctx, ruleEntries(s), ruleDelay, skip)
 	stale, staleErr := read(ctx, staleEntries(s), ruleDelay, skip)
 	names, namesErr := read(ctx, nameEntries(s), 0, skip)
@@ -147,7 +147,7 @@ func readQueue(ctx context.Context, s records.State) (all []*pending, unreadable
 }
 
 func read[E entry](ctx context.Context, t records.Table[E], delay time.Duration,
-	skip func(records.Unreadable)) (all []*pending, err error) {
+	skip func(records.UnreadableRecord)) (all []*pending, err error) {
 	found, err := t.Readable(ctx, skip)
 	for _, r := range found {
 		all = append(all, &pending{entry: r.Value, identity: identity{t.Prefix, r.ID, r.Revision},

@@ -23,7 +23,7 @@ const maxRules = 10_000
 
 // Options configure the list. State and Apply are required.
 type Options struct {
-	State records.Leased
+	State records.LeasedState
 	// Apply replaces the rules that are in force.
 	Apply func([]api.DenyRule) error
 	// RuleFor returns the rule for an address of a published name, and other texts unchanged.
@@ -45,7 +45,7 @@ func Open(o Options) (*Denylist, error) {
 	if err := d.Enforce(context.Background()); err != nil {
 		return nil, fmt.Errorf("open the cluster's denylist: %w", err)
 	}
-	o.State.Lease().Derive(d.Enforce)
+	o.State.Lease().AddCache(d.Enforce)
 	return d, nil
 }
 
@@ -76,7 +76,7 @@ func (d *Denylist) Enforce(ctx context.Context) error {
 // List returns all acknowledged rules, oldest first. It leaves out unreadable ones, which a later
 // release has written.
 func (d *Denylist) List(ctx context.Context) ([]api.DenyRule, error) {
-	found, err := d.rules.Readable(ctx, func(u records.Unreadable) {
+	found, err := d.rules.Readable(ctx, func(u records.UnreadableRecord) {
 		d.o.Logger.Error("some rules of the cluster's denylist are unreadable", "error", u.Err)
 	})
 	if err != nil {

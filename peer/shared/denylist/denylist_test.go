@@ -47,7 +47,7 @@ func (g *gate) has(rules ...string) bool {
 }
 
 // member opens the list of one peer, and serves it until the test ends.
-func member(t *testing.T, state records.Leased) (*Denylist, *gate) {
+func member(t *testing.T, state records.LeasedState) (*Denylist, *gate) {
 	t.Helper()
 	g := &gate{}
 	d, err := Open(Options{State: state, Apply: g.apply, Logger: slog.New(slog.DiscardHandler)})

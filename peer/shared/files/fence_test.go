@@ -88,7 +88,7 @@ func TestAbandonedChangesAreCollected(t *testing.T) {
 			r.Prepare(ctx, r.largeFolder(ctx, content))
 		},
 	} {
-		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: name, Confined: true, Apart: true})
+		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: name, Confined: true, Tenant: true})
 		for _, earlier := range []string{"", "earlier"} { // an empty tree has no record
 			content := name + earlier
 			if earlier != "" {

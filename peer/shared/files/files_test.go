@@ -233,7 +233,7 @@ func TestUploadWithAConflictAsksForARetry(t *testing.T) {
 func TestUploadAboveTheQuotaIsDiscarded(t *testing.T) {
 	r := newRig(t)
 	tenant := consensus.WithOwner(t.Context(),
-		consensus.Owner{Name: "ann", Confined: true, Apart: true, MaxBytes: 1000})
+		consensus.Owner{Name: "ann", Confined: true, Tenant: true, MaxBytes: 1000})
 	root, commit, err := r.Join(tenant)
 	testkit.Must(t, err)
 	testkit.Must(t, mfs.PutNode(root, "/large", leaf(strings.Repeat("x", 1000))))
@@ -265,7 +265,7 @@ func TestCatchUpWaitsForTheFollower(t *testing.T) {
 
 func TestTenantsAndQuotas(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
-	tenant := consensus.WithOwner(ctx, consensus.Owner{Name: "ann", Confined: true, Apart: true,
+	tenant := consensus.WithOwner(ctx, consensus.Owner{Name: "ann", Confined: true, Tenant: true,
 		MaxBytes: 1000})
 	testkit.Must(t, r.put(ctx, "a", "shared"))
 	testkit.Must(t, r.put(tenant, "a", "own"))
@@ -278,7 +278,7 @@ func TestTenantsAndQuotas(t *testing.T) {
 		t.Errorf("an account with a quota enlarges the shared files: %v", err)
 	}
 	testkit.Must(t, r.put(tenant, "c", "removed above the quota"))
-	lowered := consensus.WithOwner(ctx, consensus.Owner{Name: "ann", Confined: true, Apart: true,
+	lowered := consensus.WithOwner(ctx, consensus.Owner{Name: "ann", Confined: true, Tenant: true,
 		MaxBytes: 1})
 	root, end, err := r.Begin(lowered)
 	testkit.Must(t, err)

@@ -84,7 +84,7 @@ func TestLateBlocksAreFetched(t *testing.T) {
 func TestLostTreeIsReplaced(t *testing.T) {
 	for name, owner := range map[string]consensus.Owner{
 		"operator": {},
-		"tenant":   {Name: "bob", Confined: true, Apart: true, MaxBytes: 1000},
+		"tenant":   {Name: "bob", Confined: true, Tenant: true, MaxBytes: 1000},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, ctx := newRig(t), consensus.WithOwner(t.Context(), owner)

@@ -50,7 +50,7 @@ func TestRemovedFilesAreNotProtected(t *testing.T) {
 		}},
 	} {
 		ctx := consensus.WithOwner(t.Context(),
-			consensus.Owner{Name: test.tenant, Confined: test.tenant != "", Apart: test.tenant != ""})
+			consensus.Owner{Name: test.tenant, Confined: test.tenant != "", Tenant: test.tenant != ""})
 		test.run(ctx, name)
 		if r.spares(name) {
 			t.Errorf("a removed file that was %s is still protected", name)
@@ -77,7 +77,7 @@ func TestFailedChangesAreNotProtected(t *testing.T) {
 		"an upload":        {upload, Changed, false},
 		"a write in doubt": {r.put, Held, true},
 	} {
-		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: name, Confined: true, Apart: true})
+		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: name, Confined: true, Tenant: true})
 		r.opts.Reached = nil
 		testkit.Must(t, r.put(ctx, "earlier", "before "+name))
 		r.opts.Reached = func(_ context.Context, step Step) error {

@@ -52,7 +52,7 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 	defer s.held.expect(base.Revision, added)() // on this peer too, even if the change fails
 	others, need := holdersBeside(s.opts.ID, voters)
 	held, failures := s.ranking.Send(ctx, quickest.Request{Members: others, Need: need,
-		Ask: func(ctx context.Context, id peer.ID) error {
+		Call: func(ctx context.Context, id peer.ID) error {
 			return s.sendLists(ctx, id, base.Revision, lists)
 		},
 		GiveUp: func(failures []error) bool { return len(others)-len(failures) < need }})
@@ -133,7 +133,8 @@ func (s *system) sendHold(ctx context.Context, id peer.ID, base uint64, list []b
 	target := HoldPath + "?base=" + url.QueryEscape(strconv.FormatUint(base, 10)+s.id)
 	for giveUp := time.Now().Add(reachLimit); ; {
 		_, err := link.Post(ctx, s.opts.Transport, id, target, list)
-		if r, ok := errors.AsType[*link.Refusal](err); ok && r.Status == http.StatusInsufficientStorage {
+		if r, ok := errors.AsType[*link.RemoteError](err); ok &&
+			r.Status == http.StatusInsufficientStorage {
 			return err
 		}
 		if err == nil || time.Now().After(giveUp) || !syncs.Sleep(ctx, reachRound) {

@@ -44,7 +44,7 @@ func (f *Files) of(ctx context.Context) (*system, error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, fmt.Errorf("open the files: %w", err)
 	}
-	return f.system(idOf(consensus.OwnerOf(ctx).Files())), nil
+	return f.system(idOf(consensus.OwnerOf(ctx).FilesAccount())), nil
 }
 
 func (f *Files) system(id string) *system {
@@ -67,7 +67,7 @@ func (f *Files) opened() []*system {
 // continues after a failure.
 func (f *Files) each(do func(*system, tree) error) error {
 	var faults error
-	stored, err := f.trees.Readable(consensus.WithStale(f.ctx), func(u records.Unreadable) {
+	stored, err := f.trees.Readable(consensus.WithStale(f.ctx), func(u records.UnreadableRecord) {
 		faults = errors.Join(faults, u.Err)
 	})
 	if err != nil {

@@ -60,7 +60,9 @@ func (s *system) applied() (tree, error) {
 func (f *Files) EachTree(ctx context.Context,
 	visit func(account string, root cid.Cid) error) error {
 	var faults []error
-	trees, err := f.trees.Readable(ctx, func(u records.Unreadable) { faults = append(faults, u.Err) })
+	trees, err := f.trees.Readable(ctx, func(u records.UnreadableRecord) {
+		faults = append(faults, u.Err)
+	})
 	if err != nil {
 		return fmt.Errorf("read the roots of the files: %w", err)
 	}

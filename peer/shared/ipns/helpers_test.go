@@ -27,7 +27,7 @@ const patience = 20 * time.Second
 
 // shared is the replicated state, and its keys.
 type shared struct {
-	records.Leased
+	records.LeasedState
 	keys *keys.Keys
 	now  func() time.Time // by the clocks of all members
 }
@@ -51,7 +51,7 @@ func newNames(t testing.TB, s shared) *Service {
 func namesOn(t testing.TB, s shared, node *core.IpfsNode) *Service {
 	t.Helper()
 	n, err := New(Options{
-		Node: node, Values: s.Leased, Keys: s.keys, Now: s.now, Leads: always,
+		Node: node, Values: s.LeasedState, Keys: s.keys, Now: s.now, Leads: always,
 		Logger: slog.New(slog.DiscardHandler),
 		Nodes:  func(context.Context) []peer.ID { return nil },
 		Note:   func(_ context.Context, err error) error { return err },

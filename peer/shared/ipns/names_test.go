@@ -161,7 +161,7 @@ func TestChainHasItsShortestTTL(t *testing.T) {
 }
 
 // leaderless is a state without a leader.
-type leaderless struct{ records.Leased }
+type leaderless struct{ records.LeasedState }
 
 func (leaderless) Barrier(ctx context.Context) error {
 	if consensus.IsStale(ctx) {
@@ -180,7 +180,7 @@ func TestResolveWithoutLeader(t *testing.T) {
 		value); err != nil {
 		t.Fatal(err)
 	}
-	names := newNames(t, shared{leaderless{s.Leased}, s.keys, s.now}).Node().Namesys
+	names := newNames(t, shared{leaderless{s.LeasedState}, s.keys, s.now}).Node().Namesys
 	if got, err := names.Resolve(consensus.AsOperator(t.Context()), name.AsPath()); !errors.Is(err,
 		consensus.ErrNoLeader) {
 		t.Errorf("without a leader the name leads to %v, %v", got.Path, err)

@@ -43,7 +43,7 @@ func (n *Service) MeansSelf(ctx context.Context, key string) bool {
 		return false
 	}
 	who := consensus.OwnerOf(ctx)
-	if who.Apart && who.Name != "" || !n.isNode(ctx, name) {
+	if who.Tenant && who.Name != "" || !n.isNode(ctx, name) {
 		return false
 	}
 	all, err := n.o.Keys.All(ctx)

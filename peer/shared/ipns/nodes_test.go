@@ -32,7 +32,7 @@ func TestNodeIDsAreAliasesOfSelf(t *testing.T) {
 			t.Errorf("MeansSelf(%s) = %t", key, got)
 		}
 	}
-	tenant := consensus.WithOwner(ctx, consensus.Owner{Name: "tenant", Apart: true})
+	tenant := consensus.WithOwner(ctx, consensus.Owner{Name: "tenant", Tenant: true})
 	if n.MeansSelf(tenant, node.String()) {
 		t.Error("a node's ID means the self of a tenant")
 	}

@@ -26,10 +26,10 @@ import (
 
 // Options configure the Service. All are required.
 type Options struct {
-	Node   *core.IpfsNode   // of this peer; New does not change it
-	Values records.Leased   // contains the records
-	Keys   *keys.Keys       // the leader republishes with them
-	Now    func() time.Time // by the clocks of all members
+	Node   *core.IpfsNode      // of this peer; New does not change it
+	Values records.LeasedState // contains the records
+	Keys   *keys.Keys          // the leader republishes with them
+	Now    func() time.Time    // by the clocks of all members
 	Logger *slog.Logger
 	// Nodes lists the IDs of the members' nodes.
 	Nodes func(context.Context) []peer.ID

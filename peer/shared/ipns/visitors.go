@@ -18,7 +18,7 @@ func (n *Service) forVisitor(ctx context.Context) (context.Context, error) {
 	if consensus.IsStale(ctx) {
 		return ctx, nil
 	}
-	if err := n.o.Values.Lease().Recent(ctx); err != nil {
+	if err := n.o.Values.Lease().EnsureUnlessLeaderless(ctx); err != nil {
 		return ctx, httperr.With(http.StatusServiceUnavailable,
 			fmt.Errorf("read record of a name: %w", err))
 	}

@@ -144,14 +144,14 @@ func (v view) List() ([]string, error) {
 		stored := strings.TrimPrefix(value.Key, names)
 		name := strings.TrimPrefix(stored, prefixOf(who.Name))
 		seen := true
-		if who.Apart {
+		if who.Tenant {
 			seen, err = v.seesAt(value.Key)
 			if err != nil {
 				return nil, err
 			}
 		}
 		switch {
-		case !seen, who.Apart && name == selfName: // kubo lists self anyway
+		case !seen, who.Tenant && name == selfName: // kubo lists self anyway
 		case name == selfName:
 			called = append(called, stored)
 		default:

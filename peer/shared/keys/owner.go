@@ -73,12 +73,12 @@ func (k *Keys) MayPublish(ctx context.Context, name ipns.Name,
 
 // check returns an error if the owner of ctx may not change a name that belongs to owner.
 func (k *Keys) check(ctx context.Context, owner string) error {
-	if consensus.OwnerOf(ctx).May(consensus.Change, consensus.AKey, owner) {
+	if consensus.OwnerOf(ctx).May(consensus.Change, consensus.KindKey, owner) {
 		return nil
 	}
 	// Tenants do not learn the names of other accounts.
 	named, ok := k.values.(interface{ AccountName(id string) string })
-	if !ok || consensus.OwnerOf(ctx).Apart {
+	if !ok || consensus.OwnerOf(ctx).Tenant {
 		return &NotOwnerError{"another account"}
 	}
 	return &NotOwnerError{api.AccountNames(named.AccountName).Of(owner)}

@@ -43,7 +43,7 @@ func (v view) choose(own, shared string) (string, error) {
 			return place, err
 		}
 	}
-	if consensus.OwnerOf(v.ctx).Apart {
+	if consensus.OwnerOf(v.ctx).Tenant {
 		return own, nil
 	}
 	return shared, nil
@@ -66,14 +66,14 @@ func (v view) sees(r records.Record[Key]) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return consensus.OwnerOf(v.ctx).May(consensus.See, consensus.AKey, owner.Value), nil
+	return consensus.OwnerOf(v.ctx).May(consensus.See, consensus.KindKey, owner.Value), nil
 }
 
 // ownSelf returns the key called self for the owner of ctx. A tenant that has published with the
 // cluster's self keeps using it.
 func (k *Keys) ownSelf(ctx context.Context) (crypto.PrivKey, error) {
 	who := consensus.OwnerOf(ctx)
-	if !who.Apart || who.Name == "" {
+	if !who.Tenant || who.Name == "" {
 		return k.self(ctx, selfPlace)
 	}
 	place, err := view{ctx, k}.choose(names+prefixOf(who.Name)+selfName, selfPlace)
@@ -95,7 +95,7 @@ func (k *Keys) HandOverAll(ctx context.Context, from string,
 		return 0, err
 	}
 	// Select them up front, because one key may have several names and has only one owner.
-	only := consensus.Owner{Name: from, Confined: true, Apart: true}
+	only := consensus.Owner{Name: from, Confined: true, Tenant: true}
 	giver := view{consensus.WithOwner(ctx, only), k}
 	var given []string
 	for _, value := range append(values, pinset.Value{Key: selfPlace}) {
@@ -133,7 +133,7 @@ func (k *Keys) HandOver(ctx context.Context, key Key, from, to string) ([]pinset
 	if now.Name != key.Name { // it has just been renamed
 		return stays, nil
 	}
-	receiver := consensus.Owner{Name: to, Confined: true, Apart: true}
+	receiver := consensus.Owner{Name: to, Confined: true, Tenant: true}
 	return view{consensus.WithOwner(ctx, receiver), k}.take(placeOf(key.Called), from)
 }
 

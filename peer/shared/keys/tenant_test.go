@@ -19,7 +19,7 @@ func TestKeysOfTenants(t *testing.T) {
 	k := newKeys(t, lone.Open(t, t.TempDir()))
 	as := func(name string, apart bool) Keyring {
 		ring, err := k.Open(consensus.WithOwner(t.Context(),
-			consensus.Owner{Name: name, Confined: true, Apart: apart}))
+			consensus.Owner{Name: name, Confined: true, Tenant: apart}))
 		if err != nil {
 			t.Fatal(err)
 		}

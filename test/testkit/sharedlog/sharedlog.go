@@ -140,7 +140,7 @@ func (m *Member) Commit(ctx context.Context, _ consensus.CommitOptions,
 	if err != nil || done.Err() != nil {
 		return done, err
 	}
-	return done, m.lease.Settle(ctx, done.Index, ops)
+	return done, m.lease.AwaitMembers(ctx, done.Index, ops)
 }
 
 // commit appends an entry, and applies it on all connected members.
