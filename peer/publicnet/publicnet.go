@@ -4,9 +4,9 @@
 // Promise: members are not the network. Every count, remembered address and confirmation in this
 // package is about outside nodes.
 //
-// join.go finds outside nodes. share.go decides which members announce a pin. announce.go announces
-// new content, and review.go the content that was missed; kubo repeats all of it daily. check.go
-// looks for content as a stranger would, and selfcheck.go does so regularly.
+// join.go finds outside nodes. announcers.go decides which members announce a pin. announce.go
+// announces new content, and review.go the content that was missed; kubo repeats all of it daily.
+// check.go looks for content as a stranger would, and selfcheck.go does so regularly.
 package publicnet
 
 import (
