@@ -31,7 +31,7 @@
 //
 // Start reading at run.go. The sources are in kubo.go, cluster.go, service.go, lists.go and
 // readfolder.go. release.go copies the blocks out of an adopted repository. export.go writes CAR
-// files for the content that selection.go lists. kept.go fills in the blocks after a restore.
+// files for the content that selection.go lists. owners.go fills in the blocks after a restore.
 package moves
 
 import (
