@@ -10,9 +10,9 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// FollowDefault is the text for the number of copies of a bucket or name that uses the cluster's
+// DefaultCopies is the text for the number of copies of a bucket or name that uses the cluster's
 // default.
-const FollowDefault = "default"
+const DefaultCopies = "default"
 
 // CopiesColumn says whether a table of buckets or names includes its second-to-last column, the
 // number of copies. The column is shown if any row overrides the cluster's default.
@@ -26,10 +26,10 @@ func (shown CopiesColumn) Cells(all ...string) []string {
 	return slices.Delete(all, len(all)-2, len(all)-1)
 }
 
-// OwnCopies formats the number of copies of a bucket or a name.
-func OwnCopies(copies *api.CopyRange) string {
+// FormatCopies formats the number of copies of a bucket or a name.
+func FormatCopies(copies *api.CopyRange) string {
 	if copies == nil {
-		return FollowDefault
+		return DefaultCopies
 	}
 	return human.Copies(copies.Min, copies.Max)
 }

@@ -56,7 +56,7 @@ func Complete(root *cobra.Command, env Environment, features ...Feature) {
 	flags.BoolVarP(&g.quiet, "quiet", "q", false, "print only CIDs, IDs or names, for scripts")
 	DurationVar(flags, &g.timeout, "timeout", "give up after this `time`, such as 30s or 5m "+
 		"(default: never)")
-	ShowFirst(root, "\"underlay status --help\" lists the other common flags.",
+	SetMainFlags(root, "\"underlay status --help\" lists the other common flags.",
 		"api", "json", "quiet", "help", "version")
 	CommandGroup(root)
 	checkUsage(root)
@@ -67,14 +67,14 @@ func Complete(root *cobra.Command, env Environment, features ...Feature) {
 // Action implements a command that talks to a peer.
 type Action func(ctx context.Context, s *Session, args []string) error
 
-// Changing sets the action of a command that changes the cluster. If several clusters run on this
-// machine, the command fails unless the user has chosen one.
-func (g *Globals) Changing(cmd *cobra.Command, run Action) *cobra.Command {
+// WriteCommand sets the action of a command that changes the cluster. If several clusters run on
+// this machine, the command fails unless the user has chosen one.
+func (g *Globals) WriteCommand(cmd *cobra.Command, run Action) *cobra.Command {
 	return g.WithSession(cmd, new(true), run)
 }
 
-// Reading sets the action of a command that only reads from a peer.
-func (g *Globals) Reading(cmd *cobra.Command, run Action) *cobra.Command {
+// ReadCommand sets the action of a command that only reads from a peer.
+func (g *Globals) ReadCommand(cmd *cobra.Command, run Action) *cobra.Command {
 	return g.WithSession(cmd, new(false), run)
 }
 

@@ -10,9 +10,9 @@ import (
 // completeTimeout is how long a shell completion waits for the peer.
 const completeTimeout = 2 * time.Second
 
-// Completing returns a shell completion that queries a peer. It ignores errors, because a
+// Completion returns a shell completion that queries a peer. It ignores errors, because a
 // completion cannot show them.
-func (g *Globals) Completing(offers func(ctx context.Context, s *Session,
+func (g *Globals) Completion(complete func(ctx context.Context, s *Session,
 	prefix string) []cobra.Completion) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, prefix string) ([]cobra.Completion,
 		cobra.ShellCompDirective) {
@@ -25,12 +25,12 @@ func (g *Globals) Completing(offers func(ctx context.Context, s *Session,
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		defer s.API.Close()
-		return offers(ctx, s, prefix), cobra.ShellCompDirectiveNoFileComp
+		return complete(ctx, s, prefix), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
-// OnlyFirst limits a shell completion to the command's first argument.
-func OnlyFirst(complete cobra.CompletionFunc) cobra.CompletionFunc {
+// FirstArgOnly limits a shell completion to the command's first argument.
+func FirstArgOnly(complete cobra.CompletionFunc) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, given []string, prefix string) ([]cobra.Completion,
 		cobra.ShellCompDirective) {
 		if len(given) > 0 {

@@ -11,7 +11,7 @@ import (
 // Terminal returns standard input, if a person reads the output and can answer a question.
 func (s *Session) Terminal() (in *os.File, ok bool) {
 	in, ok = s.Stdin.(*os.File)
-	return in, ok && IsTerminal(in) && IsTerminal(s.Stdout) && IsTerminal(s.Stderr) && s.ForPeople()
+	return in, ok && IsTerminal(in) && IsTerminal(s.Stdout) && IsTerminal(s.Stderr) && s.HumanOutput()
 }
 
 // ReadYes reads a line, and returns an error unless it is "y" or "yes". If ctx ends first, ReadYes

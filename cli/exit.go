@@ -107,8 +107,8 @@ func checkUsage(cmd *cobra.Command) {
 		if errors.As(err, new(UsageError)) {
 			return err
 		}
-		if slip := checkTypos(cmd, args); slip != nil || err == nil {
-			return slip
+		if typo := checkTypos(cmd, args); typo != nil || err == nil {
+			return typo
 		}
 		return Usagef("wrong number of arguments; the usage is: %s\nSee \"%s --help\"", cmd.UseLine(),
 			cmd.CommandPath())
@@ -155,7 +155,7 @@ func CommandGroup(cmd *cobra.Command, commands ...*cobra.Command) *cobra.Command
 			return cmd.Help()
 		}
 		text := fmt.Sprintf("there is no command \"%s %s\"", cmd.CommandPath(), args[0])
-		if near := nearCommand(cmd, args[0]); near != nil {
+		if near := closestCommand(cmd, args[0]); near != nil {
 			text += fmt.Sprintf("; did you mean \"%s\"?", near.CommandPath())
 		}
 		return Usagef("%s\nSee \"%s --help\"", text, cmd.CommandPath())
@@ -192,8 +192,8 @@ func suggestedFor(cmd *cobra.Command, name string) *cobra.Command {
 	return nil
 }
 
-// nearCommand returns the subcommand that the user probably meant, or nil.
-func nearCommand(cmd *cobra.Command, name string) *cobra.Command {
+// closestCommand returns the subcommand that the user probably meant, or nil.
+func closestCommand(cmd *cobra.Command, name string) *cobra.Command {
 	if meant := suggestedFor(cmd, name); meant != nil {
 		return meant
 	}
@@ -216,12 +216,12 @@ func IsStatus(err error, status int) bool {
 	return ok && answer.Status == status
 }
 
-// About prefixes an error with the name of the thing it concerns, unless the message already begins
-// with that name.
+// PrefixError prefixes an error with the name of the thing it concerns, unless the message already
+// begins with that name.
 //
 // Foreign text of the user: the check looks for the name that the user gave, and does not depend on
 // the error's wording.
-func About(name string, err error) error {
+func PrefixError(name string, err error) error {
 	if strings.HasPrefix(err.Error(), name+" ") {
 		return err
 	}

@@ -9,14 +9,14 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// Pace is the longest pause between two polls of a job's progress.
-type Pace time.Duration
+// PollInterval is the longest pause between two polls of a job's progress.
+type PollInterval time.Duration
 
 const (
-	// Often is the pace for cheap requests.
-	Often = Pace(250 * time.Millisecond)
-	// Seldom is the pace for requests that are costly, or whose answer changes rarely.
-	Seldom = Pace(2 * time.Second)
+	// FastPoll is the pace for cheap requests.
+	FastPoll = PollInterval(250 * time.Millisecond)
+	// SlowPoll is the pace for requests that are costly, or whose answer changes rarely.
+	SlowPoll = PollInterval(2 * time.Second)
 )
 
 // firstPause is the pause after the first poll of a job. It is short, so that a command soon
@@ -26,20 +26,20 @@ const firstPause = 50 * time.Millisecond
 // Follow waits for a job that the cluster runs. It calls the callback look until the callback
 // returns done or an error. The pauses between calls grow, up to pace. If ctx ends during a pause,
 // Follow returns ctx's error, and the job continues.
-func Follow(ctx context.Context, pace Pace, look func() (done bool, err error)) error {
-	for looks := 0; ; looks++ {
-		if done, err := look(); done || err != nil {
+func Follow(ctx context.Context, pace PollInterval, poll func() (done bool, err error)) error {
+	for polls := 0; ; polls++ {
+		if done, err := poll(); done || err != nil {
 			return err
 		}
-		if !syncs.Sleep(ctx, syncs.Backoff(firstPause, time.Duration(pace), looks)) {
+		if !syncs.Sleep(ctx, syncs.Backoff(firstPause, time.Duration(pace), polls)) {
 			return ctx.Err()
 		}
 	}
 }
 
-// GaveUp returns the error for a wait that was interrupted or timed out. The message contains the
-// given progress text, but not the text of the cause.
-func GaveUp(cause error, progress string) error {
+// WaitError returns the error for a wait that was interrupted or timed out. The message contains
+// the given progress text, but not the text of the cause.
+func WaitError(cause error, progress string) error {
 	if errors.Is(cause, context.Canceled) {
 		return Interruption("interrupted while waiting; the peers continue: " + progress)
 	}

@@ -19,7 +19,7 @@ func TestWaitEndsEarly(t *testing.T) {
 		{context.Canceled, "interrupted while waiting; the peers continue: 1 of 3", ExitInterrupted},
 		{context.DeadlineExceeded, "timed out after 1s: 1 of 3", ExitFailed},
 	} {
-		if err := s.explain(GaveUp(c.cause, "1 of 3")); err.Error() != c.want || ExitCode(err) != c.code {
+		if err := s.explain(WaitError(c.cause, "1 of 3")); err.Error() != c.want || ExitCode(err) != c.code {
 			t.Errorf("%v: %q with exit code %d", c.cause, err, ExitCode(err))
 		}
 	}
@@ -40,9 +40,9 @@ func TestFollow(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			began, looks := time.Now(), 0
-			err := Follow(ctx, Often, func() (bool, error) {
-				if looks++; looks != c.lastLook {
+			began, polls := time.Now(), 0
+			err := Follow(ctx, FastPoll, func() (bool, error) {
+				if polls++; polls != c.lastLook {
 					return false, nil
 				}
 				return c.want == nil, c.want

@@ -30,9 +30,9 @@ func annotate(cmd *cobra.Command, name, value string) {
 	cmd.Annotations[name] = value
 }
 
-// ShowFirst makes the help of a command list the named flags first. If the text in others is not
+// SetMainFlags makes the help of a command list the named flags first. If the text in others is not
 // empty, the help shows it instead of the remaining flags.
-func ShowFirst(cmd *cobra.Command, others string, names ...string) {
+func SetMainFlags(cmd *cobra.Command, others string, names ...string) {
 	annotate(cmd, mainFlags, strings.Join(names, ","))
 	annotate(cmd, otherFlags, others)
 }
@@ -66,7 +66,7 @@ func description(cmd *cobra.Command) string { return cmp.Or(cmd.Long, cmd.Short+
 
 func usageLine(cmd *cobra.Command) string {
 	switch withCommand := cmd.CommandPath() + " COMMAND"; {
-	case onlyGroups(cmd):
+	case isGroup(cmd):
 		return withCommand
 	case cmd.HasAvailableSubCommands():
 		return cmd.UseLine() + "\n  " + withCommand
@@ -74,12 +74,12 @@ func usageLine(cmd *cobra.Command) string {
 	return cmd.UseLine()
 }
 
-// onlyGroups reports whether a command does nothing without a subcommand.
-func onlyGroups(cmd *cobra.Command) bool {
+// isGroup reports whether a command does nothing without a subcommand.
+func isGroup(cmd *cobra.Command) bool {
 	return cmd.HasAvailableSubCommands() && cmd.Annotations[usesPeer] == ""
 }
 
-// showFlags prints a command's flags: first those named in ShowFirst, and last the global ones.
+// showFlags prints a command's flags: first those named in SetMainFlags, and last the global ones.
 func showFlags(w io.Writer, cmd *cobra.Command) {
 	first, others := splitFlags(cmd)
 	title := "Flags"

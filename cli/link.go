@@ -24,7 +24,7 @@ const (
 
 // ShowLink prints a link to added content on standard error.
 func (s *Session) ShowLink(ctx context.Context, root clusterapi.AddedOutput, dir bool) {
-	if !s.ForPeople() {
+	if !s.HumanOutput() {
 		return
 	}
 	gateway := s.gatewayURL(ctx)
@@ -61,18 +61,18 @@ func (s *Session) gatewayOf(n api.Name) string { return s.linkTo(cmp.Or(s.gatewa
 
 // AddressOf returns the link to a name for the user.
 func (s *Session) AddressOf(n api.Name) string {
-	return cmp.Or(s.forBrowser(n, n.LocalURL), n.Address(s.gatewayOf(n)))
+	return cmp.Or(s.localLink(n, n.LocalURL), n.Address(s.gatewayOf(n)))
 }
 
 // AddressOfVersion returns the link to one version of a name for the user.
 func (s *Session) AddressOfVersion(n api.Name, v api.Version) string {
-	return cmp.Or(s.forBrowser(n, v.LocalURL), v.Address(s.gatewayOf(n)))
+	return cmp.Or(s.localLink(n, v.LocalURL), v.Address(s.gatewayOf(n)))
 }
 
-// forBrowser returns the argument local, a name's localhost URL, if a person reads the output and
+// localLink returns the argument local, a name's localhost URL, if a person reads the output and
 // can reach the gateway at its reported address. Otherwise it returns "".
-func (s *Session) forBrowser(n api.Name, local string) string {
-	if !IsTerminal(s.Stdout) || !s.ForPeople() || s.gatewayOf(n) != n.Gateway {
+func (s *Session) localLink(n api.Name, local string) string {
+	if !IsTerminal(s.Stdout) || !s.HumanOutput() || s.gatewayOf(n) != n.Gateway {
 		return ""
 	}
 	return local
@@ -84,41 +84,41 @@ func (s *Session) linkTo(gateway string) string {
 	if link, ok := s.links[gateway]; ok {
 		return link
 	}
-	there, everywhere := ReachedFrom(s.API.URL(), gateway)
-	if there == nil {
+	reachable, allAddrs := ReachableURL(s.API.URL(), gateway)
+	if reachable == nil {
 		return ""
 	}
 	// SSH_CONNECTION has four fields: the client's address and port, and then the server's.
-	ssh := strings.Fields(Variable(s.Lookup, "SSH_CONNECTION"))
-	host := there.Hostname()
-	port := there.Port()
-	if isLoopback(host) && everywhere {
-		there.Host = net.JoinHostPort(cmp.Or(ownAddress(ssh, port), host), port)
+	ssh := strings.Fields(Getenv(s.Lookup, "SSH_CONNECTION"))
+	host := reachable.Hostname()
+	port := reachable.Port()
+	if isLoopback(host) && allAddrs {
+		reachable.Host = net.JoinHostPort(cmp.Or(ownAddress(ssh, port), host), port)
 	} else if isLoopback(host) && len(ssh) == 4 {
 		s.Note("the link works only on this machine. For others, set gateway.listen or "+
-			"gateway.public_url; for yourself, connect with ssh -L %s:%s", port, there.Host)
+			"gateway.public_url; for yourself, connect with ssh -L %s:%s", port, reachable.Host)
 	}
-	s.links[gateway] = there.String()
-	return there.String()
+	s.links[gateway] = reachable.String()
+	return reachable.String()
 }
 
-// ReachedFrom takes the URLs of a peer's API and of another of its listeners, such as the gateway.
+// ReachableURL takes the URLs of a peer's API and of another of its listeners, such as the gateway.
 // It returns the listener's URL as a client of that API must use it, or nil if the client cannot
 // reach the listener. The second result is true if the listener is bound to all addresses.
-func ReachedFrom(api, listener string) (there *url.URL, everywhere bool) {
-	there, err := url.Parse(strings.TrimSuffix(listener, "/"))
+func ReachableURL(api, listener string) (reachable *url.URL, allAddrs bool) {
+	reachable, err := url.Parse(strings.TrimSuffix(listener, "/"))
 	here, hereErr := url.Parse(api)
 	if err != nil || hereErr != nil || listener == "" {
 		return nil, false
 	}
-	switch ip, _ := netip.ParseAddr(there.Hostname()); {
+	switch ip, _ := netip.ParseAddr(reachable.Hostname()); {
 	case ip.IsUnspecified():
-		there.Host = net.JoinHostPort(here.Hostname(), there.Port())
-		return there, true
+		reachable.Host = net.JoinHostPort(here.Hostname(), reachable.Port())
+		return reachable, true
 	case ip.IsLoopback() && !isLoopback(here.Hostname()):
 		return nil, false
 	}
-	return there, false
+	return reachable, false
 }
 
 // ownAddress returns an address of this machine at which a port is open. It prefers the server

@@ -15,7 +15,7 @@ func manCommand(g *Globals) *cobra.Command {
 		Use: "man", Hidden: true,
 		Short: "Print the manual page",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			out := &sink{w: g.env.Stdout}
+			out := &errWriter{w: g.env.Stdout}
 			writeManual(out, cmd.Root())
 			return out.err
 		},
@@ -39,7 +39,7 @@ func writeCommands(w io.Writer, parent *cobra.Command) {
 		if !cmd.IsAvailableCommand() {
 			continue
 		}
-		if onlyGroups(cmd) {
+		if isGroup(cmd) {
 			writeCommands(w, cmd)
 			continue
 		}

@@ -21,8 +21,8 @@ func IsTerminal(w io.Writer) bool {
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
-// ForPeople reports whether neither --json nor --quiet is set.
-func (s *Session) ForPeople() bool { return !s.JSON && !s.Quiet }
+// HumanOutput reports whether neither --json nor --quiet is set.
+func (s *Session) HumanOutput() bool { return !s.JSON && !s.Quiet }
 
 // Note prints a message on standard error, unless --quiet is set.
 func (s *Session) Note(format string, args ...any) {
@@ -34,17 +34,18 @@ func (s *Session) Note(format string, args ...any) {
 // Warn prints a message on standard error, even with --quiet.
 func (s *Session) Warn(format string, args ...any) {
 	s.Progress.Hide()
-	fmt.Fprintln(s.Stderr, Pasteable(s.Program, fmt.Sprintf("underlay: "+format, args...)))
+	fmt.Fprintln(s.Stderr, ExpandCommands(s.Program, fmt.Sprintf("underlay: "+format, args...)))
 }
 
-// sink is a writer that remembers its first error, so that truncated output makes the command fail.
-type sink struct {
+// errWriter is a writer that remembers its first error, so that truncated output makes the command
+// fail.
+type errWriter struct {
 	w   io.Writer
 	err error
 }
 
 // Write implements io.Writer.
-func (k *sink) Write(p []byte) (int, error) {
+func (k *errWriter) Write(p []byte) (int, error) {
 	if k.err != nil {
 		return 0, k.err
 	}
@@ -93,7 +94,7 @@ func (s *Session) Result(v any, short, line string) error {
 // when the command ends.
 func (s *Session) BeginTable(heads ...string) {
 	s.EndTable()
-	if s.ForPeople() {
+	if s.HumanOutput() {
 		s.table = &table{out: s.out, rows: [][]string{heads}}
 	}
 }
@@ -117,18 +118,18 @@ func (s *Session) EndTable() {
 	}
 }
 
-// ErrEnough ends a stream of results when the requested number has been shown. A command that
+// ErrLimitReached ends a stream of results when the requested number has been shown. A command that
 // returns it succeeds.
-var ErrEnough = errors.New("limit reached")
+var ErrLimitReached = errors.New("limit reached")
 
-// UpTo returns a callback that shows the items of a stream. The callback ends the stream when the
-// output fails, or after the limit of items. A limit of 0 or less is no limit.
-func UpTo[T any](s *Session, limit int, show func(T)) func(T) error {
+// ShowUpTo returns a callback that shows the items of a stream. The callback ends the stream when
+// the output fails, or after the limit of items. A limit of 0 or less is no limit.
+func ShowUpTo[T any](s *Session, limit int, show func(T)) func(T) error {
 	return func(item T) error {
 		show(item)
 		limit--
 		if limit == 0 {
-			return ErrEnough
+			return ErrLimitReached
 		}
 		return s.out.err
 	}
@@ -149,7 +150,7 @@ const tableSample = 200
 
 // table prints rows in aligned columns.
 type table struct {
-	out    *sink
+	out    *errWriter
 	rows   [][]string // the rows that are not printed yet
 	widths []int      // the column widths; nil until the first rows are printed
 }

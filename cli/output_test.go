@@ -11,7 +11,7 @@ import (
 // The first rows set the column widths. Later rows are printed at once.
 func TestTable(t *testing.T) {
 	var out bytes.Buffer
-	s := &Session{out: &sink{w: &out}, Progress: &Progress{}}
+	s := &Session{out: &errWriter{w: &out}, Progress: &Progress{}}
 	s.BeginTable("A", "LONG HEAD", "C")
 	s.Row(nil, "", "äöü", "b", "c")
 	s.Row(nil, "", "1", "2", "\x1b[31mred\n")
@@ -34,7 +34,7 @@ func TestTable(t *testing.T) {
 // A failed write is an error.
 func TestFullOutput(t *testing.T) {
 	full := errors.New("no space left")
-	k := &sink{w: failing{full}}
+	k := &errWriter{w: failing{full}}
 	s := &Session{out: k, Progress: &Progress{}}
 	s.Printf("lost")
 	if !errors.Is(k.err, full) {

@@ -34,10 +34,10 @@ func Program() string {
 // ShellQuote returns text as one word for a shell.
 func ShellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
-// Pasteable replaces "underlay" in the commands within a text by the shell command that runs this
-// program, so that users can paste them. Commands are recognized in quotes or parentheses, after a
-// pipe, or on a line of their own.
-func Pasteable(program, text string) string {
+// ExpandCommands replaces "underlay" in the commands within a text by the shell command that runs
+// this program, so that users can paste them. Commands are recognized in quotes or parentheses,
+// after a pipe, or on a line of their own.
+func ExpandCommands(program, text string) string {
 	if program == "" || program == Name {
 		return text
 	}

@@ -13,9 +13,9 @@ import (
 
 // This file finds the content of published names, for read-only commands.
 
-// published looks up a published name by its label, custom domain or IPNS name. It returns the zero
-// Name if the caller sees no such name, or if the command changes the cluster.
-func (s *Session) published(ctx context.Context, address string) (api.Name, error) {
+// findPublished looks up a published name by its label, custom domain or IPNS name. It returns the
+// zero Name if the caller sees no such name, or if the command changes the cluster.
+func (s *Session) findPublished(ctx context.Context, address string) (api.Name, error) {
 	_, isHost := parse.Host(address)
 	if s.changes || address == "" || !isHost && address != parse.Label(address) {
 		return api.Name{}, nil
@@ -52,12 +52,12 @@ func pathIn(n api.Name, label, below string) string {
 // not such an address.
 func (s *Session) pathAt(ctx context.Context, arg string) (string, error) {
 	address, below := splitAddress(arg)
-	n, err := s.published(ctx, address)
+	n, err := s.findPublished(ctx, address)
 	if err != nil {
 		return "", err
 	}
 	if label, domain, isHost := strings.Cut(address, "."); isHost && len(n.Versions) == 0 {
-		n, err = s.published(ctx, label)
+		n, err = s.findPublished(ctx, label)
 		own, _ := url.Parse(n.URL) // own is nil if the name's URL is invalid
 		if err != nil || own == nil || own.Hostname() != n.Label+"."+domain {
 			return "", err

@@ -22,21 +22,21 @@ type Session struct {
 
 	settings
 	changes bool // the command changes the cluster
-	out     *sink
+	out     *errWriter
 	table   *table            // the table that is being printed, or nil
 	links   map[string]string // maps a peer's gateway URL to the one for the user's browser
 }
 
 // NewSession returns a session with a client of the peer. It shows no progress.
 func NewSession(env Environment, api *client.Client) *Session {
-	return &Session{Environment: env, API: api, Progress: &Progress{}, out: &sink{w: env.Stdout},
+	return &Session{Environment: env, API: api, Progress: &Progress{}, out: &errWriter{w: env.Stdout},
 		links: make(map[string]string)}
 }
 
-// PrintingTo returns a copy of the session that prints its results to w, and shows no progress.
-func (s *Session) PrintingTo(w io.Writer) *Session {
+// WithOutput returns a copy of the session that prints its results to w, and shows no progress.
+func (s *Session) WithOutput(w io.Writer) *Session {
 	other := *s
-	other.out = &sink{w: w}
+	other.out = &errWriter{w: w}
 	other.Progress = &Progress{}
 	return &other
 }
@@ -56,7 +56,7 @@ func (g *Globals) open(changes bool) (*Session, error) {
 	s.changes = changes
 	s.JSON = g.json
 	s.Quiet = g.quiet
-	if s.ForPeople() && IsTerminal(s.Stderr) && Variable(s.Lookup, "TERM") != "dumb" {
+	if s.HumanOutput() && IsTerminal(s.Stderr) && Getenv(s.Lookup, "TERM") != "dumb" {
 		s.Progress = NewProgress(s.Stderr)
 	}
 	if found.note != "" {
@@ -67,7 +67,7 @@ func (g *Globals) open(changes bool) (*Session, error) {
 
 // finish prints the rest of the output, and returns the command's final error.
 func (s *Session) finish(err error) error {
-	if errors.Is(err, ErrEnough) {
+	if errors.Is(err, ErrLimitReached) {
 		err = nil
 	}
 	if err != nil && s.table != nil && s.table.widths == nil && len(s.table.rows) == 1 {
@@ -79,20 +79,20 @@ func (s *Session) finish(err error) error {
 
 // The messages of net/http that indicate a wrong address.
 const (
-	otherServer = "404 page not found" // the response of the gateway, or of another Go server
-	needsTLS    = "Client sent an HTTP request to an HTTPS server."
+	notFoundMessage = "404 page not found" // the response of the gateway, or of another Go server
+	needsTLSMessage = "Client sent an HTTP request to an HTTPS server."
 )
 
-// serverSays reports whether an error response has the given message of net/http.
+// hasMessage reports whether an error response has the given message of net/http.
 //
 // Foreign text of net/http: the error responses of net/http itself have no error code to compare.
-func serverSays(answer *client.Error, message string) bool {
+func hasMessage(answer *client.Error, message string) bool {
 	return answer != nil && answer.Message == message
 }
 
-// withoutLeader is the message for a peer that cannot check a credential because the cluster has no
+// noLeaderHelp is the message for a peer that cannot check a credential because the cluster has no
 // leader. Its argument is the peer's URL.
-const withoutLeader = `the cluster has no leader, so the peer at %s cannot check your credential
+const noLeaderHelp = `the cluster has no leader, so the peer at %s cannot check your credential
 That peer runs. Most of the peers must run and reach each other: start those that are down.
 Until then, these work:
   underlay status --token-file=FILE   shows which peers are down; FILE has the admin token of the
@@ -110,10 +110,10 @@ func (s *Session) explain(err error) error {
 		return Interruption("interrupted")
 	case errors.Is(err, context.DeadlineExceeded) && s.timeout > 0:
 		return fmt.Errorf("timed out after %s: %w", s.timeout, err)
-	case serverSays(answer, otherServer):
+	case hasMessage(answer, notFoundMessage):
 		return fmt.Errorf("%s is not the API of a peer, whose port is 9095 by default (address from %s)",
 			s.API.URL(), s.source)
-	case serverSays(answer, needsTLS):
+	case hasMessage(answer, needsTLSMessage):
 		return Usagef("%s needs TLS; begin its address with https:// (address from %s)", s.API.URL(),
 			s.source)
 	case errors.Is(err, client.ErrUnreachable) && s.guessed:
@@ -126,7 +126,7 @@ func (s *Session) explain(err error) error {
 			"peer: unknown API route", s.API.URL())
 	case client.CodeOf(err) == api.CodeCredentialUnchecked:
 		return &client.Error{Status: answer.Status, Code: answer.Code,
-			Message: fmt.Sprintf(withoutLeader, s.API.URL())}
+			Message: fmt.Sprintf(noLeaderHelp, s.API.URL())}
 	case answer != nil && answer.Status == http.StatusConflict:
 		// The peer's error text may advise API parameters. Replace them with the matching flags.
 		flags := strings.NewReplacer("force=true", "--force", "pins-only=true", "--pins-only")

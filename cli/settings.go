@@ -24,19 +24,19 @@ import (
 
 // The environment variables of the commands.
 const (
-	envAPI     = "UNDERLAY_API"
-	envToken   = "UNDERLAY_TOKEN"
-	envAuth    = "UNDERLAY_AUTH"
-	envTokens  = "UNDERLAY_TOKEN_FILE"
-	envTimeout = "UNDERLAY_TIMEOUT"
-	envTLSCA   = "UNDERLAY_TLS_CA"
-	envTLSCert = "UNDERLAY_TLS_CERT"
-	envTLSKey  = "UNDERLAY_TLS_KEY"
-	envFile    = "UNDERLAY_CLIENT"
+	envAPI       = "UNDERLAY_API"
+	envToken     = "UNDERLAY_TOKEN"
+	envAuth      = "UNDERLAY_AUTH"
+	envTokenFile = "UNDERLAY_TOKEN_FILE"
+	envTimeout   = "UNDERLAY_TIMEOUT"
+	envTLSCA     = "UNDERLAY_TLS_CA"
+	envTLSCert   = "UNDERLAY_TLS_CERT"
+	envTLSKey    = "UNDERLAY_TLS_KEY"
+	envFile      = "UNDERLAY_CLIENT"
 )
 
-// standardAPI is the API's address with default settings.
-const standardAPI = "http://127.0.0.1:9095"
+// defaultAPI is the API's address with default settings.
+const defaultAPI = "http://127.0.0.1:9095"
 
 // settings describe how to reach the peer.
 type settings struct {
@@ -80,9 +80,9 @@ func (g *Globals) resolve(changes bool) (settings, error) {
 	if err := g.findAPI(&s, file, running, changes); err != nil {
 		return s, err
 	}
-	home := Variable(g.env.Lookup, "HOME")
+	home := Getenv(g.env.Lookup, "HOME")
 	path := func(flag, name, inFile string) string {
-		return human.ExpandHome(cmp.Or(flag, Variable(g.env.Lookup, name), inFile), home)
+		return human.ExpandHome(cmp.Or(flag, Getenv(g.env.Lookup, name), inFile), home)
 	}
 	s.client.TLS = client.TLS{
 		CA:   path(g.tls.CA, envTLSCA, file.TLSCA),
@@ -92,7 +92,7 @@ func (g *Globals) resolve(changes bool) (settings, error) {
 	p := runningAt(running, s.client.URL)
 	s.client.TLS.Own = p.CertFile
 	s.gateway = p.Gateway
-	token, auth, err := g.credentials(file, path(g.tokenFile, envTokens, ""), s.client.URL, p)
+	token, auth, err := g.credentials(file, path(g.tokenFile, envTokenFile, ""), s.client.URL, p)
 	switch user, password, ok := strings.Cut(auth, ":"); {
 	case err != nil:
 		return s, err
@@ -115,8 +115,8 @@ func (g *Globals) credentials(file settingsFile, tokenFile, url string,
 	token = g.token
 	auth = g.auth
 	if token == "" && auth == "" && g.tokenFile == "" {
-		token = Variable(g.env.Lookup, envToken)
-		auth = Variable(g.env.Lookup, envAuth)
+		token = Getenv(g.env.Lookup, envToken)
+		auth = Getenv(g.env.Lookup, envAuth)
 	}
 	if token != "" || auth != "" {
 		return token, auth, nil
@@ -138,7 +138,7 @@ func (g *Globals) credentials(file settingsFile, tokenFile, url string,
 func (g *Globals) findAPI(s *settings, file settingsFile, running []runfile.Peer,
 	changes bool) (err error) {
 	for _, from := range []struct{ url, source string }{
-		{g.api, "--api"}, {Variable(g.env.Lookup, envAPI), envAPI}, {file.API, file.path},
+		{g.api, "--api"}, {Getenv(g.env.Lookup, envAPI), envAPI}, {file.API, file.path},
 	} {
 		if from.url != "" {
 			s.client.URL = withScheme(from.url)
@@ -147,7 +147,7 @@ func (g *Globals) findAPI(s *settings, file settingsFile, running []runfile.Peer
 		}
 	}
 	if len(running) == 0 {
-		s.client.URL = standardAPI
+		s.client.URL = defaultAPI
 		s.source = "the default"
 		s.guessed = true
 		return nil
@@ -180,20 +180,20 @@ func withScheme(url string) string {
 	return "http://" + url
 }
 
-// Variables returns the environment variables that the commands read.
-func Variables() []string {
-	return []string{envAPI, envToken, envTokens, envAuth, envTimeout, envTLSCA, envTLSCert,
+// EnvNames returns the environment variables that the commands read.
+func EnvNames() []string {
+	return []string{envAPI, envToken, envTokenFile, envAuth, envTimeout, envTLSCA, envTLSCert,
 		envTLSKey, envFile}
 }
 
-// Variable returns an environment variable without surrounding spaces, or "" if it is not set.
-func Variable(lookup func(string) (string, bool), name string) string {
+// Getenv returns an environment variable without surrounding spaces, or "" if it is not set.
+func Getenv(lookup func(string) (string, bool), name string) string {
 	text, _ := lookup(name)
 	return strings.TrimSpace(text) // values that come from secret files often end with a newline
 }
 
 func timeoutOf(lookup func(string) (string, bool), file settingsFile) (time.Duration, error) {
-	text := Variable(lookup, envTimeout)
+	text := Getenv(lookup, envTimeout)
 	source := envTimeout
 	if text == "" {
 		text = file.Timeout
@@ -212,7 +212,7 @@ func timeoutOf(lookup func(string) (string, bool), file settingsFile) (time.Dura
 // readSettings reads the file named by UNDERLAY_CLIENT, or else client.yaml if it exists.
 func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 	named, _ := lookup(envFile)
-	path := human.ExpandHome(cmp.Or(named, usualPath(lookup)), Variable(lookup, "HOME"))
+	path := human.ExpandHome(cmp.Or(named, defaultPath(lookup)), Getenv(lookup, "HOME"))
 	info, err := os.Stat(path)
 	// Under sudo or in a container, the home directory may belong to another user.
 	if named == "" && (errors.Is(err, fs.ErrNotExist) || disk.Unreachable(filepath.Dir(path))) {
@@ -247,13 +247,13 @@ func readSettings(lookup func(string) (string, bool)) (settingsFile, error) {
 	return file, nil
 }
 
-// usualPath returns the default path of client.yaml, or "" without a home directory.
-func usualPath(lookup func(string) (string, bool)) string {
+// defaultPath returns the default path of client.yaml, or "" without a home directory.
+func defaultPath(lookup func(string) (string, bool)) string {
 	const name = "underlay/client.yaml"
-	if dir := Variable(lookup, "XDG_CONFIG_HOME"); filepath.IsAbs(dir) {
+	if dir := Getenv(lookup, "XDG_CONFIG_HOME"); filepath.IsAbs(dir) {
 		return filepath.Join(dir, name)
 	}
-	if home := Variable(lookup, "HOME"); filepath.IsAbs(home) {
+	if home := Getenv(lookup, "HOME"); filepath.IsAbs(home) {
 		return filepath.Join(home, ".config", name)
 	}
 	return ""

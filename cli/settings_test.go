@@ -11,15 +11,15 @@ import (
 	"github.com/underlay/underlay/internal/runfile"
 )
 
-// surroundings are a user's environment, settings file and running peers.
-type surroundings struct {
+// testEnv are a user's environment, settings file and running peers.
+type testEnv struct {
 	env  map[string]string
 	file string // the content; empty: none
 	mode os.FileMode
 	runs []runfile.Peer
 }
 
-func (s surroundings) globals(t *testing.T, g Globals) *Globals {
+func (s testEnv) globals(t *testing.T, g Globals) *Globals {
 	t.Helper()
 	home := t.TempDir()
 	env := map[string]string{"HOME": home}
@@ -54,25 +54,25 @@ func TestWhichPeerIsAsked(t *testing.T) {
 	env := map[string]string{envAPI: "https://environment/"}
 	for name, test := range map[string]struct {
 		flags      Globals
-		at         surroundings
+		at         testEnv
 		want, note string
 	}{
-		"nothing": {Globals{}, surroundings{}, standardAPI, ""},
-		"running peer": {Globals{}, surroundings{runs: []runfile.Peer{sibling, one}},
+		"nothing": {Globals{}, testEnv{}, defaultAPI, ""},
+		"running peer": {Globals{}, testEnv{runs: []runfile.Peer{sibling, one}},
 			one.API, ""},
-		"several clusters": {Globals{}, surroundings{runs: []runfile.Peer{other, sibling}},
+		"several clusters": {Globals{}, testEnv{runs: []runfile.Peer{other, sibling}},
 			sibling.API, other.API},
-		"file over peer": {Globals{}, surroundings{file: "api: file:1\n",
+		"file over peer": {Globals{}, testEnv{file: "api: file:1\n",
 			runs: []runfile.Peer{one}}, "http://file:1", ""},
-		"environment over file": {Globals{}, surroundings{env: env, file: "api: file:1\n"},
+		"environment over file": {Globals{}, testEnv{env: env, file: "api: file:1\n"},
 			"https://environment", ""},
-		"flag over all": {Globals{api: "flag:1"}, surroundings{env: env, file: "api: file:1\n",
+		"flag over all": {Globals{api: "flag:1"}, testEnv{env: env, file: "api: file:1\n",
 			runs: []runfile.Peer{one}}, "http://flag:1", ""},
 		"named file": {Globals{},
-			surroundings{env: map[string]string{envFile: "testdata/client.yaml"}},
+			testEnv{env: map[string]string{envFile: "testdata/client.yaml"}},
 			"https://cluster.example:9095", ""},
-		"empty variable": {Globals{}, surroundings{env: map[string]string{envAPI: ""}},
-			standardAPI, ""},
+		"empty variable": {Globals{}, testEnv{env: map[string]string{envAPI: ""}},
+			defaultAPI, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := test.at.globals(t, test.flags).resolve(false)
@@ -95,29 +95,29 @@ func TestWhichCredentialsAreSent(t *testing.T) {
 		{Name: "two", DataDir: "/2", API: "http://127.0.0.1:2", TokenFile: "/absent"}}
 	for name, test := range map[string]struct {
 		flags                 Globals
-		at                    surroundings
+		at                    testEnv
 		token, user, password string
 	}{
-		"none":                   {Globals{}, surroundings{}, "", "", ""},
-		"file, for its own peer": {Globals{}, surroundings{file: file}, "secret", "", ""},
-		"file, for another peer": {Globals{api: "http://elsewhere:1"}, surroundings{file: file},
+		"none":                   {Globals{}, testEnv{}, "", "", ""},
+		"file, for its own peer": {Globals{}, testEnv{file: file}, "secret", "", ""},
+		"file, for another peer": {Globals{api: "http://elsewhere:1"}, testEnv{file: file},
 			"", "", ""},
 		"file without an address": {Globals{api: "http://elsewhere:1"},
-			surroundings{file: "auth: a:b\n"}, "", "a", "b"},
-		"environment over file": {Globals{}, surroundings{env: env, file: file}, "", "ann",
+			testEnv{file: "auth: a:b\n"}, "", "a", "b"},
+		"environment over file": {Globals{}, testEnv{env: env, file: file}, "", "ann",
 			"pass:word"},
-		"file of comments": {Globals{}, surroundings{file: "# token: x\n",
+		"file of comments": {Globals{}, testEnv{file: "# token: x\n",
 			env: map[string]string{envToken: "t\r\n"}}, "t", "", ""},
-		"running peer": {Globals{}, surroundings{runs: runs}, "own", "", ""},
-		"running peer with --api": {Globals{api: "127.0.0.1:1"}, surroundings{runs: runs},
+		"running peer": {Globals{}, testEnv{runs: runs}, "own", "", ""},
+		"running peer with --api": {Globals{api: "127.0.0.1:1"}, testEnv{runs: runs},
 			"own", "", ""},
-		"unknown peer": {Globals{api: "http://127.0.0.1:3"}, surroundings{runs: runs},
+		"unknown peer": {Globals{api: "http://127.0.0.1:3"}, testEnv{runs: runs},
 			"", "", ""},
-		"unreadable token file": {Globals{api: "http://127.0.0.1:2"}, surroundings{runs: runs},
+		"unreadable token file": {Globals{api: "http://127.0.0.1:2"}, testEnv{runs: runs},
 			"", "", ""},
-		"environment over peer": {Globals{}, surroundings{runs: runs, env: env}, "", "ann",
+		"environment over peer": {Globals{}, testEnv{runs: runs, env: env}, "", "ann",
 			"pass:word"},
-		"flag over all": {Globals{token: "flag"}, surroundings{env: env, file: file},
+		"flag over all": {Globals{token: "flag"}, testEnv{env: env, file: file},
 			"flag", "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -131,15 +131,15 @@ func TestWhichCredentialsAreSent(t *testing.T) {
 }
 
 func TestTimeouts(t *testing.T) {
-	at := surroundings{file: "timeout: 3s\n", env: map[string]string{envTimeout: "2s"}}
+	at := testEnv{file: "timeout: 3s\n", env: map[string]string{envTimeout: "2s"}}
 	for name, test := range map[string]struct {
 		flags Globals
-		at    surroundings
+		at    testEnv
 		want  time.Duration
 	}{
 		"flag":        {Globals{timeout: time.Second}, at, time.Second},
 		"environment": {Globals{}, at, 2 * time.Second},
-		"file":        {Globals{}, surroundings{file: at.file}, 3 * time.Second},
+		"file":        {Globals{}, testEnv{file: at.file}, 3 * time.Second},
 	} {
 		if got, err := test.at.globals(t, test.flags).resolve(false); err != nil ||
 			got.timeout != test.want {
@@ -152,17 +152,17 @@ func TestTimeouts(t *testing.T) {
 func TestInvalidSettings(t *testing.T) {
 	for name, test := range map[string]struct {
 		flags Globals
-		at    surroundings
+		at    testEnv
 		text  string
 	}{
-		"unknown key": {Globals{}, surroundings{file: "apy: x\n"}, "apy"},
-		"readable by others": {Globals{}, surroundings{file: "token: x\n", mode: 0o644},
+		"unknown key": {Globals{}, testEnv{file: "apy: x\n"}, "apy"},
+		"readable by others": {Globals{}, testEnv{file: "token: x\n", mode: 0o644},
 			"chmod 600"},
 		"missing named file": {Globals{},
-			surroundings{env: map[string]string{envFile: "/nonexistent"}}, "/nonexistent"},
-		"user without password": {Globals{auth: "ann"}, surroundings{}, "user:password"},
-		"two credentials":       {Globals{auth: "a:b", token: "c"}, surroundings{}, "choose one"},
-		"bad time": {Globals{}, surroundings{env: map[string]string{envTimeout: "soon"}},
+			testEnv{env: map[string]string{envFile: "/nonexistent"}}, "/nonexistent"},
+		"user without password": {Globals{auth: "ann"}, testEnv{}, "user:password"},
+		"two credentials":       {Globals{auth: "a:b", token: "c"}, testEnv{}, "choose one"},
+		"bad time": {Globals{}, testEnv{env: map[string]string{envTimeout: "soon"}},
 			envTimeout},
 	} {
 		_, err := test.at.globals(t, test.flags).resolve(false)

@@ -52,7 +52,7 @@ func (s *Session) ContentPath(ctx context.Context, arg string) (string, error) {
 // the pin may be its earlier version. The pin wins, however, if name is only a custom domain or an
 // IPNS name, or if the published name was made by `ipfs name publish`.
 func (s *Session) pathNamed(ctx context.Context, name, below string) (string, error) {
-	n, err := s.published(ctx, name)
+	n, err := s.findPublished(ctx, name)
 	if err != nil {
 		return "", err
 	}
@@ -140,7 +140,7 @@ func (s *Session) ResolveCIDs(ctx context.Context, args []string) error {
 		if strings.HasPrefix(arg, "/") {
 			resolved, err := s.API.Resolve(ctx, arg)
 			if err != nil {
-				return About(arg, err)
+				return PrefixError(arg, err)
 			}
 			args[i] = strings.TrimPrefix(resolved, "/ipfs/")
 		}

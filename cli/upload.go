@@ -23,7 +23,7 @@ func (s *Session) Upload(ctx context.Context, content files.Directory, total uin
 	err error) {
 	defer content.Close()
 	wrapped := query.Get("wrap-with-directory") == "true"
-	err = s.API.Add(ctx, content, query, meter(s.Progress, total),
+	err = s.API.Add(ctx, content, query, uploadProgress(s.Progress, total),
 		func(added clusterapi.AddedOutput) error {
 			if !added.Cid.Defined() {
 				return nil // a message without a CID only reports progress
@@ -41,8 +41,8 @@ func (s *Session) Upload(ctx context.Context, content files.Directory, total uin
 	return roots, err
 }
 
-// meter returns a function that counts uploaded bytes and shows the progress.
-func meter(bar *Progress, total uint64) func(n int) {
+// uploadProgress returns a function that counts uploaded bytes and shows the progress.
+func uploadProgress(bar *Progress, total uint64) func(n int) {
 	began := time.Now()
 	sent := uint64(0)
 	return func(n int) {

@@ -45,10 +45,10 @@ func useCommand(g *Globals) *cobra.Command {
 		running := clustersOf(runfile.Find(runfile.Dirs(g.env.Lookup)))
 		if len(args) == 0 {
 			list := "\n" + running.list(readChosen(g.env.Lookup))
-			fmt.Fprint(g.env.Stdout, Pasteable(g.env.Program, list)[1:])
+			fmt.Fprint(g.env.Stdout, ExpandCommands(g.env.Program, list)[1:])
 			return nil
 		}
-		found, err := running.named(args[0])
+		found, err := running.find(args[0])
 		if err != nil {
 			return err
 		}
@@ -93,8 +93,8 @@ func clustersOf(running []runfile.Peer) (all clusters) {
 	return all
 }
 
-// named returns the cluster that has a peer with this name, address or data directory.
-func (all clusters) named(name string) (cluster, error) {
+// find returns the cluster that has a peer with this name, address or data directory.
+func (all clusters) find(name string) (cluster, error) {
 	dir, _ := filepath.Abs(name)
 	var found clusters
 	for _, c := range all {
@@ -164,12 +164,12 @@ func (all clusters) pick(choice savedChoice, changes bool) (p runfile.Peer, note
 	return all[0][0], note, nil
 }
 
-// Choice returns the "underlay use" command that selects the cluster of the peer at api. It returns
-// "" if commands already use that cluster, or if no such peer runs on this machine.
-func Choice(lookup func(string) (string, bool), api string) string {
+// UseHint returns the "underlay use" command that selects the cluster of the peer at api. It
+// returns "" if commands already use that cluster, or if no such peer runs on this machine.
+func UseHint(lookup func(string) (string, bool), api string) string {
 	all := clustersOf(runfile.Find(runfile.Dirs(lookup)))
 	picked, _, _ := all.pick(readChosen(lookup), true)
-	if this, err := all.named(api); err != nil || this[0].Cluster == picked.Cluster {
+	if this, err := all.find(api); err != nil || this[0].Cluster == picked.Cluster {
 		return ""
 	}
 	return "  underlay use " + api + "\n"
@@ -178,7 +178,7 @@ func Choice(lookup func(string) (string, bool), api string) string {
 // chosenFile returns the path of the file in which "underlay use" saves its cluster, or "" without
 // a home directory.
 func chosenFile(lookup func(string) (string, bool)) string {
-	path := usualPath(lookup)
+	path := defaultPath(lookup)
 	if path == "" {
 		return ""
 	}

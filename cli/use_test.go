@@ -29,7 +29,7 @@ func TestChangesNeedAChosenCluster(t *testing.T) {
 	sibling := runfile.Peer{Name: "peer2", DataDir: "/2", API: "http://127.0.0.1:2", Cluster: "a"}
 	other := runfile.Peer{Name: "peer1", DataDir: "/3", API: "http://127.0.0.1:3", Cluster: "b"}
 	third := runfile.Peer{Name: "home", DataDir: "/4", API: "http://127.0.0.1:4", Cluster: "c"}
-	g := surroundings{runs: []runfile.Peer{one, sibling, other, third}}.globals(t, Globals{})
+	g := testEnv{runs: []runfile.Peer{one, sibling, other, third}}.globals(t, Globals{})
 
 	_, err := g.resolve(true)
 	if !errors.As(err, new(UsageError)) {
@@ -71,7 +71,7 @@ func TestChangesNeedAChosenCluster(t *testing.T) {
 func TestChosenClusterNotRunning(t *testing.T) {
 	gone := runfile.Peer{Name: "gone", DataDir: "/1", API: "http://127.0.0.1:1", Cluster: "a"}
 	left := runfile.Peer{Name: "left", DataDir: "/2", API: "http://127.0.0.1:2", Cluster: "b"}
-	g := surroundings{runs: []runfile.Peer{left}}.globals(t, Globals{})
+	g := testEnv{runs: []runfile.Peer{left}}.globals(t, Globals{})
 	if err := writeChosen(chosenFile(g.env.Lookup), cluster{gone}); err != nil {
 		t.Fatal(err)
 	}

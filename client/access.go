@@ -19,12 +19,12 @@ const (
 
 // Grant creates a credential.
 func (c *Client) Grant(ctx context.Context, kind Credentials, r GrantRequest) (Grant, error) {
-	return call[Grant](ctx, c, route("POST "+string(kind)).with(r))
+	return call[Grant](ctx, c, route("POST "+string(kind)).withBody(r))
 }
 
 // CreateS3Key creates an S3 API key.
 func (c *Client) CreateS3Key(ctx context.Context, r api.S3KeyRequest) (api.S3Key, error) {
-	return call[api.S3Key](ctx, c, route("POST "+string(S3Keys)).with(r))
+	return call[api.S3Key](ctx, c, route("POST "+string(S3Keys)).withBody(r))
 }
 
 // Grants lists the credentials of a kind.
@@ -35,7 +35,7 @@ func (c *Client) Grants(ctx context.Context, kind Credentials) ([]Grant, error) 
 // Change updates a credential. Only the fields set in the request change.
 func (c *Client) Change(ctx context.Context, kind Credentials, id string,
 	r GrantRequest) (Grant, error) {
-	return call[Grant](ctx, c, route("PUT "+string(kind)+"/{}", id).with(r))
+	return call[Grant](ctx, c, route("PUT "+string(kind)+"/{}", id).withBody(r))
 }
 
 // Revoke removes a credential. Removing the last one with the scope admin requires force.
@@ -56,13 +56,13 @@ func (c *Client) Accounts(ctx context.Context) ([]api.Account, error) {
 // ChangeAccount updates the account with the given name or ID.
 func (c *Client) ChangeAccount(ctx context.Context, account string,
 	r api.AccountRequest) (api.Account, error) {
-	return call[api.Account](ctx, c, route("PUT /access/accounts/{}", account).with(r))
+	return call[api.Account](ctx, c, route("PUT /access/accounts/{}", account).withBody(r))
 }
 
 // Give transfers everything an account owns to another. After an error, a retry moves the rest.
 func (c *Client) Give(ctx context.Context, from, to string) (api.Given, error) {
 	return call[api.Given](ctx, c,
-		route("POST /access/accounts/{}/give", from).with(api.GiveRequest{To: to}))
+		route("POST /access/accounts/{}/give", from).withBody(api.GiveRequest{To: to}))
 }
 
 // Tenants reports whether the cluster isolates its accounts.
@@ -72,7 +72,7 @@ func (c *Client) Tenants(ctx context.Context) (api.Tenants, error) {
 
 // SetTenants changes whether the cluster isolates its accounts.
 func (c *Client) SetTenants(ctx context.Context, on bool) (api.Tenants, error) {
-	return call[api.Tenants](ctx, c, route("PUT /access/tenants").with(api.Tenants{On: on}))
+	return call[api.Tenants](ctx, c, route("PUT /access/tenants").withBody(api.Tenants{On: on}))
 }
 
 // AuditLog returns the audit log entries matching a query, oldest first.

@@ -13,7 +13,7 @@ func (c *Client) Backups(ctx context.Context) (api.Backups, error) {
 
 // Snapshots lists the snapshots in a destination.
 func (c *Client) Snapshots(ctx context.Context, at api.BackupPlace) (api.Snapshots, error) {
-	return call[api.Snapshots](ctx, c, route("POST /backups/snapshots").with(at))
+	return call[api.Snapshots](ctx, c, route("POST /backups/snapshots").withBody(at))
 }
 
 // RunBackupJob runs a backup, a check, a prune or a restore, and returns its last state, which may
@@ -21,7 +21,7 @@ func (c *Client) Snapshots(ctx context.Context, at api.BackupPlace) (api.Snapsho
 // has started, the job continues.
 func (c *Client) RunBackupJob(ctx context.Context, r api.BackupRequest,
 	progress func(api.BackupJob)) (last api.BackupJob, err error) {
-	err = stream(ctx, c, route("POST /backups/jobs").with(r), func(j api.BackupJob) error {
+	err = stream(ctx, c, route("POST /backups/jobs").withBody(r), func(j api.BackupJob) error {
 		if last = j; progress != nil {
 			progress(j)
 		}

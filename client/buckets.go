@@ -24,14 +24,14 @@ func (c *Client) SnapshotBucket(ctx context.Context, name string) (api.Bucket, e
 // GiveBucket transfers a bucket to the account with the given name or ID.
 func (c *Client) GiveBucket(ctx context.Context, name, account string) (api.Bucket, error) {
 	return call[api.Bucket](ctx, c,
-		route("POST /buckets/{}/give", name).with(api.BucketRequest{Account: account}))
+		route("POST /buckets/{}/give", name).withBody(api.BucketRequest{Account: account}))
 }
 
 // SetBucketKind makes a bucket api.Private or api.OnIPFS. The cluster then rewrites its objects in
 // the background. The field Changing in the result of Bucket is set until that is done.
 func (c *Client) SetBucketKind(ctx context.Context, name, kind string) (api.Bucket, error) {
 	return call[api.Bucket](ctx, c,
-		route("POST /buckets/{}/kind", name).with(api.KindRequest{Kind: kind}))
+		route("POST /buckets/{}/kind", name).withBody(api.KindRequest{Kind: kind}))
 }
 
 // SetBucketCopies gives a bucket its own number of copies. With the zero value it follows the
@@ -41,5 +41,5 @@ func (c *Client) SetBucketCopies(ctx context.Context, name string,
 	if copies == (api.CopyRange{}) {
 		return call[api.Bucket](ctx, c, route("DELETE /buckets/{}/copies", name))
 	}
-	return call[api.Bucket](ctx, c, route("POST /buckets/{}/copies", name).with(copies))
+	return call[api.Bucket](ctx, c, route("POST /buckets/{}/copies", name).withBody(copies))
 }

@@ -98,8 +98,8 @@ func (r *request) params(query url.Values) *request {
 	return r
 }
 
-// with sets the body.
-func (r *request) with(body any) *request {
+// withBody sets the body.
+func (r *request) withBody(body any) *request {
 	r.body = body
 	return r
 }

@@ -22,7 +22,7 @@ func (c *Client) Peers(ctx context.Context, f func(clusterapi.ID) error) error {
 
 // AddPeer readmits a removed peer.
 func (c *Client) AddPeer(ctx context.Context, id string) (clusterapi.ID, error) {
-	return call[clusterapi.ID](ctx, c, route("POST /peers").with(api.PeerRequest{PeerID: id}))
+	return call[clusterapi.ID](ctx, c, route("POST /peers").withBody(api.PeerRequest{PeerID: id}))
 }
 
 // RemovePeer removes a member from the cluster. It returns an [*Error] with status 409 if the
@@ -64,7 +64,7 @@ func (c *Client) CollectGarbage(ctx context.Context, local bool) (clusterapi.Glo
 
 // RotateSecret sets a new cluster secret of 64 hexadecimal digits, or a random one if it is empty.
 func (c *Client) RotateSecret(ctx context.Context, secret string) (api.NewSecret, error) {
-	return call[api.NewSecret](ctx, c, route("POST /secret").with(api.NewSecret{Secret: secret}))
+	return call[api.NewSecret](ctx, c, route("POST /secret").withBody(api.NewSecret{Secret: secret}))
 }
 
 // Verify checks all blocks of the peer with this ID, and calls f with the progress. With repair it

@@ -110,19 +110,19 @@ func (c *Client) copy(ctx context.Context, command, path string, f func(io.Reade
 func (c *Client) Add(ctx context.Context, content files.Directory, options url.Values,
 	sent func(int), f func(clusterapi.AddedOutput) error) error {
 	form := files.NewMultiFileReader(content, true, false)
-	r := route("POST /add").params(options).with(&counter{form, sent})
+	r := route("POST /add").params(options).withBody(&countingReader{form, sent})
 	r.header.Set("Content-Type", "multipart/form-data; boundary="+form.Boundary())
 	return stream(ctx, c, r, f)
 }
 
-// counter reports the size of each read.
-type counter struct {
+// countingReader reports the size of each read.
+type countingReader struct {
 	io.Reader
 	read func(int) // may be nil
 }
 
 // Read implements io.Reader.
-func (c *counter) Read(p []byte) (int, error) {
+func (c *countingReader) Read(p []byte) (int, error) {
 	n, err := c.Reader.Read(p)
 	if c.read != nil && n > 0 {
 		c.read(n)

@@ -11,7 +11,7 @@ import (
 func (c *Client) Deny(ctx context.Context, rule string, status int,
 	reason string) (api.DenyRule, error) {
 	return call[api.DenyRule](ctx, c,
-		route("POST /deny").with(api.DenyRequest{Rule: rule, Status: status, Reason: reason}))
+		route("POST /deny").withBody(api.DenyRequest{Rule: rule, Status: status, Reason: reason}))
 }
 
 // Denied returns the cluster's denylist.

@@ -9,7 +9,7 @@ import (
 // StartMove begins a move: an adoption of content from another system, or an export. It does not
 // wait for the move to finish. If the same request is still running, it returns that move.
 func (c *Client) StartMove(ctx context.Context, r api.MoveRequest) (api.MoveStatus, error) {
-	return call[api.MoveStatus](ctx, c, route("POST /moves").with(r))
+	return call[api.MoveStatus](ctx, c, route("POST /moves").withBody(r))
 }
 
 // Moves returns the moves of all members, latest first.

@@ -21,14 +21,14 @@ func (c *Client) Name(ctx context.Context, address string) (api.Name, error) {
 // a CID creates the name if there is none.
 func (c *Client) ChangeName(ctx context.Context, address string,
 	change api.NameRequest) (api.Name, error) {
-	return call[api.Name](ctx, c, route("POST /names/{}", address).with(change))
+	return call[api.Name](ctx, c, route("POST /names/{}", address).withBody(change))
 }
 
 // CheckName returns the warnings that ChangeName would give for a request with a CID, and changes
 // nothing. The name need not exist.
 func (c *Client) CheckName(ctx context.Context, address string,
 	change api.NameRequest) ([]api.Warning, error) {
-	return call[[]api.Warning](ctx, c, route("POST /names/{}/check", address).with(change))
+	return call[[]api.Warning](ctx, c, route("POST /names/{}/check", address).withBody(change))
 }
 
 // NameBlocks lists the blocks of a name's current version, for an upload with api.FormatChanges.

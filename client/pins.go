@@ -62,7 +62,7 @@ func (c *Client) Allocations(ctx context.Context, s Selection, f func(clusterapi
 // Bulk sends pin changes, one JSON object per line. It calls f for each result while it is still
 // sending.
 func (c *Client) Bulk(ctx context.Context, changes io.Reader, f func(BulkResult) error) error {
-	r := route("POST /pins").with(changes)
+	r := route("POST /pins").withBody(changes)
 	r.header.Set("Content-Type", "application/x-ndjson")
 	return stream(ctx, c, r, f)
 }

@@ -15,7 +15,7 @@ func (c *Client) Replication(ctx context.Context) (api.Replication, error) {
 // result. Existing content follows in the background; Overview has the progress.
 func (c *Client) ChangeReplication(ctx context.Context,
 	change api.ReplicationChange) (api.Replication, error) {
-	return call[api.Replication](ctx, c, route("POST /replication").with(change))
+	return call[api.Replication](ctx, c, route("POST /replication").withBody(change))
 }
 
 // Drain makes a member give its pins to the others. It does not wait; Overview has the progress.

@@ -28,7 +28,7 @@ func (c *Client) Restore(ctx context.Context, file io.Reader,
 	case !o.Only.IsZero():
 		pattern += "/part"
 	}
-	return call[api.Restored](ctx, c, o.addTo(route(pattern)).with(file))
+	return call[api.Restored](ctx, c, o.addTo(route(pattern)).withBody(file))
 }
 
 // addTo adds the options to the query of a request.

@@ -45,20 +45,20 @@ func stream[T any](ctx context.Context, c *Client, r *request, f func(T) error) 
 		}
 	}
 	if err := lines.Err(); err != nil {
-		return cutOff(ctx, err)
+		return cutOffError(ctx, err)
 	}
-	return trailer(resp)
+	return trailerError(resp)
 }
 
-// seeLog follows the error of an aborted response, which cannot carry its reason.
-const seeLog = "; the peer's log may have the reason"
+// logHint follows the error of an aborted response, which cannot carry its reason.
+const logHint = "; the peer's log may have the reason"
 
-// cutOff explains the error of a read from a response.
-func cutOff(ctx context.Context, err error) error {
+// cutOffError explains the error of a read from a response.
+func cutOffError(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		return fmt.Errorf("%w: %w", ErrCutOff, cause)
 	}
-	return fmt.Errorf("%w: %w%s", ErrCutOff, err, seeLog)
+	return fmt.Errorf("%w: %w%s", ErrCutOff, err, logHint)
 }
 
 // checkedBody is the body of a response. It ends with io.EOF only if the response has succeeded.
@@ -73,9 +73,9 @@ func (b checkedBody) Read(p []byte) (int, error) {
 	n, err := b.resp.Body.Read(p)
 	switch {
 	case errors.Is(err, io.EOF):
-		err = cmp.Or(trailer(b.resp), io.EOF)
+		err = cmp.Or(trailerError(b.resp), io.EOF)
 	case err != nil && b.ctx.Err() == nil:
-		err = fmt.Errorf("the download was cut off: %w%s", err, seeLog)
+		err = fmt.Errorf("the download was cut off: %w%s", err, logHint)
 	}
 	return n, err
 }
@@ -108,8 +108,8 @@ func (c *Client) parse(line []byte, item any) (err error) {
 	return nil
 }
 
-// trailer returns the errors that follow the body.
-func trailer(resp *http.Response) error {
+// trailerError returns the errors that follow the body.
+func trailerError(resp *http.Response) error {
 	if status, err := strconv.Atoi(resp.Trailer.Get(streamStatus)); err == nil {
 		late := &Error{Status: status, Message: resp.Trailer.Get(streamError),
 			Code: api.ErrorCode(resp.Trailer.Get(streamCode))}

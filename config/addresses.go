@@ -47,8 +47,8 @@ func (c Config) checkListeners(fs *faults) {
 	}
 }
 
-// Exposed returns the setting names of the private listeners that other hosts can reach.
-func (c Config) Exposed() (settings []string) {
+// ExposedListeners returns the setting names of the private listeners that other hosts can reach.
+func (c Config) ExposedListeners() (settings []string) {
 	for _, l := range []struct{ setting, addr string }{
 		{"api.listen", c.API.Listen}, {"api.rest_listen", c.API.RESTListen}, {"psa.listen", c.PSA.Listen},
 	} {

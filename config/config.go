@@ -33,8 +33,8 @@ type Config struct {
 	// IPFS has nested settings. See [MergeIPFS].
 	IPFS KuboSettings
 
-	// sources maps each setting's path to its source; defaults have no entry. The key fileItself holds
-	// the path of the settings file. Copies share it, and it is never written after Load.
+	// sources maps each setting's path to its source; defaults have no entry. The key settingsFileKey
+	// holds the path of the settings file. Copies share it, and it is never written after Load.
 	sources map[string]string
 }
 

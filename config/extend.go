@@ -87,21 +87,22 @@ func (s Setting) add(other Setting) (conflicts []string) {
 		have.Set(more)
 	case have.Kind() == reflect.Map:
 		for key, value := range more.Seq2() {
-			if old := have.MapIndex(key); old.IsValid() && !agree(old.Interface(), value.Interface()) {
-				conflicts = append(conflicts, s.Path+"."+shownHost(key.String()))
+			if old := have.MapIndex(key); old.IsValid() && !compatible(old.Interface(), value.Interface()) {
+				conflicts = append(conflicts, s.Path+"."+safeHost(key.String()))
 			} else {
 				have.SetMapIndex(key, value)
 			}
 		}
-	case !same(have, more):
+	case !equalValues(have, more):
 		conflicts = []string{s.Path}
 	}
 	slices.Sort(conflicts)
 	return conflicts
 }
 
-// agree reports whether a map's new entry keeps the meaning of the old one. A host may gain details.
-func agree(old, entry any) bool {
+// compatible reports whether a map's new entry keeps the meaning of the old one. A host may gain
+// details.
+func compatible(old, entry any) bool {
 	if host, is := old.(Host); is {
 		return host.Kind == entry.(Host).Kind
 	}
@@ -142,7 +143,7 @@ func (c Config) Export() ([]byte, error) {
 
 // unredacted returns the value in a type that prints its secrets.
 func (s Setting) unredacted() any {
-	switch v := s.written().(type) {
+	switch v := s.fileValue().(type) {
 	case Secret, weburl.URL:
 		return s.value().String()
 	case []weburl.URL:

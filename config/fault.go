@@ -106,27 +106,27 @@ func (c Config) Source(path string) string {
 	return "default"
 }
 
-// nameShape matches setting names. Messages do not echo other keys, because a missing space can
+// namePattern matches setting names. Messages do not echo other keys, because a missing space can
 // make a secret part of a key, as in "secret:0123".
-var nameShape = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,40}$`)
+var namePattern = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,40}$`)
 
-// shownKey returns the key if it is safe to show in messages, or a placeholder.
-func shownKey(key string) string {
-	if nameShape.MatchString(key) {
+// safeKey returns the key if it is safe to show in messages, or a placeholder.
+func safeKey(key string) string {
+	if namePattern.MatchString(key) {
 		return key
 	}
-	return notName
+	return hiddenKey
 }
 
-const notName = "(a key that is not a name)"
+const hiddenKey = "(a key that is not a name)"
 
 // didYouMean returns the second half of a message about an unknown name.
 func didYouMean(prefix, suggestion string) string {
 	return unless(suggestion == "", ", did you mean "+prefix+suggestion+"?")
 }
 
-// linkShape matches the variables that Kubernetes sets for a service named underlay.
-var linkShape = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT(_[0-9]+_.*)?)$`)
+// serviceVarPattern matches the variables that Kubernetes sets for a service named underlay.
+var serviceVarPattern = regexp.MustCompile(`_(SERVICE_HOST|SERVICE_PORT(_.*)?|PORT(_[0-9]+_.*)?)$`)
 
 // UnknownVariables returns a warning for each variable of environ that looks like a setting but is
 // not one. environ has the form of [os.Environ]. others are the program's other valid variables.
@@ -138,9 +138,9 @@ func UnknownVariables(environ []string, others ...string) (warnings []string) {
 	for _, v := range environ {
 		name, _, _ := strings.Cut(v, "=")
 		if strings.HasPrefix(name, "UNDERLAY_") && !slices.Contains(known, name) &&
-			!linkShape.MatchString(name) {
+			!serviceVarPattern.MatchString(name) {
 			warnings = append(warnings, fmt.Sprintf("environment variable %s is not a setting and has no "+
-				"effect%s", shownKey(name), didYouMean("", human.Closest(name, known))))
+				"effect%s", safeKey(name), didYouMean("", human.Closest(name, known))))
 		}
 	}
 	slices.Sort(warnings)

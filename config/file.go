@@ -27,11 +27,11 @@ var quotedInYAMLError = regexp.MustCompile(`'[^']{2,}'|"[^"]{2,}"`)
 func (l *loader) parse(path string, data []byte) error {
 	err := l.decode(path, data)
 	misread := slices.ContainsFunc(l.faults, func(f *Fault) bool {
-		return f.Problem == notMapping || strings.HasSuffix(f.Setting, notName)
+		return f.Problem == notMapping || strings.HasSuffix(f.Setting, hiddenKey)
 	})
-	if slips := textfile.YAMLMistakes(data, err != nil || misread); slips != nil {
+	if mistakes := textfile.YAMLMistakes(data, err != nil || misread); mistakes != nil {
 		l.faults = nil // they are only consequences of those mistakes
-		return fmt.Errorf("read settings file %s:\n%w", path, slips)
+		return fmt.Errorf("read settings file %s:\n%w", path, mistakes)
 	}
 	return err
 }
@@ -99,8 +99,8 @@ func (f *fileReader) section(n *yaml.Node, prefix string) {
 				f.section(p.value, path+".")
 			}
 		case row < 0:
-			f.fault(p.key, prefix+shownKey(p.key.Value), "unknown setting%s",
-				didYouMean("", f.meant(prefix, p.key.Value)))
+			f.fault(p.key, prefix+safeKey(p.key.Value), "unknown setting%s",
+				didYouMean("", f.suggest(prefix, p.key.Value)))
 		case f.lines[path] != 0: // as a.b and as b below a
 			f.fault(p.key, path, "is set twice, first at line %d", f.lines[path])
 		case path == pathIPFS:
@@ -112,9 +112,9 @@ func (f *fileReader) section(n *yaml.Node, prefix string) {
 	}
 }
 
-// meant guesses which setting an unknown key stands for: a sibling with a similar name, or else the
-// settings of that name in other sections.
-func (f *fileReader) meant(prefix, key string) string {
+// suggest guesses which setting an unknown key stands for: a sibling with a similar name, or else
+// the settings of that name in other sections.
+func (f *fileReader) suggest(prefix, key string) string {
 	var siblings, elsewhere []string
 	for _, s := range f.table {
 		if rest, ok := strings.CutPrefix(s.Path, prefix); ok {
@@ -150,7 +150,7 @@ func (f *fileReader) pairs(n *yaml.Node, prefix string) []pair {
 			continue
 		}
 		if line, twice := lines[key.Value]; twice {
-			f.fault(key, prefix+shownKey(key.Value), "is set twice, first at line %d", line)
+			f.fault(key, prefix+safeKey(key.Value), "is set twice, first at line %d", line)
 			continue
 		}
 		lines[key.Value] = key.Line
@@ -172,9 +172,9 @@ func (f *fileReader) setting(s Setting, n *yaml.Node) {
 			value = reflect.Append(value, reflect.ValueOf(f.scalar(e, s.Path)).Convert(target.Type().Elem()))
 		}
 	case n.Kind == yaml.MappingNode && target.Type() == reflect.TypeFor[map[string]Host]():
-		value = reflect.ValueOf(entries(f, n, s.Path, shownHost, f.host))
+		value = reflect.ValueOf(entries(f, n, s.Path, safeHost, f.host))
 	case n.Kind == yaml.MappingNode && kind == reflect.Map:
-		value = reflect.ValueOf(entries(f, n, s.Path, shownKey, f.scalar))
+		value = reflect.ValueOf(entries(f, n, s.Path, safeKey, f.scalar))
 	default: // lists and maps have a text form too
 		text := f.scalar(n, s.Path)
 		if len(f.faults) == before {

@@ -26,7 +26,7 @@ func (f *fileReader) host(n *yaml.Node, path string) (h Host) {
 		return Host{Kind: f.scalar(n, path)}
 	}
 	for _, p := range f.pairs(n, path+".") {
-		below := path + "." + shownKey(p.key.Value)
+		below := path + "." + safeKey(p.key.Value)
 		switch p.key.Value {
 		case "kind":
 			h.Kind = f.scalar(p.value, below)
@@ -54,7 +54,7 @@ func (f *fileReader) host(n *yaml.Node, path string) (h Host) {
 func checkHosts(fs *faults, setting string, hosts map[string]Host) {
 	for _, name := range sortedKeys(hosts) {
 		h := hosts[name]
-		path := setting + "." + shownHost(name)
+		path := setting + "." + safeHost(name)
 		if problem := hostNameProblem(name); problem != "" {
 			fs.add(path, "%s", problem)
 			continue
@@ -108,12 +108,12 @@ func hostNameProblem(name string) string {
 	return ""
 }
 
-var hostShape = regexp.MustCompile(`^[A-Za-z0-9*._:-]{1,80}$`)
+var hostPattern = regexp.MustCompile(`^[A-Za-z0-9*._:-]{1,80}$`)
 
-// shownHost returns a host name for messages.
-func shownHost(name string) string {
-	if hostShape.MatchString(name) {
+// safeHost returns a host name for messages.
+func safeHost(name string) string {
+	if hostPattern.MatchString(name) {
 		return name
 	}
-	return shownKey(name)
+	return safeKey(name)
 }

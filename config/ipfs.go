@@ -108,19 +108,19 @@ func (m *merger) merge(dst reflect.Value, value any, path string) {
 
 func (m *merger) mergeStruct(dst reflect.Value, settings map[string]any, path string) {
 	for _, key := range sortedKeys(settings) {
-		below := path + "." + shownKey(key)
+		below := path + "." + safeKey(key)
 		if why := refusedIPFS(below); why != "" {
 			m.faults.add(below, "%s", why)
 			continue
 		}
-		if m.known(dst.Type(), key, path) {
+		if m.checkField(dst.Type(), key, path) {
 			m.merge(dst.FieldByName(key), settings[key], below)
 		}
 	}
 }
 
-// known reports whether t has the field. If not, it adds a fault.
-func (m *merger) known(t reflect.Type, key, path string) bool {
+// checkField reports whether t has the field. If not, it adds a fault.
+func (m *merger) checkField(t reflect.Type, key, path string) bool {
 	var names []string
 	for _, sf := range reflect.VisibleFields(t) {
 		if sf.IsExported() && !sf.Anonymous {
@@ -130,7 +130,7 @@ func (m *merger) known(t reflect.Type, key, path string) bool {
 			}
 		}
 	}
-	m.faults.add(path+"."+shownKey(key), "unknown setting of kubo%s",
+	m.faults.add(path+"."+safeKey(key), "unknown setting of kubo%s",
 		didYouMean(path+".", human.Closest(key, names)))
 	return false
 }
@@ -171,7 +171,7 @@ func (m *merger) decode(dst reflect.Value, value any, path string) {
 	if err := json.Unmarshal(data, dst.Addr().Interface()); err != nil {
 		var wrong *json.UnmarshalTypeError
 		if errors.As(err, &wrong) {
-			m.faults.add(path, "must be %s, not %s", want(wrong.Type), jsonKind(wrong.Value))
+			m.faults.add(path, "must be %s, not %s", describeType(wrong.Type), jsonKind(wrong.Value))
 			return
 		}
 		switch dst.Type() {
@@ -201,7 +201,7 @@ func (m *merger) checkNames(t reflect.Type, value any, path string) {
 		for _, key := range sortedKeys(v) {
 			switch {
 			case t.Kind() == reflect.Struct:
-				if m.known(t, key, path) {
+				if m.checkField(t, key, path) {
 					sf, _ := t.FieldByName(key)
 					m.checkNames(sf.Type, v[key], path+"."+key)
 				}
@@ -242,7 +242,7 @@ func deref(t reflect.Type) reflect.Type {
 // kindOf describes a value without showing it.
 func kindOf(value any) string {
 	if kind := reflect.TypeOf(value); !kind.ConvertibleTo(reflect.TypeFor[float64]()) {
-		return want(kind)
+		return describeType(kind)
 	}
 	return "a number"
 }
@@ -255,8 +255,8 @@ func jsonKind(description string) string {
 		"bool": "true or false"}[word], "a "+word)
 }
 
-// want describes the values of a type.
-func want(t reflect.Type) string {
+// describeType describes the values of a type.
+func describeType(t reflect.Type) string {
 	switch kind := t.Kind(); {
 	case kind == reflect.String:
 		return "text"

@@ -58,10 +58,10 @@ func checkCustomRouting(c *kubo.Config, fs *faults) {
 		fs.add("ipfs.Routing.Methods", "%v", err)
 		return
 	}
-	sound := make(map[string]bool)
+	checked := make(map[string]bool)
 	for _, method := range kubo.MethodNameList {
 		if why := routerProblem(c.Routing.Routers, c.Routing.Methods[method].RouterName, nil,
-			sound); why != "" {
+			checked); why != "" {
 			fs.add("ipfs.Routing.Methods."+string(method), "%s", why)
 			routers, _ := json.Marshal(c.Routing.Routers) // they were read from JSON
 			fs.causedBy(why + string(routers))
@@ -71,31 +71,31 @@ func checkCustomRouting(c *kubo.Config, fs *faults) {
 
 // routerProblem checks a router that is part of those in above. sound has the routers that were
 // checked already.
-func routerProblem(all kubo.Routers, name string, above []string, sound map[string]bool) string {
+func routerProblem(all kubo.Routers, name string, above []string, checked map[string]bool) string {
 	router, ok := all[name]
 	switch {
-	case sound[name]:
+	case checked[name]:
 		return ""
 	case !ok:
-		return "needs the router " + shownKey(name) + ", which ipfs.Routing.Routers lacks"
+		return "needs the router " + safeKey(name) + ", which ipfs.Routing.Routers lacks"
 	case slices.Contains(above, name):
-		return "uses the router " + shownKey(name) + ", which contains itself"
+		return "uses the router " + safeKey(name) + ", which contains itself"
 	}
 	switch p := router.Parameters.(type) {
 	case *kubo.HTTPRouterParams:
 		if parseWebURL(p.Endpoint) != nil {
-			return "uses the router " + shownKey(name) + ", whose Endpoint must be a URL"
+			return "uses the router " + safeKey(name) + ", whose Endpoint must be a URL"
 		}
 	case *kubo.ComposableRouterParams:
 		for _, part := range p.Routers {
-			if why := routerProblem(all, part.RouterName, append(above, name), sound); why != "" {
+			if why := routerProblem(all, part.RouterName, append(above, name), checked); why != "" {
 				return why
 			}
 		}
 	case *kubo.DHTRouterParams:
 	default:
-		return "uses the router " + shownKey(name) + ", whose Type kubo does not know"
+		return "uses the router " + safeKey(name) + ", whose Type kubo does not know"
 	}
-	sound[name] = true
+	checked[name] = true
 	return ""
 }

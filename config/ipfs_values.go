@@ -57,8 +57,8 @@ func checkValues(c *kubo.Config) faults {
 	return fs
 }
 
-// texts are the values of one setting, with their parser.
-type texts struct {
+// textSetting are the values of one setting, with their parser.
+type textSetting struct {
 	path  string
 	texts []string
 	format
@@ -88,19 +88,19 @@ func (f format) or(word string) format {
 	}}
 }
 
-// given returns a text as a list, which is empty if the text is.
-func given(text string) []string {
+// nonEmpty returns a text as a list, which is empty if the text is.
+func nonEmpty(text string) []string {
 	if text == "" {
 		return nil
 	}
 	return []string{text}
 }
 
-func addressTexts(c *kubo.Config) []texts {
+func addressTexts(c *kubo.Config) []textSetting {
 	address := formatOf("a multiaddr, such as /ip4/192.0.2.1/tcp/4001", ma.NewMultiaddr)
 	const node = "the multiaddr of a node with its ID, such as /ip4/192.0.2.1/tcp/4001/p2p/ID"
 	filter := format{"a network, such as /ip4/192.0.2.0/ipcidr/24", parseFilter}
-	return []texts{
+	return []textSetting{
 		{"Addresses.Swarm", c.Addresses.Swarm, address},
 		{"Addresses.Announce", c.Addresses.Announce, address},
 		{"Addresses.AppendAnnounce", c.Addresses.AppendAnnounce, address},
@@ -120,44 +120,44 @@ const (
 	wantWebURL = "a URL that begins with https:// or http://"
 )
 
-func otherTexts(c *kubo.Config) []texts {
+func otherTexts(c *kubo.Config) []textSetting {
 	size := format{wantSize, parseKuboSize}
 	duration := formatOf("a duration such as 90m or 24h", time.ParseDuration)
 	web := format{wantWebURL, parseWebURL}
-	all := []texts{
-		{"AutoConf.URL", given(c.AutoConf.URL.WithDefault("")), web},
-		{"AutoTLS.CAEndpoint", given(c.AutoTLS.CAEndpoint.WithDefault("")), web},
-		{"AutoTLS.RegistrationEndpoint", given(c.AutoTLS.RegistrationEndpoint.WithDefault("")), web},
-		{"Datastore.GCPeriod", given(c.Datastore.GCPeriod), duration},
-		{"Datastore.StorageMax", given(c.Datastore.StorageMax), size},
+	all := []textSetting{
+		{"AutoConf.URL", nonEmpty(c.AutoConf.URL.WithDefault("")), web},
+		{"AutoTLS.CAEndpoint", nonEmpty(c.AutoTLS.CAEndpoint.WithDefault("")), web},
+		{"AutoTLS.RegistrationEndpoint", nonEmpty(c.AutoTLS.RegistrationEndpoint.WithDefault("")), web},
+		{"Datastore.GCPeriod", nonEmpty(c.Datastore.GCPeriod), duration},
+		{"Datastore.StorageMax", nonEmpty(c.Datastore.StorageMax), size},
 		{"Gateway.MaxRangeRequestFileSize", sizeText(c.Gateway.MaxRangeRequestFileSize), size},
-		{"HTTPRetrieval.MaxBlockSize", given(c.HTTPRetrieval.MaxBlockSize.WithDefault("")), size},
+		{"HTTPRetrieval.MaxBlockSize", nonEmpty(c.HTTPRetrieval.MaxBlockSize.WithDefault("")), size},
 		{"Import.UnixFSHAMTDirectorySizeThreshold",
 			sizeText(&c.Import.UnixFSHAMTDirectorySizeThreshold), size},
 		{"Internal.UnixFSShardingSizeThreshold",
-			given(c.Internal.UnixFSShardingSizeThreshold.WithDefault("")), size},
+			nonEmpty(c.Internal.UnixFSShardingSizeThreshold.WithDefault("")), size},
 		{"Ipns.DelegatedPublishers", c.Ipns.DelegatedPublishers, web.or(kubo.AutoPlaceholder)},
 		{"Routing.DelegatedRouters", c.Routing.DelegatedRouters, web.or(kubo.AutoPlaceholder)},
 		{"Swarm.ResourceMgr.MaxMemory", sizeText(c.Swarm.ResourceMgr.MaxMemory), size},
 	}
 	for _, name := range sortedKeys(c.API.Authorizations) {
 		if scope := c.API.Authorizations[name]; scope != nil {
-			all = append(all, texts{"API.Authorizations." + name + ".AuthSecret",
-				given(scope.AuthSecret), format{"a token, bearer:TOKEN or basic:USER:PASSWORD",
+			all = append(all, textSetting{"API.Authorizations." + name + ".AuthSecret",
+				nonEmpty(scope.AuthSecret), format{"a token, bearer:TOKEN or basic:USER:PASSWORD",
 					parseAuthSecret}})
 		}
 	}
 	for _, domain := range sortedKeys(c.DNS.Resolvers) {
 		all = append(all,
-			texts{"DNS.Resolvers." + domain, []string{domain},
+			textSetting{"DNS.Resolvers." + domain, []string{domain},
 				format{"under a domain that ends with a dot, such as eth.", parseResolverDomain}},
-			texts{"DNS.Resolvers." + domain, given(c.DNS.Resolvers[domain]),
+			textSetting{"DNS.Resolvers." + domain, nonEmpty(c.DNS.Resolvers[domain]),
 				web.or(kubo.AutoPlaceholder)})
 	}
 	for _, name := range sortedKeys(c.Pinning.RemoteServices) {
 		at, service := "Pinning.RemoteServices."+name, c.Pinning.RemoteServices[name]
-		all = append(all, texts{at + ".API.Endpoint", given(service.API.Endpoint), web},
-			texts{at + ".Policies.MFS.RepinInterval", given(service.Policies.MFS.RepinInterval),
+		all = append(all, textSetting{at + ".API.Endpoint", nonEmpty(service.API.Endpoint), web},
+			textSetting{at + ".Policies.MFS.RepinInterval", nonEmpty(service.Policies.MFS.RepinInterval),
 				duration})
 	}
 	return all
@@ -167,7 +167,7 @@ func sizeText(size *kubo.OptionalBytes) []string {
 	if size == nil {
 		return nil
 	}
-	return given(size.OptionalString.WithDefault(""))
+	return nonEmpty(size.OptionalString.WithDefault(""))
 }
 
 // thousands matches a size whose commas separate groups of three digits.

@@ -33,7 +33,7 @@ func Load(opts LoadOptions) (Config, error) {
 	l := loader{config: Default(opts.Getenv), sources: make(map[string]string)}
 	var fileErr error
 	if path := filePath(opts); path != "" {
-		l.sources[fileItself] = path
+		l.sources[settingsFileKey] = path
 		fileErr = l.loadFile(path)
 	}
 	l.loadEnv(opts.Getenv)
@@ -63,8 +63,8 @@ func filePath(opts LoadOptions) string {
 // maxFileBytes bounds a settings file.
 const maxFileBytes = 1 << 20
 
-// fileItself is the key of the settings file in sources. It is not the path of a setting.
-const fileItself = ""
+// settingsFileKey is the key of the settings file in sources. It is not the path of a setting.
+const settingsFileKey = ""
 
 // loader collects values, their sources and faults.
 type loader struct {
@@ -157,15 +157,15 @@ func noteSources(sources map[string]string, path string, value any, source func(
 	}
 }
 
-// secretShape matches secrets and tokens, but hardly any file name.
-var secretShape = regexp.MustCompile(`^[A-Za-z0-9+=_-]{32,}$`)
+// secretPattern matches secrets and tokens, but hardly any file name.
+var secretPattern = regexp.MustCompile(`^[A-Za-z0-9+=_-]{32,}$`)
 
 // hidePastedSecrets refuses a secret given instead of a file name, before any message can echo it.
 func (l *loader) hidePastedSecrets() {
 	for _, s := range l.config.table() {
 		name, _ := s.field.(*string)
 		if !strings.HasSuffix(s.Path, "secret_file") && !strings.HasSuffix(s.Path, "token_file") ||
-			!secretShape.MatchString(*name) {
+			!secretPattern.MatchString(*name) {
 			continue
 		}
 		if _, err := os.Stat(*name); err != nil {

@@ -130,7 +130,7 @@ func readSecret(inline Secret, setting, file, subject string,
 func (c Config) SecretFiles() []string {
 	files := []string{c.API.AdminTokenFile, c.API.MetricsTokenFile, c.API.TLSKey, c.Cluster.SecretFile,
 		c.Gateway.PurgeTokenFile, c.Gateway.CloudflareTokenFile, c.Access.OIDC.ClientSecretFile}
-	settings := c.sources[fileItself]
+	settings := c.sources[settingsFileKey]
 	for path, source := range c.sources {
 		if strings.HasPrefix(source, filepath.Base(settings)+" line ") && c.isSecret(path) {
 			files = append(files, settings)

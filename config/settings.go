@@ -77,7 +77,7 @@ func (c Config) Reload(next Config) (now Config, changed, waiting []string) {
 	wanted := next.table()
 	for i, s := range now.table() {
 		switch value := wanted[i].value(); {
-		case same(s.value(), value):
+		case equalValues(s.value(), value):
 		case !s.Live, togglesTLS && strings.HasPrefix(s.Path, "api.tls_"):
 			waiting = append(waiting, s.Path)
 		default:
@@ -88,8 +88,8 @@ func (c Config) Reload(next Config) (now Config, changed, waiting []string) {
 	return now, changed, waiting
 }
 
-// same compares values. An empty list or map equals nil.
-func same(a, b reflect.Value) bool {
+// equalValues compares values. An empty list or map equals nil.
+func equalValues(a, b reflect.Value) bool {
 	if k := a.Kind(); (k == reflect.Slice || k == reflect.Map) && a.Len() == 0 && b.Len() == 0 {
 		return true
 	}
@@ -147,16 +147,16 @@ func (c Config) WriteJSON(w io.Writer) error {
 	return nil
 }
 
-// InEffect is a setting with its value as text.
-type InEffect struct {
+// SettingValue is a setting with its value as text.
+type SettingValue struct {
 	Setting
 	Value  string
 	Source string // see [Config.Source]
 }
 
-// InEffect lists every setting with its value. Secrets are redacted.
-func (c Config) InEffect() ([]InEffect, error) {
-	var all []InEffect
+// Values lists every setting with its value. Secrets are redacted.
+func (c Config) Values() ([]SettingValue, error) {
+	var all []SettingValue
 	for _, s := range c.table() {
 		value, err := s.node()
 		if err != nil {
@@ -167,7 +167,7 @@ func (c Config) InEffect() ([]InEffect, error) {
 		if err != nil {
 			return nil, fmt.Errorf("write setting %s: %w", s.Path, err)
 		}
-		all = append(all, InEffect{s, strings.TrimSpace(string(text)), c.Source(s.Path)})
+		all = append(all, SettingValue{s, strings.TrimSpace(string(text)), c.Source(s.Path)})
 	}
 	return all, nil
 }
@@ -180,11 +180,11 @@ func appendPair(into *yaml.Node, key, comment string, value *yaml.Node) {
 // node renders the field's value.
 func (s Setting) node() (*yaml.Node, error) {
 	n := new(yaml.Node)
-	return n, n.Encode(s.written())
+	return n, n.Encode(s.fileValue())
 }
 
-// written returns the field's value in the type that a file has for it.
-func (s Setting) written() any {
+// fileValue returns the field's value in the type that a file has for it.
+func (s Setting) fileValue() any {
 	flag, ok := s.field.(*kuboconfig.Flag)
 	switch {
 	case !ok:

@@ -113,7 +113,7 @@ func splitMap[V any](text string, valueOf func(string) V) (m map[string]V, probl
 			return nil, "must be a list of key=value, separated by commas"
 		}
 		if _, twice := m[key]; twice {
-			return nil, "has the key " + shownKey(key) + " twice"
+			return nil, "has the key " + safeKey(key) + " twice"
 		}
 		if m == nil {
 			m = make(map[string]V)

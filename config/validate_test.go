@@ -248,7 +248,7 @@ func TestExposed(t *testing.T) {
 		"nonsense":            true, "": false,
 	} {
 		if got := len(Config{API: API{Listen: "127.0.0.1:9"},
-			PSA: PSA{Listen: addr}}.Exposed()) > 0; got != want {
+			PSA: PSA{Listen: addr}}.ExposedListeners()) > 0; got != want {
 			t.Errorf("%q is exposed: %t, want %t", addr, got, want)
 		}
 	}

@@ -76,7 +76,7 @@ func (a API) PeerAdd(ctx context.Context, id peer.ID) (*clusterapi.ID, error) {
 	if err != nil {
 		return nil, err
 	}
-	added, err := a.peer.questions.id.Call(ctx, id, struct{}{})
+	added, err := a.peer.methods.id.Call(ctx, id, struct{}{})
 	if err != nil {
 		added = clusterapi.ID{ID: id, Error: fmt.Sprintf("a member, but not reached: %v", err)}
 	}

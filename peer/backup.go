@@ -64,11 +64,11 @@ func (p *Peer) savedState(ctx context.Context, proof []byte, used map[string]uin
 }
 
 // These labels are passed to seal.Sealer.Seal, so that data sealed for one purpose cannot be opened
-// for another. savedPlace is for a backup's confidential values, and savedKeyPlace for the key that
-// encrypts them.
+// for another. backupValueLabel is for a backup's confidential values, and backupKeyLabel for the
+// key that encrypts them.
 const (
-	savedPlace    = "backup value"
-	savedKeyPlace = "backup key"
+	backupValueLabel = "backup value"
+	backupKeyLabel   = "backup key"
 )
 
 // backupSealer returns a function that encrypts the values of one backup for which
@@ -85,13 +85,13 @@ func (p *Peer) backupSealer(ctx context.Context) func(backup.Value) (backup.Valu
 			key := make([]byte, seal.KeyLen)
 			// rand.Read never returns an error: it crashes the process instead.
 			_, _ = rand.Read(key)
-			saved.With = p.secrets.Seal(savedKeyPlace, key)
+			saved.With = p.secrets.Seal(backupKeyLabel, key)
 			if own, err = seal.New(key); err != nil {
 				return saved, err
 			}
 		}
 		plain, err := json.Marshal(v)
-		saved.Sealed = own.Seal(savedPlace, plain)
+		saved.Sealed = own.Seal(backupValueLabel, plain)
 		return saved, err
 	}
 }
@@ -104,7 +104,7 @@ func backupOpener(unseal restore.Unseal) func(backup.Value) (backup.Value, error
 			return saved, nil
 		}
 		if own == nil {
-			key, err := unseal(savedKeyPlace, saved.With)
+			key, err := unseal(backupKeyLabel, saved.With)
 			if err != nil {
 				return v, restore.ErrOtherSecret
 			}
@@ -112,7 +112,7 @@ func backupOpener(unseal restore.Unseal) func(backup.Value) (backup.Value, error
 				return v, err
 			}
 		}
-		plain, err := own.Open(savedPlace, saved.Sealed)
+		plain, err := own.Open(backupValueLabel, saved.Sealed)
 		if err != nil {
 			return v, err
 		}

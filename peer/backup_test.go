@@ -38,7 +38,7 @@ func albumOps(n int) []pinset.Op {
 }
 
 // Records and claims that are committed together are in a backup together, or not at all.
-func TestBackupIsOneMoment(t *testing.T) {
+func TestBackupIsConsistent(t *testing.T) {
 	p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	p.awaitReady()
 	ctx := consensus.AsOperator(t.Context())
@@ -88,7 +88,7 @@ func TestBackupIsOneMoment(t *testing.T) {
 }
 
 // A transaction within a moment decides on the current state. It could never succeed otherwise.
-func TestTransactionWithinAMoment(t *testing.T) {
+func TestTransactionWithinAReadSnapshot(t *testing.T) {
 	p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	p.awaitReady()
 	counter := records.NewTable[struct{ N int }](p.consensus, "counter/")
@@ -97,7 +97,7 @@ func TestTransactionWithinAMoment(t *testing.T) {
 		r.Value.N++
 		return []pinset.Op{counter.Set(r)}, err
 	}
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), waitTimeout)
 	defer cancel()
 	if err := p.InReadSnapshot(ctx, func(ctx context.Context) error {
 		for range 2 {

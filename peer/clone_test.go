@@ -25,7 +25,7 @@ import (
 // refused starts a peer that must end because another process has its identity.
 func refused(t *testing.T, o Options) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), waitTimeout)
 	defer cancel()
 	p, err := Open(ctx, o)
 	if errors.Is(err, members.ErrTwin) {
@@ -65,7 +65,7 @@ func TestCloneIsRefused(t *testing.T) {
 	original.awaitReady()
 
 	original.stop()
-	one.Listen, one.Discovery = addrs[3], fixedPlaces(addrs[:1])
+	one.Listen, one.Discovery = addrs[3], fixedDiscovery(addrs[:1])
 	original = startPeer(t, one)
 	original.awaitReady()
 	original.stop()
@@ -75,11 +75,11 @@ func TestCloneIsRefused(t *testing.T) {
 	clone.awaitReady() // it was there first
 }
 
-// answerGreetings serves the greetings of a host in the place of a peer that has just started.
-func answerGreetings(t *testing.T, h host.Host, answer func(members.Hello) (members.Hello, error)) {
+// serveHellos serves the greetings of a host in the place of a peer that has just started.
+func serveHellos(t *testing.T, h host.Host, reply func(members.Hello) (members.Hello, error)) {
 	e, hello := streamrpc.NewEndpoint(t.Context(), h, "/underlay/peer/2"), streamrpc.JSON[members.Hello]()
 	streamrpc.NewMethod(e, "hello", hello, hello,
-		func(_ context.Context, _ peer.ID, in members.Hello) (members.Hello, error) { return answer(in) })
+		func(_ context.Context, _ peer.ID, in members.Hello) (members.Hello, error) { return reply(in) })
 	streamrpc.NewMethod(e, "life", streamrpc.Empty(), streamrpc.JSON[members.Life](),
 		func(context.Context, peer.ID, struct{}) (members.Life, error) {
 			return members.Life{Process: "copy", Age: time.Nanosecond}, nil
@@ -103,9 +103,9 @@ func TestCloneEndsAtALateRefusal(t *testing.T) {
 	if err := member.closers[service].close(); err != nil {
 		t.Fatal(err)
 	}
-	var greeted atomic.Bool
-	answerGreetings(t, member.host, func(hello members.Hello) (members.Hello, error) {
-		if greeted.Swap(true) {
+	var gotHello atomic.Bool
+	serveHellos(t, member.host, func(hello members.Hello) (members.Hello, error) {
+		if gotHello.Swap(true) {
 			return hello, errors.New("busy")
 		}
 		hello.Process, hello.Twin = "copy", &members.Twin{At: "192.0.2.1", First: true}
@@ -185,21 +185,21 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 // awaitReplaced returns the successor of a copy that the other members must replace. If they were
 // slow, the copy has opened as restored. It then takes its new identity and starts again, as in the
 // daemon. Any other peer is returned unchanged.
-func awaitReplaced(t *testing.T, r *running) *running {
+func awaitReplaced(t *testing.T, r *runningPeer) *runningPeer {
 	t.Helper()
 	o := r.opts
 	if !r.restored {
 		return r
 	}
 	r.expectEnd(ErrReplaced)
-	if err := Succeed(o.Dir, o.Logger); err != nil {
+	if err := SwitchIdentity(o.Dir, o.Logger); err != nil {
 		t.Fatal(err)
 	}
 	return startPeer(t, o)
 }
 
 // awaitAlive waits until a peer is ready, and the others have its greeting.
-func awaitAlive(t *testing.T, p *running, others ...*running) {
+func awaitAlive(t *testing.T, p *runningPeer, others ...*runningPeer) {
 	t.Helper()
 	p.awaitReady()
 	for _, other := range others {

@@ -17,8 +17,8 @@ import (
 // memberTimeout bounds a short call to a member.
 const memberTimeout = 15 * time.Second
 
-// questions are the typed calls to other members that implement IPFS Cluster's API.
-type questions struct {
+// clusterMethods are the typed calls to other members that implement IPFS Cluster's API.
+type clusterMethods struct {
 	id         *link.Method[struct{}, clusterapi.ID]
 	collect    *link.Method[struct{}, clusterapi.RepoGC]
 	recover    *link.Method[clusterapi.Cid, clusterapi.PinInfo]
@@ -26,10 +26,10 @@ type questions struct {
 	size       *link.Method[clusterapi.Cid, uint64]
 }
 
-func (p *Peer) openQuestions(context.Context) error {
+func (p *Peer) openMethods(context.Context) error {
 	const path = "/node/cluster/"
 	a, rpc := p.API(), p.calls.ForClusterRPC(p)
-	p.questions = questions{
+	p.methods = clusterMethods{
 		link.NewMethod(rpc, path+"id", memberTimeout,
 			func(ctx context.Context, _ struct{}) (clusterapi.ID, error) { return a.ID(ctx), nil }),
 		link.NewMethod(rpc, path+"gc", 0,
@@ -48,8 +48,8 @@ func (p *Peer) openQuestions(context.Context) error {
 	return nil
 }
 
-// askAll asks all members. Outside a cluster it fails.
-func askAll[Q, A any](ctx context.Context, p *Peer, q *link.Method[Q, A],
+// callAll asks all members. Outside a cluster it fails.
+func callAll[Q, A any](ctx context.Context, p *Peer, q *link.Method[Q, A],
 	in Q) ([]link.Reply[A], error) {
 	if _, err := p.consensus.RaftConfig.Peers(ctx); err != nil {
 		return nil, err
@@ -60,12 +60,12 @@ func askAll[Q, A any](ctx context.Context, p *Peer, q *link.Method[Q, A],
 // Peers calls f with the description of each member. The description of a member that does not
 // answer has its Error field set.
 func (a API) Peers(ctx context.Context, f func(clusterapi.ID) error) error {
-	answers, err := askAll(ctx, a.peer, a.peer.questions.id, struct{}{})
-	for _, answer := range answers {
-		if answer.Err != nil {
-			answer.Value = clusterapi.ID{ID: answer.ID, Peername: answer.Name, Error: answer.Err.Error()}
+	replies, err := callAll(ctx, a.peer, a.peer.methods.id, struct{}{})
+	for _, reply := range replies {
+		if reply.Err != nil {
+			reply.Value = clusterapi.ID{ID: reply.ID, Peername: reply.Name, Error: reply.Err.Error()}
 		}
-		if err := f(answer.Value); err != nil {
+		if err := f(reply.Value); err != nil {
 			return err
 		}
 	}
@@ -78,16 +78,16 @@ func (a API) RepoGC(ctx context.Context) (clusterapi.GlobalRepoGC, error) {
 	// marks for leftover unencrypted blocks. If Collecting fails, the collection still runs, and the
 	// error is logged.
 	done, recordErr := a.peer.pinset.Resources.Collecting(ctx)
-	answers, err := askAll(ctx, a.peer, a.peer.questions.collect, struct{}{})
+	replies, err := callAll(ctx, a.peer, a.peer.methods.collect, struct{}{})
 	complete := err == nil
-	all := clusterapi.GlobalRepoGC{PeerMap: make(map[string]clusterapi.RepoGC, len(answers))}
-	for _, answer := range answers {
-		if answer.Err != nil {
-			answer.Value = clusterapi.RepoGC{Peer: answer.ID, Peername: answer.Name,
-				Keys: []clusterapi.IPFSRepoGC{}, Error: answer.Err.Error()}
+	all := clusterapi.GlobalRepoGC{PeerMap: make(map[string]clusterapi.RepoGC, len(replies))}
+	for _, reply := range replies {
+		if reply.Err != nil {
+			reply.Value = clusterapi.RepoGC{Peer: reply.ID, Peername: reply.Name,
+				Keys: []clusterapi.IPFSRepoGC{}, Error: reply.Err.Error()}
 		}
-		all.PeerMap[answer.ID.String()] = answer.Value
-		complete = complete && answer.Value.Error == "" && !slices.ContainsFunc(answer.Value.Keys,
+		all.PeerMap[reply.ID.String()] = reply.Value
+		complete = complete && reply.Value.Error == "" && !slices.ContainsFunc(reply.Value.Keys,
 			func(key clusterapi.IPFSRepoGC) bool { return key.Error != "" })
 	}
 	if complete && recordErr == nil {
@@ -110,7 +110,7 @@ func (a API) Recover(ctx context.Context, c clusterapi.Cid) (clusterapi.GlobalPi
 		c = pin.Cid
 		holders := slices.DeleteFunc(slices.Clone(members), pin.IsRemotePin)
 		syncs.Parallel(holders, func(id peer.ID) error {
-			_, err := a.peer.questions.recover.Call(ctx, id, c)
+			_, err := a.peer.methods.recover.Call(ctx, id, c)
 			return err
 		})
 	}
@@ -120,13 +120,13 @@ func (a API) Recover(ctx context.Context, c clusterapi.Cid) (clusterapi.GlobalPi
 
 // RecoverAll retries all failed pins on every member, and calls f with the status of each.
 func (a API) RecoverAll(ctx context.Context, f func(clusterapi.GlobalPinInfo) error) error {
-	answers, err := askAll(ctx, a.peer, a.peer.questions.recoverAll, struct{}{})
+	replies, err := callAll(ctx, a.peer, a.peer.methods.recoverAll, struct{}{})
 	all := make(map[clusterapi.Cid]clusterapi.GlobalPinInfo)
-	for _, answer := range answers {
-		if answer.Err != nil {
-			a.peer.logger.Warn("a member failed to retry its pins", "peer", answer.ID, "error", answer.Err)
+	for _, reply := range replies {
+		if reply.Err != nil {
+			a.peer.logger.Warn("a member failed to retry its pins", "peer", reply.ID, "error", reply.Err)
 		}
-		for _, info := range answer.Value {
+		for _, info := range reply.Value {
 			pin := all[info.Cid]
 			pin.Add(info)
 			all[info.Cid] = pin

@@ -51,7 +51,7 @@ func (p *Peer) Collect(ctx context.Context, removed func(cid.Cid) error) error {
 		p.collections.runs.Add(1)
 		p.NoteRemoval()
 	}()
-	return p.keeper.Collect(ctx, func(c cid.Cid, bytes int) error {
+	return p.maintainer.Collect(ctx, func(c cid.Cid, bytes int) error {
 		// A block's size is never negative, so the conversion is safe.
 		p.collections.freed.Add(uint64(bytes))
 		return removed(c)

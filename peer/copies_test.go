@@ -24,7 +24,7 @@ import (
 
 // staging is a running cluster, and older copies of its disks that cannot reach it by themselves.
 type staging struct {
-	originals []*running
+	originals []*runningPeer
 	refusals  [3]refusalLog // of the originals
 	copies    []Options
 }
@@ -46,7 +46,7 @@ func newStaging(t *testing.T) *staging {
 	in := func(name string, i int, addrs []string) Options {
 		return testOptions(filepath.Join(dir, fmt.Sprint(name, i)), addrs[i], addrs...)
 	}
-	start := func(addrs []string) (peers []*running) {
+	start := func(addrs []string) (peers []*runningPeer) {
 		for i := range addrs {
 			o := in("original", i, addrs)
 			o.Logger = slog.New(slog.NewTextHandler(&s.refusals[i], nil))
@@ -69,14 +69,14 @@ func newStaging(t *testing.T) *staging {
 }
 
 // endServe ends the peer's greetings. Its consensus and its answers go on until stop.
-func (r *running) endServe() {
+func (r *runningPeer) endServe() {
 	r.cancel()
 	r.served <- <-r.served // stop reads the result
 }
 
 // elect starts some copies, and lets them elect a leader. Afterwards they greet nobody, so their
 // consensus is the first to speak on a new connection.
-func (s *staging) elect(t *testing.T, which []int) (copies []*running) {
+func (s *staging) elect(t *testing.T, which []int) (copies []*runningPeer) {
 	eventually(t, "a starting peer chooses a newer term", func() bool {
 		return uint64(time.Now().UnixMilli()) > s.originals[0].Consensus().Term
 	})
@@ -98,7 +98,7 @@ func TestCopiesDoNotDisturbTheirCluster(t *testing.T) {
 	s := newStaging(t)
 	leader := -1
 	eventually(t, "there is a leader", func() bool {
-		leader = slices.IndexFunc(s.originals, func(p *running) bool { return p.consensus.Leads() })
+		leader = slices.IndexFunc(s.originals, func(p *runningPeer) bool { return p.consensus.Leads() })
 		return leader >= 0
 	})
 	for _, row := range []struct {
@@ -124,8 +124,8 @@ func TestCopiesDoNotDisturbTheirCluster(t *testing.T) {
 }
 
 // meet connects copies to an original. No original may take their term or their entries.
-func (s *staging) meet(t *testing.T, copies []*running, reached int) {
-	commit := func(p *running, who string) {
+func (s *staging) meet(t *testing.T, copies []*runningPeer, reached int) {
+	commit := func(p *runningPeer, who string) {
 		root, _ := tree(t, t.Name()+who)
 		eventually(t, who+" commit a pin", func() bool {
 			_, err := p.consensus.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
@@ -136,7 +136,7 @@ func (s *staging) meet(t *testing.T, copies []*running, reached int) {
 	commit(copies[0], "the copies")
 	theirs := copies[0].Consensus().Term
 	disturbed := func() bool {
-		return slices.ContainsFunc(s.originals, func(p *running) bool {
+		return slices.ContainsFunc(s.originals, func(p *runningPeer) bool {
 			return p.Consensus().Term >= theirs
 		})
 	}
@@ -159,8 +159,8 @@ func (s *staging) meet(t *testing.T, copies []*running, reached int) {
 	}
 }
 
-// resetGreetingStreams makes the peer open a new stream for its next greeting to another one.
-func (r *running) resetGreetingStreams(to peer.ID) {
+// resetHelloStreams makes the peer open a new stream for its next greeting to another one.
+func (r *runningPeer) resetHelloStreams(to peer.ID) {
 	for _, conn := range r.host.Network().ConnsToPeer(to) {
 		for _, s := range conn.GetStreams() {
 			if s.Protocol() == "/underlay/peer/2" && time.Since(s.Stat().Opened) > time.Second {
@@ -183,9 +183,9 @@ func TestCopyStopsNoOriginal(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer h.Close()
-	var greetings atomic.Int32
-	answerGreetings(t, h, func(hello members.Hello) (members.Hello, error) {
-		greetings.Add(1)
+	var hellos atomic.Int32
+	serveHellos(t, h, func(hello members.Hello) (members.Hello, error) {
+		hellos.Add(1)
 		hello.Process, hello.Twin = "copy", &members.Twin{At: "192.0.2.1", First: true}
 		return hello, nil
 	})
@@ -197,8 +197,8 @@ func TestCopyStopsNoOriginal(t *testing.T) {
 		for err == nil && len(conn.GetStreams()) < 32 {
 			_, err = conn.NewStream(t.Context())
 		}
-		member.resetGreetingStreams(original.ID())
-		return greetings.Load() > 1 || len(member.served) > 0
+		member.resetHelloStreams(original.ID())
+		return hellos.Load() > 1 || len(member.served) > 0
 	})
 	member.stop() // reports a refusal that has ended it
 }

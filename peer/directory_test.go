@@ -20,7 +20,7 @@ import (
 func TestDirectory(t *testing.T) {
 	const public = "/ip4/45.0.0.1/udp/9/utp" // no node has this transport, so none dials it
 	dir, addrs := t.TempDir(), freePorts(t, 2)
-	start := func(i int) *running {
+	start := func(i int) *runningPeer {
 		o := testOptions(filepath.Join(dir, fmt.Sprint(i)), addrs[i], addrs...)
 		onLoopback := o.ConfigureIPFS
 		o.ConfigureIPFS = func(conf *kuboconfig.Config) error {

@@ -34,7 +34,7 @@ func (p *Peer) filesHeldElsewhere(ctx context.Context) bool {
 		if !p.members.Contacts.Alive(id) {
 			return false
 		}
-		whole, err := p.removals.withFiles.Call(ctx, id, struct{}{})
+		whole, err := p.removals.hasFiles.Call(ctx, id, struct{}{})
 		return err == nil && whole
 	}) {
 		if whole {

@@ -20,38 +20,38 @@ import (
 	"github.com/underlay/underlay/peer/members/genesis"
 )
 
-// listedPlaces are addresses that change.
-type listedPlaces struct {
-	mu    sync.Mutex
-	addrs []string
-	err   error
-	asked int
+// listDiscovery are addresses that change.
+type listDiscovery struct {
+	mu      sync.Mutex
+	addrs   []string
+	err     error
+	lookups int
 }
 
-func (l *listedPlaces) Addrs(context.Context) ([]string, error) {
+func (l *listDiscovery) Addrs(context.Context) ([]string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.asked++
+	l.lookups++
 	return slices.Clone(l.addrs), l.err
 }
 
-func (l *listedPlaces) timesAsked() int {
+func (l *listDiscovery) lookupCount() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.asked
+	return l.lookups
 }
 
-func (l *listedPlaces) set(addrs []string, err error) {
+func (l *listDiscovery) set(addrs []string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.addrs, l.err = addrs, err
 }
 
 // trio returns the options of three peers that share one list of addresses.
-func trio(t *testing.T) (options []Options, list *listedPlaces) {
+func trio(t *testing.T) (options []Options, list *listDiscovery) {
 	t.Helper()
 	dir, addrs := t.TempDir(), freePorts(t, 3)
-	list = &listedPlaces{}
+	list = &listDiscovery{}
 	for i, addr := range addrs {
 		o := testOptions(filepath.Join(dir, fmt.Sprint("peer", i)), addr)
 		o.Discovery, o.Expect = list, len(addrs)
@@ -62,7 +62,7 @@ func trio(t *testing.T) (options []Options, list *listedPlaces) {
 }
 
 // oneCluster waits until all peers are ready, and checks that they are one cluster.
-func oneCluster(t *testing.T, peers ...*running) {
+func oneCluster(t *testing.T, peers ...*runningPeer) {
 	t.Helper()
 	for _, r := range peers {
 		r.awaitReady()
@@ -83,7 +83,7 @@ func TestExpectedPeersFoundACluster(t *testing.T) {
 	list.set(nil, errors.New("no answer"))
 	a, b := startPeer(t, options[0]), startPeer(t, options[1])
 	list.set(addrs[:2], nil)
-	for _, r := range []*running{a, b} {
+	for _, r := range []*runningPeer{a, b} {
 		eventually(t, "it says what it waits for", func() bool {
 			err := r.Ready()
 			return errors.Is(err, consensus.ErrNotMember) &&
@@ -125,7 +125,7 @@ func TestClusterIsFoundedWithoutTheOneThatNamedIt(t *testing.T) {
 	var died, stopped atomic.Bool
 	dead := make(chan string, 1)
 	for i := range options {
-		options[i].FoundingReached = func(context.Context) error {
+		options[i].BeforeFounding = func(context.Context) error {
 			if died.CompareAndSwap(false, true) {
 				dead <- options[i].Name
 			}
@@ -135,7 +135,7 @@ func TestClusterIsFoundedWithoutTheOneThatNamedIt(t *testing.T) {
 			return nil
 		}
 	}
-	peers := make(map[string]*running)
+	peers := make(map[string]*runningPeer)
 	for _, o := range options {
 		peers[o.Name] = startPeer(t, o)
 	}
@@ -146,7 +146,7 @@ func TestClusterIsFoundedWithoutTheOneThatNamedIt(t *testing.T) {
 	}
 	first.stop()
 	stopped.Store(true)
-	rest := make([]*running, 0, 3)
+	rest := make([]*runningPeer, 0, 3)
 	for n, r := range peers {
 		if n != name {
 			rest = append(rest, r)
@@ -156,7 +156,7 @@ func TestClusterIsFoundedWithoutTheOneThatNamedIt(t *testing.T) {
 		r.awaitReady()
 	}
 	i := slices.IndexFunc(options, func(o Options) bool { return o.Name == name })
-	options[i].FoundingReached = nil
+	options[i].BeforeFounding = nil
 	oneCluster(t, append(rest, startPeer(t, options[i]))...)
 }
 
@@ -164,10 +164,10 @@ func TestClusterIsFoundedWithoutTheOneThatNamedIt(t *testing.T) {
 func TestMorePeersThanExpectedFoundOneCluster(t *testing.T) {
 	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 4)
-	peers := make([]*running, len(addrs))
+	peers := make([]*runningPeer, len(addrs))
 	for i, addr := range addrs {
 		o := testOptions(filepath.Join(dir, fmt.Sprint("peer", i)), addr)
-		list := &listedPlaces{}
+		list := &listDiscovery{}
 		list.set([]string{addrs[i], addrs[(i+1)%4], addrs[(i+2)%4]}, nil)
 		o.Discovery, o.Expect = list, 3
 		peers[i] = startPeer(t, o)
@@ -187,7 +187,7 @@ func TestMorePeersThanExpectedFoundOneCluster(t *testing.T) {
 // only a term. They still found the cluster, also after a restart.
 func TestTermIsNoCluster(t *testing.T) {
 	options, _ := trio(t)
-	var peers []*running
+	var peers []*runningPeer
 	for _, o := range options {
 		hearOfTerm(t, o, 2)
 		peers = append(peers, startPeer(t, o))
@@ -255,7 +255,7 @@ func TestRecordDecidesWhoFounds(t *testing.T) {
 	options, _ := trio(t)
 	cell := &memoryCell{down: true}
 	record := genesis.NewRecord(cell)
-	peers := make([]*running, len(options))
+	peers := make([]*runningPeer, len(options))
 	for i := range options {
 		options[i].Record = record
 		peers[i] = startPeer(t, options[i])
@@ -296,17 +296,17 @@ func TestCopiedPeerEnds(t *testing.T) {
 	if err := copyIdentity(one.Dir, copied.Dir); err != nil {
 		t.Fatal(err)
 	}
-	twin, err := Open(consensus.AsOperator(t.Context()), copied)
+	clone, err := Open(consensus.AsOperator(t.Context()), copied)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), waitTimeout)
 	defer cancel()
-	if err := twin.Serve(ctx); !errors.Is(err, members.ErrTwin) ||
+	if err := clone.Serve(ctx); !errors.Is(err, members.ErrTwin) ||
 		!strings.Contains(err.Error(), addrs[0]) {
 		t.Errorf("serve: %v", err)
 	}
-	if err := twin.Close(); err != nil {
+	if err := clone.Close(); err != nil {
 		t.Errorf("close: %v", err)
 	}
 	if err := r.Ready(); err != nil {

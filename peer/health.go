@@ -43,7 +43,7 @@ func (p *Peer) Vitals(ctx context.Context) (api.Vitals, error) {
 	if err != nil {
 		return v, err
 	}
-	v.SetAside, err = p.dir.Damaged()
+	v.SetAside, err = p.dir.SetAsideDirs()
 	if err != nil {
 		return v, fmt.Errorf("look for damaged data: %w", err)
 	}
@@ -55,13 +55,13 @@ func (p *Peer) Vitals(ctx context.Context) (api.Vitals, error) {
 	if err != nil {
 		return v, err
 	}
-	space, err := p.keeper.Space()
+	space, err := p.maintainer.Space()
 	if err != nil {
 		return v, err
 	}
 	v.Disk = api.DiskVitals{
 		Used: repo.RepoSize, Free: repo.StorageMax - min(repo.RepoSize, repo.StorageMax),
-		Garbage: min(repo.RepoSize, p.keeper.Garbage()),
+		Garbage: min(repo.RepoSize, p.maintainer.Garbage()),
 		Cached:  uint64(space.Cached), Repaired: uint64(space.Repaired),
 		Damaged: uint64(space.Missing), FullIn: int64(space.FullIn.Seconds()),
 	}
@@ -92,7 +92,7 @@ func (p *Peer) consensusVitals(ctx context.Context) (v api.ConsensusVitals, err 
 // memory returns the resident memory reported by the kernel, matching the metrics and system tools.
 // If that is unavailable, it uses the Go runtime's count.
 func memory() api.MemoryVitals {
-	m := api.MemoryVitals{Used: resident()}
+	m := api.MemoryVitals{Used: residentBytes()}
 	if m.Used == 0 {
 		samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"},
 			{Name: "/memory/classes/heap/released:bytes"}}
@@ -105,8 +105,9 @@ func memory() api.MemoryVitals {
 	return m
 }
 
-// resident returns the resident memory of this process in bytes, or 0 on systems without /proc.
-func resident() uint64 {
+// residentBytes returns the resident memory of this process in bytes, or 0 on systems without
+// /proc.
+func residentBytes() uint64 {
 	text, err := os.ReadFile("/proc/self/statm")
 	if fields := strings.Fields(string(text)); err == nil && len(fields) > 1 {
 		// If this field from /proc is not a number, pages is 0, which means an unknown size.
@@ -214,7 +215,7 @@ type Stats struct {
 	Received, Sent int64
 	// Messages is the number of messages sent on the private network, by protocol.
 	Messages map[string]uint64
-	Work     disk.IOCounts
+	IO       disk.IOCounts
 }
 
 // CollectionCount counts the finished garbage collections on this peer's node.
@@ -236,12 +237,12 @@ func (p *Peer) Stats() Stats {
 		Collections: CollectionCount{p.collections.runs.Load(), p.collections.freed.Load(),
 			time.Duration(p.collections.nanoseconds.Load())},
 		Received: traffic.TotalIn, Sent: traffic.TotalOut,
-		Messages: p.bandwidth.Messages(), Work: p.work.Counts(), Public: p.publicVitals(),
+		Messages: p.bandwidth.Messages(), IO: p.ioCounters.Counts(), Public: p.publicVitals(),
 	}
 	if volume, _ := disk.Measure(p.opts.Dir); !volume.Unsized {
 		s.Disk = volume
 	}
-	s.Space, _ = p.keeper.Space()
+	s.Space, _ = p.maintainer.Space()
 	if repo, err := p.connector.RepoStat(ctx); err == nil {
 		// The size of the cached blocks is never negative, so the conversion is safe.
 		s.Blocks, s.MaxBlocks = repo.RepoSize+uint64(s.Space.Cached), repo.StorageMax
@@ -258,7 +259,7 @@ func (p *Peer) RepoStat(ctx context.Context) (clusterapi.IPFSRepoStat, error) {
 // until the damaged blocks have been fetched from other peers, or until the fetching stalls.
 func (p *Peer) Verify(ctx context.Context, repair bool, report func(api.BlockCheck)) error {
 	id := p.ID().String()
-	return p.keeper.Verify(ctx, repair, func(v ipfs.Verification) {
+	return p.maintainer.Verify(ctx, repair, func(v ipfs.Verification) {
 		report(api.BlockCheck{Peer: id, Checked: v.Checked, Total: v.Total, Damaged: v.Damaged,
 			Repaired: v.Repaired})
 	})

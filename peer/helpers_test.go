@@ -27,13 +27,13 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// patience bounds waits. It is long enough for a loaded machine.
-const patience = 40 * time.Second
+// waitTimeout bounds waits. It is long enough for a loaded machine.
+const waitTimeout = 40 * time.Second
 
 // eventually polls until ok holds.
 func eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	testkit.Eventually(t, patience, what, ok)
+	testkit.Eventually(t, waitTimeout, what, ok)
 }
 
 func testSecret(n byte) []byte { return bytes.Repeat([]byte{n}, 32) }
@@ -79,7 +79,7 @@ func testLogger() *slog.Logger {
 func testOptions(dir, listen string, peers ...string) Options {
 	var places members.Discovery
 	if len(peers) > 0 {
-		places = fixedPlaces(peers)
+		places = fixedDiscovery(peers)
 	}
 	return Options{
 		Dir: dir, Name: filepath.Base(dir), Listen: listen, Discovery: places, Secret: testSecret(7),
@@ -94,13 +94,13 @@ func testOptions(dir, listen string, peers ...string) Options {
 	}
 }
 
-// fixedPlaces are addresses that never change.
-type fixedPlaces []string
+// fixedDiscovery are addresses that never change.
+type fixedDiscovery []string
 
-func (f fixedPlaces) Addrs(context.Context) ([]string, error) { return f, nil }
+func (f fixedDiscovery) Addrs(context.Context) ([]string, error) { return f, nil }
 
-// running is a peer whose Serve runs.
-type running struct {
+// runningPeer is a peer whose Serve runs.
+type runningPeer struct {
 	*Peer
 	t      testing.TB
 	cancel context.CancelFunc
@@ -109,7 +109,7 @@ type running struct {
 }
 
 // startPeer opens and serves a peer, until stop or the end of the test.
-func startPeer(t testing.TB, o Options) *running {
+func startPeer(t testing.TB, o Options) *runningPeer {
 	t.Helper()
 	p, err := Open(t.Context(), o)
 	if err != nil {
@@ -119,9 +119,9 @@ func startPeer(t testing.TB, o Options) *running {
 }
 
 // servePeer serves an open peer, until stop or the end of the test.
-func servePeer(t testing.TB, p *Peer) *running {
+func servePeer(t testing.TB, p *Peer) *runningPeer {
 	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))
-	r := &running{Peer: p, t: t, cancel: cancel, served: make(chan error, 1)}
+	r := &runningPeer{Peer: p, t: t, cancel: cancel, served: make(chan error, 1)}
 	go func() {
 		serving, ctx := errgroup.WithContext(ctx)
 		serving.Go(func() error { return p.Serve(ctx) })
@@ -135,7 +135,7 @@ func servePeer(t testing.TB, p *Peer) *running {
 }
 
 // stop ends the peer, and checks that this takes no error and not too long.
-func (r *running) stop() {
+func (r *runningPeer) stop() {
 	r.t.Helper()
 	if r.ended {
 		return
@@ -155,7 +155,7 @@ func (r *running) stop() {
 }
 
 // expectEnd waits until Serve ends by itself with an error, and closes the peer.
-func (r *running) expectEnd(want error) {
+func (r *runningPeer) expectEnd(want error) {
 	r.t.Helper()
 	eventually(r.t, "the peer ends", func() bool { return len(r.served) > 0 })
 	err := <-r.served
@@ -166,7 +166,7 @@ func (r *running) expectEnd(want error) {
 	}
 }
 
-func (r *running) awaitReady() {
+func (r *runningPeer) awaitReady() {
 	r.t.Helper()
 	eventually(r.t, "the peer is ready", func() bool { return r.Ready() == nil })
 }
@@ -182,7 +182,7 @@ func tree(t testing.TB, name string) (root, leaf *merkledag.ProtoNode) {
 }
 
 // addTree stores a tree on the peer's node.
-func (r *running) addTree(name string) (root, leaf *merkledag.ProtoNode) {
+func (r *runningPeer) addTree(name string) (root, leaf *merkledag.ProtoNode) {
 	r.t.Helper()
 	root, leaf = tree(r.t, name)
 	for _, n := range []*merkledag.ProtoNode{root, leaf} {
@@ -203,8 +203,8 @@ func openTestDir(t testing.TB, root string) *datadir.Dir {
 	return d
 }
 
-// answerCalls serves the questions of other members until the test ends, as the daemon does.
-func (r *running) answerCalls() {
+// serveCalls serves the questions of other members until the test ends, as the daemon does.
+func (r *runningPeer) serveCalls() {
 	calls, handler := r.Calls()
 	server := &http.Server{Handler: handler}
 	var serving sync.WaitGroup

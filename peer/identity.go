@@ -64,19 +64,19 @@ func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 	o.Logger.Error("this peer cannot continue as the same member; asking the others to replace it "+
 		"with a new one", "error", damage)
 	waiting := func(why error) { o.State.Set(peerstate.State{Phase: peerstate.Starting, Reason: why}) }
-	if err := retire(ctx, o, dir, old, known, waiting); err != nil {
+	if err := requestReplacement(ctx, o, dir, old, known, waiting); err != nil {
 		// Put err last, so that the joined message ends with its advice for the operator.
 		return errors.Join(damage, err)
 	}
-	return succeed(dir, o.Logger)
+	return switchIdentity(dir, o.Logger)
 }
 
-// retire asks the other members to replace this peer's old identity with a new one, and returns nil
-// when they have. If an operator has removed this peer, it passes ErrRemoved to the callback
-// waiting, and keeps asking.
-func retire(ctx context.Context, o Options, dir *datadir.Dir, old *clusterconfig.Identity,
-	known *secrets.Secrets, waiting func(why error)) error {
-	next, err := dir.PrepareSuccession(old.ID)
+// requestReplacement asks the other members to replace this peer's old identity with a new one, and
+// returns nil when they have. If an operator has removed this peer, it passes ErrRemoved to the
+// callback waiting, and keeps asking.
+func requestReplacement(ctx context.Context, o Options, dir *datadir.Dir,
+	old *clusterconfig.Identity, known *secrets.Secrets, waiting func(why error)) error {
+	next, err := dir.NextIdentity(old.ID)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func retire(ctx context.Context, o Options, dir *datadir.Dir, old *clusterconfig
 // awaitReplacement is the only work of a restored peer. It neither pins nor collects, because its
 // pinset is outdated.
 func (p *Peer) awaitReplacement(ctx context.Context) error {
-	err := retire(ctx, p.opts, p.dir, p.identity, p.secrets, p.exclusion.SetRefusal)
+	err := requestReplacement(ctx, p.opts, p.dir, p.identity, p.secrets, p.exclusion.SetRefusal)
 	if ctx.Err() != nil {
 		// The peer is stopping. At its next start it asks for its replacement again.
 		return nil
@@ -95,24 +95,24 @@ func (p *Peer) awaitReplacement(ctx context.Context) error {
 	return cmp.Or(err, ErrReplaced)
 }
 
-// Succeed gives a closed peer its new identity, after Serve has returned ErrReplaced.
-func Succeed(root string, logger *slog.Logger) (err error) {
+// SwitchIdentity gives a closed peer its new identity, after Serve has returned ErrReplaced.
+func SwitchIdentity(root string, logger *slog.Logger) (err error) {
 	dir, err := datadir.Open(root)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
-	return succeed(dir, logger)
+	return switchIdentity(dir, logger)
 }
 
-// succeed moves the old consensus data out of the way, and gives the data directory its new
+// switchIdentity moves the old consensus data out of the way, and gives the data directory its new
 // identity.
-func succeed(dir *datadir.Dir, logger *slog.Logger) error {
+func switchIdentity(dir *datadir.Dir, logger *slog.Logger) error {
 	old, err := dir.Identity()
 	if err != nil {
 		return err
 	}
-	next, err := dir.PrepareSuccession(old.ID)
+	next, err := dir.NextIdentity(old.ID)
 	if err != nil {
 		return err
 	}
@@ -130,8 +130,8 @@ func (p *Peer) endConsensus(err error) {
 	switch {
 	case errors.Is(err, consensus.ErrDiverged):
 		select {
-		case p.foreign <- err:
-		default: // the channel already holds an ErrDiverged, which awaitForeign will read
+		case p.diverged <- err:
+		default: // the channel already holds an ErrDiverged, which awaitDivergence will read
 		}
 	case p.opts.Fatal != nil:
 		p.opts.Fatal(err)
@@ -140,11 +140,12 @@ func (p *Peer) endConsensus(err error) {
 	}
 }
 
-// awaitForeign returns consensus.ErrDiverged when this peer turns out to have applied changes that
-// the cluster has lost. It marks the data directory, so that the peer restarts as a new member.
-func (p *Peer) awaitForeign(ctx context.Context) error {
+// awaitDivergence returns consensus.ErrDiverged when this peer turns out to have applied changes
+// that the cluster has lost. It marks the data directory, so that the peer restarts as a new
+// member.
+func (p *Peer) awaitDivergence(ctx context.Context) error {
 	select {
-	case err := <-p.foreign:
+	case err := <-p.diverged:
 		if markErr := p.dir.MarkForeign(err); markErr != nil {
 			return fmt.Errorf("%v; start again when that is possible: %w", err, markErr)
 		}
@@ -154,10 +155,10 @@ func (p *Peer) awaitForeign(ctx context.Context) error {
 	}
 }
 
-// Vacate takes a closed peer out of its empty cluster, after Serve has returned
+// LeaveEmptyCluster takes a closed peer out of its empty cluster, after Serve has returned
 // members.ErrJoinsOther. The peer keeps its ID and its blocks. If the cluster is no longer empty,
 // Vacate changes nothing and returns consensus.ErrNotEmpty.
-func Vacate(root string, logger *slog.Logger) (err error) {
+func LeaveEmptyCluster(root string, logger *slog.Logger) (err error) {
 	dir, err := datadir.Open(root)
 	if err != nil {
 		return err

@@ -45,7 +45,7 @@ func replaceOnly(t *testing.T, o Options) (next peer.ID) {
 	d := openTestDir(t, o.Dir)
 	ident, err := d.Identity()
 	if err == nil {
-		next, err = d.PrepareSuccession(ident.ID)
+		next, err = d.NextIdentity(ident.ID)
 	}
 	if err == nil {
 		err = members.Retire(consensus.AsOperator(t.Context()),
@@ -63,7 +63,7 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 3)
 	options := make([]Options, 3)
-	peers := make([]*running, 3)
+	peers := make([]*runningPeer, 3)
 	for i, name := range []string{"one", "two", "three"} {
 		options[i] = testOptions(filepath.Join(dir, name), addrs[i], addrs...)
 		peers[i] = startPeer(t, options[i])
@@ -87,7 +87,7 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 	next := replaceOnly(t, options[2])
 
 	again := startPeer(t, options[2])
-	again.answerCalls() // the mover asks it for the size of the pin
+	again.serveCalls() // the mover asks it for the size of the pin
 	again.awaitReady()
 	if again.ID() != next {
 		t.Fatalf("it takes part as %s, not as %s; it was %s", again.ID(), next, old)
@@ -113,7 +113,7 @@ func TestCopyJoinsAnew(t *testing.T) {
 	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 4)
 	options := make([]Options, 3)
-	peers := make([]*running, 3)
+	peers := make([]*runningPeer, 3)
 	for i, name := range []string{"one", "two", "three"} {
 		options[i] = testOptions(filepath.Join(dir, name), addrs[i], addrs[:3]...)
 		peers[i] = startPeer(t, options[i])
@@ -175,7 +175,7 @@ func TestDamagedPeerWithoutOthersWaits(t *testing.T) {
 		!errors.Is(err, consensus.ErrCorrupt) {
 		t.Errorf("alone: %v", err)
 	}
-	options.Discovery = fixedPlaces(addrs)
+	options.Discovery = fixedDiscovery(addrs)
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), 2*time.Second)
 	defer cancel()
 	if _, err := Open(ctx, options); !errors.Is(err, datadir.ErrDamaged) ||
@@ -186,7 +186,7 @@ func TestDamagedPeerWithoutOthersWaits(t *testing.T) {
 	if ident, err := d.Identity(); err != nil || ident.ID != one.ID() {
 		t.Errorf("the identity has changed: %v, %v", ident, err)
 	}
-	if kept, err := d.Damaged(); err != nil || len(kept) > 0 {
+	if kept, err := d.SetAsideDirs(); err != nil || len(kept) > 0 {
 		t.Errorf("set aside: %v, %v", kept, err)
 	}
 }

@@ -43,11 +43,11 @@ func (p *Peer) openMembers(context.Context) error {
 	}
 	p.members, err = members.New(members.Options{
 		Name: p.opts.Name, Version: p.opts.Version, Slot: p.opts.Slot, Machines: p.opts.Machines,
-		Discovery: p.opts.Discovery, Expect: p.opts.Expect, Stays: p.opts.Stays,
+		Discovery: p.opts.Discovery, Expect: p.opts.Expect, Stays: p.opts.KeepCluster,
 		Host: p.host.Host, Admitted: p.host, Key: p.identity.PrivateKey, Secrets: p.secrets.Network,
 		Node: p.node, Consensus: p.consensus, Dir: p.dir.Cluster(),
-		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.Damaged,
-		FoundingReached: p.opts.FoundingReached, Capacity: p.capacity, RepairOldData: p.repairOldData,
+		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.SetAsideDirs,
+		FoundingReached: p.opts.BeforeFounding, Capacity: p.capacity, RepairOldData: p.repairOldData,
 		Exclusion: &p.exclusion, Announces: len(p.opts.Announce) > 0,
 		Tags: p.tags(), Copies: p.opts.copies(), Edge: p.opts.Edge, MaxVoters: p.opts.MaxVoters,
 		Logger: p.logger,
@@ -105,8 +105,9 @@ func (p *Peer) onRemoval() {
 	_ = p.node.PeerHost.Network().Close()
 }
 
-// whyOutside returns an error if this peer is removed, or has not joined a cluster since its start.
-func (p *Peer) whyOutside() error {
+// notMemberError returns an error if this peer is removed, or has not joined a cluster since its
+// start.
+func (p *Peer) notMemberError() error {
 	if why := p.exclusion.Removal(); why != nil {
 		return why
 	}
@@ -132,14 +133,14 @@ func (p *Peer) Handle(pattern string, h http.Handler) { p.routes.Handle(pattern,
 // member's ID; see link.Calls.
 func (p *Peer) Transport() http.RoundTripper { return p.calls.Transport() }
 
-// handoverLimit bounds the transfer of leadership.
-const handoverLimit = 3 * time.Second
+// handoverTimeout bounds the transfer of leadership.
+const handoverTimeout = 3 * time.Second
 
-// Yield hands over leadership if this peer has it, so that the cluster keeps a leader when this
-// peer stops. The peer stays a member and may lead again. Yield blocks until another peer leads,
-// for a few seconds at most.
-func (p *Peer) Yield(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, handoverLimit)
+// YieldLeadership hands over leadership if this peer has it, so that the cluster keeps a leader
+// when this peer stops. The peer stays a member and may lead again. Yield blocks until another peer
+// leads, for a few seconds at most.
+func (p *Peer) YieldLeadership(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, handoverTimeout)
 	defer cancel()
 	return p.consensus.Leadership.Handover(ctx, p.Topology(ctx).PoorSuccessors(p.ID())...)
 }

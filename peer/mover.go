@@ -29,7 +29,7 @@ type rebalanceLine struct {
 func (p *Peer) openMover(context.Context) error {
 	p.mover = mover.New(mover.NewLive(mover.LiveOptions{
 		Link: p, Consensus: p.consensus, Members: p.members, Policy: p.pinset.Policy,
-		Holdings: p.holdings, Reconciler: p.reconciler, Node: p.localPins, Keeper: p.keeper,
+		Holdings: p.holdings, Reconciler: p.reconciler, Node: p.localPins, Keeper: p.maintainer,
 		LostAfter: func() time.Duration { return p.tuning.Load().RepinAfter },
 	}), p.logger)
 	p.Handle("POST "+rebalancePath, http.HandlerFunc(p.serveRebalance))
@@ -47,8 +47,8 @@ func (p *Peer) transfers() *api.Transfers {
 // MoverExhausted is [mover.Mover.Exhausted]. Only the leader may call it.
 func (p *Peer) MoverExhausted(since time.Time) bool { return p.mover.Exhausted(since) }
 
-// Moved counts the changes of holders that this peer has made as the leader.
-func (p *Peer) Moved() mover.Totals { return p.mover.Totals() }
+// TransferTotals counts the changes of holders that this peer has made as the leader.
+func (p *Peer) TransferTotals() mover.Totals { return p.mover.Totals() }
 
 // Rebalance asks the leader to even out the members' disk usage now, see [mover.Mover.Rebalance].
 func (a API) Rebalance(ctx context.Context, dry bool, each func(api.Move) error) error {

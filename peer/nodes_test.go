@@ -16,7 +16,7 @@ import (
 )
 
 // summaryOf returns the status of a pin on its holders, as r reports it.
-func summaryOf(t *testing.T, r *running, c clusterapi.Cid) pinstatus.Summary {
+func summaryOf(t *testing.T, r *runningPeer, c clusterapi.Cid) pinstatus.Summary {
 	t.Helper()
 	pins, err := r.API().Summaries(consensus.AsOperator(t.Context()), []clusterapi.Cid{c})
 	if err != nil {
@@ -48,7 +48,7 @@ func TestSummaries(t *testing.T) {
 		}
 	}
 	absent, _ := tree(t, "asked for by nobody")
-	for _, r := range []*running{a, b} {
+	for _, r := range []*runningPeer{a, b} {
 		eventually(t, "both hold it", func() bool {
 			p := summaryOf(t, r, held)
 			return p.Safe() && p.Held() == 2 && p.Need == 2 && p.Away == 0
@@ -66,7 +66,7 @@ func TestSummaries(t *testing.T) {
 		if p := summaryOf(t, r, clusterapi.NewCid(absent.Cid())); p.Pinned || p.Safe() {
 			t.Errorf("an unpinned CID has %+v", p)
 		}
-		for _, other := range []*running{a, b} {
+		for _, other := range []*runningPeer{a, b} {
 			// Once they have greeted each other.
 			eventually(t, r.opts.Name+" knows the node of "+other.opts.Name, func() bool {
 				nodes, err := r.API().Nodes(consensus.AsOperator(t.Context()))

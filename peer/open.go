@@ -46,7 +46,7 @@ func Open(ctx context.Context, o Options) (*Peer, error) {
 	if !errors.Is(damage, datadir.ErrDamaged) {
 		return p, damage
 	}
-	brief, cancel := context.WithTimeout(ctx, leaderPatience(o))
+	brief, cancel := context.WithTimeout(ctx, leaderTimeout(o))
 	defer cancel()
 	err := replaceIdentity(brief, o, damage)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
@@ -66,8 +66,8 @@ func Open(ctx context.Context, o Options) (*Peer, error) {
 // open opens the parts of a peer. A restored peer only reads its consensus data.
 func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 	p := &Peer{
-		opts: o, logger: o.Logger, requests: logging.Named(o.Logger, logging.Requests),
-		started: time.Now(), foreign: make(chan error, 1), restored: restored,
+		opts: o, logger: o.Logger, requestLogger: logging.Named(o.Logger, logging.Requests),
+		started: time.Now(), diverged: make(chan error, 1), restored: restored,
 	}
 	p.exclusion.OnRemoval = p.onRemoval
 	p.Tune(o.Tuning)
@@ -80,7 +80,7 @@ func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 	for _, open := range []func(context.Context) error{
 		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openIPNS,
 		p.openSettings, p.openReconciler, p.openMembers, p.openCalls, p.openPrefetcher, p.openPins,
-		p.openMover, p.listenToMembers, p.openFiles, p.openPublic, p.openQuestions,
+		p.openMover, p.listenToMembers, p.openFiles, p.openPublic, p.openMethods,
 		p.openRemovals, p.registerResources, p.registerYield, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
@@ -144,7 +144,7 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 		Dir: p.dir.IPFS(), Public: p.opts.Public, Arrange: p.localSettings.Arrange,
 		CloseTimeout: p.opts.CloseTimeout,
 		Logger:       logging.Named(p.logger, logging.Blocks), Space: p.tuning.Load().Space,
-		NoteFailure: p.opts.NoteFailure, Work: &p.work,
+		NoteFailure: p.opts.NoteFailure, Work: &p.ioCounters,
 	})
 	if err != nil {
 		return err
@@ -157,7 +157,7 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 	if p.opts.Fatal != nil {
 		p.localPins.WhenBlocksFail(p.opts.Fatal)
 	}
-	p.keeper = ipfs.NewKeeper(p.node, p.localPins, logging.Named(p.logger, logging.Blocks))
+	p.maintainer = ipfs.NewKeeper(p.node, p.localPins, logging.Named(p.logger, logging.Blocks))
 	return nil
 }
 
@@ -199,12 +199,12 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 			bytes, known, err := p.localPins.Size(ctx, pin, most)
 			return bytes, known && err == nil
 		},
-		NotMemberReason: p.whyOutside,
+		NotMemberReason: p.notMemberError,
 		ExpectsNoLeader: p.expectsNoLeader,
 		ReadOnly:        p.restored,
 		Now:             p.Now,
 		Observe:         p.opts.Observe,
-		IOCounters:      &p.work,
+		IOCounters:      &p.ioCounters,
 		Tracer:          p.opts.Tracer,
 		Fatal:           p.endConsensus,
 	})
@@ -259,7 +259,7 @@ func (p *Peer) openSettings(context.Context) error {
 func (p *Peer) openReconciler(context.Context) error {
 	p.reconciler = reconcile.New(reconcile.Options{
 		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.localPins, Feed: p.consensus,
-		Edge: p.opts.Edge, Workers: p.opts.PinWorkers, Released: p.keeper.Release, Logger: p.logger,
+		Edge: p.opts.Edge, Workers: p.opts.PinWorkers, Released: p.maintainer.Release, Logger: p.logger,
 		Confirmed: func(ctx context.Context, pin clusterapi.Pin, index uint64) bool {
 			return p.holdings.Confirmed(ctx, pin, index)
 		},
@@ -277,7 +277,7 @@ func (p *Peer) openPins(context.Context) error {
 		WithoutEdges: p.members.WithoutEdges,
 		AckReplicas:  func() int { return p.tuning.Load().AckReplicas },
 		Stalled:      func() time.Duration { return p.tuning.Load().AckTimeout },
-		Logger:       p.requests, Tracer: p.opts.Tracer,
+		Logger:       p.requestLogger, Tracer: p.opts.Tracer,
 	})
 	p.onClose("questions about pins", p.holdings.Close)
 	p.pinset = pins.New(pins.Options{
@@ -285,10 +285,10 @@ func (p *Peer) openPins(context.Context) error {
 		SizeOn: func(ctx context.Context, member peer.ID, c clusterapi.Cid) (uint64, error) {
 			ctx, stop := link.UntilSilent(ctx, member, p.members.Contacts.Alive)
 			defer stop()
-			return p.questions.size.Call(ctx, member, c)
+			return p.methods.size.Call(ctx, member, c)
 		},
 		Blocks: p.node.Blockstore, MemberBlocks: p.members.Blocks(), Transport: p.Transport(),
-		Prefetcher: p.prefetcher, EarlyHolders: p.earlyHolders,
+		Prefetcher: p.prefetcher, EarlyHolders: p.prefetchHolders,
 		Holdings: p.holdings, Cluster: p.members.Cluster, Alive: p.members.Contacts.Alive, Now: p.Now,
 		Promise: p.members.Contacts.Promise, Policy: replication.New(p.consensus, p.opts.copies()),
 		AckReplicas: func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
@@ -310,7 +310,7 @@ func (p *Peer) openFiles(context.Context) (err error) {
 		Transport: p.Transport(), Edge: p.opts.Edge, HeldElsewhere: p.filesHeldElsewhere,
 		Alive: p.members.Contacts.Alive, Stores: p.Stores, Hold: p.localPins.HoldAll,
 		Losses: p.localPins.Losses, HasTree: p.localPins.HasTree,
-		Logger: p.logger, Reached: p.opts.FilesReached,
+		Logger: p.logger, Reached: p.opts.OnFilesStep,
 	})
 	if err != nil {
 		return err
@@ -323,7 +323,7 @@ func (p *Peer) openFiles(context.Context) (err error) {
 // registerYield makes Close hand over leadership, so that the other members need no election.
 func (p *Peer) registerYield(context.Context) error {
 	p.onClose("leadership", func() error {
-		if err := p.Yield(context.Background()); err != nil {
+		if err := p.YieldLeadership(context.Background()); err != nil {
 			p.logger.Warn("could not hand over leadership; the others will elect a leader", "error", err)
 		}
 		return nil

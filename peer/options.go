@@ -60,9 +60,9 @@ type Options struct {
 	// State receives this peer's state, see Peer.FollowState. It may be nil.
 	State *peerstate.Tracker
 
-	// Stays keeps this peer in its own empty cluster when it finds another cluster, see
+	// KeepCluster keeps this peer in its own empty cluster when it finds another cluster, see
 	// members.ErrJoinsOther.
-	Stays bool
+	KeepCluster bool
 
 	// SitesDomain is the domain under which each published name has a subdomain. It may be empty.
 	SitesDomain string
@@ -87,10 +87,10 @@ type Options struct {
 	// NoteFailure is called with each error of a block write or of IPNS, before kubo's code loses the
 	// error's type. It gets the request's context, and must return the error. It may be nil.
 	NoteFailure func(context.Context, error) error
-	// FilesReached lets tests abort a change to the files at one of its steps, see files.Options.
-	FilesReached func(context.Context, files.Step) error
-	// FoundingReached lets tests stop a peer before it founds the cluster.
-	FoundingReached func(context.Context) error
+	// OnFilesStep lets tests abort a change to the files at one of its steps, see files.Options.
+	OnFilesStep func(context.Context, files.Step) error
+	// BeforeFounding lets tests stop a peer before it founds the cluster.
+	BeforeFounding func(context.Context) error
 
 	// Fatal must terminate the process. It is called when this peer cannot continue safely, for
 	// example after a failed sync of its log.
@@ -114,8 +114,8 @@ type Tuning struct {
 // Tune replaces the peer's Tuning. Any goroutine may call it.
 func (p *Peer) Tune(t Tuning) {
 	p.tuning.Store(&t)
-	if p.keeper != nil {
-		p.keeper.Limit(t.Space)
+	if p.maintainer != nil {
+		p.maintainer.Limit(t.Space)
 	}
 }
 

@@ -43,24 +43,25 @@ import (
 type Peer struct {
 	opts   Options
 	logger *slog.Logger
-	// requests is the logger for messages about requests (logging.Requests). Package holdings uses it.
-	requests *slog.Logger
-	started  time.Time
+	// requestLogger is the logger for messages about requests (logging.Requests). Package holdings
+	// uses it.
+	requestLogger *slog.Logger
+	started       time.Time
 
-	dir       *datadir.Dir
-	identity  *clusterconfig.Identity
-	secrets   *secrets.Secrets
-	node      *core.IpfsNode
-	host      *link.Admission
-	bandwidth *link.Traffic
-	work      disk.IOCounters
-	consensus *consensus.Consensus
-	keys      *keys.Keys
-	ipns      *ipns.Service
+	dir        *datadir.Dir
+	identity   *clusterconfig.Identity
+	secrets    *secrets.Secrets
+	node       *core.IpfsNode
+	host       *link.Admission
+	bandwidth  *link.Traffic
+	ioCounters disk.IOCounters
+	consensus  *consensus.Consensus
+	keys       *keys.Keys
+	ipns       *ipns.Service
 	// sites is the feature for published names. It is nil until UseSites is called.
 	sites      Sites
 	localPins  *ipfs.LocalPins
-	keeper     ipfs.Keeper
+	maintainer ipfs.Keeper
 	connector  *ipfs.Connector
 	reconciler *reconcile.Reconciler
 	calls      *link.Calls
@@ -74,7 +75,7 @@ type Peer struct {
 	mover      *mover.Mover
 	members    *members.Membership
 	lead       *lead.Selector
-	questions  questions
+	methods    clusterMethods
 	removals   removals
 	tuning     atomic.Pointer[Tuning]
 
@@ -88,9 +89,9 @@ type Peer struct {
 	restored bool
 	// startedEmpty is set if the peer had no cluster data when it was opened.
 	startedEmpty bool
-	// foreign passes a consensus.ErrDiverged to awaitForeign. That error means that this peer has
+	// diverged passes a consensus.ErrDiverged to awaitDivergence. That error means that this peer has
 	// applied changes that the cluster has lost.
-	foreign chan error
+	diverged chan error
 
 	exclusion members.Exclusion // why this peer is in no cluster yet
 	removal   syncs.Broadcast   // wakes FollowState when an operator has removed this peer
@@ -120,7 +121,7 @@ func (p *Peer) Serve(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.members.Serve(ctx) })
-	g.Go(func() error { return p.awaitForeign(ctx) })
+	g.Go(func() error { return p.awaitDivergence(ctx) })
 	g.Go(func() error { return p.reconciler.Serve(ctx) })
 	g.Go(func() error { return p.consensus.MaintainTotals(ctx) })
 	g.Go(func() error { return p.pinset.Serve(ctx) })
@@ -129,9 +130,9 @@ func (p *Peer) Serve(ctx context.Context) error {
 	g.Go(func() error { return p.settings.Serve(ctx) })
 	g.Go(func() error { return p.secrets.Serve(ctx) })
 	g.Go(func() error { return p.files.Serve(ctx) })
-	g.Go(func() error { return p.keeper.WatchRoom(ctx, p.reconciler.RetryFull) })
+	g.Go(func() error { return p.maintainer.WatchRoom(ctx, p.reconciler.RetryFull) })
 	g.Go(func() error {
-		return p.keeper.Serve(ctx, ipfs.Upkeep{DropUnwanted: p.DropUnwanted, Shared: p.sharesStorage,
+		return p.maintainer.Serve(ctx, ipfs.Upkeep{DropUnwanted: p.DropUnwanted, Shared: p.sharesStorage,
 			CheckFiles:  p.files.Check,
 			VerifyEvery: func() time.Duration { return p.tuning.Load().VerifyEvery }})
 	})
@@ -143,8 +144,8 @@ func (p *Peer) Serve(ctx context.Context) error {
 func (p *Peer) LeaderTasks() []leadertask.Task {
 	return []leadertask.Task{
 		p.ipns.Republishing(), p.pinset.Expiring(), p.secrets.Settling(),
-		p.mover.LeaderTask(p.consensus.Leads), p.adoptingCopies(), p.finishingUpgrade(),
-		p.Audit().Trimming(), p.ipns.RecordingNodes(), p.ipns.Delivering(), p.lead.LeaderTask(),
+		p.mover.LeaderTask(p.consensus.Leads), p.adoptCopiesTask(), p.finishUpgradeTask(),
+		p.Audit().TrimTask(), p.ipns.RecordingNodes(), p.ipns.Delivering(), p.lead.LeaderTask(),
 		files.RemotePinning(p.node, p.keys, p.files.Root, p.logger),
 	}
 }
@@ -182,7 +183,7 @@ func (p *Peer) Ready() error {
 	}
 	switch status := p.consensus.Status(); {
 	case !p.consensus.CaughtUp(), p.exclusion.Removal() != nil:
-		return cmp.Or(p.whyOutside(), errors.New("catching up with the cluster"))
+		return cmp.Or(p.notMemberError(), errors.New("catching up with the cluster"))
 	case status.DiskHung:
 		return errors.New("the disk does not answer; check the volume")
 	case status.Leader == "":
@@ -190,6 +191,6 @@ func (p *Peer) Ready() error {
 	case status.LastContact > p.readyLag():
 		return fmt.Errorf("no message from the leader for %s", status.LastContact.Round(time.Millisecond))
 	}
-	return cmp.Or(p.keeper.Reachable(), p.members.Joiner.Misplaced(),
+	return cmp.Or(p.maintainer.Reachable(), p.members.Joiner.Misplaced(),
 		p.members.Book.Recorded(context.Background()))
 }

@@ -26,9 +26,9 @@ import (
 )
 
 // pinned pins like package proxy, and waits for the holders.
-func (r *running) pinned(c cid.Cid, mode clusterapi.PinMode, name string, fetch bool) {
+func (r *runningPeer) pinned(c cid.Cid, mode clusterapi.PinMode, name string, fetch bool) {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), waitTimeout)
 	defer cancel()
 	unlock := r.Node().Blockstore.PinLock(ctx)
 	await, err := r.API().ForNode().PinAndCommit(ctx, c, mode, name, !fetch)
@@ -42,7 +42,7 @@ func (r *running) pinned(c cid.Cid, mode clusterapi.PinMode, name string, fetch 
 }
 
 // committed reads a pin of the pinset.
-func (r *running) committed(c cid.Cid) (clusterapi.Pin, error) {
+func (r *runningPeer) committed(c cid.Cid) (clusterapi.Pin, error) {
 	r.t.Helper()
 	st, err := r.API().ForNode().State(consensus.AsOperator(r.t.Context()))
 	if err != nil {
@@ -51,7 +51,7 @@ func (r *running) committed(c cid.Cid) (clusterapi.Pin, error) {
 	return st.Get(consensus.AsOperator(r.t.Context()), clusterapi.NewCid(c))
 }
 
-func (r *running) local(c cid.Cid) clusterapi.IPFSPinStatus {
+func (r *runningPeer) local(c cid.Cid) clusterapi.IPFSPinStatus {
 	r.t.Helper()
 	status, err := r.localPins.Status(consensus.AsOperator(r.t.Context()), c)
 	if err != nil {
@@ -60,7 +60,7 @@ func (r *running) local(c cid.Cid) clusterapi.IPFSPinStatus {
 	return status
 }
 
-func (r *running) awaitLocal(c cid.Cid, want clusterapi.IPFSPinStatus) {
+func (r *runningPeer) awaitLocal(c cid.Cid, want clusterapi.IPFSPinStatus) {
 	r.t.Helper()
 	eventually(r.t, "the local pin is "+want.ToTrackerStatus().String(),
 		func() bool { return r.local(c) == want })
@@ -265,7 +265,7 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 	b := startPeer(t, testOptions(filepath.Join(dir, "b"), addrs[1], addrs...))
 	a.awaitReady()
 	b.awaitReady()
-	for _, r := range []*running{a, b} {
+	for _, r := range []*runningPeer{a, b} {
 		members, err := r.consensus.RaftConfig.Peers(t.Context())
 		if err != nil || len(members) != 2 {
 			t.Errorf("members according to %s: %v, %v", r.opts.Name, members, err)
@@ -310,7 +310,7 @@ func TestServeRefusesAWrongSecret(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), waitTimeout)
 	defer cancel()
 	if err := p.Serve(ctx); !errors.Is(err, link.ErrSecretDiffers) ||
 		!strings.Contains(err.Error(), addr) || !strings.Contains(err.Error(), "cluster.secret") {
@@ -365,7 +365,7 @@ func TestOpenDialsNobody(t *testing.T) {
 }
 
 // restorePin commits a pin as if from a backup, and removes others.
-func (r *running) restorePin(pin clusterapi.Pin, remove ...clusterapi.Cid) error {
+func (r *runningPeer) restorePin(pin clusterapi.Pin, remove ...clusterapi.Cid) error {
 	return r.pinset.BeginRestore(nil).Commit(consensus.AsOperator(r.t.Context()), pintest.Unowned(pin),
 		remove, func(context.Context, pinset.Claim, uint64, bool) bool { return false })
 }

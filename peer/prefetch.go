@@ -18,14 +18,14 @@ func (p *Peer) openPrefetcher(context.Context) error {
 	}
 	p.prefetcher = prefetch.New(prefetch.Options{Offer: exchange.Offer,
 		Blocks: p.node.Blockstore, Members: p.members.Blocks(), Transport: p.Transport(),
-		NearlyFull: p.keeper.NearlyFull,
+		NearlyFull: p.maintainer.NearlyFull,
 	})
 	return nil
 }
 
-// earlyHolders selects the holders that fetch an upload's blocks while it is still running. It
+// prefetchHolders selects the holders that fetch an upload's blocks while it is still running. It
 // selects only as many as must acknowledge the upload, because more would slow it down.
-func (p *Peer) earlyHolders(holders []peer.ID) []peer.ID {
+func (p *Peer) prefetchHolders(holders []peer.ID) []peer.ID {
 	needed := p.tuning.Load().AckReplicas
 	if slices.Contains(holders, p.ID()) {
 		needed--

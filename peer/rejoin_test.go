@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-func startTrio(t *testing.T, options []Options) (peers []*running) {
+func startTrio(t *testing.T, options []Options) (peers []*runningPeer) {
 	t.Helper()
 	for _, o := range options {
 		peers = append(peers, startPeer(t, o))
@@ -33,10 +33,10 @@ func TestAllPeersMove(t *testing.T) {
 		p.stop()
 		options[i].Listen = moved[i]
 	}
-	asked := list.timesAsked()
+	lookups := list.lookupCount()
 	peers = startTrio(t, options)
 	eventually(t, "the peers have the old addresses", func() bool {
-		return list.timesAsked() >= asked+len(peers)
+		return list.lookupCount() >= lookups+len(peers)
 	})
 	list.set(moved, nil)
 	began := time.Now()
@@ -80,7 +80,7 @@ func TestRemovedPeerWaits(t *testing.T) {
 			})
 			// Open does not return while a damaged peer waits.
 			options[2].State = peerstate.New(peerstate.Starting)
-			started := make(chan *running, 1)
+			started := make(chan *runningPeer, 1)
 			if row.stopped {
 				go func() { started <- startPeer(t, options[2]) }()
 			} else {

@@ -20,9 +20,9 @@ import (
 // list before it reads the other peers' lists. If two members are removed concurrently, at least
 // one check thus sees both removals, and relies on the copies of neither member.
 type removals struct {
-	running   *link.Method[struct{}, []peer.ID]
-	withFiles *link.Method[struct{}, bool]
-	withdraw  *link.Method[struct{}, time.Duration]
+	running  *link.Method[struct{}, []peer.ID]
+	hasFiles *link.Method[struct{}, bool]
+	withdraw *link.Method[struct{}, time.Duration]
 
 	mu  sync.Mutex
 	ids []peer.ID
@@ -32,25 +32,25 @@ func (p *Peer) openRemovals(context.Context) error {
 	r := &p.removals
 	r.running = link.NewMethod(p, "/node/removals", link.CallTimeout,
 		func(context.Context, struct{}) ([]peer.ID, error) {
-			p.keeper.FindLost() // the caller is about to rely on this peer's copies
+			p.maintainer.FindLost() // the caller is about to rely on this peer's copies
 			return r.list(), nil
 		})
-	r.withFiles = link.NewMethod(p, "/node/files/whole", link.CallTimeout,
+	r.hasFiles = link.NewMethod(p, "/node/files/whole", link.CallTimeout,
 		func(ctx context.Context, _ struct{}) (bool, error) { return p.files.Whole(ctx) })
 	r.withdraw = link.NewMethod(p, "/node/withdraw", link.CallTimeout, p.withdraw)
 	return nil
 }
 
-// removalTime is how long a drained peer waits for its removal once Tuning.DrainDelay has passed.
-// Its health checks fail meanwhile, and pass again if it is still a member afterwards.
-const removalTime = 30 * time.Second
+// removalTimeout is how long a drained peer waits for its removal once Tuning.DrainDelay has
+// passed. Its health checks fail meanwhile, and pass again if it is still a member afterwards.
+const removalTimeout = 30 * time.Second
 
 // withdraw makes this peer's health checks fail, and returns how long load balancers need to notice
 // the failure.
 func (p *Peer) withdraw(context.Context, struct{}) (time.Duration, error) {
 	delay := p.tuning.Load().DrainDelay
 	if delay > 0 && p.opts.State != nil {
-		p.opts.State.Withdraw(delay + removalTime)
+		p.opts.State.Withdraw(delay + removalTimeout)
 	}
 	return delay, nil
 }
@@ -70,12 +70,12 @@ func (p *Peer) awaitWithdrawal(ctx context.Context, id peer.ID) error {
 	if err := p.members.AwaitOtherVoters(ctx, id); err != nil {
 		return fmt.Errorf("remove peer %s: %w", id, err)
 	}
-	if err := p.checkDispensable(ctx, id); err != nil {
+	if err := p.checkRemovable(ctx, id); err != nil {
 		return err
 	}
 	delay, err := p.removals.withdraw.Call(ctx, id, struct{}{})
 	if err != nil {
-		return keepMember("cannot take %s out of the load balancers: %w; try again", id, err)
+		return refuseRemoval("cannot take %s out of the load balancers: %w; try again", id, err)
 	}
 	syncs.Sleep(ctx, delay)
 	return ctx.Err()
@@ -113,16 +113,16 @@ func (a API) PeerRemove(ctx context.Context, id peer.ID, force bool) error {
 		if err := p.awaitWithdrawal(ctx, id); err != nil {
 			return err
 		}
-		if err := p.checkDispensable(ctx, id); err != nil {
+		if err := p.checkRemovable(ctx, id); err != nil {
 			return err
 		}
 	}
 	return p.members.RemoveMember(ctx, id)
 }
 
-// checkDispensable returns nil if the other members have all the content of a member.
-func (p *Peer) checkDispensable(ctx context.Context, id peer.ID) error {
-	answers, err := askAll(ctx, p, p.removals.running, struct{}{})
+// checkRemovable returns nil if the other members have all the content of a member.
+func (p *Peer) checkRemovable(ctx context.Context, id peer.ID) error {
+	replies, err := callAll(ctx, p, p.removals.running, struct{}{})
 	if err != nil {
 		return err
 	}
@@ -130,10 +130,10 @@ func (p *Peer) checkDispensable(ctx context.Context, id peer.ID) error {
 	var leaving []peer.ID
 	// Ignore the members that do not answer: an unreachable peer cannot finish a removal that it has
 	// begun.
-	for _, answer := range answers {
-		leaving = append(leaving, answer.Value...)
-		if answer.ID == id {
-			name = answer.Label()
+	for _, reply := range replies {
+		leaving = append(leaving, reply.Value...)
+		if reply.ID == id {
+			name = reply.Label()
 		}
 	}
 	if err := p.consensus.Barrier(ctx); err != nil {
@@ -141,10 +141,10 @@ func (p *Peer) checkDispensable(ctx context.Context, id peer.ID) error {
 	}
 	last, err := p.holdings.LastCopies(ctx, id, leaving)
 	if err != nil {
-		return keepMember("cannot tell whether %s has the last copy of a pin: %w; try again", name, err)
+		return refuseRemoval("cannot tell whether %s has the last copy of a pin: %w; try again", name, err)
 	}
 	if last.Count > 0 {
-		return keepMember("no other peer has confirmed a copy of %s on %s, such as %s; wait until "+
+		return refuseRemoval("no other peer has confirmed a copy of %s on %s, such as %s; wait until "+
 			"their other holders have them, or pin them with more copies",
 			human.Plural(last.Count, "pin"), name, last.Example)
 	}
@@ -153,16 +153,16 @@ func (p *Peer) checkDispensable(ctx context.Context, id peer.ID) error {
 
 // checkFilesElsewhere returns nil if a member that stays has the cluster's files.
 func (p *Peer) checkFilesElsewhere(ctx context.Context, name string, leaving []peer.ID) error {
-	answers, err := askAll(ctx, p, p.removals.withFiles, struct{}{})
+	replies, err := callAll(ctx, p, p.removals.hasFiles, struct{}{})
 	if err != nil {
 		return err
 	}
-	for _, answer := range answers {
-		if answer.Value && !slices.Contains(leaving, answer.ID) {
+	for _, reply := range replies {
+		if reply.Value && !slices.Contains(leaving, reply.ID) {
 			return nil
 		}
 	}
-	return keepMember("no peer besides %s has confirmed a copy of the cluster's files; wait until "+
+	return refuseRemoval("no peer besides %s has confirmed a copy of the cluster's files; wait until "+
 		"another one has fetched them", name)
 }
 
@@ -170,7 +170,7 @@ func (p *Peer) checkFilesElsewhere(ctx context.Context, name string, leaving []p
 // allow it.
 const ForceAdvice = ", or use force=true to remove it anyway"
 
-// keepMember returns the error for a refused removal.
-func keepMember(format string, args ...any) error {
+// refuseRemoval returns the error for a refused removal.
+func refuseRemoval(format string, args ...any) error {
 	return httperr.NeedsForce(fmt.Errorf(format+ForceAdvice, args...))
 }

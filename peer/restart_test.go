@@ -16,9 +16,9 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// road is a proxy, the only way to a node. After a cut its connections stay open but carry nothing,
-// as after a power cut of the other end. New connections work.
-type road struct {
+// tcpRelay is a proxy, the only way to a node. After a cut its connections stay open but carry
+// nothing, as after a power cut of the other end. New connections work.
+type tcpRelay struct {
 	t  testing.TB
 	l  net.Listener
 	to string
@@ -29,20 +29,20 @@ type road struct {
 	copying sync.WaitGroup
 }
 
-// buildRoad opens a road to an address until the test ends.
-func buildRoad(t testing.TB, to string) *road {
+// startRelay opens a road to an address until the test ends.
+func startRelay(t testing.TB, to string) *tcpRelay {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &road{t: t, l: l, to: to, cut: make(chan struct{})}
+	r := &tcpRelay{t: t, l: l, to: to, cut: make(chan struct{})}
 	r.copying.Go(r.serve)
 	t.Cleanup(r.close)
 	return r
 }
 
-func (r *road) serve() {
+func (r *tcpRelay) serve() {
 	for {
 		in, err := r.l.Accept()
 		if err != nil {
@@ -81,14 +81,14 @@ func forward(to, from net.Conn, cut <-chan struct{}) {
 	}
 }
 
-func (r *road) cutOff() {
+func (r *tcpRelay) cutOff() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	close(r.cut)
 	r.cut = make(chan struct{})
 }
 
-func (r *road) close() {
+func (r *tcpRelay) close() {
 	r.l.Close()
 	r.mu.Lock()
 	for _, c := range r.conns {
@@ -98,11 +98,11 @@ func (r *road) close() {
 	r.copying.Wait()
 }
 
-// onRoad makes a road the only way to the peer's node.
-func onRoad(t testing.TB, o *Options) *road {
+// behindRelay makes a road the only way to the peer's node.
+func behindRelay(t testing.TB, o *Options) *tcpRelay {
 	t.Helper()
 	listen := freePorts(t, 1)[0]
-	r := buildRoad(t, listen)
+	r := startRelay(t, listen)
 	o.ConfigureIPFS = func(conf *kuboconfig.Config) error {
 		for addrs, addr := range map[*[]string]string{&conf.Addresses.Swarm: listen,
 			&conf.Addresses.Announce: r.l.Addr().String()} {
@@ -123,7 +123,7 @@ func onRoad(t testing.TB, o *Options) *road {
 
 // keepStreams opens streams on the connections to the other node, because a node prefers the
 // connection with most streams.
-func (r *running) keepStreams(other *running) {
+func (r *runningPeer) keepStreams(other *runningPeer) {
 	r.t.Helper()
 	var conns []network.Conn
 	eventually(r.t, "the nodes are connected", func() bool {
@@ -138,13 +138,13 @@ func (r *running) keepStreams(other *running) {
 }
 
 // fetches checks that the peer's node gets a block that only the other one has.
-func (r *running) fetches(name string, from *running) {
+func (r *runningPeer) fetches(name string, from *runningPeer) {
 	r.t.Helper()
 	root := merkledag.NodeWithData([]byte(name))
 	if err := from.Node().DAG.Add(r.t.Context(), root); err != nil {
 		r.t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), waitTimeout)
 	defer cancel()
 	if _, err := r.Node().DAG.Get(ctx, root.Cid()); err != nil {
 		r.t.Errorf("fetch a block that is %s: %v", name, err)
@@ -158,7 +158,7 @@ func TestNodesOfARestartedPeerMeetAnew(t *testing.T) {
 	dir, addrs := t.TempDir(), freePorts(t, 2)
 	stays, leaves := testOptions(filepath.Join(dir, "stays"), addrs[0], addrs...),
 		testOptions(filepath.Join(dir, "leaves"), addrs[1], addrs...)
-	roads := []*road{onRoad(t, &stays), onRoad(t, &leaves)}
+	roads := []*tcpRelay{behindRelay(t, &stays), behindRelay(t, &leaves)}
 	a, b := startPeer(t, stays), startPeer(t, leaves)
 	a.awaitReady()
 	b.awaitReady()

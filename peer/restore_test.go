@@ -44,7 +44,7 @@ func inlinePin(n int) clusterapi.Pin {
 }
 
 // fillForRestore commits a credential, a value and a pin for each number in a range.
-func (r *running) fillForRestore(ctx context.Context, from, to, step int) {
+func (r *runningPeer) fillForRestore(ctx context.Context, from, to, step int) {
 	var ops []pinset.Op
 	for n := from; n < to; n += step {
 		ops = append(ops, pinset.PinOp(inlinePin(n)),
@@ -57,7 +57,8 @@ func (r *running) fillForRestore(ctx context.Context, from, to, step int) {
 }
 
 // saved returns a backup, and a description of its albums and pins.
-func (r *running) saved(ctx context.Context) (file []byte, summary backup.Summary, state string) {
+func (r *runningPeer) saved(ctx context.Context) (file []byte, summary backup.Summary,
+	state string) {
 	var out, text bytes.Buffer
 	write, err := r.Backup(ctx)
 	if err == nil {

@@ -15,7 +15,7 @@ import (
 func TestMembersTellHowTheyStand(t *testing.T) {
 	checkLeaks(t)
 	dir, addrs := t.TempDir(), freePorts(t, 2)
-	var peers [2]*running
+	var peers [2]*runningPeer
 	for i, name := range []string{"a", "b"} {
 		o := testOptions(filepath.Join(dir, name), addrs[i], addrs...)
 		o.Tags = map[string]string{"zone": name}

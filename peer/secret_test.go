@@ -18,7 +18,7 @@ func TestClusterSecretChanges(t *testing.T) {
 	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 3)
 	options := make([]Options, 3)
-	peers := make([]*running, 3)
+	peers := make([]*runningPeer, 3)
 	for i, name := range []string{"one", "two", "three"} {
 		options[i] = testOptions(filepath.Join(dir, name), addrs[i], addrs...)
 		peers[i] = startPeer(t, options[i])

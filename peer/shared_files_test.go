@@ -23,7 +23,7 @@ import (
 
 // filePeer is a peer that serves its files to the others, and can end at a step of a change.
 type filePeer struct {
-	*running
+	*runningPeer
 	options Options
 	deadly  atomic.Int32 // the step at which it dies, plus one; 0: none
 	died    chan struct{}
@@ -33,7 +33,7 @@ type filePeer struct {
 
 func newFilePeer(t testing.TB, dir, listen string, peers []string) *filePeer {
 	p := &filePeer{options: testOptions(dir, listen, peers...), died: make(chan struct{}, 16)}
-	p.options.FilesReached = func(ctx context.Context, s files.Step) error {
+	p.options.OnFilesStep = func(ctx context.Context, s files.Step) error {
 		if p.deadly.Load() != int32(s)+1 {
 			return nil
 		}
@@ -46,7 +46,7 @@ func newFilePeer(t testing.TB, dir, listen string, peers []string) *filePeer {
 }
 
 func (p *filePeer) start(t testing.TB) {
-	p.running = startPeer(t, p.options)
+	p.runningPeer = startPeer(t, p.options)
 	p.server = &http.Server{Handler: p.Files()}
 	calls, _ := p.Calls()
 	p.served.Go(func() { _ = p.server.Serve(calls) }) // until it is stopped
@@ -57,7 +57,7 @@ func (p *filePeer) start(t testing.TB) {
 func (p *filePeer) stop() {
 	_ = p.server.Close() // it closes the calls, which the peer closes too
 	p.served.Wait()
-	p.running.stop()
+	p.runningPeer.stop()
 }
 
 func startFilePeers(t testing.TB) []*filePeer {
@@ -121,7 +121,7 @@ func (p *filePeer) putInto(ctx context.Context, root *mfs.Root, name string) err
 // shows reports whether the peer's applied tree has a file.
 func (p *filePeer) shows(name string) bool {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(consensus.AsOperator(p.t.Context()), patience)
+	ctx, cancel := context.WithTimeout(consensus.AsOperator(p.t.Context()), waitTimeout)
 	defer cancel()
 	root, release, err := p.Files().Read(ctx, false)
 	if err != nil {
@@ -134,7 +134,7 @@ func (p *filePeer) shows(name string) bool {
 
 // whole returns the root of the peer's applied tree. The error reports blocks that its node lacks.
 func (p *filePeer) whole(ctx context.Context) (cid.Cid, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	if err := p.consensus.Barrier(ctx); err != nil {
 		return cid.Undef, err

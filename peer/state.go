@@ -14,12 +14,13 @@ import (
 const (
 	// stateInterval is how often a peer that is not ready determines its state.
 	stateInterval = 100 * time.Millisecond
-	// leastPatience is the shortest wait for a leader before a peer assumes that there is no majority.
-	leastPatience = 5 * time.Second
+	// minLeaderTimeout is the shortest wait for a leader before a peer assumes that there is no
+	// majority.
+	minLeaderTimeout = 5 * time.Second
 )
 
-// leaderPatience is how long a peer waits for a leader before it assumes that there is no majority.
-func leaderPatience(o Options) time.Duration { return max(leastPatience, 5*o.Heartbeat) }
+// leaderTimeout is how long a peer waits for a leader before it assumes that there is no majority.
+func leaderTimeout(o Options) time.Duration { return max(minLeaderTimeout, 5*o.Heartbeat) }
 
 // phaseFacts are the observations that determine the phase of an open peer.
 type phaseFacts struct {
@@ -28,14 +29,14 @@ type phaseFacts struct {
 	removed bool
 	// restored is set if the peer runs on a copied disk.
 	restored bool
-	// complete is set if the peer has ever caught up with a leader on this disk, even in an earlier
-	// run.
-	complete bool
+	// everCaughtUp is set if the peer has ever caught up with a leader on this disk, even in an
+	// earlier run.
+	everCaughtUp bool
 	// caughtUp is set if the peer has caught up with a leader since its start.
 	caughtUp bool
 	// leader is set if the peer knows a leader.
 	leader bool
-	// leaderless is set if the peer has known no leader for at least leaderPatience.
+	// leaderless is set if the peer has known no leader for at least leaderTimeout.
 	leaderless bool
 	// cutOff is set if the peer is leaderless because it cannot connect to the leader.
 	cutOff error
@@ -46,9 +47,9 @@ func (f phaseFacts) nextPhase(before peerstate.Phase) peerstate.Phase {
 	switch {
 	case f.removed:
 		return peerstate.Removed
-	case !f.complete && !f.leader:
+	case !f.everCaughtUp && !f.leader:
 		return peerstate.Joining
-	case !f.complete:
+	case !f.everCaughtUp:
 		return peerstate.CatchingUp
 	case f.restored:
 		return peerstate.Restored
@@ -84,12 +85,12 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 		_, leaderChanged := p.consensus.Elected()
 		removed := p.removal.Next()
 		f := phaseFacts{removed: p.exclusion.Removal() != nil, restored: p.restored,
-			complete: p.consensus.Complete(), caughtUp: p.consensus.CaughtUp(),
+			everCaughtUp: p.consensus.Complete(), caughtUp: p.consensus.CaughtUp(),
 			leader: p.consensus.HasLeader()}
 		if f.leader {
 			waited = 0
 		}
-		f.leaderless = waited >= leaderPatience(p.opts)
+		f.leaderless = waited >= leaderTimeout(p.opts)
 		if f.leaderless {
 			f.cutOff = p.members.CutOff(ctx)
 		}
@@ -124,7 +125,7 @@ func (p *Peer) setState(f phaseFacts) {
 	before := p.opts.State.Now().Phase
 	now := peerstate.State{Phase: f.nextPhase(before)}
 	if f.removed || now.Phase == peerstate.Joining || now.Phase == peerstate.Restored {
-		now.Reason = p.whyOutside()
+		now.Reason = p.notMemberError()
 	}
 	if now.Phase == peerstate.Joining && now.Reason == nil && f.leaderless {
 		now.Reason = errNeverCaughtUp

@@ -16,13 +16,13 @@ func TestPhaseAfter(t *testing.T) {
 		"it loses the leader": {phaseFacts{leaderless: true},
 			peerstate.CatchingUp, peerstate.Joining},
 		"a copy of such a disk": {phaseFacts{restored: true}, peerstate.Starting, peerstate.Joining},
-		"an old disk gets the log": {phaseFacts{complete: true, leader: true},
+		"an old disk gets the log": {phaseFacts{everCaughtUp: true, leader: true},
 			peerstate.CatchingUp, peerstate.CatchingUp},
-		"it has served without a majority": {phaseFacts{complete: true, leader: true},
+		"it has served without a majority": {phaseFacts{everCaughtUp: true, leader: true},
 			peerstate.NoMajority, peerstate.NoMajority},
-		"it is removed": {phaseFacts{removed: true, complete: true, caughtUp: true, leaderless: true},
+		"it is removed": {phaseFacts{removed: true, everCaughtUp: true, caughtUp: true, leaderless: true},
 			peerstate.NoMajority, peerstate.Removed},
-		"an election begins": {phaseFacts{complete: true, caughtUp: true},
+		"an election begins": {phaseFacts{everCaughtUp: true, caughtUp: true},
 			peerstate.Ready, peerstate.Electing},
 	} {
 		if got := c.facts.nextPhase(c.before); got != c.want {

@@ -34,9 +34,9 @@ func (p *Peer) upgrade(ctx context.Context) *api.Upgrade {
 	return &u
 }
 
-// finishingUpgrade returns the duty that finishes an upgrade a week after all members were
+// finishUpgradeTask returns the duty that finishes an upgrade a week after all members were
 // upgraded.
-func (p *Peer) finishingUpgrade() leadertask.Task {
+func (p *Peer) finishUpgradeTask() leadertask.Task {
 	return leadertask.Task{Name: "finish the upgrade", First: time.Minute, Every: time.Minute,
 		Do: func(ctx context.Context) (more bool, err error) {
 			return false, p.members.FinishDueUpgrade(ctx, p.Now())

@@ -87,7 +87,7 @@ func TestReleaseBeforeThePreviousIsRefused(t *testing.T) {
 	if p.consensus.HasState() {
 		t.Error("the new peer has founded a cluster")
 	}
-	answerGreetings(t, h, func(members.Hello) (members.Hello, error) {
+	serveHellos(t, h, func(members.Hello) (members.Hello, error) {
 		return members.Hello{Node: h.ID(), HasState: true, Capability: capability.Previous}, nil
 	})
 	eventually(t, "the refusal ends", func() bool {

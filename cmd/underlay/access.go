@@ -144,7 +144,7 @@ func accessTerms(conf config.Config, t tokens) accounts.Terms {
 	return accounts.Terms{
 		AdminToken: string(t.admin), MetricsToken: string(t.metrics),
 		Hosts: conf.API.Hosts, Tenants: conf.Access.Tenants,
-		Open: len(conf.Exposed()) == 0 || conf.API.TrustNetwork || conf.API.TLSClientCA != "",
+		Open: len(conf.ExposedListeners()) == 0 || conf.API.TrustNetwork || conf.API.TLSClientCA != "",
 	}
 }
 
@@ -153,7 +153,7 @@ func errNoCredentials(conf config.Config) error {
 		"%s: other hosts can reach this address, but no credentials are configured; set "+
 			"api.admin_token_file (see docs/reference/access.md), listen on 127.0.0.1, or set "+
 			"api.trust_network to let everybody who reaches the address change the cluster",
-		strings.Join(conf.Exposed(), " and "))
+		strings.Join(conf.ExposedListeners(), " and "))
 }
 
 // containerSecrets is the directory of secrets in containers. Other users cannot reach it.
@@ -162,15 +162,15 @@ const containerSecrets = "/run/secrets/"
 // warnOfOpenSecrets warns about secret files that other users of the machine can read.
 func warnOfOpenSecrets(conf config.Config, logger *slog.Logger) {
 	for _, file := range append(conf.SecretFiles(), ownTokenFile(conf)) {
-		if file != "" && !strings.HasPrefix(file, containerSecrets) && othersRead(file) {
+		if file != "" && !strings.HasPrefix(file, containerSecrets) && isWorldReadable(file) {
 			logger.Warn("other users of this machine can read a file with a secret; run: chmod 600 "+file,
 				"file", file)
 		}
 	}
 }
 
-// othersRead reports whether a file is world-readable, and reachable through its directories.
-func othersRead(file string) bool {
+// isWorldReadable reports whether a file is world-readable, and reachable through its directories.
+func isWorldReadable(file string) bool {
 	path := absolute(file)
 	info, err := os.Stat(path)
 	if err != nil || info.Mode().Perm()&0o004 == 0 {

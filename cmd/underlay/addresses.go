@@ -119,8 +119,8 @@ func apiScheme(conf config.Config) string {
 	return "http://"
 }
 
-// reachable returns the address at which this machine reaches a listener.
-func reachable(addr net.Addr) string {
+// localAddr returns the address at which this machine reaches a listener.
+func localAddr(addr net.Addr) string {
 	host, port, err := net.SplitHostPort(addr.String())
 	if err != nil {
 		return addr.String()

@@ -25,36 +25,36 @@ func (d *daemon) writeRunFile() *runfile.Entry {
 	if d.lookup == nil || len(runfile.Dirs(d.lookup)) == 0 {
 		return nil
 	}
-	entry, err := runfile.Announce(runfile.Dirs(d.lookup)[0], d.announced())
+	entry, err := runfile.Announce(runfile.Dirs(d.lookup)[0], d.runFileContent())
 	if err != nil {
 		d.logger.Warn("commands need --api to find this peer", "error", err)
 	}
 	return entry
 }
 
-// announced returns the content of the run file.
-func (d *daemon) announced() runfile.Peer {
-	conf := *d.settings.now.Load()
+// runFileContent returns the content of the run file.
+func (d *daemon) runFileContent() runfile.Peer {
+	conf := *d.settings.current.Load()
 	return runfile.Peer{
 		Name: conf.Name, DataDir: conf.DataDir, PID: os.Getpid(), Cluster: d.clusterID(),
-		API:      apiScheme(conf) + reachable(d.listeners.api.Addr()),
+		API:      apiScheme(conf) + localAddr(d.listeners.api.Addr()),
 		CertFile: absolute(conf.API.TLSCert), TokenFile: absolute(ownTokenFile(conf)),
 		Gateway: cmp.Or(gatewayLinks(conf.Gateway).URL, "http://"+d.listeners.gateway.Addr().String()),
 	}
 }
 
-// reannounce updates the run file.
-func (d *daemon) reannounce() {
+// updateRunFile updates the run file.
+func (d *daemon) updateRunFile() {
 	if d.runFile != nil {
-		_ = d.runFile.Update(d.announced()) // keepAnnounced retries
+		_ = d.runFile.Update(d.runFileContent()) // maintainRunFile retries
 	}
 }
 
-// keepAnnounced updates the run file until ctx ends, because a new member learns the cluster's
+// maintainRunFile updates the run file until ctx ends, because a new member learns the cluster's
 // first secret only after it has joined.
-func (d *daemon) keepAnnounced(ctx context.Context) error {
+func (d *daemon) maintainRunFile(ctx context.Context) error {
 	for syncs.Tick(ctx, time.Second) {
-		d.reannounce()
+		d.updateRunFile()
 	}
 	return nil
 }
@@ -78,29 +78,29 @@ func (d *daemon) clusterID() string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// greetTimeout bounds the wait for the cluster before the greeting.
-const greetTimeout = 5 * time.Second
+// bannerTimeout bounds the wait for the cluster before the greeting.
+const bannerTimeout = 5 * time.Second
 
-// greet prints a greeting on a terminal when the peer is ready, or after greetTimeout.
-func (d *daemon) greet(ctx context.Context) error {
+// printBanner prints a greeting on a terminal when the peer is ready, or after bannerTimeout.
+func (d *daemon) printBanner(ctx context.Context) error {
 	if !cli.IsTerminal(d.stdout) {
 		return nil
 	}
-	for end := time.Now().Add(greetTimeout); d.peer.Ready() != nil && time.Now().Before(end); {
+	for end := time.Now().Add(bannerTimeout); d.peer.Ready() != nil && time.Now().Before(end); {
 		if !syncs.Sleep(ctx, 50*time.Millisecond) {
 			return nil
 		}
 	}
-	_, err := io.WriteString(d.stdout, d.greeting(d.peer.Ready()))
+	_, err := io.WriteString(d.stdout, d.banner(d.peer.Ready()))
 	return err
 }
 
-// greeting describes the peer, with its addresses and some commands to try. notReady is why the
+// banner describes the peer, with its addresses and some commands to try. notReady is why the
 // peer is not ready, or nil.
-func (d *daemon) greeting(notReady error) string {
+func (d *daemon) banner(notReady error) string {
 	conf := d.conf
 	listeners := d.listeners
-	api := apiScheme(conf) + reachable(listeners.api.Addr())
+	api := apiScheme(conf) + localAddr(listeners.api.Addr())
 	network := "private, not connected to the public IPFS network"
 	if conf.PublicNetwork {
 		network = "public; anyone in the IPFS network can find the content of this peer"
@@ -109,7 +109,7 @@ func (d *daemon) greeting(notReady error) string {
 	fmt.Fprintf(&text, "\nunderlay %s, peer %s\n\n", version(), conf.Name)
 	for _, line := range []struct{ name, value string }{
 		{"Console", api + "/ui/"},
-		{"Gateway", "http://" + reachable(listeners.gateway.Addr()) +
+		{"Gateway", "http://" + localAddr(listeners.gateway.Addr()) +
 			reachOf(listeners.gateway.Addr())},
 		{"API", api + reachOf(listeners.api.Addr())},
 		{"Data", conf.DataDir},
@@ -121,9 +121,9 @@ func (d *daemon) greeting(notReady error) string {
 		fmt.Fprintf(&text, "\nThe peer is not in a cluster yet: %v\n", notReady)
 		return text.String()
 	}
-	text.WriteString(cli.Pasteable(d.program, `
+	text.WriteString(cli.ExpandCommands(d.program, `
 Try this in another terminal:
-`+cli.Choice(d.lookup, api)+`  echo "Hello" > hello.txt
+`+cli.UseHint(d.lookup, api)+`  echo "Hello" > hello.txt
   underlay add --name=hello hello.txt
 
 Ctrl-C stops the peer and keeps its data.

@@ -41,19 +41,19 @@ type apis struct {
 	rest     http.Handler
 	private  http.Handler // everything on the private listener, for authorized requests
 	uploads  *upload.Budget
-	expiry   *expiry
+	expiry   *expiryWatcher
 	overview *overview.Collector
 	links    *link.Survey[api.Links]
 }
 
-// errEnding makes load balancers stop sending requests while the peer still serves them.
-var errEnding = errors.New("this peer is about to stop")
+// errStopping makes load balancers stop sending requests while the peer still serves them.
+var errStopping = errors.New("this peer is about to stop")
 
 // readiness returns the check for load balancers, which fails once ending is cancelled.
 func (d *daemon) readiness(ending context.Context) func() error {
 	return func() error {
 		if ending.Err() != nil {
-			return errEnding
+			return errStopping
 		}
 		if err := cmp.Or(d.peer.Ready(), d.state.Withdrawn()); err != nil {
 			if d.loopback != "" {
@@ -76,7 +76,7 @@ func (d *daemon) openCoreAPIs(ending context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	d.overview = overview.New(vitals{p, d}, p, p.API(), d.log(logging.API))
+	d.overview = overview.New(overviewSource{p, d}, p, p.API(), d.log(logging.API))
 	d.links = link.NewSurvey(p, "/node/links", time.Second, p.Links)
 	return nil
 }
@@ -95,7 +95,7 @@ func (d *daemon) completeAPIs(ctx context.Context) error {
 	if d.guard.LocksOut(accessTerms(d.conf, d.tokens)) {
 		return cli.UsageError{Err: errNoCredentials(d.conf)}
 	}
-	d.expiry = &expiry{files: d.certs, problems: d.sites.CertificateProblems, logger: d.logger}
+	d.expiry = &expiryWatcher{files: d.certs, problems: d.sites.CertificateProblems, logger: d.logger}
 	d.rest = rest.New(d.restOptions(ctx))
 	for _, route := range d.routes() {
 		if route.Forwarded {
@@ -104,7 +104,7 @@ func (d *daemon) completeAPIs(ctx context.Context) error {
 	}
 	d.private = proxy.Handler(proxy.Parts{
 		RPC: d.rpc.Clients, REST: d.rest, Features: d.features.handlers(),
-		WebUI: webUI(d.conf, d.peer), Debug: member.LocalOnly(d.debugging()),
+		WebUI: webUI(d.conf, d.peer), Debug: member.LocalOnly(d.debugHandler()),
 		Metrics: member.LocalOnly(d.meter.Handler(d.logger)),
 	})
 	return nil
@@ -152,25 +152,25 @@ func (d *daemon) rpcOptions(ending context.Context) rpc.Options {
 	return o
 }
 
-// vitals adds the daemon's settings, certificates and purges to this peer's vitals.
-type vitals struct {
+// overviewSource adds the daemon's settings, certificates and purges to this peer's vitals.
+type overviewSource struct {
 	*peer.Peer
 	d *daemon
 }
 
 // Vitals implements overview.Self.
-func (s vitals) Vitals(ctx context.Context) (api.Vitals, error) {
+func (s overviewSource) Vitals(ctx context.Context) (api.Vitals, error) {
 	v, err := s.Peer.Vitals(ctx)
 	v.Purges = s.d.purgeVitals()
 	v.Gateway = gatewayURL(s.d.conf.Gateway)
-	v.Expiring = s.d.expiry.soon()
+	v.Expiring = s.d.expiry.expiringSoon()
 	v.Uncertified = s.d.expiry.uncertified()
 	v.SecretDiffers = s.d.settings.secretDiffers(s.Secrets().Network.Current())
 	return v, err
 }
 
 // Cluster implements overview.Self.
-func (s vitals) Cluster(ctx context.Context) (placement.Cluster, error) {
+func (s overviewSource) Cluster(ctx context.Context) (placement.Cluster, error) {
 	return s.API().Membership.Cluster(ctx)
 }
 
@@ -192,9 +192,9 @@ func webUI(conf config.Config, p *peer.Peer) http.Handler {
 	return rpc.WebUI(blocks, rpc.WebUIRelease(), console.Root)
 }
 
-// connect gives the running servers their handlers. It returns the tasks of these servers and
-// of the gateway's HTTPS listener. The private APIs get health checks for load balancers.
-func (d *daemon) connect(s *apiServers) []task {
+// installHandlers gives the running servers their handlers. It returns the tasks of these servers
+// and of the gateway's HTTPS listener. The private APIs get health checks for load balancers.
+func (d *daemon) installHandlers(s *apiServers) []task {
 	dialect := console.Dialect(accounts.Private)
 	guarded := func(h http.Handler) http.Handler {
 		h = d.uploads.Admit(h, d.uploadCost, dialect)

@@ -88,11 +88,11 @@ func addMachineTools(env environment, add func(use, short string, run awsAction)
 func addStackTools(env environment, add func(use, short string, run awsAction)) {
 	add("signal STACK RESOURCE", "Signal to a CloudFormation stack that this machine is ready",
 		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
-			return env.signalled(cloud.Signal(ctx, args[0], args[1]))
+			return env.signalError(cloud.Signal(ctx, args[0], args[1]))
 		})
 	add("fail STACK RESOURCE", "Signal to a CloudFormation stack that this machine cannot start",
 		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
-			return env.signalled(cloud.SignalFailure(ctx, args[0], args[1]))
+			return env.signalError(cloud.SignalFailure(ctx, args[0], args[1]))
 		})
 	add("explain STACK REASON", "Store why this machine does not come up, for the operator",
 		func(ctx context.Context, cloud *aws.Cloud, args []string) error {
@@ -131,14 +131,14 @@ func (e environment) inspectSettings(conf config.Config) error {
 
 // usageIfInvalid gives invalid settings their exit code, so that scripts can tell them apart.
 func usageIfInvalid(err error) error {
-	if invalid, ok := errors.AsType[ownsettings.Invalid](err); ok {
+	if invalid, ok := errors.AsType[ownsettings.InvalidError](err); ok {
 		return wrongSettings(invalid)
 	}
 	return err
 }
 
-// signalled returns the error of a signal. A stack that does not wait is none, as in most boots.
-func (e environment) signalled(err error) error {
+// signalError returns the error of a signal. A stack that does not wait is none, as in most boots.
+func (e environment) signalError(err error) error {
 	if errors.Is(err, aws.ErrNotAwaited) {
 		fmt.Fprintln(e.stderr, err)
 		return nil

@@ -41,9 +41,9 @@ type devCluster struct {
 }
 
 const (
-	devReadyTimeout = 2 * time.Minute
-	devAskTimeout   = 20 * time.Second
-	devStopTimeout  = 15 * time.Second // after the drain delay; then the peers are killed
+	devReadyTimeout  = 2 * time.Minute
+	devPromptTimeout = 20 * time.Second
+	devStopTimeout   = 15 * time.Second // after the drain delay; then the peers are killed
 )
 
 func devCommand(env environment) *cobra.Command {
@@ -104,7 +104,7 @@ func (c *devCluster) run(ctx context.Context) (err error) {
 		stopHint = "Ctrl-C stops all peers and deletes their data. With --dir the data stays."
 	}
 	err = errors.Join(c.supervise(ctx, stopHint), c.stop(), c.removeFile())
-	keep = temporary && c.ready && askToKeep(c.env)
+	keep = temporary && c.ready && promptToKeep(c.env)
 	if keep {
 		c.env.printf("To continue, run:\n  underlay dev --dir %s\nThe system may clear that directory "+
 			"at its next start; move it to keep it longer.\n", c.dir)
@@ -112,8 +112,8 @@ func (c *devCluster) run(ctx context.Context) (err error) {
 	return err
 }
 
-// askToKeep asks whether to keep the data, if a user is at the terminal. No answer means no.
-func askToKeep(env environment) bool {
+// promptToKeep asks whether to keep the data, if a user is at the terminal. No answer means no.
+func promptToKeep(env environment) bool {
 	in, ok := env.stdin.(*os.File)
 	if !ok || !cli.IsTerminal(env.stdout) {
 		return false
@@ -127,7 +127,7 @@ func askToKeep(env environment) bool {
 		syscall.SIGHUP)
 	defer stop()
 	fmt.Fprintf(env.stdout, "Keep the data? Without an answer it is deleted in %s. [y/N] ",
-		devAskTimeout)
+		devPromptTimeout)
 	answer := make(chan string, 1)
 	go func() { // ends with the process at the latest
 		line, _ := bufio.NewReader(in).ReadString('\n')
@@ -137,7 +137,7 @@ func askToKeep(env environment) bool {
 	case line := <-answer:
 		return strings.HasPrefix(strings.ToLower(strings.TrimSpace(line)), "y")
 	case <-ctx.Done():
-	case <-time.After(devAskTimeout):
+	case <-time.After(devPromptTimeout):
 	}
 	fmt.Fprintln(env.stdout)
 	return false
@@ -274,7 +274,7 @@ So do clients of S3, with the settings from:
   underlay s3 key create
 
 Data, settings and logs are in %[6]s.
-`, first.API, cli.Choice(c.env.lookup, first.API), last.PID, last.api, first.rest, c.dir, network)
+`, first.API, cli.UseHint(c.env.lookup, first.API), last.PID, last.api, first.rest, c.dir, network)
 }
 
 // watch reports peers that exit, until ctx ends or none is left.

@@ -26,8 +26,8 @@ const (
 	maxCPU   = time.Minute // longest CPU profile in a report
 )
 
-// debugging serves profiles and diagnostic reports to administrators.
-func (d *daemon) debugging() http.Handler {
+// debugHandler serves profiles and diagnostic reports to administrators.
+func (d *daemon) debugHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle(rpc.ProfilePath, rpc.Profiles())
 	mux.Handle("GET "+diagPath, rpc.OwnSite(http.HandlerFunc(d.serveReport)))
@@ -41,7 +41,7 @@ func (d *daemon) serveReport(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/gzip")
-	if err := d.report(*d.settings.now.Load(), cpu).WriteTo(r.Context(), w); err != nil {
+	if err := d.report(*d.settings.current.Load(), cpu).WriteTo(r.Context(), w); err != nil {
 		panic(http.ErrAbortHandler) // so that clients notice a truncated report
 	}
 }
@@ -50,20 +50,20 @@ func (d *daemon) serveReport(w http.ResponseWriter, r *http.Request) {
 func (d *daemon) report(conf config.Config, cpu time.Duration) diag.Report {
 	here := []string{member.Header, d.peer.ID().String()}
 	parts := append(diag.Process(version(), cpu),
-		diag.Part{Name: "settings.yaml", Within: time.Second,
+		diag.Part{Name: "settings.yaml", Timeout: time.Second,
 			Write: func(_ context.Context, w io.Writer) error { return conf.WriteYAML(w) }},
-		diag.Ask("kubo-config.json", d.rpc.Clients, "POST /api/v0/config/show", here...),
-		diag.Ask("kubo-repo.json", d.rpc.Clients, "POST /api/v0/repo/stat", here...),
-		diag.Ask("kubo-swarm.json", d.rpc.Clients, "POST /api/v0/swarm/peers", here...),
-		diag.Ask("kubo-bitswap.json", d.rpc.Clients, "POST /api/v0/stats/bitswap", here...),
-		diag.Ask("health.json", d.rest, "GET /health"),
-		diag.Ask("consensus.json", d.rest, "GET /health/consensus"),
-		diag.Ask("graph.json", d.rest, "GET /health/graph"),
-		diag.Ask("alerts.json", d.rest, "GET /health/alerts"),
-		diag.Ask("id.json", d.rest, "GET /id"),
-		diag.Ask("peers.json", d.rest, "GET /peers"),
-		diag.Ask("failing-pins.json", d.rest, "GET /pins?filter=error&local=true"),
-		diag.Ask("metrics.txt", d.meter.Handler(slog.New(slog.DiscardHandler)), "GET /metrics"),
+		diag.Request("kubo-config.json", d.rpc.Clients, "POST /api/v0/config/show", here...),
+		diag.Request("kubo-repo.json", d.rpc.Clients, "POST /api/v0/repo/stat", here...),
+		diag.Request("kubo-swarm.json", d.rpc.Clients, "POST /api/v0/swarm/peers", here...),
+		diag.Request("kubo-bitswap.json", d.rpc.Clients, "POST /api/v0/stats/bitswap", here...),
+		diag.Request("health.json", d.rest, "GET /health"),
+		diag.Request("consensus.json", d.rest, "GET /health/consensus"),
+		diag.Request("graph.json", d.rest, "GET /health/graph"),
+		diag.Request("alerts.json", d.rest, "GET /health/alerts"),
+		diag.Request("id.json", d.rest, "GET /id"),
+		diag.Request("peers.json", d.rest, "GET /peers"),
+		diag.Request("failing-pins.json", d.rest, "GET /pins?filter=error&local=true"),
+		diag.Request("metrics.txt", d.meter.Handler(slog.New(slog.DiscardHandler)), "GET /metrics"),
 		diag.Disk(conf.DataDir))
 	if d.logs != nil {
 		parts = append(parts, diag.Text("log.txt", d.logs.Recent))

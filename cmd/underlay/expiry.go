@@ -18,9 +18,9 @@ const (
 	expiryReminder = 24 * time.Hour // between log lines about one certificate
 )
 
-// expiry watches the certificates that the peer does not renew automatically, and the hosts of
-// the gateway that lack one.
-type expiry struct {
+// expiryWatcher watches the certificates that the peer does not renew automatically, and the hosts
+// of the gateway that lack one.
+type expiryWatcher struct {
 	files    *tlsfiles.Reloader // nil: none
 	problems func(context.Context) (late []api.Certificate, missing []string, err error)
 	logger   *slog.Logger
@@ -31,7 +31,7 @@ type expiry struct {
 }
 
 // all returns the watched certificates.
-func (e *expiry) all() (all []api.Certificate) {
+func (e *expiryWatcher) all() (all []api.Certificate) {
 	if e.files != nil {
 		all = e.files.Certificates()
 	}
@@ -41,20 +41,20 @@ func (e *expiry) all() (all []api.Certificate) {
 }
 
 // uncertified returns the gateway's hosts without a certificate.
-func (e *expiry) uncertified() []string {
+func (e *expiryWatcher) uncertified() []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.missing
 }
 
-// soon returns the certificates that need a warning.
-func (e *expiry) soon() []api.Certificate {
+// expiringSoon returns the certificates that need a warning.
+func (e *expiryWatcher) expiringSoon() []api.Certificate {
 	return slices.DeleteFunc(e.all(),
 		func(c api.Certificate) bool { return time.Until(c.End) > expiryWarning })
 }
 
 // Serve logs the certificates that expire soon, until ctx ends.
-func (e *expiry) Serve(ctx context.Context) error {
+func (e *expiryWatcher) Serve(ctx context.Context) error {
 	logged := make(map[api.Certificate]time.Time)
 	for ok := true; ok; ok = syncs.Sleep(ctx, expiryInterval) {
 		if late, missing, err := e.problems(ctx); err == nil { // the leader logs any error
@@ -62,7 +62,7 @@ func (e *expiry) Serve(ctx context.Context) error {
 			e.gateway, e.missing = late, missing
 			e.mu.Unlock()
 		}
-		for _, c := range e.soon() {
+		for _, c := range e.expiringSoon() {
 			if time.Since(logged[c]) < expiryReminder {
 				continue
 			}

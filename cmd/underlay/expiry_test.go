@@ -13,7 +13,7 @@ import (
 func TestExpiringCertificatesAreLogged(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	var log strings.Builder
-	e := expiry{logger: slog.New(slog.NewTextHandler(&log, nil))}
+	e := expiryWatcher{logger: slog.New(slog.NewTextHandler(&log, nil))}
 	e.problems = func(context.Context) ([]api.Certificate, []string, error) {
 		stop()
 		in := func(days time.Duration) time.Time { return time.Now().Add(days * 24 * time.Hour) }
@@ -25,7 +25,7 @@ func TestExpiringCertificatesAreLogged(t *testing.T) {
 	}
 	lines := strings.Split(strings.TrimSpace(log.String()), "\n")
 	if len(lines) != 2 || !strings.Contains(lines[0], "has expired") ||
-		!strings.Contains(lines[1], "name=tomorrow") || len(e.soon()) != 2 || len(e.all()) != 3 {
-		t.Errorf("logged %q; %d of %d expire soon", lines, len(e.soon()), len(e.all()))
+		!strings.Contains(lines[1], "name=tomorrow") || len(e.expiringSoon()) != 2 || len(e.all()) != 3 {
+		t.Errorf("logged %q; %d of %d expire soon", lines, len(e.expiringSoon()), len(e.all()))
 	}
 }

@@ -70,7 +70,9 @@ func (d *daemon) sitesOptions() (sites.Options, error) {
 func (d *daemon) domainSettings() domains.Settings {
 	g := d.conf.Gateway
 	s := domains.Settings{Gateway: gatewayURL(g), Sites: g.SitesDomain, Resolver: g.DNSServer}
-	s.Hosts = func() []string { return slices.Collect(maps.Keys(d.settings.now.Load().Gateway.Hosts)) }
+	s.Hosts = func() []string {
+		return slices.Collect(maps.Keys(d.settings.current.Load().Gateway.Hosts))
+	}
 	s.Subdomains = d.subdomainHosts
 	// Without a port in the gateway's URL, visitors use the standard ports, which may be forwarded.
 	u, err := url.Parse(s.Gateway)
@@ -91,13 +93,13 @@ func (d *daemon) subdomainHosts() []string {
 	if err != nil {
 		return nil // the node is closed
 	}
-	return gateway.SubdomainHosts(node.Gateway, d.settings.now.Load().Gateway.Hosts)
+	return gateway.SubdomainHosts(node.Gateway, d.settings.current.Load().Gateway.Hosts)
 }
 
 func (d *daemon) s3Options() (s3.Options, error) {
 	return s3.Options{Accounts: d.guard, Sites: d.sites, Listens: d.listeners.s3 != nil,
 		Region: d.conf.S3.Region, Domain: d.conf.S3.Domain, Origins: d.conf.S3.CORSOrigins,
-		Proxies:     func() gateway.Trust { return trustedProxies(*d.settings.now.Load()) },
+		Proxies:     func() gateway.Trust { return trustedProxies(*d.settings.current.Load()) },
 		Uploads:     d.uploads,
 		DefaultKind: buckets.Kind(d.conf.S3.Buckets), Logger: d.log(logging.API)}, nil
 }
@@ -108,7 +110,8 @@ func (d *daemon) movesOptions() (moves.Options, error) {
 
 func (d *daemon) backupsOptions() (backups.Options, error) {
 	return backups.Options{Accounts: d.guard, Buckets: d.s3.Buckets(), Logger: d.log(logging.Peer),
-		Settings: func() backups.Settings { return backupSettings(d.settings.now.Load().Backup) }}, nil
+			Settings: func() backups.Settings { return backupSettings(d.settings.current.Load().Backup) }},
+		nil
 }
 
 func backupSettings(c config.Backup) backups.Settings {
@@ -128,7 +131,7 @@ func (d *daemon) consoleOptions() (console.Options, error) {
 	return console.Options{
 		Overview: d.overview.Overview, Sites: d.sites, Buckets: d.s3.Buckets(), Shares: d.s3.Shares(),
 		Commands: d.rpc.Clients, API: http.HandlerFunc(api), Links: d.links.Collect, Hours: hours.Collect,
-		Settings: d.settings.shown, Gateway: gatewayLinks(d.conf.Gateway), Backups: d.backups,
+		Settings: d.settings.forConsole, Gateway: gatewayLinks(d.conf.Gateway), Backups: d.backups,
 		Sessions: d.guard, AccountName: d.guard.AccountName, CannotPublish: d.guard.CannotPublish,
 		Version: version(), Logger: d.log(logging.API),
 	}, nil

@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// roomyHeap is the size to which paceGC lets a small heap grow with garbage.
-	roomyHeap = 112 << 20
-	// gatherSeconds is the target interval between two collections.
-	gatherSeconds = 4
+	// targetHeap is the size to which paceGC lets a small heap grow with garbage.
+	targetHeap = 112 << 20
+	// gcIntervalSeconds is the target interval between two collections.
+	gcIntervalSeconds = 4
 	// limitShare bounds the garbage on small hosts to the memory limit divided by this number.
 	limitShare = 32
 	// defaultPercent is Go's default, which lets the heap double between two collections.
@@ -37,7 +37,7 @@ func paceGC(ctx context.Context, limit int64) {
 	defer tick.Stop()
 	defer debug.SetGCPercent(defaultPercent)
 	var before uint64
-	rate := uint64(roomyHeap) // bytes per second; a starting peer allocates much
+	rate := uint64(targetHeap) // bytes per second; a starting peer allocates much
 	collected := afterCollection()
 	for current, ticked := defaultPercent, false; ; {
 		metrics.Read(samples)
@@ -45,7 +45,7 @@ func paceGC(ctx context.Context, limit int64) {
 			rate, before = allocated-before, allocated
 		}
 		live := samples[1].Value.Uint64() + samples[2].Value.Uint64()
-		if wanted := percent(rate, live, limit); wanted != current {
+		if wanted := gcPercent(rate, live, limit); wanted != current {
 			current = wanted
 			debug.SetGCPercent(current)
 		}
@@ -68,14 +68,14 @@ func afterCollection() <-chan struct{} {
 	return done
 }
 
-// percent returns the GOGC value for the bytes allocated per second and the live bytes. It changes
-// in steps, because each change stops the world.
-func percent(allocated, live uint64, limit int64) int {
+// gcPercent returns the GOGC value for the bytes allocated per second and the live bytes. It
+// changes in steps, because each change stops the world.
+func gcPercent(allocated, live uint64, limit int64) int {
 	least := defaultPercent
 	if live >= largeHeap {
 		least = largePercent
 	}
-	garbage := min(allocated*gatherSeconds, roomyHeap-min(live, roomyHeap))
+	garbage := min(allocated*gcIntervalSeconds, targetHeap-min(live, targetHeap))
 	if limit > 0 {
 		garbage = min(garbage, uint64(limit)/limitShare)
 	}

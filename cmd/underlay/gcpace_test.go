@@ -19,7 +19,7 @@ func TestGCPercentFollowsAllocations(t *testing.T) {
 		{"busy in a small container", 500 * mib, 16 * mib, 512 * mib, 100},
 		{"before the first collection", 500 * mib, 0, 0, 2800},
 	} {
-		if got := percent(c.allocated, c.live, c.limit); got != c.want {
+		if got := gcPercent(c.allocated, c.live, c.limit); got != c.want {
 			t.Errorf("%s: GOGC %d, want %d", c.name, got, c.want)
 		}
 	}

@@ -41,7 +41,7 @@ func openDaemon(t *testing.T, edits ...func(*config.Config)) *daemon {
 func serveUntilCleanup(t *testing.T, conf config.Config, opened func(*daemon)) <-chan struct{} {
 	logger := slog.New(slog.NewTextHandler(testWriter{t, conf.Name}, nil))
 	pr := &process{environment: environment{fatal: failAt(t)}, logger: logger,
-		settings: newSettings(conf, nil, logger), opened: opened}
+		settings: newSettings(conf, nil, logger), onOpen: opened}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() {

@@ -83,7 +83,7 @@ func run(ctx context.Context, args []string, env environment) int {
 		Stderr: env.stderr, Program: env.program}, commands.All()...)
 	err := root.ExecuteContext(ctx)
 	if err != nil {
-		fmt.Fprintln(env.stderr, cli.Pasteable(env.program, "underlay: "+err.Error()))
+		fmt.Fprintln(env.stderr, cli.ExpandCommands(env.program, "underlay: "+err.Error()))
 	}
 	return cli.ExitCode(err)
 }
@@ -133,7 +133,7 @@ func configCommand(env environment) *cobra.Command {
 	}
 	load = withConfig(cmd, env)
 	cmd.Flags().StringVar(&format, "format", "yaml", "print in this `format`: yaml or json")
-	cli.ShowFirst(cmd, "", "config", "format")
+	cli.SetMainFlags(cmd, "", "config", "format")
 	return cmd
 }
 
@@ -143,7 +143,7 @@ func withConfig(cmd *cobra.Command, env environment) func() (config.Config, erro
 	file := cmd.Flags().String("config", "", "settings `file` in YAML ["+config.EnvFile+"]")
 	config.BindFlags(cmd.Flags())
 	if cmd.Name() != "config" {
-		cli.ShowFirst(cmd, "All settings are flags; \"underlay config --help\" lists them.",
+		cli.SetMainFlags(cmd, "All settings are flags; \"underlay config --help\" lists them.",
 			"config", "data-dir", "name", "public-network", "gateway-listen", "api-listen",
 			"cluster-peers", "cluster-secret-file")
 	}
@@ -158,14 +158,14 @@ func withConfig(cmd *cobra.Command, env environment) func() (config.Config, erro
 
 // warnOfVariables warns about environment variables that are probably misspelled settings.
 func (e environment) warnOfVariables() {
-	for _, warning := range config.UnknownVariables(e.environ, cli.Variables()...) {
+	for _, warning := range config.UnknownVariables(e.environ, cli.EnvNames()...) {
 		e.warn(warning)
 	}
 }
 
 // printf prints a text with commands that the user can paste.
 func (e environment) printf(format string, args ...any) {
-	fmt.Fprint(e.stdout, cli.Pasteable(e.program, fmt.Sprintf(format, args...)))
+	fmt.Fprint(e.stdout, cli.ExpandCommands(e.program, fmt.Sprintf(format, args...)))
 }
 
 func (e environment) warn(warning any) { fmt.Fprintln(e.stderr, "underlay: warning:", warning) }

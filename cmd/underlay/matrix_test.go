@@ -27,11 +27,11 @@ var updateMatrix = flag.Bool("update-matrix", false, "write testdata/access-matr
 
 // matrix sends requests to a guard whose handler always succeeds.
 type matrix struct {
-	t       *testing.T
-	guard   *accounts.Guard
-	handler http.Handler
-	asked   int
-	passed  int // requests that reached the handler
+	t        *testing.T
+	guard    *accounts.Guard
+	handler  http.Handler
+	requests int
+	passed   int // requests that reached the handler
 }
 
 const matrixAdmin = "the admin token of the matrix test"
@@ -65,11 +65,11 @@ func forged() map[string]string {
 	}
 }
 
-// ask sends a request. Each has a new address, because wrong credentials are limited by address.
-func (m *matrix) ask(method, path, token, body string) *httptest.ResponseRecorder {
+// send sends a request. Each has a new address, because wrong credentials are limited by address.
+func (m *matrix) send(method, path, token, body string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
-	m.asked++
-	r.RemoteAddr = fmt.Sprintf("10.%d.%d.%d:1", m.asked>>16&255, m.asked>>8&255, m.asked&255)
+	m.requests++
+	r.RemoteAddr = fmt.Sprintf("10.%d.%d.%d:1", m.requests>>16&255, m.requests>>8&255, m.requests&255)
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
@@ -82,10 +82,10 @@ func (m *matrix) ask(method, path, token, body string) *httptest.ResponseRecorde
 func (m *matrix) refuses(c call, token string) bool {
 	m.t.Helper()
 	before := m.passed
-	plain := m.ask(c.method, c.path, token, "").Code
+	plain := m.send(c.method, c.path, token, "").Code
 	r := httptest.NewRequest(c.method, c.path, nil)
-	m.asked++
-	r.RemoteAddr = fmt.Sprintf("10.%d.%d.%d:1", m.asked>>16&255, m.asked>>8&255, m.asked&255)
+	m.requests++
+	r.RemoteAddr = fmt.Sprintf("10.%d.%d.%d:1", m.requests>>16&255, m.requests>>8&255, m.requests&255)
 	for name, value := range forged() {
 		r.Header.Set(name, value)
 	}
@@ -108,7 +108,7 @@ func (m *matrix) refuses(c call, token string) bool {
 // make creates a token.
 func (m *matrix) make(scopes, more string) (id, token string) {
 	m.t.Helper()
-	w := m.ask("POST", "/access/tokens", matrixAdmin, `{"name": "matrix", "scopes": [`+scopes+
+	w := m.send("POST", "/access/tokens", matrixAdmin, `{"name": "matrix", "scopes": [`+scopes+
 		`]`+more+`}`)
 	var made struct{ ID, Token string }
 	if err := json.Unmarshal(w.Body.Bytes(), &made); err != nil || w.Code != http.StatusCreated {
@@ -121,14 +121,14 @@ func (m *matrix) make(scopes, more string) (id, token string) {
 func (m *matrix) bad() map[string]string {
 	m.t.Helper()
 	revoked, revokedToken := m.make(`"admin"`, "")
-	if w := m.ask("DELETE", "/access/tokens/"+revoked, matrixAdmin,
+	if w := m.send("DELETE", "/access/tokens/"+revoked, matrixAdmin,
 		""); w.Code != http.StatusNoContent {
 		m.t.Fatalf("revoke: %d %s", w.Code, w.Body)
 	}
 	_, expired := m.make(`"admin"`, `, "expires": "`+time.Now().Add(time.Second).UTC().Format(
 		time.RFC3339Nano)+`"`)
 	testkit.Eventually(m.t, proxytest.Patience, "a token expires", func() bool {
-		return m.ask("GET", "/id", expired, "").Code == http.StatusUnauthorized
+		return m.send("GET", "/id", expired, "").Code == http.StatusUnauthorized
 	})
 	return map[string]string{
 		"none": "", "wrong": "ul_" + strings.Repeat("0", 64), "expired": expired, "revoked": revokedToken,
@@ -264,7 +264,7 @@ func (m *matrix) cell(c call, token string) string {
 	if c.name != "POST /token" { // the guard itself answers it
 		m.refuses(c, token)
 	}
-	w := m.ask(c.method, c.path, token, "")
+	w := m.send(c.method, c.path, token, "")
 	switch {
 	case w.Code == http.StatusUnauthorized:
 		m.t.Errorf("%s: unknown credential: %s", c.name, w.Body)

@@ -26,9 +26,9 @@ func memoryLimit(root fs.FS) int64 {
 		}
 		switch {
 		case parts[1] == "":
-			least = min(least, upwards(root, "sys/fs/cgroup", parts[2], "memory.max", "memory.high"))
+			least = min(least, lowestLimit(root, "sys/fs/cgroup", parts[2], "memory.max", "memory.high"))
 		case parts[1] == "memory":
-			least = min(least, upwards(root, "sys/fs/cgroup/memory", parts[2], "memory.limit_in_bytes"))
+			least = min(least, lowestLimit(root, "sys/fs/cgroup/memory", parts[2], "memory.limit_in_bytes"))
 		}
 	}
 	// Version 1 reports a number near the maximum if there is no limit.
@@ -38,8 +38,8 @@ func memoryLimit(root fs.FS) int64 {
 	return least
 }
 
-// upwards returns the lowest number in the named files of a group and all its ancestors.
-func upwards(root fs.FS, mount, group string, names ...string) int64 {
+// lowestLimit returns the lowest number in the named files of a group and all its ancestors.
+func lowestLimit(root fs.FS, mount, group string, names ...string) int64 {
 	least := int64(math.MaxInt64)
 	for {
 		for _, name := range names {

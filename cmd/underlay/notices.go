@@ -14,9 +14,9 @@ import (
 const (
 	// noticeInterval is the polling interval that EC2 recommends.
 	noticeInterval = 5 * time.Second
-	// stopLimit bounds the attempts to complete the lifecycle hook, from the start of the shutdown.
+	// hookTimeout bounds the attempts to complete the lifecycle hook, from the start of the shutdown.
 	// systemd kills the peer after 90 s.
-	stopLimit = 75 * time.Second
+	hookTimeout = 75 * time.Second
 )
 
 // machine is the EC2 instance of this peer.
@@ -101,14 +101,14 @@ func (w *noticeWatcher) react(ctx context.Context, n aws.Notice, stop func(),
 
 // Stopped completes the lifecycle hook of the machine's auto scaling group, if there is one. Call
 // it after the peer has stopped and Serve has returned. The group accepts the call only after the
-// load balancers have deregistered the machine, so Stopped retries until stopLimit. After that, the
-// group waits for the hook to time out.
+// load balancers have deregistered the machine, so Stopped retries until hookTimeout. After that,
+// the group waits for the hook to time out.
 func (w *noticeWatcher) Stopped(ctx context.Context) {
 	if !w.seen[aws.Termination] {
 		return
 	}
 	ctx = context.WithoutCancel(ctx)
-	trying, cancel := context.WithDeadline(ctx, w.stopped.Add(stopLimit))
+	trying, cancel := context.WithDeadline(ctx, w.stopped.Add(hookTimeout))
 	defer cancel()
 	for {
 		err := w.machine.CompleteTermination(ctx)

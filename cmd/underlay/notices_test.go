@@ -13,8 +13,8 @@ import (
 	"github.com/underlay/underlay/internal/aws"
 )
 
-// doomed is a machine that gets notices over time.
-type doomed struct {
+// fakeMachine is a machine that gets notices over time.
+type fakeMachine struct {
 	began     time.Time
 	notices   map[time.Duration]aws.NoticeKind // by their start
 	fails     func(since time.Duration) bool
@@ -22,7 +22,7 @@ type doomed struct {
 	accepts   time.Duration // start of the time in which the group accepts the completion
 }
 
-func (d *doomed) Notices(context.Context) (notices []aws.Notice, err error) {
+func (d *fakeMachine) Notices(context.Context) (notices []aws.Notice, err error) {
 	since := time.Since(d.began)
 	if d.fails != nil && d.fails(since) {
 		return nil, errors.New("no answer")
@@ -35,7 +35,7 @@ func (d *doomed) Notices(context.Context) (notices []aws.Notice, err error) {
 	return notices, nil
 }
 
-func (d *doomed) CompleteTermination(context.Context) error {
+func (d *fakeMachine) CompleteTermination(context.Context) error {
 	d.completed++
 	if time.Since(d.began) < d.accepts {
 		return errors.New("no active lifecycle action")
@@ -63,7 +63,7 @@ func TestWatchActsOnCloudNotices(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var log strings.Builder
-				m := &doomed{began: time.Now(), notices: c.notices}
+				m := &fakeMachine{began: time.Now(), notices: c.notices}
 				w := newNoticeWatcher(m, slog.New(slog.NewTextHandler(&log, nil)))
 				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 				defer cancel()
@@ -92,7 +92,7 @@ func TestWatchActsOnCloudNotices(t *testing.T) {
 func TestWatchWithFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		m := &doomed{
+		m := &fakeMachine{
 			began: time.Now(), notices: map[time.Duration]aws.NoticeKind{0: aws.Termination},
 			accepts: time.Hour,
 			fails:   func(since time.Duration) bool { return since < 50*time.Second },
@@ -120,8 +120,8 @@ func TestWatchWithFailures(t *testing.T) {
 // The group accepts the completion only after the load balancers have deregistered the machine.
 func TestWatchCompletesUntilTheGroupAccepts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &doomed{began: time.Now(), notices: map[time.Duration]aws.NoticeKind{0: aws.Termination},
-			accepts: time.Minute}
+		m := &fakeMachine{began: time.Now(),
+			notices: map[time.Duration]aws.NoticeKind{0: aws.Termination}, accepts: time.Minute}
 		w := newNoticeWatcher(m, slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithTimeout(t.Context(), 27*time.Second)
 		defer cancel()

@@ -16,7 +16,7 @@ import (
 
 const (
 	notifyInterval = 5 * time.Second // a watchdog may need a shorter one
-	aliveTimeout   = 10 * time.Second
+	healthTimeout  = 10 * time.Second
 )
 
 // notifier reports the peer's state to systemd, for a service of Type=notify.
@@ -24,21 +24,21 @@ const (
 // It feeds the watchdog as long as the gateway responds and the consensus reports its state.
 // Systemd thus restarts a peer that hangs, but not one under load or without a quorum.
 type notifier struct {
-	alive    string        // URL
-	ready    func() error  // returns why the peer is not participating in the cluster, or nil
-	stopping func() string // the status during a stop
-	interval time.Duration
-	client   *http.Client
-	logger   *slog.Logger
-	last     string // status
+	healthURL string        // URL
+	ready     func() error  // returns why the peer is not participating in the cluster, or nil
+	stopping  func() string // the status during a stop
+	interval  time.Duration
+	client    *http.Client
+	logger    *slog.Logger
+	last      string // status
 }
 
 // newNotifier returns the notifier of a peer whose gateway listens on addr.
 func newNotifier(addr net.Addr, ready func() error, logger *slog.Logger) *notifier {
 	n := &notifier{
-		alive: "http://" + reachable(addr) + "/healthz", ready: ready, interval: notifyInterval,
+		healthURL: "http://" + localAddr(addr) + "/healthz", ready: ready, interval: notifyInterval,
 		stopping: func() string { return "stopping" }, logger: logger,
-		client: &http.Client{Timeout: aliveTimeout, Transport: &http.Transport{DisableKeepAlives: true}},
+		client: &http.Client{Timeout: healthTimeout, Transport: &http.Transport{DisableKeepAlives: true}},
 	}
 	if within, err := systemd.SdWatchdogEnabled(false); err == nil && within > 0 {
 		n.interval = min(n.interval, within/3)
@@ -88,7 +88,7 @@ func stopStatus(drain, shutdown time.Duration) string {
 
 // check returns the peer's status in one line, or an error if it makes no progress.
 func (n *notifier) check(ctx context.Context) (status string, err error) {
-	if _, err := statusOf(ctx, n.client, n.alive); err != nil {
+	if _, err := statusOf(ctx, n.client, n.healthURL); err != nil {
 		return "", fmt.Errorf("ask the gateway: %w", err)
 	}
 	if why := n.ready(); why != nil {

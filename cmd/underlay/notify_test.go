@@ -105,8 +105,8 @@ func TestWatchdogInterval(t *testing.T) {
 	t.Setenv("WATCHDOG_USEC", "3000000")
 	addr := &net.TCPAddr{IP: net.IPv4zero, Port: 8080}
 	n := newNotifier(addr, nil, nil)
-	if n.interval != time.Second || n.alive != "http://127.0.0.1:8080/healthz" {
-		t.Errorf("asks %s every %s", n.alive, n.interval)
+	if n.interval != time.Second || n.healthURL != "http://127.0.0.1:8080/healthz" {
+		t.Errorf("asks %s every %s", n.healthURL, n.interval)
 	}
 }
 

@@ -60,7 +60,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		Public:         c.PublicNetwork,
 		SitesDomain:    c.Gateway.SitesDomain,
 		State:          d.state,
-		Stays:          d.stays,
+		KeepCluster:    d.keepCluster,
 		Dials:          reach.Networks(config.Prefixes(c.API.DialNetworks)),
 		CheckIPFS:      config.CheckIPFSValues,
 		CloseTimeout:   c.ShutdownTimeout / 2,
@@ -266,7 +266,7 @@ func (d *daemon) gatewayListenerOptions(c config.Config) gateway.Options {
 		ShutdownTimeout: c.ShutdownTimeout / 2,
 		Logger:          d.log(logging.Gateway),
 		Observe: func(h http.Handler) http.Handler {
-			return d.meter.Gateway(d.requests("gateway", true, d.shedClients(h)))
+			return d.meter.Gateway(d.instrument("gateway", true, d.shedClients(h)))
 		},
 	}
 }

@@ -24,21 +24,21 @@ import (
 	"github.com/underlay/underlay/peer/members"
 )
 
-const recentLog = 1 << 20 // bytes kept for reports
+const recentLogBytes = 1 << 20 // bytes kept for reports
 
 // process has the state of one run of "underlay daemon". It outlives a peer that leaves its cluster
 // and starts again.
 type process struct {
 	environment
-	settings *settings
-	logger   *slog.Logger
-	logs     *logging.Stream  // nil in tests
-	tracer   trace.Tracer     // nil: no traces
-	hangups  <-chan os.Signal // each triggers a settings reload
-	watch    *noticeWatcher   // watches for machine termination; may be nil
-	stop     func()           // begins a clean stop
-	stays    bool             // the peer may not leave its cluster, even an empty one
-	opened   func(*daemon)    // lets tests see each daemon before it serves; may be nil
+	settings    *settings
+	logger      *slog.Logger
+	logs        *logging.Stream  // nil in tests
+	tracer      trace.Tracer     // nil: no traces
+	hangups     <-chan os.Signal // each triggers a settings reload
+	notices     *noticeWatcher   // watches for machine termination; may be nil
+	stop        func()           // begins a clean stop
+	keepCluster bool             // the peer may not leave its cluster, even an empty one
+	onOpen      func(*daemon)    // lets tests see each daemon before it serves; may be nil
 }
 
 // runProcess runs a peer with a log stream, and with tracing as configured in the environment. load
@@ -62,7 +62,7 @@ func runProcess(ctx context.Context, conf config.Config, load func() (config.Con
 		return err
 	}
 	logs := logging.New(logging.Options{Writer: env.stderr, JSON: conf.Log.Format == "json",
-		RecentBytes: recentLog})
+		RecentBytes: recentLogBytes})
 	logs.Capture()
 	logger := logs.Logger(logging.Main)
 	if err := errors.Join(checkSwarmKey(conf, logger), checkKuboDenylists(logger)); err != nil {
@@ -77,7 +77,7 @@ func runProcess(ctx context.Context, conf config.Config, load func() (config.Con
 		logs: logs, tracer: tracer, hangups: hangups}
 	ctx, pr.stop = context.WithCancel(ctx)
 	defer pr.stop()
-	pr.watch, err = openNoticeWatcher(ctx, conf, logger)
+	pr.notices, err = openNoticeWatcher(ctx, conf, logger)
 	if err != nil {
 		return fmt.Errorf("watch for the end of the machine: %w", err)
 	}
@@ -121,8 +121,8 @@ func (pr *process) serveUntilDone(ctx context.Context, timeout time.Duration) er
 	case err := <-done:
 		if err == nil {
 			pr.logger.Info("stopped")
-			if pr.watch != nil {
-				pr.watch.Stopped(ctx)
+			if pr.notices != nil {
+				pr.notices.Stopped(ctx)
 			}
 		}
 		return err
@@ -149,7 +149,7 @@ func (pr *process) serveAndRejoin(ctx context.Context) error {
 			continue
 		}
 		if errors.Is(err, peer.ErrReplaced) {
-			err := peer.Succeed(pr.settings.now.Load().DataDir, pr.logger)
+			err := peer.SwitchIdentity(pr.settings.current.Load().DataDir, pr.logger)
 			if err != nil || ctx.Err() != nil {
 				return err
 			}
@@ -158,9 +158,9 @@ func (pr *process) serveAndRejoin(ctx context.Context) error {
 		if !errors.Is(err, members.ErrJoinsOther) {
 			return err
 		}
-		if err := peer.Vacate(pr.settings.now.Load().DataDir, pr.logger); err != nil {
+		if err := peer.LeaveEmptyCluster(pr.settings.current.Load().DataDir, pr.logger); err != nil {
 			pr.logger.Warn("could not leave the empty cluster; staying in it", "error", err)
-			pr.stays = true
+			pr.keepCluster = true
 		}
 		if ctx.Err() != nil {
 			return nil

@@ -25,7 +25,7 @@ func TestStopWithoutTraceCollector(t *testing.T) {
 	conf, home := threeConfigs(t)[0], t.TempDir()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	var log logged
+	var log logBuffer
 	code := make(chan int, 1)
 	go func() {
 		code <- run(ctx, []string{"daemon", "--public-network=false", "--data-dir", conf.DataDir,

@@ -18,10 +18,10 @@ import (
 
 // settings are the settings of a running peer, and can be reloaded.
 type settings struct {
-	now    atomic.Pointer[config.Config]
-	latest atomic.Pointer[config.Config] // includes values that need a restart
-	read   func() (config.Config, error)
-	logger *slog.Logger
+	current atomic.Pointer[config.Config]
+	latest  atomic.Pointer[config.Config] // includes values that need a restart
+	read    func() (config.Config, error)
+	logger  *slog.Logger
 }
 
 // preparer checks new settings and the files that they name. Nothing changes until use is called.
@@ -30,13 +30,13 @@ type preparer func(was, now config.Config) (use func(), err error)
 func newSettings(conf config.Config, read func() (config.Config, error),
 	logger *slog.Logger) *settings {
 	s := &settings{read: read, logger: logger}
-	s.now.Store(&conf)
+	s.current.Store(&conf)
 	s.latest.Store(&conf)
 	return s
 }
 
 // drainDelay returns how long the listeners stay open after shutdown begins.
-func (s *settings) drainDelay() time.Duration { return s.now.Load().DrainDelay }
+func (s *settings) drainDelay() time.Duration { return s.current.Load().DrainDelay }
 
 // secretDiffers reports whether the settings name a secret that is unreadable or not in use.
 func (s *settings) secretDiffers(inUse []byte) bool {
@@ -52,9 +52,9 @@ func (s *settings) secretDiffers(inUse []byte) bool {
 	return secret != "" && !bytes.Equal(raw, inUse)
 }
 
-// shown returns the settings for the console.
-func (s *settings) shown() (list []console.Setting, err error) {
-	all, err := s.now.Load().InEffect()
+// forConsole returns the settings for the console.
+func (s *settings) forConsole() (list []console.Setting, err error) {
+	all, err := s.current.Load().Values()
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func (s *settings) reload(prepare preparer) {
 		s.refuse(err)
 		return
 	}
-	was := *s.now.Load()
+	was := *s.current.Load()
 	now, changed, waiting := was.Reload(next)
 	use, err := prepare(was, now)
 	// Some new values need a restart, so the mix of old and new is validated too.
@@ -92,7 +92,7 @@ func (s *settings) reload(prepare preparer) {
 		s.refuse(err)
 		return
 	}
-	s.now.Store(&now)
+	s.current.Store(&now)
 	s.latest.Store(&next)
 	use()
 	s.logger.Info("reloaded the settings and the files that they name", "changed", changed)
@@ -132,7 +132,7 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 			_ = logging.SetLevels(now.Log.Level, now.Log.Levels) // already validated
 		}
 		d.peer.Tune(tuning(now))
-		d.reannounce()
+		d.updateRunFile()
 		useAccess()
 		d.policy.Replace(d.policyOptions(now))
 		d.useGateways(now)

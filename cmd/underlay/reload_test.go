@@ -15,55 +15,55 @@ import (
 	"github.com/underlay/underlay/config"
 )
 
-// logged is a log for concurrent use.
-type logged struct {
+// logBuffer is a log for concurrent use.
+type logBuffer struct {
 	mu   sync.Mutex
 	text strings.Builder
 }
 
-func (l *logged) Write(line []byte) (int, error) {
+func (l *logBuffer) Write(line []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(line)
 }
 
-func (l *logged) String() string {
+func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.String()
 }
 
-// reloading has live settings with a part that records the new drain delays.
-type reloading struct {
+// reloadRig has live settings with a part that records the new drain delays.
+type reloadRig struct {
 	*settings
-	log    logged
+	log    logBuffer
 	next   config.Config
 	fault  error // of reading
 	refuse error // of the part
 	delays []time.Duration
 }
 
-func newReloading(t *testing.T) *reloading {
+func newReloadRig(t *testing.T) *reloadRig {
 	t.Helper()
-	r := &reloading{next: threeConfigs(t)[0]}
+	r := &reloadRig{next: threeConfigs(t)[0]}
 	r.settings = newSettings(r.next, func() (config.Config, error) { return r.next, r.fault },
 		slog.New(slog.NewTextHandler(&r.log, nil)))
 	return r
 }
 
-func (r *reloading) prepare(_, now config.Config) (func(), error) {
+func (r *reloadRig) prepare(_, now config.Config) (func(), error) {
 	return func() { r.delays = append(r.delays, now.DrainDelay) }, r.refuse
 }
 
 // Live settings change at once for every part. Others are logged at each reload.
 func TestReload(t *testing.T) {
-	r := newReloading(t)
+	r := newReloadRig(t)
 	r.next.DrainDelay, r.next.Log.Level, r.next.DataDir = time.Minute, "warn", "/other"
 	r.reload(r.prepare)
 	if r.drainDelay() != time.Minute || !slices.Equal(r.delays, []time.Duration{time.Minute}) {
 		t.Errorf("the delay is %s, the part got %v", r.drainDelay(), r.delays)
 	}
-	if r.now.Load().DataDir == "/other" {
+	if r.current.Load().DataDir == "/other" {
 		t.Error("a setting that needs a restart has changed")
 	}
 	r.reload(r.prepare)
@@ -78,21 +78,21 @@ func TestReload(t *testing.T) {
 // With an error nothing changes. Every error is logged.
 func TestReloadWithFaults(t *testing.T) {
 	for name, c := range map[string]struct {
-		spoil  func(*reloading)
+		spoil  func(*reloadRig)
 		faults []string
 	}{
-		"reading": {func(r *reloading) {
+		"reading": {func(r *reloadRig) {
 			r.fault = errors.Join(errors.New("one"), errors.New("two"))
 		}, []string{"error=one", "error=two"}},
-		"a part": {func(r *reloading) {
+		"a part": {func(r *reloadRig) {
 			r.refuse = errors.New("no such file")
 		}, []string{`error="no such file"`}},
-		"combination": {func(r *reloading) {
+		"combination": {func(r *reloadRig) {
 			r.next.API.TLSClientCA = "ca"
 		}, []string{"api.tls_client_ca: needs api.tls_cert"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newReloading(t)
+			r := newReloadRig(t)
 			r.next.DrainDelay = time.Minute
 			c.spoil(r)
 			r.reload(r.prepare)
@@ -112,7 +112,7 @@ func TestReloadWithFaults(t *testing.T) {
 }
 
 func TestReloadOnSignals(t *testing.T) {
-	r := newReloading(t)
+	r := newReloadRig(t)
 	signals := make(chan os.Signal)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)

@@ -61,7 +61,7 @@ type task = func(context.Context) error
 // drain delay, so that load balancers choose other peers. Then the servers drain, and the peer
 // hands over leadership and closes. pr.fatal must end the process.
 func (pr *process) serve(ctx context.Context) (err error) {
-	d := &daemon{process: pr, conf: *pr.settings.now.Load(), meter: meter.New(version()),
+	d := &daemon{process: pr, conf: *pr.settings.current.Load(), meter: meter.New(version()),
 		state: peerstate.New(peerstate.Starting)}
 	if err := d.readSecrets(); err != nil {
 		return cli.UsageError{Err: err}
@@ -83,7 +83,7 @@ func (pr *process) serve(ctx context.Context) (err error) {
 	}
 
 	d.gateway = gateway.New(d.listeners.gateway, d.gatewayListenerOptions(d.conf))
-	gatewayServes := begin(ctx, d.gateway.Serve)
+	gatewayServes := startTask(ctx, d.gateway.Serve)
 	servers := d.startServers(ctx)
 	defer joinClose(&err, "servers", servers)
 	if err := d.openPeer(ctx); err != nil {
@@ -94,7 +94,7 @@ func (pr *process) serve(ctx context.Context) (err error) {
 	defer joinClose(&err, "gateway", d.gateway)
 	ending := ctx
 	defer context.AfterFunc(ending, d.peer.BeginStop)()
-	ctx, end := outlive(ctx, d.settings.drainDelay, d.gateway.Drain)
+	ctx, end := withDelayedCancel(ctx, d.settings.drainDelay, d.gateway.Drain)
 	defer end()
 	d.ready = d.readiness(ending)
 	if err := d.openServices(ctx); err != nil {
@@ -105,12 +105,12 @@ func (pr *process) serve(ctx context.Context) (err error) {
 	if d.runFile != nil {
 		defer joinClose(&err, "run file", d.runFile)
 	}
-	inside := d.tasks(ending)
-	clients := append(d.connect(servers), gatewayServes)
+	background := d.tasks(ending)
+	clients := append(d.installHandlers(servers), gatewayServes)
 	d.logger.Info("serving", "peer", d.peer.ID(), "node", d.peer.Node().Identity,
 		"data", d.conf.DataDir, "gateway", d.conf.Gateway.Listen, "api", d.conf.API.Listen,
 		"rest", d.conf.API.RESTListen, "psa", d.conf.PSA.Listen, "s3", d.conf.S3.Listen)
-	return serveInStages(ctx, inside, clients)
+	return serveInStages(ctx, background, clients)
 }
 
 // openServices opens the features, the gateway and the private APIs on the open peer.
@@ -132,8 +132,8 @@ func (d *daemon) openServices(ctx context.Context) (err error) {
 	if err := d.completeAPIs(ctx); err != nil {
 		return err
 	}
-	if d.opened != nil {
-		d.opened(d)
+	if d.onOpen != nil {
+		d.onOpen(d)
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func (d *daemon) openServices(ctx context.Context) (err error) {
 func (d *daemon) watchMetrics(ctx context.Context) {
 	d.meter.Watch(d.peer)
 	d.meter.WatchReady(d.gateway.Ready, func() bool { return d.ready() == nil })
-	d.meter.WatchCluster(d.leadersOverview, d.peer.Moved)
+	d.meter.WatchCluster(d.leadersOverview, d.peer.TransferTotals)
 	d.meter.WatchCertificates(d.expiry.all, d.expiry.uncertified)
 	d.meter.WatchBuckets(func() ([]string, error) { return d.s3.Buckets().Faulty(ctx) })
 	d.meter.WatchPurges(d.purgeVitals)
@@ -152,7 +152,7 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 // duties lists everything that only the leader does for the cluster, apart from the membership
 // management inside package consensus.
 func (d *daemon) duties() []leadertask.Task {
-	own := append(d.purger.LeaderTasks(), d.overview.Watching())
+	own := append(d.purger.LeaderTasks(), d.overview.RefreshTask())
 	return slices.Concat(d.peer.LeaderTasks(), own, d.features.duties())
 }
 
@@ -165,7 +165,7 @@ func (d *daemon) tasks(ending context.Context) []task {
 	}
 	tasks := []task{
 		p.Serve, d.meter.History.Serve, d.policy.Serve, d.denylist.Serve, d.lists.Serve,
-		d.expiry.Serve, d.overview.Serve, d.greet, d.keepAnnounced,
+		d.expiry.Serve, d.overview.Serve, d.printBanner, d.maintainRunFile,
 		func(ctx context.Context) error { return p.FollowState(ctx, d.enforceRules) },
 		func(ctx context.Context) error {
 			return leadertask.Serve(ctx, p.Leadership(), d.logger, d.duties()...)
@@ -174,9 +174,9 @@ func (d *daemon) tasks(ending context.Context) []task {
 		func(ctx context.Context) error { return manager.Serve(ctx, ending) },
 		func(ctx context.Context) error { return d.settings.Serve(ctx, d.hangups, d.prepareReload) },
 	}
-	if d.watch != nil {
+	if d.notices != nil {
 		tasks = append(tasks,
-			func(ctx context.Context) error { return d.watch.Serve(ctx, d.stop, p.Yield) })
+			func(ctx context.Context) error { return d.notices.Serve(ctx, d.stop, p.YieldLeadership) })
 	}
 	return append(tasks, d.features.tasks()...)
 }
@@ -196,8 +196,8 @@ func (d *daemon) enforceRules(ctx context.Context) error {
 	return d.denylist.Enforce(ctx)
 }
 
-// requests adds logs, traces and recovery from panics to h.
-func (d *daemon) requests(server string, public bool, h http.Handler) http.Handler {
+// instrument adds logs, traces and recovery from panics to h.
+func (d *daemon) instrument(server string, public bool, h http.Handler) http.Handler {
 	return request.Handler(request.Options{Server: server, Public: public,
 		Logger: d.log(logging.Requests), Tracer: d.tracer, Panicked: d.meter.Panics(server)}, h)
 }

@@ -27,8 +27,8 @@ type apiServers struct {
 	api, rest, psa, s3 http.Handler
 }
 
-// refuser sends the refusal of a state in the form of an API.
-type refuser func(http.ResponseWriter, *http.Request, *peerstate.State)
+// refuseFunc sends the refusal of a state in the form of an API.
+type refuseFunc func(http.ResponseWriter, *http.Request, *peerstate.State)
 
 // startServers starts a server for each listener, except the gateway's. The caller must close them.
 func (d *daemon) startServers(ctx context.Context) *apiServers {
@@ -45,10 +45,10 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 		if !public {
 			stalls.MayPause = rest.MayPause
 		}
-		server := proxy.NewServer(l, secure, d.requests(name, public, d.shedClients(h)),
+		server := proxy.NewServer(l, secure, d.instrument(name, public, d.shedClients(h)),
 			d.conf.ShutdownTimeout/2, stalls, d.log(logging.HTTP))
 		s.all = append(s.all, server)
-		s.serves = append(s.serves, begin(ctx, server.Serve))
+		s.serves = append(s.serves, startTask(ctx, server.Serve))
 	}
 	private := func(next *http.Handler) http.Handler {
 		return proxy.ExposeLateErrors(d.log(logging.API),
@@ -69,7 +69,7 @@ func (d *daemon) membersServer() *httpserver.Server {
 	members = d.uploads.Admit(members, forwardedCost, accounts.Private)
 	stalls := httpserver.StallOptions{Timeout: d.conf.API.StallTimeout,
 		MayPause: func(r *http.Request) bool { return !isForwarded(r) }}
-	return proxy.NewServer(calls, nil, d.requests("members", false, d.guard.WrapMembers(members)),
+	return proxy.NewServer(calls, nil, d.instrument("members", false, d.guard.WrapMembers(members)),
 		d.conf.ShutdownTimeout/4, stalls, d.logger)
 }
 
@@ -89,7 +89,7 @@ func (d *daemon) shedClients(next http.Handler) http.Handler {
 
 // onceOpen passes requests to *next once the peer is open. Until then it answers health checks, and
 // refuses other requests.
-func (d *daemon) onceOpen(next *http.Handler, refuse refuser) http.Handler {
+func (d *daemon) onceOpen(next *http.Handler, refuse refuseFunc) http.Handler {
 	admitting := d.admit(peerstate.Self, next, refuse)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch s := d.state.Now(); {
@@ -125,7 +125,7 @@ func (d *daemon) s3Listener(next *http.Handler) http.Handler {
 }
 
 // admit passes requests to *next if the peer's state meets their need.
-func (d *daemon) admit(need peerstate.Need, next *http.Handler, refuse refuser) http.Handler {
+func (d *daemon) admit(need peerstate.Need, next *http.Handler, refuse refuseFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s := d.state.Admit(r.Context(), need); s != nil {
 			refuse(w, r, s)

@@ -29,8 +29,8 @@ func TestSignInAtDex(t *testing.T) {
 	}
 	type object = map[string]any
 	var users []object
-	visitors := staff("operators", "editors")
-	for i, v := range visitors {
+	people := staff("operators", "editors")
+	for i, v := range people {
 		users = append(users, object{"userID": fmt.Sprint(i), "username": fmt.Sprint("user", i),
 			"email": fmt.Sprint(i, "@example.org"), "hash": string(hash), "groups": v.Groups})
 	}
@@ -42,7 +42,7 @@ func TestSignInAtDex(t *testing.T) {
 		"enablePasswordDB": true, "staticPasswords": users,
 		"staticClients": []object{{"id": conf.ClientID, "name": "Underlay", "secret": oidctest.Secret,
 			"redirectURIs": []string{base + accounts.ReturnPath}}}})
-	for i, v := range visitors {
+	for i, v := range people {
 		v.check(t, signIn(t, base, url.Values{"login": {fmt.Sprint(i, "@example.org")},
 			"password": {password}}))
 	}

@@ -133,13 +133,13 @@ func signIn(t *testing.T, base string, form url.Values) string {
 // The scopes of the groups in the recipes, as the API lists them.
 const operatorScopes, editorScopes = "read pin add admin", "read pin add"
 
-// visitor is a person, with the scopes that they get or a part of their refusal.
-type visitor struct {
+// signInCase is a person, with the scopes that they get or a part of their refusal.
+type signInCase struct {
 	oidctest.Person
 	want string
 }
 
-func (v visitor) check(t *testing.T, got string) {
+func (v signInCase) check(t *testing.T, got string) {
 	t.Helper()
 	if admitted := v.want == operatorScopes || v.want == editorScopes; admitted && got != v.want ||
 		!strings.Contains(got, v.want) {
@@ -147,12 +147,12 @@ func (v visitor) check(t *testing.T, got string) {
 	}
 }
 
-func inGroups(want string, groups ...string) visitor {
-	return visitor{oidctest.Person{Groups: groups}, want}
+func inGroups(want string, groups ...string) signInCase {
+	return signInCase{oidctest.Person{Groups: groups}, want}
 }
 
 // staff returns the visitors of a recipe with two groups.
-func staff(operators, editors string, more ...visitor) []visitor {
+func staff(operators, editors string, more ...signInCase) []signInCase {
 	return append(more, inGroups(operatorScopes, "everyone", operators),
 		inGroups(editorScopes, editors), inGroups(`has "<b>others".`, "<b>others"),
 		inGroups("The provider sent no claim"))
@@ -163,8 +163,8 @@ func TestSignInRecipes(t *testing.T) {
 	const groupID = "OBJECT-ID-1"
 	named, many := staff("operators", "editors"), strings.Fields(strings.Repeat("x ", 200))
 	tests := map[string]struct {
-		product  oidctest.Product
-		visitors []visitor
+		product oidctest.Product
+		people  []signInCase
 	}{
 		"Dex":                 {oidctest.Dex(), named},
 		"Okta, org server":    {oidctest.OktaOrg(), named},
@@ -172,11 +172,11 @@ func TestSignInRecipes(t *testing.T) {
 		"Entra, app roles":    {oidctest.Entra("roles"), named},
 		"Entra, groups": {oidctest.Entra("groups"), staff(groupID, "OBJECT-ID-2",
 			inGroups("more than 200 groups", append(many, groupID)...))},
-		"Google, a Workspace": {oidctest.Google(), []visitor{
+		"Google, a Workspace": {oidctest.Google(), []signInCase{
 			{oidctest.Person{Domain: "example.org"}, editorScopes},
 			{oidctest.Person{Domain: "example.net"}, `has "example.net"`},
 			{oidctest.Person{Email: "eve@example.org"}, `no claim "hd"`}}},
-		"Google, addresses": {oidctest.Google(), []visitor{
+		"Google, addresses": {oidctest.Google(), []signInCase{
 			{oidctest.Person{Email: "ann@example.org", Domain: "example.org"}, operatorScopes},
 			{oidctest.Person{Email: "eve@example.org", Domain: "example.org"}, `has "eve@example.org"`},
 			{oidctest.Person{Email: "ann@example.org", Unverified: true}, "not verified"}}},
@@ -199,7 +199,7 @@ func TestSignInRecipes(t *testing.T) {
 			p := oidctest.New(t, issuer.Path, c.product)
 			p.ClientID = conf.ClientID
 			base := serveSignIn(t, conf, p.Issuer)
-			for i, v := range c.visitors {
+			for i, v := range c.people {
 				p.Person = v.Person
 				p.Person.Subject, p.Person.Email = fmt.Sprint(i), cmp.Or(v.Email, "kim@example.org")
 				v.check(t, signIn(t, base, nil))

@@ -12,11 +12,11 @@ import (
 // serveInStages runs all functions until ctx ends or one fails. Then it first stops the functions
 // in clients, and afterwards those in inside, which the last requests still need. Only
 // those in inside act for the operator.
-func serveInStages(ctx context.Context, inside, clients []task) error {
+func serveInStages(ctx context.Context, background, clients []task) error {
 	until, stop := context.WithCancel(consensus.AsOperator(context.WithoutCancel(ctx)))
 	defer stop()
 	all, ctx := errgroup.WithContext(ctx)
-	for _, f := range inside {
+	for _, f := range background {
 		all.Go(func() error { return f(until) })
 	}
 	outside, ctx := errgroup.WithContext(ctx)
@@ -30,9 +30,9 @@ func serveInStages(ctx context.Context, inside, clients []task) error {
 	return all.Wait()
 }
 
-// outlive returns a context that is cancelled delay() after ctx. It calls notify when ctx ends. The
-// returned function cancels the context immediately.
-func outlive(ctx context.Context, delay func() time.Duration,
+// withDelayedCancel returns a context that is cancelled delay() after ctx. It calls notify when ctx
+// ends. The returned function cancels the context immediately.
+func withDelayedCancel(ctx context.Context, delay func() time.Duration,
 	notify func()) (context.Context, context.CancelFunc) {
 	later, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
@@ -45,9 +45,9 @@ func outlive(ctx context.Context, delay func() time.Duration,
 	}
 }
 
-// begin starts f. The returned function waits for f, and cancels it when its own context ends. If
-// it is never called, something else must end f.
-func begin(ctx context.Context, f task) task {
+// startTask starts f. The returned function waits for f, and cancels it when its own context ends.
+// If it is never called, something else must end f.
+func startTask(ctx context.Context, f task) task {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan error, 1)
 	go func() {

@@ -14,9 +14,9 @@ func TestStages(t *testing.T) {
 	until := func(ctx context.Context) error { <-ctx.Done(); return nil }
 	fails := func(context.Context) error { return failure }
 	for name, c := range map[string]struct {
-		inside, client func(context.Context) error
-		end            bool
-		want           error
+		background, client func(context.Context) error
+		end                bool
+		want               error
 	}{
 		"cancelled":      {until, until, true, nil},
 		"a client fails": {until, fails, false, failure},
@@ -29,7 +29,7 @@ func TestStages(t *testing.T) {
 				cancel()
 			}
 			answered := make(chan struct{})
-			inside := func(ctx context.Context) error {
+			background := func(ctx context.Context) error {
 				<-ctx.Done()
 				select {
 				case <-answered:
@@ -42,7 +42,7 @@ func TestStages(t *testing.T) {
 				defer close(answered)
 				return until(ctx)
 			}
-			err := serveInStages(ctx, []func(context.Context) error{inside, c.inside},
+			err := serveInStages(ctx, []func(context.Context) error{background, c.background},
 				[]func(context.Context) error{c.client, last})
 			if !errors.Is(err, c.want) || err == nil != (c.want == nil) {
 				t.Errorf("got %v, want %v", err, c.want)
@@ -56,7 +56,7 @@ func TestOutlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		called := make(chan struct{})
-		later, end := outlive(ctx, func() time.Duration { return 25 * time.Second },
+		later, end := withDelayedCancel(ctx, func() time.Duration { return 25 * time.Second },
 			func() { close(called) })
 		defer end()
 		began := time.Now()
@@ -74,7 +74,7 @@ func TestOutlive(t *testing.T) {
 
 func TestOutliveCanBeCutShort(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	later, end := outlive(ctx, func() time.Duration { return time.Hour }, func() {
+	later, end := withDelayedCancel(ctx, func() time.Duration { return time.Hour }, func() {
 		t.Error("the callback was called")
 	})
 	end()
@@ -89,7 +89,7 @@ func TestBegin(t *testing.T) {
 	failure := errors.New("it has failed")
 	running := make(chan struct{})
 	early, cancelEarly := context.WithCancel(t.Context())
-	wait := begin(early, func(ctx context.Context) error {
+	wait := startTask(early, func(ctx context.Context) error {
 		close(running)
 		<-ctx.Done()
 		return failure

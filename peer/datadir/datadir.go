@@ -61,7 +61,7 @@ func Open(root string) (*Dir, error) {
 			ErrInUse)
 	}
 	d := &Dir{root: root, lock: lock}
-	err = d.endSuccession()
+	err = d.finishSetAside()
 	if err == nil {
 		err = os.MkdirAll(d.Cluster(), 0o700)
 	}

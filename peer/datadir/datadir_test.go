@@ -67,15 +67,15 @@ func TestDataDirKeepsIdentityAndSecret(t *testing.T) {
 	if err != nil || again.ID != ident.ID || !again.PrivateKey.Equals(ident.PrivateKey) {
 		t.Errorf("identity was %s, is %v, %v", ident.ID, again, err)
 	}
-	kept, generated, err := d.Secret(nil, false)
-	if err != nil || generated || !bytes.Equal(kept, secret) {
+	oldDir, generated, err := d.Secret(nil, false)
+	if err != nil || generated || !bytes.Equal(oldDir, secret) {
 		t.Errorf("another secret, generated %t, %v", generated, err)
 	}
 	configured, generated, err := d.Secret(bytes.Repeat([]byte{1}, secretLen), true)
 	if err != nil || generated || !bytes.Equal(configured, bytes.Repeat([]byte{1}, secretLen)) {
 		t.Errorf("the configured secret is not used: generated %t, %v", generated, err)
 	}
-	if kept, _, err := d.Secret(nil, true); err != nil || !bytes.Equal(kept, secret) {
+	if oldDir, _, err := d.Secret(nil, true); err != nil || !bytes.Equal(oldDir, secret) {
 		t.Errorf("the configured secret was kept: %v", err)
 	}
 }
@@ -163,11 +163,11 @@ func TestStartOver(t *testing.T) {
 	if err := os.WriteFile(old, []byte("old"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	kept, err := d.StartOver(ident)
+	oldDir, err := d.StartOver(ident)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := os.Stat(kept); err != nil {
+	if _, err := os.Stat(oldDir); err != nil {
 		t.Error(err)
 	}
 	if _, err := os.Stat(old); err == nil {
@@ -181,14 +181,14 @@ func TestStartOver(t *testing.T) {
 		t.Errorf("the secret has changed, %v", err)
 	}
 
-	next, err := d.prepareNext()
+	next, err := d.prepareStaging()
 	if err == nil {
 		err = writeIdentity(next.identityFile(), ident)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	if id, err := d.PrepareSuccession(ident.ID); err != nil || id == ident.ID {
+	if id, err := d.NextIdentity(ident.ID); err != nil || id == ident.ID {
 		t.Errorf("the successor is %s, %v", id, err)
 	}
 }
@@ -201,11 +201,11 @@ func TestNewIdentityAfterACrash(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	next, err := d.PrepareSuccession(old.ID)
+	next, err := d.NextIdentity(old.ID)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if again, err := d.PrepareSuccession(old.ID); err != nil || again != next {
+	if again, err := d.NextIdentity(old.ID); err != nil || again != next {
 		t.Errorf("prepared again: %v, %v", again, err)
 	}
 	if err := errors.Join(os.Rename(d.Cluster(), d.Cluster()+damagedMark+"1"), d.Close()); err != nil {

@@ -29,20 +29,20 @@ const (
 // MarkForeign marks the consensus data as having diverged from the cluster's history. The next
 // start replaces this peer with a new member.
 func (d *Dir) MarkForeign(reason error) error {
-	return disk.WritePrivate(d.copied(), []byte(reason.Error()))
+	return disk.WritePrivate(d.copyMarkerFile(), []byte(reason.Error()))
 }
 
 // MarkOriginal clears the marker left by MarkForeign or by a copy.
-func (d *Dir) MarkOriginal() error { return os.RemoveAll(d.copied()) }
+func (d *Dir) MarkOriginal() error { return os.RemoveAll(d.copyMarkerFile()) }
 
-// copied returns the path of the file that marks the consensus data as a copy, for example on a
-// volume restored from a snapshot. If not empty, it holds the reason given to MarkForeign.
-func (d *Dir) copied() string { return filepath.Join(d.Cluster(), "copied") }
+// copyMarkerFile returns the path of the file that marks the consensus data as a copy, for example
+// on a volume restored from a snapshot. If not empty, it holds the reason given to MarkForeign.
+func (d *Dir) copyMarkerFile() string { return filepath.Join(d.Cluster(), "copied") }
 
 // CheckOriginal returns ErrDamaged for a copy: the original may have voted and acknowledged entries
 // after the copy was made.
 func (d *Dir) CheckOriginal() error {
-	reason, err := os.ReadFile(d.copied())
+	reason, err := os.ReadFile(d.copyMarkerFile())
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
@@ -51,15 +51,15 @@ func (d *Dir) CheckOriginal() error {
 	case len(reason) > 0:
 		return fmt.Errorf("%w: %s", ErrDamaged, reason)
 	}
-	return fmt.Errorf("%w: %s says that it is a copy, which may be outdated", ErrDamaged, d.copied())
+	return fmt.Errorf("%w: %s says that it is a copy, which may be outdated", ErrDamaged, d.copyMarkerFile())
 }
 
-// next returns the staging directory for the identity that will replace this one.
-func (d *Dir) next() *Dir { return &Dir{root: filepath.Join(d.root, "next")} }
+// stagingDir returns the staging directory for the identity that will replace this one.
+func (d *Dir) stagingDir() *Dir { return &Dir{root: filepath.Join(d.root, "next")} }
 
-// prepareNext makes the next directory, with the secrets of this one.
-func (d *Dir) prepareNext() (*Dir, error) {
-	next := d.next()
+// prepareStaging makes the next directory, with the secrets of this one.
+func (d *Dir) prepareStaging() (*Dir, error) {
+	next := d.stagingDir()
 	err := os.MkdirAll(next.Cluster(), 0o700)
 	if err == nil {
 		err = copyFile(d.SecretFile(), next.SecretFile())
@@ -85,9 +85,9 @@ func copyFile(from, to string) error {
 	return disk.WritePrivate(to, data)
 }
 
-// PrepareSuccession returns the next identity. The first call creates it.
-func (d *Dir) PrepareSuccession(old peer.ID) (peer.ID, error) {
-	next, err := d.prepareNext()
+// NextIdentity returns the next identity. The first call creates it.
+func (d *Dir) NextIdentity(old peer.ID) (peer.ID, error) {
+	next, err := d.prepareStaging()
 	if err != nil {
 		return "", err
 	}
@@ -99,17 +99,17 @@ func (d *Dir) PrepareSuccession(old peer.ID) (peer.ID, error) {
 		if err := os.RemoveAll(next.root); err != nil {
 			return "", fmt.Errorf("prepare a new identity: %w", err)
 		}
-		return d.PrepareSuccession(old)
+		return d.NextIdentity(old)
 	}
 	return ident.ID, nil
 }
 
 // StartOver gives the same peer an empty cluster directory. The old one is renamed to kept.
-func (d *Dir) StartOver(ident *clusterconfig.Identity) (kept string, err error) {
-	if err := os.RemoveAll(d.next().root); err != nil {
+func (d *Dir) StartOver(ident *clusterconfig.Identity) (oldDir string, err error) {
+	if err := os.RemoveAll(d.stagingDir().root); err != nil {
 		return "", fmt.Errorf("leave the cluster: %w", err)
 	}
-	next, err := d.prepareNext()
+	next, err := d.prepareStaging()
 	if err != nil {
 		return "", err
 	}
@@ -120,38 +120,38 @@ func (d *Dir) StartOver(ident *clusterconfig.Identity) (kept string, err error) 
 }
 
 // SetAside renames the consensus data to kept, and replaces it with the next identity's.
-func (d *Dir) SetAside() (kept string, err error) {
-	if reason, err := os.ReadFile(d.copied()); err == nil && len(reason) > 0 {
+func (d *Dir) SetAside() (oldDir string, err error) {
+	if reason, err := os.ReadFile(d.copyMarkerFile()); err == nil && len(reason) > 0 {
 		return d.setAside(api.ForeignMark)
 	}
 	return d.setAside(damagedMark)
 }
 
 // setAside renames the cluster's data to kept, and replaces it with the next identity's.
-func (d *Dir) setAside(mark string) (kept string, err error) {
-	kept = d.Cluster() + mark + time.Now().UTC().Format("20060102T150405.000Z")
-	if err := os.Rename(d.Cluster(), kept); err != nil {
+func (d *Dir) setAside(mark string) (oldDir string, err error) {
+	oldDir = d.Cluster() + mark + time.Now().UTC().Format("20060102T150405.000Z")
+	if err := os.Rename(d.Cluster(), oldDir); err != nil {
 		return "", fmt.Errorf("set %s aside: %w", d.Cluster(), err)
 	}
-	return kept, d.endSuccession()
+	return oldDir, d.finishSetAside()
 }
 
-// endSuccession completes a setAside that a crash has interrupted.
-func (d *Dir) endSuccession() error {
+// finishSetAside completes a setAside that a crash has interrupted.
+func (d *Dir) finishSetAside() error {
 	if _, err := os.Stat(d.Cluster()); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := os.Rename(d.next().Cluster(), d.Cluster()); err != nil {
+	if err := os.Rename(d.stagingDir().Cluster(), d.Cluster()); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil // it is the first start
 		}
 		return fmt.Errorf("take the new identity: %w", err)
 	}
-	return errors.Join(os.RemoveAll(d.next().root), disk.SyncDir(d.root))
+	return errors.Join(os.RemoveAll(d.stagingDir().root), disk.SyncDir(d.root))
 }
 
-// Damaged lists the existing directories that SetAside has renamed.
-func (d *Dir) Damaged() (dirs []string, err error) {
+// SetAsideDirs lists the existing directories that SetAside has renamed.
+func (d *Dir) SetAsideDirs() (dirs []string, err error) {
 	entries, err := os.ReadDir(d.root)
 	if err != nil {
 		return nil, err

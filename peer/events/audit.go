@@ -24,10 +24,10 @@ import (
 // are replicated values. Both kinds are ordered by log position, independent of clocks.
 
 const (
-	// kept is the number of stored entries to retain of frequent actions, and again of all others.
-	// The oldest are deleted once the excess passes slack.
-	kept  = 10_000
-	slack = 500
+	// maxEntries is the number of stored entries to retain of frequent actions, and again of all
+	// others. The oldest are deleted once the excess passes slack.
+	maxEntries = 10_000
+	slack      = 500
 )
 
 // AuditLog is the audit log. Any goroutine may use it.
@@ -41,8 +41,8 @@ func NewAuditLog(s *consensus.Consensus) *AuditLog {
 	return &AuditLog{s, records.NewTable[consensus.AuditRecord](s, consensus.AuditPrefix)}
 }
 
-// idForm is the format of an ID's prefix: a log position.
-const idForm = "%016x-%08x"
+// idFormat is the format of an ID's prefix: a log position.
+const idFormat = "%016x-%08x"
 
 // Entries returns the entries that a query selects, oldest first.
 func (l *AuditLog) Entries(ctx context.Context, q api.AuditQuery) ([]api.AuditEntry, error) {
@@ -51,7 +51,7 @@ func (l *AuditLog) Entries(ctx context.Context, q api.AuditQuery) ([]api.AuditEn
 	}
 	var after pinset.Position
 	if q.Since != "" && q.Since != "0" {
-		if _, err := fmt.Sscanf(q.Since, idForm, &after.Index, &after.Count); err != nil {
+		if _, err := fmt.Sscanf(q.Since, idFormat, &after.Index, &after.Count); err != nil {
 			return nil, fmt.Errorf("%w: since: %q is not the ID of an entry", consensus.ErrInvalid, q.Since)
 		}
 	}
@@ -59,13 +59,13 @@ func (l *AuditLog) Entries(ctx context.Context, q api.AuditQuery) ([]api.AuditEn
 		return nil, fmt.Errorf("read the audit log: %w", err)
 	}
 	// Cut both sources off at the same log index, or a paging client could miss entries.
-	end := fmt.Sprintf(idForm, l.state.Applied()+1, 0)
-	all, err := l.stored(ctx, q)
+	end := fmt.Sprintf(idFormat, l.state.Applied()+1, 0)
+	all, err := l.storedEntries(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("read the audit log: %w", err)
 	}
 	if !q.NoPins {
-		ofPins, err := l.pins(ctx, q, after)
+		ofPins, err := l.pinEntries(ctx, q, after)
 		if err != nil {
 			return nil, fmt.Errorf("read the pin changes for the audit log: %w", err)
 		}
@@ -81,15 +81,15 @@ func (l *AuditLog) Entries(ctx context.Context, q api.AuditQuery) ([]api.AuditEn
 	return all[:min(len(all), q.Limit)], nil
 }
 
-// stored returns the entries that are replicated values. An unreadable one keeps its place in the
-// log, so that readers see the gap.
-func (l *AuditLog) stored(ctx context.Context, q api.AuditQuery) ([]api.AuditEntry, error) {
+// storedEntries returns the entries that are replicated values. An unreadable one keeps its place
+// in the log, so that readers see the gap.
+func (l *AuditLog) storedEntries(ctx context.Context, q api.AuditQuery) ([]api.AuditEntry, error) {
 	var entries []api.AuditEntry
 	add := func(id string, revision uint64, r consensus.AuditRecord) {
 		if q.NoPins && isFrequent(id) {
 			return
 		}
-		entries = append(entries, api.AuditEntry{ID: fmt.Sprintf(idForm+"-%s", revision, 0, id),
+		entries = append(entries, api.AuditEntry{ID: fmt.Sprintf(idFormat+"-%s", revision, 0, id),
 			At: r.At, Account: r.Account, Credential: r.Credential, From: r.From, Via: r.Via,
 			What: r.What, Detail: r.Detail})
 	}
@@ -107,8 +107,8 @@ func (l *AuditLog) stored(ctx context.Context, q api.AuditQuery) ([]api.AuditEnt
 
 func isFrequent(key string) bool { return strings.HasSuffix(key, consensus.FrequentSuffix) }
 
-// pins returns enough pin changes to satisfy a query. It omits the cluster's own changes.
-func (l *AuditLog) pins(ctx context.Context, q api.AuditQuery,
+// pinEntries returns enough pin changes to satisfy a query. It omits the cluster's own changes.
+func (l *AuditLog) pinEntries(ctx context.Context, q api.AuditQuery,
 	after pinset.Position) (found []api.AuditEntry, err error) {
 	add := func(e pinset.Event) bool {
 		if e.Source != "" || e.By != "" && e.By != consensus.ByCluster {
@@ -140,7 +140,7 @@ func entryOf(e pinset.Event) api.AuditEntry {
 		what = "unpin "
 	}
 	s := consensus.DecodeSource(e.Source)
-	return api.AuditEntry{ID: fmt.Sprintf(idForm, e.At.Index, e.At.Count), At: e.Time, Account: e.By,
+	return api.AuditEntry{ID: fmt.Sprintf(idFormat, e.At.Index, e.At.Count), At: e.Time, Account: e.By,
 		Credential: s.Credential, From: s.From, Via: s.Via.String(), What: what + e.Cid.String(),
 		Detail: e.Detail}
 }
@@ -156,8 +156,8 @@ func unpins(e pinset.Event) bool {
 	return e.Kind == pinset.OpUnpin || gone && !received
 }
 
-// Trimming returns the duty that deletes old entries.
-func (l *AuditLog) Trimming() leadertask.Task {
+// TrimTask returns the duty that deletes old entries.
+func (l *AuditLog) TrimTask() leadertask.Task {
 	return leadertask.Task{Name: "trim the audit log", Every: time.Minute,
 		Spaces: []string{space.Audit}, Do: l.trim}
 }
@@ -168,7 +168,7 @@ func (l *AuditLog) trim(ctx context.Context) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	for ops := range slices.Chunk(expired(all), slack) {
+	for ops := range slices.Chunk(trimOps(all), slack) {
 		if _, err := l.state.Commit(ctx, consensus.CommitOptions{}, ops...); err != nil {
 			return false, err
 		}
@@ -176,9 +176,9 @@ func (l *AuditLog) trim(ctx context.Context) (more bool, err error) {
 	return false, nil
 }
 
-// expired returns the operations that delete the oldest of the stored entries, which are in the
+// trimOps returns the operations that delete the oldest of the stored entries, which are in the
 // order of their keys.
-func expired(all []pinset.Value) (ops []pinset.Op) {
+func trimOps(all []pinset.Value) (ops []pinset.Op) {
 	var frequent, others []pinset.Value
 	for _, v := range all {
 		if isFrequent(v.Key) {
@@ -188,10 +188,10 @@ func expired(all []pinset.Value) (ops []pinset.Op) {
 		}
 	}
 	for _, entries := range [][]pinset.Value{frequent, others} {
-		if len(entries) <= kept+slack {
+		if len(entries) <= maxEntries+slack {
 			continue
 		}
-		for _, v := range entries[:len(entries)-kept] {
+		for _, v := range entries[:len(entries)-maxEntries] {
 			ops = append(ops, pinset.DelValueOp(v.Key).IfRevision(v.Revision))
 		}
 	}

@@ -11,16 +11,16 @@ import (
 
 func TestFrequentEntriesDisplaceNoOthers(t *testing.T) {
 	all := []pinset.Value{{Key: consensus.AuditPrefix + "0-the oldest"}}
-	for i := range kept + slack + 1 {
+	for i := range maxEntries + slack + 1 {
 		key := fmt.Sprintf("%s1%05d%s", consensus.AuditPrefix, i, consensus.FrequentSuffix)
 		all = append(all, pinset.Value{Key: key})
 	}
-	if ops := expired(all[:len(all)-1]); len(ops) != 0 {
+	if ops := trimOps(all[:len(all)-1]); len(ops) != 0 {
 		t.Errorf("%d entries expire within the slack", len(ops))
 	}
 	oldestFrequent := all[1 : slack+2]
 	deletes := func(op pinset.Op, v pinset.Value) bool { return op.Value.Key == v.Key }
-	if ops := expired(all); !slices.EqualFunc(ops, oldestFrequent, deletes) {
+	if ops := trimOps(all); !slices.EqualFunc(ops, oldestFrequent, deletes) {
 		t.Errorf("%d entries expire, want the %d oldest frequent ones", len(ops), len(oldestFrequent))
 	}
 }

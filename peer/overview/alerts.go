@@ -63,7 +63,7 @@ func (o draft) alerts(ofSections []api.Alert) []api.Alert {
 // copiesAlert describes the pins with fewer copies than their minimum.
 func (o draft) copiesAlert() api.Alert {
 	return api.Alert{Kind: api.AlertCopies,
-		Text: have(o.Copies.BelowMinimum) + " fewer copies than the minimum.",
+		Text: pinsHave(o.Copies.BelowMinimum) + " fewer copies than the minimum.",
 		Repair: "Replace no disk until this ends. Start the peers that are down, make room on the " +
 			"full ones, or add a peer. \"underlay pin ls --missing-copies\" lists the pins that " +
 			"lack a copy."}

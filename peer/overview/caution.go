@@ -9,8 +9,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// cautionStart begins every caution.
-const cautionStart = "do not replace another disk yet: "
+// cautionPrefix begins every caution.
+const cautionPrefix = "do not replace another disk yet: "
 
 // Caution returns the reason why no disk may be replaced now, or an empty string. It waits for
 // other peers for half a second at most.
@@ -36,7 +36,7 @@ func (c *Collector) ownCaution(ctx context.Context) string {
 	case risks == "":
 		return caution
 	case caution == "":
-		return cautionStart + risks
+		return cautionPrefix + risks
 	}
 	return caution + ", " + risks
 }
@@ -64,7 +64,7 @@ func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 	// If the names cannot be read, the members are named by their IDs.
 	names, _ := c.peers.MemberNames(ctx)
 	for _, m := range cluster.Members {
-		if last := found.scarce[m.ID.String()]; last > 0 {
+		if last := found.soleCopies[m.ID.String()]; last > 0 {
 			risks = append(risks, "no peer but "+cmp.Or(names[m.ID], m.ID.String())+" has a copy of "+
 				human.Plural(last, "pin"))
 		}
@@ -73,9 +73,9 @@ func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 }
 
 func statesOf(cluster placement.Cluster,
-	answers func(placement.Member) bool) (states []memberState) {
+	reachable func(placement.Member) bool) (states []memberState) {
 	for _, m := range cluster.Members {
-		states = append(states, memberState{id: m.ID, answers: answers(m), edge: m.Edge})
+		states = append(states, memberState{id: m.ID, reachable: reachable(m), edge: m.Edge})
 	}
 	return states
 }

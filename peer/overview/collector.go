@@ -64,8 +64,8 @@ type Collector struct {
 
 	sections []Section
 
-	mu   sync.Mutex
-	seen map[peer.ID]lastReport // the last report of each member
+	mu          sync.Mutex
+	lastReports map[peer.ID]lastReport // the last report of each member
 }
 
 type lastReport struct {
@@ -76,8 +76,8 @@ type lastReport struct {
 // New creates a collector without sending any request. The caller must run Serve.
 func New(self Self, peers link.Members, pins Pins, logger *slog.Logger) *Collector {
 	c := &Collector{self: self, peers: peers, counter: newCounter(pins, peers, logger),
-		seen: make(map[peer.ID]lastReport)}
-	c.survey = link.NewSurvey(peers, "/node/vitals", maxAge, c.vitals)
+		lastReports: make(map[peer.ID]lastReport)}
+	c.survey = link.NewSurvey(peers, "/node/vitals", maxAge, c.ownReport)
 	c.cautions = link.NewMethod(peers, "/node/caution", countTimeout,
 		func(ctx context.Context, _ struct{}) (string, error) { return c.ownCaution(ctx), nil })
 	return c
@@ -93,7 +93,7 @@ func (c *Collector) Serve(ctx context.Context) error {
 // Overview returns an overview that is at most a second old. It fails only if this peer cannot
 // read its own state.
 func (c *Collector) Overview(ctx context.Context) (api.Overview, error) {
-	answers, err := c.survey.Collect(ctx)
+	replies, err := c.survey.Collect(ctx)
 	if err != nil {
 		return api.Overview{}, err
 	}
@@ -105,7 +105,7 @@ func (c *Collector) Overview(ctx context.Context) (api.Overview, error) {
 	if err != nil {
 		return api.Overview{}, err
 	}
-	o := c.combine(answers)
+	o := c.combine(replies)
 	o.topology = c.self.Topology(ctx)
 	o.addRoles(cluster)
 	o.sections = c.sections
@@ -124,18 +124,18 @@ func (c *Collector) Overview(ctx context.Context) (api.Overview, error) {
 }
 
 // combine merges the reports of the members. It uses the last report of an unreachable member.
-func (c *Collector) combine(answers link.Replies[api.Vitals]) draft {
+func (c *Collector) combine(replies link.Replies[api.Vitals]) draft {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	o := draft{Overview: api.Overview{At: answers.At, Asked: c.peers.ID().String()}}
+	o := draft{Overview: api.Overview{At: replies.At, Asked: c.peers.ID().String()}}
 	// Build a new map of the last reports, so that the reports of former members are dropped.
 	seen := make(map[peer.ID]lastReport)
-	for _, a := range answers.All {
+	for _, a := range replies.All {
 		p := api.PeerOverview{}
-		last := lastReport{a.Value, answers.At}
+		last := lastReport{a.Value, replies.At}
 		if a.Err != nil {
 			p.Error = a.Err.Error()
-			last = c.seen[a.ID]
+			last = c.lastReports[a.ID]
 			last.vitals.Name = cmp.Or(a.Name, last.vitals.Name)
 		}
 		p.Vitals = last.vitals
@@ -144,7 +144,7 @@ func (c *Collector) combine(answers link.Replies[api.Vitals]) draft {
 		o.Peers = append(o.Peers, p)
 		seen[a.ID] = last
 	}
-	c.seen = seen
+	c.lastReports = seen
 	return o
 }
 

@@ -21,7 +21,7 @@ import (
 // self is a peer with a fixed state.
 type self struct {
 	vitals api.Vitals
-	asked  atomic.Int64
+	calls  atomic.Int64
 	hangs  atomic.Bool
 }
 
@@ -47,7 +47,7 @@ type noPins struct{ overview.Pins }
 func (noPins) Totals() (pinset.Totals, bool) { return pinset.Totals{}, true }
 
 func (b *self) Vitals(ctx context.Context) (api.Vitals, error) {
-	b.asked.Add(1)
+	b.calls.Add(1)
 	if b.hangs.Load() {
 		<-ctx.Done()
 		return api.Vitals{}, ctx.Err()
@@ -129,7 +129,7 @@ func TestPeersAreAskedOnce(t *testing.T) {
 	for range 20 {
 		p[0].look(t)
 	}
-	if asked := p[1].asked.Load(); asked > 2 { // two if the machine is very slow
+	if asked := p[1].calls.Load(); asked > 2 { // two if the machine is very slow
 		t.Errorf("asked %d times", asked)
 	}
 }

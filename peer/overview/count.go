@@ -15,15 +15,15 @@ type count struct {
 	peers map[string]*api.PeerCounts
 	// byCopies is a histogram: byCopies[n] is the number of stored pins with n reachable copies.
 	byCopies map[int]int
-	// scarce counts, by member ID, the pins that ask for several copies but are stored only on that
-	// member. New pins that other holders are still fetching are left out, because a busy cluster
+	// soleCopies counts, by member ID, the pins that ask for several copies but are stored only on
+	// that member. New pins that other holders are still fetching are left out, because a busy cluster
 	// always has some.
-	scarce map[string]int
+	soleCopies map[string]int
 }
 
 func newCount() *count {
 	return &count{peers: make(map[string]*api.PeerCounts), byCopies: make(map[int]int),
-		scarce: make(map[string]int)}
+		soleCopies: make(map[string]int)}
 }
 
 // add counts the given number of pins, which all have the status s. A negative number subtracts
@@ -52,7 +52,7 @@ func (c *count) add(s pinstatus.Status, pins int) {
 			p.Last += pins
 			arriving := sum.New && len(sum.Holders) > 1
 			if sum.Minimum != 1 && !arriving {
-				addTo(c.scarce, id, pins)
+				addTo(c.soleCopies, id, pins)
 			}
 		}
 	}

@@ -37,8 +37,8 @@ type Pins interface {
 
 // memberState describes a member for a count: whether it responds, and whether it is an edge.
 type memberState struct {
-	id            peer.ID
-	answers, edge bool
+	id              peer.ID
+	reachable, edge bool
 }
 
 // counter counts the copies of all pins, from the totals of the pinset and the backlog of each
@@ -131,20 +131,20 @@ func (d derivedCount) valid(called time.Time, states []memberState, index uint64
 func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 	states []memberState) (derivedCount, error) {
 	reports := syncs.Parallel(states, func(s memberState) backlogReport {
-		return c.ask(ctx, s, totals.Index)
+		return c.fetchBacklog(ctx, s, totals.Index)
 	})
 	if ctx.Err() != nil {
 		return derivedCount{}, ctx.Err()
 	}
-	if slices.ContainsFunc(reports, func(r backlogReport) bool { return r.answers && !r.Known }) {
+	if slices.ContainsFunc(reports, func(r backlogReport) bool { return r.reachable && !r.Known }) {
 		return derivedCount{}, nil
 	}
 	found := newCount()
 	for _, group := range totals.Groups {
 		found.add(idleStatus(group.Template, reports), group.Pins)
 	}
-	lacking := byPin(reports)
-	for key, statuses := range lacking {
+	missing := byPin(reports)
+	for key, statuses := range missing {
 		cid, err := clusterapi.CastCid([]byte(key))
 		if err != nil {
 			return derivedCount{}, fmt.Errorf("read a member's backlog: %w", err)
@@ -167,7 +167,7 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 		}
 		found.add(status, 1)
 	}
-	return derivedCount{count: found, states: states, index: totals.Index, backlog: len(lacking)}, nil
+	return derivedCount{count: found, states: states, index: totals.Index, backlog: len(missing)}, nil
 }
 
 // backlogReport is a member's backlog.
@@ -178,14 +178,14 @@ type backlogReport struct {
 	reconcile.Backlog
 }
 
-// ask requests a member's backlog. If the request fails, the report marks the member as not
-// answering.
-func (c *counter) ask(ctx context.Context, s memberState, index uint64) backlogReport {
+// fetchBacklog requests a member's backlog. If the request fails, the report marks the member as
+// not answering.
+func (c *counter) fetchBacklog(ctx context.Context, s memberState, index uint64) backlogReport {
 	r := backlogReport{memberState: s, name: s.id.String()}
-	if s.answers {
+	if s.reachable {
 		var err error
 		r.Backlog, err = c.backlogs.Call(ctx, s.id, index)
-		r.answers = err == nil
+		r.reachable = err == nil
 	}
 	return r
 }
@@ -217,7 +217,7 @@ func idleStatus(pin clusterapi.Pin, reports []backlogReport) pinstatus.Status {
 		if r.edge && status == clusterapi.TrackerStatusPinned {
 			status = clusterapi.TrackerStatusRemote
 		}
-		if !r.answers && status != clusterapi.TrackerStatusRemote {
+		if !r.reachable && status != clusterapi.TrackerStatusRemote {
 			status = clusterapi.TrackerStatusClusterError
 		}
 		s.PeerMap[r.name] = clusterapi.PinInfoShort{Status: status}

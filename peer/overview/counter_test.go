@@ -124,7 +124,7 @@ func (m *model) clear() {
 	m.statuses = make(map[clusterapi.Cid]map[peer.ID]clusterapi.TrackerStatus)
 	m.index++
 	for i, s := range m.states {
-		m.states[i] = memberState{id: s.id, answers: true}
+		m.states[i] = memberState{id: s.id, reachable: true}
 	}
 }
 
@@ -132,7 +132,7 @@ func (m *model) clear() {
 func (m *model) randomize(r *rand.Rand) {
 	m.clear()
 	for i := range m.states[1:] {
-		m.states[i+1].answers = r.IntN(4) > 0
+		m.states[i+1].reachable = r.IntN(4) > 0
 		m.states[i+1].edge = r.IntN(6) == 0
 	}
 	for range r.IntN(30) {
@@ -142,7 +142,7 @@ func (m *model) randomize(r *rand.Rand) {
 			switch {
 			case choice != "s" && (s.edge || minimum > 0 && r.IntN(2) == 0):
 				letters += "r"
-			case !s.answers:
+			case !s.reachable:
 				letters += "d"
 			default:
 				letters += string(choice[r.IntN(len(choice))])
@@ -195,7 +195,7 @@ func TestTotalsEqualRecount(t *testing.T) {
 // Only copies on assigned and reachable peers count.
 func TestCopies(t *testing.T) {
 	m, c := newModel(t, 3)
-	m.states[2].answers = false
+	m.states[2].reachable = false
 	for _, letters := range []string{"hhd", "hfr", "hrr", "rrd", "frd", "ffr", "ssd"} {
 		m.pin(letters, 1, time.Hour)
 	}

@@ -19,20 +19,20 @@ func Graph(asked peer.ID, links link.Replies[api.Links]) clusterapi.ConnectGraph
 	for _, a := range links.All {
 		id := a.ID.String()
 		g.ClusterTrustLinks[id] = true
-		g.ClusterLinks[id] = decode(a.Value.Peers)
+		g.ClusterLinks[id] = decodeIDs(a.Value.Peers)
 		node, err := peer.Decode(a.Value.Node)
 		if a.Err != nil || err != nil {
 			continue
 		}
 		g.IDtoPeername[id] = a.Name
 		g.ClustertoIPFS[id] = node
-		g.IPFSLinks[node.String()] = decode(a.Value.Swarm)
+		g.IPFSLinks[node.String()] = decodeIDs(a.Value.Swarm)
 	}
 	return g
 }
 
-// decode parses peer IDs. It omits invalid ones, which a member of another version may send.
-func decode(ids []string) []peer.ID {
+// decodeIDs parses peer IDs. It omits invalid ones, which a member of another version may send.
+func decodeIDs(ids []string) []peer.ID {
 	found := []peer.ID{}
 	for _, text := range ids {
 		if id, err := peer.Decode(text); err == nil {

@@ -19,12 +19,12 @@ func (o draft) transferAlerts() (found []api.Alert) {
 	}
 	if t.Unplaced > 0 {
 		found = append(found, api.Alert{Kind: api.AlertUnplaced,
-			Text:   have(t.Unplaced) + " too few holders, and no other peer can take a copy.",
+			Text:   pinsHave(t.Unplaced) + " too few holders, and no other peer can take a copy.",
 			Repair: "Add a peer, make room on one, or lower the number of copies."})
 	}
 	if t.Crowded > 0 {
 		found = append(found, api.Alert{Kind: api.AlertZones,
-			Text: have(t.Crowded) + " several copies in one zone, because the peers in other zones " +
+			Text: pinsHave(t.Crowded) + " several copies in one zone, because the peers in other zones " +
 				"have no room or do not answer.",
 			Repair: "Make room in the other zones, or add a peer there. The copies then move by " +
 				"themselves."})

@@ -189,7 +189,7 @@ func TestUsable(t *testing.T) {
 		{[]uint64{50}, 2, 0},
 		{nil, 0, 0},
 	} {
-		if got := usable(test.spaces, test.copies); got != test.want {
+		if got := usableSpace(test.spaces, test.copies); got != test.want {
 			t.Errorf("%d copies in %v: %d, want %d", test.copies, test.spaces, got, test.want)
 		}
 	}

@@ -9,12 +9,12 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// purgePatience is how long a request to purge a CDN's cache may be delayed by the CDN's rate limit
+// maxPurgeDelay is how long a request to purge a CDN's cache may be delayed by the CDN's rate limit
 // without an alert.
-const purgePatience = 2 * time.Minute
+const maxPurgeDelay = 2 * time.Minute
 
 // purgeAlerts returns an alert if the leader's requests to purge a CDN's cache fail, or have waited
-// longer than purgePatience.
+// longer than maxPurgeDelay.
 func (o draft) purgeAlerts() []api.Alert {
 	leader, ok := o.Peer(o.Leader)
 	if !ok || leader.Purges == nil || leader.Purges.Waiting == 0 {
@@ -29,7 +29,7 @@ func (o draft) purgeAlerts() []api.Alert {
 	case len(v.Failures) > 0:
 		a.Repair = "The leader retries. Its last attempt: " +
 			strings.ReplaceAll(strings.Join(v.Failures, "; "), "\n", "; ") + "."
-	case waited > purgePatience:
+	case waited > maxPurgeDelay:
 		a.Repair = "The oldest has waited " + human.Duration(waited) + ", because the CDN limits the " +
 			"rate of purges. If one is urgent, purge the cache by hand."
 	default:

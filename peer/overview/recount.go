@@ -29,8 +29,8 @@ const (
 type recounter struct {
 	pins   Pins
 	logger *slog.Logger
-	// wanted signals to serve that an overview needs a recount.
-	wanted chan struct{}
+	// requested signals to serve that an overview needs a recount.
+	requested chan struct{}
 	// changed signals that the members or their states have changed, which ends the pause between
 	// recounts.
 	changed chan struct{}
@@ -48,7 +48,7 @@ type recounter struct {
 }
 
 func newRecounter(pins Pins, logger *slog.Logger) *recounter {
-	return &recounter{pins: pins, logger: logger, wanted: make(chan struct{}, 1),
+	return &recounter{pins: pins, logger: logger, requested: make(chan struct{}, 1),
 		changed: make(chan struct{}, 1)}
 }
 
@@ -75,7 +75,7 @@ func (c *recounter) recent(ctx context.Context, states []memberState) *count {
 func (c *recounter) request(states []memberState) *count {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	syncs.Notify(c.wanted)
+	syncs.Notify(c.requested)
 	if !slices.Equal(c.states, states) {
 		c.states = states
 		syncs.Notify(c.changed)
@@ -90,7 +90,7 @@ func (c *recounter) request(states []memberState) *count {
 func (c *recounter) serve(ctx context.Context) {
 	for {
 		select {
-		case <-c.wanted:
+		case <-c.requested:
 		case <-ctx.Done():
 			return
 		}

@@ -14,8 +14,8 @@ const (
 	lowDisk = 0.1
 	// A disk raises an alert if it is predicted to be full within fullSoon.
 	fullSoon = 30 * 24 * time.Hour
-	// noRoom is the free space below which the cluster counts as full.
-	noRoom = 1 << 20
+	// minFreeSpace is the free space below which the cluster counts as full.
+	minFreeSpace = 1 << 20
 )
 
 // room returns the usable space of the members that take pins now.
@@ -31,16 +31,17 @@ func (o draft) room() *api.Room {
 	if o.sharesStorage() {
 		copies = max(o.copies.Min, min(o.copies.Max, len(free)))
 	}
-	return &api.Room{Copies: o.copies, Free: usable(free, copies), Size: usable(size, copies)}
+	return &api.Room{Copies: o.copies, Free: usableSpace(free, copies),
+		Size: usableSpace(size, copies)}
 }
 
 // sharesStorage reports whether pins get a fixed number of copies by default, instead of a copy on
 // every peer.
 func (o draft) sharesStorage() bool { return o.copies.Max > 0 }
 
-// usable returns how many bytes of content fit on members with the given free space, if each copy
-// must be on a different member.
-func usable(spaces []uint64, copies int) uint64 {
+// usableSpace returns how many bytes of content fit on members with the given free space, if each
+// copy must be on a different member.
+func usableSpace(spaces []uint64, copies int) uint64 {
 	if copies == 0 || len(spaces) < copies {
 		return 0
 	}
@@ -58,20 +59,20 @@ func usable(spaces []uint64, copies int) uint64 {
 	return sum / uint64(copies)
 }
 
-// othersHaveRoom reports whether the cluster has enough room to put new content on other members
+// othersHaveSpace reports whether the cluster has enough room to put new content on other members
 // when one member is full.
-func (o draft) othersHaveRoom() bool {
-	return o.sharesStorage() && o.Room.Free >= noRoom &&
+func (o draft) othersHaveSpace() bool {
+	return o.sharesStorage() && o.Room.Free >= minFreeSpace &&
 		float64(o.Room.Free) >= lowDisk*float64(o.Room.Size)
 }
 
 // roomAlerts returns an alert if the cluster as a whole is nearly full. It applies only if pins
 // have a fixed number of copies; otherwise diskAlerts covers each peer.
 func (o draft) roomAlerts() []api.Alert {
-	if !o.sharesStorage() || o.Room.Size == 0 || o.othersHaveRoom() {
+	if !o.sharesStorage() || o.Room.Size == 0 || o.othersHaveSpace() {
 		return nil
 	}
-	return []api.Alert{{Kind: api.AlertRoom, Grave: o.Room.Free < noRoom,
+	return []api.Alert{{Kind: api.AlertRoom, Grave: o.Room.Free < minFreeSpace,
 		Text:   "The cluster is nearly full. It has room for " + human.Room(*o.Room) + ".",
 		Repair: "Add a peer, enlarge the smaller disks, or remove pins."}}
 }
@@ -90,7 +91,7 @@ func (o draft) diskAlerts(p api.PeerOverview) []api.Alert {
 	default:
 		return nil
 	}
-	if !p.Edge && o.othersHaveRoom() {
+	if !p.Edge && o.othersHaveSpace() {
 		a.Repair = "Other peers take new content: the cluster has room for " + human.Room(*o.Room) +
 			". \"underlay balance\" shows whether pins are transferred to them."
 	}

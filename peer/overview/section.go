@@ -23,8 +23,8 @@ type Section struct {
 // Add adds a feature's section. It must be called before Serve, and before any request.
 func (c *Collector) Add(s Section) { c.sections = append(c.sections, s) }
 
-// vitals returns this peer's report, with the parts of all sections.
-func (c *Collector) vitals(ctx context.Context) (api.Vitals, error) {
+// ownReport returns this peer's report, with the parts of all sections.
+func (c *Collector) ownReport(ctx context.Context) (api.Vitals, error) {
 	v, err := c.self.Vitals(ctx)
 	for _, s := range c.sections {
 		if s.Report != nil {
@@ -52,8 +52,8 @@ func (o *draft) explainSections() {
 	}
 }
 
-// mostNamed is the maximum length of a list in an alert's text, see Names.
-const mostNamed = 10
+// maxNames is the maximum length of a list in an alert's text, see Names.
+const maxNames = 10
 
 // Names returns a sorted, comma-separated list for an alert's text. It has the names that the
 // callback extracts from each responding peer, or is empty if there are none.
@@ -66,8 +66,8 @@ func Names(o *api.Overview, of func(api.PeerOverview) []string) string {
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	if len(names) > mostNamed {
-		names = append(names[:mostNamed], "and more")
+	if len(names) > maxNames {
+		names = append(names[:maxNames], "and more")
 	}
 	return strings.Join(names, ", ")
 }

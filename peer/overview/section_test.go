@@ -27,7 +27,7 @@ func TestSections(t *testing.T) {
 		},
 		Explain: func(o *api.Overview) { o.Verdict.Text += " Explained." },
 	})
-	v, err := c.vitals(t.Context())
+	v, err := c.ownReport(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

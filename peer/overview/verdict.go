@@ -23,12 +23,12 @@ func (o draft) verdict() api.Verdict {
 
 // availabilityText returns the sentence that says whether all content can be read.
 func (o draft) availabilityText() string {
-	allAnswer, damaged := o.Answering() == len(o.Peers), o.damaged()
+	allAnswer, damaged := o.Answering() == len(o.Peers), o.damagedPeers()
 	held := o.Copies != nil && o.Copies.Away+o.Copies.Incomplete == 0
 	switch {
 	case allAnswer && o.Pins == 0:
 		return "Everything works. Nothing is pinned yet."
-	case held && o.Pins > 0 && len(damaged) > 0 && o.soundCopies() == 0:
+	case held && o.Pins > 0 && len(damaged) > 0 && o.intactCopies() == 0:
 		return pinstatus.Availability(o.Peers, o.Pins, o.Copies, damaged...)
 	case allAnswer && held:
 		return "Everything is available."
@@ -36,8 +36,8 @@ func (o draft) availabilityText() string {
 	return pinstatus.Availability(o.Peers, o.Pins, o.Copies)
 }
 
-// damaged returns the names of the storing peers that wait for the repair of blocks.
-func (o draft) damaged() (names []string) {
+// damagedPeers returns the names of the storing peers that wait for the repair of blocks.
+func (o draft) damagedPeers() (names []string) {
 	for _, p := range o.Peers {
 		if p.Answers() && !p.Edge && p.Disk.Damaged > 0 {
 			names = append(names, p.Label())
@@ -46,17 +46,17 @@ func (o draft) damaged() (names []string) {
 	return names
 }
 
-// soundCopies returns a lower bound for the number of intact, reachable copies of every pin. It
+// intactCopies returns a lower bound for the number of intact, reachable copies of every pin. It
 // subtracts one for each peer with damaged blocks, because that peer does not know at once which
 // pins are affected. o.count must not be nil.
-func (o draft) soundCopies() int {
+func (o draft) intactCopies() int {
 	stores := 0
 	for _, p := range o.Peers {
 		if p.Answers() && !p.Edge {
 			stores++
 		}
 	}
-	return max(0, o.count.fewestCopies(stores)-len(o.damaged()))
+	return max(0, o.count.fewestCopies(stores)-len(o.damagedPeers()))
 }
 
 // noMarginText is the warning that one more failure would lose the quorum.
@@ -82,7 +82,7 @@ func (o draft) margin() *api.Margin {
 	if voters, online := o.votes(); o.Leader != "" {
 		m.Voters = max(0, online-(voters/2+1))
 	}
-	m.Content = max(0, o.soundCopies()-1)
+	m.Content = max(0, o.intactCopies()-1)
 	// The count leaves out pins without a proven copy. A scanning peer may have their only one.
 	for _, p := range o.Peers {
 		if p.Pins.Scanning && o.Copies != nil && o.Copies.Incomplete > 0 {
@@ -111,13 +111,13 @@ func (o draft) nextFailureText() string {
 	case len(o.Peers) == 1:
 		return "This is the only peer. If it fails, nothing can be read."
 	case margin <= 0 && o.singleCopyPins() > 0:
-		return noMarginText + " " + have(o.singleCopyPins()) + " only one reachable copy."
+		return noMarginText + " " + pinsHave(o.singleCopyPins()) + " only one reachable copy."
 	case margin <= 0:
 		return noMarginText
 	case human.EssentialPeers(o.Overview) != "":
 		return "If " + human.EssentialPeers(o.Overview) + " fails, nothing can be changed."
 	case o.singleCopyPins() > 0:
-		return have(o.singleCopyPins()) + " only one reachable copy."
+		return pinsHave(o.singleCopyPins()) + " only one reachable copy."
 	case o.MayLose == nil:
 		return "How many peers can fail is unknown until the copies are counted."
 	case o.MayLose.Peers == 0:
@@ -144,7 +144,7 @@ func (o draft) singleCopyPins() int {
 	return o.Copies.Single
 }
 
-func have(pins int) string {
+func pinsHave(pins int) string {
 	if pins == 1 {
 		return "1 pin has"
 	}

@@ -9,16 +9,17 @@ import (
 )
 
 const (
-	// watchInterval is how often the leader makes an overview on its own, to keep the metrics current.
-	watchInterval = 15 * time.Second
+	// refreshInterval is how often the leader makes an overview on its own, to keep the metrics
+	// current.
+	refreshInterval = 15 * time.Second
 	// warnInterval is the pause between two log lines about missing copies.
 	warnInterval = 10 * time.Minute
 )
 
-// Watching returns the duty that keeps Latest current while nobody asks for an overview.
-func (c *Collector) Watching() leadertask.Task {
+// RefreshTask returns the duty that keeps Latest current while nobody asks for an overview.
+func (c *Collector) RefreshTask() leadertask.Task {
 	var nextWarning time.Time
-	return leadertask.Task{Name: "count the copies of pins", First: watchInterval, Every: watchInterval,
+	return leadertask.Task{Name: "count the copies of pins", First: refreshInterval, Every: refreshInterval,
 		// Log no warning in the leader's first minute, because other peers may still be starting.
 		Begin: func() { nextWarning = time.Now().Add(time.Minute) },
 		Do: func(ctx context.Context) (more bool, err error) {
@@ -39,7 +40,7 @@ func (c *Collector) Watching() leadertask.Task {
 // outdated. It never waits.
 func (c *Collector) Latest() api.Overview {
 	o := c.latest.Load()
-	if o == nil || time.Since(o.At) > 4*watchInterval {
+	if o == nil || time.Since(o.At) > 4*refreshInterval {
 		return api.Overview{}
 	}
 	return *o

@@ -64,8 +64,8 @@ func addCommand(g *cli.Globals) *cobra.Command {
 	flags.String("format", "", "read input in this `format`: unixfs, or car to import "+
 		"the blocks of CAR files")
 	flags.StringVar(&o.stdinName, "stdin-name", "", "file `name` for standard input, with --wrap")
-	cli.ShowFirst(cmd, "", "name", "wait", "copies", "expire-in")
-	return g.Changing(cmd, o.add)
+	cli.SetMainFlags(cmd, "", "name", "wait", "copies", "expire-in")
+	return g.WriteCommand(cmd, o.add)
 }
 
 func (o *addOptions) add(ctx context.Context, s *cli.Session, args []string) error {
@@ -77,13 +77,13 @@ func (o *addOptions) add(ctx context.Context, s *cli.Session, args []string) err
 	dir := o.wrap || err == nil && last.IsDir()
 	// Buffer the output: the peer reports each file immediately, but may refuse to pin it later.
 	var lines bytes.Buffer
-	heldBack := s.PrintingTo(&lines)
+	heldBack := s.WithOutput(&lines)
 	roots, err := o.upload(ctx, s, args, query, func(added clusterapi.AddedOutput, root bool) error {
 		return showAdded(heldBack, added, root)
 	})
 	switch {
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
-		return stoppedAdd(ctx, s, roots)
+		return interruptedAddError(ctx, s, roots)
 	case err != nil && len(roots) > 1: // the add failed, but some of its roots may be pinned
 		// If pinnedAmong fails, skip the warning. The add's own error is returned in any case.
 		if pinned, _ := pinnedAmong(ctx, s, roots); pinned != "" {
@@ -125,13 +125,14 @@ func (o *addOptions) upload(ctx context.Context, s *cli.Session, paths []string,
 const (
 	// settleTime is how long a peer may take to notice a cancelled upload.
 	settleTime = 300 * time.Millisecond
-	// stoppedTimeout bounds the status requests after an unfinished add.
-	stoppedTimeout = 5 * time.Second
+	// pinCheckTimeout bounds the status requests after an unfinished add.
+	pinCheckTimeout = 5 * time.Second
 )
 
-// stoppedAdd reports the roots that an interrupted add has pinned. Usually there are none, because
-// the peer pins them after the last block.
-func stoppedAdd(ctx context.Context, s *cli.Session, roots []clusterapi.AddedOutput) error {
+// interruptedAddError reports the roots that an interrupted add has pinned. Usually there are none,
+// because the peer pins them after the last block.
+func interruptedAddError(ctx context.Context, s *cli.Session,
+	roots []clusterapi.AddedOutput) error {
 	ctx = context.WithoutCancel(ctx)
 	if len(roots) > 0 {
 		syncs.Sleep(ctx, settleTime)
@@ -150,7 +151,7 @@ func stoppedAdd(ctx context.Context, s *cli.Session, roots []clusterapi.AddedOut
 // pinnedAmong lists those roots of an unfinished add that are pinned, as text for a message.
 func pinnedAmong(ctx context.Context, s *cli.Session,
 	roots []clusterapi.AddedOutput) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, stoppedTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pinCheckTimeout)
 	defer cancel()
 	var pinned []string
 	for _, root := range roots {
@@ -158,7 +159,7 @@ func pinnedAmong(ctx context.Context, s *cli.Session,
 		if err != nil {
 			return "", err
 		}
-		if !isGone(info) {
+		if !isUnpinned(info) {
 			pinned = append(pinned, cli.JoinWords(root.Cid.String(), cli.Printable(root.Name)))
 		}
 	}
@@ -182,7 +183,7 @@ func (o *addOptions) query(ctx context.Context, s *cli.Session) (url.Values, err
 	if err != nil {
 		return nil, err
 	}
-	forward(query, o.flags, "hidden", "local", "no-pin", "raw-leaves", "chunker", "hash", "layout",
+	copyFlags(query, o.flags, "hidden", "local", "no-pin", "raw-leaves", "chunker", "hash", "layout",
 		"format")
 	query.Set("name-roots", "true")
 	query.Set("recursive", strconv.FormatBool(o.recursive))

@@ -25,7 +25,7 @@ func auditCommand(g *cli.Globals) *cobra.Command {
 	cmd.Flags().IntVar(&q.Limit, "limit", 1000, "show at most this `number` of entries")
 	cmd.Flags().BoolVar(&q.NoPins, "no-pins", false,
 		"leave out the changes of pins, objects and files")
-	return g.Reading(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
+	return g.ReadCommand(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
 		entries, err := s.API.AuditLog(ctx, q)
 		if err != nil {
 			return err

@@ -15,7 +15,7 @@ import (
 )
 
 func peersBootstrapCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:   "bootstrap",
 		Short: "Print the setting with which others join the IPFS network through this cluster",
 		Long: "Print the public addresses of the members' IPFS nodes, as the line for ipfs.Bootstrap " +

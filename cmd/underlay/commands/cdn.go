@@ -89,7 +89,7 @@ func liveNames(ctx context.Context, s *cli.Session) (labels []string, err error)
 // checkCDN checks a CDN's configuration and prints the findings. It fails if any check has failed.
 func checkCDN(ctx context.Context, s *cli.Session, o cdncheck.Options) error {
 	mistakes := 0
-	o.Found = func(f cdncheck.Finding) {
+	o.OnFinding = func(f cdncheck.Finding) {
 		label, short := f.Result, ""
 		if f.Result == cdncheck.Failed {
 			mistakes++

@@ -11,12 +11,12 @@ import (
 )
 
 func checkCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:   "check CID|NAME",
 		Short: "Test whether an outside node can find and fetch content",
 		Long: "Look for content in the public IPFS network with a new node on the peer's machine, and " +
 			"show the step at which that fails. A path may follow the CID or the name.",
-		ValidArgsFunction: g.Completing(offerPins),
+		ValidArgsFunction: g.Completion(completePins),
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
 		root, _, _ := strings.Cut(args[0], "/")
 		// The peer resolves a published name itself. Anything else may be a pin's name, which is

@@ -20,11 +20,11 @@ import (
 )
 
 func catCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:               "cat NAME|CID|PATH...",
 		Short:             "Print files",
 		Example:           "  underlay cat bafybei... > picture.jpg",
-		ValidArgsFunction: g.Completing(offerPins),
+		ValidArgsFunction: g.Completion(completePins),
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
 		for _, name := range args {
 			path, err := s.ContentPath(ctx, name)
@@ -32,7 +32,7 @@ func catCommand(g *cli.Globals) *cobra.Command {
 				return err
 			}
 			if err := s.API.Cat(ctx, path, s.Output()); err != nil {
-				return cli.About(name, err)
+				return cli.PrefixError(name, err)
 			}
 		}
 		return nil
@@ -49,11 +49,11 @@ func getCommand(g *cli.Globals) *cobra.Command {
 			"files are never overwritten.",
 		Example: "  underlay get bafybei...\n" +
 			"  underlay get --output=site bafybei.../public",
-		ValidArgsFunction: g.Completing(offerPins),
+		ValidArgsFunction: g.Completion(completePins),
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "", "`file` or directory to create (default: its "+
 		"name or CID)")
-	return g.Reading(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.ReadCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		name, err := s.ContentPath(ctx, args[0])
 		if err != nil {
 			return err
@@ -74,7 +74,7 @@ func getCommand(g *cli.Globals) *cobra.Command {
 			return out.Extract(archive)
 		})
 		if err != nil {
-			return cli.About(args[0], fmt.Errorf("save as %s: %w", output, err))
+			return cli.PrefixError(args[0], fmt.Errorf("save as %s: %w", output, err))
 		}
 		return s.Result(savedFile{output, saved.Load()}, "",
 			fmt.Sprintf("saved %s, %s", output, human.Size(saved.Load())))
@@ -88,14 +88,14 @@ type savedFile struct {
 }
 
 func lsCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:        "ls [NAME|CID|PATH...]",
 		SuggestFor: []string{"list", "dir"},
 		Short:      "List directories or pins",
 		Long: "List the contents of directories. Without arguments, list the pins, as \"underlay pin " +
 			"ls\" does.",
 		Example:           "  underlay ls\n  underlay ls bafybei.../photos",
-		ValidArgsFunction: g.Completing(offerPins),
+		ValidArgsFunction: g.Completion(completePins),
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
 		if len(args) == 0 {
 			return s.API.Allocations(ctx, client.Selection{}, pinRows(s, 0))
@@ -107,9 +107,9 @@ func lsCommand(g *cli.Globals) *cobra.Command {
 			}
 			entries, err := s.API.List(ctx, path)
 			if err != nil {
-				return cli.About(name, err)
+				return cli.PrefixError(name, err)
 			}
-			if len(args) > 1 && s.ForPeople() {
+			if len(args) > 1 && s.HumanOutput() {
 				s.Printf("%s%s:", strings.Repeat("\n", min(i, 1)), cli.Printable(name))
 			}
 			listEntries(s, entries)

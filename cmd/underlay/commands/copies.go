@@ -50,8 +50,8 @@ func copiesCommand(g *cli.Globals) *cobra.Command {
 			// Refuse an empty --bucket or --name, which would otherwise change the cluster's default.
 			case flags.Changed("bucket") || flags.Changed("name"):
 				return cli.Usagef("the name after --bucket or --name is empty")
-			case slices.Contains(args, cli.FollowDefault):
-				return cli.Usagef("%q needs --bucket or --name", cli.FollowDefault)
+			case slices.Contains(args, cli.DefaultCopies):
+				return cli.Usagef("%q needs --bucket or --name", cli.DefaultCopies)
 			}
 			return clusterCopies(ctx, s, wanted)
 		})
@@ -93,7 +93,7 @@ func parseCopiesArgument(args []string) (*api.CopyRange, error) {
 	if len(args) == 0 {
 		return nil, nil
 	}
-	if args[0] == cli.FollowDefault {
+	if args[0] == cli.DefaultCopies {
 		return &api.CopyRange{}, nil
 	}
 	low, high, err := human.ParseCopies(args[0])
@@ -126,7 +126,7 @@ func nameCopies(ctx context.Context, s *cli.Session, name string, wanted *api.Co
 		n, err = s.API.ChangeName(ctx, name, api.NameRequest{Copies: wanted})
 	}
 	if err != nil {
-		return cli.About(name, err)
+		return cli.PrefixError(name, err)
 	}
 	return showCopies(ctx, s, n.Copies, wanted)
 }
@@ -140,14 +140,14 @@ func showCopies(ctx context.Context, s *cli.Session, copies, wanted *api.CopyRan
 			return err
 		}
 		warnOfAdds(ctx, s, r.Copies)
-		text := cli.OwnCopies(&r.Copies)
+		text := cli.FormatCopies(&r.Copies)
 		return s.Result(copiesResult{r.Copies, true}, text, "Copies  "+text+", the cluster's default")
 	}
 	if wanted != nil && wanted.Min == 1 {
 		s.Note("with one copy, content is lost with the disk that holds it")
 	}
 	warnOfAdds(ctx, s, *copies)
-	text := cli.OwnCopies(copies)
+	text := cli.FormatCopies(copies)
 	return s.Result(copiesResult{CopyRange: *copies}, text, "Copies  "+text)
 }
 

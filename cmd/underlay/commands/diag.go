@@ -22,7 +22,7 @@ func diagCommand(g *cli.Globals) *cobra.Command {
 			"FILE defaults to underlay-diag-TIME.tar.gz; - is standard output.",
 	}
 	cli.DurationVar(cmd.Flags(), &cpu, "cpu", "add a CPU profile of this `time`, at most 1m")
-	return g.Reading(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.ReadCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		file := "underlay-diag-" + time.Now().UTC().Format("20060102T150405") + ".tar.gz"
 		if len(args) > 0 {
 			file = args[0]

@@ -16,9 +16,9 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// drainPatience is how long a drain may lack room before the command stops waiting. Members need a
-// moment to report the room that they have freed.
-const drainPatience = 15 * time.Second
+// drainStallTimeout is how long a drain may lack room before the command stops waiting. Members
+// need a moment to report the room that they have freed.
+const drainStallTimeout = 15 * time.Second
 
 // errTooFewOthers means that a drain cannot finish, because too few peers remain to hold the pins.
 var errTooFewOthers = errors.New("too few other peers")
@@ -31,11 +31,11 @@ func peersDrainCommand(g *cli.Globals) *cobra.Command {
 		Long: "Give the pins of members to the others, and no new ones to them. They stay members and " +
 			"answer requests. They keep the pins that are on every peer. Name all that will leave, so " +
 			"that no pin moves twice. The drain goes on if this command is interrupted.",
-		ValidArgsFunction: g.Completing(offerPeers),
+		ValidArgsFunction: g.Completion(completePeers),
 	}
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "end the drain, so that the members hold pins again")
 	cmd.Flags().BoolVar(&wait, "wait", true, "wait until the others hold their pins")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, names []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, names []string) error {
 		ids := make([]string, len(names))
 		for i, name := range names {
 			var err error
@@ -88,8 +88,8 @@ func noteDrains(s *cli.Session, names []string) {
 func awaitDrain(ctx context.Context, s *cli.Session, id string) (drain api.Drain, err error) {
 	defer s.Progress.Hide()
 	var most uint64
-	moving := time.Now()
-	err = cli.Follow(ctx, cli.Often, func() (bool, error) {
+	lastProgress := time.Now()
+	err = cli.Follow(ctx, cli.FastPoll, func() (bool, error) {
 		o, err := s.API.Overview(ctx)
 		if err != nil {
 			return false, err
@@ -101,15 +101,15 @@ func awaitDrain(ctx context.Context, s *cli.Session, id string) (drain api.Drain
 			return true, nil
 		case !member:
 			return false, errors.New("it is no longer a member")
-		case !found && o.Transfers != nil && time.Since(moving) > drainPatience:
+		case !found && o.Transfers != nil && time.Since(lastProgress) > drainStallTimeout:
 			return false, errors.New("somebody has cancelled the drain")
 		case !found && o.Transfers != nil:
 		case drain.Pins == 0 || drain.Pins > drain.NoRoom+drain.NoPeer:
-			moving = time.Now()
+			lastProgress = time.Now()
 		case drain.NoRoom == 0:
 			return false, fmt.Errorf("%w for the copies of %s; add a peer, or lower their copies",
 				errTooFewOthers, human.Plural(drain.NoPeer, "pin"))
-		case time.Since(moving) > drainPatience:
+		case time.Since(lastProgress) > drainStallTimeout:
 			return false, fmt.Errorf("no other peer that answers has room for %s; add a peer or make "+
 				"room, and the drain goes on by itself", human.Plural(drain.NoRoom, "pin"))
 		}

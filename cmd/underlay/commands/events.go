@@ -20,7 +20,7 @@ import (
 const reconnectPause = time.Second
 
 func eventsCommand(g *cli.Globals) *cobra.Command {
-	var f follower
+	var f eventPrinter
 	cmd := &cobra.Command{
 		Use:   "events",
 		Short: "Follow changes in the cluster",
@@ -35,12 +35,12 @@ func eventsCommand(g *cli.Globals) *cobra.Command {
 		"now)")
 	flags.StringSliceVar(&f.Types, "type", nil, "only events of these `types`: pinned, unpinned, "+
 		"status, membership")
-	flags.IntVar(&f.left, "count", 0, "stop after this `number` of events (default: never)")
+	flags.IntVar(&f.remaining, "count", 0, "stop after this `number` of events (default: never)")
 	cli.CompleteFlag(cmd, "type", cli.OneOf("pinned", "unpinned", "status", "membership"))
-	return g.Reading(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
+	return g.ReadCommand(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
 		f.s = s
 		f.names = make(map[string]string)
-		if s.ForPeople() {
+		if s.HumanOutput() {
 			f.accounts = s.AccountNames(ctx)
 			ids, _ := members(ctx, s) // on an error, events show peer IDs instead of names
 			for _, id := range ids {
@@ -51,23 +51,23 @@ func eventsCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// follower prints events, and reconnects when the connection breaks.
-type follower struct {
+// eventPrinter prints events, and reconnects when the connection breaks.
+type eventPrinter struct {
 	client.EventOptions // the options for the next connection
 	s                   *cli.Session
-	left                int // events still to print; 0 or less: no limit
+	remaining           int // events still to print; 0 or less: no limit
 	started             bool
 	names               map[string]string // peer names by ID
 	accounts            api.AccountNames
 }
 
-func (f *follower) run(ctx context.Context) error {
+func (f *eventPrinter) run(ctx context.Context) error {
 	for connected := false; ; {
 		err := f.s.API.Events(ctx, f.EventOptions, f.print)
 		cut := errors.Is(err, client.ErrCutOff)
 		connected = connected || cut
 		switch {
-		case errors.Is(err, cli.ErrEnough), connected && ctx.Err() != nil:
+		case errors.Is(err, cli.ErrLimitReached), connected && ctx.Err() != nil:
 			return nil
 		case !connected, !errors.Is(err, client.ErrUnreachable):
 			return err
@@ -80,7 +80,7 @@ func (f *follower) run(ctx context.Context) error {
 	}
 }
 
-func (f *follower) print(e client.Event, raw []byte) error {
+func (f *eventPrinter) print(e client.Event, raw []byte) error {
 	again := e.Type == client.TypeStart && f.started
 	f.started = true
 	if e.ID != "" {
@@ -92,14 +92,14 @@ func (f *follower) print(e client.Event, raw []byte) error {
 	if err := f.line(e, raw); err != nil || e.Type == client.TypeStart {
 		return err
 	}
-	f.left--
-	if f.left == 0 {
-		return cli.ErrEnough
+	f.remaining--
+	if f.remaining == 0 {
+		return cli.ErrLimitReached
 	}
 	return nil
 }
 
-func (f *follower) line(e client.Event, raw []byte) error {
+func (f *eventPrinter) line(e client.Event, raw []byte) error {
 	if e.Type == client.TypeStart {
 		return f.s.Result(json.RawMessage(raw), "", "")
 	}
@@ -108,7 +108,7 @@ func (f *follower) line(e client.Event, raw []byte) error {
 	if peer == e.Name { // a membership event already names the peer, so omit the repetition
 		peer = ""
 	}
-	if e.By != "" && f.s.ForPeople() {
+	if e.By != "" && f.s.HumanOutput() {
 		by = "by " + cli.AccountCell(f.accounts, e.By)
 	}
 	return f.s.Result(json.RawMessage(raw), cmp.Or(e.Cid, e.Peer),

@@ -25,7 +25,7 @@ func gcCommand(g *cli.Globals) *cobra.Command {
 			"CIDs.",
 	}
 	cmd.Flags().BoolVar(&local, "local", false, "only on the peer that receives the request")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
 		s.Progress.Show("collecting garbage", 0, 0, "")
 		done, err := s.API.CollectGarbage(ctx, local)
 		if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 func healthCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:   "health",
 		Short: "Check whether the peer takes part in the cluster",
 		Long: "Check whether the peer takes part in the cluster. The exit code is 0 if it does, and 4 " +
@@ -45,7 +45,7 @@ func showHealth(ctx context.Context, s *cli.Session, _ []string) error {
 	if alerts, err := s.API.Alerts(ctx); err == nil && alerts != nil {
 		h.Alerts = alerts
 	}
-	if !s.ForPeople() {
+	if !s.HumanOutput() {
 		return cmp.Or(s.Result(h, "", ""), fault)
 	}
 	h.print(s)

@@ -11,7 +11,7 @@ import (
 )
 
 func idCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:   "id",
 		Short: "Show the name, versions and addresses of a peer",
 	}, showID)
@@ -23,7 +23,7 @@ func showID(ctx context.Context, s *cli.Session, _ []string) error {
 		return err
 	}
 	own := versions(ctx, s)[id.ID.String()]
-	if !s.ForPeople() {
+	if !s.HumanOutput() {
 		return s.Result(struct {
 			clusterapi.ID
 			Underlay string `json:"underlay_version,omitempty"`

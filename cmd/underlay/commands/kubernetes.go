@@ -49,13 +49,13 @@ func kubernetesCommand(g *cli.Globals) *cobra.Command {
 		Short: "Tools for a peer in a pod",
 		Long: "Tools for a peer in a pod of a StatefulSet; the chart in deploy/kubernetes runs them. " +
 			"The pod's service account must be allowed to get the StatefulSet.",
-	}, g.Reading(&cobra.Command{
+	}, g.ReadCommand(&cobra.Command{
 		Use:   "started",
 		Short: "Fail while Kubernetes must not stop the next pod",
 		Long: "The startup probe. It fails until the cluster can spare another peer, which delays a " +
 			"rolling update and evictions. It passes if another pod is unready too, so that a damaged " +
 			"cluster still serves.",
-	}, inPod(pod.checkStarted)), g.Changing(&cobra.Command{
+	}, inPod(pod.checkStarted)), g.WriteCommand(&cobra.Command{
 		Use:   "stopping",
 		Short: "Wait until this peer may stop",
 		Long: "The preStop hook. If the StatefulSet no longer has a place for this pod, it drains and " +
@@ -72,8 +72,8 @@ func inPod(run func(pod, context.Context) error) cli.Action {
 		if err != nil {
 			return cli.UsageError{Err: err}
 		}
-		self, ok := kubernetes.ParsePod(cli.Variable(s.Lookup, "UNDERLAY_NAME"))
-		revision := cli.Variable(s.Lookup, "POD_REVISION")
+		self, ok := kubernetes.ParsePod(cli.Getenv(s.Lookup, "UNDERLAY_NAME"))
+		revision := cli.Getenv(s.Lookup, "POD_REVISION")
 		if !ok || revision == "" {
 			return cli.Usagef("set UNDERLAY_NAME to the name of this pod, and POD_REVISION to its label " +
 				"controller-revision-hash")

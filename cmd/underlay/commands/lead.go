@@ -21,10 +21,10 @@ func peersLeadCommand(g *cli.Globals) *cobra.Command {
 		Long: "Make a voter the leader. It stays the leader until the next election, as after its " +
 			"restart. Without this command, the lead moves by itself to a voter that reaches more " +
 			"members, or is much closer to a majority.",
-		ValidArgsFunction: cli.OnlyFirst(g.Completing(offerPeers)),
+		ValidArgsFunction: cli.FirstArgOnly(g.Completion(completePeers)),
 	}
 	cmd.Flags().BoolVar(&auto, "auto", false, "let the lead move by itself again")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		if auto == (len(args) > 0) {
 			return cli.Usagef("name a voter, or give --auto")
 		}

@@ -26,7 +26,7 @@ type overview struct {
 	clusterFields
 	healthFields
 	features []cli.Status
-	seen     api.Overview
+	reported api.Overview
 }
 
 // clusterFields are the first fields of an overview in JSON.
@@ -105,7 +105,7 @@ func showOverview(ctx context.Context, s *cli.Session) error {
 	if err != nil {
 		return err
 	}
-	if !s.ForPeople() {
+	if !s.HumanOutput() {
 		return s.Result(o, fmt.Sprintf("%d/%d", o.Pins.Held, o.Pins.Total), "")
 	}
 	o.print(s)
@@ -130,7 +130,7 @@ func readOverview(ctx context.Context, s *cli.Session) (overview, error) {
 		healthFields: healthFields{Alerts: seen.Alerts, MayLose: seen.MayLose, Room: seen.Room,
 			Transfers: seen.Transfers, Upgrade: seen.Upgrade},
 		features: featureStatuses(ctx, s, seen),
-		seen:     seen,
+		reported: seen,
 	}
 	for _, p := range seen.Peers {
 		o.Peers = append(o.Peers, newPeerOverview(p, p.ID == seen.Leader))
@@ -194,7 +194,8 @@ func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {
 
 // availability says whether all content is available, in the console's wording.
 func (o overview) availability() string {
-	text := cli.Printable(pinstatus.Availability(o.seen.Peers, uint64(o.Pins.Total), o.seen.Copies))
+	text := cli.Printable(pinstatus.Availability(o.reported.Peers, uint64(o.Pins.Total),
+		o.reported.Copies))
 	if o.Pins.Fewer > 0 {
 		text += " Some copies of " + human.Plural(o.Pins.Fewer, "pin") + " are unreachable."
 	}
@@ -224,11 +225,11 @@ func (o overview) print(s *cli.Session) {
 	s.Printf("        %s", o.availability())
 	o.printFeatures(s, "        ", func(f cli.Status) []string { return f.Availability })
 	if !o.Pins.AsOf.IsZero() {
-		s.Printf("        Counted %s.", human.Ago(o.Pins.AsOf, o.seen.At))
+		s.Printf("        Counted %s.", human.Ago(o.Pins.AsOf, o.reported.At))
 	}
-	printCapacity(s, o.seen)
+	printCapacity(s, o.reported)
 	o.printFeatures(s, "", func(f cli.Status) []string { return f.Protection.Lines })
-	if text := human.PublicReachability(o.seen); text != "" {
+	if text := human.PublicReachability(o.reported); text != "" {
 		s.Printf("Public  %s", text)
 	}
 	if text := describeUpgrade(o.Upgrade); text != "" {
@@ -265,8 +266,9 @@ func (o overview) printPeers(s *cli.Session) {
 	}
 }
 
-// absence returns the state of a peer that does not answer, given the members that still reach it.
-func absence(reachedBy []string) string {
+// downState returns the state of a peer that does not answer, given the members that still reach
+// it.
+func downState(reachedBy []string) string {
 	if len(reachedBy) > 0 {
 		return "unreachable"
 	}
@@ -289,7 +291,7 @@ func (p peerOverview) cells() []string {
 		role = "learner"
 	}
 	if p.Error != "" {
-		return []string{name, role, "-", "-", "-", "-", "-", absence(p.ReachedBy)}
+		return []string{name, role, "-", "-", "-", "-", "-", downState(p.ReachedBy)}
 	}
 	if p.Waiting != "" {
 		state = "up; no vote: " + p.Waiting

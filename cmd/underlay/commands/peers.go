@@ -19,7 +19,7 @@ func peersCommand(g *cli.Globals) *cobra.Command {
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "peers",
 		Short: "List, add, drain and remove members of the cluster",
-	}, g.Reading(&cobra.Command{
+	}, g.ReadCommand(&cobra.Command{
 		Use:   "ls",
 		Short: "List the members",
 	}, listPeers), peersAddCommand(g), peersDrainCommand(g), peersRemoveCommand(g),
@@ -34,7 +34,7 @@ func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
 	var leader string
 	var seen api.Overview
 	s.BeginTable("NAME", "ROLE", "STATE", "VERSION", "ID", "ADDRESS", "ZONE", "FILL")
-	if s.ForPeople() {
+	if s.HumanOutput() {
 		consensus, _ := s.API.Consensus(ctx) // on an error the table shows no leader
 		leader = consensus.Leader
 		seen, _ = s.API.Overview(ctx) // on an error the table omits versions, zones and disk usage
@@ -48,7 +48,7 @@ func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
 			role = "leader"
 		}
 		if id.Error != "" {
-			state = absence(p.ReachedBy)
+			state = downState(p.ReachedBy)
 		}
 		if len(id.Addresses) > 0 {
 			address = id.Addresses[0].String()
@@ -62,10 +62,10 @@ func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
 		}
 	}
 	for _, id := range ids {
-		if id.Error != "" && s.ForPeople() {
+		if id.Error != "" && s.HumanOutput() {
 			p, _ := seen.Peer(id.ID.String())
 			s.Printf("\n%s is %s: %s", cli.Printable(cmp.Or(id.Peername, id.ID.String())),
-				absence(p.ReachedBy), cli.Printable(cli.ShortenDialError(id.Error)))
+				downState(p.ReachedBy), cli.Printable(cli.ShortenDialError(id.Error)))
 		}
 	}
 	return nil
@@ -86,8 +86,8 @@ func members(ctx context.Context, s *cli.Session) ([]clusterapi.ID, error) {
 
 func nameOf(id clusterapi.ID) string { return cmp.Or(id.Peername, "?") }
 
-// named returns the members with a name or ID.
-func named(all []clusterapi.ID, name string) []clusterapi.ID {
+// filterByName returns the members with a name or ID.
+func filterByName(all []clusterapi.ID, name string) []clusterapi.ID {
 	return slices.DeleteFunc(slices.Clone(all),
 		func(id clusterapi.ID) bool { return id.Peername != name && id.ID.String() != name })
 }
@@ -101,7 +101,7 @@ func findPeer(ctx context.Context, s *cli.Session, name string) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	switch found := named(ids, name); len(found) {
+	switch found := filterByName(ids, name); len(found) {
 	case 0:
 		return "", fmt.Errorf("peer %q: %w: no member has this name or ID", name, cli.ErrNotFound)
 	case 1:
@@ -111,7 +111,7 @@ func findPeer(ctx context.Context, s *cli.Session, name string) (string, error) 
 }
 
 func peersAddCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "add ID",
 		Short: "Readmit a removed peer",
 		Long: "Readmit a removed peer. New peers need no permission: they join by themselves when they " +
@@ -137,7 +137,7 @@ func readmit(ctx context.Context, s *cli.Session, id string) (clusterapi.ID, err
 	}
 	// If listing the members fails, the error from adding the peer is returned.
 	ids, _ := members(ctx, s)
-	if found := named(ids, id); len(found) > 0 {
+	if found := filterByName(ids, id); len(found) > 0 {
 		return found[0], nil
 	}
 	return added, fault
@@ -153,10 +153,10 @@ func peersRemoveCommand(g *cli.Globals) *cobra.Command {
 			"its removal it serves nothing, and waits until you stop it or " +
 			"\"underlay peers add\" readmits it. The pins of a member that is down get new holders " +
 			"afterwards.",
-		ValidArgsFunction: cli.OnlyFirst(g.Completing(offerPeers)),
+		ValidArgsFunction: cli.FirstArgOnly(g.Completion(completePeers)),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "remove it at once, even if content is lost with it")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		id, err := findPeer(ctx, s, args[0])
 		if err != nil {
 			return err

@@ -41,8 +41,8 @@ func pinAddCommand(g *cli.Globals) *cobra.Command {
 	cmd.Flags().BoolVar(&direct, "direct", false, "pin only this block, without the blocks that it "+
 		"links to")
 	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
-	cli.ShowFirst(cmd, "", "name", "wait", "copies", "expire-in")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	cli.SetMainFlags(cmd, "", "name", "wait", "copies", "expire-in")
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		query, err := o.query(ctx, s)
 		if err != nil {
 			return err
@@ -50,7 +50,7 @@ func pinAddCommand(g *cli.Globals) *cobra.Command {
 		if direct {
 			query.Set("mode", "direct")
 		}
-		if fromInput(args) {
+		if usesStdin(args) {
 			return changeMany(ctx, s, "pin", query, wait)
 		}
 		given := slices.Clone(args)
@@ -81,7 +81,7 @@ func changeEach(ctx context.Context, s *cli.Session, did string, args []string,
 	for _, target := range args {
 		pin, err := change(target)
 		if err != nil {
-			return nil, cli.About(target, err)
+			return nil, cli.PrefixError(target, err)
 		}
 		cid := pin.Cid.String()
 		if err := s.Result(pin, cid, cli.JoinWords(did, cid, cli.Printable(pin.Name))); err != nil {
@@ -116,19 +116,19 @@ func pinRemoveCommand(g *cli.Globals) *cobra.Command {
 			"reads CIDs from standard input, one per line, and unpins them in batches.",
 		Example: "  underlay pin rm bafybei... old-website\n" +
 			"  underlay pin ls -q --prefix=old- | underlay pin rm -",
-		ValidArgsFunction: g.Completing(offerPins),
+		ValidArgsFunction: g.Completion(completePins),
 	}
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until no peer protects the content; --timeout "+
 		"limits this")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
-		if fromInput(args) {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		if usesStdin(args) {
 			return changeMany(ctx, s, "unpin", nil, wait)
 		}
 		cids, err := unpinEach(ctx, s, args)
 		if err != nil || !wait {
 			return err
 		}
-		return awaitGone(ctx, s, cids)
+		return awaitUnpinned(ctx, s, cids)
 	})
 }
 
@@ -140,13 +140,13 @@ func pinUpdateCommand(g *cli.Globals) *cobra.Command {
 		Short: "Pin NEW with the options and holders of OLD",
 		Long: "Pin NEW with the options and holders of OLD. Blocks that both have in common are not " +
 			"fetched again. OLD stays pinned unless --unpin is set.",
-		ValidArgsFunction: g.Completing(offerPins),
+		ValidArgsFunction: g.Completion(completePins),
 	}
 	cmd.Flags().StringVarP(&name, "name", "n", "", "`name` of the new pin (default: OLD's)")
 	cmd.Flags().BoolVar(&unpin, "unpin", false, "unpin OLD when two holders have NEW; with --wait, "+
 		"when all have")
 	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		if err := s.ResolveCIDs(ctx, args[:1]); err != nil {
 			return err
 		}
@@ -179,8 +179,8 @@ func pinUpdateCommand(g *cli.Globals) *cobra.Command {
 	})
 }
 
-// fromInput reports whether the CIDs come from standard input.
-func fromInput(args []string) bool { return len(args) == 1 && args[0] == "-" }
+// usesStdin reports whether the CIDs come from standard input.
+func usesStdin(args []string) bool { return len(args) == 1 && args[0] == "-" }
 
 func pinRecoverCommand(g *cli.Globals) *cobra.Command {
 	var wait, all bool
@@ -190,11 +190,11 @@ func pinRecoverCommand(g *cli.Globals) *cobra.Command {
 		Long: "Retry failed pins now, not after the next pause. To repair a cluster that has lost most " +
 			"of its peers, see \"underlay recover-majority\".",
 		Args:              cobra.ArbitraryArgs,
-		ValidArgsFunction: g.Completing(offerPins),
+		ValidArgsFunction: g.Completion(completePins),
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "retry all failed pins")
 	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		if all == (len(args) > 0) {
 			return cli.Usagef("name pins or use --all")
 		}
@@ -214,14 +214,14 @@ func pinRecoverCommand(g *cli.Globals) *cobra.Command {
 		}
 		for _, name := range args {
 			info, err := s.API.Recover(ctx, name)
-			if err == nil && isGone(info) {
+			if err == nil && isUnpinned(info) {
 				err = errNotPinned
 			}
 			if err == nil {
 				err = show(info)
 			}
 			if err != nil {
-				return cli.About(name, err)
+				return cli.PrefixError(name, err)
 			}
 		}
 		switch {

@@ -27,8 +27,8 @@ type listOptions struct {
 	missing  bool
 }
 
-// asksPeers reports whether the listing needs each pin's status from the peers.
-func (o listOptions) asksPeers() bool { return len(o.statuses) > 0 || o.missing }
+// needsStatus reports whether the listing needs each pin's status from the peers.
+func (o listOptions) needsStatus() bool { return len(o.statuses) > 0 || o.missing }
 
 // selection returns the filters that the peer applies.
 func (o listOptions) selection() (client.Selection, error) {
@@ -54,7 +54,7 @@ func pinListCommand(g *cli.Globals) *cobra.Command {
 		Example: "  underlay pin ls --prefix=website-\n" +
 			"  underlay pin ls --status=error,queued\n" +
 			"  underlay pin ls --json --meta=owner=ann | jq -r .cid",
-		ValidArgsFunction: g.Completing(offerPins),
+		ValidArgsFunction: g.Completion(completePins),
 	}
 	cmd.Flags().StringSliceVar(&o.statuses, "status", nil, "only pins with one of these `statuses` "+
 		"on any peer: pinned, pinning, queued, error, ...")
@@ -67,16 +67,16 @@ func pinListCommand(g *cli.Globals) *cobra.Command {
 	cmd.Flags().BoolVar(&o.stale, "stale", false, "with --status or --missing-copies, answer "+
 		"without a quorum, from the peer's own state")
 	cli.CompleteFlag(cmd, "status", cli.OneOf(texts(clusterapi.TrackerStatusAll())...))
-	return g.Reading(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.ReadCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		selection, err := o.selection()
 		switch {
 		case err != nil:
 			return err
-		case len(args) > 0 && (o.asksPeers() || o.prefix != "" || len(o.meta) > 0):
+		case len(args) > 0 && (o.needsStatus() || o.prefix != "" || len(o.meta) > 0):
 			return cli.Usagef("filters and CIDs exclude each other; see also \"underlay status CID\"")
 		case len(args) > 0:
 			return listNamed(ctx, s, args)
-		case o.asksPeers():
+		case o.needsStatus():
 			return listStatuses(ctx, s, selection, o)
 		}
 		return s.API.Allocations(ctx, selection, pinRows(s, o.limit))
@@ -94,7 +94,7 @@ func listNamed(ctx context.Context, s *cli.Session, args []string) error {
 			err = show(pin)
 		}
 		if err != nil {
-			return cli.About(name, err)
+			return cli.PrefixError(name, err)
 		}
 	}
 	return nil
@@ -104,7 +104,7 @@ func listNamed(ctx context.Context, s *cli.Session, args []string) error {
 func pinRows(s *cli.Session, limit int) func(clusterapi.Pin) error {
 	s.BeginTable("CID", "NAME", "MODE", "COPIES", "PINNED", "EXPIRES")
 	now := time.Now()
-	return cli.UpTo(s, limit, func(pin clusterapi.Pin) {
+	return cli.ShowUpTo(s, limit, func(pin clusterapi.Pin) {
 		cid := pin.Cid.String()
 		s.Row(pin, cid, cid, cmp.Or(pin.Name, "-"), pin.Mode.String(), copies(pin),
 			human.Ago(pin.Timestamp, now), human.Until(pin.ExpireAt, now))
@@ -126,7 +126,7 @@ func listStatuses(ctx context.Context, s *cli.Session, selection client.Selectio
 	s.BeginTable("CID", "NAME", "HELD", "PEERS", "ERROR")
 	options := client.StatusOptions{Selection: selection, Filter: strings.Join(o.statuses, ","),
 		Stale: o.stale, AllPeers: !s.JSON || o.missing}
-	show := cli.UpTo(s, o.limit, func(info client.PinStatus) {
+	show := cli.ShowUpTo(s, o.limit, func(info client.PinStatus) {
 		peers, fault := peerCounts(info)
 		sum := summarize(info)
 		s.Row(info, info.Cid, info.Cid, cmp.Or(info.Name, "-"),

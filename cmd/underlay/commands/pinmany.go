@@ -21,8 +21,8 @@ import (
 	"github.com/underlay/underlay/internal/weburl"
 )
 
-// change is one JSON line of a request that pins or unpins many CIDs.
-type change struct {
+// bulkChange is one JSON line of a request that pins or unpins many CIDs.
+type bulkChange struct {
 	Op  string `json:"op"`
 	Cid string `json:"cid"`
 	clusterapi.PinOptions
@@ -34,7 +34,7 @@ func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values
 	if wait {
 		return cli.Usagef("--wait cannot be used with -; \"underlay pin ls --status\" shows the progress")
 	}
-	template := change{Op: op}
+	template := bulkChange{Op: op}
 	if err := template.FromQuery(query); err != nil {
 		return cli.UsageError{Err: err}
 	}
@@ -43,7 +43,7 @@ func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values
 		return fmt.Errorf("nothing was changed: %s", cli.Printable(err.Error()))
 	}
 	body, writer := io.Pipe()
-	var found findings
+	var found parseReport
 	read := make(chan error, 1)
 	go func() { // ends at the end of the input, or when a write finds the request body closed
 		defer writer.Close()
@@ -107,15 +107,15 @@ func checkDocument(in io.Reader) (io.Reader, error) {
 	return &read, err
 }
 
-// findings has the errors and the notes for the user that result from parsing a list of pins.
-type findings struct {
+// parseReport has the errors and the notes for the user that result from parsing a list of pins.
+type parseReport struct {
 	faults []client.BulkResult
 	notes  []string
 }
 
 // writeChanges writes a JSON line for each valid entry of a list. It pads with blank lines, so that
 // the line numbers in the peer's results match the numbers of the entries.
-func writeChanges(w io.Writer, in io.Reader, template change) (found findings, err error) {
+func writeChanges(w io.Writer, in io.Reader, template bulkChange) (found parseReport, err error) {
 	buffered := bufio.NewWriter(w)
 	written, guessed := 0, false
 	out := json.NewEncoder(buffered)
@@ -142,7 +142,7 @@ func writeChanges(w io.Writer, in io.Reader, template change) (found findings, e
 		for written++; written < e.Number; written++ {
 			_ = buffered.WriteByte('\n') // the buffer keeps a write error, and the next write returns it
 		}
-		return out.Encode(change{template.Op, e.Cid, e.PinOptions})
+		return out.Encode(bulkChange{template.Op, e.Cid, e.PinOptions})
 	})
 	if guessed {
 		found.notes = append(found.notes, "the list has no header, so the second column is taken as "+

@@ -18,7 +18,7 @@ import (
 // The peer reports problems by line, so empty lines are sent too.
 func TestChangesKeepTheirLines(t *testing.T) {
 	var sent strings.Builder
-	_, err := writeChanges(&sent, strings.NewReader("first\r\n\r\n third \n"), change{Op: "pin"})
+	_, err := writeChanges(&sent, strings.NewReader("first\r\n\r\n third \n"), bulkChange{Op: "pin"})
 	lines := strings.Split(sent.String(), "\n")
 	if err != nil || len(lines) != 4 || lines[1] != "" ||
 		!strings.Contains(lines[0], `"first"`) || !strings.Contains(lines[2], `"third"`) {
@@ -30,7 +30,7 @@ func TestChangesKeepTheirLines(t *testing.T) {
 func TestUnpinNeedsNoOptions(t *testing.T) {
 	const list = "bafkqaalb  x  recursive  2  1s ago  in 3d\n/my.car\n"
 	for op, want := range map[string]int{"pin": 2, "unpin": 1} {
-		found, err := writeChanges(io.Discard, strings.NewReader(list), change{Op: op})
+		found, err := writeChanges(io.Discard, strings.NewReader(list), bulkChange{Op: op})
 		if err != nil || len(found.faults) != want {
 			t.Errorf("%s: got %+v, %v, want %d faults", op, found, err, want)
 		}

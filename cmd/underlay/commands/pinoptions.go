@@ -51,12 +51,13 @@ func pinFlags(g *cli.Globals, cmd *cobra.Command) *pinOptions {
 			return err
 		})
 	flags.StringArrayVar(&o.meta, "meta", nil, "metadata as `key=value`; repeatable")
-	cli.CompleteFlag(cmd, "on", g.Completing(offerPeers))
+	cli.CompleteFlag(cmd, "on", g.Completion(completePeers))
 	return o
 }
 
-// forward copies the named flags to query parameters. It skips flags that have their default value.
-func forward(query url.Values, flags *pflag.FlagSet, names ...string) {
+// copyFlags copies the named flags to query parameters. It skips flags that have their default
+// value.
+func copyFlags(query url.Values, flags *pflag.FlagSet, names ...string) {
 	for _, name := range names {
 		if f := flags.Lookup(name); f.Value.String() != f.DefValue {
 			query.Set(name, f.Value.String())
@@ -67,7 +68,7 @@ func forward(query url.Values, flags *pflag.FlagSet, names ...string) {
 // query returns the options as parameters of the API.
 func (o *pinOptions) query(ctx context.Context, s *cli.Session) (url.Values, error) {
 	q := url.Values{}
-	forward(q, o.flags, append(replicationFlags(), "name")...)
+	copyFlags(q, o.flags, append(replicationFlags(), "name")...)
 	if o.copies != nil {
 		if slices.ContainsFunc(replicationFlags(), q.Has) {
 			return nil, cli.Usagef("--copies and --replication mean the same; use only --copies")

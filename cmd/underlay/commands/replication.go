@@ -108,7 +108,7 @@ func balanceNow(ctx context.Context, s *cli.Session, dry bool) error {
 		return err
 	}
 	name := func(id string) string {
-		if found := named(ids, id); len(found) > 0 {
+		if found := filterByName(ids, id); len(found) > 0 {
 			return nameOf(found[0])
 		}
 		return id

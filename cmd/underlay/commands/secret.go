@@ -34,7 +34,7 @@ func secretRotateCommand(g *cli.Globals) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&file, "file", "", "use the secret in this `file`, 64 hexadecimal digits "+
 		"(default: a random one)")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
 		wanted := ""
 		if file != "" {
 			text, err := textfile.Read(file)

@@ -20,13 +20,13 @@ import (
 var errNotPinned = fmt.Errorf("%w: it is not pinned", cli.ErrNotFound)
 
 func statusCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:   "status [NAME|CID...]",
 		Short: "Show the state of the cluster, or of pins",
 		Long: "Show the state of the cluster: its peers, leader, pins, disks and transfers, the log " +
 			"entries that each peer has still to apply, and how many peers may be lost right now. With " +
 			"names or CIDs, show these pins on every peer.",
-		ValidArgsFunction: g.Completing(offerPins),
+		ValidArgsFunction: g.Completion(completePins),
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
 		if len(args) == 0 {
 			return showOverview(ctx, s)
@@ -35,11 +35,11 @@ func statusCommand(g *cli.Globals) *cobra.Command {
 			return err
 		}
 		for i, cid := range args {
-			if i > 0 && s.ForPeople() {
+			if i > 0 && s.HumanOutput() {
 				s.Printf("")
 			}
 			if err := showStatus(ctx, s, cid); err != nil {
-				return cli.About(cid, err)
+				return cli.PrefixError(cid, err)
 			}
 		}
 		return nil
@@ -51,11 +51,11 @@ func showStatus(ctx context.Context, s *cli.Session, cid string) error {
 	if err != nil {
 		return err
 	}
-	if isGone(info) {
+	if isUnpinned(info) {
 		return explainUnpinned(ctx, s, cid)
 	}
 	sum := summarize(info)
-	if !s.ForPeople() {
+	if !s.HumanOutput() {
 		return s.Result(info, fmt.Sprintf("%s %d/%d", info.Cid, sum.Held(), sum.Wanted()), "")
 	}
 	s.Printf("%s %s", info.Cid, cmp.Or(cli.Printable(info.Name), "(no name)"))
@@ -82,17 +82,17 @@ func showAnnouncements(ctx context.Context, s *cli.Session, cid string) {
 	}
 }
 
-// searchLimit bounds the search for the pin that contains a CID.
-const searchLimit = 10 * time.Second
+// searchTimeout bounds the search for the pin that contains a CID.
+const searchTimeout = 10 * time.Second
 
 // explainUnpinned shows the pin that contains a CID. It always fails, because the CID has no pin of
 // its own, and scripts rely on that.
 func explainUnpinned(ctx context.Context, s *cli.Session, cid string) error {
-	root, err := pinAbove(ctx, s, cid)
+	root, err := containingPin(ctx, s, cid)
 	if err != nil {
 		return fmt.Errorf("%w itself; whether another pin contains it is unknown: %v", errNotPinned, err)
 	}
-	if s.ForPeople() {
+	if s.HumanOutput() {
 		// Show the CID's announcements last, because unpinned content can be announced too.
 		defer showAnnouncements(ctx, s, cid)
 	}
@@ -104,17 +104,17 @@ func explainUnpinned(ctx context.Context, s *cli.Session, cid string) error {
 		}
 		return errNotPinned
 	}
-	if info, err := s.API.Status(ctx, root); err == nil && s.ForPeople() {
+	if info, err := s.API.Status(ctx, root); err == nil && s.HumanOutput() {
 		s.Printf("%s is inside the pin %s %s", cid, root, cmp.Or(cli.Printable(info.Name), "(no name)"))
 		s.Printf("%s", summarize(info))
 	}
 	return fmt.Errorf("%w itself, but is kept as long as the pin %s", errNotPinned, root)
 }
 
-// pinAbove returns the CID of a pin whose DAG contains the given block, or "". It tries both CID
-// versions of the block.
-func pinAbove(ctx context.Context, s *cli.Session, text string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, searchLimit)
+// containingPin returns the CID of a pin whose DAG contains the given block, or "". It tries both
+// CID versions of the block.
+func containingPin(ctx context.Context, s *cli.Session, text string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
 	root, err := s.API.PinAbove(ctx, text)
 	if c, invalid := clusterapi.DecodeCid(text); root == "" && err == nil && invalid == nil {

@@ -29,7 +29,7 @@ func upgradeFinishCommand(g *cli.Globals) *cobra.Command {
 			"after the last member was upgraded.",
 		Example: "  underlay upgrade finish",
 	}
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
 		u, err := s.API.FinishUpgrade(ctx)
 		if err != nil {
 			return err

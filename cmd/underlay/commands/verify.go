@@ -25,7 +25,7 @@ func verifyCommand(g *cli.Globals) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&repair, "repair", false, "wait until damaged blocks are replaced by copies "+
 		"from other peers")
-	return g.Reading(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.ReadCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		return verifyAll(ctx, s, args, repair)
 	})
 }
@@ -38,7 +38,7 @@ func membersNamed(ctx context.Context, s *cli.Session,
 		return all, err
 	}
 	for _, name := range names {
-		some := named(all, name)
+		some := filterByName(all, name)
 		if len(some) == 0 {
 			return nil, cli.Usagef("no member has the name or ID %q", name)
 		}

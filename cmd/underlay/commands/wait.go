@@ -27,8 +27,8 @@ func summarize(info client.PinStatus) pinstatus.Summary {
 	return pinstatus.Summarize(info.Holders, info.Minimum, members)
 }
 
-// isGone reports whether no reachable peer knows the pin.
-func isGone(info client.PinStatus) bool {
+// isUnpinned reports whether no reachable peer knows the pin.
+func isUnpinned(info client.PinStatus) bool {
 	for _, p := range info.Peers {
 		if p.Status != client.Unpinned && p.Status != client.ClusterError {
 			return false
@@ -54,7 +54,7 @@ func awaitSecondCopy(ctx context.Context, s *cli.Session, cids []string) error {
 // awaitCopies returns when each pin has all its holders, or enough of them.
 func awaitCopies(ctx context.Context, s *cli.Session, cids []string, enough int) error {
 	return await(ctx, s, "pinning", cids, func(info client.PinStatus) (have, want int, err error) {
-		if isGone(info) {
+		if isUnpinned(info) {
 			return 0, 0, fmt.Errorf("%s: %w: the pin has been removed", info.Cid, cli.ErrNotFound)
 		}
 		sum := summarize(info)
@@ -62,8 +62,8 @@ func awaitCopies(ctx context.Context, s *cli.Session, cids []string, enough int)
 	})
 }
 
-// awaitGone returns when every peer reports that it no longer pins the CIDs.
-func awaitGone(ctx context.Context, s *cli.Session, cids []string) error {
+// awaitUnpinned returns when every peer reports that it no longer pins the CIDs.
+func awaitUnpinned(ctx context.Context, s *cli.Session, cids []string) error {
 	removed := make(map[string]bool)
 	for _, c := range cids {
 		removed[c] = true
@@ -115,7 +115,7 @@ func await(ctx context.Context, s *cli.Session, what string, cids []string,
 		}
 		if len(left) > 0 {
 			s.Progress.Show(what, uint64(have), uint64(want),
-				fmt.Sprintf("%d of %s%s", have, human.Plural(want, unit), r.fetched()))
+				fmt.Sprintf("%d of %s%s", have, human.Plural(want, unit), r.fetchedText()))
 		}
 		return err
 	})
@@ -134,7 +134,7 @@ func awaitNoneFailed(ctx context.Context, s *cli.Session) error {
 		if left := len(r.unfinished); left > 0 {
 			most = max(most, left)
 			s.Progress.Show("recovering", uint64(most-left), uint64(most),
-				human.Plural(left, "pin")+" left"+r.fetched())
+				human.Plural(left, "pin")+" left"+r.fetchedText())
 		}
 		return err
 	})
@@ -157,25 +157,25 @@ func (r *pollResult) add(info client.PinStatus) {
 }
 
 // poll calls ask with growing pauses, until it finds no unfinished pin.
-func poll(ctx context.Context, ask func(*pollResult) error) error {
+func poll(ctx context.Context, check func(*pollResult) error) error {
 	var lastResult pollResult // the result of the last successful poll
-	err := cli.Follow(ctx, cli.Seldom, func() (bool, error) {
+	err := cli.Follow(ctx, cli.SlowPoll, func() (bool, error) {
 		var r pollResult
-		err := ask(&r)
+		err := check(&r)
 		if err == nil {
 			lastResult = r
 		}
 		return len(r.unfinished) == 0, err
 	})
 	if err != nil && ctx.Err() != nil {
-		return cli.GaveUp(context.Cause(ctx), lastResult.String())
+		return cli.WaitError(context.Cause(ctx), lastResult.String())
 	}
 	return err
 }
 
-// fetched returns the end of a progress line, with the amount fetched. It is empty before the first
-// block arrives.
-func (r *pollResult) fetched() string {
+// fetchedText returns the end of a progress line, with the amount fetched. It is empty before the
+// first block arrives.
+func (r *pollResult) fetchedText() string {
 	if r.Nodes == 0 {
 		return ""
 	}
@@ -192,7 +192,7 @@ func (r *pollResult) String() string {
 	var missing []string
 	for id, p := range info.Peers {
 		if p.Status != client.Pinned && p.Status != client.Remote {
-			missing = append(missing, peerLabel(id, p)+" "+reason(p))
+			missing = append(missing, peerLabel(id, p)+" "+statusText(p))
 		}
 	}
 	slices.Sort(missing)
@@ -208,8 +208,8 @@ func (r *pollResult) String() string {
 // peerLabel returns a peer's name, or its ID if it has none.
 func peerLabel(id string, p client.PeerStatus) string { return cli.Printable(cmp.Or(p.Name, id)) }
 
-// reason returns the status of a pin on a peer, with its error.
-func reason(p client.PeerStatus) string {
+// statusText returns the status of a pin on a peer, with its error.
+func statusText(p client.PeerStatus) string {
 	if p.Error != "" {
 		return string(p.Status) + ": " + cli.Printable(cli.ShortenDialError(p.Error))
 	}

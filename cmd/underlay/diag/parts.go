@@ -142,13 +142,13 @@ func Disk(dir string) Part {
 	}, localTimeout}
 }
 
-// askTimeout is how long the process's own API may take to respond. Without a leader, some
+// requestTimeout is how long the process's own API may take to respond. Without a leader, some
 // requests never return.
-const askTimeout = 5 * time.Second
+const requestTimeout = 5 * time.Second
 
-// Ask returns a part with a handler's response to a request line, such as "GET /health". headers
-// are name and value pairs.
-func Ask(name string, h http.Handler, line string, headers ...string) Part {
+// Request returns a part with a handler's response to a request line, such as "GET /health".
+// headers are name and value pairs.
+func Request(name string, h http.Handler, line string, headers ...string) Part {
 	method, url, _ := strings.Cut(line, " ")
 	return Part{name, func(ctx context.Context, w io.Writer) error {
 		r, err := http.NewRequestWithContext(ctx, method, url, nil)
@@ -172,5 +172,5 @@ func Ask(name string, h http.Handler, line string, headers ...string) Part {
 			return fmt.Errorf("%s: status %d", line, a.Status)
 		}
 		return ctx.Err()
-	}, askTimeout}
+	}, requestTimeout}
 }

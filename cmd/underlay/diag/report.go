@@ -29,8 +29,8 @@ const faultsFile = "faults.txt"
 type Part struct {
 	Name  string
 	Write func(context.Context, io.Writer) error
-	// Within is the timeout of Write.
-	Within time.Duration
+	// Timeout is the timeout of Write.
+	Timeout time.Duration
 }
 
 // Report is the content of an archive.
@@ -47,7 +47,7 @@ func (r Report) WriteTo(ctx context.Context, w io.Writer) error {
 	var making sync.WaitGroup
 	for i, part := range r.Parts {
 		making.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, part.Within)
+			ctx, cancel := context.WithTimeout(ctx, part.Timeout)
 			defer cancel()
 			faults[i] = request.Run(ctx, func() error { return part.Write(ctx, &contents[i]) })
 		})
@@ -56,7 +56,7 @@ func (r Report) WriteTo(ctx context.Context, w io.Writer) error {
 	var failed strings.Builder
 	zipped := gzip.NewWriter(w)
 	archive := tar.NewWriter(zipped)
-	hide := r.hider()
+	hide := r.redactor()
 	add := func(name, content string) error {
 		content = hide.Replace(content)
 		err := archive.WriteHeader(&tar.Header{Name: r.Name + "/" + name, Mode: 0o600,
@@ -87,9 +87,9 @@ func (r Report) WriteTo(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// hider returns a replacer for the secrets. It ignores very short ones, which would match
+// redactor returns a replacer for the secrets. It ignores very short ones, which would match
 // everywhere.
-func (r Report) hider() *strings.Replacer {
+func (r Report) redactor() *strings.Replacer {
 	const shortest = 6
 	var pairs []string
 	for _, s := range r.Secrets {

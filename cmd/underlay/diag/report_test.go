@@ -67,12 +67,12 @@ func TestFaultsLeaveTheOtherParts(t *testing.T) {
 			http.NotFound(w, r)
 		}
 	})
-	slow := diag.Ask("slow.json", handler, "GET /slow")
-	slow.Within = time.Millisecond
+	slow := diag.Request("slow.json", handler, "GET /slow")
+	slow.Timeout = time.Millisecond
 	files := unpack(t, write(t, diag.Report{Name: "report", Parts: []diag.Part{
-		slow, diag.Ask("none.json", handler, "GET /none"), diag.Ask("ok.json", handler, "GET /ok",
+		slow, diag.Request("none.json", handler, "GET /none"), diag.Request("ok.json", handler, "GET /ok",
 			"X-For", "us"),
-		{Name: "half.txt", Within: time.Second, Write: func(_ context.Context, w io.Writer) error {
+		{Name: "half.txt", Timeout: time.Second, Write: func(_ context.Context, w io.Writer) error {
 			_, _ = io.WriteString(w, "half")
 			return errors.New("no more")
 		}},
@@ -96,7 +96,7 @@ func TestSecretsAreRemoved(t *testing.T) {
 	raw := write(t, diag.Report{Name: "report", Secrets: []string{"swordfish\n", "abc", ""},
 		Parts: []diag.Part{
 			diag.Text("log.txt", func() []byte { return []byte("token=swordfish abc swordfish") }),
-			{Name: "x", Within: time.Second, Write: func(context.Context, io.Writer) error {
+			{Name: "x", Timeout: time.Second, Write: func(context.Context, io.Writer) error {
 				return errors.New("swordfish is wrong")
 			}},
 		}})

@@ -8,9 +8,9 @@ import (
 )
 
 // WatchBackups adds the state of the backups, while it is known. It may be called once.
-func (m *Meter) WatchBackups(vitals func() *api.BackupVitals, now func() time.Time) {
+func (m *Meter) WatchBackups(health func() *api.BackupVitals, now func() time.Time) {
 	m.Registry.MustRegister(collector(func(to sink) {
-		if b := vitals(); b != nil {
+		if b := health(); b != nil {
 			to.backups(*b, now())
 		}
 	}))

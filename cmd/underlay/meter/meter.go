@@ -44,7 +44,7 @@ type Meter struct {
 func New(version string) *Meter {
 	own := prometheus.NewRegistry()
 	m := &Meter{Registry: own, Boxo: prometheus.NewRegistry(), Consensus: observers(own),
-		History: metrics.NewHistory(own, remembered()...), requests: metrics.NewRequests(own),
+		History: metrics.NewHistory(own, historyLines()...), requests: metrics.NewRequests(own),
 		costs: prometheus.NewRegistry()}
 	revision := "unknown"
 	if build, ok := debug.ReadBuildInfo(); ok {
@@ -146,8 +146,8 @@ func (m *Meter) WatchBuckets(faulty func() ([]string, error)) {
 	}))
 }
 
-// scrapesAtOnce bounds concurrent scrapes.
-const scrapesAtOnce = 4
+// maxScrapes bounds concurrent scrapes.
+const maxScrapes = 4
 
 // Handler serves /metrics for Prometheus, and /metrics/history. It refuses requests from other
 // sites. /metrics?only=costs has only the counts of work and the progress of the log and the pins,
@@ -161,7 +161,7 @@ func (m *Meter) Handler(logger *slog.Logger) http.Handler {
 	options := promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(logger.Handler(), slog.LevelWarn),
 		ErrorHandling:       promhttp.ContinueOnError,
-		MaxRequestsInFlight: scrapesAtOnce,
+		MaxRequestsInFlight: maxScrapes,
 		DisableCompression:  true, // it would take a third of the time of a scrape
 	}
 	whole, costs := promhttp.HandlerFor(all, options), promhttp.HandlerFor(m.costs, options)
@@ -181,8 +181,8 @@ func (m *Meter) Handler(logger *slog.Logger) http.Handler {
 	})
 }
 
-// remembered returns the metrics that History keeps for an hour.
-func remembered() []metrics.Line {
+// historyLines returns the metrics that History keeps for an hour.
+func historyLines() []metrics.Line {
 	line := func(name string, kind metrics.LineKind, unit, metric string,
 		labels ...string) metrics.Line {
 		return metrics.Line{Name: name, Kind: kind, Unit: unit, Metric: metric, Labels: pairs(labels)}

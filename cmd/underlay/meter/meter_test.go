@@ -22,7 +22,7 @@ func newMeter(t *testing.T) (*Meter, http.Handler) {
 	return m, m.Handler(slog.New(slog.DiscardHandler))
 }
 
-func ask(h http.Handler, method, target string) string {
+func send(h http.Handler, method, target string) string {
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(method, target, nil))
 	return w.Body.String()
@@ -40,12 +40,12 @@ func TestLabelsAreNotMadeByClients(t *testing.T) {
 			"/api/v0/pin/add?arg=x%d", "/api/v0/refs/local%d", "/api/v0/x%d", "/pins/x%d", "/x%d",
 			"/psa/pins/x%d", "/psa/x%d", "/x%d/../pins",
 		} {
-			ask(private, "POST", fmt.Sprintf(target, i))
+			send(private, "POST", fmt.Sprintf(target, i))
 		}
-		ask(pinning, fmt.Sprintf("X%d", i), "/pins")
-		ask(pinning, "GET", fmt.Sprintf("/pins/x%d", i))
+		send(pinning, fmt.Sprintf("X%d", i), "/pins")
+		send(pinning, "GET", fmt.Sprintf("/pins/x%d", i))
 	}
-	got := ask(scrape, "GET", "/metrics")
+	got := send(scrape, "GET", "/metrics")
 	var counted []string
 	for line := range strings.Lines(got) {
 		if name, value, _ := strings.Cut(line, "} "); strings.HasPrefix(name,
@@ -76,7 +76,7 @@ func TestNewMeter(t *testing.T) {
 	m, scrape := newMeter(t)
 	_, other := newMeter(t)
 	m.WatchReady(func() bool { return true }, func() bool { return false })
-	got := ask(scrape, "GET", "/metrics")
+	got := send(scrape, "GET", "/metrics")
 	for _, want := range []string{
 		`version="1.2.3"} 1`,
 		`underlay_http_requests_total{api="rest",code="2xx",handler="/backup",method="GET"} 0`,
@@ -86,13 +86,13 @@ func TestNewMeter(t *testing.T) {
 			t.Errorf("%s is missing", want)
 		}
 	}
-	if strings.Contains(ask(other, "GET", "/metrics"), "underlay_ready") {
+	if strings.Contains(send(other, "GET", "/metrics"), "underlay_ready") {
 		t.Error("a meter shows the metrics of another one")
 	}
 	if problems, err := promlint.New(strings.NewReader(got)).Lint(); err != nil || len(problems) > 0 {
 		t.Errorf("%v %v", problems, err)
 	}
-	if got := ask(scrape, "GET", "/metrics/history"); !strings.Contains(got,
+	if got := send(scrape, "GET", "/metrics/history"); !strings.Contains(got,
 		`"name":"commit","kind":"mean","unit":"s"`) {
 		t.Errorf("history: %s", got)
 	}

@@ -3,9 +3,9 @@ package meter
 import "github.com/underlay/underlay/api"
 
 // WatchPurges adds the state of the purges, while vitals returns one. It may be called once.
-func (m *Meter) WatchPurges(vitals func() *api.PurgeVitals) {
+func (m *Meter) WatchPurges(health func() *api.PurgeVitals) {
 	m.Registry.MustRegister(collector(func(to sink) {
-		v := vitals()
+		v := health()
 		if v == nil {
 			return
 		}

@@ -158,11 +158,11 @@ func (to sink) machine(s peer.Stats) {
 
 // costs sends the counts of costly work. They do not depend on the speed of the machine.
 func (to sink) costs(s peer.Stats) {
-	to.counter("underlay_disk_syncs_total", float64(s.Work.Syncs),
+	to.counter("underlay_disk_syncs_total", float64(s.IO.Syncs),
 		"Syncs of the log's entries, the blocks and the databases.")
-	to.counter("underlay_database_reads_total", float64(s.Work.Reads),
+	to.counter("underlay_database_reads_total", float64(s.IO.Reads),
 		"Lookups and scans in the databases of the state, the blocks, the local pins and the node.")
-	to.counter("underlay_database_writes_total", float64(s.Work.Writes),
+	to.counter("underlay_database_writes_total", float64(s.IO.Writes),
 		"Changes of the databases of the state, the blocks, the local pins and the node. A batch "+
 			"is one.")
 	for protocol, n := range s.Messages {

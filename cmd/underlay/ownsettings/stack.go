@@ -37,22 +37,22 @@ type Stack struct {
 	Warn func(any)
 }
 
-// Invalid reports settings that a peer cannot use. Only the operator can repair them.
-type Invalid struct{ error }
+// InvalidError reports settings that a peer cannot use. Only the operator can repair them.
+type InvalidError struct{ error }
 
 func (s Stack) parameter() string { return "/underlay/" + s.Name + "/settings" }
 
 // Save checks a settings file, stores it, and returns its version. It stores nothing if the error
-// is [Invalid].
+// is [InvalidError].
 func (s Stack) Save(ctx context.Context, file string) (version int, err error) {
 	text, err := textfile.Read(file)
 	switch {
 	case err != nil:
-		return 0, Invalid{fmt.Errorf("read settings file: %w", err)}
+		return 0, InvalidError{fmt.Errorf("read settings file: %w", err)}
 	case len(text) == 0:
-		return 0, Invalid{fmt.Errorf("%s is empty; for no settings, use SettingsVersion=none", file)}
+		return 0, InvalidError{fmt.Errorf("%s is empty; for no settings, use SettingsVersion=none", file)}
 	case len(text) > aws.MaxSecret:
-		return 0, Invalid{fmt.Errorf("%s has %d bytes, and a parameter holds at most %d; remove "+
+		return 0, InvalidError{fmt.Errorf("%s has %d bytes, and a parameter holds at most %d; remove "+
 			"comments and default values", file, len(text), aws.MaxSecret)}
 	}
 	parameters, err := s.check(ctx, config.Document{Name: file, Text: text})
@@ -94,16 +94,16 @@ func (s Stack) Apply(ctx context.Context, version, file, dir string) error {
 	return disk.WritePrivate(file, append([]byte(title), text...))
 }
 
-var versionShape = regexp.MustCompile(`^[1-9][0-9]*$`)
+var versionPattern = regexp.MustCompile(`^[1-9][0-9]*$`)
 
 func (s Stack) read(ctx context.Context, version string) (config.Document, error) {
-	if !versionShape.MatchString(version) {
-		return config.Document{}, Invalid{fmt.Errorf("the version must be a number, is %q", version)}
+	if !versionPattern.MatchString(version) {
+		return config.Document{}, InvalidError{fmt.Errorf("the version must be a number, is %q", version)}
 	}
 	name := s.parameter() + ":" + version
 	text, err := s.Cloud.Secret(ctx, name)
 	if aws.IsMissing(err) {
-		err = Invalid{fmt.Errorf("%s has no version %s; \"underlay aws save-settings\" stores one",
+		err = InvalidError{fmt.Errorf("%s has no version %s; \"underlay aws save-settings\" stores one",
 			s.parameter(), version)}
 	}
 	return config.Document{Name: name, Text: []byte(text)}, err
@@ -134,7 +134,7 @@ func (s Stack) resolve(ctx context.Context, base []byte, own config.Document,
 	rules := rulesFor(base)
 	conf, err := rules.Extend(own)
 	if err != nil {
-		return conf, Invalid{err}
+		return conf, InvalidError{err}
 	}
 	var faults []error
 	files := conf.Files()
@@ -157,17 +157,17 @@ func (s Stack) resolve(ctx context.Context, base []byte, own config.Document,
 		err = s.Inspect(conf)
 	}
 	if err != nil {
-		return conf, Invalid{err}
+		return conf, InvalidError{err}
 	}
 	return conf, nil
 }
 
-var referenceShape = regexp.MustCompile(`^ssm:[A-Za-z0-9_.-]+$`)
+var referencePattern = regexp.MustCompile(`^ssm:[A-Za-z0-9_.-]+$`)
 
 // fetch writes the parameter that ssm:NAME refers to into a file. problem is the operator's mistake,
 // if there is one.
 func (s Stack) fetch(ctx context.Context, reference, file string) (problem string, err error) {
-	if !referenceShape.MatchString(reference) {
+	if !referencePattern.MatchString(reference) {
 		return "must be ssm:NAME, because a new machine has none of your files; store the content in " +
 			"the parameter " + s.parameter() + "/NAME", nil
 	}

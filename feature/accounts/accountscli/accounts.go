@@ -19,20 +19,20 @@ func accountCommand(g *cli.Globals) *cobra.Command {
 		Long: "Pins, names, buckets, IPNS keys and files belong to accounts. Tokens, users and S3 keys " +
 			"act for them; \"underlay token create --for NAME\" makes one. Commands take the name or ID " +
 			"of an account.",
-	}, g.Reading(&cobra.Command{
+	}, g.ReadCommand(&cobra.Command{
 		Use:   "ls",
 		Short: "List accounts with their credentials and usage",
-	}, listAccounts), g.Changing(&cobra.Command{
+	}, listAccounts), g.WriteCommand(&cobra.Command{
 		Use:   "rename ACCOUNT NAME",
 		Short: "Rename an account; it keeps its ID, content and credentials",
-	}, renameAccount), g.Changing(&cobra.Command{
+	}, renameAccount), g.WriteCommand(&cobra.Command{
 		Use:   "give FROM TO",
 		Short: "Transfer everything an account owns to another",
 		Long: "Transfer everything an account owns to another. Content and published addresses stay " +
 			"available, and share links end. Credentials stay with their account. The operator has the " +
 			"ID cluster. If the command is interrupted, repeat it.",
 		Example: "  underlay account give ann ci-website",
-	}, giveAccount), g.Changing(&cobra.Command{
+	}, giveAccount), g.WriteCommand(&cobra.Command{
 		Use:       "tenants [on|off]",
 		Short:     "Show or change whether accounts see only what they own",
 		ValidArgs: []string{"on", "off"},

@@ -32,7 +32,7 @@ type Column struct {
 
 // ListCommand returns the command ls, whose table ends with the given columns.
 func (k Credentials) ListCommand(last ...Column) *cobra.Command {
-	return k.Reading(&cobra.Command{
+	return k.ReadCommand(&cobra.Command{
 		Use:   "ls",
 		Short: "List " + k.Noun + "s with their scopes, expiry and usage",
 	}, func(ctx context.Context, s *cli.Session, _ []string) error {
@@ -65,10 +65,10 @@ func (k Credentials) RemoveCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "rm " + k.Heads[0] + "...",
 		Short:             "Revoke " + k.Noun + "s on all peers; their accounts keep their content",
-		ValidArgsFunction: k.Completing(k.Offer),
+		ValidArgsFunction: k.Completion(k.Offer),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "also revoke the last credential with the scope admin")
-	return k.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return k.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		warnOfRemaining := k.lookUpRemaining(ctx, s, args)
 		var revoked []string
 		defer func() { warnOfRemaining(revoked) }()
@@ -94,10 +94,10 @@ func (k Credentials) updateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "update " + k.Heads[0],
 		Short:             "Change the scopes, expiry or quota of a " + k.Noun,
-		ValidArgsFunction: k.Completing(k.Offer),
+		ValidArgsFunction: k.Completion(k.Offer),
 	}
 	flags := AddCredentialFlags(cmd, true)
-	return k.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return k.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		change, err := flags.Change(false)
 		if err != nil {
 			return err
@@ -152,7 +152,7 @@ func tokenCreateCommand(g *cli.Globals) *cobra.Command {
 			"  underlay token create --scope=add --max-pins=1000 --max-bytes=50GB uploads",
 	}
 	flags := AddCredentialFlags(cmd, false)
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		wanted, err := flags.Request(args[0])
 		if err != nil {
 			return err
@@ -177,7 +177,7 @@ func tokenCreateCommand(g *cli.Globals) *cobra.Command {
 }
 
 func tokenSelfCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:   "self",
 		Short: "Show your own identity, scopes and usage",
 	}, func(ctx context.Context, s *cli.Session, _ []string) error {

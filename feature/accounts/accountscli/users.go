@@ -41,7 +41,7 @@ func userAddCommand(g *cli.Globals) *cobra.Command {
 	}
 	flags := AddCredentialFlags(cmd, false)
 	cmd.Flags().StringVar(&file, "password-file", "", "`file` whose first line is the password")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		wanted, err := flags.Request(args[0])
 		if err != nil {
 			return err
@@ -71,10 +71,10 @@ func userPasswdCommand(k Credentials) *cobra.Command {
 		Short: "Change a user's password",
 		Long: "Change a user's password, and revoke the tokens created with the old one. " +
 			passwordFrom,
-		ValidArgsFunction: k.Completing(k.Offer),
+		ValidArgsFunction: k.Completion(k.Offer),
 	}
 	cmd.Flags().StringVar(&file, "password-file", "", "`file` whose first line is the password")
-	return k.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return k.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		password, err := readPassword(s, file, args[0])
 		if err != nil {
 			return err

@@ -28,7 +28,7 @@ func importCommand(g *cli.Globals) *cobra.Command {
 	cmd := movescli.AdoptCommand(g)
 	cmd.Use, cmd.Hidden = "import SOURCE...", true
 	adopt := cmd.RunE
-	sendState := g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	sendState := g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		return sendBackup(ctx, s, args[0], restoreFlags{}, true)
 	}).RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

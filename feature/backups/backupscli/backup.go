@@ -62,7 +62,7 @@ func backupCommand(g *cli.Globals) *cobra.Command {
 		}
 		return nil
 	})
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		if len(args) == 0 {
 			return showJob(ctx, s, whole)
 		}

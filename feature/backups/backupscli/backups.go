@@ -17,7 +17,7 @@ import (
 )
 
 func listCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:   "ls [PLACE]",
 		Short: "List the backups with content",
 		Long: "List the snapshots in the destination of the setting backup.to, or in another place: a " +
@@ -29,7 +29,7 @@ func listCommand(g *cli.Globals) *cobra.Command {
 }
 
 func checkCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "check [PLACE]",
 		Short: "Read all snapshots and packs, and name what is damaged",
 		Long: "Read all snapshots and their packs, and compare every block with its CID. The command " +
@@ -54,13 +54,13 @@ func pruneCommand(g *cli.Globals) *cobra.Command {
 			"only they need, or that a failed backup has left. Every backup does this too.",
 	}
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show what would be removed")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, _ []string) error {
 		return showJob(ctx, s, r)
 	})
 }
 
 func stopJobCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "stop",
 		Short: "Stop the running backup, check, prune or restore",
 		Long: "Stop the running backup, check, prune or restore. If none runs, stop the peers from " +

@@ -49,7 +49,7 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 		"restore a snapshot although its authentication is missing or fails")
 	cmd.Flags().BoolVar(&r.Wait, "wait", false,
 		"return when all content has its minimum of copies, or fail if it cannot get them")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		if err := how.check(cmd); err != nil {
 			return err
 		}

@@ -35,7 +35,7 @@ func followMove(ctx context.Context, s *cli.Session, id string) error {
 		shown = m.State + text
 		return false, err
 	}
-	err := cli.Follow(ctx, cli.Often, poll)
+	err := cli.Follow(ctx, cli.FastPoll, poll)
 	if errors.Is(err, context.DeadlineExceeded) {
 		// Repeat the request with the expired ctx, to get the usual error text and exit code of a
 		// timeout.

@@ -44,7 +44,7 @@ func AdoptCommand(g *cli.Globals) *cobra.Command {
 		"can delete it")
 	f.BoolVar(&r.Lost, "lost", false, "with --release: forget a repository that is gone for good")
 	return withMove(g, cmd, &r, func(s *cli.Session, args []string) error {
-		r.Token = cli.Variable(s.Lookup, "UNDERLAY_SOURCE_TOKEN")
+		r.Token = cli.Getenv(s.Lookup, "UNDERLAY_SOURCE_TOKEN")
 		return setSource(&r, s.Stdin, args)
 	})
 }
@@ -151,7 +151,7 @@ func withMove(g *cli.Globals, cmd *cobra.Command, r *api.MoveRequest,
 	cmd.Flags().StringVar(&r.Patience, "patience", "", "list missing content after this `time` "+
 		"without progress (default 2m)")
 	detach := cmd.Flags().Bool("no-wait", false, "return at once; see \"underlay moves\"")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		err := prepare(s, args)
 		if err == nil && strings.HasPrefix(r.From+r.To, "s3://") {
 			r.S3, err = S3Access(ctx, s)
@@ -173,7 +173,7 @@ func withMove(g *cli.Globals, cmd *cobra.Command, r *api.MoveRequest,
 // S3Access returns the S3 endpoint, region and credentials from the usual AWS variables.
 func S3Access(ctx context.Context, s *cli.Session) (api.S3Access, error) {
 	endpoint, err := aws.S3EndpointOfEnvironment(ctx)
-	env := func(name string) string { return cli.Variable(s.Lookup, "AWS_"+name) }
+	env := func(name string) string { return cli.Getenv(s.Lookup, "AWS_"+name) }
 	return api.S3Access{Endpoint: endpoint, Region: cmp.Or(env("REGION"), env("DEFAULT_REGION")),
 		Key: env("ACCESS_KEY_ID"), Secret: env("SECRET_ACCESS_KEY"), Session: env("SESSION_TOKEN")}, err
 }

@@ -75,10 +75,10 @@ func keyUpdateCommand(k accountscli.Credentials) *cobra.Command {
 		Short: "Change the scopes, limits, expiry or quota of a key, or the kind of its new buckets",
 		Example: "  underlay s3 key update ID --private\n" +
 			"  underlay s3 key update ID --no-delete=false --objects-only=false",
-		ValidArgsFunction: k.Completing(k.Offer),
+		ValidArgsFunction: k.Completion(k.Offer),
 	}
 	flags, own := accountscli.AddCredentialFlags(cmd, true), addKeyFlags(cmd)
-	return k.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return k.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		change, err := flags.Change(own.given())
 		if err != nil {
 			return err

@@ -31,7 +31,7 @@ func privateCommand(g *cli.Globals) *cobra.Command {
 	}
 	wait := addRewriteWait(cmd)
 	keep := cmd.Flags().Bool("no-gc", false, "do not collect garbage afterwards")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		b, err := s.API.SetBucketKind(ctx, cli.BucketName(args[0]), api.Private)
 		if err != nil {
 			return err
@@ -69,7 +69,7 @@ func onIPFSCommand(g *cli.Globals) *cobra.Command {
 	}
 	wait := addRewriteWait(cmd)
 	yes := cmd.Flags().Bool("yes", false, "confirm that the objects of a private bucket become public")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		name := cli.BucketName(args[0])
 		if err := checkPublishing(ctx, s, name, *yes); err != nil {
 			return err
@@ -122,7 +122,7 @@ func awaitKind(ctx context.Context, s *cli.Session, b api.Bucket) (api.Bucket, e
 	if b.Changing == nil {
 		return b, nil
 	}
-	err := cli.Follow(ctx, cli.Often, func() (bool, error) {
+	err := cli.Follow(ctx, cli.FastPoll, func() (bool, error) {
 		latest, err := listedBucket(ctx, s, b.Name)
 		switch {
 		case cli.IsStatus(err, http.StatusServiceUnavailable): // the next leader resumes the conversion

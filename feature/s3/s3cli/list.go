@@ -16,7 +16,7 @@ import (
 )
 
 func bucketsCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:   "ls",
 		Short: "List buckets with their owners, sizes, websites, kinds and readers",
 	}, listBuckets)
@@ -46,12 +46,12 @@ func listBuckets(ctx context.Context, s *cli.Session, _ []string) error {
 		}
 		warnOfBucket(s, b)
 		cells := copies.Cells(b.Name, cli.AccountCell(accounts, b.Account), objects, size,
-			cmp.Or(strings.ToLower(b.Versioning), "off"), cli.OwnCopies(b.Copies), websiteCell(ctx, s, b))
+			cmp.Or(strings.ToLower(b.Versioning), "off"), cli.FormatCopies(b.Copies), websiteCell(ctx, s, b))
 		s.Row(b, b.Name, append(cells, kindCell(b), readersCell(b))...)
 	}
 	s.EndTable()
 	for _, advice := range exposedAmong(all).advice() {
-		if s.ForPeople() {
+		if s.HumanOutput() {
 			s.Note("%s", advice)
 		}
 	}

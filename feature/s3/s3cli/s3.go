@@ -34,7 +34,7 @@ func s3Command(g *cli.Globals) *cobra.Command {
 }
 
 func snapshotCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "snapshot BUCKET",
 		Short: "Pin the objects of a bucket as a folder, and print its CID",
 		Long: "Pin the objects of a bucket as a folder, and print its CID. The folder does not follow " +
@@ -49,7 +49,7 @@ func snapshotCommand(g *cli.Globals) *cobra.Command {
 }
 
 func giveBucketCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "give BUCKET ACCOUNT",
 		Short: "Transfer a bucket to another account",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
@@ -82,7 +82,7 @@ func s3KeyCommand(g *cli.Globals) *cobra.Command {
 	cmd.Flags().StringVar(&r.Bucket, "bucket", "", "allow only the bucket with this `name`")
 	cmd.Flags().StringVar(&r.ID, "import", "", "use an access `key` that clients already have; its "+
 		"secret is read from standard input")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) (err error) {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) (err error) {
 		switch {
 		case *readOnly && len(flags.Scopes) > 0:
 			return cli.Usagef("--read-only and --scope exclude each other")
@@ -140,7 +140,7 @@ func printS3Key(ctx context.Context, s *cli.Session, key api.S3Key) error {
 		s.Warn("this peer does not serve S3; set s3.listen to 127.0.0.1:9098 and restart it")
 		key.Endpoint = "http://127.0.0.1:9098"
 	}
-	if there, everywhere := cli.ReachedFrom(s.API.URL(), key.Endpoint); everywhere {
+	if there, everywhere := cli.ReachableURL(s.API.URL(), key.Endpoint); everywhere {
 		// If the API is reached by HTTPS, assume that the same load balancer adds TLS to S3.
 		if strings.HasPrefix(s.API.URL(), "https:") {
 			there.Scheme = "https"

@@ -32,7 +32,7 @@ func s3Status(ctx context.Context, s *cli.Session, o api.Overview) cli.Status {
 		lines = []string{fmt.Sprintf("Buckets %d: %s", n, strings.Join(fields.Buckets, ", "))}
 	}
 	for _, advice := range fields.advice() {
-		advice = cli.Pasteable(s.Program, advice)
+		advice = cli.ExpandCommands(s.Program, advice)
 		lines = append(lines, "        "+strings.ToUpper(advice[:1])+advice[1:]+".")
 	}
 	return cli.Status{Content: cli.StatusSection{Lines: lines, Fields: fields}}

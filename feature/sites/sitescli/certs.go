@@ -25,10 +25,10 @@ func certsCommand(g *cli.Globals) *cobra.Command {
 		Short: "List and renew the gateway's certificates",
 		Long: "List and renew the certificates that the gateway orders for HTTPS, if " +
 			"gateway.tls_listen is set. It renews them automatically.",
-	}, g.Reading(&cobra.Command{
+	}, g.ReadCommand(&cobra.Command{
 		Use:   "ls",
 		Short: "List the certificates, with the reasons for failed orders",
-	}, listCerts), g.Changing(&cobra.Command{
+	}, listCerts), g.WriteCommand(&cobra.Command{
 		Use:   "renew HOST",
 		Short: "Order a new certificate for a host now, and wait for it",
 		Long: "Order a new certificate for a host now, and wait for it. The old one is served until " +
@@ -82,7 +82,7 @@ func renewCert(ctx context.Context, s *cli.Session, args []string) error {
 func awaitOrder(ctx context.Context, s *cli.Session, host string) (c api.HostCertificate,
 	err error) {
 	began := time.Now()
-	err = cli.Follow(ctx, cli.Seldom, func() (bool, error) {
+	err = cli.Follow(ctx, cli.SlowPoll, func() (bool, error) {
 		all, err := s.API.Certificates(ctx)
 		if err != nil {
 			return false, err

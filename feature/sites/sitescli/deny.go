@@ -45,7 +45,7 @@ func denyAddCommand(g *cli.Globals) *cobra.Command {
 		"gateway.denied_status)")
 	cmd.Flags().BoolVar(&content, "content", false, "also deny the CID that each path leads to now, "+
 		"and that of its index.html")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		if err := s.ReplaceNames(ctx, args); err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func denyAddCommand(g *cli.Globals) *cobra.Command {
 			for _, rule := range rules {
 				made, err := s.API.Deny(ctx, rule, status, reason)
 				if err != nil {
-					return cli.About(rule, err)
+					return cli.PrefixError(rule, err)
 				}
 				denied = append(denied, made.Rule)
 				name := cli.Printable(made.Rule)
@@ -116,11 +116,11 @@ func denyRemoveCommand(g *cli.Globals) *cobra.Command {
 		Short: "Stop denying content",
 		Long: "Remove rules. The command warns if another rule of the cluster still denies the same " +
 			"address. It does not look at hashes and denylists.",
-		ValidArgsFunction: g.Completing(completeRules),
+		ValidArgsFunction: g.Completion(completeRules),
 	}
 	content := cmd.Flags().Bool("content", false, "also remove the rules for the CID that each path "+
 		"leads to now, and for that of its index.html")
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		if err := s.ReplaceNames(ctx, args); err != nil {
 			return err
 		}
@@ -139,7 +139,7 @@ func denyRemoveCommand(g *cli.Globals) *cobra.Command {
 				err = allowWithContent(ctx, s, text, rule)
 			}
 			if err != nil {
-				return cli.About(text, err)
+				return cli.PrefixError(text, err)
 			}
 		}
 		return nil
@@ -174,7 +174,7 @@ func allowWithContent(ctx context.Context, s *cli.Session, text, rule string) er
 }
 
 func denyListCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:   "ls",
 		Short: "List the cluster's rules, without those of denylists",
 	}, func(ctx context.Context, s *cli.Session, _ []string) error {
@@ -204,7 +204,7 @@ func denyListCommand(g *cli.Globals) *cobra.Command {
 // labelsOf maps each rule that denies a published name to the name's label. It covers only the
 // names that the caller may list.
 func labelsOf(ctx context.Context, s *cli.Session, rules []api.DenyRule) map[string]string {
-	if !s.ForPeople() || len(rules) == 0 {
+	if !s.HumanOutput() || len(rules) == 0 {
 		return nil
 	}
 	names, _ := s.API.Names(ctx)

@@ -21,7 +21,7 @@ func namesHistoryCommand(g *cli.Globals) *cobra.Command {
 		Short: "List the changes, or the versions of a name, latest first",
 	}
 	versions := cmd.Flags().Bool("versions", false, "list the versions that the name keeps")
-	return g.Reading(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.ReadCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		switch {
 		case !*versions:
 			return listChanges(ctx, s, args)
@@ -34,7 +34,7 @@ func namesHistoryCommand(g *cli.Globals) *cobra.Command {
 
 // namesLogCommand returns the hidden alias of "history --versions".
 func namesLogCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:    "log NAME",
 		Short:  "List the versions of a name, latest first",
 		Hidden: true,
@@ -60,7 +60,7 @@ func listChanges(ctx context.Context, s *cli.Session, args []string) error {
 func listVersions(ctx context.Context, s *cli.Session, args []string) error {
 	n, err := s.API.Name(ctx, args[0])
 	if err != nil {
-		return cli.About(args[0], err)
+		return cli.PrefixError(args[0], err)
 	}
 	accounts := s.AccountNames(ctx)
 	header := []string{"CID", "PUBLISHED", "BY", "STATE"}

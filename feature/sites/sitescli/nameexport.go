@@ -18,7 +18,7 @@ import (
 const sequenceLead = 1_000_000
 
 func namesExportCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "export NAME FILE",
 		Short: "Save the private key of a name, to publish it from another node",
 		Long: "Save the private key of a name in a new file, for \"ipfs key import\". NAME may also " +
@@ -53,7 +53,7 @@ func printKey(ctx context.Context, s *cli.Session, name string) error {
 	}
 	key, err := s.API.ExportKey(ctx, name)
 	if err != nil {
-		return cli.About(name, err)
+		return cli.PrefixError(name, err)
 	}
 	_, err = s.Output().Write(key.Key)
 	return err
@@ -71,7 +71,7 @@ func saveKey(ctx context.Context, s *cli.Session, name, path string) (api.Export
 	}
 	key, err := s.API.ExportKey(ctx, name)
 	if err != nil {
-		return key, errors.Join(cli.About(name, err), file.Close(), os.Remove(path))
+		return key, errors.Join(cli.PrefixError(name, err), file.Close(), os.Remove(path))
 	}
 	_, err = file.Write(key.Key)
 	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {

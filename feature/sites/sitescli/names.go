@@ -27,14 +27,14 @@ func namesCommand(g *cli.Globals) *cobra.Command {
 		namesHistoryCommand(g), namesDownCommand(g), namesUpCommand(g), namesRemoveCommand(g),
 		namesExportCommand(g))
 	for _, takesName := range cmd.Commands() {
-		takesName.ValidArgsFunction = g.Completing(completeNames)
+		takesName.ValidArgsFunction = g.Completion(completeNames)
 	}
 	cmd.AddCommand(namesListCommand(g))
 	return cmd
 }
 
 func namesListCommand(g *cli.Globals) *cobra.Command {
-	return g.Reading(&cobra.Command{
+	return g.ReadCommand(&cobra.Command{
 		Use:   "ls",
 		Short: "List the names",
 	}, func(ctx context.Context, s *cli.Session, _ []string) error {
@@ -59,7 +59,7 @@ func namesListCommand(g *cli.Globals) *cobra.Command {
 			}
 			cells := copies.Cells(n.Label, human.Ago(changed.At, time.Now()),
 				cli.AccountCell(accounts, changed.By), strconv.Itoa(len(n.Versions)),
-				cli.OwnCopies(n.Copies), address)
+				cli.FormatCopies(n.Copies), address)
 			if hasNotes {
 				cells = append(cells, notesOn(n, accounts))
 			}
@@ -85,13 +85,13 @@ func notesOn(n api.Name, accounts api.AccountNames) string {
 }
 
 func namesCheckCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "check NAME",
 		Short: "Show and check the DNS records for the custom domains of a name",
 	}, func(ctx context.Context, s *cli.Session, args []string) (failed error) {
 		domains, err := s.API.CheckDomains(ctx, args[0])
 		if err != nil {
-			return cli.About(args[0], err)
+			return cli.PrefixError(args[0], err)
 		}
 		if len(domains) == 0 {
 			s.Note("%s has no custom domain; \"underlay names set --host\" adds one", args[0])
@@ -127,7 +127,7 @@ func warnTakenDown(ctx context.Context, s *cli.Session, name string) {
 }
 
 func namesGiveCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "give NAME ACCOUNT",
 		Short: "Transfer a name to another account, with its versions and its key",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
@@ -154,7 +154,7 @@ func changeName(ctx context.Context, s *cli.Session, name string, change api.Nam
 	done func(api.Name) string) error {
 	n, err := s.API.ChangeName(ctx, name, change)
 	if err != nil {
-		return cli.About(name, err)
+		return cli.PrefixError(name, err)
 	}
 	return s.Result(n, n.Label, done(n))
 }
@@ -164,7 +164,7 @@ func currentVersionText(n api.Name) string {
 }
 
 func namesRollbackCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "rollback NAME [CID]",
 		Short: "Go back to an earlier version",
 		Long: "Make an earlier version current again, by default the one before the current. " +
@@ -188,7 +188,7 @@ func namesRollbackCommand(g *cli.Globals) *cobra.Command {
 }
 
 func namesRenameCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "rename NAME NEW",
 		Short: "Rename a name; its earlier address still works",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
@@ -226,7 +226,7 @@ func namesSetCommand(g *cli.Globals) *cobra.Command {
 		}
 		return text
 	}
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		if flags.Changed("host") {
 			r.Hosts = new(strings.FieldsFunc(hosts, func(c rune) bool { return c == ',' || c == ' ' }))
 		}
@@ -281,13 +281,13 @@ func namesDownCommand(g *cli.Globals) *cobra.Command {
 	done := func(n api.Name) string {
 		return n.Label + " is down; copies made by others are not affected"
 	}
-	return g.Changing(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
 		return changeName(ctx, s, args[0], api.NameRequest{Gone: new(true), Content: *content}, done)
 	})
 }
 
 func namesUpCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "up NAME",
 		Short: "Bring back a name that was taken down",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
@@ -296,13 +296,13 @@ func namesUpCommand(g *cli.Globals) *cobra.Command {
 }
 
 func namesRemoveCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "rm NAME...",
 		Short: "Remove names with all their versions",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {
 		for _, name := range args {
 			if err := s.API.RemoveName(ctx, name); err != nil {
-				return cli.About(name, err)
+				return cli.PrefixError(name, err)
 			}
 			if err := s.Result(cli.Removal{Name: name, Removed: true}, name,
 				"removed "+cli.Printable(name)); err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 func namesShareCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "share NAME ACCOUNT",
 		Short: "Let another account edit a name",
 		Long: "Let another account edit a name. Editors publish versions and previews, and roll back. " +
@@ -23,7 +23,7 @@ func namesShareCommand(g *cli.Globals) *cobra.Command {
 }
 
 func namesUnshareCommand(g *cli.Globals) *cobra.Command {
-	return g.Changing(&cobra.Command{
+	return g.WriteCommand(&cobra.Command{
 		Use:   "unshare NAME ACCOUNT",
 		Short: "Stop an account from editing a name; its versions stay",
 	}, func(ctx context.Context, s *cli.Session, args []string) error {

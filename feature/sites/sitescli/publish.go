@@ -52,8 +52,8 @@ func publishCommand(g *cli.Globals) *cobra.Command {
 	flags.BoolVar(&o.spa, "spa", false, "serve 200.html or index.html for pages that have no file, "+
 		"as a single-page app needs; lasts until --spa=false")
 	flags.BoolVarP(&o.yes, "yes", "y", false, "do not ask before a version that may break the website")
-	cli.ShowFirst(cmd, "", "name", "spa", "preview")
-	return g.Changing(cmd, o.publish)
+	cli.SetMainFlags(cmd, "", "name", "spa", "preview")
+	return g.WriteCommand(cmd, o.publish)
 }
 
 func (o *publishOptions) publish(ctx context.Context, s *cli.Session, args []string) error {
@@ -96,7 +96,7 @@ func (o *publishOptions) publishAs(ctx context.Context, s *cli.Session, source, 
 		existing, err = s.API.Name(ctx, name)
 	}
 	if err != nil && !cli.IsStatus(err, http.StatusNotFound) {
-		return cli.About(name, err)
+		return cli.PrefixError(name, err)
 	}
 	if v := existing.Current(); o.name == "" && v.Cid != "" && v.File != change.File {
 		return cli.Usagef("%s shows %s; replace that with --name=%[1]s, or choose another name", name,
@@ -141,7 +141,7 @@ func (o *publishOptions) checkAndPublish(ctx context.Context, s *cli.Session, na
 	}
 	n, err := s.API.ChangeName(ctx, name, change)
 	if err != nil {
-		return n, cli.About(name, err)
+		return n, cli.PrefixError(name, err)
 	}
 	if unchecked != nil {
 		s.Note("this version was not checked first: %v", unchecked)

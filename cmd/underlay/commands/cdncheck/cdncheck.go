@@ -52,7 +52,7 @@ type Options struct {
 	Names func(context.Context) ([]string, error)
 	// Deny and Allow change the cluster's rules. Without them the purge is not checked.
 	Deny, Allow func(ctx context.Context, rule string) error
-	Found       func(Finding)
+	OnFinding   func(Finding)
 }
 
 // checker is one run.
@@ -82,7 +82,7 @@ func Run(ctx context.Context, o Options) error {
 		if err != nil {
 			return err
 		}
-		o.Found(f)
+		o.OnFinding(f)
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func (c *checker) plan(ctx context.Context) ([]check, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case !first.fresh:
+	case !first.fromOrigin:
 		return nil, fmt.Errorf("%s returned status %d without the header %s; check that it leads to "+
 			"a gateway of this release, and that the CDN lets this program and the header pass",
 			c.URL, first.status, cachetag.CheckHeader)
@@ -136,10 +136,10 @@ func fileWith(text string) file {
 
 // response is the answer to one request.
 type response struct {
-	status     int
-	kind, body string
-	word       string // of the request that reached the gateway
-	fresh      bool   // that was this request
+	status            int
+	contentType, body string
+	nonce             string // of the request that reached the gateway
+	fromOrigin        bool   // that was this request
 	// sent and received are the Cache-Control of the gateway and of the CDN.
 	sent, received string
 }
@@ -150,8 +150,8 @@ func (c *checker) get(ctx context.Context, path, accept string) (r response, err
 	if err != nil {
 		return r, fmt.Errorf("request %s: %w", path, err)
 	}
-	word := rand.Text()
-	req.Header.Set(cachetag.CheckHeader, word)
+	nonce := rand.Text()
+	req.Header.Set(cachetag.CheckHeader, nonce)
 	req.Header.Set("User-Agent", "underlay-cdn-check")
 	if accept != "" {
 		req.Header.Set("Accept", accept)
@@ -169,20 +169,20 @@ func (c *checker) get(ctx context.Context, path, accept string) (r response, err
 		resp.StatusCode == http.StatusTooManyRequests {
 		return r, fmt.Errorf("%w: %s returned %s", ErrUnreachable, req.URL, resp.Status)
 	}
-	r = response{status: resp.StatusCode, kind: resp.Header.Get("Content-Type"), body: string(body),
+	r = response{status: resp.StatusCode, contentType: resp.Header.Get("Content-Type"), body: string(body),
 		received: strings.Join(resp.Header["Cache-Control"], ", ")}
-	r.word, r.sent, _ = strings.Cut(resp.Header.Get(cachetag.CheckHeader), " ")
-	r.fresh = r.word == word
+	r.nonce, r.sent, _ = strings.Cut(resp.Header.Get(cachetag.CheckHeader), " ")
+	r.fromOrigin = r.nonce == nonce
 	return r, nil
 }
 
 // tries is the number of requests in which a cache must show a hit. A CDN may have several.
 const tries = 4
 
-// fill requests a path until the response comes from a cache, and returns the last one.
-func (c *checker) fill(ctx context.Context, path string) (r response, err error) {
+// warmCache requests a path until the response comes from a cache, and returns the last one.
+func (c *checker) warmCache(ctx context.Context, path string) (r response, err error) {
 	for range tries {
-		if r, err = c.get(ctx, path, ""); err != nil || !r.fresh {
+		if r, err = c.get(ctx, path, ""); err != nil || !r.fromOrigin {
 			break
 		}
 	}

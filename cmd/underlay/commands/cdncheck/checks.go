@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// longestWait bounds the wait for a page to expire, and for a purge.
-	longestWait = time.Minute
+	// maxWait bounds the wait for a page to expire, and for a purge.
+	maxWait = time.Minute
 	// grace covers caches that count in whole seconds.
 	grace = 2 * time.Second
 )
@@ -38,10 +38,10 @@ func failed(check, text, repair string) (Finding, error) {
 
 // files checks that immutable content is cached at all.
 func (c *checker) files(ctx context.Context) (Finding, error) {
-	switch r, err := c.fill(ctx, newFile().path); {
+	switch r, err := c.warmCache(ctx, newFile().path); {
 	case err != nil:
 		return Finding{}, err
-	case r.fresh:
+	case r.fromOrigin:
 		return failed("files", "every request for a file reaches the gateway",
 			`Make the whole host name "Eligible for cache".`)
 	}
@@ -57,7 +57,7 @@ func (c *checker) html(ctx context.Context) (Finding, error) {
 		switch r, err := c.get(ctx, fileWith(text).path, "text/html"); {
 		case err != nil:
 			return Finding{}, err
-		case r.status != http.StatusOK || !strings.HasPrefix(r.kind, "text/html"):
+		case r.status != http.StatusOK || !strings.HasPrefix(r.contentType, "text/html"):
 		case r.body != text:
 			return failed("html", "a page with an e-mail address arrives changed, so it does not "+
 				"match its CID", keepHTML)
@@ -76,11 +76,11 @@ func (c *checker) formats(ctx context.Context) (Finding, error) {
 		if _, err := c.get(ctx, f.path, format); err != nil {
 			return Finding{}, err
 		}
-		plain, err := c.fill(ctx, f.path)
+		plain, err := c.warmCache(ctx, f.path)
 		if err != nil {
 			return Finding{}, err
 		}
-		if strings.HasPrefix(plain.kind, format) {
+		if strings.HasPrefix(plain.contentType, format) {
 			return failed("formats", "after one request for "+format+", all visitors get that format "+
 				"in place of the file", bypassFormats+" "+followOrigin)
 		}
@@ -88,8 +88,8 @@ func (c *checker) formats(ctx context.Context) (Finding, error) {
 		if err != nil {
 			return Finding{}, err
 		}
-		if !strings.HasPrefix(again.kind, format) {
-			return failed("formats", "a request for "+format+" gets "+again.kind, bypassFormats)
+		if !strings.HasPrefix(again.contentType, format) {
+			return failed("formats", "a request for "+format+" gets "+again.contentType, bypassFormats)
 		}
 	}
 	return passed("formats", "Accept selects other formats, and they do not replace the file")
@@ -98,13 +98,13 @@ func (c *checker) formats(ctx context.Context) (Finding, error) {
 // query checks that the query is a part of the cache key.
 func (c *checker) query(ctx context.Context) (Finding, error) {
 	f := newFile()
-	if _, err := c.fill(ctx, f.path); err != nil {
+	if _, err := c.warmCache(ctx, f.path); err != nil {
 		return Finding{}, err
 	}
 	switch r, err := c.get(ctx, f.path+"?format=car", ""); {
 	case err != nil:
 		return Finding{}, err
-	case !strings.HasPrefix(r.kind, "application/vnd.ipld.car"):
+	case !strings.HasPrefix(r.contentType, "application/vnd.ipld.car"):
 		return failed("query", "?format=car and the file share one cached response",
 			"Keep the whole query string in the cache key.")
 	}
@@ -113,12 +113,12 @@ func (c *checker) query(ctx context.Context) (Finding, error) {
 
 // errorPages checks that an error is not cached.
 func (c *checker) errorPages(ctx context.Context) (Finding, error) {
-	switch r, err := c.fill(ctx, c.missing); {
+	switch r, err := c.warmCache(ctx, c.missing); {
 	case err != nil:
 		return Finding{}, err
 	case r.status < http.StatusBadRequest:
 		return skipped("errors", "the website has a page for every path")
-	case !r.fresh:
+	case !r.fromOrigin:
 		return failed("errors", fmt.Sprintf("a %d is cached, so a passing fault would stay", r.status),
 			followOrigin)
 	}
@@ -136,7 +136,7 @@ func (c *checker) openPage(ctx context.Context) (path string, r response, why st
 		case r.status != http.StatusOK:
 			c.noPage = fmt.Sprintf("%s returned status %d; check a host or a name with a front page",
 				c.URL+c.pages[0], r.status)
-		case !r.fresh:
+		case !r.fromOrigin:
 			return path, r, "the cache ignores the query, or keeps an old redirect", nil
 		default:
 			return path, r, "", nil
@@ -171,7 +171,7 @@ func (c *checker) names(ctx context.Context) (Finding, error) {
 		return skipped("names", why)
 	case why != "":
 		return failed("names", why, "Keep the whole query string in the cache key. "+followOrigin)
-	case wait > longestWait:
+	case wait > maxWait:
 		return skipped("names", fmt.Sprintf("%s may be cached for %s; check another name", page, wait))
 	case !syncs.Sleep(ctx, wait+grace):
 		return Finding{}, ctx.Err()
@@ -179,7 +179,7 @@ func (c *checker) names(ctx context.Context) (Finding, error) {
 	switch later, err := c.get(ctx, path, ""); {
 	case err != nil:
 		return Finding{}, err
-	case later.word == first.word:
+	case later.nonce == first.nonce:
 		return failed("names", fmt.Sprintf("%s is still cached after its lifetime of %s", page, wait),
 			followOrigin)
 	}
@@ -192,23 +192,23 @@ func (c *checker) purge(ctx context.Context) (_ Finding, err error) {
 		return skipped("purge", "add --purge to check that denied content leaves the cache")
 	}
 	f := newFile()
-	switch r, err := c.fill(ctx, f.path); {
+	switch r, err := c.warmCache(ctx, f.path); {
 	case err != nil:
 		return Finding{}, err
-	case r.fresh:
+	case r.fromOrigin:
 		return skipped("purge", "files are not cached")
 	}
 	if err := c.Deny(ctx, f.path); err != nil {
 		return Finding{}, fmt.Errorf("deny a file for the check: %w", err)
 	}
 	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), longestWait)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxWait)
 		defer cancel()
 		if left := c.Allow(ctx, f.path); left != nil {
 			err = errors.Join(err, fmt.Errorf("remove the rule %s of the check: %w", f.path, left))
 		}
 	}()
-	for began := time.Now(); time.Since(began) < longestWait && syncs.Sleep(ctx, time.Second/2); {
+	for began := time.Now(); time.Since(began) < maxWait && syncs.Sleep(ctx, time.Second/2); {
 		switch r, err := c.get(ctx, f.path, ""); {
 		case err != nil:
 			return Finding{}, err
