@@ -13,7 +13,7 @@ func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	// A block that this peer gives up is first pinned until its new holders confirm (SurplusFor), then
 	// unpinned but not yet counted as garbage (Unmeasured), and finally counted (Garbage). Call the
 	// three methods in that order, so that a block that advances meanwhile is not missed.
-	s.Unmeasured = max(p.reconciler.SurplusFor(), p.maintainer.Unmeasured())
+	s.Unmeasured = max(p.reconciler.SurplusFor(), p.maintainer.UnmeasuredAge())
 	garbage := p.maintainer.Garbage()
 	repo, err := p.connector.RepoStat(ctx)
 	if err != nil {

@@ -134,17 +134,17 @@ func (p *Peer) openLocalSettings(ctx context.Context) error {
 	}
 	p.localSettings = settings.OpenLocal(settings.LocalOptions{
 		File: p.dir.Settings(), Write: disk.WritePrivate, Public: p.opts.Public,
-		Own: p.opts.ConfigureIPFS, Faults: faults, Sealer: p.secrets, Logger: p.logger,
+		Override: p.opts.ConfigureIPFS, Validate: faults, Sealer: p.secrets, Logger: p.logger,
 	})
 	return nil
 }
 
 func (p *Peer) openNode(ctx context.Context) (err error) {
 	p.node, err = ipfs.Open(ctx, ipfs.Options{
-		Dir: p.dir.IPFS(), Public: p.opts.Public, Arrange: p.localSettings.Arrange,
+		Dir: p.dir.IPFS(), Public: p.opts.Public, BuildConfig: p.localSettings.BuildConfig,
 		CloseTimeout: p.opts.CloseTimeout,
 		Logger:       logging.Named(p.logger, logging.Blocks), Space: p.tuning.Load().Space,
-		NoteFailure: p.opts.NoteFailure, Work: &p.ioCounters,
+		OnPutError: p.opts.NoteFailure, IOCounters: &p.ioCounters,
 	})
 	if err != nil {
 		return err
@@ -155,9 +155,9 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 		return err
 	}
 	if p.opts.Fatal != nil {
-		p.localPins.WhenBlocksFail(p.opts.Fatal)
+		p.localPins.OnStoreFailure(p.opts.Fatal)
 	}
-	p.maintainer = ipfs.NewKeeper(p.node, p.localPins, logging.Named(p.logger, logging.Blocks))
+	p.maintainer = ipfs.NewMaintainer(p.node, p.localPins, logging.Named(p.logger, logging.Blocks))
 	return nil
 }
 
@@ -227,9 +227,9 @@ func (p *Peer) openIPNS(context.Context) (err error) {
 	}
 	p.keys = keys.New(p.consensus, p.secrets)
 	p.ipns, err = ipns.New(ipns.Options{
-		Node: p.node, Values: p.consensus, Keys: p.keys, Note: note, Now: p.Now,
+		Node: p.node, Values: p.consensus, Keys: p.keys, OnError: note, Now: p.Now,
 		Sites: p.opts.SitesDomain, Nodes: p.nodeIDs, Logger: p.logger,
-		Follow: p.followName, Leads: p.consensus.Leads, Public: p.opts.Public,
+		CommitRecord: p.followName, Leads: p.consensus.Leads, Public: p.opts.Public,
 	})
 	if err != nil {
 		return err
@@ -266,7 +266,7 @@ func (p *Peer) openReconciler(context.Context) error {
 	})
 	p.localPins.CollectOnlyIf(p.reconciler.Checked)
 	p.localPins.ProtectAlso(p.reconciler.Awaited)
-	p.localPins.WhenDamaged(p.reconciler.Rescan)
+	p.localPins.OnDamage(p.reconciler.Rescan)
 	return nil
 }
 
@@ -310,7 +310,7 @@ func (p *Peer) openFiles(context.Context) (err error) {
 		Transport: p.Transport(), Edge: p.opts.Edge, HeldElsewhere: p.filesHeldElsewhere,
 		Alive: p.members.Contacts.Alive, Stores: p.Stores, Hold: p.localPins.HoldAll,
 		Losses: p.localPins.Losses, HasTree: p.localPins.HasTree,
-		Logger: p.logger, Reached: p.opts.OnFilesStep,
+		Logger: p.logger, OnStep: p.opts.OnFilesStep,
 	})
 	if err != nil {
 		return err

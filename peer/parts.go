@@ -80,7 +80,7 @@ func (p *Peer) Keys(ctx context.Context, renames bool) (keystore.Keystore, crypt
 		return nil, nil, err
 	}
 	if renames {
-		ring = ring.Renaming()
+		ring = ring.ForRename()
 	}
 	return ring.Keystore, ring.Self, nil
 }

@@ -61,7 +61,7 @@ type Peer struct {
 	// sites is the feature for published names. It is nil until UseSites is called.
 	sites      Sites
 	localPins  *ipfs.LocalPins
-	maintainer ipfs.Keeper
+	maintainer ipfs.Maintainer
 	connector  *ipfs.Connector
 	reconciler *reconcile.Reconciler
 	calls      *link.Calls
@@ -130,11 +130,12 @@ func (p *Peer) Serve(ctx context.Context) error {
 	g.Go(func() error { return p.settings.Serve(ctx) })
 	g.Go(func() error { return p.secrets.Serve(ctx) })
 	g.Go(func() error { return p.files.Serve(ctx) })
-	g.Go(func() error { return p.maintainer.WatchRoom(ctx, p.reconciler.RetryFull) })
+	g.Go(func() error { return p.maintainer.WatchFreeSpace(ctx, p.reconciler.RetryFull) })
 	g.Go(func() error {
-		return p.maintainer.Serve(ctx, ipfs.Upkeep{DropUnwanted: p.DropUnwanted, Shared: p.sharesStorage,
-			CheckFiles:  p.files.Check,
-			VerifyEvery: func() time.Duration { return p.tuning.Load().VerifyEvery }})
+		return p.maintainer.Serve(ctx,
+			ipfs.MaintenanceHooks{DropUnwanted: p.DropUnwanted, Shared: p.sharesStorage,
+				CheckFiles:  p.files.Check,
+				VerifyEvery: func() time.Duration { return p.tuning.Load().VerifyEvery }})
 	})
 	return g.Wait()
 }
@@ -143,10 +144,10 @@ func (p *Peer) Serve(ctx context.Context) error {
 // Serve.
 func (p *Peer) LeaderTasks() []leadertask.Task {
 	return []leadertask.Task{
-		p.ipns.Republishing(), p.pinset.Expiring(), p.secrets.Settling(),
+		p.ipns.RepublishTask(), p.pinset.Expiring(), p.secrets.Settling(),
 		p.mover.LeaderTask(p.consensus.Leads), p.adoptCopiesTask(), p.finishUpgradeTask(),
-		p.Audit().TrimTask(), p.ipns.RecordingNodes(), p.ipns.Delivering(), p.lead.LeaderTask(),
-		files.RemotePinning(p.node, p.keys, p.files.Root, p.logger),
+		p.Audit().TrimTask(), p.ipns.RecordNodesTask(), p.ipns.DeliveryTask(), p.lead.LeaderTask(),
+		files.RemotePinTask(p.node, p.keys, p.files.Root, p.logger),
 	}
 }
 

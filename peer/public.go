@@ -63,7 +63,7 @@ func (p *Peer) selectAnnounced(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	if ctx.Err() == nil {
-		ipfs.Announce(p.node, ipfs.Announced{Mine: p.public.Announces,
+		ipfs.Announce(p.node, ipfs.AnnounceSelection{Mine: p.public.Announces,
 			Files: func(ctx context.Context, f func(cid.Cid) error) error {
 				return ipfs.EachStored(ctx, p.node.Blockstore, p.public.Trees(ctx), f)
 			}})

@@ -36,7 +36,7 @@ func (p *Peer) openRemovals(context.Context) error {
 			return r.list(), nil
 		})
 	r.hasFiles = link.NewMethod(p, "/node/files/whole", link.CallTimeout,
-		func(ctx context.Context, _ struct{}) (bool, error) { return p.files.Whole(ctx) })
+		func(ctx context.Context, _ struct{}) (bool, error) { return p.files.IsComplete(ctx) })
 	r.withdraw = link.NewMethod(p, "/node/withdraw", link.CallTimeout, p.withdraw)
 	return nil
 }

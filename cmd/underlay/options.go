@@ -228,7 +228,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.Sites = d.sites
 	o.Private = d.features.gatewayHandlers()
 	o.Node = p.IPNS().PublicNode()
-	o.WrapNames = p.IPNS().Over
+	o.WrapNames = p.IPNS().PublicNameSystem
 	o.MemberExchange = p.API().Blocks()
 	o.HeldOnly = g.PinnedOnly
 	o.LandingPage = g.LandingPage
@@ -245,7 +245,7 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	o.BoxoMetrics = d.meter.Boxo
 	o.Hosts = g.Hosts
 	o.PublicHost = g.PublicURL.Host()
-	o.ForBlocks = blocks.ForVisitor
+	o.ForBlocks = blocks.CacheOnly
 	o.WithoutGateways = exchange.WithoutGateways
 	return o
 }

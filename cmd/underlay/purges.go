@@ -9,7 +9,7 @@ import (
 // openPurges prepares the purges of the CDN.
 func (d *daemon) openPurges() {
 	g, state, logger := d.conf.Gateway, d.peer.Replicated(), d.log(logging.Gateway)
-	d.lists = &cdn.Lists{State: state, Logger: logger}
+	d.lists = &cdn.DenylistPurges{State: state, Logger: logger}
 	d.purger = cdn.New(cdn.Options{State: state, Logger: logger,
 		Hook: cdn.Hook{URL: g.PurgeURL, TokenFile: g.PurgeTokenFile},
 		Cloudflare: cdn.Cloudflare{URL: g.CloudflareURL, Zone: g.CloudflareZone,
@@ -29,5 +29,5 @@ func (d *daemon) purgeVitals() *api.PurgeVitals {
 	if !d.conf.Gateway.HasCDN() || !d.peer.Replicated().Leads() {
 		return nil
 	}
-	return d.purger.Vitals()
+	return d.purger.Health()
 }

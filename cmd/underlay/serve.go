@@ -45,7 +45,7 @@ type daemon struct {
 	exchange  *exchange.Exchange
 	denylist  *denylist.Denylist
 	purger    *cdn.Purger
-	lists     *cdn.Lists
+	lists     *cdn.DenylistPurges
 	apis
 	features
 	runFile *runfile.Entry // nil: none

@@ -167,7 +167,7 @@ func (r *run) capture(ctx context.Context, f func(repository.Moment) error) erro
 func (b *Backups) blockReader() func(context.Context, cid.Cid) ([]byte, error) {
 	members := b.exchange.NewSource()
 	return func(ctx context.Context, c cid.Cid) ([]byte, error) {
-		ctx = exchange.Bulk(blocks.ForVisitor(ctx))
+		ctx = exchange.Bulk(blocks.CacheOnly(ctx))
 		block, local := b.peer.Node().Blockstore.Get(ctx, c)
 		if local == nil {
 			return block.RawData(), nil

@@ -136,7 +136,7 @@ func Open(p *peer.Peer, o Options) (*Backups, error) {
 		o.Logger.Warn("cannot remove the catalog of an earlier restore", "error", err)
 	}
 	b.reserve = newReserve(b)
-	members.UseReserve(b.reserve)
+	members.UseFallbackSource(b.reserve)
 	return b, nil
 }
 

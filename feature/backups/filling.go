@@ -207,7 +207,8 @@ func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (str
 	}
 	ctx, cancel := context.WithTimeout(ctx, link.CallTimeout/2)
 	defer cancel()
-	if whole, _ := b.peer.Files().Whole(ctx); !whole { // an error counts as an incomplete file tree
+	if whole, _ := b.peer.Files().IsComplete(ctx); !whole {
+		// an error counts as an incomplete file tree
 		return "is fetching files", nil
 	}
 	return "", nil

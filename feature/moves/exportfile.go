@@ -196,7 +196,7 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin clusterapi.Pin,
 	if err != nil {
 		return err
 	}
-	ctx, end := context.WithCancel(stored.ForVisitor(ctx))
+	ctx, end := context.WithCancel(stored.CacheOnly(ctx))
 	defer end()
 	session := blockservice.NewSession(ctx, r.o.Node.Blocks)
 	return r.walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {

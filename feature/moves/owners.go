@@ -139,7 +139,7 @@ func addUnclaimedRoots(ctx context.Context, from pins.Resource, to map[cid.Cid]b
 func (r *run) replicateUnclaimed(ctx context.Context, c cid.Cid) error {
 	var err error
 	if !r.dry {
-		err = r.retry(ctx, func() error { return r.o.Files.Spread(ctx, c) })
+		err = r.retry(ctx, func() error { return r.o.Files.ReplicateTree(ctx, c) })
 	}
 	if err != nil {
 		err = missingError{fmt.Errorf("copy it to the other peers: %w", err)}

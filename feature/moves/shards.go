@@ -21,7 +21,7 @@ import (
 
 // shards tracks the DAGs that are split over the CAR files of a run.
 type shards struct {
-	strays carfile.Strays
+	strays carfile.Orphans
 
 	unheldOnce sync.Once
 	unheld     []cid.Cid // the pins that were incomplete when the first rootless file was read
@@ -136,14 +136,14 @@ func (r *run) checkStrays(ctx context.Context) error {
 	for _, root := range roots {
 		if root.direct {
 			s.strays.Forget(root.cid)
-		} else if _, err := s.strays.Reach(ctx, root.cid, r.linksInCluster); err != nil {
+		} else if _, err := s.strays.MarkReachable(ctx, root.cid, r.linksInCluster); err != nil {
 			return err
 		}
 	}
 	if err := r.completeEarlierPins(ctx); err != nil {
 		return err
 	}
-	for _, left := range s.strays.Left(ctx, r.links) {
+	for _, left := range s.strays.Remaining(ctx, r.links) {
 		err := fmt.Errorf(`%w; adopt it with its other files, or list it as {"cid":ROOT,"car":PATH}`,
 			left)
 		if err := r.report(ctx, left.File, "", err); err != nil {
@@ -177,7 +177,7 @@ func (r *run) completeEarlierPins(ctx context.Context) error {
 // whether it needs any.
 func (r *run) supply(ctx context.Context, root cid.Cid) (bool, error) {
 	if r.dry {
-		return r.shards.strays.Reach(ctx, root, r.linksInCluster)
+		return r.shards.strays.MarkReachable(ctx, root, r.linksInCluster)
 	}
 	// An error of Supply is ignored: the blocks stay on this peer while the move waits for the
 	// holders, and the move reports holders that fail.

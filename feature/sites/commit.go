@@ -192,13 +192,13 @@ func (s *Sites) storeKey(ctx context.Context, st *attempt) error {
 	key := st.target.key
 	switch {
 	case st.newKey:
-		other, err := s.o.Keys.ByName(ctx, key.Called)
+		other, err := s.o.Keys.ByName(ctx, key.KeyName)
 		if err != nil {
 			return err
 		}
 		if other.Private != nil {
 			return conflict("somebody else has just created %s; look at it, then publish again",
-				key.Called)
+				key.KeyName)
 		}
 		st.add(s.o.Keys.SetOwner(key.Name, st.after.Account), s.o.Keys.Add(key))
 	case st.request.Account != "":
@@ -241,7 +241,7 @@ func (s *Sites) updateRecord(ctx context.Context, st *attempt) error {
 	if err != nil {
 		return fmt.Errorf("read a version of %s: %w", st.target.Label, err)
 	}
-	op, err := s.o.IPNS.Next(ctx, st.target.key, to)
+	op, err := s.o.IPNS.PublishOp(ctx, st.target.key, to)
 	if err != nil {
 		return err
 	}

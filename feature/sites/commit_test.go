@@ -42,7 +42,7 @@ func TestVersionsDuringHandOver(t *testing.T) {
 			c, err := s.begin(ctx, label, false)
 			must(nil, err)
 			if race.byKubo {
-				op, err := s.o.IPNS.Next(ctx, c.target.key, path.FromCid(second.Cid()))
+				op, err := s.o.IPNS.PublishOp(ctx, c.target.key, path.FromCid(second.Cid()))
 				must(nil, err)
 				c.record = []pinset.Op{op}
 			}

@@ -20,7 +20,7 @@ import (
 func (s *Sites) RuleFor(ctx context.Context, text string) (string, error) {
 	addresses, below := addressesIn(text)
 	for _, address := range addresses {
-		n, found, err := s.o.IPNS.At(ctx, address)
+		n, found, err := s.o.IPNS.SiteAt(ctx, address)
 		if err != nil {
 			return "", fmt.Errorf("find the name at %s: %w", address, err)
 		}

@@ -14,7 +14,7 @@ import (
 // restores the earlier state.
 func (st *attempt) describe() historyEntry {
 	was, is := st.before.Site, st.after
-	e := historyEntry{Title: is.Called(), IPNS: is.IPNS, Account: is.Account}
+	e := historyEntry{Title: is.DisplayName(), IPNS: is.IPNS, Account: is.Account}
 	switch {
 	case len(is.Versions) == 0:
 		e.Did = api.DidRemove
@@ -90,8 +90,8 @@ func (st *attempt) describeSettings(e *historyEntry) {
 		e.Undo = &undo{Share: e.Editor}
 	case st.request.Label != "" && was.Label != is.Label, was.Title != is.Title:
 		e.Did = api.DidRename
-		e.Was = was.Called()
-		e.Undo = &undo{Title: was.Called()}
+		e.Was = was.DisplayName()
+		e.Undo = &undo{Title: was.DisplayName()}
 		if !was.Plain {
 			e.Undo.Label = was.Label
 		}

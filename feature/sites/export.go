@@ -52,7 +52,7 @@ func (s *Sites) export(ctx context.Context, address string) (out api.ExportedKey
 	if err != nil {
 		return api.ExportedKey{}, err
 	}
-	consensus.Describe(ctx, "export the key %s (%s)", n.key.Called, out.IPNS)
+	consensus.Describe(ctx, "export the key %s (%s)", n.key.KeyName, out.IPNS)
 	if err := records.Commit(ctx, s.o.State, consensus.NoOp()); err != nil {
 		return api.ExportedKey{}, fmt.Errorf("log the export of the key of %s: %w", address, err)
 	}

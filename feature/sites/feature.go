@@ -28,7 +28,7 @@ type Options struct {
 // Open returns the published names of a peer's cluster. From then on, publishing with the key of
 // such a name adds a version to it.
 func Open(p *peer.Peer, o Options) (*Sites, error) {
-	hosts := domains.Options{Settings: o.Hosts, NameAt: p.IPNS().At, Dials: p.Options().Dials}
+	hosts := domains.Options{Settings: o.Hosts, NameAt: p.IPNS().SiteAt, Dials: p.Options().Dials}
 	var issued *certs.Certs
 	if o.HTTPS != nil {
 		issued = certs.Open(certs.Options{Settings: *o.HTTPS, State: p.Replicated(),

@@ -14,7 +14,7 @@ import (
 
 // At implements gateway.Sites.
 func (s *Sites) At(ctx context.Context, address string) (gateway.Name, bool, error) {
-	n, ok, err := s.o.IPNS.At(ctx, address)
+	n, ok, err := s.o.IPNS.SiteAt(ctx, address)
 	if err != nil || !ok {
 		return gateway.Name{}, false, err
 	}
@@ -22,7 +22,7 @@ func (s *Sites) At(ctx context.Context, address string) (gateway.Name, bool, err
 	for _, v := range append(slices.Clip(n.Versions), n.Current()) { // the current one wins
 		files[v.Cid] = v.File
 	}
-	return gateway.Name{Title: n.Called(), Files: files, Preview: n.Current().Label != "",
+	return gateway.Name{Title: n.DisplayName(), Files: files, Preview: n.Current().Label != "",
 		Addresses: append([]string{n.Label, n.IPNS}, n.Hosts...), SPA: n.SPA,
 		History: earlierVersions(n)}, true, nil
 }
@@ -35,7 +35,7 @@ func earlierVersions(n keys.Site) (all []gateway.PastVersion) {
 		if v.Preview {
 			continue
 		}
-		if replaced.After(n.Back) && !v.Denied && v.Path == "" && v.File == "" {
+		if replaced.After(n.ReinstatedAt) && !v.Denied && v.Path == "" && v.File == "" {
 			all = append(all, gateway.PastVersion{Cid: v.Cid, Replaced: replaced})
 		}
 		replaced = v.At

@@ -33,7 +33,7 @@ func TestTidyPinsVersionsOfEarlierReleases(t *testing.T) {
 	p.change(p.alice, "site", api.NameRequest{Cid: p.content("first")})
 	key, err := p.SharedKeys().ByName(p.admin, "site")
 	p.check(err)
-	op, err := p.IPNS().Next(p.admin, key, p.path("/ipfs/"+second))
+	op, err := p.IPNS().PublishOp(p.admin, key, p.path("/ipfs/"+second))
 	p.check(err)
 	p.check(records.Commit(p.admin, p.Replicated(), op))
 	p.counts("alice", 1)

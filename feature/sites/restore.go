@@ -184,20 +184,20 @@ func (r *restoreRun) purge(id string, c *restore.Change) {
 // backup lacks the name.
 func (r *restoreRun) decideName(c *restore.Change, stays bool) error {
 	now, _ := r.published.Codec.Decode(c.Current.Data) // a restore repairs a damaged one
-	c.Describe("names", now.Called())
+	c.Describe("names", now.DisplayName())
 	if !c.Result.Exists {
 		return nil
 	}
 	after, err := r.published.Codec.Decode(c.Result.Data)
 	if err != nil && now.Gone != nil { // unreadable, so it cannot take the takedown
 		c.Stay()
-		c.Kept(takedownsNote, now.Called())
+		c.Kept(takedownsNote, now.DisplayName())
 	}
 	if err != nil {
 		return nil
 	}
 	if dropRevokedEditors(&after, now) {
-		c.Kept(revokedEditorsNote, after.Called())
+		c.Kept(revokedEditorsNote, after.DisplayName())
 		data, err := r.published.Codec.Encode(after)
 		if err != nil {
 			return err
@@ -211,7 +211,7 @@ func (r *restoreRun) decideName(c *restore.Change, stays bool) error {
 	} else if !r.carryTakedown(&after, now) {
 		return nil
 	}
-	c.Kept(takedownsNote, after.Called())
+	c.Kept(takedownsNote, after.DisplayName())
 	data, err := r.published.Codec.Encode(after)
 	c.Set(data)
 	return err
@@ -259,7 +259,7 @@ func (r *restoreRun) selectName(ctx context.Context, from restore.Source) (*rest
 	if err != nil && now.Revision == 0 { // a restore repairs a damaged one
 		return nil, err
 	}
-	return &restore.Part{What: "the published name " + saved.Called(), Account: account,
+	return &restore.Part{What: "the published name " + saved.DisplayName(), Account: account,
 		// Without force, no account loses a key.
 		Exists: now.Revision != 0 || owner.Revision != 0 && owner.Value != account,
 		Keys: slices.Concat(values, r.valuesOf(saved.IPNS, saved), r.valuesOf(saved.IPNS, now.Value),
@@ -278,7 +278,7 @@ func (r *restoreRun) savedName(from restore.Source) (found keys.Site, err error)
 		}
 		n.IPNS = strings.TrimPrefix(key, r.published.Prefix)
 		if n.IPNS == address || slices.Contains(addressesOf(n), strings.ToLower(address)) ||
-			found.IPNS == "" && n.Plain && n.Called() == address {
+			found.IPNS == "" && n.Plain && n.DisplayName() == address {
 			found = n
 		}
 		return nil

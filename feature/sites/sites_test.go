@@ -303,7 +303,7 @@ func TestNameOfKubosCommands(t *testing.T) {
 	// An earlier release stores only the record.
 	stored, err := p.SharedKeys().ByName(p.admin, "site")
 	p.check(err)
-	op, err := p.IPNS().Next(p.admin, stored, p.path("/ipfs/"+first))
+	op, err := p.IPNS().PublishOp(p.admin, stored, p.path("/ipfs/"+first))
 	p.check(errors.Join(err, records.Commit(p.admin, p.Replicated(), op)))
 	n, err := p.sites.Get(p.alice, "site")
 	if err != nil || !n.Plain || n.Current().Cid != first || n.Account != "alice" {
@@ -315,7 +315,7 @@ func TestNameOfKubosCommands(t *testing.T) {
 	p.undo(" rolled back site")
 	p.leads(second+"/docs", n.IPNS)
 	p.counts("alice", 0)
-	if _, public, err := p.IPNS().At(p.admin, "site"); public || err != nil {
+	if _, public, err := p.IPNS().SiteAt(p.admin, "site"); public || err != nil {
 		t.Error("the name of the key has become an address")
 	}
 

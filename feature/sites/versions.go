@@ -108,7 +108,7 @@ func addVersion(n *keys.Site, v keys.SiteVersion) {
 // endTakedown puts a name back online, if it was taken down.
 func endTakedown(n *keys.Site, at time.Time) {
 	if n.Gone != nil {
-		n.Gone, n.Back = nil, at
+		n.Gone, n.ReinstatedAt = nil, at
 	}
 }
 

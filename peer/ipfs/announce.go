@@ -17,33 +17,33 @@ import (
 // Keys calls f for each of many CIDs, until f fails.
 type Keys func(ctx context.Context, f func(cid.Cid) error) error
 
-// Announced selects the content that a node announces to the public network in each round.
-type Announced struct {
+// AnnounceSelection selects the content that a node announces to the public network in each round.
+type AnnounceSelection struct {
 	Files Keys               // the blocks of its share of the files; kubo would use its own root
 	Mine  func(cid.Cid) bool // reports whether this node announces a pin
 }
 
-// announcing holds the node's selection once it is known.
-type announcing struct {
+// announceState holds the node's selection once it is known.
+type announceState struct {
 	once      sync.Once
-	known     chan struct{} // closed when selection is set
-	selection *Announced    // nil: the node closed before it was set
+	known     chan struct{}      // closed when selection is set
+	selection *AnnounceSelection // nil: the node closed before it was set
 }
 
-func newAnnouncing() *announcing { return &announcing{known: make(chan struct{})} }
+func newAnnounceState() *announceState { return &announceState{known: make(chan struct{})} }
 
-func (a *announcing) set(selection *Announced) {
+func (a *announceState) set(selection *AnnounceSelection) {
 	a.once.Do(func() { a.selection = selection; close(a.known) })
 }
 
 // whenKnown makes keys wait for the selection. Kubo calls it at startup and then once a day, and
 // each result replaces all of kubo's stored keys.
-func (a *announcing) whenKnown(keys provider.KeyChanFunc) provider.KeyChanFunc {
+func (a *announceState) whenKnown(keys provider.KeyChanFunc) provider.KeyChanFunc {
 	return func(ctx context.Context) (<-chan cid.Cid, error) {
 		select {
 		case <-a.known:
 			if a.selection != nil {
-				return keys(context.WithValue(ctx, announcedKey{}, a.selection))
+				return keys(context.WithValue(ctx, selectionKey{}, a.selection))
 			}
 		case <-ctx.Done():
 		}
@@ -53,12 +53,12 @@ func (a *announcing) whenKnown(keys provider.KeyChanFunc) provider.KeyChanFunc {
 
 // Announce sets the selection of a node, once. Until then the node announces the keys that it
 // stored before its restart.
-func Announce(node *core.IpfsNode, selection Announced) {
-	node.Repo.(nodeRepo).announcing.set(&selection)
+func Announce(node *core.IpfsNode, selection AnnounceSelection) {
+	node.Repo.(nodeRepo).announce.set(&selection)
 }
 
-// announced receives kubo's own key source from fx. Keys is nil if announcing is off.
-type announced struct {
+// kuboKeySource receives kubo's own key source from fx. Keys is nil if announcing is off.
+type kuboKeySource struct {
 	fx.In
 	Keys provider.KeyChanFunc `optional:"true"`
 	Repo nodeRepo
@@ -66,9 +66,9 @@ type announced struct {
 
 // replaceAnnounced removes the pins that other members announce. It adds the files if the node's
 // strategy includes them.
-func replaceAnnounced(kubos announced) (provider.KeyChanFunc, error) {
-	own := kubos.Repo
-	keys := kubos.Keys
+func replaceAnnounced(inner kuboKeySource) (provider.KeyChanFunc, error) {
+	own := inner.Repo
+	keys := inner.Keys
 	if keys == nil {
 		return nil, nil
 	}
@@ -78,17 +78,17 @@ func replaceAnnounced(kubos announced) (provider.KeyChanFunc, error) {
 	}
 	strategy := conf.Provide.Strategy.WithDefault(kuboconfig.DefaultProvideStrategy)
 	if kuboconfig.MustParseProvideStrategy(strategy)&kuboconfig.ProvideStrategyMFS != 0 {
-		keys = provider.NewPrioritizedProvider(keys, own.announcing.files)
+		keys = provider.NewPrioritizedProvider(keys, own.announce.files)
 	}
-	return own.announcing.whenKnown(keys), nil
+	return own.announce.whenKnown(keys), nil
 }
 
-// announcedKey marks the context of an announcement. Its value is the selection.
-type announcedKey struct{}
+// selectionKey marks the context of an announcement. Its value is the selection.
+type selectionKey struct{}
 
-// ofMine removes the pins that other members announce, if ctx belongs to an announcement.
-func ofMine(ctx context.Context, all <-chan pin.StreamedPin) <-chan pin.StreamedPin {
-	selection, ok := ctx.Value(announcedKey{}).(*Announced)
+// filterAnnounced removes the pins that other members announce, if ctx belongs to an announcement.
+func filterAnnounced(ctx context.Context, all <-chan pin.StreamedPin) <-chan pin.StreamedPin {
+	selection, ok := ctx.Value(selectionKey{}).(*AnnounceSelection)
 	if !ok {
 		return all
 	}
@@ -105,7 +105,7 @@ func ofMine(ctx context.Context, all <-chan pin.StreamedPin) <-chan pin.Streamed
 }
 
 // files implements provider.KeyChanFunc.
-func (a *announcing) files(ctx context.Context) (<-chan cid.Cid, error) {
+func (a *announceState) files(ctx context.Context) (<-chan cid.Cid, error) {
 	out := make(chan cid.Cid)
 	go func() {
 		defer close(out)

@@ -30,7 +30,7 @@ func (r strategyRepo) Config() (*kuboconfig.Config, error) {
 func TestFilesAreAnnounced(t *testing.T) {
 	pinned, file := cid.MustParse("QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn"),
 		cid.MustParse("QmVZLmm8zQWFYcPCLiVRPjMVpxSQmnDbSCCbpHbXaKSuy6")
-	kubos := provider.KeyChanFunc(func(context.Context) (<-chan cid.Cid, error) {
+	inner := provider.KeyChanFunc(func(context.Context) (<-chan cid.Cid, error) {
 		out := make(chan cid.Cid, 1)
 		out <- pinned
 		close(out)
@@ -38,9 +38,9 @@ func TestFilesAreAnnounced(t *testing.T) {
 	})
 	for strategy, want := range map[string][]cid.Cid{"mfs": {pinned, file},
 		"pinned+mfs": {pinned, file}, "pinned": {pinned}, "all": {pinned}} {
-		own := nodeRepo{Repo: strategyRepo{strategy: strategy}, announcing: newAnnouncing(),
+		own := nodeRepo{Repo: strategyRepo{strategy: strategy}, announce: newAnnounceState(),
 			hideBootstrap: new(atomic.Bool)}
-		all, err := replaceAnnounced(announced{Keys: kubos, Repo: own})
+		all, err := replaceAnnounced(kuboKeySource{Keys: inner, Repo: own})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -49,7 +49,7 @@ func TestFilesAreAnnounced(t *testing.T) {
 			t.Errorf("%s answers before the selection is known", strategy)
 		}
 		cancel()
-		own.announcing.set(&Announced{
+		own.announce.set(&AnnounceSelection{
 			Files: func(_ context.Context, f func(cid.Cid) error) error { return f(file) }})
 		stream, err := all(t.Context())
 		if err != nil {

@@ -12,26 +12,27 @@ import (
 	"github.com/libp2p/go-libp2p/core/routing"
 )
 
-var errAway = errors.New("the node belongs to a member that is down")
+var errMemberDown = errors.New("the node belongs to a member that is down")
 
-// skippingAway makes a DHT skip the nodes of members that are down. QUIC notices a dead node only
-// after half a minute, and each lookup would wait for it, just when others must take over its pins.
-func skippingAway(dht libp2p.RoutingOption, isAway func(peer.ID) bool) libp2p.RoutingOption {
+// skipDownMembers makes a DHT skip the nodes of members that are down. QUIC notices a dead node
+// only after half a minute, and each lookup would wait for it, just when others must take over its
+// pins.
+func skipDownMembers(dht libp2p.RoutingOption, isDown func(peer.ID) bool) libp2p.RoutingOption {
 	return func(args libp2p.RoutingOptionArgs) (routing.Routing, error) {
-		args.Host = skippingHost{args.Host, isAway}
+		args.Host = skippingHost{args.Host, isDown}
 		return dht(args)
 	}
 }
 
 type skippingHost struct {
 	host.Host
-	isAway func(peer.ID) bool
+	isDown func(peer.ID) bool
 }
 
 // Connect implements host.Host.
 func (h skippingHost) Connect(ctx context.Context, to peer.AddrInfo) error {
-	if h.isAway(to.ID) {
-		return errAway
+	if h.isDown(to.ID) {
+		return errMemberDown
 	}
 	return h.Host.Connect(ctx, to)
 }
@@ -39,25 +40,25 @@ func (h skippingHost) Connect(ctx context.Context, to peer.AddrInfo) error {
 // NewStream implements host.Host.
 func (h skippingHost) NewStream(ctx context.Context, to peer.ID,
 	protocols ...protocol.ID) (network.Stream, error) {
-	if h.isAway(to) {
-		return nil, errAway
+	if h.isDown(to) {
+		return nil, errMemberDown
 	}
 	s, err := h.Host.NewStream(ctx, to, protocols...)
 	if err != nil {
 		return nil, err
 	}
-	return skippingStream{s, h.isAway}, nil
+	return skippingStream{s, h.isDown}, nil
 }
 
 // skippingStream is needed because the DHT reuses its streams.
 type skippingStream struct {
 	network.Stream
-	isAway func(peer.ID) bool
+	isDown func(peer.ID) bool
 }
 
 func (s skippingStream) Write(p []byte) (int, error) {
-	if s.isAway(s.Conn().RemotePeer()) {
-		return 0, errAway
+	if s.isDown(s.Conn().RemotePeer()) {
+		return 0, errMemberDown
 	}
 	return s.Stream.Write(p)
 }

@@ -54,10 +54,10 @@ func (p *LocalPins) PinOnto(ctx context.Context, wanted clusterapi.Pin, base clu
 	return p.PinLocally(ctx, wanted)
 }
 
-// difference finds blocks of a base during a walk over a new DAG, and marks them as visited. For
+// baseDiff finds blocks of a base during a walk over a new DAG, and marks them as visited. For
 // each new node it reads the one with the same path in the base, so its cost grows with the change
 // only. A nil one finds none.
-type difference struct {
+type baseDiff struct {
 	local  ipld.NodeGetter
 	visits *dags.Visits // of the walk
 
@@ -65,15 +65,15 @@ type difference struct {
 	replaces map[cid.Cid]cid.Cid // the counterparts of new nodes that are not visited yet
 }
 
-func newDifference(local ipld.NodeGetter, visits *dags.Visits, root, base cid.Cid) *difference {
+func newBaseDiff(local ipld.NodeGetter, visits *dags.Visits, root, base cid.Cid) *baseDiff {
 	if !base.Defined() {
 		return nil
 	}
-	return &difference{local: local, visits: visits, replaces: map[cid.Cid]cid.Cid{root: base}}
+	return &baseDiff{local: local, visits: visits, replaces: map[cid.Cid]cid.Cid{root: base}}
 }
 
 // visit compares a new node with its counterpart, before the walk follows its links.
-func (d *difference) visit(ctx context.Context, node ipld.Node) error {
+func (d *baseDiff) visit(ctx context.Context, node ipld.Node) error {
 	if d == nil {
 		return nil
 	}
@@ -113,7 +113,7 @@ func (d *difference) visit(ctx context.Context, node ipld.Node) error {
 	return nil
 }
 
-func (d *difference) takeCounterpart(c cid.Cid) cid.Cid {
+func (d *baseDiff) takeCounterpart(c cid.Cid) cid.Cid {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	defer delete(d.replaces, c)

@@ -18,7 +18,7 @@ import (
 // This file looks up the blocks of pins after a loss. That needs neither a leader nor other nodes.
 
 // checkCopies leaves no copy unchecked, and then unlocks the cache. See Upkeep for checkFiles.
-func (k *packKeeper) checkCopies(ctx context.Context,
+func (k *packMaintainer) checkCopies(ctx context.Context,
 	checkFiles func(context.Context) error) error {
 	losses := k.store.Losses()
 	if err := k.pins.checkAll(ctx, losses); err != nil {
@@ -56,9 +56,9 @@ func (p *LocalPins) checkAll(ctx context.Context, losses packs.Losses) error {
 	return nil
 }
 
-// WhenDamaged sets the function that fetches the partial copies again. It must not block. Call
-// WhenDamaged before any other use.
-func (p *LocalPins) WhenDamaged(refetch func()) { p.refetch = refetch }
+// OnDamage sets the function that fetches the partial copies again. It must not block. Call
+// OnDamage before any other use.
+func (p *LocalPins) OnDamage(refetch func()) { p.refetch = refetch }
 
 // FindDamaged calls found for each local pin that lacks a block. Has returns false for it until it
 // is pinned again. It stays in the table, so that collections keep its other blocks.
@@ -115,7 +115,7 @@ func (p *LocalPins) HasTree(ctx context.Context, root cid.Cid) bool {
 // of a complete pin.
 func (p *LocalPins) checkStored(ctx context.Context, root cid.Cid, direct bool,
 	whole *dags.Visits) error {
-	ctx = blocks.ForVisitor(ctx) // so that a lookup is no use
+	ctx = blocks.CacheOnly(ctx) // so that a lookup is no use
 	seen := p.newVisits()
 	defer seen.Close()
 	var missed error

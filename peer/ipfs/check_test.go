@@ -29,7 +29,7 @@ func expectState(t *testing.T, pins *LocalPins, tr tree, want CopyState) {
 // takes writes meanwhile.
 func TestPinInTheCacheIsHealed(t *testing.T) {
 	dir, ctx := filepath.Join(t.TempDir(), "ipfs"), t.Context()
-	node, tr, visitor := openNode(t, dir), makeTree(t, "cached"), blocks.ForVisitor(ctx)
+	node, tr, visitor := openNode(t, dir), makeTree(t, "cached"), blocks.CacheOnly(ctx)
 	large := func(n byte) block.Block { return block.NewBlock(bytes.Repeat([]byte{n}, 1<<20)) }
 	testkit.Must(t, node.DAG.AddMany(visitor, tr.nodes()))
 	testkit.Must(t, node.Blockstore.PutMany(visitor, []block.Block{large(1), large(2), large(3)}))
@@ -39,7 +39,7 @@ func TestPinInTheCacheIsHealed(t *testing.T) {
 	testkit.Must(t, os.Remove(filepath.Join(dir, blocks.Dir, "cache-00000001.car.list")))
 
 	node = openNode(t, dir)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	k.Limit(blocks.Limits{Max: k.store.Stats().Used()})
 	testkit.Must(t, node.Blockstore.Put(visitor, large(4)))
 	testkit.Must(t, node.Blockstore.Put(ctx, large(5)))
@@ -58,7 +58,7 @@ func TestPinInTheCacheIsHealed(t *testing.T) {
 func TestDamageFoundByARead(t *testing.T) {
 	dir, ctx := filepath.Join(t.TempDir(), "ipfs"), t.Context()
 	node := openNode(t, dir)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	whole, damaged := addTree(t, node, "whole"), addTree(t, node, "damaged")
 	testkit.Must(t, pins.PinLocally(ctx, pinOf(whole.root, -1)))
 	testkit.Must(t, pins.PinLocally(ctx, pinOf(damaged.root, -1)))
@@ -84,7 +84,7 @@ func TestDamageFoundByARead(t *testing.T) {
 
 func TestRepairDoesNotPauseBetweenBatches(t *testing.T) {
 	source, node := newNode(t), newNode(t)
-	k, _ := newKeeper(t, node)
+	k, _ := newMaintainer(t, node)
 	for _, b := range rawBlocks(repairBatch + 1) {
 		testkit.Must(t, source.Blockstore.Put(t.Context(), b))
 		testkit.Must(t, k.store.MarkMissing(cid.Raw, b.Cid().Hash()))
@@ -100,10 +100,10 @@ func TestRepairDoesNotPauseBetweenBatches(t *testing.T) {
 func TestFailedCheckIsRepeated(t *testing.T) {
 	dir, ctx := filepath.Join(t.TempDir(), "ipfs"), t.Context()
 	node, tr, volume := openNode(t, dir), makeTree(t, "cached"), filepath.Join(dir, blocks.Dir)
-	testkit.Must(t, node.DAG.AddMany(blocks.ForVisitor(ctx), tr.nodes()))
+	testkit.Must(t, node.DAG.AddMany(blocks.CacheOnly(ctx), tr.nodes()))
 	testkit.Must(t, node.Pinning.PinWithMode(ctx, tr.root.Cid(), pin.Recursive, ""))
 	closeNode(t, node)
-	k, pins := newKeeper(t, openNode(t, dir))
+	k, pins := newMaintainer(t, openNode(t, dir))
 	pack := filepath.Join(volume, "cache-00000001.car")
 	duringOutage := func(f func()) {
 		testkit.Must(t, errors.Join(os.Rename(pack, pack+".away"), os.Symlink(pack, pack)))

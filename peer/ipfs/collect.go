@@ -20,13 +20,13 @@ import (
 // collector is the part of garbage collection that all stores share. It marks the needed blocks in
 // memory, and the Keeper then sweeps its store. Requests go on meanwhile, see protection.
 type collector struct {
-	node    *core.IpfsNode
-	pins    *LocalPins
-	walking chan struct{} // has a token during a walk that removes blocks
+	node      *core.IpfsNode
+	pins      *LocalPins
+	walkToken chan struct{} // has a token during a walk that removes blocks
 }
 
-// Removed is called for each block that a collection removes, with a CID of the codec raw.
-type Removed func(c cid.Cid, bytes int) error
+// RemovedFunc is called for each block that a collection removes, with a CID of the codec raw.
+type RemovedFunc func(c cid.Cid, bytes int) error
 
 // errBusy refuses the collection of a store that does not know the blocks of a request.
 var errBusy = httperr.With(http.StatusServiceUnavailable,
@@ -34,8 +34,8 @@ var errBusy = httperr.With(http.StatusServiceUnavailable,
 
 // collect calls markAndSweep during a removal, which first waits for earlier requests.
 func (k *collector) collect(ctx context.Context, wait time.Duration,
-	markAndSweep func(round) error) error {
-	err := k.inTurn(ctx, func() error {
+	markAndSweep func(gcRound) error) error {
+	err := k.runExclusive(ctx, func() error {
 		r, end, err := k.pins.guard.beginRemoval(ctx, wait)
 		defer end()
 		if err != nil {
@@ -52,11 +52,11 @@ func (k *collector) collect(ctx context.Context, wait time.Duration,
 	return err
 }
 
-// inTurn runs one walk at a time, and adds processors for it.
-func (k *collector) inTurn(ctx context.Context, walk func() error) error {
+// runExclusive runs one walk at a time, and adds processors for it.
+func (k *collector) runExclusive(ctx context.Context, walk func() error) error {
 	select {
-	case k.walking <- struct{}{}:
-		defer func() { <-k.walking }()
+	case k.walkToken <- struct{}{}:
+		defer func() { <-k.walkToken }()
 		defer addProcessors()()
 		return walk()
 	case <-ctx.Done():
@@ -65,8 +65,8 @@ func (k *collector) inTurn(ctx context.Context, walk func() error) error {
 }
 
 // Collect removes all blocks that no pin, file or running request needs, and frees their space.
-func (k *packKeeper) Collect(ctx context.Context, removed Removed) error {
-	return k.collect(ctx, k.pins.guard.patience, func(r round) error {
+func (k *packMaintainer) Collect(ctx context.Context, removed RemovedFunc) error {
+	return k.collect(ctx, k.pins.guard.requestWait, func(r gcRound) error {
 		k.garbage.beginWalk(r.before) // the sweep includes the released copies
 		w, g, err := k.mark(ctx, r)
 		if err != nil {
@@ -77,7 +77,7 @@ func (k *packKeeper) Collect(ctx context.Context, removed Removed) error {
 			return err
 		}
 		if r.settled() { // no garbage is left
-			k.measured(foundGarbage{generation: r.before}, 0)
+			k.recordWalk(foundGarbage{generation: r.before}, 0)
 			return nil
 		}
 		return k.measure(ctx, g)
@@ -85,9 +85,9 @@ func (k *packKeeper) Collect(ctx context.Context, removed Removed) error {
 }
 
 // sweepAll removes all garbage and frees its space, during a removal.
-func (k *packKeeper) sweepAll(ctx context.Context, r round, g packs.Garbage,
-	removed Removed) error {
-	err := k.store.Sweep(ctx, g, func(s packs.Swept) error {
+func (k *packMaintainer) sweepAll(ctx context.Context, r gcRound, g packs.Garbage,
+	removed RemovedFunc) error {
+	err := k.store.Sweep(ctx, g, func(s packs.SweptBlock) error {
 		return removed(cid.NewCidV1(cid.Raw, s.Hash), s.Size)
 	})
 	if err != nil {
@@ -104,12 +104,12 @@ func (k *packKeeper) sweepAll(ctx context.Context, r round, g packs.Garbage,
 
 // reclaim frees the space of removed blocks.
 func (k *collector) reclaim(ctx context.Context) error {
-	return Wrapped{k.node.Repo.Datastore()}.CollectGarbage(ctx)
+	return DatastoreWrapper{k.node.Repo.Datastore()}.CollectGarbage(ctx)
 }
 
 // sweepListed removes the garbage among the blocks that the node lists.
-func (k *collector) sweepListed(ctx context.Context, g packs.Garbage, removed Removed) error {
-	ctx, cancel := context.WithCancel(blocks.ForVisitor(ctx)) // ends the list
+func (k *collector) sweepListed(ctx context.Context, g packs.Garbage, removed RemovedFunc) error {
+	ctx, cancel := context.WithCancel(blocks.CacheOnly(ctx)) // ends the list
 	defer cancel()
 	all, err := k.node.Blockstore.AllKeysChan(ctx)
 	if err != nil {
@@ -133,7 +133,7 @@ func (k *collector) sweepListed(ctx context.Context, g packs.Garbage, removed Re
 }
 
 // mark marks the needed blocks, and returns the others as garbage. The caller closes the walk.
-func (k *collector) mark(ctx context.Context, r round) (w *walk, g packs.Garbage, err error) {
+func (k *collector) mark(ctx context.Context, r gcRound) (w *walk, g packs.Garbage, err error) {
 	if w, err = k.pins.newWalk(ctx); err != nil {
 		return nil, g, err
 	}
@@ -145,26 +145,27 @@ func (k *collector) mark(ctx context.Context, r round) (w *walk, g packs.Garbage
 }
 
 // measure measures the garbage that a sweep has left.
-func (k *packKeeper) measure(ctx context.Context, g packs.Garbage) error {
-	found := newMarks()
+func (k *packMaintainer) measure(ctx context.Context, g packs.Garbage) error {
+	found := newBlockSet()
 	left, err := k.store.Measure(ctx, g, found.add)
 	if err != nil {
 		return fmt.Errorf("measure the unreferenced blocks: %w", err)
 	}
-	k.measured(foundGarbage{left.Garbage, found, g.Before}, left.Recent)
+	k.recordWalk(foundGarbage{left.Garbage, found, g.Before}, left.Recent)
 	return nil
 }
 
-// measured stores the result of a walk. recent is the bytes that only running requests protect.
-func (k *packKeeper) measured(found foundGarbage, recent int64) {
-	k.garbage.walked(found)
+// recordWalk stores the result of a walk. recent is the bytes that only running requests protect.
+func (k *packMaintainer) recordWalk(found foundGarbage, recent int64) {
+	k.garbage.endWalk(found)
 	k.garbage.kept.Store(k.store.Stats().Kept - recent)
 }
 
-// tidyAnd removes the released copies, and then calls sweep with the other garbage. It waits for no
-// request, because one may be waiting for room.
-func (k *packKeeper) tidyAnd(ctx context.Context, sweep func(packs.Garbage) error) error {
-	return k.inTurn(ctx, func() error {
+// removeReleasedThen removes the released copies, and then calls sweep with the other garbage. It
+// waits for no request, because one may be waiting for room.
+func (k *packMaintainer) removeReleasedThen(ctx context.Context,
+	sweep func(packs.Garbage) error) error {
+	return k.runExclusive(ctx, func() error {
 		r, err := k.pins.guard.begin(ctx, 0)
 		if err != nil {
 			return err
@@ -187,12 +188,12 @@ func (k *packKeeper) tidyAnd(ctx context.Context, sweep func(packs.Garbage) erro
 
 // removeReleased removes the garbage below some roots. It continues the walk that has marked the
 // needed blocks, so that it skips the folders that they share.
-func (k *packKeeper) removeReleased(ctx context.Context, w *walk, roots []cid.Cid,
+func (k *packMaintainer) removeReleased(ctx context.Context, w *walk, roots []cid.Cid,
 	g packs.Garbage) error {
 	if len(roots) == 0 {
 		return nil
 	}
-	w.marked = newReached(w.marked.census)
+	w.marked = newMarkedBlocks(w.marked.snapshot)
 	if err := w.markAll(ctx, roots); err != nil {
 		return err
 	}

@@ -41,7 +41,7 @@ func parentOf(t testing.TB, name string, children ...ipld.Node) *merkledag.Proto
 }
 
 // collect runs a collection, and returns the hashes of the removed blocks.
-func collect(t testing.TB, k Keeper) (removed []string) {
+func collect(t testing.TB, k Maintainer) (removed []string) {
 	t.Helper()
 	testkit.Must(t, k.Collect(t.Context(), func(c cid.Cid, _ int) error {
 		removed = append(removed, c.Hash().B58String())
@@ -83,7 +83,7 @@ func watchReads(pins *LocalPins) *readingStore {
 // it.
 func TestCollectionSparesWhatIsPinned(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	collect(t, k)
 	var trees []tree
 	for i := range 2*walkReaders + 3 {
@@ -120,12 +120,12 @@ func TestCollectionSparesWhatIsPinned(t *testing.T) {
 
 // A collection looks up no needed leaf in the index, where each lookup may read a page.
 func TestCollectionLooksUpNoLeaves(t *testing.T) {
-	work := new(disk.IOCounters)
+	counters := new(disk.IOCounters)
 	node, err := Open(context.Background(), Options{Dir: filepath.Join(t.TempDir(), "ipfs"),
-		Arrange: arranged(), CloseTimeout: 10 * time.Second, Work: work})
+		BuildConfig: arranged(), CloseTimeout: 10 * time.Second, IOCounters: counters})
 	testkit.Must(t, err)
 	t.Cleanup(func() { closeNode(t, node) })
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	var leaves []ipld.Node
 	for i := range 500 {
 		leaves = append(leaves, merkledag.NodeWithData(fmt.Append(nil, i)),
@@ -134,9 +134,9 @@ func TestCollectionLooksUpNoLeaves(t *testing.T) {
 	root := parentOf(t, "root", leaves...)
 	testkit.Must(t, node.DAG.AddMany(t.Context(), append(leaves, root)))
 	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(root, clusterapi.PinModeRecursive)))
-	before := work.Counts().Reads
+	before := counters.Counts().Reads
 	removed := collect(t, k)
-	if reads := work.Counts().Reads - before; len(removed) > 0 || reads == 0 || reads > 50 {
+	if reads := counters.Counts().Reads - before; len(removed) > 0 || reads == 0 || reads > 50 {
 		t.Errorf("%d lookups and scans for %d leaves; removed: %v", reads, len(leaves), removed)
 	}
 }
@@ -150,7 +150,7 @@ func TestWalksReadNoLeaves(t *testing.T) {
 	testkit.Must(t, newPins(t, node).PinLocally(t.Context(),
 		pinOf(pinned.root, clusterapi.PinModeRecursive)))
 	for _, first := range []int64{0, 6} {
-		k, pins := newKeeper(t, node)
+		k, pins := newMaintainer(t, node)
 		defer pins.Hold(held.root.Cid())()
 		pins.ProtectAlso(func(_ context.Context, keep func(cid.Cid, Extent) error) error {
 			return keep(files.root.Cid(), WholeTree)
@@ -186,7 +186,7 @@ func TestWalksReadNoLeaves(t *testing.T) {
 // Any block may be below one that cannot be read.
 func TestCollectionStopsAtAnUnreadableBlock(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	pinned, garbage := addTree(t, node, "pinned"), addTree(t, node, "garbage")
 	top := parentOf(t, "top", pinned.root)
 	testkit.Must(t, node.DAG.Add(t.Context(), top))
@@ -212,7 +212,7 @@ func TestCollectionStopsAtAnUnreadableBlock(t *testing.T) {
 
 func TestNothingIsCollectedBeforeTheCheck(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	tr := addTree(t, node, "wanted, but not in the table")
 	unchecked := errors.New("not checked yet")
 	pins.CollectOnlyIf(func() error { return unchecked })
@@ -226,16 +226,16 @@ func TestNothingIsCollectedBeforeTheCheck(t *testing.T) {
 // goes ahead during a long one, and spares that generation. No request waits for it.
 func TestCollectionAndEarlierRequests(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	before := addTree(t, node, "before")
 	release := pins.ProtectNew()
 	during := addTree(t, node, "during")
-	pins.guard.patience = 0
+	pins.guard.requestWait = 0
 	collect(t, k)
 	expect(t, node, before, false, "earlier")
 	expect(t, node, during, true, "needed")
 
-	pins.guard.patience = time.Hour
+	pins.guard.requestWait = time.Hour
 	began := k.store.Generation()
 	var collecting sync.WaitGroup
 	collecting.Go(func() { collect(t, k) })
@@ -252,7 +252,7 @@ func TestCollectionAndEarlierRequests(t *testing.T) {
 func TestBlockOfARunningRequestIsNotRemoved(t *testing.T) {
 	node, ctx := newNode(t), t.Context()
 	pins := newPins(t, node)
-	pins.guard.patience = time.Millisecond
+	pins.guard.requestWait = time.Millisecond
 	earlier := addTree(t, node, "earlier")
 	defer pins.ProtectNew()()
 	uploaded := addTree(t, node, "uploaded")
@@ -263,14 +263,14 @@ func TestBlockOfARunningRequestIsNotRemoved(t *testing.T) {
 			t.Errorf("got %v, want %v", err, want)
 		}
 		lock.Unlock(ctx)
-		pins.guard.patience = time.Hour // the next one does not wait for that request again
+		pins.guard.requestWait = time.Hour // the next one does not wait for that request again
 	}
 }
 
 // Anybody who may pin can name a root that no peer can decode. That must not stop collections.
 func TestUndecodableRootStopsNoCollection(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	noise, garbage := merkledag.NewRawNode([]byte("noise")), addTree(t, node, "garbage")
 	testkit.Must(t, node.DAG.Add(t.Context(), noise))
 	short, err := multihash.Sum([]byte("noise"), multihash.SHA2_256, 4)
@@ -288,7 +288,7 @@ func TestUndecodableRootStopsNoCollection(t *testing.T) {
 // content needs no wait.
 func TestHoldAllWaitsOnlyForGarbage(t *testing.T) {
 	node, ctx := newNode(t), t.Context()
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	garbage, pinned := addTree(t, node, "garbage"), addTree(t, node, "pinned")
 	testkit.Must(t, pins.PinLocally(ctx, pinOf(pinned.root, clusterapi.PinModeRecursive)))
 	var linking sync.WaitGroup

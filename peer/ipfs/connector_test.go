@@ -109,10 +109,10 @@ func TestRepoStatKeepsToTheLimits(t *testing.T) {
 	dir := t.TempDir() + "/ipfs"
 	node := openNode(t, dir)
 	pins := newPins(t, node)
-	NewKeeper(node, pins, slog.New(slog.DiscardHandler)).Limit(blockstore.Limits{Max: most})
+	NewMaintainer(node, pins, slog.New(slog.DiscardHandler)).Limit(blockstore.Limits{Max: most})
 	wrapped := CopyNode(node)
 	cached := bytes.Repeat([]byte("read by a visitor"), 1<<16)
-	if err := node.Blockstore.Put(blockstore.ForVisitor(t.Context()),
+	if err := node.Blockstore.Put(blockstore.CacheOnly(t.Context()),
 		blocks.NewBlock(cached)); err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ const fetchWorkers = 32
 type countedFetch struct {
 	session  ipld.NodeGetter
 	store    blockIndex
-	base     *difference // may be nil
+	base     *baseDiff // may be nil
 	progress *merkledag.ProgressTracker
 	client   *merkledag.ProgressTracker // of a command; may be nil
 
@@ -44,7 +44,7 @@ func (f *countedFetch) visit(ctx context.Context, c cid.Cid) ([]cid.Cid, error) 
 			f.onMissing()
 		}
 	}
-	fetching, release := exchange.OnlyToStore(ctx)
+	fetching, release := exchange.WithPooledBuffer(ctx)
 	defer release()
 	node, err := f.session.Get(fetching, c)
 	if err != nil {

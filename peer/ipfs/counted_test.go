@@ -66,7 +66,7 @@ func TestWalksEndDespiteManyPaths(t *testing.T) {
 			return pins.FetchOnto(ctx, pin, FetchOptions{Progress: progress})
 		},
 		"size":   func(ctx context.Context) error { _, _, err := pins.Size(ctx, pin, 0); return err },
-		"weight": func(ctx context.Context) error { _, err := pins.Weigh(ctx, pin); return err },
+		"weight": func(ctx context.Context) error { _, err := pins.EstimateSize(ctx, pin); return err },
 		"damage": func(ctx context.Context) error {
 			return pins.FindDamaged(ctx, func(c cid.Cid) { t.Errorf("%s counts as damaged", c) })
 		},

@@ -24,8 +24,8 @@ func (*customStore) Stored(multihash.Multihash) (int, error)    { return 0, pack
 func (*customStore) Keep(multihash.Multihash) (bool, error)     { return false, packs.ErrNotFound }
 func (*customStore) IsLeaf(cid.Cid) bool                        { return false }
 func (*customStore) NoteLeaf(multihash.Multihash, []byte) error { return nil }
-func (*customStore) TakeCensus(context.Context) (*packs.Census, error) {
-	return new(packs.Census), nil
+func (*customStore) SnapshotIndex(context.Context) (*packs.IndexSnapshot, error) {
+	return new(packs.IndexSnapshot), nil
 }
 
 func (*customStore) Losses() packs.Losses                          { return packs.Losses{} }
@@ -33,22 +33,24 @@ func (*customStore) Intact() bool                                  { return true
 func (*customStore) MarkMissing(uint64, multihash.Multihash) error { return nil }
 func (*customStore) mayMissBlocks() (bool, error)                  { return false, nil }
 
-func (s *customStore) Generation() uint32                   { return s.generation.Load() }
-func (s *customStore) NextGeneration() (uint32, error)      { return s.generation.Add(1), nil }
-func (*customStore) allowsRemoval(r round) bool             { return r.settled() }
-func (*customStore) atRisk(multihash.Multihash, round) bool { return true }
+func (s *customStore) Generation() uint32                     { return s.generation.Load() }
+func (s *customStore) NextGeneration() (uint32, error)        { return s.generation.Add(1), nil }
+func (*customStore) allowsRemoval(r gcRound) bool             { return r.settled() }
+func (*customStore) atRisk(multihash.Multihash, gcRound) bool { return true }
 
 func (*customStore) freeSpace(v disk.Space) (int64, int64, error) { return v.Free, 0, nil }
-func (*customStore) adopted() *blocks.Adopted                     { return nil }
-func (*customStore) newKeeper(c collector, _ *slog.Logger) Keeper { return &customKeeper{c} }
-func (*customStore) Close() error                                 { return nil }
+func (*customStore) adopted() *blocks.AdoptedRepos                { return nil }
+func (*customStore) newMaintainer(c collector, _ *slog.Logger) Maintainer {
+	return &customMaintainer{c}
+}
+func (*customStore) Close() error { return nil }
 
-// customKeeper is the Keeper of a customStore. It only collects garbage, on request.
-type customKeeper struct{ collector }
+// customMaintainer is the Keeper of a customStore. It only collects garbage, on request.
+type customMaintainer struct{ collector }
 
 // Collect waits longer for earlier requests than with packs, because it must refuse while they run.
-func (k *customKeeper) Collect(ctx context.Context, removed Removed) error {
-	return k.collect(ctx, 30*k.pins.guard.patience, func(r round) error {
+func (k *customMaintainer) Collect(ctx context.Context, removed RemovedFunc) error {
+	return k.collect(ctx, 30*k.pins.guard.requestWait, func(r gcRound) error {
 		w, g, err := k.mark(ctx, r)
 		if err != nil {
 			return err
@@ -61,24 +63,26 @@ func (k *customKeeper) Collect(ctx context.Context, removed Removed) error {
 	})
 }
 
-func (*customKeeper) Verify(context.Context, bool, func(Verification)) error {
+func (*customMaintainer) Verify(context.Context, bool, func(Verification)) error {
 	return errors.New("the blocks are in a store of kubo's, which cannot be checked: " +
 		"ipfs.Datastore.Spec is set")
 }
 
-func (*customKeeper) Serve(context.Context, Upkeep) error     { return nil }
-func (*customKeeper) WatchRoom(context.Context, func()) error { return nil }
-func (*customKeeper) Limit(blocks.Limits)                     {}
-func (*customKeeper) Space() (Space, error)                   { return Space{}, nil }
-func (*customKeeper) NearlyFull() (bool, error)               { return false, nil }
-func (*customKeeper) Release(cid.Cid, uint64)                 {}
-func (*customKeeper) Garbage() uint64                         { return 0 }
-func (*customKeeper) Unmeasured() time.Duration               { return 0 }
-func (*customKeeper) FindLost()                               {}
-func (*customKeeper) Reachable() error                        { return nil }
+func (*customMaintainer) Serve(context.Context, MaintenanceHooks) error { return nil }
+func (*customMaintainer) WatchFreeSpace(context.Context, func()) error  { return nil }
+func (*customMaintainer) Limit(blocks.Limits)                           {}
+func (*customMaintainer) Space() (Space, error)                         { return Space{}, nil }
+func (*customMaintainer) NearlyFull() (bool, error)                     { return false, nil }
+func (*customMaintainer) Release(cid.Cid, uint64)                       {}
+func (*customMaintainer) Garbage() uint64                               { return 0 }
+func (*customMaintainer) UnmeasuredAge() time.Duration                  { return 0 }
+func (*customMaintainer) FindLost()                                     {}
+func (*customMaintainer) Reachable() error                              { return nil }
 
-func (*customKeeper) Lacks(context.Context, []clusterapi.Pin) (uint64, bool, error) {
+func (*customMaintainer) MissingBytes(context.Context, []clusterapi.Pin) (uint64, bool, error) {
 	return 0, false, nil
 }
 
-func (*customKeeper) CheckPins(context.Context, func(context.Context) error) error { return nil }
+func (*customMaintainer) CheckPins(context.Context, func(context.Context) error) error {
+	return nil
+}

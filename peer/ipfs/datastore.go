@@ -13,7 +13,7 @@ import (
 
 // withoutFilestore is a datastore without references to external files. Kubo would sync these with
 // every add.
-type withoutFilestore struct{ Wrapped }
+type withoutFilestore struct{ DatastoreWrapper }
 
 // Sync implements datastore.Datastore.
 func (d withoutFilestore) Sync(ctx context.Context, prefix datastore.Key) error {
@@ -23,16 +23,17 @@ func (d withoutFilestore) Sync(ctx context.Context, prefix datastore.Key) error 
 	return d.Datastore.Sync(ctx, prefix)
 }
 
-// Wrapped is the base for datastore wrappers. It keeps the optional methods that kubo looks for.
-type Wrapped struct{ repo.Datastore }
+// DatastoreWrapper is the base for datastore wrappers. It keeps the optional methods that kubo
+// looks for.
+type DatastoreWrapper struct{ repo.Datastore }
 
 // DiskUsage implements datastore.PersistentDatastore.
-func (d Wrapped) DiskUsage(ctx context.Context) (uint64, error) {
+func (d DatastoreWrapper) DiskUsage(ctx context.Context) (uint64, error) {
 	return datastore.DiskUsage(ctx, d.Datastore)
 }
 
 // CollectGarbage implements datastore.GCDatastore. Kubo calls it at the end of a collection.
-func (d Wrapped) CollectGarbage(ctx context.Context) error {
+func (d DatastoreWrapper) CollectGarbage(ctx context.Context) error {
 	if inner, ok := d.Datastore.(datastore.GCDatastore); ok {
 		return inner.CollectGarbage(ctx)
 	}
@@ -42,7 +43,7 @@ func (d Wrapped) CollectGarbage(ctx context.Context) error {
 // gatedStore fails with fs.ErrClosed after its gate is closed, where Pebble would panic. Kubo saves
 // its peers with these three methods, in a goroutine that nothing waits for.
 type gatedStore struct {
-	Wrapped
+	DatastoreWrapper
 	gate *syncs.Gate
 }
 

@@ -16,8 +16,8 @@ import (
 	golibp2p "github.com/libp2p/go-libp2p"
 )
 
-// otherDelay is TCP's head start over other transports in a private network.
-const otherDelay = 250 * time.Millisecond
+// nonTCPDelay is TCP's head start over other transports in a private network.
+const nonTCPDelay = 250 * time.Millisecond
 
 // dialOptions configure the node's host.
 func dialOptions() libp2p.Libp2pOpts {
@@ -42,7 +42,7 @@ func rankDials(addrs []ma.Multiaddr) []network.AddrDelay {
 		return swarm.DefaultDialRanker(addrs)
 	}
 	for _, d := range swarm.DefaultDialRanker(others) {
-		d.Delay += otherDelay
+		d.Delay += nonTCPDelay
 		first = append(first, d)
 	}
 	return first

@@ -64,13 +64,13 @@ func TestNodesOfOneMachineAreConnectedOverTCP(t *testing.T) {
 	}
 }
 
-// refusing refuses the first TCP connections.
-type refusing struct {
+// refusingGater refuses the first TCP connections.
+type refusingGater struct {
 	connmgr.ConnectionGater
 	left atomic.Int64
 }
 
-func (r *refusing) InterceptAccept(c network.ConnMultiaddrs) bool {
+func (r *refusingGater) InterceptAccept(c network.ConnMultiaddrs) bool {
 	return !plainTCP(c.LocalMultiaddr()) || r.left.Add(-1) < 0
 }
 
@@ -89,7 +89,7 @@ func TestOneFailureOfTCPIsNotForGood(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		gater := &refusing{ConnectionGater: all}
+		gater := &refusingGater{ConnectionGater: all}
 		gater.left.Store(failures)
 		from := open(libp2p.SwarmOpts(swarm.WithDialRanker(rankDials)))
 		to := open(libp2p.ConnectionGater(gater))

@@ -73,17 +73,17 @@ const (
 	minSwarmFiles  = 64
 )
 
-// isolation reports a setting that would disconnect members. Equal ones match in errors.Is.
-type isolation string
+// isolationError reports a setting that would disconnect members. Equal ones match in errors.Is.
+type isolationError string
 
-func (e isolation) Error() string { return string(e) }
+func (e isolationError) Error() string { return string(e) }
 
 // CheckIsolation returns an error for each value that would disconnect the members' nodes, if all
 // of them had it. No filter may cover an address in needed.
 func CheckIsolation(node *core.IpfsNode, c *kuboconfig.Config, needed []ma.Multiaddr) []error {
 	var errs []error
 	refuse := func(setting string, value any, remedy string) {
-		errs = append(errs, isolation(fmt.Sprintf("Swarm.%s: %v could disconnect the members' nodes "+
+		errs = append(errs, isolationError(fmt.Sprintf("Swarm.%s: %v could disconnect the members' nodes "+
 			"from each other; %s", setting, value, remedy)))
 	}
 	network, limits := c.Swarm.Transports.Network, c.Swarm.ResourceMgr

@@ -2,12 +2,12 @@ package ipfs
 
 import "testing"
 
-func TestGainsOfRoom(t *testing.T) {
-	var w gainWatch
+func TestGainsOfFreeSpace(t *testing.T) {
+	var w freeSpaceWatch
 	for _, step := range []struct {
 		what       string
 		removed    uint64
-		room, kept int64 // MiB
+		free, kept int64 // MiB
 		gain       bool
 	}{
 		{"the start", 0, 100, 0, true},
@@ -20,7 +20,7 @@ func TestGainsOfRoom(t *testing.T) {
 		{"the large pin fails again", 3, 0, 101, false},
 		{"the disk is enlarged", 3, 50, 101, true},
 	} {
-		if gain := w.note(step.removed, step.room<<20, step.kept<<20); gain != step.gain {
+		if gain := w.note(step.removed, step.free<<20, step.kept<<20); gain != step.gain {
 			t.Errorf("%s: gain is %t, want %t", step.what, gain, step.gain)
 		}
 	}

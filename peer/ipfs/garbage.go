@@ -22,9 +22,9 @@ const (
 	// space. Both are below the band within which members count as level.
 	releasedShare = 0.005
 	growthShare   = 0.03
-	// maxReleased and releasedFor bound the number and the age of released copies.
-	maxReleased = 1 << 17
-	releasedFor = time.Hour
+	// maxReleased and maxReleasedAge bound the number and the age of released copies.
+	maxReleased    = 1 << 17
+	maxReleasedAge = time.Hour
 	// unknownSize stands for the size of a released copy that has none. It makes a walk due.
 	unknownSize = 1 << 40
 	// walkShare is the least pause after a walk, as a multiple of its duration.
@@ -35,22 +35,22 @@ const (
 	generationPause = 100 * time.Millisecond
 )
 
-// garbage has the result of the last walk, and knows when that is outdated.
-type garbage struct {
+// garbageTracker has the result of the last walk, and knows when that is outdated.
+type garbageTracker struct {
 	table *pinTable
 
-	mu       sync.Mutex
-	found    foundGarbage
-	measured pinCounts // at the beginning of the last walk
-	running  pinCounts // at the beginning of the current one
-	space    float64   // bytes, at the last check
-	shared   bool      // see Upkeep
+	mu            sync.Mutex
+	found         foundGarbage
+	atLastWalk    pinCounts // at the beginning of the last walk
+	atCurrentWalk pinCounts // at the beginning of the current one
+	space         float64   // bytes, at the last check
+	shared        bool      // see Upkeep
 
-	released []releasedCopy // since then, oldest first
-	most     int64          // bytes that those free, if they share no blocks
-	// recent is the bytes released since the generation that a release began at renewed.
-	recent  int64
-	renewed time.Time
+	released      []releasedCopy // since then, oldest first
+	releasedBytes int64          // bytes that those free, if they share no blocks
+	// recentBytes is the bytes released since the generation that a release began at renewed.
+	recentBytes int64
+	renewed     time.Time
 
 	kept atomic.Int64 // bytes after the last walk, without the blocks of running uploads
 	next time.Time    // the earliest time of the next walk; only tidy uses it
@@ -59,8 +59,8 @@ type garbage struct {
 // foundGarbage is the garbage that a walk has left.
 type foundGarbage struct {
 	bytes      int64
-	blocks     *marks // may be nil if there are none
-	generation uint32 // they were last needed before it
+	blocks     *blockSet // may be nil if there are none
+	generation uint32    // they were last needed before it
 }
 
 // pinCounts counts the changes of the local pins until a time.
@@ -80,7 +80,7 @@ type releasedCopy struct {
 // Release notes that other members hold a pin of about so many bytes, which this node has unpinned;
 // 0: unknown. Unlike other unreferenced blocks, its blocks are removed before their space is
 // needed. The bytes only decide how soon that happens.
-func (k *packKeeper) Release(root cid.Cid, bytes uint64) {
+func (k *packMaintainer) Release(root cid.Cid, bytes uint64) {
 	size := cmp.Or(int64(bytes), unknownSize)
 	if !k.garbage.add(releasedCopy{root, size, k.store.Generation(), time.Now()}) {
 		return
@@ -91,33 +91,33 @@ func (k *packKeeper) Release(root cid.Cid, bytes uint64) {
 }
 
 // add reports whether a new generation is due.
-func (g *garbage) add(c releasedCopy) (renew bool) {
+func (g *garbageTracker) add(c releasedCopy) (renew bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if len(g.released) < maxReleased { // the others are found as garbage
 		g.released = append(g.released, c)
-		g.most += c.bytes
+		g.releasedBytes += c.bytes
 	}
-	g.recent += c.bytes
-	if g.recent < generationBytes || time.Since(g.renewed) < generationPause {
+	g.recentBytes += c.bytes
+	if g.recentBytes < generationBytes || time.Since(g.renewed) < generationPause {
 		return false
 	}
-	g.recent, g.renewed = 0, time.Now()
+	g.recentBytes, g.renewed = 0, time.Now()
 	return true
 }
 
 // Garbage returns the bytes of unreferenced blocks that the last walk has found. They are freed
 // when space is needed. Pins that were removed since then count as used.
-func (k *packKeeper) Garbage() uint64 {
+func (k *packMaintainer) Garbage() uint64 {
 	g := &k.garbage
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return uint64(g.found.bytes)
 }
 
-// Unmeasured returns the age of the oldest change that Garbage may lack. It is 0 if all such
+// UnmeasuredAge returns the age of the oldest change that Garbage may lack. It is 0 if all such
 // changes are too small to matter. Otherwise a walk is due.
-func (k *packKeeper) Unmeasured() time.Duration {
+func (k *packMaintainer) UnmeasuredAge() time.Duration {
 	since, outdated := k.garbage.outdated(k.store.Stats().Kept)
 	if !outdated {
 		return 0
@@ -126,14 +126,14 @@ func (k *packKeeper) Unmeasured() time.Duration {
 }
 
 // outdated reports whether a walk is needed, and since when changes are not measured.
-func (g *garbage) outdated(kept int64) (since time.Time, _ bool) {
+func (g *garbageTracker) outdated(kept int64) (since time.Time, _ bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	since = g.measured.at
+	since = g.atLastWalk.at
 	if g.space == 0 { // the peer has just started
 		return since, kept > 0
 	}
-	if float64(g.most) > releasedShare*g.space || len(g.released) >= maxReleased {
+	if float64(g.releasedBytes) > releasedShare*g.space || len(g.released) >= maxReleased {
 		if first := g.released[0].at; first.Before(since) { // a running upload has protected it
 			since = first
 		}
@@ -141,16 +141,16 @@ func (g *garbage) outdated(kept int64) (since time.Time, _ bool) {
 	}
 	matters := func(bytes int64) bool { return g.shared && float64(bytes) > growthShare*g.space }
 	return since, matters(kept-g.kept.Load()) ||
-		matters(kept) && g.table.removed.Load() != g.measured.removed ||
-		matters(g.found.bytes) && g.table.added.Load() != g.measured.added // they may need the garbage
+		matters(kept) && g.table.removed.Load() != g.atLastWalk.removed ||
+		matters(g.found.bytes) && g.table.added.Load() != g.atLastWalk.added // they may need the garbage
 }
 
 // beginWalk returns the copies that were released before a generation. The caller removes at least
 // those, and then measures.
-func (g *garbage) beginWalk(generation uint32) (roots []cid.Cid) {
+func (g *garbageTracker) beginWalk(generation uint32) (roots []cid.Cid) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.running = pinCounts{g.table.added.Load(), g.table.removed.Load(), time.Now()}
+	g.atCurrentWalk = pinCounts{g.table.added.Load(), g.table.removed.Load(), time.Now()}
 	for _, c := range g.released {
 		if c.generation < generation {
 			roots = append(roots, c.root)
@@ -159,30 +159,30 @@ func (g *garbage) beginWalk(generation uint32) (roots []cid.Cid) {
 	return roots
 }
 
-// walked stores the result of a walk, which has removed the copies released before its generation.
-func (g *garbage) walked(found foundGarbage) {
+// endWalk stores the result of a walk, which has removed the copies released before its generation.
+func (g *garbageTracker) endWalk(found foundGarbage) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.found, g.measured = found, g.running
+	g.found, g.atLastWalk = found, g.atCurrentWalk
 	g.released = slices.DeleteFunc(g.released, func(c releasedCopy) bool {
 		if c.generation < found.generation {
-			g.most -= c.bytes
+			g.releasedBytes -= c.bytes
 		}
 		return c.generation < found.generation
 	})
 }
 
 // overdue reports whether a released copy has waited too long for a walk.
-func (g *garbage) overdue() bool {
+func (g *garbageTracker) overdue() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return len(g.released) > 0 && time.Since(g.released[0].at) > releasedFor &&
-		time.Since(g.measured.at) > releasedFor
+	return len(g.released) > 0 && time.Since(g.released[0].at) > maxReleasedAge &&
+		time.Since(g.atLastWalk.at) > maxReleasedAge
 }
 
-// tidy removes released copies and measures the other garbage, if that is due.
-func (k *packKeeper) tidy(ctx context.Context, u Upkeep) error {
-	due, err := k.tidyIsDue(u.Shared(ctx))
+// updateGarbage removes released copies and measures the other garbage, if that is due.
+func (k *packMaintainer) updateGarbage(ctx context.Context, u MaintenanceHooks) error {
+	due, err := k.garbageWalkDue(u.Shared(ctx))
 	if err != nil || !due {
 		return err
 	}
@@ -191,18 +191,18 @@ func (k *packKeeper) tidy(ctx context.Context, u Upkeep) error {
 	if err := u.DropUnwanted(ctx); err != nil {
 		return fmt.Errorf("compare the pins: %w", err)
 	}
-	return k.tidyAnd(ctx, func(packs.Garbage) error { return nil })
+	return k.removeReleasedThen(ctx, func(packs.Garbage) error { return nil })
 }
 
-func (k *packKeeper) tidyIsDue(shared bool) (bool, error) {
+func (k *packMaintainer) garbageWalkDue(shared bool) (bool, error) {
 	g := &k.garbage
-	room, err := k.store.Room()
+	free, err := k.store.FreeSpace()
 	if err != nil {
 		return false, err
 	}
 	kept := k.store.Stats().Kept
 	g.mu.Lock()
-	g.space, g.shared = float64(room+kept), shared
+	g.space, g.shared = float64(free+kept), shared
 	g.mu.Unlock()
 	_, outdated := g.outdated(kept)
 	return !time.Now().Before(g.next) && (outdated || g.overdue()), nil

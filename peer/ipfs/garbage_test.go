@@ -16,10 +16,10 @@ import (
 )
 
 // tidyNow tidies without the pause between two walks. It reports whether there was a walk.
-func tidyNow(t *testing.T, k *packKeeper, shared bool) (walked bool) {
+func tidyNow(t *testing.T, k *packMaintainer, shared bool) (walked bool) {
 	t.Helper()
 	k.garbage.next = time.Time{}
-	testkit.Must(t, k.tidy(t.Context(), Upkeep{
+	testkit.Must(t, k.updateGarbage(t.Context(), MaintenanceHooks{
 		DropUnwanted: func(context.Context) error { walked = true; return nil },
 		Shared:       func(context.Context) bool { return shared },
 	}))
@@ -31,7 +31,7 @@ const large = 1 << 50
 
 func TestReleasedCopiesGoUnlessNeeded(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	ctx := t.Context()
 	moved, shared := addTree(t, node, "moved"), addTree(t, node, "shared")
 	returned, held := addTree(t, node, "returned"), addTree(t, node, "held")
@@ -44,8 +44,8 @@ func TestReleasedCopiesGoUnlessNeeded(t *testing.T) {
 		k.Release(root, large)
 	}
 	testkit.Must(t, pins.PinLocally(ctx, pinOf(returned.root, clusterapi.PinModeRecursive)))
-	if got := k.Garbage(); got != 0 || k.Unmeasured() == 0 {
-		t.Errorf("before the walk the garbage is %d, unmeasured for %s", got, k.Unmeasured())
+	if got := k.Garbage(); got != 0 || k.UnmeasuredAge() == 0 {
+		t.Errorf("before the walk the garbage is %d, unmeasured for %s", got, k.UnmeasuredAge())
 	}
 	tidyNow(t, k, false)
 	expect(t, node, moved, false, "moved")
@@ -56,7 +56,7 @@ func TestReleasedCopiesGoUnlessNeeded(t *testing.T) {
 		t.Errorf("after the walk the garbage is %d, want the size of the unrelated tree", got)
 	}
 	expect(t, node, unrelated, true, "unrelated")
-	if age := k.Unmeasured(); age != 0 {
+	if age := k.UnmeasuredAge(); age != 0 {
 		t.Errorf("after the walk the garbage is unmeasured for %s", age)
 	}
 	collect(t, k)
@@ -68,7 +68,7 @@ func TestReleasedCopiesGoUnlessNeeded(t *testing.T) {
 // An upload may have found the blocks here, and counts on them.
 func TestReleasedCopyOutlivesAnUpload(t *testing.T) {
 	node := newNode(t)
-	k, _ := newKeeper(t, node)
+	k, _ := newMaintainer(t, node)
 	earlier, again := addTree(t, node, "moved"), addTree(t, node, "moved and uploaded")
 	k.Release(earlier.root.Cid(), large)
 	k.Release(again.root.Cid(), large)
@@ -79,7 +79,7 @@ func TestReleasedCopyOutlivesAnUpload(t *testing.T) {
 	tidyNow(t, k, false)
 	expect(t, node, earlier, false, "moved")
 	expect(t, node, again, true, "uploaded")
-	if since, _ := k.garbage.outdated(0); !since.Before(k.garbage.measured.at) {
+	if since, _ := k.garbage.outdated(0); !since.Before(k.garbage.atLastWalk.at) {
 		t.Error("a copy that the upload has protected counts as measured")
 	}
 	upload.Unlock(t.Context())
@@ -89,14 +89,14 @@ func TestReleasedCopyOutlivesAnUpload(t *testing.T) {
 
 func TestWalksAreRare(t *testing.T) {
 	node := newNode(t)
-	k, _ := newKeeper(t, node)
+	k, _ := newMaintainer(t, node)
 	k.Limit(blocks.Limits{Max: 1 << 20})
 	small := addTree(t, node, "small")
 	k.Release(small.root.Cid(), 1)
 	if tidyNow(t, k, true) {
 		t.Error("one small copy causes a walk")
 	}
-	k.garbage.released[0].at = time.Now().Add(-2 * releasedFor)
+	k.garbage.released[0].at = time.Now().Add(-2 * maxReleasedAge)
 	tidyNow(t, k, false)
 	expect(t, node, small, false, "small, after an hour")
 	for _, b := range rawBlocks(500) {
@@ -113,7 +113,7 @@ func TestWalksAreRare(t *testing.T) {
 // Each change that may falsify the garbage makes it unmeasured, until one walk has run.
 func TestChangesAreMeasured(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	ctx := t.Context()
 	k.Limit(blocks.Limits{Max: 1 << 20})
 	const size = 100 << 10
@@ -141,25 +141,25 @@ func TestChangesAreMeasured(t *testing.T) {
 	} {
 		before := k.Garbage()
 		testkit.Must(t, change.do())
-		if k.Unmeasured() == 0 || k.Garbage() != before {
+		if k.UnmeasuredAge() == 0 || k.Garbage() != before {
 			t.Errorf("%s: it counts as measured, with %d bytes of garbage", change.name, k.Garbage())
 		}
-		if !tidyNow(t, k, true) || k.Unmeasured() != 0 || k.Garbage()/size != change.garbage {
+		if !tidyNow(t, k, true) || k.UnmeasuredAge() != 0 || k.Garbage()/size != change.garbage {
 			t.Errorf("%s: the walk has found %d bytes of garbage", change.name, k.Garbage())
 		}
 	}
 }
 
 func TestReleasedCopiesAreBounded(t *testing.T) {
-	g := garbage{space: large}
+	g := garbageTracker{space: large}
 	for range maxReleased + 10 {
 		g.add(releasedCopy{bytes: 1, generation: 1})
 	}
 	if _, due := g.outdated(0); len(g.released) != maxReleased || !due {
 		t.Errorf("%d copies are noted, want %d and a walk", len(g.released), maxReleased)
 	}
-	g.walked(foundGarbage{bytes: 7, generation: 2})
-	if len(g.released) != 0 || g.most != 0 || g.found.bytes != 7 {
-		t.Errorf("after the walk: %d copies, %d bytes", len(g.released), g.most+g.found.bytes)
+	g.endWalk(foundGarbage{bytes: 7, generation: 2})
+	if len(g.released) != 0 || g.releasedBytes != 0 || g.found.bytes != 7 {
+		t.Errorf("after the walk: %d copies, %d bytes", len(g.released), g.releasedBytes+g.found.bytes)
 	}
 }

@@ -81,12 +81,12 @@ func (g *nodeGater) isMember(id peer.ID) bool {
 	return node != nil && IsMember(node, id)
 }
 
-// isAway reports whether a node belongs to a member that is down.
-func (g *nodeGater) isAway(id peer.ID) bool {
+// isDown reports whether a node belongs to a member that is down.
+func (g *nodeGater) isDown(id peer.ID) bool {
 	node := g.node.Load()
 	if node == nil {
 		return false
 	}
 	members, err := Members(node)
-	return err == nil && members.Away(id)
+	return err == nil && members.IsDown(id)
 }

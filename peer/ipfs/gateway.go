@@ -46,9 +46,9 @@ func (g *gatewayAddr) without(addrs []ma.Multiaddr) []ma.Multiaddr {
 func (g *gatewayAddr) host(id peer.ID, known peerstore.Peerstore,
 	options ...golibp2p.Option) (host.Host, error) {
 	return libp2p.DefaultHostOption(id, known, append(options, func(c *golibp2p.Config) error {
-		kubos := c.AddrsFactory
+		inner := c.AddrsFactory
 		c.AddrsFactory = func(all []ma.Multiaddr) []ma.Multiaddr {
-			all = kubos(all)
+			all = inner(all)
 			if addr := g.addr.Load(); addr != nil && *addr != nil {
 				return append(g.without(all), *addr)
 			}
@@ -61,19 +61,19 @@ func (g *gatewayAddr) host(id peer.ID, known peerstore.Peerstore,
 // replaceDiscovery hides the gateway's address from the node's own searches for providers. Bitswap
 // would ask the cluster's gateway for blocks that the members lack, and replace all addresses of a
 // member's node with that one.
-func replaceDiscovery(kubos routing.ContentDiscovery, own nodeRepo) routing.ContentDiscovery {
-	return withoutGateway{kubos, own.gateway}
+func replaceDiscovery(inner routing.ContentDiscovery, own nodeRepo) routing.ContentDiscovery {
+	return withoutGateway{inner, own.gateway}
 }
 
 type withoutGateway struct {
-	kubos   routing.ContentDiscovery
+	inner   routing.ContentDiscovery
 	gateway *gatewayAddr
 }
 
 // FindProvidersAsync implements routing.ContentDiscovery.
 func (d withoutGateway) FindProvidersAsync(ctx context.Context, c cid.Cid,
 	most int) <-chan peer.AddrInfo {
-	found, out := d.kubos.FindProvidersAsync(ctx, c, most), make(chan peer.AddrInfo)
+	found, out := d.inner.FindProvidersAsync(ctx, c, most), make(chan peer.AddrInfo)
 	go func() { // ends with the search
 		defer close(out)
 		for provider := range found {

@@ -31,7 +31,8 @@ func isolated(conf *kuboconfig.Config) error {
 func TestAnnounceGateway(t *testing.T) {
 	for _, public := range []bool{true, false} {
 		node, err := Open(context.Background(), Options{Dir: t.TempDir() + "/ipfs", Public: public,
-			CloseTimeout: 10 * time.Second, Arrange: arranged(isolated, func(c *kuboconfig.Config) error {
+			CloseTimeout: 10 * time.Second,
+			BuildConfig: arranged(isolated, func(c *kuboconfig.Config) error {
 				c.Addresses.Swarm, c.Addresses.AppendAnnounce = nil, []string{operators}
 				return nil
 			})})

@@ -37,7 +37,7 @@ func (g *growth) note(now time.Time, bytes int64) {
 }
 
 // fullIn estimates the time until the room runs out at the recorded rate; 0: unknown, or no growth.
-func (g *growth) fullIn(now time.Time, bytes, room int64) time.Duration {
+func (g *growth) fullIn(now time.Time, bytes, free int64) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if len(g.samples) == 0 {
@@ -50,6 +50,6 @@ func (g *growth) fullIn(now time.Time, bytes, room int64) time.Duration {
 		return 0
 	}
 	const longest = 10 * 365 * 24 * time.Hour
-	left := past.Seconds() * float64(room) / float64(grown)
+	left := past.Seconds() * float64(free) / float64(grown)
 	return time.Duration(min(left, longest.Seconds()) * float64(time.Second))
 }

@@ -44,7 +44,7 @@ func arranged(changes ...func(*kuboconfig.Config) error) func(*kuboconfig.Config
 func openNode(t testing.TB, dir string,
 	configure ...func(*kuboconfig.Config) error) *core.IpfsNode {
 	t.Helper()
-	node, err := Open(context.Background(), Options{Dir: dir, Arrange: arranged(configure...),
+	node, err := Open(context.Background(), Options{Dir: dir, BuildConfig: arranged(configure...),
 		CloseTimeout: 10 * time.Second})
 	if err != nil {
 		t.Fatalf("open node: %v", err)

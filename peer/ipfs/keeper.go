@@ -15,21 +15,21 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// Keeper maintains the blocks of a node. Each blockStore has its own implementation, and
-// packKeeper documents the methods.
-type Keeper interface {
-	Serve(context.Context, Upkeep) error
+// Maintainer maintains the blocks of a node. Each blockStore has its own implementation, and
+// packMaintainer documents the methods.
+type Maintainer interface {
+	Serve(context.Context, MaintenanceHooks) error
 
 	Limit(blocks.Limits)
 	Space() (Space, error)
 	NearlyFull() (bool, error)
-	Lacks(context.Context, []clusterapi.Pin) (bytes uint64, known bool, err error)
-	WatchRoom(ctx context.Context, gained func()) error
+	MissingBytes(context.Context, []clusterapi.Pin) (bytes uint64, known bool, err error)
+	WatchFreeSpace(ctx context.Context, gained func()) error
 
-	Collect(context.Context, Removed) error
+	Collect(context.Context, RemovedFunc) error
 	Release(root cid.Cid, bytes uint64)
 	Garbage() uint64
-	Unmeasured() time.Duration
+	UnmeasuredAge() time.Duration
 
 	Verify(ctx context.Context, repair bool, progress func(Verification)) error
 	CheckPins(ctx context.Context, dropUnwanted func(context.Context) error) error
@@ -37,34 +37,34 @@ type Keeper interface {
 	Reachable() error
 }
 
-// packKeeper is the Keeper of a packStore. It frees space before it runs out, fetches damaged
+// packMaintainer is the Keeper of a packStore. It frees space before it runs out, fetches damaged
 // blocks again from other nodes, and periodically verifies all blocks.
-type packKeeper struct {
+type packMaintainer struct {
 	collector
 	store *blocks.Store
 	log   *slog.Logger
 
 	emptySearch emptySearch
-	ages        ages
-	garbage     garbage
-	repairs     repairs
+	ages        generationAges
+	garbage     garbageTracker
+	repairs     repairState
 	urgent      atomic.Bool // makes the next repair skip its backoff
-	checking    retrySchedule
+	checkRetry  retrySchedule
 	growth      growth
 }
 
-// NewKeeper returns the keeper of a node that Open has opened.
-func NewKeeper(node *core.IpfsNode, pins *LocalPins, log *slog.Logger) Keeper {
-	return pins.store.newKeeper(collector{node, pins, make(chan struct{}, 1)}, log)
+// NewMaintainer returns the keeper of a node that Open has opened.
+func NewMaintainer(node *core.IpfsNode, pins *LocalPins, log *slog.Logger) Maintainer {
+	return pins.store.newMaintainer(collector{node, pins, make(chan struct{}, 1)}, log)
 }
 
 // Limit changes the limits on the space for blocks.
-func (k *packKeeper) Limit(l blocks.Limits) { k.store.SetLimits(l) }
+func (k *packMaintainer) Limit(l blocks.Limits) { k.store.SetLimits(l) }
 
 // Space describes the space and the health of a node's blocks.
 type Space struct {
 	Cached   int64 // bytes that are removed when space is needed
-	Room     int64 // bytes that pins and files may still take
+	Free     int64 // bytes that pins and files may still take
 	Missing  int64 // damaged or lost blocks
 	Damaged  int64 // damaged blocks found since the start
 	Repaired int64 // blocks repaired since the start
@@ -73,20 +73,20 @@ type Space struct {
 }
 
 // Space measures the store.
-func (k *packKeeper) Space() (Space, error) {
+func (k *packMaintainer) Space() (Space, error) {
 	stats := k.store.Stats()
-	room, err := k.store.Room()
+	free, err := k.store.FreeSpace()
 	return Space{
-		Cached: stats.Cached, Room: room, Missing: stats.Missing, Damaged: stats.Damaged,
-		Repaired: stats.Repaired, FullIn: k.growth.fullIn(time.Now(), stats.Kept, room),
+		Cached: stats.Cached, Free: free, Missing: stats.Missing, Damaged: stats.Damaged,
+		Repaired: stats.Repaired, FullIn: k.growth.fullIn(time.Now(), stats.Kept, free),
 	}, err
 }
 
 // FindLost looks for lost packs and repositories. A failure counts as a loss, and Serve logs it.
-func (k *packKeeper) FindLost() { _ = k.store.FindLost() }
+func (k *packMaintainer) FindLost() { _ = k.store.FindLost() }
 
 // NearlyFull reports whether pins and files have nearly filled the space.
-func (k *packKeeper) NearlyFull() (bool, error) {
+func (k *packMaintainer) NearlyFull() (bool, error) {
 	short, err := k.store.Shortage()
 	if err != nil {
 		return false, err
@@ -95,7 +95,7 @@ func (k *packKeeper) NearlyFull() (bool, error) {
 }
 
 // Reachable returns an error while the volume of the packs is gone, so that every write fails.
-func (k *packKeeper) Reachable() error { return k.store.Reachable() }
+func (k *packMaintainer) Reachable() error { return k.store.Reachable() }
 
 const (
 	// checkEvery is the interval between checks for low space and damaged blocks.
@@ -106,8 +106,8 @@ const (
 	generationEvery = 15 * time.Minute
 )
 
-// Upkeep connects a Keeper with its peer. All fields are required.
-type Upkeep struct {
+// MaintenanceHooks connects a Keeper with its peer. All fields are required.
+type MaintenanceHooks struct {
 	// DropUnwanted removes local pins that the pinset no longer wants.
 	DropUnwanted func(context.Context) error
 	// CheckFiles looks up the blocks of the files, once after each loss.
@@ -119,13 +119,13 @@ type Upkeep struct {
 }
 
 // Serve maintains the blocks until ctx ends.
-func (k *packKeeper) Serve(ctx context.Context, u Upkeep) error {
+func (k *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
 	// Kubo has only cached it, so a full store would drop it. Without it, nothing is lost.
-	_ = k.kubosRoots(ctx, func(root cid.Cid, _ Extent) error { return k.expect(root) })
-	relief := &k.store.Relief
+	_ = k.kuboRoots(ctx, func(root cid.Cid, _ Extent) error { return k.keepOrMarkMissing(root) })
+	relief := &k.store.Waiters
 	full := relief.Open()
 	defer relief.Close()
-	makeRoom := func() error { return k.makeRoom(ctx, u.DropUnwanted) }
+	makeSpace := func() error { return k.makeSpace(ctx, u.DropUnwanted) }
 	atOnce := make(chan struct{}, 1)
 	atOnce <- struct{}{}
 	tasks := []struct {
@@ -134,10 +134,10 @@ func (k *packKeeper) Serve(ctx context.Context, u Upkeep) error {
 		do    func() error
 	}{
 		{checkEvery, full, func() error {
-			if err := relief.Work(makeRoom); err != nil {
+			if err := relief.WakeAfter(makeSpace); err != nil {
 				return err
 			}
-			return k.tidy(ctx, u)
+			return k.updateGarbage(ctx, u)
 		}},
 		{checkEvery, atOnce, func() error { return k.checkCopies(ctx, u.CheckFiles) }},
 		{checkEvery, nil, func() error { return k.CheckPins(ctx, u.DropUnwanted) }},
@@ -156,7 +156,7 @@ func (k *packKeeper) Serve(ctx context.Context, u Upkeep) error {
 }
 
 // every calls f repeatedly until ctx ends. It logs an error when it differs from the last one.
-func (k *packKeeper) every(ctx context.Context, pause time.Duration, now <-chan struct{},
+func (k *packMaintainer) every(ctx context.Context, pause time.Duration, now <-chan struct{},
 	f func() error) {
 	last := ""
 	tick := time.NewTicker(pause)

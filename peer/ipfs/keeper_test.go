@@ -21,15 +21,16 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-func newKeeper(t testing.TB, node *core.IpfsNode) (*packKeeper, *LocalPins) {
+func newMaintainer(t testing.TB, node *core.IpfsNode) (*packMaintainer, *LocalPins) {
 	t.Helper()
 	pins := newPins(t, node)
-	return NewKeeper(node, pins, slog.New(slog.NewTextHandler(t.Output(), nil))).(*packKeeper), pins
+	return NewMaintainer(node, pins, slog.New(slog.NewTextHandler(t.Output(), nil))).(*packMaintainer),
+		pins
 }
 
 func noFiles(context.Context) error { return nil }
 
-func checkCopies(t testing.TB, k *packKeeper) {
+func checkCopies(t testing.TB, k *packMaintainer) {
 	t.Helper()
 	if err := k.checkCopies(t.Context(), noFiles); err != nil {
 		t.Fatal(err)
@@ -51,7 +52,7 @@ func expect(t testing.TB, node *core.IpfsNode, tr tree, here bool, which string)
 // Freeing space removes no blocks of pins and running uploads.
 func TestFreeSparesWhatIsNeeded(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	pinned, unpinned, again := addTree(t, node, "pinned"), addTree(t, node, "unpinned"),
 		addTree(t, node, "uploaded again")
 	if err := pins.PinLocally(t.Context(), pinOf(pinned.root, -1)); err != nil {
@@ -80,50 +81,50 @@ func TestFreeSparesWhatIsNeeded(t *testing.T) {
 }
 
 // While there is room, content that was just added without a pin stays. A client may pin it next.
-func TestRecentContentStaysWhileThereIsRoom(t *testing.T) {
+func TestRecentContentStaysWhileSpaceIsFree(t *testing.T) {
 	node := newNode(t)
-	k, _ := newKeeper(t, node)
+	k, _ := newMaintainer(t, node)
 	added := addTree(t, node, "added without a pin")
-	makeRoom := func(max int64) {
+	makeSpace := func(max int64) {
 		t.Helper()
 		k.Limit(blocks.Limits{Max: max})
-		if err := k.makeRoom(t.Context(), func(context.Context) error { return nil }); err != nil {
+		if err := k.makeSpace(t.Context(), func(context.Context) error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 	}
 	used := k.store.Stats().Used()
-	makeRoom(used + used/50) // less free than there should be
+	makeSpace(used + used/50) // less free than there should be
 	expect(t, node, added, true, "recent")
-	makeRoom(1)
+	makeSpace(1)
 	expect(t, node, added, false, "recent, without room")
 }
 
 // After a refused write its blocks go, although they are recent and have left a little room.
 func TestRefusedContentGoes(t *testing.T) {
 	node := newNode(t)
-	k, _ := newKeeper(t, node)
+	k, _ := newMaintainer(t, node)
 	k.Limit(blocks.Limits{Max: 40<<20 + 1<<19})
 	for n := byte(0); node.Blockstore.Put(t.Context(),
 		block.NewBlock(append(make([]byte, 1<<20), n))) == nil; n++ {
 	}
-	if err := k.makeRoom(t.Context(), func(context.Context) error { return nil }); err != nil {
+	if err := k.makeSpace(t.Context(), func(context.Context) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
-	if space, err := k.Space(); err != nil || space.Room < 8<<20 {
-		t.Errorf("room for %d bytes, %v, want a fifth, which ends the alerts", space.Room, err)
+	if space, err := k.Space(); err != nil || space.Free < 8<<20 {
+		t.Errorf("room for %d bytes, %v, want a fifth, which ends the alerts", space.Free, err)
 	}
 }
 
 // After an hour, content without a pin is removed when pins have nearly filled the space.
 func TestAges(t *testing.T) {
-	var a ages
+	var a generationAges
 	now := time.Now()
 	for _, c := range []struct {
 		after      time.Duration
 		generation uint32
 		want       uint32
-	}{{0, 5, 0}, {time.Minute, 6, 0}, {keepFor, 7, 5}, {keepFor + time.Minute, 8, 5},
-		{2 * keepFor, 9, 7}} {
+	}{{0, 5, 0}, {time.Minute, 6, 0}, {minGarbageAge, 7, 5}, {minGarbageAge + time.Minute, 8, 5},
+		{2 * minGarbageAge, 9, 7}} {
 		if got := a.note(now.Add(c.after), c.generation); got != c.want {
 			t.Errorf("after %s: generation %d, want %d", c.after, got, c.want)
 		}
@@ -131,9 +132,9 @@ func TestAges(t *testing.T) {
 }
 
 // An add to a full store gets the space of unneeded blocks, without a failure first.
-func TestAddMakesRoom(t *testing.T) {
+func TestAddFreesSpace(t *testing.T) {
 	node := newNode(t)
-	k, _ := newKeeper(t, node)
+	k, _ := newMaintainer(t, node)
 	k.Limit(blocks.Limits{Max: 24 << 20})
 	add := func(n int) error {
 		data := make([]byte, 1<<20)
@@ -149,7 +150,7 @@ func TestAddMakesRoom(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	served := make(chan error, 1)
 	go func() {
-		served <- k.Serve(ctx, Upkeep{DropUnwanted: func(context.Context) error { return nil },
+		served <- k.Serve(ctx, MaintenanceHooks{DropUnwanted: func(context.Context) error { return nil },
 			CheckFiles:  noFiles,
 			Shared:      func(context.Context) bool { return false },
 			VerifyEvery: func() time.Duration { return time.Hour }})
@@ -165,14 +166,14 @@ func TestAddMakesRoom(t *testing.T) {
 }
 
 // Content that only visitors have read is removed for space. Content that was pinned later stays.
-func TestVisitorsContentIsCached(t *testing.T) {
+func TestGatewayContentIsCached(t *testing.T) {
 	has, reads := newNode(t), newNode(t)
 	testkit.Connect(t, has.PeerHost, reads.PeerHost)
-	k, pins := newKeeper(t, reads)
+	k, pins := newMaintainer(t, reads)
 	visited, kept := addTree(t, has, "visited"), addTree(t, has, "kept")
 	for _, tr := range []tree{visited, kept} {
 		for _, c := range tr.cids() {
-			if _, err := reads.DAG.Get(blocks.ForVisitor(within(t, 20*time.Second)), c); err != nil {
+			if _, err := reads.DAG.Get(blocks.CacheOnly(within(t, 20*time.Second)), c); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -215,7 +216,7 @@ func TestDamagedBlocksAreMended(t *testing.T) {
 	removePacks(t, dir)
 	node = openNode(t, dir)
 	testkit.Connect(t, has.PeerHost, node.PeerHost)
-	k, _ := newKeeper(t, node)
+	k, _ := newMaintainer(t, node)
 	expect(t, node, tr, false, "lost")
 	if err := k.repair(within(t, time.Minute)); err != nil {
 		t.Fatal(err)
@@ -226,7 +227,7 @@ func TestDamagedBlocksAreMended(t *testing.T) {
 // A block that no peer has counts as damaged while a pin needs it.
 func TestLostBlockIsForgottenWithItsPin(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	lost := merkledag.NewRawNode([]byte("lost"))
 	if err := errors.Join(k.store.MarkTrusted(), node.DAG.Add(t.Context(), lost),
 		pins.PinLocally(t.Context(), pinOf(lost, -1))); err != nil {
@@ -260,7 +261,7 @@ func TestLostBlockIsForgottenWithItsPin(t *testing.T) {
 // Pins that share a lost block are not held until it is back. Their other blocks stay.
 func TestDamagedPinsAreNotHeld(t *testing.T) {
 	node, ctx := newNode(t), t.Context()
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	tr, whole := addTree(t, node, "damaged"), addTree(t, node, "whole")
 	above := new(merkledag.ProtoNode)
 	inlined := cid.NewCidV1(cid.Raw, multihash.Multihash{multihash.IDENTITY, 0})
@@ -294,7 +295,7 @@ func TestDamagedPinsAreNotHeld(t *testing.T) {
 // A CID may contain a small block, which then is in no store.
 func TestInlinedBlockIsNotMissed(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	for _, codec := range []uint64{cid.Raw, cid.DagProtobuf} {
 		inlined := cid.NewCidV1(codec, multihash.Multihash{multihash.IDENTITY, 0})
 		if err := pins.PinLocally(t.Context(), clusterapi.PinWithOpts(clusterapi.NewCid(inlined),
@@ -334,7 +335,7 @@ func TestLostStoreIsMended(t *testing.T) {
 	}
 	node = openNode(t, dir)
 	testkit.Connect(t, has.PeerHost, node.PeerHost)
-	k, _ := newKeeper(t, node)
+	k, _ := newMaintainer(t, node)
 	expect(t, node, tr, false, "lost")
 	inOrder := func(context.Context) error { return nil }
 	if err := errors.Join(k.CheckPins(within(t, time.Minute), inOrder),
@@ -349,7 +350,7 @@ func TestLostStoreIsMended(t *testing.T) {
 
 func TestBlocksOfARunningFetchAreNotMissed(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	begun := makeTree(t, "begun")
 	if err := node.DAG.Add(t.Context(), begun.root); err != nil {
 		t.Fatal(err)

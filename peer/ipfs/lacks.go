@@ -16,34 +16,34 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
-// errNowhere ends a walk at a block that no member sends.
-var errNowhere = errors.New("no member has the block")
+// errNoMemberHasBlock ends a walk at a block that no member sends.
+var errNoMemberHasBlock = errors.New("no member has the block")
 
-// Lacks estimates the room that some pins need here together. Blocks that count as Garbage are
-// lacking too, because their space counts as room. Like Weigh it believes the links to small parts.
-// It reads absent blocks with links from the members, and stores none.
+// MissingBytes estimates the room that some pins need here together. Blocks that count as Garbage
+// are lacking too, because their space counts as room. Like Weigh it believes the links to small
+// parts. It reads absent blocks with links from the members, and stores none.
 //
 // It stops counting when the room is exceeded. known is false if no member sends a block.
-func (k *packKeeper) Lacks(ctx context.Context,
+func (k *packMaintainer) MissingBytes(ctx context.Context,
 	pins []clusterapi.Pin) (bytes uint64, known bool, err error) {
 	members, err := Members(k.node)
 	if err != nil {
 		return 0, false, err
 	}
-	room, err := k.store.Room()
+	free, err := k.store.FreeSpace()
 	if err != nil {
 		return 0, false, err
 	}
 	k.garbage.mu.Lock()
-	w := lackWalk{packKeeper: k, source: members.NewSource(), found: k.garbage.found,
-		room: uint64(room + k.garbage.found.bytes), seen: k.pins.newVisits()}
+	w := missingWalk{packMaintainer: k, source: members.NewSource(), found: k.garbage.found,
+		free: uint64(free + k.garbage.found.bytes), seen: k.pins.newVisits()}
 	k.garbage.mu.Unlock()
 	defer w.seen.Close()
 	w.seen.AnyVersion = true
-	ctx = blocks.ForVisitor(ctx) // so that reading a block is no use
+	ctx = blocks.CacheOnly(ctx) // so that reading a block is no use
 	for _, pin := range pins {
 		err := w.pin(ctx, pin)
-		if errors.Is(err, errNowhere) {
+		if errors.Is(err, errNoMemberHasBlock) {
 			return 0, false, nil
 		}
 		if err != nil {
@@ -53,17 +53,17 @@ func (k *packKeeper) Lacks(ctx context.Context,
 	return w.bytes, true, nil
 }
 
-// lackWalk adds up the lacking blocks of pins.
-type lackWalk struct {
-	*packKeeper
+// missingWalk adds up the lacking blocks of pins.
+type missingWalk struct {
+	*packMaintainer
 	source      *exchange.Source
 	found       foundGarbage
-	room, bytes uint64
+	free, bytes uint64
 	seen        *dags.Visits
 }
 
-func (w *lackWalk) pin(ctx context.Context, pin clusterapi.Pin) error {
-	fits := func(cid.Cid) bool { return w.bytes <= w.room }
+func (w *missingWalk) pin(ctx context.Context, pin clusterapi.Pin) error {
+	fits := func(cid.Cid) bool { return w.bytes <= w.free }
 	return dags.Walk(ctx, pin.Cid.Cid, fits, func(c cid.Cid) ([]cid.Cid, error) {
 		if pin.MaxDepth != 0 {
 			if first, err := w.seen.Add(c); !first {
@@ -89,7 +89,7 @@ func (w *lackWalk) pin(ctx context.Context, pin clusterapi.Pin) error {
 }
 
 // largeLinks counts the small parts below a block, and returns the links to the others.
-func (w *lackWalk) largeLinks(b block.Block) (large []cid.Cid, err error) {
+func (w *missingWalk) largeLinks(b block.Block) (large []cid.Cid, err error) {
 	if b.Cid().Type() != cid.DagProtobuf {
 		return dags.DecodeLinks(b)
 	}
@@ -98,7 +98,7 @@ func (w *lackWalk) largeLinks(b block.Block) (large []cid.Cid, err error) {
 		return nil, err
 	}
 	for _, link := range node.Links() {
-		if link.Size == 0 || link.Size > trustedLink {
+		if link.Size == 0 || link.Size > maxTrustedLinkSize {
 			large = append(large, link.Cid)
 		} else if first, err := w.seen.Add(link.Cid); err != nil {
 			return nil, err
@@ -110,7 +110,7 @@ func (w *lackWalk) largeLinks(b block.Block) (large []cid.Cid, err error) {
 }
 
 // has reports whether a block counts in the used space. One that cannot be looked up does not.
-func (w *lackWalk) has(c cid.Cid) bool {
+func (w *missingWalk) has(c cid.Cid) bool {
 	var since uint32
 	if w.found.blocks != nil && w.found.blocks.has(c.Hash()) {
 		since = w.found.generation
@@ -119,14 +119,14 @@ func (w *lackWalk) has(c cid.Cid) bool {
 	return dags.IsInline(c) || err == nil && !unused
 }
 
-func (w *lackWalk) read(ctx context.Context, c cid.Cid) (block.Block, error) {
+func (w *missingWalk) read(ctx context.Context, c cid.Cid) (block.Block, error) {
 	b, err := w.node.Blockstore.Get(ctx, c)
 	if !ipld.IsNotFound(err) {
 		return b, err
 	}
 	b, _, err = w.source.Get(ctx, c)
 	if b == nil && err == nil {
-		return nil, errNowhere
+		return nil, errNoMemberHasBlock
 	}
 	return b, err
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-func TestLacks(t *testing.T) {
+func TestMissingBytes(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	ctx := t.Context()
 	leaf := func(b byte) ipld.Node { return merkledag.NewRawNode(bytes.Repeat([]byte{b}, 1<<20)) }
 	own := func(n ipld.Node) uint64 { return uint64(len(n.RawData())) }
@@ -39,7 +39,8 @@ func TestLacks(t *testing.T) {
 		for _, root := range c.roots {
 			wanted = append(wanted, pinOf(root, clusterapi.PinModeRecursive))
 		}
-		if got, known, err := k.Lacks(ctx, wanted); got != c.want || known != c.known || err != nil {
+		if got, known, err := k.MissingBytes(ctx, wanted); got != c.want || known != c.known ||
+			err != nil {
 			t.Errorf("%s: got %d, %t, %v, want %d", name, got, known, err, c.want)
 		}
 	}

@@ -29,8 +29,8 @@ type localPinner struct {
 	table *pinTable
 	// sync flushes all stored blocks to the disk.
 	sync func(context.Context) error
-	// lost is called when the store has failed.
-	lost atomic.Pointer[func(error)]
+	// onFailure is called when the store has failed.
+	onFailure atomic.Pointer[func(error)]
 }
 
 var _ pin.Pinner = (*localPinner)(nil)
@@ -44,12 +44,12 @@ func newLocalPinner(table *pinTable, dag ipld.DAGService,
 
 // RecursiveKeys streams the recursive pins.
 func (p *localPinner) RecursiveKeys(ctx context.Context, detailed bool) <-chan pin.StreamedPin {
-	return ofMine(ctx, p.PinView.RecursiveKeys(ctx, detailed))
+	return filterAnnounced(ctx, p.PinView.RecursiveKeys(ctx, detailed))
 }
 
 // DirectKeys streams the direct pins.
 func (p *localPinner) DirectKeys(ctx context.Context, detailed bool) <-chan pin.StreamedPin {
-	return ofMine(ctx, p.PinView.DirectKeys(ctx, detailed))
+	return filterAnnounced(ctx, p.PinView.DirectKeys(ctx, detailed))
 }
 
 // errPinsetOnly refuses a change that bypasses the pinset. Kubo's commands get another pinner.
@@ -77,7 +77,7 @@ func (p *localPinner) PinWithMode(ctx context.Context, c cid.Cid, mode pin.Mode,
 
 func (p *localPinner) syncBlocks(ctx context.Context) error {
 	err := p.sync(ctx)
-	if lost := p.lost.Load(); lost != nil && errors.Is(err, packs.ErrFailed) {
+	if lost := p.onFailure.Load(); lost != nil && errors.Is(err, packs.ErrFailed) {
 		(*lost)(err)
 	}
 	return err

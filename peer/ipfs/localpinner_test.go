@@ -92,7 +92,7 @@ func TestClosedPinnerSaysSo(t *testing.T) {
 // A hold protects blocks from collections without a pin, until its release.
 func TestHoldOutlastsACollection(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	tr := addTree(t, node, "held")
 	for i, release := range []func(){pins.Hold(tr.root.Cid()), pins.Hold(tr.root.Cid()), func() {}} {
 		collect(t, k)
@@ -112,7 +112,7 @@ func TestFailedBlocksAreReported(t *testing.T) {
 	p := newLocalPinner(table, node.DAG, func(context.Context) error { return failure })
 	var lost error
 	report := func(err error) { lost = err }
-	p.lost.Store(&report)
+	p.onFailure.Store(&report)
 	c := addTree(t, node, "failing").root.Cid()
 	for _, c2 := range []struct {
 		failure error

@@ -15,7 +15,7 @@ func numbered(n int) multihash.Multihash {
 
 func TestMarksAreExactAndCompact(t *testing.T) {
 	const n = 50_000
-	needed := newMarks()
+	needed := newBlockSet()
 	for i := range 2 * n {
 		needed.add(numbered(i / 2 * 2))
 	}
@@ -32,7 +32,7 @@ func TestMarksAreExactAndCompact(t *testing.T) {
 		t.Errorf("a mark takes %d bytes", 8*slots/n)
 	}
 	first, _ := needed.locate(numbered(0))
-	if next, _ := newMarks().locate(numbered(0)); next == first {
+	if next, _ := newBlockSet().locate(numbered(0)); next == first {
 		t.Error("the next collection would repeat a false mark")
 	}
 }

@@ -97,7 +97,7 @@ func (m *model) pinCachedAndCrash() {
 	}
 	root := m.any()
 	for _, c := range m.below(root) {
-		m.put(blocks.ForVisitor(m.Context()), c)
+		m.put(blocks.CacheOnly(m.Context()), c)
 	}
 	m.stop()
 	m.start()
@@ -108,9 +108,9 @@ func (m *model) pinCachedAndCrash() {
 
 // fillCache lets a visitor evict as many cached blocks as possible.
 func (m *model) fillCache() {
-	m.keeper.Limit(blocks.Limits{Cache: 1})
-	defer m.keeper.Limit(blocks.Limits{})
-	testkit.Must(m.T, m.node.Blockstore.Put(blocks.ForVisitor(m.Context()),
+	m.maintainer.Limit(blocks.Limits{Cache: 1})
+	defer m.maintainer.Limit(blocks.Limits{})
+	testkit.Must(m.T, m.node.Blockstore.Put(blocks.CacheOnly(m.Context()),
 		block.NewBlock(fmt.Append(nil, "visit ", m.random.Uint64()))))
 }
 
@@ -134,7 +134,7 @@ func (m *model) loseBlocks() {
 		}
 		m.requests = nil
 		m.spoil("*.car", 0.7, damage)
-		testkit.Must(m.T, m.keeper.(*packKeeper).store.FindLost())
+		testkit.Must(m.T, m.maintainer.(*packMaintainer).store.FindLost())
 	} else {
 		m.stopOrKill()
 		m.spoil("*.car", 0.7, damage)
@@ -169,7 +169,7 @@ func (m *model) repair(share float64) {
 	m.checkCounted()
 }
 
-func (m *model) checkCopies() { checkCopies(m.T, m.keeper.(*packKeeper)) }
+func (m *model) checkCopies() { checkCopies(m.T, m.maintainer.(*packMaintainer)) }
 
 func (m *model) counts(root cid.Cid) bool {
 	held, err := m.pins.Has(m.Context(), clusterapi.PinCid(clusterapi.NewCid(root)))
@@ -184,7 +184,7 @@ func (m *model) checkCounted() {
 			continue
 		}
 		for _, c := range m.below(root) {
-			_, err := m.node.Blockstore.Get(blocks.ForVisitor(m.Context()), c)
+			_, err := m.node.Blockstore.Get(blocks.CacheOnly(m.Context()), c)
 			if err != nil || m.cached(string(c.Hash())) {
 				m.Fatalf("the pin %s counts, but a block is lost or only cached: %v", root, err)
 			}
@@ -196,7 +196,7 @@ func (m *model) cached(hash string) bool {
 	if m.custom {
 		return false
 	}
-	cached, err := m.keeper.(*packKeeper).store.UnusedSince([]byte(hash), 0)
+	cached, err := m.maintainer.(*packMaintainer).store.UnusedSince([]byte(hash), 0)
 	testkit.Must(m.T, err)
 	return cached
 }

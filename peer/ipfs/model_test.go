@@ -47,12 +47,12 @@ func TestCollectorModel(t *testing.T) {
 // model is a real node with content that shares blocks, and the roots that it must keep.
 type model struct {
 	*testing.T
-	random *rand.Rand
-	custom bool // the node has a custom Datastore.Spec
-	dir    string
-	node   *core.IpfsNode
-	keeper Keeper
-	pins   *LocalPins
+	random     *rand.Rand
+	custom     bool // the node has a custom Datastore.Spec
+	dir        string
+	node       *core.IpfsNode
+	maintainer Maintainer
+	pins       *LocalPins
 
 	all      []cid.Cid
 	data     map[string][]byte     // by hash
@@ -127,8 +127,8 @@ func (m *model) open() {
 		return nil
 	})
 	m.pins = newPins(m.T, m.node)
-	m.keeper = NewKeeper(m.node, m.pins, slog.New(slog.NewTextHandler(m.Output(), nil)))
-	m.pins.guard.patience = 0
+	m.maintainer = NewMaintainer(m.node, m.pins, slog.New(slog.NewTextHandler(m.Output(), nil)))
+	m.pins.guard.requestWait = 0
 	m.pins.CollectOnlyIf(func() error { m.meanwhile(); return nil })
 	m.pins.ProtectAlso(func(_ context.Context, keep func(cid.Cid, Extent) error) (err error) {
 		m.meanwhile()
@@ -142,7 +142,7 @@ func (m *model) open() {
 
 func (m *model) meanwhile() {
 	for range m.random.IntN(40) {
-		m.work()
+		m.counters()
 	}
 }
 
@@ -161,12 +161,12 @@ func (m *model) step() {
 	case n < 55:
 		m.removeBlock()
 	default:
-		m.work()
+		m.counters()
 	}
 }
 
-// work is a step that may happen during a collection.
-func (m *model) work() {
+// counters is a step that may happen during a collection.
+func (m *model) counters() {
 	switch n := m.random.IntN(100); {
 	case n < 12 && len(m.requests) < 2:
 		m.begin()
@@ -176,9 +176,9 @@ func (m *model) work() {
 	case n < 18:
 		root := m.anyPin()
 		m.unpin(root)
-		m.keeper.Release(root, large)
+		m.maintainer.Release(root, large)
 	case n < 22:
-		m.put(blocks.ForVisitor(m.Context()), m.any())
+		m.put(blocks.CacheOnly(m.Context()), m.any())
 	case len(m.requests) > 0:
 		i := m.random.IntN(len(m.requests))
 		r := m.requests[i]
@@ -261,11 +261,13 @@ func (m *model) collect() {
 	var err error
 	switch n := m.random.IntN(3); {
 	case n == 0 || m.custom:
-		err = m.keeper.Collect(m.Context(), func(cid.Cid, int) error { m.work(); return nil })
+		err = m.maintainer.Collect(m.Context(), func(cid.Cid, int) error { m.counters(); return nil })
 	case n == 1:
-		_, err = m.keeper.(*packKeeper).free(m.Context(), 1<<40, true)
+		_, err = m.maintainer.(*packMaintainer).free(m.Context(), 1<<40, true)
 	default:
-		err = m.keeper.(*packKeeper).tidyAnd(m.Context(), func(packs.Garbage) error { return nil })
+		err = m.maintainer.(*packMaintainer).removeReleasedThen(m.Context(), func(packs.Garbage) error {
+			return nil
+		})
 	}
 	if !m.custom || !errors.Is(err, errBusy) {
 		testkit.Must(m.T, err)
@@ -303,7 +305,7 @@ func (m *model) needed() map[string]bool {
 
 // has looks for a block without using it.
 func (m *model) has(hash string) bool {
-	here, err := m.node.Blockstore.Has(blocks.ForVisitor(m.Context()),
+	here, err := m.node.Blockstore.Has(blocks.CacheOnly(m.Context()),
 		cid.NewCidV1(cid.Raw, []byte(hash)))
 	testkit.Must(m.T, err)
 	return here
@@ -326,7 +328,7 @@ func (m *model) settle() {
 		r.release()
 	}
 	m.pins.mayCollect, m.pins.protected, m.files = nil, nil, cid.Undef
-	collect(m.T, m.keeper)
+	collect(m.T, m.maintainer)
 	needed := m.needed()
 	for hash, data := range m.data {
 		if m.has(hash) != needed[hash] {

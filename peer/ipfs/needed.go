@@ -41,7 +41,7 @@ func (p *LocalPins) CollectOnlyIf(may func() error) { p.mayCollect = may }
 
 // findLost marks the needed blocks, and records the absent ones of pins and files as missing. If it
 // cannot get the links of some, it goes on, and returns an error at the end.
-func (k *packKeeper) findLost(ctx context.Context) (*reached, error) {
+func (k *packMaintainer) findLost(ctx context.Context) (*markedBlocks, error) {
 	var first sync.Once
 	var unread error
 	w, err := k.pins.newWalk(ctx)
@@ -56,7 +56,7 @@ func (k *packKeeper) findLost(ctx context.Context) (*reached, error) {
 			return nil, nil
 		}
 		return b, nil
-	}, k.expect)
+	}, k.keepOrMarkMissing)
 	return w.marked, errors.Join(err, unread)
 }
 
@@ -66,12 +66,12 @@ func (k *packKeeper) findLost(ctx context.Context) (*reached, error) {
 func (k *collector) walkNeeded(ctx context.Context, w *walk,
 	fetch func(context.Context, cid.Cid) (block.Block, error), expect func(cid.Cid) error) error {
 	// The pins come first. The walk reads a block once, and for other roots it may be absent.
-	w.absent, w.each = fetch, expect
+	w.onAbsent, w.onBlock = fetch, expect
 	parts, err := k.walkPins(ctx, w)
 	if err != nil {
 		return err
 	}
-	w.absent = nil
+	w.onAbsent = nil
 	keep := func(c cid.Cid, extent Extent) error {
 		switch extent {
 		case OneBlock:
@@ -83,7 +83,7 @@ func (k *collector) walkNeeded(ctx context.Context, w *walk,
 		}
 		return nil
 	}
-	for _, roots := range append([]Roots{k.kubosRoots}, k.pins.protected...) {
+	for _, roots := range append([]Roots{k.kuboRoots}, k.pins.protected...) {
 		if err := roots(ctx, keep); err != nil {
 			return err
 		}
@@ -91,7 +91,7 @@ func (k *collector) walkNeeded(ctx context.Context, w *walk,
 	if err := w.finish(ctx); err != nil {
 		return err
 	}
-	w.each = nil
+	w.onBlock = nil
 	return w.markAll(ctx, parts)
 }
 
@@ -116,8 +116,8 @@ func (k *collector) walkPins(ctx context.Context, w *walk) (held []cid.Cid, err 
 	return held, table.sync(ctx)
 }
 
-// kubosRoots names the root of the node's own files, which is an empty directory.
-func (k *collector) kubosRoots(_ context.Context, keep func(cid.Cid, Extent) error) error {
+// kuboRoots names the root of the node's own files, which is an empty directory.
+func (k *collector) kuboRoots(_ context.Context, keep func(cid.Cid, Extent) error) error {
 	roots, err := corerepo.BestEffortRoots(k.node)
 	for _, root := range roots {
 		err = errors.Join(err, keep(root, WholeTree))
@@ -125,8 +125,8 @@ func (k *collector) kubosRoots(_ context.Context, keep func(cid.Cid, Extent) err
 	return err
 }
 
-// expect keeps a block that was only cached, and records an absent one as missing.
-func (k *packKeeper) expect(c cid.Cid) error {
+// keepOrMarkMissing keeps a block that was only cached, and records an absent one as missing.
+func (k *packMaintainer) keepOrMarkMissing(c cid.Cid) error {
 	if dags.IsInline(c) {
 		return nil
 	}

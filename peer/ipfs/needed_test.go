@@ -14,9 +14,9 @@ import (
 // same, or nothing would ever be freed.
 func TestFullStoreWalksCachedBlocks(t *testing.T) {
 	node := newNode(t)
-	k, pins := newKeeper(t, node)
+	k, pins := newMaintainer(t, node)
 	files := makeTree(t, "files")
-	if err := node.DAG.AddMany(blocks.ForVisitor(t.Context()), files.nodes()); err != nil {
+	if err := node.DAG.AddMany(blocks.CacheOnly(t.Context()), files.nodes()); err != nil {
 		t.Fatal(err)
 	}
 	if err := node.Blockstore.Put(t.Context(), block.NewBlock(make([]byte, 1<<20))); err != nil {
@@ -37,12 +37,12 @@ func TestFullStoreWalksCachedBlocks(t *testing.T) {
 
 // Kubo stores the root of its files as a cached block. A store that fills up would drop it, and
 // then count it as missing.
-func TestKeeperKeepsKubosRootFromTheStart(t *testing.T) {
-	k, _ := newKeeper(t, newNode(t))
+func TestMaintainerKeepsKubosRootFromTheStart(t *testing.T) {
+	k, _ := newMaintainer(t, newNode(t))
 	before := k.store.Stats().Kept
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := k.Serve(ended, Upkeep{}); err != nil || k.store.Stats().Kept <= before {
+	if err := k.Serve(ended, MaintenanceHooks{}); err != nil || k.store.Stats().Kept <= before {
 		t.Errorf("%d bytes are kept, and %d before: %v", k.store.Stats().Kept, before, err)
 	}
 }

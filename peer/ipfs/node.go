@@ -25,13 +25,14 @@ type Options struct {
 	CloseTimeout time.Duration    // bound on the node's Close
 	Space        blocks.Limits    // for the blocks
 	Logger       *slog.Logger     // may be nil
-	Work         *disk.IOCounters // counts the work of the stores; may be nil
-	// NoteFailure receives the error from a failed block write, with the request's context, because
+	IOCounters   *disk.IOCounters // counts the work of the stores; may be nil
+	// OnPutError receives the error from a failed block write, with the request's context, because
 	// kubo returns only its text. May be nil.
-	NoteFailure func(context.Context, error) error
+	OnPutError func(context.Context, error) error
 
-	// Arrange returns the content of kubo's configuration file, made from the default configuration.
-	Arrange func(*kuboconfig.Config) (map[string]any, error)
+	// BuildConfig returns the content of kubo's configuration file, made from the default
+	// configuration.
+	BuildConfig func(*kuboconfig.Config) (map[string]any, error)
 }
 
 func (o Options) logger() *slog.Logger {
@@ -77,7 +78,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	gater := nodeGater{refusesPublic: !o.Public}
 	*r.(nodeRepo).addresses = conf.Addresses
 	routing, err := routingOption(conf, func(dht libp2p.RoutingOption) libp2p.RoutingOption {
-		return skippingAway(recordingSent(dht, gater.isMember), gater.isAway)
+		return skipDownMembers(recordAnnouncements(dht, gater.isMember), gater.isDown)
 	})
 	if err != nil {
 		return nil, err
@@ -101,7 +102,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 		}
 	}
 	// The node serves other peers with this context. The blocks that they read are only cached.
-	node, err := core.NewNode(blocks.ForVisitor(ctx), build)
+	node, err := core.NewNode(blocks.CacheOnly(ctx), build)
 	if err != nil {
 		return nil, fmt.Errorf("start IPFS node: %w", err)
 	}

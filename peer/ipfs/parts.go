@@ -28,27 +28,29 @@ import (
 // nodeRepo is a repository with this package's block store and the table of local pins.
 type nodeRepo struct {
 	repo.Repo
-	pins   datastore.Batching
-	blocks blockStore
-	all    repo.Datastore // the blocks, and kubo's own datastore
-	calls  *syncs.Gate    // of kubo's datastore, see gatedStore
-	watch  *watch
+	pins     datastore.Batching
+	blocks   blockStore
+	all      repo.Datastore // the blocks, and kubo's own datastore
+	calls    *syncs.Gate    // of kubo's datastore, see gatedStore
+	removals *removalSlot
 
 	noKeyCache bool // see Config
 	copiesData bool // the store keeps no reference to the data of a block
 
-	announcing    *announcing
+	announce      *announceState
 	gateway       *gatewayAddr
 	hideBootstrap *atomic.Bool          // hides the bootstrappers, see Config
 	addresses     *kuboconfig.Addresses // as of the start of the node
 }
 
 // newNodeRepo returns a repository whose blocks are in kubo's datastore.
-func newNodeRepo(r repo.Repo, pins datastore.Batching, work *disk.IOCounters) nodeRepo {
+func newNodeRepo(r repo.Repo, pins datastore.Batching, counters *disk.IOCounters) nodeRepo {
 	calls := new(syncs.Gate)
-	counted := countedKuboStore{countedStore{Wrapped{r.Datastore()}, work}}
-	return nodeRepo{Repo: r, pins: pins, blocks: new(customStore), calls: calls, watch: new(watch),
-		all: gatedStore{Wrapped{counted}, calls}, announcing: newAnnouncing(), gateway: new(gatewayAddr),
+	counted := countedKuboStore{countedStore{DatastoreWrapper{r.Datastore()}, counters}}
+	return nodeRepo{Repo: r, pins: pins, blocks: new(customStore), calls: calls,
+		removals: new(removalSlot),
+		all:      gatedStore{DatastoreWrapper{counted}, calls}, announce: newAnnounceState(),
+		gateway:       new(gatewayAddr),
 		hideBootstrap: new(atomic.Bool), addresses: new(kuboconfig.Addresses)}
 }
 
@@ -89,10 +91,10 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 
 // Close implements repo.Repo.
 func (r nodeRepo) Close() error {
-	r.announcing.set(nil)
+	r.announce.set(nil)
 	r.calls.Close()
 	err := errors.Join(r.blocks.Close(), r.Repo.Close(), r.pins.Close())
-	keepSpares(r.Path())
+	createSpareFiles(r.Path())
 	return err
 }
 
@@ -107,7 +109,7 @@ func (r nodeRepo) Datastore() repo.Datastore {
 	if err != nil || conf.Experimental.FilestoreEnabled || conf.Experimental.UrlstoreEnabled {
 		return r.all
 	}
-	return withoutFilestore{Wrapped{r.all}}
+	return withoutFilestore{DatastoreWrapper{r.all}}
 }
 
 // syncBlocks returns when all stored blocks are on the disk.
@@ -135,7 +137,7 @@ func replacePinner(_ pin.Pinner, life fx.Lifecycle, own nodeRepo, dag ipld.DAGSe
 // replaceBlocks refuses blocks that are too large to copy, whichever way they come. It also passes
 // the codecs of blocks to the store, because a datastore never gets them.
 func replaceBlocks(base node.BaseBlocks, own nodeRepo) node.BaseBlocks {
-	return blocks.WithLimit(watchedStore{blocks.WithCodecs(base), own.watch})
+	return blocks.WithLimit(watchedStore{blocks.WithCodecs(base), own.removals})
 }
 
 func replaceExchange(wider boxoexchange.Interface, life fx.Lifecycle, h host.Host,

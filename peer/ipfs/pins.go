@@ -53,15 +53,15 @@ func GiveUpWhenStalled(idle time.Duration) error {
 // LocalPins are the embedded node's local pins, which protect blocks from garbage collection. The
 // reconciler and the API's pinner keep them in sync with the pinset.
 type LocalPins struct {
-	node    *core.IpfsNode
-	local   ipld.DAGService // the local blocks only
-	pinner  *localPinner
-	store   blockStore
-	guard   *protection
-	named   reach.Rule // restricts which origins the node dials
-	locks   cidLocks
-	proofs  *proofs
-	refetch func() // see WhenDamaged
+	node       *core.IpfsNode
+	local      ipld.DAGService // the local blocks only
+	pinner     *localPinner
+	store      blockStore
+	guard      *protectedStore
+	originRule reach.Rule // restricts which origins the node dials
+	locks      cidLocks
+	proofs     *proofs
+	refetch    func() // see OnDamage
 
 	protected  []Roots
 	mayCollect func() error // may be nil
@@ -75,13 +75,13 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 		return nil, fmt.Errorf("the node's pins are kept by a %T, which does not follow the pinset",
 			node.Pinning)
 	}
-	guard, ok := node.Blockstore.(*protection)
+	guard, ok := node.Blockstore.(*protectedStore)
 	if !ok {
 		return nil, fmt.Errorf("the node's blocks are in a %T, which protects no request",
 			node.Blockstore)
 	}
 	p := &LocalPins{
-		node: node, pinner: local, store: guard.store, guard: guard, named: named,
+		node: node, pinner: local, store: guard.store, guard: guard, originRule: named,
 		local: dags.LocalDAG(node.Blockstore), proofs: newProofs(), refetch: func() {},
 	}
 	stop := func(cid.Cid, clusterapi.IPFSPinStatus) error { return fs.SkipAll }
@@ -92,14 +92,14 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 }
 
 // Adopted returns the node's adopted repositories, or nil if its store cannot adopt any.
-func (p *LocalPins) Adopted() *blocks.Adopted { return p.store.adopted() }
+func (p *LocalPins) Adopted() *blocks.AdoptedRepos { return p.store.adopted() }
 
 // SyncBlocks syncs all stored blocks to the disk.
 func (p *LocalPins) SyncBlocks(ctx context.Context) error { return p.pinner.syncBlocks(ctx) }
 
-// WhenBlocksFail sets the function that is called when a pin finds that the node can no longer
+// OnStoreFailure sets the function that is called when a pin finds that the node can no longer
 // store blocks, because a sync has failed.
-func (p *LocalPins) WhenBlocksFail(f func(error)) { p.pinner.lost.Store(&f) }
+func (p *LocalPins) OnStoreFailure(f func(error)) { p.pinner.onFailure.Store(&f) }
 
 // Status returns how the node pins c itself: recursively, directly or not. Indirect pins do not
 // count.
@@ -129,9 +129,9 @@ func wantedMode(wanted clusterapi.Pin) pin.Mode {
 	return pin.Recursive
 }
 
-// Whole reports whether all of a pin's blocks are local, using one read. It may return false
-// although they are.
-func (p *LocalPins) Whole(ctx context.Context, wanted clusterapi.Pin) (bool, error) {
+// IsSingleStoredBlock reports whether all of a pin's blocks are local, using one read. It may
+// return false although they are.
+func (p *LocalPins) IsSingleStoredBlock(ctx context.Context, wanted clusterapi.Pin) (bool, error) {
 	if c := wanted.Cid.Cid; c.Type() == cid.Raw {
 		if _, err := p.store.Stored(c.Hash()); err == nil {
 			return true, nil
@@ -203,9 +203,9 @@ func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOption
 	visits := p.newVisits()
 	defer visits.Close()
 	f := &countedFetch{session: session, store: p.store, progress: o.Progress, client: trackerOf(ctx),
-		base:  newDifference(p.local, visits, pin.Cid.Cid, o.Base.Cid),
+		base:  newBaseDiff(p.local, visits, pin.Cid.Cid, o.Base.Cid),
 		local: p.node.Blockstore, onMissing: o.OnMissing}
-	return visits.WalkTogether(ctx, pin.Cid.Cid, fetchWorkers,
+	return visits.WalkParallel(ctx, pin.Cid.Cid, fetchWorkers,
 		func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 			if c == pin.Cid.Cid {
 				return f.follow(ctx, root)
@@ -233,7 +233,7 @@ func (p *LocalPins) dial(ctx context.Context, origin ma.Multiaddr) {
 	if _, id := peer.SplitAddr(origin); id == "" { // libp2p needs an ID to dial
 		return
 	}
-	allowed, err := p.named.Resolve(ctx, p.node.DNSResolver, origin)
+	allowed, err := p.originRule.Resolve(ctx, p.node.DNSResolver, origin)
 	if err != nil {
 		return
 	}

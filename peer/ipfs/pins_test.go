@@ -237,7 +237,7 @@ func TestFetchDoesNotWaitForOrigins(t *testing.T) {
 	tr := addTree(t, source, "not at its origin")
 	pins := newPins(t, node)
 	pins.node = CopyNode(node)
-	pins.node.PeerHost = unanswered{node.PeerHost}
+	pins.node.PeerHost = silentHost{node.PeerHost}
 	pin := pinOf(tr.root, clusterapi.PinModeRecursive)
 	for n := range 3 {
 		id, err := peer.Decode([]string{
@@ -261,10 +261,10 @@ func TestFetchDoesNotWaitForOrigins(t *testing.T) {
 	}
 }
 
-// unanswered is a host whose dials end only when they are cancelled.
-type unanswered struct{ host.Host }
+// silentHost is a host whose dials end only when they are cancelled.
+type silentHost struct{ host.Host }
 
-func (unanswered) Connect(ctx context.Context, _ peer.AddrInfo) error {
+func (silentHost) Connect(ctx context.Context, _ peer.AddrInfo) error {
 	<-ctx.Done()
 	return ctx.Err()
 }

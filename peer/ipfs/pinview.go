@@ -82,7 +82,7 @@ func (v PinView) check(ctx context.Context, mode pin.Mode, names bool, key func(
 		return nil, err
 	}
 	result := make([]pin.Pinned, 0, len(cids))
-	search := make(wanted) // CIDs that may be pinned indirectly
+	search := make(cidsByKey) // CIDs that may be pinned indirectly
 	for _, c := range cids {
 		found, err := pins.Get(ctx, c)
 		if err != nil {
@@ -105,11 +105,11 @@ func (v PinView) check(ctx context.Context, mode pin.Mode, names bool, key func(
 	return v.appendIndirect(ctx, pins, key, search, result)
 }
 
-// wanted groups CIDs by key.
-type wanted map[string][]cid.Cid
+// cidsByKey groups CIDs by key.
+type cidsByKey map[string][]cid.Cid
 
 // take removes the CIDs of a key and returns a result for each.
-func (w wanted) take(key string, how pin.Pinned) (results []pin.Pinned) {
+func (w cidsByKey) take(key string, how pin.Pinned) (results []pin.Pinned) {
 	for _, c := range w[key] {
 		how.Key = c
 		results = append(results, how)
@@ -120,7 +120,7 @@ func (w wanted) take(key string, how pin.Pinned) (results []pin.Pinned) {
 
 // appendIndirect searches for the CIDs below all recursive pins, and appends a result for each.
 func (v PinView) appendIndirect(ctx context.Context, pins PinSnapshot, key func(cid.Cid) string,
-	search wanted, result []pin.Pinned) ([]pin.Pinned, error) {
+	search cidsByKey, result []pin.Pinned) ([]pin.Pinned, error) {
 	if len(search) == 0 {
 		return result, nil
 	}
@@ -138,7 +138,7 @@ func (v PinView) appendIndirect(ctx context.Context, pins PinSnapshot, key func(
 			}
 			return nil
 		}
-		return visits.WalkTogether(ctx, root.Key, fetchWorkers,
+		return visits.WalkParallel(ctx, root.Key, fetchWorkers,
 			func(ctx context.Context, c cid.Cid) (below []cid.Cid, err error) {
 				mu.Lock()
 				searching := len(search) > 0

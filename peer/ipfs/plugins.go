@@ -31,7 +31,7 @@ var loadPlugins = sync.OnceValue(func() error {
 	if err := fsrepo.AddDatastoreConfigHandler(blockStoreType, blockStoreConfig); err != nil {
 		return fmt.Errorf("register the datastores: %w", err)
 	}
-	if err := fsrepo.AddDatastoreConfigHandler(otherStoreType, otherStoreConfig); err != nil {
+	if err := fsrepo.AddDatastoreConfigHandler(pebbleStoreType, pebbleStoreConfig); err != nil {
 		return fmt.Errorf("register the datastores: %w", err)
 	}
 	core.RegisterFXOptionFunc(replaceParts)

@@ -23,27 +23,27 @@ import (
 // context that is not a visitor's. It may skip the blocks below a root that is pinned or held: a
 // collection reads the pins and the holds at one instant, after it has begun its generation.
 
-// protection is the node's blockstore. Its pin lock holds a generation.
-type protection struct {
+// protectedStore is the node's blockstore. Its pin lock holds a generation.
+type protectedStore struct {
 	blockstore.GCBlockstore
-	store blockStore
-	holds holds
-	watch *watch
-	// patience is how long a command that removes blocks waits for earlier requests. Later ones do
+	store    blockStore
+	holds    holds
+	removals *removalSlot
+	// requestWait is how long a command that removes blocks waits for earlier requests. Later ones do
 	// not wait for it.
-	patience time.Duration
+	requestWait time.Duration
 
 	mu    sync.Mutex
 	held  map[uint32]int // the number of requests, by the generation in which they began
 	ended syncs.Broadcast
-	// outlasted is the generation of the last round that has waited in vain.
-	outlasted atomic.Uint32
+	// timedOutGeneration is the generation of the last round that has waited in vain.
+	timedOutGeneration atomic.Uint32
 }
 
 func replaceLocks(base blockstore.GCBlockstore, own nodeRepo) blockstore.GCBlockstore {
-	return &protection{GCBlockstore: base, store: own.blocks, watch: own.watch,
-		patience: 2 * time.Second,
-		held:     make(map[uint32]int)}
+	return &protectedStore{GCBlockstore: base, store: own.blocks, removals: own.removals,
+		requestWait: 2 * time.Second,
+		held:        make(map[uint32]int)}
 }
 
 // Protect keeps the blocks that are stored or used from now on, until release is called. It keeps
@@ -62,7 +62,7 @@ func (p *LocalPins) ProtectNew() (release func()) {
 // that outlives its request without a pin. release may be called twice.
 func (p *LocalPins) Hold(c cid.Cid) (release func()) { return p.guard.holds.add(c) }
 
-func (p *protection) protect() (release func()) {
+func (p *protectedStore) protect() (release func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	began := p.store.Generation()
@@ -78,18 +78,20 @@ func (p *protection) protect() (release func()) {
 }
 
 // PinLock implements blockstore.GCLocker, as Protect.
-func (p *protection) PinLock(context.Context) blockstore.Unlocker { return unlocker(p.protect()) }
+func (p *protectedStore) PinLock(context.Context) blockstore.Unlocker {
+	return unlocker(p.protect())
+}
 
 // GCRequested implements blockstore.GCLocker. No collection needs an add to pause.
-func (*protection) GCRequested(context.Context) bool { return false }
+func (*protectedStore) GCRequested(context.Context) bool { return false }
 
 type unlocker func()
 
 // Unlock implements blockstore.Unlocker.
 func (f unlocker) Unlock(context.Context) { f() }
 
-// round is the beginning of a removal of blocks.
-type round struct {
+// gcRound is the beginning of a removal of blocks.
+type gcRound struct {
 	generation uint32 // began with it
 	// before is the generation of the oldest request that still runs, and generation at most. No
 	// request relies on a block for its use before that.
@@ -97,27 +99,27 @@ type round struct {
 }
 
 // settled reports whether all earlier requests have ended.
-func (r round) settled() bool { return r.before == r.generation }
+func (r gcRound) settled() bool { return r.before == r.generation }
 
 // begin begins a generation, and waits for some time until the earlier requests have ended. It does
 // not wait for the same request twice.
-func (p *protection) begin(ctx context.Context, wait time.Duration) (r round, err error) {
+func (p *protectedStore) begin(ctx context.Context, wait time.Duration) (r gcRound, err error) {
 	r.generation, err = p.store.NextGeneration()
 	if err != nil {
-		return round{}, err
+		return gcRound{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	for {
 		ended := p.ended.Next()
-		if r.before = p.oldest(r.generation); r.settled() || r.before < p.outlasted.Load() {
+		if r.before = p.oldest(r.generation); r.settled() || r.before < p.timedOutGeneration.Load() {
 			return r, nil
 		}
 		select {
 		case <-ended:
 		case <-ctx.Done():
 			if wait > 0 && p.store.allowsRemoval(r) { // otherwise the next round must wait again
-				p.outlasted.Store(r.generation)
+				p.timedOutGeneration.Store(r.generation)
 			}
 			return r, nil
 		}
@@ -125,7 +127,7 @@ func (p *protection) begin(ctx context.Context, wait time.Duration) (r round, er
 }
 
 // oldest returns the oldest generation that a request holds, and latest at most.
-func (p *protection) oldest(latest uint32) uint32 {
+func (p *protectedStore) oldest(latest uint32) uint32 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Min(slices.AppendSeq([]uint32{latest}, maps.Keys(p.held)))

@@ -19,52 +19,52 @@ import (
 // custom Datastore.Spec, of a filestore, and of format 1. They have no generations, so their uses
 // are noted in memory while a removal runs.
 
-// watch has the running removal of a node.
-type watch struct {
-	turn    sync.Mutex // held during a removal
+// removalSlot has the running removal of a node.
+type removalSlot struct {
+	mu      sync.Mutex // held during a removal
 	running atomic.Pointer[removal]
 }
 
 // removal deletes blocks unless a request may rely on them.
 type removal struct {
 	mu   sync.Mutex
-	used *marks // since it began
-	round
+	used *blockSet // since it began
+	gcRound
 	ended chan struct{}
 }
 
 // beginRemoval waits for another removal, and for some time for earlier requests.
-func (p *protection) beginRemoval(ctx context.Context, wait time.Duration) (r round, end func(),
-	err error) {
-	p.watch.turn.Lock()
-	running := &removal{used: newMarks(), ended: make(chan struct{})}
-	p.watch.running.Store(running)
+func (p *protectedStore) beginRemoval(ctx context.Context,
+	wait time.Duration) (r gcRound, end func(), err error) {
+	p.removals.mu.Lock()
+	running := &removal{used: newBlockSet(), ended: make(chan struct{})}
+	p.removals.running.Store(running)
 	r, err = p.begin(ctx, wait)
 	running.mu.Lock()
 	defer running.mu.Unlock()
-	running.round = r
+	running.gcRound = r
 	return r, func() {
-		p.watch.running.Store(nil)
+		p.removals.running.Store(nil)
 		close(running.ended)
-		p.watch.turn.Unlock()
+		p.removals.mu.Unlock()
 	}, err
 }
 
 // GCLock implements blockstore.GCLocker, for block rm. That command then checks the pinset.
-func (p *protection) GCLock(ctx context.Context) blockstore.Unlocker {
-	_, end, _ := p.beginRemoval(ctx, p.patience) // without a generation, all blocks count as used
+func (p *protectedStore) GCLock(ctx context.Context) blockstore.Unlocker {
+	_, end, _ := p.beginRemoval(ctx, p.requestWait) // without a generation, all blocks count as used
 	return unlocker(end)
 }
 
 // DeleteBlock implements blockstore.Blockstore. During a removal it may fail with packs.ErrInUse.
-func (p *protection) DeleteBlock(ctx context.Context, c cid.Cid) error {
-	r := p.watch.running.Load()
+func (p *protectedStore) DeleteBlock(ctx context.Context, c cid.Cid) error {
+	r := p.removals.running.Load()
 	if r == nil {
 		return p.GCBlockstore.DeleteBlock(ctx, c)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.used.has(c.Hash()) || !p.store.allowsRemoval(r.round) {
+	if r.used.has(c.Hash()) || !p.store.allowsRemoval(r.gcRound) {
 		return packs.ErrInUse
 	}
 	return p.GCBlockstore.DeleteBlock(blocks.IfUnusedSince(ctx, r.before), c)
@@ -75,7 +75,7 @@ func (p *protection) DeleteBlock(ctx context.Context, c cid.Cid) error {
 // HoldAll waits for its end. The request then finds all of the content, or not even its root.
 func (p *LocalPins) HoldAll(ctx context.Context, root cid.Cid) (release func()) {
 	release = p.Hold(root)
-	r := p.guard.watch.running.Load()
+	r := p.guard.removals.running.Load()
 	if r == nil {
 		return release
 	}
@@ -83,7 +83,7 @@ func (p *LocalPins) HoldAll(ctx context.Context, root cid.Cid) (release func()) 
 		return release
 	}
 	r.mu.Lock()
-	begun := r.round
+	begun := r.gcRound
 	r.mu.Unlock()
 	if !p.store.atRisk(root.Hash(), begun) {
 		return release
@@ -98,11 +98,11 @@ func (p *LocalPins) HoldAll(ctx context.Context, root cid.Cid) (release func()) 
 // watchedStore tells the running removal of each use of a block, before that use.
 type watchedStore struct {
 	blockstore.Blockstore
-	watch *watch
+	removals *removalSlot
 }
 
 func (s watchedStore) note(ctx context.Context, c cid.Cid) {
-	if r := s.watch.running.Load(); r != nil && !blocks.OfVisitor(ctx) {
+	if r := s.removals.running.Load(); r != nil && !blocks.IsCacheOnly(ctx) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.used.add(c.Hash())

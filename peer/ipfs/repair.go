@@ -39,8 +39,8 @@ func (s *retrySchedule) failed() {
 	s.failures++
 }
 
-// repairs is the result of the last attempt.
-type repairs struct {
+// repairState is the result of the last attempt.
+type repairState struct {
 	retrySchedule
 	left int64 // blocks that no peer could supply
 }
@@ -48,7 +48,7 @@ type repairs struct {
 // repair fetches damaged and lost blocks again, from members first. If no peer sends a block,
 // repair forgets it unless a pin needs it. An add may have left it, for example. The delay between
 // attempts grows until new damage is found.
-func (k *packKeeper) repair(ctx context.Context) error {
+func (k *packMaintainer) repair(ctx context.Context) error {
 	last := &k.repairs
 	missing := k.store.Stats().Missing
 	if missing == 0 || missing <= last.left && !last.due() && !k.urgent.Swap(false) {
@@ -75,7 +75,7 @@ func (k *packKeeper) repair(ctx context.Context) error {
 }
 
 // fetchBatches fetches one batch of missing blocks after the other, while they make progress.
-func (k *packKeeper) fetchBatches(ctx context.Context) (repaired int64, err error) {
+func (k *packMaintainer) fetchBatches(ctx context.Context) (repaired int64, err error) {
 	before := k.store.Stats().Repaired
 	for {
 		err := k.fetchMissing(ctx)
@@ -89,7 +89,7 @@ func (k *packKeeper) fetchBatches(ctx context.Context) (repaired int64, err erro
 
 // fetchMissing fetches a batch of blocks from other nodes. A block may be private, so no gateway
 // is asked. The fetch of a damaged public pin asks them later.
-func (k *packKeeper) fetchMissing(ctx context.Context) error {
+func (k *packMaintainer) fetchMissing(ctx context.Context) error {
 	wanted, err := k.store.Missing(repairBatch)
 	if err != nil {
 		return err
@@ -117,7 +117,7 @@ func (k *packKeeper) fetchMissing(ctx context.Context) error {
 }
 
 // forgetUnreferenced forgets the missing blocks unless a pin, file or running upload needs them.
-func (k *packKeeper) forgetUnreferenced(ctx context.Context) error {
+func (k *packMaintainer) forgetUnreferenced(ctx context.Context) error {
 	r, err := k.pins.guard.begin(ctx, 0)
 	if err != nil {
 		return err

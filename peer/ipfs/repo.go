@@ -40,7 +40,7 @@ func openRepo(o Options) (repo.Repo, error) {
 	if err != nil {
 		return nil, err
 	}
-	tree, err := o.Arrange(conf)
+	tree, err := o.BuildConfig(conf)
 	if err != nil {
 		return nil, err
 	}
@@ -62,25 +62,25 @@ func openRepo(o Options) (repo.Repo, error) {
 	if err != nil {
 		return nil, err
 	}
-	freeSpares(dir)
+	removeSpareFiles(dir)
 	r, err := fsrepo.Open(dir)
-	keepSpares(dir)
+	createSpareFiles(dir)
 	if err != nil {
 		return nil, fmt.Errorf("open IPFS repository %s: %w", dir, err)
 	}
-	pins, err := openPinStore(dir, o.logger(), o.Work)
+	pins, err := openPinStore(dir, o.logger(), o.IOCounters)
 	if err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	if !packed {
-		return newNodeRepo(r, pins, o.Work), nil
+		return newNodeRepo(r, pins, o.IOCounters), nil
 	}
 	store, err := blocks.Open(blocks.Options{Repo: dir, Limits: o.Space, Logger: o.logger(),
-		NoteFailure: o.NoteFailure, Work: o.Work})
+		OnPutError: o.OnPutError, IOCounters: o.IOCounters})
 	if err != nil {
 		return nil, errors.Join(err, pins.Close(), r.Close())
 	}
-	return newNodeRepo(r, pins, o.Work).withPacks(store), nil
+	return newNodeRepo(r, pins, o.IOCounters).withPacks(store), nil
 }
 
 // nodeIdentity returns the identity in a configuration file. It makes a new one if that is missing

@@ -27,8 +27,8 @@ const datastoreDir = "datastore"
 // blockStoreType is the name of the block store in kubo's configuration.
 const blockStoreType = "underlay-packs"
 
-// otherStoreType is the name of the store for everything else.
-const otherStoreType = "underlay-pebble"
+// pebbleStoreType is the name of the store for everything else.
+const pebbleStoreType = "underlay-pebble"
 
 // datastoreSpec selects the stores: packs for blocks, which are synced before a pin is
 // acknowledged, and Pebble for everything else.
@@ -37,7 +37,7 @@ func datastoreSpec() map[string]any {
 		"type": "mount",
 		"mounts": []any{
 			map[string]any{"mountpoint": "/blocks", "type": blockStoreType},
-			map[string]any{"mountpoint": "/", "type": otherStoreType},
+			map[string]any{"mountpoint": "/", "type": pebbleStoreType},
 		},
 	}
 }
@@ -59,22 +59,22 @@ func (packsSpec) Create(string) (repo.Datastore, error) {
 	return datastore.NewNullDatastore(), nil
 }
 
-// otherStore is like kubo's Pebble datastore, but survives a full disk.
-type otherStore struct{ path string }
+// pebbleSpec is like kubo's Pebble datastore, but survives a full disk.
+type pebbleSpec struct{ path string }
 
-// otherStoreConfig gets a path when kubo opens additional stores, for the keys that it announces.
-func otherStoreConfig(spec map[string]any) (fsrepo.DatastoreConfig, error) {
+// pebbleStoreConfig gets a path when kubo opens additional stores, for the keys that it announces.
+func pebbleStoreConfig(spec map[string]any) (fsrepo.DatastoreConfig, error) {
 	path, _ := spec["path"].(string)
-	return otherStore{cmp.Or(path, datastoreDir)}, nil
+	return pebbleSpec{cmp.Or(path, datastoreDir)}, nil
 }
 
 // DiskSpec implements fsrepo.DatastoreConfig. It matches kubo's, which has the same files.
-func (otherStore) DiskSpec() fsrepo.DiskSpec {
+func (pebbleSpec) DiskSpec() fsrepo.DiskSpec {
 	return map[string]any{"type": "pebbleds", "path": datastoreDir}
 }
 
 // Create implements fsrepo.DatastoreConfig.
-func (s otherStore) Create(dir string) (repo.Datastore, error) {
+func (s pebbleSpec) Create(dir string) (repo.Datastore, error) {
 	options := &pebble.Options{FormatMajorVersion: pebble.FormatNewest}
 	database.Guard(options, "datastore of the IPFS node", slog.Default(), nil, nil)
 	return pebbleds.NewDatastore(filepath.Join(dir, s.path), pebbleds.WithPebbleOpts(options))

@@ -25,7 +25,7 @@ func TestOpenAgainKeepsIdentityAndBlocks(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "ipfs")
 	first := openNode(t, dir)
 	tr := addTree(t, first, "kept")
-	k, pins := newKeeper(t, first)
+	k, pins := newMaintainer(t, first)
 	checkCopies(t, k)
 	if err := pins.PinLocally(t.Context(), pinOf(tr.root, 0)); err != nil {
 		t.Fatal(err)
@@ -189,7 +189,7 @@ func TestRepositoryOfAnEarlierBuild(t *testing.T) {
 			t.Errorf("block %s is listed %d times", n.Cid(), listed[string(n.Cid().Hash())])
 		}
 	}
-	k, _ := newKeeper(t, node)
+	k, _ := newMaintainer(t, node)
 	collect(t, k)
 	all := append(tr.nodes(), fresh.nodes()...)
 	for _, n := range all {
@@ -218,7 +218,7 @@ func TestOpenRefusesWhatItCannotUse(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "ipfs")
 		fault := errors.New("bad setting")
 		_, err := Open(t.Context(),
-			Options{Dir: dir, Arrange: arranged(func(*kuboconfig.Config) error { return fault })})
+			Options{Dir: dir, BuildConfig: arranged(func(*kuboconfig.Config) error { return fault })})
 		if !errors.Is(err, fault) {
 			t.Errorf("error is %v", err)
 		}
@@ -232,7 +232,7 @@ func TestOpenRefusesWhatItCannotUse(t *testing.T) {
 			conf.Routing.Type = kuboconfig.NewOptionalString("pigeon")
 			return nil
 		}
-		_, err := Open(t.Context(), Options{Dir: dir, Arrange: arranged(pigeon)})
+		_, err := Open(t.Context(), Options{Dir: dir, BuildConfig: arranged(pigeon)})
 		if err == nil || !strings.Contains(err.Error(), "ipfs.Routing.Type") ||
 			!strings.Contains(err.Error(), "pigeon") {
 			t.Errorf("error is %v", err)
@@ -268,7 +268,7 @@ func TestDamagedRepoFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "ipfs")
 	open := func() string {
 		t.Helper()
-		r, err := openRepo(Options{Dir: dir, Arrange: arranged()})
+		r, err := openRepo(Options{Dir: dir, BuildConfig: arranged()})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -25,21 +25,22 @@ type emptySearch struct {
 const (
 	minSearchPause = 10 * time.Second
 	maxSearchPause = time.Hour
-	// keepFor is the minimum lifetime of unreferenced blocks, unless there is no room at all. A client
-	// may add content first and pin it afterwards.
-	keepFor = time.Hour
+	// minGarbageAge is the minimum lifetime of unreferenced blocks, unless there is no room at all. A
+	// client may add content first and pin it afterwards.
+	minGarbageAge = time.Hour
 )
 
-// ages has two generations with the times at which they began, at least keepFor apart.
-type ages struct {
+// generationAges has two generations with the times at which they began, at least minGarbageAge
+// apart.
+type generationAges struct {
 	old, young uint32
 	since      time.Time // when young began
 }
 
-// note is called with a generation that begins now. It returns one that began keepFor ago or
+// note is called with a generation that begins now. It returns one that began minGarbageAge ago or
 // earlier.
-func (a *ages) note(now time.Time, generation uint32) uint32 {
-	if now.Sub(a.since) >= keepFor {
+func (a *generationAges) note(now time.Time, generation uint32) uint32 {
+	if now.Sub(a.since) >= minGarbageAge {
 		a.old = a.young
 		a.young = generation
 		a.since = now
@@ -47,25 +48,26 @@ func (a *ages) note(now time.Time, generation uint32) uint32 {
 	return a.old
 }
 
-// makeRoom removes unreferenced blocks when pins and files have nearly filled the space. Cached
+// makeSpace removes unreferenced blocks when pins and files have nearly filled the space. Cached
 // blocks count as free, because the store evicts them automatically.
-func (k *packKeeper) makeRoom(ctx context.Context, dropUnwanted func(context.Context) error) error {
+func (k *packMaintainer) makeSpace(ctx context.Context,
+	dropUnwanted func(context.Context) error) error {
 	k.growth.note(time.Now(), k.store.Stats().Kept)
-	lack, err := k.store.Shortage()
+	shortage, err := k.store.Shortage()
 	if err != nil {
 		return err
 	}
-	if k.store.Relief.Wanted() { // one write may need more than the room that counts as enough
-		lack.Least = max(lack.Least, 1)
-		lack.Most = max(lack.Most, 1)
+	if k.store.Waiters.Any() { // one write may need more than the room that counts as enough
+		shortage.Least = max(shortage.Least, 1)
+		shortage.Most = max(shortage.Most, 1)
 	}
-	short := lack.Least
+	short := shortage.Least
 	if short <= 0 {
 		return nil
 	}
 	now := emptySearch{at: time.Now(), kept: k.store.Stats().Kept,
 		pins: k.pins.pinner.table.removed.Load(),
-		all:  lack.Full || k.store.Relief.Wanted()}
+		all:  shortage.Full || k.store.Waiters.Any()}
 	last := k.emptySearch
 	unchanged := now.pins == last.pins && now.kept < last.kept+short/2 && (last.all || !now.all)
 	if !last.at.IsZero() && unchanged {
@@ -78,7 +80,7 @@ func (k *packKeeper) makeRoom(ctx context.Context, dropUnwanted func(context.Con
 		return fmt.Errorf("compare the pins: %w", err)
 	}
 	began := time.Now()
-	freed, err := k.free(ctx, lack.Most, now.all)
+	freed, err := k.free(ctx, shortage.Most, now.all)
 	if err != nil {
 		return err
 	}
@@ -95,8 +97,8 @@ func (k *packKeeper) makeRoom(ctx context.Context, dropUnwanted func(context.Con
 
 // free removes the oldest unreferenced blocks until the given bytes are free, and returns the
 // number of freed bytes. Unless all is true, it keeps recent blocks.
-func (k *packKeeper) free(ctx context.Context, bytes int64, all bool) (freed int64, err error) {
-	err = k.tidyAnd(ctx, func(g packs.Garbage) (err error) {
+func (k *packMaintainer) free(ctx context.Context, bytes int64, all bool) (freed int64, err error) {
+	err = k.removeReleasedThen(ctx, func(g packs.Garbage) (err error) {
 		if old := k.ages.note(time.Now(), g.Before); !all {
 			g.Before = min(g.Before, old)
 		}
@@ -107,10 +109,10 @@ func (k *packKeeper) free(ctx context.Context, bytes int64, all bool) (freed int
 }
 
 // CheckPins finds missing blocks of pins and files after the index was built anew. Serve calls it.
-func (k *packKeeper) CheckPins(ctx context.Context,
+func (k *packMaintainer) CheckPins(ctx context.Context,
 	dropUnwanted func(context.Context) error) error {
 	doubtful, err := k.store.Untrusted()
-	if err != nil || !doubtful || !k.checking.due() {
+	if err != nil || !doubtful || !k.checkRetry.due() {
 		return err
 	}
 	err = dropUnwanted(ctx)
@@ -121,7 +123,7 @@ func (k *packKeeper) CheckPins(ctx context.Context,
 		_, err = k.findLost(ctx)
 	}
 	if err != nil {
-		k.checking.failed()
+		k.checkRetry.failed()
 		return fmt.Errorf("look for lost blocks of pins: %w", err)
 	}
 	return k.store.MarkTrusted()

@@ -30,7 +30,7 @@ func (p *LocalPins) FetchRoots(ctx context.Context, roots []cid.Cid) {
 		return
 	}
 	ctx = blocks.WithoutWaiting(ctx)
-	asking, cancel := context.WithTimeout(exchange.Bulk(ctx), rootsTimeout)
+	fetchCtx, cancel := context.WithTimeout(exchange.Bulk(ctx), rootsTimeout)
 	defer cancel()
 	roots = slices.DeleteFunc(slices.Clone(roots), func(c cid.Cid) bool {
 		here, err := p.node.Blockstore.Has(ctx, c)
@@ -41,12 +41,12 @@ func (p *LocalPins) FetchRoots(ctx context.Context, roots []cid.Cid) {
 	var workers sync.WaitGroup
 	for range min(fetchWorkers, len(roots)) {
 		workers.Go(func() {
-			for asking.Err() == nil && bytes.Load() < rootsBytes {
+			for fetchCtx.Err() == nil && bytes.Load() < rootsBytes {
 				i := int(next.Add(1)) - 1
 				if i >= len(roots) {
 					return
 				}
-				if found[i], _, _ = source.Get(asking, roots[i]); found[i] != nil {
+				if found[i], _, _ = source.Get(fetchCtx, roots[i]); found[i] != nil {
 					bytes.Add(int64(len(found[i].RawData())))
 				}
 			}

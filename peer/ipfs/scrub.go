@@ -11,20 +11,20 @@ import (
 )
 
 const (
-	// scrubPace bounds the bytes per second read by the periodic check.
-	scrubPace = 8 << 20
+	// scrubRate bounds the bytes per second read by the periodic check.
+	scrubRate = 8 << 20
 	// repairStall is how long Verify waits for the next repaired block.
 	repairStall = 2 * repairTimeout
 )
 
 // scrub checks the packs that are due. If every is 0 it checks none.
-func (k *packKeeper) scrub(ctx context.Context, every time.Duration) error {
+func (k *packMaintainer) scrub(ctx context.Context, every time.Duration) error {
 	if every == 0 {
 		return nil
 	}
-	limit := rate.NewLimiter(scrubPace, scrubPace)
+	limit := rate.NewLimiter(scrubRate, scrubRate)
 	pace := func(ctx context.Context, bytes int) error {
-		return limit.WaitN(ctx, min(bytes, scrubPace))
+		return limit.WaitN(ctx, min(bytes, scrubRate))
 	}
 	for {
 		again, err := k.store.VerifyNext(ctx, every, pace)
@@ -43,7 +43,8 @@ type Verification struct {
 
 // Verify reads all blocks from the disk. With repair it then waits until the damaged ones are
 // fetched from other nodes, or no more arrive.
-func (k *packKeeper) Verify(ctx context.Context, repair bool, progress func(Verification)) error {
+func (k *packMaintainer) Verify(ctx context.Context, repair bool,
+	progress func(Verification)) error {
 	var last packs.Progress
 	before := k.store.Stats().Repaired
 	report := func() int64 {

@@ -24,22 +24,23 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// sentPrefix is followed by the hash of a block. The value is the Unix time of its last
+// announcedPrefix is followed by the hash of a block. The value is the Unix time of its last
 // announcement, as a varint.
-const sentPrefix = "/underlay/announced"
+const announcedPrefix = "/underlay/announced"
 
-func sentKey(hash []byte) datastore.Key {
-	return datastore.RawKey(sentPrefix).Child(dshelp.NewKeyFromBinary(hash))
+func announcementKey(hash []byte) datastore.Key {
+	return datastore.RawKey(announcedPrefix).Child(dshelp.NewKeyFromBinary(hash))
 }
 
-func sentTime(value []byte) time.Time {
+func announcementTime(value []byte) time.Time {
 	seconds, _ := binary.Varint(value)
 	return time.Unix(seconds, 0).UTC()
 }
 
-// recordingSent makes a DHT record when it sends provider records to outside nodes. Kubo's provider
-// reports only totals, and accepts no custom message sender.
-func recordingSent(dht libp2p.RoutingOption, isMember func(peer.ID) bool) libp2p.RoutingOption {
+// recordAnnouncements makes a DHT record when it sends provider records to outside nodes. Kubo's
+// provider reports only totals, and accepts no custom message sender.
+func recordAnnouncements(dht libp2p.RoutingOption,
+	isMember func(peer.ID) bool) libp2p.RoutingOption {
 	return func(args libp2p.RoutingOptionArgs) (routing.Routing, error) {
 		recent, err := lru.New[string, int64](1 << 14)
 		if err != nil {
@@ -69,13 +70,13 @@ func (h *recordingHost) NewStream(ctx context.Context, to peer.ID,
 
 type recordingStream struct {
 	network.Stream
-	of *recordingHost
+	host *recordingHost
 }
 
 // Write receives a whole length-prefixed message, unless that exceeds the DHT's buffer of 4 KiB.
 func (s recordingStream) Write(p []byte) (int, error) {
 	n, err := s.Stream.Write(p)
-	if err != nil || s.of.isMember(s.Conn().RemotePeer()) {
+	if err != nil || s.host.isMember(s.Conn().RemotePeer()) {
 		return n, err
 	}
 	var m dhtpb.Message
@@ -84,10 +85,11 @@ func (s recordingStream) Write(p []byte) (int, error) {
 		return n, err
 	}
 	now := time.Now().Unix()
-	if last, _ := s.of.recent.Get(string(m.GetKey())); now-last > 60 {
-		s.of.recent.Add(string(m.GetKey()), now)
+	if last, _ := s.host.recent.Get(string(m.GetKey())); now-last > 60 {
+		s.host.recent.Add(string(m.GetKey()), now)
 		// After a failure the block counts as not announced.
-		_ = s.of.store.Put(context.Background(), sentKey(m.GetKey()), binary.AppendVarint(nil, now))
+		_ = s.host.store.Put(context.Background(), announcementKey(m.GetKey()),
+			binary.AppendVarint(nil, now))
 	}
 	return n, nil
 }
@@ -100,7 +102,7 @@ func NoteAnnounced(ctx context.Context, node *core.IpfsNode, blocks []cid.Cid) e
 	}
 	now := binary.AppendVarint(nil, time.Now().Unix())
 	for _, c := range blocks {
-		if err := batch.Put(ctx, sentKey(c.Hash()), now); err != nil {
+		if err := batch.Put(ctx, announcementKey(c.Hash()), now); err != nil {
 			return err
 		}
 	}
@@ -109,18 +111,18 @@ func NoteAnnounced(ctx context.Context, node *core.IpfsNode, blocks []cid.Cid) e
 
 // LastAnnounced returns when the node last announced a block to an outside node, or zero.
 func LastAnnounced(ctx context.Context, node *core.IpfsNode, c cid.Cid) (time.Time, error) {
-	value, err := node.Repo.Datastore().Get(ctx, sentKey(c.Hash()))
+	value, err := node.Repo.Datastore().Get(ctx, announcementKey(c.Hash()))
 	if errors.Is(err, datastore.ErrNotFound) {
 		return time.Time{}, nil
 	}
-	return sentTime(value), err
+	return announcementTime(value), err
 }
 
 // ForgetAnnounced removes the records of announcements before a time.
 func ForgetAnnounced(ctx context.Context, node *core.IpfsNode, before time.Time) error {
 	store := node.Repo.Datastore()
-	for sent, err := range datastore.QueryIter(ctx, store, query.Query{Prefix: sentPrefix}) {
-		if err == nil && sentTime(sent.Value).Before(before) {
+	for sent, err := range datastore.QueryIter(ctx, store, query.Query{Prefix: announcedPrefix}) {
+		if err == nil && announcementTime(sent.Value).Before(before) {
 			err = store.Delete(ctx, datastore.RawKey(sent.Key))
 		}
 		if err != nil {

@@ -6,24 +6,25 @@ import (
 	"strconv"
 )
 
-// spares is the number of empty files that reserve inodes for opening the repository. Kubo needs
-// them for its lock and its write test. With them a peer starts on a disk without free inodes.
-const spares = 2
+// spareFiles is the number of empty files that reserve inodes for opening the repository. Kubo
+// needs them for its lock and its write test. With them a peer starts on a disk without free
+// inodes.
+const spareFiles = 2
 
 func spareFile(repo string, i int) string {
 	return filepath.Join(repo, "spare."+strconv.Itoa(i))
 }
 
-// freeSpares removes the spare files.
-func freeSpares(repo string) {
-	for i := range spares {
+// removeSpareFiles removes the spare files.
+func removeSpareFiles(repo string) {
+	for i := range spareFiles {
 		_ = os.Remove(spareFile(repo, i)) // it may be absent
 	}
 }
 
-// keepSpares creates as many of the spare files as there is room for.
-func keepSpares(repo string) {
-	for i := range spares {
+// createSpareFiles creates as many of the spare files as there is room for.
+func createSpareFiles(repo string) {
+	for i := range spareFiles {
 		if f, err := os.Create(spareFile(repo, i)); err == nil {
 			_ = f.Close()
 		}

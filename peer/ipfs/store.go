@@ -21,8 +21,8 @@ type blockStore interface {
 	generations
 	// freeSpace returns the bytes that pins may still take on a volume, and those of cached blocks.
 	freeSpace(volume disk.Space) (free, cached int64, err error)
-	adopted() *blocks.Adopted
-	newKeeper(collector, *slog.Logger) Keeper
+	adopted() *blocks.AdoptedRepos
+	newMaintainer(collector, *slog.Logger) Maintainer
 	Close() error
 }
 
@@ -32,7 +32,7 @@ type blockIndex interface {
 	Keep(multihash.Multihash) (leaf bool, err error)
 	IsLeaf(cid.Cid) bool
 	NoteLeaf(hash multihash.Multihash, data []byte) error
-	TakeCensus(context.Context) (*packs.Census, error)
+	SnapshotIndex(context.Context) (*packs.IndexSnapshot, error)
 }
 
 // lossTracker knows whether the store has lost blocks.
@@ -49,9 +49,9 @@ type generations interface {
 	Generation() uint32
 	NextGeneration() (uint32, error)
 	// allowsRemoval reports whether a round can remove blocks without harm to earlier requests.
-	allowsRemoval(round) bool
+	allowsRemoval(gcRound) bool
 	// atRisk reports whether a round may be removing a block.
-	atRisk(multihash.Multihash, round) bool
+	atRisk(multihash.Multihash, gcRound) bool
 }
 
 // packStore is the default blockStore.
@@ -62,9 +62,9 @@ func (s packStore) mayMissBlocks() (bool, error) {
 	return untrusted || s.Stats().Missing > 0, err
 }
 
-func (packStore) allowsRemoval(round) bool { return true }
+func (packStore) allowsRemoval(gcRound) bool { return true }
 
-func (s packStore) atRisk(hash multihash.Multihash, r round) bool {
+func (s packStore) atRisk(hash multihash.Multihash, r gcRound) bool {
 	unused, err := s.UnusedSince(hash, r.before)
 	if errors.Is(err, packs.ErrNotFound) {
 		return s.Migrating()
@@ -73,13 +73,13 @@ func (s packStore) atRisk(hash multihash.Multihash, r round) bool {
 }
 
 func (s packStore) freeSpace(disk.Space) (free, cached int64, err error) {
-	free, err = s.Room()
+	free, err = s.FreeSpace()
 	return free, s.Stats().Cached, err
 }
 
-func (s packStore) adopted() *blocks.Adopted { return s.Adopted }
+func (s packStore) adopted() *blocks.AdoptedRepos { return s.Adopted }
 
-func (s packStore) newKeeper(c collector, log *slog.Logger) Keeper {
-	return &packKeeper{collector: c, store: s.Store, log: log,
-		garbage: garbage{table: c.pins.pinner.table}}
+func (s packStore) newMaintainer(c collector, log *slog.Logger) Maintainer {
+	return &packMaintainer{collector: c, store: s.Store, log: log,
+		garbage: garbageTracker{table: c.pins.pinner.table}}
 }

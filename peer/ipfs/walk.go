@@ -29,13 +29,13 @@ const (
 // of them once. That does not count as a use of them.
 type walk struct {
 	local  blockstore.Blockstore
-	marked *reached // nil: the walk only calls each
-	// absent is called for a block that may have links and is not stored, from any goroutine. It
+	marked *markedBlocks // nil: the walk only calls each
+	// onAbsent is called for a block that may have links and is not stored, from any goroutine. It
 	// returns the block, or nil to go on without it. If absent is nil, the roots need not be whole:
 	// the walk goes on without such a block, and takes one that it cannot decode for a leaf.
-	absent func(context.Context, cid.Cid) (block.Block, error)
-	// each is called for every block, maybe more than once. It may be nil.
-	each func(cid.Cid) error
+	onAbsent func(context.Context, cid.Cid) (block.Block, error)
+	// onBlock is called for every block, maybe more than once. It may be nil.
+	onBlock func(cid.Cid) error
 	// onLeaf is called for each leaf of dag-pb that the walk had to read. It may be nil.
 	onLeaf func(hash multihash.Multihash, data []byte) error
 
@@ -50,13 +50,14 @@ func (p *LocalPins) newWalk(ctx context.Context) (*walk, error) {
 			return nil, err
 		}
 	}
-	census, err := p.store.TakeCensus(ctx)
+	snapshot, err := p.store.SnapshotIndex(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the stored blocks: %w", err)
 	}
 	read := p.newVisits()
 	read.AnyVersion = true
-	return &walk{onLeaf: p.store.NoteLeaf, local: p.guard, marked: newReached(census), read: read}, nil
+	return &walk{onLeaf: p.store.NoteLeaf, local: p.guard, marked: newMarkedBlocks(snapshot),
+		read: read}, nil
 }
 
 // EachStored calls visit once for every block in local at or below the roots, and for the missing
@@ -65,7 +66,7 @@ func EachStored(ctx context.Context, local blockstore.Blockstore, roots []cid.Ci
 	visit func(cid.Cid) error) error {
 	visited := dags.Visits{AnyVersion: true}
 	defer visited.Close()
-	w := walk{local: local, read: &dags.Visits{AnyVersion: true}, each: func(c cid.Cid) error {
+	w := walk{local: local, read: &dags.Visits{AnyVersion: true}, onBlock: func(c cid.Cid) error {
 		if first, err := visited.Add(c); !first {
 			return err
 		}
@@ -100,8 +101,8 @@ func (w *walk) mark(c cid.Cid) (leaf bool, err error) {
 	if w.marked != nil {
 		leaf = w.marked.add(c.Hash())
 	}
-	if w.each != nil {
-		err = w.each(c)
+	if w.onBlock != nil {
+		err = w.onBlock(c)
 	}
 	return leaf, err
 }
@@ -121,7 +122,7 @@ func (w *walk) reach(c cid.Cid) error {
 
 // finish marks the blocks below the roots so far. It works depth first, so that few blocks wait.
 func (w *walk) finish(ctx context.Context) error {
-	ctx = blocks.ForVisitor(ctx)
+	ctx = blocks.CacheOnly(ctx)
 	for len(w.unread) > 0 && ctx.Err() == nil {
 		rest := max(0, len(w.unread)-walkReaders)
 		some := slices.Clone(w.unread[rest:])
@@ -161,14 +162,14 @@ func (w *walk) readAll(ctx context.Context, some []cid.Cid) (all []linksRead) {
 }
 
 func (w *walk) linksOf(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
-	whole := w.absent != nil
+	whole := w.onAbsent != nil
 	if !whole && verifcid.ValidateCid(verifcid.DefaultAllowlist, c) != nil { // no store takes it
 		return nil, nil
 	}
 	b, err := w.local.Get(ctx, c)
 	if ipld.IsNotFound(err) {
 		if b, err = nil, nil; whole {
-			b, err = w.absent(ctx, c)
+			b, err = w.onAbsent(ctx, c)
 		}
 	}
 	if err != nil {

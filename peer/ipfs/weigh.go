@@ -11,14 +11,16 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// trustedLink is the largest size in a link that Weigh does not check. It includes every leaf.
-const trustedLink = 2 << 20
+// maxTrustedLinkSize is the largest size in a link that Weigh does not check. It includes every
+// leaf.
+const maxTrustedLinkSize = 2 << 20
 
-// Weigh estimates the bytes of a pin's distinct blocks; 0: unknown, because blocks are not local.
-// Unlike Size it reads no leaves, and believes the links to small parts. Those may be wrong, so the
-// result serves for choosing holders, but not for quotas.
-func (p *LocalPins) Weigh(ctx context.Context, pin clusterapi.Pin) (bytes uint64, err error) {
-	ctx = blocks.ForVisitor(ctx) // a cached block stays cached
+// EstimateSize estimates the bytes of a pin's distinct blocks; 0: unknown, because blocks are not
+// local. Unlike Size it reads no leaves, and believes the links to small parts. Those may be wrong,
+// so the result serves for choosing holders, but not for quotas.
+func (p *LocalPins) EstimateSize(ctx context.Context,
+	pin clusterapi.Pin) (bytes uint64, err error) {
+	ctx = blocks.CacheOnly(ctx) // a cached block stays cached
 	visits := p.newVisits()
 	defer visits.Close()
 	visits.AnyVersion = true
@@ -34,7 +36,7 @@ func (p *LocalPins) Weigh(ctx context.Context, pin clusterapi.Pin) (bytes uint64
 		}
 		bytes += uint64(len(node.RawData()))
 		for _, link := range node.Links() {
-			if link.Size == 0 || link.Size > trustedLink {
+			if link.Size == 0 || link.Size > maxTrustedLinkSize {
 				large = append(large, link.Cid)
 			} else if added, err := visits.Add(link.Cid); err != nil {
 				return nil, err

@@ -41,7 +41,8 @@ func TestWeigh(t *testing.T) {
 		"an absent root":         {leaf, clusterapi.PinModeRecursive, 0},
 		"an absent large branch": {partial, clusterapi.PinModeRecursive, 0},
 	} {
-		if got, err := pins.Weigh(t.Context(), pinOf(c.root, c.mode)); got != c.want || err != nil {
+		if got, err := pins.EstimateSize(t.Context(), pinOf(c.root, c.mode)); got != c.want ||
+			err != nil {
 			t.Errorf("%s: got %d, %v, want %d", name, got, err, c.want)
 		}
 	}

@@ -50,7 +50,7 @@ func newLinks(node *core.IpfsNode, h host.Host) (*links, error) {
 	if err != nil {
 		return nil, err
 	}
-	blocks.UseFallback(h)
+	blocks.UseFallbackHost(h)
 	return &links{node: node, blocks: blocks, private: h, processes: make(map[peer.ID]string),
 		banned: make(map[peer.ID]bool), failingSince: make(map[peer.ID]time.Time)}, nil
 }

@@ -212,7 +212,7 @@ func (ga *gatherer) fetchMissing(ctx context.Context, payer consensus.Owner, pin
 	whole, err := ga.node.Has(ctx, pin)
 	// A raw CID is a single block, which needs no fetch session.
 	if !whole && err == nil && pin.Cid.Type() == cid.Raw {
-		whole, err = ga.node.Whole(ctx, pin)
+		whole, err = ga.node.IsSingleStoredBlock(ctx, pin)
 	}
 	if whole || err != nil {
 		return err

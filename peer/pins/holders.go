@@ -225,7 +225,7 @@ func (a *Allocator) weigh(ctx context.Context, w Write, pin clusterapi.Pin) (uin
 	if size, measured := w.gathered.lentSize(pin); measured {
 		return max(1, size.Bytes), nil
 	}
-	return a.node.Weigh(ctx, pin)
+	return a.node.EstimateSize(ctx, pin)
 }
 
 // sizeOnAnyHolder returns the bytes of a pin, or 0 if no connected holder has all its blocks.

@@ -103,7 +103,7 @@ func (s *lentSpace) measure(ctx context.Context, pin clusterapi.Pin,
 		size.Estimated = err == nil && still == base
 	}
 	if size.Estimated {
-		size.Bytes, err = node.Weigh(ctx, pin)
+		size.Bytes, err = node.EstimateSize(ctx, pin)
 		whole = size.Bytes > 0
 	} else {
 		size.Bytes, whole, err = node.Size(ctx, pin, 0)

@@ -252,7 +252,7 @@ func (r *Restore) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.En
 		entry.Pin.Allocations = current.Allocations
 	}
 	if entry.Bytes == 0 {
-		if entry.Bytes, err = r.allocator.node.Weigh(ctx, entry.Pin); err != nil {
+		if entry.Bytes, err = r.allocator.node.EstimateSize(ctx, entry.Pin); err != nil {
 			return nil, err
 		}
 	}

@@ -70,12 +70,13 @@ func (p *Pinset) StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error) 
 // a root. It removes the needed blocks from the set of strays. The pin's holders fetch these blocks
 // before Supply returns, because a garbage collection would remove them from a peer that is not a
 // holder.
-func (p *Pinset) Supply(ctx context.Context, root cid.Cid, from *carfile.Strays) (bool, error) {
+func (p *Pinset) Supply(ctx context.Context, root cid.Cid, from *carfile.Orphans) (bool, error) {
 	var reached []cid.Cid
-	needs, err := from.Reach(ctx, root, func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
-		reached = append(reached, c)
-		return p.StoredLinks(ctx, c)
-	})
+	needs, err := from.MarkReachable(ctx, root,
+		func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+			reached = append(reached, c)
+			return p.StoredLinks(ctx, c)
+		})
 	if err != nil || !needs {
 		return false, err
 	}

@@ -144,7 +144,7 @@ func (u *uploadSession) storeCAR(ctx context.Context, name string,
 // earlier pin keep.
 func (u *uploadSession) checkStrays(ctx context.Context, added []api.Added) error {
 	for _, o := range added {
-		if _, err := u.strays.Reach(ctx, o.Cid.Cid, u.cluster.StoredLinks); err != nil {
+		if _, err := u.strays.MarkReachable(ctx, o.Cid.Cid, u.cluster.StoredLinks); err != nil {
 			return err
 		}
 	}
@@ -153,7 +153,7 @@ func (u *uploadSession) checkStrays(ctx context.Context, added []api.Added) erro
 			return err
 		}
 	}
-	if left := u.strays.Left(ctx, u.cluster.StoredLinks); len(left) > 0 {
+	if left := u.strays.Remaining(ctx, u.cluster.StoredLinks); len(left) > 0 {
 		return badRequest("the CAR file %s: %w; upload it together with the file that has the root, "+
 			"or with no-pin=true and pin the root afterwards", left[0].File, left[0])
 	}

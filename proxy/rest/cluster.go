@@ -49,7 +49,7 @@ type Cluster interface {
 	Whole(ctx context.Context, w pins.Write, c clusterapi.Cid) (bool, error)
 	Unheld(ctx context.Context) ([]cid.Cid, error)
 	StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error)
-	Supply(ctx context.Context, root cid.Cid, from *carfile.Strays) (bool, error)
+	Supply(ctx context.Context, root cid.Cid, from *carfile.Orphans) (bool, error)
 	PinUploaded(ctx context.Context, w pins.Write, c clusterapi.Cid, o clusterapi.PinOptions,
 		holders []peer.ID) (
 		await func(context.Context) error, err error)

@@ -142,7 +142,7 @@ func (f *fakeCluster) Whole(_ context.Context, _ pins.Write, c clusterapi.Cid) (
 func (f *fakeCluster) Unheld(context.Context) ([]cid.Cid, error) { return nil, nil }
 
 // Supply implements Cluster.
-func (f *fakeCluster) Supply(context.Context, cid.Cid, *carfile.Strays) (bool, error) {
+func (f *fakeCluster) Supply(context.Context, cid.Cid, *carfile.Orphans) (bool, error) {
 	return false, nil
 }
 

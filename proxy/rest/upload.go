@@ -44,9 +44,9 @@ type uploadSession struct {
 	roots  []clusterapi.Cid
 	names  map[clusterapi.Cid]string // of the roots
 
-	strays   carfile.Strays // the blocks of CAR files without a root
-	unheld   []cid.Cid      // the pins that lacked blocks before the first such file
-	rootless []api.Added    // those files
+	strays   carfile.Orphans // the blocks of CAR files without a root
+	unheld   []cid.Cid       // the pins that lacked blocks before the first such file
+	rootless []api.Added     // those files
 }
 
 // newUpload parses the options of an upload and chooses its holders.

@@ -88,7 +88,7 @@ func (s addStore) PutMany(ctx context.Context, all []blocks.Block) error {
 // recentBlocks has the CIDs of the latest blocks that an add has stored under its pin lock.
 type recentBlocks struct {
 	blockstore.GCLocker
-	dags.Recent
+	dags.RecentCIDs
 }
 
 // PinLock implements blockstore.GCLocker. An add locks once for each argument. The lock does not

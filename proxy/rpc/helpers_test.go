@@ -180,7 +180,7 @@ func newNode(t testing.TB,
 	dir = filepath.Join(t.TempDir(), "ipfs")
 	node, err := ipfs.Open(context.Background(), ipfs.Options{
 		Dir: dir, CloseTimeout: 10 * time.Second,
-		Arrange: func(conf *kuboconfig.Config) (map[string]any, error) {
+		BuildConfig: func(conf *kuboconfig.Config) (map[string]any, error) {
 			conf.Addresses.Swarm = []string{"/ip4/127.0.0.1/tcp/0"}
 			for _, change := range configure {
 				change(conf)

@@ -82,7 +82,7 @@ func New(o Options) (*API, error) {
 		if err != nil {
 			return nil, fmt.Errorf("serve RPC API: %w", err)
 		}
-		*on.handler = withContextIf(ipfsblocks.ForVisitor, removesBlocks, commands)
+		*on.handler = withContextIf(ipfsblocks.CacheOnly, removesBlocks, commands)
 	}
 	own = withKeys(kubo, nodes, o.Keys, own)
 	files := &filesAPI{files: o.Files, kubo: kubo, node: nodes.own, all: nodes.cluster}

@@ -108,7 +108,7 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 
 // Collect implements Collector.
 func (r *rpcRig) Collect(ctx context.Context, removed func(cid.Cid) error) error {
-	return ipfs.NewKeeper(r.node, r.pins, slog.New(slog.DiscardHandler)).Collect(ctx,
+	return ipfs.NewMaintainer(r.node, r.pins, slog.New(slog.DiscardHandler)).Collect(ctx,
 		func(c cid.Cid, _ int) error { return removed(c) })
 }
 

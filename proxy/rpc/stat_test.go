@@ -52,7 +52,7 @@ func TestStatMeasuresTheCluster(t *testing.T) {
 	rigs := newRPCRigs(t, 3)
 	const limit = 100 << 20
 	for _, r := range rigs {
-		ipfs.NewKeeper(r.node, r.pins, r.options.Logger).Limit(blocks.Limits{Max: limit})
+		ipfs.NewMaintainer(r.node, r.pins, r.options.Logger).Limit(blocks.Limits{Max: limit})
 	}
 	large := strings.Repeat("on the last", 1<<15)
 	everywhere, first, last := branch(t, "everywhere"), branch(t, "on the first"), branch(t, large)

@@ -140,7 +140,7 @@ func (to sink) machine(s peer.Stats) {
 		"Largest allowed size of the repository.")
 	to.gauge("underlay_blocks_cached_bytes", float64(s.Space.Cached),
 		"Size of the blocks that are only cached for the gateway.")
-	to.gauge("underlay_blocks_room_bytes", float64(s.Space.Room), "Space left for pins and files.")
+	to.gauge("underlay_blocks_room_bytes", float64(s.Space.Free), "Space left for pins and files.")
 	to.gauge("underlay_blocks_missing", float64(s.Space.Missing),
 		"Damaged or lost blocks that are not repaired yet.")
 	to.counter("underlay_blocks_damaged_total", float64(s.Space.Damaged),

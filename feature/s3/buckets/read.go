@@ -67,7 +67,7 @@ func (b *Bucket) newReader(ctx context.Context, from, length int64,
 // come before the response begins. Fetched blocks are only cached, so even a peer without room can
 // serve them.
 func (b *Bucket) Open(ctx context.Context, c Content, from, length int64) (io.ReadCloser, error) {
-	r, err := b.newReader(blocks.ForVisitor(ctx), from, length, c)
+	r, err := b.newReader(blocks.CacheOnly(ctx), from, length, c)
 	if err != nil {
 		return nil, err
 	}

@@ -25,14 +25,14 @@ const keyBlock = 'b'
 
 // The first byte of an entry is its kind.
 const (
-	entryContent = 0 // then the content
-	entryPlace   = 1 // then file (4 bytes), offset (8), length (4), all big endian
+	entryContent  = 0 // then the content
+	entryLocation = 1 // then file (4 bytes), offset (8), length (4), all big endian
 )
 
 var errCorrupt = errors.New("malformed entry in the index of earlier blocks")
 
-// place is where a large block is; its length is never 0.
-type place struct {
+// location is where a large block is; its length is never 0.
+type location struct {
 	file   uint32
 	offset int64
 	length uint32
@@ -41,7 +41,7 @@ type place struct {
 // entry is a small block's content or a large block's place.
 type entry struct {
 	content []byte
-	at      place
+	at      location
 }
 
 func (e entry) size() int { return len(e.content) + int(e.at.length) }
@@ -53,8 +53,8 @@ func decodeEntry(raw []byte) (entry, error) {
 	switch {
 	case len(raw) > 0 && raw[0] == entryContent:
 		return entry{content: raw[1:]}, nil
-	case len(raw) == 17 && raw[0] == entryPlace:
-		return entry{at: place{
+	case len(raw) == 17 && raw[0] == entryLocation:
+		return entry{at: location{
 			file: binary.BigEndian.Uint32(raw[1:]), offset: int64(binary.BigEndian.Uint64(raw[5:])),
 			length: binary.BigEndian.Uint32(raw[13:]),
 		}}, nil

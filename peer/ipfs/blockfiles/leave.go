@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// leftSuffix marks an emptied directory that is being removed.
-const leftSuffix = ".moved"
+// movedSuffix marks an emptied directory that is being removed.
+const movedSuffix = ".moved"
 
 // dirs returns a store's directories in a repository. The one with the index comes last, because
 // block files left without an index would be an error.
@@ -19,7 +19,7 @@ func dirs(repo string) []string {
 // Exists reports whether a repository has blocks in this format.
 func Exists(repo string) (bool, error) {
 	for _, dir := range dirs(repo) {
-		if err := os.RemoveAll(dir + leftSuffix); err != nil {
+		if err := os.RemoveAll(dir + movedSuffix); err != nil {
 			return false, err
 		}
 		_, err := os.Lstat(dir)
@@ -36,12 +36,12 @@ func (s *store) Remove() error {
 	err := s.Close()
 	for _, dir := range dirs(s.dir) {
 		if err == nil {
-			err = os.Rename(dir, dir+leftSuffix)
+			err = os.Rename(dir, dir+movedSuffix)
 		}
 		if errors.Is(err, fs.ErrNotExist) {
 			err = nil
 		}
-		err = errors.Join(err, os.RemoveAll(dir+leftSuffix))
+		err = errors.Join(err, os.RemoveAll(dir+movedSuffix))
 	}
 	return err
 }

@@ -30,8 +30,8 @@ type Migration struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
-	// oneBlock is held while a block is migrated or deleted, so that no deleted block returns.
-	oneBlock sync.Mutex
+	// blockMu is held while a block is migrated or deleted, so that no deleted block returns.
+	blockMu sync.Mutex
 
 	empty atomic.Bool // all blocks are migrated
 }
@@ -65,8 +65,8 @@ func (s *Migration) Close() error {
 	return s.from.Close()
 }
 
-// Any reports whether blocks are left.
-func (s *Migration) Any() bool { return s != nil && !s.empty.Load() }
+// Active reports whether blocks are left.
+func (s *Migration) Active() bool { return s != nil && !s.empty.Load() }
 
 // Get returns a block after checking its hash, because the earlier formats have no checksums.
 func (s *Migration) Get(hash multihash.Multihash) ([]byte, error) {
@@ -84,11 +84,11 @@ func (s *Migration) Size(hash multihash.Multihash) (int, error) {
 
 // Remove deletes a block here and in the packs.
 func (s *Migration) Remove(hash multihash.Multihash, packed func(multihash.Multihash) error) error {
-	if !s.Any() {
+	if !s.Active() {
 		return packed(hash)
 	}
-	s.oneBlock.Lock()
-	defer s.oneBlock.Unlock()
+	s.blockMu.Lock()
+	defer s.blockMu.Unlock()
 	return errors.Join(s.from.Delete(context.Background(), dshelp.MultihashToDsKey(hash)),
 		packed(hash))
 }
@@ -100,7 +100,7 @@ func (s *Migration) Each(ctx context.Context, f func(key datastore.Key, size int
 
 // Usage returns the disk usage in bytes.
 func (s *Migration) Usage(ctx context.Context) (uint64, error) {
-	if !s.Any() {
+	if !s.Active() {
 		return 0, nil
 	}
 	return s.from.DiskUsage(ctx)
@@ -178,8 +178,8 @@ func (s *Migration) migrateOne(ctx context.Context, pace *rate.Limiter, key data
 
 // copyOne copies a block into a pack and returns its size.
 func (s *Migration) copyOne(hash multihash.Multihash) (size int, err error) {
-	s.oneBlock.Lock()
-	defer s.oneBlock.Unlock()
+	s.blockMu.Lock()
+	defer s.blockMu.Unlock()
 	if _, err := s.Size(hash); errors.Is(err, datastore.ErrNotFound) {
 		return 0, nil
 	}

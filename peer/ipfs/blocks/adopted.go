@@ -28,19 +28,19 @@ import (
 // adoptedFile has a JSON array with the directories of the adopted repositories.
 const adoptedFile = "adopted.json"
 
-// Adopted is the read-only tier below the packs: repositories of kubo. Their blocks take none of
-// the store's space, and are neither listed nor collected. Only one goroutine at a time may call
+// AdoptedRepos is the read-only tier below the packs: repositories of kubo. Their blocks take none
+// of the store's space, and are neither listed nor collected. Only one goroutine at a time may call
 // Add and Release, or use a repository.
-type Adopted struct {
-	file string
-	to   *packs.Store
-	log  *slog.Logger
+type AdoptedRepos struct {
+	file  string
+	packs *packs.Store
+	log   *slog.Logger
 
-	used    atomic.Bool // there has been a repository since the start
-	lost    atomic.Bool // pinned blocks may have been lost with one
-	damaged sync.Map    // set of damaged blocks, keyed by copyIn
-	away    sync.Map    // set of the directories that have vanished
-	// unreadable is the set of blocks whose last read has failed, keyed by copyIn. The empty hash
+	used     atomic.Bool // there has been a repository since the start
+	lost     atomic.Bool // pinned blocks may have been lost with one
+	damaged  sync.Map    // set of damaged blocks, keyed by repoBlock
+	vanished sync.Map    // set of the directories that have vanished
+	// unreadable is the set of blocks whose last read has failed, keyed by repoBlock. The empty hash
 	// stands for all blocks of a repository that could not even be looked up.
 	unreadable sync.Map
 
@@ -48,12 +48,12 @@ type Adopted struct {
 	repos map[string]*kuborepo.Repo // by directory; nil: it could not be opened
 }
 
-// copyIn is the copy of a block in one repository.
-type copyIn struct{ dir, hash string }
+// repoBlock is the copy of a block in one repository.
+type repoBlock struct{ dir, hash string }
 
 // openAdopted skips repositories that it cannot open. Other members have their pins.
-func openAdopted(o Options, to *packs.Store) *Adopted {
-	a := &Adopted{file: filepath.Join(o.Repo, adoptedFile), to: to, log: o.Logger,
+func openAdopted(o Options, to *packs.Store) *AdoptedRepos {
+	a := &AdoptedRepos{file: filepath.Join(o.Repo, adoptedFile), packs: to, log: o.Logger,
 		repos: make(map[string]*kuborepo.Repo)}
 	var dirs []string
 	raw, err := os.ReadFile(a.file)
@@ -74,33 +74,33 @@ func openAdopted(o Options, to *packs.Store) *Adopted {
 		_, _ = a.get(b.Hash) // records a damaged copy again after a restart
 	}
 	if err != nil {
-		a.lose()
+		a.markLost()
 		a.log.Error("an adopted repository is unreadable; adopt it again, or release it", "list", a.file,
 			"error", err)
 	}
 	return a
 }
 
-// lose records that a repository is gone with its blocks.
-func (a *Adopted) lose() {
+// markLost records that a repository is gone with its blocks.
+func (a *AdoptedRepos) markLost() {
 	a.lost.Store(true)
-	a.to.NoteLoss()
+	a.packs.NoteLoss()
 }
 
 // noteOnce counts a loss if a key is new in a set.
-func (a *Adopted) noteOnce(set *sync.Map, key any) {
+func (a *AdoptedRepos) noteOnce(set *sync.Map, key any) {
 	if _, known := set.LoadOrStore(key, true); !known {
-		a.to.NoteLoss()
+		a.packs.NoteLoss()
 	}
 }
 
 // present reports whether a repository is in its place. Each absence is one loss.
-func (a *Adopted) present(dir string) bool {
+func (a *AdoptedRepos) present(dir string) bool {
 	if !kuborepo.Is(dir) {
-		a.noteOnce(&a.away, dir)
+		a.noteOnce(&a.vanished, dir)
 		return false
 	}
-	a.away.Delete(dir)
+	a.vanished.Delete(dir)
 	return true
 }
 
@@ -118,7 +118,7 @@ func (s *Store) FindLost() error {
 	return s.Store.FindLost()
 }
 
-func (a *Adopted) close() (err error) {
+func (a *AdoptedRepos) close() (err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, repo := range a.repos {
@@ -131,7 +131,7 @@ func (a *Adopted) close() (err error) {
 }
 
 // Repo reports whether a directory is adopted, and returns its repository if that is open.
-func (a *Adopted) Repo(dir string) (repo *kuborepo.Repo, adopted bool) {
+func (a *AdoptedRepos) Repo(dir string) (repo *kuborepo.Repo, adopted bool) {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
 	repo, adopted = a.repos[dir]
@@ -139,12 +139,12 @@ func (a *Adopted) Repo(dir string) (repo *kuborepo.Repo, adopted bool) {
 }
 
 // Add serves the blocks of a repository, now and after restarts. The store takes ownership of it.
-func (a *Adopted) Add(repo *kuborepo.Repo) error {
+func (a *AdoptedRepos) Add(repo *kuborepo.Repo) error {
 	a.used.Store(true)
 	return a.change(func(repos map[string]*kuborepo.Repo) { repos[repo.Dir] = repo })
 }
 
-func (a *Adopted) change(edit func(map[string]*kuborepo.Repo)) error {
+func (a *AdoptedRepos) change(edit func(map[string]*kuborepo.Repo)) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	next := maps.Clone(a.repos)
@@ -160,13 +160,13 @@ func (a *Adopted) change(edit func(map[string]*kuborepo.Repo)) error {
 // Release copies the blocks of a repository into packs, and then stops using it. It calls copied
 // with the size of each block, and damaged for each skipped one. A second call resumes where the
 // first one stopped. A repository that is gone is only forgotten.
-func (a *Adopted) Release(ctx context.Context, dir string, copied func(bytes int),
+func (a *AdoptedRepos) Release(ctx context.Context, dir string, copied func(bytes int),
 	damaged func(multihash.Multihash)) error {
 	repo, _ := a.Repo(dir)
 	if repo == nil || !kuborepo.Is(dir) {
-		defer a.lose()
+		defer a.markLost()
 	} else if err := repo.Each(ctx, func(hash multihash.Multihash) error {
-		if _, err := a.to.Size(packs.Kept, hash); !errors.Is(err, packs.ErrNotFound) {
+		if _, err := a.packs.Size(packs.Kept, hash); !errors.Is(err, packs.ErrNotFound) {
 			return err
 		}
 		data, err := a.read(repo, hash)
@@ -178,11 +178,11 @@ func (a *Adopted) Release(ctx context.Context, dir string, copied func(bytes int
 			return err
 		}
 		copied(len(data))
-		return a.to.Put(packs.Kept, packs.Block{Hash: hash, Codec: cid.Raw, Data: data})
+		return a.packs.Put(packs.Kept, packs.Block{Hash: hash, Codec: cid.Raw, Data: data})
 	}); err != nil {
 		return fmt.Errorf("copy the blocks of %s: %w", dir, err)
 	}
-	if err := a.to.Sync(); err != nil {
+	if err := a.packs.Sync(); err != nil {
 		return err
 	}
 	err := a.change(func(repos map[string]*kuborepo.Repo) { delete(repos, dir) })
@@ -193,28 +193,30 @@ func (a *Adopted) Release(ctx context.Context, dir string, copied func(bytes int
 }
 
 // read returns a block after checking its hash. A damaged one is recorded as missing.
-func (a *Adopted) read(repo *kuborepo.Repo, hash multihash.Multihash) ([]byte, error) {
+func (a *AdoptedRepos) read(repo *kuborepo.Repo, hash multihash.Multihash) ([]byte, error) {
 	data, err := repo.Get(hash)
 	if err == nil {
-		a.unreadable.Delete(copyIn{repo.Dir, string(hash)})
+		a.unreadable.Delete(repoBlock{repo.Dir, string(hash)})
 	}
 	if err != nil || blockfiles.Check(hash, data) == nil {
 		return data, err
 	}
-	a.damaged.Store(copyIn{repo.Dir, string(hash)}, true)
-	a.to.NoteLoss()
+	a.damaged.Store(repoBlock{repo.Dir, string(hash)}, true)
+	a.packs.NoteLoss()
 	a.log.Warn("an adopted block is damaged", "repository", repo.Dir, "block", hash.B58String())
-	if err := a.to.MarkMissing(cid.Raw, hash); err != nil {
+	if err := a.packs.MarkMissing(cid.Raw, hash); err != nil {
 		return nil, err
 	}
 	return nil, datastore.ErrNotFound
 }
 
-func (a *Adopted) get(hash multihash.Multihash) ([]byte, error) { return inAny(a, hash, a.read) }
+func (a *AdoptedRepos) get(hash multihash.Multihash) ([]byte, error) {
+	return readFromAny(a, hash, a.read)
+}
 
-func (a *Adopted) size(hash multihash.Multihash) (int, error) {
-	return inAny(a, hash, func(repo *kuborepo.Repo, hash multihash.Multihash) (int, error) {
-		if _, failed := a.unreadable.Load(copyIn{repo.Dir, string(hash)}); failed {
+func (a *AdoptedRepos) size(hash multihash.Multihash) (int, error) {
+	return readFromAny(a, hash, func(repo *kuborepo.Repo, hash multihash.Multihash) (int, error) {
+		if _, failed := a.unreadable.Load(repoBlock{repo.Dir, string(hash)}); failed {
 			data, err := a.read(repo, hash)
 			return len(data), err
 		}
@@ -222,26 +224,26 @@ func (a *Adopted) size(hash multihash.Multihash) (int, error) {
 	})
 }
 
-// inAny asks one repository after the other. An unreadable block counts as absent, so that another
-// member can send it.
-func inAny[T any](a *Adopted, hash multihash.Multihash,
-	ask func(*kuborepo.Repo, multihash.Multihash) (T, error)) (none T, _ error) {
+// readFromAny asks one repository after the other. An unreadable block counts as absent, so that
+// another member can send it.
+func readFromAny[T any](a *AdoptedRepos, hash multihash.Multihash,
+	read func(*kuborepo.Repo, multihash.Multihash) (T, error)) (none T, _ error) {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
 	for dir, repo := range a.repos {
-		if _, bad := a.damaged.Load(copyIn{dir, string(hash)}); bad || repo == nil {
+		if _, bad := a.damaged.Load(repoBlock{dir, string(hash)}); bad || repo == nil {
 			continue
 		}
-		if _, away := a.away.Load(dir); away && !a.present(dir) { // its open files may still answer
+		if _, away := a.vanished.Load(dir); away && !a.present(dir) { // its open files may still answer
 			continue
 		}
-		v, err := ask(repo, hash)
+		v, err := read(repo, hash)
 		if err == nil {
 			return v, nil
 		}
 		if !errors.Is(err, datastore.ErrNotFound) {
 			a.log.Warn("cannot read an adopted block", "repository", dir, "error", err)
-			failed := copyIn{dir: dir}
+			failed := repoBlock{dir: dir}
 			if _, err := repo.Size(hash); err == nil { // otherwise each new block would be a loss
 				failed.hash = string(hash)
 			}
@@ -252,11 +254,11 @@ func inAny[T any](a *Adopted, hash multihash.Multihash,
 }
 
 // refuseDelete returns an error for a block that only an adopted repository has.
-func (a *Adopted) refuseDelete(hash multihash.Multihash) error {
+func (a *AdoptedRepos) refuseDelete(hash multihash.Multihash) error {
 	if _, err := a.size(hash); err != nil {
 		return nil
 	}
-	if _, err := a.to.Size(packs.Cached, hash); err == nil {
+	if _, err := a.packs.Size(packs.Cached, hash); err == nil {
 		return nil
 	}
 	return errors.New("the block is in an adopted repository; release that, or deny the content")

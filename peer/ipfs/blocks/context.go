@@ -21,20 +21,20 @@ type callOptions struct {
 	codec       uint64 // of the blocks, if hasCodec is set; otherwise they are raw
 	unusedSince uint32 // a generation, if ifUnused is set
 
-	hasCodec, ifUnused                         bool
-	visitor, reader, noWait, overdraft, copies bool
+	hasCodec, ifUnused                           bool
+	cacheOnly, reader, noWait, overshoot, copies bool
 }
 
 func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }
 
-// ForVisitor marks reads and writes for clients that only read, such as the gateway's visitors and
+// CacheOnly marks reads and writes for clients that only read, such as the gateway's visitors and
 // other nodes. Blocks that are stored for them are only cached.
-func ForVisitor(ctx context.Context) context.Context {
-	return callopts.With(ctx, func(o *callOptions) { o.visitor = true })
+func CacheOnly(ctx context.Context) context.Context {
+	return callopts.With(ctx, func(o *callOptions) { o.cacheOnly = true })
 }
 
-// OfVisitor reports whether ForVisitor has marked a context.
-func OfVisitor(ctx context.Context) bool { return optionsOf(ctx).visitor }
+// IsCacheOnly reports whether CacheOnly has marked a context.
+func IsCacheOnly(ctx context.Context) bool { return optionsOf(ctx).cacheOnly }
 
 // ForReader marks a request that only reads. Its blocks are kept as usual, but if the store is full
 // they are dropped, and the request continues.
@@ -47,10 +47,10 @@ func WithoutWaiting(ctx context.Context) context.Context {
 	return callopts.With(ctx, func(o *callOptions) { o.noWait = true })
 }
 
-// WithOverdraft marks small writes that are needed to remove content. They may exceed the limits a
+// WithOvershoot marks small writes that are needed to remove content. They may exceed the limits a
 // little, and do not wait for room.
-func WithOverdraft(ctx context.Context) context.Context {
-	return callopts.With(ctx, func(o *callOptions) { o.overdraft, o.noWait = true, true })
+func WithOvershoot(ctx context.Context) context.Context {
+	return callopts.With(ctx, func(o *callOptions) { o.overshoot, o.noWait = true, true })
 }
 
 // IfUnusedSince marks deletions that fail with packs.ErrInUse if the block was needed in the given
@@ -81,7 +81,7 @@ func blockOf(ctx context.Context, hash multihash.Multihash, data []byte) packs.B
 }
 
 func classOf(ctx context.Context) packs.Class {
-	if OfVisitor(ctx) {
+	if IsCacheOnly(ctx) {
 		return packs.Cached
 	}
 	return packs.Kept
@@ -89,17 +89,17 @@ func classOf(ctx context.Context) packs.Class {
 
 // WithCodecs returns a blockstore that passes the codecs of blocks to the store below. A datastore
 // gets only their hashes.
-func WithCodecs(below blockstore.Blockstore) blockstore.Blockstore { return codecs{below} }
+func WithCodecs(below blockstore.Blockstore) blockstore.Blockstore { return codecStore{below} }
 
-type codecs struct{ blockstore.Blockstore }
+type codecStore struct{ blockstore.Blockstore }
 
 // Put implements blockstore.Blockstore.
-func (c codecs) Put(ctx context.Context, b block.Block) error {
+func (c codecStore) Put(ctx context.Context, b block.Block) error {
 	return c.Blockstore.Put(withCodec(ctx, b.Cid().Type()), b)
 }
 
 // PutMany implements blockstore.Blockstore, with one call for each codec.
-func (c codecs) PutMany(ctx context.Context, all []block.Block) error {
+func (c codecStore) PutMany(ctx context.Context, all []block.Block) error {
 	byCodec := make(map[uint64][]block.Block, 2)
 	for _, b := range all {
 		codec := b.Cid().Type()

@@ -4,7 +4,7 @@
 //
 // Promise: the store keeps the promises of package packs, and never exceeds its limits. When space
 // is needed it removes cached blocks, oldest first. A block is cached if it has only been used with
-// ForVisitor contexts.
+// CacheOnly contexts.
 //
 // Start reading at store.go. space.go has the limits on space, limit.go the one on a block, and
 // adopted.go the repositories of kubo. Package blockfiles reads the earlier formats.

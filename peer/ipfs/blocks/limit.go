@@ -27,9 +27,9 @@ func (e TooLargeError) Error() string {
 // HTTPStatus is the status of a response that reports the error.
 func (TooLargeError) HTTPStatus() int { return http.StatusRequestEntityTooLarge }
 
-// Saved is a block from a backup. It is stored whatever its size, because releases before 0.4 have
-// accepted larger blocks than MaxSize.
-type Saved struct{ block.Block }
+// BackupBlock is a block from a backup. It is stored whatever its size, because releases before 0.4
+// have accepted larger blocks than MaxSize.
+type BackupBlock struct{ block.Block }
 
 // CheckSize returns a TooLargeError for a block of more than MaxSize bytes.
 func CheckSize(c cid.Cid, size int) error {
@@ -40,7 +40,7 @@ func CheckSize(c cid.Cid, size int) error {
 }
 
 func checkNew(b block.Block) error {
-	if _, saved := b.(Saved); saved {
+	if _, saved := b.(BackupBlock); saved {
 		return nil
 	}
 	return CheckSize(b.Cid(), len(b.RawData()))
@@ -48,12 +48,12 @@ func checkNew(b block.Block) error {
 
 // WithLimit returns a blockstore that refuses to store blocks that fail CheckSize. It still reads
 // those that are there.
-func WithLimit(below blockstore.Blockstore) blockstore.Blockstore { return limited{below} }
+func WithLimit(below blockstore.Blockstore) blockstore.Blockstore { return sizeLimitStore{below} }
 
-type limited struct{ blockstore.Blockstore }
+type sizeLimitStore struct{ blockstore.Blockstore }
 
 // Put implements blockstore.Blockstore.
-func (l limited) Put(ctx context.Context, b block.Block) error {
+func (l sizeLimitStore) Put(ctx context.Context, b block.Block) error {
 	if err := checkNew(b); err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (l limited) Put(ctx context.Context, b block.Block) error {
 }
 
 // PutMany implements blockstore.Blockstore. It stores none of the blocks if one is too large.
-func (l limited) PutMany(ctx context.Context, all []block.Block) error {
+func (l sizeLimitStore) PutMany(ctx context.Context, all []block.Block) error {
 	for _, b := range all {
 		if err := checkNew(b); err != nil {
 			return err

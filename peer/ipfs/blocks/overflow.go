@@ -24,15 +24,16 @@ type Overflow interface {
 // overflowOf returns the overflow of the write of ctx, or nil. Visitors and readers need none.
 func overflowOf(ctx context.Context) Overflow {
 	o := optionsOf(ctx)
-	if o.write == nil || o.visitor || o.reader {
+	if o.write == nil || o.cacheOnly || o.reader {
 		return nil
 	}
 	return o.write.Overflow()
 }
 
-// putThrough is putHere through the overflow of ctx, if it has one.
-func (s *Store) putThrough(ctx context.Context, class packs.Class, all []packs.Block) (err error) {
-	here := func(ctx context.Context) error { return s.putHere(ctx, class, all...) }
+// putOrOverflow is putLocal through the overflow of ctx, if it has one.
+func (s *Store) putOrOverflow(ctx context.Context, class packs.Class,
+	all []packs.Block) (err error) {
+	here := func(ctx context.Context) error { return s.putLocal(ctx, class, all...) }
 	overflow := overflowOf(ctx)
 	if overflow == nil || class != packs.Kept {
 		return here(ctx)

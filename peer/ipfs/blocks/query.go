@@ -30,15 +30,15 @@ func (s *Store) list(ctx context.Context, q query.Query, send func(query.Result)
 	sendOne := func(key datastore.Key, size int) error {
 		r := query.Result{Entry: query.Entry{Key: key.String(), Size: size}}
 		if !q.KeysOnly {
-			r.Value, r.Error = s.Get(ForVisitor(ctx), datastore.RawKey(r.Key))
+			r.Value, r.Error = s.Get(CacheOnly(ctx), datastore.RawKey(r.Key))
 			if r.Error == datastore.ErrNotFound { // removed meanwhile
 				return nil
 			}
 		}
 		return send(r)
 	}
-	if s.older.Any() {
-		err := s.older.Each(ctx, func(key datastore.Key, size int) error {
+	if s.migration.Active() {
+		err := s.migration.Each(ctx, func(key datastore.Key, size int) error {
 			hash, err := hashOf(key)
 			if err != nil {
 				return err
@@ -48,7 +48,7 @@ func (s *Store) list(ctx context.Context, q query.Query, send func(query.Result)
 			}
 			return sendOne(key, size)
 		})
-		if err != nil && s.older.Any() { // otherwise all have migrated
+		if err != nil && s.migration.Active() { // otherwise all have migrated
 			return err
 		}
 	}

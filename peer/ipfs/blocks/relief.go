@@ -9,12 +9,12 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// reliefTimeout bounds how long a writer waits for room.
-const reliefTimeout = 30 * time.Second
+// spaceTimeout bounds how long a writer waits for room.
+const spaceTimeout = 30 * time.Second
 
-// Relief lets writers on a full store wait for the goroutine that frees space. The zero value is
-// usable, but writers do not wait until Open is called.
-type Relief struct {
+// SpaceWaiters lets writers on a full store wait for the goroutine that frees space. The zero value
+// is usable, but writers do not wait until Open is called.
+type SpaceWaiters struct {
 	mu     sync.Mutex
 	wanted chan struct{} // has a token while a writer waits
 	done   chan struct{} // closed at the end of the next run; nil: no goroutine frees space
@@ -22,11 +22,11 @@ type Relief struct {
 	waiting atomic.Int64 // writers
 }
 
-// Wanted reports whether a writer is waiting.
-func (r *Relief) Wanted() bool { return r.waiting.Load() > 0 }
+// Any reports whether a writer is waiting.
+func (r *SpaceWaiters) Any() bool { return r.waiting.Load() > 0 }
 
 // Open lets writers wait from now on. wanted has a token whenever one does.
-func (r *Relief) Open() (wanted <-chan struct{}) {
+func (r *SpaceWaiters) Open() (wanted <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.wanted = make(chan struct{}, 1)
@@ -34,8 +34,8 @@ func (r *Relief) Open() (wanted <-chan struct{}) {
 	return r.wanted
 }
 
-// Work calls f, and then wakes the writers that were already waiting when it started.
-func (r *Relief) Work(f func() error) error {
+// WakeAfter calls f, and then wakes the writers that were already waiting when it started.
+func (r *SpaceWaiters) WakeAfter(f func() error) error {
 	r.mu.Lock()
 	done := r.done
 	r.done = make(chan struct{})
@@ -45,7 +45,7 @@ func (r *Relief) Work(f func() error) error {
 }
 
 // Close wakes all writers. Later ones do not wait.
-func (r *Relief) Close() {
+func (r *SpaceWaiters) Close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	close(r.done)
@@ -53,7 +53,7 @@ func (r *Relief) Close() {
 }
 
 // await waits for the end of a run that began after the call. It reports whether there was one.
-func (r *Relief) await(ctx context.Context) bool {
+func (r *SpaceWaiters) await(ctx context.Context) bool {
 	r.mu.Lock()
 	wanted := r.wanted
 	done := r.done
@@ -64,7 +64,7 @@ func (r *Relief) await(ctx context.Context) bool {
 	r.waiting.Add(1)
 	defer r.waiting.Add(-1)
 	syncs.Notify(wanted)
-	ctx, cancel := context.WithTimeout(ctx, reliefTimeout)
+	ctx, cancel := context.WithTimeout(ctx, spaceTimeout)
 	defer cancel()
 	select {
 	case <-done:

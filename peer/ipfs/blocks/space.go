@@ -26,8 +26,8 @@ const (
 	minFree = 128 << 20
 	// unsizedMax replaces a share of a volume that reports no size. It is kubo's default limit.
 	unsizedMax = 10_000_000_000
-	// overdraft is how far a full store may grow through WithOverdraft writes.
-	overdraft = 16 << 20
+	// maxOvershoot is how far a full store may grow through WithOvershoot writes.
+	maxOvershoot = 16 << 20
 	// measureEvery is the number of stored bytes between two measurements of the store.
 	measureEvery = 16 << 20
 )
@@ -35,8 +35,8 @@ const (
 const unsizedRemedy = "the volume reports no size, so the peer stores at most 10 GB; set " +
 	"storage.max to a size"
 
-// on returns the limits that apply on a volume.
-func (l Limits) on(volume disk.Space) Limits {
+// forVolume returns the limits that apply on a volume.
+func (l Limits) forVolume(volume disk.Space) Limits {
 	if volume.Unsized {
 		l.Max, l.Share = cmp.Or(l.Max, unsizedMax), 0
 	}
@@ -44,30 +44,30 @@ func (l Limits) on(volume disk.Space) Limits {
 }
 
 // ErrFull reports that the store is full. It is a syscall.ENOSPC too.
-var ErrFull error = full{}
+var ErrFull error = fullError{}
 
-type full struct{}
+type fullError struct{}
 
-func (full) Error() string        { return "there is no room for more blocks" }
-func (full) Is(target error) bool { return target == syscall.ENOSPC }
+func (fullError) Error() string        { return "there is no room for more blocks" }
+func (fullError) Is(target error) bool { return target == syscall.ENOSPC }
 
-// space decides whether blocks may be stored, and removes cached ones to make room.
-type space struct {
+// spaceLimiter decides whether blocks may be stored, and removes cached ones to make room.
+type spaceLimiter struct {
 	dir   string
 	store *packs.Store
 	limit atomic.Pointer[Limits]
 
-	mu    sync.Mutex // held while measuring and freeing space
-	stats packs.Stats
-	spent int64 // bytes admitted since the measurement
+	mu            sync.Mutex // held while measuring and freeing space
+	stats         packs.Stats
+	admittedBytes int64 // bytes admitted since the measurement
 	// ceiling is the size at which the overdraft is used up; 0: it has not begun.
 	ceiling int64
 
 	refused atomic.Bool // kept blocks were refused, and room has been short ever since
 }
 
-func newSpace(o Options) *space {
-	s := &space{dir: filepath.Join(o.Repo, Dir), spent: measureEvery}
+func newSpaceLimiter(o Options) *spaceLimiter {
+	s := &spaceLimiter{dir: filepath.Join(o.Repo, Dir), admittedBytes: measureEvery}
 	s.limit.Store(&o.Limits)
 	return s
 }
@@ -78,8 +78,8 @@ func (s *Store) SetLimits(l Limits) { s.space.limit.Store(&l) }
 // The shares of free space at which removal of unreferenced blocks starts and stops. It stops above
 // the disk alert thresholds, so that those alerts clear too.
 const (
-	lowRoom    = 0.05
-	enoughRoom = 0.25
+	lowFreeShare    = 0.05
+	targetFreeShare = 0.25
 )
 
 // Shortage is the number of bytes of kept blocks that should be removed.
@@ -90,33 +90,34 @@ type Shortage struct {
 
 // Shortage measures the shortage of room.
 func (s *Store) Shortage() (Shortage, error) {
-	room, total, err := s.space.room()
+	free, total, err := s.space.free()
 	if err != nil {
 		return Shortage{}, err
 	}
-	below := func(share float64) int64 { return int64(float64(total)*share) - room }
-	if below(lowRoom) <= 0 {
+	below := func(share float64) int64 { return int64(float64(total)*share) - free }
+	if below(lowFreeShare) <= 0 {
 		s.space.refused.Store(false)
 	}
-	return Shortage{below(lowRoom), below(enoughRoom), room <= 0 || s.space.refused.Load()}, nil
+	return Shortage{below(lowFreeShare), below(targetFreeShare), free <= 0 || s.space.refused.Load()},
+		nil
 }
 
-// Room returns how many bytes of kept blocks could be stored now.
-func (s *Store) Room() (int64, error) {
-	room, _, err := s.space.room()
+// FreeSpace returns how many bytes of kept blocks could be stored now.
+func (s *Store) FreeSpace() (int64, error) {
+	free, _, err := s.space.free()
 	if err != nil {
 		return 0, err
 	}
-	return max(room, 0), nil
+	return max(free, 0), nil
 }
 
-// room returns the free space for kept blocks, which may be negative, and the total space.
-func (s *space) room() (room, total int64, err error) {
+// free returns the free space for kept blocks, which may be negative, and the total space.
+func (s *spaceLimiter) free() (free, total int64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stats = s.store.Stats()
-	s.spent = 0
-	missing, total, err := s.missing(packs.Kept)
+	s.admittedBytes = 0
+	missing, total, err := s.deficit(packs.Kept)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -124,14 +125,14 @@ func (s *space) room() (room, total int64, err error) {
 }
 
 // admit returns nil if there is room for blocks of a class, ErrFull if not.
-func (s *space) admit(class packs.Class, bytes int64) error {
+func (s *spaceLimiter) admit(class packs.Class, bytes int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.spent += bytes
+	s.admittedBytes += bytes
 	exact := false // blocks may have been removed since the measurement
 	for {
-		missing, _, err := s.missing(class)
-		if err != nil || missing <= 0 && (exact || s.spent < measureEvery) {
+		missing, _, err := s.deficit(class)
+		if err != nil || missing <= 0 && (exact || s.admittedBytes < measureEvery) {
 			s.ceiling = 0
 			return err
 		}
@@ -145,7 +146,7 @@ func (s *space) admit(class packs.Class, bytes int64) error {
 				return nil
 			}
 			if freed == 0 {
-				s.spent -= bytes
+				s.admittedBytes -= bytes
 				if class == packs.Kept {
 					s.refused.Store(true)
 				}
@@ -153,34 +154,34 @@ func (s *space) admit(class packs.Class, bytes int64) error {
 			}
 		}
 		s.stats = s.store.Stats()
-		s.spent = bytes
+		s.admittedBytes = bytes
 		exact = true
 	}
 }
 
 // mayEvictLater reports whether kept blocks may exceed the limits by so many bytes while the cache
 // is locked. The first write after that evicts as many cached bytes.
-func (s *space) mayEvictLater(missing int64) bool {
+func (s *spaceLimiter) mayEvictLater(missing int64) bool {
 	volume, err := disk.Measure(s.dir)
-	return err == nil && missing <= s.stats.Cached && volume.Free-s.spent > minFree/4
+	return err == nil && missing <= s.stats.Cached && volume.Free-s.admittedBytes > minFree/4
 }
 
-// mayOverdraw reports whether the overdraft of a full store has room left.
-func (s *space) mayOverdraw() bool {
+// mayOvershoot reports whether the overdraft of a full store has room left.
+func (s *spaceLimiter) mayOvershoot() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	used := s.store.Stats().Used()
-	s.ceiling = cmp.Or(s.ceiling, used+overdraft)
+	s.ceiling = cmp.Or(s.ceiling, used+maxOvershoot)
 	return used < s.ceiling
 }
 
 // remedy names the limit that leaves no room for more bytes, and how to get room.
-func (s *space) remedy(bytes int64) string {
+func (s *spaceLimiter) remedy(bytes int64) string {
 	volume, _ := disk.Measure(s.dir) // the caller has just measured it
 	switch l := s.limit.Load(); {
 	case volume.Unsized && l.Max == 0:
 		return unsizedRemedy
-	case l.Max > 0 && s.stats.Used()+s.spent+bytes > l.Max:
+	case l.Max > 0 && s.stats.Used()+s.admittedBytes+bytes > l.Max:
 		return fmt.Sprintf("storage.max is %s; raise it, or remove pins", human.Size(uint64(l.Max)))
 	case l.Share > 0 && l.Share < 1:
 		return fmt.Sprintf("the peer fills its disk to %.0f%% (storage.max) and leaves at least %s "+
@@ -191,25 +192,25 @@ func (s *space) remedy(bytes int64) string {
 		"it, or remove pins", human.Size(minFree))
 }
 
-// missing returns how many bytes must be freed for the admitted blocks, and the total space.
-func (s *space) missing(class packs.Class) (missing, total int64, err error) {
+// deficit returns how many bytes must be freed for the admitted blocks, and the total space.
+func (s *spaceLimiter) deficit(class packs.Class) (missing, total int64, err error) {
 	volume, err := disk.Measure(s.dir)
 	if err != nil {
 		return 0, 0, err
 	}
-	l := s.limit.Load().on(volume)
+	l := s.limit.Load().forVolume(volume)
 	total = volume.Size
-	reserve := int64(minFree)
+	headroom := int64(minFree)
 	if l.Share > 0 {
-		reserve = max(reserve, int64(float64(total)*(1-l.Share)))
+		headroom = max(headroom, int64(float64(total)*(1-l.Share)))
 	}
-	missing = reserve + s.spent - volume.Free
+	missing = headroom + s.admittedBytes - volume.Free
 	if l.Max > 0 {
-		missing = max(missing, s.stats.Used()+s.spent-l.Max)
+		missing = max(missing, s.stats.Used()+s.admittedBytes-l.Max)
 		total = min(total, l.Max)
 	}
 	if class == packs.Cached && l.Cache > 0 {
-		missing = max(missing, s.stats.Cached+s.spent-l.Cache)
+		missing = max(missing, s.stats.Cached+s.admittedBytes-l.Cache)
 	}
 	return missing, total, nil
 }

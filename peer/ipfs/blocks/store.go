@@ -22,23 +22,23 @@ const Dir = "packs"
 
 // Options configure a Store.
 type Options struct {
-	Repo   string // the node's repository
-	Limits Limits
-	Logger *slog.Logger
-	Work   *disk.IOCounters // may be nil
-	// NoteFailure receives the error and the context of a failed put. May be nil.
-	NoteFailure func(context.Context, error) error
+	Repo       string // the node's repository
+	Limits     Limits
+	Logger     *slog.Logger
+	IOCounters *disk.IOCounters // may be nil
+	// OnPutError receives the error and the context of a failed put. May be nil.
+	OnPutError func(context.Context, error) error
 }
 
 // Store keeps blocks under the keys of kubo's blockstore. Its methods may be called from any
 // goroutine.
 type Store struct {
 	*packs.Store
-	Adopted *Adopted
-	Relief  Relief // for writers of kept blocks
-	space   *space
-	note    func(context.Context, error) error
-	older   *blockfiles.Migration // nil when everything is in packs
+	Adopted    *AdoptedRepos
+	Waiters    SpaceWaiters // for writers of kept blocks
+	space      *spaceLimiter
+	onPutError func(context.Context, error) error
+	migration  *blockfiles.Migration // nil when everything is in packs
 }
 
 var (
@@ -49,10 +49,10 @@ var (
 
 // Open opens the blocks of a repository, and creates missing files.
 func Open(o Options) (*Store, error) {
-	s := &Store{space: newSpace(o), note: o.NoteFailure}
+	s := &Store{space: newSpaceLimiter(o), onPutError: o.OnPutError}
 	var err error
 	s.Store, err = packs.Open(packs.Options{
-		Dir: filepath.Join(o.Repo, Dir), Logger: o.Logger, Room: s.space.admit, Work: o.Work,
+		Dir: filepath.Join(o.Repo, Dir), Logger: o.Logger, Admit: s.space.admit, IOCounters: o.IOCounters,
 	})
 	if err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func Open(o Options) (*Store, error) {
 	if volume, err := disk.Measure(s.space.dir); err == nil && volume.Unsized && o.Limits.Max == 0 {
 		o.Logger.Warn(unsizedRemedy, "directory", s.space.dir)
 	}
-	s.older, err = blockfiles.Migrate(o.Repo, s.Store, o.Logger)
+	s.migration, err = blockfiles.Migrate(o.Repo, s.Store, o.Logger)
 	if err != nil {
 		return nil, errors.Join(err, s.Store.Close())
 	}
@@ -71,7 +71,7 @@ func Open(o Options) (*Store, error) {
 
 // Close syncs and closes the store. It may be called twice.
 func (s *Store) Close() error {
-	return errors.Join(s.older.Close(), s.Adopted.close(), s.Store.Close())
+	return errors.Join(s.migration.Close(), s.Adopted.close(), s.Store.Close())
 }
 
 func hashOf(key datastore.Key) (multihash.Multihash, error) {
@@ -96,8 +96,8 @@ func (s *Store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	get := func(class packs.Class, hash multihash.Multihash) ([]byte, error) {
 		return s.GetInto(buffer, class, hash)
 	}
-	data, err := look(s, hash, func() ([]byte, error) { return inClass(ctx, hash, get) },
-		s.older.Get, s.Adopted.get)
+	data, err := readFromTiers(s, hash, func() ([]byte, error) { return readInClass(ctx, hash, get) },
+		s.migration.Get, s.Adopted.get)
 	if errors.Is(err, datastore.ErrNotFound) {
 		return fromOverflow(ctx, hash)
 	}
@@ -110,8 +110,8 @@ func (s *Store) GetSize(ctx context.Context, key datastore.Key) (int, error) {
 	if err != nil {
 		return -1, err
 	}
-	size, err := look(s, hash, func() (int, error) { return inClass(ctx, hash, s.Size) },
-		s.older.Size, s.Adopted.size)
+	size, err := readFromTiers(s, hash, func() (int, error) { return readInClass(ctx, hash, s.Size) },
+		s.migration.Size, s.Adopted.size)
 	if errors.Is(err, datastore.ErrNotFound) {
 		data, err := fromOverflow(ctx, hash)
 		if err != nil {
@@ -122,9 +122,9 @@ func (s *Store) GetSize(ctx context.Context, key datastore.Key) (int, error) {
 	return size, err
 }
 
-// inClass reads a block in the class of ctx. In a full store, a cached block stays cached for a
+// readInClass reads a block in the class of ctx. In a full store, a cached block stays cached for a
 // reader, and for a request that has an overflow.
-func inClass[T any](ctx context.Context, hash multihash.Multihash,
+func readInClass[T any](ctx context.Context, hash multihash.Multihash,
 	read func(packs.Class, multihash.Multihash) (T, error)) (T, error) {
 	v, err := read(classOf(ctx), hash)
 	if errors.Is(err, syscall.ENOSPC) && (optionsOf(ctx).reader || overflowOf(ctx) != nil) {
@@ -133,14 +133,14 @@ func inClass[T any](ctx context.Context, hash multihash.Multihash,
 	return v, err
 }
 
-// look asks the packs, then the earlier formats and adopted repositories. After each it asks the
-// packs again, because the block may migrate meanwhile.
-func look[T any](s *Store, hash multihash.Multihash, packed func() (T, error),
+// readFromTiers asks the packs, then the earlier formats and adopted repositories. After each it
+// asks the packs again, because the block may migrate meanwhile.
+func readFromTiers[T any](s *Store, hash multihash.Multihash, packed func() (T, error),
 	older, adopted func(multihash.Multihash) (T, error)) (T, error) {
 	v, err := packed()
-	if errors.Is(err, packs.ErrNotFound) && s.older.Any() {
+	if errors.Is(err, packs.ErrNotFound) && s.migration.Active() {
 		v, err = older(hash)
-		if errors.Is(err, datastore.ErrNotFound) || !s.older.Any() {
+		if errors.Is(err, datastore.ErrNotFound) || !s.migration.Active() {
 			v, err = packed()
 		}
 	}
@@ -186,23 +186,23 @@ func (s *Store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 }
 
 func (s *Store) put(ctx context.Context, class packs.Class, all ...packs.Block) error {
-	err := s.putThrough(ctx, class, all)
-	if err != nil && s.note != nil {
-		err = s.note(ctx, err)
+	err := s.putOrOverflow(ctx, class, all)
+	if err != nil && s.onPutError != nil {
+		err = s.onPutError(ctx, err)
 	}
 	return err
 }
 
-func (s *Store) putHere(ctx context.Context, class packs.Class, all ...packs.Block) error {
+func (s *Store) putLocal(ctx context.Context, class packs.Class, all ...packs.Block) error {
 	err := s.Store.Put(class, all...)
-	if errors.Is(err, ErrFull) && optionsOf(ctx).overdraft && s.space.mayOverdraw() {
-		err = s.Store.PutAnyway(class, all...)
+	if errors.Is(err, ErrFull) && optionsOf(ctx).overshoot && s.space.mayOvershoot() {
+		err = s.Store.PutUnchecked(class, all...)
 	}
 	if errors.Is(err, syscall.ENOSPC) {
 		if class == packs.Cached || optionsOf(ctx).reader {
 			return nil
 		}
-		if !optionsOf(ctx).noWait && s.Relief.await(ctx) {
+		if !optionsOf(ctx).noWait && s.Waiters.await(ctx) {
 			err = s.Store.Put(class, all...)
 		}
 	}
@@ -219,11 +219,11 @@ func (s *Store) Delete(ctx context.Context, key datastore.Key) error {
 		return err
 	}
 	if o := optionsOf(ctx); o.ifUnused {
-		return s.older.Remove(hash, func(hash multihash.Multihash) error {
+		return s.migration.Remove(hash, func(hash multihash.Multihash) error {
 			return s.DeleteUnused(hash, o.unusedSince)
 		})
 	}
-	return s.older.Remove(hash, s.Store.Delete)
+	return s.migration.Remove(hash, s.Store.Delete)
 }
 
 // Sync returns when every block that was put before is on the disk.
@@ -238,11 +238,11 @@ func (s *Store) CollectGarbage(ctx context.Context) error {
 }
 
 // Migrating reports whether some blocks are still in an earlier format, which Sweep does not see.
-func (s *Store) Migrating() bool { return s.older.Any() }
+func (s *Store) Migrating() bool { return s.migration.Active() }
 
 // DiskUsage returns how many bytes the blocks take.
 func (s *Store) DiskUsage(ctx context.Context) (uint64, error) {
-	older, err := s.older.Usage(ctx)
+	older, err := s.migration.Usage(ctx)
 	if err != nil {
 		return 0, err
 	}

@@ -56,9 +56,9 @@ func TestPacksOnAnotherVolume(t *testing.T) {
 	if err := os.Symlink(volume, filepath.Join(repo, Dir)); err != nil {
 		t.Fatal(err)
 	}
-	room, err := open(t, repo, Limits{}).Room()
-	if want := max(free(volume)-minFree, 0); err != nil || room < want-minFree || room > want+minFree {
-		t.Errorf("there is room for %d bytes instead of %d, %v", room, want, err)
+	got, err := open(t, repo, Limits{}).FreeSpace()
+	if want := max(free(volume)-minFree, 0); err != nil || got < want-minFree || got > want+minFree {
+		t.Errorf("there is room for %d bytes instead of %d, %v", got, want, err)
 	}
 }
 
@@ -71,7 +71,7 @@ func TestFullStore(t *testing.T) {
 		return s.Put(ctx, key, data)
 	}
 	for i := range 132 { // one pack is evicted, and the next one is left for the kept blocks to evict
-		if err := put(ForVisitor(t.Context()), i); err != nil {
+		if err := put(CacheOnly(t.Context()), i); err != nil {
 			t.Fatalf("cached block %d: %v", i, err)
 		}
 	}
@@ -92,7 +92,7 @@ func TestFullStore(t *testing.T) {
 	if err := put(t.Context(), 1000); err != nil {
 		t.Errorf("put a block that is here: %v", err)
 	}
-	if err := put(ForVisitor(t.Context()), 5000); err != nil {
+	if err := put(CacheOnly(t.Context()), 5000); err != nil {
 		t.Errorf("cached block in a full store: %v", err)
 	}
 	for i := range kept - 1 {
@@ -103,20 +103,20 @@ func TestFullStore(t *testing.T) {
 	}
 }
 
-// overflowing is a write with an overflow that must not be used.
-type overflowing struct{ Write }
+// overflowWrite is a write with an overflow that must not be used.
+type overflowWrite struct{ Write }
 
-func (overflowing) Overflow() Overflow { return struct{ Overflow }{} }
+func (overflowWrite) Overflow() Overflow { return struct{ Overflow }{} }
 
 // A write must not skip a block that a full store cannot take out of its cache.
 func TestCachedBlockOfAFullStoreIsAbsentForAWrite(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir, Limits{})
 	key, data := content(t, 1, 1000)
-	testkit.Must(t, s.Put(ForVisitor(t.Context()), key, data))
+	testkit.Must(t, s.Put(CacheOnly(t.Context()), key, data))
 	testkit.Must(t, s.Close())
 	s = open(t, dir, Limits{Max: 1}) // its cache is locked, so the block stays
-	write := WithWrite(t.Context(), overflowing{})
+	write := WithWrite(t.Context(), overflowWrite{})
 	if has, err := s.Has(write, key); has || err != nil {
 		t.Errorf("the write finds the block: %t, %v", has, err)
 	}

@@ -5,7 +5,7 @@
 // after the last block are padding, as in the pieces of Filecoin.
 //
 // Not promised: that a file has a root, a block, or all blocks of its roots. Each caller has its
-// own rules for that. [Strays] finds the blocks that no root keeps.
+// own rules for that. [Orphans] finds the blocks that no root keeps.
 //
 // Start with [Open], and then call [File.Import].
 package carfile

@@ -17,24 +17,24 @@ import (
 // Links returns the links of a stored block. It must not fetch the block.
 type Links func(context.Context, cid.Cid) ([]cid.Cid, error)
 
-// Strays tracks the blocks of files without a root. Such a file is either a shard of a DAG whose
+// Orphans tracks the blocks of files without a root. Such a file is either a shard of a DAG whose
 // root is named elsewhere, or its content is lost at the next garbage collection. Add all blocks,
 // call Reach for each root that is kept, and then Left. The zero value is ready, and any goroutine
 // may use it.
-type Strays struct {
+type Orphans struct {
 	mu      sync.Mutex
-	blocks  map[string]stray // by hash, as in the store
-	visited map[cid.Cid]bool // by all calls of Reach
+	blocks  map[string]orphan // by hash, as in the store
+	visited map[cid.Cid]bool  // by all calls of Reach
 }
 
-type stray struct {
+type orphan struct {
 	cid   cid.Cid
 	file  string
 	order int
 }
 
-// StrayError reports a file without a root whose blocks no root reaches.
-type StrayError struct {
+// OrphanError reports a file without a root whose blocks no root reaches.
+type OrphanError struct {
 	File   string
 	Blocks int
 	// Top is the last of these blocks to which none of the others links: the likely root. It is
@@ -43,7 +43,7 @@ type StrayError struct {
 }
 
 // Error implements error.
-func (e StrayError) Error() string {
+func (e OrphanError) Error() string {
 	text := fmt.Sprintf("it has no root, and no pin keeps %s in it", human.Plural(e.Blocks, "block"))
 	if e.Top.Defined() {
 		text += fmt.Sprintf(" (the top one is %s)", e.Top)
@@ -52,29 +52,30 @@ func (e StrayError) Error() string {
 }
 
 // Add notes a block of a file without a root.
-func (s *Strays) Add(file string, c cid.Cid) {
+func (s *Orphans) Add(file string, c cid.Cid) {
 	if dags.IsInline(c) {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.blocks == nil {
-		s.blocks = make(map[string]stray)
+		s.blocks = make(map[string]orphan)
 		s.visited = make(map[cid.Cid]bool)
 	}
-	s.blocks[string(c.Hash())] = stray{c, file, len(s.blocks)}
+	s.blocks[string(c.Hash())] = orphan{c, file, len(s.blocks)}
 }
 
 // Forget forgets one block, because a direct pin keeps it.
-func (s *Strays) Forget(c cid.Cid) {
+func (s *Orphans) Forget(c cid.Cid) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.blocks, string(c.Hash()))
 }
 
-// Reach forgets the blocks at and below a root, and reports whether there were any. It skips
-// missing blocks. All calls together read each block at most once, and none when no stray is left.
-func (s *Strays) Reach(ctx context.Context, root cid.Cid, links Links) (bool, error) {
+// MarkReachable forgets the blocks at and below a root, and reports whether there were any. It
+// skips missing blocks. All calls together read each block at most once, and none when no stray is
+// left.
+func (s *Orphans) MarkReachable(ctx context.Context, root cid.Cid, links Links) (bool, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := len(s.blocks)
@@ -88,8 +89,8 @@ func (s *Strays) Reach(ctx context.Context, root cid.Cid, links Links) (bool, er
 	return len(s.blocks) < before, err
 }
 
-// Left returns an error for each file that still has strays, sorted by name.
-func (s *Strays) Left(ctx context.Context, links Links) []StrayError {
+// Remaining returns an error for each file that still has strays, sorted by name.
+func (s *Orphans) Remaining(ctx context.Context, links Links) []OrphanError {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	linked := make(map[string]bool)
@@ -99,8 +100,8 @@ func (s *Strays) Left(ctx context.Context, links Links) []StrayError {
 			linked[string(c.Hash())] = true
 		}
 	}
-	files := make(map[string]StrayError)
-	inOrder := func(a, b stray) int { return cmp.Compare(a.order, b.order) }
+	files := make(map[string]OrphanError)
+	inOrder := func(a, b orphan) int { return cmp.Compare(a.order, b.order) }
 	for _, b := range slices.SortedFunc(maps.Values(s.blocks), inOrder) {
 		e := files[b.file]
 		e.File = b.file
@@ -110,6 +111,6 @@ func (s *Strays) Left(ctx context.Context, links Links) []StrayError {
 		}
 		files[b.file] = e
 	}
-	byName := func(a, b StrayError) int { return cmp.Compare(a.File, b.File) }
+	byName := func(a, b OrphanError) int { return cmp.Compare(a.File, b.File) }
 	return slices.SortedFunc(maps.Values(files), byName)
 }

@@ -7,17 +7,17 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// Recent remembers the last few CIDs that an operation has stored. Kubo's adder and its file system
-// store most blocks several times in a row, and each repetition would read the block back.
+// RecentCIDs remembers the last few CIDs that an operation has stored. Kubo's adder and its file
+// system store most blocks several times in a row, and each repetition would read the block back.
 //
 // The zero value is empty. Its methods may be called from any goroutine.
-type Recent struct {
+type RecentCIDs struct {
 	mu   sync.Mutex
 	cids [8]cid.Cid // the latest first
 }
 
 // Once calls store, and remembers c if that succeeds. It does nothing if c is remembered already.
-func (r *Recent) Once(c cid.Cid, store func() error) error {
+func (r *RecentCIDs) Once(c cid.Cid, store func() error) error {
 	r.mu.Lock()
 	stored := slices.Contains(r.cids[:], c)
 	r.mu.Unlock()
@@ -32,7 +32,7 @@ func (r *Recent) Once(c cid.Cid, store func() error) error {
 }
 
 // Add remembers a stored block.
-func (r *Recent) Add(c cid.Cid) {
+func (r *RecentCIDs) Add(c cid.Cid) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	copy(r.cids[1:], r.cids[:])
@@ -40,7 +40,7 @@ func (r *Recent) Add(c cid.Cid) {
 }
 
 // Clear forgets all blocks. Call it when a collection may remove them.
-func (r *Recent) Clear() {
+func (r *RecentCIDs) Clear() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	clear(r.cids[:])

@@ -17,9 +17,9 @@ const (
 	runBuffer   = 32 << 10
 )
 
-// run is a temporary file of sorted digests. It is written once and in order, which spares the disk
-// the random writes of a hash table.
-type run struct {
+// sortedRun is a temporary file of sorted digests. It is written once and in order, which spares
+// the disk the random writes of a hash table.
+type sortedRun struct {
 	file   *os.File
 	length int
 	firsts []digest // of each page
@@ -29,12 +29,12 @@ type run struct {
 func compare(a, b digest) int { return bytes.Compare(a[:], b[:]) }
 
 // writeRun returns a run with sorted digests and those of other runs.
-func writeRun(dir string, sorted []digest, others []*run) (*run, error) {
+func writeRun(dir string, sorted []digest, others []*sortedRun) (*sortedRun, error) {
 	file, err := os.CreateTemp(dir, "visits-")
 	if err != nil {
 		return nil, err
 	}
-	r, out := &run{file: file}, bufio.NewWriterSize(file, runBuffer)
+	r, out := &sortedRun{file: file}, bufio.NewWriterSize(file, runBuffer)
 	if err = os.Remove(file.Name()); err == nil { // so that a crash leaves nothing
 		err = merge(sorted, others, func(d digest) error {
 			if r.length%pageDigests == 0 {
@@ -51,13 +51,13 @@ func writeRun(dir string, sorted []digest, others []*run) (*run, error) {
 	return r, nil
 }
 
-func closeRuns(runs []*run) {
+func closeRuns(runs []*sortedRun) {
 	for _, r := range runs {
 		_ = r.file.Close() // its content is no longer needed
 	}
 }
 
-func (r *run) has(d digest) (bool, error) {
+func (r *sortedRun) has(d digest) (bool, error) {
 	after, found := slices.BinarySearchFunc(r.firsts, d, compare)
 	if found || after == 0 {
 		return found, nil
@@ -79,7 +79,7 @@ type cursor struct {
 }
 
 // merge calls f for sorted digests and those of runs, in order.
-func merge(sorted []digest, runs []*run, f func(digest) error) error {
+func merge(sorted []digest, runs []*sortedRun, f func(digest) error) error {
 	var cursors []*cursor
 	for _, r := range runs {
 		all := io.NewSectionReader(r.file, 0, int64(r.length)*int64(digestBytes))

@@ -31,8 +31,8 @@ type Visits struct {
 
 	mu     sync.Mutex
 	recent map[digest]struct{}
-	older  []*run // the longest first
-	limit  int    // of recent; 0: recentVisits
+	older  []*sortedRun // the longest first
+	limit  int          // of recent; 0: recentVisits
 }
 
 // digest has 128 bits of a cryptographic hash, because a collision would hide blocks from a walk.
@@ -107,15 +107,15 @@ func (v *Visits) add(d digest) (bool, error) {
 	if v.limit == 0 {
 		v.limit = recentVisits
 	}
-	if v.recent[d] = struct{}{}; len(v.recent) >= v.limit && v.spill() != nil {
+	if v.recent[d] = struct{}{}; len(v.recent) >= v.limit && v.flush() != nil {
 		v.limit *= 2
 	}
 	return true, nil
 }
 
-// spill writes the recent visits to a new run, together with the runs that are not longer. The
+// flush writes the recent visits to a new run, together with the runs that are not longer. The
 // number of runs thus grows with the logarithm of the visits.
-func (v *Visits) spill() error {
+func (v *Visits) flush() error {
 	keep := len(v.older)
 	for length := len(v.recent); keep > 0 && v.older[keep-1].length <= length; keep-- {
 		length += v.older[keep-1].length
@@ -148,9 +148,9 @@ func (v *Visits) Walk(ctx context.Context, root cid.Cid,
 	})
 }
 
-// WalkTogether is Walk with concurrent visits, at most so many. Their context ends at the first
+// WalkParallel is Walk with concurrent visits, at most so many. Their context ends at the first
 // error, and lets them hash their blocks together. It returns when all have ended.
-func (v *Visits) WalkTogether(ctx context.Context, root cid.Cid, most int,
+func (v *Visits) WalkParallel(ctx context.Context, root cid.Cid, most int,
 	visit func(context.Context, cid.Cid) ([]cid.Cid, error)) error {
 	type result struct {
 		links []cid.Cid

@@ -53,15 +53,15 @@ func lattice(n int) []int {
 	return []int{below + n%width, below + (7*n+3)%width}
 }
 
-type visitor = func(context.Context, cid.Cid) ([]cid.Cid, error)
+type visitFunc = func(context.Context, cid.Cid) ([]cid.Cid, error)
 
-func walks() map[string]func(context.Context, *Visits, visitor) error {
-	return map[string]func(context.Context, *Visits, visitor) error{
-		"alone": func(ctx context.Context, v *Visits, visit visitor) error {
+func walks() map[string]func(context.Context, *Visits, visitFunc) error {
+	return map[string]func(context.Context, *Visits, visitFunc) error{
+		"alone": func(ctx context.Context, v *Visits, visit visitFunc) error {
 			return v.Walk(ctx, numbered(0), func(c cid.Cid) ([]cid.Cid, error) { return visit(ctx, c) })
 		},
-		"together": func(ctx context.Context, v *Visits, visit visitor) error {
-			return v.WalkTogether(ctx, numbered(0), 8, visit)
+		"together": func(ctx context.Context, v *Visits, visit visitFunc) error {
+			return v.WalkParallel(ctx, numbered(0), 8, visit)
 		},
 	}
 }

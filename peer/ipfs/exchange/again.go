@@ -26,8 +26,8 @@ const (
 // A session of the wider network is revived after it has got no block for stalled, and one attempt
 // lasts for revival.
 const (
-	stalled = 5 * time.Second
-	revival = 20 * time.Second
+	sessionStallTime = 5 * time.Second
+	reviveTimeout    = 20 * time.Second
 )
 
 // search returns a block from the wider network, or from a gateway or a member if that is sooner.
@@ -42,7 +42,7 @@ func (s *session) search(ctx context.Context, network exchange.Fetcher,
 		defer cancel()
 		for n := 0; late == nil && syncs.Sleep(ctx, syncs.Backoff(firstPause, lastPause, n)); n++ {
 			others.Go(func() { s.revive(ctx, c) })
-			late = s.lookAgain(ctx, c)
+			late = s.retryCluster(ctx, c)
 		}
 	})
 	others.Go(func() {
@@ -51,7 +51,7 @@ func (s *session) search(ctx context.Context, network exchange.Fetcher,
 	})
 	block, err := network.GetBlock(ctx, c)
 	if err == nil {
-		s.supplied.Store(&supply{at: time.Now()})
+		s.lastExternal.Store(&externalFetch{at: time.Now()})
 	} else if ipld.IsNotFound(err) && s.hasGateways(ctx) { // bitswap is turned off
 		<-ctx.Done()
 		err = ctx.Err()
@@ -83,9 +83,9 @@ func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- bloc
 		return
 	}
 	sent := make(chan blocks.Block)
-	drop, askGateways := s.allFromGateways(ctx, cids, sent)
+	drop, queryGateways := s.allFromGateways(ctx, cids, sent)
 	if s.hasGateways(ctx) {
-		others.Go(askGateways)
+		others.Go(queryGateways)
 	}
 	missing := slices.Clone(cids)
 	pause := time.NewTimer(firstPause)
@@ -95,7 +95,7 @@ func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- bloc
 		select {
 		case block = <-found:
 			if block != nil {
-				s.supplied.Store(&supply{at: time.Now()})
+				s.lastExternal.Store(&externalFetch{at: time.Now()})
 			} else if found = nil; !s.hasGateways(ctx) {
 				return
 			}
@@ -104,7 +104,7 @@ func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- bloc
 			one := missing[rand.IntN(len(missing))]
 			others.Go(func() { s.revive(ctx, one) })
 			missing = s.fetch(ctx, missing, func(ctx context.Context, c cid.Cid) blocks.Block {
-				late := s.lookAgain(ctx, c)
+				late := s.retryCluster(ctx, c)
 				if late != nil {
 					drop(c)
 				}
@@ -126,22 +126,22 @@ func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- bloc
 // of bitswap drops a peer after 16 negative or late answers in a row, and without peers it sends no
 // further wants. It sees the answers to the new session too, and so gets the block and its peer.
 func (s *session) revive(ctx context.Context, c cid.Cid) {
-	last := s.supplied.Load()
-	if last == nil || time.Since(last.at) < stalled || s.reviving.Swap(true) {
+	last := s.lastExternal.Load()
+	if last == nil || time.Since(last.at) < sessionStallTime || s.reviving.Swap(true) {
 		return
 	}
 	defer s.reviving.Store(false)
-	ctx, cancel := context.WithTimeout(ctx, revival)
+	ctx, cancel := context.WithTimeout(ctx, reviveTimeout)
 	defer cancel()
-	if s.awaitTurn(ctx) == nil {
-		_, _ = s.wider.GetBlock(ctx, c) // the waiting search gets the block
+	if s.awaitLimiter(ctx) == nil {
+		_, _ = s.bitswap.GetBlock(ctx, c) // the waiting search gets the block
 	}
 }
 
-// lookAgain is fromCluster, but reads this node's store first. The wider network reports only the
-// blocks that are stored after its search has begun. lookAgain has the patience of a bulk fetch,
-// because a busy member may need long to read a large block.
-func (s *session) lookAgain(ctx context.Context, c cid.Cid) blocks.Block {
+// retryCluster is fromCluster, but reads this node's store first. The wider network reports only
+// the blocks that are stored after its search has begun. retryCluster has the patience of a bulk
+// fetch, because a busy member may need long to read a large block.
+func (s *session) retryCluster(ctx context.Context, c cid.Cid) blocks.Block {
 	if block, err := s.blocks.Get(ctx, c); err == nil {
 		return block
 	}
@@ -151,16 +151,16 @@ func (s *session) lookAgain(ctx context.Context, c cid.Cid) blocks.Block {
 // fromMembers returns the block if a member has it, or nil. Without a wider network that answer is
 // final, so it waits for a member that has just become slow, with the patience of a bulk fetch.
 func (s *session) fromMembers(ctx context.Context, c cid.Cid) blocks.Block {
-	if !s.final {
-		return s.askMembers(ctx, c)
+	if !s.membersOnly {
+		return s.queryMembers(ctx, c)
 	}
 	for began := time.Now(); ; ctx = Bulk(ctx) {
-		asked := time.Now()
-		skipped := s.members.slow(ctx, asked)
-		block := s.askMembers(ctx, c)
-		doubtful := skipped || s.members.slow(ctx, asked)
-		if block != nil || !doubtful || time.Since(began) > bulkPatience ||
-			!syncs.Sleep(ctx, patience/10) {
+		calledAt := time.Now()
+		skipped := s.members.slow(ctx, calledAt)
+		block := s.queryMembers(ctx, c)
+		doubtful := skipped || s.members.slow(ctx, calledAt)
+		if block != nil || !doubtful || time.Since(began) > bulkIdleTimeout ||
+			!syncs.Sleep(ctx, idleTimeout/10) {
 			return block
 		}
 	}

@@ -43,18 +43,19 @@ func fetchers() map[string]func(context.Context, exchange.Fetcher, cid.Cid) erro
 	}
 }
 
-// searching is a wider network that never finds a block.
-type searching struct {
-	*wider
+// searchingExchange is a wider network that never finds a block.
+type searchingExchange struct {
+	*fakeBitswap
 	asked func()
 }
 
-func (s searching) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+func (s searchingExchange) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	s.asked()
-	return s.wider.GetBlock(ctx, c)
+	return s.fakeBitswap.GetBlock(ctx, c)
 }
 
-func (s searching) GetBlocks(ctx context.Context, _ []cid.Cid) (<-chan blocks.Block, error) {
+func (s searchingExchange) GetBlocks(ctx context.Context,
+	_ []cid.Cid) (<-chan blocks.Block, error) {
 	s.asked()
 	none := make(chan blocks.Block)
 	context.AfterFunc(ctx, func() { close(none) })
@@ -68,7 +69,7 @@ func TestMembersAreAskedAgain(t *testing.T) {
 			t.Parallel()
 			nodes := newCluster(t, 2)
 			block := makeBlocks(1, 100)[0]
-			nodes[0].Exchange.wider = searching{nodes[0].wider, func() { nodes[1].put(t, block) }}
+			nodes[0].Exchange.bitswap = searchingExchange{nodes[0].wider, func() { nodes[1].put(t, block) }}
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
 			if err := fetch(ctx, nodes[0], block.Cid()); err != nil {
@@ -85,7 +86,7 @@ func TestOwnStoreIsReadAgain(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, %d peers", name, peers), func(t *testing.T) {
 				t.Parallel()
 				n, block := newCluster(t, peers)[0], makeBlocks(1, 100)[0]
-				n.Exchange.wider = searching{n.wider, func() { n.put(t, block) }}
+				n.Exchange.bitswap = searchingExchange{n.wider, func() { n.put(t, block) }}
 				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 				defer cancel()
 				if err := fetch(ctx, n, block.Cid()); err != nil {
@@ -104,7 +105,7 @@ func TestSlowHolderIsAwaitedLater(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					block := makeBlocks(1, 100)[0]
 					n := newSimulatedFake(t, sim.NewTestNetwork(t), sendsSlowly(t, block))
-					n.Exchange.wider = searching{n.wider, func() {}}
+					n.Exchange.bitswap = searchingExchange{n.wider, func() {}}
 					var from exchange.Fetcher = n
 					if inside {
 						from = n.MembersOnly()
@@ -124,10 +125,10 @@ func TestSlowHolderIsAwaitedLater(t *testing.T) {
 func sendsSlowly(t *testing.T, block blocks.Block) func(network.Stream) {
 	return func(s network.Stream) {
 		for in, out := bufio.NewReader(s), bufio.NewWriter(s); ; {
-			if _, err := readRequest(in); err != nil || !syncs.Sleep(t.Context(), 4*patience) {
+			if _, err := readRequest(in); err != nil || !syncs.Sleep(t.Context(), 4*idleTimeout) {
 				return
 			}
-			if errors.Join(writeAnswer(out, answer{answerBlock, block.RawData()}), out.Flush()) != nil {
+			if errors.Join(writeReply(out, reply{replyBlock, block.RawData()}), out.Flush()) != nil {
 				return
 			}
 		}

@@ -29,12 +29,12 @@ const (
 // missing ones. It is safe for concurrent use. Create it with New, and release it with Close.
 type Exchange struct {
 	*members
-	wider  exchange.Interface
-	final  bool          // wider has no blocks
-	pace   *rate.Limiter // limits new sessions in the wider network
-	blocks blockstore.Blockstore
-	server *server
-	sync   func(context.Context) error // see Options.SyncBlocks
+	bitswap        exchange.Interface
+	membersOnly    bool          // wider has no blocks
+	sessionLimiter *rate.Limiter // limits new sessions in the wider network
+	blocks         blockstore.Blockstore
+	server         *server
+	sync           func(context.Context) error // see Options.SyncBlocks
 }
 
 var _ exchange.SessionExchange = (*Exchange)(nil)
@@ -42,22 +42,22 @@ var _ exchange.SessionExchange = (*Exchange)(nil)
 // New returns an exchange that serves members from store, and stores the blocks that it gets from
 // them. It owns wider. It has no members before Admit.
 func New(h host.Host, store blockstore.Blockstore, wider exchange.Interface, o Options) *Exchange {
-	x := &Exchange{wider: wider, blocks: store, sync: o.SyncBlocks,
-		members: &members{host: h, known: make(map[peer.ID]member), reuses: o.ReuseBuffers},
-		pace:    rate.NewLimiter(sessionRate, sessionBurst)}
+	x := &Exchange{bitswap: wider, blocks: store, sync: o.SyncBlocks,
+		members:        &members{host: h, known: make(map[peer.ID]member), reuseBuffers: o.ReuseBuffers},
+		sessionLimiter: rate.NewLimiter(sessionRate, sessionBurst)}
 	x.gateways.Store(&gatewayList{replaced: make(chan struct{})})
 	x.server = newServer(store, x.Admitted, x.storeOffers)
 	x.server.listen(h)
 	return x
 }
 
-// UseFallback gives the exchange another host, for members whose nodes are not connected to this
-// one. It is called once, before Admit. The host may close before the exchange.
-func (x *Exchange) UseFallback(h host.Host) {
+// UseFallbackHost gives the exchange another host, for members whose nodes are not connected to
+// this one. It is called once, before Admit. The host may close before the exchange.
+func (x *Exchange) UseFallbackHost(h host.Host) {
 	x.server.listen(h)
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.fallback = h
+	x.fallbackHost = h
 }
 
 // Expel undoes Admit, and cancels all requests to and from that node.
@@ -75,7 +75,7 @@ func (x *Exchange) Close() error {
 	for _, g := range x.gateways.Load().all {
 		g.client.CloseIdleConnections()
 	}
-	return x.wider.Close()
+	return x.bitswap.Close()
 }
 
 // NotifyNewBlocks implements exchange.Interface. Members are not notified, because they ask.
@@ -89,7 +89,7 @@ func (x *Exchange) NotifyNewBlocks(ctx context.Context, fresh ...blocks.Block) e
 	if len(fresh) == 1 && x.isScratch(ctx, fresh[0]) { // it is the only block of its context
 		return x.notifyOfScratch(ctx, fresh[0])
 	}
-	return x.wider.NotifyNewBlocks(ctx, fresh...)
+	return x.bitswap.NotifyNewBlocks(ctx, fresh...)
 }
 
 // GetBlock implements exchange.Fetcher.

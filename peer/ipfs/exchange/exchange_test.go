@@ -61,7 +61,7 @@ func TestWhatNoMemberHasComesFromTheWiderNetwork(t *testing.T) {
 			t.Errorf("%d blocks of %d, the wider network was asked for %d", count, len(list),
 				nodes[0].wider.count())
 		}
-		if _, took, err := nodes[0].get(t, list[199].Cid()); err != nil || took >= patience {
+		if _, took, err := nodes[0].get(t, list[199].Cid()); err != nil || took >= idleTimeout {
 			t.Errorf("one that no member has took %s, %v", took, err)
 		}
 	})
@@ -95,12 +95,12 @@ func TestStrangersAreNotServed(t *testing.T) {
 }
 
 // A member with a wrong answer is ignored, and skipped for a while.
-func TestWrongAnswers(t *testing.T) {
+func TestWrongReplies(t *testing.T) {
 	answers := map[string][]byte{
-		"other content":    append([]byte{answerBlock, 0, 0, 0, 5}, "wrong"...),
-		"too large":        binary.BigEndian.AppendUint32([]byte{answerBlock}, 1<<30),
+		"other content":    append([]byte{replyBlock, 0, 0, 0, 5}, "wrong"...),
+		"too large":        binary.BigEndian.AppendUint32([]byte{replyBlock}, 1<<30),
 		"nonsense":         {99},
-		"more than wanted": {answerAbsent, answerAbsent},
+		"more than wanted": {replyAbsent, replyAbsent},
 	}
 	for name, raw := range answers {
 		t.Run(name, func(t *testing.T) {
@@ -121,7 +121,7 @@ func TestWrongAnswers(t *testing.T) {
 					if err != nil || string(got.RawData()) != string(want.RawData()) {
 						t.Fatalf("got %v, %v", got, err)
 					}
-					if took > 2*patience {
+					if took > 2*idleTimeout {
 						t.Errorf("it took %s", took)
 					}
 				}
@@ -137,7 +137,7 @@ func TestCutInTheMiddle(t *testing.T) {
 			if _, err := readRequest(bufio.NewReader(s)); err != nil {
 				return
 			}
-			_, _ = s.Write([]byte{answerBlock, 0, 0, 1, 0, 'c', 'u', 't'})
+			_, _ = s.Write([]byte{replyBlock, 0, 0, 1, 0, 'c', 'u', 't'})
 			_ = s.Reset()
 		})
 		list := makeBlocks(40, 256)
@@ -150,7 +150,7 @@ func TestCutInTheMiddle(t *testing.T) {
 		for range found {
 			count++
 		}
-		if took := time.Since(began); count != len(list) || took > 3*patience {
+		if took := time.Since(began); count != len(list) || took > 3*idleTimeout {
 			t.Errorf("%d blocks of %d after %s", count, len(list), took)
 		}
 	})
@@ -170,18 +170,18 @@ func TestMemberThatHangs(t *testing.T) {
 		for range found {
 			count++
 		}
-		if took := time.Since(began); count != len(list) || took > 5*patience {
+		if took := time.Since(began); count != len(list) || took > 5*idleTimeout {
 			t.Errorf("%d blocks of %d after %s", count, len(list), took)
 		}
-		if _, took, err := n.get(t, list[0].Cid()); err != nil || took > patience/2 {
+		if _, took, err := n.get(t, list[0].Cid()); err != nil || took > idleTimeout/2 {
 			t.Errorf("it was waited for again: %s, %v", took, err)
 		}
 		for _, m := range n.members.known {
-			if m.routes[0].prompt.usable() {
+			if m.routes[0].urgent.usable() {
 				t.Error("it counts as usable")
 			}
-			m.each((*link).revive)
-			if !m.routes[0].prompt.usable() {
+			m.each((*link).clearFailures)
+			if !m.routes[0].urgent.usable() {
 				t.Error("a new process of it does not count as usable")
 			}
 		}
@@ -192,12 +192,12 @@ func TestCancelledRequestsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedFake(t, sim.NewTestNetwork(t), hang)
 		ctx, cancel := context.WithCancel(t.Context())
-		time.AfterFunc(patience/6, cancel)
+		time.AfterFunc(idleTimeout/6, cancel)
 		began := time.Now()
 		if _, err := n.GetBlock(ctx, makeBlocks(1, 10)[0].Cid()); !errors.Is(err, context.Canceled) {
 			t.Errorf("error is %v", err)
 		}
-		if took := time.Since(began); took > patience {
+		if took := time.Since(began); took > idleTimeout {
 			t.Errorf("it took %s", took)
 		}
 	})
@@ -215,18 +215,18 @@ func TestBounds(t *testing.T) {
 			asked <- struct{}{}
 		}
 	})
-	replies := make(chan reply, 10_000)
+	replies := make(chan callResult, 10_000)
 	var l *link
 	for _, m := range n.members.known {
-		l = m.routes[0].prompt
+		l = m.routes[0].urgent
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*idleTimeout)
 	defer cancel()
 	sent := 0
 	for ; len(replies) == 0; sent++ { // the member never answers, so a reply is a failure
-		l.ask(ctx, request{kindGet, makeBlocks(1, 10)[0].Cid()}, replies)
+		l.call(ctx, request{kindGet, makeBlocks(1, 10)[0].Cid()}, replies)
 	}
-	if most := int(flightBytes / l.size.Load()); sent-1 != most || len(asked) > most {
+	if most := int(maxInflightBytes / l.size.Load()); sent-1 != most || len(asked) > most {
 		t.Errorf("%d requests under way, %d have arrived, %d may be", sent-1, len(asked), most)
 	}
 
@@ -242,7 +242,7 @@ func TestBounds(t *testing.T) {
 		w := bufio.NewWriter(s)
 		// An error appears in the answer.
 		_ = errors.Join(writeRequest(w, request{kindHas, makeBlocks(1, 10)[0].Cid()}), w.Flush())
-		_, err = readAnswer(bufio.NewReader(s), kindHas, false)
+		_, err = readReply(bufio.NewReader(s), kindHas, false)
 		if (err == nil) != (i < maxStreams) {
 			t.Errorf("stream %d: %v", i+1, err)
 		}
@@ -279,13 +279,13 @@ func TestMemberThatHangsBesideAHealthyOne(t *testing.T) {
 		began := time.Now()
 		for _, want := range list {
 			for _, m := range n.members.known { // as after an answer to another request
-				m.each((*link).revive)
+				m.each((*link).clearFailures)
 			}
 			if _, err := n.GetBlock(Bulk(t.Context()), want.Cid()); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if took := time.Since(began); took > 2*time.Duration(len(list))*patience {
+		if took := time.Since(began); took > 2*time.Duration(len(list))*idleTimeout {
 			t.Errorf("%d blocks took %s", len(list), took)
 		}
 		if asked := n.wider.count(); asked > 0 {
@@ -297,11 +297,11 @@ func TestMemberThatHangsBesideAHealthyOne(t *testing.T) {
 // A fetch waits for the first member that it asks, so that one must not be a distant edge.
 func TestEdgesAreAskedLast(t *testing.T) {
 	nodes := newCluster(t, 3)
-	asker, edge := nodes[0], nodes[1].host.ID()
-	asker.SetEdge(edge, true)
+	client, edge := nodes[0], nodes[1].host.ID()
+	client.SetEdge(edge, true)
 	for range 50 { // the order of the others is random
-		links := asker.members.usable(t.Context(), nil)
-		if len(links) != 2 || links[1] != asker.members.known[edge].link(t.Context()) {
+		links := client.members.usable(t.Context(), nil)
+		if len(links) != 2 || links[1] != client.members.known[edge].link(t.Context()) {
 			t.Fatalf("the edge is not the last of %d members", len(links))
 		}
 	}

@@ -15,7 +15,7 @@ func newWithFallbacks(t testing.TB) (nodes []*node, fallbacks []host.Host) {
 	nodes, fallbacks = []*node{newNode(t), newNode(t)}, []host.Host{newHost(t), newHost(t)}
 	testkit.Connect(t, fallbacks[0], fallbacks[1])
 	for i, n := range nodes {
-		n.UseFallback(fallbacks[i])
+		n.UseFallbackHost(fallbacks[i])
 		n.Admit(nodes[1-i].host.ID(), fallbacks[1-i].ID())
 	}
 	return nodes, fallbacks

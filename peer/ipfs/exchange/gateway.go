@@ -24,17 +24,18 @@ import (
 const (
 	// gatewayRequests bounds the running requests in each lane of a gateway.
 	gatewayRequests = 32
-	// gatewayBlock is the size of the largest block that a gateway may send, as in the specification.
-	gatewayBlock = 2 << 20
-	// gatewaySilence bounds the silence of a gateway, and gatewayTime a whole request.
-	gatewaySilence = time.Minute
-	gatewayTime    = 5 * time.Minute
+	// maxGatewayBlock is the size of the largest block that a gateway may send, as in the
+	// specification.
+	maxGatewayBlock = 2 << 20
+	// gatewayIdleTimeout bounds the silence of a gateway, and gatewayTimeout a whole request.
+	gatewayIdleTimeout = time.Minute
+	gatewayTimeout     = 5 * time.Minute
 	// A busy gateway gets no requests for the time that it asks for, within these bounds.
-	shortestRest = time.Second
-	longestRest  = time.Minute
-	// longestRetry bounds the growing pause before a gateway is asked for the same block again.
-	longestRetry = 5 * time.Minute
-	maxRedirects = 5
+	minCooldown = time.Second
+	maxCooldown = time.Minute
+	// maxRetryPause bounds the growing pause before a gateway is asked for the same block again.
+	maxRetryPause = 5 * time.Minute
+	maxRedirects  = 5
 )
 
 // gateway is another HTTP gateway. Any goroutine may use it.
@@ -73,7 +74,7 @@ type flight struct {
 }
 
 func newGateway(url weburl.URL, log *slog.Logger) *gateway {
-	client := webget.NewClientWithTimeout(nil, gatewaySilence)
+	client := webget.NewClientWithTimeout(nil, gatewayIdleTimeout)
 	client.CheckRedirect = onSameHost
 	g := &gateway{url: url, client: client, log: log, warning: rate.Sometimes{Interval: time.Minute},
 		slots: make(map[lane]chan struct{}), flights: make(map[flightKey]*flight)}
@@ -103,8 +104,8 @@ func (g *gateway) get(ctx context.Context, c cid.Cid, likely bool,
 		case err == nil || ctx.Err() != nil:
 			return block
 		case isBusy(err): // the next request waits for the end of the rest
-		case !bulk && !mayPass(err),
-			!syncs.Sleep(ctx, syncs.Backoff(firstPause, longestRetry, failures)):
+		case !bulk && !isTransient(err),
+			!syncs.Sleep(ctx, syncs.Backoff(firstPause, maxRetryPause, failures)):
 			return nil
 		default:
 			failures++
@@ -123,9 +124,9 @@ func isBusy(err error) bool {
 		statusOf(err) == http.StatusServiceUnavailable
 }
 
-// mayPass reports whether a failure is worth a retry while a client waits. A timeout is not: the
-// gateway has searched in vain, or is waiting for this peer.
-func mayPass(err error) bool {
+// isTransient reports whether a failure is worth a retry while a client waits. A timeout is not:
+// the gateway has searched in vain, or is waiting for this peer.
+func isTransient(err error) bool {
 	if status := statusOf(err); status != 0 {
 		return status == http.StatusInternalServerError || status == http.StatusBadGateway
 	}
@@ -194,7 +195,7 @@ func (g *gateway) request(ctx context.Context, c cid.Cid,
 		return nil, err
 	}
 	defer func() { <-slots }()
-	for wait := g.rest(0); wait > 0; wait = g.rest(0) {
+	for wait := g.coolDown(0); wait > 0; wait = g.coolDown(0) {
 		if !syncs.Sleep(ctx, wait) {
 			return nil, ctx.Err()
 		}
@@ -202,7 +203,7 @@ func (g *gateway) request(ctx context.Context, c cid.Cid,
 	block, err := g.download(ctx, c)
 	refusal, _ := errors.AsType[webget.StatusError](err)
 	if isBusy(err) {
-		g.rest(min(max(refusal.Wait, shortestRest), longestRest))
+		g.coolDown(min(max(refusal.Wait, minCooldown), maxCooldown))
 	}
 	if err != nil && ctx.Err() == nil && refusal.Status != http.StatusNotFound &&
 		refusal.Status != http.StatusGatewayTimeout { // these say only that it lacks the block
@@ -214,8 +215,8 @@ func (g *gateway) request(ctx context.Context, c cid.Cid,
 	return block, err
 }
 
-// rest keeps requests from the gateway for at least a time, and returns the time that is left.
-func (g *gateway) rest(least time.Duration) time.Duration {
+// coolDown keeps requests from the gateway for at least a time, and returns the time that is left.
+func (g *gateway) coolDown(least time.Duration) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := time.Now()
@@ -225,12 +226,12 @@ func (g *gateway) rest(least time.Duration) time.Duration {
 	return g.notBefore.Sub(now)
 }
 
-var errOversized = fmt.Errorf("the response is larger than %d MiB", gatewayBlock>>20)
+var errOversized = fmt.Errorf("the response is larger than %d MiB", maxGatewayBlock>>20)
 
 // download returns a verified block. It does not send only-if-cached, because the gateway may
 // search its own network.
 func (g *gateway) download(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	ctx, cancel := context.WithTimeout(ctx, gatewayTime)
+	ctx, cancel := context.WithTimeout(ctx, gatewayTimeout)
 	defer cancel()
 	url := webget.GatewayURL(string(g.url), cid.NewCidV1(c.Type(), c.Hash()).String(), "format=raw")
 	body, err := webget.Get(ctx, g.client, url,
@@ -239,8 +240,8 @@ func (g *gateway) download(ctx context.Context, c cid.Cid) (blocks.Block, error)
 		return nil, err
 	}
 	defer body.Close()
-	data, err := io.ReadAll(io.LimitReader(body, gatewayBlock+1))
-	if err == nil && len(data) > gatewayBlock {
+	data, err := io.ReadAll(io.LimitReader(body, maxGatewayBlock+1))
+	if err == nil && len(data) > maxGatewayBlock {
 		err = errOversized
 	}
 	if err != nil {

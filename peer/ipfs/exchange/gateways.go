@@ -52,7 +52,7 @@ func (x *Exchange) UseGateways(o Gateways) {
 
 // gatewaysFor returns the gateways for a fetch, or nil if it must not use any.
 func (s *session) gatewaysFor(ctx context.Context) *gatewayList {
-	if s.final || optionsOf(ctx).noGateways {
+	if s.membersOnly || optionsOf(ctx).noGateways {
 		return nil
 	}
 	return s.gateways.Load()
@@ -80,19 +80,19 @@ func (s *session) fromGateways(ctx context.Context, c cid.Cid) blocks.Block {
 // fromList asks the gateways side by side. It returns nil when ctx ends or the list is replaced.
 func (s *session) fromList(ctx context.Context, list *gatewayList, c cid.Cid) blocks.Block {
 	ctx, cancel := context.WithCancel(ctx)
-	var asking sync.WaitGroup
-	defer asking.Wait()
+	var requests sync.WaitGroup
+	defer requests.Wait()
 	defer cancel()
 	found := make(chan blocks.Block, len(list.all))
-	previous := s.supplied.Load()
+	previous := s.lastExternal.Load()
 	for _, g := range list.all {
-		asking.Go(func() {
+		requests.Go(func() {
 			likely := previous != nil && previous.by == g
 			if previous != nil && !likely && !syncs.Sleep(ctx, headStart) {
 				return
 			}
 			if block := g.get(ctx, c, likely, list.denied); block != nil {
-				s.supplied.Store(&supply{g, time.Now()})
+				s.lastExternal.Store(&externalFetch{g, time.Now()})
 				found <- block
 			}
 		})

@@ -58,7 +58,7 @@ func (n *node) use(denied cid.Cid, handlers ...http.HandlerFunc) (fakes []*fakeG
 // lonely returns a node without members, whose wider network finds nothing.
 func lonely(t *testing.T) *node {
 	n := newSimulatedCluster(t, 1)[0]
-	n.Exchange.wider = searching{n.wider, func() {}}
+	n.Exchange.bitswap = searchingExchange{n.wider, func() {}}
 	return n
 }
 
@@ -105,7 +105,7 @@ func once(first, later http.HandlerFunc) http.HandlerFunc {
 // timed returns how long a fetch takes, or never.
 func timed(ctx context.Context, fetch func(context.Context, exchange.Fetcher, cid.Cid) error,
 	from exchange.Fetcher, c cid.Cid) time.Duration {
-	ctx, cancel := context.WithTimeout(ctx, 2*gatewayTime)
+	ctx, cancel := context.WithTimeout(ctx, 2*gatewayTimeout)
 	defer cancel()
 	began := time.Now()
 	if fetch(ctx, from, c) != nil {
@@ -126,15 +126,15 @@ func TestFaultyGateways(t *testing.T) {
 		pinOnly bool
 	}{
 		"wrong block":     {answering(200, "other"), firstPause, true},
-		"oversized":       {answering(200, strings.Repeat("x", gatewayBlock+1)), firstPause, true},
+		"oversized":       {answering(200, strings.Repeat("x", maxGatewayBlock+1)), firstPause, true},
 		"404":             {answering(404, ""), firstPause, true},
-		"429":             {answering(429, ""), shortestRest, false},
+		"429":             {answering(429, ""), minCooldown, false},
 		"429 for a while": {answering(429, "", "Retry-After", "7"), 7 * time.Second, false},
-		"429 for a day":   {answering(429, "", "Retry-After", "86400"), longestRest, false},
+		"429 for a day":   {answering(429, "", "Retry-After", "86400"), maxCooldown, false},
 		"500":             {answering(500, ""), firstPause, false},
 		"503":             {answering(503, "", "Retry-After", "9"), 9 * time.Second, false},
 		"504":             {answering(504, "", "Retry-After", "60"), firstPause, true},
-		"hanging":         {hanging, gatewayTime + firstPause, true},
+		"hanging":         {hanging, gatewayTimeout + firstPause, true},
 		"to another host": {answering(302, "", "Location", "http://other.test/"), firstPause, true},
 	} {
 		for way, fetch := range fetchers() {
@@ -193,7 +193,7 @@ func TestWhatGatewaysAreNotAskedFor(t *testing.T) {
 func TestManyBlocksFromGateways(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		list, n := makeBlocks(1+2*window+2*gatewayRequests, 100), lonely(t)
-		n.Exchange.wider = offline.Exchange(n.store)
+		n.Exchange.bitswap = offline.Exchange(n.store)
 		wanted, absent := list[:1+2*window], list[1+2*window:]
 		gateways := n.use(cid.Undef, func(w http.ResponseWriter, r *http.Request) {
 			if slices.Contains(cidsOf(absent), cid.MustParse(path.Base(r.URL.Path))) {

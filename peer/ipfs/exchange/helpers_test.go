@@ -21,14 +21,14 @@ import (
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
-// wider is the wider network. It has the blocks of the test, and records the requests.
-type wider struct {
+// fakeBitswap is the wider network. It has the blocks of the test, and records the requests.
+type fakeBitswap struct {
 	mu    sync.Mutex
 	has   map[cid.Cid]blocks.Block
 	asked []cid.Cid
 }
 
-func (w *wider) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+func (w *fakeBitswap) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	w.mu.Lock()
 	w.asked = append(w.asked, c)
 	block := w.has[c]
@@ -40,7 +40,7 @@ func (w *wider) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	return nil, ctx.Err()
 }
 
-func (w *wider) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
+func (w *fakeBitswap) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Block, error) {
 	out := make(chan blocks.Block, len(cids))
 	defer close(out)
 	w.mu.Lock()
@@ -54,16 +54,16 @@ func (w *wider) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.Bl
 	return out, nil
 }
 
-func (*wider) NotifyNewBlocks(context.Context, ...blocks.Block) error { return nil }
-func (*wider) Close() error                                           { return nil }
+func (*fakeBitswap) NotifyNewBlocks(context.Context, ...blocks.Block) error { return nil }
+func (*fakeBitswap) Close() error                                           { return nil }
 
-func (w *wider) add(list ...blocks.Block) {
+func (w *fakeBitswap) add(list ...blocks.Block) {
 	for _, b := range list {
 		w.has[b.Cid()] = b
 	}
 }
 
-func (w *wider) count() int {
+func (w *fakeBitswap) count() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return len(w.asked)
@@ -74,7 +74,7 @@ type node struct {
 	*Exchange
 	host  host.Host
 	store blockstore.Blockstore
-	wider *wider
+	wider *fakeBitswap
 }
 
 func newNode(t testing.TB) *node {
@@ -83,7 +83,7 @@ func newNode(t testing.TB) *node {
 }
 
 func newNodeOn(t testing.TB, h host.Host) *node {
-	n := &node{host: h, wider: &wider{has: make(map[cid.Cid]blocks.Block)}}
+	n := &node{host: h, wider: &fakeBitswap{has: make(map[cid.Cid]blocks.Block)}}
 	n.store = blockstore.NewBlockstore(dssync.MutexWrap(datastore.NewMapDatastore()))
 	n.Exchange = New(h, n.store, n.wider, Options{})
 	t.Cleanup(func() {

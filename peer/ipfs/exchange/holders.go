@@ -19,26 +19,26 @@ func (x *Exchange) Holders(ctx context.Context, c cid.Cid) (nodes []peer.ID, err
 	if here {
 		nodes = append(nodes, x.host.ID())
 	}
-	if !fits(c) {
+	if !isRequestable(c) {
 		return nodes, nil
 	}
 	links := x.members.usable(ctx, nil)
-	replies := (&session{Exchange: x}).survey(ctx, c, links)
+	replies := (&session{Exchange: x}).broadcastHas(ctx, c, links)
 	silent := make(map[*link]int64, len(links))
 	for _, l := range links {
 		silent[l] = l.received.Load()
 	}
-	late := time.NewTicker(patience)
+	late := time.NewTicker(idleTimeout)
 	defer late.Stop()
 	for len(silent) > 0 {
 		select {
 		case r := <-replies:
 			delete(silent, r.from)
-			if node := x.members.nodeOf(r.from); node != "" && r.kind == answerPresent {
+			if node := x.members.nodeOf(r.from); node != "" && r.kind == replyPresent {
 				nodes = append(nodes, node)
 			}
 		case <-late.C:
-			dropLate(silent)
+			dropSlow(silent)
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}

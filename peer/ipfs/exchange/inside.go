@@ -14,15 +14,15 @@ import (
 // exchange, and closing it does nothing.
 func (x *Exchange) MembersOnly() exchange.SessionExchange {
 	members := *x
-	members.wider = emptyNetwork{x.wider}
-	members.final = true
-	return inside{&members}
+	members.bitswap = emptyNetwork{x.bitswap}
+	members.membersOnly = true
+	return membersOnlyExchange{&members}
 }
 
-type inside struct{ *Exchange }
+type membersOnlyExchange struct{ *Exchange }
 
 // Close does nothing, because the outer exchange owns everything.
-func (inside) Close() error { return nil }
+func (membersOnlyExchange) Close() error { return nil }
 
 // emptyNetwork is a wider network without blocks. It only passes on notifications.
 type emptyNetwork struct{ exchange.Interface }

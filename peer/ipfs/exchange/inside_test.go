@@ -26,7 +26,7 @@ func TestInside(t *testing.T) {
 			list[3].Cid()); !ipld.IsNotFound(err) {
 			t.Errorf("what no member has: %v", err)
 		}
-		if took := time.Since(began); took > patience {
+		if took := time.Since(began); took > idleTimeout {
 			t.Errorf("it took %s", took)
 		}
 		found, err := inside.GetBlocks(t.Context(), cidsOf(list))

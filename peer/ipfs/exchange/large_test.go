@@ -24,7 +24,7 @@ func TestLargeBlocks(t *testing.T) {
 	}
 
 	// A backup may have such a block from an earlier release, and a restore must bring it back.
-	nodes[0].UseReserve(oneBlock(tooLarge.RawData()))
+	nodes[0].UseFallbackSource(oneBlock(tooLarge.RawData()))
 	got, _, err = nodes[0].get(t, tooLarge.Cid())
 	if err != nil {
 		t.Fatal(err)

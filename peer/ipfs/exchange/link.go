@@ -16,97 +16,97 @@ import (
 )
 
 const (
-	// flightBytes and flightCost bound the open requests to a member. flightBytes limits their
-	// expected total size, and flightCost is the minimum cost of one.
-	flightBytes = 8 << 20
-	flightCost  = 16 << 10
+	// maxInflightBytes and minRequestCost bound the open requests to a member. maxInflightBytes limits
+	// their expected total size, and minRequestCost is the minimum cost of one.
+	maxInflightBytes = 8 << 20
+	minRequestCost   = 16 << 10
 	// stallTimeout bounds the wait for the next answer of a member.
 	stallTimeout = 10 * time.Second
-	// restTime is how long a member is skipped after a failure.
-	restTime    = 5 * time.Second
-	openTimeout = time.Second
+	// cooldownTime is how long a member is skipped after a failure.
+	cooldownTime = 5 * time.Second
+	openTimeout  = time.Second
 	// maxSlack bounds the time that is added to the timeouts of a slow line.
 	maxSlack = 20 * time.Second
 )
 
 var (
-	errResting = errors.New("the member is skipped after a failure")
-	errLate    = errors.New("the member did not respond in time")
+	errCooldown = errors.New("the member is skipped after a failure")
+	errTimeout  = errors.New("the member did not respond in time")
 )
 
-// reply is the answer to one question, or its error.
-type reply struct {
-	answer
+// callResult is the answer to one question, or its error.
+type callResult struct {
+	reply
 	from *link
 	err  error
 }
 
-// question is an open request. Its channel has room for the reply.
-type question struct {
+// pendingCall is an open request. Its channel has room for the reply.
+type pendingCall struct {
 	request
 	cost   int64
 	pooled bool // a large block goes into a buffer from the pool
-	reply  chan<- reply
+	result chan<- callResult
 }
 
 // link sends requests to one member over one stream, which it opens when needed.
 type link struct {
-	host     host.Host
-	member   peer.ID
-	speaks   protocol.ID
-	patience time.Duration
+	host        host.Host
+	member      peer.ID
+	proto       protocol.ID
+	idleTimeout time.Duration
 
-	flight   *semaphore.Weighted
+	inflight *semaphore.Weighted
 	size     atomic.Int64 // recent average size of a block, which estimates the cost of a request
 	received atomic.Int64 // number of times the member has sent data
 	slack    atomic.Int64 // a time.Duration, see noteGap
-	// lateAt equals received+1 while the member is too slow, and so gets no new requests.
-	lateAt    atomic.Int64
-	lateSince atomic.Int64 // Unix time in nanoseconds at which it last became too slow
+	// slowAt equals received+1 while the member is too slow, and so gets no new requests.
+	slowAt    atomic.Int64
+	slowSince atomic.Int64 // Unix time in nanoseconds at which it last became too slow
 
 	failed atomic.Pointer[failure] // the latest failure, or nil
 
-	opening sync.Mutex // held while a stream is opened
-	mu      sync.Mutex
-	now     *pipe
-	closed  bool
-	running sync.WaitGroup
+	openMu   sync.Mutex // held while a stream is opened
+	mu       sync.Mutex
+	openPipe *pipe
+	closed   bool
+	running  sync.WaitGroup
 }
 
-// failure makes a link skip its member for restTime, or until the failed connection is closed.
+// failure makes a link skip its member for cooldownTime, or until the failed connection is closed.
 type failure struct {
 	at   time.Time
 	conn network.Conn // nil if no stream was opened
 }
 
-func newLink(h host.Host, member peer.ID, patience time.Duration, speaks protocol.ID) *link {
-	l := &link{host: h, member: member, speaks: speaks, patience: patience,
-		flight: semaphore.NewWeighted(flightBytes)}
+func newLink(h host.Host, member peer.ID, idleTimeout time.Duration, proto protocol.ID) *link {
+	l := &link{host: h, member: member, proto: proto, idleTimeout: idleTimeout,
+		inflight: semaphore.NewWeighted(maxInflightBytes)}
 	l.size.Store(256 << 10)
 	return l
 }
 
 // usable reports whether requests are likely to be answered now. It never waits.
 func (l *link) usable() bool {
-	return !l.late() && !l.resting() && l.connected()
+	return !l.isSlow() && !l.inCooldown() && l.connected()
 }
 
 func (l *link) connected() bool {
 	return l.host.Network().Connectedness(l.member) == network.Connected
 }
 
-func (l *link) resting() bool {
+func (l *link) inCooldown() bool {
 	f := l.failed.Load()
-	return f != nil && time.Since(f.at) < restTime && (f.conn == nil || !f.conn.IsClosed())
+	return f != nil && time.Since(f.at) < cooldownTime && (f.conn == nil || !f.conn.IsClosed())
 }
 
-func (l *link) rest(conn network.Conn) { l.failed.Store(&failure{time.Now(), conn}) }
+func (l *link) coolDown(conn network.Conn) { l.failed.Store(&failure{time.Now(), conn}) }
 
 // noteGap records a wait between two parts of an answer, which shows how slow the line is. A lost
 // packet stalls a congested line for many such gaps, so the timeouts of bulk fetches grow with
 // them. Otherwise the line would fill with answers to requests that were given up and repeated.
 func (l *link) noteGap(gap time.Duration) {
-	if l.patience == bulkPatience {
+	if l.idleTimeout == bulkIdleTimeout {
 		l.slack.Store(max(int64(min(16*gap, maxSlack)), l.slack.Load()/16*15))
 	}
 }
@@ -115,27 +115,28 @@ func (l *link) noteGap(gap time.Duration) {
 func (l *link) withSlack(d time.Duration) time.Duration { return d + time.Duration(l.slack.Load()) }
 
 // timeout returns how long the member may be silent now.
-func (l *link) timeout() time.Duration { return l.withSlack(l.patience) }
+func (l *link) timeout() time.Duration { return l.withSlack(l.idleTimeout) }
 
-// late reports whether the member was too slow and has sent nothing since.
-func (l *link) late() bool { return l.lateAt.Load() == l.received.Load()+1 }
+// isSlow reports whether the member was too slow and has sent nothing since.
+func (l *link) isSlow() bool { return l.slowAt.Load() == l.received.Load()+1 }
 
-// markLate marks the member as too slow, unless it has sent data more than so many times.
-func (l *link) markLate(received int64) {
-	if l.lateAt.Swap(received+1) != received+1 {
-		l.lateSince.Store(time.Now().UnixNano())
+// markSlow marks the member as too slow, unless it has sent data more than so many times.
+func (l *link) markSlow(received int64) {
+	if l.slowAt.Swap(received+1) != received+1 {
+		l.slowSince.Store(time.Now().UnixNano())
 	}
 }
 
-// ask sends a request when the limit on open requests allows it. Like await, it gives up on a
+// call sends a request when the limit on open requests allows it. Like await, it gives up on a
 // silent member. The channel gets one reply, which may be an error, and must have room for it.
-func (l *link) ask(ctx context.Context, r request, to chan<- reply) {
-	q := question{request: r, cost: flightCost, pooled: optionsOf(ctx).scratch != nil, reply: to}
+func (l *link) call(ctx context.Context, r request, to chan<- callResult) {
+	q := pendingCall{request: r, cost: minRequestCost, pooled: optionsOf(ctx).scratch != nil,
+		result: to}
 	if r.kind == kindGet {
-		q.cost = min(max(l.size.Load(), flightCost), flightBytes)
+		q.cost = min(max(l.size.Load(), minRequestCost), maxInflightBytes)
 	}
 	if err := l.acquire(ctx, q.cost); err != nil {
-		to <- reply{from: l, err: err}
+		to <- callResult{from: l, err: err}
 		return
 	}
 	p, err := l.pipe(ctx)
@@ -143,33 +144,33 @@ func (l *link) ask(ctx context.Context, r request, to chan<- reply) {
 		err = p.send(q)
 	}
 	if err != nil {
-		l.settle(q, answer{}, fmt.Errorf("ask member %s: %w", l.member, err))
+		l.complete(q, reply{}, fmt.Errorf("ask member %s: %w", l.member, err))
 	}
 }
 
 func (l *link) acquire(ctx context.Context, cost int64) error {
-	if l.flight.TryAcquire(cost) {
+	if l.inflight.TryAcquire(cost) {
 		return nil
 	}
 	for {
 		received := l.received.Load()
 		timed, cancel := context.WithTimeout(ctx, l.timeout())
-		err := l.flight.Acquire(timed, cost)
+		err := l.inflight.Acquire(timed, cost)
 		cancel()
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
 		if l.received.Load() == received {
-			l.markLate(received)
-			return errLate
+			l.markSlow(received)
+			return errTimeout
 		}
 	}
 }
 
 // await waits for the reply to a request for a block, until the member has sent nothing for
-// the timeout. If there is no reply, it returns the value of l.received, for markLate.
-func (l *link) await(ctx context.Context, replies <-chan reply,
-	timeout func() time.Duration) (r reply, received int64, answered bool) {
+// the timeout. If there is no reply, it returns the value of l.received, for markSlow.
+func (l *link) await(ctx context.Context, replies <-chan callResult,
+	timeout func() time.Duration) (r callResult, received int64, replied bool) {
 	for {
 		received = l.received.Load()
 		late := time.NewTimer(timeout())
@@ -179,53 +180,53 @@ func (l *link) await(ctx context.Context, replies <-chan reply,
 			return r, received, true
 		case <-ctx.Done():
 			late.Stop()
-			return reply{}, received, false
+			return callResult{}, received, false
 		case <-late.C:
 			if l.received.Load() == received {
-				return reply{}, received, false
+				return callResult{}, received, false
 			}
 		}
 	}
 }
 
-// settle delivers the reply to a question.
-func (l *link) settle(q question, a answer, err error) {
-	l.flight.Release(q.cost)
-	if a.kind == answerBlock {
+// complete delivers the reply to a question.
+func (l *link) complete(q pendingCall, a reply, err error) {
+	l.inflight.Release(q.cost)
+	if a.kind == replyBlock {
 		l.size.Store((7*l.size.Load() + int64(len(a.data))) / 8)
 	}
-	q.reply <- reply{answer: a, from: l, err: err}
+	q.result <- callResult{reply: a, from: l, err: err}
 }
 
 // fail closes a stream and skips the member for a while.
 func (l *link) fail(p *pipe, err error) {
 	l.mu.Lock()
-	if l.now == p {
-		l.now = nil
-		l.rest(p.stream.Conn())
-		l.lateAt.Store(0)
+	if l.openPipe == p {
+		l.openPipe = nil
+		l.coolDown(p.stream.Conn())
+		l.slowAt.Store(0)
 	}
 	l.mu.Unlock()
 	p.end(err)
 }
 
-// distrust closes a member's stream after a wrong answer.
-func (l *link) distrust(err error) {
+// failStream closes a member's stream after a wrong answer.
+func (l *link) failStream(err error) {
 	if p := l.current(); p != nil {
 		l.fail(p, err)
 	}
 }
 
-// revive clears earlier failures, because the member has restarted.
-func (l *link) revive() {
+// clearFailures clears earlier failures, because the member has restarted.
+func (l *link) clearFailures() {
 	l.failed.Store(nil)
-	l.lateAt.Store(0)
+	l.slowAt.Store(0)
 }
 
 func (l *link) current() *pipe {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.now
+	return l.openPipe
 }
 
 // pipe returns the open stream, or opens one.
@@ -233,21 +234,21 @@ func (l *link) pipe(ctx context.Context) (*pipe, error) {
 	if p := l.current(); p != nil {
 		return p, nil
 	}
-	l.opening.Lock()
-	defer l.opening.Unlock()
+	l.openMu.Lock()
+	defer l.openMu.Unlock()
 	if p := l.current(); p != nil {
 		return p, nil
 	}
-	if l.resting() {
-		return nil, errResting
+	if l.inCooldown() {
+		return nil, errCooldown
 	}
 	timed, cancel := context.WithTimeout(network.WithNoDial(ctx, "members are connected already"),
 		openTimeout)
 	defer cancel()
-	stream, err := l.host.NewStream(timed, l.member, l.speaks)
+	stream, err := l.host.NewStream(timed, l.member, l.proto)
 	if err != nil {
 		if ctx.Err() == nil && l.connected() {
-			l.rest(nil)
+			l.coolDown(nil)
 		}
 		return nil, fmt.Errorf("open stream: %w", err)
 	}
@@ -258,7 +259,7 @@ func (l *link) pipe(ctx context.Context) (*pipe, error) {
 		return nil, context.Canceled
 	}
 	p := &pipe{link: l, stream: stream, wake: make(chan struct{}, 1), ended: make(chan struct{})}
-	l.now = p
+	l.openPipe = p
 	l.running.Go(p.write)
 	l.running.Go(p.read)
 	return p, nil
@@ -268,7 +269,7 @@ func (l *link) pipe(ctx context.Context) (*pipe, error) {
 func (l *link) close() {
 	l.mu.Lock()
 	l.closed = true
-	p := l.now
+	p := l.openPipe
 	l.mu.Unlock()
 	if p != nil {
 		p.end(context.Canceled)

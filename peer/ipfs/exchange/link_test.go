@@ -23,7 +23,7 @@ func TestMemberIsAskedAtOnceOnANewConnection(t *testing.T) {
 	if _, _, err := here.get(t, block.Cid()); err != nil {
 		t.Fatal(err)
 	}
-	l := here.known[there.host.ID()].route().prompt
+	l := here.known[there.host.ID()].route().urgent
 	if err := here.host.Network().ClosePeer(there.host.ID()); err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func TestLargeBlockArrivesOverASlowLine(t *testing.T) {
 	for _, stall := range []time.Duration{0, 8 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			block := makeBlocks(1, 1<<20)[0]
-			raw := append(binary.BigEndian.AppendUint32([]byte{answerBlock}, 1<<20), block.RawData()...)
+			raw := append(binary.BigEndian.AppendUint32([]byte{replyBlock}, 1<<20), block.RawData()...)
 			n := newSimulatedFake(t, sim.NewTestNetwork(t), func(s network.Stream) {
 				_, err := readRequest(bufio.NewReader(s))
 				for i, part := range slices.Collect(slices.Chunk(raw, 64<<10)) {

@@ -14,17 +14,17 @@ import (
 
 // members are the nodes that are asked and served.
 type members struct {
-	host     host.Host
-	reserve  atomic.Pointer[Reserve] // nil: there is none
-	gateways atomic.Pointer[gatewayList]
-	reuses   bool         // see Options.ReuseBuffers
-	searches atomic.Int64 // the running searches in the wider network
+	host           host.Host
+	fallbackSource atomic.Pointer[FallbackSource] // nil: there is none
+	gateways       atomic.Pointer[gatewayList]
+	reuseBuffers   bool         // see Options.ReuseBuffers
+	searches       atomic.Int64 // the running searches in the wider network
 
-	mu       sync.Mutex
-	fallback host.Host // see Exchange.UseFallback; may be nil
-	known    map[peer.ID]member
-	edges    map[peer.ID]bool // by node, see SetEdge
-	closed   bool
+	mu           sync.Mutex
+	fallbackHost host.Host // see Exchange.UseFallbackHost; may be nil
+	known        map[peer.ID]member
+	edges        map[peer.ID]bool // by node, see SetEdge
+	closed       bool
 }
 
 // member is a node with its routes, the preferred one first.
@@ -34,19 +34,19 @@ type member struct {
 }
 
 // route has several links, so that urgent requests do not queue behind the blocks of a large pin.
-type route struct{ prompt, bulk, offers *link }
+type route struct{ urgent, bulk, offers *link }
 
 func newRoute(h host.Host, id peer.ID) route {
 	return route{
-		prompt: newLink(h, id, patience, Protocol),
-		bulk:   newLink(h, id, bulkPatience, Protocol),
-		offers: newLink(h, id, patience, offerProtocol),
+		urgent: newLink(h, id, idleTimeout, Protocol),
+		bulk:   newLink(h, id, bulkIdleTimeout, Protocol),
+		offers: newLink(h, id, idleTimeout, offerProtocol),
 	}
 }
 
 // route returns the first route with a connection, or the preferred one.
 func (m member) route() route {
-	i := slices.IndexFunc(m.routes, func(r route) bool { return r.prompt.connected() })
+	i := slices.IndexFunc(m.routes, func(r route) bool { return r.urgent.connected() })
 	return m.routes[max(0, i)]
 }
 
@@ -55,12 +55,12 @@ func (m member) link(ctx context.Context) *link {
 	if optionsOf(ctx).bulk {
 		return m.route().bulk
 	}
-	return m.route().prompt
+	return m.route().urgent
 }
 
 func (m member) each(f func(*link)) {
 	for _, r := range m.routes {
-		f(r.prompt)
+		f(r.urgent)
 		f(r.bulk)
 		f(r.offers)
 	}
@@ -81,12 +81,12 @@ func (m *members) Admitted(id peer.ID) bool {
 	return false
 }
 
-// Away reports whether a node belongs to a member without a connection to the fallback host.
-func (m *members) Away(node peer.ID) bool {
+// IsDown reports whether a node belongs to a member without a connection to the fallback host.
+func (m *members) IsDown(node peer.ID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	id := m.known[node].id
-	return id != "" && m.fallback != nil && m.fallback.Network().Connectedness(id) != network.Connected
+	return id != "" && m.fallbackHost != nil && m.fallbackHost.Network().Connectedness(id) != network.Connected
 }
 
 // Admit marks a node as a member's, with the ID of its fallback host; empty: it has none. The
@@ -94,7 +94,7 @@ func (m *members) Away(node peer.ID) bool {
 // call means that the node has restarted, and clears earlier failures.
 func (m *members) Admit(node, id peer.ID) {
 	if old := m.replace(node, id); old.id == id {
-		old.each((*link).revive)
+		old.each((*link).clearFailures)
 	} else {
 		old.each((*link).close)
 	}
@@ -120,8 +120,8 @@ func (m *members) replace(node, id peer.ID) (old member) {
 		return old
 	}
 	fresh := member{id, []route{newRoute(m.host, node)}}
-	if m.fallback != nil && id != "" {
-		fresh.routes = append(fresh.routes, newRoute(m.fallback, id))
+	if m.fallbackHost != nil && id != "" {
+		fresh.routes = append(fresh.routes, newRoute(m.fallbackHost, id))
 	}
 	m.known[node] = fresh
 	return old
@@ -186,8 +186,8 @@ func (m *members) slow(ctx context.Context, since time.Time) bool {
 	defer m.mu.Unlock()
 	for _, other := range m.known {
 		l := other.link(ctx)
-		began := time.Unix(0, l.lateSince.Load())
-		if began.After(since) || l.late() && time.Since(began) < bulkPatience {
+		began := time.Unix(0, l.slowSince.Load())
+		if began.After(since) || l.isSlow() && time.Since(began) < bulkIdleTimeout {
 			return true
 		}
 	}

@@ -21,7 +21,7 @@ const (
 // but the edges. It saves them a request, and promises nothing: it never waits, and drops the block
 // for a member that is slow or full.
 func (x *Exchange) Offer(block blocks.Block, to []peer.ID) {
-	if !fits(block.Cid()) || len(block.RawData()) > MaxOffer {
+	if !isRequestable(block.Cid()) || len(block.RawData()) > MaxOffer {
 		return
 	}
 	m := x.members
@@ -39,9 +39,9 @@ func (l *link) offer(block blocks.Block) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.now != nil:
-		l.now.offer(block)
-	case !l.closed && !l.resting():
+	case l.openPipe != nil:
+		l.openPipe.offer(block)
+	case !l.closed && !l.inCooldown():
 		l.running.Go(func() { _, _ = l.pipe(context.Background()) }) // a failure pauses the link
 	}
 }
@@ -59,12 +59,12 @@ func writeOffer(w *bufio.Writer, block blocks.Block) error {
 	if err := writeRequest(w, request{kindOffer, block.Cid()}); err != nil {
 		return err
 	}
-	return writeAnswer(w, answer{answerBlock, block.RawData()})
+	return writeReply(w, reply{replyBlock, block.RawData()})
 }
 
 // readOffer reads and verifies the block that follows a request of kindOffer.
 func readOffer(in *bufio.Reader, r request) (blocks.Block, error) {
-	a, err := readAnswer(in, kindGet, false)
+	a, err := readReply(in, kindGet, false)
 	if err != nil {
 		return nil, noEOF(err)
 	}
@@ -88,5 +88,5 @@ func (x *Exchange) storeOffers(ctx context.Context, offered []blocks.Block) {
 			_ = x.sync(ctx)
 		})
 	}
-	_ = x.wider.NotifyNewBlocks(ctx, offered...) // fails only when the node closes
+	_ = x.bitswap.NotifyNewBlocks(ctx, offered...) // fails only when the node closes
 }

@@ -11,7 +11,8 @@ import (
 // Options describe the store of an exchange.
 type Options struct {
 	SyncBlocks func(context.Context) error // syncs it to the disk; may be nil
-	// ReuseBuffers enables [OnlyToStore]. The store must keep no reference to the data of a block.
+	// ReuseBuffers enables [WithPooledBuffer]. The store must keep no reference to the data of a
+	// block.
 	ReuseBuffers bool
 }
 
@@ -19,7 +20,7 @@ type Options struct {
 // exchange.
 type callOptions struct {
 	onStored         func([]blocks.Block) // may be nil
-	scratch          *scratch             // see OnlyToStore; may be nil
+	scratch          *scratch             // see WithPooledBuffer; may be nil
 	bulk, noGateways bool
 }
 

@@ -12,28 +12,28 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// counting counts new sessions, and finds no blocks.
-type counting struct {
+// countingExchange counts new sessions, and finds no blocks.
+type countingExchange struct {
 	exchange.SessionExchange
 	begun int
 }
 
 var errNothing = errors.New("nothing")
 
-func (c *counting) NewSession(context.Context) exchange.Fetcher {
+func (c *countingExchange) NewSession(context.Context) exchange.Fetcher {
 	c.begun++
 	return c
 }
 
-func (c *counting) GetBlock(context.Context,
+func (c *countingExchange) GetBlock(context.Context,
 	cid.Cid) (blocks.Block, error) {
 	return nil, errNothing
 }
 
 func TestSessionsBeginAtABoundedPace(t *testing.T) {
-	stock := &counting{}
-	paced := &Exchange{members: new(members), wider: stock,
-		pace: rate.NewLimiter(rate.Every(time.Hour), 3)}
+	stock := &countingExchange{}
+	paced := &Exchange{members: new(members), bitswap: stock,
+		sessionLimiter: rate.NewLimiter(rate.Every(time.Hour), 3)}
 	ask := func(f exchange.Fetcher) error {
 		_, err := f.GetBlock(t.Context(), cid.Undef)
 		return err
@@ -60,10 +60,12 @@ func TestSessionsBeginAtABoundedPace(t *testing.T) {
 	}
 }
 
-// overdue is a context whose deadline has passed, but whose timer has not fired yet.
-type overdue struct{ context.Context }
+// overdueContext is a context whose deadline has passed, but whose timer has not fired yet.
+type overdueContext struct{ context.Context }
 
-func (overdue) Deadline() (time.Time, bool) { return time.Now().Add(-time.Millisecond), true }
+func (overdueContext) Deadline() (time.Time, bool) {
+	return time.Now().Add(-time.Millisecond), true
+}
 
 // Clients compare the text of the error with kubo's.
 func TestWaitForATurnEndsWithTheContext(t *testing.T) {
@@ -73,9 +75,9 @@ func TestWaitForATurnEndsWithTheContext(t *testing.T) {
 	}
 	for name, fetcher := range fetchers {
 		t.Run(name, func(t *testing.T) {
-			paced := &Exchange{members: new(members), wider: &counting{},
-				pace: rate.NewLimiter(rate.Every(time.Hour), 1)}
-			if _, err := fetcher(paced).GetBlock(overdue{t.Context()}, cid.Undef); err != errNothing {
+			paced := &Exchange{members: new(members), bitswap: &countingExchange{},
+				sessionLimiter: rate.NewLimiter(rate.Every(time.Hour), 1)}
+			if _, err := fetcher(paced).GetBlock(overdueContext{t.Context()}, cid.Undef); err != errNothing {
 				t.Errorf("with a free turn: %v, want the answer of the network", err)
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)

@@ -20,23 +20,23 @@ type pipe struct {
 	stream network.Stream
 	wake   chan struct{} // has a token while there is something to send
 	ended  chan struct{}
-	// inAnswer is set after the first byte of an answer. Only the reading goroutine uses it.
-	inAnswer bool
+	// inReply is set after the first byte of an answer. Only the reading goroutine uses it.
+	inReply bool
 
 	mu     sync.Mutex
-	fresh  []question    // not sent yet
-	sent   []question    // without an answer, oldest first
+	unsent []pendingCall // not sent yet
+	sent   []pendingCall // without an answer, oldest first
 	offers []block.Block // not sent yet
 	err    error         // why the stream has ended
 }
 
-func (p *pipe) send(q question) error {
+func (p *pipe) send(q pendingCall) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.err != nil {
 		return p.err
 	}
-	p.fresh = append(p.fresh, q)
+	p.unsent = append(p.unsent, q)
 	p.signal()
 	return nil
 }
@@ -51,14 +51,14 @@ func (p *pipe) end(err error) {
 		return
 	}
 	p.err = err
-	open := append(p.sent, p.fresh...)
+	open := append(p.sent, p.unsent...)
 	p.sent = nil
-	p.fresh = nil
+	p.unsent = nil
 	p.mu.Unlock()
 	close(p.ended)
 	_ = p.stream.Reset() // the stream is not used again
 	for _, q := range open {
-		p.link.settle(q, answer{}, err)
+		p.link.complete(q, reply{}, err)
 	}
 }
 
@@ -99,12 +99,12 @@ func (p *pipe) writePending(out *bufio.Writer) error {
 }
 
 // take returns the next questions and offers. It marks the questions as sent.
-func (p *pipe) take() (batch []question, offers []block.Block, err error) {
+func (p *pipe) take() (batch []pendingCall, offers []block.Block, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	batch = p.fresh
+	batch = p.unsent
 	offers = p.offers
-	p.fresh = nil
+	p.unsent = nil
 	p.offers = nil
 	idle := len(p.sent) == 0
 	p.sent = append(p.sent, batch...)
@@ -133,7 +133,7 @@ func (p *pipe) Read(b []byte) (int, error) {
 	n, err := p.stream.Read(b)
 	if n > 0 {
 		p.link.received.Add(1)
-		if p.inAnswer {
+		if p.inReply {
 			p.link.noteGap(time.Since(began))
 		}
 	}
@@ -156,11 +156,11 @@ func (p *pipe) allowForSize(in *bufio.Reader) error {
 }
 
 func (p *pipe) readOne(in *bufio.Reader) error {
-	p.inAnswer = false
+	p.inReply = false
 	if _, err := in.Peek(1); err != nil {
 		return err
 	}
-	p.inAnswer = true
+	p.inReply = true
 	p.mu.Lock()
 	if len(p.sent) == 0 {
 		p.mu.Unlock()
@@ -171,7 +171,7 @@ func (p *pipe) readOne(in *bufio.Reader) error {
 	if err := p.allowForSize(in); err != nil {
 		return err
 	}
-	a, err := readAnswer(in, q.kind, q.pooled)
+	a, err := readReply(in, q.kind, q.pooled)
 	if err != nil {
 		return err
 	}
@@ -187,6 +187,6 @@ func (p *pipe) readOne(in *bufio.Reader) error {
 	}
 	err = p.stream.SetReadDeadline(due)
 	p.mu.Unlock()
-	p.link.settle(q, a, nil)
+	p.link.complete(q, a, nil)
 	return err
 }

@@ -9,20 +9,20 @@ import (
 	store "github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// Reserve has blocks that no member may have yet, such as those of a backup that is being restored.
-// Any goroutine may call its method.
-type Reserve interface {
+// FallbackSource has blocks that no member may have yet, such as those of a backup that is being
+// restored. Any goroutine may call its method.
+type FallbackSource interface {
 	// Get returns the checked data of a block, or nil if it lacks the block. After an error it may
 	// still have it.
 	Get(ctx context.Context, c cid.Cid) ([]byte, error)
 }
 
-// UseReserve makes the exchange ask r after the members, and before the wider network.
-func (x *Exchange) UseReserve(r Reserve) { x.reserve.Store(&r) }
+// UseFallbackSource makes the exchange ask r after the members, and before the wider network.
+func (x *Exchange) UseFallbackSource(r FallbackSource) { x.fallbackSource.Store(&r) }
 
-// fromReserve returns nil if there is no reserve, or it lacks the block.
-func (m *members) fromReserve(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	r := m.reserve.Load()
+// fromFallbackSource returns nil if there is no reserve, or it lacks the block.
+func (m *members) fromFallbackSource(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	r := m.fallbackSource.Load()
 	if r == nil {
 		return nil, nil
 	}
@@ -34,14 +34,14 @@ func (m *members) fromReserve(ctx context.Context, c cid.Cid) (blocks.Block, err
 	if err != nil {
 		return nil, err
 	}
-	return store.Saved{Block: b}, nil
+	return store.BackupBlock{Block: b}, nil
 }
 
 // fromCluster returns the block if a member or the reserve has it, or nil.
 func (s *session) fromCluster(ctx context.Context, c cid.Cid) blocks.Block {
 	block := s.fromMembers(ctx, c)
 	if block == nil {
-		block, _ = s.fromReserve(ctx, c) // the reserve reports its failures, and is asked again
+		block, _ = s.fromFallbackSource(ctx, c) // the reserve reports its failures, and is asked again
 	}
 	return block
 }

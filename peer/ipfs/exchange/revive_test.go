@@ -20,7 +20,7 @@ func TestSessionWithoutPeersIsRevived(t *testing.T) {
 			t.Parallel()
 			here, there, list := newNode(t), newNode(t), makeBlocks(40, 100)
 			for _, n := range []*node{here, there} {
-				n.Exchange.wider = bitswap.New(t.Context(), bsnet.NewFromIpfsHost(n.host), nil, n.store)
+				n.Exchange.bitswap = bitswap.New(t.Context(), bsnet.NewFromIpfsHost(n.host), nil, n.store)
 			}
 			testkit.Connect(t, here.host, there.host)
 			there.put(t, list[:2]...)

@@ -19,9 +19,10 @@ type scratch struct {
 	block blocks.Block // nil: no member has sent a large block
 }
 
-// OnlyToStore returns the context for one call of GetBlock, whose caller stores the block and then
-// calls release. A large block from a member is invalid from then on, because its buffer is reused.
-func OnlyToStore(ctx context.Context) (_ context.Context, release func()) {
+// WithPooledBuffer returns the context for one call of GetBlock, whose caller stores the block and
+// then calls release. A large block from a member is invalid from then on, because its buffer is
+// reused.
+func WithPooledBuffer(ctx context.Context) (_ context.Context, release func()) {
 	s := new(scratch)
 	return callopts.With(ctx, func(o *callOptions) { o.scratch = s }), func() {
 		if s.block != nil {
@@ -33,7 +34,7 @@ func OnlyToStore(ctx context.Context) (_ context.Context, release func()) {
 
 // scratchOf returns the scratch for a block that is fetched with ctx, or nil.
 func (m *members) scratchOf(ctx context.Context) *scratch {
-	if !m.reuses {
+	if !m.reuseBuffers {
 		return nil
 	}
 	return optionsOf(ctx).scratch
@@ -56,7 +57,7 @@ func (x *Exchange) notifyOfScratch(ctx context.Context, b blocks.Block) error {
 	if err != nil {
 		return err
 	}
-	return x.wider.NotifyNewBlocks(ctx, copied)
+	return x.bitswap.NotifyNewBlocks(ctx, copied)
 }
 
 // newBuffer returns a buffer for a block. A pooled one need not be cleared and collected, but its

@@ -14,13 +14,13 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// listening is a wider network that keeps the blocks of its notifications, as bitswap may.
-type listening struct {
-	*wider
+// notifiedExchange is a wider network that keeps the blocks of its notifications, as bitswap may.
+type notifiedExchange struct {
+	*fakeBitswap
 	kept []blocks.Block
 }
 
-func (l *listening) NotifyNewBlocks(_ context.Context, fresh ...blocks.Block) error {
+func (l *notifiedExchange) NotifyNewBlocks(_ context.Context, fresh ...blocks.Block) error {
 	l.kept = append(l.kept, fresh...)
 	return nil
 }
@@ -29,10 +29,10 @@ func (l *listening) NotifyNewBlocks(_ context.Context, fresh ...blocks.Block) er
 // if a search may be waiting for them.
 func TestReusedBuffersStayInside(t *testing.T) {
 	for _, c := range []struct {
-		name                    string
-		bytes                   int
-		reuses, toStore, search bool
-		notified                int
+		name                          string
+		bytes                         int
+		reuseBuffers, toStore, search bool
+		notified                      int
 	}{
 		{"reused", minScratch, true, true, false, 0},
 		{"during a search", minScratch, true, true, true, 8},
@@ -43,9 +43,9 @@ func TestReusedBuffersStayInside(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			nodes := newCluster(t, 2)
 			from, to, all := nodes[0], nodes[1], makeBlocks(8, c.bytes)
-			outside := &listening{wider: to.wider}
-			to.Exchange.wider = outside
-			to.reuses = c.reuses
+			outside := &notifiedExchange{fakeBitswap: to.wider}
+			to.Exchange.bitswap = outside
+			to.reuseBuffers = c.reuseBuffers
 			if err := from.store.PutMany(t.Context(), all); err != nil {
 				t.Fatal(err)
 			}
@@ -55,7 +55,7 @@ func TestReusedBuffersStayInside(t *testing.T) {
 			for _, want := range all {
 				ctx, release := t.Context(), func() {}
 				if c.toStore {
-					ctx, release = OnlyToStore(ctx)
+					ctx, release = WithPooledBuffer(ctx)
 				}
 				got, err := to.GetBlock(Bulk(ctx), want.Cid())
 				if err != nil || !bytes.Equal(got.RawData(), want.RawData()) {

@@ -27,20 +27,20 @@ const (
 	// writeTimeout bounds a blocked write. Then the stream is reset.
 	writeTimeout = time.Minute
 	bufferSize   = 64 << 10
-	// usualBlock has room for a leaf of a file, in any of its usual forms.
-	usualBlock = 512 << 10
+	// readBufferSize has room for a leaf of a file, in any of its usual forms.
+	readBufferSize = 512 << 10
 )
 
 // server answers members from the node's own blocks, one request at a time on each stream. A block
 // is thus in memory only while it is sent, and a slow member slows only itself.
 type server struct {
-	blocks  blockstore.Blockstore
-	admits  func(peer.ID) bool
-	keep    func(context.Context, []block.Block) // stores offered blocks
-	ending  context.Context                      // cancelled by close
-	end     context.CancelFunc
-	running syncs.Gate
-	syncing atomic.Bool // offered blocks are being synced
+	blocks      blockstore.Blockstore
+	admits      func(peer.ID) bool
+	storeOffers func(context.Context, []block.Block) // stores offered blocks
+	ctx         context.Context                      // cancelled by close
+	cancel      context.CancelFunc
+	running     syncs.Gate
+	syncing     atomic.Bool // offered blocks are being synced
 
 	mu   sync.Mutex
 	open map[peer.ID][]network.Stream
@@ -48,8 +48,9 @@ type server struct {
 
 func newServer(store blockstore.Blockstore, admits func(peer.ID) bool,
 	keep func(context.Context, []block.Block)) *server {
-	s := &server{blocks: store, admits: admits, keep: keep, open: make(map[peer.ID][]network.Stream)}
-	s.ending, s.end = context.WithCancel(blocks.ForVisitor(context.Background()))
+	s := &server{blocks: store, admits: admits, storeOffers: keep,
+		open: make(map[peer.ID][]network.Stream)}
+	s.ctx, s.cancel = context.WithCancel(blocks.CacheOnly(context.Background()))
 	return s
 }
 
@@ -66,7 +67,7 @@ func (s *server) handle(stream network.Stream) {
 		return
 	}
 	defer s.leave(from, stream)
-	defer context.AfterFunc(s.ending, func() { _ = stream.Reset() })()
+	defer context.AfterFunc(s.ctx, func() { _ = stream.Reset() })()
 	if err := s.serve(stream); !errors.Is(err, io.EOF) {
 		_ = stream.Reset()
 		return
@@ -111,7 +112,7 @@ func (s *server) serve(stream network.Stream) error {
 	var offered []block.Block
 	for {
 		if len(offered) == maxOffers || in.Buffered() == 0 && len(offered) > 0 {
-			s.keep(blocks.WithoutWaiting(context.Background()), offered)
+			s.storeOffers(blocks.WithoutWaiting(context.Background()), offered)
 			offered = nil
 		}
 		if in.Buffered() == 0 && out.Buffered() > 0 {
@@ -127,7 +128,7 @@ func (s *server) serve(stream network.Stream) error {
 			b, err = readOffer(in, r)
 			offered = append(offered, b)
 		default:
-			err = s.reply(stream, out, r)
+			err = s.serveRequest(stream, out, r)
 		}
 		if err != nil {
 			return err
@@ -135,44 +136,44 @@ func (s *server) serve(stream network.Stream) error {
 	}
 }
 
-func (s *server) reply(stream network.Stream, out *bufio.Writer, r request) error {
-	buffer := pool.Get(usualBlock)
+func (s *server) serveRequest(stream network.Stream, out *bufio.Writer, r request) error {
+	buffer := pool.Get(readBufferSize)
 	defer pool.Put(buffer)
-	a, err := s.answer(r, buffer)
+	a, err := s.replyTo(r, buffer)
 	if err != nil {
 		return err
 	}
 	if err := stream.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}
-	return writeAnswer(out, a)
+	return writeReply(out, a)
 }
 
-// answer reads the block, into buffer if it fits. An unreadable block counts as absent, because the
-// member may get it elsewhere.
-func (s *server) answer(r request, buffer []byte) (answer, error) {
+// replyTo reads the block, into buffer if it fits. An unreadable block counts as absent, because
+// the member may get it elsewhere.
+func (s *server) replyTo(r request, buffer []byte) (reply, error) {
 	if r.kind == kindHas {
-		has, err := s.blocks.Has(s.ending, r.cid)
+		has, err := s.blocks.Has(s.ctx, r.cid)
 		if has && err == nil {
-			return answer{kind: answerPresent}, nil
+			return reply{kind: replyPresent}, nil
 		}
-		return answer{kind: answerAbsent}, s.ending.Err()
+		return reply{kind: replyAbsent}, s.ctx.Err()
 	}
-	block, err := s.blocks.Get(blocks.IntoBuffer(s.ending, buffer), r.cid)
+	block, err := s.blocks.Get(blocks.IntoBuffer(s.ctx, buffer), r.cid)
 	if errors.Is(err, context.Canceled) {
-		return answer{}, err
+		return reply{}, err
 	}
 	if err != nil {
-		return answer{kind: answerAbsent}, nil
+		return reply{kind: replyAbsent}, nil
 	}
 	if blocks.CheckSize(r.cid, len(block.RawData())) != nil {
-		return answer{kind: answerTooLarge}, nil
+		return reply{kind: replyTooLarge}, nil
 	}
-	return answer{kind: answerBlock, data: block.RawData()}, nil
+	return reply{kind: replyBlock, data: block.RawData()}, nil
 }
 
 // close ends all streams and waits for their handlers.
 func (s *server) close() {
-	s.end()
+	s.cancel()
 	s.running.Close()
 }

@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	// patience and bulkPatience bound the wait for a silent member. Then the next one is asked, and
-	// finally the wider network. Bulk fetches wait longer if no other member has the block, because a
-	// busy member is no reason to ask the network.
-	patience     = 300 * time.Millisecond
-	bulkPatience = 3 * time.Second
+	// idleTimeout and bulkIdleTimeout bound the wait for a silent member. Then the next one is asked,
+	// and finally the wider network. Bulk fetches wait longer if no other member has the block,
+	// because a busy member is no reason to ask the network.
+	idleTimeout     = 300 * time.Millisecond
+	bulkIdleTimeout = 3 * time.Second
 	// window is the number of blocks that one call fetches concurrently, and so holds in memory.
 	window = 32
 	// batchSize is the number of blocks after which the wider network is asked for the missing ones.
@@ -31,18 +31,18 @@ const (
 // session fetches related blocks. It first asks the member that supplied the previous one.
 type session struct {
 	*Exchange
-	lifetime  context.Context // ends the session; nil: it serves a single call
-	preferred atomic.Pointer[link]
-	tooLarge  sync.Map               // has the CIDs of the blocks that a member cannot send
-	supplied  atomic.Pointer[supply] // nil: no block has come from outside the cluster
-	reviving  atomic.Bool
+	lifetime     context.Context // ends the session; nil: it serves a single call
+	preferred    atomic.Pointer[link]
+	tooLarge     sync.Map                      // has the CIDs of the blocks that a member cannot send
+	lastExternal atomic.Pointer[externalFetch] // nil: no block has come from outside the cluster
+	reviving     atomic.Bool
 
-	opening sync.Mutex
-	opened  exchange.Fetcher // in the wider network; nil until needed, as in most sessions
+	openMu         sync.Mutex
+	bitswapSession exchange.Fetcher // in the wider network; nil until needed, as in most sessions
 }
 
-// supply is the arrival of a block from outside the cluster.
-type supply struct {
+// externalFetch is the arrival of a block from outside the cluster.
+type externalFetch struct {
 	by *gateway // nil: the wider network
 	at time.Time
 }
@@ -50,28 +50,28 @@ type supply struct {
 // network returns the fetcher of the wider network. It waits for the rate limiter if that starts a
 // session there, as even a single call does.
 func (s *session) network(ctx context.Context) (exchange.Fetcher, error) {
-	sessions, ok := s.wider.(exchange.SessionExchange)
+	sessions, ok := s.bitswap.(exchange.SessionExchange)
 	switch {
 	case !ok:
-		return s.wider, nil
+		return s.bitswap, nil
 	case s.lifetime == nil:
-		return s.wider, s.awaitTurn(ctx)
+		return s.bitswap, s.awaitLimiter(ctx)
 	}
-	s.opening.Lock()
-	defer s.opening.Unlock()
-	if s.opened == nil {
-		if err := s.awaitTurn(ctx); err != nil {
+	s.openMu.Lock()
+	defer s.openMu.Unlock()
+	if s.bitswapSession == nil {
+		if err := s.awaitLimiter(ctx); err != nil {
 			return nil, err
 		}
-		s.opened = sessions.NewSession(s.lifetime)
+		s.bitswapSession = sessions.NewSession(s.lifetime)
 	}
-	return s.opened, nil
+	return s.bitswapSession, nil
 }
 
-// awaitTurn waits for the rate limiter. It fails only when ctx has ended, and then as any other
+// awaitLimiter waits for the rate limiter. It fails only when ctx has ended, and then as any other
 // fetch does. The limiter's Wait would give up before a deadline, with an error of its own.
-func (s *session) awaitTurn(ctx context.Context) error {
-	turn := s.pace.Reserve()
+func (s *session) awaitLimiter(ctx context.Context) error {
+	turn := s.sessionLimiter.Reserve()
 	if delay := turn.Delay(); delay > 0 && !syncs.Sleep(ctx, delay) {
 		turn.Cancel()
 		return ctx.Err()
@@ -105,14 +105,14 @@ func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.
 	out := make(chan blocks.Block)
 	go func() {
 		defer close(out)
-		var widely sync.WaitGroup
-		defer widely.Wait()
+		var searches sync.WaitGroup
+		defer searches.Wait()
 		for part := range slices.Chunk(cids, batchSize) {
 			if ctx.Err() != nil {
 				return
 			}
 			if absent := s.fetch(ctx, part, s.fromCluster, out); len(absent) > 0 {
-				widely.Go(func() { s.searchAll(ctx, absent, out) })
+				searches.Go(func() { s.searchAll(ctx, absent, out) })
 			}
 		}
 	}()
@@ -150,11 +150,11 @@ func (s *session) fetch(ctx context.Context, cids []cid.Cid,
 	return absent
 }
 
-// askMembers returns the block if a member has it, or nil. If no member is likely to have it, one
+// queryMembers returns the block if a member has it, or nil. If no member is likely to have it, one
 // is asked for the block and the others whether they have it. If the first sends nothing for
 // patience, the block comes from any other member that has it.
-func (s *session) askMembers(ctx context.Context, c cid.Cid) blocks.Block {
-	if !fits(c) {
+func (s *session) queryMembers(ctx context.Context, c cid.Cid) blocks.Block {
+	if !isRequestable(c) {
 		return nil
 	}
 	preferred := s.preferred.Load()
@@ -163,42 +163,42 @@ func (s *session) askMembers(ctx context.Context, c cid.Cid) blocks.Block {
 		return nil
 	}
 	first, others := links[0], links[1:]
-	var survey <-chan reply
+	var survey <-chan callResult
 	if first != preferred {
-		survey = s.survey(ctx, c, others)
+		survey = s.broadcastHas(ctx, c, others)
 	}
-	asked := make(chan reply, 1)
-	first.ask(ctx, request{kindGet, c}, asked)
-	r, received, answered := first.await(ctx, asked, func() time.Duration { return patience })
+	firstReply := make(chan callResult, 1)
+	first.call(ctx, request{kindGet, c}, firstReply)
+	r, received, replied := first.await(ctx, firstReply, func() time.Duration { return idleTimeout })
 	if block := s.accept(ctx, c, r); block != nil || ctx.Err() != nil {
 		return block
 	}
 	if survey == nil {
-		survey = s.survey(ctx, c, others)
+		survey = s.broadcastHas(ctx, c, others)
 	}
 	silent := make(map[*link]int64, len(links))
 	for _, l := range others {
 		silent[l] = l.received.Load()
 	}
-	if !answered {
+	if !replied {
 		silent[first] = received
 	}
-	return s.fromAny(ctx, c, first, silent, asked, survey)
+	return s.fromAny(ctx, c, first, silent, firstReply, survey)
 }
 
 // fromAny returns the block from the first link, or from a surveyed member that has it. silent has
 // the links without a reply yet, and how often each has sent something.
 func (s *session) fromAny(ctx context.Context, c cid.Cid, first *link, silent map[*link]int64,
-	asked, survey <-chan reply) blocks.Block {
+	firstReply, survey <-chan callResult) blocks.Block {
 	late := time.NewTimer(longestTimeout(silent))
 	defer late.Stop()
 	for len(silent) > 0 {
-		var r reply
+		var r callResult
 		select {
-		case r = <-asked:
+		case r = <-firstReply:
 		case r = <-survey:
 		case <-late.C:
-			dropLate(silent)
+			dropSlow(silent)
 			late.Reset(longestTimeout(silent))
 			continue
 		case <-ctx.Done():
@@ -206,12 +206,12 @@ func (s *session) fromAny(ctx context.Context, c cid.Cid, first *link, silent ma
 		}
 		delete(silent, r.from)
 		block := s.accept(ctx, c, r)
-		if r.err == nil && r.kind == answerPresent {
+		if r.err == nil && r.kind == replyPresent {
 			block = s.get(ctx, c, r.from)
 		}
 		if block != nil {
 			if received, waits := silent[first]; waits {
-				first.markLate(received)
+				first.markSlow(received)
 			}
 			return block
 		}
@@ -227,49 +227,49 @@ func longestTimeout(silent map[*link]int64) (longest time.Duration) {
 	return longest
 }
 
-// dropLate removes the links that have sent nothing since the last check, and marks them as late.
-func dropLate(silent map[*link]int64) {
+// dropSlow removes the links that have sent nothing since the last check, and marks them as late.
+func dropSlow(silent map[*link]int64) {
 	for l, before := range silent {
 		received := l.received.Load()
 		silent[l] = received
 		if received == before {
-			l.markLate(received)
+			l.markSlow(received)
 			delete(silent, l)
 		}
 	}
 }
 
-// survey asks members whether they have a block. Each sends one reply.
-func (s *session) survey(ctx context.Context, c cid.Cid, links []*link) <-chan reply {
-	replies := make(chan reply, len(links))
+// broadcastHas asks members whether they have a block. Each sends one reply.
+func (s *session) broadcastHas(ctx context.Context, c cid.Cid, links []*link) <-chan callResult {
+	replies := make(chan callResult, len(links))
 	for _, l := range links {
-		l.ask(ctx, request{kindHas, c}, replies)
+		l.call(ctx, request{kindHas, c}, replies)
 	}
 	return replies
 }
 
 // get asks one member for the block. It returns nil if the member lacks it, fails or is too slow.
 func (s *session) get(ctx context.Context, c cid.Cid, l *link) blocks.Block {
-	replies := make(chan reply, 1)
-	l.ask(ctx, request{kindGet, c}, replies)
-	r, received, answered := l.await(ctx, replies, l.timeout)
-	if !answered && ctx.Err() == nil {
-		l.markLate(received)
+	replies := make(chan callResult, 1)
+	l.call(ctx, request{kindGet, c}, replies)
+	r, received, replied := l.await(ctx, replies, l.timeout)
+	if !replied && ctx.Err() == nil {
+		l.markSlow(received)
 	}
 	return s.accept(ctx, c, r)
 }
 
 // accept returns the block of a reply, or nil if it has none.
-func (s *session) accept(ctx context.Context, c cid.Cid, r reply) blocks.Block {
-	if r.kind == answerTooLarge {
+func (s *session) accept(ctx context.Context, c cid.Cid, r callResult) blocks.Block {
+	if r.kind == replyTooLarge {
 		s.tooLarge.Store(c, true)
 	}
-	if r.err != nil || r.kind != answerBlock {
+	if r.err != nil || r.kind != replyBlock {
 		return nil
 	}
 	block, err := verify(ctx, c, r.data)
 	if err != nil {
-		r.from.distrust(err)
+		r.from.failStream(err)
 		return nil
 	}
 	if scratch := s.scratchOf(ctx); scratch != nil && len(r.data) >= minScratch {

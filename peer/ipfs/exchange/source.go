@@ -17,14 +17,15 @@ func (x *Exchange) NewSource() *Source { return &Source{&session{Exchange: x}} }
 // Get returns the block, or nil if no member sends it. Then absent is the number of members that
 // lack it, without edges. The others could not be asked. Errors come from ctx or the reserve.
 func (s *Source) Get(ctx context.Context, c cid.Cid) (block blocks.Block, absent int, err error) {
-	if block, absent, err = s.ask(ctx, c); block == nil && err == nil {
-		block, err = s.session.fromReserve(ctx, c)
+	if block, absent, err = s.fromMembers(ctx, c); block == nil && err == nil {
+		block, err = s.session.fromFallbackSource(ctx, c)
 	}
 	return block, absent, err
 }
 
-func (s *Source) ask(ctx context.Context, c cid.Cid) (block blocks.Block, absent int, err error) {
-	if !fits(c) {
+func (s *Source) fromMembers(ctx context.Context,
+	c cid.Cid) (block blocks.Block, absent int, err error) {
+	if !isRequestable(c) {
 		return nil, 0, nil
 	}
 	preferred := s.session.preferred.Load()
@@ -37,15 +38,15 @@ func (s *Source) ask(ctx context.Context, c cid.Cid) (block blocks.Block, absent
 	if len(links) == 0 {
 		return nil, 0, ctx.Err()
 	}
-	replies := s.session.survey(ctx, c, links)
-	late := time.NewTimer(links[0].patience)
+	replies := s.session.broadcastHas(ctx, c, links)
+	late := time.NewTimer(links[0].idleTimeout)
 	defer late.Stop()
 	for range links {
 		select {
 		case r := <-replies:
 			switch {
 			case r.err != nil:
-			case r.kind == answerAbsent:
+			case r.kind == replyAbsent:
 				if !s.session.members.toEdge(r.from) {
 					absent++
 				}

@@ -25,17 +25,17 @@ const offerProtocol protocol.ID = "/underlay/blocks/2"
 
 // Kinds of requests.
 const (
-	kindGet   = 1 // answered by answerAbsent, answerBlock or answerTooLarge
-	kindHas   = 2 // answered by answerAbsent or answerPresent
+	kindGet   = 1 // answered by replyAbsent, replyBlock or replyTooLarge
+	kindHas   = 2 // answered by replyAbsent or replyPresent
 	kindOffer = 3 // not answered
 )
 
 // Kinds of answers.
 const (
-	answerAbsent   = 0
-	answerPresent  = 1
-	answerBlock    = 2
-	answerTooLarge = 3 // a release before 0.4 has stored the block, or an adopted repository has it
+	replyAbsent   = 0
+	replyPresent  = 1
+	replyBlock    = 2
+	replyTooLarge = 3 // a release before 0.4 has stored the block, or an adopted repository has it
 )
 
 const maxCID = 128
@@ -48,9 +48,9 @@ type request struct {
 	cid  cid.Cid
 }
 
-// fits reports whether a CID can be requested. A longer one contains its content, so it needs no
-// request.
-func fits(c cid.Cid) bool { return c.Defined() && c.ByteLen() <= maxCID }
+// isRequestable reports whether a CID can be requested. A longer one contains its content, so it
+// needs no request.
+func isRequestable(c cid.Cid) bool { return c.Defined() && c.ByteLen() <= maxCID }
 
 func writeRequest(w *bufio.Writer, r request) error {
 	if _, err := w.Write([]byte{r.kind, byte(r.cid.ByteLen())}); err != nil {
@@ -83,14 +83,14 @@ func readRequest(r *bufio.Reader) (request, error) {
 	return request{kind, c}, nil
 }
 
-// answer is the answer to a request.
-type answer struct {
+// reply is the answer to a request.
+type reply struct {
 	kind byte
-	data []byte // only for answerBlock
+	data []byte // only for replyBlock
 }
 
-func writeAnswer(w *bufio.Writer, a answer) error {
-	if err := w.WriteByte(a.kind); err != nil || a.kind != answerBlock {
+func writeReply(w *bufio.Writer, a reply) error {
+	if err := w.WriteByte(a.kind); err != nil || a.kind != replyBlock {
 		return err
 	}
 	if _, err := w.Write(binary.BigEndian.AppendUint32(w.AvailableBuffer(),
@@ -106,38 +106,38 @@ func writeAnswer(w *bufio.Writer, a answer) error {
 	return err
 }
 
-// readAnswer reads the answer to a request of the given kind. pooled is passed to newBuffer.
-func readAnswer(r *bufio.Reader, to byte, pooled bool) (answer, error) {
+// readReply reads the answer to a request of the given kind. pooled is passed to newBuffer.
+func readReply(r *bufio.Reader, to byte, pooled bool) (reply, error) {
 	kind, err := r.ReadByte()
 	if err != nil {
-		return answer{}, err
+		return reply{}, err
 	}
 	switch {
-	case kind == answerAbsent, kind == answerPresent && to == kindHas,
-		kind == answerTooLarge && to == kindGet:
-		return answer{kind: kind}, nil
-	case kind != answerBlock || to != kindGet:
-		return answer{}, fmt.Errorf("%w: answer of kind %d to a request of kind %d",
+	case kind == replyAbsent, kind == replyPresent && to == kindHas,
+		kind == replyTooLarge && to == kindGet:
+		return reply{kind: kind}, nil
+	case kind != replyBlock || to != kindGet:
+		return reply{}, fmt.Errorf("%w: answer of kind %d to a request of kind %d",
 			errMalformed, kind, to)
 	}
 	var size [4]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {
-		return answer{}, noEOF(err)
+		return reply{}, noEOF(err)
 	}
 	length := binary.BigEndian.Uint32(size[:])
 	if length > blocks.MaxSize {
-		return answer{}, fmt.Errorf("%w: a block of %d bytes", errMalformed, length)
+		return reply{}, fmt.Errorf("%w: a block of %d bytes", errMalformed, length)
 	}
 	data := newBuffer(int(length), pooled)
 	if _, err := io.ReadFull(r, data); err != nil {
-		return answer{}, noEOF(err)
+		return reply{}, noEOF(err)
 	}
-	return answer{kind: answerBlock, data: data}, nil
+	return reply{kind: replyBlock, data: data}, nil
 }
 
-// peekSize returns the size of the block in the next answer, or 0. readAnswer reports any error.
+// peekSize returns the size of the block in the next answer, or 0. readReply reports any error.
 func peekSize(r *bufio.Reader) uint32 {
-	if kind, err := r.Peek(1); err != nil || kind[0] != answerBlock {
+	if kind, err := r.Peek(1); err != nil || kind[0] != replyBlock {
 		return 0
 	}
 	head, err := r.Peek(5)

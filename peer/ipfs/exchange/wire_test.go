@@ -15,9 +15,9 @@ func TestMessagesComeBackAsTheyWent(t *testing.T) {
 	var buf bytes.Buffer
 	w := bufio.NewWriter(&buf)
 	requests := []request{{kindGet, c}, {kindHas, c}}
-	answers := []answer{{kind: answerBlock, data: []byte("content")}, {kind: answerPresent}}
+	answers := []reply{{kind: replyBlock, data: []byte("content")}, {kind: replyPresent}}
 	for i, r := range requests {
-		if err := errors.Join(writeRequest(w, r), writeAnswer(w, answers[i])); err != nil {
+		if err := errors.Join(writeRequest(w, r), writeReply(w, answers[i])); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -30,7 +30,7 @@ func TestMessagesComeBackAsTheyWent(t *testing.T) {
 		if err != nil || got != want {
 			t.Errorf("request %+v, %v", got, err)
 		}
-		a, err := readAnswer(in, want.kind, true)
+		a, err := readReply(in, want.kind, true)
 		if err != nil || a.kind != answers[i].kind || !bytes.Equal(a.data, answers[i].data) {
 			t.Errorf("answer %+v, %v", a, err)
 		}
@@ -64,7 +64,7 @@ func TestMalformedMessagesAreRefused(t *testing.T) {
 		{"cut off", "\x02\x00\x00\x00\x05abc", kindGet},
 	} {
 		in := bufio.NewReader(bytes.NewBufferString(r.raw))
-		if _, err := readAnswer(in, r.to, false); err == nil ||
+		if _, err := readReply(in, r.to, false); err == nil ||
 			errors.Is(err, io.EOF) {
 			t.Errorf("answer, %s: %v", r.name, err)
 		}
@@ -93,7 +93,7 @@ func FuzzRead(f *testing.F) {
 				t.Errorf("%+v became %+v, %v", r, again, err)
 			}
 		}
-		a, err := readAnswer(bufio.NewReader(bytes.NewReader(raw)), to, true)
+		a, err := readReply(bufio.NewReader(bytes.NewReader(raw)), to, true)
 		if err == nil && len(a.data) > len(raw) {
 			t.Errorf("%d bytes from %d", len(a.data), len(raw))
 		}

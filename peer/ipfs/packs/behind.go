@@ -17,13 +17,13 @@ type extent struct {
 	from, to int64
 }
 
-// copies lists the copies in the page cache, oldest first. Store.mu guards it.
-type copies struct {
+// pageCacheExtents lists the copies in the page cache, oldest first. Store.mu guards it.
+type pageCacheExtents struct {
 	extents []extent
 	bytes   int64
 }
 
-func (c *copies) add(e extent) {
+func (c *pageCacheExtents) add(e extent) {
 	c.bytes += e.to - e.from
 	if n := len(c.extents); n > 0 {
 		last := &c.extents[n-1]
@@ -36,7 +36,7 @@ func (c *copies) add(e extent) {
 }
 
 // trim removes and returns the oldest extents, until at most limit bytes remain.
-func (c *copies) trim(limit int64) (old []extent) {
+func (c *pageCacheExtents) trim(limit int64) (old []extent) {
 	for c.bytes > limit {
 		e := c.extents[0]
 		c.extents = c.extents[1:]

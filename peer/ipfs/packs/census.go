@@ -11,27 +11,28 @@ import (
 	"github.com/underlay/underlay/internal/database"
 )
 
-// Census numbers the blocks that the index had at one instant, and knows the leaves among them. A
-// walk over all pins asks it about every block. The index itself would read a page for each.
+// IndexSnapshot numbers the blocks that the index had at one instant, and knows the leaves among
+// them. A walk over all pins asks it about every block. The index itself would read a page for
+// each.
 //
 // A block takes nine bytes: the census keeps seeded digests of 63 bits instead of multihashes. It
 // compares a digest only with those of the neighbours in the index, so it mistakes fewer than one
 // block in 10^17 for another, however large the store is.
-type Census struct {
+type IndexSnapshot struct {
 	seed maphash.Seed
 	// groups has the digests in the order of the index. The lowest bit is set for a leaf.
-	groups []*[censusGroup]uint64
+	groups []*[snapshotGroup]uint64
 	starts []uint64 // the sort key of the first block of each group
 	length int
 }
 
-const censusGroup = 32
+const snapshotGroup = 32
 
-// TakeCensus reads the whole index once.
-func (s *Store) TakeCensus(ctx context.Context) (c *Census, err error) {
+// SnapshotIndex reads the whole index once.
+func (s *Store) SnapshotIndex(ctx context.Context) (c *IndexSnapshot, err error) {
 	err = s.read(func(db *database.DB) error {
-		c = &Census{seed: maphash.MakeSeed()}
-		return eachPlace(db, func(hash multihash.Multihash, at place) error {
+		c = &IndexSnapshot{seed: maphash.MakeSeed()}
+		return eachLocation(db, func(hash multihash.Multihash, at location) error {
 			c.add(hash, at.leaf)
 			return ctx.Err()
 		})
@@ -39,21 +40,21 @@ func (s *Store) TakeCensus(ctx context.Context) (c *Census, err error) {
 	return c, err
 }
 
-func (c *Census) add(hash multihash.Multihash, leaf bool) {
-	if c.length%censusGroup == 0 {
-		c.groups = append(c.groups, new([censusGroup]uint64))
+func (c *IndexSnapshot) add(hash multihash.Multihash, leaf bool) {
+	if c.length%snapshotGroup == 0 {
+		c.groups = append(c.groups, new([snapshotGroup]uint64))
 		c.starts = append(c.starts, sortKey(hash))
 	}
 	digest := c.digest(hash)
 	if leaf {
 		digest |= 1
 	}
-	c.groups[c.length/censusGroup][c.length%censusGroup] = digest
+	c.groups[c.length/snapshotGroup][c.length%snapshotGroup] = digest
 	c.length++
 }
 
 // digest is even, and never 0 like the unused end of the last group.
-func (c *Census) digest(hash multihash.Multihash) uint64 {
+func (c *IndexSnapshot) digest(hash multihash.Multihash) uint64 {
 	return max(2, maphash.Bytes(c.seed, hash)&^1)
 }
 
@@ -65,18 +66,18 @@ func sortKey(hash multihash.Multihash) uint64 {
 }
 
 // Len returns the number of blocks. They are numbered from 0.
-func (c *Census) Len() int { return c.length }
+func (c *IndexSnapshot) Len() int { return c.length }
 
 // Find returns the number of a block, or -1 if the index did not have it. leaf is true if the block
 // is known to have no links as dag-pb. The zero Census has no blocks.
-func (c *Census) Find(hash multihash.Multihash) (number int, leaf bool) {
+func (c *IndexSnapshot) Find(hash multihash.Multihash) (number int, leaf bool) {
 	key := sortKey(hash)
 	next, _ := slices.BinarySearch(c.starts, key)
 	for g := max(0, next-1); g < len(c.groups) && c.starts[g] <= key; g++ {
 		wanted := c.digest(hash)
 		for i, digest := range c.groups[g] {
 			if digest&^1 == wanted {
-				return g*censusGroup + i, digest&1 != 0
+				return g*snapshotGroup + i, digest&1 != 0
 			}
 		}
 	}

@@ -23,7 +23,7 @@ func TestCensus(t *testing.T) {
 			return multihash.Encode(fmt.Append(nil, i), multihash.SHA2_256)
 		},
 	} {
-		for _, stored := range []int{0, 1, censusGroup, censusGroup + 1, 10 * censusGroup} {
+		for _, stored := range []int{0, 1, snapshotGroup, snapshotGroup + 1, 10 * snapshotGroup} {
 			t.Run(fmt.Sprint(name, ", ", stored), func(t *testing.T) {
 				var here, absent []Block
 				for i := range 2*stored + 1 {
@@ -51,7 +51,7 @@ func TestCensus(t *testing.T) {
 func checkCensus(t *testing.T, here, absent []Block) {
 	s := openStore(t, t.TempDir())
 	put(t, s, Kept, here...)
-	c, err := s.TakeCensus(t.Context())
+	c, err := s.SnapshotIndex(t.Context())
 	if err != nil || c.Len() != len(here) {
 		t.Fatalf("the census has %d of %d blocks: %v", c.Len(), len(here), err)
 	}

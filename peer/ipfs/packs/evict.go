@@ -22,7 +22,7 @@ func (s *Store) Evict(ctx context.Context, bytes int64) (freed int64, err error)
 }
 
 // drop removes blocks from the index, unless they have another copy by now.
-func (s *Store) drop(blocks []found) error {
+func (s *Store) drop(blocks []packEntry) error {
 	return s.edit(func(b batch) error {
 		for _, f := range blocks {
 			if err := b.forgetIf(f.hash, f.at.sameCopy); err != nil {

@@ -31,7 +31,7 @@ func (s *Store) GetInto(buffer []byte, class Class, hash multihash.Multihash) ([
 		if err != nil {
 			return nil, err
 		}
-		data, err := s.readPlace(buffer, at)
+		data, err := s.readBlock(buffer, at)
 		switch {
 		case err == nil && (class == Cached || at.class == Kept):
 			err = s.touch(class, hash, at)
@@ -74,13 +74,13 @@ func (s *Store) Stored(hash multihash.Multihash) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if at.damaged || at.class != Kept || at.pack < s.first {
+	if at.damaged || at.class != Kept || at.pack < s.firstPack {
 		return 0, ErrNotFound
 	}
 	return int(at.length), s.touch(Kept, hash, at)
 }
 
-func (s *Store) find(hash multihash.Multihash) (at place, err error) {
+func (s *Store) find(hash multihash.Multihash) (at location, err error) {
 	err = s.read(func(db *database.DB) error {
 		at, err = lookUp(db, hash)
 		return err
@@ -88,8 +88,8 @@ func (s *Store) find(hash multihash.Multihash) (at place, err error) {
 	return at, err
 }
 
-// readPlace reads and checks the copy of a block, into data if it fits.
-func (s *Store) readPlace(data []byte, at place) ([]byte, error) {
+// readBlock reads and checks the copy of a block, into data if it fits.
+func (s *Store) readBlock(data []byte, at location) ([]byte, error) {
 	if data == nil || len(data) < int(at.length) {
 		data = make([]byte, at.length)
 	}
@@ -106,7 +106,7 @@ func (s *Store) readPlace(data []byte, at place) ([]byte, error) {
 			return nil, errDamaged
 		case errors.Is(err, os.ErrClosed): // evicted from the open files; reopen it
 			s.files.Remove(at.pack)
-		case errors.Is(err, io.EOF), errors.Is(err, syscall.EIO), gone(err):
+		case errors.Is(err, io.EOF), errors.Is(err, syscall.EIO), isPackLost(err):
 			return nil, fmt.Errorf("%w: %w", errDamaged, err)
 		default:
 			return nil, err
@@ -114,12 +114,12 @@ func (s *Store) readPlace(data []byte, at place) ([]byte, error) {
 	}
 }
 
-// gone reports whether an error means that a pack is lost. Denied permission does not: the blocks
-// are intact, and readable again when the owner or the mode is corrected.
-func gone(err error) bool { return errors.Is(err, os.ErrNotExist) }
+// isPackLost reports whether an error means that a pack is lost. Denied permission does not: the
+// blocks are intact, and readable again when the owner or the mode is corrected.
+func isPackLost(err error) bool { return errors.Is(err, os.ErrNotExist) }
 
 // file returns a pack, open for reads. Another read may evict and close it.
-func (s *Store) file(at place) (*os.File, error) {
+func (s *Store) file(at location) (*os.File, error) {
 	if f, ok := s.files.Get(at.pack); ok {
 		return f, nil
 	}
@@ -136,7 +136,7 @@ func (s *Store) file(at place) (*os.File, error) {
 
 // touch records that a kept block is needed in this generation, see Sweep. It returns ErrNotFound
 // if the block is gone.
-func (s *Store) touch(class Class, hash multihash.Multihash, at place) error {
+func (s *Store) touch(class Class, hash multihash.Multihash, at location) error {
 	if class == Cached || at.used >= s.generation.Load() {
 		return nil
 	}
@@ -154,10 +154,10 @@ func (s *Store) touch(class Class, hash multihash.Multihash, at place) error {
 
 // markDamaged makes a block count as absent until it is put again. It reports whether the block has
 // moved meanwhile.
-func (s *Store) markDamaged(hash multihash.Multihash, at place,
+func (s *Store) markDamaged(hash multihash.Multihash, at location,
 	cause error) (moved bool, err error) {
-	if gone(cause) {
-		if err := s.losePack(at.pack, cause); err != nil {
+	if isPackLost(cause) {
+		if err := s.markPackLost(at.pack, cause); err != nil {
 			return false, err
 		}
 	}
@@ -176,7 +176,7 @@ func (s *Store) markDamaged(hash multihash.Multihash, at place,
 		return b.markDamaged(hash, now)
 	})
 	if !known && !moved && err == nil {
-		s.report(s.path(at.pack, at.class), cause, "cid", cid.NewCidV1(at.codec, hash))
+		s.reportDamage(s.path(at.pack, at.class), cause, "cid", cid.NewCidV1(at.codec, hash))
 	}
 	if errors.Is(err, ErrNotFound) {
 		return false, nil
@@ -186,12 +186,12 @@ func (s *Store) markDamaged(hash multihash.Multihash, at place,
 
 // Untrusted reports whether the index was rebuilt since the last call of MarkTrusted. A rebuilt
 // index lacks the blocks of lost packs.
-func (s *Store) Untrusted() (doubtful bool, err error) {
+func (s *Store) Untrusted() (untrusted bool, err error) {
 	err = s.read(func(db *database.DB) error {
-		doubtful, err = hasFlag(db, keyUntrusted)
+		untrusted, err = hasFlag(db, keyUntrusted)
 		return err
 	})
-	return doubtful, err
+	return untrusted, err
 }
 
 // MarkTrusted marks a rebuilt index as trusted. MarkMissing must have been called for every missing
@@ -210,7 +210,7 @@ func (s *Store) MarkMissing(codec uint64, hash multihash.Multihash) error {
 		if counted, err := hasFlag(b.db, keyUntrusted); !counted || err != nil {
 			s.NoteLoss()
 		}
-		return b.markDamaged(hash, place{class: Kept, codec: codec, used: s.generation.Load()})
+		return b.markDamaged(hash, location{class: Kept, codec: codec, used: s.generation.Load()})
 	})
 }
 
@@ -251,8 +251,8 @@ func (s *Store) Missing(limit int) (all []MissingBlock, err error) {
 	return all, it.Close()
 }
 
-// report logs and counts damage in a file.
-func (s *Store) report(file string, cause error, details ...any) {
+// reportDamage logs and counts damage in a file.
+func (s *Store) reportDamage(file string, cause error, details ...any) {
 	s.counts.damaged.Add(1)
 	s.opts.Logger.With(details...).Error("stored blocks are damaged", "file", file, "error", cause)
 }

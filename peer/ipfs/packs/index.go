@@ -30,9 +30,9 @@ func (s *Store) openPebble(number int) (*index, error) {
 	o.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {
 		x.damaged.Store(true)
 	}}
-	database.Guard(o, "index of blocks", s.opts.Logger, nil, s.opts.Work)
+	database.Guard(o, "index of blocks", s.opts.Logger, nil, s.opts.IOCounters)
 	var err error
-	x.db, err = database.Open(s.indexDir(number), o, s.opts.Work)
+	x.db, err = database.Open(s.indexDir(number), o, s.opts.IOCounters)
 	return x, err
 }
 
@@ -162,7 +162,7 @@ func (s *Store) fillIndex(db *database.DB) error {
 	})
 	for _, p := range order {
 		err := s.indexPack(db, p)
-		if gone(err) {
+		if isPackLost(err) {
 			delete(s.packs, p.number)
 			s.reportLost(p.number, err)
 			continue
@@ -200,7 +200,7 @@ func (s *Store) indexPack(db *database.DB, p *pack) error {
 	}
 	p.end = info.Size()
 	p.synced = info.Size()
-	blocks = slices.DeleteFunc(blocks, func(f found) bool { return f.at.end() > p.end }) // cut off
+	blocks = slices.DeleteFunc(blocks, func(f packEntry) bool { return f.at.end() > p.end }) // cut off
 	for chunk := range slices.Chunk(blocks, 4096) {
 		b := db.NewBatch()
 		for _, f := range chunk {
@@ -219,8 +219,8 @@ func (s *Store) indexPack(db *database.DB, p *pack) error {
 // recount computes the live bytes of each pack from the whole index.
 func (s *Store) recount(db *database.DB) error {
 	live := make(map[uint32]int64)
-	err := eachPlace(db, func(hash multihash.Multihash, at place) error {
-		live[at.pack] += weight(hash, at.length)
+	err := eachLocation(db, func(hash multihash.Multihash, at location) error {
+		live[at.pack] += packedSize(hash, at.length)
 		return nil
 	})
 	if err != nil {
@@ -239,9 +239,9 @@ func (s *Store) recount(db *database.DB) error {
 
 // replaceIndex rebuilds a damaged index, unless another call has done so. The caller holds mu.
 func (s *Store) replaceIndex(old *index, cause error) error {
-	s.access.Lock()
+	s.indexMu.Lock()
 	done := s.closed || s.index != old
-	s.access.Unlock()
+	s.indexMu.Unlock()
 	if done {
 		return nil
 	}
@@ -255,11 +255,11 @@ func (s *Store) replaceIndex(old *index, cause error) error {
 	if err != nil {
 		return err
 	}
-	s.access.Lock()
+	s.indexMu.Lock()
 	s.index = x
-	s.access.Unlock()
+	s.indexMu.Unlock()
 	s.counts.missing.Store(0)
-	s.doubtIndex()
+	s.markIndexSuspect()
 	s.background.Go(func() {
 		old.users.Wait()
 		_ = old.db.Close() // it is damaged and no longer in use
@@ -268,16 +268,16 @@ func (s *Store) replaceIndex(old *index, cause error) error {
 	return nil
 }
 
-func lookUp(db *database.DB, hash multihash.Multihash) (place, error) {
+func lookUp(db *database.DB, hash multihash.Multihash) (location, error) {
 	value, closer, err := db.Get(blockKey(hash))
 	if errors.Is(err, pebble.ErrNotFound) {
-		return place{}, ErrNotFound
+		return location{}, ErrNotFound
 	}
 	if err != nil {
-		return place{}, fmt.Errorf("look up block %s: %w", hash.B58String(), err)
+		return location{}, fmt.Errorf("look up block %s: %w", hash.B58String(), err)
 	}
 	defer closer.Close()
-	return decodePlace(value)
+	return decodeLocation(value)
 }
 
 // getValue returns the value of a one-byte key, which must have the given size. If the key is
@@ -308,14 +308,14 @@ func keySpace(first byte) *pebble.IterOptions {
 	return &pebble.IterOptions{LowerBound: []byte{first}, UpperBound: []byte{first + 1}}
 }
 
-// eachPlace calls f for every entry of a snapshot. The hash is valid during the call.
-func eachPlace(db *database.DB, f func(multihash.Multihash, place) error) error {
+// eachLocation calls f for every entry of a snapshot. The hash is valid during the call.
+func eachLocation(db *database.DB, f func(multihash.Multihash, location) error) error {
 	it, err := db.NewIter(keySpace(keyBlock))
 	if err != nil {
 		return err
 	}
 	for ok := it.First(); ok; ok = it.Next() {
-		at, err := decodePlace(it.Value())
+		at, err := decodeLocation(it.Value())
 		if err == nil {
 			err = f(it.Key()[1:], at)
 		}

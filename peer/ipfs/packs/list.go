@@ -25,7 +25,7 @@ const (
 var errList = errors.New("damaged list of a pack")
 
 // appendItem adds a block to a list that has no trailer yet.
-func appendItem(b []byte, hash multihash.Multihash, at place) []byte {
+func appendItem(b []byte, hash multihash.Multihash, at location) []byte {
 	b = binary.AppendUvarint(b, uint64(len(hash)))
 	b = append(b, hash...)
 	b = binary.AppendUvarint(b, at.codec)
@@ -39,7 +39,7 @@ func appendTrailer(b []byte, covers int64) []byte {
 	return binary.BigEndian.AppendUint32(b, checksum(b))
 }
 
-func decodeList(b []byte) (blocks []found, covers int64, err error) {
+func decodeList(b []byte) (blocks []packEntry, covers int64, err error) {
 	if len(b) < len(listMagic)+listTrailer || string(b[:len(listMagic)]) != listMagic {
 		return nil, 0, errList
 	}
@@ -49,9 +49,9 @@ func decodeList(b []byte) (blocks []found, covers int64, err error) {
 		return nil, 0, errList
 	}
 	covers = int64(binary.BigEndian.Uint64(body[len(body)-8:]))
-	blocks = make([]found, 0, len(body)/usualItem)
+	blocks = make([]packEntry, 0, len(body)/usualItem)
 	for rest := body[len(listMagic) : len(body)-8]; len(rest) > 0; {
-		var f found
+		var f packEntry
 		f, rest, err = decodeItem(rest)
 		if err != nil {
 			return nil, 0, err
@@ -61,7 +61,7 @@ func decodeList(b []byte) (blocks []found, covers int64, err error) {
 	return blocks, covers, nil
 }
 
-func decodeItem(b []byte) (f found, rest []byte, err error) {
+func decodeItem(b []byte) (f packEntry, rest []byte, err error) {
 	length, n := binary.Uvarint(b)
 	if n <= 0 || length > uint64(len(b)-n) {
 		return f, nil, errList
@@ -81,8 +81,8 @@ func decodeItem(b []byte) (f found, rest []byte, err error) {
 
 // contents returns the blocks of a pack in their order: first the listed ones, then any that a scan
 // finds after them. The list may be wrong about damaged blocks, but reads check them.
-func (s *Store) contents(p *pack) ([]found, error) {
-	var blocks []found
+func (s *Store) contents(p *pack) ([]packEntry, error) {
+	var blocks []packEntry
 	covers := int64(len(header))
 	raw, err := os.ReadFile(s.path(p.number, p.class) + listSuffix)
 	if err == nil {
@@ -100,7 +100,7 @@ func (s *Store) contents(p *pack) ([]found, error) {
 	if err != nil {
 		return nil, err
 	}
-	unlisted, _, err := scanSections(zeroFilling{file}, covers, info.Size())
+	unlisted, _, err := scanSections(zeroFillReader{file}, covers, info.Size())
 	if err != nil {
 		return nil, fmt.Errorf("read pack %s: %w", file.Name(), err)
 	}

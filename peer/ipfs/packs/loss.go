@@ -40,24 +40,24 @@ type lossState struct {
 	cacheLockedUntil atomic.Uint64          // the value of checked that allows evictions again
 	unreachable      atomic.Pointer[error]  // the failure of the last search
 
-	searching sync.Mutex
-	searched  time.Time
+	searchMu   sync.Mutex
+	searchedAt time.Time
 }
 
 func (l *lossState) now() Losses { return Losses{l.listed.Load(), l.unlisted.Load()} }
 
 // Losses returns the losses so far. It first looks for lost packs, if that is due.
 func (s *Store) Losses() Losses {
-	s.losses.searching.Lock()
-	defer s.losses.searching.Unlock()
-	if time.Since(s.losses.searched) > searchEvery {
+	s.losses.searchMu.Lock()
+	defer s.losses.searchMu.Unlock()
+	if time.Since(s.losses.searchedAt) > searchEvery {
 		s.mu.Lock()
 		few := len(s.packs) <= maxSearched
 		s.mu.Unlock()
 		if few {
 			_ = s.FindLost() // a failure counts as a loss, see Reachable
 		}
-		s.losses.searched = time.Now()
+		s.losses.searchedAt = time.Now()
 	}
 	return s.losses.now()
 }
@@ -65,9 +65,9 @@ func (s *Store) Losses() Losses {
 // NoteLoss records that unknown blocks may be lost.
 func (s *Store) NoteLoss() { s.losses.unlisted.Add(1) }
 
-// doubtIndex records that the index may lack kept blocks, or have them as cached. The caller holds
-// mu.
-func (s *Store) doubtIndex() {
+// markIndexSuspect records that the index may lack kept blocks, or have them as cached. The caller
+// holds mu.
+func (s *Store) markIndexSuspect() {
 	loss := s.losses.unlisted.Add(1)
 	for _, p := range s.packs {
 		if p.class == Cached {
@@ -132,7 +132,7 @@ func (s *Store) FindLost() error {
 	defer release()
 	lost, err := s.checkFiles()
 	if err == nil && len(lost) > 0 {
-		err = s.losePacks(lost...)
+		err = s.markPacksLost(lost...)
 	}
 	if err != nil {
 		failure := fmt.Errorf("%w: %w", ErrUnreachable, err)
@@ -158,7 +158,7 @@ type lostPack struct {
 func (s *Store) checkFiles() (lost []lostPack, _ error) {
 	for _, p := range s.allPacks() {
 		switch info, err := os.Stat(s.path(p.number, p.class)); {
-		case gone(err):
+		case isPackLost(err):
 			lost = append(lost, lostPack{number: p.number, cause: err})
 		case err != nil:
 			return nil, err
@@ -177,13 +177,14 @@ func (s *Store) checkFiles() (lost []lostPack, _ error) {
 	return lost, nil
 }
 
-// losePack marks all blocks of a pack as lost, because its file is missing.
-func (s *Store) losePack(number uint32, cause error) error {
-	return s.losePacks(lostPack{number: number, cause: cause})
+// markPackLost marks all blocks of a pack as lost, because its file is missing.
+func (s *Store) markPackLost(number uint32, cause error) error {
+	return s.markPacksLost(lostPack{number: number, cause: cause})
 }
 
-// losePacks marks the blocks as lost that are no longer in their files, in one scan of the index.
-func (s *Store) losePacks(lost ...lostPack) error {
+// markPacksLost marks the blocks as lost that are no longer in their files, in one scan of the
+// index.
+func (s *Store) markPacksLost(lost ...lostPack) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	left := make(map[uint32]int64)

@@ -30,7 +30,7 @@ func (s *Store) open() error {
 		return err
 	}
 	s.index = x
-	err = s.compare(sizes)
+	err = s.reconcileIndex(sizes)
 	if err == nil {
 		_, err = s.Missing(math.MaxInt) // initializes the missing count
 	}
@@ -98,8 +98,8 @@ func parsePackName(name string) (number uint32, class Class, ok bool) {
 	return 0, 0, false
 }
 
-// compare makes the index and the packs agree.
-func (s *Store) compare(sizes map[uint32]int64) error {
+// reconcileIndex makes the index and the packs agree.
+func (s *Store) reconcileIndex(sizes map[uint32]int64) error {
 	db := s.index.db
 	records, err := readPackRecords(db)
 	if err != nil {
@@ -131,7 +131,7 @@ func (s *Store) compare(sizes map[uint32]int64) error {
 		return err
 	}
 	if !clean || !checked {
-		s.doubtIndex()
+		s.markIndexSuspect()
 	}
 	if clean {
 		s.resume(sizes)
@@ -163,7 +163,7 @@ func (s *Store) applyRecords(records map[uint32]packRecord, sizes map[uint32]int
 }
 
 func (s *Store) reportLost(number uint32, cause error) {
-	s.report(fmt.Sprintf("pack %d in %s", number, s.opts.Dir), cause)
+	s.reportDamage(fmt.Sprintf("pack %d in %s", number, s.opts.Dir), cause)
 }
 
 // markLost marks the blocks of lost and shortened packs. left is the remaining length of each, 0
@@ -183,7 +183,7 @@ func (s *Store) markLost(left map[uint32]int64) error {
 			return err
 		}
 	}
-	err := eachPlace(db, func(hash multihash.Multihash, at place) error {
+	err := eachLocation(db, func(hash multihash.Multihash, at location) error {
 		size, ok := left[at.pack]
 		if !ok || at.damaged || at.end() <= size {
 			return nil
@@ -205,7 +205,7 @@ func (s *Store) resume(sizes map[uint32]int64) {
 		}
 	}
 	for class, p := range last {
-		if p == nil || p.end >= packSize || p.listBytes >= fullList || sizes[p.number] != p.end {
+		if p == nil || p.end >= packSize || p.listBytes >= maxListBytes || sizes[p.number] != p.end {
 			continue
 		}
 		if w, err := s.reopen(p); err == nil { // on an error a new pack takes the next block

@@ -31,8 +31,8 @@ const (
 	Cached
 )
 
-// place is the position of a block.
-type place struct {
+// location is the position of a block.
+type location struct {
 	pack    uint32
 	offset  uint32 // of the data in the pack
 	length  uint32 // of the data
@@ -48,7 +48,7 @@ var errMalformed = errors.New("malformed entry in the index of blocks")
 
 const flagCached, flagDamaged, flagLeaf = 1, 2, 4
 
-func (p place) encode() []byte {
+func (p location) encode() []byte {
 	b := make([]byte, 0, 24)
 	for _, v := range []uint32{p.pack, p.offset, p.length, p.sum, p.used} {
 		b = binary.BigEndian.AppendUint32(b, v)
@@ -66,7 +66,7 @@ func (p place) encode() []byte {
 	return binary.AppendUvarint(append(b, flags), p.codec)
 }
 
-func decodePlace(b []byte) (p place, err error) {
+func decodeLocation(b []byte) (p location, err error) {
 	if len(b) < 22 {
 		return p, errMalformed
 	}
@@ -87,13 +87,13 @@ func decodePlace(b []byte) (p place, err error) {
 }
 
 // end returns the offset after the data.
-func (p place) end() int64 { return int64(p.offset) + int64(p.length) }
+func (p location) end() int64 { return int64(p.offset) + int64(p.length) }
 
 // sameCopy reports whether both places are the same stored copy.
-func (p place) sameCopy(q place) bool { return p.pack == q.pack && p.offset == q.offset }
+func (p location) sameCopy(q location) bool { return p.pack == q.pack && p.offset == q.offset }
 
-// weight estimates the bytes that a block takes in its pack.
-func weight(hash multihash.Multihash, length uint32) int64 {
+// packedSize estimates the bytes that a block takes in its pack.
+func packedSize(hash multihash.Multihash, length uint32) int64 {
 	return int64(length) + int64(len(hash)) + 6
 }
 

@@ -25,12 +25,16 @@ type Block struct {
 
 // Put stores blocks that are absent or damaged. They are on the disk after the next Sync. A cached
 // block that is put as Kept is copied to a pack of kept blocks.
-func (s *Store) Put(class Class, blocks ...Block) error { return s.put(s.opts.Room, class, blocks) }
+func (s *Store) Put(class Class, blocks ...Block) error {
+	return s.put(s.opts.Admit, class, blocks)
+}
 
-// PutAnyway is like Put, but does not check for room.
-func (s *Store) PutAnyway(class Class, blocks ...Block) error { return s.put(nil, class, blocks) }
+// PutUnchecked is like Put, but does not check for room.
+func (s *Store) PutUnchecked(class Class, blocks ...Block) error {
+	return s.put(nil, class, blocks)
+}
 
-func (s *Store) put(room func(Class, int64) error, class Class, blocks []Block) error {
+func (s *Store) put(admit func(Class, int64) error, class Class, blocks []Block) error {
 	if err := s.failure(); err != nil {
 		return err
 	}
@@ -43,8 +47,8 @@ func (s *Store) put(room func(Class, int64) error, class Class, blocks []Block) 
 		total += len(b.Data)
 		sums[i] = checksum(b.Data)
 	}
-	if room != nil {
-		if err := room(class, int64(total)); err != nil {
+	if admit != nil {
+		if err := admit(class, int64(total)); err != nil {
 			if s.hasAll(class, blocks) {
 				return nil
 			}
@@ -56,7 +60,7 @@ func (s *Store) put(room func(Class, int64) error, class Class, blocks []Block) 
 		return err
 	}
 	for i := range here {
-		if err := s.putAgain(class, blocks[i], sums[i], here[i]); err != nil {
+		if err := s.putExisting(class, blocks[i], sums[i], here[i]); err != nil {
 			return err
 		}
 	}
@@ -77,7 +81,7 @@ func (s *Store) hasAll(class Class, blocks []Block) bool {
 
 // putAbsent stores the blocks that the index does not have, and returns the places of the others.
 func (s *Store) putAbsent(class Class, blocks []Block,
-	sums []uint32) (here map[int]place, err error) {
+	sums []uint32) (here map[int]location, err error) {
 	err = s.edit(func(b batch) error {
 		here = nil
 		seen := make(map[string]bool, len(blocks))
@@ -86,7 +90,7 @@ func (s *Store) putAbsent(class Class, blocks []Block,
 			switch {
 			case err == nil:
 				if here == nil {
-					here = make(map[int]place)
+					here = make(map[int]location)
 				}
 				here[i] = at
 				continue
@@ -105,11 +109,11 @@ func (s *Store) putAbsent(class Class, blocks []Block,
 	return here, err
 }
 
-// putAgain checks that the stored copy of a block is intact and has the wanted class, and replaces
-// it if not.
-func (s *Store) putAgain(class Class, block Block, sum uint32, at place) error {
+// putExisting checks that the stored copy of a block is intact and has the wanted class, and
+// replaces it if not.
+func (s *Store) putExisting(class Class, block Block, sum uint32, at location) error {
 	if at.class <= class && !at.damaged {
-		data, err := s.readPlace(nil, at)
+		data, err := s.readBlock(nil, at)
 		if err == nil && bytes.Equal(data, block.Data) {
 			if err = s.touch(class, block.Hash, at); !errors.Is(err, ErrNotFound) {
 				return err
@@ -186,7 +190,7 @@ func (b batch) appendUsed(class Class, block Block, sum, used uint32) error {
 		b.store.abandon(w)
 		return err
 	}
-	at := place{
+	at := location{
 		pack: w.pack.number, offset: uint32(w.head) + uint32(len(head)), length: uint32(len(block.Data)),
 		sum: sum, used: used, class: class, codec: block.Codec, leaf: isLeaf(block.Data),
 	}
@@ -196,14 +200,14 @@ func (b batch) appendUsed(class Class, block Block, sum, used uint32) error {
 	}
 	w.head = end
 	w.list = appendItem(w.list, block.Hash, at)
-	b.live[w.pack] += weight(block.Hash, at.length)
+	b.live[w.pack] += packedSize(block.Hash, at.length)
 	return b.Set(blockKey(block.Hash), at.encode(), nil)
 }
 
 // forget deletes the entry of a block.
-func (b batch) forget(hash multihash.Multihash, old place) error {
+func (b batch) forget(hash multihash.Multihash, old location) error {
 	if p := b.store.packs[old.pack]; p != nil {
-		b.live[p] -= weight(hash, old.length)
+		b.live[p] -= packedSize(hash, old.length)
 	}
 	if old.damaged {
 		b.store.counts.missing.Add(-1)
@@ -215,7 +219,7 @@ func (b batch) forget(hash multihash.Multihash, old place) error {
 }
 
 // forgetIf deletes the entry of a block if it exists and matches.
-func (b batch) forgetIf(hash multihash.Multihash, matches func(place) bool) error {
+func (b batch) forgetIf(hash multihash.Multihash, matches func(location) bool) error {
 	at, err := lookUp(b.db, hash)
 	if errors.Is(err, ErrNotFound) || err == nil && !matches(at) {
 		return nil
@@ -227,12 +231,12 @@ func (b batch) forgetIf(hash multihash.Multihash, matches func(place) bool) erro
 }
 
 // markDamaged makes a kept block count as absent until it is put again. A cached one is forgotten.
-func (b batch) markDamaged(hash multihash.Multihash, at place) error {
+func (b batch) markDamaged(hash multihash.Multihash, at location) error {
 	if at.class == Cached {
 		return b.forget(hash, at)
 	}
 	at.damaged = true
-	b.store.losing = b.store.losing || at.pack != 0
+	b.store.batchHasLoss = b.store.batchHasLoss || at.pack != 0
 	b.store.counts.missing.Add(1)
 	if err := b.Set(blockKey(hash), at.encode(), nil); err != nil {
 		return err
@@ -266,8 +270,8 @@ func (b batch) commit() error {
 		}
 	}
 	s.written++
-	if s.losing {
-		s.losing = false
+	if s.batchHasLoss {
+		s.batchHasLoss = false
 		defer s.losses.listed.Add(1)
 		return b.Commit(pebble.Sync)
 	}

@@ -19,7 +19,7 @@ import (
 // because a pin may need it.
 func (s *Store) Delete(hash multihash.Multihash) error {
 	return s.edit(func(b batch) error {
-		return b.forgetIf(hash, func(at place) bool { return !at.damaged })
+		return b.forgetIf(hash, func(at location) bool { return !at.damaged })
 	})
 }
 
@@ -31,7 +31,7 @@ var ErrInUse = errors.New("a running upload or pin may need the block; try again
 func (s *Store) DeleteUnused(hash multihash.Multihash, generation uint32) error {
 	inUse := false
 	err := s.edit(func(b batch) error {
-		return b.forgetIf(hash, func(at place) bool {
+		return b.forgetIf(hash, func(at location) bool {
 			inUse = !at.damaged && !at.unusedSince(generation)
 			return !at.damaged && !inUse
 		})
@@ -71,18 +71,18 @@ func (s *Store) Reclaim(ctx context.Context, share float64) (freed int64, err er
 // wastes reports whether removed blocks take more than a share of a pack.
 func (p *pack) wastes(share float64) bool { return float64(p.live) < float64(p.end)*(1-share) }
 
-// manySmall is the number of small packs per class that Merge tolerates.
-const manySmall = 8
+// maxSmallPacks is the number of small packs per class that Merge tolerates.
+const maxSmallPacks = 8
 
 // isSmall reports whether a pack is less than half full.
-func (p *pack) isSmall() bool { return p.end < packSize/2 && p.listBytes < fullList/2 }
+func (p *pack) isSmall() bool { return p.end < packSize/2 && p.listBytes < maxListBytes/2 }
 
 // Merge combines small packs when there are many. Every crash leaves one, because only a pack that
 // was closed properly takes more blocks.
 func (s *Store) Merge(ctx context.Context) error {
 	for _, class := range []Class{Kept, Cached} {
 		small := s.sealed(func(p *pack) bool { return p.class == class && p.isSmall() })
-		if len(small) <= manySmall {
+		if len(small) <= maxSmallPacks {
 			continue
 		}
 		for _, p := range small {
@@ -117,11 +117,11 @@ func (s *Store) compact(ctx context.Context, p *pack) error {
 
 // emptyPack passes the blocks of a pack to takeOut in small steps, and then removes the pack.
 // takeOut must leave no index entry that points to the given copies.
-func (s *Store) emptyPack(ctx context.Context, p *pack, takeOut func([]found) error) error {
+func (s *Store) emptyPack(ctx context.Context, p *pack, takeOut func([]packEntry) error) error {
 	rebuilds := s.counts.rebuilds.Load()
 	blocks, err := s.contents(p)
-	if gone(err) {
-		return s.losePack(p.number, err)
+	if isPackLost(err) {
+		return s.markPackLost(p.number, err)
 	}
 	if err != nil {
 		return err
@@ -140,7 +140,7 @@ func (s *Store) emptyPack(ctx context.Context, p *pack, takeOut func([]found) er
 }
 
 // stepOf returns how many of the first blocks leave their pack in one step.
-func stepOf(blocks []found) (n int) {
+func stepOf(blocks []packEntry) (n int) {
 	for size := 0; n < min(len(blocks), stepBlocks) && size < stepBytes; n++ {
 		size += int(blocks[n].at.length)
 	}
@@ -148,8 +148,8 @@ func stepOf(blocks []found) (n int) {
 }
 
 // rewrite stores blocks again, unless they have moved or gone. That does not count as a use.
-func (s *Store) rewrite(some []found) error {
-	var intact []found
+func (s *Store) rewrite(some []packEntry) error {
+	var intact []packEntry
 	var content [][]byte
 	for _, f := range some {
 		at, err := s.find(f.hash)
@@ -159,9 +159,9 @@ func (s *Store) rewrite(some []found) error {
 		if err != nil {
 			return err
 		}
-		data, err := s.readPlace(nil, at)
+		data, err := s.readBlock(nil, at)
 		if err == nil {
-			intact, content = append(intact, found{f.hash, at}), append(content, data)
+			intact, content = append(intact, packEntry{f.hash, at}), append(content, data)
 		} else if errors.Is(err, errDamaged) {
 			_, err = s.markDamaged(f.hash, at, err)
 		}
@@ -180,7 +180,7 @@ func (s *Store) rewrite(some []found) error {
 }
 
 // move appends the content of a block again, if f is still its current copy.
-func (b batch) move(f found, data []byte) error {
+func (b batch) move(f packEntry, data []byte) error {
 	now, err := lookUp(b.db, f.hash)
 	if errors.Is(err, ErrNotFound) || err == nil && !now.sameCopy(f.at) {
 		return nil
@@ -243,7 +243,7 @@ func (s *Store) forgetPack(p *pack, rebuilds int64) error {
 
 // Each calls f for every intact block of a snapshot, with its size.
 func (s *Store) Each(ctx context.Context, f func(hash multihash.Multihash, size int) error) error {
-	return s.eachEntry(ctx, func(hash multihash.Multihash, at place) error {
+	return s.eachEntry(ctx, func(hash multihash.Multihash, at location) error {
 		if at.damaged {
 			return nil
 		}

@@ -41,15 +41,15 @@ func (s *Store) recoverPack(p *pack, size int64, clean bool, unwritten map[strin
 		return nil
 	}
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
-	if gone(err) {
-		return s.losePack(p.number, err)
+	if isPackLost(err) {
+		return s.markPackLost(p.number, err)
 	}
 	if err != nil {
 		return err
 	}
 	defer file.Close()
 	from := max(min(p.synced, p.end), int64(len(header)))
-	blocks, last, err := scanSections(zeroFilling{file}, from, size)
+	blocks, last, err := scanSections(zeroFillReader{file}, from, size)
 	if err != nil {
 		return fmt.Errorf("read pack %s: %w", path, err)
 	}
@@ -72,7 +72,7 @@ func (s *Store) recoverPack(p *pack, size int64, clean bool, unwritten map[strin
 
 // forgetUnwritten deletes the entries after an offset of a pack that a scan has not found there. It
 // adds their hashes to unwritten.
-func (s *Store) forgetUnwritten(p *pack, from int64, scanned []found,
+func (s *Store) forgetUnwritten(p *pack, from int64, scanned []packEntry,
 	unwritten map[string]bool) error {
 	offsets, gapless := make(map[uint32]bool, len(scanned)), from
 	for _, f := range scanned {
@@ -86,7 +86,7 @@ func (s *Store) forgetUnwritten(p *pack, from int64, scanned []found,
 		return nil
 	}
 	return s.edit(func(b batch) error {
-		return eachPlace(b.db, func(hash multihash.Multihash, at place) error {
+		return eachLocation(b.db, func(hash multihash.Multihash, at location) error {
 			if at.pack != p.number || at.damaged || at.end() <= gapless || offsets[at.offset] {
 				return nil
 			}
@@ -113,11 +113,11 @@ func (s *Store) recoverMoved(wanted map[string]bool) error {
 		if err != nil {
 			return err
 		}
-		blocks = slices.DeleteFunc(blocks, func(f found) bool {
+		blocks = slices.DeleteFunc(blocks, func(f packEntry) bool {
 			if !wanted[string(f.hash)] {
 				return true
 			}
-			_, err := s.readPlace(nil, f.at)
+			_, err := s.readBlock(nil, f.at)
 			return err != nil
 		})
 		if err := s.recover(p, blocks); err != nil {
@@ -129,7 +129,7 @@ func (s *Store) recoverMoved(wanted map[string]bool) error {
 
 // recover adds intact blocks of a pack to the index. A kept copy replaces a cached or damaged one.
 // A cached copy replaces none, because a pin may need the block.
-func (s *Store) recover(p *pack, blocks []found) error {
+func (s *Store) recover(p *pack, blocks []packEntry) error {
 	return s.edit(func(b batch) error {
 		for _, f := range blocks {
 			f.at.pack, f.at.class = p.number, p.class
@@ -143,7 +143,7 @@ func (s *Store) recover(p *pack, blocks []found) error {
 			if err != nil && !errors.Is(err, ErrNotFound) {
 				return err
 			}
-			b.live[p] += weight(f.hash, f.at.length)
+			b.live[p] += packedSize(f.hash, f.at.length)
 			if err := b.Set(blockKey(f.hash), f.at.encode(), nil); err != nil {
 				return err
 			}

@@ -28,11 +28,11 @@ func sectionHead(codec uint64, hash multihash.Multihash, length int) []byte {
 	return append(append(b, id...), hash...)
 }
 
-// zeroFilling reads a file and returns zeros for the pages that the disk cannot read.
-type zeroFilling struct{ io.ReaderAt }
+// zeroFillReader reads a file and returns zeros for the pages that the disk cannot read.
+type zeroFillReader struct{ io.ReaderAt }
 
 // ReadAt implements io.ReaderAt.
-func (p zeroFilling) ReadAt(b []byte, at int64) (n int, err error) {
+func (p zeroFillReader) ReadAt(b []byte, at int64) (n int, err error) {
 	n, err = p.ReaderAt.ReadAt(b, at)
 	if !errors.Is(err, syscall.EIO) {
 		return n, err
@@ -54,17 +54,17 @@ func (p zeroFilling) ReadAt(b []byte, at int64) (n int, err error) {
 	return n, nil
 }
 
-// found is a block in a pack.
-type found struct {
+// packEntry is a block in a pack.
+type packEntry struct {
 	hash multihash.Multihash
-	at   place
+	at   location
 }
 
 var errNoSection = errors.New("no whole block")
 
 // readSection reads the block whose section begins at an offset, and checks its hash. next is the
 // offset of the next section, or 0 if the length is impossible.
-func readSection(r io.ReaderAt, from, end int64) (f found, next int64, err error) {
+func readSection(r io.ReaderAt, from, end int64) (f packEntry, next int64, err error) {
 	var lengthBytes [binary.MaxVarintLen64]byte
 	n, err := r.ReadAt(lengthBytes[:min(int64(len(lengthBytes)), end-from)], from)
 	if n == 0 {
@@ -87,14 +87,14 @@ func readSection(r io.ReaderAt, from, end int64) (f found, next int64, err error
 	if sum, err := c.Prefix().Sum(data); err != nil || !bytes.Equal(sum.Hash(), c.Hash()) {
 		return f, next, errNoSection
 	}
-	at := place{offset: uint32(next) - uint32(len(data)), length: uint32(len(data)),
+	at := location{offset: uint32(next) - uint32(len(data)), length: uint32(len(data)),
 		sum: checksum(data), codec: c.Type()}
-	return found{c.Hash(), at}, next, nil
+	return packEntry{c.Hash(), at}, next, nil
 }
 
 // scanSections returns the whole blocks between two offsets, and the end of the last. It skips
 // damaged data.
-func scanSections(r io.ReaderAt, from, end int64) (blocks []found, last int64, err error) {
+func scanSections(r io.ReaderAt, from, end int64) (blocks []packEntry, last int64, err error) {
 	last = from
 	for at := from; at < end; {
 		block, next, err := readSection(r, at, end)

@@ -50,8 +50,8 @@ func TestSmallPacksMerge(t *testing.T) {
 func TestPacksOfTinyBlocks(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, dir)
-	const perPack = fullList / usualItem
-	all := blocks(t, 1, slices.Repeat([]int{16}, (manySmall+1)*(perPack+1))...)
+	const perPack = maxListBytes / usualItem
+	all := blocks(t, 1, slices.Repeat([]int{16}, (maxSmallPacks+1)*(perPack+1))...)
 	for some := range slices.Chunk(all, 4096) {
 		put(t, s, Kept, some...)
 	}
@@ -61,7 +61,8 @@ func TestPacksOfTinyBlocks(t *testing.T) {
 	if err := s.Merge(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if after := files(t, dir, packSuffix); len(before) != manySmall+1 || !slices.Equal(before, after) {
+	if after := files(t, dir, packSuffix); len(before) != maxSmallPacks+1 ||
+		!slices.Equal(before, after) {
 		t.Errorf("the packs are %v, and after merging %v", before, after)
 	}
 	put(t, s, Kept, blocks(t, 2, 16)...)
@@ -283,13 +284,13 @@ func TestSyncOfARemovedPackFails(t *testing.T) {
 	want(t, s, all, 12, "after storing them again")
 }
 
-// failing is a file with one byte that the disk cannot read.
-type failing struct {
+// failingReader is a file with one byte that the disk cannot read.
+type failingReader struct {
 	io.ReaderAt
 	at int64
 }
 
-func (f failing) ReadAt(b []byte, at int64) (int, error) {
+func (f failingReader) ReadAt(b []byte, at int64) (int, error) {
 	if at <= f.at && f.at < at+int64(len(b)) {
 		return 0, syscall.EIO
 	}
@@ -304,7 +305,7 @@ func TestScanGoesOnBehindABadSector(t *testing.T) {
 		text.Write(b.Data)
 	}
 	end := int64(text.Len())
-	file := zeroFilling{failing{strings.NewReader(text.String()), end / 2}}
+	file := zeroFillReader{failingReader{strings.NewReader(text.String()), end / 2}}
 	whole, _, err := scanSections(file, 0, end)
 	if err != nil || len(whole) != 23 {
 		t.Errorf("%d blocks, %v", len(whole), err)

@@ -19,9 +19,9 @@ import (
 const (
 	// packSize is the length at which a pack is full.
 	packSize = 64 << 20
-	// fullList is the length of a list at which its pack is full too: about 22,000 blocks. It bounds
-	// the memory for writing, checking and compacting a pack of tiny blocks.
-	fullList = 1 << 20
+	// maxListBytes is the length of a list at which its pack is full too: about 22,000 blocks. It
+	// bounds the memory for writing, checking and compacting a pack of tiny blocks.
+	maxListBytes = 1 << 20
 	// maxBlock keeps the offsets in a pack below 4 GiB.
 	maxBlock = 1 << 30
 	// openFiles is the maximum number of packs kept open for reading.
@@ -42,37 +42,37 @@ var (
 type Options struct {
 	Dir    string
 	Logger *slog.Logger
-	// Room returns an error if the store must not take more bytes. It may call Evict, and may be nil.
-	Room func(class Class, bytes int64) error
-	// Work counts reads and writes of the index, and syncs. It may be nil.
-	Work *disk.IOCounters
+	// Admit returns an error if the store must not take more bytes. It may call Evict, and may be nil.
+	Admit func(class Class, bytes int64) error
+	// IOCounters counts reads and writes of the index, and syncs. It may be nil.
+	IOCounters *disk.IOCounters
 
 	step func() // called between steps of a change, for crash tests
 }
 
 // Store keeps blocks. Its methods may be called from any goroutine.
 type Store struct {
-	opts  Options
-	files *lru.Cache[uint32, *os.File] // for reads
-	first uint32                       // the number of this process's first pack
+	opts      Options
+	files     *lru.Cache[uint32, *os.File] // for reads
+	firstPack uint32                       // the number of this process's first pack
 
-	access sync.Mutex // guards the two fields below
-	index  *index
-	closed bool
+	indexMu sync.Mutex // guards the two fields below
+	index   *index
+	closed  bool
 
-	mu      sync.Mutex // held to change packs or the index
-	packs   map[uint32]*pack
-	writers [2]*writer // by class; nil before the first write
-	next    uint32     // number of the next pack
-	dirty   map[*pack]bool
-	fresh   bool // the directory has a new entry that may not be synced
-	written uint64
-	copies  copies
-	losing  bool // the current batch marks a stored copy as damaged
+	mu           sync.Mutex // held to change packs or the index
+	packs        map[uint32]*pack
+	writers      [2]*writer // by class; nil before the first write
+	next         uint32     // number of the next pack
+	dirty        map[*pack]bool
+	dirDirty     bool // the directory has a new entry that may not be synced
+	written      uint64
+	copies       pageCacheExtents
+	batchHasLoss bool // the current batch marks a stored copy as damaged
 
-	syncing sync.Mutex // held by the caller that syncs
-	synced  uint64     // changes up to this number are on the disk
-	failed  atomic.Pointer[error]
+	syncMu sync.Mutex // held by the caller that syncs
+	synced uint64     // changes up to this number are on the disk
+	failed atomic.Pointer[error]
 
 	generation atomic.Uint32
 	counts     counts
@@ -111,17 +111,17 @@ func Open(o Options) (*Store, error) {
 	if err := s.open(); err != nil {
 		return nil, fmt.Errorf("open blocks in %s: %w", o.Dir, err)
 	}
-	s.first = s.next
+	s.firstPack = s.next
 	return s, nil
 }
 
 // Close waits for running calls, syncs the store and closes it. It may be called twice.
 func (s *Store) Close() error {
-	s.access.Lock()
+	s.indexMu.Lock()
 	closed := s.closed
 	x := s.index
 	s.closed = true
-	s.access.Unlock()
+	s.indexMu.Unlock()
 	if closed {
 		return nil
 	}
@@ -159,8 +159,8 @@ func (s *Store) markClean(db *database.DB) error {
 
 // acquire returns the index, and keeps it open until release is called.
 func (s *Store) acquire() (x *index, release func(), err error) {
-	s.access.Lock()
-	defer s.access.Unlock()
+	s.indexMu.Lock()
+	defer s.indexMu.Unlock()
 	if s.closed {
 		return nil, nil, ErrClosed
 	}
@@ -171,7 +171,7 @@ func (s *Store) acquire() (x *index, release func(), err error) {
 
 // read calls f with the index. If the index is damaged, read rebuilds it and calls f again.
 func (s *Store) read(f func(*database.DB) error) error {
-	return s.with(f, func(x *index, cause error) error {
+	return s.withIndex(f, func(x *index, cause error) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return s.replaceIndex(x, cause)
@@ -179,9 +179,9 @@ func (s *Store) read(f func(*database.DB) error) error {
 }
 
 // change is like read, but the caller holds mu.
-func (s *Store) change(f func(*database.DB) error) error { return s.with(f, s.replaceIndex) }
+func (s *Store) change(f func(*database.DB) error) error { return s.withIndex(f, s.replaceIndex) }
 
-func (s *Store) with(f func(*database.DB) error, replace func(*index, error) error) error {
+func (s *Store) withIndex(f func(*database.DB) error, replace func(*index, error) error) error {
 	for {
 		x, release, err := s.acquire()
 		if err != nil {

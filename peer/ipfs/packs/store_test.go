@@ -308,7 +308,7 @@ func TestPutMendsSilentDamage(t *testing.T) {
 }
 
 // A visitor's read of a damaged block of a pin fetches it again. The block must stay a kept one.
-func TestVisitorMendsKeptBlock(t *testing.T) {
+func TestCachedPutRepairsKeptBlock(t *testing.T) {
 	s := openStore(t, t.TempDir())
 	all := blocks(t, 1, 50_000)
 	put(t, s, Kept, all...)

@@ -56,26 +56,26 @@ func (s *Store) UnusedSince(hash multihash.Multihash, generation uint32) (bool, 
 	return err == nil && at.unusedSince(generation), err
 }
 
-func (at place) unusedSince(generation uint32) bool {
+func (at location) unusedSince(generation uint32) bool {
 	return at.class == Cached || at.used < generation
 }
 
-// Swept is a block that Sweep has removed.
-type Swept struct {
+// SweptBlock is a block that Sweep has removed.
+type SweptBlock struct {
 	Hash multihash.Multihash
 	Size int
 }
 
 // Sweep removes all garbage, and calls removed for each block, unless it is nil. A block that is
 // needed meanwhile stays. Reclaim frees the space.
-func (s *Store) Sweep(ctx context.Context, g Garbage, removed func(Swept) error) error {
-	return s.sweep(ctx, g, func(place) bool { return true }, removed)
+func (s *Store) Sweep(ctx context.Context, g Garbage, removed func(SweptBlock) error) error {
+	return s.sweep(ctx, g, func(location) bool { return true }, removed)
 }
 
 // sweep is Sweep for the garbage in some places.
-func (s *Store) sweep(ctx context.Context, g Garbage, within func(place) bool,
-	removed func(Swept) error) error {
-	goes := func(at place) bool { return !at.damaged && at.unusedSince(g.Before) && within(at) }
+func (s *Store) sweep(ctx context.Context, g Garbage, within func(location) bool,
+	removed func(SweptBlock) error) error {
+	goes := func(at location) bool { return !at.damaged && at.unusedSince(g.Before) && within(at) }
 	var step []multihash.Multihash
 	remove := func() error {
 		gone, err := s.forgetAll(step, goes)
@@ -85,7 +85,7 @@ func (s *Store) sweep(ctx context.Context, g Garbage, within func(place) bool,
 		}
 		return err
 	}
-	err := s.eachEntry(ctx, func(hash multihash.Multihash, at place) error {
+	err := s.eachEntry(ctx, func(hash multihash.Multihash, at location) error {
 		if !goes(at) || g.Spared(hash) {
 			return nil
 		}
@@ -102,13 +102,13 @@ func (s *Store) sweep(ctx context.Context, g Garbage, within func(place) bool,
 
 // forgetAll deletes the entries of different blocks, as far as they match now.
 func (s *Store) forgetAll(hashes []multihash.Multihash,
-	matches func(place) bool) (gone []Swept, err error) {
+	matches func(location) bool) (gone []SweptBlock, err error) {
 	err = s.edit(func(b batch) error {
 		gone = nil
 		for _, hash := range hashes {
-			err := b.forgetIf(hash, func(at place) bool {
+			err := b.forgetIf(hash, func(at location) bool {
 				if matches(at) {
-					gone = append(gone, Swept{hash, int(at.length)})
+					gone = append(gone, SweptBlock{hash, int(at.length)})
 				}
 				return matches(at)
 			})
@@ -122,13 +122,13 @@ func (s *Store) forgetAll(hashes []multihash.Multihash,
 }
 
 // eachEntry calls f for every entry of a snapshot. The hash is valid during the call.
-func (s *Store) eachEntry(ctx context.Context, f func(multihash.Multihash, place) error) error {
+func (s *Store) eachEntry(ctx context.Context, f func(multihash.Multihash, location) error) error {
 	x, release, err := s.acquire()
 	if err != nil {
 		return err
 	}
 	defer release()
-	return eachPlace(x.db, func(hash multihash.Multihash, at place) error {
+	return eachLocation(x.db, func(hash multihash.Multihash, at location) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -136,8 +136,8 @@ func (s *Store) eachEntry(ctx context.Context, f func(multihash.Multihash, place
 	})
 }
 
-// Unneeded is a measurement of the kept blocks that a Garbage does not spare.
-type Unneeded struct {
+// GarbageSize is a measurement of the kept blocks that a Garbage does not spare.
+type GarbageSize struct {
 	Garbage int64 // bytes that a sweep would remove
 	Recent  int64 // bytes that were needed later, but not in the current generation
 	byPack  map[uint32]int64
@@ -146,10 +146,10 @@ type Unneeded struct {
 // Measure measures the garbage among the kept blocks, and calls each for its blocks. The hash is
 // valid during the call.
 func (s *Store) Measure(ctx context.Context, g Garbage,
-	each func(multihash.Multihash)) (Unneeded, error) {
-	u, current := Unneeded{byPack: make(map[uint32]int64)}, s.generation.Load()
-	err := s.eachEntry(ctx, func(hash multihash.Multihash, at place) error {
-		switch size := weight(hash, at.length); {
+	each func(multihash.Multihash)) (GarbageSize, error) {
+	u, current := GarbageSize{byPack: make(map[uint32]int64)}, s.generation.Load()
+	err := s.eachEntry(ctx, func(hash multihash.Multihash, at location) error {
+		switch size := packedSize(hash, at.length); {
 		case at.class != Kept || at.damaged || at.used >= current || g.Spared(hash):
 		case at.used < g.Before:
 			each(hash)
@@ -177,7 +177,7 @@ func (s *Store) Free(ctx context.Context, g Garbage, bytes int64) (freed int64, 
 		return 0, fmt.Errorf("measure the unneeded blocks: %w", err)
 	}
 	if last := s.lastToSweep(u, bytes); u.Garbage > 0 {
-		err = s.sweep(ctx, g, func(at place) bool { return at.class == Kept && at.pack <= last }, nil)
+		err = s.sweep(ctx, g, func(at location) bool { return at.class == Kept && at.pack <= last }, nil)
 		if err != nil {
 			return 0, fmt.Errorf("remove the unneeded blocks: %w", err)
 		}
@@ -186,7 +186,7 @@ func (s *Store) Free(ctx context.Context, g Garbage, bytes int64) (freed int64, 
 }
 
 // lastToSweep returns the number of the pack up to which a sweep frees the given bytes.
-func (s *Store) lastToSweep(u Unneeded, bytes int64) (last uint32) {
+func (s *Store) lastToSweep(u GarbageSize, bytes int64) (last uint32) {
 	all := s.sealed(func(p *pack) bool { return p.class == Kept })
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -212,6 +212,6 @@ func (s *Store) ForgetMissing(g Garbage) error {
 			unneeded = append(unneeded, m.Hash)
 		}
 	}
-	_, err = s.forgetAll(unneeded, func(at place) bool { return at.damaged && at.used < g.Before })
+	_, err = s.forgetAll(unneeded, func(at location) bool { return at.damaged && at.used < g.Before })
 	return err
 }

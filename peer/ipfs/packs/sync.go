@@ -18,27 +18,27 @@ func (s *Store) Sync() error {
 	s.mu.Lock()
 	goal := s.written
 	s.mu.Unlock()
-	s.syncing.Lock()
-	defer s.syncing.Unlock()
+	s.syncMu.Lock()
+	defer s.syncMu.Unlock()
 	if err := s.failure(); err != nil || s.synced >= goal {
 		return err
 	}
 	runtime.Gosched() // so that blocks of runnable goroutines share this sync
 	s.mu.Lock()
 	upTo := s.written
-	fresh := s.fresh
+	fresh := s.dirDirty
 	ends := make(map[*pack]int64, len(s.dirty))
 	for p := range s.dirty {
 		ends[p] = p.end
 	}
 	clear(s.dirty)
-	s.fresh = false
+	s.dirDirty = false
 	s.mu.Unlock()
 	var lost error
 	for p := range ends {
 		err := s.syncFile(s.path(p.number, p.class))
 		if errors.Is(err, os.ErrNotExist) {
-			lost = errors.Join(lost, s.missed(p, err))
+			lost = errors.Join(lost, s.handleMissingPack(p, err))
 		} else if err != nil {
 			return s.fail(err)
 		}
@@ -60,13 +60,14 @@ func (s *Store) Sync() error {
 	return s.noteSynced(ends)
 }
 
-// missed handles a pack whose file is gone. It returns an error if unsynced blocks were lost.
-func (s *Store) missed(p *pack, cause error) error {
+// handleMissingPack handles a pack whose file is gone. It returns an error if unsynced blocks were
+// lost.
+func (s *Store) handleMissingPack(p *pack, cause error) error {
 	s.mu.Lock()
 	// Otherwise the store has removed it, or its blocks were synced.
 	unsafe := s.packs[p.number] == p && p.synced < p.end
 	s.mu.Unlock()
-	err := s.losePack(p.number, cause)
+	err := s.markPackLost(p.number, cause)
 	if unsafe {
 		err = errors.Join(fmt.Errorf("sync blocks: %w", cause), err)
 	}
@@ -125,6 +126,6 @@ func (s *Store) syncFile(path string) error {
 	if err != nil {
 		return err
 	}
-	s.opts.Work.CountSync()
+	s.opts.IOCounters.CountSync()
 	return errors.Join(disk.SyncData(f), f.Close())
 }

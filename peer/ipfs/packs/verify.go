@@ -14,9 +14,9 @@ import (
 	"github.com/underlay/underlay/internal/database"
 )
 
-// Pace is called before each read with its size. It waits to limit the load on the disk. An error
-// aborts the check.
-type Pace func(ctx context.Context, bytes int) error
+// Throttle is called before each read with its size. It waits to limit the load on the disk. An
+// error aborts the check.
+type Throttle func(ctx context.Context, bytes int) error
 
 // Progress is the progress of a check of all blocks.
 type Progress struct {
@@ -25,7 +25,7 @@ type Progress struct {
 }
 
 // Verify reads all blocks from the disk and marks damaged ones. It calls report after each pack.
-func (s *Store) Verify(ctx context.Context, pace Pace, report func(Progress)) error {
+func (s *Store) Verify(ctx context.Context, throttle Throttle, report func(Progress)) error {
 	if err := s.verifyIndex(ctx); err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func (s *Store) Verify(ctx context.Context, pace Pace, report func(Progress)) er
 		at.Total += p.size
 	}
 	for _, p := range all {
-		if err := s.verifyPack(ctx, p.pack, pace); err != nil {
+		if err := s.verifyPack(ctx, p.pack, throttle); err != nil {
 			return err
 		}
 		at.Checked += p.size
@@ -47,7 +47,7 @@ func (s *Store) Verify(ctx context.Context, pace Pace, report func(Progress)) er
 // VerifyNext checks the next pack if it is due, so that each pack is checked once in the given
 // time, even across restarts. It returns the pause until the next call.
 func (s *Store) VerifyNext(ctx context.Context, every time.Duration,
-	pace Pace) (again time.Duration, err error) {
+	throttle Throttle) (pause time.Duration, err error) {
 	all := s.allPacks()
 	if len(all) == 0 {
 		return every, nil
@@ -67,7 +67,7 @@ func (s *Store) VerifyNext(ctx context.Context, every time.Duration,
 			return 0, err
 		}
 	}
-	if err := s.verifyPack(ctx, all[i].pack, pace); err != nil {
+	if err := s.verifyPack(ctx, all[i].pack, throttle); err != nil {
 		return 0, err
 	}
 	return 0, s.noteVerified(all[i].number)
@@ -116,16 +116,16 @@ func (s *Store) allPacks() []sizedPack {
 // verifyIndex reads the whole index. A damaged one is rebuilt.
 func (s *Store) verifyIndex(ctx context.Context) error {
 	return s.read(func(db *database.DB) error {
-		return eachPlace(db, func(multihash.Multihash, place) error { return ctx.Err() })
+		return eachLocation(db, func(multihash.Multihash, location) error { return ctx.Err() })
 	})
 }
 
 // verifyPack checks the current copies of blocks in a pack.
-func (s *Store) verifyPack(ctx context.Context, p *pack, pace Pace) error {
+func (s *Store) verifyPack(ctx context.Context, p *pack, throttle Throttle) error {
 	dropPages(s.path(p.number, p.class), 0, 0) // so that the check reads the disk
 	blocks, err := s.contents(p)
-	if gone(err) {
-		return s.losePack(p.number, err)
+	if isPackLost(err) {
+		return s.markPackLost(p.number, err)
 	}
 	if err != nil {
 		return err
@@ -137,12 +137,12 @@ func (s *Store) verifyPack(ctx context.Context, p *pack, pace Pace) error {
 			continue
 		}
 		if err == nil {
-			err = s.verifyBlock(ctx, f.hash, at, pace)
+			err = s.verifyBlock(ctx, f.hash, at, throttle)
 		}
 		if err != nil {
 			return err
 		}
-		checked += weight(f.hash, at.length)
+		checked += packedSize(f.hash, at.length)
 	}
 	s.mu.Lock()
 	rest := p.live - checked
@@ -150,39 +150,39 @@ func (s *Store) verifyPack(ctx context.Context, p *pack, pace Pace) error {
 	if rest <= 0 {
 		return nil
 	}
-	return s.verifyUnlisted(ctx, p, pace)
+	return s.verifyUnlisted(ctx, p, throttle)
 }
 
 // verifyUnlisted checks all blocks that the index has in a pack. A scan of the pack misses damaged
 // ones.
-func (s *Store) verifyUnlisted(ctx context.Context, p *pack, pace Pace) error {
-	var blocks []found
+func (s *Store) verifyUnlisted(ctx context.Context, p *pack, throttle Throttle) error {
+	var blocks []packEntry
 	err := s.read(func(db *database.DB) error {
 		blocks = nil
-		return eachPlace(db, func(hash multihash.Multihash, at place) error {
+		return eachLocation(db, func(hash multihash.Multihash, at location) error {
 			if at.pack == p.number {
-				blocks = append(blocks, found{slices.Clone(hash), at})
+				blocks = append(blocks, packEntry{slices.Clone(hash), at})
 			}
 			return ctx.Err()
 		})
 	})
 	for _, f := range blocks {
 		if err == nil {
-			err = s.verifyBlock(ctx, f.hash, f.at, pace)
+			err = s.verifyBlock(ctx, f.hash, f.at, throttle)
 		}
 	}
 	return err
 }
 
-func (s *Store) verifyBlock(ctx context.Context, hash multihash.Multihash, at place,
-	pace Pace) error {
+func (s *Store) verifyBlock(ctx context.Context, hash multihash.Multihash, at location,
+	throttle Throttle) error {
 	if at.damaged {
 		return nil
 	}
-	if err := pace(ctx, int(at.length)); err != nil {
+	if err := throttle(ctx, int(at.length)); err != nil {
 		return err
 	}
-	_, err := s.readPlace(nil, at)
+	_, err := s.readBlock(nil, at)
 	if errors.Is(err, errDamaged) {
 		_, err = s.markDamaged(hash, at, err)
 	}

@@ -90,18 +90,18 @@ func TestVerifyNextGoesOn(t *testing.T) {
 			closeStore(t, s)
 			s = openStore(t, dir)
 		}
-		if again, err := s.VerifyNext(t.Context(), 0, counting); again > 0 || err != nil {
-			t.Fatalf("again after %s, %v", again, err)
+		if pause, err := s.VerifyNext(t.Context(), 0, counting); pause > 0 || err != nil {
+			t.Fatalf("again after %s, %v", pause, err)
 		}
 	}
 	if read != 2*len(all) {
 		t.Errorf("%d blocks were read in two rounds", read)
 	}
-	again, err := s.VerifyNext(t.Context(), time.Hour, func(context.Context, int) error {
+	pause, err := s.VerifyNext(t.Context(), time.Hour, func(context.Context, int) error {
 		return errors.New("too early")
 	})
-	if share := time.Hour / time.Duration(packs); err != nil || again > share ||
-		again < share-time.Minute {
-		t.Errorf("the next of %d packs is due in %s, %v", packs, again, err)
+	if share := time.Hour / time.Duration(packs); err != nil || pause > share ||
+		pause < share-time.Minute {
+		t.Errorf("the next of %d packs is due in %s, %v", packs, pause, err)
 	}
 }

@@ -38,7 +38,7 @@ func (w *writer) write(head, data []byte) error {
 func (b batch) writer(class Class) (*writer, error) {
 	s := b.store
 	if w := s.writers[class]; w != nil {
-		if w.head < packSize && len(w.list) < fullList {
+		if w.head < packSize && len(w.list) < maxListBytes {
 			return w, nil
 		}
 		if err := s.seal(w); err != nil {
@@ -66,7 +66,7 @@ func (s *Store) begin(class Class) (*writer, error) {
 		return nil, errors.Join(err, file.Close(), os.Remove(file.Name()))
 	}
 	s.packs[p.number] = p
-	s.fresh = true
+	s.dirDirty = true
 	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, writeBuffer),
 		list: []byte(listMagic), head: p.end}, nil
 }

@@ -39,7 +39,7 @@ type LiveOptions struct {
 	Holdings   *holdings.Holdings
 	Reconciler *reconcile.Reconciler
 	Node       *ipfs.LocalPins
-	Keeper     ipfs.Keeper
+	Keeper     ipfs.Maintainer
 	LostAfter  func() time.Duration // see Situation
 }
 
@@ -57,7 +57,7 @@ type Live struct {
 // NewLive returns the world of a peer, and answers the questions of other members' movers.
 func NewLive(o LiveOptions) *Live {
 	w := &Live{o: o}
-	w.weigh = link.NewMethod(o.Link, "/node/pins/weights", weighTimeout, w.each(o.Node.Weigh))
+	w.weigh = link.NewMethod(o.Link, "/node/pins/weights", weighTimeout, w.each(o.Node.EstimateSize))
 	w.size = link.NewMethod(o.Link, "/node/pins/sizes", weighTimeout,
 		w.each(func(ctx context.Context, pin clusterapi.Pin) (uint64, error) {
 			bytes, _, err := o.Node.Size(ctx, pin, 0)
@@ -111,7 +111,7 @@ func (w *Live) answerLacks(ctx context.Context, groups [][]clusterapi.Cid) ([]*u
 				pins = append(pins, e.Pin)
 			}
 		}
-		bytes, known, err := w.o.Keeper.Lacks(ctx, pins)
+		bytes, known, err := w.o.Keeper.MissingBytes(ctx, pins)
 		if err != nil {
 			return nil, err
 		}

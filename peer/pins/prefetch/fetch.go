@@ -107,7 +107,7 @@ func (p *Prefetcher) fetch(ctx context.Context, cids []cid.Cid) error {
 // copyBlock stores a block from a member. It ignores a failure, because the fetch of the pin gets
 // a missing block, or reports why it cannot.
 func (p *Prefetcher) copyBlock(ctx context.Context, members boxoexchange.Fetcher, c cid.Cid) {
-	ctx, release := exchange.OnlyToStore(ctx)
+	ctx, release := exchange.WithPooledBuffer(ctx)
 	defer release()
 	if block, err := members.GetBlock(ctx, c); err == nil {
 		_ = p.Blocks.Put(ctx, block)

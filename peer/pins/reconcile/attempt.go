@@ -157,7 +157,7 @@ func (a *attempt) pinIfWhole(ctx context.Context,
 		}
 		a.fetched = clusterapi.Pin{}
 	}
-	if whole, err := a.pins.Whole(ctx, pin); !whole || err != nil {
+	if whole, err := a.pins.IsSingleStoredBlock(ctx, pin); !whole || err != nil {
 		return pin, err
 	}
 	return clusterapi.Pin{}, a.pins.PinLocally(ctx, pin)

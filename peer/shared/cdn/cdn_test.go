@@ -229,7 +229,7 @@ func TestLongQueueIsSentInBatches(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	var ops []pinset.Op
-	for i := range batch + 1 {
+	for i := range batchSize + 1 {
 		ops = append(ops, QueueName(fmt.Sprint(i), []string{fmt.Sprint("/ipns/", i)}, nil))
 	}
 	if err := records.Commit(r.ctx, r.state, ops...); err != nil {
@@ -240,7 +240,7 @@ func TestLongQueueIsSentInBatches(t *testing.T) {
 	for _, call := range r.received() {
 		sizes = append(sizes, strings.Count(call, "/ipns/"))
 	}
-	if !slices.Equal(sizes, []int{batch, 1}) {
+	if !slices.Equal(sizes, []int{batchSize, 1}) {
 		t.Errorf("the calls have %v paths", sizes)
 	}
 }

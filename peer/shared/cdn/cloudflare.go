@@ -44,9 +44,9 @@ type Cloudflare struct {
 // zone is the target for Cloudflare.
 type zone struct {
 	Cloudflare
-	now    func() time.Time
-	calls  *rate.Limiter
-	resume time.Time // the end of a pause that Cloudflare has asked for
+	now      func() time.Time
+	calls    *rate.Limiter
+	resumeAt time.Time // the end of a pause that Cloudflare has asked for
 }
 
 func newZone(c Cloudflare) *zone {
@@ -56,13 +56,14 @@ func newZone(c Cloudflare) *zone {
 
 // send implements target. It makes one call, if the limits allow it. Entries share a call, and one
 // with many tags takes several.
-func (z *zone) send(ctx context.Context, due []*pending) (confirmed []*pending, err error) {
-	if now := z.now(); len(due) == 0 || now.Before(z.resume) || !z.calls.AllowN(now, 1) {
+func (z *zone) send(ctx context.Context,
+	due []*pendingPurge) (confirmed []*pendingPurge, err error) {
+	if now := z.now(); len(due) == 0 || now.Before(z.resumeAt) || !z.calls.AllowN(now, 1) {
 		return nil, nil
 	}
 	tags := make(map[string]bool)
-	var begun *pending // has more tags than this call takes
-	sent := 0          // of its tags
+	var begun *pendingPurge // has more tags than this call takes
+	sent := 0               // of its tags
 	for _, e := range due {
 		all := e.tags()
 		sent = e.purgedTags
@@ -92,7 +93,7 @@ func (z *zone) call(ctx context.Context, tags []string) error {
 	if err != nil {
 		return err
 	}
-	var answer struct {
+	var response struct {
 		Success bool `json:"Success"`
 		Errors  []struct {
 			Code    int    `json:"Code"`
@@ -100,21 +101,21 @@ func (z *zone) call(ctx context.Context, tags []string) error {
 		} `json:"Errors"`
 	}
 	said, code := resp.Status, 0
-	switch err := json.Unmarshal(body, &answer); {
+	switch err := json.Unmarshal(body, &response); {
 	case err != nil:
 		said += " without the API's JSON"
-	case answer.Success && resp.StatusCode == http.StatusOK:
+	case response.Success && resp.StatusCode == http.StatusOK:
 		return nil
-	case len(answer.Errors) > 0:
-		code = answer.Errors[0].Code
-		said += fmt.Sprintf(", error %d %.200q", code, answer.Errors[0].Message)
+	case len(response.Errors) > 0:
+		code = response.Errors[0].Code
+		said += fmt.Sprintf(", error %d %.200q", code, response.Errors[0].Message)
 	default:
 		said += " without success"
 	}
 	switch status := resp.StatusCode; {
 	case status == http.StatusTooManyRequests, code == codeRateLimit:
-		pause := pauseIn(resp.Header)
-		z.resume = z.now().Add(pause)
+		pause := retryPause(resp.Header)
+		z.resumeAt = z.now().Add(pause)
 		return fmt.Errorf("the account has reached its rate limit (%s); retrying in %s", said, pause)
 	case status == http.StatusUnauthorized, status == http.StatusForbidden, code == codeBadHeader:
 		return fmt.Errorf("the token is refused (%s); gateway.cloudflare_token_file needs an API token "+
@@ -126,8 +127,8 @@ func (z *zone) call(ctx context.Context, tags []string) error {
 	return fmt.Errorf("the API returned %s", said)
 }
 
-// pauseIn returns the pause that a refusal asks for, or else the time until the next free call.
-func pauseIn(h http.Header) time.Duration {
+// retryPause returns the pause that a refusal asks for, or else the time until the next free call.
+func retryPause(h http.Header) time.Duration {
 	pause, ok := httperr.RetryAfter(h, time.Now())
 	if !ok {
 		return callEvery

@@ -59,13 +59,13 @@ func (a *account) tags() []string {
 }
 
 // withTags returns entries with these numbers of tags, and all their tags.
-func withTags(sizes ...int) (due []*pending, all []string) {
+func withTags(sizes ...int) (due []*pendingPurge, all []string) {
 	for i, size := range sizes {
 		var e staleEntry
 		for j := range size {
 			e.Tags = append(e.Tags, fmt.Sprint(i, "-", j))
 		}
-		due, all = append(due, &pending{entry: e}), append(all, e.Tags...)
+		due, all = append(due, &pendingPurge{entry: e}), append(all, e.Tags...)
 	}
 	slices.Sort(all)
 	return due, all
@@ -151,7 +151,7 @@ func TestHookAndCloudflare(t *testing.T) {
 		}
 	}
 	run()
-	if v := p.Vitals(); v.Waiting != 1 || len(v.Failures) != 1 || v.Longest <= 0 {
+	if v := p.Health(); v.Waiting != 1 || len(v.Failures) != 1 || v.Longest <= 0 {
 		t.Errorf("while the hook fails: %+v", v)
 	}
 	want := union([]string{cachetag.OfName("blog")}, []string{cachetag.OfName("k51")})
@@ -161,7 +161,7 @@ func TestHookAndCloudflare(t *testing.T) {
 	r.accept(nil)
 	run()
 	r.expect(blogCall)
-	if v := p.Vitals(); v.Waiting != 0 || v.Failures != nil || len(a.tags()) != len(want) {
+	if v := p.Health(); v.Waiting != 0 || v.Failures != nil || len(a.tags()) != len(want) {
 		t.Errorf("at the end: %+v, and Cloudflare has purged %v", v, a.tags())
 	}
 }
@@ -169,7 +169,7 @@ func TestHookAndCloudflare(t *testing.T) {
 func TestChangedListsArePurged(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	l := &Lists{State: r.state, Logger: slog.New(slog.DiscardHandler)}
+	l := &DenylistPurges{State: r.state, Logger: slog.New(slog.DiscardHandler)}
 	l.Changed([]string{"b"})
 	l.Changed([]string{"a"})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -194,7 +194,7 @@ func TestRulesThatComeLate(t *testing.T) {
 	for i := range cachetag.MaxPerChange {
 		many = append(many, old(fmt.Sprint(i)))
 	}
-	var l Lists
+	var l DenylistPurges
 	for i, step := range []struct {
 		rules  []api.DenyRule
 		served bool

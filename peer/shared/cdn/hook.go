@@ -10,8 +10,8 @@ import (
 	"github.com/underlay/underlay/internal/weburl"
 )
 
-// batch is the number of entries in one call of the hook, and in one deletion.
-const batch = 100
+// batchSize is the number of entries in one call of the hook, and in one deletion.
+const batchSize = 100
 
 // Hook is a URL that purges content from a CDN.
 type Hook struct {
@@ -34,15 +34,16 @@ func newMessage() *message {
 
 // send implements target. Each kind of entry has its own call, so that a hook that refuses one kind
 // still gets the others.
-func (h Hook) send(ctx context.Context, due []*pending) (confirmed []*pending, failed error) {
+func (h Hook) send(ctx context.Context,
+	due []*pendingPurge) (confirmed []*pendingPurge, failed error) {
 	if h.URL == "" {
 		return due, nil
 	}
 	for _, prefix := range []string{rulePrefix, stalePrefix, namePrefix} {
-		var sent []*pending
+		var sent []*pendingPurge
 		m := newMessage()
 		for _, e := range due {
-			if e.prefix == prefix && len(sent) < batch {
+			if e.prefix == prefix && len(sent) < batchSize {
 				sent = append(sent, e)
 				e.addTo(m)
 				m.Tags = union(m.Tags, e.tags())

@@ -17,10 +17,10 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// Lists queues the purges for changes of this peer's denylists. Each peer reads its lists at its
-// own time, and the CDN may fetch the content again until the last one has. Each therefore queues
-// its own purge. Any goroutine may use Lists.
-type Lists struct {
+// DenylistPurges queues the purges for changes of this peer's denylists. Each peer reads its lists
+// at its own time, and the CDN may fetch the content again until the last one has. Each therefore
+// queues its own purge. Any goroutine may use Lists.
+type DenylistPurges struct {
 	State  records.State
 	Logger *slog.Logger
 
@@ -30,14 +30,14 @@ type Lists struct {
 }
 
 // Changed takes the tags of a change that is in force. It does not block.
-func (l *Lists) Changed(tags []string) {
+func (l *DenylistPurges) Changed(tags []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.add(tags)
 }
 
 // add keeps tags for the queue, and bounds them. The caller holds mu.
-func (l *Lists) add(tags []string) {
+func (l *DenylistPurges) add(tags []string) {
 	if l.tags = union(l.tags, tags); len(l.tags) > cachetag.MaxPerChange {
 		l.tags = []string{cachetag.All}
 	}
@@ -46,7 +46,7 @@ func (l *Lists) add(tags []string) {
 // Applied takes all of the cluster's rules, once they are in force. served says that the gateway
 // has served requests under the previous ones. New rules then get a purge if they are older than
 // ruleDelay: this peer was slow or cut off, or they come from a backup. It does not block.
-func (l *Lists) Applied(rules []api.DenyRule, served bool) {
+func (l *DenylistPurges) Applied(rules []api.DenyRule, served bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var late []string
@@ -62,7 +62,7 @@ func (l *Lists) Applied(rules []api.DenyRule, served bool) {
 }
 
 // Serve queues the changes until ctx ends, and then returns nil.
-func (l *Lists) Serve(ctx context.Context) error {
+func (l *DenylistPurges) Serve(ctx context.Context) error {
 	failing := logging.Throttle{Logger: l.Logger,
 		FailureMessage:  "cannot queue the purge for a changed denylist; retrying",
 		RecoveryMessage: "the purge for a changed denylist is queued"}

@@ -17,8 +17,8 @@ import (
 const (
 	// callTimeout bounds a call.
 	callTimeout = 30 * time.Second
-	// answerBytes bounds how much of a response is read.
-	answerBytes = 64 << 10
+	// maxResponseBytes bounds how much of a response is read.
+	maxResponseBytes = 64 << 10
 )
 
 // post sends JSON with the bearer token in a file, if one is named. It follows no redirect, and
@@ -49,6 +49,6 @@ func post(ctx context.Context, url, tokenFile string, body any) (*http.Response,
 		return nil, nil, weburl.RedactError(err)
 	}
 	defer resp.Body.Close()
-	answer, _ := io.ReadAll(io.LimitReader(resp.Body, answerBytes)) // the status may be enough
-	return resp, answer, nil
+	response, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // the status may be enough
+	return resp, response, nil
 }

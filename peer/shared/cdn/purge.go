@@ -31,7 +31,7 @@ type Options struct {
 type target interface {
 	// send sends some of the entries, in their order, and returns those that are confirmed now. It
 	// may return some together with an error, and none without one.
-	send(ctx context.Context, due []*pending) (confirmed []*pending, err error)
+	send(ctx context.Context, due []*pendingPurge) (confirmed []*pendingPurge, err error)
 }
 
 // Purger empties the queue while this peer leads. Any goroutine may use it.
@@ -40,7 +40,7 @@ type Purger struct {
 	targets map[string]target // by the name in messages
 
 	mu         sync.Mutex
-	queue      []*pending       // as last read
+	queue      []*pendingPurge  // as last read
 	changes    [2]uint64        // the last changes of its two spaces before that
 	failures   map[string]error // the last failure of each target, until it succeeds
 	unreadable logging.Throttle
@@ -97,7 +97,7 @@ func (p *Purger) purge(ctx context.Context, name string) (more bool, err error) 
 
 // due reads the queue, and returns the entries that have waited for their delay and that a target
 // has not confirmed. The wait counts from the first read, so it depends on no other peer's clock.
-func (p *Purger) due(ctx context.Context, name string) (due []*pending, err error) {
+func (p *Purger) due(ctx context.Context, name string) (due []*pendingPurge, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.refresh(ctx); err != nil {
@@ -127,12 +127,12 @@ func (p *Purger) refresh(ctx context.Context) error {
 		return err
 	}
 	p.unreadable.Record(errors.Join(unreadable...))
-	known := make(map[identity]*pending, len(p.queue))
+	known := make(map[entryVersion]*pendingPurge, len(p.queue))
 	for _, e := range p.queue {
-		known[e.identity] = e
+		known[e.entryVersion] = e
 	}
 	for i, e := range queue {
-		queue[i] = cmp.Or(known[e.identity], e)
+		queue[i] = cmp.Or(known[e.entryVersion], e)
 	}
 	p.queue, p.changes = queue, changes
 	return nil
@@ -140,7 +140,7 @@ func (p *Purger) refresh(ctx context.Context) error {
 
 // note records the result of a send. It returns the deletions of the entries that all targets have
 // confirmed, and whether others are left.
-func (p *Purger) note(name string, confirmed []*pending, failed error) (deletes []pinset.Op,
+func (p *Purger) note(name string, confirmed []*pendingPurge, failed error) (deletes []pinset.Op,
 	more bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -153,16 +153,16 @@ func (p *Purger) note(name string, confirmed []*pending, failed error) (deletes 
 		e.confirmedBy = append(e.confirmedBy, name)
 	}
 	for _, e := range p.queue {
-		if len(e.confirmedBy) == len(p.targets) && len(deletes) < batch {
+		if len(e.confirmedBy) == len(p.targets) && len(deletes) < batchSize {
 			deletes = append(deletes, e.deletion) // a replaced entry stays, and is sent again
 		}
 	}
 	return deletes, len(p.queue) > len(deletes)
 }
 
-// Vitals returns the state of the queue as the duties last saw it. It is outdated unless this peer
+// Health returns the state of the queue as the duties last saw it. It is outdated unless this peer
 // leads.
-func (p *Purger) Vitals() *api.PurgeVitals {
+func (p *Purger) Health() *api.PurgeVitals {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v := new(api.PurgeVitals)

@@ -118,16 +118,16 @@ func union(a, b []string) []string {
 	return slices.Compact(all)
 }
 
-// identity identifies one revision of an entry.
-type identity struct {
+// entryVersion identifies one revision of an entry.
+type entryVersion struct {
 	prefix, id string
 	revision   uint64
 }
 
-// pending is an entry that the leader has read.
-type pending struct {
+// pendingPurge is an entry that the leader has read.
+type pendingPurge struct {
 	entry
-	identity
+	entryVersion
 	deletion pinset.Op
 	seen     time.Time
 	delay    time.Duration
@@ -138,7 +138,8 @@ type pending struct {
 
 // readQueue returns the readable entries, those of rules first. The others stay for a leader of a
 // later release.
-func readQueue(ctx context.Context, s records.State) (all []*pending, unreadable []error, _ error) {
+func readQueue(ctx context.Context,
+	s records.State) (all []*pendingPurge, unreadable []error, _ error) {
 	skip := func(u records.UnreadableRecord) { unreadable = append(unreadable, u.Err) }
 	rules, rulesErr := read(ctx, ruleEntries(s), ruleDelay, skip)
 	stale, staleErr := read(ctx, staleEntries(s), ruleDelay, skip)
@@ -147,11 +148,12 @@ func readQueue(ctx context.Context, s records.State) (all []*pending, unreadable
 }
 
 func read[E entry](ctx context.Context, t records.Table[E], delay time.Duration,
-	skip func(records.UnreadableRecord)) (all []*pending, err error) {
+	skip func(records.UnreadableRecord)) (all []*pendingPurge, err error) {
 	found, err := t.Readable(ctx, skip)
 	for _, r := range found {
-		all = append(all, &pending{entry: r.Value, identity: identity{t.Prefix, r.ID, r.Revision},
-			deletion: t.Delete(r), seen: time.Now(), delay: delay})
+		all = append(all, &pendingPurge{entry: r.Value,
+			entryVersion: entryVersion{t.Prefix, r.ID, r.Revision},
+			deletion:     t.Delete(r), seen: time.Now(), delay: delay})
 	}
 	return all, err
 }

@@ -102,7 +102,7 @@ func (d *Denylist) Add(ctx context.Context, r api.DenyRule) (api.DenyRule, error
 	}
 	consensus.Describe(ctx, "deny %s", r.Rule)
 	_, err = d.o.State.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, err error) {
-		return adding(ctx, d.o.State, r)
+		return addOps(ctx, d.o.State, r)
 	}, consensus.CommitOptions{})
 	if err != nil {
 		return r, fmt.Errorf("deny %s: %w", r.Rule, err)
@@ -127,15 +127,15 @@ func (d *Denylist) ruleFor(ctx context.Context, text string) (string, error) {
 	return d.o.RuleFor(ctx, text)
 }
 
-// adding returns the operations that store a validated rule, and queue its purge.
-func adding(ctx context.Context, s records.State, r api.DenyRule) ([]pinset.Op, error) {
+// addOps returns the operations that store a validated rule, and queue its purge.
+func addOps(ctx context.Context, s records.State, r api.DenyRule) ([]pinset.Op, error) {
 	rules, id := ruleTable(s), idOf(r.Rule)
 	stored, err := rules.Get(ctx, id)
 	if stored.Revision == 0 { // otherwise the old rule is replaced, even if it is unreadable
 		if err != nil {
 			return nil, err
 		}
-		if err := checkRoom(ctx, s); err != nil {
+		if err := checkCapacity(ctx, s); err != nil {
 			return nil, err
 		}
 	}
@@ -143,8 +143,8 @@ func adding(ctx context.Context, s records.State, r api.DenyRule) ([]pinset.Op, 
 	return []pinset.Op{rules.Set(stored), cdn.QueueRule(id, r)}, nil
 }
 
-// checkRoom returns ErrFull if the list cannot take another rule.
-func checkRoom(ctx context.Context, s records.State) error {
+// checkCapacity returns ErrFull if the list cannot take another rule.
+func checkCapacity(ctx context.Context, s records.State) error {
 	all, err := s.Values(ctx, rulePrefix)
 	if err != nil {
 		return err

@@ -154,10 +154,10 @@ func TestFullList(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := adding(ctx, state, api.DenyRule{Rule: v1rule}); !errors.Is(err, ErrFull) {
+	if _, err := addOps(ctx, state, api.DenyRule{Rule: v1rule}); !errors.Is(err, ErrFull) {
 		t.Errorf("a new rule: %v, want %v", err, ErrFull)
 	}
-	if _, err := adding(ctx, state, api.DenyRule{Rule: v1rule + "/0", Status: 451}); err != nil {
+	if _, err := addOps(ctx, state, api.DenyRule{Rule: v1rule + "/0", Status: 451}); err != nil {
 		t.Errorf("replace a rule: %v", err)
 	}
 }

@@ -8,11 +8,12 @@ import (
 	"github.com/underlay/underlay/peer/restore"
 )
 
-// Keeper implements restore.Keeper. A restore adds rules, and neither removes nor replaces one.
-type Keeper struct{}
+// RestorePolicy implements restore.Keeper. A restore adds rules, and neither removes nor replaces
+// one.
+type RestorePolicy struct{}
 
 // Restoring implements restore.Keeper. Pending purges stay too.
-func (Keeper) Restoring(context.Context, restore.Source) (restore.Rules, error) {
+func (RestorePolicy) Restoring(context.Context, restore.Source) (restore.Rules, error) {
 	decide := func(_ context.Context, c *restore.Change) error {
 		if c.Current.Exists {
 			c.Stay()

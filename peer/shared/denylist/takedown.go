@@ -9,13 +9,13 @@ import (
 	"github.com/underlay/underlay/peer/shared/cdn"
 )
 
-// takenDown is the reason recorded in the rules that published names create and remove.
-const takenDown = "taken down with a published name"
+// takedownReason is the reason recorded in the rules that published names create and remove.
+const takedownReason = "taken down with a published name"
 
 // TakeDown returns the operations that deny a version of a name. There are none if it is already
 // denied, or cannot be denied (like the empty folder).
 func TakeDown(ctx context.Context, s records.State, r api.DenyRule) ([]pinset.Op, error) {
-	r.Reason = takenDown
+	r.Reason = takedownReason
 	r, err := check(r)
 	if err != nil {
 		return nil, nil
@@ -27,14 +27,14 @@ func TakeDown(ctx context.Context, s records.State, r api.DenyRule) ([]pinset.Op
 	if old.Revision != 0 {
 		return nil, nil
 	}
-	return adding(ctx, s, r)
+	return addOps(ctx, s, r)
 }
 
 // Reinstate returns the operations that undo TakeDown. An administrator's own rule stays.
 func Reinstate(ctx context.Context, s records.State, rule string) ([]pinset.Op, error) {
 	rules := ruleTable(s)
 	old, err := rules.Get(ctx, idOf(rule))
-	if err != nil || old.Value.Reason != takenDown {
+	if err != nil || old.Value.Reason != takedownReason {
 		return nil, err
 	}
 	return []pinset.Op{rules.Delete(old), cdn.QueueRemoval(old.ID, old.Value.Rule)}, nil

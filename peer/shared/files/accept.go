@@ -46,7 +46,7 @@ func (f *Files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // accept stores and protects the blocks of a list.
-func (s *system) accept(ctx context.Context, base uint64, list io.Reader) error {
+func (s *fileSystem) accept(ctx context.Context, base uint64, list io.Reader) error {
 	var cids, absent []cid.Cid
 	var inline []blocks.Block
 	for r := bufio.NewReader(list); ; {
@@ -56,7 +56,7 @@ func (s *system) accept(ctx context.Context, base uint64, list io.Reader) error 
 		}
 		var block blocks.Block
 		if err == nil && item.inline {
-			block, err = verified(ctx, item)
+			block, err = verifyItem(ctx, item)
 		}
 		if err != nil {
 			return fmt.Errorf("read the list of blocks: %w", err)
@@ -68,7 +68,7 @@ func (s *system) accept(ctx context.Context, base uint64, list io.Reader) error 
 			absent = append(absent, item.cid)
 		}
 	}
-	defer s.held.expect(base, cids)()
+	defer s.held.protectList(base, cids)()
 	if err := s.blocks.PutMany(forStoring(ctx, inline...), inline); err != nil {
 		return fmt.Errorf("store %d blocks: %w", len(inline), err)
 	}
@@ -81,8 +81,8 @@ func (s *system) accept(ctx context.Context, base uint64, list io.Reader) error 
 	return nil
 }
 
-// verified returns the block of an item, if its content matches its CID.
-func verified(ctx context.Context, item holdItem) (blocks.Block, error) {
+// verifyItem returns the block of an item, if its content matches its CID.
+func verifyItem(ctx context.Context, item holdItem) (blocks.Block, error) {
 	if !blockhash.Matches(ctx, item.cid, item.data) {
 		return nil, fmt.Errorf("block %s: %w", item.cid, blockstore.ErrHashMismatch)
 	}
@@ -90,10 +90,10 @@ func verified(ctx context.Context, item holdItem) (blocks.Block, error) {
 }
 
 // fetch fetches missing blocks from the other members.
-func (s *system) fetch(ctx context.Context, cids []cid.Cid) error {
+func (s *fileSystem) fetch(ctx context.Context, cids []cid.Cid) error {
 	source := s.blocks.members.NewSource()
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(walkers)
+	g.SetLimit(walkWorkers)
 	for _, c := range cids {
 		g.Go(func() error {
 			if has, err := s.blocks.Has(ctx, c); has || err != nil {

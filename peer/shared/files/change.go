@@ -24,18 +24,18 @@ type writer struct {
 	// seq counts the changes of next. done is the seq of the last committed change.
 	seq, done uint64
 	// audit stores the audit entries of the changes that no commit has taken yet.
-	audit  []pinset.Op
-	commit *commit // the commit in progress
-	failed error   // set once it can no longer commit
-	tried  uint64  // the seq of the failed commit
+	audit     []pinset.Op
+	commit    *commit // the commit in progress
+	failed    error   // set once it can no longer commit
+	failedSeq uint64  // the seq of the failed commit
 
-	root   *mfs.Root          // opened on next, or nil; set by the holder of the turn
-	uses   int                // uploads that add to root
-	joined bool               // root may have nodes of uploads, which hold no pin lock
-	end    context.CancelFunc // cancels the context of root
-	lost   error              // root's last failure to store or find a node
+	root       *mfs.Root          // opened on next, or nil; set by the holder of the turn
+	uploads    int                // uploads that add to root
+	hasUploads bool               // root may have nodes of uploads, which hold no pin lock
+	cancel     context.CancelFunc // cancels the context of root
+	dagErr     error              // root's last failure to store or find a node
 
-	stored atomic.Pointer[dags.Recent] // see onceDAG
+	stored atomic.Pointer[dags.RecentCIDs] // see dedupDAG
 }
 
 // checkBase fails the writer for good if another tree has replaced its base. A fence leaves the
@@ -53,14 +53,14 @@ type commit struct {
 }
 
 // closeRoot closes the writer's root. The caller has the turn, or all operations have ended.
-func (s *system) closeRoot(w *writer) {
+func (s *fileSystem) closeRoot(w *writer) {
 	s.mu.Lock()
 	root := w.root
 	w.root = nil
 	s.mu.Unlock()
 	if root != nil {
 		_ = root.Close() // publish stores the nodes that Close would flush
-		w.end()
+		w.cancel()
 	}
 }
 
@@ -72,37 +72,37 @@ func (s *system) closeRoot(w *writer) {
 // repeat the operation. After any other error the outcome may be unknown.
 func (f *Files) Begin(ctx context.Context) (
 	root *mfs.Root, end func() (commit func(context.Context) error), err error) {
-	s, err := f.of(ctx)
+	s, err := f.systemOf(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := s.takeTurn(ctx); err != nil {
+	if err := s.lockOp(ctx); err != nil {
 		return nil, nil, err
 	}
-	w, err := s.ready(ctx)
+	w, err := s.openWriter(ctx)
 	if err != nil {
-		s.giveTurn()
+		s.unlockOp()
 		return nil, nil, err
 	}
 	// The lock keeps collections from removing new blocks until the writer knows the new tree.
 	lock := s.opts.Node.Blockstore.PinLock(ctx)
-	w.stored.Store(new(dags.Recent))
-	over := context.AfterFunc(ctx, w.end)
+	w.stored.Store(new(dags.RecentCIDs))
+	stop := context.AfterFunc(ctx, w.cancel)
 	before := w.next // only the holder of the turn changes it
 	return w.root, func() func(context.Context) error {
-		defer s.giveTurn()
+		defer s.unlockOp()
 		defer lock.Unlock(ctx)
 		defer w.stored.Store(nil)
-		if !over() { // the operation was interrupted
+		if !stop() { // the operation was interrupted
 			return s.discard(w, ctx.Err())
 		}
 		return s.finish(ctx, w, before)
 	}, nil
 }
 
-func (s *system) takeTurn(ctx context.Context) error {
+func (s *fileSystem) lockOp(ctx context.Context) error {
 	select {
-	case s.turn <- struct{}{}:
+	case s.opLock <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -111,11 +111,11 @@ func (s *system) takeTurn(ctx context.Context) error {
 	}
 }
 
-func (s *system) giveTurn() { <-s.turn }
+func (s *fileSystem) unlockOp() { <-s.opLock }
 
-// ready prepares the writer for an operation. The caller has the turn.
-func (s *system) ready(ctx context.Context) (*writer, error) {
-	w, err := s.current(ctx)
+// openWriter prepares the writer for an operation. The caller has the turn.
+func (s *fileSystem) openWriter(ctx context.Context) (*writer, error) {
+	w, err := s.currentWriter(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -124,28 +124,28 @@ func (s *system) ready(ctx context.Context) (*writer, error) {
 	}
 	rootCtx, cancel := context.WithCancel(s.ctx)
 	defer context.AfterFunc(ctx, cancel)()
-	dag := s.changing(func(err error) {
+	dag := s.operationDAG(func(err error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		w.lost = err
-		if errors.Is(err, errSlow) {
+		w.dagErr = err
+		if errors.Is(err, errBlockTimeout) {
 			cancel() // the operation must not wait for each further block
 		}
 	})
-	root, err := s.openRoot(rootCtx, w.next, publishNothing, onceDAG{dag, &w.stored})
+	root, err := s.openRoot(rootCtx, w.next, publishNothing, dedupDAG{dag, &w.stored})
 	if err != nil {
 		cancel()
 		return nil, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	w.root, w.end, w.lost, w.joined = root, cancel, nil, false
+	w.root, w.cancel, w.dagErr, w.hasUploads = root, cancel, nil, false
 	return w, nil
 }
 
-// current returns the writer, or a new one if it is obsolete. The caller has the turn.
-func (s *system) current(ctx context.Context) (*writer, error) {
-	now, err := s.applied()
+// currentWriter returns the writer, or a new one if it is obsolete. The caller has the turn.
+func (s *fileSystem) currentWriter(ctx context.Context) (*writer, error) {
+	now, err := s.appliedTree()
 	if err != nil {
 		return nil, err
 	}
@@ -178,18 +178,18 @@ func (s *system) current(ctx context.Context) (*writer, error) {
 }
 
 // discard drops the changes of an operation, and returns a commit that fails with err.
-func (s *system) discard(w *writer, err error) (commit func(context.Context) error) {
+func (s *fileSystem) discard(w *writer, err error) (commit func(context.Context) error) {
 	s.closeRoot(w)
 	return func(context.Context) error { return err }
 }
 
 // finish ends a complete operation. The caller has the turn and the pin lock. The operation
 // is audited if the root differs from the one before it.
-func (s *system) finish(ctx context.Context, w *writer,
+func (s *fileSystem) finish(ctx context.Context, w *writer,
 	before cid.Cid) (commit func(context.Context) error) {
 	node, err := s.storeRoot(ctx, w)
 	s.mu.Lock()
-	err = cmp.Or(w.lost, err)
+	err = cmp.Or(w.dagErr, err)
 	s.mu.Unlock()
 	if err != nil {
 		return s.discard(w, fmt.Errorf("change the files: %w", err))
@@ -203,9 +203,9 @@ func (s *system) finish(ctx context.Context, w *writer,
 // storeRoot stores the changed directories of the writer's root, and returns the top one. Unless an
 // upload uses the root, it then forgets them, because closing the root would encode them all again.
 // The caller has the turn.
-func (s *system) storeRoot(ctx context.Context, w *writer) (ipld.Node, error) {
+func (s *fileSystem) storeRoot(ctx context.Context, w *writer) (ipld.Node, error) {
 	s.mu.Lock()
-	used := w.uses > 0
+	used := w.uploads > 0
 	s.mu.Unlock()
 	if !used {
 		if err := w.root.FlushMemFree(ctx); err != nil {
@@ -216,7 +216,7 @@ func (s *system) storeRoot(ctx context.Context, w *writer) (ipld.Node, error) {
 }
 
 // advance makes next the writer's root. The caller has the turn and the pin lock.
-func (s *system) advance(ctx context.Context, w *writer,
+func (s *fileSystem) advance(ctx context.Context, w *writer,
 	before, next cid.Cid) (commit func(context.Context) error) {
 	s.mu.Lock()
 	if next != before {
@@ -224,7 +224,7 @@ func (s *system) advance(ctx context.Context, w *writer,
 	}
 	w.next = next
 	w.seq++
-	seq, used := w.seq, w.uses > 0
+	seq, used := w.seq, w.uploads > 0
 	s.mu.Unlock()
 	if !used { // an open root gets larger and slower to store with every path visited
 		s.closeRoot(w)
@@ -234,14 +234,14 @@ func (s *system) advance(ctx context.Context, w *writer,
 
 // awaitCommit returns when a change is committed, with all later ones so far. If no commit runs, it
 // starts one.
-func (s *system) awaitCommit(ctx context.Context, w *writer, seq uint64) error {
+func (s *fileSystem) awaitCommit(ctx context.Context, w *writer, seq uint64) error {
 	for {
 		s.mu.Lock()
 		switch {
 		case w.done >= seq:
 			s.mu.Unlock()
 			return nil
-		case w.failed != nil && seq > w.tried:
+		case w.failed != nil && seq > w.failedSeq:
 			s.mu.Unlock()
 			return fmt.Errorf("a change before this one has failed: %w", consensus.ErrConflict)
 		case w.failed != nil:
@@ -264,7 +264,7 @@ func (s *system) awaitCommit(ctx context.Context, w *writer, seq uint64) error {
 }
 
 // startCommit commits the writer's current tree. The caller holds the mutex.
-func (s *system) startCommit(w *writer) {
+func (s *fileSystem) startCommit(w *writer) {
 	c := &commit{next: w.next, ended: make(chan struct{})}
 	w.commit = c
 	base, next, seq, audit := w.base, w.next, w.seq, w.audit
@@ -275,7 +275,7 @@ func (s *system) startCommit(w *writer) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if err != nil {
-			w.failed, w.tried = err, seq
+			w.failed, w.failedSeq = err, seq
 		} else {
 			w.base, w.done = done, seq
 		}

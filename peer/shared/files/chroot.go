@@ -14,7 +14,7 @@ import (
 // SetRoot replaces the whole tree with a directory, and returns the previous root. It needs no
 // block of the previous tree. Its errors are those of a commit, see Begin.
 func (f *Files) SetRoot(ctx context.Context, next cid.Cid) (old cid.Cid, err error) {
-	s, err := f.of(ctx)
+	s, err := f.systemOf(ctx)
 	if err != nil {
 		return cid.Undef, err
 	}
@@ -35,13 +35,13 @@ func (f *Files) SetRoot(ctx context.Context, next cid.Cid) (old cid.Cid, err err
 }
 
 // replaceRoot is the operation of SetRoot. Uploads into the previous tree fail.
-func (s *system) replaceRoot(ctx context.Context, node ipld.Node) (
+func (s *fileSystem) replaceRoot(ctx context.Context, node ipld.Node) (
 	old cid.Cid, commit func(context.Context) error, err error) {
-	if err := s.takeTurn(ctx); err != nil {
+	if err := s.lockOp(ctx); err != nil {
 		return cid.Undef, nil, err
 	}
-	defer s.giveTurn()
-	w, err := s.current(ctx)
+	defer s.unlockOp()
+	w, err := s.currentWriter(ctx)
 	if err != nil {
 		return cid.Undef, nil, err
 	}

@@ -14,13 +14,13 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
-// blockPatience bounds the wait of an operation for one block, because all other changes wait too.
-const blockPatience = 20 * time.Second
+// blockTimeout bounds the wait of an operation for one block, because all other changes wait too.
+const blockTimeout = 20 * time.Second
 
-// changing returns the DAG for an operation. noteFailure receives the errors that must end the
+// operationDAG returns the DAG for an operation. noteFailure receives the errors that must end the
 // operation, because mfs does not return all of them.
-func (f *Files) changing(noteFailure func(error)) ipld.DAGService {
-	return impatientDAG{detachedDAG{f.opts.Node.DAG, noteFailure}, f.patience}
+func (f *Files) operationDAG(noteFailure func(error)) ipld.DAGService {
+	return timeoutDAG{detachedDAG{f.opts.Node.DAG, noteFailure}, f.timeout}
 }
 
 // detachedDAG keeps storing nodes after a root's context is cancelled, because closing a root
@@ -32,65 +32,65 @@ type detachedDAG struct {
 
 // Add implements ipld.DAGService.
 func (d detachedDAG) Add(ctx context.Context, node ipld.Node) error {
-	return d.noted(d.DAGService.Add(context.WithoutCancel(forStoring(ctx, node)), node))
+	return d.report(d.DAGService.Add(context.WithoutCancel(forStoring(ctx, node)), node))
 }
 
 // AddMany implements ipld.DAGService.
 func (d detachedDAG) AddMany(ctx context.Context, nodes []ipld.Node) error {
-	return d.noted(d.DAGService.AddMany(context.WithoutCancel(ctx), nodes))
+	return d.report(d.DAGService.AddMany(context.WithoutCancel(ctx), nodes))
 }
 
-func (d detachedDAG) noted(err error) error {
+func (d detachedDAG) report(err error) error {
 	if err != nil {
 		d.noteFailure(err)
 	}
 	return err
 }
 
-// impatientDAG fails a read with errSlow when no block arrives within its patience.
-type impatientDAG struct {
+// timeoutDAG fails a read with errBlockTimeout when no block arrives within its patience.
+type timeoutDAG struct {
 	detachedDAG
-	patience time.Duration
+	timeout time.Duration
 }
 
 // Get implements ipld.DAGService.
-func (d impatientDAG) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, d.patience, errSlow)
+func (d timeoutDAG) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, d.timeout, errBlockTimeout)
 	defer cancel()
 	node, err := d.DAGService.Get(ctx, c)
-	if err != nil && errors.Is(context.Cause(ctx), errSlow) {
-		err = d.noted(fmt.Errorf("read block %s: %w", c, errSlow))
+	if err != nil && errors.Is(context.Cause(ctx), errBlockTimeout) {
+		err = d.report(fmt.Errorf("read block %s: %w", c, errBlockTimeout))
 	}
 	return node, err
 }
 
 // GetMany implements ipld.DAGService. Its goroutine ends with the reads or with ctx.
-func (d impatientDAG) GetMany(ctx context.Context, cids []cid.Cid) <-chan *ipld.NodeOption {
+func (d timeoutDAG) GetMany(ctx context.Context, cids []cid.Cid) <-chan *ipld.NodeOption {
 	out := make(chan *ipld.NodeOption, len(cids))
 	go func() {
 		defer close(out)
 		reading, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
-		idle := time.AfterFunc(d.patience, func() { cancel(d.noted(errSlow)) })
+		idle := time.AfterFunc(d.timeout, func() { cancel(d.report(errBlockTimeout)) })
 		defer idle.Stop()
 		for result := range d.DAGService.GetMany(reading, cids) {
-			idle.Reset(d.patience)
+			idle.Reset(d.timeout)
 			_ = syncs.Send(ctx, out, result) // the reads end with ctx too
 		}
 	}()
 	return out
 }
 
-// onceDAG skips the repeated writes of an operation. For a new folder inside another, mfs writes
+// dedupDAG skips the repeated writes of an operation. For a new folder inside another, mfs writes
 // five directories about a dozen times.
-type onceDAG struct {
+type dedupDAG struct {
 	ipld.DAGService
 	// stored is nil unless the operation holds the pin lock, which keeps those blocks in the store.
-	stored *atomic.Pointer[dags.Recent]
+	stored *atomic.Pointer[dags.RecentCIDs]
 }
 
 // Add implements ipld.DAGService.
-func (d onceDAG) Add(ctx context.Context, node ipld.Node) error {
+func (d dedupDAG) Add(ctx context.Context, node ipld.Node) error {
 	store := func() error { return d.DAGService.Add(ctx, node) }
 	if stored := d.stored.Load(); stored != nil && dags.IsDirectory(node) {
 		return stored.Once(node.Cid(), store)

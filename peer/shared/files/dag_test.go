@@ -20,12 +20,12 @@ import (
 // An operation may take longer than the patience. Only the wait for a block fails it.
 func TestOperationFailsOnlyWithoutProgress(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
-	r.patience = 50 * time.Millisecond
+	r.timeout = 50 * time.Millisecond
 	root, end, err := r.Begin(ctx)
 	testkit.Must(t, err)
-	for began := time.Now(); time.Since(began) < 2*r.patience; {
+	for began := time.Now(); time.Since(began) < 2*r.timeout; {
 		testkit.Must(t, mfs.Mkdir(root, "/long", mfs.MkdirOpts{Mkparents: true}))
-		syncs.Sleep(ctx, r.patience/10)
+		syncs.Sleep(ctx, r.timeout/10)
 	}
 	absent, holey := unixfs.EmptyDirNode(), unixfs.EmptyDirNode()
 	testkit.Must(t,
@@ -36,8 +36,8 @@ func TestOperationFailsOnlyWithoutProgress(t *testing.T) {
 	testkit.Must(t, err)
 	testkit.Must(t, mfs.PutNode(root, "/discarded", leaf("b")))
 	_, _ = mfs.Lookup(root, "/holey/absent/a") // a command may ignore the error
-	if err := end()(ctx); !errors.Is(err, errSlow) {
-		t.Errorf("an operation on a missing block: %v, want %v", err, errSlow)
+	if err := end()(ctx); !errors.Is(err, errBlockTimeout) {
+		t.Errorf("an operation on a missing block: %v, want %v", err, errBlockTimeout)
 	}
 	testkit.Must(t, r.put(ctx, "next", "c"))
 	r.expect(ctx, "holey long next")
@@ -82,12 +82,13 @@ func (d pacedDAG) GetMany(ctx context.Context, cids []cid.Cid) <-chan *ipld.Node
 	return out
 }
 
-func TestEachBlockRenewsThePatience(t *testing.T) {
-	for pause, want := range map[time.Duration]error{blockPatience / 2: nil, time.Hour: errSlow} {
+func TestEachBlockRenewsTheTimeout(t *testing.T) {
+	for pause, want := range map[time.Duration]error{blockTimeout / 2: nil,
+		time.Hour: errBlockTimeout} {
 		synctest.Test(t, func(t *testing.T) {
 			var noted error
-			dag := impatientDAG{detachedDAG{pacedDAG{pause: pause}, func(err error) { noted = err }},
-				blockPatience}
+			dag := timeoutDAG{detachedDAG{pacedDAG{pause: pause}, func(err error) { noted = err }},
+				blockTimeout}
 			for range dag.GetMany(t.Context(), make([]cid.Cid, 10)) {
 			}
 			if !errors.Is(noted, want) {

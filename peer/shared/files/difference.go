@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// walkers is the number of blocks that are read concurrently.
-	walkers = 16
+	// walkWorkers is the number of blocks that are read concurrently.
+	walkWorkers = 16
 	// maxRemoved bounds how many blocks of the old DAG are read to recognise moved content.
 	maxRemoved = 1 << 14
 )
@@ -21,34 +21,34 @@ const (
 // the block.
 type linksOf func(context.Context, cid.Cid) ([]cid.Cid, error)
 
-// difference finds the blocks of a new DAG that an old DAG lacks. It reads both from the top, level
+// dagDiff finds the blocks of a new DAG that an old DAG lacks. It reads both from the top, level
 // by level, and skips common parts, so the cost depends on the difference, not on the size. It also
 // recognises moved content, except after a very large removal; the result may then have extra
 // blocks.
-type difference struct {
+type dagDiff struct {
 	old, new linksOf
 
-	added   map[cid.Cid][]cid.Cid // with their links, once they are read
-	fresh   []cid.Cid             // the next level of added to read
-	removed map[cid.Cid]struct{}
-	gone    []cid.Cid // the next level of removed to read
-	unsure  bool
-	gaps    []cid.Cid // up to maxGaps blocks of the new DAG that were not found
+	added        map[cid.Cid][]cid.Cid // with their links, once they are read
+	nextAdded    []cid.Cid             // the next level of added to read
+	removed      map[cid.Cid]struct{}
+	nextRemoved  []cid.Cid // the next level of removed to read
+	inconclusive bool
+	gaps         []cid.Cid // up to maxGaps blocks of the new DAG that were not found
 }
 
 // find returns the difference, parents first. It leaves out blocks that no peer has, with
-// everything below them. The error is errUnsure when a block was not found but some peer may have
-// it.
-func (d *difference) find(ctx context.Context, base, next cid.Cid) ([]cid.Cid, error) {
+// everything below them. The error is errInconclusive when a block was not found but some peer may
+// have it.
+func (d *dagDiff) find(ctx context.Context, base, next cid.Cid) ([]cid.Cid, error) {
 	if base == next {
 		return nil, nil
 	}
 	d.added = map[cid.Cid][]cid.Cid{next: nil}
-	d.fresh = []cid.Cid{next}
+	d.nextAdded = []cid.Cid{next}
 	d.removed = map[cid.Cid]struct{}{base: {}}
-	d.gone = []cid.Cid{base}
+	d.nextRemoved = []cid.Cid{base}
 	var order []cid.Cid
-	for len(d.fresh) > 0 {
+	for len(d.nextAdded) > 0 {
 		below, err := d.descend(ctx)
 		if err != nil {
 			return nil, err
@@ -61,18 +61,18 @@ func (d *difference) find(ctx context.Context, base, next cid.Cid) ([]cid.Cid, e
 		d.follow(present, below)
 	}
 	order = slices.DeleteFunc(order, func(c cid.Cid) bool { _, still := d.added[c]; return !still })
-	if d.unsure {
-		return order, errUnsure
+	if d.inconclusive {
+		return order, errInconclusive
 	}
 	return order, nil
 }
 
 // descend records the next level of the old DAG, and returns it.
-func (d *difference) descend(ctx context.Context) (below []cid.Cid, err error) {
+func (d *dagDiff) descend(ctx context.Context) (below []cid.Cid, err error) {
 	if len(d.removed) > maxRemoved {
 		return nil, nil
 	}
-	for _, c := range d.gone {
+	for _, c := range d.nextRemoved {
 		links, err := d.old(ctx, c)
 		if err != nil && !ipld.IsNotFound(err) {
 			return nil, err
@@ -90,7 +90,7 @@ func (d *difference) descend(ctx context.Context) (below []cid.Cid, err error) {
 }
 
 // forget removes a block of the old DAG from the difference, with everything below it.
-func (d *difference) forget(c cid.Cid) {
+func (d *dagDiff) forget(c cid.Cid) {
 	links, ok := d.added[c]
 	if !ok {
 		return
@@ -102,19 +102,19 @@ func (d *difference) forget(c cid.Cid) {
 }
 
 // load reads one level of the new DAG, and returns the blocks that exist.
-func (d *difference) load(ctx context.Context) ([]cid.Cid, error) {
-	d.fresh = slices.DeleteFunc(d.fresh, func(c cid.Cid) bool {
+func (d *dagDiff) load(ctx context.Context) ([]cid.Cid, error) {
+	d.nextAdded = slices.DeleteFunc(d.nextAdded, func(c cid.Cid) bool {
 		_, still := d.added[c]
 		return !still
 	})
-	links := make([][]cid.Cid, len(d.fresh))
-	errs := make([]error, len(d.fresh))
+	links := make([][]cid.Cid, len(d.nextAdded))
+	errs := make([]error, len(d.nextAdded))
 	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(walkers)
-	for i, c := range d.fresh {
+	g.SetLimit(walkWorkers)
+	for i, c := range d.nextAdded {
 		g.Go(func() error {
 			links[i], errs[i] = d.new(gctx, c)
-			if ipld.IsNotFound(errs[i]) || errors.Is(errs[i], errUnsure) {
+			if ipld.IsNotFound(errs[i]) || errors.Is(errs[i], errInconclusive) {
 				return nil
 			}
 			return errs[i]
@@ -123,10 +123,10 @@ func (d *difference) load(ctx context.Context) ([]cid.Cid, error) {
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
-	present := make([]cid.Cid, 0, len(d.fresh))
-	for i, c := range d.fresh {
+	present := make([]cid.Cid, 0, len(d.nextAdded))
+	for i, c := range d.nextAdded {
 		if errs[i] != nil {
-			d.unsure = d.unsure || errors.Is(errs[i], errUnsure)
+			d.inconclusive = d.inconclusive || errors.Is(errs[i], errInconclusive)
 			delete(d.added, c)
 			if len(d.gaps) < maxGaps {
 				d.gaps = append(d.gaps, c)
@@ -141,9 +141,9 @@ func (d *difference) load(ctx context.Context) ([]cid.Cid, error) {
 
 // follow computes the next levels: blocks of the new DAG that are not known in the old one, and
 // blocks of the old one that are not common.
-func (d *difference) follow(present, below []cid.Cid) {
+func (d *dagDiff) follow(present, below []cid.Cid) {
 	common := make(map[cid.Cid]struct{})
-	d.fresh = nil
+	d.nextAdded = nil
 	for _, c := range present {
 		for _, l := range d.added[c] {
 			if _, old := d.removed[l]; old {
@@ -152,9 +152,9 @@ func (d *difference) follow(present, below []cid.Cid) {
 			}
 			if _, seen := d.added[l]; !seen {
 				d.added[l] = nil
-				d.fresh = append(d.fresh, l)
+				d.nextAdded = append(d.nextAdded, l)
 			}
 		}
 	}
-	d.gone = slices.DeleteFunc(below, func(c cid.Cid) bool { _, is := common[c]; return is })
+	d.nextRemoved = slices.DeleteFunc(below, func(c cid.Cid) bool { _, is := common[c]; return is })
 }

@@ -45,7 +45,7 @@ func (d graph) links(t testing.TB, looks map[string]int) linksOf {
 		case !ok:
 			return nil, ipld.ErrNotFound{Cid: c}
 		case links == "?":
-			return nil, errUnsure
+			return nil, errInconclusive
 		}
 		for _, l := range links {
 			out = append(out, named(t, string(l)))
@@ -56,10 +56,10 @@ func (d graph) links(t testing.TB, looks map[string]int) linksOf {
 
 func TestDifference(t *testing.T) {
 	for name, c := range map[string]struct {
-		old, new graph
-		want     string // sorted
-		unsure   bool
-		unread   string // blocks that need no read
+		old, new     graph
+		want         string // sorted
+		inconclusive bool
+		unread       string // blocks that need no read
 	}{
 		"nothing": {graph{"r": "ab"}, graph{"r": "ab"}, "", false, "rab"},
 		"a file more": {graph{"r": "a", "a": ""}, graph{"s": "ab", "a": "", "b": "c",
@@ -81,13 +81,13 @@ func TestDifference(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			looks := make(map[string]int)
-			d := &difference{old: c.old.links(t, looks), new: c.new.links(t, looks)}
+			d := &dagDiff{old: c.old.links(t, looks), new: c.new.links(t, looks)}
 			next := named(t, "s")
 			if _, same := c.new["r"]; same {
 				next = named(t, "r")
 			}
 			found, err := d.find(consensus.AsOperator(t.Context()), named(t, "r"), next)
-			if errors.Is(err, errUnsure) != c.unsure || err != nil && !c.unsure {
+			if errors.Is(err, errInconclusive) != c.inconclusive || err != nil && !c.inconclusive {
 				t.Fatal(err)
 			}
 			var names []string
@@ -122,7 +122,7 @@ func TestDifferenceFails(t *testing.T) {
 	broken := errors.New("the disk is broken")
 	fails := func(context.Context, cid.Cid) ([]cid.Cid, error) { return nil, broken }
 	good := graph{"r": "", "s": ""}.links(t, make(map[string]int))
-	for _, d := range []*difference{{old: fails, new: good}, {old: good, new: fails}} {
+	for _, d := range []*dagDiff{{old: fails, new: good}, {old: good, new: fails}} {
 		if _, err := d.find(consensus.AsOperator(t.Context()), named(t, "r"),
 			named(t, "s")); !errors.Is(err, broken) {
 			t.Errorf("got %v", err)

@@ -13,8 +13,8 @@ import (
 const (
 	// releasedKey exists on a node that has given up its trees as an edge.
 	releasedKey = "/local/underlay-edge"
-	// edgeRound is the interval at which an edge checks whether it must hold the trees.
-	edgeRound = time.Second
+	// edgeInterval is the interval at which an edge checks whether it must hold the trees.
+	edgeInterval = time.Second
 )
 
 // loadReleased reads whether this peer has given up its trees. One that is no longer an edge takes
@@ -40,7 +40,7 @@ func (f *Files) serveAsEdge(ctx context.Context) error {
 		if err := f.edgeStep(ctx); err != nil && ctx.Err() == nil {
 			f.opts.Logger.Debug("cannot give up the cluster's files yet; retrying", "error", err)
 		}
-		if !f.pause(ctx, edgeRound) {
+		if !f.pause(ctx, edgeInterval) {
 			return nil
 		}
 	}
@@ -61,7 +61,7 @@ func (f *Files) edgeStep(ctx context.Context) error {
 	if !f.opts.HeldElsewhere(ctx) {
 		return errUnconfirmed
 	}
-	for _, s := range f.opened() {
+	for _, s := range f.openSystems() {
 		if err := s.held.set(ctx, emptyTree()); err != nil {
 			return err
 		}
@@ -88,7 +88,7 @@ func (f *Files) setReleased(ctx context.Context, released bool) error {
 		return fmt.Errorf("remember whether the files are held: %w", err)
 	}
 	f.released.Store(released)
-	for _, s := range f.opened() {
+	for _, s := range f.openSystems() {
 		s.held.changed.Wake() // see catchUp
 	}
 	return nil

@@ -17,7 +17,7 @@ import (
 const (
 	// fenceAfter is how long a stored list waits for its commit, which then needs no fence.
 	fenceAfter = time.Second
-	fenceRound = 20 * time.Millisecond
+	fencePoll  = 20 * time.Millisecond
 )
 
 // FenceFailed lets collections remove the blocks of failed changes. Call it before CatchUp. If it
@@ -26,24 +26,24 @@ func (f *Files) FenceFailed(ctx context.Context) {
 	fencing, cancel := context.WithCancel(consensus.AsOperator(f.ctx)) // not the caller's change
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	err := f.each(func(s *system, now tree) error { return s.fence(fencing, now) })
+	err := f.eachSystem(func(s *fileSystem, now tree) error { return s.fence(fencing, now) })
 	if err != nil && fencing.Err() == nil {
 		f.opts.Logger.Debug("cannot release the blocks of a failed change of the files", "error", err)
 	}
 }
 
 // fence ends a revision, if this peer has a list for it.
-func (s *system) fence(ctx context.Context, base tree) error {
-	stored := s.held.undecided(base.Revision)
+func (s *fileSystem) fence(ctx context.Context, base tree) error {
+	stored := s.held.lastListTime(base.Revision)
 	now, err := base, error(nil)
-	for err == nil && now == base && time.Since(stored) < fenceAfter && syncs.Sleep(ctx, fenceRound) {
-		now, err = s.applied()
+	for err == nil && now == base && time.Since(stored) < fenceAfter && syncs.Sleep(ctx, fencePoll) {
+		now, err = s.appliedTree()
 	}
 	if err == nil && now == base && !stored.IsZero() {
 		now, err = s.commitRoot(ctx, base, base.Root)
 	}
 	if errors.Is(err, consensus.ErrConflict) { // another revision serves as well
-		now, err = s.applied()
+		now, err = s.appliedTree()
 	}
 	if err == nil && s.released.Load() { // it follows no tree
 		s.held.drop(now.Revision)
@@ -52,8 +52,8 @@ func (s *system) fence(ctx context.Context, base tree) error {
 }
 
 // afterFences returns base with the latest applied revision, if that has the same root.
-func (s *system) afterFences(base tree) tree {
-	now, err := s.applied()
+func (s *fileSystem) afterFences(base tree) tree {
+	now, err := s.appliedTree()
 	if err != nil || now.Root != base.Root || now.Revision < base.Revision {
 		return base // the commit decides
 	}

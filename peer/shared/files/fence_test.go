@@ -19,9 +19,9 @@ import (
 // beforeCollection does what a peer does before a collection, as if all lists were old.
 func (r rig) beforeCollection(ctx context.Context) {
 	r.t.Helper()
-	for _, s := range r.opened() {
+	for _, s := range r.openSystems() {
 		s.held.mu.Lock()
-		for _, e := range s.held.expected {
+		for _, e := range s.held.pending {
 			if !e.stored.IsZero() {
 				e.stored = time.Now().Add(-fenceAfter)
 			}
@@ -35,9 +35,9 @@ func (r rig) beforeCollection(ctx context.Context) {
 // receive gives the peer a list with one block, as a writer on another peer does.
 func (r rig) receive(ctx context.Context, content string) {
 	r.t.Helper()
-	s, err := r.of(ctx)
+	s, err := r.systemOf(ctx)
 	testkit.Must(r.t, err)
-	now, err := s.applied()
+	now, err := s.appliedTree()
 	testkit.Must(r.t, err)
 	var list bytes.Buffer
 	holdItem{leaf(content).Cid(), true, []byte(content)}.appendTo(&list)
@@ -46,13 +46,13 @@ func (r rig) receive(ctx context.Context, content string) {
 
 // failAt makes changes fail at a step, until the returned function is called.
 func (r rig) failAt(at Step) (mend func()) {
-	r.opts.Reached = func(_ context.Context, step Step) error {
+	r.opts.OnStep = func(_ context.Context, step Step) error {
 		if step == at {
 			return errors.New("refused")
 		}
 		return nil
 	}
-	return func() { r.opts.Reached = nil }
+	return func() { r.opts.OnStep = nil }
 }
 
 // largeFolder stores a folder that Prepare replicates, with one file of the given content.
@@ -117,7 +117,7 @@ func TestRunningChangesPassAFence(t *testing.T) {
 	root, commit, err := r.Join(ctx)
 	testkit.Must(t, err)
 	lists := 0
-	r.opts.Reached = func(_ context.Context, step Step) error {
+	r.opts.OnStep = func(_ context.Context, step Step) error {
 		if step == Held {
 			member.receive(ctx, "slow")
 			if lists++; lists == 1 {
@@ -130,7 +130,7 @@ func TestRunningChangesPassAFence(t *testing.T) {
 	if lists != 2 || !member.spares("slow") {
 		t.Errorf("the member got %d lists, and protects the blocks: %t", lists, member.spares("slow"))
 	}
-	r.opts.Reached = nil
+	r.opts.OnStep = nil
 	member.receive(ctx, "abandoned")
 	member.beforeCollection(ctx)
 	testkit.Must(t, mfs.PutNode(root, "/uploaded", leaf("uploaded")))

@@ -48,9 +48,9 @@ type Options struct {
 	Edge          bool
 	HeldElsewhere func(context.Context) bool
 
-	// Reached is called at each step of a change. An error aborts the change there, as a crash would.
+	// OnStep is called at each step of a change. An error aborts the change there, as a crash would.
 	// It is for tests, and nil elsewhere.
-	Reached func(context.Context, Step) error
+	OnStep func(context.Context, Step) error
 }
 
 // Step is a stage of a change between its command and its acknowledgement.
@@ -76,17 +76,17 @@ type Files struct {
 	// released is set on an edge that has given up its trees. It reads them from the members.
 	released atomic.Bool
 
-	patience time.Duration // blockPatience, except in tests
+	timeout time.Duration // blockTimeout, except in tests
 
 	ctx     context.Context // ends with Close
-	end     context.CancelFunc
+	cancel  context.CancelFunc
 	running sync.WaitGroup // work that outlives its call
 
-	checking sync.Mutex
-	checked  packs.Losses // as of the last Check
+	checkMu sync.Mutex
+	checked packs.Losses // as of the last Check
 
-	opening sync.Mutex
-	systems map[string]*system // by ID
+	systemsMu sync.Mutex
+	systems   map[string]*fileSystem // by ID
 
 	wake chan struct{} // signalled when a caller waits for the follower
 	// ranking has the other voters that stored the latest changes first.
@@ -96,8 +96,8 @@ type Files struct {
 var (
 	// ErrClosed reports a call during Close.
 	ErrClosed = errors.New("the files are closing")
-	// errSlow aborts an operation that waits too long for missing blocks.
-	errSlow = httperr.With(http.StatusGatewayTimeout,
+	// errBlockTimeout aborts an operation that waits too long for missing blocks.
+	errBlockTimeout = httperr.With(http.StatusGatewayTimeout,
 		errors.New("no peer sends the blocks that the operation needs"))
 )
 
@@ -107,7 +107,7 @@ func Open(o Options) (*Files, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &Files{opts: o, systems: make(map[string]*system), patience: blockPatience,
+	f := &Files{opts: o, systems: make(map[string]*fileSystem), timeout: blockTimeout,
 		trees: records.Table[treeRecord]{State: o.Consensus, Prefix: treeKeys,
 			Codec: records.JSON[treeRecord](0)},
 		wake:   make(chan struct{}, 1),
@@ -126,7 +126,7 @@ func Open(o Options) (*Files, error) {
 	if err := f.loadReleased(context.Background()); err != nil {
 		return nil, err
 	}
-	f.ctx, f.end = context.WithCancel(context.Background())
+	f.ctx, f.cancel = context.WithCancel(context.Background())
 	return f, nil
 }
 
@@ -148,8 +148,8 @@ func readKuboRoot(store datastore.Datastore) (cid.Cid, error) {
 
 // Close cancels running work and waits for it. It may be called twice.
 func (f *Files) Close() error {
-	f.end()
-	for _, s := range f.opened() {
+	f.cancel()
+	for _, s := range f.openSystems() {
 		s.mu.Lock() // after this it starts no work
 		if w := s.writer; w != nil {
 			s.writer = nil
@@ -162,23 +162,23 @@ func (f *Files) Close() error {
 }
 
 const (
-	// placeLimit bounds the wait for a leader that answers.
-	placeLimit = 10 * time.Second
-	placeRound = 10 * time.Millisecond
+	// leaderTimeout bounds the wait for a leader that answers.
+	leaderTimeout = 10 * time.Second
+	leaderPoll    = 10 * time.Millisecond
 )
 
 // Place returns the peer that makes changes, which is the leader. If no leader answers in time, or
 // outside a cluster, it returns this peer. That is safe, because only the commit decides whether a
 // change takes effect.
 func (f *Files) Place(ctx context.Context) peer.ID {
-	ctx, cancel := context.WithTimeout(ctx, placeLimit)
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	for {
 		leader := f.opts.Consensus.Status().Leader
 		if leader == f.opts.ID || leader != "" && f.opts.Alive(leader) {
 			return leader
 		}
-		if len(f.opts.Consensus.RaftConfig.Voters()) == 0 || !syncs.Sleep(ctx, placeRound) {
+		if len(f.opts.Consensus.RaftConfig.Voters()) == 0 || !syncs.Sleep(ctx, leaderPoll) {
 			return f.opts.ID
 		}
 	}

@@ -109,7 +109,7 @@ func (r rig) spares(content string) (spared bool) {
 }
 
 func (r rig) revision() uint64 {
-	now, err := r.system("").applied()
+	now, err := r.system("").appliedTree()
 	testkit.Must(r.t, err)
 	return now.Revision
 }

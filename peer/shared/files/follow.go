@@ -27,8 +27,8 @@ const (
 	followPause = 500 * time.Millisecond
 	// retryPause is the pause before another attempt to complete a tree.
 	retryPause = 2 * time.Second
-	// catchUpLimit bounds how long a collection waits for this peer to have the tree.
-	catchUpLimit = 20 * time.Second
+	// catchUpTimeout bounds how long a collection waits for this peer to have the tree.
+	catchUpTimeout = 20 * time.Second
 )
 
 // ErrBehind reports a peer that does not have the cluster's files yet.
@@ -57,7 +57,7 @@ func (f *Files) fetchAll(ctx context.Context) error {
 			return nil
 		}
 		// A full peer already raises an alert.
-		if ctx.Err() == nil && !errors.Is(err, errUnsure) && !errors.Is(err, syscall.ENOSPC) {
+		if ctx.Err() == nil && !errors.Is(err, errInconclusive) && !errors.Is(err, syscall.ENOSPC) {
 			f.opts.Logger.Warn("could not fetch the cluster's files; trying again", "error", err)
 		}
 		if !f.pause(ctx, retryPause) {
@@ -67,7 +67,7 @@ func (f *Files) fetchAll(ctx context.Context) error {
 }
 
 func (f *Files) followAll(ctx context.Context) error {
-	return f.each(func(s *system, now tree) error { return s.follow(ctx, now) })
+	return f.eachSystem(func(s *fileSystem, now tree) error { return s.follow(ctx, now) })
 }
 
 // pause waits for d, or less if a caller waits for this peer to catch up. It returns false when ctx
@@ -86,16 +86,16 @@ func (f *Files) pause(ctx context.Context, d time.Duration) bool {
 }
 
 // follow fetches the tree that this peer has applied.
-func (s *system) follow(ctx context.Context, now tree) error {
-	before := s.held.now()
+func (s *fileSystem) follow(ctx context.Context, now tree) error {
+	before := s.held.current()
 	if now.Revision == before.Revision {
 		return nil
 	}
 	// A collection waits for this call, so the call must not wait for a collection.
 	ctx = blocks.WithoutWaiting(exchange.Bulk(ctx))
-	d := s.fetching(ctx)
+	d := s.fetchingDiff(ctx)
 	added, err := d.find(ctx, before.Root, now.Root)
-	if errors.Is(err, syscall.ENOSPC) && s.awaited.Load() {
+	if errors.Is(err, syscall.ENOSPC) && s.gcWaiting.Load() {
 		return cmp.Or(s.findPartial(ctx, before, now), err)
 	}
 	if err != nil {
@@ -111,11 +111,11 @@ func (s *system) follow(ctx context.Context, now tree) error {
 
 // findPartial protects the local blocks of a tree that does not fit, so that a collection can make
 // room. It reads the missing directories from the members, and stores nothing.
-func (s *system) findPartial(ctx context.Context, before, now tree) error {
-	ctx = blocks.ForVisitor(ctx)
+func (s *fileSystem) findPartial(ctx context.Context, before, now tree) error {
+	ctx = blocks.CacheOnly(ctx)
 	source := s.blocks.members.NewSource()
 	quorum := s.absenceQuorum(ctx)
-	d := &difference{old: s.blocks.links,
+	d := &dagDiff{old: s.blocks.links,
 		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 			links, err := s.blocks.links(ctx, c)
 			if !ipld.IsNotFound(err) || c.Type() == cid.Raw {
@@ -129,8 +129,8 @@ func (s *system) findPartial(ctx context.Context, before, now tree) error {
 		}}
 	found, err := d.find(ctx, before.Root, now.Root)
 	if err == nil {
-		s.awaited.Store(false)
-		s.held.setPartial(partial{now.Revision, found})
+		s.gcWaiting.Store(false)
+		s.held.setPartial(partialTree{now.Revision, found})
 	}
 	return err
 }
@@ -139,7 +139,7 @@ func (s *system) findPartial(ctx context.Context, before, now tree) error {
 var errCollected = errors.New("a collection removed newly fetched blocks")
 
 // makeDurable syncs fetched blocks, if all of them are still here. The caller has the pin lock.
-func (s *system) makeDurable(ctx context.Context, added []cid.Cid) error {
+func (s *fileSystem) makeDurable(ctx context.Context, added []cid.Cid) error {
 	for _, c := range added {
 		has, err := s.blocks.Has(ctx, c)
 		if err != nil {
@@ -159,18 +159,18 @@ func (s *system) makeDurable(ctx context.Context, added []cid.Cid) error {
 // their blocks it has. Collecting before that could remove blocks that no other peer has, because a
 // directory above them is missing here.
 func (f *Files) CatchUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, catchUpLimit, ErrBehind)
+	ctx, cancel := context.WithTimeoutCause(ctx, catchUpTimeout, ErrBehind)
 	defer cancel()
-	return f.each(func(s *system, now tree) error { return s.catchUp(ctx, now) })
+	return f.eachSystem(func(s *fileSystem, now tree) error { return s.catchUp(ctx, now) })
 }
 
-func (s *system) catchUp(ctx context.Context, now tree) error {
+func (s *fileSystem) catchUp(ctx context.Context, now tree) error {
 	for {
 		grew := s.held.changed.Next()
 		if s.released.Load() || s.held.covers(now.Revision) {
 			return nil
 		}
-		s.awaited.Store(true)
+		s.gcWaiting.Store(true)
 		syncs.Notify(s.wake)
 		select {
 		case <-grew:
@@ -180,9 +180,9 @@ func (s *system) catchUp(ctx context.Context, now tree) error {
 	}
 }
 
-// Whole reports whether this peer has every tree completely, as of the last acknowledged change. It
-// waits for a running fetch like CatchUp.
-func (f *Files) Whole(ctx context.Context) (bool, error) {
+// IsComplete reports whether this peer has every tree completely, as of the last acknowledged
+// change. It waits for a running fetch like CatchUp.
+func (f *Files) IsComplete(ctx context.Context) (bool, error) {
 	if f.opts.Edge {
 		return false, nil // it gives up its copy
 	}
@@ -196,8 +196,8 @@ func (f *Files) Whole(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	whole := true
-	err := f.each(func(s *system, _ tree) error {
-		whole = whole && !s.held.isPartial() && s.gapsAreNowhere(ctx)
+	err := f.eachSystem(func(s *fileSystem, _ tree) error {
+		whole = whole && !s.held.isPartial() && s.noMemberHasGaps(ctx)
 		return nil
 	})
 	if err != nil {

@@ -42,7 +42,7 @@ func (f *Files) serveGaps(ctx context.Context) {
 		if due {
 			walked = began
 		}
-		for _, s := range f.opened() {
+		for _, s := range f.openSystems() {
 			if !s.held.hasGaps() || !due && !s.mayFillGap(ctx) {
 				continue
 			}
@@ -50,7 +50,7 @@ func (f *Files) serveGaps(ctx context.Context) {
 				f.opts.Logger.Debug("cannot fetch the late blocks of the files; retrying", "error", err)
 			}
 		}
-		if !slices.ContainsFunc(f.opened(), func(s *system) bool { return s.held.hasGaps() }) {
+		if !slices.ContainsFunc(f.openSystems(), func(s *fileSystem) bool { return s.held.hasGaps() }) {
 			polls = 0
 		}
 		// A walk reads the whole tree, so rest longer after a long round.
@@ -64,14 +64,14 @@ func (f *Files) serveGaps(ctx context.Context) {
 // Check looks up the blocks of the held trees, once after each loss in the store. A tree that has
 // lost blocks gets a gap, so that it is fetched again, and does not count as whole until then.
 func (f *Files) Check(ctx context.Context) error {
-	f.checking.Lock()
-	defer f.checking.Unlock()
+	f.checkMu.Lock()
+	defer f.checkMu.Unlock()
 	losses := f.opts.Losses()
 	if losses == f.checked {
 		return nil
 	}
-	for _, s := range f.opened() {
-		if root := s.held.now().Root; root == emptyTree().Root || f.opts.HasTree(ctx, root) {
+	for _, s := range f.openSystems() {
+		if root := s.held.current().Root; root == emptyTree().Root || f.opts.HasTree(ctx, root) {
 			continue
 		}
 		if err := ctx.Err(); err != nil {
@@ -86,7 +86,7 @@ func (f *Files) Check(ctx context.Context) error {
 }
 
 // mayFillGap reports whether this peer or a member has one of the gaps by now.
-func (s *system) mayFillGap(ctx context.Context) bool {
+func (s *fileSystem) mayFillGap(ctx context.Context) bool {
 	source := s.blocks.members.NewSource()
 	_, gaps, _ := s.held.withGaps()
 	return slices.ContainsFunc(gaps, func(c cid.Cid) bool {
@@ -98,8 +98,8 @@ func (s *system) mayFillGap(ctx context.Context) bool {
 	})
 }
 
-// gapsAreNowhere reports whether all live members have answered that they lack all gaps.
-func (s *system) gapsAreNowhere(ctx context.Context) bool {
+// noMemberHasGaps reports whether all live members have answered that they lack all gaps.
+func (s *fileSystem) noMemberHasGaps(ctx context.Context) bool {
 	_, gaps, _ := s.held.withGaps()
 	if len(gaps) == 0 {
 		return true
@@ -115,15 +115,15 @@ func (s *system) gapsAreNowhere(ctx context.Context) bool {
 		}
 	}
 	source := s.blocks.members.NewSource()
-	asking, ctx := errgroup.WithContext(ctx)
-	asking.SetLimit(gapWorkers)
+	requests, ctx := errgroup.WithContext(ctx)
+	requests.SetLimit(gapWorkers)
 	for _, c := range gaps {
-		asking.Go(func() error {
+		requests.Go(func() error {
 			if here, err := s.blocks.Has(ctx, c); here || err != nil || ctx.Err() != nil {
 				return ErrBehind
 			}
 			_, err := fetch(ctx, source, live, c)
-			if errors.Is(err, errUnsure) { // a bulk request waits longer for a slow member
+			if errors.Is(err, errInconclusive) { // a bulk request waits longer for a slow member
 				_, err = fetch(exchange.Bulk(ctx), source, live, c)
 			}
 			if !ipld.IsNotFound(err) {
@@ -132,15 +132,15 @@ func (s *system) gapsAreNowhere(ctx context.Context) bool {
 			return nil
 		})
 	}
-	return asking.Wait() == nil
+	return requests.Wait() == nil
 }
 
 // fillGaps walks the whole held tree, and fetches every block that a member has.
-func (s *system) fillGaps(ctx context.Context) error {
+func (s *fileSystem) fillGaps(ctx context.Context) error {
 	now, _, version := s.held.withGaps()
-	d := s.fetching(ctx)
+	d := s.fetchingDiff(ctx)
 	found, err := d.find(ctx, emptyTree().Root, now.Root)
-	if err != nil && !errors.Is(err, errUnsure) { // those blocks remain gaps
+	if err != nil && !errors.Is(err, errInconclusive) { // those blocks remain gaps
 		return err
 	}
 	lock := s.blocks.PinLock(ctx)
@@ -151,15 +151,15 @@ func (s *system) fillGaps(ctx context.Context) error {
 	return s.held.replaceGaps(ctx, d.gaps, version)
 }
 
-// Spread copies the blocks of the trees with this root to a majority, as a change does. It is for
-// blocks that arrive after their tree.
-func (f *Files) Spread(ctx context.Context, root cid.Cid) error {
+// ReplicateTree copies the blocks of the trees with this root to a majority, as a change does. It
+// is for blocks that arrive after their tree.
+func (f *Files) ReplicateTree(ctx context.Context, root cid.Cid) error {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return err
 	}
 	var err error
-	done := false                                // one copy serves all such trees
-	_ = f.each(func(s *system, now tree) error { // an unreadable tree has no root to compare
+	done := false                                          // one copy serves all such trees
+	_ = f.eachSystem(func(s *fileSystem, now tree) error { // an unreadable tree has no root to compare
 		if now.Root == root && !done {
 			done, err = true, s.replicate(ctx, tree{emptyTree().Root, now.Revision}, root)
 		}

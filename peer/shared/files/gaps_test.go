@@ -67,13 +67,13 @@ func TestLateBlocksAreFetched(t *testing.T) {
 				follower = open(t, follower.opts)
 			}
 			testkit.Must(t, dags.LocalDAG(r.blocks).AddMany(ctx, nodes))
-			if whole, err := follower.Whole(ctx); whole || err != nil {
+			if whole, err := follower.IsComplete(ctx); whole || err != nil {
 				t.Errorf("the follower lets the only holder leave: %t, %v", whole, err)
 			}
 			follower.serve(ctx)
 			testkit.Eventually(t, 20*time.Second, "the follower has the tree", func() bool {
 				has, _ := follower.blocks.Has(ctx, leaf("late").Cid())
-				whole, _ := follower.Whole(ctx)
+				whole, _ := follower.IsComplete(ctx)
 				return has && whole
 			})
 			follower.expect(ctx, want)
@@ -135,7 +135,7 @@ func TestLostBlocksAreGaps(t *testing.T) {
 	}
 	await := func(want bool, what string) {
 		testkit.Eventually(t, time.Minute, what, func() bool {
-			whole, err := follower.Whole(ctx)
+			whole, err := follower.IsComplete(ctx)
 			return whole == want && err == nil
 		})
 	}
@@ -148,7 +148,7 @@ func TestLostBlocksAreGaps(t *testing.T) {
 }
 
 // A tree with a gap is whole only if every live member has answered that it lacks the block.
-func TestGapNeedsTheAnswersOfLiveMembers(t *testing.T) {
+func TestGapNeedsTheRepliesOfLiveMembers(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	follower := r.another()
 	r.restore(ctx, "", folderOf(t, "lost", leaf("lost")).Cid())
@@ -157,12 +157,12 @@ func TestGapNeedsTheAnswersOfLiveMembers(t *testing.T) {
 		return []peer.ID{follower.opts.ID, "answering", "silent"}, nil
 	}
 	follower.opts.Alive = func(peer.ID) bool { return true }
-	if whole, _ := follower.Whole(ctx); whole {
+	if whole, _ := follower.IsComplete(ctx); whole {
 		t.Error("the tree is whole, although a live member may have its block")
 	}
 	follower.opts.Alive = func(id peer.ID) bool { return id != "silent" }
 	testkit.Eventually(t, time.Minute, "a dead member is not waited for", func() bool {
-		whole, _ := follower.Whole(ctx)
+		whole, _ := follower.IsComplete(ctx)
 		return whole
 	})
 }

@@ -45,7 +45,7 @@ func (f *Files) HandOver(ctx context.Context, from string, to consensus.Owner) (
 func (f *Files) receive(ctx context.Context, c cid.Cid) (added int, err error) {
 	reading, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	given, err := f.openRoot(reading, c, nil, f.changing(cancel))
+	given, err := f.openRoot(reading, c, nil, f.operationDAG(cancel))
 	if err != nil {
 		return 0, err
 	}

@@ -21,21 +21,21 @@ import (
 // overwrites that key at shutdown.
 const heldKey = "/local/underlay-files"
 
-// held records the tree that this peer has completely, as far as any member has its blocks. It also
-// records the blocks that other peers have sent for later trees.
-type held struct {
+// heldTree records the tree that this peer has completely, as far as any member has its blocks. It
+// also records the blocks that other peers have sent for later trees.
+type heldTree struct {
 	store datastore.Datastore
 	key   datastore.Key
 
-	saving sync.Mutex // held while tree or gaps change
+	saveMu sync.Mutex // held while tree or gaps change
 
-	mu       sync.Mutex
-	tree     tree
-	gaps     []cid.Cid // up to maxGaps; they may include blocks of earlier trees
-	version  int       // counts the trees that have added gaps
-	expected []*expectation
-	partial  partial
-	changed  syncs.Broadcast // when tree or partial changes
+	mu      sync.Mutex
+	tree    tree
+	gaps    []cid.Cid // up to maxGaps; they may include blocks of earlier trees
+	version int       // counts the trees that have added gaps
+	pending []*pendingList
+	partial partialTree
+	changed syncs.Broadcast // when tree or partial changes
 }
 
 // heldRecord is the stored form of a held tree.
@@ -44,22 +44,22 @@ type heldRecord struct {
 	Gaps bool `json:"gaps,omitempty"`
 }
 
-// partial lists the local blocks of a later tree that does not fit on this peer.
-type partial struct {
+// partialTree lists the local blocks of a later tree that does not fit on this peer.
+type partialTree struct {
 	revision uint64
 	cids     []cid.Cid
 }
 
-// expectation lists the blocks of a tree that may replace the tree at revision base. Time proves
+// pendingList lists the blocks of a tree that may replace the tree at revision base. Time proves
 // nothing about such a change. Only a later revision decides it, see fence.go.
-type expectation struct {
+type pendingList struct {
 	base   uint64
 	cids   []cid.Cid
 	stored time.Time // when this peer ended its work on the list; zero until then
 }
 
-func newHeld(store datastore.Datastore, id string) *held {
-	return &held{store: store, key: datastore.NewKey(heldKey + id), tree: emptyTree()}
+func newHeldTree(store datastore.Datastore, id string) *heldTree {
+	return &heldTree{store: store, key: datastore.NewKey(heldKey + id), tree: emptyTree()}
 }
 
 // loadHeld returns the trees that this peer has, by the IDs of their systems.
@@ -79,27 +79,27 @@ func loadHeld(ctx context.Context, store datastore.Datastore) (map[string]heldRe
 }
 
 // load takes over a stored tree. Its root stands for its gaps, until a walk has found them again.
-func (h *held) load(r heldRecord) {
+func (h *heldTree) load(r heldRecord) {
 	h.tree = r.tree
 	if r.Gaps {
 		h.gaps = []cid.Cid{r.Root}
 	}
 }
 
-// now returns the latest complete tree.
-func (h *held) now() tree {
+// current returns the latest complete tree.
+func (h *heldTree) current() tree {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.tree
 }
 
-// expect protects blocks from collections until done is called. They stay protected after that,
-// until this peer has a later tree than base.
-func (h *held) expect(base uint64, cids []cid.Cid) (done func()) {
-	e := &expectation{base: base, cids: cids}
+// protectList protects blocks from collections until done is called. They stay protected after
+// that, until this peer has a later tree than base.
+func (h *heldTree) protectList(base uint64, cids []cid.Cid) (done func()) {
+	e := &pendingList{base: base, cids: cids}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.expected = append(h.expected, e)
+	h.pending = append(h.pending, e)
 	return func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
@@ -109,7 +109,7 @@ func (h *held) expect(base uint64, cids []cid.Cid) (done func()) {
 }
 
 // drop ends the protection of the lists for earlier revisions.
-func (h *held) drop(revision uint64) {
+func (h *heldTree) drop(revision uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.dropLocked(revision)
@@ -117,16 +117,16 @@ func (h *held) drop(revision uint64) {
 
 // dropLocked is drop for the holder of the mutex. The blocks of those lists are either in the tree
 // at that revision, or no longer needed.
-func (h *held) dropLocked(revision uint64) {
-	h.expected = slices.DeleteFunc(h.expected,
-		func(e *expectation) bool { return e.base < revision && !e.stored.IsZero() })
+func (h *heldTree) dropLocked(revision uint64) {
+	h.pending = slices.DeleteFunc(h.pending,
+		func(e *pendingList) bool { return e.base < revision && !e.stored.IsZero() })
 }
 
-// undecided returns when the latest list for a revision was stored, or zero if there is none.
-func (h *held) undecided(revision uint64) (latest time.Time) {
+// lastListTime returns when the latest list for a revision was stored, or zero if there is none.
+func (h *heldTree) lastListTime(revision uint64) (latest time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, e := range h.expected {
+	for _, e := range h.pending {
 		if e.base == revision && e.stored.After(latest) {
 			latest = e.stored
 		}
@@ -136,9 +136,9 @@ func (h *held) undecided(revision uint64) (latest time.Time) {
 
 // set records a complete tree, whose blocks are on the disk. After that the previous one may be
 // collected. added lists the tree's new gaps.
-func (h *held) set(ctx context.Context, t tree, added ...cid.Cid) error {
-	h.saving.Lock()
-	defer h.saving.Unlock()
+func (h *heldTree) set(ctx context.Context, t tree, added ...cid.Cid) error {
+	h.saveMu.Lock()
+	defer h.saveMu.Unlock()
 	_, gaps, _ := h.withGaps()
 	gaps = joinGaps(added, gaps)
 	if t.Root == emptyTree().Root { // its block may not be stored
@@ -153,15 +153,15 @@ func (h *held) set(ctx context.Context, t tree, added ...cid.Cid) error {
 	if len(added) > 0 {
 		h.version++
 	}
-	h.partial = partial{}
+	h.partial = partialTree{}
 	h.dropLocked(t.Revision)
 	h.changed.Wake()
 	return nil
 }
 
 // save stores a tree, unless the record would stay the same. The caller holds h.saving.
-func (h *held) save(ctx context.Context, t tree, gaps []cid.Cid) error {
-	if t.Root == h.now().Root && len(gaps) > 0 == h.hasGaps() {
+func (h *heldTree) save(ctx context.Context, t tree, gaps []cid.Cid) error {
+	if t.Root == h.current().Root && len(gaps) > 0 == h.hasGaps() {
 		return nil
 	}
 	raw, err := json.Marshal(heldRecord{t, len(gaps) > 0})
@@ -183,22 +183,22 @@ func joinGaps(first, second []cid.Cid) []cid.Cid {
 }
 
 // withGaps returns the tree, its gaps, and the version for replaceGaps.
-func (h *held) withGaps() (t tree, gaps []cid.Cid, version int) {
+func (h *heldTree) withGaps() (t tree, gaps []cid.Cid, version int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.tree, h.gaps, h.version
 }
 
-func (h *held) hasGaps() bool {
+func (h *heldTree) hasGaps() bool {
 	_, gaps, _ := h.withGaps()
 	return len(gaps) > 0
 }
 
 // replaceGaps records the gaps that a walk has found. It keeps the known ones too, if a later tree
 // has added some since the version.
-func (h *held) replaceGaps(ctx context.Context, gaps []cid.Cid, version int) error {
-	h.saving.Lock()
-	defer h.saving.Unlock()
+func (h *heldTree) replaceGaps(ctx context.Context, gaps []cid.Cid, version int) error {
+	h.saveMu.Lock()
+	defer h.saveMu.Unlock()
 	t, known, latest := h.withGaps()
 	if latest != version {
 		gaps = joinGaps(known, gaps)
@@ -213,9 +213,9 @@ func (h *held) replaceGaps(ctx context.Context, gaps []cid.Cid, version int) err
 }
 
 // addRootGap records that the tree has unknown gaps. Its root stands for them, as in load.
-func (h *held) addRootGap(ctx context.Context) error {
-	h.saving.Lock()
-	defer h.saving.Unlock()
+func (h *heldTree) addRootGap(ctx context.Context) error {
+	h.saveMu.Lock()
+	defer h.saveMu.Unlock()
 	t, known, _ := h.withGaps()
 	gaps := joinGaps([]cid.Cid{t.Root}, known)
 	if err := h.save(ctx, t, gaps); err != nil {
@@ -229,7 +229,7 @@ func (h *held) addRootGap(ctx context.Context) error {
 }
 
 // setPartial protects the local blocks of a later tree, until a tree is complete.
-func (h *held) setPartial(p partial) {
+func (h *heldTree) setPartial(p partialTree) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.partial = p
@@ -238,24 +238,24 @@ func (h *held) setPartial(p partial) {
 }
 
 // covers reports whether every local block of the tree at that revision is protected.
-func (h *held) covers(revision uint64) bool {
+func (h *heldTree) covers(revision uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return max(h.tree.Revision, h.partial.revision) >= revision
 }
 
-// all returns the blocks to protect: the root with everything below it, and single blocks.
-func (h *held) all() (root cid.Cid, single []cid.Cid) {
+// protected returns the blocks to protect: the root with everything below it, and single blocks.
+func (h *heldTree) protected() (root cid.Cid, single []cid.Cid) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, e := range h.expected {
+	for _, e := range h.pending {
 		single = append(single, e.cids...)
 	}
 	return h.tree.Root, append(single, h.partial.cids...)
 }
 
 // isPartial reports whether this peer lacks blocks because it has no room for them.
-func (h *held) isPartial() bool {
+func (h *heldTree) isPartial() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.partial.revision > 0

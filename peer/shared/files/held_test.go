@@ -15,7 +15,7 @@ func TestHeldIsRemembered(t *testing.T) {
 	store := datastore.NewMapDatastore()
 	want := map[string]tree{"": {named(t, "root"), 7}, idOf("oidc a/../b"): {named(t, "own"), 9}}
 	for id, tree := range want {
-		if err := newHeld(store, id).set(consensus.AsOperator(t.Context()), tree); err != nil {
+		if err := newHeldTree(store, id).set(consensus.AsOperator(t.Context()), tree); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -28,10 +28,10 @@ func TestHeldIsRemembered(t *testing.T) {
 // Blocks for a later tree are protected until this peer has a tree after it. Then they are part of
 // that tree, or of none.
 func TestExpectedBlocksAreSpared(t *testing.T) {
-	h := newHeld(datastore.NewMapDatastore(), "")
+	h := newHeldTree(datastore.NewMapDatastore(), "")
 	a, b := named(t, "a"), named(t, "b")
-	h.expect(3, []cid.Cid{a})()
-	h.expect(5, []cid.Cid{b})()
+	h.protectList(3, []cid.Cid{a})()
+	h.protectList(5, []cid.Cid{b})()
 	for _, c := range []struct {
 		revision uint64
 		want     []cid.Cid
@@ -40,7 +40,7 @@ func TestExpectedBlocksAreSpared(t *testing.T) {
 			tree{named(t, "root"), c.revision}); err != nil {
 			t.Fatal(err)
 		}
-		if _, got := h.all(); !slices.Equal(got, c.want) {
+		if _, got := h.protected(); !slices.Equal(got, c.want) {
 			t.Errorf("at revision %d %v are spared, want %v", c.revision, got, c.want)
 		}
 	}
@@ -48,30 +48,30 @@ func TestExpectedBlocksAreSpared(t *testing.T) {
 
 // A list is dropped only after its blocks have arrived. A tree that does not fit drops it too.
 func TestListIsSparedWhileItArrives(t *testing.T) {
-	h := newHeld(datastore.NewMapDatastore(), "")
-	h.expect(3, []cid.Cid{named(t, "stored")})()
-	done := h.expect(3, []cid.Cid{named(t, "arriving")})
-	h.setPartial(partial{revision: 4})
-	if _, got := h.all(); !slices.Equal(got, []cid.Cid{named(t, "arriving")}) {
+	h := newHeldTree(datastore.NewMapDatastore(), "")
+	h.protectList(3, []cid.Cid{named(t, "stored")})()
+	done := h.protectList(3, []cid.Cid{named(t, "arriving")})
+	h.setPartial(partialTree{revision: 4})
+	if _, got := h.protected(); !slices.Equal(got, []cid.Cid{named(t, "arriving")}) {
 		t.Errorf("%v are spared, want the arriving block", got)
 	}
 	done()
-	if _, got := h.all(); len(got) > 0 {
+	if _, got := h.protected(); len(got) > 0 {
 		t.Errorf("%v are still spared", got)
 	}
 }
 
 // The blocks of a tree that does not fit are spared until a tree is complete.
 func TestPartialTree(t *testing.T) {
-	h, local := newHeld(datastore.NewMapDatastore(), ""), named(t, "local")
-	h.setPartial(partial{5, []cid.Cid{local}})
-	if _, single := h.all(); !slices.Contains(single, local) || !h.covers(5) || h.covers(6) {
+	h, local := newHeldTree(datastore.NewMapDatastore(), ""), named(t, "local")
+	h.setPartial(partialTree{5, []cid.Cid{local}})
+	if _, single := h.protected(); !slices.Contains(single, local) || !h.covers(5) || h.covers(6) {
 		t.Errorf("spared: %v; covers 5: %t, and 6: %t", single, h.covers(5), h.covers(6))
 	}
 	if err := h.set(consensus.AsOperator(t.Context()), tree{named(t, "next"), 5}); err != nil {
 		t.Fatal(err)
 	}
-	if _, single := h.all(); len(single) > 0 || h.isPartial() {
+	if _, single := h.protected(); len(single) > 0 || h.isPartial() {
 		t.Errorf("with a complete tree %v are still spared", single)
 	}
 }

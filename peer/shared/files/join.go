@@ -22,50 +22,50 @@ var errReplaced = httperr.With(http.StatusServiceUnavailable, errors.New(
 // atomically. At the end the caller calls commit, which returns when all of them are acknowledged.
 func (f *Files) Join(ctx context.Context) (
 	root *mfs.Root, commit func(context.Context) error, err error) {
-	s, err := f.of(ctx)
+	s, err := f.systemOf(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	if err := checkMayGrow(ctx); err != nil {
 		return nil, nil, err
 	}
-	if err := s.takeTurn(ctx); err != nil {
+	if err := s.lockOp(ctx); err != nil {
 		return nil, nil, err
 	}
-	defer s.giveTurn()
-	w, err := s.ready(ctx)
+	defer s.unlockOp()
+	w, err := s.openWriter(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	w.uses++
-	root, w.joined = w.root, true
+	w.uploads++
+	root, w.hasUploads = w.root, true
 	before := w.next
-	return root, func(ctx context.Context) error { return s.commitJoined(ctx, w, root, before) }, nil
+	return root, func(ctx context.Context) error { return s.commitUpload(ctx, w, root, before) }, nil
 }
 
-func (s *system) commitJoined(ctx context.Context, w *writer, root *mfs.Root,
+func (s *fileSystem) commitUpload(ctx context.Context, w *writer, root *mfs.Root,
 	before cid.Cid) error {
 	if node, err := root.GetDirectory().GetNode(); err == nil {
 		s.Prepare(ctx, node.Cid())
 	}
-	err := s.takeTurn(ctx)
+	err := s.lockOp(ctx)
 	s.mu.Lock()
-	w.uses--
+	w.uploads--
 	same := s.writer == w && w.root == root && w.failed == nil
 	s.mu.Unlock()
 	if err != nil {
 		return err
 	}
 	if !same {
-		s.giveTurn()
+		s.unlockOp()
 		return s.whyReplaced(w)
 	}
 	lock := s.opts.Node.Blockstore.PinLock(ctx)
 	await := s.finish(ctx, w, before)
 	lock.Unlock(ctx)
-	s.giveTurn()
+	s.unlockOp()
 	err = await(ctx)
 	if errors.Is(err, consensus.ErrConflict) { // only the client can repeat an upload
 		return s.whyReplaced(w)
@@ -75,10 +75,10 @@ func (s *system) commitJoined(ctx context.Context, w *writer, root *mfs.Root,
 
 // whyReplaced returns the error of an upload whose writer has ended. It names a cause that may
 // recur.
-func (s *system) whyReplaced(w *writer) error {
+func (s *fileSystem) whyReplaced(w *writer) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if errors.Is(w.failed, ErrTooFew) {
+	if errors.Is(w.failed, ErrTooFewCopies) {
 		return fmt.Errorf("the upload is not in the files, because a change beside it has failed: %w",
 			w.failed)
 	}

@@ -19,7 +19,7 @@ func (f *Files) Hold(ctx context.Context, root cid.Cid) (release func()) {
 // Prepare copies a large DAG to a majority before it becomes part of the tree. The change does the
 // same, and reports any failure, so a failure here only costs time.
 func (f *Files) Prepare(ctx context.Context, root cid.Cid) {
-	s, err := f.of(ctx)
+	s, err := f.systemOf(ctx)
 	if err != nil {
 		return
 	}
@@ -40,8 +40,8 @@ func (f *Files) Prepare(ctx context.Context, root cid.Cid) {
 	}
 }
 
-func (s *system) prepare(ctx context.Context, root cid.Cid) error {
-	now, err := s.applied()
+func (s *fileSystem) prepare(ctx context.Context, root cid.Cid) error {
+	now, err := s.appliedTree()
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ func (f *Files) Protected(_ context.Context, keep func(cid.Cid, ipfs.Extent) err
 	if f.kuboRoot.Defined() {
 		roots = append(roots, f.kuboRoot)
 	}
-	err := f.each(func(s *system, now tree) error {
+	err := f.eachSystem(func(s *fileSystem, now tree) error {
 		trees, blocks, err := s.inUse(now)
 		if err != nil {
 			return err
@@ -59,8 +59,8 @@ func (f *Files) EachProtected(ctx context.Context, keep func(cid.Cid) error) err
 func (f *Files) HeldRoots() map[string]cid.Cid {
 	roots := make(map[string]cid.Cid)
 	empty := emptyTree().Root
-	for _, s := range f.opened() {
-		if root := s.held.now().Root; root != empty {
+	for _, s := range f.openSystems() {
+		if root := s.held.current().Root; root != empty {
 			roots[s.id] = root
 		}
 	}
@@ -68,8 +68,8 @@ func (f *Files) HeldRoots() map[string]cid.Cid {
 }
 
 // inUse returns the roots of all trees in use, and single blocks received from other peers.
-func (s *system) inUse(now tree) (roots, single []cid.Cid, err error) {
-	root, single := s.held.all()
+func (s *fileSystem) inUse(now tree) (roots, single []cid.Cid, err error) {
+	root, single := s.held.protected()
 	if !s.released.Load() {
 		roots = append(roots, root, now.Root)
 	}
@@ -87,7 +87,7 @@ func (s *system) inUse(now tree) (roots, single []cid.Cid, err error) {
 		roots = append(roots, w.commit.next)
 	}
 	open := w.root
-	joined := w.joined
+	joined := w.hasUploads
 	s.mu.Unlock()
 	// An upload may have added nodes since. Other operations hold the pin lock, and may hold the
 	// lock of a directory while they wait for this collection.

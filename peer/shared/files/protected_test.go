@@ -44,9 +44,9 @@ func TestRemovedFilesAreNotProtected(t *testing.T) {
 		"received after the removal": {"cy", func(ctx context.Context, name string) {
 			testkit.Must(t, other.put(ctx, name, name))
 			remove(ctx, name)
-			own, err := r.of(ctx)
+			own, err := r.systemOf(ctx)
 			testkit.Must(t, err)
-			own.held.expect(0, []cid.Cid{leaf(name).Cid()})()
+			own.held.protectList(0, []cid.Cid{leaf(name).Cid()})()
 		}},
 	} {
 		ctx := consensus.WithOwner(t.Context(),
@@ -78,9 +78,9 @@ func TestFailedChangesAreNotProtected(t *testing.T) {
 		"a write in doubt": {r.put, Held, true},
 	} {
 		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: name, Confined: true, Tenant: true})
-		r.opts.Reached = nil
+		r.opts.OnStep = nil
 		testkit.Must(t, r.put(ctx, "earlier", "before "+name))
-		r.opts.Reached = func(_ context.Context, step Step) error {
+		r.opts.OnStep = func(_ context.Context, step Step) error {
 			if step == test.failsAt {
 				return refused
 			}

@@ -16,9 +16,9 @@ const maxFences = 5
 
 // publish commits next as the cluster's tree in place of base, and returns it. First it copies the
 // new blocks to the disks of a majority. audit stores the audit entries of the changes.
-func (s *system) publish(ctx context.Context, base tree, next cid.Cid,
+func (s *fileSystem) publish(ctx context.Context, base tree, next cid.Cid,
 	audit ...pinset.Op) (tree, error) {
-	if err := s.reached(ctx, Changed); err != nil {
+	if err := s.onStep(ctx, Changed); err != nil {
 		return tree{}, err
 	}
 	if next == base.Root && len(audit) == 0 {
@@ -34,23 +34,23 @@ func (s *system) publish(ctx context.Context, base tree, next cid.Cid,
 }
 
 // replicateAndCommit is one attempt of publish.
-func (s *system) replicateAndCommit(ctx context.Context, base tree, next cid.Cid,
+func (s *fileSystem) replicateAndCommit(ctx context.Context, base tree, next cid.Cid,
 	audit []pinset.Op) (tree, error) {
 	if err := s.replicate(ctx, base, next); err != nil {
 		return tree{}, err
 	}
-	if err := s.reached(ctx, Held); err != nil {
+	if err := s.onStep(ctx, Held); err != nil {
 		return tree{}, err
 	}
 	done, err := s.commitRoot(ctx, base, next, audit...)
 	if err != nil {
 		return tree{}, err
 	}
-	return done, s.reached(ctx, Committed)
+	return done, s.onStep(ctx, Committed)
 }
 
 // commitRoot commits a root, if base is still the latest revision.
-func (s *system) commitRoot(ctx context.Context, base tree, root cid.Cid,
+func (s *fileSystem) commitRoot(ctx context.Context, base tree, root cid.Cid,
 	audit ...pinset.Op) (tree, error) {
 	op := s.trees.Put(s.id, treeRecord{root}).IfRevision(base.Revision)
 	done, err := s.opts.Consensus.Commit(ctx, consensus.CommitOptions{Atomic: true},
@@ -66,7 +66,7 @@ func (s *system) commitRoot(ctx context.Context, base tree, root cid.Cid,
 
 // confirm checks that base is still the cluster's tree, so that an operation without a change
 // never returns stale data.
-func (s *system) confirm(ctx context.Context, base tree) error {
+func (s *fileSystem) confirm(ctx context.Context, base tree) error {
 	now, err := s.tree(ctx)
 	if err == nil && now.Root != base.Root {
 		err = fmt.Errorf("the files have changed: %w", consensus.ErrConflict)
@@ -74,10 +74,10 @@ func (s *system) confirm(ctx context.Context, base tree) error {
 	return err
 }
 
-// reached calls the test hook.
-func (s *system) reached(ctx context.Context, step Step) error {
-	if s.opts.Reached == nil {
+// onStep calls the test hook.
+func (s *fileSystem) onStep(ctx context.Context, step Step) error {
+	if s.opts.OnStep == nil {
 		return nil
 	}
-	return s.opts.Reached(ctx, step)
+	return s.opts.OnStep(ctx, step)
 }

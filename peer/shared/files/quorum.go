@@ -7,8 +7,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// holdersBeside returns the other voters, and how many of them make a majority with this peer.
-func holdersBeside(self peer.ID, voters []peer.ID) (others []peer.ID, need int) {
+// otherVoters returns the other voters, and how many of them make a majority with this peer.
+func otherVoters(self peer.ID, voters []peer.ID) (others []peer.ID, need int) {
 	others = slices.DeleteFunc(slices.Clone(voters), func(id peer.ID) bool { return id == self })
 	if len(voters) == 0 {
 		return nil, 0 // outside a cluster
@@ -19,23 +19,23 @@ func holdersBeside(self peer.ID, voters []peer.ID) (others []peer.ID, need int) 
 
 // absenceQuorum returns how many members must lack a block to prove that no change has stored it.
 // This peer is one of them. Edges prove nothing, and hold a change only while they vote.
-func (s *system) absenceQuorum(ctx context.Context) int {
+func (s *fileSystem) absenceQuorum(ctx context.Context) int {
 	holders, err := s.opts.Stores(ctx)
 	if err != nil {
 		holders, _ = s.opts.Consensus.RaftConfig.Peers(ctx) // none outside a cluster
 	}
 	voters := s.opts.Consensus.RaftConfig.Voters()
 	holders = slices.Compact(slices.Sorted(slices.Values(slices.Concat(holders, voters))))
-	quorum := overlapping(len(holders), len(voters))
+	quorum := overlapQuorum(len(holders), len(voters))
 	if s.opts.Edge {
 		quorum++
 	}
 	return quorum
 }
 
-// overlapping returns the size of any set of members that includes a holder of each change. Votes
+// overlapQuorum returns the size of any set of members that includes a holder of each change. Votes
 // move, so the holders may be any members, as many as make a majority of the voters.
-func overlapping(members, voters int) int {
+func overlapQuorum(members, voters int) int {
 	holders := voters/2 + 1
 	return max(holders, members-holders+1)
 }

@@ -18,7 +18,7 @@ func TestHoldersBeside(t *testing.T) {
 		{[]peer.ID{"a"}, 1, 1},
 		{[]peer.ID{"a", "b", "c"}, 3, 2},
 	} {
-		if others, need := holdersBeside("self", c.voters); len(others) != c.others || need != c.need {
+		if others, need := otherVoters("self", c.voters); len(others) != c.others || need != c.need {
 			t.Errorf("voters %q: %d of %d, want %d of %d", c.voters, need, len(others), c.need, c.others)
 		}
 	}
@@ -29,7 +29,7 @@ func TestHoldersBeside(t *testing.T) {
 func TestOverlapping(t *testing.T) {
 	for members := 1; members <= 12; members++ {
 		for voters := 1; voters <= members; voters++ {
-			quorum, holders := overlapping(members, voters), voters/2+1
+			quorum, holders := overlapQuorum(members, voters), voters/2+1
 			if quorum <= members-holders || quorum > members || voters == members && quorum != holders {
 				t.Errorf("%d members with %d voters have a quorum of %d", members, voters, quorum)
 			}

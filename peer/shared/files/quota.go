@@ -25,7 +25,7 @@ func checkMayGrow(ctx context.Context) error {
 
 // checkGrowth refuses an operation that has made the files larger than its owner is allowed. A
 // tenant's files and pins together must fit its quota.
-func (s *system) checkGrowth(ctx context.Context, old cid.Cid, after ipld.Node) error {
+func (s *fileSystem) checkGrowth(ctx context.Context, old cid.Cid, after ipld.Node) error {
 	who := consensus.OwnerOf(ctx)
 	if who.MaxBytes == 0 {
 		return nil

@@ -12,9 +12,9 @@ import (
 
 // view is a snapshot of the tree that several readers share.
 type view struct {
-	cid  cid.Cid
-	root *mfs.Root
-	end  context.CancelFunc
+	cid    cid.Cid
+	root   *mfs.Root
+	cancel context.CancelFunc
 
 	// users counts the readers, plus one while the system offers the view to new readers.
 	users atomic.Int32
@@ -22,7 +22,7 @@ type view struct {
 
 // Sync waits until this peer has applied every acknowledged change, unless ctx is stale.
 func (f *Files) Sync(ctx context.Context) error {
-	s, err := f.of(ctx)
+	s, err := f.systemOf(ctx)
 	if err != nil {
 		return err
 	}
@@ -36,11 +36,11 @@ func (f *Files) Sync(ctx context.Context) error {
 // Readers share a tree in memory. Those that read whole directories (whole is true) share a second
 // one, because they would slow down the others.
 func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release func(), err error) {
-	s, err := f.of(ctx)
+	s, err := f.systemOf(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	now, err := s.applied()
+	now, err := s.appliedTree()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -63,14 +63,14 @@ func (f *Files) Read(ctx context.Context, whole bool) (root *mfs.Root, release f
 
 // Root returns the root of the shared tree for readers on this peer.
 func (f *Files) Root() (cid.Cid, error) {
-	now, err := f.system("").applied()
+	now, err := f.system("").appliedTree()
 	return now.Root, err
 }
 
 // viewOf returns the view of c and increments its reader count.
-func (s *system) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, error) {
-	s.viewing.Lock()
-	defer s.viewing.Unlock()
+func (s *fileSystem) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, error) {
+	s.viewMu.Lock()
+	defer s.viewMu.Unlock()
 	if s.ctx.Err() != nil {
 		return nil, ErrClosed
 	}
@@ -85,7 +85,7 @@ func (s *system) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, erro
 		cancel()
 		return nil, err
 	}
-	v := &view{cid: c, root: root, end: cancel}
+	v := &view{cid: c, root: root, cancel: cancel}
 	v.users.Store(2)
 	if old := s.views[whole]; old != nil {
 		old.release()
@@ -95,9 +95,9 @@ func (s *system) viewOf(ctx context.Context, c cid.Cid, whole bool) (*view, erro
 }
 
 // forget makes later readers open a new view.
-func (s *system) forget(v *view, whole bool) {
-	s.viewing.Lock()
-	defer s.viewing.Unlock()
+func (s *fileSystem) forget(v *view, whole bool) {
+	s.viewMu.Lock()
+	defer s.viewMu.Unlock()
 	if s.views[whole] == v {
 		delete(s.views, whole)
 		v.release()
@@ -107,6 +107,6 @@ func (s *system) forget(v *view, whole bool) {
 // release closes the view after its last user.
 func (v *view) release() {
 	if v.users.Add(-1) == 0 {
-		v.end()
+		v.cancel()
 	}
 }

@@ -20,7 +20,7 @@ func TestViewOutlivesItsTree(t *testing.T) {
 		t.Error("two readers of one tree have different views")
 	}
 	closed, old := 0, r.system("").views[false]
-	old.end = func() { closed++ }
+	old.cancel = func() { closed++ }
 
 	testkit.Must(t, r.put(ctx, "b", "two"))
 	next, releaseNext, err := r.Read(ctx, false)
@@ -48,7 +48,7 @@ func TestCancelledReaderRetiresItsView(t *testing.T) {
 	testkit.Must(t, err)
 	defer release()
 	closed := make(chan struct{})
-	r.system("").views[false].end = func() { close(closed) }
+	r.system("").views[false].cancel = func() { close(closed) }
 	cancel()
 	<-closed
 	next, releaseNext, err := r.Read(consensus.AsOperator(t.Context()), false)

@@ -22,32 +22,33 @@ import (
 )
 
 const (
-	checkEvery   = 5 * time.Second
-	serviceLimit = 30 * time.Second
+	checkEvery     = 5 * time.Second
+	serviceTimeout = 30 * time.Second
 	// confirmEvery is how often an unchanged root is looked up, in case its pin has failed.
 	confirmEvery = time.Hour
 	// retryAfter is the pause for a service that has failed. The others continue meanwhile.
 	retryAfter = 30 * time.Second
 )
 
-// policies remembers the last pin at each service. A service whose settings change counts as new.
-type policies struct {
+// remotePinner remembers the last pin at each service. A service whose settings change counts as
+// new.
+type remotePinner struct {
 	node *core.IpfsNode
 	keys *keys.Keys
 	root func() (cid.Cid, error)
-	last map[kuboconfig.RemotePinningService]pinned
+	last map[kuboconfig.RemotePinningService]remotePin
 }
 
-type pinned struct {
+type remotePin struct {
 	root   cid.Cid
 	at     time.Time
 	failed time.Time // of the last attempt, if it failed
 }
 
-// RemotePinning returns the leader's duty. root returns the root of the files.
-func RemotePinning(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, error),
+// RemotePinTask returns the leader's duty. root returns the root of the files.
+func RemotePinTask(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, error),
 	logger *slog.Logger) leadertask.Task {
-	p := &policies{node, keys, root, make(map[kuboconfig.RemotePinningService]pinned)}
+	p := &remotePinner{node, keys, root, make(map[kuboconfig.RemotePinningService]remotePin)}
 	return leadertask.Task{Name: "pin the files at remote services", Every: checkEvery,
 		Begin: func() { clear(p.last) },
 		Do: func(ctx context.Context) (bool, error) {
@@ -57,7 +58,7 @@ func RemotePinning(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, e
 			}
 			for name, service := range conf.Pinning.RemoteServices {
 				if err := p.follow(ctx, service); err != nil && ctx.Err() == nil {
-					p.last[service] = pinned{failed: time.Now()}
+					p.last[service] = remotePin{failed: time.Now()}
 					logger.Warn("could not pin the files at a remote service; retrying", "service", name,
 						"error", err)
 				}
@@ -66,7 +67,7 @@ func RemotePinning(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, e
 		}}
 }
 
-func (p *policies) follow(ctx context.Context, service kuboconfig.RemotePinningService) error {
+func (p *remotePinner) follow(ctx context.Context, service kuboconfig.RemotePinningService) error {
 	policy := service.Policies.MFS
 	last := p.last[service]
 	if !policy.Enable || time.Since(last.failed) < retryAfter {
@@ -76,7 +77,7 @@ func (p *policies) follow(ctx context.Context, service kuboconfig.RemotePinningS
 	if err != nil || time.Since(last.at) < interval {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, serviceLimit)
+	ctx, cancel := context.WithTimeout(ctx, serviceTimeout)
 	defer cancel()
 	ring, err := p.keys.Open(ctx) // also catches up, so that the root is current
 	if err != nil {
@@ -91,13 +92,13 @@ func (p *policies) follow(ctx context.Context, service kuboconfig.RemotePinningS
 		err = p.pin(ctx, service.API, cmp.Or(policy.PinName, "policy/"+self.String()+"/mfs"), root)
 	}
 	if err == nil {
-		p.last[service] = pinned{root: root, at: time.Now()}
+		p.last[service] = remotePin{root: root, at: time.Now()}
 	}
 	return err
 }
 
 // pin points the service's pin with the given name at root.
-func (p *policies) pin(ctx context.Context, at kuboconfig.RemotePinningServiceAPI, name string,
+func (p *remotePinner) pin(ctx context.Context, at kuboconfig.RemotePinningServiceAPI, name string,
 	root cid.Cid) error {
 	service := remote.NewClient(at.Endpoint, at.Key)
 	old, _, err := service.LsBatchSync(ctx, remote.PinOpts.FilterName(name),

@@ -25,19 +25,19 @@ const (
 	inlineLimit = 1 << 20
 	// listBytes is the size at which another list begins. It is below maxListBytes.
 	listBytes = 32 << 20
-	// reachLimit bounds the attempts to reach a peer, and reachRound is the pause between them.
-	reachLimit = 15 * time.Second
-	reachRound = 100 * time.Millisecond
+	// sendTimeout bounds the attempts to reach a peer, and sendRetryPause is the pause between them.
+	sendTimeout    = 15 * time.Second
+	sendRetryPause = 100 * time.Millisecond
 )
 
-// ErrTooFew reports a change whose blocks did not reach a majority. It is not committed.
-var ErrTooFew = httperr.With(http.StatusServiceUnavailable,
+// ErrTooFewCopies reports a change whose blocks did not reach a majority. It is not committed.
+var ErrTooFewCopies = httperr.With(http.StatusServiceUnavailable,
 	errors.New("too few peers could store the blocks of the change"))
 
 // replicate returns when the new blocks of next, compared with base, are on the disks of a
 // majority of the voters. It leaves out blocks that no member has. The other peers fetch the tree
 // later, for many changes at once.
-func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
+func (s *fileSystem) replicate(ctx context.Context, base tree, next cid.Cid) error {
 	voters := s.opts.Consensus.RaftConfig.Voters()
 	synced := make(chan error, 1)
 	s.running.Go(func() { synced <- s.syncBlocks(ctx) })
@@ -49,8 +49,8 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 	if err != nil {
 		return errors.Join(err, <-synced)
 	}
-	defer s.held.expect(base.Revision, added)() // on this peer too, even if the change fails
-	others, need := holdersBeside(s.opts.ID, voters)
+	defer s.held.protectList(base.Revision, added)() // on this peer too, even if the change fails
+	others, need := otherVoters(s.opts.ID, voters)
 	held, failures := s.ranking.Send(ctx, quickest.Request{Members: others, Need: need,
 		Call: func(ctx context.Context, id peer.ID) error {
 			return s.sendLists(ctx, id, base.Revision, lists)
@@ -60,41 +60,41 @@ func (s *system) replicate(ctx context.Context, base tree, next cid.Cid) error {
 		return err
 	}
 	if held < need {
-		return fmt.Errorf("%w: %w", ErrTooFew, errors.Join(failures...))
+		return fmt.Errorf("%w: %w", ErrTooFewCopies, errors.Join(failures...))
 	}
 	return nil
 }
 
 // syncBlocks returns when the blocks of a change are on this peer's disk.
-func (s *system) syncBlocks(ctx context.Context) error {
+func (s *fileSystem) syncBlocks(ctx context.Context) error {
 	if err := s.opts.Sync(ctx); err != nil {
 		return fmt.Errorf("sync the blocks of the change: %w", err)
 	}
-	return s.reached(ctx, Synced)
+	return s.onStep(ctx, Synced)
 }
 
 // newBlocks lists the blocks of one DAG that another one lacks, and fetches them from other
 // members. An unresponsive member may have more.
-func (s *system) newBlocks(ctx context.Context, base, next cid.Cid) ([]cid.Cid, error) {
-	found, err := s.fetching(ctx).find(ctx, base, next)
-	if err != nil && !errors.Is(err, errUnsure) {
+func (s *fileSystem) newBlocks(ctx context.Context, base, next cid.Cid) ([]cid.Cid, error) {
+	found, err := s.fetchingDiff(ctx).find(ctx, base, next)
+	if err != nil && !errors.Is(err, errInconclusive) {
 		return nil, fmt.Errorf("find the blocks of the change: %w", err)
 	}
 	return found, nil
 }
 
-// fetching returns a difference that fetches the blocks of the new DAG from other members.
-func (s *system) fetching(ctx context.Context) *difference {
+// fetchingDiff returns a difference that fetches the blocks of the new DAG from other members.
+func (s *fileSystem) fetchingDiff(ctx context.Context) *dagDiff {
 	source := s.blocks.members.NewSource()
 	quorum := s.absenceQuorum(ctx)
-	return &difference{old: s.blocks.links,
+	return &dagDiff{old: s.blocks.links,
 		new: func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
 			return s.blocks.linksAnywhere(ctx, source, quorum, c)
 		}}
 }
 
 // lists encodes blocks as lists of about size bytes, with the content of the first blocks.
-func (s *system) lists(ctx context.Context, cids []cid.Cid, size int) (full [][]byte, _ error) {
+func (s *fileSystem) lists(ctx context.Context, cids []cid.Cid, size int) (full [][]byte, _ error) {
 	var out bytes.Buffer
 	for _, c := range cids {
 		if out.Len() >= size {
@@ -116,7 +116,7 @@ func (s *system) lists(ctx context.Context, cids []cid.Cid, size int) (full [][]
 
 // sendLists sends lists to a peer, which stores and protects the blocks. That may take any time
 // while the peer answers, because its own fetch gives up on a missing block.
-func (s *system) sendLists(ctx context.Context, id peer.ID, base uint64, lists [][]byte) error {
+func (s *fileSystem) sendLists(ctx context.Context, id peer.ID, base uint64, lists [][]byte) error {
 	ctx, stop := link.UntilSilent(ctx, id, s.opts.Alive)
 	defer stop()
 	for _, list := range lists {
@@ -129,15 +129,15 @@ func (s *system) sendLists(ctx context.Context, id peer.ID, base uint64, lists [
 
 // sendHold sends one list. It retries while the peer may be restarting. A full one has already
 // tried to make room.
-func (s *system) sendHold(ctx context.Context, id peer.ID, base uint64, list []byte) error {
+func (s *fileSystem) sendHold(ctx context.Context, id peer.ID, base uint64, list []byte) error {
 	target := HoldPath + "?base=" + url.QueryEscape(strconv.FormatUint(base, 10)+s.id)
-	for giveUp := time.Now().Add(reachLimit); ; {
+	for giveUp := time.Now().Add(sendTimeout); ; {
 		_, err := link.Post(ctx, s.opts.Transport, id, target, list)
 		if r, ok := errors.AsType[*link.RemoteError](err); ok &&
 			r.Status == http.StatusInsufficientStorage {
 			return err
 		}
-		if err == nil || time.Now().After(giveUp) || !syncs.Sleep(ctx, reachRound) {
+		if err == nil || time.Now().After(giveUp) || !syncs.Sleep(ctx, sendRetryPause) {
 			return err
 		}
 	}

@@ -60,7 +60,7 @@ func TestFullMemberIsAskedOnce(t *testing.T) {
 	member, s := r.another(), r.system("")
 	pins, err := ipfs.NewLocalPins(member.opts.Node, reach.Networks(nil))
 	testkit.Must(t, err)
-	ipfs.NewKeeper(member.opts.Node, pins, r.opts.Logger).Limit(blocks.Limits{Max: 1})
+	ipfs.NewMaintainer(member.opts.Node, pins, r.opts.Logger).Limit(blocks.Limits{Max: 1})
 	transport := &toHandler{Handler: member.Files}
 	s.opts.Transport = transport
 	testkit.Must(t, r.blocks.Put(ctx, leaf("one")))
@@ -74,7 +74,7 @@ func TestFullMemberIsAskedOnce(t *testing.T) {
 	root, commit, err := r.Join(ctx)
 	testkit.Must(t, err)
 	testkit.Must(t, mfs.PutNode(root, "/uploaded", leaf("one")))
-	s.writer.failed = fmt.Errorf("%w: %w", ErrTooFew, full)
+	s.writer.failed = fmt.Errorf("%w: %w", ErrTooFewCopies, full)
 	if err := commit(ctx); !errors.Is(err, full) {
 		t.Errorf("the upload: got %v", err)
 	}

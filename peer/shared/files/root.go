@@ -13,8 +13,8 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 )
 
-// rootLimit bounds the search for the root directory, because all readers wait for it.
-const rootLimit = 5 * time.Second
+// rootTimeout bounds the search for the root directory, because all readers wait for it.
+const rootTimeout = 5 * time.Second
 
 // openRoot opens the directory as the root of a file system, as kubo does for its own. It fetches
 // missing blocks until ctx ends. A root that can be flushed needs publish, and must be closed.
@@ -29,7 +29,7 @@ func (f *Files) openRoot(ctx context.Context, c cid.Cid, publish mfs.PubFunc,
 		return nil, fmt.Errorf("read the settings of files: %w", err)
 	}
 	node, err := f.findRoot(ctx, c)
-	if errors.Is(err, errSlow) || ipld.IsNotFound(err) {
+	if errors.Is(err, errBlockTimeout) || ipld.IsNotFound(err) {
 		err = fmt.Errorf("%w; %s", err, lostRootRemedy)
 	}
 	if err != nil {
@@ -53,11 +53,11 @@ const lostRootRemedy = "if it is lost, adopt an export that has it, or replace a
 
 // findRoot is directory with a time limit.
 func (f *Files) findRoot(ctx context.Context, c cid.Cid) (ipld.Node, error) {
-	search, cancel := context.WithTimeout(ctx, rootLimit)
+	search, cancel := context.WithTimeout(ctx, rootTimeout)
 	defer cancel()
 	node, err := f.directory(search, c)
 	if err != nil && search.Err() != nil && ctx.Err() == nil {
-		return nil, errSlow
+		return nil, errBlockTimeout
 	}
 	return node, err
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
-// errUnsure reports a missing block that a peer may still have, because not all peers have
+// errInconclusive reports a missing block that a peer may still have, because not all peers have
 // responded.
-var errUnsure = errors.New("not all peers could be asked for a block")
+var errInconclusive = errors.New("not all peers could be asked for a block")
 
 // store reads the blocks of this peer, and then those of the members. It never asks other nodes.
 type store struct {
@@ -65,11 +65,11 @@ func forStoring(ctx context.Context, all ...blocks.Block) context.Context {
 	if slices.ContainsFunc(all, func(b blocks.Block) bool { return !dags.IsDirectory(b) }) {
 		return ctx
 	}
-	return stored.WithOverdraft(ctx)
+	return stored.WithOvershoot(ctx)
 }
 
 // fetch gets a block from the members. The error satisfies ipld.IsNotFound when quorum members,
-// this one included, lack the block. It is errUnsure when another peer may have it.
+// this one included, lack the block. It is errInconclusive when another peer may have it.
 func fetch(ctx context.Context, source *exchange.Source, quorum int,
 	c cid.Cid) (blocks.Block, error) {
 	block, absent, err := source.Get(ctx, c)
@@ -77,7 +77,7 @@ func fetch(ctx context.Context, source *exchange.Source, quorum int,
 	case err != nil || block != nil:
 		return block, err
 	case absent+1 < quorum:
-		return nil, errUnsure
+		return nil, errInconclusive
 	}
 	return nil, ipld.ErrNotFound{Cid: c}
 }

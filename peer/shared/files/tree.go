@@ -38,7 +38,7 @@ type treeRecord struct {
 }
 
 // tree returns the tree including all previously acknowledged changes, unless ctx is stale.
-func (s *system) tree(ctx context.Context) (tree, error) {
+func (s *fileSystem) tree(ctx context.Context) (tree, error) {
 	r, err := s.trees.Get(ctx, s.id)
 	if err != nil {
 		return tree{}, fmt.Errorf("read the root of the files: %w", err)
@@ -49,8 +49,8 @@ func (s *system) tree(ctx context.Context) (tree, error) {
 	return tree{r.Value.Root, r.Revision}, nil
 }
 
-// applied returns the tree from this peer's applied state.
-func (s *system) applied() (tree, error) {
+// appliedTree returns the tree from this peer's applied state.
+func (s *fileSystem) appliedTree() (tree, error) {
 	return s.tree(consensus.WithStale(s.ctx))
 }
 

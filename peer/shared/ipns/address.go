@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-// decodedNames is the number of published names that a peer keeps decoded.
-const decodedNames = 1024
+// siteCacheSize is the number of published names that a peer keeps decoded.
+const siteCacheSize = 1024
 
 // Address maps a label such as price-list, or a host name, to a published name.
 type Address struct {
@@ -30,10 +30,10 @@ func Addresses(s records.State) records.Table[Address] {
 	return records.NewTable[Address](s, space.Address+"/")
 }
 
-// At returns the published name at a label, a host name or an IPNS name, from this peer's applied
-// state. At a preview's label, the preview is the current version. It does not find plain names,
-// which visitors see as in kubo. The caller must not change the slices of the result.
-func (n *Service) At(ctx context.Context, address string) (_ keys.Site, found bool, err error) {
+// SiteAt returns the published name at a label, a host name or an IPNS name, from this peer's
+// applied state. At a preview's label, the preview is the current version. It does not find plain
+// names, which visitors see as in kubo. The caller must not change the slices of the result.
+func (n *Service) SiteAt(ctx context.Context, address string) (_ keys.Site, found bool, err error) {
 	name, known, err := n.lookUp(consensus.WithStale(ctx), address)
 	if err != nil {
 		return keys.Site{}, false, fmt.Errorf("look up the address %s: %w", address, err)
@@ -41,7 +41,7 @@ func (n *Service) At(ctx context.Context, address string) (_ keys.Site, found bo
 	if !known {
 		return keys.Site{}, false, nil
 	}
-	shown, _, err := n.shownAt(ctx, name, address)
+	shown, _, err := n.publicSite(ctx, name, address)
 	if err != nil {
 		return keys.Site{}, false, fmt.Errorf("read the name at %s: %w", address, err)
 	}
@@ -87,16 +87,16 @@ func (n *Service) lookUp(ctx context.Context,
 	return name, err == nil, err
 }
 
-// shownAt returns a published name as visitors of one of its addresses see it, from this peer's
+// publicSite returns a published name as visitors of one of its addresses see it, from this peer's
 // applied state. preview reports whether the address belongs to a preview.
-func (n *Service) shownAt(ctx context.Context, name ipns.Name,
+func (n *Service) publicSite(ctx context.Context, name ipns.Name,
 	address string) (shown keys.Site, preview bool, err error) {
 	all, id := keys.Sites(n.o.Values), name.String()
-	value, err := n.applied(ctx, all.Prefix+id)
+	value, err := n.appliedValue(ctx, all.Prefix+id)
 	if err != nil || value.Data == nil {
 		return shown, false, err
 	}
-	known, _ := n.decoded.Get(id)
+	known, _ := n.siteCache.Get(id)
 	if known.Revision != value.Revision {
 		known.Value, err = all.Codec.Decode(value.Data)
 		if err != nil {
@@ -104,7 +104,7 @@ func (n *Service) shownAt(ctx context.Context, name ipns.Name,
 		}
 		known.Revision = value.Revision
 		known.Value.IPNS = id
-		n.decoded.Add(id, known)
+		n.siteCache.Add(id, known)
 	}
 	shown, label := known.Value, n.label(address)
 	i := slices.IndexFunc(shown.Versions, func(v keys.SiteVersion) bool { return v.Label == label })

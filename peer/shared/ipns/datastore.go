@@ -26,19 +26,19 @@ type namedRepo struct {
 
 // Datastore implements repo.Repo.
 func (r namedRepo) Datastore() repo.Datastore {
-	return &store{ipfs.Wrapped{Datastore: r.Repo.Datastore()}, r.service}
+	return &store{ipfs.DatastoreWrapper{Datastore: r.Repo.Datastore()}, r.service}
 }
 
 // store keeps the records of names in the cluster, and everything else in the node's datastore.
 type store struct {
-	ipfs.Wrapped
+	ipfs.DatastoreWrapper
 	service *Service
 }
 
 // Get implements datastore.Read.
 func (s *store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	if name, ok := publisherName(key); ok {
-		return dataOf(s.service.applied(ctx, published+name.String()))
+		return dataOf(s.service.appliedValue(ctx, publishedPrefix+name.String()))
 	}
 	name, ok := routedName(key)
 	if !ok {
@@ -58,14 +58,14 @@ func (s *store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 func (s *store) Put(ctx context.Context, key datastore.Key, value []byte) error {
 	if name, ok := publisherName(key); ok {
 		// Offline publishers record no owner, so a plain name without one stays open to them.
-		_, pins, err := s.service.At(ctx, name.String())
+		_, pins, err := s.service.SiteAt(ctx, name.String())
 		if err != nil {
-			return s.service.o.Note(ctx, err)
+			return s.service.o.OnError(ctx, err)
 		}
 		if _, err := s.service.o.Keys.MayPublish(ctx, name, pins); err != nil {
-			return s.service.o.Note(ctx, err)
+			return s.service.o.OnError(ctx, err)
 		}
-		return s.service.replace(ctx, published, name, value)
+		return s.service.replace(ctx, publishedPrefix, name, value)
 	}
 	name, ok := routedName(key)
 	if !ok {

@@ -64,9 +64,9 @@ func (all *deliveries) forget() {
 	all.byName, all.seen = nil, 0
 }
 
-// Delivering returns the duty that sends each record to the network until a node outside the
+// DeliveryTask returns the duty that sends each record to the network until a node outside the
 // cluster has stored it. It commits nothing, and sends nothing while it knows no such node.
-func (n *Service) Delivering() leadertask.Task {
+func (n *Service) DeliveryTask() leadertask.Task {
 	return leadertask.Task{Name: "deliver names", Every: time.Second, Begin: n.deliveries.forget,
 		Do: func(ctx context.Context) (bool, error) { return false, n.deliver(ctx) }}
 }
@@ -91,8 +91,8 @@ func (n *Service) Unpublished() (count int) {
 
 // deliver starts the deliveries that are due, and does not wait for them.
 func (n *Service) deliver(ctx context.Context) error {
-	all, reachable := &n.deliveries, n.knowsOutsiders(ctx)
-	if !reachable && !n.expectsOutsiders() {
+	all, reachable := &n.deliveries, n.hasExternalNodes(ctx)
+	if !reachable && !n.expectsExternalNodes() {
 		all.forget()
 		return nil
 	}
@@ -106,7 +106,7 @@ func (n *Service) deliver(ctx context.Context) error {
 		switch {
 		case !reachable:
 			d.overdue, d.retryAt = true, time.Time{}
-		case d.isDue(now) && all.workers < announcers:
+		case d.isDue(now) && all.workers < announceWorkers:
 			all.workers++
 			n.background.Go(n.deliverDue)
 		}
@@ -133,13 +133,13 @@ func (n *Service) followRecords(ctx context.Context) error {
 		return nil
 	}
 	current := make(map[string]pinset.Value)
-	for _, place := range []string{stored, published} { // the cluster's own record wins
-		values, err := n.o.Values.Values(consensus.WithStale(ctx), place)
+	for _, prefix := range []string{storedPrefix, publishedPrefix} { // the cluster's own record wins
+		values, err := n.o.Values.Values(consensus.WithStale(ctx), prefix)
 		if err != nil {
 			return err
 		}
 		for _, value := range values {
-			current[strings.TrimPrefix(value.Key, place)] = value
+			current[strings.TrimPrefix(value.Key, prefix)] = value
 		}
 	}
 	all.mu.Lock()
@@ -176,7 +176,7 @@ func newDelivery(id string, value pinset.Value) *delivery {
 // deliverDue is one worker. It returns when no delivery is due.
 func (n *Service) deliverDue() {
 	for d := n.takeDue(); d != nil; d = n.takeDue() {
-		held := n.storeOutside(n.ctx, d.name, d.value.Data)
+		held := n.storeExternally(n.ctx, d.name, d.value.Data)
 		if held != nil && targetOf(held) != targetOf(d.value.Data) {
 			n.warnOutranked(d, held)
 		}
@@ -193,7 +193,7 @@ func (n *Service) deliverDue() {
 
 // takeDue returns the next delivery for a worker. After nil the worker must return.
 func (n *Service) takeDue() (next *delivery) {
-	proceed := n.ctx.Err() == nil && n.o.Leads() && n.knowsOutsiders(n.ctx)
+	proceed := n.ctx.Err() == nil && n.o.Leads() && n.hasExternalNodes(n.ctx)
 	all, now := &n.deliveries, n.o.Now()
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -213,7 +213,7 @@ func (n *Service) takeDue() (next *delivery) {
 // warnOutranked logs that the network has a better record for one of the cluster's own names,
 // unless the cluster has changed the name meanwhile.
 func (n *Service) warnOutranked(d *delivery, held []byte) {
-	now, err := n.applied(n.ctx, RecordKey(d.name))
+	now, err := n.appliedValue(n.ctx, RecordKey(d.name))
 	if err == nil && now.Revision == d.value.Revision {
 		n.o.Logger.Warn("another node publishes a name of this cluster, and its record wins; remove "+
 			"the key here, or use \"ipfs name publish\" with a higher --sequence", "name", d.name,

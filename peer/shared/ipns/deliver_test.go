@@ -27,15 +27,15 @@ import (
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
-// outsider is a DHT server outside the cluster, which can refuse all records.
-type outsider struct {
+// externalNode is a DHT server outside the cluster, which can refuse all records.
+type externalNode struct {
 	ipns.Validator
 	dht     *dht.IpfsDHT
 	refuses atomic.Bool
 	refused atomic.Int32
 }
 
-func (o *outsider) Validate(key string, rec []byte) error {
+func (o *externalNode) Validate(key string, rec []byte) error {
 	if o.refuses.Load() {
 		o.refused.Add(1)
 		return errors.New("refused")
@@ -43,11 +43,11 @@ func (o *outsider) Validate(key string, rec []byte) error {
 	return o.Validator.Validate(key, rec)
 }
 
-func newOutsider(t *testing.T) *outsider {
+func newOutsider(t *testing.T) *externalNode {
 	h, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"), libp2p.DisableMetrics())
 	testkit.Must(t, err)
 	t.Cleanup(func() { _ = h.Close() })
-	o := new(outsider)
+	o := new(externalNode)
 	o.dht, err = dht.New(h, dht.Mode(dht.ModeServer), dht.ProtocolPrefix("/ipfs/lan"),
 		dht.Validator(o))
 	testkit.Must(t, err)
@@ -55,13 +55,13 @@ func newOutsider(t *testing.T) *outsider {
 	return o
 }
 
-func (o *outsider) address() peer.AddrInfo {
+func (o *externalNode) address() peer.AddrInfo {
 	return peer.AddrInfo{ID: o.dht.PeerID(), Addrs: o.dht.Host().Addrs()}
 }
 
 // has reports whether a node's DHT has stored the cluster's value as the record of a name.
-func has(t *testing.T, n *Service, node peer.ID, place string, name ipns.Name) bool {
-	want, err := n.applied(t.Context(), place+name.String())
+func has(t *testing.T, n *Service, node peer.ID, prefix string, name ipns.Name) bool {
+	want, err := n.appliedValue(t.Context(), prefix+name.String())
 	testkit.Must(t, err)
 	messenger, err := dhtpb.NewProtocolMessenger(n.network().MessageSender())
 	testkit.Must(t, err)
@@ -71,7 +71,7 @@ func has(t *testing.T, n *Service, node peer.ID, place string, name ipns.Name) b
 
 // lead runs the deliveries of a leader until the test ends, with shorter pauses.
 func lead(t *testing.T, s shared, n *Service) {
-	d := n.Delivering()
+	d := n.DeliveryTask()
 	d.Every = 20 * time.Millisecond
 	done := make(chan error, 1)
 	logger := slog.New(slog.DiscardHandler)
@@ -80,7 +80,7 @@ func lead(t *testing.T, s shared, n *Service) {
 }
 
 // nodeInDHT opens a node whose bootstrapper is gone. Another node has its address.
-func nodeInDHT(t *testing.T, at *outsider) *core.IpfsNode {
+func nodeInDHT(t *testing.T, at *externalNode) *core.IpfsNode {
 	_, gone := newKey(t)
 	return ipfstest.Open(t, filepath.Join(t.TempDir(), "ipfs"), func(c *kuboconfig.Config) error {
 		c.Bootstrap = []string{at.address().Addrs[0].String() + "/p2p/" + gone.Peer().String()}
@@ -98,30 +98,33 @@ func publishEveryWay(t *testing.T, s shared, n *Service) map[ipns.Name]string {
 	}
 	command := func(key keys.Key) error { return n.Node().Namesys.Publish(ctx, key.Private, to) }
 	unannounced := func(key keys.Key) error { // the peer dies after the commit
-		op, err := n.Next(ctx, key, newPath(t, "next"))
+		op, err := n.PublishOp(ctx, key, newPath(t, "next"))
 		return errors.Join(err, records.Commit(ctx, s, op))
 	}
 	places := make(map[ipns.Name]string)
 	for _, way := range []struct {
-		place   string
+		prefix  string
 		publish func(keys.Key) error
 	}{
-		{published, command},
-		{published, unannounced},
-		{published, func(key keys.Key) error { return errors.Join(command(key), unannounced(key)) }},
-		{published, func(key keys.Key) error {
+		{publishedPrefix, command},
+		{publishedPrefix, unannounced},
+		{publishedPrefix, func(key keys.Key) error {
+			return errors.Join(command(key),
+				unannounced(key))
+		}},
+		{publishedPrefix, func(key keys.Key) error {
 			old, _ := ipns.UnmarshalRecord(record(key))
 			_, err := n.Adopt(ctx, key.Name, key.Private, old, false)
 			return err
 		}},
-		{stored, func(key keys.Key) error {
+		{storedPrefix, func(key keys.Key) error {
 			return n.Node().Routing.PutValue(ctx, string(key.Name.RoutingKey()), record(key))
 		}},
 	} {
 		key, err := keys.Generate(string(rune('a' + len(places))))
 		testkit.Must(t, err)
 		testkit.Must(t, errors.Join(records.Commit(ctx, s, s.keys.Add(key)), way.publish(key)))
-		places[key.Name] = way.place
+		places[key.Name] = way.prefix
 	}
 	return places
 }
@@ -134,7 +137,7 @@ func TestDeliveryAfterAnOutage(t *testing.T) {
 	leader, member := namesOn(t, s, nodeInDHT(t, outside)), newNames(t, s)
 	unpublished := func(what string, want int) {
 		t.Helper()
-		testkit.Eventually(t, patience, what, func() bool { return leader.Unpublished() == want })
+		testkit.Eventually(t, maxWait, what, func() bool { return leader.Unpublished() == want })
 	}
 	node, other := leader.o.Node, member.o.Node
 	members, err := ipfs.Members(node)
@@ -142,7 +145,7 @@ func TestDeliveryAfterAnOutage(t *testing.T) {
 	members.Admit(other.Identity, "")
 	testkit.Must(t, node.PeerHost.Connect(ctx, peer.AddrInfo{ID: other.Identity,
 		Addrs: other.PeerHost.Addrs()}))
-	testkit.Eventually(t, patience, "the members know each other", func() bool {
+	testkit.Eventually(t, maxWait, "the members know each other", func() bool {
 		return node.DHT.LAN.RoutingTable().Size() > 0 && other.DHT.LAN.RoutingTable().Size() > 0
 	})
 	places := publishEveryWay(t, s, member)
@@ -155,23 +158,23 @@ func TestDeliveryAfterAnOutage(t *testing.T) {
 
 	outside.refuses.Store(true)
 	testkit.Must(t, node.PeerHost.Connect(ctx, outside.address()))
-	testkit.Eventually(t, patience, "each record is refused", func() bool {
+	testkit.Eventually(t, maxWait, "each record is refused", func() bool {
 		return int(outside.refused.Load()) >= len(places)
 	})
 	unpublished("a refused record is not published", len(places))
 	outside.refuses.Store(false)
 	delivered := func() bool {
-		for name, place := range places {
-			if !has(t, leader, outside.dht.PeerID(), place, name) {
+		for name, prefix := range places {
+			if !has(t, leader, outside.dht.PeerID(), prefix, name) {
 				return false
 			}
 		}
 		return true
 	}
-	testkit.Eventually(t, patience, "the outside node has all records", delivered)
+	testkit.Eventually(t, maxWait, "the outside node has all records", delivered)
 	unpublished("all names are published", 0)
 	testkit.Must(t, leader.republish(ctx))
-	testkit.Eventually(t, patience, "it has the renewed records", delivered)
+	testkit.Eventually(t, maxWait, "it has the renewed records", delivered)
 }
 
 // A cluster without a wider DHT has nothing to deliver. A record that has lost to that of another
@@ -191,7 +194,7 @@ func TestDeliveriesThatEnd(t *testing.T) {
 	_ = outside.dht.PutValue(ctx, string(name.RoutingKey()), better)
 	testkit.Must(t, n.o.Node.PeerHost.Connect(ctx, outside.address()))
 	lead(t, s, n)
-	testkit.Eventually(t, patience, "the delivery ends", func() bool {
+	testkit.Eventually(t, maxWait, "the delivery ends", func() bool {
 		n.deliveries.mu.Lock()
 		defer n.deliveries.mu.Unlock()
 		d := n.deliveries.byName[name.String()]

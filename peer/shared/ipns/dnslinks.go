@@ -19,26 +19,26 @@ import (
 // gets the previous result. Only a domain's first requests wait until their own timeout.
 
 const (
-	// dnsPatience is how long after the start of a lookup requests wait for it. dnsPatienceAgain
+	// dnsWait is how long after the start of a lookup requests wait for it. dnsWaitAfterFailure
 	// applies if the previous lookup has failed.
-	dnsPatience      = time.Second
-	dnsPatienceAgain = 100 * time.Millisecond
-	// dnsLimit bounds a lookup, which may outlast its requests.
-	dnsLimit = 30 * time.Second
+	dnsWait             = time.Second
+	dnsWaitAfterFailure = 100 * time.Millisecond
+	// dnsTimeout bounds a lookup, which may outlast its requests.
+	dnsTimeout = 30 * time.Second
 	// staleFor is how long an answer stands in for later ones, and staleTTL how long others may then
 	// cache it.
 	staleFor = 24 * time.Hour
 	staleTTL = 30 * time.Second
 
-	knownDomains  = 10_000
-	sharedLookups = 256 // further lookups end with their requests, and are not remembered
-	longestDomain = 253
+	dnsCacheSize     = 10_000
+	maxSharedLookups = 256 // further lookups end with their requests, and are not remembered
+	longestDomain    = 253
 )
 
 // dnsResult is the outcome of the lookups of a domain.
 type dnsResult struct {
 	namesys.AsyncResult           // the last answer, or else the last failure
-	answered            time.Time // zero if DNS has never answered
+	answeredAt          time.Time // zero if DNS has never answered
 	failing             bool      // the last lookup has failed
 }
 
@@ -66,7 +66,8 @@ func isDomain(p path.Path) bool {
 }
 
 // dnsLink resolves the domain in p by one step. ok is false if too many lookups are running.
-func (s *system) dnsLink(ctx context.Context, p path.Path) (found namesys.AsyncResult, ok bool) {
+func (s *nameSystem) dnsLink(ctx context.Context,
+	p path.Path) (found namesys.AsyncResult, ok bool) {
 	domain := p.Segments()[1]
 	previous, known := s.links.results.Get(domain)
 	lookup := s.lookUpDNSLink(domain)
@@ -77,14 +78,14 @@ func (s *system) dnsLink(ctx context.Context, p path.Path) (found namesys.AsyncR
 	if lookup != nil && !lookup.overdue.Load() {
 		var late <-chan time.Time
 		if known {
-			late = time.After(previous.patience(s.o.Now()) - time.Since(lookup.began))
+			late = time.After(previous.maxWait(s.o.Now()) - time.Since(lookup.began))
 		}
 		select {
 		case <-lookup.done:
 			found = lookup.result
 		case <-late:
 		case <-ctx.Done():
-			if errors.Is(ctx.Err(), context.DeadlineExceeded) && time.Since(lookup.began) > dnsPatience {
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) && time.Since(lookup.began) > dnsWait {
 				lookup.overdue.Store(true)
 			}
 			return namesys.AsyncResult{Err: ctx.Err()}, true
@@ -96,20 +97,20 @@ func (s *system) dnsLink(ctx context.Context, p path.Path) (found namesys.AsyncR
 	return found, true
 }
 
-// patience returns how long requests wait for the lookup after this result.
-func (r dnsResult) patience(now time.Time) time.Duration {
+// maxWait returns how long requests wait for the lookup after this result.
+func (r dnsResult) maxWait(now time.Time) time.Duration {
 	switch {
 	case r.failing:
-		return dnsPatienceAgain
-	case now.Sub(r.answered) > staleFor:
-		return dnsLimit
+		return dnsWaitAfterFailure
+	case now.Sub(r.answeredAt) > staleFor:
+		return dnsTimeout
 	}
-	return dnsPatience
+	return dnsWait
 }
 
 // stale returns the result in place of a newer one.
 func (r dnsResult) stale(now time.Time) namesys.AsyncResult {
-	if r.Err == nil && (r.Path == nil || now.Sub(r.answered) > staleFor) {
+	if r.Err == nil && (r.Path == nil || now.Sub(r.answeredAt) > staleFor) {
 		return namesys.AsyncResult{Err: errNoDNS}
 	}
 	r.TTL = shorterTTL(r.TTL, staleTTL)
@@ -120,17 +121,17 @@ var errNoDNS = errors.New("look up a DNSLink: the DNS resolver does not answer")
 
 // lookUpDNSLink returns the running lookup of a domain, or starts one. It returns nil if too many
 // are running.
-func (s *system) lookUpDNSLink(domain string) *dnsLookup {
+func (s *nameSystem) lookUpDNSLink(domain string) *dnsLookup {
 	links := &s.links
 	links.mu.Lock()
 	defer links.mu.Unlock()
-	if running := links.running[domain]; running != nil || len(links.running) >= sharedLookups {
+	if running := links.running[domain]; running != nil || len(links.running) >= maxSharedLookups {
 		return running
 	}
 	domain = strings.Clone(domain) // it is a part of a longer path
 	lookup := &dnsLookup{began: time.Now(), done: make(chan struct{})}
 	if !s.background.Go(func() {
-		lookup.result = s.askDNS(domain)
+		lookup.result = s.queryDNS(domain)
 		links.mu.Lock()
 		defer links.mu.Unlock()
 		delete(links.running, domain)
@@ -142,15 +143,15 @@ func (s *system) lookUpDNSLink(domain string) *dnsLookup {
 	return lookup
 }
 
-// askDNS looks up a DNSLink and remembers the outcome. After a failure it returns the last answer,
-// if there is one.
-func (s *system) askDNS(domain string) namesys.AsyncResult {
-	ctx, cancel := context.WithTimeout(s.ctx, dnsLimit)
+// queryDNS looks up a DNSLink and remembers the outcome. After a failure it returns the last
+// answer, if there is one.
+func (s *nameSystem) queryDNS(domain string) namesys.AsyncResult {
+	ctx, cancel := context.WithTimeout(s.ctx, dnsTimeout)
 	defer cancel()
 	var to namesys.Result
 	p, err := path.NewPathFromSegments(path.IPNSNamespace, domain)
 	if err == nil {
-		to, err = s.wider.Resolve(ctx, p, namesys.ResolveWithDepth(1))
+		to, err = s.upstream.Resolve(ctx, p, namesys.ResolveWithDepth(1))
 	}
 	found, now := namesys.AsyncResult{Err: err}, s.o.Now()
 	switch {
@@ -160,13 +161,13 @@ func (s *system) askDNS(domain string) namesys.AsyncResult {
 		errors.Is(err, namesys.ErrMultipleDNSLinkRecords):
 	default:
 		last, _ := s.links.results.Get(domain)
-		if last.Path == nil || now.Sub(last.answered) > staleFor {
+		if last.Path == nil || now.Sub(last.answeredAt) > staleFor {
 			last = dnsResult{AsyncResult: found}
 		}
 		last.failing = true
 		s.links.results.Add(domain, last)
 		return last.stale(now)
 	}
-	s.links.results.Add(domain, dnsResult{AsyncResult: found, answered: now})
+	s.links.results.Add(domain, dnsResult{AsyncResult: found, answeredAt: now})
 	return found
 }

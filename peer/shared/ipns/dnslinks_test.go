@@ -40,12 +40,12 @@ func TestDNSLinksWhileDNSFails(t *testing.T) {
 	var ahead atomic.Int64
 	s.now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 	n, dns := newNames(t, s), new(scriptedDNS)
-	wider, err := namesys.NewNameSystem(n.o.Node.Routing, namesys.WithDNSResolver(dns))
+	upstream, err := namesys.NewNameSystem(n.o.Node.Routing, namesys.WithDNSResolver(dns))
 	testkit.Must(t, err)
 	resolve := func(domain string) (string, error) {
 		p, err := path.NewPath("/ipns/" + domain + "/page")
 		testkit.Must(t, err)
-		got, err := n.Over(wider).Resolve(t.Context(), p)
+		got, err := n.PublicNameSystem(upstream).Resolve(t.Context(), p)
 		if err != nil {
 			return "", err
 		}
@@ -76,12 +76,12 @@ func TestDNSLinksWhileDNSFails(t *testing.T) {
 	} {
 		dns.answer.Store(&c.dns)
 		ahead.Add(int64(c.later))
-		testkit.Eventually(t, patience, c.what, func() bool { // a slow machine may get a stale result
+		testkit.Eventually(t, maxWait, c.what, func() bool { // a slow machine may get a stale result
 			got, _ := resolve(c.domain)
 			return got == c.want
 		})
 	}
-	testkit.Eventually(t, patience, "only the hanging lookups run", func() bool {
+	testkit.Eventually(t, maxWait, "only the hanging lookups run", func() bool {
 		_, _ = resolve("site.test") // the table's request may have shared an earlier lookup
 		n.links.mu.Lock()
 		defer n.links.mu.Unlock()
@@ -104,14 +104,14 @@ func TestDNSLinksWhileDNSFails(t *testing.T) {
 func TestFirstLookupHangs(t *testing.T) {
 	n, dns := newNames(t, newState(t)), new(scriptedDNS)
 	dns.answer.Store(new(dnsAnswer(hangs)))
-	wider, err := namesys.NewNameSystem(n.o.Node.Routing, namesys.WithDNSResolver(dns))
+	upstream, err := namesys.NewNameSystem(n.o.Node.Routing, namesys.WithDNSResolver(dns))
 	testkit.Must(t, err)
 	p, err := path.NewPath("/ipns/balancer.test")
 	testkit.Must(t, err)
-	testkit.Eventually(t, patience, "a request ends before its timeout", func() bool {
-		ctx, cancel := context.WithTimeout(t.Context(), dnsPatience/2)
+	testkit.Eventually(t, maxWait, "a request ends before its timeout", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), dnsWait/2)
 		defer cancel()
-		_, err := n.Over(wider).Resolve(ctx, p)
+		_, err := n.PublicNameSystem(upstream).Resolve(ctx, p)
 		return errors.Is(err, errNoDNS)
 	})
 	if got := dns.lookups.Load(); got > 1 {

@@ -22,8 +22,8 @@ import (
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 
-// patience bounds waits. It is long enough for a loaded machine.
-const patience = 20 * time.Second
+// maxWait bounds waits. It is long enough for a loaded machine.
+const maxWait = 20 * time.Second
 
 // shared is the replicated state, and its keys.
 type shared struct {
@@ -52,9 +52,9 @@ func namesOn(t testing.TB, s shared, node *core.IpfsNode) *Service {
 	t.Helper()
 	n, err := New(Options{
 		Node: node, Values: s.LeasedState, Keys: s.keys, Now: s.now, Leads: always,
-		Logger: slog.New(slog.DiscardHandler),
-		Nodes:  func(context.Context) []peer.ID { return nil },
-		Note:   func(_ context.Context, err error) error { return err },
+		Logger:  slog.New(slog.DiscardHandler),
+		Nodes:   func(context.Context) []peer.ID { return nil },
+		OnError: func(_ context.Context, err error) error { return err },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -95,7 +95,7 @@ func pathOf(t testing.TB, name ipns.Name, below ...string) path.Path {
 // record returns the cluster's record of a name. It must exist.
 func (s shared) record(t testing.TB, name ipns.Name) *ipns.Record {
 	t.Helper()
-	value, err := s.Value(t.Context(), published+name.String())
+	value, err := s.Value(t.Context(), publishedPrefix+name.String())
 	if err != nil {
 		t.Fatalf("read the record of %s: %v", name, err)
 	}

@@ -230,7 +230,7 @@ func TestPutRecord(t *testing.T) {
 		string(other.RoutingKey())); err == nil {
 		t.Error("a record is taken for a name that it is not signed for")
 	}
-	if _, err := s.Value(t.Context(), published+name.String()); err == nil {
+	if _, err := s.Value(t.Context(), publishedPrefix+name.String()); err == nil {
 		t.Error("a record that was put counts as published")
 	}
 	// The publication with the same key continues the sequence number.
@@ -262,7 +262,7 @@ func TestPublicNodeStoresNothing(t *testing.T) {
 	}{{n.PublicNode().Routing, 0}, {n.Node().Routing, 1}} {
 		// The node is offline, so its network part fails.
 		_ = to.routing.PutValue(consensus.AsOperator(t.Context()), string(name.RoutingKey()), raw)
-		if values, err := s.Values(t.Context(), stored); err != nil || len(values) != to.want {
+		if values, err := s.Values(t.Context(), storedPrefix); err != nil || len(values) != to.want {
 			t.Errorf("%d records are stored, %v, want %d", len(values), err, to.want)
 		}
 	}

@@ -16,12 +16,13 @@ import (
 // On a plain kubo, the ID that `ipfs id` shows is the name of the key self. Here each node has an
 // ID of its own, so all of them are aliases of the cluster's self.
 
-// knownNodes is a key prefix, followed by a node's ID as an IPNS name. The value is empty.
-const knownNodes = space.Node + "/"
+// nodePrefix is a key prefix, followed by a node's ID as an IPNS name. The value is empty.
+const nodePrefix = space.Node + "/"
 
 // isNode reports whether a name is the ID of a current or former member's node.
 func (n *Service) isNode(ctx context.Context, name ipns.Name) bool {
-	known, _ := n.applied(ctx, knownNodes+name.String()) // after an error only current members count
+	// after an error only current members count
+	known, _ := n.appliedValue(ctx, nodePrefix+name.String())
 	return known.Revision != 0 || slices.Contains(n.o.Nodes(ctx), name.Peer())
 }
 
@@ -31,7 +32,7 @@ func (n *Service) publishedSelf(ctx context.Context) (ipns.Name, bool) {
 	if err != nil || self.Private == nil {
 		return ipns.Name{}, false
 	}
-	record, _ := n.applied(ctx, published+self.Name.String())
+	record, _ := n.appliedValue(ctx, publishedPrefix+self.Name.String())
 	return self.Name, record.Data != nil
 }
 
@@ -50,9 +51,9 @@ func (n *Service) MeansSelf(ctx context.Context, key string) bool {
 	return err == nil && all[name].Private == nil
 }
 
-// RecordingNodes returns the duty that stores the IDs of the members' nodes once self is published.
-// Links with these IDs then outlive their machines.
-func (n *Service) RecordingNodes() leadertask.Task {
+// RecordNodesTask returns the duty that stores the IDs of the members' nodes once self is
+// published. Links with these IDs then outlive their machines.
+func (n *Service) RecordNodesTask() leadertask.Task {
 	return leadertask.Task{Name: "record the IDs of the nodes", Every: 5 * time.Second, Do: n.recordNodes}
 }
 
@@ -61,7 +62,7 @@ func (n *Service) recordNodes(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	for _, id := range n.o.Nodes(ctx) {
-		known, err := n.applied(ctx, knownNodes+ipns.NameFromPeer(id).String())
+		known, err := n.appliedValue(ctx, nodePrefix+ipns.NameFromPeer(id).String())
 		if err == nil && known.Revision == 0 {
 			err = n.commit(ctx, pinset.SetValueOp(known.Key, nil))
 		}

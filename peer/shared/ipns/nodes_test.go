@@ -54,7 +54,7 @@ func TestNodeIDsAreAliasesOfSelf(t *testing.T) {
 		t.Errorf("the first step leads to %v, want %s", step.Path, self)
 	}
 
-	if _, err := n.RecordingNodes().Do(ctx); err != nil {
+	if _, err := n.RecordNodesTask().Do(ctx); err != nil {
 		t.Fatal(err)
 	}
 	members = nil

@@ -19,10 +19,10 @@ import (
 // tell, because it reports success even if every node has refused the record.
 
 const (
-	// lookupLimit bounds the search for the nodes that are responsible for a name.
-	lookupLimit = 30 * time.Second
-	// askLimit bounds the wait for their answers.
-	askLimit = 10 * time.Second
+	// lookupTimeout bounds the search for the nodes that are responsible for a name.
+	lookupTimeout = 30 * time.Second
+	// replyTimeout bounds the wait for their answers.
+	replyTimeout = 10 * time.Second
 )
 
 // network returns the DHT that must store the records, or nil if the node has none.
@@ -37,8 +37,8 @@ func (n *Service) network() *dht.IpfsDHT {
 	}
 }
 
-// outsiders removes the members' nodes from a list.
-func (n *Service) outsiders(ctx context.Context, nodes []peer.ID) []peer.ID {
+// externalNodes removes the members' nodes from a list.
+func (n *Service) externalNodes(ctx context.Context, nodes []peer.ID) []peer.ID {
 	nodes = slices.DeleteFunc(nodes, func(id peer.ID) bool { return ipfs.IsMember(n.o.Node, id) })
 	if len(nodes) == 0 {
 		return nil
@@ -47,14 +47,14 @@ func (n *Service) outsiders(ctx context.Context, nodes []peer.ID) []peer.ID {
 	return slices.DeleteFunc(nodes, func(id peer.ID) bool { return slices.Contains(known, id) })
 }
 
-// knowsOutsiders reports whether the node's DHT has a node outside the cluster.
-func (n *Service) knowsOutsiders(ctx context.Context) bool {
+// hasExternalNodes reports whether the node's DHT has a node outside the cluster.
+func (n *Service) hasExternalNodes(ctx context.Context) bool {
 	d := n.network()
-	return d != nil && len(n.outsiders(ctx, d.RoutingTable().ListPeers())) > 0
+	return d != nil && len(n.externalNodes(ctx, d.RoutingTable().ListPeers())) > 0
 }
 
-// expectsOutsiders reports whether the settings make the node a part of a wider DHT.
-func (n *Service) expectsOutsiders() bool {
+// expectsExternalNodes reports whether the settings make the node a part of a wider DHT.
+func (n *Service) expectsExternalNodes() bool {
 	if n.network() == nil {
 		return false
 	}
@@ -62,31 +62,31 @@ func (n *Service) expectsOutsiders() bool {
 	return n.o.Public || err == nil && len(conf.Bootstrap) > 0
 }
 
-// storeOutside sends a record to the network, unless an outside node has it or a better one. It
+// storeExternally sends a record to the network, unless an outside node has it or a better one. It
 // returns the record that such a node has afterwards, or nil. The node must have a DHT.
-func (n *Service) storeOutside(ctx context.Context, name ipns.Name, raw []byte) []byte {
+func (n *Service) storeExternally(ctx context.Context, name ipns.Name, raw []byte) []byte {
 	d := n.network()
-	limited, cancel := context.WithTimeout(ctx, lookupLimit)
+	limited, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	// After an error the list has the nodes that were found until then.
 	nodes, _ := d.GetClosestPeers(limited, string(name.RoutingKey()))
-	nodes = n.outsiders(ctx, nodes)
-	if held := n.heldBy(ctx, d, nodes, name, raw); held != nil {
+	nodes = n.externalNodes(ctx, nodes)
+	if held := n.queryRecord(ctx, d, nodes, name, raw); held != nil {
 		return held
 	}
 	n.send(ctx, name, raw)
-	return n.heldBy(ctx, d, nodes, name, raw)
+	return n.queryRecord(ctx, d, nodes, name, raw)
 }
 
-// heldBy asks nodes for the record of a name. It returns the first answer that is raw or better, or
-// nil.
-func (n *Service) heldBy(ctx context.Context, d *dht.IpfsDHT, nodes []peer.ID, name ipns.Name,
+// queryRecord asks nodes for the record of a name. It returns the first answer that is raw or
+// better, or nil.
+func (n *Service) queryRecord(ctx context.Context, d *dht.IpfsDHT, nodes []peer.ID, name ipns.Name,
 	raw []byte) []byte {
 	messenger, err := dhtpb.NewProtocolMessenger(d.MessageSender())
 	if err != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := context.WithTimeout(ctx, replyTimeout)
 	defer cancel()
 	key := string(name.RoutingKey())
 	for _, held := range syncs.Parallel(nodes, func(id peer.ID) []byte {

@@ -18,7 +18,7 @@ func TestBadRepliesOfADHTServer(t *testing.T) {
 		key, name := newKey(t)
 		raw, err := sign(key, newPath(t, "content"), 1, time.Now().Add(time.Hour), time.Minute)
 		testkit.Must(t, err)
-		if held := n.storeOutside(t.Context(), name, raw); held != nil {
+		if held := n.storeExternally(t.Context(), name, raw); held != nil {
 			t.Errorf("the server counts as a holder of the record %q", held)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 // Publish implements namesys.Publisher. Kubo's own publisher makes the record from the committed
 // one, and repeats that after a conflict with another peer. Then the record goes to the network. As
 // with kubo, a failure there fails the call, although the cluster has the record.
-func (s *system) Publish(ctx context.Context, key crypto.PrivKey, value path.Path,
+func (s *nameSystem) Publish(ctx context.Context, key crypto.PrivKey, value path.Path,
 	options ...namesys.PublishOption) error {
 	id, err := peer.IDFromPrivateKey(key)
 	if err != nil {
@@ -31,17 +31,17 @@ func (s *system) Publish(ctx context.Context, key crypto.PrivKey, value path.Pat
 	end := s.o.Now().Add(time.Until(namesys.ProcessPublishOptions(options).EOL))
 	options = append(slices.Clip(options), namesys.PublishWithEOL(end))
 	for {
-		old, err := s.applied(ctx, published+name.String())
+		old, err := s.appliedValue(ctx, publishedPrefix+name.String())
 		if err != nil {
 			return err
 		}
 		claim, err := s.o.Keys.MayPublish(ctx, name, old.Data != nil)
 		if err != nil {
-			return s.o.Note(ctx, err)
+			return s.o.OnError(ctx, err)
 		}
 		// The routing also finds records that others have published with the same key.
-		publisher := namesys.NewIPNSPublisher(s.readingRouter(),
-			&slot{service: s.Service, name: name, old: old, claim: claim})
+		publisher := namesys.NewIPNSPublisher(s.publicRouter(),
+			&publisherStore{service: s.Service, name: name, old: old, claim: claim})
 		err = publisher.Publish(ctx, key, value, options...)
 		if !errors.Is(err, consensus.ErrConflict) {
 			return err
@@ -49,9 +49,10 @@ func (s *system) Publish(ctx context.Context, key crypto.PrivKey, value path.Pat
 	}
 }
 
-// slot is the one key in a datastore that kubo's publisher uses for a name. It reads the old record
-// and writes the next one. A write succeeds only if the record has not changed since the read.
-type slot struct {
+// publisherStore is the one key in a datastore that kubo's publisher uses for a name. It reads the
+// old record and writes the next one. A write succeeds only if the record has not changed since the
+// read.
+type publisherStore struct {
 	datastore.Datastore // nil: the publisher calls no other method
 	service             *Service
 	name                ipns.Name
@@ -60,12 +61,14 @@ type slot struct {
 }
 
 // Get implements datastore.Read.
-func (s *slot) Get(context.Context, datastore.Key) ([]byte, error) { return dataOf(s.old, nil) }
+func (s *publisherStore) Get(context.Context, datastore.Key) ([]byte, error) {
+	return dataOf(s.old, nil)
+}
 
 // Put implements datastore.Write.
-func (s *slot) Put(ctx context.Context, _ datastore.Key, rec []byte) error {
+func (s *publisherStore) Put(ctx context.Context, _ datastore.Key, rec []byte) error {
 	return s.service.publish(ctx, s.name, rec, s.old.Revision, s.claim...)
 }
 
 // Sync implements datastore.Datastore. A committed record is already on a majority of disks.
-func (*slot) Sync(context.Context, datastore.Key) error { return nil }
+func (*publisherStore) Sync(context.Context, datastore.Key) error { return nil }

@@ -20,8 +20,8 @@ import (
 
 // Key prefixes of the records among the replicated values. Each is followed by the name in base 36.
 const (
-	published = space.IPNS + "/"   // published with a key of the cluster; always current
-	stored    = space.Record + "/" // stored by a client; the network may have a newer one
+	publishedPrefix = space.IPNS + "/"   // published with a key of the cluster; always current
+	storedPrefix    = space.Record + "/" // stored by a client; the network may have a newer one
 )
 
 // unknownNameTimeout bounds the wait for the leader when this peer does not know a name. After that
@@ -36,16 +36,16 @@ func (n *Service) find(ctx context.Context, name ipns.Name) (rec []byte, ours bo
 		return nil, false, ctx.Err()
 	}
 	if err != nil {
-		return nil, false, n.o.Note(ctx, httperr.With(http.StatusServiceUnavailable,
+		return nil, false, n.o.OnError(ctx, httperr.With(http.StatusServiceUnavailable,
 			fmt.Errorf("read record of a name: %w", err)))
 	}
-	for _, place := range []string{published, stored} {
-		value, err := n.applied(ctx, place+name.String())
+	for _, prefix := range []string{publishedPrefix, storedPrefix} {
+		value, err := n.appliedValue(ctx, prefix+name.String())
 		if err != nil {
 			return nil, false, err
 		}
 		if value.Data != nil && n.validate(name, value.Data) == nil {
-			return value.Data, place == published, nil
+			return value.Data, prefix == publishedPrefix, nil
 		}
 	}
 	return nil, false, nil
@@ -71,7 +71,7 @@ func (n *Service) validate(name ipns.Name, raw []byte) error {
 // catchUp waits until this peer has applied everything that was acknowledged. For other publishers'
 // names the wait is best effort.
 func (n *Service) catchUp(ctx context.Context, name ipns.Name) error {
-	known, err := n.applied(ctx, published+name.String())
+	known, err := n.appliedValue(ctx, publishedPrefix+name.String())
 	if err != nil {
 		return err
 	}
@@ -86,8 +86,8 @@ func (n *Service) catchUp(ctx context.Context, name ipns.Name) error {
 	return nil
 }
 
-// applied returns a value from this peer's applied state. A missing value has no data.
-func (n *Service) applied(ctx context.Context, key string) (pinset.Value, error) {
+// appliedValue returns a value from this peer's applied state. A missing value has no data.
+func (n *Service) appliedValue(ctx context.Context, key string) (pinset.Value, error) {
 	value, err := n.o.Values.Value(consensus.WithStale(ctx), key)
 	if errors.Is(err, state.ErrNotFound) {
 		return pinset.Value{Key: key}, nil
@@ -108,22 +108,23 @@ func (n *Service) set(ctx context.Context, key string, rec []byte, revision uint
 // records the owner of a new name.
 func (n *Service) publish(ctx context.Context, name ipns.Name, rec []byte, revision uint64,
 	claim ...pinset.Op) error {
-	ops := append(claim, pinset.SetValueOp(published+name.String(), rec).IfRevision(revision))
+	ops := append(claim, pinset.SetValueOp(publishedPrefix+name.String(), rec).IfRevision(revision))
 	to, err := valueOf(rec)
-	if err != nil || n.o.Follow == nil {
+	if err != nil || n.o.CommitRecord == nil {
 		return n.commit(ctx, ops...)
 	}
-	if err = n.o.Follow(ctx, name, to, ops); err == nil || errors.Is(err, consensus.ErrConflict) {
+	if err = n.o.CommitRecord(ctx, name, to, ops); err == nil ||
+		errors.Is(err, consensus.ErrConflict) {
 		return err
 	}
-	return n.o.Note(ctx, fmt.Errorf("commit record of a name: %w", err))
+	return n.o.OnError(ctx, fmt.Errorf("commit record of a name: %w", err))
 }
 
 // Target returns the target of the cluster's record for a name, from this peer's applied state. The
 // revision is 0 if there is no record.
 func (n *Service) Target(ctx context.Context,
 	name ipns.Name) (to path.Path, revision uint64, err error) {
-	value, err := n.applied(ctx, published+name.String())
+	value, err := n.appliedValue(ctx, publishedPrefix+name.String())
 	if err != nil || value.Data == nil {
 		return nil, 0, err
 	}
@@ -148,11 +149,11 @@ func (n *Service) Latest(ctx context.Context,
 // latestRecord returns the record that the next one of a name must outrank, or nil, and the
 // revision of the cluster's own record.
 func (n *Service) latestRecord(ctx context.Context, name ipns.Name) ([]byte, uint64, error) {
-	own, err := n.applied(ctx, published+name.String())
+	own, err := n.appliedValue(ctx, publishedPrefix+name.String())
 	if err != nil {
 		return nil, 0, err
 	}
-	released, err := n.applied(ctx, stored+name.String()) // from when the key was absent
+	released, err := n.appliedValue(ctx, storedPrefix+name.String()) // from when the key was absent
 	if err != nil {
 		return nil, 0, err
 	}
@@ -172,7 +173,7 @@ func valueOf(raw []byte) (path.Path, error) {
 func (n *Service) commit(ctx context.Context, ops ...pinset.Op) error {
 	done, err := n.o.Values.Commit(ctx, consensus.CommitOptions{Atomic: true}, ops...)
 	if err != nil {
-		return n.o.Note(ctx, fmt.Errorf("commit record of a name: %w", err))
+		return n.o.OnError(ctx, fmt.Errorf("commit record of a name: %w", err))
 	}
 	return done.Err()
 }
@@ -188,19 +189,19 @@ func (n *Service) put(ctx context.Context, name ipns.Name, rec []byte) error {
 		return err
 	}
 	if ours {
-		return n.replace(ctx, published, name, rec)
+		return n.replace(ctx, publishedPrefix, name, rec)
 	}
-	return n.replace(ctx, stored, name, rec)
+	return n.replace(ctx, storedPrefix, name, rec)
 }
 
 // replace stores a record under the prefix place. Like the DHT it refuses invalid records, and
 // records older than the stored one.
-func (n *Service) replace(ctx context.Context, place string, name ipns.Name, rec []byte) error {
+func (n *Service) replace(ctx context.Context, prefix string, name ipns.Name, rec []byte) error {
 	if err := n.validate(name, rec); err != nil {
 		return err
 	}
 	for {
-		old, err := n.applied(ctx, place+name.String())
+		old, err := n.appliedValue(ctx, prefix+name.String())
 		if err != nil || bytes.Equal(old.Data, rec) {
 			return err
 		}
@@ -213,7 +214,7 @@ func (n *Service) replace(ctx context.Context, place string, name ipns.Name, rec
 				return errOlder
 			}
 		}
-		if place == published {
+		if prefix == publishedPrefix {
 			err = n.publish(ctx, name, rec, old.Revision)
 		} else {
 			err = n.set(ctx, old.Key, rec, old.Revision)

@@ -15,9 +15,9 @@ import (
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-// Republishing returns the duty that republishes the cluster's records once per period. Period and
+// RepublishTask returns the duty that republishes the cluster's records once per period. Period and
 // lifetime are kubo's settings. Records expire without it.
-func (n *Service) Republishing() leadertask.Task {
+func (n *Service) RepublishTask() leadertask.Task {
 	return leadertask.Task{Name: "republish names", Every: n.period,
 		First: min(n.period, republisher.InitialRebroadcastDelay),
 		Do:    func(ctx context.Context) (bool, error) { return false, n.republish(ctx) }}
@@ -34,8 +34,8 @@ func (n *Service) republish(ctx context.Context) error {
 		return err
 	}
 	allKeysRead := len(errs) == 0
-	for _, place := range []string{published, stored} {
-		values, err := n.o.Values.Values(ctx, place)
+	for _, prefix := range []string{publishedPrefix, storedPrefix} {
+		values, err := n.o.Values.Values(ctx, prefix)
 		if err != nil {
 			return fmt.Errorf("list names: %w", err)
 		}
@@ -43,11 +43,11 @@ func (n *Service) republish(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return errors.Join(errs...)
 			}
-			name, err := ipns.NameFromString(strings.TrimPrefix(value.Key, place))
+			name, err := ipns.NameFromString(strings.TrimPrefix(value.Key, prefix))
 			switch {
-			case err == nil && place == published && keys[name].Private != nil:
+			case err == nil && prefix == publishedPrefix && keys[name].Private != nil:
 				err = n.renew(ctx, keys[name], value)
-			case place == stored || allKeysRead: // otherwise its key may be among the unreadable ones
+			case prefix == storedPrefix || allKeysRead: // otherwise its key may be among the unreadable ones
 				err = n.release(ctx, value)
 			}
 			// On a conflict the record is newer, so nothing is left to do.
@@ -72,7 +72,7 @@ func (n *Service) renew(ctx context.Context, key keys.Key, value pinset.Value) e
 	if err := n.set(ctx, value.Key, raw, value.Revision); err != nil {
 		return err
 	}
-	if !n.knowsOutsiders(ctx) { // otherwise its delivery sends it
+	if !n.hasExternalNodes(ctx) { // otherwise its delivery sends it
 		n.send(ctx, key.Name, raw)
 	}
 	return nil
@@ -81,7 +81,7 @@ func (n *Service) renew(ctx context.Context, key keys.Key, value pinset.Value) e
 // release removes an expired record whose key the cluster does not have. Until it expires, the
 // record moves to the space for clients, because others may have a newer one.
 func (n *Service) release(ctx context.Context, value pinset.Value) error {
-	name, ours := strings.CutPrefix(value.Key, published)
+	name, ours := strings.CutPrefix(value.Key, publishedPrefix)
 	gone := pinset.DelValueOp(value.Key).IfRevision(value.Revision)
 	rec, err := ipns.UnmarshalRecord(value.Data)
 	if err != nil {
@@ -92,7 +92,7 @@ func (n *Service) release(ctx context.Context, value pinset.Value) error {
 	case err != nil || n.o.Now().After(end):
 		return n.commit(ctx, gone)
 	case ours:
-		return n.commit(ctx, gone, pinset.SetValueOp(stored+name, value.Data))
+		return n.commit(ctx, gone, pinset.SetValueOp(storedPrefix+name, value.Data))
 	}
 	return nil
 }

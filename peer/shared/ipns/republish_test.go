@@ -43,7 +43,7 @@ func serve(t testing.TB, s shared, n *Service, leads func() bool) {
 	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))
 	done := make(chan error, 1)
 	logger := slog.New(slog.DiscardHandler)
-	go func() { done <- leadertask.Serve(ctx, office{s, leads}, logger, n.Republishing()) }()
+	go func() { done <- leadertask.Serve(ctx, office{s, leads}, logger, n.RepublishTask()) }()
 	t.Cleanup(func() {
 		cancel()
 		if err := <-done; err != nil {
@@ -90,13 +90,13 @@ func TestLeaderPublishesAnew(t *testing.T) {
 		return func() bool { return validity(t, s.record(t, name)).After(time.Now().Add(d)) }
 	}
 	leader.Store(1)
-	testkit.Eventually(t, patience, "the first leader gives the record an hour",
+	testkit.Eventually(t, maxWait, "the first leader gives the record an hour",
 		endsAfter(59*time.Minute))
 	if end := validity(t, s.record(t, name)); end.After(time.Now().Add(time.Hour)) {
 		t.Errorf("the record ends at %s: somebody else has renewed it", end)
 	}
 	leader.Store(2)
-	testkit.Eventually(t, patience, "the next leader gives it two", endsAfter(119*time.Minute))
+	testkit.Eventually(t, maxWait, "the next leader gives it two", endsAfter(119*time.Minute))
 	rec := s.record(t, name)
 	ttl, err := rec.TTL()
 	if err != nil || ttl != 7*time.Second || sequence(t, rec) != 4 {
@@ -148,14 +148,14 @@ func TestRecordWithoutKeyEnds(t *testing.T) {
 		}
 		return err == nil
 	}
-	testkit.Eventually(t, patience, "the record is no longer published", func() bool {
-		return !has(published + name.String())
+	testkit.Eventually(t, maxWait, "the record is no longer published", func() bool {
+		return !has(publishedPrefix + name.String())
 	})
-	if !has(stored + name.String()) {
+	if !has(storedPrefix + name.String()) {
 		t.Error("the record is gone before its end")
 	}
-	testkit.Eventually(t, patience, "the record is gone", func() bool {
-		return !has(stored + name.String())
+	testkit.Eventually(t, maxWait, "the record is gone", func() bool {
+		return !has(storedPrefix + name.String())
 	})
 }
 

@@ -26,17 +26,18 @@ import (
 const (
 	// signBatch is the number of records in one commit.
 	signBatch = 128
-	// announcers is the number of restored or delivered records that are sent to the network at once.
-	announcers = 8
+	// announceWorkers is the number of restored or delivered records that are sent to the network at
+	// once.
+	announceWorkers = 8
 
 	keptSequences = "sequence numbers of IPNS records"
 )
 
 // RecordKey returns the key of the value with the cluster's record for a name.
-func RecordKey(name ipns.Name) string { return published + name.String() }
+func RecordKey(name ipns.Name) string { return publishedPrefix + name.String() }
 
-// restoring is one restore.
-type restoring struct {
+// restoreRun is one restore.
+type restoreRun struct {
 	*Service
 	taken  time.Time
 	report func(error)
@@ -51,20 +52,20 @@ func (n *Service) Restoring(ctx context.Context, from restore.Source) (restore.R
 	if err != nil {
 		return restore.Rules{}, err
 	}
-	r := &restoring{Service: n, taken: from.Taken, report: from.Report, before: before,
+	r := &restoreRun{Service: n, taken: from.Taken, report: from.Report, before: before,
 		saved: make(map[ipns.Name][]byte), fresh: make(map[ipns.Name][]byte)}
 	return restore.Rules{Spaces: []string{space.IPNS, space.Record}, Decide: r.decide,
 		Finish: r.finish}, nil
 }
 
 // decide keeps the latest record of a name until finish replaces it.
-func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
-	place, id, _ := strings.Cut(c.Key, "/")
+func (r *restoreRun) decide(ctx context.Context, c *restore.Change) error {
+	prefix, id, _ := strings.Cut(c.Key, "/")
 	name, err := ipns.NameFromString(id)
 	if err != nil || c.IsLate() && r.before[name].Private == nil { // a new name stays as a whole
 		return nil
 	}
-	ofClient, err := r.applied(ctx, stored+id)
+	ofClient, err := r.appliedValue(ctx, storedPrefix+id)
 	if err != nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
 	if newer || !c.Saved.Exists {
 		c.Kept(keptSequences, id)
 	}
-	if place == space.Record {
+	if prefix == space.Record {
 		return nil
 	}
 	r.saved[name] = c.Saved.Data
@@ -93,7 +94,7 @@ func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
 }
 
 // finish signs and announces a record for each restored name whose key the cluster has.
-func (r *restoring) finish(ctx context.Context) error {
+func (r *restoreRun) finish(ctx context.Context) error {
 	if len(r.saved) == 0 {
 		return nil
 	}
@@ -124,8 +125,8 @@ func (r *restoring) finish(ctx context.Context) error {
 }
 
 // republishOp returns the operation that makes the record of a key lead to the restored content.
-func (r *restoring) republishOp(ctx context.Context, key keys.Key) (pinset.Op, error) {
-	now, err := r.applied(ctx, RecordKey(key.Name))
+func (r *restoreRun) republishOp(ctx context.Context, key keys.Key) (pinset.Op, error) {
+	now, err := r.appliedValue(ctx, RecordKey(key.Name))
 	if err != nil {
 		return pinset.Op{}, err
 	}
@@ -147,14 +148,14 @@ func (r *restoring) republishOp(ctx context.Context, key keys.Key) (pinset.Op, e
 // It must also win over the records of a lost cluster, whose numbers are unknown. No name changes
 // once per microsecond, so the saved number rises by the microseconds since the backup. The lost
 // cluster may itself have been restored, so the number is at least the microseconds since 1970.
-func (r *restoring) outrank(key crypto.PrivKey, target string, saved, now []byte) ([]byte, error) {
+func (r *restoreRun) outrank(key crypto.PrivKey, target string, saved, now []byte) ([]byte, error) {
 	to, err := path.NewPath(target)
 	if err != nil {
 		return nil, err
 	}
 	at := r.o.Now()
-	sequence := max(uint64(at.UnixMicro()), plus(sequenceOf(now), 1),
-		plus(sequenceOf(saved), uint64(max(1, at.Sub(r.taken).Microseconds()))))
+	sequence := max(uint64(at.UnixMicro()), addSequence(sequenceOf(now), 1),
+		addSequence(sequenceOf(saved), uint64(max(1, at.Sub(r.taken).Microseconds()))))
 	end, ttl := at.Add(r.lifetime), siteTTL
 	for _, raw := range [][]byte{now, saved} {
 		rec, err := ipns.UnmarshalRecord(raw)
@@ -171,13 +172,13 @@ func (r *restoring) outrank(key crypto.PrivKey, target string, saved, now []byte
 	return sign(key, to, sequence, end, ttl)
 }
 
-// plus adds two sequence numbers. It returns the first one if the sum overflows.
-func plus(a, b uint64) uint64 { return max(a, a+b) }
+// addSequence adds two sequence numbers. It returns the first one if the sum overflows.
+func addSequence(a, b uint64) uint64 { return max(a, a+b) }
 
 // announceAll is Announce for many records. It returns when they are sent.
 func (n *Service) announceAll(records map[ipns.Name][]byte) {
 	var g errgroup.Group
-	g.SetLimit(announcers)
+	g.SetLimit(announceWorkers)
 	for name, raw := range records {
 		g.Go(func() error {
 			if n.ctx.Err() == nil {

@@ -20,7 +20,7 @@ type router struct {
 	public  bool // for visitors, whose new records go only to the network
 }
 
-func (n *Service) readingRouter() *router { return &router{n.o.Node.Routing, n, true} }
+func (n *Service) publicRouter() *router { return &router{n.o.Node.Routing, n, true} }
 
 // nameOf returns the name in a key of a value store.
 func nameOf(key string) (ipns.Name, bool) {
@@ -34,7 +34,7 @@ func nameOf(key string) (ipns.Name, bool) {
 // find returns the cluster's record of a name, see Service.find.
 func (r *router) find(ctx context.Context, name ipns.Name) (rec []byte, ours bool, err error) {
 	if r.public {
-		if ctx, err = r.service.forVisitor(ctx); err != nil {
+		if ctx, err = r.service.leasedContext(ctx); err != nil {
 			return nil, false, err
 		}
 	}
@@ -51,9 +51,9 @@ func (r *router) GetValue(ctx context.Context, key string, o ...routing.Option) 
 	if err != nil || ours {
 		return rec, err
 	}
-	wider, err := r.ProvideManyRouter.GetValue(ctx, key, o...)
-	if rec == nil || err == nil && r.service.supersedes(key, wider, rec) {
-		return wider, err
+	upstream, err := r.ProvideManyRouter.GetValue(ctx, key, o...)
+	if rec == nil || err == nil && r.service.supersedes(key, upstream, rec) {
+		return upstream, err
 	}
 	return rec, nil
 }
@@ -72,19 +72,19 @@ func (r *router) SearchValue(ctx context.Context, key string,
 	if rec == nil {
 		return r.ProvideManyRouter.SearchValue(ctx, key, o...)
 	}
-	var wider <-chan []byte
+	var upstream <-chan []byte
 	if !ours {
-		wider, err = r.ProvideManyRouter.SearchValue(ctx, key, o...)
+		upstream, err = r.ProvideManyRouter.SearchValue(ctx, key, o...)
 	}
 	out := make(chan []byte, 1)
 	out <- rec
-	if wider == nil || err != nil { // no other record is newer
+	if upstream == nil || err != nil { // no other record is newer
 		close(out)
 		return out, nil
 	}
 	go func() {
 		defer close(out)
-		for next := range wider {
+		for next := range upstream {
 			if !r.service.supersedes(key, next, rec) {
 				continue
 			}

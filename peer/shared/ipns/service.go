@@ -40,27 +40,28 @@ type Options struct {
 
 	// Sites is the domain whose subdomains are labels of published names; empty: there is none.
 	Sites string
-	// Follow commits the operations that store a new record, together with the version that it adds to
-	// its name. If nil, they are committed alone.
-	Follow func(ctx context.Context, name ipns.Name, to path.Path, ops []pinset.Op) error
-	// Note receives every cluster error during a request, with the request's context, and returns it.
-	Note func(context.Context, error) error
+	// CommitRecord commits the operations that store a new record, together with the version that it
+	// adds to its name. If nil, they are committed alone.
+	CommitRecord func(ctx context.Context, name ipns.Name, to path.Path, ops []pinset.Op) error
+	// OnError receives every cluster error during a request, with the request's context, and returns
+	// it.
+	OnError func(context.Context, error) error
 }
 
 // Service has the IPNS names of a cluster, on one peer.
 type Service struct {
-	o        Options
-	node     *core.IpfsNode     // see Node
-	wider    namesys.NameSystem // for names of other publishers
-	period   time.Duration      // pause between two publications of a record
-	lifetime time.Duration      // of a republished record
-	decoded  *lru.Cache[string, records.Record[keys.Site]]
+	o         Options
+	node      *core.IpfsNode     // see Node
+	upstream  namesys.NameSystem // for names of other publishers
+	period    time.Duration      // pause between two publications of a record
+	lifetime  time.Duration      // of a republished record
+	siteCache *lru.Cache[string, records.Record[keys.Site]]
 
 	deliveries deliveries
 	links      dnsLinks
 
 	ctx        context.Context // ends with Close
-	end        context.CancelFunc
+	cancel     context.CancelFunc
 	background syncs.Gate
 }
 
@@ -73,12 +74,12 @@ func New(o Options) (*Service, error) {
 	}
 	n := &Service{o: o, node: ipfs.CopyNode(o.Node), period: republisher.DefaultRebroadcastInterval,
 		lifetime: republisher.DefaultRecordLifetime}
-	n.decoded, err = lru.New[string, records.Record[keys.Site]](decodedNames)
+	n.siteCache, err = lru.New[string, records.Record[keys.Site]](siteCacheSize)
 	if err != nil {
 		return nil, err
 	}
 	n.links.running = make(map[string]*dnsLookup)
-	n.links.results, err = lru.New[string, dnsResult](knownDomains)
+	n.links.results, err = lru.New[string, dnsResult](dnsCacheSize)
 	if err != nil {
 		return nil, err
 	}
@@ -88,13 +89,13 @@ func New(o Options) (*Service, error) {
 	}
 	n.node.Routing = &router{ProvideManyRouter: o.Node.Routing, service: n}
 	n.node.Repo = namedRepo{o.Node.Repo, n}
-	wider, err := widerNames(conf, n.node)
+	upstream, err := upstreamNames(conf, n.node)
 	if err != nil {
 		return nil, err
 	}
-	n.wider = wider
-	n.node.Namesys = &system{Service: n, wider: wider}
-	n.ctx, n.end = context.WithCancel(context.Background())
+	n.upstream = upstream
+	n.node.Namesys = &nameSystem{Service: n, upstream: upstream}
+	n.ctx, n.cancel = context.WithCancel(context.Background())
 	return n, nil
 }
 
@@ -112,7 +113,7 @@ func override(d *time.Duration, setting, text string) error {
 
 // Close cancels the running announcements and lookups.
 func (n *Service) Close() error {
-	n.end()
+	n.cancel()
 	n.background.Close()
 	return nil
 }
@@ -125,26 +126,26 @@ func (n *Service) Node() *core.IpfsNode { return n.node }
 // its routing go only to the network.
 func (n *Service) PublicNode() *core.IpfsNode {
 	public := ipfs.CopyNode(n.node)
-	public.Routing = n.readingRouter()
-	public.Namesys = n.Over(n.wider)
+	public.Routing = n.publicRouter()
+	public.Namesys = n.PublicNameSystem(n.upstream)
 	return public
 }
 
-// Over returns a name system for visitors. It resolves the cluster's names under the lease, and
-// without a leader as this peer last knew them. It resolves other names with wider, and DNSLinks
-// as this peer last knew them while DNS fails.
-func (n *Service) Over(wider namesys.NameSystem) namesys.NameSystem {
-	return &system{Service: n, wider: wider, public: true}
+// PublicNameSystem returns a name system for visitors. It resolves the cluster's names under the
+// lease, and without a leader as this peer last knew them. It resolves other names with wider, and
+// DNSLinks as this peer last knew them while DNS fails.
+func (n *Service) PublicNameSystem(upstream namesys.NameSystem) namesys.NameSystem {
+	return &nameSystem{Service: n, upstream: upstream, public: true}
 }
 
 // Uncached returns the node's name system without its cache of other publishers' names.
 func (n *Service) Uncached() (namesys.NameSystem, error) {
-	wider, err := kubonode.Namesys(0, 0)(n.node.Routing, n.node.DNSResolver, n.node.Repo)
-	return &system{Service: n, wider: wider}, err
+	upstream, err := kubonode.Namesys(0, 0)(n.node.Routing, n.node.DNSResolver, n.node.Repo)
+	return &nameSystem{Service: n, upstream: upstream}, err
 }
 
-// widerNames is kubo's name system with its cache, for names of other publishers.
-func widerNames(conf *kuboconfig.Config, node *core.IpfsNode) (namesys.NameSystem, error) {
+// upstreamNames is kubo's name system with its cache, for names of other publishers.
+func upstreamNames(conf *kuboconfig.Config, node *core.IpfsNode) (namesys.NameSystem, error) {
 	cached := kubonode.Namesys(cmp.Or(conf.Ipns.ResolveCacheSize, kubonode.DefaultIpnsCacheSize),
 		conf.Ipns.MaxCacheTTL.WithDefault(kuboconfig.DefaultIpnsMaxCacheTTL))
 	system, err := cached(node.Routing, node.DNSResolver, node.Repo)

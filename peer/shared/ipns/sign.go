@@ -19,13 +19,13 @@ const (
 	// siteTTL is how long others may cache a name that people publish. Peers of the cluster see a
 	// change immediately.
 	siteTTL = time.Minute
-	// announceLimit bounds the time to send a record to the network.
-	announceLimit = time.Minute
+	// announceTimeout bounds the time to send a record to the network.
+	announceTimeout = time.Minute
 )
 
-// Next returns the operation that publishes a path under a key. After the commit, the caller passes
-// the operation's data to Announce.
-func (n *Service) Next(ctx context.Context, key keys.Key, to path.Path) (pinset.Op, error) {
+// PublishOp returns the operation that publishes a path under a key. After the commit, the caller
+// passes the operation's data to Announce.
+func (n *Service) PublishOp(ctx context.Context, key keys.Key, to path.Path) (pinset.Op, error) {
 	last, revision, err := n.latestRecord(ctx, key.Name)
 	if err != nil {
 		return pinset.Op{}, err
@@ -35,7 +35,7 @@ func (n *Service) Next(ctx context.Context, key keys.Key, to path.Path) (pinset.
 		sequence = sequenceOf(last) + 1
 	}
 	raw, err := sign(key.Private, to, sequence, n.o.Now().Add(n.lifetime), siteTTL)
-	return pinset.SetValueOp(published+key.Name.String(), raw).IfRevision(revision), err
+	return pinset.SetValueOp(publishedPrefix+key.Name.String(), raw).IfRevision(revision), err
 }
 
 // Adopt publishes and announces the record of another node, with its sequence number and a new
@@ -47,7 +47,7 @@ func (n *Service) Adopt(ctx context.Context, name ipns.Name, key crypto.PrivKey,
 	if err != nil {
 		return false, err
 	}
-	here, err := n.applied(ctx, published+name.String())
+	here, err := n.appliedValue(ctx, publishedPrefix+name.String())
 	if err != nil {
 		return false, err
 	}
@@ -60,7 +60,7 @@ func (n *Service) Adopt(ctx context.Context, name ipns.Name, key crypto.PrivKey,
 	if dry {
 		return false, nil
 	}
-	if err = n.replace(ctx, published, name, raw); err == nil {
+	if err = n.replace(ctx, publishedPrefix, name, raw); err == nil {
 		n.Announce(name, raw)
 	}
 	return false, err
@@ -105,7 +105,7 @@ func (n *Service) Announce(name ipns.Name, raw []byte) {
 
 // send gives a record to all of the node's routers. They do not report whether it has arrived.
 func (n *Service) send(ctx context.Context, name ipns.Name, raw []byte) {
-	limited, cancel := context.WithTimeout(ctx, announceLimit)
+	limited, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
 	var key crypto.PubKey
 	rec, err := ipns.UnmarshalRecord(raw)

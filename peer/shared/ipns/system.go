@@ -14,18 +14,18 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// system resolves the cluster's names from its records, and publishes them. It resolves other names
-// with wider, one step at a time, because they may lead to a name of the cluster.
-type system struct {
+// nameSystem resolves the cluster's names from its records, and publishes them. It resolves other
+// names with wider, one step at a time, because they may lead to a name of the cluster.
+type nameSystem struct {
 	*Service
-	wider  namesys.NameSystem
-	public bool // for visitors
+	upstream namesys.NameSystem
+	public   bool // for visitors
 }
 
-var _ namesys.NameSystem = (*system)(nil)
+var _ namesys.NameSystem = (*nameSystem)(nil)
 
 // Resolve implements namesys.Resolver.
-func (s *system) Resolve(ctx context.Context, p path.Path,
+func (s *nameSystem) Resolve(ctx context.Context, p path.Path,
 	options ...namesys.ResolveOption) (result namesys.Result, err error) {
 	if !p.Mutable() { // most paths
 		return namesys.Result{Path: p}, nil
@@ -44,7 +44,7 @@ func (s *system) Resolve(ctx context.Context, p path.Path,
 }
 
 // ResolveAsync implements namesys.Resolver.
-func (s *system) ResolveAsync(ctx context.Context, p path.Path,
+func (s *nameSystem) ResolveAsync(ctx context.Context, p path.Path,
 	options ...namesys.ResolveOption) <-chan namesys.AsyncResult {
 	out := make(chan namesys.AsyncResult, 1)
 	go func() {
@@ -61,13 +61,13 @@ func (s *system) ResolveAsync(ctx context.Context, p path.Path,
 
 // resolve sends the results for p, each better than the one before. ttl is the shortest TTL of the
 // steps that led to p, and limits the TTL of the results.
-func (s *system) resolve(ctx context.Context, p path.Path, o namesys.ResolveOptions,
+func (s *nameSystem) resolve(ctx context.Context, p path.Path, o namesys.ResolveOptions,
 	ttl time.Duration, out chan<- namesys.AsyncResult) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // stops a step that is left early
 	if s.public {
 		var err error
-		if ctx, err = s.forVisitor(ctx); err != nil {
+		if ctx, err = s.leasedContext(ctx); err != nil {
 			_ = syncs.Send(ctx, out, namesys.AsyncResult{Err: err})
 			return
 		}
@@ -103,14 +103,14 @@ func shorterTTL(a, b time.Duration) time.Duration {
 
 // step resolves one name. If the result is another name, the error may be
 // namesys.ErrResolveRecursion.
-func (s *system) step(ctx context.Context, p path.Path,
+func (s *nameSystem) step(ctx context.Context, p path.Path,
 	o namesys.ResolveOptions) <-chan namesys.AsyncResult {
-	found, done := s.ours(ctx, p)
+	found, done := s.resolveOwn(ctx, p)
 	if !done && s.public && isDomain(p) {
 		found, done = s.dnsLink(ctx, p)
 	}
 	if !done {
-		return s.wider.ResolveAsync(ctx, p, namesys.ResolveWithDepth(1),
+		return s.upstream.ResolveAsync(ctx, p, namesys.ResolveWithDepth(1),
 			namesys.ResolveWithDhtRecordCount(o.DhtRecordCount),
 			namesys.ResolveWithDhtTimeout(o.DhtTimeout))
 	}
@@ -120,8 +120,9 @@ func (s *system) step(ctx context.Context, p path.Path,
 	return out
 }
 
-// ours resolves a name that the cluster has published.
-func (s *system) ours(ctx context.Context, p path.Path) (result namesys.AsyncResult, ours bool) {
+// resolveOwn resolves a name that the cluster has published.
+func (s *nameSystem) resolveOwn(ctx context.Context,
+	p path.Path) (result namesys.AsyncResult, ours bool) {
 	if !p.Mutable() {
 		return result, false
 	}
@@ -140,7 +141,7 @@ func (s *system) ours(ctx context.Context, p path.Path) (result namesys.AsyncRes
 			return result, true
 		}
 	}
-	shown, preview, err := s.shownAt(ctx, name, p.Segments()[1])
+	shown, preview, err := s.publicSite(ctx, name, p.Segments()[1])
 	switch {
 	case err != nil:
 		result.Err = err

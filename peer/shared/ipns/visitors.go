@@ -12,9 +12,9 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// forVisitor returns a context whose reads of names need no leader. They see every acknowledged
+// leasedContext returns a context whose reads of names need no leader. They see every acknowledged
 // change, unless this peer has lost its leader. After an error the context is ctx.
-func (n *Service) forVisitor(ctx context.Context) (context.Context, error) {
+func (n *Service) leasedContext(ctx context.Context) (context.Context, error) {
 	if consensus.IsStale(ctx) {
 		return ctx, nil
 	}
@@ -28,7 +28,7 @@ func (n *Service) forVisitor(ctx context.Context) (context.Context, error) {
 // OwnRecord returns the valid record that the cluster has published for a name, or nil. It is for
 // visitors, and never asks the network.
 func (n *Service) OwnRecord(ctx context.Context, name ipns.Name) ([]byte, error) {
-	rec, ours, err := n.readingRouter().find(ctx, name)
+	rec, ours, err := n.publicRouter().find(ctx, name)
 	if !ours {
 		return nil, err
 	}
@@ -43,6 +43,6 @@ func (n *Service) IsDirect(ctx context.Context, address string) bool {
 	if err != nil {
 		return false
 	}
-	found, ours := (&system{Service: n}).ours(consensus.WithStale(ctx), p)
+	found, ours := (&nameSystem{Service: n}).resolveOwn(consensus.WithStale(ctx), p)
 	return ours && found.Err == nil && !found.Path.Mutable()
 }

@@ -17,7 +17,7 @@ import (
 // end of the key's ID is appended. A key called self replaces the cluster's own only if that one
 // has never been used to publish and was not itself adopted. A dry run stores nothing.
 func (k *Keys) Adopt(ctx context.Context, name string, private crypto.PrivKey,
-	dry bool) (called string, known bool, err error) {
+	dry bool) (keyName string, known bool, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return "", false, err
 	}
@@ -26,30 +26,30 @@ func (k *Keys) Adopt(ctx context.Context, name string, private crypto.PrivKey,
 		return "", false, err
 	}
 	text := key.Name.String()
-	for _, called := range []string{name, name + "-" + text[len(text)-6:]} {
-		r, err := k.get(ctx, placeOf(called))
+	for _, keyName := range []string{name, name + "-" + text[len(text)-6:]} {
+		r, err := k.get(ctx, pathOf(keyName))
 		switch {
 		case err != nil || r.Value.Name == key.Name:
-			return called, true, err
-		case r.Revision != 0 && (called != selfName || !k.unused(ctx, r.Value.Name)):
+			return keyName, true, err
+		case r.Revision != 0 && (keyName != selfName || !k.unused(ctx, r.Value.Name)):
 			continue
 		case dry:
-			return called, false, nil
+			return keyName, false, nil
 		}
 		r.Value = key
 		if !k.unused(ctx, key.Name) { // it is here under another name, and keeps its owner
-			return called, false, k.commit(ctx, k.places.Set(r))
+			return keyName, false, k.commit(ctx, k.byPath.Set(r))
 		}
-		return called, false, k.commit(ctx, k.places.Set(r), k.own(ctx, key.Name))
+		return keyName, false, k.commit(ctx, k.byPath.Set(r), k.setOwnerOp(ctx, key.Name))
 	}
 	return "", false, keystore.ErrKeyExists
 }
 
 // unused reports whether a key is known to have neither an owner nor a record.
 func (k *Keys) unused(ctx context.Context, name ipns.Name) bool {
-	absent := func(place string) bool {
-		_, err := k.values.Value(ctx, place)
+	absent := func(path string) bool {
+		_, err := k.values.Value(ctx, path)
 		return errors.Is(err, state.ErrNotFound)
 	}
-	return absent(owners+name.Peer().String()) && absent(space.IPNS+"/"+name.String())
+	return absent(ownerPrefix+name.Peer().String()) && absent(space.IPNS+"/"+name.String())
 }

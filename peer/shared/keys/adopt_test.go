@@ -13,9 +13,9 @@ import (
 func TestAdopt(t *testing.T) {
 	k := newKeys(t, lone.Open(t, t.TempDir()))
 	blog, self := put(t, k.open(t), "blog"), testkit.Key(t)
-	if called, known, err := k.Adopt(consensus.AsOperator(t.Context()), "blog", blog,
-		false); called != "blog" || !known {
-		t.Errorf("the same key: got %q, known %t, %v", called, known, err)
+	if keyName, known, err := k.Adopt(consensus.AsOperator(t.Context()), "blog", blog,
+		false); keyName != "blog" || !known {
+		t.Errorf("the same key: got %q, known %t, %v", keyName, known, err)
 	}
 	if _, known, err := k.Adopt(consensus.AsOperator(t.Context()), "dry", testkit.Key(t),
 		true); known || err != nil {
@@ -28,12 +28,12 @@ func TestAdopt(t *testing.T) {
 	}
 	for _, taken := range []string{"blog", "self"} {
 		other := testkit.Key(t)
-		called, known, err := k.Adopt(consensus.AsOperator(t.Context()), taken, other, false)
-		if err != nil || known || !strings.HasPrefix(called, taken+"-") {
-			t.Fatalf("another key called %s: got %q, known %t, %v", taken, called, known, err)
+		keyName, known, err := k.Adopt(consensus.AsOperator(t.Context()), taken, other, false)
+		if err != nil || known || !strings.HasPrefix(keyName, taken+"-") {
+			t.Fatalf("another key called %s: got %q, known %t, %v", taken, keyName, known, err)
 		}
-		if got, err := k.open(t).Get(called); err != nil || !got.Equals(other) {
-			t.Errorf("%s is not the adopted key, %v", called, err)
+		if got, err := k.open(t).Get(keyName); err != nil || !got.Equals(other) {
+			t.Errorf("%s is not the adopted key, %v", keyName, err)
 		}
 	}
 	if got, err := k.open(t).Get("blog"); err != nil || !got.Equals(blog) {

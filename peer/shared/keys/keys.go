@@ -18,21 +18,21 @@ import (
 
 // Key prefixes of the keystore among the replicated values.
 const (
-	names     = space.Key + "/"     // followed by the name of a key
-	selfPlace = space.Self + "/key" // the key called self
+	keyPrefix = space.Key + "/"     // followed by the name of a key
+	selfPath  = space.Self + "/key" // the key called self
 )
 
 // Keys are the keys of the cluster. Any goroutine may use them.
 type Keys struct {
 	values records.State
-	places records.Table[Key]    // by the full key of their value
+	byPath records.Table[Key]    // by the full key of their value
 	owners records.Table[string] // by the ID of a key
-	// seenAt has the places at which keys were read last. ByID checks them before it trusts them.
-	seenAt *lru.Cache[ipns.Name, string]
+	// pathCache has the places at which keys were read last. ByID checks them before it trusts them.
+	pathCache *lru.Cache[ipns.Name, string]
 }
 
-// seenKeys bounds Keys.seenAt.
-const seenKeys = 1024
+// pathCacheSize bounds Keys.pathCache.
+const pathCacheSize = 1024
 
 // New returns the keys stored in values. sealer seals and opens them.
 func New(values records.State, sealer records.Sealer) *Keys {
@@ -45,9 +45,9 @@ func New(values records.State, sealer records.Sealer) *Keys {
 			}
 			return keyOf("", private)
 		}}
-	seenAt, _ := lru.New[ipns.Name, string](seenKeys) // it fails only for a size below 1
+	pathCache, _ := lru.New[ipns.Name, string](pathCacheSize) // it fails only for a size below 1
 	return &Keys{values, records.Table[Key]{State: values, Codec: codec, Sealer: sealer},
-		ownersIn(values), seenAt}
+		ownersIn(values), pathCache}
 }
 
 // Keyring is one request's view of the keystore, and the key called self.
@@ -75,9 +75,9 @@ func (k *Keys) Open(ctx context.Context) (Keyring, error) {
 }
 
 // self returns the self key stored at place. The first call generates it.
-func (k *Keys) self(ctx context.Context, place string) (crypto.PrivKey, error) {
+func (k *Keys) self(ctx context.Context, path string) (crypto.PrivKey, error) {
 	for {
-		r, err := k.get(ctx, place)
+		r, err := k.get(ctx, path)
 		if err != nil || r.Revision != 0 {
 			return r.Value.Private, err
 		}
@@ -85,9 +85,9 @@ func (k *Keys) self(ctx context.Context, place string) (crypto.PrivKey, error) {
 		if err != nil {
 			return nil, err
 		}
-		ops := []pinset.Op{k.places.Set(r)}
-		if place != selfPlace { // the cluster's self belongs to its first publisher
-			ops = append(ops, k.own(ctx, r.Value.Name))
+		ops := []pinset.Op{k.byPath.Set(r)}
+		if path != selfPath { // the cluster's self belongs to its first publisher
+			ops = append(ops, k.setOwnerOp(ctx, r.Value.Name))
 		}
 		err = k.commit(consensus.AsSideEffect(ctx), ops...)
 		if !errors.Is(err, consensus.ErrConflict) { // on a conflict another peer created it
@@ -97,17 +97,17 @@ func (k *Keys) self(ctx context.Context, place string) (crypto.PrivKey, error) {
 }
 
 // get returns the record at place, from this peer's applied state.
-func (k *Keys) get(ctx context.Context, place string) (records.Record[Key], error) {
-	r, err := k.places.Get(consensus.WithStale(ctx), place)
+func (k *Keys) get(ctx context.Context, path string) (records.Record[Key], error) {
+	r, err := k.byPath.Get(consensus.WithStale(ctx), path)
 	if err == nil && r.Revision != 0 {
-		k.seenAt.Add(r.Value.Name, place)
+		k.pathCache.Add(r.Value.Name, path)
 	}
 	return r, err
 }
 
 // create returns the operation that stores a key at place, if that is unused.
-func (k *Keys) create(place string, key Key) pinset.Op {
-	return k.places.Put(place, key).IfRevision(0)
+func (k *Keys) create(path string, key Key) pinset.Op {
+	return k.byPath.Put(path, key).IfRevision(0)
 }
 
 // commit makes all changes or none. It returns the error of the first operation that failed.

@@ -139,15 +139,15 @@ func TestRename(t *testing.T) {
 	a := put(t, keys.open(t), "a")
 	put(t, keys.open(t), "b")
 	// Kubo compares with ==.
-	if err := rename(keys.open(t).Renaming(), "a", "b", false); err != keystore.ErrKeyExists {
+	if err := rename(keys.open(t).ForRename(), "a", "b", false); err != keystore.ErrKeyExists {
 		t.Errorf("over another: %v", err)
 	}
 	wantNames(t, keys.open(t), "a", "b")
-	if err := rename(keys.open(t).Renaming(), "a", "b", true); err != nil {
+	if err := rename(keys.open(t).ForRename(), "a", "b", true); err != nil {
 		t.Errorf("over another by force: %v", err)
 	}
 	wantNames(t, keys.open(t), "b")
-	if err := rename(keys.open(t).Renaming(), "b", "c", true); err != nil {
+	if err := rename(keys.open(t).ForRename(), "b", "c", true); err != nil {
 		t.Errorf("to what is free: %v", err)
 	}
 	wantNames(t, keys.open(t), "c")
@@ -156,15 +156,15 @@ func TestRename(t *testing.T) {
 	}
 }
 
-// dying is a replicated state whose peer dies before a commit.
-type dying struct {
+// dyingState is a replicated state whose peer dies before a commit.
+type dyingState struct {
 	records.State
 	left int // the number of commits before that
 }
 
 var errDead = errors.New("the peer has died")
 
-func (d *dying) Commit(ctx context.Context, o consensus.CommitOptions,
+func (d *dyingState) Commit(ctx context.Context, o consensus.CommitOptions,
 	ops ...pinset.Op) (consensus.Commit, error) {
 	if d.left == 0 {
 		return consensus.Commit{}, errDead
@@ -179,7 +179,7 @@ func TestRenameIsOneStep(t *testing.T) {
 	keys := newKeys(t, values)
 	for commits := 0; ; commits++ {
 		a, b := put(t, keys.open(t), "a"), put(t, keys.open(t), "b")
-		err := rename(newKeys(t, &dying{values, commits}).open(t).Renaming(), "a", "b", true)
+		err := rename(newKeys(t, &dyingState{values, commits}).open(t).ForRename(), "a", "b", true)
 		if err == nil {
 			break
 		}
@@ -198,13 +198,13 @@ func TestRenameIsOneStep(t *testing.T) {
 	wantNames(t, keys.open(t), "b")
 }
 
-// racing is a replicated state that another peer changes before a commit.
-type racing struct {
+// racingState is a replicated state that another peer changes before a commit.
+type racingState struct {
 	records.State
 	first func()
 }
 
-func (r *racing) Commit(ctx context.Context, o consensus.CommitOptions,
+func (r *racingState) Commit(ctx context.Context, o consensus.CommitOptions,
 	ops ...pinset.Op) (consensus.Commit, error) {
 	if first := r.first; first != nil {
 		r.first = nil
@@ -219,8 +219,8 @@ func TestRenameMeetsAnother(t *testing.T) {
 	keys := newKeys(t, values)
 	put(t, keys.open(t), "a")
 	meeting := func(first func()) Keyring {
-		r := &racing{State: values}
-		ring := newKeys(t, r).open(t).Renaming()
+		r := &racingState{State: values}
+		ring := newKeys(t, r).open(t).ForRename()
 		r.first = first
 		return ring
 	}
@@ -261,8 +261,8 @@ func TestKeysHaveOwners(t *testing.T) {
 	for what, err := range map[string]error{
 		"bob removes ann's":    as("user bob").Delete("blog"),
 		"bob removes the site": as("user bob").Delete("site"),
-		"bob renames ann's":    rename(as("user bob").Renaming(), "blog", "mine", false),
-		"bob replaces ann's":   rename(as("user bob").Renaming(), "bob", "blog", true),
+		"bob renames ann's":    rename(as("user bob").ForRename(), "blog", "mine", false),
+		"bob replaces ann's":   rename(as("user bob").ForRename(), "bob", "blog", true),
 		"one without a name": as("").Keystore.(view).with(
 			consensus.Owner{Confined: true}).Delete("blog"),
 	} {
@@ -271,7 +271,7 @@ func TestKeysHaveOwners(t *testing.T) {
 		}
 	}
 	wantNames(t, as(""), "blog", "bob", "site")
-	if err := rename(as("user ann").Renaming(), "blog", "diary", false); err != nil {
+	if err := rename(as("user ann").ForRename(), "blog", "diary", false); err != nil {
 		t.Errorf("ann renames hers: %v", err)
 	}
 	if err := as("").Put("copy", blog); err != nil { // now the cluster owns it
@@ -283,7 +283,7 @@ func TestKeysHaveOwners(t *testing.T) {
 	if err := as("user ann").Delete("diary"); !errors.As(err, new(*NotOwnerError)) {
 		t.Errorf("the key has lost its owner with one of its names: %v", err)
 	}
-	if err := rename(as("").Renaming(), "bob", "site", true); err != nil {
+	if err := rename(as("").ForRename(), "bob", "site", true); err != nil {
 		t.Errorf("an administrator replaces a key: %v", err)
 	}
 	for _, name := range []string{"diary", "site"} {
@@ -291,7 +291,7 @@ func TestKeysHaveOwners(t *testing.T) {
 			t.Errorf("an administrator removes %s: %v", name, err)
 		}
 	}
-	if left, err := keys.values.Values(t.Context(), owners); err != nil || len(left) > 0 {
+	if left, err := keys.values.Values(t.Context(), ownerPrefix); err != nil || len(left) > 0 {
 		t.Errorf("owners of no key: %v, %v", left, err)
 	}
 }

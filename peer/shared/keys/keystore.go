@@ -47,15 +47,15 @@ func (v view) find(name string) (records.Record[Key], error) {
 	if name == "" {
 		return records.Record[Key]{}, errNoName
 	}
-	place, err := v.place(name)
+	path, err := v.path(name)
 	if err != nil {
 		return records.Record[Key]{}, err
 	}
-	r, err := v.keys.get(v.ctx, place)
+	r, err := v.keys.get(v.ctx, path)
 	if err != nil {
 		return r, err
 	}
-	seen, err := v.sees(r)
+	seen, err := v.visible(r)
 	if err == nil && !seen {
 		return records.Record[Key]{ID: r.ID}, keystore.ErrNoSuchKey // kubo compares with ==
 	}
@@ -71,11 +71,11 @@ func (v view) Put(name string, private crypto.PrivKey) error {
 	if err != nil {
 		return err
 	}
-	place, err := v.place(name)
+	path, err := v.path(name)
 	if err != nil {
 		return err
 	}
-	err = v.keys.commit(v.ctx, v.keys.create(place, key), v.keys.own(v.ctx, key.Name))
+	err = v.keys.commit(v.ctx, v.keys.create(path, key), v.keys.setOwnerOp(v.ctx, key.Name))
 	if errors.Is(err, consensus.ErrConflict) {
 		return keystore.ErrKeyExists
 	}
@@ -93,7 +93,7 @@ func (v view) Delete(name string) error {
 		if err != nil {
 			return err
 		}
-		err = v.keys.commit(v.ctx, append(forget, v.keys.places.Delete(r))...)
+		err = v.keys.commit(v.ctx, append(forget, v.keys.byPath.Delete(r))...)
 		// On a conflict another peer has changed it, so try again.
 		if !errors.Is(err, consensus.ErrConflict) && !errors.Is(err, state.ErrNotFound) {
 			return err
@@ -108,19 +108,19 @@ func (v view) release(name string, key Key) (forget []pinset.Op, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if others, err := v.others(name, key); err != nil || others {
+	if others, err := v.hasOtherName(name, key); err != nil || others {
 		return nil, err
 	}
 	return forget, v.keys.checkUnused(v.ctx, key)
 }
 
-// others reports whether the same key has another name.
-func (v view) others(name string, key Key) (bool, error) {
-	called, err := v.List()
+// hasOtherName reports whether the same key has another name.
+func (v view) hasOtherName(name string, key Key) (bool, error) {
+	keyName, err := v.List()
 	if err != nil {
 		return false, err
 	}
-	for _, other := range called {
+	for _, other := range keyName {
 		r, err := v.find(other)
 		if err != nil && !errors.Is(err, keystore.ErrNoSuchKey) {
 			return false, err
@@ -134,18 +134,18 @@ func (v view) others(name string, key Key) (bool, error) {
 
 // List implements keystore.Keystore.
 func (v view) List() ([]string, error) {
-	values, err := v.keys.values.Values(consensus.WithStale(v.ctx), names)
+	values, err := v.keys.values.Values(consensus.WithStale(v.ctx), keyPrefix)
 	if err != nil {
 		return nil, err
 	}
 	who := consensus.OwnerOf(v.ctx)
-	called := make([]string, 0, len(values))
+	keyName := make([]string, 0, len(values))
 	for _, value := range values {
-		stored := strings.TrimPrefix(value.Key, names)
+		stored := strings.TrimPrefix(value.Key, keyPrefix)
 		name := strings.TrimPrefix(stored, prefixOf(who.Name))
 		seen := true
 		if who.Tenant {
-			seen, err = v.seesAt(value.Key)
+			seen, err = v.visibleAt(value.Key)
 			if err != nil {
 				return nil, err
 			}
@@ -153,11 +153,11 @@ func (v view) List() ([]string, error) {
 		switch {
 		case !seen, who.Tenant && name == selfName: // kubo lists self anyway
 		case name == selfName:
-			called = append(called, stored)
+			keyName = append(keyName, stored)
 		default:
-			called = append(called, name)
+			keyName = append(keyName, name)
 		}
 	}
-	slices.Sort(called)
-	return slices.Compact(called), nil
+	slices.Sort(keyName)
+	return slices.Compact(keyName), nil
 }

@@ -29,18 +29,18 @@ func TestByID(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := func(when, called string, lists int) {
+	want := func(when, keyName string, lists int) {
 		t.Helper()
 		state.lists = 0
 		got, err := here.ByID(t.Context(), key.Name)
-		if err != nil || got.Called != called || (got.Private == nil) != (called == "") ||
+		if err != nil || got.KeyName != keyName || (got.Private == nil) != (keyName == "") ||
 			state.lists != lists {
-			t.Errorf("%s: got %q after %d listings, %v", when, got.Called, state.lists, err)
+			t.Errorf("%s: got %q after %d listings, %v", when, got.KeyName, state.lists, err)
 		}
 	}
-	remove := func(called string) {
+	remove := func(keyName string) {
 		t.Helper()
-		if err := elsewhere.Delete(called); err != nil {
+		if err := elsewhere.Delete(keyName); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -15,17 +15,17 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// owners is the prefix of the owners of names. Names of release 0.1 have none.
-const owners = space.NameOwner + "/"
+// ownerPrefix is the prefix of the owners of names. Names of release 0.1 have none.
+const ownerPrefix = space.NameOwner + "/"
 
-// theCluster represents the unnamed account, in stored values.
-const theCluster = "the cluster"
+// operatorOwner represents the unnamed account, in stored values.
+const operatorOwner = "the cluster"
 
 func ownersIn(values records.State) records.Table[string] {
-	return records.Table[string]{State: values, Prefix: owners, Codec: records.Codec[string]{
-		Encode: func(owner string) ([]byte, error) { return []byte(cmp.Or(owner, theCluster)), nil },
+	return records.Table[string]{State: values, Prefix: ownerPrefix, Codec: records.Codec[string]{
+		Encode: func(owner string) ([]byte, error) { return []byte(cmp.Or(owner, operatorOwner)), nil },
 		Decode: func(data []byte) (string, error) {
-			if string(data) == theCluster {
+			if string(data) == operatorOwner {
 				return "", nil
 			}
 			return string(data), nil
@@ -66,7 +66,7 @@ func (k *Keys) MayPublish(ctx context.Context, name ipns.Name,
 		return nil, err
 	}
 	if owner.Revision == 0 && !published {
-		return []pinset.Op{k.own(ctx, name).IfRevision(0)}, nil
+		return []pinset.Op{k.setOwnerOp(ctx, name).IfRevision(0)}, nil
 	}
 	return nil, k.check(ctx, owner.Value)
 }
@@ -94,8 +94,8 @@ func (k *Keys) RequireOwner(owner records.Record[string]) pinset.Op {
 	return k.owners.Require(owner)
 }
 
-// own is SetOwner for the owner of ctx.
-func (k *Keys) own(ctx context.Context, name ipns.Name) pinset.Op {
+// setOwnerOp is SetOwner for the owner of ctx.
+func (k *Keys) setOwnerOp(ctx context.Context, name ipns.Name) pinset.Op {
 	return k.SetOwner(name, consensus.OwnerOf(ctx).Name)
 }
 

@@ -10,18 +10,18 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Renaming returns the keystore for a command that renames a key. Such a command makes three calls:
-// it removes the key with the new name, stores the key under the new name, and removes the old
-// name. The last call commits all three in one step.
-func (r Keyring) Renaming() Keyring {
+// ForRename returns the keystore for a command that renames a key. Such a command makes three
+// calls: it removes the key with the new name, stores the key under the new name, and removes the
+// old name. The last call commits all three in one step.
+func (r Keyring) ForRename() Keyring {
 	if v, ok := r.Keystore.(view); ok {
-		r.Keystore = &renaming{view: v}
+		r.Keystore = &renameView{view: v}
 	}
 	return r
 }
 
-// renaming is a view that delays changes until the old name is removed.
-type renaming struct {
+// renameView is a view that delays changes until the old name is removed.
+type renameView struct {
 	view
 	overwrites string // the name to take from another key, if any
 	to         string // the new name; empty before Put
@@ -29,7 +29,7 @@ type renaming struct {
 
 // Delete implements keystore.Keystore. Before Put it marks the name that the key will take. After
 // Put it commits the rename.
-func (r *renaming) Delete(name string) error {
+func (r *renameView) Delete(name string) error {
 	if r.to == "" {
 		r.overwrites = name
 		return nil
@@ -44,7 +44,7 @@ func (r *renaming) Delete(name string) error {
 }
 
 // Put implements keystore.Keystore.
-func (r *renaming) Put(name string, _ crypto.PrivKey) error {
+func (r *renameView) Put(name string, _ crypto.PrivKey) error {
 	if name == "" {
 		return errNoName
 	}
@@ -60,7 +60,7 @@ func (r *renaming) Put(name string, _ crypto.PrivKey) error {
 }
 
 // rename moves the key called from to its new name.
-func (r *renaming) rename(from string) error {
+func (r *renameView) rename(from string) error {
 	old, err := r.find(from)
 	if err != nil {
 		return err
@@ -83,5 +83,5 @@ func (r *renaming) rename(from string) error {
 		}
 	}
 	next.Value = old.Value
-	return r.keys.commit(r.ctx, append(forget, r.keys.places.Set(next), r.keys.places.Delete(old))...)
+	return r.keys.commit(r.ctx, append(forget, r.keys.byPath.Set(next), r.keys.byPath.Delete(old))...)
 }

@@ -34,10 +34,10 @@ func TestKeysAreSealed(t *testing.T) {
 	for i := range 20 { // enough to compact the log more than once
 		put(t, ring, fmt.Sprint("key ", i))
 	}
-	if err := rename(keys.open(t).Renaming(), "to be renamed", "renamed", false); err != nil {
+	if err := rename(keys.open(t).ForRename(), "to be renamed", "renamed", false); err != nil {
 		t.Fatal(err)
 	}
-	plain := map[string][]byte{"name": []byte(names + "key 2")}
+	plain := map[string][]byte{"name": []byte(keyPrefix + "key 2")}
 	testkit.Eventually(t, 10*time.Second, "there is a snapshot with keys", func() bool {
 		return len(testkit.FilesWith(t, dir+"/snapshots", plain)) > 0
 	})

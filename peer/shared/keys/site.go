@@ -34,8 +34,9 @@ type Site struct {
 	KeepFor  time.Duration `json:"keep_for,omitempty"` // 0: forever
 	Gone     *SiteTakedown `json:"gone,omitempty"`
 	Warnings []SiteWarning `json:"warnings,omitempty"` // about the current version
-	// Back is the end of the latest takedown. Versions that were replaced by then stay offline.
-	Back time.Time `json:"back,omitzero"`
+	// ReinstatedAt is the end of the latest takedown. Versions that were replaced by then stay
+	// offline.
+	ReinstatedAt time.Time `json:"back,omitzero"`
 	// SPA marks a single-page app. Its 200.html or index.html serves the pages that have no file.
 	SPA bool `json:"spa,omitempty"`
 	// Editors may change the content, besides the owner.
@@ -115,8 +116,8 @@ func (s Site) Target() string {
 	return cmp.Or(s.Current().Target(), EmptyFolder)
 }
 
-// Called returns the title, or the label if there is none.
-func (s Site) Called() string { return cmp.Or(s.Title, s.Label) }
+// DisplayName returns the title, or the label if there is none.
+func (s Site) DisplayName() string { return cmp.Or(s.Title, s.Label) }
 
 // Target returns the content path of the version. It is empty for the zero SiteVersion.
 func (v SiteVersion) Target() string {

@@ -24,11 +24,11 @@ func prefixOf(account string) string {
 	return strings.NewReplacer("%", "%25", "/", "%2F").Replace(account) + "/"
 }
 
-// place returns the place of the key with a name, or the place for a new one. Accounts keep their
+// path returns the place of the key with a name, or the place for a new one. Accounts keep their
 // keys when tenants are switched on or off.
-func (v view) place(name string) (string, error) {
+func (v view) path(name string) (string, error) {
 	who := consensus.OwnerOf(v.ctx)
-	own, shared := names+prefixOf(who.Name)+name, names+name
+	own, shared := keyPrefix+prefixOf(who.Name)+name, keyPrefix+name
 	if own == shared {
 		return own, nil
 	}
@@ -38,9 +38,9 @@ func (v view) place(name string) (string, error) {
 // choose returns the first of an account's own place and the shared one that has a key it may see.
 // If neither has, a tenant gets its own, and others the shared one.
 func (v view) choose(own, shared string) (string, error) {
-	for _, place := range []string{own, shared} {
-		if seen, err := v.seesAt(place); err != nil || seen {
-			return place, err
+	for _, path := range []string{own, shared} {
+		if seen, err := v.visibleAt(path); err != nil || seen {
+			return path, err
 		}
 	}
 	if consensus.OwnerOf(v.ctx).Tenant {
@@ -49,16 +49,16 @@ func (v view) choose(own, shared string) (string, error) {
 	return shared, nil
 }
 
-// seesAt reports whether a place has a key that the owner of the request may see.
-func (v view) seesAt(place string) (bool, error) {
-	r, err := v.keys.get(v.ctx, place)
+// visibleAt reports whether a place has a key that the owner of the request may see.
+func (v view) visibleAt(path string) (bool, error) {
+	r, err := v.keys.get(v.ctx, path)
 	if err != nil {
 		return false, err
 	}
-	return v.sees(r)
+	return v.visible(r)
 }
 
-func (v view) sees(r records.Record[Key]) (bool, error) {
+func (v view) visible(r records.Record[Key]) (bool, error) {
 	if r.Revision == 0 {
 		return false, nil
 	}
@@ -74,13 +74,13 @@ func (v view) sees(r records.Record[Key]) (bool, error) {
 func (k *Keys) ownSelf(ctx context.Context) (crypto.PrivKey, error) {
 	who := consensus.OwnerOf(ctx)
 	if !who.Tenant || who.Name == "" {
-		return k.self(ctx, selfPlace)
+		return k.self(ctx, selfPath)
 	}
-	place, err := view{ctx, k}.choose(names+prefixOf(who.Name)+selfName, selfPlace)
+	path, err := view{ctx, k}.choose(keyPrefix+prefixOf(who.Name)+selfName, selfPath)
 	if err != nil {
 		return nil, err
 	}
-	return k.self(ctx, place)
+	return k.self(ctx, path)
 }
 
 // HandOverAll gives the keys of an account to another one, with the names that they publish, and
@@ -90,7 +90,7 @@ func (k *Keys) HandOverAll(ctx context.Context, from string,
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return 0, err
 	}
-	values, err := k.values.Values(ctx, names)
+	values, err := k.values.Values(ctx, keyPrefix)
 	if err != nil {
 		return 0, err
 	}
@@ -98,8 +98,8 @@ func (k *Keys) HandOverAll(ctx context.Context, from string,
 	only := consensus.Owner{Name: from, Confined: true, Tenant: true}
 	giver := view{consensus.WithOwner(ctx, only), k}
 	var given []string
-	for _, value := range append(values, pinset.Value{Key: selfPlace}) {
-		own, err := giver.seesAt(value.Key)
+	for _, value := range append(values, pinset.Value{Key: selfPath}) {
+		own, err := giver.visibleAt(value.Key)
 		if err != nil {
 			return 0, err
 		}
@@ -107,9 +107,9 @@ func (k *Keys) HandOverAll(ctx context.Context, from string,
 			given = append(given, value.Key)
 		}
 	}
-	for _, place := range given {
+	for _, path := range given {
 		done, err := k.values.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-			return view{consensus.WithOwner(ctx, to), k}.take(place, from)
+			return view{consensus.WithOwner(ctx, to), k}.takeOverOps(path, from)
 		}, consensus.CommitOptions{})
 		if err != nil {
 			return moved, err
@@ -123,10 +123,10 @@ func (k *Keys) HandOverAll(ctx context.Context, from string,
 // giver's own moves to the receiver's own, because the receiver would not find it otherwise.
 func (k *Keys) HandOver(ctx context.Context, key Key, from, to string) ([]pinset.Op, error) {
 	stays := []pinset.Op{k.SetOwner(key.Name, to)}
-	if from == "" || from == to || !strings.HasPrefix(key.Called, prefixOf(from)) {
+	if from == "" || from == to || !strings.HasPrefix(key.KeyName, prefixOf(from)) {
 		return stays, nil
 	}
-	now, err := k.ByName(ctx, key.Called)
+	now, err := k.ByName(ctx, key.KeyName)
 	if err != nil {
 		return nil, err
 	}
@@ -134,34 +134,35 @@ func (k *Keys) HandOver(ctx context.Context, key Key, from, to string) ([]pinset
 		return stays, nil
 	}
 	receiver := consensus.Owner{Name: to, Confined: true, Tenant: true}
-	return view{consensus.WithOwner(ctx, receiver), k}.take(placeOf(key.Called), from)
+	return view{consensus.WithOwner(ctx, receiver), k}.takeOverOps(pathOf(key.KeyName), from)
 }
 
-// take returns the operations that make the owner of the view the owner of another account's key.
-func (v view) take(place, from string) ([]pinset.Op, error) {
-	r, err := v.keys.places.Get(v.ctx, place)
+// takeOverOps returns the operations that make the owner of the view the owner of another account's
+// key.
+func (v view) takeOverOps(path, from string) ([]pinset.Op, error) {
+	r, err := v.keys.byPath.Get(v.ctx, path)
 	if err != nil || r.Revision == 0 {
 		return nil, err
 	}
-	ops := []pinset.Op{v.keys.own(v.ctx, r.Value.Name)}
-	if place == selfPlace {
+	ops := []pinset.Op{v.keys.setOwnerOp(v.ctx, r.Value.Name)}
+	if path == selfPath {
 		return ops, nil
 	}
-	name := strings.TrimPrefix(strings.TrimPrefix(place, names), prefixOf(from))
+	name := strings.TrimPrefix(strings.TrimPrefix(path, keyPrefix), prefixOf(from))
 	for n, as := 2, name; ; n++ {
-		next, err := v.place(as)
+		next, err := v.path(as)
 		if err != nil {
 			return nil, err
 		}
-		if next == place {
+		if next == path {
 			return ops, nil
 		}
-		there, err := v.keys.places.Get(v.ctx, next)
+		there, err := v.keys.byPath.Get(v.ctx, next)
 		if err != nil {
 			return nil, err
 		}
-		if there.Revision == 0 && next != names+selfName {
-			return append(ops, v.keys.create(next, r.Value), v.keys.places.Delete(r)), nil
+		if there.Revision == 0 && next != keyPrefix+selfName {
+			return append(ops, v.keys.create(next, r.Value), v.keys.byPath.Delete(r)), nil
 		}
 		as = fmt.Sprintf("%s-%d", name, n)
 	}

@@ -9,7 +9,7 @@ import (
 // A stored bad value may stay or move within its list, but no other bad value may replace it.
 func TestStoredFaultAllowsNoOtherBadValue(t *testing.T) {
 	const good = "https://router.example.org"
-	l := layers{faults: config.CheckIPFSValues}
+	l := layers{validate: config.CheckIPFSValues}
 	for _, c := range []struct {
 		at       Path
 		was, is  any

@@ -173,11 +173,11 @@ func newPeer(t testing.TB, cluster Cluster, dir string,
 	}
 	r.conf.Datastore.Spec = map[string]any{"type": "measure"}
 	local := OpenLocal(LocalOptions{
-		File: filepath.Join(dir, "settings.json"), Public: true, Own: own, Sealer: testSealer(t),
+		File: filepath.Join(dir, "settings.json"), Public: true, Override: own, Sealer: testSealer(t),
 		Write:  func(file string, data []byte) error { return os.WriteFile(file, data, 0o600) },
 		Logger: slog.New(slog.NewTextHandler(&r.log, nil)),
 	})
-	tree, err := local.Arrange(r.conf)
+	tree, err := local.BuildConfig(r.conf)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,18 +12,19 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// perPeer lists the settings that are specific to each peer. Addresses.NoAnnounce is shared,
+// perPeerPaths lists the settings that are specific to each peer. Addresses.NoAnnounce is shared,
 // because the profile server sets it.
-func perPeer() []Path {
+func perPeerPaths() []Path {
 	return []Path{
 		{"Identity"}, {"Datastore", "Spec"}, {"Mounts"}, {"Addresses", "API"}, {"Addresses", "Gateway"},
 		{"Addresses", "Swarm"}, {"Addresses", "Announce"}, {"Addresses", "AppendAnnounce"},
 	}
 }
 
-// private lists the settings that keep a node out of the public network. Settings that only name
-// other nodes, such as Bootstrap, may be changed: the node connects only to nodes that were named.
-func private() []Path {
+// privateNetworkPaths lists the settings that keep a node out of the public network. Settings that
+// only name other nodes, such as Bootstrap, may be changed: the node connects only to nodes that
+// were named.
+func privateNetworkPaths() []Path {
 	return []Path{
 		{"AutoConf"}, {"AutoTLS"}, {"AutoNAT", "ServiceMode"}, {"Discovery", "MDNS", "Enabled"},
 		{"HTTPRetrieval", "Enabled"},
@@ -37,26 +38,26 @@ func private() []Path {
 // layers compute the configuration of a peer's node from its default one.
 type layers struct {
 	public bool // the node joins the public network
-	// own applies the operator's own configuration; may be nil.
-	own    func(*kuboconfig.Config) error
-	faults func(*kuboconfig.Config) []error // may be nil
-	base   Tree                             // the default
+	// override applies the operator's own configuration; may be nil.
+	override func(*kuboconfig.Config) error
+	validate func(*kuboconfig.Config) []error // may be nil
+	base     Tree                             // the default
 }
 
 // locked lists the paths that the API cannot change on this peer.
 func (l layers) locked() []Path {
 	if l.public {
-		return perPeer()
+		return perPeerPaths()
 	}
-	return append(perPeer(), private()...)
+	return append(perPeerPaths(), privateNetworkPaths()...)
 }
 
 // effective returns the configuration of the node: the default, then the replicated settings, the
 // peer's own settings and the operator's own configuration, each overriding the one before. It
 // fails if a node could not start with the result.
-func (l layers) effective(over overlay) (Tree, error) {
-	tree := Apply(l.base, over.changes)
-	tree = Apply(tree, carry(tree, l.base, l.locked()))
+func (l layers) effective(shared overlay) (Tree, error) {
+	tree := Apply(l.base, shared.changes)
+	tree = Apply(tree, copyPaths(tree, l.base, l.locked()))
 	own, err := l.ownChanges(tree)
 	if err != nil {
 		return nil, err
@@ -102,14 +103,14 @@ func (l layers) ownChanges(tree Tree) ([]Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.own == nil {
+	if l.override == nil {
 		return nil, nil
 	}
 	before, err := kuboconfig.ToMap(conf)
 	if err != nil {
 		return nil, err
 	}
-	if err := l.own(conf); err != nil {
+	if err := l.override(conf); err != nil {
 		return nil, err
 	}
 	after, err := kuboconfig.ToMap(conf)
@@ -122,7 +123,7 @@ func (l layers) ownChanges(tree Tree) ([]Change, error) {
 // newFaults returns the faults of next that before does not have. Another bad value of the same
 // setting is a new fault, although its message is the same.
 func (l layers) newFaults(before, next Tree) error {
-	if l.faults == nil {
+	if l.validate == nil {
 		return nil
 	}
 	was, wasErr := kuboconfig.FromMap(before)
@@ -130,8 +131,8 @@ func (l layers) newFaults(before, next Tree) error {
 	if err := errors.Join(wasErr, isErr); err != nil {
 		return err
 	}
-	known := errors.Join(l.faults(was)...)
-	return errors.Join(slices.DeleteFunc(l.faults(is), func(fault error) bool {
+	known := errors.Join(l.validate(was)...)
+	return errors.Join(slices.DeleteFunc(l.validate(is), func(fault error) bool {
 		return errors.Is(known, fault)
 	})...)
 }
@@ -141,18 +142,18 @@ func refusal(err error) error { return httperr.With(http.StatusForbidden, err) }
 
 // refuse returns an error if a change is not allowed. asked is the requested configuration, and
 // next the one that the node would get.
-func (l layers) refuse(changes []Change, asked, next Tree) error {
+func (l layers) refuse(changes []Change, requested, next Tree) error {
 	for _, c := range changes {
-		want, there := lookup(asked, c.Path)
+		want, there := lookup(requested, c.Path)
 		got, has := lookup(next, c.Path)
 		if there == has && reflect.DeepEqual(want, got) {
 			continue
 		}
-		if path, ok := touched(perPeer(), c.Path); ok {
+		if path, ok := affectedPath(perPeerPaths(), c.Path); ok {
 			return refusal(fmt.Errorf("%s is each peer's own and cannot be changed through the API; "+
 				"set it in the configuration of the peers", path))
 		}
-		if path, ok := touched(l.locked(), c.Path); ok {
+		if path, ok := affectedPath(l.locked(), c.Path); ok {
 			return refusal(fmt.Errorf("%s keeps the node out of the public network (public_network is "+
 				"false) and cannot be changed "+
 				"through the API; set it in the configuration of the peers", path))
@@ -163,9 +164,9 @@ func (l layers) refuse(changes []Change, asked, next Tree) error {
 	return nil
 }
 
-// touched returns the listed setting that a change at a path affects. It may be at the path, above
-// or below.
-func touched(list []Path, at Path) (Path, bool) {
+// affectedPath returns the listed setting that a change at a path affects. It may be at the path,
+// above or below.
+func affectedPath(list []Path, at Path) (Path, bool) {
 	for _, path := range list {
 		if at.within(path) {
 			return at, true

@@ -24,38 +24,38 @@ type LocalOptions struct {
 	// Write is atomic: after a power cut the file has the old content or the new.
 	Write  func(file string, data []byte) error
 	Public bool // the node joins the public network
-	// Own applies the operator's own configuration; may be nil.
-	Own func(*kuboconfig.Config) error
-	// Faults lists the values that kubo would fail on or misread; may be nil. A change must not add
+	// Override applies the operator's own configuration; may be nil.
+	Override func(*kuboconfig.Config) error
+	// Validate lists the values that kubo would fail on or misread; may be nil. A change must not add
 	// one. Those that the cluster has stored already stay until somebody changes them.
-	Faults func(*kuboconfig.Config) []error
-	Sealer records.Sealer
-	Logger *slog.Logger
+	Validate func(*kuboconfig.Config) []error
+	Sealer   records.Sealer
+	Logger   *slog.Logger
 }
 
 // Local is the part of the settings that needs no other peer: the peer's own layers, and the
 // replicated settings of its last run. The node starts with them, before the cluster is reachable.
 type Local struct {
-	o      LocalOptions
-	layers layers
-	over   overlay // the current one
-	tree   Tree    // the node's configuration
+	o       LocalOptions
+	layers  layers
+	overlay overlay // the current one
+	tree    Tree    // the node's configuration
 }
 
-// stored is the content of the file.
-type stored struct {
+// savedSettings is the content of the file.
+type savedSettings struct {
 	Values []pinset.Value `json:"Values"`
 }
 
 // OpenLocal reads the settings of the peer's last run. Without the file the peer gets them from the
 // cluster.
 func OpenLocal(o LocalOptions) *Local {
-	l := &Local{o: o, layers: layers{public: o.Public, own: o.Own, faults: o.Faults}}
+	l := &Local{o: o, layers: layers{public: o.Public, override: o.Override, validate: o.Validate}}
 	raw, err := os.ReadFile(o.File)
 	if errors.Is(err, fs.ErrNotExist) {
 		return l
 	}
-	var content stored
+	var content savedSettings
 	if err == nil {
 		err = json.Unmarshal(raw, &content)
 	}
@@ -64,23 +64,23 @@ func OpenLocal(o LocalOptions) *Local {
 			"file", o.File, "error", err)
 		return l
 	}
-	l.over = l.read(content.Values)
+	l.overlay = l.read(content.Values)
 	return l
 }
 
 // read decodes the cluster's values. It logs and skips unreadable ones, so that the peer can start.
 func (l *Local) read(values []pinset.Value) overlay {
-	over, err := open(values, l.o.Sealer)
+	shared, err := decodeOverlay(values, l.o.Sealer)
 	if err != nil {
 		l.o.Logger.Error("ignoring unreadable settings made through the API", "error", err)
 	}
-	return over
+	return shared
 }
 
-// Arrange returns the configuration with which a node starts, made from its default one. It drops
-// the replicated settings if they conflict with the operator's own configuration, which may be new.
-// It is called once, before the peer uses its settings.
-func (l *Local) Arrange(base *kuboconfig.Config) (map[string]any, error) {
+// BuildConfig returns the configuration with which a node starts, made from its default one. It
+// drops the replicated settings if they conflict with the operator's own configuration, which may
+// be new. It is called once, before the peer uses its settings.
+func (l *Local) BuildConfig(base *kuboconfig.Config) (map[string]any, error) {
 	var err error
 	l.layers.base, err = kuboconfig.ToMap(base)
 	if err != nil {
@@ -90,7 +90,7 @@ func (l *Local) Arrange(base *kuboconfig.Config) (map[string]any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("apply the ipfs settings: %w", err)
 	}
-	l.tree, err = l.layers.effective(l.over)
+	l.tree, err = l.layers.effective(l.overlay)
 	if err != nil {
 		l.o.Logger.Error(msgConflict, "error", err)
 		l.tree = plain
@@ -100,7 +100,7 @@ func (l *Local) Arrange(base *kuboconfig.Config) (map[string]any, error) {
 
 // save stores the new current settings.
 func (l *Local) save(values []pinset.Value) error {
-	raw, err := json.Marshal(stored{values})
+	raw, err := json.Marshal(savedSettings{values})
 	if err != nil {
 		return fmt.Errorf("encode the current settings: %w", err)
 	}

@@ -27,25 +27,26 @@ func table(sealer records.Sealer) records.Table[record] {
 	return records.Table[record]{Prefix: prefix, Codec: records.JSON[record](0), Sealer: sealer}
 }
 
-// open decodes the values of the cluster. It skips unreadable ones and names them in the error.
-func open(values []pinset.Value, sealer records.Sealer) (over overlay, err error) {
+// decodeOverlay decodes the values of the cluster. It skips unreadable ones and names them in the
+// error.
+func decodeOverlay(values []pinset.Value, sealer records.Sealer) (shared overlay, err error) {
 	for _, v := range values {
 		if v.Key == versionKey {
-			over.revision = v.Revision
+			shared.revision = v.Revision
 			continue
 		}
-		c, fault := openChange(v, sealer)
+		c, fault := decodeChange(v, sealer)
 		if fault != nil {
 			err = errors.Join(err, fault)
 			continue
 		}
-		over.changes = append(over.changes, c)
+		shared.changes = append(shared.changes, c)
 	}
-	sortChanges(over.changes)
-	return over, err
+	sortChanges(shared.changes)
+	return shared, err
 }
 
-func openChange(v pinset.Value, sealer records.Sealer) (c Change, err error) {
+func decodeChange(v pinset.Value, sealer records.Sealer) (c Change, err error) {
 	c.Path, err = parseKey(v.Key)
 	if err != nil {
 		return c, err

@@ -42,10 +42,10 @@ var dummyIdentity = sync.OnceValues(func() (id, key string) {
 	return self.String(), base64.StdEncoding.EncodeToString(raw)
 })
 
-// try calls run with the directory of an IPFS repository that contains only a configuration, and
-// returns the configuration afterwards. The repository is private to this call and is removed at
-// its end.
-func try(dir string, before Tree, run func(repo string)) (after Tree, err error) {
+// runInScratchRepo calls run with the directory of an IPFS repository that contains only a
+// configuration, and returns the configuration afterwards. The repository is private to this call
+// and is removed at its end.
+func runInScratchRepo(dir string, before Tree, run func(repo string)) (after Tree, err error) {
 	if err := os.RemoveAll(dir); err != nil { // left over from a process that was killed
 		return nil, fmt.Errorf("clear scratch repository: %w", err)
 	}
@@ -66,7 +66,7 @@ func try(dir string, before Tree, run func(repo string)) (after Tree, err error)
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 	run(dir)
-	after, err = result(r, file)
+	after, err = readRepoConfig(r, file)
 	if err != nil {
 		return nil, err
 	}
@@ -76,12 +76,12 @@ func try(dir string, before Tree, run func(repo string)) (after Tree, err error)
 			kept = append(kept, c.Path)
 		}
 	}
-	return Apply(after, carry(after, before, kept)), nil
+	return Apply(after, copyPaths(after, before, kept)), nil
 }
 
-// result reads a repository's configuration. It uses the configuration in memory, because kubo
-// leaves removed settings in the file, where they would come back with the next start.
-func result(r repo.Repo, file string) (Tree, error) {
+// readRepoConfig reads a repository's configuration. It uses the configuration in memory, because
+// kubo leaves removed settings in the file, where they would come back with the next start.
+func readRepoConfig(r repo.Repo, file string) (Tree, error) {
 	var tree Tree
 	if err := serialize.ReadConfigFile(file, &tree); err != nil {
 		return nil, fmt.Errorf("read configuration of scratch repository: %w", err)

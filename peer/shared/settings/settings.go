@@ -43,7 +43,7 @@ type Settings struct {
 // New returns the settings of a peer whose node has started with the result of Local.Arrange.
 func New(o Options) *Settings {
 	s := &Settings{o: o, local: o.Local, lock: semaphore.NewWeighted(1)}
-	s.revision.Store(o.Local.over.revision)
+	s.revision.Store(o.Local.overlay.revision)
 	return s
 }
 
@@ -82,11 +82,11 @@ func (s *Settings) refresh(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read settings: %w", err)
 	}
-	over := s.local.read(values)
-	if over.revision == s.local.over.revision {
+	shared := s.local.read(values)
+	if shared.revision == s.local.overlay.revision {
 		return nil
 	}
-	tree, err := s.local.layers.effective(over)
+	tree, err := s.local.layers.effective(shared)
 	if err != nil {
 		s.local.o.Logger.Error(msgConflict, "error", err)
 		tree = s.local.tree
@@ -97,9 +97,9 @@ func (s *Settings) refresh(ctx context.Context) error {
 	if err := s.o.Write(tree); err != nil {
 		return fmt.Errorf("apply settings: %w", err)
 	}
-	s.local.over = over
+	s.local.overlay = shared
 	s.local.tree = tree
-	s.revision.Store(over.revision)
+	s.revision.Store(shared.revision)
 	return nil
 }
 
@@ -155,7 +155,7 @@ func (s *Settings) attempt(ctx context.Context,
 	}
 	before := s.local.tree
 	done := false
-	after, err := try(s.o.Scratch, before, func(repo string) { done = run(repo) })
+	after, err := runInScratchRepo(s.o.Scratch, before, func(repo string) { done = run(repo) })
 	if err != nil || !done {
 		return false, err
 	}
@@ -166,8 +166,8 @@ func (s *Settings) attempt(ctx context.Context,
 	if err := checkNesting(changes); err != nil {
 		return false, refusal(err)
 	}
-	over := s.local.over
-	next, err := s.local.layers.effective(over.with(changes))
+	shared := s.local.overlay
+	next, err := s.local.layers.effective(shared.with(changes))
 	if err != nil {
 		return false, refusal(fmt.Errorf("no node could start with this: %w", err))
 	}
@@ -177,7 +177,7 @@ func (s *Settings) attempt(ctx context.Context,
 	if err := s.local.layers.newFaults(before, next); err != nil {
 		return false, refusal(err)
 	}
-	if err := s.commit(ctx, over, changes); err != nil {
+	if err := s.commit(ctx, shared, changes); err != nil {
 		return false, err
 	}
 	if err := s.refresh(consensus.WithStale(ctx)); err != nil { // the commit is applied here
@@ -186,8 +186,8 @@ func (s *Settings) attempt(ctx context.Context,
 	return true, nil
 }
 
-func (s *Settings) commit(ctx context.Context, over overlay, changes []Change) error {
-	ops, err := over.ops(changes, s.local.o.Sealer)
+func (s *Settings) commit(ctx context.Context, shared overlay, changes []Change) error {
+	ops, err := shared.ops(changes, s.local.o.Sealer)
 	if err != nil {
 		return err
 	}

@@ -149,20 +149,20 @@ func TestRefusedChangesChangeNothing(t *testing.T) {
 		}
 		return nil
 	}
-	const perPeer, ours, fatal = "is each peer's own", "own configuration",
+	const perPeerPaths, ours, fatal = "is each peer's own", "own configuration",
 		"no node could start with this"
 	for _, tt := range []struct {
 		key   string
 		value any
 		want  string
 	}{
-		{"Identity.PeerID", "x", "Identity.PeerID " + perPeer},
-		{"Addresses.Swarm", []any{"/ip4/127.0.0.1/tcp/1"}, "Addresses.Swarm " + perPeer},
-		{"Addresses", Tree{}, "Addresses.API " + perPeer},
-		{"Datastore.Spec.path", "elsewhere", "Datastore.Spec.path " + perPeer},
-		{"Datastore.Spec", nil, "Datastore.Spec " + perPeer},
-		{"Datastore", nil, "Datastore.Spec " + perPeer},
-		{"Mounts.IPFS", "/mnt", "Mounts.IPFS " + perPeer},
+		{"Identity.PeerID", "x", "Identity.PeerID " + perPeerPaths},
+		{"Addresses.Swarm", []any{"/ip4/127.0.0.1/tcp/1"}, "Addresses.Swarm " + perPeerPaths},
+		{"Addresses", Tree{}, "Addresses.API " + perPeerPaths},
+		{"Datastore.Spec.path", "elsewhere", "Datastore.Spec.path " + perPeerPaths},
+		{"Datastore.Spec", nil, "Datastore.Spec " + perPeerPaths},
+		{"Datastore", nil, "Datastore.Spec " + perPeerPaths},
+		{"Mounts.IPFS", "/mnt", "Mounts.IPFS " + perPeerPaths},
 		{"Pubsub.SeenMessagesStrategy", "last-seen",
 			"Pubsub.SeenMessagesStrategy is set by this peer's " + ours},
 		{"Pubsub", Tree{"Router": "floodsub"},
@@ -197,14 +197,15 @@ func TestRefusedChangesChangeNothing(t *testing.T) {
 func TestPrivateNodeStaysPrivate(t *testing.T) {
 	base := Tree{"Routing": Tree{"Type": "dht", "Methods": nil}, "Bootstrap": []any{}}
 	l := layers{base: base}
-	asked := Apply(base, []Change{{Path: Path{"Routing", "Type"}, Value: "auto"},
+	requested := Apply(base, []Change{{Path: Path{"Routing", "Type"}, Value: "auto"},
 		{Path: Path{"Bootstrap"}, Value: []any{"x"}}})
 	for public, want := range map[bool]string{true: "<nil>", false: "Routing.Type keeps the node " +
 		"out of the public network"} {
 		l.public = public
-		next := Apply(base, Diff(base, asked))
-		next = Apply(next, carry(next, l.base, l.locked()))
-		if err := l.refuse(Diff(base, asked), asked, next); !strings.HasPrefix(fmt.Sprint(err), want) {
+		next := Apply(base, Diff(base, requested))
+		next = Apply(next, copyPaths(next, l.base, l.locked()))
+		if err := l.refuse(Diff(base, requested), requested, next); !strings.HasPrefix(fmt.Sprint(err),
+			want) {
 			t.Errorf("public %v: %v", public, err)
 		}
 	}
@@ -308,8 +309,8 @@ func TestSettingSealedWithAnotherSecretIsLeftOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	over := overlay{revision: cluster.index}
-	ops, err := over.ops([]Change{{Path: Path{"Pubsub", "DisableSigning"}, Value: true}}, other)
+	shared := overlay{revision: cluster.index}
+	ops, err := shared.ops([]Change{{Path: Path{"Pubsub", "DisableSigning"}, Value: true}}, other)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -366,7 +367,7 @@ func TestDamagedFileKeepsNoPeerFromItsWork(t *testing.T) {
 func TestStoredFaultBlocksNoOtherSetting(t *testing.T) {
 	cluster := newFakeCluster()
 	earlier, a := newPeer(t, cluster, t.TempDir(), nil), newPeer(t, cluster, t.TempDir(), nil)
-	a.local.layers.faults = config.CheckIPFSValues
+	a.local.layers.validate = config.CheckIPFSValues
 	if err := earlier.set("Datastore.StorageMax", "10 gigabytes"); err != nil {
 		t.Fatal(err)
 	}

@@ -64,7 +64,7 @@ func Apply(tree Tree, changes []Change) Tree {
 			delete(at, c.Path[last])
 			continue
 		}
-		at[c.Path[last]] = copied(c.Value)
+		at[c.Path[last]] = cloneValue(c.Value)
 	}
 	return tree
 }
@@ -72,13 +72,13 @@ func Apply(tree Tree, changes []Change) Tree {
 func clone(tree Tree) Tree {
 	copies := make(Tree, len(tree))
 	for name, value := range tree {
-		copies[name] = copied(value)
+		copies[name] = cloneValue(value)
 	}
 	return copies
 }
 
-// copied returns a copy of a value that is safe to modify. Lists are shared: they never change.
-func copied(value any) any {
+// cloneValue returns a copy of a value that is safe to modify. Lists are shared: they never change.
+func cloneValue(value any) any {
 	if below, ok := value.(Tree); ok {
 		return clone(below)
 	}
@@ -98,9 +98,9 @@ func lookup(tree Tree, path Path) (value any, ok bool) {
 	return value, true
 }
 
-// carry lists the changes that give a tree the values of from at some paths. No path is above
+// copyPaths lists the changes that give a tree the values of from at some paths. No path is above
 // another.
-func carry(tree, from Tree, paths []Path) (changes []Change) {
+func copyPaths(tree, from Tree, paths []Path) (changes []Change) {
 	for _, path := range paths {
 		value, ok := lookup(from, path)
 		if ok {

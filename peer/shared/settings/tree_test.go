@@ -96,19 +96,19 @@ func TestOverlayMakesWhatItsChangesMade(t *testing.T) {
 		base := randomTree(r, 3)
 		tree, cluster := base, newFakeCluster()
 		for step := range 8 {
-			over, err := open(cluster.list(), sealer)
+			shared, err := decodeOverlay(cluster.list(), sealer)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := Apply(base, over.changes); !reflect.DeepEqual(got, tree) {
+			if got := Apply(base, shared.changes); !reflect.DeepEqual(got, tree) {
 				t.Fatalf("seed %d, after %d changes: %s, want %s", seed, step, text(t, got), text(t, tree))
 			}
 			next := mutate(r, tree)
 			changes := Diff(tree, next)
-			if got := Apply(base, over.with(changes).changes); !reflect.DeepEqual(got, next) {
+			if got := Apply(base, shared.with(changes).changes); !reflect.DeepEqual(got, next) {
 				t.Fatalf("seed %d, change %d: %s, want %s", seed, step, text(t, got), text(t, next))
 			}
-			ops, err := over.ops(changes, sealer)
+			ops, err := shared.ops(changes, sealer)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -31,11 +31,11 @@ func FuzzValue(f *testing.F) {
 		if _, err := sealer.Open(key+"x", sealed); !errors.Is(err, seal.ErrSealed) {
 			t.Errorf("what was sealed for %q is opened for another place: %v", key, err)
 		}
-		over, err := open([]pinset.Value{{Key: key, Data: sealed}}, sealer)
-		if err != nil || len(over.changes) == 0 {
+		shared, err := decodeOverlay([]pinset.Value{{Key: key, Data: sealed}}, sealer)
+		if err != nil || len(shared.changes) == 0 {
 			return
 		}
-		c := over.changes[0]
+		c := shared.changes[0]
 		if again, err := parseKey(c.Path.key()); err != nil || !slices.Equal(again, c.Path) {
 			t.Errorf("%q became %q, %v", c.Path, again, err)
 		}

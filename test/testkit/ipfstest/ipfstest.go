@@ -27,7 +27,7 @@ func Open(t testing.TB, dir string, configure ...func(*kuboconfig.Config) error)
 	t.Helper()
 	node, err := ipfs.Open(context.Background(), ipfs.Options{
 		Dir: dir, CloseTimeout: 10 * time.Second,
-		Arrange: func(conf *kuboconfig.Config) (map[string]any, error) {
+		BuildConfig: func(conf *kuboconfig.Config) (map[string]any, error) {
 			conf.Addresses.Swarm = []string{"/ip4/127.0.0.1/tcp/0"}
 			for _, f := range configure {
 				if err := f(conf); err != nil {
@@ -51,7 +51,7 @@ func Open(t testing.TB, dir string, configure ...func(*kuboconfig.Config) error)
 // Check does the first check of a new node's blocks, which its keeper does after some seconds.
 func Check(t testing.TB, node *core.IpfsNode, pins *ipfs.LocalPins) {
 	t.Helper()
-	keeper := ipfs.NewKeeper(node, pins, slog.New(slog.DiscardHandler))
+	keeper := ipfs.NewMaintainer(node, pins, slog.New(slog.DiscardHandler))
 	if err := keeper.CheckPins(t.Context(), func(context.Context) error { return nil }); err != nil {
 		t.Fatalf("check the blocks: %v", err)
 	}
@@ -60,7 +60,7 @@ func Check(t testing.TB, node *core.IpfsNode, pins *ipfs.LocalPins) {
 // Collect collects the garbage of a node.
 func Collect(t testing.TB, node *core.IpfsNode, pins *ipfs.LocalPins) {
 	t.Helper()
-	keeper := ipfs.NewKeeper(node, pins, slog.New(slog.DiscardHandler))
+	keeper := ipfs.NewMaintainer(node, pins, slog.New(slog.DiscardHandler))
 	if err := keeper.Collect(t.Context(), func(cid.Cid, int) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
