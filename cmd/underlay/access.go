@@ -140,8 +140,8 @@ func oidcOptions(conf config.OIDC) (o accounts.OIDC, err error) {
 	return o, nil
 }
 
-func accessTerms(conf config.Config, t tokens) accounts.Terms {
-	return accounts.Terms{
+func accessTerms(conf config.Config, t tokens) accounts.Settings {
+	return accounts.Settings{
 		AdminToken: string(t.admin), MetricsToken: string(t.metrics),
 		Hosts: conf.API.Hosts, Tenants: conf.Access.Tenants,
 		Open: len(conf.ExposedListeners()) == 0 || conf.API.TrustNetwork || conf.API.TLSClientCA != "",

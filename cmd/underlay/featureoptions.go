@@ -38,7 +38,7 @@ func (d *daemon) accountsOptions() (accounts.Options, error) {
 		return accounts.Options{}, cli.UsageError{Err: err}
 	}
 	return accounts.Options{
-		Terms: accessTerms(conf, d.tokens), Kubo: d.node.API.Authorizations, OIDC: provider,
+		Settings: accessTerms(conf, d.tokens), Kubo: d.node.API.Authorizations, OIDC: provider,
 		S3: accounts.S3{Region: cmp.Or(conf.S3.Region, s3.DefaultRegion), DefaultKind: conf.S3.Buckets,
 			Endpoint: cmp.Or(conf.S3.PublicURL.Bare(), listenerURL(apiScheme(conf), conf.S3.Listen))},
 		State: d.state, Logger: d.log(logging.Access),

@@ -39,7 +39,7 @@ const matrixAdmin = "the admin token of the matrix test"
 func newMatrix(t *testing.T, routes []access.Route) *matrix {
 	t.Helper()
 	guard := accountstest.NewGuard(t, proxytest.NewNetwork().Join(t, "one"),
-		accounts.Options{Terms: accounts.Terms{AdminToken: matrixAdmin}})
+		accounts.Options{Settings: accounts.Settings{AdminToken: matrixAdmin}})
 	if err := guard.UseRoutes(routes); err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +197,7 @@ func TestAccessMatrix(t *testing.T) {
 	}
 	var page strings.Builder
 	apart := newMatrix(t, d.routes())
-	apart.guard.Use(accounts.Terms{AdminToken: matrixAdmin, Tenants: true})
+	apart.guard.Use(accounts.Settings{AdminToken: matrixAdmin, Tenants: true})
 	_, tenant := apart.make(`"pin", "add"`, "")
 	page.WriteString(thingsTable() + "\n## Routes and commands\n\n" +
 		"| request | read | pin | add | pin, add | admin | tenant | acts on | the peer also |\n" +

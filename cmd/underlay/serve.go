@@ -146,7 +146,7 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 	d.meter.WatchCertificates(d.expiry.all, d.expiry.uncertified)
 	d.meter.WatchBuckets(func() ([]string, error) { return d.s3.Buckets().Faulty(ctx) })
 	d.meter.WatchPurges(d.purgeVitals)
-	d.meter.WatchBackups(func() *api.BackupVitals { return d.backups.Vitals(ctx) }, d.peer.Now)
+	d.meter.WatchBackups(func() *api.BackupVitals { return d.backups.Health(ctx) }, d.peer.Now)
 }
 
 // duties lists everything that only the leader does for the cluster, apart from the membership

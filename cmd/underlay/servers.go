@@ -113,7 +113,7 @@ func (d *daemon) s3Listener(next *http.Handler) http.Handler {
 		return d.ready()
 	}, admitting)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s3.ConcealKey(r, d.conf.S3.Domain)
+		s3.RedactKey(r, d.conf.S3.Domain)
 		if path := s3.HealthCheck(r, d.conf.S3.Domain); path != "" {
 			check := r.Clone(r.Context())
 			check.URL.Path = path

@@ -77,7 +77,7 @@ func serveSignInWith(t *testing.T, conf config.OIDC, issuer string, logger *slog
 		t.Fatal(err)
 	}
 	guard := accountstest.NewGuard(t, proxytest.NewNetwork().Join(t, "one"),
-		accounts.Options{Terms: accounts.Terms{AdminToken: matrixAdmin}, OIDC: provider})
+		accounts.Options{Settings: accounts.Settings{AdminToken: matrixAdmin}, OIDC: provider})
 	pages := console.New(console.Sources{Options: console.Options{Sessions: guard,
 		Logger:   logger,
 		Overview: func(context.Context) (api.Overview, error) { return api.Overview{}, nil }}})

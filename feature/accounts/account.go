@@ -18,17 +18,18 @@ import (
 // accountKeys is the key prefix of account records. The account's ID follows the prefix.
 const accountKeys = prefix + "account/"
 
-// newAccount is the prefix of random account IDs, which an account gets if a request creates it by
-// name. Other accounts have the ID of their first credential, such as "token ID" or "user NAME".
-const newAccount = "account "
+// randomAccountPrefix is the prefix of random account IDs, which an account gets if a request
+// creates it by name. Other accounts have the ID of their first credential, such as "token ID" or
+// "user NAME".
+const randomAccountPrefix = "account "
 
 // account owns pins, names and keys. Credentials act for it, and it outlives them. Its exported
 // fields are stored.
 type account struct {
 	Name string `json:"name"` // display name
 	// Issuer is the OpenID Connect provider of a person. Records of releases before 0.4 have none.
-	Issuer string `json:"issuer,omitempty"`
-	Tenure string `json:"tenure,omitempty"` // see TenureOf
+	Issuer      string `json:"issuer,omitempty"`
+	Incarnation string `json:"tenure,omitempty"` // see IncarnationOf
 	limits
 	id       string // the owner in claims on pins; [consensus.ByCluster] for the operator
 	revision uint64 // the revision at which the quota was stored
@@ -67,10 +68,10 @@ func (b *snapshot) accountNamed(name string) (*account, error) {
 	if a, err := b.knownAccount(name); a != nil || err != nil {
 		return a, err
 	}
-	if err := checkName(name, tokenNames); err != nil {
+	if err := checkName(name, tokenNameChars); err != nil {
 		return nil, err
 	}
-	return &account{Name: name, id: newAccount + randomHex(idBytes)}, nil
+	return &account{Name: name, id: randomAccountPrefix + randomHex(idBytes)}, nil
 }
 
 // knownAccount returns the account with a name or ID, or nil. It also accepts any ID of the form
@@ -123,7 +124,7 @@ func (e *edit) store(c *credential, w api.GrantRequest, now time.Time) error {
 	next := *old
 	next.Issuer = cmp.Or(next.Issuer, c.issuer)
 	if isNewUser := strings.HasPrefix(c.key, userKeys) && c.Account == ""; isNewUser && w.For == "" {
-		next.Tenure = randomHex(idBytes)
+		next.Incarnation = randomHex(idBytes)
 	}
 	if err := next.limits.apply(w.MaxPins, w.MaxBytes); err != nil {
 		return err
@@ -178,12 +179,12 @@ func (e *edit) sweep(now time.Time) {
 			return a.revision > 0 && !inUse[a.id] && a.Issuer == ""
 		})
 		slices.SortFunc(left, func(x, y *account) int { return cmp.Compare(x.revision, y.revision) })
-		for _, a := range left[:min(len(left), excess, sweptAtOnce)] {
+		for _, a := range left[:min(len(left), excess, sweepBatch)] {
 			e.delete(accountKeys + a.id)
 		}
 	}
 	for _, c := range e.byKey {
-		if len(e.ops) < sweptAtOnce && c.expired(now.Add(-expiredRetention)) {
+		if len(e.ops) < sweepBatch && c.expired(now.Add(-expiredRetention)) {
 			e.remove(c)
 		}
 	}

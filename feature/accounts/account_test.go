@@ -73,7 +73,7 @@ func TestEqualNamesAreNotOneAccount(t *testing.T) {
 	}
 	made := r.grant("tokens", `{"name": "x", "for": "website", "scopes": ["pin"]}`)
 	if again := r.grant("tokens", `{"name": "y", "for": "website", "scopes": ["pin"]}`); !strings.
-		HasPrefix(made.Account, newAccount) || made.Account != again.Account {
+		HasPrefix(made.Account, randomAccountPrefix) || made.Account != again.Account {
 		t.Errorf("a new account: %s, then %s", made.Account, again.Account)
 	}
 	operator := r.grant("tokens", `{"name": "ops", "for": "cluster", "scopes": ["pin"]}`)

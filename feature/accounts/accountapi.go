@@ -14,8 +14,8 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 )
 
-// existing returns the account with a name or ID, or a refusal.
-func (b *snapshot) existing(name string) (*account, error) {
+// requireAccount returns the account with a name or ID, or a refusal.
+func (b *snapshot) requireAccount(name string) (*account, error) {
 	a, err := b.knownAccount(name)
 	if a == nil && err == nil {
 		return nil, noAccount(name)
@@ -28,9 +28,9 @@ func noAccount(name string) error {
 		name)
 }
 
-// actors returns, for each account, a synthetic credential with the combined scopes of its valid
-// credentials, and the names of those credentials.
-func (b *snapshot) actors(now time.Time) (map[string]*credential, map[string][]string) {
+// mergedCredentials returns, for each account, a synthetic credential with the combined scopes of
+// its valid credentials, and the names of those credentials.
+func (b *snapshot) mergedCredentials(now time.Time) (map[string]*credential, map[string][]string) {
 	actors, names := make(map[string]*credential), make(map[string][]string)
 	for id, a := range b.accounts {
 		actors[id] = &credential{Account: id, limits: a.limits}
@@ -51,7 +51,7 @@ func (g *Guard) showAccounts(ctx context.Context,
 	if err != nil {
 		return nil, err
 	}
-	actors, names := b.actors(g.now())
+	actors, names := b.mergedCredentials(g.now())
 	for _, one := range b.accountsWhere(matches) {
 		quota, err := g.registry.quota(consensus.WithStale(ctx), actors[one.id])
 		if err != nil {
@@ -72,9 +72,9 @@ func (g *Guard) accounts(r *http.Request) (any, error) {
 func (g *Guard) changeAccount(r *http.Request, w api.AccountRequest) (any, error) {
 	var next account
 	err := g.registry.change(r.Context(), func(e *edit) error {
-		old, err := e.existing(r.PathValue("id"))
+		old, err := e.requireAccount(r.PathValue("id"))
 		if err == nil {
-			next, err = e.changed(old, w)
+			next, err = e.changedAccount(old, w)
 		}
 		if err != nil {
 			return err
@@ -94,8 +94,8 @@ func (g *Guard) changeAccount(r *http.Request, w api.AccountRequest) (any, error
 	return list[0], nil
 }
 
-// changed returns a copy of an account with the name and quota from the request.
-func (b *snapshot) changed(old *account, w api.AccountRequest) (account, error) {
+// changedAccount returns a copy of an account with the name and quota from the request.
+func (b *snapshot) changedAccount(old *account, w api.AccountRequest) (account, error) {
 	next := *old
 	switch {
 	case b.accounts[old.id] == nil:
@@ -106,7 +106,7 @@ func (b *snapshot) changed(old *account, w api.AccountRequest) (account, error) 
 		if other, err := b.knownAccount(w.Name); other != nil || err != nil {
 			return next, refuse(http.StatusConflict, "name: %q is taken, or has the form of an ID", w.Name)
 		}
-		if err := checkName(w.Name, tokenNames); err != nil {
+		if err := checkName(w.Name, tokenNameChars); err != nil {
 			return next, err
 		}
 		next.Name = w.Name
@@ -117,7 +117,7 @@ func (b *snapshot) changed(old *account, w api.AccountRequest) (account, error) 
 
 // give transfers all of an account's resources to another account. Credentials do not move.
 func (g *Guard) give(r *http.Request, w api.GiveRequest) (any, error) {
-	from, to, err := g.parties(r.Context(), r.PathValue("id"), w.To)
+	from, to, err := g.transferAccounts(r.Context(), r.PathValue("id"), w.To)
 	if err != nil {
 		return nil, err
 	}
@@ -137,8 +137,8 @@ func (g *Guard) give(r *http.Request, w api.GiveRequest) (any, error) {
 	return given, nil
 }
 
-// parties looks up the giving and the receiving account of a hand-over.
-func (g *Guard) parties(ctx context.Context, giver,
+// transferAccounts looks up the giving and the receiving account of a hand-over.
+func (g *Guard) transferAccounts(ctx context.Context, giver,
 	receiver string) (from string, to consensus.Owner, err error) {
 	if receiver == "" {
 		return "", to, invalid("to: must name an account")
@@ -147,8 +147,8 @@ func (g *Guard) parties(ctx context.Context, giver,
 	if err != nil {
 		return "", to, err
 	}
-	old, oldErr := b.existing(giver)
-	next, err := b.existing(receiver)
+	old, oldErr := b.requireAccount(giver)
+	next, err := b.requireAccount(receiver)
 	switch err = cmp.Or(oldErr, err); {
 	case err != nil:
 		return "", to, err
@@ -159,9 +159,9 @@ func (g *Guard) parties(ctx context.Context, giver,
 	case old.id != consensus.ByCluster:
 		from = old.id
 	}
-	actors, _ := b.actors(g.now())
+	actors, _ := b.mergedCredentials(g.now())
 	to = actors[next.id].owner()
-	to.Tenant = to.Confined && g.registry.tenants()
+	to.Tenant = to.Confined && g.registry.hasTenants()
 	return from, to, nil
 }
 
@@ -198,7 +198,7 @@ func (g *Guard) HasAccount(id string) bool { return g.registry.cached().accounts
 // Owner returns the account with an ID as a consensus.Owner, which has the account's quota and may
 // change only its own resources.
 func (g *Guard) Owner(id string) consensus.Owner {
-	o := consensus.Owner{Name: id, Confined: true, Tenant: g.registry.tenants()}
+	o := consensus.Owner{Name: id, Confined: true, Tenant: g.registry.hasTenants()}
 	if a := g.registry.cached().accounts[id]; a != nil {
 		o.MaxPins, o.MaxBytes = a.MaxPins, a.MaxBytes
 	}

@@ -70,7 +70,7 @@ func newAPI(g *Guard) http.Handler {
 		if route.Handle == nil {
 			continue
 		}
-		mux.Handle(route.Pattern, answer(func(w http.ResponseWriter, r *http.Request) error {
+		mux.Handle(route.Pattern, withRefusals(func(w http.ResponseWriter, r *http.Request) error {
 			r.Body = http.MaxBytesReader(nil, r.Body, maxBody)
 			w.Header().Set("Cache-Control", "no-store")
 			if err := fault.CheckURL(r); err != nil {
@@ -83,14 +83,14 @@ func newAPI(g *Guard) http.Handler {
 	}
 	for route, methods := range allowed {
 		slices.Sort(methods)
-		mux.Handle(route, answer(func(w http.ResponseWriter, r *http.Request) error {
+		mux.Handle(route, withRefusals(func(w http.ResponseWriter, r *http.Request) error {
 			return fault.NotAllowed(w, r, methods)
 		}))
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		Private(w, r, http.StatusNotFound, fault.ErrUnknownRoute)
 	})
-	return answer(func(w http.ResponseWriter, r *http.Request) error {
+	return withRefusals(func(w http.ResponseWriter, r *http.Request) error {
 		if err := access.CheckOrigin(r); err != nil {
 			return fault.With(http.StatusForbidden, err)
 		}
@@ -99,8 +99,8 @@ func newAPI(g *Guard) http.Handler {
 	})
 }
 
-// answer adapts handle to http.Handler, and sends its errors as refusals.
-func answer(handle fault.Handler) http.Handler {
+// withRefusals adapts handle to http.Handler, and sends its errors as refusals.
+func withRefusals(handle fault.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := handle(w, r); err != nil {
 			Dialect(Private).refuse(w, r, refusalOf(err))
@@ -210,7 +210,7 @@ func (c *credential) apply(w api.GrantRequest, now time.Time, p *passwords) erro
 			return invalid("%s", err)
 		}
 	}
-	if err := c.applyEnd(w, now); err != nil {
+	if err := c.applyExpiry(w, now); err != nil {
 		return err
 	}
 	switch {
@@ -229,10 +229,10 @@ func (c *credential) apply(w api.GrantRequest, now time.Time, p *passwords) erro
 		}
 		c.Hash = hash
 	}
-	return c.applyS3Terms(w)
+	return c.applyS3Options(w)
 }
 
-func (c *credential) applyEnd(w api.GrantRequest, now time.Time) error {
+func (c *credential) applyExpiry(w api.GrantRequest, now time.Time) error {
 	switch {
 	case w.Expires != nil && w.ExpireIn != nil:
 		return invalid("expires and expire_in exclude each other")
@@ -257,8 +257,9 @@ func (c *credential) applyEnd(w api.GrantRequest, now time.Time) error {
 	return nil
 }
 
-// tokenNames lists the characters allowed in token and account names, besides letters and digits.
-const tokenNames = " ._-@:/+"
+// tokenNameChars lists the characters allowed in token and account names, besides letters and
+// digits.
+const tokenNameChars = " ._-@:/+"
 
 // isName reports whether name consists of letters, digits and characters in allowed, and is valid
 // as a path element.

@@ -80,7 +80,7 @@ func TestBadRequests(t *testing.T) {
 		{"no such route", "GET", "/access/nothing", "", 404, "not found"},
 		{"a token of no user", "POST", "/token", "", 403, "only users and holders"},
 	} {
-		w := r.ask(c.method, c.path, adminToken, c.body)
+		w := r.send(c.method, c.path, adminToken, c.body)
 		if w.Code != c.status || !strings.Contains(w.Body.String(), c.says) {
 			t.Errorf("%s: %d %s, want %d and %q", c.name, w.Code, w.Body, c.status, c.says)
 		}
@@ -189,11 +189,11 @@ func TestIssuedTokensAreBounded(t *testing.T) {
 	for range maxIssued {
 		r.want(http.StatusOK, "POST", "/token", parent, "")
 	}
-	if w := r.ask("POST", "/token", parent, ""); w.Code != http.StatusTooManyRequests ||
+	if w := r.send("POST", "/token", parent, ""); w.Code != http.StatusTooManyRequests ||
 		w.Header().Get("Retry-After") == "" {
 		t.Errorf("one more: %d %s", w.Code, w.Body)
 	}
-	r.ahead.Store(int64(issuedLifetime + expiredRetention + time.Minute))
+	r.clockOffset.Store(int64(issuedLifetime + expiredRetention + time.Minute))
 	r.want(http.StatusOK, "POST", "/token", parent, "")
 	var left []api.Grant
 	if err := json.Unmarshal([]byte(r.want(http.StatusOK, "GET", "/access/tokens", adminToken, "")),
@@ -213,7 +213,7 @@ func TestExpiry(t *testing.T) {
 	id, token := r.token(adminToken, `"read"`, `"expire_in": "1h"`)
 	r.want(passed, "GET", "/id", token, "")
 	r.want(passed, "GET", "/id", "alice:correct horse", "")
-	r.ahead.Store(int64(2 * time.Hour))
+	r.clockOffset.Store(int64(2 * time.Hour))
 	if body := r.want(http.StatusUnauthorized, "GET", "/id", token, ""); !strings.Contains(body,
 		"token "+id+" expired") {
 		t.Errorf("answer %s", body)
@@ -281,18 +281,18 @@ func TestReboundPages(t *testing.T) {
 func TestHostsOfPages(t *testing.T) {
 	for name, c := range map[string]struct {
 		host, credential string
-		terms            Terms
+		settings         Settings
 		passes           bool
 	}{
-		"another name": {"cluster.example", "", Terms{Open: true}, false},
+		"another name": {"cluster.example", "", Settings{Open: true}, false},
 		"a name that is set": {"Cluster.example:80", "",
-			Terms{Open: true, Hosts: []string{"cluster.example"}}, true},
-		"not the one set": {"evil.example", "", Terms{Open: true, Hosts: []string{"cluster.example"}},
+			Settings{Open: true, Hosts: []string{"cluster.example"}}, true},
+		"not the one set": {"evil.example", "", Settings{Open: true, Hosts: []string{"cluster.example"}},
 			false},
-		"a credential": {"cluster.example", adminToken, Terms{Open: true, AdminToken: adminToken},
+		"a credential": {"cluster.example", adminToken, Settings{Open: true, AdminToken: adminToken},
 			true},
 	} {
-		r := newRigs(t, 1, func(o *Options) { o.Terms = c.terms })[0]
+		r := newRigs(t, 1, func(o *Options) { o.Settings = c.settings })[0]
 		passes := false
 		handler := r.guard.Wrap(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			passes = access.CheckOrigin(r) == nil

@@ -19,19 +19,20 @@ const (
 	attemptClients = 16384
 )
 
-// attempts rate-limits each client's wrong credentials with a leaky bucket. A bucket is stored as
-// the time at which it will be empty; each failure adds attemptPause to it.
-type attempts struct {
+// attemptLimiter rate-limits each client's wrong credentials with a leaky bucket. A bucket is
+// stored as the time at which it will be empty; each failure adds attemptPause to it.
+type attemptLimiter struct {
 	now func() time.Time
 
 	mu      sync.Mutex
-	clients map[client]*time.Time
+	clients map[limiterKey]*time.Time
 	others  time.Time
 }
 
-// client is the key for rate limiting: an address, a credential kind and a group of user names. A
-// program with an outdated credential thus does not lock out others behind the same load balancer.
-type client struct {
+// limiterKey is the key for rate limiting: an address, a credential kind and a group of user names.
+// A program with an outdated credential thus does not lock out others behind the same load
+// balancer.
+type limiterKey struct {
 	addr netip.Addr
 	kind string // the kind of credential: "token", "password" or "oidc"
 	// name is a one-byte hash of the user name. With the full name, one client could fill the map of
@@ -39,14 +40,14 @@ type client struct {
 	name byte
 }
 
-func newAttempts(now func() time.Time) *attempts {
-	return &attempts{now: now, clients: make(map[client]*time.Time)}
+func newAttemptLimiter(now func() time.Time) *attemptLimiter {
+	return &attemptLimiter{now: now, clients: make(map[limiterKey]*time.Time)}
 }
 
 // take counts an attempt to authenticate against the client's rate limit. If the limit is reached,
 // it returns how long the client must wait. The result first is true if the attempt begins a new
 // burst.
-func (a *attempts) take(c client) (wait time.Duration, first bool) {
+func (a *attemptLimiter) take(c limiterKey) (wait time.Duration, first bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.now()
@@ -59,8 +60,8 @@ func (a *attempts) take(c client) (wait time.Duration, first bool) {
 	return 0, level == 0
 }
 
-// giveBack undoes take for an attempt whose credential was correct.
-func (a *attempts) giveBack(c client) {
+// refund undoes take for an attempt whose credential was correct.
+func (a *attemptLimiter) refund(c limiterKey) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	empty := a.bucket(c, a.now())
@@ -69,9 +70,9 @@ func (a *attempts) giveBack(c client) {
 
 // bucket returns a client's leaky bucket. If the map of clients is full, it first deletes the empty
 // buckets.
-func (a *attempts) bucket(c client, now time.Time) *time.Time {
+func (a *attemptLimiter) bucket(c limiterKey, now time.Time) *time.Time {
 	if a.clients[c] == nil && len(a.clients) >= attemptClients {
-		maps.DeleteFunc(a.clients, func(_ client, empty *time.Time) bool { return !empty.After(now) })
+		maps.DeleteFunc(a.clients, func(_ limiterKey, empty *time.Time) bool { return !empty.After(now) })
 	}
 	if a.clients[c] == nil && len(a.clients) < attemptClients {
 		a.clients[c] = new(time.Time)

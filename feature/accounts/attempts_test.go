@@ -26,8 +26,8 @@ func TestAddressOf(t *testing.T) {
 // Attempts return with time, and a new burst starts when all have returned.
 func TestAttemptsComeBack(t *testing.T) {
 	now := time.Now()
-	a := newAttempts(func() time.Time { return now })
-	here := client{addr: netip.MustParseAddr("192.0.2.1"), kind: "token"}
+	a := newAttemptLimiter(func() time.Time { return now })
+	here := limiterKey{addr: netip.MustParseAddr("192.0.2.1"), kind: "token"}
 	for n := range attemptBurst {
 		if wait, begins := a.take(here); wait != 0 || begins != (n == 0) {
 			t.Fatalf("attempt %d: wait %s, begins %t", n, wait, begins)
@@ -52,9 +52,9 @@ func TestAttemptsComeBack(t *testing.T) {
 // The number of buckets is limited, and further clients share one.
 func TestAttemptsAreBounded(t *testing.T) {
 	now := time.Now()
-	a := newAttempts(func() time.Time { return now })
-	addr := func(n int) client {
-		return client{addr: netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)})}
+	a := newAttemptLimiter(func() time.Time { return now })
+	addr := func(n int) limiterKey {
+		return limiterKey{addr: netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)})}
 	}
 	const clients = attemptClients + 3*attemptBurst
 	refused := 0

@@ -16,7 +16,7 @@ import (
 func (g *Guard) callerContext(r *http.Request, who Identity, row access.Row) context.Context {
 	who.person = g.registry.cached().personFor(who)
 	owner := who.Owner()
-	owner.Tenant = owner.Confined && g.registry.tenants()
+	owner.Tenant = owner.Confined && g.registry.hasTenants()
 	request.SetAccount(r.Context(), cmp.Or(owner.Name, consensus.ByCluster))
 	action := &consensus.Action{Source: SourceOf(r, who.String()), Frequent: row.Frequent}
 	action.Via = g.registry.peers.ID()
@@ -36,8 +36,8 @@ func SourceOf(r *http.Request, credential string) consensus.Source {
 	return consensus.Source{Credential: credential, From: host}
 }
 
-// signingIn returns a request whose next commit is audited as a sign-in.
-func (g *Guard) signingIn(r *http.Request, who Identity) *http.Request {
+// auditAsSignIn returns a request whose next commit is audited as a sign-in.
+func (g *Guard) auditAsSignIn(r *http.Request, who Identity) *http.Request {
 	ctx := g.callerContext(r, who, access.Row{Audited: true})
 	consensus.Describe(ctx, "sign in")
 	return r.WithContext(ctx)

@@ -47,14 +47,14 @@ func lookUp(object map[string]any, path string) any {
 // Okta's ID tokens have neither groups nor email_verified.
 func (c claims) needsUserInfo(name string) bool {
 	if c.get(name) == nil {
-		return c.withheld(name) == ""
+		return c.overageMarker(name) == ""
 	}
 	return name == "email" && c.get("email_verified") == nil
 }
 
-// withheld returns the name of the marker that the provider has sent in place of a claim, or "".
-// Entra sends a marker in place of the groups if there are more than 200.
-func (c claims) withheld(name string) (marker string) {
+// overageMarker returns the name of the marker that the provider has sent in place of a claim, or
+// "". Entra sends a marker in place of the groups if there are more than 200.
+func (c claims) overageMarker(name string) (marker string) {
 	if c.get(name) != nil {
 		return ""
 	}

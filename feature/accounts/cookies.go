@@ -94,9 +94,9 @@ func cookiePaths(path string) (paths []string) {
 	return paths
 }
 
-// againWithoutPlanted returns the URL that reloads a page after RemovePlanted. It returns "" if the
+// reloadURL returns the URL that reloads a page after RemovePlanted. It returns "" if the
 // request is already such a reload, or is not for a page.
-func againWithoutPlanted(r *http.Request) string {
+func reloadURL(r *http.Request) string {
 	query := r.URL.Query()
 	if !opensPage(r) || query.Has(clearedParameter) {
 		return ""

@@ -56,7 +56,7 @@ type credential struct {
 	// Sealed is the secret of an S3 key. Bucket, if set, is the only bucket the key may use.
 	Sealed []byte `json:"sealed,omitempty"`
 	Bucket string `json:"bucket,omitempty"`
-	s3Terms
+	s3Options
 	limits
 }
 
@@ -116,7 +116,7 @@ func (b *snapshot) add(v pinset.Value) error {
 	case v.Key == tenancyKey:
 		if err := json.Unmarshal(v.Data, &b.tenancy); err != nil {
 			// If the tenancy record is unreadable, the safe choice is to keep accounts isolated.
-			b.tenancy.Chosen = true
+			b.tenancy.ByAdmin = true
 			return err
 		}
 	case isAccount:
@@ -167,16 +167,16 @@ func (b *snapshot) token(secret string) *credential {
 	return nil
 }
 
-// administers reports whether a credential is a valid one with the scope admin. Issued tokens do
+// isAdmin reports whether a credential is a valid one with the scope admin. Issued tokens do
 // not count, because they end with their parent.
-func (c *credential) administers(now time.Time) bool {
+func (c *credential) isAdmin(now time.Time) bool {
 	return c.Parent == "" && !c.isS3() && c.Scopes.Allows(access.Admin) && !c.expired(now)
 }
 
 // canReplaceAdmin reports whether c is a valid admin credential that lasts at least as long as the
 // other credential.
 func (c *credential) canReplaceAdmin(other *credential, now time.Time) bool {
-	return c.administers(now) &&
+	return c.isAdmin(now) &&
 		(c.Expires.IsZero() || !other.Expires.IsZero() && !c.Expires.Before(other.Expires))
 }
 

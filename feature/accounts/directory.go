@@ -48,17 +48,18 @@ func (b *snapshot) personFor(who Identity) string {
 	return c.Name
 }
 
-// TenureOf returns an account's tenure from this peer's applied state. The tenure is a random ID
-// that changes when a new user inherits the account from an earlier user of the same name. Rights
-// that others have granted to the account must end then, because the user may be another person.
-func TenureOf(ctx context.Context, s records.State, id string) (string, error) {
+// IncarnationOf returns an account's tenure from this peer's applied state. The tenure is a random
+// ID that changes when a new user inherits the account from an earlier user of the same name.
+// Rights that others have granted to the account must end then, because the user may be another
+// person.
+func IncarnationOf(ctx context.Context, s records.State, id string) (string, error) {
 	table := records.Table[account]{State: s, Prefix: accountKeys,
 		Codec: records.JSON[account](version)}
 	a, err := table.Get(consensus.WithStale(ctx), id)
 	if err != nil {
 		return "", fmt.Errorf("look up the account %s: %w", id, err)
 	}
-	return a.Value.Tenure, nil
+	return a.Value.Incarnation, nil
 }
 
 // HasTenants reports whether the cluster keeps its accounts apart.

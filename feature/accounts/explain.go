@@ -42,9 +42,9 @@ func quote(text string, limit int) string {
 // shownError quotes an error, which may contain a response of the provider.
 func shownError(err error) string { return quote(strings.TrimSpace(err.Error()), maxShownError) }
 
-// hide removes a credential from a provider's error. Some providers quote the credential that they
-// refuse.
-func hide(text, credential string) string {
+// redact removes a credential from a provider's error. Some providers quote the credential that
+// they refuse.
+func redact(text, credential string) string {
 	if credential == "" {
 		return text
 	}
@@ -84,10 +84,10 @@ func (p *provider) exchangeFailed(err error, l login) *refusal {
 	denied, ok := errors.AsType[*oauth2.RetrieveError](err)
 	if !ok || denied.ErrorCode == "" || denied.Response.StatusCode >= http.StatusInternalServerError {
 		return refuse(http.StatusBadGateway, "the provider did not finish the sign-in: %s; try again "+
-			"later", shownError(errors.New(hide(err.Error(), p.ClientSecret))))
+			"later", shownError(errors.New(redact(err.Error(), p.ClientSecret))))
 	}
 	return invalid("the provider refused the sign-in: %s",
-		explainError(denied.ErrorCode, hide(denied.ErrorDescription, p.ClientSecret), l))
+		explainError(denied.ErrorCode, redact(denied.ErrorDescription, p.ClientSecret), l))
 }
 
 // explainError returns the provider's own error and description, with a remedy.

@@ -21,7 +21,7 @@ import (
 
 // Options configure the accounts.
 type Options struct {
-	Terms
+	Settings
 	State  *peerstate.Tracker // nil: the peer is always ready
 	S3     S3
 	Kubo   map[string]*kuboconfig.RPCAuthScope // kubo's own authorizations
@@ -31,8 +31,8 @@ type Options struct {
 	PasswordCost int
 }
 
-// Terms are this peer's access settings.
-type Terms struct {
+// Settings are this peer's access settings.
+type Settings struct {
 	AdminToken string // a token that allows everything on this peer; may be empty
 	// MetricsToken only allows reading this peer's metrics. Like AdminToken, it needs no quorum.
 	MetricsToken string
@@ -45,8 +45,8 @@ type Terms struct {
 	Open bool
 }
 
-// terms is the internal form of Terms, with hashes in place of the tokens.
-type terms struct {
+// hashedSettings is the internal form of Terms, with hashes in place of the tokens.
+type hashedSettings struct {
 	admin   []byte // hash of the admin token; nil: none
 	metrics []byte // hash of the metrics token; nil: none
 	open    bool
@@ -59,11 +59,11 @@ type Guard struct {
 	state     *peerstate.Tracker
 	s3        S3
 	kubo      atomic.Pointer[[]kuboUser]
-	terms     atomic.Pointer[terms]
+	settings  atomic.Pointer[hashedSettings]
 	logger    *slog.Logger
 	table     atomic.Pointer[access.Table]
 	passwords *passwords
-	attempts  *attempts
+	attempts  *attemptLimiter
 	provider  *provider // nil if OpenID Connect is not configured
 	api       http.Handler
 
@@ -77,11 +77,11 @@ func New(registry *Registry, o Options) (*Guard, error) {
 	g := &Guard{
 		registry: registry, logger: o.Logger, s3: o.S3,
 		passwords: newPasswords(cmp.Or(o.PasswordCost, passwordCost)),
-		attempts:  newAttempts(time.Now),
+		attempts:  newAttemptLimiter(time.Now),
 		provider:  newProvider(o.OIDC), state: peerstate.OrReady(o.State),
 	}
 	g.registry.issuer.Store(&o.OIDC.Issuer)
-	g.Use(o.Terms)
+	g.Use(o.Settings)
 	g.UseKubo(o.Kubo)
 	g.api = newAPI(g)
 	if err := g.UseRoutes(g.routes()); err != nil {
@@ -105,30 +105,32 @@ func (g *Guard) UseRoutes(routes []access.Route) error {
 func (g *Guard) now() time.Time { return g.registry.peers.Now() }
 
 // Use replaces this peer's access settings. They apply to new requests.
-func (g *Guard) Use(t Terms) {
-	now := &terms{open: t.Open, hosts: t.Hosts}
+func (g *Guard) Use(t Settings) {
+	now := &hashedSettings{open: t.Open, hosts: t.Hosts}
 	if t.AdminToken != "" {
 		now.admin = hashSecret(t.AdminToken)
 	}
 	if t.MetricsToken != "" {
 		now.metrics = hashSecret(t.MetricsToken)
 	}
-	g.terms.Store(now)
-	g.registry.askForTenants(t.Tenants)
+	g.settings.Store(now)
+	g.registry.setWantsTenants(t.Tenants)
 }
 
 // Configured reports whether this peer knows of any credential.
 func (g *Guard) Configured() bool {
-	return g.terms.Load().admin != nil || g.hasCredentials()
+	return g.settings.Load().admin != nil || g.hasCredentials()
 }
 
 // hasCredentials reports whether any credential exists besides the admin token, the metrics token
 // and S3 keys.
-func (g *Guard) hasCredentials() bool { return len(g.kuboUsers()) > 0 || g.registry.exist() }
+func (g *Guard) hasCredentials() bool {
+	return len(g.kuboUsers()) > 0 || g.registry.hasCredentials()
+}
 
 // LocksOut reports whether these terms would lock out everybody: a credential is needed, but this
 // peer knows of none.
-func (g *Guard) LocksOut(t Terms) bool {
+func (g *Guard) LocksOut(t Settings) bool {
 	return !t.Open && t.AdminToken == "" && !g.hasCredentials()
 }
 
@@ -168,7 +170,7 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 		}
 		who, fault := g.admit(r, need)
 		// Whether accounts are tenants is checked after admit, because admit updates the registry.
-		if fault == nil && row.Shared && g.registry.tenants() {
+		if fault == nil && row.Shared && g.registry.hasTenants() {
 			need = access.Admin
 			if !who.May(r.URL.Path, need) {
 				if opensPage(r) && r.URL.Path == consolePath {
@@ -194,7 +196,7 @@ func (g *Guard) wrap(next http.Handler, dialect Dialect,
 		case who.credential != nil:
 			g.serve(next, w, r, who.credential, need)
 		case who.Kind == KindAnybody, who.Kind == KindCertificate:
-			g.serveAnybody(next, w, r)
+			g.serveAnonymous(next, w, r)
 		default:
 			next.ServeHTTP(w, r)
 		}
@@ -220,8 +222,8 @@ func (g *Guard) refuse(dialect Dialect, w http.ResponseWriter, r *http.Request, 
 // allowHosts marks in the request which host names a web page may use to call the APIs. Once
 // credentials are required, all host names are allowed.
 func (g *Guard) allowHosts(r *http.Request) *http.Request {
-	if terms := g.terms.Load(); terms.open && !g.Configured() {
-		return access.AllowHost(r, terms.hosts)
+	if settings := g.settings.Load(); settings.open && !g.Configured() {
+		return access.AllowHost(r, settings.hosts)
 	}
 	return access.AllowAnyHost(r)
 }

@@ -28,25 +28,25 @@ func TestWithoutCredentials(t *testing.T) {
 		r.want(want, "DELETE", "/peers/x", "", "")
 		r.want(want, "POST", "/api/v0/config/show", "", "")
 		r.want(passed, "GET", "/health", "", "")
-		if r.guard.LocksOut(Terms{Open: open}) == open {
+		if r.guard.LocksOut(Settings{Open: open}) == open {
 			t.Errorf("open %t: closed is %t", open, !open)
 		}
 	}
 }
 
 // New terms replace the admin token at once, and keep the credentials of the cluster.
-func TestTermsAreReplaced(t *testing.T) {
+func TestSettingsAreReplaced(t *testing.T) {
 	r := newRigs(t, 1, withAdmin)[0]
 	_, token := r.token(adminToken, `"read"`)
 	other := strings.Repeat("other", 8)
 	r.want(http.StatusUnauthorized, "GET", "/id", other, "")
-	r.guard.Use(Terms{AdminToken: other})
+	r.guard.Use(Settings{AdminToken: other})
 	r.want(passed, "GET", "/id", other, "")
 	r.want(http.StatusUnauthorized, "GET", "/id", adminToken, "")
 	r.want(passed, "GET", "/id", token, "")
-	r.guard.Use(Terms{Open: true})
+	r.guard.Use(Settings{Open: true})
 	r.want(http.StatusUnauthorized, "GET", "/id", "", "")
-	if r.guard.LocksOut(Terms{}) {
+	if r.guard.LocksOut(Settings{}) {
 		t.Error("closed, although there is a token")
 	}
 }
@@ -73,7 +73,7 @@ func TestWaysToSendACredential(t *testing.T) {
 		token[:len(token)-1]:           http.StatusUnauthorized,
 		adminToken[1:]:                 http.StatusUnauthorized,
 	} {
-		if w := r.ask("GET", "/id", credential, ""); w.Code != want {
+		if w := r.send("GET", "/id", credential, ""); w.Code != want {
 			t.Errorf("%q: %d %s, want %d", credential, w.Code, w.Body, want)
 		}
 	}
@@ -112,7 +112,7 @@ func TestRefusalsAreInTheFormOfTheirAPI(t *testing.T) {
 		{"POST", "/no/such/route", token, 403, "message", "admin"},
 		{"POST", "/api/v0/no/such/command", token, 403, "Message", "admin"},
 	} {
-		w := r.ask(c.method, c.path, c.credential, "")
+		w := r.send(c.method, c.path, c.credential, "")
 		var body map[string]any
 		if err := json.Unmarshal(w.Body.Bytes(), &body); err != nil {
 			t.Fatalf("%s: %s: %v", c.path, w.Body, err)
@@ -121,8 +121,8 @@ func TestRefusalsAreInTheFormOfTheirAPI(t *testing.T) {
 			t.Errorf("%s with %q: %d %s, want %d, a %q and %q in it", c.path, c.credential, w.Code, w.Body,
 				c.status, c.form, c.says)
 		}
-		if asks := strings.Join(w.Header().Values("WWW-Authenticate"), ","); (c.status == 401) != (strings.Contains(asks, "Bearer") && strings.Contains(asks, "Basic")) {
-			t.Errorf("%s with %q: WWW-Authenticate is %q", c.path, c.credential, asks)
+		if wanted := strings.Join(w.Header().Values("WWW-Authenticate"), ","); (c.status == 401) != (strings.Contains(wanted, "Bearer") && strings.Contains(wanted, "Basic")) {
+			t.Errorf("%s with %q: WWW-Authenticate is %q", c.path, c.credential, wanted)
 		}
 		if strings.Contains(w.Body.String()+r.log.String(), "guessed") {
 			t.Error("a secret appears")
@@ -162,7 +162,7 @@ func TestKuboAuthorizations(t *testing.T) {
 		{"DELETE", "/peers/x", "everything", passed},
 		{"GET", "/health", "", passed},
 	} {
-		w := r.ask(c.method, c.path, c.credential, "")
+		w := r.send(c.method, c.path, c.credential, "")
 		if w.Code != c.want {
 			t.Errorf("%s with %q: %d %s, want %d", c.path, c.credential, w.Code, w.Body, c.want)
 		}
@@ -193,7 +193,7 @@ func TestAttemptsAreLimited(t *testing.T) {
 	for range attemptBurst {
 		r.want(http.StatusUnauthorized, "GET", "/id", newToken(), "")
 	}
-	w := r.ask("GET", "/id", newToken(), "")
+	w := r.send("GET", "/id", newToken(), "")
 	if w.Code != http.StatusTooManyRequests || w.Header().Get("Retry-After") != "3" {
 		t.Errorf("above the limit: %d, Retry-After %q", w.Code, w.Header().Get("Retry-After"))
 	}
@@ -228,7 +228,7 @@ func TestManyClientsWithOnePassword(t *testing.T) {
 	answers := make(chan int)
 	const clients = 5 * attemptBurst
 	for range clients {
-		go func() { answers <- r.ask("GET", "/id", "alice:correct horse", "").Code }()
+		go func() { answers <- r.send("GET", "/id", "alice:correct horse", "").Code }()
 	}
 	for range clients {
 		if status := <-answers; status != passed {
@@ -244,14 +244,14 @@ func TestCorrectPasswordsReturnOneAttempt(t *testing.T) {
 	r.guard.attempts.now = func() time.Time { return now }
 	r.want(http.StatusCreated, "POST", "/access/users", adminToken,
 		`{"name": "alice", "password": "correct horse", "scopes": ["read"]}`)
-	sender := client{addressOf(httptest.NewRequest("GET", "/id", nil)), "password",
+	sender := limiterKey{addressOf(httptest.NewRequest("GET", "/id", nil)), "password",
 		r.guard.passwords.group("alice")}
 	for range attemptBurst - 1 {
 		r.guard.attempts.take(sender)
 	}
 	var clients sync.WaitGroup
 	for range attemptBurst {
-		clients.Go(func() { r.ask("GET", "/id", "alice:correct horse", "") })
+		clients.Go(func() { r.send("GET", "/id", "alice:correct horse", "") })
 	}
 	clients.Wait()
 	r.want(http.StatusUnauthorized, "GET", "/id", "alice:guess", "")
@@ -280,7 +280,7 @@ func TestDefaultPasswordCost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for user, hash := range map[string][]byte{"a known": known, "an unknown": p.unknown} {
+	for user, hash := range map[string][]byte{"a known": known, "an unknown": p.dummyHash} {
 		if cost, err := bcrypt.Cost(hash); err != nil || cost != passwordCost {
 			t.Errorf("%s user costs %d, %v, want %d", user, cost, err, passwordCost)
 		}
@@ -354,14 +354,14 @@ func TestMetricsToken(t *testing.T) {
 		"/metrics": passed, "/metrics/history": passed, "/metricsx": 403, "/id": 403,
 		"/monitor/metrics": 403, "/access/self": 403, "/metrics/../id": 403,
 	} {
-		if w := r.ask("GET", path, token, ""); w.Code != want {
+		if w := r.send("GET", path, token, ""); w.Code != want {
 			t.Errorf("%s: %d %s, want %d", path, w.Code, w.Body, want)
 		}
 	}
-	if w := r.ask("GET", "/metrics", token+"x", ""); w.Code != 401 {
+	if w := r.send("GET", "/metrics", token+"x", ""); w.Code != 401 {
 		t.Errorf("another token: %d %s", w.Code, w.Body)
 	}
-	if w := r.ask("POST", "/api/v0/id", token, ""); w.Code != 403 {
+	if w := r.send("POST", "/api/v0/id", token, ""); w.Code != 403 {
 		t.Errorf("a command: %d %s", w.Code, w.Body)
 	}
 }

@@ -29,15 +29,15 @@ import (
 
 // rig is one peer, whose guard protects a handler that always answers 299.
 type rig struct {
-	t        testing.TB
-	id       peer.ID
-	values   *sharedlog.Member
-	registry *Registry
-	guard    *Guard
-	handler  http.Handler
-	log      *lockedBuffer
-	others   *[]*rig
-	ahead    *atomic.Int64 // of the members' clocks before this machine's
+	t           testing.TB
+	id          peer.ID
+	values      *sharedlog.Member
+	registry    *Registry
+	guard       *Guard
+	handler     http.Handler
+	log         *lockedBuffer
+	others      *[]*rig
+	clockOffset *atomic.Int64 // of the members' clocks before this machine's
 }
 
 // passed is the status of that handler.
@@ -53,12 +53,12 @@ func newRigs(t testing.TB, n int, edit func(*Options)) []*rig {
 			t.Fatal(err)
 		}
 		r := &rig{t: t, id: id, values: log.Join(t), log: &lockedBuffer{}, others: rigs,
-			ahead: new(atomic.Int64)}
+			clockOffset: new(atomic.Int64)}
 		logger := slog.New(slog.NewTextHandler(r.log, nil))
 		if r.registry, err = OpenRegistry(r.values, r, logger); err != nil {
 			t.Fatal(err)
 		}
-		o := Options{Terms: Terms{Open: true}, Logger: logger, PasswordCost: bcrypt.MinCost}
+		o := Options{Settings: Settings{Open: true}, Logger: logger, PasswordCost: bcrypt.MinCost}
 		if edit != nil {
 			edit(&o)
 		}
@@ -137,10 +137,10 @@ func (r *rig) MemberNames(context.Context) (map[peer.ID]string, error) {
 	return names, nil
 }
 
-func (r *rig) Now() time.Time { return time.Now().Add(time.Duration(r.ahead.Load())) }
+func (r *rig) Now() time.Time { return time.Now().Add(time.Duration(r.clockOffset.Load())) }
 
-// ask sends a request with a credential, which is a token, user:password, or empty.
-func (r *rig) ask(method, target, credential, body string) *httptest.ResponseRecorder {
+// send sends a request with a credential, which is a token, user:password, or empty.
+func (r *rig) send(method, target, credential, body string) *httptest.ResponseRecorder {
 	r.t.Helper()
 	w := httptest.NewRecorder()
 	r.handler.ServeHTTP(w, r.request(method, target, credential, body))
@@ -162,7 +162,7 @@ func (r *rig) request(method, target, credential, body string) *http.Request {
 // want checks the status of the answer and returns its body.
 func (r *rig) want(status int, method, target, credential, body string) string {
 	r.t.Helper()
-	w := r.ask(method, target, credential, body)
+	w := r.send(method, target, credential, body)
 	if w.Code != status {
 		r.t.Fatalf("%s %s: %d %s, want %d", method, target, w.Code, w.Body, status)
 	}

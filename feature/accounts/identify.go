@@ -11,8 +11,8 @@ import (
 
 // identify authenticates a request.
 func (g *Guard) identify(r *http.Request) (Identity, *refusal) {
-	terms := g.terms.Load()
-	if terms.open && !g.Configured() {
+	settings := g.settings.Load()
+	if settings.open && !g.Configured() {
 		who := Identity{Kind: KindAnybody, Scopes: access.Admin}
 		if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
 			who.Kind, who.Name = KindCertificate, r.TLS.PeerCertificates[0].Subject.CommonName
@@ -39,10 +39,11 @@ func (g *Guard) identify(r *http.Request) (Identity, *refusal) {
 		}
 		secret = strings.TrimSpace(rest)
 	}
-	if terms.admin != nil && subtle.ConstantTimeCompare(terms.admin, hashSecret(secret)) == 1 {
+	if settings.admin != nil && subtle.ConstantTimeCompare(settings.admin, hashSecret(secret)) == 1 {
 		return Identity{Kind: KindSettings, Scopes: access.Admin}, nil
 	}
-	if terms.metrics != nil && subtle.ConstantTimeCompare(terms.metrics, hashSecret(secret)) == 1 {
+	if settings.metrics != nil && subtle.ConstantTimeCompare(settings.metrics,
+		hashSecret(secret)) == 1 {
 		return Identity{Kind: KindMetrics}, nil
 	}
 	if basic && !looksLikeToken(secret) {
@@ -60,10 +61,10 @@ func (g *Guard) token(r *http.Request, secret string) (Identity, *refusal) {
 	if c := b.token(secret); c != nil {
 		return g.checkExpiry(c, stale)
 	}
-	sender := client{addr: addressOf(r), kind: "token"}
+	sender := limiterKey{addr: addressOf(r), kind: "token"}
 	wait, first := g.attempts.take(sender)
 	if wait > 0 {
-		return Identity{}, tooMany(wait)
+		return Identity{}, tooManyAttempts(wait)
 	}
 	return Identity{}, g.refuseWrong(r, sender, first, "the token is unknown or was revoked")
 }
@@ -97,7 +98,7 @@ func (g *Guard) checkExpiry(c *credential, stale bool) (Identity, *refusal) {
 }
 
 // refuseWrong refuses a wrong credential. It logs only the first failure in a client's burst.
-func (g *Guard) refuseWrong(r *http.Request, sender client, first bool, text string) *refusal {
+func (g *Guard) refuseWrong(r *http.Request, sender limiterKey, first bool, text string) *refusal {
 	if first {
 		g.logger.Warn("refused a wrong credential; further ones from this client are not logged "+
 			"until it pauses", "client", sender.addr, "kind", sender.kind, "method", r.Method,

@@ -23,12 +23,12 @@ const (
 	maxCredentials = 10_000
 	// expiredRetention is how long expired credentials stay listed. It allows for clock skew.
 	expiredRetention = 24 * time.Hour
-	// sweptAtOnce limits how many records one change removes as cleanup.
-	sweptAtOnce = 100
+	// sweepBatch limits how many records one change removes as cleanup.
+	sweepBatch = 100
 )
 
 func (g *Guard) makeToken(r *http.Request, w api.GrantRequest) (any, error) {
-	if err := checkName(w.Name, tokenNames); err != nil {
+	if err := checkName(w.Name, tokenNameChars); err != nil {
 		return nil, err
 	}
 	if w.Password != "" {
@@ -70,10 +70,10 @@ func (g *Guard) add(ctx context.Context, c *credential, w api.GrantRequest) (api
 		return api.Grant{}, err
 	}
 	consensus.Describe(ctx, "create %s %q: %s%s", c, c.Name, strings.Join(c.scopeNames(), " and "),
-		c.s3Terms)
+		c.s3Options)
 	err := g.registry.change(ctx, func(e *edit) error {
-		terms := g.terms.Load()
-		first := !e.exists && terms.open && terms.admin == nil && len(g.kuboUsers()) == 0
+		settings := g.settings.Load()
+		first := !e.exists && settings.open && settings.admin == nil && len(g.kuboUsers()) == 0
 		switch {
 		case e.byKey[c.key] != nil:
 			return refuse(http.StatusConflict, "%s already exists", c)
@@ -98,13 +98,13 @@ func (g *Guard) issue(r *http.Request) (any, error) {
 			"a token; this is %s", who)
 	}
 	consensus.Describe(r.Context(), "issue a short-lived token")
-	secret, err := g.derive(r, who.credential, issuedLifetime)
+	secret, err := g.issueToken(r, who.credential, issuedLifetime)
 	return map[string]string{"token": secret}, err
 }
 
-// derive creates an issued token for a parent credential. The token is valid for the given
+// issueToken creates an issued token for a parent credential. The token is valid for the given
 // duration, or until the parent expires or is revoked.
-func (g *Guard) derive(r *http.Request, parent *credential,
+func (g *Guard) issueToken(r *http.Request, parent *credential,
 	lasts time.Duration) (secret string, err error) {
 	for parent.Parent != "" {
 		root := g.registry.cached().byKey[parent.Parent]
@@ -172,7 +172,7 @@ func (g *Guard) update(r *http.Request, key string,
 		}
 		changed = &next
 		consensus.Describe(r.Context(), "change %s %q: %s%s, for %s, new password: %t", old, old.Name,
-			next.Scopes, next.s3Terms, cmp.Or(w.For, old.Account), w.Password != "")
+			next.Scopes, next.s3Options, cmp.Or(w.For, old.Account), w.Password != "")
 		if !next.canReplaceAdmin(old, g.now()) {
 			if err := g.checkLastAdmin(e.snapshot, old, r); err != nil {
 				return err
@@ -205,7 +205,7 @@ func (k collection) remove(r *http.Request) (any, error) {
 		}
 		e.remove(c)
 		for _, child := range e.byKey {
-			if child.Parent == key && len(e.ops) < sweptAtOnce {
+			if child.Parent == key && len(e.ops) < sweepBatch {
 				e.delete(child.key)
 			}
 		}
@@ -240,7 +240,7 @@ func (k collection) refuseName(b *snapshot, name string) error {
 func (g *Guard) checkLastAdmin(b *snapshot, c *credential, r *http.Request) error {
 	force, _ := strconv.ParseBool(r.URL.Query().Get("force")) // a missing or invalid value means false
 	now := g.now()
-	if force || g.terms.Load().admin != nil || !c.administers(now) {
+	if force || g.settings.Load().admin != nil || !c.isAdmin(now) {
 		return nil
 	}
 	advice := "create another one first"
@@ -249,7 +249,7 @@ func (g *Guard) checkLastAdmin(b *snapshot, c *credential, r *http.Request) erro
 		case other.key == c.key:
 		case other.canReplaceAdmin(c, now):
 			return nil
-		case other.administers(now):
+		case other.isAdmin(now):
 			advice = "the others expire before it, so create one that lasts as long first"
 		}
 	}

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// loginFor is how long people have to sign in at their provider.
-	loginFor = 10 * time.Minute
+	// loginTimeout is how long people have to sign in at their provider.
+	loginTimeout = 10 * time.Minute
 	// ReturnPath is where the provider sends browsers back to.
 	ReturnPath = SignInPath + "/return"
 )
@@ -70,11 +70,11 @@ func (g *Guard) BeginLogin(r *http.Request, next string) (_ string, _ *http.Cook
 	if err != nil {
 		return "", nil, err
 	}
-	signedIn, err := g.signedIn(r)
+	signedIn, err := g.sessionNames(r)
 	if err != nil {
 		return "", nil, err
 	}
-	return g.provider.begin(r, login{Next: next, End: g.now().Add(loginFor), Replaces: signedIn,
+	return g.provider.begin(r, login{Next: next, End: g.now().Add(loginTimeout), Replaces: signedIn,
 		Scopes: scopes})
 }
 
@@ -94,7 +94,7 @@ func (p *provider) begin(r *http.Request, l login) (string, *http.Cookie, error)
 	sealed := base64.RawURLEncoding.EncodeToString(p.sealer.Seal(loginCookie, plain))
 	to := p.config(r, found, l).AuthCodeURL(l.State, oidc.Nonce(l.Nonce),
 		oauth2.S256ChallengeOption(l.Verifier))
-	return to, cookie(r, loginCookie, sealed, loginFor), nil
+	return to, cookie(r, loginCookie, sealed, loginTimeout), nil
 }
 
 // FinishLogin starts the session of a person who returns from the provider. It returns the page
@@ -148,15 +148,15 @@ func (g *Guard) logRefusal(r *http.Request, err error) {
 	if err == nil {
 		return
 	}
-	sender := client{addr: addressOf(r), kind: KindOIDC}
+	sender := limiterKey{addr: addressOf(r), kind: KindOIDC}
 	if wait, _ := g.attempts.take(sender); wait == 0 {
 		g.logger.Warn("refused a sign-in with OpenID Connect", "client", sender.addr, "error", err,
 			"configured_groups", listSome(slices.Sorted(maps.Keys(g.provider.Groups))))
 	}
 }
 
-// signedIn returns the names of the credentials whose session cookies a request has.
-func (g *Guard) signedIn(r *http.Request) (names []string, err error) {
+// sessionNames returns the names of the credentials whose session cookies a request has.
+func (g *Guard) sessionNames(r *http.Request) (names []string, err error) {
 	all, fault := g.sessions(r)
 	if fault != nil {
 		return nil, fault
@@ -171,7 +171,7 @@ func (g *Guard) signedIn(r *http.Request) (names []string, err error) {
 // Otherwise an attacker's page could plant the cookie of the attacker's own sign-in, and switch the
 // browser to the attacker's account.
 func (g *Guard) checkReplaces(r *http.Request, l login) error {
-	signedIn, err := g.signedIn(r)
+	signedIn, err := g.sessionNames(r)
 	if err != nil {
 		return err
 	}

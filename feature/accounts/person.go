@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// personAccount is the ID prefix of the accounts of people.
-const personAccount = KindOIDC + " "
+// personAccountPrefix is the ID prefix of the accounts of people.
+const personAccountPrefix = KindOIDC + " "
 
 // person is somebody who signs in with OpenID Connect. The subject, which is the provider's ID for
 // the person, is unique only within its issuer.
@@ -34,14 +34,14 @@ func (p *provider) personOf(sent claims) (who person, err error) {
 	who = person{issuer: p.Issuer, subject: subject, name: subject}
 	for _, claim := range []string{"email", "preferred_username", "name"} {
 		name, _ := sent.get(claim).(string)
-		if checkName(name, tokenNames) == nil && !sent.unverified(name) {
+		if checkName(name, tokenNameChars) == nil && !sent.unverified(name) {
 			who.name = name
 			break
 		}
 	}
 	value := sent.get(p.GroupsClaim)
 	groups, ok := groupsIn(value)
-	if marker := sent.withheld(p.GroupsClaim); marker != "" {
+	if marker := sent.overageMarker(p.GroupsClaim); marker != "" {
 		return who, p.groupsWithheld(who, marker)
 	} else if !ok {
 		return who, p.notGroups(who, value)
@@ -59,9 +59,9 @@ func (p *provider) personOf(sent claims) (who person, err error) {
 // Subjects have no spaces, so the two forms never collide.
 func (b *snapshot) personID(who person) string {
 	qualified := idOf(hashSecret(who.issuer)) + " " + who.subject
-	plain := b.accounts[personAccount+who.subject]
+	plain := b.accounts[personAccountPrefix+who.subject]
 	taken := plain != nil && plain.Issuer != "" && plain.Issuer != who.issuer
-	if taken || b.accounts[personAccount+qualified] != nil {
+	if taken || b.accounts[personAccountPrefix+qualified] != nil {
 		return qualified
 	}
 	return who.subject
@@ -73,11 +73,11 @@ func (g *Guard) admitPerson(ctx context.Context, who person) (*credential, error
 	c := new(credential)
 	err := g.registry.change(ctx, func(e *edit) error {
 		id := e.personID(who)
-		*c = credential{key: personKeys + id, Created: now, CreatedBy: personAccount + id}
+		*c = credential{key: personKeys + id, Created: now, CreatedBy: personAccountPrefix + id}
 		if old := e.byKey[c.key]; old != nil {
 			*c = *old
 		}
-		c.Name, c.Scopes, c.Expires = who.name, who.scopes, now.Add(sessionFor)
+		c.Name, c.Scopes, c.Expires = who.name, who.scopes, now.Add(sessionLifetime)
 		c.issuer = who.issuer
 		return e.store(c, api.GrantRequest{}, now)
 	})
@@ -108,31 +108,31 @@ func (g *Guard) refusePerson(ctx context.Context, who person, refused *refusal) 
 	return refused
 }
 
-// unbound returns the accounts of people that release 0.3 has stored without an issuer.
-func (b *snapshot) unbound() []*account {
+// withoutIssuer returns the accounts of people that release 0.3 has stored without an issuer.
+func (b *snapshot) withoutIssuer() []*account {
 	return b.accountsWhere(func(a *account) bool {
-		return strings.HasPrefix(a.id, personAccount) && a.Issuer == "" && !b.unreadable[accountKeys+a.id]
+		return strings.HasPrefix(a.id, personAccountPrefix) && a.Issuer == "" && !b.unreadable[accountKeys+a.id]
 	})
 }
 
-var errAllBound = errors.New("all accounts have an issuer")
+var errAllHaveIssuer = errors.New("all accounts have an issuer")
 
-// bindAccounts stores this peer's OpenID Connect issuer in accounts of people that lack one, one
+// assignIssuer stores this peer's OpenID Connect issuer in accounts of people that lack one, one
 // batch per call. It does not wait for those people to sign in, because the configured provider may
 // change before they do.
-func (r *Registry) bindAccounts(ctx context.Context) error {
+func (r *Registry) assignIssuer(ctx context.Context) error {
 	issuer := r.issuer.Load()
-	if issuer == nil || *issuer == "" || len(r.cached().unbound()) == 0 {
+	if issuer == nil || *issuer == "" || len(r.cached().withoutIssuer()) == 0 {
 		return nil
 	}
 	action := &consensus.Action{Source: consensus.Source{Credential: KindSettings},
 		What: "assign the accounts of people to the issuer " + *issuer}
 	err := r.change(consensus.WithAction(ctx, action), func(e *edit) error {
-		unbound := e.unbound()
+		unbound := e.withoutIssuer()
 		if len(unbound) == 0 {
-			return errAllBound
+			return errAllHaveIssuer
 		}
-		for _, old := range unbound[:min(len(unbound), sweptAtOnce)] {
+		for _, old := range unbound[:min(len(unbound), sweepBatch)] {
 			next := *old
 			next.Issuer = *issuer
 			e.storeAccount(old, &next)
@@ -140,7 +140,7 @@ func (r *Registry) bindAccounts(ctx context.Context) error {
 		return nil
 	})
 	// Another peer has already given all accounts an issuer.
-	if errors.Is(err, errAllBound) {
+	if errors.Is(err, errAllHaveIssuer) {
 		return nil
 	}
 	return err

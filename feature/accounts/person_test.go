@@ -18,7 +18,7 @@ import (
 // useProvider gives the peer other settings, as a restart does.
 func (r *rig) useProvider(p *oidctest.Provider, groupsClaim string,
 	groups map[string]access.Scopes) {
-	r.guard = newGuard(r.t, r.registry, Options{Terms: Terms{Open: true}, Logger: r.guard.logger,
+	r.guard = newGuard(r.t, r.registry, Options{Settings: Settings{Open: true}, Logger: r.guard.logger,
 		OIDC: OIDC{Issuer: p.Issuer, ClientID: "underlay", ClientSecret: oidctest.Secret,
 			GroupsClaim: groupsClaim, Groups: groups}})
 	r.handler = r.guard.Wrap(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -56,7 +56,7 @@ func TestRemovalFromAllGroups(t *testing.T) {
 		rigs[0].decode(rigs[0].browse("POST", "/token", session).Body.String(), &issued)
 		ended := func(when string) {
 			for _, got := range []int{rigs[1].browse("GET", "/pins", session).Code,
-				rigs[1].ask("GET", "/pins", issued.Token, "").Code} {
+				rigs[1].send("GET", "/pins", issued.Token, "").Code} {
 				if got != http.StatusUnauthorized {
 					t.Errorf("%s, %s: status %d", name, when, got)
 				}

@@ -34,8 +34,8 @@ type provider struct {
 	sealer *seal.Sealer
 	client *http.Client
 
-	mu    sync.Mutex
-	found *oidc.Provider // the cached discovery document; nil before the first sign-in
+	mu        sync.Mutex
+	discovery *oidc.Provider // the cached discovery document; nil before the first sign-in
 }
 
 // newProvider returns the OpenID Connect provider of the settings, or nil if they have none.
@@ -54,16 +54,16 @@ func newProvider(o OIDC) *provider {
 func (p *provider) discover() (*oidc.Provider, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.found == nil {
+	if p.discovery == nil {
 		// The library keeps this context to fetch the provider's signing keys later, so it must not be a
 		// request's context.
 		found, err := oidc.NewProvider(oidc.ClientContext(context.Background(), p.client), p.Issuer)
 		if err != nil {
 			return nil, discoveryFailed(err)
 		}
-		p.found = found
+		p.discovery = found
 	}
-	return p.found, nil
+	return p.discovery, nil
 }
 
 // scopes returns the OAuth 2.0 scopes to request. Without a setting, they include groupsScope if
@@ -140,7 +140,7 @@ func (p *provider) claims(r *http.Request, l login) (sent claims, err error) {
 		return sent, nil
 	}
 	if sent.info, err = p.userInfo(ctx, found, token, id.Subject); err != nil {
-		return sent, p.userInfoFailed(sent, errors.New(hide(err.Error(), token.AccessToken)))
+		return sent, p.userInfoFailed(sent, errors.New(redact(err.Error(), token.AccessToken)))
 	}
 	return sent, nil
 }

@@ -104,7 +104,7 @@ func TestErrorsOfTheProvider(t *testing.T) {
 func TestRefusedLoginsCannotFloodTheLog(t *testing.T) {
 	_, rigs := loginRigs(t)
 	r, now := rigs[0], time.Now()
-	r.guard.attempts = newAttempts(func() time.Time { return now })
+	r.guard.attempts = newAttemptLimiter(func() time.Time { return now })
 	for range 2 * attemptBurst {
 		if _, _, err := r.guard.FinishLogin(httptest.NewRequest("GET", ReturnPath, nil)); err == nil {
 			t.Fatal("signed in")

@@ -56,7 +56,7 @@ func unavailable(err error) *refusal {
 	return f
 }
 
-func tooMany(wait time.Duration) *refusal {
+func tooManyAttempts(wait time.Duration) *refusal {
 	f := refuse(http.StatusTooManyRequests, "too many wrong credentials from this address; "+
 		"try again later")
 	f.wait = wait

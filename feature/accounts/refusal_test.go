@@ -27,7 +27,7 @@ func TestRefusalOf(t *testing.T) {
 		{&consensus.QuotaError{}, http.StatusInsufficientStorage, false, "over_quota"},
 		{unavailable(consensus.ErrNoLeader), http.StatusServiceUnavailable, true, "credential_unchecked"},
 		{unavailable(consensus.ErrClosed), http.StatusServiceUnavailable, true, "unavailable"},
-		{notNow(consensus.ErrNoLeader), http.StatusServiceUnavailable, true, "no_leader"},
+		{retryLater(consensus.ErrNoLeader), http.StatusServiceUnavailable, true, "no_leader"},
 		{errors.New("broken"), http.StatusInternalServerError, false, "failed"},
 	} {
 		w := httptest.NewRecorder()

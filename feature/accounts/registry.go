@@ -43,26 +43,26 @@ type Registry struct {
 	peers  Peers
 	logger *slog.Logger
 
-	mu    sync.Mutex // held while the cached snapshot is replaced
-	seen  uint64     // the log index up to which the cached snapshot is current
-	known atomic.Pointer[snapshot]
+	mu          sync.Mutex // held while the cached snapshot is replaced
+	cachedIndex uint64     // the log index up to which the cached snapshot is current
+	cache       atomic.Pointer[snapshot]
 
-	running running
+	running requestTracker
 
-	issuer atomic.Pointer[string] // the URL of this peer's OpenID Connect provider
-	asks   atomic.Bool            // this peer's setting access.tenants is on
-	// compare wakes shareSettings, which copies this peer's issuer and tenancy setting to the
+	issuer       atomic.Pointer[string] // the URL of this peer's OpenID Connect provider
+	wantsTenants atomic.Bool            // this peer's setting access.tenants is on
+	// wakeShare wakes shareSettings, which copies this peer's issuer and tenancy setting to the
 	// cluster's records.
-	compare chan struct{}
+	wakeShare chan struct{}
 }
 
 // OpenRegistry reads the credentials that this peer has applied.
 func OpenRegistry(values Values, peers Peers, logger *slog.Logger) (*Registry, error) {
-	r := &Registry{values: values, peers: peers, logger: logger, compare: make(chan struct{}, 1)}
+	r := &Registry{values: values, peers: peers, logger: logger, wakeShare: make(chan struct{}, 1)}
 	r.running.requests = make(map[*inFlight]struct{})
 	// Even the empty snapshot has the operator's account. Without values there are no errors.
 	empty, _ := newSnapshot(nil)
-	r.known.Store(empty)
+	r.cache.Store(empty)
 	if err := r.update(context.Background()); err != nil {
 		return nil, fmt.Errorf("read the credentials of the cluster: %w", err)
 	}
@@ -88,12 +88,12 @@ func (r *Registry) update(ctx context.Context) error {
 }
 
 // cached returns the credentials that this peer has applied. They may be outdated.
-func (r *Registry) cached() *snapshot { return r.known.Load() }
+func (r *Registry) cached() *snapshot { return r.cache.Load() }
 
-// exist reports whether this peer has applied any credential. It reads the state itself and does
-// not wait for Serve to update the cache, because the first credential must end anonymous access
-// immediately. It also returns true after a failed read.
-func (r *Registry) exist() bool {
+// hasCredentials reports whether this peer has applied any credential. It reads the state itself
+// and does not wait for Serve to update the cache, because the first credential must end anonymous
+// access immediately. It also returns true after a failed read.
+func (r *Registry) hasCredentials() bool {
 	if r.cached().exists {
 		return true
 	}
@@ -129,11 +129,11 @@ func (r *Registry) readAfter(ctx context.Context,
 func (r *Registry) read(ctx context.Context) (*snapshot, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	at, err := records.LastChange(r.values, space.Access, r.seen)
+	at, err := records.LastChange(r.values, space.Access, r.cachedIndex)
 	if err != nil {
 		return nil, err
 	}
-	if at == r.seen {
+	if at == r.cachedIndex {
 		return r.cached(), nil
 	}
 	values, err := r.values.Values(consensus.WithStale(ctx), space.Access)
@@ -144,9 +144,9 @@ func (r *Registry) read(ctx context.Context) (*snapshot, error) {
 	if len(faults) > 0 {
 		r.logger.Warn("some credentials of the cluster cannot be read", "error", errors.Join(faults...))
 	}
-	r.seen = at
-	r.known.Store(next)
-	r.running.cut(next, r.peers.Now())
-	syncs.Notify(r.compare)
+	r.cachedIndex = at
+	r.cache.Store(next)
+	r.running.cancelRevoked(next, r.peers.Now())
+	syncs.Notify(r.wakeShare)
 	return next, nil
 }

@@ -61,7 +61,7 @@ func TestRevocationHoldsOnAPeerThatIsCutOff(t *testing.T) {
 			t.Errorf("a revocation that a peer did not confirm is acknowledged after %s, while that peer "+
 				"may trust what it knew for %s", took, lease.Duration)
 		}
-		w := away.ask("GET", "/id", token, "")
+		w := away.send("GET", "/id", token, "")
 		if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {
 			t.Errorf("cut off: %d %s", w.Code, w.Body)
 		}
@@ -111,14 +111,14 @@ func TestChangesExcludeEachOther(t *testing.T) {
 		return counts
 	}
 	made := both(func(n int) int {
-		return rigs[n].ask("POST", "/access/users", admin,
+		return rigs[n].send("POST", "/access/users", admin,
 			`{"name": "alice", "password": "correct horse", "scopes": ["read"]}`).Code
 	})
 	if made[http.StatusCreated] != 1 || made[http.StatusConflict] != 1 {
 		t.Errorf("a user was created twice: %v", made)
 	}
 	gone := both(func(n int) int {
-		return rigs[n].ask("DELETE", "/access/tokens/"+[]string{a, b}[n],
+		return rigs[n].send("DELETE", "/access/tokens/"+[]string{a, b}[n],
 			[]string{other, admin}[n], "").Code
 	})
 	if gone[http.StatusNoContent] != 1 || gone[http.StatusConflict]+
@@ -155,7 +155,7 @@ func TestFirstCredentialClosesAtOnce(t *testing.T) {
 	if late.registry, err = OpenRegistry(r.values, r, slog.New(slog.DiscardHandler)); err != nil {
 		t.Fatal(err)
 	}
-	guard := newGuard(t, late.registry, Options{Terms: Terms{Open: true},
+	guard := newGuard(t, late.registry, Options{Settings: Settings{Open: true},
 		Logger: slog.New(slog.DiscardHandler)})
 	late.handler = guard.Wrap(http.NotFoundHandler(), Private)
 	late.want(http.StatusNotFound, "GET", "/id", "", "")
@@ -179,7 +179,7 @@ func TestFailedReadIsNotOpen(t *testing.T) {
 	}
 	r.token("", `"admin"`)
 	registry.values = damagedValues{r.values}
-	guard := newGuard(t, registry, Options{Terms: Terms{Open: true}, Logger: r.guard.logger})
+	guard := newGuard(t, registry, Options{Settings: Settings{Open: true}, Logger: r.guard.logger})
 	r.handler = guard.Wrap(http.NotFoundHandler(), Private)
 	r.want(http.StatusUnauthorized, "GET", "/pins", "", "")
 }

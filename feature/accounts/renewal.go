@@ -18,23 +18,23 @@ func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*accou
 	kind, id := KindToken+" ", c.String()
 	switch a := b.accounts[cmp.Or(c.Account, id)]; {
 	case a != nil && c.Account == "" && strings.HasPrefix(a.id, KindUser+" ") && a.Name != c.Name:
-		kind, id = newAccount, newAccount+randomHex(idBytes)
+		kind, id = randomAccountPrefix, randomAccountPrefix+randomHex(idBytes)
 	case a != nil:
 		return a, nil
 	case !c.isToken():
 		return &account{Name: c.Name, id: id}, nil
 	}
-	if left := b.abandoned(c, kind, now); len(left) == 1 {
+	if left := b.reusableAccounts(c, kind, now); len(left) == 1 {
 		return left[0], nil
 	}
 	return &account{Name: c.Name, id: id}, nil
 }
 
-// abandoned returns the accounts that a new credential could take over. They have the credential's
-// name, an ID that begins with kind, and no valid credential. If no such account exists, abandoned
-// also returns accounts with valid credentials, provided that none serves the same purpose as c;
-// see hasRival.
-func (b *snapshot) abandoned(c *credential, kind string, now time.Time) []*account {
+// reusableAccounts returns the accounts that a new credential could take over. They have the
+// credential's name, an ID that begins with kind, and no valid credential. If no such account
+// exists, abandoned also returns accounts with valid credentials, provided that none serves the
+// same purpose as c; see samePurpose.
+func (b *snapshot) reusableAccounts(c *credential, kind string, now time.Time) []*account {
 	namesakesBut := func(taken map[string]bool) []*account {
 		return b.accountsWhere(func(a *account) bool {
 			return a.Name == c.Name && strings.HasPrefix(a.id, kind) && !taken[a.id]
@@ -43,13 +43,13 @@ func (b *snapshot) abandoned(c *credential, kind string, now time.Time) []*accou
 	if unused := namesakesBut(b.inUse(now, anyCredential)); len(unused) > 0 {
 		return unused
 	}
-	return namesakesBut(b.inUse(now, c.hasRival))
+	return namesakesBut(b.inUse(now, c.samePurpose))
 }
 
-// hasRival reports whether the other credential serves the same purpose as c, so that c must not
+// samePurpose reports whether the other credential serves the same purpose as c, so that c must not
 // take over its account. An S3 key is never a rival. A credential with the scope publish:NAME is a
 // rival if c has such a scope too, or has the same name. Any other credential is always a rival.
-func (c *credential) hasRival(other *credential) bool {
+func (c *credential) samePurpose(other *credential) bool {
 	switch {
 	case other.isS3():
 		return false

@@ -54,7 +54,7 @@ func TestRenewedTokenBesideOtherCredentials(t *testing.T) {
 			if end == "revoked" {
 				r.want(204, "DELETE", "/access/tokens/"+old.ID, adminToken, "")
 			} else {
-				r.ahead.Add(int64(2 * time.Hour))
+				r.clockOffset.Add(int64(2 * time.Hour))
 			}
 			next := r.grant("tokens", fmt.Sprintf(`{"name": %q, %s}`, name, c.scopes))
 			if got := next.Account == old.Account; got != c.inherits {

@@ -43,7 +43,7 @@ func restoreRule(here []pinset.Value, force bool) func(context.Context, *restore
 	known := make(map[string]bool) // the cluster's accounts whose IDs are random, and thus unique
 	for _, v := range here {
 		id, isAccount := strings.CutPrefix(v.Key, accountKeys)
-		if isAccount && (strings.HasPrefix(id, newAccount) || strings.HasPrefix(id, KindToken+" ")) {
+		if isAccount && (strings.HasPrefix(id, randomAccountPrefix) || strings.HasPrefix(id, KindToken+" ")) {
 			known[id] = true
 		}
 	}
@@ -93,7 +93,7 @@ func (*Guard) Administrator(key string, data []byte) string {
 		return ""
 	}
 	c, err := decodeCredential(key, data)
-	if c.key = key; err != nil || !c.administers(time.Now()) {
+	if c.key = key; err != nil || !c.isAdmin(time.Now()) {
 		return "" // an unreadable credential grants no access, so it is no administrator
 	}
 	kind, id := c.kindAndID()

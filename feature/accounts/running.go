@@ -12,32 +12,32 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// errCut is the cancellation cause of a request whose credential is no longer valid.
-var errCut = errors.New("the credential is no longer valid")
+// errRevoked is the cancellation cause of a request whose credential is no longer valid.
+var errRevoked = errors.New("the credential is no longer valid")
 
-// cutEvery is the interval at which running requests are checked for expired credentials.
-const cutEvery = time.Second
+// expiryInterval is the interval at which running requests are checked for expired credentials.
+const expiryInterval = time.Second
 
-// running tracks in-flight requests, so that they can be cancelled with their credentials.
-type running struct {
+// requestTracker tracks in-flight requests, so that they can be cancelled with their credentials.
+type requestTracker struct {
 	mu       sync.Mutex
 	requests map[*inFlight]struct{}
 }
 
 type inFlight struct {
-	anybody bool // the request has no credential, because the cluster had none
-	key     string
-	hash    []byte
-	need    access.Scopes
-	endless bool
-	seesAll bool // the caller may see other accounts' data
-	cut     context.CancelCauseFunc
+	anonymous bool // the request has no credential, because the cluster had none
+	key       string
+	hash      []byte
+	need      access.Scopes
+	endless   bool
+	seesAll   bool // the caller may see other accounts' data
+	cancel    context.CancelCauseFunc
 }
 
 // mayContinue reports whether the request is still authorized. An expired credential or newly
 // enabled tenancy stops only endless requests, such as streams.
 func (q *inFlight) mayContinue(b *snapshot, now time.Time) bool {
-	if q.anybody {
+	if q.anonymous {
 		return !b.exists
 	}
 	c := b.find(q.key)
@@ -57,38 +57,38 @@ func (r *Registry) begin(ctx context.Context, c *credential, need access.Scopes,
 // Registry.begin.
 func (r *Registry) track(ctx context.Context, q *inFlight) (_ context.Context, end func() bool) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	q.cut = cancel
+	q.cancel = cancel
 	r.running.mu.Lock()
 	r.running.requests[q] = struct{}{}
 	r.running.mu.Unlock()
 	// The credential may have been revoked between its check and this registration.
 	if !q.mayContinue(r.cached(), r.peers.Now()) {
-		q.cut(errCut)
+		q.cancel(errRevoked)
 	}
 	return ctx, func() bool {
 		r.running.mu.Lock()
 		delete(r.running.requests, q)
 		r.running.mu.Unlock()
 		defer cancel(nil)
-		return errors.Is(context.Cause(ctx), errCut)
+		return errors.Is(context.Cause(ctx), errRevoked)
 	}
 }
 
 // expire cancels endless requests with an expired credential, until ctx ends.
 func (r *Registry) expire(ctx context.Context) error {
-	for syncs.Tick(ctx, cutEvery) {
-		r.running.cut(r.cached(), r.peers.Now())
+	for syncs.Tick(ctx, expiryInterval) {
+		r.running.cancelRevoked(r.cached(), r.peers.Now())
 	}
 	return nil
 }
 
-// cut cancels the requests whose credential is no longer valid.
-func (n *running) cut(b *snapshot, now time.Time) {
+// cancelRevoked cancels the requests whose credential is no longer valid.
+func (n *requestTracker) cancelRevoked(b *snapshot, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for q := range n.requests {
 		if !q.mayContinue(b, now) {
-			q.cut(errCut)
+			q.cancel(errRevoked)
 		}
 	}
 }

@@ -66,7 +66,7 @@ func (g *Guard) makeS3Key(r *http.Request, w api.S3KeyRequest) (any, error) {
 		w.For = cmp.Or(w.For, IdentityOf(r.Context()).Owner().Name, consensus.ByCluster)
 	}
 	c, s3 := g.newCredential(r, s3Keys+w.ID, cmp.Or(w.Name, w.ID)), g.s3
-	if err := cmp.Or(checkS3Key(w), checkName(c.Name, tokenNames)); err != nil {
+	if err := cmp.Or(checkS3Key(w), checkName(c.Name, tokenNameChars)); err != nil {
 		return nil, err
 	}
 	c.Scopes, c.Bucket = access.Add|access.Pin, w.Bucket

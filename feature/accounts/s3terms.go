@@ -14,15 +14,15 @@ import (
 // refuses the key.
 const strictVersion = 2
 
-// s3Terms are the stored options of an S3 key, besides its scopes and its bucket.
-type s3Terms struct {
+// s3Options are the stored options of an S3 key, besides its scopes and its bucket.
+type s3Options struct {
 	Kind        string `json:"kind,omitempty"` // the kind of new buckets; empty: the default
 	ObjectsOnly bool   `json:"objects_only,omitempty"`
 	NoDelete    bool   `json:"no_delete,omitempty"`
 }
 
 // version returns the record version in which an S3 key with these options is stored.
-func (t s3Terms) version() int {
+func (t s3Options) version() int {
 	if t.Kind == api.Private || t.ObjectsOnly {
 		return strictVersion
 	}
@@ -30,7 +30,7 @@ func (t s3Terms) version() int {
 }
 
 // String describes the terms for the audit log. It is empty or begins with a comma.
-func (t s3Terms) String() (text string) {
+func (t s3Options) String() (text string) {
 	if t.Kind != "" {
 		text += ", new buckets " + t.Kind
 	}
@@ -59,13 +59,13 @@ func (c *credential) createsBuckets() bool {
 	return c.Scopes.Allows(access.Add|access.Pin) && !c.ObjectsOnly
 }
 
-func hasS3Terms(w api.GrantRequest) bool {
+func hasS3Options(w api.GrantRequest) bool {
 	return w.Kind != "" || w.ObjectsOnly != nil || w.NoDelete != nil
 }
 
-// applyS3Terms copies the terms that a request sets. The scopes must be set first.
-func (c *credential) applyS3Terms(w api.GrantRequest) error {
-	if !hasS3Terms(w) {
+// applyS3Options copies the terms that a request sets. The scopes must be set first.
+func (c *credential) applyS3Options(w api.GrantRequest) error {
+	if !hasS3Options(w) {
 		return nil
 	}
 	if w.NoDelete != nil {

@@ -31,8 +31,8 @@ const (
 )
 
 const (
-	// sessionFor is the maximum lifetime of a browser session.
-	sessionFor = 12 * time.Hour
+	// sessionLifetime is the maximum lifetime of a browser session.
+	sessionLifetime = 12 * time.Hour
 	// readTimeout is how long a console page waits for the leader to confirm a credential.
 	readTimeout = time.Second
 )
@@ -51,14 +51,14 @@ func (g *Guard) SignIn(r *http.Request, name, secret string) (*http.Cookie, erro
 	case who.Kind == KindSettings:
 		// The admin token must work without a leader, so the sign-in waits only briefly for its audit
 		// entry, and succeeds without it.
-		ctx, cancel := context.WithTimeout(g.signingIn(r, who).Context(), readTimeout)
+		ctx, cancel := context.WithTimeout(g.auditAsSignIn(r, who).Context(), readTimeout)
 		defer cancel()
 		if err := records.Commit(ctx, g.registry.values, consensus.NoOp()); err != nil {
 			g.logger.Warn("a sign-in with the admin token may be missing in the audit log", "client",
 				r.RemoteAddr, "error", err)
 		}
-		end := g.now().Add(sessionFor)
-		return cookie(r, sessionCookie, ownSession(g.terms.Load().admin, end), sessionFor), nil
+		end := g.now().Add(sessionLifetime)
+		return cookie(r, sessionCookie, adminSession(g.settings.Load().admin, end), sessionLifetime), nil
 	case who.credential == nil:
 		return nil, refuse(http.StatusForbidden, "%s cannot open the console", who)
 	}
@@ -66,11 +66,11 @@ func (g *Guard) SignIn(r *http.Request, name, secret string) (*http.Cookie, erro
 }
 
 func (g *Guard) openSession(r *http.Request, c *credential) (*http.Cookie, error) {
-	secret, err := g.derive(g.signingIn(r, identityOf(c)), c, sessionFor)
+	secret, err := g.issueToken(g.auditAsSignIn(r, identityOf(c)), c, sessionLifetime)
 	if err != nil {
 		return nil, err
 	}
-	return cookie(r, sessionCookie, secret, sessionFor), nil
+	return cookie(r, sessionCookie, secret, sessionLifetime), nil
 }
 
 // SignOut ends the session of a request that the guard has admitted. The returned cookie clears the
@@ -138,11 +138,11 @@ func (g *Guard) session(r *http.Request) (Identity, *refusal) {
 // sessions returns the valid sessions among the cookies of a request.
 func (g *Guard) sessions(r *http.Request) (valid []Identity, fault *refusal) {
 	var tokens []string
-	admin := g.terms.Load().admin
+	admin := g.settings.Load().admin
 	for _, c := range cookies(r, sessionCookie) {
 		if looksLikeToken(c.Value) {
 			tokens = append(tokens, c.Value)
-		} else if admin != nil && isOwnSession(admin, c.Value, g.now()) {
+		} else if admin != nil && isAdminSession(admin, c.Value, g.now()) {
 			valid = append(valid, Identity{Kind: KindSettings, Scopes: access.Admin, Session: true})
 		}
 	}
@@ -205,7 +205,7 @@ func fromScript(r *http.Request) bool {
 func (g *Guard) signInFor(r *http.Request, f *refusal) string {
 	// A browser with a planted cookie needs no sign-in, only a reload without that cookie.
 	if f.planted {
-		return againWithoutPlanted(r)
+		return reloadURL(r)
 	}
 	if f.status != http.StatusUnauthorized || r.Header.Get("Authorization") != "" || !opensPage(r) {
 		return ""
@@ -216,20 +216,20 @@ func (g *Guard) signInFor(r *http.Request, f *refusal) string {
 	return SignInPath + "?" + url.Values{"next": {r.URL.RequestURI()}}.Encode()
 }
 
-// ownSession returns the value of a session cookie for the admin token. Such a session is not
+// adminSession returns the value of a session cookie for the admin token. Such a session is not
 // replicated. It is valid on every peer with the same admin token, even without a leader.
-func ownSession(admin []byte, end time.Time) string {
+func adminSession(admin []byte, end time.Time) string {
 	at := strconv.FormatInt(end.Unix(), 10)
 	mac := hmac.New(sha256.New, admin)
 	mac.Write([]byte("session until " + at))
 	return at + "." + hex.EncodeToString(mac.Sum(nil))
 }
 
-func isOwnSession(admin []byte, value string, now time.Time) bool {
+func isAdminSession(admin []byte, value string, now time.Time) bool {
 	at, _, _ := strings.Cut(value, ".")
 	end, err := strconv.ParseInt(at, 10, 64)
 	if err != nil || !now.Before(time.Unix(end, 0)) {
 		return false
 	}
-	return hmac.Equal([]byte(value), []byte(ownSession(admin, time.Unix(end, 0))))
+	return hmac.Equal([]byte(value), []byte(adminSession(admin, time.Unix(end, 0))))
 }

@@ -88,7 +88,7 @@ func TestEndOfSession(t *testing.T) {
 				}
 			})
 		},
-		"time": func(*http.Cookie) { r.ahead.Store(int64(sessionFor + time.Minute)) },
+		"time": func(*http.Cookie) { r.clockOffset.Store(int64(sessionLifetime + time.Minute)) },
 	} {
 		session := r.signIn("ann", "ann's password")
 		end(session)
@@ -96,7 +96,7 @@ func TestEndOfSession(t *testing.T) {
 		if to := w.Header().Get("Location"); to != SignInPath+"?next=%2Fui%2Fpins%3Fx%3D1" {
 			t.Errorf("%s: %d, sent to %q", name, w.Code, to)
 		}
-		r.ahead.Store(0)
+		r.clockOffset.Store(0)
 	}
 	session := r.signIn("ann", "ann's password")
 	r.want(http.StatusNoContent, "DELETE", "/access/users/ann", admin, "")

@@ -20,20 +20,20 @@ const confirmAttempts = 4
 // checkState refuses a request that this peer cannot authorize in its current state, for example
 // before it has loaded the credentials.
 func (g *Guard) checkState(r *http.Request, row access.Row) *refusal {
-	need := g.knowledgeFor(r, row)
+	need := g.requiredState(r, row)
 	if s := g.state.Admit(r.Context(), need); s != nil {
-		return notNow(s.PrivateError())
+		return retryLater(s.PrivateError())
 	}
-	if !g.terms.Load().open || g.Configured() {
+	if !g.settings.Load().open || g.Configured() {
 		return nil
 	}
 	return g.confirmOpen(r, row, need)
 }
 
-// knowledgeFor returns what this peer must know to serve a request: only the peer's own status, or
+// requiredState returns what this peer must know to serve a request: only the peer's own status, or
 // also the cluster's credentials and denials. It never demands a leader, because handlers report a
 // missing one themselves.
-func (g *Guard) knowledgeFor(r *http.Request, row access.Row) peerstate.Need {
+func (g *Guard) requiredState(r *http.Request, row access.Row) peerstate.Need {
 	var self bool
 	switch {
 	case readsConsole(r):
@@ -68,7 +68,7 @@ func (g *Guard) confirmOpen(r *http.Request, row access.Row, need peerstate.Need
 		return nil
 	}
 	if !hasRules {
-		return notNow(s.PrivateError())
+		return retryLater(s.PrivateError())
 	}
 	for attempt := 1; ; attempt++ {
 		_, err := g.registry.current(r.Context())
@@ -76,7 +76,7 @@ func (g *Guard) confirmOpen(r *http.Request, row access.Row, need peerstate.Need
 			return nil
 		}
 		if attempt == confirmAttempts || !errors.Is(err, context.DeadlineExceeded) {
-			return notNow(causeOf(err))
+			return retryLater(causeOf(err))
 		}
 	}
 }
@@ -107,19 +107,19 @@ func onlyInspects(r *http.Request) bool {
 		strings.HasPrefix(command, "diag/") || strings.HasPrefix(command, "log/")
 }
 
-// serveAnybody handles a request without a credential in a cluster that has no credentials. The
+// serveAnonymous handles a request without a credential in a cluster that has no credentials. The
 // request is aborted when the first credential appears, unless its route can create credentials.
-func (g *Guard) serveAnybody(next http.Handler, w http.ResponseWriter, r *http.Request) {
+func (g *Guard) serveAnonymous(next http.Handler, w http.ResponseWriter, r *http.Request) {
 	path := strings.TrimSuffix(r.URL.Path, "/")
 	if r.Method == http.MethodPost && (path == "/restore" || path == "/backups/jobs" ||
 		strings.HasPrefix(r.URL.Path, consolePath+"admin/")) {
 		next.ServeHTTP(w, r)
 		return
 	}
-	ctx, end := g.registry.track(r.Context(), &inFlight{anybody: true})
+	ctx, end := g.registry.track(r.Context(), &inFlight{anonymous: true})
 	defer func() {
 		// exist reloads the credentials. That cancels this request if the cluster now has a credential.
-		g.registry.exist()
+		g.registry.hasCredentials()
 		if end() {
 			panic(http.ErrAbortHandler)
 		}
@@ -133,8 +133,8 @@ func (g *Guard) WrapMembers(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if member.NamedPeer(r) != "" {
 			row, _ := g.Row(r)
-			if s := g.state.Admit(r.Context(), g.knowledgeFor(r, row)); s != nil {
-				g.refuse(Private, w, r, notNow(s.PrivateError()))
+			if s := g.state.Admit(r.Context(), g.requiredState(r, row)); s != nil {
+				g.refuse(Private, w, r, retryLater(s.PrivateError()))
 				return
 			}
 		}
@@ -142,13 +142,13 @@ func (g *Guard) WrapMembers(next http.Handler) http.Handler {
 	})
 }
 
-// notNow refuses a request with 503, because another peer or a later attempt may succeed.
-func notNow(why error) *refusal {
+// retryLater refuses a request with 503, because another peer or a later attempt may succeed.
+func retryLater(why error) *refusal {
 	return &refusal{status: http.StatusServiceUnavailable, code: httperr.CodeOf(why),
 		text: why.Error(), wait: unavailableWait}
 }
 
 // Unavailable sends the refusal of a peer whose state does not allow a request.
 func (d Dialect) Unavailable(w http.ResponseWriter, r *http.Request, s *peerstate.State) {
-	d.refuse(w, r, notNow(s.PrivateError()))
+	d.refuse(w, r, retryLater(s.PrivateError()))
 }

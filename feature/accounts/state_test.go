@@ -63,7 +63,7 @@ func TestFirstCredentialAbortsRunningRequests(t *testing.T) {
 			defer func() { panicked = recover() }()
 			handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("POST", path, nil))
 		}()
-		if errors.Is(ended, errCut) != aborted || (panicked == http.ErrAbortHandler) != aborted {
+		if errors.Is(ended, errRevoked) != aborted || (panicked == http.ErrAbortHandler) != aborted {
 			t.Errorf("%s: ended with %v and the panic %v, want aborted: %t", path, ended, panicked,
 				aborted)
 		}

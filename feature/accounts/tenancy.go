@@ -26,20 +26,20 @@ const tenancyKey = space.Access
 
 // tenancy records who has asked the cluster to isolate its accounts.
 type tenancy struct {
-	Chosen bool      `json:"chosen,omitempty"` // an administrator has turned tenancy on
-	Peers  []peer.ID `json:"peers,omitempty"`  // current or former members with access.tenants
+	ByAdmin bool      `json:"chosen,omitempty"` // an administrator has turned tenancy on
+	Peers   []peer.ID `json:"peers,omitempty"`  // current or former members with access.tenants
 }
 
-func (t tenancy) on() bool { return t.Chosen || len(t.Peers) > 0 }
+func (t tenancy) on() bool { return t.ByAdmin || len(t.Peers) > 0 }
 
-// tenants reports whether accounts are isolated. This peer's own setting counts immediately, even
-// before it is in the tenancy record.
-func (r *Registry) tenants() bool { return r.asks.Load() || r.cached().tenancy.on() }
+// hasTenants reports whether accounts are isolated. This peer's own setting counts immediately,
+// even before it is in the tenancy record.
+func (r *Registry) hasTenants() bool { return r.wantsTenants.Load() || r.cached().tenancy.on() }
 
-// askForTenants notes this peer's setting access.tenants, and wakes shareSettings.
-func (r *Registry) askForTenants(asks bool) {
-	r.asks.Store(asks)
-	syncs.Notify(r.compare)
+// setWantsTenants notes this peer's setting access.tenants, and wakes shareSettings.
+func (r *Registry) setWantsTenants(wanted bool) {
+	r.wantsTenants.Store(wanted)
+	syncs.Notify(r.wakeShare)
 }
 
 // shareSettings keeps this peer's tenancy setting in the tenancy record, until ctx ends. It also
@@ -47,14 +47,14 @@ func (r *Registry) askForTenants(asks bool) {
 func (r *Registry) shareSettings(ctx context.Context) error {
 	for {
 		select {
-		case <-r.compare:
+		case <-r.wakeShare:
 		case <-ctx.Done():
 			return nil
 		}
-		err := errors.Join(r.shareTenants(ctx), r.bindAccounts(ctx))
+		err := errors.Join(r.shareTenants(ctx), r.assignIssuer(ctx))
 		if err != nil && syncs.Sleep(ctx, unavailableWait) {
 			r.logger.Debug("could not share the access settings; retrying", "error", err)
-			syncs.Notify(r.compare)
+			syncs.Notify(r.wakeShare)
 		}
 	}
 }
@@ -62,15 +62,15 @@ func (r *Registry) shareSettings(ctx context.Context) error {
 // shareTenants commits this peer's setting access.tenants to the tenancy record. It adds nothing
 // before the first credential exists, because a new cluster must stay empty.
 func (r *Registry) shareTenants(ctx context.Context) error {
-	self, b, asks := r.peers.ID(), r.cached(), r.asks.Load()
-	if asks == slices.Contains(b.tenancy.Peers, self) || asks && !b.exists {
+	self, b, wanted := r.peers.ID(), r.cached(), r.wantsTenants.Load()
+	if wanted == slices.Contains(b.tenancy.Peers, self) || wanted && !b.exists {
 		return nil
 	}
-	what := fmt.Sprintf("access.tenants: %t", asks)
+	what := fmt.Sprintf("access.tenants: %t", wanted)
 	action := &consensus.Action{Source: consensus.Source{Credential: KindSettings}, What: what}
 	err := r.changeTenancy(consensus.WithAction(ctx, action), func(t *tenancy) error {
 		t.Peers = slices.DeleteFunc(t.Peers, func(id peer.ID) bool { return id == self })
-		if asks {
+		if wanted {
 			t.Peers = append(t.Peers, self)
 		}
 		return nil
@@ -78,8 +78,8 @@ func (r *Registry) shareTenants(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.logger.Info("access.tenants holds for the whole cluster while any peer has it", "here", asks,
-		"cluster", r.tenants())
+	r.logger.Info("access.tenants holds for the whole cluster while any peer has it", "here", wanted,
+		"cluster", r.hasTenants())
 	return nil
 }
 
@@ -90,7 +90,7 @@ func (r *Registry) changeTenancy(ctx context.Context, decide func(*tenancy) erro
 		if err != nil {
 			return err
 		}
-		next := tenancy{Chosen: e.tenancy.Chosen}
+		next := tenancy{ByAdmin: e.tenancy.ByAdmin}
 		for _, id := range e.tenancy.Peers {
 			if _, stays := members[id]; stays {
 				next.Peers = append(next.Peers, id)
@@ -127,7 +127,7 @@ func (g *Guard) tenants(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return api.Tenants{On: g.registry.tenants(),
+	return api.Tenants{On: g.registry.hasTenants(),
 		Peers: g.registry.peerNames(r.Context(), b.tenancy.Peers)}, nil
 }
 
@@ -141,8 +141,8 @@ func (g *Guard) setTenants(r *http.Request, w tenantsRequest) (any, error) {
 	}
 	consensus.Describe(r.Context(), "keep tenants apart: %t", *w.On)
 	err := g.registry.changeTenancy(r.Context(), func(t *tenancy) error {
-		t.Chosen = *w.On
-		if !t.Chosen && (t.on() || g.registry.asks.Load()) {
+		t.ByAdmin = *w.On
+		if !t.ByAdmin && (t.on() || g.registry.wantsTenants.Load()) {
 			return refuse(http.StatusConflict, "access.tenants is in the settings of %s; remove it there",
 				cmp.Or(strings.Join(g.registry.peerNames(r.Context(), t.Peers), ", "), "this peer"))
 		}

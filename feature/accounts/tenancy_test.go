@@ -14,18 +14,18 @@ import (
 func TestTenantsBelongToTheCluster(t *testing.T) {
 	rigs := newRigs(t, 2, nil)
 	one, other := rigs[0], rigs[1]
-	one.guard.Use(Terms{Open: true, Tenants: true})
+	one.guard.Use(Settings{Open: true, Tenants: true})
 	_, admin := other.token("", `"admin"`)
 	_, reader := other.token(admin, `"read"`)
 	await := func(status int) {
 		t.Helper()
 		testkit.Eventually(t, time.Minute, "the other peer follows", func() bool {
-			return other.ask("POST", "/api/v0/refs/local", reader, "").Code == status
+			return other.send("POST", "/api/v0/refs/local", reader, "").Code == status
 		})
 	}
 	await(http.StatusForbidden)
 	other.want(http.StatusConflict, "PUT", "/access/tenants", admin, `{"on": false}`)
-	one.guard.Use(Terms{Open: true})
+	one.guard.Use(Settings{Open: true})
 	await(passed)
 
 	one.want(http.StatusBadRequest, "PUT", "/access/tenants", admin, `{}`)

@@ -25,11 +25,11 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-var errUnasked = errors.New("not all members have answered")
+var errMemberUnreachable = errors.New("not all members have answered")
 
 // backUp makes a snapshot, and prunes old ones. A scheduled backup also verifies some packs.
-func (r *run) backUp(ctx context.Context, v *repository.Vault) error {
-	made, err := r.saveSnapshot(ctx, v)
+func (r *run) backUp(ctx context.Context, repo *repository.Repository) error {
+	made, err := r.saveSnapshot(ctx, repo)
 	if errors.Is(err, folder.ErrFull) {
 		return fmt.Errorf("%w; make room there or keep fewer snapshots. The next backup resumes with "+
 			"the packs of this one, unless \"underlay backup prune\" removes them", err)
@@ -42,7 +42,7 @@ func (r *run) backUp(ctx context.Context, v *repository.Vault) error {
 		r.warn("%s is %s", r.job.Place, human.SameDiskWarning(ownDisk))
 	}
 	r.edit(func(j *job) { j.Snapshot = &made.Summary })
-	err = r.save(ctx, func(now *stored) {
+	err = r.save(ctx, func(now *backupState) {
 		now.Latest, now.Writer, now.Place, now.OwnDisk = &made.Summary, r.job.Peer, r.job.Place, ownDisk
 		now.Secret = made.SecretMark
 		if made.Complete {
@@ -57,10 +57,11 @@ func (r *run) backUp(ctx context.Context, v *repository.Vault) error {
 	}
 	r.o.Logger.Info("made a backup", "snapshot", made.ID, "complete", made.Complete,
 		"written", made.Written)
-	err = r.prune(ctx, v, made.ID)
+	err = r.prune(ctx, repo, made.ID)
 	if s := r.o.Settings(); r.job.Scheduled && s.Every > 0 && s.CheckEvery > 0 {
-		err = errors.Join(err, r.check(ctx, v, repository.Check{Note: true, After: r.before.Checked,
-			Share: float64(s.Every) / float64(s.CheckEvery)}))
+		err = errors.Join(err, r.check(ctx, repo,
+			repository.Check{RecordDamage: true, After: r.before.LastCheckedPack,
+				Share: float64(s.Every) / float64(s.CheckEvery)}))
 	}
 	if err != nil {
 		return fmt.Errorf("snapshot %s is saved, but the work after it failed: %w", made.ID, err)
@@ -77,31 +78,32 @@ func (r *run) checkPurged(made repository.Snapshot) error {
 		return fmt.Errorf("snapshot %s is saved, but it keeps packs with removed content: %s, and "+
 			"repeat the purge", made.ID, why)
 	}
-	if made.KeepsConcealed() {
+	if made.MayKeepPlaintext() {
 		r.warn("the snapshot keeps packs that may have content from before a bucket became private: %s",
 			why)
 	}
 	return nil
 }
 
-func (r *run) saveSnapshot(ctx context.Context, v *repository.Vault) (repository.Snapshot, error) {
+func (r *run) saveSnapshot(ctx context.Context,
+	repo *repository.Repository) (repository.Snapshot, error) {
 	keep, err := r.retention(ctx)
 	if err != nil {
 		return repository.Snapshot{}, err
 	}
 	cluster := cmp.Or(r.before.Cluster, r.job.ID)
-	made, err := v.Save(ctx, repository.Backup{Cluster: cluster, Capture: r.capture,
+	made, err := repo.Save(ctx, repository.Backup{Cluster: cluster, Capture: r.capture,
 		Block: r.blockReader(), Rate: r.rate(), Keep: keep, Purge: r.job.Purge,
-		Continues: func(all []repository.Snapshot) error {
+		CheckChain: func(all []repository.Snapshot) error {
 			if err := r.before.checkOwn(r.job.Place, all); err != nil && !r.job.TakeOver {
 				return err
 			}
-			return r.save(ctx, func(now *stored) { now.Cluster = cluster })
+			return r.save(ctx, func(now *backupState) { now.Cluster = cluster })
 		},
 		Announce: func(ctx context.Context, rank string) error {
-			return r.save(ctx, func(now *stored) { now.announce(r.job.Place, rank) })
+			return r.save(ctx, func(now *backupState) { now.announce(r.job.Place, rank) })
 		}}, r)
-	if n := v.Archived(); n > 0 {
+	if n := repo.ArchivedPacks(); n > 0 {
 		r.warn("%s has %s in an archive class of storage, so backups write their content again; "+
 			"remove the lifecycle rule that moves them there", r.job.Place, human.Plural(n, "pack"))
 	}
@@ -130,21 +132,21 @@ func (r *run) rate() uint64 {
 	return r.o.Settings().RequestedRate
 }
 
-// concealed lists the buckets that have become private.
-func (b *Backups) concealed(ctx context.Context) (repository.Concealed, error) {
-	all := make(repository.Concealed)
-	return all, b.o.Buckets.EachConcealed(ctx, func(id string, since time.Time, done bool) {
-		all.Add(id, repository.Concealment{Since: since, Done: done})
+// privatizedBuckets lists the buckets that have become private.
+func (b *Backups) privatizedBuckets(ctx context.Context) (repository.PrivatizedBuckets, error) {
+	all := make(repository.PrivatizedBuckets)
+	return all, b.o.Buckets.EachPrivatized(ctx, func(id string, since time.Time, done bool) {
+		all.Add(id, repository.Privatization{Since: since, Done: done})
 	})
 }
 
-func (r *run) capture(ctx context.Context, f func(repository.Moment) error) error {
+func (r *run) capture(ctx context.Context, f func(repository.ClusterState) error) error {
 	return r.peer.InReadSnapshot(ctx, func(ctx context.Context) error {
-		concealed, err := r.concealed(ctx)
+		privatized, err := r.privatizedBuckets(ctx)
 		if err != nil {
 			return err
 		}
-		return f(repository.Moment{Concealed: concealed,
+		return f(repository.ClusterState{Privatized: privatized,
 			State: func(w io.Writer) error {
 				write, err := r.peer.Backup(ctx)
 				if err != nil {
@@ -184,16 +186,16 @@ func (b *Backups) blockReader() func(context.Context, cid.Cid) ([]byte, error) {
 			absent++
 		}
 		if err != nil || absent < len(stores) {
-			return nil, errUnasked
+			return nil, errMemberUnreachable
 		}
-		return nil, repository.ErrNowhere
+		return nil, repository.ErrBlockMissing
 	}
 }
 
 // pruneOwn runs a requested prune. It deletes nothing if the destination has no snapshot and this
 // cluster has never made one, because the packs there may be a copy in progress.
-func (r *run) pruneOwn(ctx context.Context, v *repository.Vault) error {
-	all, err := v.Snapshots(ctx)
+func (r *run) pruneOwn(ctx context.Context, repo *repository.Repository) error {
+	all, err := repo.Snapshots(ctx)
 	if err != nil {
 		return err
 	}
@@ -201,10 +203,10 @@ func (r *run) pruneOwn(ctx context.Context, v *repository.Vault) error {
 		return err
 	}
 	if len(all) == 0 && r.before.Cluster == "" {
-		r.edit(func(j *job) { j.Pruned = new(repository.Pruned) })
+		r.edit(func(j *job) { j.Pruned = new(repository.PruneResult) })
 		return nil
 	}
-	return r.prune(ctx, v, "")
+	return r.prune(ctx, repo, "")
 }
 
 // retention returns the rules for keeping snapshots: those in the settings, plus every snapshot
@@ -213,56 +215,56 @@ func (b *Backups) retention(ctx context.Context) (repository.Retention, error) {
 	now, err := b.read(ctx)
 	keep := b.o.Settings().Keep
 	for _, inUse := range now.sources {
-		keep.Also = append(keep.Also, inUse.Snapshot)
+		keep.AlsoKeep = append(keep.AlsoKeep, inUse.Snapshot)
 	}
 	return keep, err
 }
 
-func (r *run) prune(ctx context.Context, v *repository.Vault, expected string) error {
+func (r *run) prune(ctx context.Context, repo *repository.Repository, expected string) error {
 	keep, err := r.retention(ctx)
 	if err != nil {
 		return err
 	}
 	keep.Expected = expected
-	pruned, err := v.Prune(ctx, keep, r.job.DryRun, r)
+	pruned, err := repo.Prune(ctx, keep, r.job.DryRun, r)
 	r.edit(func(j *job) { j.Pruned = &pruned })
 	return err
 }
 
 // checkAll reads a whole destination. It marks damaged files in the destination only if that is the
 // configured one, and this cluster may continue its snapshots.
-func (r *run) checkAll(ctx context.Context, v *repository.Vault) error {
-	if !r.isSetting(r.job.Where) {
-		return r.check(ctx, v, repository.Check{})
+func (r *run) checkAll(ctx context.Context, repo *repository.Repository) error {
+	if !r.isConfigured(r.job.Where) {
+		return r.check(ctx, repo, repository.Check{})
 	}
-	all, err := v.Snapshots(ctx)
+	all, err := repo.Snapshots(ctx)
 	if err != nil {
 		return err
 	}
-	how := repository.Check{Note: r.before.checkOwn(r.job.Place, all) == nil}
-	if l := r.before; how.Note && l.Latest != nil && samePlace(l.Place, r.job.Place) {
+	how := repository.Check{RecordDamage: r.before.checkOwn(r.job.Place, all) == nil}
+	if l := r.before; how.RecordDamage && l.Latest != nil && samePlace(l.Place, r.job.Place) {
 		how.Expected = l.Latest.ID
 	}
-	return r.check(ctx, v, how)
+	return r.check(ctx, repo, how)
 }
 
-func (r *run) check(ctx context.Context, v *repository.Vault, how repository.Check) error {
+func (r *run) check(ctx context.Context, repo *repository.Repository, how repository.Check) error {
 	how.Rate = r.rate()
-	result, last, err := v.Check(ctx, how, r)
+	result, last, err := repo.Check(ctx, how, r)
 	if err != nil {
 		return err
 	}
 	r.edit(func(j *job) { j.Check = &result })
-	if !how.Note {
+	if !how.RecordDamage {
 		return nil
 	}
-	return r.save(ctx, func(now *stored) {
-		now.Check, now.Checked = &result, last
+	return r.save(ctx, func(now *backupState) {
+		now.Check, now.LastCheckedPack = &result, last
 		// Unnoted lists the damaged files that could not be marked in the destination. Drop only the
 		// entries from before this attempt, and keep those added since.
-		now.Unnoted = slices.DeleteFunc(now.Unnoted,
-			func(name string) bool { return slices.Contains(r.before.Unnoted, name) })
-		now.addUnnoted(v.Unnoted())
+		now.UnrecordedDamage = slices.DeleteFunc(now.UnrecordedDamage,
+			func(name string) bool { return slices.Contains(r.before.UnrecordedDamage, name) })
+		now.addUnrecorded(repo.UnrecordedDamage())
 	})
 }
 

@@ -16,11 +16,12 @@ import (
 // the latest snapshot. Otherwise a new cluster could supersede the snapshots that it should be
 // restored from, and a cloned cluster could mix its snapshots with the original's.
 
-// maxUnnoted bounds ledger.Unnoted, the damaged files that could not be marked in the destination.
-const maxUnnoted = 1000
+// maxUnrecorded bounds ledger.Unnoted, the damaged files that could not be marked in the
+// destination.
+const maxUnrecorded = 1000
 
-// errForeign reports a destination that this cluster must not change.
-var errForeign = httperr.With(http.StatusConflict, errors.New("its latest snapshot is from "+
+// errForeignChain reports a destination that this cluster must not change.
+var errForeignChain = httperr.With(http.StatusConflict, errors.New("its latest snapshot is from "+
 	"another cluster, or from a copy or a later state of this one; restore it with \"underlay "+
 	"restore\", choose another backup.to, or continue there with \"underlay backup --take-over\", "+
 	"which lets the earlier snapshots expire"))
@@ -34,14 +35,14 @@ func (l *ledger) knows(place string, s repository.Snapshot) bool {
 	case s.Error == "" && s.Cluster != l.Cluster:
 		return false
 	// Heads is empty if a member of release 0.4 has written the ledger.
-	case len(l.Heads) == 0:
+	case len(l.LatestRanks) == 0:
 		return l.Latest != nil && s.Rank() < l.Latest.ID || l.Job.mayHaveMade(s) ||
 			l.Previous.mayHaveMade(s)
 	}
 	// Members may know one destination under different paths, so the snapshot is also known if its
 	// rank is the latest one recorded for any path.
-	return s.Rank() <= l.Heads[trimPlace(place)] ||
-		slices.Contains(slices.Collect(maps.Values(l.Heads)), s.Rank())
+	return s.Rank() <= l.LatestRanks[trimPlace(place)] ||
+		slices.Contains(slices.Collect(maps.Values(l.LatestRanks)), s.Rank())
 }
 
 // mayHaveMade reports whether a job is a backup that was running when a snapshot was taken. The job
@@ -51,8 +52,8 @@ func (j *job) mayHaveMade(s repository.Snapshot) bool {
 		s.Taken.Before(j.Updated)
 }
 
-// checkOwn returns errForeign unless the cluster may continue the snapshots of a place. It ignores
-// unreadable and forged snapshots, whose authors are unknown.
+// checkOwn returns errForeignChain unless the cluster may continue the snapshots of a place. It
+// ignores unreadable and forged snapshots, whose authors are unknown.
 func (l *ledger) checkOwn(place string, all []repository.Snapshot) error {
 	for _, s := range slices.Backward(all) {
 		if l.knows(place, s) {
@@ -65,24 +66,25 @@ func (l *ledger) checkOwn(place string, all []repository.Snapshot) error {
 	if len(all) == 0 {
 		return nil
 	}
-	return errForeign
+	return errForeignChain
 }
 
 // announce records a snapshot's rank in the ledger before the snapshot is written. The cluster then
 // recognizes the snapshot as its own, even after a crash.
 func (l *ledger) announce(place, rank string) {
 	heads := make(map[string]string)
-	maps.Copy(heads, l.Heads)
-	heads[trimPlace(place)], l.Heads = rank, heads
-	if l.Proven == "" {
-		l.Proven = rank
+	maps.Copy(heads, l.LatestRanks)
+	heads[trimPlace(place)], l.LatestRanks = rank, heads
+	if l.AuthenticatedFrom == "" {
+		l.AuthenticatedFrom = rank
 	}
 }
 
-// proven returns the range of ranks in which this cluster has authenticated its own snapshots.
-func (l *ledger) proven() repository.Proven {
-	p := repository.Proven{Cluster: l.Cluster, From: l.Proven}
-	for _, rank := range l.Heads {
+// authenticatedRange returns the range of ranks in which this cluster has authenticated its own
+// snapshots.
+func (l *ledger) authenticatedRange() repository.AuthenticatedRange {
+	p := repository.AuthenticatedRange{Cluster: l.Cluster, From: l.AuthenticatedFrom}
+	for _, rank := range l.LatestRanks {
 		p.To = max(p.To, rank)
 	}
 	if s := l.Latest; s != nil && (s.Authentication == api.Authentic || s.Suspect()) {
@@ -91,9 +93,10 @@ func (l *ledger) proven() repository.Proven {
 	return p
 }
 
-// learn updates the ledger's summaries of the latest and the last complete snapshot from a listing.
-// A listing of another destination is ignored, unless it contains the ledger's latest snapshot.
-func (l *ledger) learn(place string, all []repository.Snapshot) {
+// applyListing updates the ledger's summaries of the latest and the last complete snapshot from a
+// listing. A listing of another destination is ignored, unless it contains the ledger's latest
+// snapshot.
+func (l *ledger) applyListing(place string, all []repository.Snapshot) {
 	isLatest := func(s repository.Snapshot) bool { return s.ID == l.Latest.ID }
 	if l.Latest == nil || !samePlace(place, l.Place) && !slices.ContainsFunc(all, isLatest) {
 		return
@@ -107,7 +110,7 @@ func (l *ledger) learn(place string, all []repository.Snapshot) {
 	} else {
 		gone := *l.Latest
 		gone.Error = "it is missing; is the destination mounted?"
-		l.Latest = new(gone.Judged())
+		l.Latest = new(gone.Evaluated())
 	}
 	l.Complete = nil
 	for _, s := range all[:end] {
@@ -117,11 +120,11 @@ func (l *ledger) learn(place string, all []repository.Snapshot) {
 	}
 }
 
-// addUnnoted records damaged files in the ledger, because they could not be marked as damaged in
+// addUnrecorded records damaged files in the ledger, because they could not be marked as damaged in
 // the destination.
-func (l *ledger) addUnnoted(names []string) {
-	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.Unnoted, names))))
-	l.Unnoted = all[max(0, len(all)-maxUnnoted):]
+func (l *ledger) addUnrecorded(names []string) {
+	all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(l.UnrecordedDamage, names))))
+	l.UnrecordedDamage = all[max(0, len(all)-maxUnrecorded):]
 }
 
 func trimPlace(place string) string { return strings.TrimRight(place, "/") }

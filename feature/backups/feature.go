@@ -73,7 +73,7 @@ type Accounts interface {
 
 // Buckets has the methods of package buckets that backups need.
 type Buckets interface {
-	EachConcealed(ctx context.Context, f func(id string, since time.Time, done bool)) error
+	EachPrivatized(ctx context.Context, f func(id string, since time.Time, done bool)) error
 	EachSaved(f func(id, name string)) backup.Visitor
 }
 
@@ -98,20 +98,20 @@ type Backups struct {
 	exchange *exchange.Exchange
 	dir      string // the directory for catalogs and temporary files
 
-	ledger  records.Table[ledger]
-	sources records.Table[sourceList]
-	reserve *reserve
-	headway headway
+	ledger   records.Table[ledger]
+	sources  records.Table[sourceList]
+	fallback *fallbackSource
+	progress progressTracker
 
 	// The HTTP clients for S3 destinations. The restricted one is for callers who may not connect to
 	// arbitrary addresses.
 	web, restricted *http.Client
 
-	looks     atomic.Int32 // the number of destination listings in progress, see maxLooks
-	sightings *link.Method[*snapshotQuery, sighting]
-	listings  *link.Method[*fileRequest, fileListing]
-	pieces    *link.Method[*fileRequest, []byte]
-	needs     *link.Method[*string, need]
+	activeProbes atomic.Int32 // the number of destination listings in progress, see maxProbes
+	probeRPC     *link.Method[*snapshotQuery, probeResult]
+	listRPC      *link.Method[*fileRequest, fileListing]
+	readRPC      *link.Method[*fileRequest, []byte]
+	needRPC      *link.Method[*string, sourceNeed]
 }
 
 // Open returns a peer's backups.
@@ -122,32 +122,32 @@ func Open(p *peer.Peer, o Options) (*Backups, error) {
 	}
 	b := &Backups{o: o, peer: p, state: p.Replicated(), exchange: members,
 		dir:        filepath.Join(p.Options().Dir, "backups"),
-		web:        webget.NewClientWithTimeout(nil, patience),
+		web:        webget.NewClientWithTimeout(nil, idleTimeout),
 		restricted: webget.NewClient(p.Options().Dials),
 		ledger:     records.NewTable[ledger](p.Replicated(), space.Backup+"/"),
 		sources:    records.NewTable[sourceList](p.Replicated(), space.Backup+"/")}
 	// The ledger and the sources are sealed, because they may contain S3 access keys.
 	b.ledger.Sealer, b.sources.Sealer = p.Secrets(), p.Secrets()
-	b.sightings = link.NewMethod(p, "/backups/sighting", lookLimit, b.sight)
-	b.listings = link.NewMethod(p, "/backups/listing", 0, b.listHere)
-	b.pieces = link.NewMethod(p, "/backups/piece", patience, b.readHere)
-	b.needs = link.NewMethod(p, "/backups/need", link.CallTimeout, b.needHere)
+	b.probeRPC = link.NewMethod(p, "/backups/sighting", probeTimeout, b.serveProbe)
+	b.listRPC = link.NewMethod(p, "/backups/listing", 0, b.serveList)
+	b.readRPC = link.NewMethod(p, "/backups/piece", idleTimeout, b.serveRead)
+	b.needRPC = link.NewMethod(p, "/backups/need", link.CallTimeout, b.serveNeed)
 	if err := b.removeCatalogs(); err != nil {
 		o.Logger.Warn("cannot remove the catalog of an earlier restore", "error", err)
 	}
-	b.reserve = newReserve(b)
-	members.UseFallbackSource(b.reserve)
+	b.fallback = newFallbackSource(b)
+	members.UseFallbackSource(b.fallback)
 	return b, nil
 }
 
 // Feature describes the backups to the daemon.
 func (b *Backups) Feature() feature.Feature {
-	return feature.Feature{Routes: b.routes(), Serve: b.serve, Close: b.reserve.close,
+	return feature.Feature{Routes: b.routes(), Serve: b.serve, Close: b.fallback.close,
 		Overview: b.section()}
 }
 
 func (b *Backups) serve(ctx context.Context) error {
 	runner := jobs.Runner{State: b.state, Space: space.Backup, Logger: b.o.Logger, Begin: b.beginOwn}
-	return runner.Serve(ctx, runner.OnChange(b.reserve.follow), runner.OnChange(b.endSources),
+	return runner.Serve(ctx, runner.OnChange(b.fallback.follow), runner.OnChange(b.endSources),
 		b.schedule)
 }

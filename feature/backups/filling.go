@@ -19,23 +19,23 @@ import (
 )
 
 const (
-	// firstAsk and lastAsk are the shortest and longest pause between the leader's polls of the
-	// members about a source. Between these limits, the pause is a fiftieth of the source's age.
-	firstAsk = 100 * time.Millisecond
-	lastAsk  = 5 * time.Second
+	// minPollPause and maxPollPause are the shortest and longest pause between the leader's polls of
+	// the members about a source. Between these limits, the pause is a fiftieth of the source's age.
+	minPollPause = 100 * time.Millisecond
+	maxPollPause = 5 * time.Second
 	// manyUnfinished is the number of queued, pinning or failed pins from which a peer counts as
 	// having too many for its backlog (its list of the pins that it should hold and does not).
 	manyUnfinished = 1 << 15
 )
 
-// need says whether a member still needs a source, and which problems it has found there.
-type need struct {
-	Why      string               `json:"why,omitempty"` // the reason; empty: the member needs no more
-	Error    string               `json:"error,omitempty"`
-	Problems []repository.Problem `json:"problems,omitempty"` // a few of the Count problems
-	Count    int                  `json:"count,omitempty"`
-	Lost     int                  `json:"lost,omitempty"`    // see source.Lost
-	Unnoted  []string             `json:"unnoted,omitempty"` // see ledger.Unnoted
+// sourceNeed says whether a member still needs a source, and which problems it has found there.
+type sourceNeed struct {
+	Why              string               `json:"why,omitempty"` // the reason; empty: the member needs no more
+	Error            string               `json:"error,omitempty"`
+	Problems         []repository.Problem `json:"problems,omitempty"` // a few of the Count problems
+	Count            int                  `json:"count,omitempty"`
+	Lost             int                  `json:"lost,omitempty"`    // see source.Lost
+	UnrecordedDamage []string             `json:"unnoted,omitempty"` // see ledger.Unnoted
 	// Full is set if the member lacks only pins that do not fit on its disk.
 	Full bool `json:"full,omitempty"`
 }
@@ -49,12 +49,12 @@ func (b *Backups) endSources(ctx context.Context) error {
 		if err != nil || len(r.sources) == 0 {
 			return err
 		}
-		pause := lastAsk
+		pause := maxPollPause
 		for _, s := range r.sources {
-			pause = min(pause, max(firstAsk, b.peer.Now().Sub(s.Since)/50))
+			pause = min(pause, max(minPollPause, b.peer.Now().Sub(s.Since)/50))
 			restoring := r.running() && r.Job.ID == s.ID
 			if !restoring && b.state.Leads() {
-				if err := b.review(ctx, s, r.jobByID(s.ID), stalled); err != nil {
+				if err := b.reviewSource(ctx, s, r.jobByID(s.ID), stalled); err != nil {
 					return err
 				}
 			}
@@ -65,19 +65,20 @@ func (b *Backups) endSources(ctx context.Context) error {
 	}
 }
 
-// review asks the members whether they still need a source, and commits any change of its status.
-// restore is the source's job, or nil if the ledger no longer has it.
-func (b *Backups) review(ctx context.Context, before source, restore *job, stalled stalls) error {
+// reviewSource asks the members whether they still need a source, and commits any change of its
+// status. restore is the source's job, or nil if the ledger no longer has it.
+func (b *Backups) reviewSource(ctx context.Context, before restoreSource, restore *job,
+	stalled stalls) error {
 	// Ask the mover first, so that the answers include all its work.
-	exhausted := b.exhausted(stalled[before.ID])
-	answers, unplaced, err := b.askMembers(ctx, before.ID)
+	exhausted := b.moverExhausted(stalled[before.ID])
+	replies, underReplicated, err := b.pollMembers(ctx, before.ID)
 	if err != nil {
 		return err
 	}
-	waiting, failure, worst := summarize(answers)
-	missing := cmp.Or(waiting, unplaced)
+	waiting, failure, worst := mergeNeeds(replies)
+	missing := cmp.Or(waiting, underReplicated)
 	var short shortfall
-	if stalled.note(before.ID, missing, answers) && exhausted {
+	if stalled.note(before.ID, missing, replies) && exhausted {
 		short = missingCopies(missing)
 	} else {
 		waiting = missing
@@ -88,11 +89,11 @@ func (b *Backups) review(ctx context.Context, before source, restore *job, stall
 		return nil
 	}
 	if worst.Count > 0 {
-		if err := b.recordDamage(ctx, answers); err != nil {
+		if err := b.recordDamage(ctx, replies); err != nil {
 			return err
 		}
 	}
-	return b.change(ctx, func(r *stored) error {
+	return b.change(ctx, func(r *backupState) error {
 		r.setShortfall(before.ID, short)
 		if j := r.jobByID(before.ID); j != nil && worst.Count > j.ProblemCount {
 			j.Problems, j.ProblemCount = worst.Problems, worst.Count
@@ -103,17 +104,17 @@ func (b *Backups) review(ctx context.Context, before source, restore *job, stall
 		if ends {
 			b.o.Logger.Info("the holders have the content of a restore", "snapshot", before.Snapshot,
 				"problems", worst.Count)
-			r.sources = slices.DeleteFunc(r.sources, func(s source) bool { return s.ID == before.ID })
+			r.sources = slices.DeleteFunc(r.sources, func(s restoreSource) bool { return s.ID == before.ID })
 		}
 		return nil
 	})
 }
 
 // recordDamage adds the damaged files that the members have found to the ledger.
-func (b *Backups) recordDamage(ctx context.Context, answers []link.Reply[need]) error {
-	err := b.change(ctx, func(r *stored) error {
-		for _, a := range answers {
-			r.addUnnoted(a.Value.Unnoted)
+func (b *Backups) recordDamage(ctx context.Context, replies []link.Reply[sourceNeed]) error {
+	err := b.change(ctx, func(r *backupState) error {
+		for _, a := range replies {
+			r.addUnrecorded(a.Value.UnrecordedDamage)
 		}
 		return nil
 	})
@@ -125,11 +126,11 @@ func (b *Backups) recordDamage(ctx context.Context, answers []link.Reply[need]) 
 	return err
 }
 
-// summarize merges the members' answers about a source. It returns a text that names the members
+// mergeNeeds merges the members' answers about a source. It returns a text that names the members
 // that still need the source, the first reported error, and the answer with the most damage.
-func summarize(answers []link.Reply[need]) (waiting, failure string, worst need) {
+func mergeNeeds(replies []link.Reply[sourceNeed]) (waiting, failure string, worst sourceNeed) {
 	var reasons []string
-	for _, a := range answers {
+	for _, a := range replies {
 		if a.Err != nil {
 			a.Value.Why = "does not answer"
 		}
@@ -146,13 +147,13 @@ func summarize(answers []link.Reply[need]) (waiting, failure string, worst need)
 	return strings.Join(reasons, ", "), failure, worst
 }
 
-// needHere says whether this peer lacks content that a source has.
-func (b *Backups) needHere(ctx context.Context, id *string) (n need, err error) {
+// serveNeed says whether this peer lacks content that a source has.
+func (b *Backups) serveNeed(ctx context.Context, id *string) (n sourceNeed, err error) {
 	if err := b.state.Barrier(ctx); err != nil {
 		return n, err
 	}
-	all, err := b.reserve.current()
-	s := supplyOf(all, *id)
+	all, err := b.fallback.current()
+	s := readerByID(all, *id)
 	if err != nil || s == nil {
 		return n, err
 	}
@@ -164,24 +165,24 @@ func (b *Backups) needHere(ctx context.Context, id *string) (n need, err error) 
 		n.Why = "is reading the lists"
 		return n, nil
 	}
-	err = s.use(ctx, func(ctx context.Context, seen supplyView) (err error) {
+	err = s.withReader(ctx, func(ctx context.Context, seen readerState) (err error) {
 		n.Problems, n.Count = seen.problems[:min(shownProblems, len(seen.problems))], len(seen.problems)
-		n.Lost, n.Unnoted = seen.lost, seen.reader.Unnoted()
-		if n.Why, err = b.lacks(ctx, seen, s.Partial); seen.reader.Harms() != seen.harms {
+		n.Lost, n.UnrecordedDamage = seen.lost, seen.reader.UnrecordedDamage()
+		if n.Why, err = b.whyNeeded(ctx, seen, s.Partial); seen.reader.DamageCount() != seen.damageCount {
 			n.Why = "has found damage"
 		}
-		n.Full = n.Why == noRoom
+		n.Full = n.Why == reasonNoSpace
 		return err
 	})
 	return n, err
 }
 
-// noRoom is the reason of a member whose missing pins have all failed for lack of space.
-const noRoom = "has no room for some pins"
+// reasonNoSpace is the reason of a member whose missing pins have all failed for lack of space.
+const reasonNoSpace = "has no room for some pins"
 
-// lacks returns the reason why this peer still needs the blocks of a source, or "".
-func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (string, error) {
-	unfinished, known, err := b.unfinished(ctx)
+// whyNeeded returns the reason why this peer still needs the blocks of a source, or "".
+func (b *Backups) whyNeeded(ctx context.Context, seen readerState, partial bool) (string, error) {
+	unfinished, known, err := b.unfinishedPins(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -190,7 +191,7 @@ func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (str
 		stuck[c.Cid] = true
 	}
 	for _, c := range unfinished {
-		whole, err := seen.reader.Whole(c)
+		whole, err := seen.reader.HasAllBlocks(c)
 		if whole && !stuck[c] || err != nil {
 			return "is fetching pins", err
 		}
@@ -200,7 +201,7 @@ func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (str
 		return "is fetching pins", nil
 	}
 	if full {
-		return noRoom, nil
+		return reasonNoSpace, nil
 	}
 	if partial || b.peer.Options().Edge { // an edge keeps no files
 		return "", nil
@@ -214,9 +215,9 @@ func (b *Backups) lacks(ctx context.Context, seen supplyView, partial bool) (str
 	return "", nil
 }
 
-// unfinished returns the pins that are assigned to this peer but not complete here. The result
+// unfinishedPins returns the pins that are assigned to this peer but not complete here. The result
 // known is false if the list may be partial.
-func (b *Backups) unfinished(ctx context.Context) (cids []cid.Cid, known bool, err error) {
+func (b *Backups) unfinishedPins(ctx context.Context) (cids []cid.Cid, known bool, err error) {
 	self := b.peer.API()
 	backlog, err := self.BacklogAt(ctx, 0)
 	if err != nil {

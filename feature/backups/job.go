@@ -15,7 +15,7 @@ import (
 // job is the record of a job. api.BackupJob explains most fields.
 type job struct {
 	ID string `json:"id"`
-	request
+	jobRequest
 	Scheduled bool `json:"scheduled,omitempty"`
 	// Starter and Source are the account and the origin of the job's request, for the audit log.
 	Starter string           `json:"starter,omitempty"`
@@ -41,13 +41,13 @@ type job struct {
 	Status  int       `json:"status,omitempty"`
 	Warning string    `json:"warning,omitempty"`
 
-	Snapshot     *repository.Summary  `json:"snapshot,omitempty"`
-	Pruned       *repository.Pruned   `json:"pruned,omitempty"`
-	Check        *repository.Checked  `json:"check,omitempty"`
-	Restored     *restored            `json:"restored,omitempty"`
-	Problems     []repository.Problem `json:"problems,omitempty"`
-	ProblemCount int                  `json:"problem_count,omitempty"`
-	Shortfall    shortfall            `json:"shortfall,omitzero"`
+	Snapshot     *repository.Summary     `json:"snapshot,omitempty"`
+	Pruned       *repository.PruneResult `json:"pruned,omitempty"`
+	Check        *repository.CheckResult `json:"check,omitempty"`
+	Restored     *restoreResult          `json:"restored,omitempty"`
+	Problems     []repository.Problem    `json:"problems,omitempty"`
+	ProblemCount int                     `json:"problem_count,omitempty"`
+	Shortfall    shortfall               `json:"shortfall,omitzero"`
 }
 
 // advance copies the progress of a run into the stored job. It does not overwrite the field
@@ -57,30 +57,30 @@ func (j *job) advance(progress job, now time.Time) {
 	*j = progress
 }
 
-// request is the stored form of api.BackupRequest.
-type request struct {
-	Kind     string   `json:"kind"`
-	Where    location `json:"where,omitzero"`
-	TakeOver bool     `json:"take_over,omitempty"`
-	DryRun   bool     `json:"dry_run,omitempty"`
-	Wanted   string   `json:"wanted,omitempty"` // the start of a snapshot's ID
-	Force    bool     `json:"force,omitempty"`
-	PinsOnly bool     `json:"pins_only,omitempty"`
-	Only     part     `json:"only,omitzero"`
+// jobRequest is the stored form of api.BackupRequest.
+type jobRequest struct {
+	Kind     string      `json:"kind"`
+	Where    location    `json:"where,omitzero"`
+	TakeOver bool        `json:"take_over,omitempty"`
+	DryRun   bool        `json:"dry_run,omitempty"`
+	IDPrefix string      `json:"wanted,omitempty"` // the start of a snapshot's ID
+	Force    bool        `json:"force,omitempty"`
+	PinsOnly bool        `json:"pins_only,omitempty"`
+	Only     restorePart `json:"only,omitzero"`
 
 	Unverified bool `json:"unverified,omitempty"`
 	Purge      bool `json:"purge,omitempty"`
 }
 
-// part is the stored form of api.RestorePart.
-type part struct {
+// restorePart is the stored form of api.RestorePart.
+type restorePart struct {
 	Name   string `json:"name,omitempty"`
 	Bucket string `json:"bucket,omitempty"`
 	Pin    string `json:"pin,omitempty"`
 }
 
-// restored is the stored form of api.Restored.
-type restored struct {
+// restoreResult is the stored form of api.Restored.
+type restoreResult struct {
 	Values  int    `json:"values"`
 	Pins    int    `json:"pins"`
 	Removed int    `json:"removed"`
@@ -91,9 +91,9 @@ type restored struct {
 func newJob(ctx context.Context, r api.BackupRequest) *job {
 	j := &job{ID: strings.ToLower(rand.Text()[:12]), State: api.JobRunning,
 		Starter: consensus.OwnerOf(ctx).Name,
-		request: request{Kind: r.Kind, Where: locationOf(ctx, r.BackupPlace), TakeOver: r.TakeOver,
-			DryRun: r.DryRun, Wanted: r.Snapshot, Force: r.Force, PinsOnly: r.PinsOnly,
-			Only: part(r.Only), Unverified: r.Unverified, Purge: r.Purge}}
+		jobRequest: jobRequest{Kind: r.Kind, Where: locationOf(ctx, r.BackupPlace), TakeOver: r.TakeOver,
+			DryRun: r.DryRun, IDPrefix: r.Snapshot, Force: r.Force, PinsOnly: r.PinsOnly,
+			Only: restorePart(r.Only), Unverified: r.Unverified, Purge: r.Purge}}
 	if a := consensus.ActionOf(ctx); a != nil {
 		j.Source = a.Source
 	}
@@ -115,12 +115,12 @@ func (j *job) finish(state string, now time.Time) {
 	j.Where.S3 = folder.Access{}
 }
 
-// shown returns the job as the API describes it.
-func (j *job) shown() api.BackupJob {
+// toAPI returns the job as the API describes it.
+func (j *job) toAPI() api.BackupJob {
 	shown := api.BackupJob{ID: j.ID, Kind: j.Kind, Scheduled: j.Scheduled, Place: j.Place,
 		Peer: j.Peer, PeerName: j.PeerName, State: j.State, Started: j.Started, Updated: j.Updated,
 		Step: j.Step, Read: j.Read, Written: j.Written, Error: j.Error, Status: j.Status,
-		Snapshot: shownSnapshot(j.Snapshot), Pruned: (*api.Pruned)(j.Pruned),
+		Snapshot: apiSnapshot(j.Snapshot), Pruned: (*api.Pruned)(j.Pruned),
 		Check: (*api.BackupCheck)(j.Check), ProblemCount: j.ProblemCount, Warning: j.Warning}
 	if r := j.Restored; r != nil {
 		shown.Restored = &api.Restored{Values: r.Values, Pins: r.Pins, Removed: r.Removed,

@@ -27,7 +27,7 @@ func chain(words string) (all []repository.Snapshot) {
 		case "i":
 			s.Lacking = 1
 		}
-		s.Summary = s.Judged()
+		s.Summary = s.Evaluated()
 		all = append(all, s)
 	}
 	return all
@@ -46,9 +46,9 @@ func TestAWriterContinuesOnlyItsOwnChain(t *testing.T) {
 	crashed, elsewhere, of04 := made("/to", "2"), made("/to", "2"), made("/to", "2")
 	crashed.announce("/to", "3")
 	elsewhere.announce("/other", "5")
-	elsewhere.Latest, of04.Heads = &repository.Summary{ID: "5"}, nil
+	elsewhere.Latest, of04.LatestRanks = &repository.Summary{ID: "5"}, nil
 	interrupted := of04
-	interrupted.Job = &job{request: request{Kind: api.JobBackup}, Updated: time.Now()}
+	interrupted.Job = &job{jobRequest: jobRequest{Kind: api.JobBackup}, Updated: time.Now()}
 	for name, row := range map[string]struct {
 		l         ledger
 		snapshots string
@@ -81,7 +81,7 @@ func TestAWriterContinuesOnlyItsOwnChain(t *testing.T) {
 	}
 }
 
-func TestTheLedgerFollowsTheVerdicts(t *testing.T) {
+func TestTheLedgerFollowsTheListings(t *testing.T) {
 	for _, row := range []struct{ place, snapshots, latest, complete string }{
 		{"/to", "1a 2a", "2", "2"},
 		{"/to", "1a 2ai", "2", "1"},
@@ -94,7 +94,7 @@ func TestTheLedgerFollowsTheVerdicts(t *testing.T) {
 		{"/other", "1a 2au", "2", "1"},
 	} {
 		l := made("/to", "2")
-		l.learn(row.place, chain(row.snapshots))
+		l.applyListing(row.place, chain(row.snapshots))
 		complete := ""
 		if l.Complete != nil {
 			complete = l.Complete.ID
@@ -106,8 +106,8 @@ func TestTheLedgerFollowsTheVerdicts(t *testing.T) {
 	}
 }
 
-func TestASnapshotThatLacksAPinIsIncompleteWhoeverMadeIt(t *testing.T) {
-	if s := shownSnapshot(&repository.Summary{Complete: true, Lacking: 1}); s.Complete {
+func TestASnapshotWithAMissingPinIsIncompleteWhoeverMadeIt(t *testing.T) {
+	if s := apiSnapshot(&repository.Summary{Complete: true, Lacking: 1}); s.Complete {
 		t.Errorf("got %+v", s)
 	}
 }
@@ -115,33 +115,33 @@ func TestASnapshotThatLacksAPinIsIncompleteWhoeverMadeIt(t *testing.T) {
 func TestWhichRequestsResumeARestore(t *testing.T) {
 	at := func(key string) location { return location{From: "s3://to", S3: folder.Access{Key: key}} }
 	for name, row := range map[string]struct {
-		edit    func(r *stored, again *job)
+		edit    func(r *backupState, again *job)
 		resumes bool
 	}{
-		"a new key":                      {func(*stored, *job) {}, true},
-		"its snapshot":                   {func(_ *stored, j *job) { j.Wanted = "2026" }, true},
-		"another snapshot":               {func(_ *stored, j *job) { j.Wanted = "2025" }, false},
-		"the latest, after an older one": {func(r *stored, _ *job) { r.Job.Older = true }, false},
-		"another place":                  {func(_ *stored, j *job) { j.Where.From = "s3://b" }, false},
-		"one bucket":                     {func(_ *stored, j *job) { j.Only.Bucket = "photos" }, false},
-		"with force":                     {func(_ *stored, j *job) { j.Force = true }, false},
-		"a check":                        {func(_ *stored, j *job) { j.Kind = api.JobCheck }, false},
-		"half a state":                   {func(r *stored, _ *job) { r.Job.Restored = nil }, false},
-		"nothing wrong":                  {func(_ *stored, j *job) { j.Where = at("old") }, false},
-		"the same key after an error": {func(r *stored, j *job) {
+		"a new key":                      {func(*backupState, *job) {}, true},
+		"its snapshot":                   {func(_ *backupState, j *job) { j.IDPrefix = "2026" }, true},
+		"another snapshot":               {func(_ *backupState, j *job) { j.IDPrefix = "2025" }, false},
+		"the latest, after an older one": {func(r *backupState, _ *job) { r.Job.Older = true }, false},
+		"another place":                  {func(_ *backupState, j *job) { j.Where.From = "s3://b" }, false},
+		"one bucket":                     {func(_ *backupState, j *job) { j.Only.Bucket = "photos" }, false},
+		"with force":                     {func(_ *backupState, j *job) { j.Force = true }, false},
+		"a check":                        {func(_ *backupState, j *job) { j.Kind = api.JobCheck }, false},
+		"half a state":                   {func(r *backupState, _ *job) { r.Job.Restored = nil }, false},
+		"nothing wrong":                  {func(_ *backupState, j *job) { j.Where = at("old") }, false},
+		"the same key after an error": {func(r *backupState, j *job) {
 			j.Where, r.sources[0].Error = at("old"), "archived"
 		}, true},
-		"after later jobs": {func(r *stored, _ *job) {
+		"after later jobs": {func(r *backupState, _ *job) {
 			for range 3 {
 				r.push(&job{State: api.JobDone})
 			}
 		}, true},
 	} {
-		asked := request{Kind: api.JobRestore, Where: at("new")}
-		r := stored{sources: []source{{ID: "first", Where: at("old"), Snapshot: "20261230"}}}
-		r.Job = &job{ID: "first", request: asked, State: api.JobDone, Began: true,
-			Restored: &restored{}}
-		again := &job{request: asked}
+		asked := jobRequest{Kind: api.JobRestore, Where: at("new")}
+		r := backupState{sources: []restoreSource{{ID: "first", Where: at("old"), Snapshot: "20261230"}}}
+		r.Job = &job{ID: "first", jobRequest: asked, State: api.JobDone, Began: true,
+			Restored: &restoreResult{}}
+		again := &job{jobRequest: asked}
 		if row.edit(&r, again); (r.resumedBy(again) != nil) != row.resumes {
 			t.Errorf("%s: resumes should be %t", name, row.resumes)
 		}
@@ -149,14 +149,15 @@ func TestWhichRequestsResumeARestore(t *testing.T) {
 }
 
 func TestFailedBackupsAreRepeatedLessAndLessOften(t *testing.T) {
-	r, began := stored{}, time.Now()
+	r, began := backupState{}, time.Now()
 	var pauses []time.Duration
 	for now := began; now.Sub(began) < time.Hour; now = r.NotBefore {
-		r.Job = &job{request: request{Kind: api.JobBackup}}
+		r.Job = &job{jobRequest: jobRequest{Kind: api.JobBackup}}
 		r.end(errors.New("full"), now)
 		pauses = append(pauses, r.NotBefore.Sub(now))
 	}
-	if pauses[0] != firstRetry || pauses[len(pauses)-1] != lastRetry || !r.FailingSince.Equal(began) {
+	if pauses[0] != minRetryPause || pauses[len(pauses)-1] != maxRetryPause ||
+		!r.FailingSince.Equal(began) {
 		t.Errorf("the pauses are %v, since %s", pauses, r.FailingSince)
 	}
 	if r.end(nil, began); r.Failure != "" || !r.NotBefore.IsZero() {

@@ -21,8 +21,8 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// patience is the timeout for a destination that sends no data.
-const patience = time.Minute
+// idleTimeout is the timeout for a destination that sends no data.
+const idleTimeout = time.Minute
 
 var errNoDestination = httperr.With(http.StatusConflict, errors.New("no peer has a destination "+
 	"for backups; set backup.to to a directory or to s3://BUCKET/PREFIX"))
@@ -30,17 +30,17 @@ var errNoDestination = httperr.With(http.StatusConflict, errors.New("no peer has
 // location describes a destination in a request. Each member resolves it separately, because a
 // directory may exist on only some of them.
 type location struct {
-	From     string        `json:"from,omitempty"` // a path or URL; empty: the setting backup.to
-	S3       folder.Access `json:"s3,omitzero"`
-	Anywhere bool          `json:"anywhere,omitempty"` // the caller may reach any address
+	From          string        `json:"from,omitempty"` // a path or URL; empty: the setting backup.to
+	S3            folder.Access `json:"s3,omitzero"`
+	DialsAnywhere bool          `json:"anywhere,omitempty"` // the caller may reach any address
 }
 
 func locationOf(ctx context.Context, p api.BackupPlace) location {
 	return location{p.From, folder.Access(p.S3), access.DialsAnywhere(ctx)}
 }
 
-// isSetting reports whether a location is the configured destination, backup.to.
-func (b *Backups) isSetting(at location) bool {
+// isConfigured reports whether a location is the configured destination, backup.to.
+func (b *Backups) isConfigured(at location) bool {
 	return at.From == "" || samePlace(at.From, b.o.Settings().To)
 }
 
@@ -55,9 +55,9 @@ func (b *Backups) open(ctx context.Context, at location,
 	switch {
 	case place == "":
 		return nil, "", errNoDestination
-	case at.S3.Key == "" && b.isSetting(at):
+	case at.S3.Key == "" && b.isConfigured(at):
 		o.S3 = s.S3
-	case !at.Anywhere && at.S3.Endpoint != "":
+	case !at.DialsAnywhere && at.S3.Endpoint != "":
 		o.Client = b.restricted
 	}
 	f, err := folder.Open(ctx, place, o)
@@ -75,20 +75,22 @@ func (at location) advice(place string) string {
 	return "; check the settings backup.to and backup.s3_*"
 }
 
-// vaultOf returns the vault in a folder. The vault keeps its catalog in the given subdirectory of
-// b.dir.
-func (b *Backups) vaultOf(f folder.Folder, place, dir string, l ledger) *repository.Vault {
-	return repository.New(repository.Options{Folder: f, Far: folder.IsBucket(place),
+// repositoryIn returns the vault in a folder. The vault keeps its catalog in the given subdirectory
+// of b.dir.
+func (b *Backups) repositoryIn(f folder.Folder, place, dir string,
+	l ledger) *repository.Repository {
+	return repository.New(repository.Options{Folder: f, HighLatency: folder.IsBucket(place),
 		Dir: filepath.Join(b.dir, dir), Secrets: b.peer.Secrets(), Now: b.peer.Now, Logger: b.o.Logger,
-		Proven: l.proven(), Unnoted: l.Unnoted})
+		Authenticated: l.authenticatedRange(), UnrecordedDamage: l.UnrecordedDamage})
 }
 
-// reach opens a folder that has the requested snapshot. It reads through other members if this peer
-// lacks the snapshot.
-func (b *Backups) reach(ctx context.Context, q snapshotQuery) (folder.Folder, sighting, error) {
-	readers, err := b.readers(ctx, q)
+// openWithSnapshot opens a folder that has the requested snapshot. It reads through other members
+// if this peer lacks the snapshot.
+func (b *Backups) openWithSnapshot(ctx context.Context,
+	q snapshotQuery) (folder.Folder, probeResult, error) {
+	readers, err := b.chooseReaders(ctx, q)
 	if err != nil {
-		return nil, sighting{}, err
+		return nil, probeResult{}, err
 	}
 	if readers[0].ID == b.peer.ID() {
 		f, _, err := b.open(ctx, q.Where, nil)
@@ -98,17 +100,17 @@ func (b *Backups) reach(ctx context.Context, q snapshotQuery) (folder.Folder, si
 	for i, w := range readers {
 		through[i] = w.ID
 	}
-	return remote{b, q.Where, through}, readers[0].Value, nil
+	return remoteFolder{b, q.Where, through}, readers[0].Value, nil
 }
 
 // snapshots lists the snapshots at a place. If the place is the cluster's own destination, it also
 // updates the ledger.
 func (b *Backups) snapshots(ctx context.Context, at location) (api.Snapshots, error) {
-	able, silent, err := b.witnesses(ctx, snapshotQuery{Where: at})
+	usable, unreachable, err := b.probeMembers(ctx, snapshotQuery{Where: at})
 	if err != nil {
 		return api.Snapshots{}, err
 	}
-	w := able[0]
+	w := usable[0]
 	found := api.Snapshots{Place: w.Value.Place, All: []api.Snapshot{}}
 	if w.Value.OwnDisk {
 		found.OwnDisk = w.Label()
@@ -117,15 +119,15 @@ func (b *Backups) snapshots(ctx context.Context, at location) (api.Snapshots, er
 	if err != nil {
 		return found, err
 	}
-	f := remote{b, at, []peer.ID{w.ID}}
-	all, err := b.vaultOf(f, found.Place, "", before.ledger).Assessed(ctx)
+	f := remoteFolder{b, at, []peer.ID{w.ID}}
+	all, err := b.repositoryIn(f, found.Place, "", before.ledger).AssessAll(ctx)
 	if err != nil {
 		return found, fmt.Errorf("%s: %w", found.Place, err)
 	}
 	// An empty listing is not recorded while a member is unreachable, because that member may have the
 	// snapshots.
-	if b.isSetting(at) && (len(all) > 0 || len(silent) == 0) {
-		b.learn(ctx, before.ledger, found.Place, all)
+	if b.isConfigured(at) && (len(all) > 0 || len(unreachable) == 0) {
+		b.commitListing(ctx, before.ledger, found.Place, all)
 	}
 	// A missing directory is an error, except for a configured destination without a backup yet.
 	if w.Value.Missing && (at.From != "" || samePlace(found.Place, before.Place)) {
@@ -137,26 +139,26 @@ func (b *Backups) snapshots(ctx context.Context, at location) (api.Snapshots, er
 	return found, nil
 }
 
-// learn updates the ledger's snapshot summaries from a listing. It commits nothing if the summaries
-// are unchanged, or if a job has run during the listing.
-func (b *Backups) learn(ctx context.Context, before ledger, place string,
+// commitListing updates the ledger's snapshot summaries from a listing. It commits nothing if the
+// summaries are unchanged, or if a job has run during the listing.
+func (b *Backups) commitListing(ctx context.Context, before ledger, place string,
 	all []repository.Snapshot) {
 	after := before
-	after.learn(place, all)
+	after.applyListing(place, all)
 	if before.running() || reflect.DeepEqual(before, after) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(consensus.AsSideEffect(ctx), link.CallTimeout)
 	defer cancel()
-	err := b.change(ctx, func(r *stored) error {
+	err := b.change(ctx, func(r *backupState) error {
 		if !reflect.DeepEqual(r.Job, before.Job) {
-			return errOvertaken
+			return errLostRace
 		}
-		r.learn(place, all)
+		r.applyListing(place, all)
 		return nil
 	})
 	// A failed commit is only logged, because listing the snapshots must work without a leader.
-	if err != nil && !errors.Is(err, errOvertaken) {
+	if err != nil && !errors.Is(err, errLostRace) {
 		b.o.Logger.Warn("cannot record the state of the snapshots", "error", err)
 	}
 }

@@ -28,18 +28,18 @@ type ledger struct {
 	// cluster's snapshot, after which this cluster may add snapshots.
 	Cluster   string `json:"cluster,omitempty"`
 	Continues string `json:"continues,omitempty"`
-	// Heads maps each destination to the rank of the last snapshot that this cluster has begun to
-	// write there. Proven is the rank of the first snapshot that this cluster has authenticated. A
+	// LatestRanks maps each destination to the rank of the last snapshot that this cluster has begun
+	// to write there. Proven is the rank of the first snapshot that this cluster has authenticated. A
 	// member of release 0.4 drops both fields.
-	Heads  map[string]string `json:"heads,omitempty"`
-	Proven string            `json:"proven,omitempty"`
+	LatestRanks       map[string]string `json:"heads,omitempty"`
+	AuthenticatedFrom string            `json:"proven,omitempty"`
 
-	Latest   *repository.Summary `json:"latest,omitempty"`
-	Complete *repository.Summary `json:"complete,omitempty"`
-	Writer   string              `json:"writer,omitempty"`   // the ID of the member that made Latest
-	Place    string              `json:"place,omitempty"`    // the destination of Latest
-	OwnDisk  string              `json:"own_disk,omitempty"` // see api.Backups
-	Unnoted  []string            `json:"unnoted,omitempty"`  // see repository.Vault.Unnoted
+	Latest           *repository.Summary `json:"latest,omitempty"`
+	Complete         *repository.Summary `json:"complete,omitempty"`
+	Writer           string              `json:"writer,omitempty"`   // the ID of the member that made Latest
+	Place            string              `json:"place,omitempty"`    // the destination of Latest
+	OwnDisk          string              `json:"own_disk,omitempty"` // see api.Backups
+	UnrecordedDamage []string            `json:"unnoted,omitempty"`  // see repository.Vault.Unnoted
 
 	// Secret is the fingerprint (mark) of the cluster's secret at the last backup or restore. Release
 	// 0.4 leaves it empty.
@@ -49,8 +49,8 @@ type ledger struct {
 	FailingSince time.Time `json:"failing_since,omitzero"`
 	NotBefore    time.Time `json:"not_before,omitzero"` // the earliest next scheduled backup
 
-	Check   *repository.Checked `json:"check,omitempty"`
-	Checked string              `json:"checked,omitempty"` // the last pack that a scheduled check read
+	Check           *repository.CheckResult `json:"check,omitempty"`
+	LastCheckedPack string                  `json:"checked,omitempty"` // the last pack that a scheduled check read
 
 	// Job is the latest job. Previous is the job before it, kept for clients that still await its
 	// result.
@@ -61,8 +61,8 @@ type ledger struct {
 	Restore *job `json:"restore,omitempty"`
 }
 
-// source is a snapshot from which the members read after a restore.
-type source struct {
+// restoreSource is a snapshot from which the members read after a restore.
+type restoreSource struct {
 	ID       string    `json:"id"` // the ID of the restore job
 	Where    location  `json:"where"`
 	Place    string    `json:"place"` // the destination, as messages show it
@@ -83,13 +83,13 @@ type source struct {
 
 // sourceList is the record with the sources. It changes much less often than the ledger.
 type sourceList struct {
-	All []source `json:"all"`
+	All []restoreSource `json:"all"`
 }
 
-// stored is the content of both replicated records: the ledger, and the list of sources.
-type stored struct {
+// backupState is the content of both replicated records: the ledger, and the list of sources.
+type backupState struct {
 	ledger
-	sources []source
+	sources []restoreSource
 }
 
 func (l *ledger) running() bool { return l.Job != nil && !l.Job.ended() }
@@ -113,8 +113,8 @@ func (l *ledger) jobByID(id string) *job {
 }
 
 // sourceByID returns nil for a source that has ended.
-func (r *stored) sourceByID(id string) *source {
-	if i := slices.IndexFunc(r.sources, func(s source) bool { return s.ID == id }); i >= 0 {
+func (r *backupState) sourceByID(id string) *restoreSource {
+	if i := slices.IndexFunc(r.sources, func(s restoreSource) bool { return s.ID == id }); i >= 0 {
 		return &r.sources[i]
 	}
 	return nil
@@ -122,21 +122,21 @@ func (r *stored) sourceByID(id string) *source {
 
 // read returns the ledger and the sources as of one moment, including all acknowledged changes
 // unless ctx allows stale reads.
-func (b *Backups) read(ctx context.Context) (stored, error) {
+func (b *Backups) read(ctx context.Context) (backupState, error) {
 	l, err := b.ledger.Get(ctx, ledgerID)
 	for ctx = consensus.WithStale(ctx); err == nil; {
 		s, failure := b.sources.Get(ctx, sourcesID)
 		// The ledger and the sources are consistent if a second read of the ledger has the same revision.
 		before := l.Revision
 		if l, err = b.ledger.Get(ctx, ledgerID); failure != nil || err == nil && l.Revision == before {
-			return stored{l.Value, s.Value.All}, failure
+			return backupState{l.Value, s.Value.All}, failure
 		}
 	}
-	return stored{}, err
+	return backupState{}, err
 }
 
 // change edits the ledger and the sources in one commit. edit may be called several times.
-func (b *Backups) change(ctx context.Context, edit func(*stored) error) error {
+func (b *Backups) change(ctx context.Context, edit func(*backupState) error) error {
 	_, err := b.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 		return b.decide(ctx, edit)
 	}, consensus.CommitOptions{})
@@ -146,7 +146,7 @@ func (b *Backups) change(ctx context.Context, edit func(*stored) error) error {
 // decide calls edit on the ledger and the sources, and returns the operations that commit the
 // result. The operations write each changed record, and only check the revision of an unchanged
 // record.
-func (b *Backups) decide(ctx context.Context, edit func(*stored) error) ([]pinset.Op, error) {
+func (b *Backups) decide(ctx context.Context, edit func(*backupState) error) ([]pinset.Op, error) {
 	l, err := b.ledger.Get(ctx, ledgerID)
 	if err != nil {
 		return nil, err
@@ -161,7 +161,7 @@ func (b *Backups) decide(ctx context.Context, edit func(*stored) error) ([]pinse
 	if err != nil {
 		return nil, err
 	}
-	r := stored{l.Value, slices.Clone(s.Value.All)}
+	r := backupState{l.Value, slices.Clone(s.Value.All)}
 	if err := edit(&r); err != nil {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func (b *Backups) decide(ctx context.Context, edit func(*stored) error) ([]pinse
 
 // sourcesOp returns the operation that stores the edited list of sources. For an unchanged list,
 // the operation only checks the record's revision.
-func (b *Backups) sourcesOp(r records.Record[sourceList], edited []source) pinset.Op {
+func (b *Backups) sourcesOp(r records.Record[sourceList], edited []restoreSource) pinset.Op {
 	switch {
 	case slices.Equal(edited, r.Value.All):
 		return b.sources.Require(r)
@@ -197,43 +197,43 @@ func (b *Backups) Status(ctx context.Context) (api.Backups, error) {
 	r, err := b.read(ctx)
 	settings := b.o.Settings()
 	status := api.Backups{To: settings.To, Every: settings.Every.Seconds(),
-		Latest: shownSnapshot(r.Latest), Place: r.Place, OwnDisk: r.OwnDisk, Failure: r.Failure,
+		Latest: apiSnapshot(r.Latest), Place: r.Place, OwnDisk: r.OwnDisk, Failure: r.Failure,
 		FailingSince: r.FailingSince, Check: (*api.BackupCheck)(r.Check),
 		OldSecret: b.hasRotated(r.ledger)}
-	if s := shownSnapshot(r.Complete); s != nil && s.Complete {
-		status.Complete, status.OldSecret = s, status.OldSecret || b.isOld(s.SecretMark)
+	if s := apiSnapshot(r.Complete); s != nil && s.Complete {
+		status.Complete, status.OldSecret = s, status.OldSecret || b.isOldSecret(s.SecretMark)
 	}
 	if r.Job != nil {
-		status.Job = new(r.Job.shown())
+		status.Job = new(r.Job.toAPI())
 	}
 	for _, s := range r.sources {
-		status.Filling = append(status.Filling, s.shown())
+		status.Filling = append(status.Filling, s.toAPI())
 	}
 	return status, err
 }
 
-// shownSnapshot converts a stored summary for the API. It recomputes whether the snapshot is
+// apiSnapshot converts a stored summary for the API. It recomputes whether the snapshot is
 // complete, because release 0.4 judges that less strictly.
-func shownSnapshot(s *repository.Summary) *api.Snapshot {
+func apiSnapshot(s *repository.Summary) *api.Snapshot {
 	if s == nil {
 		return nil
 	}
-	return new(api.Snapshot(s.Judged()))
+	return new(api.Snapshot(s.Evaluated()))
 }
 
 // hasRotated reports whether the secret has changed since the last backup.
 func (b *Backups) hasRotated(l ledger) bool {
-	return l.Latest != nil && b.isOld(l.Secret)
+	return l.Latest != nil && b.isOldSecret(l.Secret)
 }
 
-// isOld reports whether mark is the fingerprint of an earlier secret of the cluster. Release 0.4
-// stored no fingerprint, so an empty mark stands for the cluster's first secret.
-func (b *Backups) isOld(mark string) bool {
+// isOldSecret reports whether mark is the fingerprint of an earlier secret of the cluster. Release
+// 0.4 stored no fingerprint, so an empty mark stands for the cluster's first secret.
+func (b *Backups) isOldSecret(mark string) bool {
 	secrets := b.peer.Secrets()
 	return cmp.Or(mark, link.Fingerprint(secrets.First())) != secrets.Mark()
 }
 
-func (s source) shown() api.Filling {
+func (s restoreSource) toAPI() api.Filling {
 	return api.Filling{Snapshot: s.Snapshot, Place: s.Place, Since: s.Since, Waiting: s.Waiting,
 		Error: s.Error, Lost: s.Lost}
 }

@@ -19,12 +19,12 @@ func TestChangesRace(t *testing.T) {
 	state, ctx := peertest.Start(t, nil).Replicated(), consensus.AsOperator(t.Context())
 	b := &Backups{state: state, ledger: records.NewTable[ledger](state, "backup/"),
 		sources: records.NewTable[sourceList](state, "backup/")}
-	edits := map[string]func(*stored) error{
-		"the ledger":  func(r *stored) error { r.Job.Attempt++; return nil },
-		"the sources": func(r *stored) error { r.sources = append(r.sources, source{}); return nil },
+	edits := map[string]func(*backupState) error{
+		"the ledger":  func(r *backupState) error { r.Job.Attempt++; return nil },
+		"the sources": func(r *backupState) error { r.sources = append(r.sources, restoreSource{}); return nil },
 	}
 	// change commits an edit, and returns the revision of the ledger afterwards.
-	change := func(edit func(*stored) error) uint64 {
+	change := func(edit func(*backupState) error) uint64 {
 		if err := b.change(ctx, edit); err != nil {
 			t.Fatal(err)
 		}
@@ -48,7 +48,7 @@ func TestChangesRace(t *testing.T) {
 		for first := range edits {
 			for second := range edits {
 				setFinished(finished.before)
-				before := change(func(r *stored) error { r.push(&job{ID: first + second}); return nil })
+				before := change(func(r *backupState) error { r.push(&job{ID: first + second}); return nil })
 				ops, err := b.decide(ctx, edits[first])
 				if err != nil {
 					t.Fatal(err)

@@ -27,11 +27,12 @@ const (
 
 var errReadOnly = errors.New("the folder of another member is read-only")
 
-// remote is a read-only folder that only other members can open, such as a directory on one host.
-type remote struct {
+// remoteFolder is a read-only folder that only other members can open, such as a directory on one
+// host.
+type remoteFolder struct {
 	b       *Backups
 	where   location
-	through []peer.ID
+	members []peer.ID
 }
 
 // fileRequest names a folder to list, or a piece of a file to read.
@@ -47,11 +48,11 @@ type fileRequest struct {
 // fileListing has the sizes of files by their names. The size of an archived file is negative.
 type fileListing map[string]int64
 
-// askAny asks one member after the other, until one answers.
-func askAny[A any](ctx context.Context, r remote, q *link.Method[*fileRequest, A],
+// callAny asks one member after the other, until one answers.
+func callAny[A any](ctx context.Context, r remoteFolder, q *link.Method[*fileRequest, A],
 	in fileRequest) (out A, err error) {
 	in.Where, in.Archives = r.where, true
-	for _, id := range r.through {
+	for _, id := range r.members {
 		if out, err = q.Call(ctx, id, &in); err == nil {
 			break
 		}
@@ -60,8 +61,8 @@ func askAny[A any](ctx context.Context, r remote, q *link.Method[*fileRequest, A
 }
 
 // List implements folder.Folder.
-func (r remote) List(ctx context.Context, dir string) (map[string]folder.File, error) {
-	sizes, err := askAny(ctx, r, r.b.listings, fileRequest{Name: dir})
+func (r remoteFolder) List(ctx context.Context, dir string) (map[string]folder.File, error) {
+	sizes, err := callAny(ctx, r, r.b.listRPC, fileRequest{Name: dir})
 	files := make(map[string]folder.File, len(sizes))
 	for name, size := range sizes {
 		files[name] = folder.File{Size: max(size, -size), Archived: size < 0}
@@ -70,10 +71,11 @@ func (r remote) List(ctx context.Context, dir string) (map[string]folder.File, e
 }
 
 // ReadAt implements folder.Folder.
-func (r remote) ReadAt(ctx context.Context, name string, p []byte, offset int64) (n int, _ error) {
+func (r remoteFolder) ReadAt(ctx context.Context, name string, p []byte,
+	offset int64) (n int, _ error) {
 	for n < len(p) {
 		length := min(len(p)-n, maxPiece)
-		piece, err := askAny(ctx, r, r.b.pieces,
+		piece, err := callAny(ctx, r, r.b.readRPC,
 			fileRequest{Name: name, Offset: offset + int64(n), Length: length})
 		switch {
 		case err != nil:
@@ -98,7 +100,7 @@ type readerAt func(p []byte, offset int64) (int, error)
 func (f readerAt) ReadAt(p []byte, offset int64) (int, error) { return f(p, offset) }
 
 // Open implements folder.Folder.
-func (r remote) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+func (r remoteFolder) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	at := func(p []byte, offset int64) (int, error) { return r.ReadAt(ctx, name, p, offset) }
 	in := bufio.NewReaderSize(io.NewSectionReader(readerAt(at), 0, math.MaxInt64), maxPiece)
 	if _, err := in.Peek(1); err != nil && err != io.EOF {
@@ -108,13 +110,15 @@ func (r remote) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 }
 
 // Create implements folder.Folder.
-func (remote) Create(context.Context, string, func(io.Writer) error) error { return errReadOnly }
+func (remoteFolder) Create(context.Context, string, func(io.Writer) error) error {
+	return errReadOnly
+}
 
 // Put implements folder.Folder.
-func (remote) Put(context.Context, string, []byte) error { return errReadOnly }
+func (remoteFolder) Put(context.Context, string, []byte) error { return errReadOnly }
 
 // Remove implements folder.Folder.
-func (remote) Remove(context.Context, string) error { return errReadOnly }
+func (remoteFolder) Remove(context.Context, string) error { return errReadOnly }
 
 func (q *fileRequest) check() error {
 	if !fs.ValidPath(q.Name) || q.Offset < 0 || q.Length < 0 || q.Length > maxPiece {
@@ -123,7 +127,7 @@ func (q *fileRequest) check() error {
 	return nil
 }
 
-func (b *Backups) listHere(ctx context.Context, q *fileRequest) (fileListing, error) {
+func (b *Backups) serveList(ctx context.Context, q *fileRequest) (fileListing, error) {
 	f, _, err := b.open(ctx, q.Where, nil)
 	if err := errors.Join(err, q.check()); err != nil {
 		return nil, err
@@ -142,7 +146,7 @@ func (b *Backups) listHere(ctx context.Context, q *fileRequest) (fileListing, er
 	return sizes, err
 }
 
-func (b *Backups) readHere(ctx context.Context, q *fileRequest) ([]byte, error) {
+func (b *Backups) serveRead(ctx context.Context, q *fileRequest) ([]byte, error) {
 	f, _, err := b.open(ctx, q.Where, nil)
 	if err := errors.Join(err, q.check()); err != nil {
 		return nil, err

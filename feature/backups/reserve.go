@@ -22,24 +22,24 @@ import (
 // sourcePrefix begins the names of the directories with the catalogs of sources.
 const sourcePrefix = "restore-"
 
-// reserve has a supply for each source in the applied state. It implements exchange.Reserve.
-type reserve struct {
+// fallbackSource has a supply for each source in the applied state. It implements exchange.Reserve.
+type fallbackSource struct {
 	b      *Backups
 	ctx    context.Context // the parent of the supplies' contexts
 	cancel context.CancelFunc
 	gate   syncs.Gate
 
 	mu       sync.Mutex
-	revision uint64    // the revision of the source list
-	supplies []*supply // the slice is replaced, and never changed in place
+	revision uint64          // the revision of the source list
+	readers  []*sourceReader // the slice is replaced, and never changed in place
 }
 
-func newReserve(b *Backups) *reserve {
+func newFallbackSource(b *Backups) *fallbackSource {
 	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))
-	return &reserve{b: b, ctx: ctx, cancel: cancel}
+	return &fallbackSource{b: b, ctx: ctx, cancel: cancel}
 }
 
-func (r *reserve) close() error {
+func (r *fallbackSource) close() error {
 	r.cancel()
 	r.gate.Close()
 	return nil
@@ -47,7 +47,7 @@ func (r *reserve) close() error {
 
 // current returns a supply for each source. It rereads the applied state on every call. Otherwise
 // it could miss a new source, and a file tree restored from that source would count as lost.
-func (r *reserve) current() ([]*supply, error) {
+func (r *fallbackSource) current() ([]*sourceReader, error) {
 	ctx := consensus.WithStale(r.ctx)
 	value, err := r.b.state.Value(ctx, r.b.sources.Prefix+sourcesID)
 	if err != nil && !errors.Is(err, state.ErrNotFound) {
@@ -56,43 +56,43 @@ func (r *reserve) current() ([]*supply, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if value.Revision == r.revision {
-		return r.supplies, nil
+		return r.readers, nil
 	}
 	now, err := r.b.sources.Get(ctx, sourcesID)
 	if err != nil {
 		return nil, err
 	}
-	var next []*supply
+	var next []*sourceReader
 	for _, s := range now.Value.All {
-		one := supplyOf(r.supplies, s.ID)
+		one := readerByID(r.readers, s.ID)
 		if one == nil {
-			one = newSupply(r.ctx, r.b, s)
+			one = newSourceReader(r.ctx, r.b, s)
 			r.gate.Go(one.serve)
 		}
-		one.move(s.Where)
+		one.setLocation(s.Where)
 		if s.Committed {
 			one.commit()
 		}
 		next = append(next, one)
 	}
-	for _, old := range r.supplies {
+	for _, old := range r.readers {
 		if !slices.Contains(next, old) {
 			old.cancel()
 		}
 	}
-	r.revision, r.supplies = now.Revision, next
+	r.revision, r.readers = now.Revision, next
 	return next, nil
 }
 
-func supplyOf(all []*supply, id string) *supply {
-	if i := slices.IndexFunc(all, func(s *supply) bool { return s.ID == id }); i >= 0 {
+func readerByID(all []*sourceReader, id string) *sourceReader {
+	if i := slices.IndexFunc(all, func(s *sourceReader) bool { return s.ID == id }); i >= 0 {
 		return all[i]
 	}
 	return nil
 }
 
 // follow opens a supply for each new source, and closes those of ended sources.
-func (r *reserve) follow(context.Context) error {
+func (r *fallbackSource) follow(context.Context) error {
 	_, err := r.current()
 	return err
 }
@@ -113,7 +113,7 @@ func (b *Backups) removeCatalogs() error {
 }
 
 // Get implements exchange.Reserve.
-func (r *reserve) Get(ctx context.Context, c cid.Cid) ([]byte, error) {
+func (r *fallbackSource) Get(ctx context.Context, c cid.Cid) ([]byte, error) {
 	all, failure := r.current()
 	for _, s := range all {
 		data, err := s.get(ctx, c)
@@ -126,17 +126,18 @@ func (r *reserve) Get(ctx context.Context, c cid.Cid) ([]byte, error) {
 }
 
 // await returns when this peer serves a source, and reports the problems of its snapshot.
-func (r *reserve) await(ctx context.Context, id string, report func(repository.Problem)) error {
+func (r *fallbackSource) await(ctx context.Context, id string,
+	report func(repository.Problem)) error {
 	if err := r.b.state.Barrier(ctx); err != nil {
 		return err
 	}
 	all, err := r.current()
-	s := supplyOf(all, id)
+	s := readerByID(all, id)
 	if err != nil || s == nil {
 		return err
 	}
 	select {
-	case <-s.tried:
+	case <-s.openTried:
 	case <-ctx.Done():
 		return ctx.Err()
 	}

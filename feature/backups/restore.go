@@ -24,57 +24,57 @@ var errAbandoned = errors.New("the restore was interrupted for too long to go on
 	"repeat its command")
 
 // restore brings the state of a snapshot back, and makes the snapshot a source of blocks.
-func (r *run) restore(ctx context.Context, v *repository.Vault) error {
+func (r *run) restore(ctx context.Context, repo *repository.Repository) error {
 	j := r.before.Job
 	// The state is restored only once, because a second restore would undo clients' later changes.
 	if j.Restored == nil {
 		if j.abandoned(r.peer.Now()) {
 			return errAbandoned
 		}
-		if err := r.restoreOnce(ctx, v, j); err != nil {
+		if err := r.restoreOnce(ctx, repo, j); err != nil {
 			return err
 		}
 	}
 	r.Step("reading the lists")
-	return r.reserve.await(ctx, j.ID, r.Report)
+	return r.fallback.await(ctx, j.ID, r.Report)
 }
 
 func (j *job) abandoned(now time.Time) bool { return now.Sub(j.Updated) > resumeWithin }
 
-func (r *run) restoreOnce(ctx context.Context, v *repository.Vault, j *job) error {
+func (r *run) restoreOnce(ctx context.Context, repo *repository.Repository, j *job) error {
 	r.Step("reading the state")
-	all, chosen, err := choose(ctx, v, j)
+	all, chosen, err := chooseSnapshot(ctx, repo, j)
 	if err != nil {
 		return explain(j.Place, err)
 	}
 	snapshot := all[chosen]
 	r.edit(func(j *job) { j.Snapshot, j.Older = &snapshot.Summary, chosen < len(all)-1 })
-	how := r.restoreRequest(r.job.request)
+	how := r.restoreRequest(r.job.jobRequest)
 	how.Resumed = j.Began
 	how.Checked = func(context.Context) error { return r.begin(ctx, snapshot) }
-	done, err := r.restoreState(j.asStarter(ctx), v, all[chosen:], how,
+	done, err := r.restoreState(j.asStarter(ctx), repo, all[chosen:], how,
 		func(line string) { r.warn("%s", line) })
 	if err != nil {
 		return err
 	}
-	result := &restored{done.Values, done.Pins, done.Removed, done.Warning}
-	return r.save(ctx, func(now *stored) {
+	result := &restoreResult{done.Values, done.Pins, done.Removed, done.Warning}
+	return r.save(ctx, func(now *backupState) {
 		// Store the restore's result in the same commit that marks its source as Committed.
 		now.Job.Restored = result
 		if s := now.sourceByID(j.ID); s != nil {
 			s.Committed = true
 		}
 		if !r.partial() && now.checkOwn(j.Place, all) != nil {
-			r.inherit(now, all)
+			r.inheritChain(now, all)
 		}
 	})
 }
 
-// choose returns all snapshots, and the index of the one to restore. It refuses a snapshot that
-// fails authentication, unless the request has Unverified set.
-func choose(ctx context.Context, v *repository.Vault,
+// chooseSnapshot returns all snapshots, and the index of the one to restore. It refuses a snapshot
+// that fails authentication, unless the request has Unverified set.
+func chooseSnapshot(ctx context.Context, repo *repository.Repository,
 	j *job) (all []repository.Snapshot, i int, err error) {
-	if all, err = v.Candidates(ctx); err != nil {
+	if all, err = repo.Candidates(ctx); err != nil {
 		return nil, 0, err
 	}
 	if i, err = repository.Choose(all, j.snapshotPrefix()); err != nil {
@@ -90,14 +90,14 @@ func choose(ctx context.Context, v *repository.Vault,
 			"that secret, choose another with --snapshot, or use --pins-only", s.ID,
 			human.Authentication(s.Authentication))
 	}
-	return all, i, v.Assess(ctx, all[i:i+1])
+	return all, i, repo.Assess(ctx, all[i:i+1])
 }
 
-// inherit lets this cluster continue the snapshots of the cluster that it was restored from. After
-// a restore from the configured destination, it delays the next scheduled backup by one interval.
-// The delay lets the original cluster, if it still runs, write the next snapshot and so keep the
-// destination.
-func (r *run) inherit(now *stored, all []repository.Snapshot) {
+// inheritChain lets this cluster continue the snapshots of the cluster that it was restored from.
+// After a restore from the configured destination, it delays the next scheduled backup by one
+// interval. The delay lets the original cluster, if it still runs, write the next snapshot and so
+// keep the destination.
+func (r *run) inheritChain(now *backupState, all []repository.Snapshot) {
 	s, latest := r.o.Settings(), all[len(all)-1]
 	now.Continues, now.NotBefore = latest.ID, time.Time{}
 	if samePlace(r.job.Place, s.To) {
@@ -107,7 +107,7 @@ func (r *run) inherit(now *stored, all []repository.Snapshot) {
 	}
 }
 
-func (r *run) partial() bool { return r.job.PinsOnly || r.job.Only != part{} }
+func (r *run) partial() bool { return r.job.PinsOnly || r.job.Only != restorePart{} }
 
 // asStarter returns the context in which the audit log attributes a restore's changes to the
 // account that started it.
@@ -120,27 +120,27 @@ func (j *job) asStarter(ctx context.Context) context.Context {
 // blocks.
 func (r *run) begin(ctx context.Context, snapshot repository.Snapshot) error {
 	r.edit(func(j *job) { j.Began, j.Step = true, "restoring the state" })
-	return r.save(ctx, func(now *stored) {
+	return r.save(ctx, func(now *backupState) {
 		now.renewKey(now.Job.Place, now.Job.Where)
 		if j := now.Job; now.sourceByID(j.ID) == nil {
-			now.sources = append(now.sources, source{ID: j.ID, Where: j.Where, Place: j.Place,
+			now.sources = append(now.sources, restoreSource{ID: j.ID, Where: j.Where, Place: j.Place,
 				Snapshot: snapshot.ID, Since: j.Started, Peer: j.Peer, Partial: r.partial(),
 				After: r.state.Status().Applied})
 		}
 	})
 }
 
-func (b *Backups) restoreRequest(r request) peer.RestoreRequest {
+func (b *Backups) restoreRequest(r jobRequest) peer.RestoreRequest {
 	return peer.RestoreRequest{Force: r.Force, PinsOnly: r.PinsOnly, Only: api.RestorePart(r.Only),
 		DryRun: r.DryRun, Accounts: b.o.Accounts}
 }
 
 // restoreState downloads the state in the snapshot from[0], checks it, and restores it. The rest of
 // the slice are all later snapshots. Warnings are emitted before the first change.
-func (b *Backups) restoreState(ctx context.Context, v *repository.Vault, from []repository.Snapshot,
-	how peer.RestoreRequest, warn func(string)) (api.Restored, error) {
+func (b *Backups) restoreState(ctx context.Context, repo *repository.Repository,
+	from []repository.Snapshot, how peer.RestoreRequest, warn func(string)) (api.Restored, error) {
 	snapshot := from[0]
-	state, err := v.State(ctx, snapshot, !how.DryRun)
+	state, err := repo.State(ctx, snapshot, !how.DryRun)
 	if err != nil {
 		return api.Restored{}, fmt.Errorf("snapshot %s is unusable: %w; \"underlay backup ls\" lists "+
 			"others for --snapshot", snapshot.ID, err)
@@ -150,7 +150,7 @@ func (b *Backups) restoreState(ctx context.Context, v *repository.Vault, from []
 	if how.Summary, err = backup.Read(state.Open(), backup.Visitor{}); err != nil {
 		return api.Restored{}, fmt.Errorf("read the state of snapshot %s: %w", snapshot.ID, err)
 	}
-	if err := b.warnOf(ctx, from, how, warn); err != nil {
+	if err := b.warnOfRisks(ctx, from, how, warn); err != nil {
 		return api.Restored{}, err
 	}
 	return b.peer.Restore(ctx, how)
@@ -164,25 +164,25 @@ func (b *Backups) plan(ctx context.Context, j *job) (api.BackupJob, error) {
 	}
 	// A request that resumes an earlier restore changes no state, so its plan is empty.
 	if earlier := now.resumedBy(j); earlier != nil {
-		planned := earlier.shown()
+		planned := earlier.toAPI()
 		planned.State, planned.Error, planned.Warning = api.JobDone, "", ""
 		planned.Restored = &api.Restored{Plan: new(api.RestorePlan)}
 		return planned, nil
 	}
-	f, seen, err := b.reach(ctx, snapshotQuery{j.Where, j.Wanted})
+	f, seen, err := b.openWithSnapshot(ctx, snapshotQuery{j.Where, j.IDPrefix})
 	if err != nil {
 		return api.BackupJob{}, err
 	}
-	v := b.vaultOf(f, seen.Place, "", now.ledger)
-	all, chosen, err := choose(ctx, v, j)
+	repo := b.repositoryIn(f, seen.Place, "", now.ledger)
+	all, chosen, err := chooseSnapshot(ctx, repo, j)
 	if err != nil {
 		return api.BackupJob{}, explain(seen.Place, err)
 	}
-	done, err := b.restoreState(ctx, v, all[chosen:], b.restoreRequest(j.request), j.warn)
+	done, err := b.restoreState(ctx, repo, all[chosen:], b.restoreRequest(j.jobRequest), j.warn)
 	j.State, j.Place, j.Snapshot = api.JobDone, seen.Place, &all[chosen].Summary
 	j.Peer, j.PeerName = b.peer.ID().String(), b.peer.Options().Name
 	j.Started, j.Updated = b.peer.Now().UTC(), b.peer.Now().UTC()
-	planned := j.shown()
+	planned := j.toAPI()
 	planned.Restored = &done
 	return planned, err
 }

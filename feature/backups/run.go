@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// slowedFor is how long a job counts as throttled after its destination has asked to slow down.
-	slowedFor = time.Minute
+	// throttledFor is how long a job counts as throttled after its destination has asked to slow down.
+	throttledFor = time.Minute
 	// shownProblems is the maximum number of problems in the record of a job.
 	shownProblems = 20
 	// problemsFile is the name of the local file that lists all problems of this peer's last job.
@@ -29,8 +29,8 @@ type run struct {
 	before   ledger         // the ledger at the start of the attempt
 	problems *jobs.Problems // the file that lists the job's problems; set when Work begins
 
-	saving sync.Mutex                // serializes the calls of save
-	slowed atomic.Pointer[time.Time] // when the destination last asked to slow down
+	saving      sync.Mutex                // serializes the calls of save
+	throttledAt atomic.Pointer[time.Time] // when the destination last asked to slow down
 
 	mu  sync.Mutex // guards the field job
 	job job
@@ -43,7 +43,7 @@ func (b *Backups) beginOwn(ctx context.Context) (jobs.Attempt, error) {
 		return nil, err
 	}
 	r := &run{Backups: b}
-	err := b.change(ctx, func(now *stored) error {
+	err := b.change(ctx, func(now *backupState) error {
 		if !mine(now.ledger) {
 			return jobs.ErrStopped
 		}
@@ -67,7 +67,7 @@ func (r *run) End(ctx context.Context, failure error) error {
 	if isOutage(failure) {
 		return failure
 	}
-	err := r.save(ctx, func(now *stored) { now.end(failure, r.peer.Now()) })
+	err := r.save(ctx, func(now *backupState) { now.end(failure, r.peer.Now()) })
 	if err == nil && failure != nil {
 		r.o.Logger.Error("a backup job has failed", "kind", r.job.Kind, "error", failure)
 	}
@@ -77,77 +77,77 @@ func (r *run) End(ctx context.Context, failure error) error {
 // Work implements jobs.Attempt.
 func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
 	r.problems = problems
-	f, place, err := r.open(ctx, r.job.Where, func(error) { r.slowed.Store(new(time.Now())) })
+	f, place, err := r.open(ctx, r.job.Where, func(error) { r.throttledAt.Store(new(time.Now())) })
 	if err != nil {
 		return err
 	}
-	v := r.vaultOf(f, place, "jobs", r.before)
+	repo := r.repositoryIn(f, place, "jobs", r.before)
 	defer func() {
-		if err := v.Close(); err != nil {
+		if err := repo.Close(); err != nil {
 			r.o.Logger.Warn("cannot close the catalog of backups", "error", err)
 		}
 	}()
 	switch r.job.Kind {
 	case api.JobBackup:
-		err = explain(place, r.backUp(ctx, v))
+		err = explain(place, r.backUp(ctx, repo))
 	case api.JobPrune:
-		err = explain(place, r.pruneOwn(ctx, v))
+		err = explain(place, r.pruneOwn(ctx, repo))
 	case api.JobCheck:
-		err = explain(place, r.checkAll(ctx, v))
+		err = explain(place, r.checkAll(ctx, repo))
 	case api.JobRestore:
-		err = r.restore(ctx, v)
+		err = r.restore(ctx, repo)
 	default:
 		return fmt.Errorf("this release knows no job of the kind %q", r.job.Kind)
 	}
 	// The job has failed while the destination was throttling it. Do not list the snapshots to update
 	// the ledger, because those requests would be throttled too.
-	if err != nil && r.slowedLately() {
+	if err != nil && r.isThrottled() {
 		return err
 	}
-	if failure := r.review(ctx, v); failure != nil && err == nil && ctx.Err() == nil {
+	if failure := r.refreshSummaries(ctx, repo); failure != nil && err == nil && ctx.Err() == nil {
 		r.o.Logger.Warn("cannot judge the snapshots", "place", place, "error", failure)
 	}
 	return err
 }
 
-// review updates the ledger's summaries of the snapshots, after a job in the cluster's own
-// destination.
-func (r *run) review(ctx context.Context, v *repository.Vault) error {
+// refreshSummaries updates the ledger's summaries of the snapshots, after a job in the cluster's
+// own destination.
+func (r *run) refreshSummaries(ctx context.Context, repo *repository.Repository) error {
 	flawless := r.job.Kind == api.JobBackup && r.job.Snapshot != nil && r.job.Snapshot.Complete &&
 		(r.job.Check == nil || r.job.Check.Incomplete == 0)
-	if flawless || !r.isSetting(r.job.Where) {
+	if flawless || !r.isConfigured(r.job.Where) {
 		return nil
 	}
-	all, err := v.Assessed(ctx)
+	all, err := repo.AssessAll(ctx)
 	if err != nil {
 		return err
 	}
-	return r.save(ctx, func(now *stored) {
-		now.learn(r.job.Place, all)
-		now.addUnnoted(v.Unnoted())
+	return r.save(ctx, func(now *backupState) {
+		now.applyListing(r.job.Place, all)
+		now.addUnrecorded(repo.UnrecordedDamage())
 	})
 }
 
-// slowedLately reports whether the destination has just asked to slow down.
-func (r *run) slowedLately() bool {
-	at := r.slowed.Load()
-	return at != nil && time.Since(*at) < slowedFor
+// isThrottled reports whether the destination has just asked to slow down.
+func (r *run) isThrottled() bool {
+	at := r.throttledAt.Load()
+	return at != nil && time.Since(*at) < throttledFor
 }
 
 // save commits the job's progress, together with an optional edit of the records. It returns
 // jobs.ErrStopped if the job no longer belongs to this attempt.
-func (r *run) save(ctx context.Context, edit func(*stored)) error {
+func (r *run) save(ctx context.Context, edit func(*backupState)) error {
 	r.saving.Lock()
 	defer r.saving.Unlock()
-	return r.change(ctx, func(now *stored) error {
+	return r.change(ctx, func(now *backupState) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if !now.running() || now.Job.ID != r.job.ID || now.Job.Attempt != r.job.Attempt {
 			return jobs.ErrStopped
 		}
 		now.Job.advance(r.job, r.peer.Now())
-		if r.slowedLately() {
-			now.Job.Step += "; " + errSlow.Error()
+		if r.isThrottled() {
+			now.Job.Step += "; " + errThrottled.Error()
 		}
 		if edit != nil {
 			edit(now)
@@ -168,14 +168,14 @@ func (r *run) warn(format string, args ...any) {
 	r.edit(func(j *job) { j.warn(fmt.Sprintf(format, args...)) })
 }
 
-// Confirm implements repository.Work.
-func (r *run) Confirm(ctx context.Context) error { return r.Save(ctx) }
+// CheckExclusive implements repository.Work.
+func (r *run) CheckExclusive(ctx context.Context) error { return r.Save(ctx) }
 
 // Step implements repository.Work.
 func (r *run) Step(text string) { r.edit(func(j *job) { j.Step = text }) }
 
-// Moved implements repository.Work.
-func (r *run) Moved(read, written int) {
+// CountBytes implements repository.Work.
+func (r *run) CountBytes(read, written int) {
 	r.edit(func(j *job) {
 		j.Read += uint64(read)
 		j.Written += uint64(written)

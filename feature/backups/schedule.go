@@ -17,18 +17,18 @@ const (
 	tick = time.Second
 	// stalledAfter is how long a running job may go without saving progress before it is reassigned.
 	stalledAfter = 8 * time.Second
-	// yieldFor is how long a member waits before it starts a due backup. The member that wrote the
+	// standbyDelay is how long a member waits before it starts a due backup. The member that wrote the
 	// last backup does not wait, and neither does the leader before the first backup.
-	yieldFor = 5 * time.Second
-	// firstRetry and lastRetry are the shortest and longest pause after a failed backup. Between these
-	// limits, the pause equals the time since backups began to fail.
-	firstRetry = 5 * time.Second
-	lastRetry  = 10 * time.Minute
+	standbyDelay = 5 * time.Second
+	// minRetryPause and maxRetryPause are the shortest and longest pause after a failed backup.
+	// Between these limits, the pause equals the time since backups began to fail.
+	minRetryPause = 5 * time.Second
+	maxRetryPause = 10 * time.Minute
 )
 
 var (
-	errOvertaken = errors.New("another member has acted first")
-	errFound     = errors.New("found")
+	errLostRace = errors.New("another member has acted first")
+	errFound    = errors.New("found")
 )
 
 // scheduler starts backups when they are due, and reassigns stalled jobs. It runs on every member,
@@ -50,7 +50,7 @@ func (b *Backups) schedule(ctx context.Context) error {
 			s.changed = time.Now()
 			continue
 		}
-		if err := s.step(ctx); ctx.Err() == nil && !errors.Is(err, errOvertaken) &&
+		if err := s.step(ctx); ctx.Err() == nil && !errors.Is(err, errLostRace) &&
 			!errors.Is(err, errBusy) {
 			failures.Record(err)
 		}
@@ -77,8 +77,8 @@ func (s *scheduler) step(ctx context.Context) error {
 	case l.running() && time.Since(s.changed) > stalledAfter:
 		s.changed = time.Now()
 		return s.reassign(ctx, l)
-	case !s.dueSince.IsZero() && (first || time.Since(s.dueSince) > yieldFor):
-		return s.startDue(ctx, l, time.Since(s.dueSince) < slowLimit)
+	case !s.dueSince.IsZero() && (first || time.Since(s.dueSince) > standbyDelay):
+		return s.startDue(ctx, l, time.Since(s.dueSince) < throttleTimeout)
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func (s *scheduler) step(ctx context.Context) error {
 func (b *Backups) due(ctx context.Context, l ledger) bool {
 	settings, now := b.o.Settings(), b.peer.Now()
 	if settings.To == "" || l.running() ||
-		now.Before(l.NotBefore) && l.NotBefore.Sub(now) <= max(settings.Every, lastRetry) {
+		now.Before(l.NotBefore) && l.NotBefore.Sub(now) <= max(settings.Every, maxRetryPause) {
 		return false
 	}
 	return b.hasRotated(l) ||
@@ -98,7 +98,7 @@ func (b *Backups) due(ctx context.Context, l ledger) bool {
 // startDue starts a scheduled backup. A new cluster without content makes no backup, because it may
 // be about to be restored. If patient is set, throttling by the destination is not recorded as a
 // failed backup.
-func (b *Backups) startDue(ctx context.Context, l ledger, patient bool) error {
+func (b *Backups) startDue(ctx context.Context, l ledger, tolerateThrottling bool) error {
 	if l.Latest == nil {
 		err := b.peer.Pinset().Resources.EachKept(ctx, func(pins.Kept) error { return errFound })
 		if !errors.Is(err, errFound) {
@@ -107,18 +107,18 @@ func (b *Backups) startDue(ctx context.Context, l ledger, patient bool) error {
 	}
 	stillDue := func(l ledger) error {
 		if !b.due(ctx, l) {
-			return errOvertaken
+			return errLostRace
 		}
 		return nil
 	}
 	j := newJob(ctx, api.BackupRequest{Kind: api.JobBackup})
 	j.Scheduled = true
 	failure := b.start(ctx, l, j, stillDue)
-	if failure == nil || errors.Is(failure, errBusy) || errors.Is(failure, errOvertaken) ||
-		patient && errors.Is(failure, errSlow) {
+	if failure == nil || errors.Is(failure, errBusy) || errors.Is(failure, errLostRace) ||
+		tolerateThrottling && errors.Is(failure, errThrottled) {
 		return failure
 	}
-	return errors.Join(failure, b.change(ctx, func(r *stored) error {
+	return errors.Join(failure, b.change(ctx, func(r *backupState) error {
 		err := stillDue(r.ledger)
 		r.fail(failure.Error(), b.peer.Now())
 		return err
@@ -131,7 +131,7 @@ func (l *ledger) fail(why string, now time.Time) {
 		l.FailingSince = now.UTC()
 	}
 	l.Failure = why
-	l.NotBefore = now.Add(min(max(now.Sub(l.FailingSince), firstRetry), lastRetry))
+	l.NotBefore = now.Add(min(max(now.Sub(l.FailingSince), minRetryPause), maxRetryPause))
 }
 
 // reassign gives a stalled job to another member, or fails the job if no member can run it. A
@@ -141,13 +141,13 @@ func (b *Backups) reassign(ctx context.Context, l ledger) error {
 	next := *l.Job
 	failure := b.assign(ctx, l, &next)
 	if failure != nil && next.Began && !next.abandoned(b.peer.Now()) ||
-		errors.Is(failure, errSlow) && b.peer.Now().Sub(next.Updated) < slowLimit {
+		errors.Is(failure, errThrottled) && b.peer.Now().Sub(next.Updated) < throttleTimeout {
 		return failure
 	}
-	return b.change(ctx, func(r *stored) error {
+	return b.change(ctx, func(r *backupState) error {
 		if !r.running() || r.Job.ID != next.ID || r.Job.Attempt != next.Attempt ||
 			!r.Job.Updated.Equal(next.Updated) {
-			return errOvertaken
+			return errLostRace
 		}
 		r.Job.Attempt++
 		if failure != nil {
@@ -160,7 +160,7 @@ func (b *Backups) reassign(ctx context.Context, l ledger) error {
 }
 
 // end finishes the current job, as failed if err is not nil.
-func (r *stored) end(err error, now time.Time) {
+func (r *backupState) end(err error, now time.Time) {
 	j := r.Job
 	j.finish(api.JobDone, now)
 	if s := r.sourceByID(j.ID); s != nil {

@@ -37,31 +37,31 @@ func (s shortfall) apply(j *api.BackupJob) {
 }
 
 // setShortfall records the shortfall of a restore, unless its source has ended meanwhile.
-func (r *stored) setShortfall(id string, s shortfall) {
+func (r *backupState) setShortfall(id string, s shortfall) {
 	if j := r.jobByID(id); j != nil && r.sourceByID(id) != nil {
 		j.Shortfall = s
 	}
 }
 
-// askMembers asks the members whether they still need a source. If none does, unplaced describes a
+// pollMembers asks the members whether they still need a source. If none does, unplaced describes a
 // restored pin with too few holders, if there is one.
-func (b *Backups) askMembers(ctx context.Context, id string) (answers []link.Reply[need],
-	unplaced string, err error) {
-	answers, err = b.needs.CallAll(ctx, &id)
-	if waiting, _, _ := summarize(answers); err != nil || waiting != "" {
-		return answers, "", err
+func (b *Backups) pollMembers(ctx context.Context, id string) (replies []link.Reply[sourceNeed],
+	underReplicated string, err error) {
+	replies, err = b.needRPC.CallAll(ctx, &id)
+	if waiting, _, _ := mergeNeeds(replies); err != nil || waiting != "" {
+		return replies, "", err
 	}
-	if unplaced, err = b.unplaced(ctx, id); err != nil {
+	if underReplicated, err = b.underReplicatedPin(ctx, id); err != nil {
 		return nil, "", err
 	}
 	// Ask again, because the mover may have added a holder since the first answers.
-	answers, err = b.needs.CallAll(ctx, &id)
-	return answers, unplaced, err
+	replies, err = b.needRPC.CallAll(ctx, &id)
+	return replies, underReplicated, err
 }
 
-// unplaced describes the first pin of a source that has fewer holders than its minimum, or returns
-// "". It reads the pinset only if the totals leave that possible.
-func (b *Backups) unplaced(ctx context.Context, id string) (text string, err error) {
+// underReplicatedPin describes the first pin of a source that has fewer holders than its minimum,
+// or returns "". It reads the pinset only if the totals leave that possible.
+func (b *Backups) underReplicatedPin(ctx context.Context, id string) (text string, err error) {
 	stores, err := b.peer.Stores(ctx)
 	if err != nil {
 		return "", err
@@ -76,17 +76,17 @@ func (b *Backups) unplaced(ctx context.Context, id string) (text string, err err
 		!slices.ContainsFunc(totals.Groups, func(g pinset.Group) bool { return short(g.Template) }) {
 		return "", nil
 	}
-	all, err := b.reserve.current()
-	s := supplyOf(all, id)
+	all, err := b.fallback.current()
+	s := readerByID(all, id)
 	if err != nil || s == nil {
 		return "", err
 	}
-	err = s.use(consensus.AsOperator(ctx), func(ctx context.Context, seen supplyView) error {
+	err = s.withReader(consensus.AsOperator(ctx), func(ctx context.Context, seen readerState) error {
 		return pins.EachSaved(ctx, b.peer.Replicated(), func(p backup.Pin) error {
 			if !short(p.Pin) {
 				return nil
 			}
-			if whole, err := seen.reader.Whole(p.Cid.Cid); !whole || err != nil {
+			if whole, err := seen.reader.HasAllBlocks(p.Cid.Cid); !whole || err != nil {
 				return err
 			}
 			text = fmt.Sprintf("pins such as %s need %d copies and have %s", p.Cid,
@@ -105,8 +105,8 @@ type stalls map[string]time.Time
 
 // note records the members' answers about a source, and reports whether it is stalled. missing
 // describes its missing copies, if any.
-func (s stalls) note(id, missing string, answers []link.Reply[need]) bool {
-	busy := slices.ContainsFunc(answers, func(a link.Reply[need]) bool {
+func (s stalls) note(id, missing string, replies []link.Reply[sourceNeed]) bool {
+	busy := slices.ContainsFunc(replies, func(a link.Reply[sourceNeed]) bool {
 		return a.Err != nil || a.Value.Why != "" && !a.Value.Full
 	})
 	if missing == "" || busy {
@@ -117,8 +117,8 @@ func (s stalls) note(id, missing string, answers []link.Reply[need]) bool {
 	return true
 }
 
-// exhausted reports whether a stall that began at a time has outlasted the mover's last try.
-func (b *Backups) exhausted(since time.Time) bool {
+// moverExhausted reports whether a stall that began at a time has outlasted the mover's last try.
+func (b *Backups) moverExhausted(since time.Time) bool {
 	return !since.IsZero() && time.Since(since) > stallTimeout &&
 		b.peer.MoverExhausted(since.Add(stallTimeout))
 }

@@ -62,12 +62,12 @@ func checkPlace(p api.BackupPlace) error {
 
 // assign chooses the member that runs a job.
 func (b *Backups) assign(ctx context.Context, l ledger, j *job) (err error) {
-	var w witness
+	var w probeReply
 	if j.Kind == api.JobBackup || j.Kind == api.JobPrune {
-		w, err = b.writer(ctx, l, j.TakeOver)
+		w, err = b.chooseWriter(ctx, l, j.TakeOver)
 	} else {
-		var all []witness
-		if all, err = b.readers(ctx, snapshotQuery{j.Where, j.snapshotPrefix()}); err == nil {
+		var all []probeReply
+		if all, err = b.chooseReaders(ctx, snapshotQuery{j.Where, j.snapshotPrefix()}); err == nil {
 			w = all[0]
 		}
 	}
@@ -79,31 +79,32 @@ func (j *job) snapshotPrefix() string {
 	if j.Began {
 		return j.Snapshot.ID
 	}
-	return j.Wanted
+	return j.IDPrefix
 }
 
 // start makes j the cluster's job, unless another job runs. If j is a restore, it stops a running
 // scheduled backup. The optional callback gets the latest ledger, and can refuse the job with an
 // error.
-func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) error) error {
+func (b *Backups) start(ctx context.Context, l ledger, j *job,
+	precondition func(ledger) error) error {
 	if err := b.assign(ctx, l, j); err != nil {
-		if errors.Is(err, errVanished) {
-			b.learn(ctx, l, l.Place, nil)
+		if errors.Is(err, errSnapshotsGone) {
+			b.commitListing(ctx, l, l.Place, nil)
 		}
 		return err
 	}
 	j.Started = b.peer.Now().UTC()
 	j.Updated = j.Started
 	consensus.Describe(ctx, "start a %s at %s", j.Kind, j.Place)
-	return b.change(ctx, func(r *stored) error {
-		if r.running() && j.displaces(r.Job) {
+	return b.change(ctx, func(r *backupState) error {
+		if r.running() && j.preempts(r.Job) {
 			r.Job.finish(api.JobStopped, j.Started)
 		}
 		if r.running() {
 			return errBusy
 		}
-		if may != nil {
-			if err := may(r.ledger); err != nil {
+		if precondition != nil {
+			if err := precondition(r.ledger); err != nil {
 				return err
 			}
 		}
@@ -112,7 +113,7 @@ func (b *Backups) start(ctx context.Context, l ledger, j *job, may func(ledger) 
 	})
 }
 
-func (j *job) displaces(other *job) bool { return j.Kind == api.JobRestore && other.Scheduled }
+func (j *job) preempts(other *job) bool { return j.Kind == api.JobRestore && other.Scheduled }
 
 // startWhenFree waits for the running job, emitting its progress, and then starts j and returns its
 // ID. If j repeats the running restore or check, or resumes an earlier restore, it returns the ID
@@ -120,31 +121,32 @@ func (j *job) displaces(other *job) bool { return j.Kind == api.JobRestore && ot
 func (b *Backups) startWhenFree(ctx context.Context, j *job,
 	emit func(api.BackupJob) error) (id string, err error) {
 	waitFor := func(what string) error {
-		waiting := j.shown()
+		waiting := j.toAPI()
 		waiting.Step = "waiting " + what
 		return emit(waiting)
 	}
 	for began := time.Now(); err == nil; {
-		var r stored
+		var r backupState
 		if r, err = b.read(ctx); err != nil {
 			break
 		}
 		switch earlier := r.resumedBy(j); {
 		case earlier != nil:
 			return earlier.ID, b.resume(ctx, earlier, j.Where)
-		case !r.running() || j.displaces(r.Job):
+		case !r.running() || j.preempts(r.Job):
 			switch err = b.start(ctx, r.ledger, j, nil); {
 			case errors.Is(err, errBusy):
 				err = nil
-			case errors.Is(err, errSlow) && time.Since(began) < slowLimit && syncs.Sleep(ctx, tick):
-				err = waitFor("because " + errSlow.Error())
+			case errors.Is(err, errThrottled) && time.Since(began) < throttleTimeout &&
+				syncs.Sleep(ctx, tick):
+				err = waitFor("because " + errThrottled.Error())
 			default:
 				return j.ID, err
 			}
-		case r.Job.request == j.request && j.Kind != api.JobBackup:
+		case r.Job.jobRequest == j.jobRequest && j.Kind != api.JobBackup:
 			return r.Job.ID, nil
 		default:
-			err = b.watch(ctx, func(now stored) (bool, error) {
+			err = b.watch(ctx, func(now backupState) (bool, error) {
 				if !now.running() || now.Job.ID != r.Job.ID {
 					return true, nil
 				}
@@ -160,7 +162,7 @@ func (b *Backups) startWhenFree(ctx context.Context, j *job,
 const keepAlive = 10 * time.Second
 
 // watch calls f with the ledger and the sources, at once and after each change, until f is done.
-func (b *Backups) watch(ctx context.Context, f func(stored) (done bool, err error)) error {
+func (b *Backups) watch(ctx context.Context, f func(backupState) (done bool, err error)) error {
 	if err := b.state.Barrier(ctx); err != nil {
 		return err
 	}
@@ -189,15 +191,15 @@ func (b *Backups) follow(ctx context.Context, id string, fill bool,
 	emit func(api.BackupJob) error) error {
 	var last api.BackupJob
 	var short shortfall
-	return b.watch(ctx, func(r stored) (bool, error) {
+	return b.watch(ctx, func(r backupState) (bool, error) {
 		if j := r.jobByID(id); j != nil {
-			last, short = j.shown(), j.Shortfall
+			last, short = j.toAPI(), j.Shortfall
 		} else if !last.Ended() || last.ID == "" {
 			return true, fmt.Errorf("job %s has ended, and later jobs have replaced its result", id)
 		}
 		last.Filling = nil
 		if s := r.sourceByID(id); s != nil && fill && last.State == api.JobDone {
-			last.Filling = new(s.shown())
+			last.Filling = new(s.toAPI())
 		}
 		damaged := last.Filling != nil && last.Filling.Settled()
 		if fill && last.State == api.JobDone && short.Error != "" && !damaged {
@@ -211,12 +213,12 @@ func (b *Backups) follow(ctx context.Context, id string, fill bool,
 // reading the content of earlier restores.
 func (b *Backups) stop(ctx context.Context) error {
 	consensus.Describe(ctx, "stop a backup job or a restore")
-	return b.change(ctx, func(r *stored) error {
+	return b.change(ctx, func(r *backupState) error {
 		switch {
 		case r.running():
 			r.Job.finish(api.JobStopped, b.peer.Now())
-			r.NotBefore = b.peer.Now().Add(cmp.Or(b.o.Settings().Every, lastRetry))
-			r.sources = slices.DeleteFunc(r.sources, func(s source) bool { return s.ID == r.Job.ID })
+			r.NotBefore = b.peer.Now().Add(cmp.Or(b.o.Settings().Every, maxRetryPause))
+			r.sources = slices.DeleteFunc(r.sources, func(s restoreSource) bool { return s.ID == r.Job.ID })
 		case len(r.sources) > 0:
 			for _, s := range r.sources {
 				r.setShortfall(s.ID, shortfall{Status: http.StatusConflict,

@@ -11,24 +11,24 @@ import (
 
 // section returns the backups' section of the cluster overview.
 func (b *Backups) section() overview.Section {
-	return overview.Section{Summarize: summarizeVitals, Explain: explainFilling,
-		Report: func(ctx context.Context, v *api.Vitals) { v.Backup = b.Vitals(ctx) }}
+	return overview.Section{Summarize: summarizeHealth, Explain: explainFilling,
+		Report: func(ctx context.Context, v *api.Vitals) { v.Backup = b.Health(ctx) }}
 }
 
-// summarizeVitals merges the members' reports on backups into o.Backup, clears the individual
+// summarizeHealth merges the members' reports on backups into o.Backup, clears the individual
 // reports, and returns the alerts about backups.
-func summarizeVitals(o *api.Overview) []api.Alert {
-	o.Backup = mergeVitals(o)
+func summarizeHealth(o *api.Overview) []api.Alert {
+	o.Backup = mergeHealth(o)
 	for i := range o.Peers {
 		o.Peers[i].Backup = nil
 	}
 	return alertsOf(o)
 }
 
-// mergeVitals merges the members' reports on backups. The results come from the member that has
+// mergeHealth merges the members' reports on backups. The results come from the member that has
 // applied the most log entries. The merged report has Destination set if any member has a
 // destination, even a member that is down.
-func mergeVitals(o *api.Overview) *api.BackupVitals {
+func mergeHealth(o *api.Overview) *api.BackupVitals {
 	var best api.PeerOverview
 	for _, p := range o.Peers {
 		if p.Answers() && p.Backup != nil &&

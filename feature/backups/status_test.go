@@ -18,7 +18,7 @@ func withBackups(now time.Time, down int, reports ...*api.BackupVitals) api.Over
 	for i, b := range reports {
 		o.Peers[i].Backup = b
 	}
-	o.Alerts = summarizeVitals(&o)
+	o.Alerts = summarizeHealth(&o)
 	return o
 }
 

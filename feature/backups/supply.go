@@ -24,87 +24,87 @@ const (
 	reopenAfter = 2 * time.Second
 	// recheckEvery is the interval at which a supply retries missing or unreadable packs.
 	recheckEvery = 3 * time.Second
-	// keptProblems bounds the problems that a supply remembers.
-	keptProblems = 100_000
+	// maxProblems bounds the problems that a supply remembers.
+	maxProblems = 100_000
 )
 
-// supply is this peer's reader for the blocks of one source.
-type supply struct {
-	source
+// sourceReader is this peer's reader for the blocks of one source.
+type sourceReader struct {
+	restoreSource
 	b      *Backups
 	ctx    context.Context
 	cancel context.CancelFunc
 
 	committed chan struct{}
 	commit    func()        // closes the channel s.committed; may be called repeatedly
-	tried     chan struct{} // closed after the first attempt to open the snapshot
-	moved     chan struct{} // signalled when the supply gets a new location
+	openTried chan struct{} // closed after the first attempt to open the snapshot
+	relocated chan struct{} // signalled when the supply gets a new location
 	reads     syncs.Gate    // tracks the running reads, so that closing waits for them
 
-	mu   sync.Mutex
-	seen supplyView
-	at   location // the source's location, with the latest S3 access key
+	mu    sync.Mutex
+	state readerState
+	where location // the source's location, with the latest S3 access key
 }
 
-// supplyView is a copy of a supply's state at one moment.
-type supplyView struct {
+// readerState is a copy of a supply's state at one moment.
+type readerState struct {
 	reader *repository.Reader // nil until the snapshot is open
 	// the error from opening the source, or from the last failed block read
-	failure  error
-	stuck    cid.Cid
-	lost     int   // the number of pins and file trees with damaged blocks
-	harms    int64 // the reader's count of damage found, as of the last update of lost
-	problems []repository.Problem
+	failure     error
+	failedBlock cid.Cid
+	lost        int   // the number of pins and file trees with damaged blocks
+	damageCount int64 // the reader's count of damage found, as of the last update of lost
+	problems    []repository.Problem
 }
 
-func newSupply(ctx context.Context, b *Backups, from source) *supply {
-	s := &supply{source: from, at: from.Where, b: b,
-		committed: make(chan struct{}), tried: make(chan struct{}), moved: make(chan struct{}, 1)}
+func newSourceReader(ctx context.Context, b *Backups, from restoreSource) *sourceReader {
+	s := &sourceReader{restoreSource: from, where: from.Where, b: b,
+		committed: make(chan struct{}), openTried: make(chan struct{}), relocated: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	s.commit = sync.OnceFunc(func() { close(s.committed) })
 	return s
 }
 
-func (s *supply) view() supplyView {
+func (s *sourceReader) view() readerState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.seen
+	return s.state
 }
 
-func (s *supply) fail(err error, stuck cid.Cid) {
+func (s *sourceReader) fail(err error, stuck cid.Cid) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.seen.failure, s.seen.stuck = err, stuck
+	s.state.failure, s.state.failedBlock = err, stuck
 }
 
-// move gives the supply a new location, and thus a new S3 access key, for reopening the
+// setLocation gives the supply a new location, and thus a new S3 access key, for reopening the
 // destination.
-func (s *supply) move(at location) {
+func (s *sourceReader) setLocation(at location) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.at != at {
-		s.at = at
+	if s.where != at {
+		s.where = at
 		// Clear the error of a read that failed with the old access key.
-		if s.seen.stuck.Defined() {
-			s.seen.failure = nil
+		if s.state.failedBlock.Defined() {
+			s.state.failure = nil
 		}
-		syncs.Notify(s.moved)
+		syncs.Notify(s.relocated)
 	}
 }
 
 // connect returns a folder with the source's snapshot. It uses the latest access key, and reads
 // through other members if necessary.
-func (s *supply) connect() (folder.Folder, error) {
+func (s *sourceReader) connect() (folder.Folder, error) {
 	s.mu.Lock()
-	at := s.at
+	at := s.where
 	s.mu.Unlock()
-	f, _, err := s.b.reach(s.ctx, snapshotQuery{at, s.Snapshot})
+	f, _, err := s.b.openWithSnapshot(s.ctx, snapshotQuery{at, s.Snapshot})
 	return f, err
 }
 
 // serve keeps the supply open until it is cancelled.
-func (s *supply) serve() {
-	tried := sync.OnceFunc(func() { close(s.tried) })
+func (s *sourceReader) serve() {
+	tried := sync.OnceFunc(func() { close(s.openTried) })
 	defer tried()
 	// If the removal of the catalog fails, removeCatalogs repeats it at the peer's next start.
 	defer os.RemoveAll(filepath.Join(s.b.dir, sourcePrefix+s.ID))
@@ -126,7 +126,7 @@ func (s *supply) serve() {
 }
 
 // open reads the snapshot's block lists, calls ready, and serves until the supply is cancelled.
-func (s *supply) open(ready func()) (err error) {
+func (s *sourceReader) open(ready func()) (err error) {
 	first, err := s.connect()
 	if err != nil {
 		return err
@@ -135,15 +135,15 @@ func (s *supply) open(ready func()) (err error) {
 	if err != nil {
 		return err
 	}
-	f := newRenewable(first)
-	v := s.b.vaultOf(f, s.Place, sourcePrefix+s.ID, now.ledger)
-	defer func() { err = errors.Join(err, v.Close()) }()
-	reader, err := v.Read(s.ctx, s.Snapshot)
+	f := newSwappableFolder(first)
+	repo := s.b.repositoryIn(f, s.Place, sourcePrefix+s.ID, now.ledger)
+	defer func() { err = errors.Join(err, repo.Close()) }()
+	reader, err := repo.Read(s.ctx, s.Snapshot)
 	if err != nil {
 		return err
 	}
 	defer reader.Close()
-	if err := s.admit(reader); err != nil {
+	if err := s.serveRoots(reader); err != nil {
 		return err
 	}
 	defer s.reads.Close()
@@ -153,7 +153,7 @@ func (s *supply) open(ready func()) (err error) {
 		s.awaitChange(reader, f)
 		// Pause before reassessing the damage with admit, so that one call covers all damage that reads
 		// find meanwhile.
-		for syncs.Sleep(s.ctx, reopenAfter) && s.admit(reader) != nil {
+		for syncs.Sleep(s.ctx, reopenAfter) && s.serveRoots(reader) != nil {
 			s.fail(errors.New("cannot find the content of a damaged pack"), cid.Undef)
 		}
 	}
@@ -161,24 +161,24 @@ func (s *supply) open(ready func()) (err error) {
 }
 
 // retryPins retries this peer's failed pins now, instead of after their backoff.
-func (s *supply) retryPins() {
+func (s *sourceReader) retryPins() {
 	_ = s.b.peer.API().RecoverAllLocal(s.ctx, func(clusterapi.PinInfo) error { return nil })
 }
 
 // awaitChange returns when damage is found, a missing pack is back, or the supply is cancelled.
-func (s *supply) awaitChange(reader *repository.Reader, f *renewable) {
+func (s *sourceReader) awaitChange(reader *repository.Reader, f *swappableFolder) {
 	for {
 		select {
-		case <-reader.Harm:
+		case <-reader.DamageFound:
 			return
 		case <-s.ctx.Done():
 			return
-		case <-s.moved:
-			s.reconnect(reader, f, s.view().stuck)
+		case <-s.relocated:
+			s.reconnect(reader, f, s.view().failedBlock)
 		case <-time.After(recheckEvery):
 			seen := s.view()
-			if seen.stuck.Defined() || seen.lost > 0 {
-				s.reconnect(reader, f, seen.stuck)
+			if seen.failedBlock.Defined() || seen.lost > 0 {
+				s.reconnect(reader, f, seen.failedBlock)
 			}
 			if seen.lost > 0 && reader.Recheck(s.ctx) {
 				return
@@ -189,10 +189,10 @@ func (s *supply) awaitChange(reader *repository.Reader, f *renewable) {
 
 // reconnect reopens the destination, and retries the block read that has failed. The read may now
 // succeed with a new access key, or because an archived pack has been thawed.
-func (s *supply) reconnect(reader *repository.Reader, f *renewable, stuck cid.Cid) {
+func (s *sourceReader) reconnect(reader *repository.Reader, f *swappableFolder, stuck cid.Cid) {
 	// If connecting fails, the old folder stays in use, and reads from it report their own errors.
 	if next, err := s.connect(); err == nil {
-		f.use(next)
+		f.swap(next)
 	}
 	if !stuck.Defined() {
 		return
@@ -205,9 +205,9 @@ func (s *supply) reconnect(reader *repository.Reader, f *renewable, stuck cid.Ci
 	s.retryPins()
 }
 
-// admit makes the reader serve the blocks of the restored roots, and records the problems that the
-// reader reports.
-func (s *supply) admit(reader *repository.Reader) error {
+// serveRoots makes the reader serve the blocks of the restored roots, and records the problems that
+// the reader reports.
+func (s *sourceReader) serveRoots(reader *repository.Reader) error {
 	wanted := func(repository.Root) (bool, error) { return true, nil }
 	if s.Partial {
 		select {
@@ -215,29 +215,29 @@ func (s *supply) admit(reader *repository.Reader) error {
 		case <-s.ctx.Done():
 			return s.ctx.Err()
 		}
-		wanted = s.restored
+		wanted = s.isRestored
 	}
-	next := supplyView{reader: reader, harms: reader.Harms()}
+	next := readerState{reader: reader, damageCount: reader.DamageCount()}
 	var err error
-	next.lost, err = reader.Admit(s.ctx, wanted, func(p repository.Problem) {
-		if len(next.problems) < keptProblems {
+	next.lost, err = reader.ServeRoots(s.ctx, wanted, func(p repository.Problem) {
+		if len(next.problems) < maxProblems {
 			next.problems = append(next.problems, p)
 		}
 	})
 	if err == nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.seen.stuck.Defined() {
-			next.failure, next.stuck = s.seen.failure, s.seen.stuck
+		if s.state.failedBlock.Defined() {
+			next.failure, next.failedBlock = s.state.failure, s.state.failedBlock
 		}
-		s.seen = next
+		s.state = next
 	}
 	return err
 }
 
-// restored reports whether this partial restore may have brought back a root. It returns true if
+// isRestored reports whether this partial restore may have brought back a root. It returns true if
 // the root's pin has changed since the restore began, or is assigned to this peer but not yet held.
-func (s *supply) restored(r repository.Root) (bool, error) {
+func (s *sourceReader) isRestored(r repository.Root) (bool, error) {
 	self := s.b.peer.API()
 	entry, err := self.AppliedEntry(s.ctx, clusterapi.NewCid(r.Cid))
 	switch {
@@ -250,10 +250,11 @@ func (s *supply) restored(r repository.Root) (bool, error) {
 	return !held, err
 }
 
-// use calls f with the open reader. It does nothing once the supply has ended.
-func (s *supply) use(ctx context.Context, f func(context.Context, supplyView) error) error {
+// withReader calls f with the open reader. It does nothing once the supply has ended.
+func (s *sourceReader) withReader(ctx context.Context,
+	f func(context.Context, readerState) error) error {
 	select {
-	case <-s.tried:
+	case <-s.openTried:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -271,13 +272,13 @@ func (s *supply) use(ctx context.Context, f func(context.Context, supplyView) er
 	return f(ctx, seen)
 }
 
-func (s *supply) get(ctx context.Context, c cid.Cid) (data []byte, err error) {
+func (s *sourceReader) get(ctx context.Context, c cid.Cid) (data []byte, err error) {
 	if s.Partial && s.view().reader == nil {
 		// A partial restore runs in a live cluster, whose fetches must not wait for the snapshot to open.
 		// The restored pins are retried later.
 		return nil, nil
 	}
-	err = s.use(ctx, func(ctx context.Context, seen supplyView) (err error) {
+	err = s.withReader(ctx, func(ctx context.Context, seen readerState) (err error) {
 		data, err = seen.reader.Get(ctx, c)
 		if err != nil && ctx.Err() == nil {
 			s.fail(fmt.Errorf("%s: %w", s.Place, err), c)

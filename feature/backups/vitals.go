@@ -9,9 +9,9 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// Vitals returns this peer's report on the backups from its own copy of the state, so it needs no
+// Health returns this peer's report on the backups from its own copy of the state, so it needs no
 // leader. It returns nil if the records are unreadable.
-func (b *Backups) Vitals(ctx context.Context) *api.BackupVitals {
+func (b *Backups) Health(ctx context.Context) *api.BackupVitals {
 	s, err := b.Status(consensus.WithStale(ctx))
 	if err != nil {
 		return nil
@@ -31,7 +31,7 @@ func (b *Backups) Vitals(ctx context.Context) *api.BackupVitals {
 	if j := s.Job; j != nil && j.Kind == api.JobBackup {
 		v.Running = !j.Ended()
 		if v.Running || j.State == api.JobDone {
-			v.Advanced = b.headway.of(j)
+			v.Advanced = b.progress.lastAdvance(j)
 		}
 	}
 	for _, f := range s.Filling {
@@ -41,24 +41,24 @@ func (b *Backups) Vitals(ctx context.Context) *api.BackupVitals {
 	return v
 }
 
-// headway remembers when a job last made progress. The job's field Updated does not show that,
-// because a stuck job also saves its record every second.
-type headway struct {
+// progressTracker remembers when a job last made progress. The job's field Updated does not show
+// that, because a stuck job also saves its record every second.
+type progressTracker struct {
 	mu   sync.Mutex
-	seen position
+	seen jobProgress
 	at   time.Time
 }
 
-// position is the part of a job that changes with its progress.
-type position struct {
+// jobProgress is the part of a job that changes with its progress.
+type jobProgress struct {
 	id, state, step string
 	read, written   uint64
 }
 
-func (h *headway) of(j *api.BackupJob) time.Time {
+func (h *progressTracker) lastAdvance(j *api.BackupJob) time.Time {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if now := (position{j.ID, j.State, j.Step, j.Read, j.Written}); now != h.seen {
+	if now := (jobProgress{j.ID, j.State, j.Step, j.Read, j.Written}); now != h.seen {
 		h.seen, h.at = now, j.Updated
 	}
 	return h.at

@@ -15,10 +15,10 @@ import (
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
-// warnOf emits a warning for each risk of restoring the snapshot from[0]. The rest of the slice are
-// the later snapshots.
-func (b *Backups) warnOf(ctx context.Context, from []repository.Snapshot, how peer.RestoreRequest,
-	warn func(string)) error {
+// warnOfRisks emits a warning for each risk of restoring the snapshot from[0]. The rest of the
+// slice are the later snapshots.
+func (b *Backups) warnOfRisks(ctx context.Context, from []repository.Snapshot,
+	how peer.RestoreRequest, warn func(string)) error {
 	s := from[0]
 	if s.Authentication != api.Authentic {
 		admins, err := b.administrators(how)
@@ -64,15 +64,15 @@ func (b *Backups) administrators(how peer.RestoreRequest) (string, error) {
 // a later snapshot or in the cluster.
 func (b *Backups) exposedBuckets(ctx context.Context, from []repository.Snapshot,
 	how peer.RestoreRequest) ([]string, error) {
-	now, err := b.concealed(ctx)
+	now, err := b.privatizedBuckets(ctx)
 	if err != nil || how.Only.Name != "" || how.Only.Pin != "" {
 		return nil, err
 	}
-	later := []repository.Concealed{now}
+	later := []repository.PrivatizedBuckets{now}
 	for _, s := range from[1:] {
-		later = append(later, s.Concealed)
+		later = append(later, s.Privatized)
 	}
-	exposed := from[0].Exposes(later...)
+	exposed := from[0].ExposedBuckets(later...)
 	if len(exposed) == 0 {
 		return nil, nil
 	}

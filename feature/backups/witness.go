@@ -21,19 +21,19 @@ import (
 // read or write them.
 
 const (
-	// lookLimit is the timeout for asking a member about a destination. lookFor is that member's own
-	// timeout for listing the destination.
-	lookLimit, lookFor = 20 * time.Second, 18 * time.Second
-	// maxLooks bounds the concurrent listings of destinations, and thus the threads that a hanging
+	// probeTimeout is the timeout for asking a member about a destination. listTimeout is that
+	// member's own timeout for listing the destination.
+	probeTimeout, listTimeout = 20 * time.Second, 18 * time.Second
+	// maxProbes bounds the concurrent listings of destinations, and thus the threads that a hanging
 	// mount can block.
-	maxLooks = 256
-	// slowLimit is how long a job waits to start while its destination asks to slow down.
-	slowLimit = 5 * time.Minute
+	maxProbes = 256
+	// throttleTimeout is how long a job waits to start while its destination asks to slow down.
+	throttleTimeout = 5 * time.Minute
 )
 
 var (
-	errSlow     = errors.New("the destination asks to slow down")
-	errVanished = errors.New("no peer sees them any more")
+	errThrottled     = errors.New("the destination asks to slow down")
+	errSnapshotsGone = errors.New("no peer sees them any more")
 )
 
 // snapshotQuery asks a member for the latest snapshot at a location.
@@ -42,52 +42,53 @@ type snapshotQuery struct {
 	Snapshot string   `json:"snapshot,omitempty"` // a prefix of the snapshot's ID
 }
 
-// sighting is a member's report on a destination, in reply to a snapshotQuery.
-type sighting struct {
+// probeResult is a member's report on a destination, in reply to a snapshotQuery.
+type probeResult struct {
 	Place  string `json:"place,omitempty"`  // empty: the member has no destination
 	Latest string `json:"latest,omitempty"` // the ID of the latest matching snapshot
 	Error  string `json:"error,omitempty"`
 	// Missing is set for a directory that does not exist. A backup may create it.
 	Missing bool `json:"missing,omitempty"`
 	OwnDisk bool `json:"own_disk,omitempty"` // see onOwnDisk
-	Slow    bool `json:"slow,omitempty"`     // Error is errSlow
+	Slow    bool `json:"slow,omitempty"`     // Error is errThrottled
 }
 
-// sight lists a destination in reply to a member's query. The listing runs in a goroutine that
+// serveProbe lists a destination in reply to a member's query. The listing runs in a goroutine that
 // sight abandons on timeout, because calls to a hanging mount cannot be cancelled.
-func (b *Backups) sight(ctx context.Context, q *snapshotQuery) (sighting, error) {
-	if b.looks.Add(1) > maxLooks {
-		b.looks.Add(-1)
-		return b.hanging(q), nil
+func (b *Backups) serveProbe(ctx context.Context, q *snapshotQuery) (probeResult, error) {
+	if b.activeProbes.Add(1) > maxProbes {
+		b.activeProbes.Add(-1)
+		return b.timedOutProbe(q), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookFor)
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	seen := make(chan sighting, 1)
+	seen := make(chan probeResult, 1)
 	var slowed atomic.Bool
 	go func() {
-		defer b.looks.Add(-1)
-		seen <- b.look(ctx, q, func(error) { slowed.Store(true) })
+		defer b.activeProbes.Add(-1)
+		seen <- b.probe(ctx, q, func(error) { slowed.Store(true) })
 	}()
-	s := b.hanging(q)
+	s := b.timedOutProbe(q)
 	select {
 	case s = <-seen:
 	case <-ctx.Done():
 	}
 	if s.Error != "" && slowed.Load() {
-		s.Error, s.Slow = errSlow.Error(), true
+		s.Error, s.Slow = errThrottled.Error(), true
 	}
 	return s, nil
 }
 
-func (b *Backups) hanging(q *snapshotQuery) sighting {
-	return sighting{Place: cmp.Or(q.Where.From, b.o.Settings().To), Error: "it does not answer"}
+func (b *Backups) timedOutProbe(q *snapshotQuery) probeResult {
+	return probeResult{Place: cmp.Or(q.Where.From, b.o.Settings().To), Error: "it does not answer"}
 }
 
-func (b *Backups) look(ctx context.Context, q *snapshotQuery, waiting func(error)) (s sighting) {
+func (b *Backups) probe(ctx context.Context, q *snapshotQuery,
+	waiting func(error)) (s probeResult) {
 	f, place, err := b.open(ctx, q.Where, waiting)
 	var ids []string
 	if err == nil {
-		ids, err = b.vaultOf(f, place, "", ledger{}).IDs(ctx)
+		ids, err = b.repositoryIn(f, place, "", ledger{}).IDs(ctx)
 	}
 	if err == nil && len(ids) == 0 {
 		s.Missing, err = isMissing(ctx, f)
@@ -122,14 +123,14 @@ func missingError(place string) error {
 		"peer; mount it there, and let the peer's service read it", place))
 }
 
-// witness is a member's ID and name, with its report on a destination.
-type witness = link.Reply[sighting]
+// probeReply is a member's ID and name, with its report on a destination.
+type probeReply = link.Reply[probeResult]
 
-// witnesses returns the members that can read a location, and those that did not respond. The
+// probeMembers returns the members that can read a location, and those that did not respond. The
 // former are sorted by their latest matching snapshot, newest first. This peer wins a tie.
-func (b *Backups) witnesses(ctx context.Context,
-	q snapshotQuery) (able, silent []witness, err error) {
-	all, err := b.sightings.CallAll(ctx, &q)
+func (b *Backups) probeMembers(ctx context.Context,
+	q snapshotQuery) (usable, unreachable []probeReply, err error) {
+	all, err := b.probeRPC.CallAll(ctx, &q)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -137,61 +138,61 @@ func (b *Backups) witnesses(ctx context.Context,
 	for _, w := range all {
 		switch {
 		case w.Err != nil:
-			silent = append(silent, w)
+			unreachable = append(unreachable, w)
 			if w.ID == b.peer.ID() {
 				failure = w.Err
 			}
 		case w.Value.Slow:
 			failure = httperr.With(http.StatusServiceUnavailable, fmt.Errorf("%s: %w", w.Value.Place,
-				errSlow))
+				errThrottled))
 		case w.Value.Error != "":
 			failure = httperr.With(http.StatusConflict, fmt.Errorf("%s cannot read %s: %s%s", w.Label(),
 				w.Value.Place, w.Value.Error, q.Where.advice(w.Value.Place)))
 		case w.Value.Place != "" && w.ID == b.peer.ID():
-			able = slices.Insert(able, 0, w)
+			usable = slices.Insert(usable, 0, w)
 		case w.Value.Place != "":
-			able = append(able, w)
+			usable = append(usable, w)
 		}
 	}
-	if len(able) == 0 && failure == errNoDestination && len(silent) > 0 {
-		failure = silenceError("has a destination for backups", silent)
+	if len(usable) == 0 && failure == errNoDestination && len(unreachable) > 0 {
+		failure = unreachableError("has a destination for backups", unreachable)
 	}
-	if len(able) == 0 {
-		return nil, silent, failure
+	if len(usable) == 0 {
+		return nil, unreachable, failure
 	}
-	slices.SortStableFunc(able, func(x, y witness) int {
+	slices.SortStableFunc(usable, func(x, y probeReply) int {
 		return cmp.Or(cmp.Compare(y.Value.Latest, x.Value.Latest),
-			cmp.Compare(x.Value.absence(), y.Value.absence()))
+			cmp.Compare(x.Value.missingRank(), y.Value.missingRank()))
 	})
-	return able, silent, nil
+	return usable, unreachable, nil
 }
 
-// absence is a sort key: 1 if the member lacks the directory, and otherwise 0.
-func (s sighting) absence() int {
+// missingRank is a sort key: 1 if the member lacks the directory, and otherwise 0.
+func (s probeResult) missingRank() int {
 	if s.Missing {
 		return 1
 	}
 	return 0
 }
 
-// silenceError reports that no responding member has the snapshot, but an unreachable member may
-// have it.
-func silenceError(has string, silent []witness) error {
+// unreachableError reports that no responding member has the snapshot, but an unreachable member
+// may have it.
+func unreachableError(has string, unreachable []probeReply) error {
 	return httperr.With(http.StatusServiceUnavailable, fmt.Errorf(
-		"%s does not answer, and no other peer %s; start it", silent[0].Label(), has))
+		"%s does not answer, and no other peer %s; start it", unreachable[0].Label(), has))
 }
 
-// readers returns the members that can read the requested snapshot. That is the latest one whose ID
-// begins with q.Snapshot.
-func (b *Backups) readers(ctx context.Context, q snapshotQuery) ([]witness, error) {
-	able, silent, err := b.witnesses(ctx, q)
+// chooseReaders returns the members that can read the requested snapshot. That is the latest one
+// whose ID begins with q.Snapshot.
+func (b *Backups) chooseReaders(ctx context.Context, q snapshotQuery) ([]probeReply, error) {
+	usable, unreachable, err := b.probeMembers(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	best := able[0].Value
+	best := usable[0].Value
 	switch {
-	case best.Missing && len(silent) > 0:
-		return nil, silenceError("has "+best.Place, silent)
+	case best.Missing && len(unreachable) > 0:
+		return nil, unreachableError("has "+best.Place, unreachable)
 	case best.Missing:
 		return nil, missingError(best.Place)
 	case best.Latest == "" && q.Snapshot != "":
@@ -201,36 +202,38 @@ func (b *Backups) readers(ctx context.Context, q snapshotQuery) ([]witness, erro
 		return nil, httperr.With(http.StatusNotFound, fmt.Errorf(
 			"%s has no snapshot; name the place that has the folder \"snapshots\"", best.Place))
 	}
-	return slices.DeleteFunc(able, func(w witness) bool { return w.Value.Latest != best.Latest }), nil
+	return slices.DeleteFunc(usable, func(w probeReply) bool { return w.Value.Latest != best.Latest }),
+		nil
 }
 
-// writer returns the member that writes the next backup. It prefers the member that wrote the last
-// one, because that member has the catalog. It fails if the destination has lost its snapshots.
-func (b *Backups) writer(ctx context.Context, l ledger, takeOver bool) (witness, error) {
-	able, silent, err := b.witnesses(ctx, snapshotQuery{})
+// chooseWriter returns the member that writes the next backup. It prefers the member that wrote the
+// last one, because that member has the catalog. It fails if the destination has lost its
+// snapshots.
+func (b *Backups) chooseWriter(ctx context.Context, l ledger, takeOver bool) (probeReply, error) {
+	usable, unreachable, err := b.probeMembers(ctx, snapshotQuery{})
 	if err != nil {
-		return witness{}, err
+		return probeReply{}, err
 	}
-	isLast := func(w witness) bool { return w.ID.String() == l.Writer }
-	best := able[0]
+	isLast := func(w probeReply) bool { return w.ID.String() == l.Writer }
+	best := usable[0]
 	// Prefer the last writer if it sees the latest snapshot.
-	if i := slices.IndexFunc(able, isLast); i >= 0 && able[i].Value.Latest == best.Value.Latest {
-		best = able[i]
+	if i := slices.IndexFunc(usable, isLast); i >= 0 && usable[i].Value.Latest == best.Value.Latest {
+		best = usable[i]
 	}
 	if best.Value.Latest != "" || takeOver {
 		return best, nil
 	}
-	if i := slices.IndexFunc(silent, isLast); i >= 0 {
-		return witness{}, httperr.With(http.StatusServiceUnavailable, fmt.Errorf(
+	if i := slices.IndexFunc(unreachable, isLast); i >= 0 {
+		return probeReply{}, httperr.With(http.StatusServiceUnavailable, fmt.Errorf(
 			"only %s has the snapshots in %s, and it does not answer; start it, or begin anew on "+
-				"another peer with \"underlay backup --take-over\"", silent[i].Label(), best.Value.Place))
+				"another peer with \"underlay backup --take-over\"", unreachable[i].Label(), best.Value.Place))
 	}
 	// An empty destination may be a disk that is not mounted. The backup would then fill the disk
 	// below the mount point.
 	if samePlace(best.Value.Place, l.Place) {
-		return witness{}, httperr.With(http.StatusConflict, fmt.Errorf("%s had the snapshots, and %w; "+
+		return probeReply{}, httperr.With(http.StatusConflict, fmt.Errorf("%s had the snapshots, and %w; "+
 			"mount it, or begin anew with \"underlay backup --take-over\"", best.Value.Place,
-			errVanished))
+			errSnapshotsGone))
 	}
 	return best, nil
 }

@@ -76,7 +76,7 @@ func (pg *bucketPages) bucketList(c *call) error {
 	d := bucketsData{CanChange: c.can(bucketsRoot, access.Add|access.Pin),
 		CanMakeKeys: c.can(keysRoot, access.Admin)}
 	for _, b := range all {
-		shown, err := b.ShownWithChange(c.ctx)
+		shown, err := b.ToAPIWithStatus(c.ctx)
 		if err != nil {
 			return err
 		}
@@ -109,14 +109,14 @@ func (pg *bucketPages) bucketPage(c *call) error {
 func (pg *bucketPages) showBucket(c *call, b *buckets.Bucket, may buckets.Permission,
 	d bucketsData) error {
 	d.CanChange, d.Lifetimes = c.can(bucketsRoot, access.Add|access.Pin), lifetimes()
-	d.Bucket, d.State, d.Prefix = b, b.Shown(), c.r.FormValue("prefix")
+	d.Bucket, d.State, d.Prefix = b, b.ToAPI(), c.r.FormValue("prefix")
 	d.Above = []anchor{{Path: bucketsRoot, Title: "Buckets"}}
 	if isOwnPrivateBucket(c, b) && !c.isTenant() {
 		c.section, d.Above = pinsRoot, []anchor{{Path: pinsRoot, Title: "Content"}}
 	}
 	q := buckets.Query{Prefix: d.Prefix, Delimiter: "/", After: c.r.FormValue("after"),
 		Limit: objectsShown}
-	if err := may(buckets.Act{Action: buckets.ListBucket, List: q}); err != nil {
+	if err := may(buckets.AccessRequest{Action: buckets.ListBucket, List: q}); err != nil {
 		return err
 	}
 	page, err := b.List(c.ctx, q)
@@ -159,7 +159,7 @@ func (pg *bucketPages) describeBucket(c *call, d *bucketsData, may buckets.Permi
 		return err
 	}
 	d.Copies = copies.Shown()
-	d.State, err = b.ShownWithChange(c.ctx)
+	d.State, err = b.ToAPIWithStatus(c.ctx)
 	if err != nil {
 		return err
 	}
@@ -194,7 +194,7 @@ func (pg *bucketPages) changeBucket(c *call) error {
 		return err
 	}
 	next := bucketPath(b.Name, c.r.FormValue("prefix"))
-	var act buckets.Act
+	var act buckets.AccessRequest
 	var do func(context.Context) error
 	switch c.r.FormValue("do") {
 	case "share":
@@ -215,7 +215,7 @@ func (pg *bucketPages) changeBucket(c *call) error {
 		act.Action = buckets.DeleteBucketWebsite
 		do = b.Unpublish
 	case "delete":
-		act = buckets.Act{Action: buckets.DeleteObject, Key: c.r.FormValue("key")}
+		act = buckets.AccessRequest{Action: buckets.DeleteObject, Key: c.r.FormValue("key")}
 		do = func(ctx context.Context) error {
 			d := &buckets.Deletion{Key: act.Key}
 			if err := b.Delete(ctx, d); err != nil {

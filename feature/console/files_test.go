@@ -270,7 +270,7 @@ func TestFilesScopes(t *testing.T) {
 	f := &fake{commands: commands{tree: map[string]int{"/d": 1}}}
 	pages := newConsole(t, f)
 	guard := accountstest.NewGuard(t, proxytest.NewNetwork().Join(t, "one"),
-		accounts.Options{Terms: accounts.Terms{AdminToken: "admin"}}, pages.Feature().Routes...)
+		accounts.Options{Settings: accounts.Settings{AdminToken: "admin"}}, pages.Feature().Routes...)
 	h := guard.Wrap(pages, accounts.Private)
 	make := func(scopes string) string {
 		w := post(h, "/access/tokens", "application/json",

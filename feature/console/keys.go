@@ -127,7 +127,7 @@ func (pg *keyPages) createKey(c *call) error {
 	if wanted.Bucket != "" && wanted.For == "" {
 		switch b, err := pg.buckets.OwnBucket(c.ctx, wanted.Bucket); {
 		case err == nil:
-			wanted.For = b.Shown().Account
+			wanted.For = b.ToAPI().Account
 		case !errors.Is(err, buckets.ErrNoBucket):
 			return err
 		}

@@ -29,7 +29,7 @@ func rowOfObject(c *call, b *buckets.Bucket, o buckets.Object, prefix string,
 		Note:    human.Size(uint64(o.Size)) + ", " + human.Ago(o.Modified(), time.Now()),
 		Private: shares.IsPrivate(b, o), Kind: kindOf(o.Key, "file")}
 	switch {
-	case may(buckets.Act{Action: buckets.GetObject, Key: o.Key}) != nil:
+	case may(buckets.AccessRequest{Action: buckets.GetObject, Key: o.Key}) != nil:
 	case row.Private:
 		row.Link = withQuery(bucketsRoot+"/"+b.Name+"/object", url.Values{"key": {o.Key}})
 		row.Download = withQuery(row.Link, url.Values{"download": {"true"}})
@@ -90,7 +90,7 @@ func (pg *bucketPages) linksOf(c *call, b *buckets.Bucket,
 	may buckets.Permission) ([]shares.Link, error) {
 	links, err := pg.shares.List(c.ctx, b)
 	for i, link := range links {
-		if may(buckets.Act{Action: buckets.GetObject, Key: link.Key}) != nil {
+		if may(buckets.AccessRequest{Action: buckets.GetObject, Key: link.Key}) != nil {
 			links[i].Key = ""
 		}
 	}

@@ -71,7 +71,7 @@ func (f objectFolder) putUpload() error {
 // later put on IPFS.
 func (f objectFolder) put(name, contentType string, content io.Reader) error {
 	b, key := f.bucket, f.prefix+name
-	if err := f.may(buckets.Act{Action: buckets.PutObject, Key: key}); err != nil {
+	if err := f.may(buckets.AccessRequest{Action: buckets.PutObject, Key: key}); err != nil {
 		return err
 	}
 	old, err := f.latest(key)
@@ -109,7 +109,7 @@ func (f objectFolder) latest(key string) (buckets.Object, error) {
 // them. It saves the times in f.stamps, so that f.put can detect later changes.
 func (f objectFolder) stateOf(name string) (string, error) {
 	q := buckets.Query{Prefix: f.prefix + name + "/", Limit: maxListed}
-	if f.may(buckets.Act{Action: buckets.ListBucket, List: q}) != nil {
+	if f.may(buckets.AccessRequest{Action: buckets.ListBucket, List: q}) != nil {
 		return "", nil
 	}
 	o, err := f.latest(f.prefix + name)

@@ -21,7 +21,7 @@ func (ps privateStore) findPrivate(c *call, words matcher) (found []row, complet
 	}
 	q := buckets.Query{Limit: searchedObjects}
 	may, err := b.Permission(c.r)
-	if err != nil || may(buckets.Act{Action: buckets.ListBucket, List: q}) != nil {
+	if err != nil || may(buckets.AccessRequest{Action: buckets.ListBucket, List: q}) != nil {
 		return nil, false
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, scanTimeout)

@@ -125,7 +125,7 @@ func (pub *publisher) bucketOf(c *call, n api.Name) string {
 	// On an error, the name counts as belonging to no bucket.
 	all, _ := pub.buckets.List(c.ctx)
 	for _, b := range all {
-		if b.Shown().Website == n.IPNS {
+		if b.ToAPI().Website == n.IPNS {
 			return b.Name
 		}
 	}

@@ -110,7 +110,7 @@ func namedAfterFile(e pinlist.Entry, roots []cid.Cid) pinlist.Entry {
 func (r *run) adoptRoot(ctx context.Context, d *round, c cid.Cid, e pinlist.Entry) error {
 	isObject := strings.HasPrefix(e.Name, "s3://") && e.Metadata["etag"] != ""
 	ofBucket := e.KeptBy == nil || strings.HasPrefix(e.KeptBy.Claim, consensus.ForBucket)
-	if !ofBucket || !isObject && !s3.IsConcealed(e.PinOptions) {
+	if !ofBucket || !isObject && !s3.IsRedacted(e.PinOptions) {
 		return r.pinEntry(ctx, c, e, func(ctx context.Context, pin clusterapi.Pin) error {
 			return r.pinLocal(ctx, d.write, pin)
 		})

@@ -116,13 +116,13 @@ func (r *run) concealPrivate(ctx context.Context,
 			continue
 		}
 		var err error
-		if e.PinOptions, err = s3.Conceal(e.PinOptions); err != nil {
+		if e.PinOptions, err = s3.Redact(e.PinOptions); err != nil {
 			refused[*e.KeptBy] = true
 			if err := r.report(ctx, "a bucket", "", err); err != nil {
 				return nil, err
 			}
 		}
-		if s3.IsConcealed(e.PinOptions) {
+		if s3.IsRedacted(e.PinOptions) {
 			private++
 		}
 	}

@@ -151,7 +151,7 @@ func (r *run) replicateUnclaimed(ctx context.Context, c cid.Cid) error {
 // such an object. Only the bucket's record has the key that decrypts that content.
 func needsRecord(e pinlist.Entry) bool {
 	return e.KeptBy != nil && strings.HasPrefix(e.KeptBy.Claim, consensus.ForBucket) &&
-		strings.HasPrefix(e.Name, consensus.PrivatePin) && !s3.IsConcealed(e.PinOptions)
+		strings.HasPrefix(e.Name, consensus.PrivatePin) && !s3.IsRedacted(e.PinOptions)
 }
 
 // pinEntry pins an entry's content with the given function, unless the content still has its owner

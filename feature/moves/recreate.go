@@ -20,7 +20,7 @@ func (r *run) storeObject(ctx context.Context, c cid.Cid, e pinlist.Entry) error
 	if err := r.checkComplete(ctx, clusterapi.PinCid(clusterapi.NewCid(c))); err != nil {
 		return err
 	}
-	object := s3.Exported{Cid: c.String(), As: e.PinOptions}
+	object := s3.ExportedObject{Cid: c.String(), Options: e.PinOptions}
 	if e.KeptBy != nil {
 		object.Claim = e.KeptBy.Claim
 	}
@@ -41,9 +41,10 @@ func (r *run) storeObject(ctx context.Context, c cid.Cid, e pinlist.Entry) error
 	})
 }
 
-func (r *run) adoptObject(ctx context.Context, c cid.Cid, object s3.Exported) (s3.Found, error) {
-	if s3.IsConcealed(object.As) {
-		return r.o.Buckets.AdoptConcealed(ctx, object, r.dry)
+func (r *run) adoptObject(ctx context.Context, c cid.Cid,
+	object s3.ExportedObject) (s3.Presence, error) {
+	if s3.IsRedacted(object.Options) {
+		return r.o.Buckets.AdoptRedacted(ctx, object, r.dry)
 	}
 	content, err := r.objectContent(ctx, c)
 	if err != nil {

@@ -142,7 +142,7 @@ func (s *selection) addPin(account string, e pinlist.Entry) (added bool) {
 func (s *selection) addObjects(ctx context.Context) error {
 	before := len(s.entries)
 	kind := s.run.o.Buckets.Buckets.Kind().Name
-	err := s.run.o.Buckets.EachObject(ctx, func(o s3.Exported, err error) error {
+	err := s.run.o.Buckets.EachObject(ctx, func(o s3.ExportedObject, err error) error {
 		if err != nil {
 			if o.Claim != "" && !s.hasAccount(o.Account) && !isTransient(err) {
 				return nil
@@ -150,7 +150,7 @@ func (s *selection) addObjects(ctx context.Context) error {
 			return s.reportReadError(ctx, "the "+kind, err)
 		}
 		s.objects[reference{o.Account, o.Cid}] = true
-		s.addPin(o.Account, pinlist.Entry{Cid: o.Cid, PinOptions: o.As,
+		s.addPin(o.Account, pinlist.Entry{Cid: o.Cid, PinOptions: o.Options,
 			KeptBy: &pinlist.RetentionReason{Kind: kind, Claim: o.Claim}})
 		return nil
 	})

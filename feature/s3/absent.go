@@ -15,14 +15,14 @@ import (
 
 const namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
 
-// reply is a document whose content is XML already.
-type reply struct {
+// rawXML is a document whose content is XML already.
+type rawXML struct {
 	XMLName xml.Name
 	Content string `xml:",innerxml"`
 }
 
-func rootOf(name, content string) reply {
-	return reply{xml.Name{Space: namespace, Local: name}, content}
+func rootOf(name, content string) rawXML {
+	return rawXML{xml.Name{Space: namespace, Local: name}, content}
 }
 
 // absentSetting returns the controller for a read of such a setting; nil for other operations.
@@ -31,7 +31,7 @@ func (c *call) absentSetting() controllers.Controller {
 	shows := func(action auth.Action, root, content string) controllers.Controller {
 		return c.ifAllowed(action, replyWith(rootOf(root, content), nil))
 	}
-	lacks := func(action auth.Action, code string) controllers.Controller {
+	notFound := func(action auth.Action, code string) controllers.Controller {
 		return c.ifAllowed(action,
 			replyWith(nil, refusal(http.StatusNotFound, code, "The bucket has no such configuration.")))
 	}
@@ -46,15 +46,15 @@ func (c *call) absentSetting() controllers.Controller {
 		return shows(auth.GetBucketRequestPaymentAction, "RequestPaymentConfiguration",
 			"<Payer>BucketOwner</Payer>")
 	case metrics.ActionGetBucketReplication:
-		return lacks(auth.GetReplicationConfigurationAction, "ReplicationConfigurationNotFoundError")
+		return notFound(auth.GetReplicationConfigurationAction, "ReplicationConfigurationNotFoundError")
 	case metrics.ActionGetBucketAnalyticsConfiguration:
-		return lacks(auth.GetAnalyticsConfigurationAction, "NoSuchConfiguration")
+		return notFound(auth.GetAnalyticsConfigurationAction, "NoSuchConfiguration")
 	case metrics.ActionGetBucketIntelligentTieringConfiguration:
-		return lacks(auth.GetIntelligentTieringConfigurationAction, "NoSuchConfiguration")
+		return notFound(auth.GetIntelligentTieringConfigurationAction, "NoSuchConfiguration")
 	case metrics.ActionGetBucketInventoryConfiguration:
-		return lacks(auth.GetInventoryConfigurationAction, "NoSuchConfiguration")
+		return notFound(auth.GetInventoryConfigurationAction, "NoSuchConfiguration")
 	case metrics.ActionGetBucketMetricsConfiguration:
-		return lacks(auth.GetMetricsConfigurationAction, "NoSuchConfiguration")
+		return notFound(auth.GetMetricsConfigurationAction, "NoSuchConfiguration")
 	case metrics.ActionListBucketAnalyticsConfigurations:
 		return shows(auth.GetAnalyticsConfigurationAction, "ListBucketAnalyticsConfigurationResult",
 			complete)

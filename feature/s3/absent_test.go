@@ -22,19 +22,19 @@ func testAbsentSettings(c caller) {
 		"inventory&id=a":           "NoSuchConfiguration",
 		"metrics&id=a":             "NoSuchConfiguration",
 	} {
-		if got := c.ask("GET ?" + query); strings.HasPrefix(want, "<") {
+		if got := c.do("GET ?" + query); strings.HasPrefix(want, "<") {
 			got.is(200, want)
 		} else {
 			got.fails(404, want)
 		}
-		c.as(c.bob).ask("GET ?" + query).denied()
-		c.anonymous().ask("GET ?" + query).denied()
-		c.ask("GET //missing?"+query).fails(404, "NoSuchBucket")
+		c.as(c.bob).do("GET ?" + query).denied()
+		c.anonymous().do("GET ?" + query).denied()
+		c.do("GET //missing?"+query).fails(404, "NoSuchBucket")
 		c.send("PUT ?"+query, "<Configuration/>").fails(501, "NotImplemented")
 	}
 	c.setPolicy(rule("Allow", "*", "GetBucketLogging", ""), rule("Deny", "*", "GetBucketNotif*", ""))
-	c.anonymous().ask("GET ?logging").is(200)
-	c.ask("GET ?notification").denied()
+	c.anonymous().do("GET ?logging").is(200)
+	c.do("GET ?notification").denied()
 }
 
 // Some clients check the root element of a document.
@@ -44,7 +44,7 @@ func testRoots(c caller) {
 	c.put("a", hello, "X-Amz-Object-Lock-Legal-Hold: ON", "X-Amz-Object-Lock-Mode: GOVERNANCE",
 		"X-Amz-Object-Lock-Retain-Until-Date: "+until)
 	c.setPolicy(rule("Allow", "bob", "GetObject", "/*"))
-	c.ask("GET /a?retention").lists("Mode|RetainUntilDate", "GOVERNANCE "+until)
+	c.do("GET /a?retention").lists("Mode|RetainUntilDate", "GOVERNANCE "+until)
 	root := regexp.MustCompile(`<(\w+)`)
 	for line, want := range map[string]string{
 		"GET /a?retention": "Retention", "GET /a?legal-hold": "LegalHold", "GET /a?tagging": "Tagging",
@@ -54,7 +54,7 @@ func testRoots(c caller) {
 		"GET ?location": "LocationConstraint", "GET ?versions": "ListVersionsResult",
 		"GET ?uploads": "ListMultipartUploadsResult", "POST /b?uploads": "InitiateMultipartUploadResult",
 	} {
-		if got := root.FindString(c.ask(line).is(200).body); got != "<"+want {
+		if got := root.FindString(c.do(line).is(200).body); got != "<"+want {
 			c.t.Errorf("%s: got %s>, want <%s>", line, got, want)
 		}
 	}
@@ -74,23 +74,23 @@ func testLiftedRetention(c caller) {
 		c.anonymous().send("PUT "+at+"&retention", none, bypass).denied()
 		c.send("PUT "+at+"&retention", element("Retention", element("Mode", mode)), bypass).is(400)
 		if c.send("PUT "+at+"&retention", none, bypass).is(status); status == 200 {
-			c.ask("DELETE " + at).is(204)
+			c.do("DELETE " + at).is(204)
 		} else {
-			c.ask("DELETE " + at).denied()
+			c.do("DELETE " + at).denied()
 		}
 	}
 }
 
 func testExtensionsOfMinIO(c caller) {
 	const admin = "User-Agent: MinIO (linux; amd64) madmin-go/3.0.70 mc/1"
-	c.ask("GET ?events=b&events=a&ping=10").is(501, "Watching for events is not supported")
-	c.ask("GET ?replication-metrics").is(501)
-	c.ask("DELETE /a", "X-Minio-Force-Delete: true").is(501)
-	c.ask("PUT //minio").is(200)
+	c.do("GET ?events=b&events=a&ping=10").is(501, "Watching for events is not supported")
+	c.do("GET ?replication-metrics").is(501)
+	c.do("DELETE /a", "X-Minio-Force-Delete: true").is(501)
+	c.do("PUT //minio").is(200)
 	c.send("PUT //minio/admin/v3/add-user", hello, admin).is(501, "admin API is not supported")
-	c.anonymous().ask("GET //minio/health/cluster?maintenance=true").is(501, "underlay status")
+	c.anonymous().do("GET //minio/health/cluster?maintenance=true").is(501, "underlay status")
 	for _, key := range []string{"admin/v3/info", "health/live"} {
 		c.send("PUT //minio/"+key, hello).is(200)
-		c.ask("GET //minio/"+key).shows(200, hello)
+		c.do("GET //minio/"+key).shows(200, hello)
 	}
 }

@@ -32,9 +32,9 @@ func accessBlockOf(s buckets.Settings) (block accessBlock) {
 	return block
 }
 
-// KeepBlock implements buckets.Documents. Saved grants and a saved policy do not come back if a
-// newer block would refuse them.
-func (Documents) KeepBlock(saved *buckets.Settings, now buckets.Settings) {
+// KeepAccessBlock implements buckets.Documents. Saved grants and a saved policy do not come back if
+// a newer block would refuse them.
+func (Documents) KeepAccessBlock(saved *buckets.Settings, now buckets.Settings) {
 	a, b := accessBlockOf(*saved), accessBlockOf(now)
 	both := accessBlock{BlockPublicAcls: a.BlockPublicAcls || b.BlockPublicAcls,
 		IgnorePublicAcls:      a.IgnorePublicAcls || b.IgnorePublicAcls,
@@ -52,9 +52,10 @@ func (Documents) KeepBlock(saved *buckets.Settings, now buckets.Settings) {
 	}
 }
 
-func (c *call) accessBlock() ownSetting {
-	return ownSetting{
-		reading: auth.GetBucketPublicAccessBlockAction, changing: auth.PutBucketPublicAccessBlockAction,
+func (c *call) accessBlock() customSetting {
+	return customSetting{
+		readAction:  auth.GetBucketPublicAccessBlockAction,
+		writeAction: auth.PutBucketPublicAccessBlockAction,
 		get: storedDocument(docAccessBlock, "NoSuchPublicAccessBlockConfiguration",
 			"The bucket has no public access block."),
 		put: c.putAccessBlock,
@@ -79,7 +80,7 @@ func (c *call) putAccessBlock(b *buckets.Bucket, document []byte) error {
 		return s3err.GetAPIError(s3err.ErrMalformedXML)
 	}
 	if block.RestrictPublicBuckets && !b.IsPrivate() {
-		err := c.may(b, "", auth.PutEncryptionConfigurationAction, auth.PermissionFullControl)
+		err := c.authorize(b, "", auth.PutEncryptionConfigurationAction, auth.PermissionFullControl)
 		if err != nil {
 			return err
 		}

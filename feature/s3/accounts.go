@@ -17,13 +17,13 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// imported is the prefix of accounts that were created for an imported key.
-const imported = accounts.KindS3 + " "
+// importedPrefix is the prefix of accounts that were created for an imported key.
+const importedPrefix = accounts.KindS3 + " "
 
 // principal returns the name of an account in policies and grants: its ID, or its imported access
 // key.
 func principal(account string) string {
-	return strings.TrimPrefix(cmp.Or(account, consensus.ByCluster), imported)
+	return strings.TrimPrefix(cmp.Or(account, consensus.ByCluster), importedPrefix)
 }
 
 // iam implements the part of auth.IAMService that requests need.
@@ -92,7 +92,7 @@ func (a iam) GetUserAccount(id string) (auth.Account, error) {
 // ResolveAccounts returns the principals that do not exist.
 func (a iam) ResolveAccounts(principals []string) ([]string, error) {
 	unknown := slices.DeleteFunc(slices.Clone(principals), func(p string) bool {
-		return p == principal(p) && a.guard.HasAccount(p) || a.guard.HasAccount(imported+p)
+		return p == principal(p) && a.guard.HasAccount(p) || a.guard.HasAccount(importedPrefix+p)
 	})
 	if slices.ContainsFunc(unknown, func(p string) bool { return strings.Contains(p, "=") }) {
 		return nil, errGrantee() // see withBareGrantees; the library would log an internal error

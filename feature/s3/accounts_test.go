@@ -4,16 +4,16 @@ package s3
 // key is valid.
 func testSigningKeys(c caller) {
 	first := c.as(c.newKey(c.t, `{"id": "renewed", "secret": "the first secret"}`))
-	first.ask("GET //").is(200)
-	first.ask("GET //", "X-Amz-Security-Token: any").fails(400, "InvalidToken")
+	first.do("GET //").is(200)
+	first.do("GET //", "X-Amz-Security-Token: any").fails(400, "InvalidToken")
 	temporary := first
 	temporary.key.ID = "ASIA" + first.key.ID
-	temporary.ask("GET //").fails(400, "InvalidToken")
+	temporary.do("GET //").fails(400, "InvalidToken")
 
 	c.manage("DELETE s3keys/renewed", "").is(204)
-	first.ask("GET //").fails(403, "InvalidAccessKeyId")
+	first.do("GET //").fails(403, "InvalidAccessKeyId")
 
 	second := c.as(c.newKey(c.t, `{"id": "renewed", "secret": "the second secret"}`))
-	first.ask("GET //").fails(403, "SignatureDoesNotMatch")
-	second.ask("GET //").is(200)
+	first.do("GET //").fails(403, "SignatureDoesNotMatch")
+	second.do("GET //").is(200)
 }

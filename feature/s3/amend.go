@@ -19,13 +19,13 @@ type resultRecorder struct{ s3log.AuditLogger }
 // Log implements s3log.AuditLogger.
 func (resultRecorder) Log(ctx fiber.Ctx, err error, _ []byte, meta s3log.LogMeta) {
 	c := callOf(ctx.RequestCtx())
-	c.action, c.failed = meta.Action, err
+	c.action, c.routeErr = meta.Action, err
 }
 
 // routeAndAmend runs the library's route of a request, and then amends its response.
 func routeAndAmend(ctx fiber.Ctx) error {
 	c := callOf(ctx.RequestCtx())
-	c.routed = ctx
+	c.fiberCtx = ctx
 	defer c.dropBody()
 	if err := ctx.Next(); err != nil {
 		return err
@@ -38,16 +38,16 @@ func routeAndAmend(ctx fiber.Ctx) error {
 	return controllers.ProcessController(ctx, amend, c.action, &controllers.Services{})
 }
 
-// maxDropped is more than the size of the parts that SDKs send by default.
-const maxDropped = 16 << 20
+// maxDrainBytes is more than the size of the parts that SDKs send by default.
+const maxDrainBytes = 16 << 20
 
 // dropBody keeps the library from reading the whole body of a refused upload. It drains small
 // signed uploads, because boto3 misreads the next response on a connection after a refusal without
 // 100 Continue, and balancers keep that connection open.
 func (c *call) dropBody() {
 	if c.key.ID != "" && c.body.err == nil && c.r.ContentLength != 0 &&
-		c.r.ContentLength <= maxDropped {
-		_, _ = io.CopyN(io.Discard, c.body.from, maxDropped) // an error changes nothing now
+		c.r.ContentLength <= maxDrainBytes {
+		_, _ = io.CopyN(io.Discard, c.body.from, maxDrainBytes) // an error changes nothing now
 	}
 	c.body.from = http.NoBody
 }
@@ -56,7 +56,7 @@ func (c *call) dropBody() {
 // the library has checked the signature.
 func (c *call) amendment() controllers.Controller {
 	failedWith := func(code s3err.ErrorCode) bool {
-		return errors.Is(c.failed, s3err.GetAPIError(code))
+		return errors.Is(c.routeErr, s3err.GetAPIError(code))
 	}
 	switch c.action {
 	case metrics.ActionGetBucketLifecycleConfiguration, metrics.ActionPutBucketLifecycleConfiguration,
@@ -71,27 +71,28 @@ func (c *call) amendment() controllers.Controller {
 			return c.serveSetting(c.privacySetting())
 		}
 	case metrics.ActionCreateBucket:
-		return c.reconsiderBucket()
+		return c.retryCreateBucket()
 	case metrics.ActionPutBucketAcl:
-		if isAboutGrantee(c.failed) {
+		if isAboutGrantee(c.routeErr) {
 			return c.withBareGrantees(c.controllers.PutBucketAcl)
 		}
 	case metrics.ActionGetBucketPolicy: // without the owner's statement
-		if c.failed == nil {
+		if c.routeErr == nil {
 			return c.showPolicy()
 		}
 	case metrics.ActionPutBucketPolicy:
-		if refused, ok := errors.AsType[s3err.APIError](c.failed); ok && refused.Code == malformedPolicy {
-			return c.reconsiderPolicy()
+		if refused, ok := errors.AsType[s3err.APIError](c.routeErr); ok &&
+			refused.Code == malformedPolicy {
+			return c.retryPutPolicy()
 		}
 	case metrics.ActionGetBucketCors: // faulty rules can be read, and the cluster's cannot
 		if failedWith(s3err.ErrNoSuchCORSConfiguration) ||
-			c.failed == nil && c.firstBucket.Documents[docCORS] == "" {
+			c.routeErr == nil && c.firstBucket.Documents[docCORS] == "" {
 			return replyWith(getDocument(&c.fast, c.firstBucket.Name, docCORS,
 				s3err.ErrNoSuchCORSConfiguration))
 		}
 	case metrics.ActionGetObjectRetention:
-		if c.failed == nil {
+		if c.routeErr == nil {
 			return c.renameRetention()
 		}
 	case metrics.ActionPutObjectRetention:
@@ -99,11 +100,11 @@ func (c *call) amendment() controllers.Controller {
 			return c.liftRetention
 		}
 	case metrics.ActionDeleteObjects:
-		if c.failed == nil {
+		if c.routeErr == nil {
 			return c.dropSuccesses()
 		}
 	}
-	if c.reply != nil && c.failed == nil {
+	if c.reply != nil && c.routeErr == nil {
 		return replyWith(c.reply, nil)
 	}
 	if c.acl().Owner != "" && failedWith(s3err.ErrNotImplemented) {
@@ -112,14 +113,14 @@ func (c *call) amendment() controllers.Controller {
 	return nil
 }
 
-// reconsiderBucket amends the refusal of a new bucket for its ACL or its region, or returns nil.
-func (c *call) reconsiderBucket() controllers.Controller {
-	_, elsewhere := errors.AsType[s3err.InvalidLocationConstraintError](c.failed)
+// retryCreateBucket amends the refusal of a new bucket for its ACL or its region, or returns nil.
+func (c *call) retryCreateBucket() controllers.Controller {
+	_, elsewhere := errors.AsType[s3err.InvalidLocationConstraintError](c.routeErr)
 	switch {
-	case errors.Is(c.failed, s3err.GetAPIError(s3err.ErrInvalidBucketAclWithObjectOwnership)) &&
-		c.r.Header.Get(ownership) == "": // an ACL turns ACLs on, unless the request turns them off
-		c.fast.Request.Header.Set(ownership, string(types.ObjectOwnershipBucketOwnerPreferred))
-	case !elsewhere && !isAboutGrantee(c.failed):
+	case errors.Is(c.routeErr, s3err.GetAPIError(s3err.ErrInvalidBucketAclWithObjectOwnership)) &&
+		c.r.Header.Get(ownershipHeader) == "": // an ACL turns ACLs on, unless the request turns them off
+		c.fast.Request.Header.Set(ownershipHeader, string(types.ObjectOwnershipBucketOwnerPreferred))
+	case !elsewhere && !isAboutGrantee(c.routeErr):
 		return nil
 	}
 	c.dropLocation()

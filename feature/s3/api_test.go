@@ -32,7 +32,7 @@ func TestAPI(t *testing.T) {
 		"website-settings":   testWebsiteSettings,
 		"limited-keys":       testLimitedKeys,
 		"application-keys":   testApplicationKeys,
-		"key-terms":          testKeyTerms,
+		"key-terms":          testKeyOptions,
 		"share-content":      testShareContent,
 		"share-ends":         testShareEnds,
 		"share-refusals":     testShareRefusals,

@@ -16,9 +16,9 @@ import (
 const settingNames = "acl cors encryption legal-hold lifecycle object-lock ownershipControls " +
 	"policy publicAccessBlock retention tagging versioning website"
 
-// audited returns a context whose changes are logged as the deeds of an account. Package buckets
-// describes them further.
-func (c *call) audited(account, credential string) context.Context {
+// auditContext returns a context whose changes are logged as the deeds of an account. Package
+// buckets describes them further.
+func (c *call) auditContext(account, credential string) context.Context {
 	if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {
 		return c.ctx
 	}
@@ -45,9 +45,9 @@ func (c *call) summary() string {
 	return what
 }
 
-// ConcealKey takes the key of an object out of the log line and the span of a request, until the
+// RedactKey takes the key of an object out of the log line and the span of a request, until the
 // handler knows that its bucket has no private objects. domain is Options.Domain.
-func ConcealKey(r *http.Request, domain string) {
+func RedactKey(r *http.Request, domain string) {
 	h := Handler{o: HandlerOptions{Domain: domain}}
 	if h.Target(r) != "object" {
 		return

@@ -26,28 +26,29 @@ func (f fixedPolicy) GetBucketPolicy(context.Context, string) ([]byte, error) {
 	return f.policy, nil
 }
 
-func (c *call) isAnonymous() bool { return utils.ContextKeyPublicBucket.IsSet(c.routed) }
+func (c *call) isAnonymous() bool { return utils.ContextKeyPublicBucket.IsSet(c.fiberCtx) }
 
-// may authorizes an action on an object. An ACL allows it if it grants the permission.
-func (c *call) may(b *buckets.Bucket, key string, action auth.Action, by auth.Permission) error {
+// authorize authorizes an action on an object. An ACL allows it if it grants the permission.
+func (c *call) authorize(b *buckets.Bucket, key string, action auth.Action,
+	by auth.Permission) error {
 	acl, err := parsedACL(b)
 	if err != nil {
 		return err
 	}
 	if !c.isAnonymous() {
-		return auth.VerifyAccess(c.routed, store{}, auth.AccessOptions{Acl: acl, Acc: c.account(),
+		return auth.VerifyAccess(c.fiberCtx, store{}, auth.AccessOptions{Acl: acl, Acc: c.account(),
 			AclPermission: by, Bucket: b.Name, Object: key, Actions: []auth.Action{action}})
 	}
 	// The library needs a list, even an empty one.
 	statements := append([]any{}, statementsFor(b, "")...)
 	if acl.IsPublic(by) {
-		statements = append(statements, aboutAllActions("Allow", "*", b.Name))
+		statements = append(statements, allActionsStatement("Allow", "*", b.Name))
 	}
 	policy, err := policyOf(statements...)
 	if err != nil {
 		return err
 	}
-	return auth.VerifyPublicAccess(c.routed, fixedPolicy{policy: policy}, action, by, b.Name, key)
+	return auth.VerifyPublicAccess(c.fiberCtx, fixedPolicy{policy: policy}, action, by, b.Name, key)
 }
 
 // mayUseVersion authorizes a request with the parameter versionId, for the action on a version. The
@@ -63,9 +64,9 @@ func mayUseVersion(ctx context.Context, name, key string, action auth.Action) er
 			action = auth.Action(strings.Replace(string(action), "Version", "", 1))
 		}
 		if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {
-			return c.may(b, key, action, auth.PermissionRead)
+			return c.authorize(b, key, action, auth.PermissionRead)
 		}
-		return c.may(b, key, action, auth.PermissionWrite)
+		return c.authorize(b, key, action, auth.PermissionWrite)
 	})
 }
 
@@ -75,7 +76,7 @@ func (c *call) mayOnVersion(b *buckets.Bucket, key, version string, action auth.
 	by auth.Permission) error {
 	c.fast.QueryArgs().Set("versionId", version)
 	defer c.fast.QueryArgs().Del("versionId")
-	return c.may(b, key, action, by)
+	return c.authorize(b, key, action, by)
 }
 
 // checkConditionKeys refuses a request with a value that its operation does not use, but that the
@@ -103,7 +104,7 @@ func (c *call) checkConditionKeys() error {
 // mayConfigure authorizes an action on a setting that the library does not implement.
 func (c *call) mayConfigure(action auth.Action) error {
 	name := c.firstBucket.Name
-	return c.translate(auth.VerifyAccess(c.routed, store{}, auth.AccessOptions{Acl: c.acl(),
+	return c.translate(auth.VerifyAccess(c.fiberCtx, store{}, auth.AccessOptions{Acl: c.acl(),
 		Acc: c.account(), AclPermission: auth.PermissionFullControl, Bucket: name,
 		Actions: []auth.Action{action}, IsPublicRequest: c.isAnonymous()}), name)
 }
@@ -115,11 +116,11 @@ func (c *call) mayGiveACL(b *buckets.Bucket, key string) error {
 		return nil
 	}
 	policy, err := policyOf(append(statementsFor(b, c.account().Access),
-		aboutAllActions("Allow", "*", b.Name))...)
+		allActionsStatement("Allow", "*", b.Name))...)
 	if err != nil {
 		return err
 	}
-	return auth.VerifyAccess(c.routed, fixedPolicy{policy: policy}, auth.AccessOptions{
+	return auth.VerifyAccess(c.fiberCtx, fixedPolicy{policy: policy}, auth.AccessOptions{
 		Acc: c.account(), Bucket: b.Name, Object: key, Actions: []auth.Action{auth.PutObjectAclAction}})
 }
 
@@ -139,7 +140,7 @@ func (c *call) mayUpload(b *buckets.Bucket, o buckets.Object) error {
 		if !needed {
 			continue
 		}
-		if err := c.may(b, o.Key, action, auth.PermissionWrite); err != nil {
+		if err := c.authorize(b, o.Key, action, auth.PermissionWrite); err != nil {
 			return err
 		}
 	}

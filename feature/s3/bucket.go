@@ -14,8 +14,8 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-// ownership is the header that turns the ACLs of a new bucket on or off.
-const ownership = "X-Amz-Object-Ownership"
+// ownershipHeader is the header that turns the ACLs of a new bucket on or off.
+const ownershipHeader = "X-Amz-Object-Ownership"
 
 func (store) ListBuckets(ctx context.Context, in s3response.ListBucketsInput) (
 	out s3response.ListAllMyBucketsResult, err error) {
@@ -54,7 +54,7 @@ func (store) CreateBucket(ctx context.Context, in *s3.CreateBucketInput, acl []b
 	}
 	err = c.o.Buckets.Create(c.ctx, name, with)
 	if errors.Is(err, buckets.ErrExists) {
-		err = c.createAgain(name, with)
+		err = c.createExisting(name, with)
 	}
 	return c.translate(err, name)
 }
@@ -71,7 +71,7 @@ func (c *call) settingsOfNew(in *s3.CreateBucketInput, acl []byte) (buckets.Sett
 	}
 	with := buckets.Settings{Documents: map[string]string{docGrants: grants,
 		docTags: encodeTags(tags)}, Kind: buckets.Kind(c.key.Kind)}
-	if c.r.Header.Get(ownership) != "" ||
+	if c.r.Header.Get(ownershipHeader) != "" ||
 		in.ObjectOwnership != types.ObjectOwnershipBucketOwnerEnforced {
 		with.Documents[docOwnership] = string(in.ObjectOwnership)
 	}
@@ -81,9 +81,9 @@ func (c *call) settingsOfNew(in *s3.CreateBucketInput, acl []byte) (buckets.Sett
 	return with, nil
 }
 
-// createAgain returns the result of creating a bucket that exists. As in S3, its owner succeeds in
-// the region us-east-1, but never with settings that were not applied.
-func (c *call) createAgain(name string, with buckets.Settings) error {
+// createExisting returns the result of creating a bucket that exists. As in S3, its owner succeeds
+// in the region us-east-1, but never with settings that were not applied.
+func (c *call) createExisting(name string, with buckets.Settings) error {
 	b, err := c.bucket(name)
 	if err != nil || b.Account != c.key.Owner.Name {
 		return buckets.ErrExists

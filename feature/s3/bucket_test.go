@@ -8,27 +8,27 @@ import (
 )
 
 func testBuckets(c caller) {
-	c.ask("PUT").is(200) // as in S3's first region
-	c.ask("PUT", "X-Amz-Bucket-Object-Lock-Enabled: true").fails(409, "BucketAlreadyOwnedByYou")
-	c.as(c.bob).ask("PUT").fails(409, "BucketAlreadyExists")
+	c.do("PUT").is(200) // as in S3's first region
+	c.do("PUT", "X-Amz-Bucket-Object-Lock-Enabled: true").fails(409, "BucketAlreadyOwnedByYou")
+	c.as(c.bob).do("PUT").fails(409, "BucketAlreadyExists")
 	for _, name := range []string{"ab", "Capital", "a..b", "10.0.0.1", "healthz"} {
-		c.ask("PUT //"+name).fails(400, "InvalidBucketName")
+		c.do("PUT //"+name).fails(400, "InvalidBucketName")
 	}
 	second := c.withNewBucket("-second")
 	c.as(c.bob).withNewBucket("-of-bob")
-	c.ask("GET //?prefix=buckets").lists("Name", "buckets buckets-second")
-	c.ask("GET //?prefix=buckets&max-buckets=1").lists("Name|ContinuationToken", "buckets buckets")
-	c.ask("GET //?prefix=buckets&continuation-token=buckets").lists("Name", "buckets-second")
+	c.do("GET //?prefix=buckets").lists("Name", "buckets buckets-second")
+	c.do("GET //?prefix=buckets&max-buckets=1").lists("Name|ContinuationToken", "buckets buckets")
+	c.do("GET //?prefix=buckets&continuation-token=buckets").lists("Name", "buckets-second")
 
 	second.put("a", hello)
-	second.ask("DELETE").fails(409, "BucketNotEmpty")
+	second.do("DELETE").fails(409, "BucketNotEmpty")
 	second.put("b", hello) // a refused removal leaves the bucket usable
-	second.ask("DELETE /a").is(204)
-	second.ask("DELETE /b").is(204)
+	second.do("DELETE /a").is(204)
+	second.do("DELETE /b").is(204)
 	second.beginUpload("unfinished")
-	second.ask("DELETE").is(204)
-	second.ask("HEAD").is(404)
-	c.withNewBucket("-second").ask("GET ?uploads").lists("Key", "")
+	second.do("DELETE").is(204)
+	second.do("HEAD").is(404)
+	c.withNewBucket("-second").do("GET ?uploads").lists("Key", "")
 }
 
 // Terraform's provider waits until it reads back the minimum that it has sent with the rules.
@@ -38,32 +38,32 @@ func testTransitionMinimum(c caller) {
 	rules := string(document(day))
 	for _, step := range []struct{ sent, want string }{{usual, usual}, {varies, varies}} {
 		c.send("PUT ?lifecycle", rules, header+step.sent).is(200, step.want)
-		c.ask("GET ?lifecycle").is(200, step.want)
+		c.do("GET ?lifecycle").is(200, step.want)
 	}
 	c.send("PUT ?lifecycle", string(document("<ID>other</ID>"+day)), header+"small").
 		fails(400, "InvalidArgument")
-	c.ask("GET ?lifecycle").is(200, rules, varies)
+	c.do("GET ?lifecycle").is(200, rules, varies)
 	c.send("PUT ?lifecycle", rules).is(200, usual)
-	c.ask("GET ?lifecycle").is(200, usual)
+	c.do("GET ?lifecycle").is(200, usual)
 }
 
 func testLifecycle(c caller) {
-	c.ask("GET ?lifecycle").fails(404, "NoSuchLifecycleConfiguration")
+	c.do("GET ?lifecycle").fails(404, "NoSuchLifecycleConfiguration")
 	rules := string(document("<ID>old logs</ID><Prefix>log</Prefix>" + day))
 	c.as(c.bob).send("PUT ?lifecycle", rules).denied()
 	c.send("PUT ?lifecycle", rules).is(200)
 	c.send("PUT ?lifecycle", string(document("<Transition/>"))).fails(501, "NotImplemented")
-	c.ask("GET ?lifecycle").is(200, rules)
-	c.anonymous().ask("GET ?lifecycle").denied()
+	c.do("GET ?lifecycle").is(200, rules)
+	c.anonymous().do("GET ?lifecycle").denied()
 
 	c.put("text", hello).is(200, "!X-Amz-Expiration")
 	c.put("log", hello).is(200, `rule-id="old%20logs"`)
-	head := c.ask("HEAD /log")
+	head := c.do("HEAD /log")
 	written, err := http.ParseTime(head.header.Get("Last-Modified"))
 	testkit.Must(c.t, err)
 	head.is(200, `expiry-date="`+written.Add(48*time.Hour).Format("Mon, 02 Jan 2006 00:00:00 GMT"))
-	c.ask("DELETE ?lifecycle").is(204)
-	c.ask("HEAD /log").is(200, "!X-Amz-Expiration")
+	c.do("DELETE ?lifecycle").is(204)
+	c.do("HEAD /log").is(200, "!X-Amz-Expiration")
 }
 
 func testCORS(c caller) {
@@ -71,28 +71,28 @@ func testCORS(c caller) {
 		return element("CORSConfiguration", element("CORSRule", element("AllowedMethod", "GET"),
 			element("AllowedOrigin", "https://app.test"), more))
 	}
-	preflight := func(origin string) answer {
-		return c.anonymous().ask("OPTIONS /a", "Origin: "+origin, "Access-Control-Request-Method: GET")
+	preflight := func(origin string) response {
+		return c.anonymous().do("OPTIONS /a", "Origin: "+origin, "Access-Control-Request-Method: GET")
 	}
 	c.send("PUT ?cors", rules(element("DeniedOrigin", "*"))).fails(501, "NotImplemented")
-	c.ask("GET ?cors").fails(404, "NoSuchCORSConfiguration")
+	c.do("GET ?cors").fails(404, "NoSuchCORSConfiguration")
 	c.send("PUT ?cors", rules("")).is(200)
 	preflight("https://app.test").is(200, "Allow-Origin: https://app.test")
 	preflight("https://other.test").is(403)
 
 	c.storeUnchecked(docCORS, rules(element("DeniedOrigin", "*")))
 	preflight("https://app.test").is(403)
-	c.ask("GET ?cors").is(200, "DeniedOrigin")
-	c.ask("DELETE ?cors").is(204)
-	c.ask("GET ?cors").fails(404, "NoSuchCORSConfiguration")
+	c.do("GET ?cors").is(200, "DeniedOrigin")
+	c.do("DELETE ?cors").is(204)
+	c.do("GET ?cors").fails(404, "NoSuchCORSConfiguration")
 }
 
 func testWebsite(c caller) {
-	c.ask("GET ?website").fails(404, "NoSuchWebsiteConfiguration")
+	c.do("GET ?website").fails(404, "NoSuchWebsiteConfiguration")
 	c.put("index.html", hello)
 	c.send("PUT ?website", element("WebsiteConfiguration",
 		element("IndexDocument", element("Suffix", "index.html")))).is(200)
-	c.ask("GET ?website").lists("Suffix", "index.html")
-	c.ask("DELETE ?website").is(204)
-	c.ask("GET ?website").fails(404, "NoSuchWebsiteConfiguration")
+	c.do("GET ?website").lists("Suffix", "index.html")
+	c.do("DELETE ?website").is(204)
+	c.do("GET ?website").fails(404, "NoSuchWebsiteConfiguration")
 }

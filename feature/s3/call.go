@@ -25,14 +25,14 @@ type store struct{ backend.BackendUnsupported }
 // call is one request.
 type call struct {
 	*Handler
-	ctx    context.Context
-	w      http.ResponseWriter
-	r      *http.Request
-	header http.Header // of the response; the library's headers replace these
-	body   body
-	share  *upload.Share // nil: the request stores no content
-	fast   fasthttp.RequestCtx
-	routed fiber.Ctx // valid while the library serves the request
+	ctx      context.Context
+	w        http.ResponseWriter
+	r        *http.Request
+	header   http.Header // of the response; the library's headers replace these
+	body     body
+	share    *upload.Share // nil: the request stores no content
+	fast     fasthttp.RequestCtx
+	fiberCtx fiber.Ctx // valid while the library serves the request
 
 	// These are known before the signature is checked.
 	region, claimedKey string
@@ -42,7 +42,7 @@ type call struct {
 	firstBucket *buckets.Bucket // later lookups of it cost nothing
 	reply       any             // replaces the library's document in a successful response
 	action      string          // the operation, once the library has responded
-	failed      error           // the error of that response
+	routeErr    error           // the error of that response
 
 	retentions map[versionID]buckets.Lock // those that the library has read
 
@@ -62,9 +62,9 @@ func (c *call) account() auth.Account {
 	return a
 }
 
-// asVisitor returns the context of a request until admit knows its key. A visitor owns nothing, and
-// may do only what a bucket's policy or grants allow to everybody.
-func asVisitor(ctx context.Context) context.Context {
+// asAnonymous returns the context of a request until admit knows its key. A visitor owns nothing,
+// and may do only what a bucket's policy or grants allow to everybody.
+func asAnonymous(ctx context.Context) context.Context {
 	return consensus.WithOwner(ctx, consensus.Owner{Name: "anonymous", Confined: true, Tenant: true})
 }
 
@@ -79,7 +79,7 @@ func (c *call) admit(bucket string) (err error) {
 		if err != nil {
 			return err
 		}
-		c.ctx = c.audited(c.key.Owner.Name, accounts.KindS3+" "+id)
+		c.ctx = c.auditContext(c.key.Owner.Name, accounts.KindS3+" "+id)
 		c.ctx = consensus.WithOwner(c.ctx, c.key.Owner)
 		request.SetAccount(c.ctx, principal(c.key.Owner.Name))
 		if c.firstBucket != nil { // the library has looked for its CORS rules
@@ -129,11 +129,11 @@ func (c *call) bucket(name string) (*buckets.Bucket, error) {
 // reads no other record of an object. The library checks no object lock for such a request, because
 // buckets with locks have versioning.
 func (c *call) isSimpleWrite() bool {
-	if c.r.Method != http.MethodPut && c.r.Method != http.MethodDelete || c.routed == nil {
+	if c.r.Method != http.MethodPut && c.r.Method != http.MethodDelete || c.fiberCtx == nil {
 		return false
 	}
 	return c.operation() == c.r.Method+" object" && !c.fast.QueryArgs().Has("versionId") &&
-		c.routed.Get("X-Amz-Copy-Source") == ""
+		c.fiberCtx.Get("X-Amz-Copy-Source") == ""
 }
 
 // withBucket runs an operation on a bucket, and translates its error.
@@ -155,9 +155,9 @@ func onBucket(ctx context.Context, name string, f func(*call, *buckets.Bucket) e
 	return err
 }
 
-// unsupported refuses requests that the library would mistake for others, or serve without the
+// checkSupported refuses requests that the library would mistake for others, or serve without the
 // encryption that they ask for.
-func (c *call) unsupported() s3err.S3Error {
+func (c *call) checkSupported() s3err.S3Error {
 	for _, name := range []string{"X-Amz-Write-Offset-Bytes",
 		"X-Amz-Server-Side-Encryption-Customer-Algorithm",
 		"X-Amz-Copy-Source-Server-Side-Encryption-Customer-Algorithm"} {

@@ -55,8 +55,8 @@ func typeOf(sum buckets.Checksum) types.ChecksumType {
 
 func hashType(algorithm string) utils.HashType { return utils.HashType(strings.ToLower(algorithm)) }
 
-// checksummed is content with a checksum, which is verified and available at EOF.
-type checksummed struct {
+// checksumReader is content with a checksum, which is verified and available at EOF.
+type checksumReader struct {
 	io.Reader
 	algorithm string // empty: none
 	sum       func() string
@@ -64,39 +64,39 @@ type checksummed struct {
 
 // checksummedBody returns the content of a request with the checksum in its trailer or headers, if
 // there is one.
-func checksummedBody(in any, content io.Reader) (checksummed, error) {
+func checksummedBody(in any, content io.Reader) (checksumReader, error) {
 	if trailer, ok := content.(middlewares.ChecksumReader); ok && trailer.Algorithm() != "" {
-		return checksummed{content, strings.ToUpper(trailer.Algorithm()), trailer.Checksum}, nil
+		return checksumReader{content, strings.ToUpper(trailer.Algorithm()), trailer.Checksum}, nil
 	}
 	sent := checksumsIn(in)
 	if len(sent) == 0 {
-		return checksummed{Reader: content}, nil
+		return checksumReader{Reader: content}, nil
 	}
 	want := sent[0]
 	r, err := utils.NewHashReader(content, want.Value, hashType(want.Algorithm))
 	if err != nil {
-		return checksummed{}, err
+		return checksumReader{}, err
 	}
-	return checksummed{r, want.Algorithm, r.Sum}, nil
+	return checksumReader{r, want.Algorithm, r.Sum}, nil
 }
 
 // computeChecksum returns content with a checksum that nobody has sent.
-func computeChecksum(content io.Reader, algorithm string) (checksummed, error) {
+func computeChecksum(content io.Reader, algorithm string) (checksumReader, error) {
 	if algorithm == defaultChecksum { // the library's takes half as long as the MD5 of the ETag
 		hash := crc64nvme.New()
 		sum := func() string { return utils.Base64SumString(hash.Sum(nil)) }
-		return checksummed{io.TeeReader(content, hash), algorithm, sum}, nil
+		return checksumReader{io.TeeReader(content, hash), algorithm, sum}, nil
 	}
 	r, err := utils.NewHashReader(content, "", hashType(algorithm))
 	if err != nil {
-		return checksummed{}, err
+		return checksumReader{}, err
 	}
-	return checksummed{r, algorithm, r.Sum}, nil
+	return checksumReader{r, algorithm, r.Sum}, nil
 }
 
 // source returns the content as a Source, checksummed with algorithm. It must be size bytes long,
 // unless size is negative.
-func (s checksummed) source(algorithm string, size int64) buckets.Source {
+func (s checksumReader) source(algorithm string, size int64) buckets.Source {
 	algorithm = cmp.Or(algorithm, defaultChecksum)
 	return func(ctx context.Context, to buckets.Target) (buckets.Content, error) {
 		if algorithm != s.algorithm {
@@ -122,7 +122,7 @@ func (s checksummed) source(algorithm string, size int64) buckets.Source {
 // size of the content, or -1 if it is unknown.
 func (c *call) allowContent(b *buckets.Bucket, declared int64) (size int64, err error) {
 	c.body.left = maxContent + maxContent/64 // with the signatures of chunks
-	if err := b.Fits(declared); err != nil {
+	if err := b.CheckSize(declared); err != nil {
 		return 0, err
 	}
 	if err := c.reserveMemory(c.r.ContentLength); err != nil {

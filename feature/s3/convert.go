@@ -46,7 +46,7 @@ func (c *call) convert() s3err.S3Error {
 	if c.r.ContentLength < 0 && c.r.Method == http.MethodPut { // the library insists on a length
 		c.fast.Request.Header.Set("Content-Length", "0")
 	}
-	return c.unsupported()
+	return c.checkSupported()
 }
 
 // convertHead replaces the library's request with the head of c.r. It parses the headers again,
@@ -108,26 +108,26 @@ func (p Proxies) connOf(r *http.Request) net.Conn {
 		trusted = p()
 	}
 	from, secure := trusted.Origin(r)
-	conn := client{from: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
+	conn := clientConn{from: net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))}
 	if secure {
-		return secureClient{conn}
+		return tlsClientConn{conn}
 	}
 	return conn
 }
 
-// client is the part of a connection that policy conditions need.
-type client struct {
+// clientConn is the part of a connection that policy conditions need.
+type clientConn struct {
 	net.Conn
 	from net.Addr
 }
 
-func (c client) RemoteAddr() net.Addr          { return c.from }
-func (client) SetReadDeadline(time.Time) error { return nil }
+func (c clientConn) RemoteAddr() net.Addr          { return c.from }
+func (clientConn) SetReadDeadline(time.Time) error { return nil }
 
-type secureClient struct{ net.Conn }
+type tlsClientConn struct{ net.Conn }
 
-func (secureClient) Handshake() error                     { return nil }
-func (secureClient) ConnectionState() tls.ConnectionState { return tls.ConnectionState{} }
+func (tlsClientConn) Handshake() error                     { return nil }
+func (tlsClientConn) ConnectionState() tls.ConnectionState { return tls.ConnectionState{} }
 
 // body is the body of a request. It returns S3 errors, because the library would mistake
 // io.ErrUnexpectedEOF for the end.

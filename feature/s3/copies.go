@@ -17,7 +17,7 @@ func withCopies(ctx context.Context, b *buckets.Bucket) (api.Bucket, error) {
 	if err != nil {
 		return api.Bucket{}, err
 	}
-	shown, err := b.ShownWithChange(ctx)
+	shown, err := b.ToAPIWithStatus(ctx)
 	shown.Copies = copies.Shown()
 	return shown, err
 }
@@ -28,7 +28,7 @@ func setCopies(r *http.Request, b *buckets.Bucket) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := may(buckets.Act{Action: buckets.SetCopies}); err != nil {
+	if err := may(buckets.AccessRequest{Action: buckets.SetCopies}); err != nil {
 		return nil, err
 	}
 	var body api.CopyRange

@@ -68,7 +68,7 @@ func copyOfRange(b *buckets.Bucket, c buckets.Content, from, length int64,
 			return c, err
 		}
 		defer r.Close()
-		return checksummed{Reader: r}.source(checksum, length)(ctx, to)
+		return checksumReader{Reader: r}.source(checksum, length)(ctx, to)
 	}
 }
 
@@ -109,7 +109,7 @@ func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
 			delete(o.Meta, buckets.CidMeta)
 		}
 		o.StaysPrivate = o.StaysPrivate || home == b && was.StaysPrivate // a rename publishes nothing
-		from := buckets.Same(was.Content)
+		from := buckets.FromContent(was.Content)
 		rewrites := was.IsPrivate() != (b.IsPrivate() || o.StaysPrivate)
 		if sum := string(in.ChecksumAlgorithm); sum != "" && sum != was.Checksum.Algorithm {
 			from = copyOfRange(home, was.Content, 0, was.Size, sum)

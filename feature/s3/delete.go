@@ -20,7 +20,7 @@ import (
 func (c *call) deletion(key, version, match *string, modified *time.Time,
 	size *int64) *buckets.Deletion {
 	return &buckets.Deletion{Key: text(key), Version: text(version),
-		When: func(o buckets.Object) error {
+		Condition: func(o buckets.Object) error {
 			if err := c.checkRetentionSeen(o); err != nil && text(version) != "" {
 				return err
 			}
@@ -32,7 +32,7 @@ func (c *call) deletion(key, version, match *string, modified *time.Time,
 		}}
 }
 
-func deleted(d *buckets.Deletion) types.DeletedObject {
+func deletedObject(d *buckets.Deletion) types.DeletedObject {
 	out := types.DeletedObject{Key: &d.Key, VersionId: optional(d.Version), DeleteMarker: new(false)}
 	if d.Result.IsMarker() {
 		out.DeleteMarker, out.DeleteMarkerVersionId = new(true), new(d.Result.Version())
@@ -54,7 +54,7 @@ func (store) DeleteObject(ctx context.Context,
 			if d.Refused != nil {
 				return nil, d.Refused
 			}
-			done := deleted(d)
+			done := deletedObject(d)
 			return &s3.DeleteObjectOutput{DeleteMarker: done.DeleteMarker,
 				VersionId: cmp.Or(done.VersionId, done.DeleteMarkerVersionId)}, nil
 		})
@@ -85,7 +85,7 @@ func (store) DeleteObjects(ctx context.Context,
 		}
 		for _, d := range all {
 			if d.Refused == nil {
-				out.Deleted = append(out.Deleted, deleted(d))
+				out.Deleted = append(out.Deleted, deletedObject(d))
 			} else {
 				out.Error = append(out.Error,
 					s3err.ObjectDeleteError(&d.Key, optional(d.Version), c.translate(d.Refused, b.Name)))

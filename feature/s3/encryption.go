@@ -63,13 +63,14 @@ func (c *call) setEncryptionHeader(content buckets.Content) {
 }
 
 // privacySetting returns the encryption or the public access block, whichever the request is for.
-func (c *call) privacySetting() ownSetting {
+func (c *call) privacySetting() customSetting {
 	if !c.fast.QueryArgs().Has("encryption") {
 		return c.accessBlock()
 	}
-	return ownSetting{
-		reading: auth.GetEncryptionConfigurationAction, changing: auth.PutEncryptionConfigurationAction,
-		get: encryptionOf, put: c.putEncryption,
+	return customSetting{
+		readAction:  auth.GetEncryptionConfigurationAction,
+		writeAction: auth.PutEncryptionConfigurationAction,
+		get:         encryptionOf, put: c.putEncryption,
 		// As in S3, a bucket does not lose its encryption. That would publish its objects.
 		remove: func(b *buckets.Bucket) error { return putDocument(&c.fast, b.Name, docEncryption, "") },
 	}

@@ -27,7 +27,7 @@ func (c caller) private() caller {
 }
 
 // hidesCid checks a success that is about private content.
-func (a answer) hidesCid() answer {
+func (a response) hidesCid() response {
 	a.t.Helper()
 	return a.is(200, encrypted, "!Cid: ", "!bafkrei", "!bafybei")
 }
@@ -54,21 +54,21 @@ func testEncryption(c caller) {
 	}
 	for _, other := range []caller{c.as(c.bob), c.anonymous()} {
 		other.send("PUT ?encryption", encryptionWith(aes)).denied()
-		other.ask("GET ?encryption").denied()
-		other.ask("DELETE ?encryption").denied()
+		other.do("GET ?encryption").denied()
+		other.do("DELETE ?encryption").denied()
 	}
-	c.ask("GET ?encryption").fails(404, absent)
+	c.do("GET ?encryption").fails(404, absent)
 
-	c.private().ask("GET ?encryption").lists("SSEAlgorithm", "AES256")
+	c.private().do("GET ?encryption").lists("SSEAlgorithm", "AES256")
 	c.put("a", hello).hidesCid().is(200, helloTag)
-	c.ask("GET /a").hidesCid().shows(200, hello)
-	c.ask("HEAD /a").hidesCid()
-	c.ask("GET /a", "Range: bytes=1-3").shows(206, hello[1:4])
+	c.do("GET /a").hidesCid().shows(200, hello)
+	c.do("HEAD /a").hidesCid()
+	c.do("GET /a", "Range: bytes=1-3").shows(206, hello[1:4])
 	c.send("PUT /a?encryption", "<ObjectEncryption/>").is(501)
 	c.send("PUT /car", "x", "X-Amz-Meta-Import: car").is(400, "needs a bucket on IPFS")
 	c.send("PUT ?website", siteOfIndex).is(409, "needs a bucket on IPFS")
-	c.ask("DELETE ?encryption").is(204)
-	c.ask("GET ?encryption").lists("SSEAlgorithm", "AES256")
+	c.do("DELETE ?encryption").is(204)
+	c.do("GET ?encryption").lists("SSEAlgorithm", "AES256")
 	c.put("b", hello).hidesCid()
 
 	site := c.withNewBucket("-site")
@@ -76,7 +76,7 @@ func testEncryption(c caller) {
 	site.send("PUT ?website", siteOfIndex).is(200)
 	site.send("PUT ?encryption", encryptionWith(aes)).is(409, "is a website")
 	site.send("PUT /a", hello, encrypted).is(409, "is a website")
-	site.ask("GET ?encryption").fails(404, absent)
+	site.do("GET ?encryption").fails(404, absent)
 	name, err := site.stored().Website(consensus.AsOperator(c.t.Context()))
 	const emptyFolder = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
 	if err != nil || name.Current().Cid != emptyFolder {
@@ -88,12 +88,12 @@ func testEncryption(c caller) {
 func testEncryptedUploads(c caller) {
 	c.put("source", hello).is(200, helloCID, "!"+encrypted)
 	copied := "X-Amz-Copy-Source: BUCKET/source"
-	for way, upload := range map[string]func(header string) answer{
-		"put":  func(h string) answer { return c.send("PUT /put", hello, h) },
-		"copy": func(h string) answer { return c.ask("PUT /copy", copied, h) },
-		"multipart": func(h string) answer {
+	for way, upload := range map[string]func(header string) response{
+		"put":  func(h string) response { return c.send("PUT /put", hello, h) },
+		"copy": func(h string) response { return c.do("PUT /copy", copied, h) },
+		"multipart": func(h string) response {
 			if h != encrypted {
-				return c.ask("POST /multipart?uploads", h)
+				return c.do("POST /multipart?uploads", h)
 			}
 			u := c.beginUpload("multipart", h)
 			u.sendPart(1, "", copied).hidesCid()
@@ -106,23 +106,23 @@ func testEncryptedUploads(c caller) {
 			"X-Amz-Server-Side-Encryption-Customer-Algorithm: AES256"} {
 			upload(other).is(501)
 		}
-		c.ask("HEAD /" + way).is(404)
+		c.do("HEAD /" + way).is(404)
 		upload(encrypted).hidesCid()
-		c.ask("GET /"+way).hidesCid().shows(200, hello)
+		c.do("GET /"+way).hidesCid().shows(200, hello)
 	}
 	plain := c.beginUpload("plain")
 	plain.sendPart(1, hello, encrypted).is(400, "began without encryption")
 	plain.sendPart(1, hello).is(200)
 	plain.complete(partElement(1, helloTag), encrypted).is(400, "began without encryption")
-	c.ask("PUT /renamed", "X-Amz-Copy-Source: BUCKET/put").hidesCid()
+	c.do("PUT /renamed", "X-Amz-Copy-Source: BUCKET/put").hidesCid()
 	moved := c.beginUpload("moved") // as aws s3 mv does with a large object
 	moved.sendPart(1, "", "X-Amz-Copy-Source: BUCKET/put").hidesCid()
 	moved.complete(partElement(1, helloTag)).hidesCid()
 	if !c.storedObject("moved").StaysPrivate {
 		c.t.Error("a copy in parts has lost its encryption")
 	}
-	c.ask("PUT /source", copied, encrypted).hidesCid()
-	c.ask("GET ?encryption").is(404)
+	c.do("PUT /source", copied, encrypted).hidesCid()
+	c.do("GET ?encryption").is(404)
 }
 
 func testCopiesAcrossKinds(c caller) {
@@ -130,16 +130,16 @@ func testCopiesAcrossKinds(c caller) {
 	text := strings.Repeat("0123456789", 60_000)
 	root := c.put("a", text).header.Get("X-Amz-Meta-Cid")
 	from := func(source caller) string { return "X-Amz-Copy-Source: " + source.bucket + "/a" }
-	first.ask("PUT /a", from(c)).hidesCid()
-	second.ask("PUT /a", from(first)).hidesCid()
+	first.do("PUT /a", from(c)).hidesCid()
+	second.do("PUT /a", from(first)).hidesCid()
 	if a, b := first.storedObject("a"), second.storedObject("a"); a.Content != b.Content {
 		c.t.Errorf("a copy between private buckets has %+v, want %+v", b.Content, a.Content)
 	}
-	first.ask("DELETE /a").is(204)
-	second.ask("GET /a").shows(200, text)
-	second.ask("PUT /b", from(second), "X-Amz-Checksum-Algorithm: SHA256").hidesCid()
-	second.ask("GET /b").shows(200, text)
-	c.ask("PUT /b", from(second)).is(200, "X-Amz-Meta-Cid: "+root, "!"+encrypted)
+	first.do("DELETE /a").is(204)
+	second.do("GET /a").shows(200, text)
+	second.do("PUT /b", from(second), "X-Amz-Checksum-Algorithm: SHA256").hidesCid()
+	second.do("GET /b").shows(200, text)
+	c.do("PUT /b", from(second)).is(200, "X-Amz-Meta-Cid: "+root, "!"+encrypted)
 }
 
 // A client keeps its own metadata cid, but not one that it has only sent back.
@@ -147,23 +147,23 @@ func testOwnCid(c caller) {
 	const own = "X-Amz-Meta-Cid: customer-17"
 	echo, told := "X-Amz-Meta-Cid: "+helloCID, "X-Amz-Ipfs-Cid: "+helloCID
 	c.put("own", hello, own).is(200, told)
-	c.ask("PUT /copy", "X-Amz-Copy-Source: BUCKET/own").is(200)
+	c.do("PUT /copy", "X-Amz-Copy-Source: BUCKET/own").is(200)
 	u := c.beginUpload("parts", own)
 	u.sendPart(1, hello).is(200)
 	u.complete(partElement(1, helloTag)).is(200)
 	for _, key := range []string{"own", "copy", "parts"} {
-		c.ask("HEAD /"+key).is(200, own, told, "!"+echo)
+		c.do("HEAD /"+key).is(200, own, told, "!"+echo)
 	}
 	c.put("foreign", "other content", echo)
-	c.ask("HEAD /foreign").is(200, echo)
+	c.do("HEAD /foreign").is(200, echo)
 
 	c.put("edited", hello, echo)
 	hidden := c.withNewBucket("-private").private()
-	hidden.ask("PUT /a", "X-Amz-Copy-Source: "+c.bucket+"/edited", echo,
+	hidden.do("PUT /a", "X-Amz-Copy-Source: "+c.bucket+"/edited", echo,
 		"X-Amz-Metadata-Directive: REPLACE")
-	hidden.ask("HEAD /a").hidesCid()
+	hidden.do("HEAD /a").hidesCid()
 	hidden.put("own", hello, own)
-	hidden.ask("HEAD /own").is(200, own, "!"+told)
+	hidden.do("HEAD /own").is(200, own, "!"+told)
 	c.put("edited", "new content", echo)
-	c.ask("HEAD /edited").is(200, "X-Amz-Meta-Cid: bafk", "!"+echo)
+	c.do("HEAD /edited").is(200, "X-Amz-Meta-Cid: bafk", "!"+echo)
 }

@@ -21,26 +21,26 @@ const metaPrefix = "x-amz-meta-"
 
 // Exporter lists objects for an export, and stores those of an adopted one. It describes an object
 // as a pin with the name s3://BUCKET/KEY and the object's headers as metadata. The
-// description of a private object must pass through [Conceal] before it leaves the peer.
+// description of a private object must pass through [Redact] before it leaves the peer.
 type Exporter struct{ Buckets *buckets.Store }
 
-// Exported is an object in an export.
-type Exported struct {
+// ExportedObject is an object in an export.
+type ExportedObject struct {
 	Account string // of its bucket; an adoption ignores it
 	Claim   string // the owner of its bucket's claims; empty in the exports of release 0.3
 	Cid     string
-	As      clusterapi.PinOptions
+	Options clusterapi.PinOptions
 }
 
 // EachObject calls f with the current objects of all buckets, until f fails. For an unreadable
 // bucket or object, f gets an error, and the account and claim if they are known.
-func (m Exporter) EachObject(ctx context.Context, f func(Exported, error) error) error {
+func (m Exporter) EachObject(ctx context.Context, f func(ExportedObject, error) error) error {
 	all, unreadable, err := m.Buckets.Readable(ctx)
 	if err != nil {
 		return err
 	}
 	for _, fault := range unreadable {
-		if err := f(Exported{}, fault); err != nil {
+		if err := f(ExportedObject{}, fault); err != nil {
 			return err
 		}
 	}
@@ -52,18 +52,19 @@ func (m Exporter) EachObject(ctx context.Context, f func(Exported, error) error)
 	return nil
 }
 
-func eachObjectOf(ctx context.Context, b *buckets.Bucket, f func(Exported, error) error) error {
-	of := Exported{Account: b.Account, Claim: consensus.ForBucket + b.ID}
-	changing, err := b.Changing(ctx)
+func eachObjectOf(ctx context.Context, b *buckets.Bucket,
+	f func(ExportedObject, error) error) error {
+	of := ExportedObject{Account: b.Account, Claim: consensus.ForBucket + b.ID}
+	changing, err := b.KindProgress(ctx)
 	unsettled := changing != nil || err != nil // unknown matters only in a private bucket
 	for o, err := range b.Current(ctx) {
 		object := of
 		if err != nil {
 			err = fmt.Errorf("list the bucket %s: %w", b.Name, err)
-		} else if object.As, err = describe(b, o); err != nil {
+		} else if object.Options, err = describe(b, o); err != nil {
 			err = fmt.Errorf("describe %s: %w", b.Address(o.Key), err)
 		} else if b.IsPrivate() && (unsettled || !o.IsPrivate()) {
-			object.As.Metadata[sealedMeta] = unfinished
+			object.Options.Metadata[sealedMeta] = unfinishedMarker
 		}
 		object.Cid = o.Cid
 		if err := f(object, err); err != nil {
@@ -76,8 +77,8 @@ func eachObjectOf(ctx context.Context, b *buckets.Bucket, f func(Exported, error
 // sealedMeta is the metadata with the sealed record of a private object.
 const sealedMeta = "sealed"
 
-// unfinished replaces the record in a private bucket that may still have plaintext.
-const unfinished = "-"
+// unfinishedMarker replaces the record in a private bucket that may still have plaintext.
+const unfinishedMarker = "-"
 
 func describe(b *buckets.Bucket, o buckets.Object) (clusterapi.PinOptions, error) {
 	as := clusterapi.PinOptions{Name: "s3://" + b.Name + "/" + o.Key, Metadata: headersOf(o)}
@@ -89,28 +90,28 @@ func describe(b *buckets.Bucket, o buckets.Object) (clusterapi.PinOptions, error
 	return as, err
 }
 
-// Conceal returns the description of an object from EachObject for a list that others may read.
+// Redact returns the description of an object from EachObject for a list that others may read.
 // That of a private object has only its bucket and its sealed record.
-func Conceal(as clusterapi.PinOptions) (clusterapi.PinOptions, error) {
+func Redact(as clusterapi.PinOptions) (clusterapi.PinOptions, error) {
 	place, isObject := strings.CutPrefix(as.Name, "s3://")
 	if !isObject || as.Metadata[sealedMeta] == "" {
 		return as, nil
 	}
 	bucket, _, _ := strings.Cut(place, "/")
-	if as.Metadata[sealedMeta] == unfinished {
+	if as.Metadata[sealedMeta] == unfinishedMarker {
 		return clusterapi.PinOptions{}, fmt.Errorf("%s: %w", bucket, buckets.ErrChanging)
 	}
 	return clusterapi.PinOptions{Name: consensus.PrivatePin + "s3://" + bucket,
 		Metadata: map[string]string{sealedMeta: as.Metadata[sealedMeta]}}, nil
 }
 
-// IsConcealed reports whether a pin is the description of a private object.
-func IsConcealed(as clusterapi.PinOptions) bool {
+// IsRedacted reports whether a pin is the description of a private object.
+func IsRedacted(as clusterapi.PinOptions) bool {
 	return strings.HasPrefix(as.Name, consensus.PrivatePin) && as.Metadata[sealedMeta] != ""
 }
 
 func headersOf(o buckets.Object) map[string]string {
-	headers := map[string]string{"etag": o.ETag, "content-type": cmp.Or(o.Type, untyped)}
+	headers := map[string]string{"etag": o.ETag, "content-type": cmp.Or(o.Type, defaultContentType)}
 	maps.Copy(headers, o.Headers)
 	for name, value := range o.Meta {
 		headers[metaPrefix+name] = value
@@ -150,45 +151,46 @@ func objectOf(b *buckets.Bucket, key string, headers map[string]string) (buckets
 	return o, nil
 }
 
-// Found says whether a bucket had an object before its adoption.
-type Found int
+// Presence says whether a bucket had an object before its adoption.
+type Presence int
 
 // The values of Found.
 const (
-	Absent  Found = iota
-	Current       // as the latest version of its key
-	Earlier       // as an earlier version
+	Absent  Presence = iota
+	Current          // as the latest version of its key
+	Earlier          // as an earlier version
 )
 
 // AdoptObject stores an object that EachObject has described. It creates a missing bucket for the
 // owner of ctx, and never replaces an object. It adds to the bucket of another account only if the
 // object was exported from that very bucket. For a dry run, content is nil.
-func (m Exporter) AdoptObject(ctx context.Context, e Exported, content io.Reader) (Found, error) {
-	name, key, _ := strings.Cut(strings.TrimPrefix(e.As.Name, "s3://"), "/")
+func (m Exporter) AdoptObject(ctx context.Context, e ExportedObject,
+	content io.Reader) (Presence, error) {
+	name, key, _ := strings.Cut(strings.TrimPrefix(e.Options.Name, "s3://"), "/")
 	b, err := m.bucketFor(ctx, name, "", content == nil)
 	if err != nil || b == nil {
 		return Absent, err
 	}
-	o, err := objectOf(b, key, e.As.Metadata)
+	o, err := objectOf(b, key, e.Options.Metadata)
 	if err != nil {
 		return Absent, err
 	}
-	o.ETag = e.As.Metadata["etag"] // not the MD5 after a multipart upload
+	o.ETag = e.Options.Metadata["etag"] // not the MD5 after a multipart upload
 	if content == nil {
 		return e.putIfAbsent(ctx, b, o, nil)
 	}
 	from := func(ctx context.Context, to buckets.Target) (buckets.Content, error) {
-		c, err := checksummed{Reader: content}.source("", -1)(ctx, to)
+		c, err := checksumReader{Reader: content}.source("", -1)(ctx, to)
 		c.ETag = o.ETag
 		return c, err
 	}
 	return e.putIfAbsent(ctx, b, o, from)
 }
 
-// AdoptConcealed is AdoptObject for a private object whose blocks are in the cluster. It stays
+// AdoptRedacted is AdoptObject for a private object whose blocks are in the cluster. It stays
 // private, even in a bucket on IPFS.
-func (m Exporter) AdoptConcealed(ctx context.Context, e Exported, dry bool) (Found, error) {
-	sealed, err := base64.StdEncoding.DecodeString(e.As.Metadata[sealedMeta])
+func (m Exporter) AdoptRedacted(ctx context.Context, e ExportedObject, dry bool) (Presence, error) {
+	sealed, err := base64.StdEncoding.DecodeString(e.Options.Metadata[sealedMeta])
 	if err != nil {
 		return Absent, fmt.Errorf("its sealed record is damaged: %w", err)
 	}
@@ -208,7 +210,7 @@ func (m Exporter) AdoptConcealed(ctx context.Context, e Exported, dry bool) (Fou
 	if dry {
 		return e.putIfAbsent(ctx, b, o, nil)
 	}
-	return e.putIfAbsent(ctx, b, o, buckets.Same(o.Content))
+	return e.putIfAbsent(ctx, b, o, buckets.FromContent(o.Content))
 }
 
 // bucketFor returns a bucket that the owner of ctx may change. It creates a missing one with the
@@ -242,8 +244,8 @@ var errAdopted = errors.New("the bucket has this object already")
 
 // putIfAbsent stores an object, unless its key has a version with that ETag. Without a source it
 // only checks the key.
-func (e Exported) putIfAbsent(ctx context.Context, b *buckets.Bucket, o buckets.Object,
-	from buckets.Source) (Found, error) {
+func (e ExportedObject) putIfAbsent(ctx context.Context, b *buckets.Bucket, o buckets.Object,
+	from buckets.Source) (Presence, error) {
 	absent := func(old buckets.Object) error {
 		switch {
 		case !old.Exists():
@@ -261,7 +263,7 @@ func (e Exported) putIfAbsent(ctx context.Context, b *buckets.Bucket, o buckets.
 	if errors.Is(taken, errAdopted) {
 		return Current, nil
 	}
-	for old, err := range b.Earlier(ctx, o.Key) {
+	for old, err := range b.EarlierVersions(ctx, o.Key) {
 		if err != nil {
 			return Absent, err
 		}

@@ -16,14 +16,14 @@ func testExport(c caller) {
 	u := c.beginUpload("a", append(headers, "X-Amz-Tagging: k=v%20w&l=x")...)
 	u.sendPart(1, hello).is(200)
 	u.complete(partElement(1, helloTag)).is(200)
-	tag := c.ask("HEAD /a").header.Get("Etag")
+	tag := c.do("HEAD /a").header.Get("Etag")
 
 	exporter, account := Exporter{c.Buckets()}, c.stored().Account
 	asAnn := consensus.WithOwner(c.t.Context(), consensus.Owner{Name: account, Confined: true})
 	var pin clusterapi.PinOptions
-	testkit.Must(c.t, exporter.EachObject(asAnn, func(o Exported, err error) error {
-		if o.As.Name == "s3://export/a" && o.Account == account && o.Cid == helloCID {
-			pin = o.As
+	testkit.Must(c.t, exporter.EachObject(asAnn, func(o ExportedObject, err error) error {
+		if o.Options.Name == "s3://export/a" && o.Account == account && o.Cid == helloCID {
+			pin = o.Options
 		}
 		return err
 	}))
@@ -36,21 +36,21 @@ func testExport(c caller) {
 	c.bucket, pin.Name = "adopted", "s3://adopted/b"
 	adopt := func(content io.Reader, want bool) {
 		c.t.Helper()
-		found, err := exporter.AdoptObject(asAnn, Exported{As: pin}, content)
+		found, err := exporter.AdoptObject(asAnn, ExportedObject{Options: pin}, content)
 		if err != nil || found == Current != want {
 			c.t.Errorf("adopt: got %d, %v, want that it is known: %t", found, err, want)
 		}
 	}
 	adopt(nil, false)
-	c.ask("HEAD").is(404)
+	c.do("HEAD").is(404)
 	adopt(strings.NewReader(hello), false)
 	adopt(strings.NewReader(hello), true)
 	adopt(nil, true)
-	c.ask("GET /b").shows(200, hello).is(200, headers...).is(200, "Etag: "+tag)
-	c.ask("GET /b?tagging").lists("Key|Value", "k v w l x")
+	c.do("GET /b").shows(200, hello).is(200, headers...).is(200, "Etag: "+tag)
+	c.do("GET /b?tagging").lists("Key|Value", "k v w l x")
 
 	asBob := consensus.WithOwner(c.t.Context(), consensus.Owner{Name: "bob", Confined: true})
-	object := Exported{As: pin}
+	object := ExportedObject{Options: pin}
 	if _, err := exporter.AdoptObject(asBob, object, strings.NewReader(hello)); err == nil {
 		c.t.Error("an object was adopted into the bucket of another account")
 	}
@@ -58,17 +58,17 @@ func testExport(c caller) {
 	if _, err := exporter.AdoptObject(asAnn, object, strings.NewReader(hello)); err == nil {
 		c.t.Error("an adoption over other content succeeded")
 	}
-	c.ask("GET /b").shows(200, "newer")
+	c.do("GET /b").shows(200, "newer")
 
 	c.private()
-	testkit.Must(c.t, exporter.EachObject(asAnn, func(o Exported, err error) error {
-		if o.As.Name == "s3://adopted/b" {
-			pin = o.As
+	testkit.Must(c.t, exporter.EachObject(asAnn, func(o ExportedObject, err error) error {
+		if o.Options.Name == "s3://adopted/b" {
+			pin = o.Options
 		}
 		return err
 	}))
 	if o := c.storedObject("b"); !o.IsPrivate() { // another test may have done the leader's work
-		if listed, err := Conceal(pin); err == nil {
+		if listed, err := Redact(pin); err == nil {
 			c.t.Errorf("plaintext of a private bucket is exported as %+v", listed)
 		}
 	}

@@ -43,7 +43,7 @@ func Open(p *peer.Peer, o Options) (*Service, error) {
 		CheckCopies: p.CheckCopies, Sealer: p.Secrets(),
 		DefaultKind: o.DefaultKind})
 	p.Replicated().Quotas.SetInterimFinder(store.InterimPins)
-	o.Sites.UseBuckets(store.FollowedBy)
+	o.Sites.UseBuckets(store.BucketOfSite)
 	links := shares.New(p.Replicated(), store, p.Now)
 	if !o.Listens {
 		return &Service{buckets: store, shares: links}, nil

@@ -106,7 +106,7 @@ func redate(head []byte, fields map[string]string) []byte {
 // formFields returns the fields of a form upload by their lowercase names; nil for other requests,
 // and until the library has checked the form's signature.
 func (c *call) formFields() map[string]string {
-	form, _ := utils.ContextKeyObjectPostResult.Get(c.routed).(middlewares.PostObjectResult)
+	form, _ := utils.ContextKeyObjectPostResult.Get(c.fiberCtx).(middlewares.PostObjectResult)
 	return form.Fields
 }
 
@@ -131,7 +131,7 @@ func (s formStore) PutObject(ctx context.Context, in s3response.PutObjectInput) 
 	if c.formFields() == nil {
 		return s.store.PutObject(ctx, in)
 	}
-	lock, err := utils.ParsObjectLockHdrs(c.routed)
+	lock, err := utils.ParsObjectLockHdrs(c.fiberCtx)
 	if err != nil {
 		return out, err
 	}

@@ -44,7 +44,7 @@ func (c caller) signedAt(now time.Time, region, conditions string) map[string]st
 
 // postForm uploads a file with the fields of a form and a key.
 func (c caller) postForm(fields map[string]string, key, filename, content string,
-	headers ...string) answer {
+	headers ...string) response {
 	c.t.Helper()
 	var body strings.Builder
 	form := multipart.NewWriter(&body)
@@ -65,7 +65,7 @@ func testForms(c caller) {
 	const conditions = `["starts-with","$key","up/"],["content-length-range",1,20]`
 	signed := c.signedFields(conditions)
 	c.postForm(signed, "up/${filename}", `C:\photos\a.txt`, "keeps ${filename}").is(204)
-	c.ask("GET /up/a.txt").shows(200, "keeps ${filename}")
+	c.do("GET /up/a.txt").shows(200, "keeps ${filename}")
 	c.postForm(signed, "${filename}", "b.txt", hello).denied()
 	c.postForm(signed, "up/long", "b.txt", strings.Repeat("x", 21)).fails(400, "EntityTooLarge")
 	c.postForm(nil, "up/anonymous", "b.txt", hello).denied()
@@ -84,7 +84,7 @@ func testForms(c caller) {
 	for _, fields := range []map[string]string{nil, his, signed} {
 		c.postForm(fields, "up/refused", "b.txt", hello).denied()
 	}
-	c.ask("GET").lists("Key", "drop/anonymous up/a.txt up/his")
+	c.do("GET").lists("Key", "drop/anonymous up/a.txt up/his")
 }
 
 func testFormFields(c caller) {
@@ -94,7 +94,7 @@ func testFormFields(c caller) {
 		date := fields["x-amz-date"]
 		fields["x-amz-meta-date"] = date
 		if c.postForm(fields, "a", "a", "\n"+date).is(status); status == 204 {
-			c.ask("GET /a").shows(200, "\n"+date).is(200, "X-Amz-Meta-Date: "+date)
+			c.do("GET /a").shows(200, "\n"+date).is(200, "X-Amz-Meta-Date: "+date)
 		}
 		fields["x-amz-date"] = time.Now().UTC().Add(time.Hour).Format("20060102T150405Z")
 		c.postForm(fields, "a", "a", hello).denied()
@@ -106,9 +106,9 @@ func testFormFields(c caller) {
 	form("b", map[string]string{"Content-MD5": "1B2M2Y8AsgTpgAmY7PhCfg=="}).fails(400, "BadDigest")
 	form("b", map[string]string{"x-amz-copy-source": c.bucket + "/a"}).is(501)
 	form("b", map[string]string{"acl": "private", "x-amz-acl": "public-read"}).is(400)
-	c.ask("HEAD /b").is(404)
+	c.do("HEAD /b").is(404)
 	form("b", map[string]string{"x-amz-checksum-algorithm": "SHA1", "tagging": element("Tagging",
 		element("TagSet", element("Tag", element("Key", "k"), element("Value", "a b"))))}).
 		is(200, "X-Amz-Checksum-Sha1")
-	c.ask("GET /b?tagging").lists("Key|Value", "k a b")
+	c.do("GET /b?tagging").lists("Key|Value", "k a b")
 }

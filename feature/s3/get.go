@@ -103,7 +103,7 @@ func (c *call) setObjectHeaders(o buckets.Object, s span) {
 	if o.Type == "" && strings.HasSuffix(o.Key, "/") {
 		o.Type = backend.DirContentType
 	}
-	c.setHeader("Content-Type", cmp.Or(o.Type, untyped))
+	c.setHeader("Content-Type", cmp.Or(o.Type, defaultContentType))
 	c.setHeader("Accept-Ranges", "bytes")
 	c.setHeader("x-amz-storage-class", string(types.StorageClassStandard))
 	for name, value := range o.Headers {

@@ -48,25 +48,25 @@ type HandlerOptions struct {
 
 // Handler serves the S3 API.
 type Handler struct {
-	o           HandlerOptions
-	home        string                     // the region of requests that name none
-	router                                 // of that region
-	routers     *lru.Cache[string, router] // of other regions
-	building    sync.Mutex                 // held while one of those is built
-	signingKeys *lru.Cache[signingScope, []byte]
-	limiter     fiber.Handler
-	noRoot      middlewares.RootUserConfig // credentials that nobody knows
+	o             HandlerOptions
+	defaultRegion string                     // the region of requests that name none
+	router                                   // of that region
+	routers       *lru.Cache[string, router] // of other regions
+	buildMu       sync.Mutex                 // held while one of those is built
+	signingKeys   *lru.Cache[signingScope, []byte]
+	limiter       fiber.Handler
+	noRoot        middlewares.RootUserConfig // credentials that nobody knows
 }
 
 // NewHandler returns the handler.
 func NewHandler(o HandlerOptions) (h *Handler, err error) {
 	o.Domain = strings.ToLower(o.Domain) // the library compares it with a host in lower case
-	h = &Handler{o: o, home: cmp.Or(o.Region, DefaultRegion),
+	h = &Handler{o: o, defaultRegion: cmp.Or(o.Region, DefaultRegion),
 		limiter: middlewares.RateLimiter(maxRequests, nil, nil),
 		noRoot:  middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()}}
 	h.routers, _ = lru.New[string, router](maxRegions) // fails only if the size is 0
 	h.signingKeys, _ = lru.New[signingScope, []byte](maxSigningKeys)
-	if h.router, err = h.newRouter(h.home); err != nil {
+	if h.router, err = h.newRouter(h.defaultRegion); err != nil {
 		return nil, err
 	}
 	return h, nil
@@ -102,9 +102,9 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength == 0 && strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
 		w.WriteHeader(http.StatusContinue)
 	}
-	c := &call{Handler: h, ctx: asVisitor(r.Context()), w: w, r: r, header: w.Header(),
-		region: h.home, body: body{from: r.Body, left: maxDocument}}
-	c.ctx = c.audited(consensus.Anybody, accounts.KindAnybody) // until admit finds a key
+	c := &call{Handler: h, ctx: asAnonymous(r.Context()), w: w, r: r, header: w.Header(),
+		region: h.defaultRegion, body: body{from: r.Body, left: maxDocument}}
+	c.ctx = c.auditContext(consensus.Anybody, accounts.KindAnybody) // until admit finds a key
 	defer c.releaseMemory()
 	err := c.convert()
 	if err == nil {

@@ -27,21 +27,21 @@ func (c caller) through(change func(*HandlerOptions)) caller {
 func testChosenRegion(c caller) {
 	c = c.through(func(o *HandlerOptions) { o.Region = "main" })
 	c.sendFrom("main", "PUT /a", hello).is(200)
-	c.anonymous().ask(c.linkFrom("main", "GET /a?x-amz-checksum-mode=ENABLED")).is(200)
-	c.ask("GET /a").is(400, "<Region>main</Region>")
+	c.anonymous().do(c.linkFrom("main", "GET /a?x-amz-checksum-mode=ENABLED")).is(200)
+	c.do("GET /a").is(400, "<Region>main</Region>")
 	c.follow("GET /a?", "").is(400, "main")
 	c.follow("GET /a?x-amz-checksum-mode=ENABLED", "").is(400, "main")
 	c.postForm(c.signedFields(`{"key":"a"}`), "a", "a", hello).is(400, "main")
 	now := time.Now().UTC().Format(time.RFC1123Z)
-	c.anonymous().ask("GET /a", "Date: "+now,
+	c.anonymous().do("GET /a", "Date: "+now,
 		"Authorization: AWS ann:"+c.signV2("GET", "", "", now, "/"+c.bucket+"/a")).is(200)
 	c.sendFrom("main", "PUT //elsewhere", located("other")).fails(400, "InvalidLocationConstraint")
 }
 
 func testClusterOrigins(c caller) {
 	const origin, allowed = "Origin: https://a.app.test", "Allow-Origin: https://a.app.test"
-	preflight := func(c caller, origin string) answer {
-		return c.anonymous().ask("OPTIONS /a", origin, "Access-Control-Request-Method: PUT",
+	preflight := func(c caller, origin string) response {
+		return c.anonymous().do("OPTIONS /a", origin, "Access-Control-Request-Method: PUT",
 			"Access-Control-Request-Headers: content-type,x-amz-meta-a")
 	}
 	preflight(c, origin).is(403)
@@ -49,9 +49,9 @@ func testClusterOrigins(c caller) {
 	preflight(c, origin).is(200, allowed)
 	preflight(c, "Origin: https://other.test").is(403)
 	c.follow("PUT /a?x-amz-meta-a=b", hello, origin).is(200, allowed, "x-amz-version-id, ETag")
-	c.anonymous().ask("PUT /b?x-amz-meta-a=b&X-Amz-Signature=0", origin).is(400, allowed)
-	c.anonymous().ask("GET /a", origin).denied()
-	c.ask("GET ?cors").fails(404, "NoSuchCORSConfiguration")
+	c.anonymous().do("PUT /b?x-amz-meta-a=b&X-Amz-Signature=0", origin).is(400, allowed)
+	c.anonymous().do("GET /a", origin).denied()
+	c.do("GET ?cors").fails(404, "NoSuchCORSConfiguration")
 
 	own := element("CORSConfiguration", element("CORSRule", element("AllowedMethod", "GET"),
 		element("AllowedOrigin", "https://own.test")))
@@ -89,7 +89,7 @@ func testProxies(c caller) {
 		}
 		headers := []string{forwarded.For + ": " + row.from, forwarded.Proto + ": " + row.scheme}
 		behind := c.through(func(o *HandlerOptions) { o.Proxies = proxies })
-		behind.ask("GET /a", headers...).is(row.want)
+		behind.do("GET /a", headers...).is(row.want)
 		behind.follow("GET /a?x-amz-checksum-mode=ENABLED", "", headers...).is(row.want)
 
 		r := c.request("GET", "", headers...).WithContext(consensus.WithOwner(c.t.Context(),
@@ -97,7 +97,7 @@ func testProxies(c caller) {
 		r.RemoteAddr = "127.0.0.1:1"
 		may, err := NewDocuments(proxies).Permission(r, c.stored())
 		testkit.Must(c.t, err)
-		err = may(buckets.Act{Action: buckets.GetObject, Key: "a"})
+		err = may(buckets.AccessRequest{Action: buckets.GetObject, Key: "a"})
 		if (err == nil) != (row.want == 200) {
 			c.t.Errorf("%v through another API: got %v", row, err)
 		}

@@ -59,7 +59,7 @@ func serverOf(t *testing.T, p *peer.Peer) *server {
 	logger := slog.New(slog.DiscardHandler)
 	guard, err := accounts.Open(p, accounts.Options{Logger: logger,
 		PasswordCost: bcrypt.MinCost,
-		Terms:        accounts.Terms{AdminToken: testToken}})
+		Settings:     accounts.Settings{AdminToken: testToken}})
 	testkit.Must(t, err)
 	names, err := sites.Open(p, sites.Options{Logger: logger})
 	testkit.Must(t, err)
@@ -162,7 +162,7 @@ func signerOfS3() *v4.Signer {
 }
 
 // send sends a request with the caller's version 4 signature.
-func (c caller) send(line, body string, headers ...string) answer {
+func (c caller) send(line, body string, headers ...string) response {
 	c.t.Helper()
 	r := c.request(line, body, headers...)
 	if c.key.ID != "" {
@@ -172,30 +172,30 @@ func (c caller) send(line, body string, headers ...string) answer {
 	return c.roundTrip(r)
 }
 
-// ask is send without a body.
-func (c caller) ask(line string, headers ...string) answer {
+// do is send without a body.
+func (c caller) do(line string, headers ...string) response {
 	c.t.Helper()
 	return c.send(line, "", headers...)
 }
 
 // put stores an object.
-func (c caller) put(key, content string, headers ...string) answer {
+func (c caller) put(key, content string, headers ...string) response {
 	c.t.Helper()
 	return c.send("PUT /"+key, content, headers...).is(200)
 }
 
-func (c caller) roundTrip(r *http.Request) answer {
+func (c caller) roundTrip(r *http.Request) response {
 	c.t.Helper()
 	resp, err := http.DefaultTransport.RoundTrip(r)
 	testkit.Must(c.t, err)
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	testkit.Must(c.t, err)
-	return answer{c.t, r.Method + " " + r.URL.RequestURI(), resp.StatusCode, resp.Header, string(body)}
+	return response{c.t, r.Method + " " + r.URL.RequestURI(), resp.StatusCode, resp.Header, string(body)}
 }
 
-// answer is a response. Its checks return it, so that they can be chained.
-type answer struct {
+// response is a response. Its checks return it, so that they can be chained.
+type response struct {
 	t       *testing.T
 	request string
 	status  int
@@ -205,7 +205,7 @@ type answer struct {
 
 // is checks the status, and that the headers or the body contain each part. A part that begins with
 // "!" must be absent. Header names have their canonical case.
-func (a answer) is(status int, parts ...string) answer {
+func (a response) is(status int, parts ...string) response {
 	a.t.Helper()
 	var all bytes.Buffer
 	testkit.Must(a.t, a.header.Write(&all))
@@ -224,18 +224,18 @@ func (a answer) is(status int, parts ...string) answer {
 }
 
 // fails checks the status and the code of an error.
-func (a answer) fails(status int, code string) answer {
+func (a response) fails(status int, code string) response {
 	a.t.Helper()
 	return a.is(status, "<Code>"+code+"</Code>")
 }
 
-func (a answer) denied() {
+func (a response) denied() {
 	a.t.Helper()
 	a.fails(403, "AccessDenied")
 }
 
 // shows checks the status and the whole body.
-func (a answer) shows(status int, body string) answer {
+func (a response) shows(status int, body string) response {
 	a.t.Helper()
 	if a.status != status || a.body != body {
 		a.t.Errorf("%s: got %d %.300q, want %d %.300q", a.request, a.status, a.body, status, body)
@@ -244,7 +244,7 @@ func (a answer) shows(status int, body string) answer {
 }
 
 // texts returns the texts of the elements whose names match a pattern, with spaces between them.
-func (a answer) texts(pattern string) string {
+func (a response) texts(pattern string) string {
 	var all []string
 	for _, m := range regexp.MustCompile("<(?:"+pattern+")>([^<]+)").FindAllStringSubmatch(a.body,
 		-1) {
@@ -254,7 +254,7 @@ func (a answer) texts(pattern string) string {
 }
 
 // lists checks the result of texts in a successful response.
-func (a answer) lists(pattern, want string) answer {
+func (a response) lists(pattern, want string) response {
 	a.t.Helper()
 	if got := a.is(200).texts(pattern); got != want {
 		a.t.Errorf("%s: got %s %q, want %q", a.request, pattern, got, want)
@@ -262,7 +262,7 @@ func (a answer) lists(pattern, want string) answer {
 	return a
 }
 
-func (a answer) version() string { return a.header.Get("X-Amz-Version-Id") }
+func (a response) version() string { return a.header.Get("X-Amz-Version-Id") }
 
 // element returns an XML element.
 func element(name string, content ...string) string {

@@ -17,9 +17,9 @@ func testHostWithCapitals(c caller) {
 		{strings.ToUpper(c.bucket) + "." + testDomain, ""},
 	} {
 		host, line := "Host: "+row.host, "GET /"+row.bucket+"/a"
-		c.ask(line, host).shows(200, hello)
+		c.do(line, host).shows(200, hello)
 		date := time.Now().UTC().Format(http.TimeFormat)
-		c.anonymous().ask(line, host, "Date: "+date, "Authorization: AWS "+c.key.ID+":"+
+		c.anonymous().do(line, host, "Date: "+date, "Authorization: AWS "+c.key.ID+":"+
 			c.signV2("GET", "", "", date, "/"+c.bucket+"/a")).shows(200, hello)
 
 		r := c.request("GET /"+row.bucket+"/healthz", "", host)

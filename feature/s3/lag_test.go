@@ -61,11 +61,11 @@ func bobWithPolicy(owner caller) caller {
 }
 
 func withoutObjects(owner caller) caller {
-	owner.ask("DELETE /a").is(204)
+	owner.do("DELETE /a").is(204)
 	return owner
 }
 
-func dropPolicy(owner, _ caller) { owner.ask("DELETE ?policy").is(204) }
+func dropPolicy(owner, _ caller) { owner.do("DELETE ?policy").is(204) }
 func putIsDenied(c caller)       { c.send("PUT /b", unique).denied() }
 
 func racesWithSettings() []lagRace {
@@ -73,19 +73,19 @@ func racesWithSettings() []lagRace {
 		{"policy-dropped", bobWithPolicy, dropPolicy, putIsDenied},
 		{"policy-anonymous", func(c caller) caller { return bobWithPolicy(c).anonymous() }, dropPolicy,
 			putIsDenied},
-		{"policy-delete", bobWithPolicy, dropPolicy, func(c caller) { c.ask("DELETE /a").denied() }},
+		{"policy-delete", bobWithPolicy, dropPolicy, func(c caller) { c.do("DELETE /a").denied() }},
 		{"policy-added", func(c caller) caller { return c.as(c.bob) },
 			func(owner, _ caller) { bobWithPolicy(owner) }, func(c caller) { c.put("b", unique) }},
 		{"private", nil, func(owner, _ caller) { owner.private() },
 			func(c caller) { c.put("b", unique).hidesCid() }},
 		{"versioning", nil, func(owner, _ caller) { owner.setVersioning("Enabled").is(200) },
-			func(c caller) { c.ask("DELETE /a").is(204, "X-Amz-Delete-Marker: true") }},
+			func(c caller) { c.do("DELETE /a").is(204, "X-Amz-Delete-Marker: true") }},
 		{"lock", func(c caller) caller { c.setVersioning("Enabled").is(200); return c },
 			func(owner, _ caller) {
 				owner.send("PUT ?object-lock",
 					element("ObjectLockConfiguration", element("ObjectLockEnabled", "Enabled"))).is(200)
 			}, func(c caller) { c.put("b", unique, "X-Amz-Object-Lock-Legal-Hold: ON") }},
-		{"removed", withoutObjects, func(owner, _ caller) { owner.ask("DELETE").is(204) },
+		{"removed", withoutObjects, func(owner, _ caller) { owner.do("DELETE").is(204) },
 			func(c caller) { c.send("PUT /b", unique).fails(404, "NoSuchBucket") }},
 		{"created", func(c caller) caller { c.bucket += "-new"; return c },
 			func(owner, _ caller) { owner.withNewBucket("-new") }, func(c caller) { c.put("b", unique) }},
@@ -101,7 +101,7 @@ func racesWithKeys() []lagRace {
 		{"revoked", withOwnKey, func(_, c caller) { c.manage("DELETE s3keys/"+c.key.ID, "").is(204) },
 			func(c caller) { c.send("PUT /b", unique).fails(403, "InvalidAccessKeyId") }},
 		{"no-delete", withOwnKey, changeKey(`{"no_delete":true}`),
-			func(c caller) { c.ask("DELETE /b").denied() }},
+			func(c caller) { c.do("DELETE /b").denied() }},
 		{"quota-lowered", withOwnKey, changeKey(`{"max_bytes":2}`),
 			func(c caller) { c.send("PUT /b", unique).fails(507, "QuotaExceeded") }},
 	}
@@ -115,15 +115,15 @@ func racesWithObjects() []lagRace {
 	remove := func(_, c caller) { withoutObjects(c) }
 	deletes := func(key string) func(caller) {
 		return func(c caller) {
-			c.ask("DELETE /" + key).is(204)
-			c.ask("GET /"+key).fails(404, "NoSuchKey")
+			c.do("DELETE /" + key).is(204)
+			c.do("GET /"+key).fails(404, "NoSuchKey")
 		}
 	}
 	withQuota := func(c caller) caller { return c.withQuota("on-ipfs", `"max_bytes":1000`) }
 	large := strings.Repeat("y", 600) + unique
 	return []lagRace{
 		{"overwrite", nil, store("a"),
-			func(c caller) { c.put("a", "last"); c.ask("GET /a").shows(200, "last") }},
+			func(c caller) { c.put("a", "last"); c.do("GET /a").shows(200, "last") }},
 		{"now-present", nil, store("b"),
 			func(c caller) { c.send("PUT /b", unique, absent).fails(412, failed) }},
 		{"now-absent", nil, remove, func(c caller) { c.put("a", unique, absent) }},
@@ -133,9 +133,9 @@ func racesWithObjects() []lagRace {
 		{"delete-new", nil, store("b"), deletes("b")},
 		{"delete-replaced", nil, store("a"), deletes("a")},
 		{"delete-other", nil, store("a"),
-			func(c caller) { c.ask("DELETE /a", "If-Match: "+helloTag).fails(412, failed) }},
+			func(c caller) { c.do("DELETE /a", "If-Match: "+helloTag).fails(412, failed) }},
 		{"copy", nil, store("b"), func(c caller) { c.put("c", "", "X-Amz-Copy-Source: BUCKET/b") }},
-		{"read", nil, store("b"), func(c caller) { c.ask("HEAD /b").is(200) }},
+		{"read", nil, store("b"), func(c caller) { c.do("HEAD /b").is(200) }},
 		{"quota-used", withQuota, store("b"),
 			func(c caller) { c.send("PUT /c", large).fails(507, "QuotaExceeded") }},
 		{"quota-freed", func(c caller) caller { c = withQuota(c); store("a")(c, c); return c }, remove,
@@ -170,7 +170,7 @@ func (p *laggingPair) run(t *testing.T, races []lagRace) {
 	}
 	for _, sender := range senders {
 		sender.server = p.member
-		sender.ask("HEAD") // fills the member's caches
+		sender.do("HEAD") // fills the member's caches
 	}
 	testkit.Must(t, p.member.peer.Replicated().Lease().Renew(consensus.AsOperator(t.Context())))
 

@@ -20,10 +20,11 @@ import (
 const minimumHeader = "x-amz-transition-default-minimum-object-size"
 
 // lifecycle returns the setting with the rules by which objects expire.
-func (c *call) lifecycle() ownSetting {
-	return ownSetting{
-		reading: auth.GetLifecycleConfigurationAction, changing: auth.PutLifecycleConfigurationAction,
-		get: c.getLifecycle, put: c.putLifecycle,
+func (c *call) lifecycle() customSetting {
+	return customSetting{
+		readAction:  auth.GetLifecycleConfigurationAction,
+		writeAction: auth.PutLifecycleConfigurationAction,
+		get:         c.getLifecycle, put: c.putLifecycle,
 		remove: func(b *buckets.Bucket) error { return c.storeRules(b, nil, "", "") },
 	}
 }
@@ -171,7 +172,7 @@ func (l lifecycleRule) parse() (r buckets.Rule, err error) {
 	switch {
 	case r.EarlierKept != 0 && r.EarlierDays == 0:
 		return r, l.invalid("NoncurrentDays beside NewerNoncurrentVersions")
-	case r.UploadDays != 0 && (len(r.Tags) > 0 || r.Above != nil || r.Below != nil):
+	case r.UploadDays != 0 && (len(r.Tags) > 0 || r.LargerThan != nil || r.SmallerThan != nil):
 		return r, l.invalid("a filter without tags and sizes to abort uploads")
 	case r.Markers && len(r.Tags) > 0:
 		return r, l.invalid("a filter without tags to expire delete markers")
@@ -186,13 +187,13 @@ func (l lifecycleRule) parse() (r buckets.Rule, err error) {
 // narrow adds a filter to a rule. It returns false if that would replace a part of the rule.
 func (f filter) narrow(r *buckets.Rule) bool {
 	if f.Prefix != "" && r.Prefix != "" && f.Prefix != r.Prefix ||
-		f.ObjectSizeGreaterThan != nil && r.Above != nil ||
-		f.ObjectSizeLessThan != nil && r.Below != nil {
+		f.ObjectSizeGreaterThan != nil && r.LargerThan != nil ||
+		f.ObjectSizeLessThan != nil && r.SmallerThan != nil {
 		return false
 	}
 	r.Prefix = cmp.Or(f.Prefix, r.Prefix)
-	r.Above = cmp.Or(f.ObjectSizeGreaterThan, r.Above)
-	r.Below = cmp.Or(f.ObjectSizeLessThan, r.Below)
+	r.LargerThan = cmp.Or(f.ObjectSizeGreaterThan, r.LargerThan)
+	r.SmallerThan = cmp.Or(f.ObjectSizeLessThan, r.SmallerThan)
 	for _, tag := range f.Tag {
 		if _, repeated := r.Tags[tag.Key]; repeated {
 			return false

@@ -21,10 +21,10 @@ func (c *call) checkObjectsOnly(bucket string) error {
 	if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {
 		return nil
 	}
-	if c.routed == nil { // a refused request only looks for its CORS rules
+	if c.fiberCtx == nil { // a refused request only looks for its CORS rules
 		return errLimit("The operation is not known yet.")
 	}
-	if strings.EqualFold(c.routed.Get(bypassHeader), "true") {
+	if strings.EqualFold(c.fiberCtx.Get(bypassHeader), "true") {
 		return errLimit("This key may not bypass a retention.")
 	}
 	switch c.operation() {
@@ -35,7 +35,7 @@ func (c *call) checkObjectsOnly(bucket string) error {
 		return nil
 	case "PUT object?legal-hold":
 		var hold types.ObjectLockLegalHold
-		err := xml.Unmarshal(c.routed.BodyRaw(), &hold)
+		err := xml.Unmarshal(c.fiberCtx.BodyRaw(), &hold)
 		if err != nil || hold.Status != types.ObjectLockLegalHoldStatusOn {
 			return errLimit("This key may only turn a legal hold on.")
 		}
@@ -63,7 +63,7 @@ func errLimit(text string) error {
 // cannot read an odd path differently.
 func (c *call) operation() string {
 	operation := c.r.Method + " bucket"
-	if c.routed.Route().Path == "/:bucket/*" {
+	if c.fiberCtx.Route().Path == "/:bucket/*" {
 		operation = c.r.Method + " object"
 	}
 	for parameter := range c.fast.QueryArgs().All() {

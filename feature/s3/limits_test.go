@@ -84,7 +84,7 @@ func bucketOperations() []operation {
 }
 
 // sendAsLink is send with a presigned URL. Headers stay headers.
-func (c caller) sendAsLink(line, body string, headers ...string) answer {
+func (c caller) sendAsLink(line, body string, headers ...string) response {
 	c.t.Helper()
 	r := c.anonymous().request(line, body, headers...)
 	r.URL.RawQuery += "&X-Amz-Expires=600"
@@ -103,7 +103,7 @@ func testApplicationKeys(c caller) {
 	n := 0
 	for terms, right := range rights {
 		key := c.newKey(c.t, fmt.Sprintf(`{"for": %q, %s}`, c.stored().Account, terms))
-		for _, send := range []func(caller, string, string, ...string) answer{
+		for _, send := range []func(caller, string, string, ...string) response{
 			caller.send, caller.sendAsLink} {
 			n++
 			owner := c.withNewBucket(fmt.Sprint(n), "X-Amz-Bucket-Object-Lock-Enabled: true")
@@ -111,12 +111,12 @@ func testApplicationKeys(c caller) {
 		}
 		app := c.as(key)
 		app.postForm(app.signedFields(`["starts-with","$key",""]`), "form", "a.txt", hello).is(204)
-		part := app.ask("POST /parts?uploads").texts("UploadId")
+		part := app.do("POST /parts?uploads").texts("UploadId")
 		etag := app.send("PUT /parts?partNumber=1&uploadId="+part, hello).header.Get("ETag")
 		app.send("POST /parts?uploadId="+part, element("CompleteMultipartUpload",
 			element("Part", element("PartNumber", "1"), element("ETag", etag)))).is(200)
 		if right < managing {
-			app.ask("PUT").fails(409, "BucketAlreadyOwnedByYou")
+			app.do("PUT").fails(409, "BucketAlreadyOwnedByYou")
 			app.sendAsLink("PUT /a?x-amz-meta-a=1", hello, "X-Amz-Meta-A: 2", "Origin: http://a.test").
 				fails(400, "InvalidArgument")
 		}
@@ -124,11 +124,11 @@ func testApplicationKeys(c caller) {
 }
 
 func tryOperations(owner caller, key api.S3Key, right int,
-	send func(caller, string, string, ...string) answer) {
+	send func(caller, string, string, ...string) response) {
 	version := owner.put("a", hello, "X-Amz-Object-Lock-Mode: GOVERNANCE",
 		"X-Amz-Object-Lock-Retain-Until-Date: "+time.Now().AddDate(0, 0, 5).UTC().Format(time.RFC3339))
 	fill := strings.NewReplacer("BUCKET", owner.bucket, "VERSION", version.version(),
-		"UPLOAD", owner.ask("POST /a?uploads").texts("UploadId")).Replace
+		"UPLOAD", owner.do("POST /a?uploads").texts("UploadId")).Replace
 	for _, o := range append(objectOperations(), bucketOperations()...) {
 		var headers []string
 		if o.header != "" {
@@ -145,22 +145,22 @@ func tryOperations(owner caller, key api.S3Key, right int,
 		}
 	}
 	if right < managing {
-		owner.ask("GET /a?versionId="+version.version()).shows(200, hello)
+		owner.do("GET /a?versionId="+version.version()).shows(200, hello)
 	}
 }
 
 // manage calls the credentials API.
-func (c caller) manage(line, body string) answer {
+func (c caller) manage(line, body string) response {
 	method, path, _ := strings.Cut(line, " ")
 	r := httptest.NewRequest(method, "http://localhost/access/"+path, strings.NewReader(body))
 	r.Header.Set("Authorization", "Bearer "+testToken)
 	w := httptest.NewRecorder()
 	c.accounts.ServeHTTP(w, r)
-	return answer{c.t, line + " " + body, w.Code, w.Header(), w.Body.String()}
+	return response{c.t, line + " " + body, w.Code, w.Header(), w.Body.String()}
 }
 
 // Terms are applied or refused. An earlier release cannot read a key that it would misjudge.
-func testKeyTerms(c caller) {
+func testKeyOptions(c caller) {
 	for _, body := range []string{`{"kind": "secret"}`, `{"kind": "private", "scopes": ["read"]}`,
 		`{"kind": "private", "no_delete": true}`, `{"no_delete": true, "objects_only": false}`} {
 		c.manage("POST s3keys", body).is(400)
@@ -192,5 +192,5 @@ func testKeyTerms(c caller) {
 		}
 	}
 	c.bucket += "1" // it is on IPFS, and a private key must not believe that it has created it
-	c.as(key).ask("PUT").fails(409, "BucketAlreadyOwnedByYou")
+	c.as(key).do("PUT").fails(409, "BucketAlreadyOwnedByYou")
 }

@@ -30,14 +30,14 @@ func testLists(c caller) {
 		"prefix=c&encoding-type=url": "c%20d%2B",
 	} {
 		for _, kind := range []string{"", "&list-type=2"} {
-			c.ask("GET ?"+query+kind).lists(entries, want)
+			c.do("GET ?"+query+kind).lists(entries, want)
 		}
 	}
-	c.ask("GET ?marker=a/1&delimiter=/").lists(entries, "c d+ e/")
-	c.ask("GET ?list-type=2&start-after=a/2").lists(entries, "a/b/3 c d+ e/4").is(200, "!<Owner>")
-	c.ask("GET ?list-type=2&prefix=e&fetch-owner=true").lists("ID|Size", "ann 5")
-	c.ask("GET ?encoding-type=base64").fails(400, "InvalidArgument")
-	c.ask("GET ?list-type=2&continuation-token=%25zz").fails(400, "InvalidArgument")
+	c.do("GET ?marker=a/1&delimiter=/").lists(entries, "c d+ e/")
+	c.do("GET ?list-type=2&start-after=a/2").lists(entries, "a/b/3 c d+ e/4").is(200, "!<Owner>")
+	c.do("GET ?list-type=2&prefix=e&fetch-owner=true").lists("ID|Size", "ann 5")
+	c.do("GET ?encoding-type=base64").fails(400, "InvalidArgument")
+	c.do("GET ?list-type=2&continuation-token=%25zz").fails(400, "InvalidArgument")
 }
 
 func testPages(c caller) {
@@ -49,7 +49,7 @@ func testPages(c caller) {
 	} {
 		var pages []string
 		for from := ""; len(pages) < 10; {
-			page := c.ask("GET ?delimiter=/&max-keys=1" + kind.query + from).is(200)
+			page := c.do("GET ?delimiter=/&max-keys=1" + kind.query + from).is(200)
 			pages = append(pages, page.texts(entries))
 			if page.texts("IsTruncated") == "false" {
 				break

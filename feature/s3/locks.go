@@ -35,9 +35,9 @@ func (store) PutObjectLockConfiguration(ctx context.Context, name string, docume
 		if err := json.Unmarshal(document, &lock); err != nil {
 			return err
 		}
-		lock.CreatedAt, s.Retain = nil, buckets.Retain{}
+		lock.CreatedAt, s.Retain = nil, buckets.DefaultRetention{}
 		if r := lock.DefaultRetention; r != nil {
-			s.Retain = buckets.Retain{Mode: string(r.Mode), Years: int(aws.ToInt32(r.Years)),
+			s.Retain = buckets.DefaultRetention{Mode: string(r.Mode), Years: int(aws.ToInt32(r.Years)),
 				Days: int(aws.ToInt32(r.Days))}
 		}
 		stored, err := json.Marshal(lock)
@@ -87,7 +87,7 @@ func (c *call) checkRetentionSeen(o buckets.Object) error {
 
 // liftsRetention reports whether the library has refused an empty retention for its missing date.
 func (c *call) liftsRetention() bool {
-	if _, invalid := errors.AsType[s3err.InvalidArgumentError](c.failed); !invalid {
+	if _, invalid := errors.AsType[s3err.InvalidArgumentError](c.routeErr); !invalid {
 		return false
 	}
 	return c.acl().Owner != "" && schema{}.check(c.fast.Request.Body()) == nil
@@ -97,7 +97,7 @@ func (c *call) liftsRetention() bool {
 func (c *call) liftRetention(ctx fiber.Ctx) (*controllers.Response, error) {
 	b, version, out := c.firstBucket, c.query("versionId"), &controllers.Response{}
 	key := strings.TrimPrefix(ctx.Path(), "/"+b.Name+"/")
-	if err := c.may(b, key, auth.PutObjectRetentionAction, auth.PermissionWrite); err != nil {
+	if err := c.authorize(b, key, auth.PutObjectRetentionAction, auth.PermissionWrite); err != nil {
 		return out, err
 	}
 	err := auth.IsObjectLockRetentionPutAllowed(ctx, store{}, c.iam(), b.Name, key, version,
@@ -128,7 +128,7 @@ func (store) GetObjectRetention(ctx context.Context, name, key, version string) 
 
 // renameRetention returns the controller that gives the library's document S3's root element.
 func (c *call) renameRetention() controllers.Controller {
-	var document reply
+	var document rawXML
 	err := xml.Unmarshal(c.fast.Response.Body(), &document)
 	return replyWith(rootOf("Retention", document.Content), err)
 }

@@ -16,16 +16,16 @@ type multipartUpload struct {
 
 func (c caller) beginUpload(key string, headers ...string) multipartUpload {
 	c.t.Helper()
-	id := c.ask("POST /"+key+"?uploads", headers...).is(200).texts("UploadId")
+	id := c.do("POST /"+key+"?uploads", headers...).is(200).texts("UploadId")
 	return multipartUpload{c, id, "/" + key + "?uploadId=" + id}
 }
 
-func (u multipartUpload) sendPart(number int, content string, headers ...string) answer {
+func (u multipartUpload) sendPart(number int, content string, headers ...string) response {
 	u.t.Helper()
 	return u.send(fmt.Sprint("PUT ", u.path, "&partNumber=", number), content, headers...)
 }
 
-func (u multipartUpload) complete(parts string, headers ...string) answer {
+func (u multipartUpload) complete(parts string, headers ...string) response {
 	u.t.Helper()
 	return u.send("POST "+u.path, element("CompleteMultipartUpload", parts), headers...)
 }
@@ -44,10 +44,10 @@ func testMultipart(c caller) {
 	u.sendPart(2, "left out").is(200)
 	u.sendPart(7, "replaced").is(200)
 	u.sendPart(7, "", "X-Amz-Copy-Source: BUCKET/source", "X-Amz-Copy-Source-Range: bytes=4-8").is(200)
-	c.ask("GET "+u.path).lists("PartNumber|Size", "1 5242881 2 8 7 5")
-	c.ask("GET "+u.path+"&part-number-marker=1&max-parts=1").
+	c.do("GET "+u.path).lists("PartNumber|Size", "1 5242881 2 8 7 5")
+	c.do("GET "+u.path+"&part-number-marker=1&max-parts=1").
 		lists("PartNumber|NextPartNumberMarker|IsTruncated", "2 true 2")
-	c.ask("GET /a").fails(404, "NoSuchKey")
+	c.do("GET /a").fails(404, "NoSuchKey")
 
 	sum := crc32.NewIEEE()
 	fmt.Fprint(sum, first, hello)
@@ -57,10 +57,10 @@ func testMultipart(c caller) {
 	for range 2 { // a client may repeat it
 		u.complete(parts).lists("ChecksumCRC32", whole).is(200, "X-Amz-Meta-Cid: "+single)
 	}
-	c.ask("GET /a").shows(200, first+hello).is(200, "text/plain", `-2"`)
-	c.ask("GET /a?partNumber=2", wantsSums).shows(206, hello).
+	c.do("GET /a").shows(200, first+hello).is(200, "text/plain", `-2"`)
+	c.do("GET /a?partNumber=2", wantsSums).shows(206, hello).
 		is(206, "Parts-Count: 2", "bytes 5242881-5242885/5242886", "Crc32: "+helloCRC)
-	c.ask("GET /a?attributes", "X-Amz-Object-Attributes: ObjectParts", "X-Amz-Part-Number-Marker: 1").
+	c.do("GET /a?attributes", "X-Amz-Object-Attributes: ObjectParts", "X-Amz-Part-Number-Marker: 1").
 		lists("Size|PartsCount", "5 2")
 	u.sendPart(3, "late").fails(404, "NoSuchUpload")
 	c.put("a", hello)
@@ -81,10 +81,10 @@ func testBadCompletions(c caller) {
 	u.complete(one+two).fails(400, "EntityTooSmall")
 	u.complete(one, "X-Amz-Mp-Object-Size: 6").fails(400, "InvalidRequest")
 	u.complete(one, "If-None-Match: *").fails(412, "PreconditionFailed")
-	c.ask("GET /a").shows(200, "before")
+	c.do("GET /a").shows(200, "before")
 
-	c.ask("DELETE /other?uploadId="+u.id).fails(404, "NoSuchUpload")
-	c.ask("DELETE " + u.path).is(204)
+	c.do("DELETE /other?uploadId="+u.id).fails(404, "NoSuchUpload")
+	c.do("DELETE " + u.path).is(204)
 	u.complete(one).fails(404, "NoSuchUpload")
 }
 
@@ -109,10 +109,10 @@ func testUploadLists(c caller) {
 	for _, key := range []string{"a", "a", "b/1", "b/2", "c"} {
 		ids = append(ids, c.beginUpload(key).id)
 	}
-	c.ask("GET ?uploads").lists("UploadId", strings.Join(ids, " "))
-	c.ask("GET ?uploads&prefix=b/").lists("Key", "b/1 b/2")
-	c.ask("GET ?uploads&delimiter=/").lists(entries, "a a c b/")
-	c.ask("GET ?uploads&max-uploads=1").lists("NextKeyMarker|NextUploadIdMarker", "a "+ids[0])
-	c.ask("GET ?uploads&key-marker=a&upload-id-marker="+ids[0]).lists("Key", "a b/1 b/2 c")
-	c.ask("GET ?uploads&key-marker=b/&delimiter=/").lists(entries, "c")
+	c.do("GET ?uploads").lists("UploadId", strings.Join(ids, " "))
+	c.do("GET ?uploads&prefix=b/").lists("Key", "b/1 b/2")
+	c.do("GET ?uploads&delimiter=/").lists(entries, "a a c b/")
+	c.do("GET ?uploads&max-uploads=1").lists("NextKeyMarker|NextUploadIdMarker", "a "+ids[0])
+	c.do("GET ?uploads&key-marker=a&upload-id-marker="+ids[0]).lists("Key", "a b/1 b/2 c")
+	c.do("GET ?uploads&key-marker=b/&delimiter=/").lists(entries, "c")
 }

@@ -21,7 +21,7 @@ type opening struct {
 func (c caller) open(o opening) {
 	c.t.Helper()
 	if o.acl != "" {
-		c.ask("PUT ?acl", o.acl).is(200)
+		c.do("PUT ?acl", o.acl).is(200)
 	}
 	if o.policy != nil {
 		c.setPolicy(o.policy...)
@@ -63,11 +63,11 @@ func testPrivateACL(c caller) {
 		b.open(row.opening)
 		fields := b.signedFields(`["starts-with","$key",""],{"acl":"private"}`)
 		fields["acl"] = "private"
-		for way, got := range map[string]answer{
+		for way, got := range map[string]response{
 			"put":       b.send("PUT /pub/new", hello, private),
 			"query":     b.send("PUT /pub/new?x-amz-acl=private", hello),
-			"copy":      b.ask("PUT /pub/new", private, "X-Amz-Copy-Source: BUCKET/source"),
-			"multipart": b.ask("POST /pub/new?uploads", private),
+			"copy":      b.do("PUT /pub/new", private, "X-Amz-Copy-Source: BUCKET/source"),
+			"multipart": b.do("POST /pub/new?uploads", private),
 			"form":      b.postForm(fields, "pub/new", "file", hello),
 		} {
 			refused := strings.Contains(got.body, "AccessControlListNotSupported")
@@ -80,6 +80,6 @@ func testPrivateACL(c caller) {
 		if row.acl != "" { // the object would not have this ACL afterwards
 			want = 501
 		}
-		b.ask("PUT /pub/new?acl", private).is(want)
+		b.do("PUT /pub/new?acl", private).is(want)
 	}
 }

@@ -11,26 +11,26 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-// ownSetting is a setting of buckets for which the library checks only the signature.
-type ownSetting struct {
-	reading, changing auth.Action
-	get               func(*buckets.Bucket) (document string, err error)
-	put               func(b *buckets.Bucket, document []byte) error
-	remove            func(*buckets.Bucket) error
+// customSetting is a setting of buckets for which the library checks only the signature.
+type customSetting struct {
+	readAction, writeAction auth.Action
+	get                     func(*buckets.Bucket) (document string, err error)
+	put                     func(b *buckets.Bucket, document []byte) error
+	remove                  func(*buckets.Bucket) error
 }
 
 // serveSetting returns the controller that reads, replaces or deletes a setting.
-func (c *call) serveSetting(s ownSetting) controllers.Controller {
+func (c *call) serveSetting(s customSetting) controllers.Controller {
 	return func(ctx fiber.Ctx) (*controllers.Response, error) {
 		out := &controllers.Response{}
 		return out, c.translate(c.applySetting(ctx, s, out), c.firstBucket.Name)
 	}
 }
 
-func (c *call) applySetting(ctx fiber.Ctx, s ownSetting, out *controllers.Response) error {
-	b, action := c.firstBucket, s.changing
+func (c *call) applySetting(ctx fiber.Ctx, s customSetting, out *controllers.Response) error {
+	b, action := c.firstBucket, s.writeAction
 	if c.r.Method == http.MethodGet {
-		action = s.reading
+		action = s.readAction
 	}
 	if err := c.mayConfigure(action); err != nil {
 		return err

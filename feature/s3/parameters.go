@@ -109,7 +109,7 @@ func (c *call) unpackQuery() s3err.S3Error {
 	if signer.SessionToken == "" {
 		r.RequestURI = r.URL.RequestURI()
 		c.r = r
-	} else if err := c.signAgain(r, accounts.S3Key{ID: signer.SessionToken,
+	} else if err := c.signV4(r, accounts.S3Key{ID: signer.SessionToken,
 		Secret: signer.Secret}); err != nil {
 		return err
 	}

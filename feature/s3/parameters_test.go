@@ -24,7 +24,7 @@ func (c caller) linkFrom(region, line string) string {
 }
 
 // follow sends a request by a link of the caller.
-func (c caller) follow(line, body string, headers ...string) answer {
+func (c caller) follow(line, body string, headers ...string) response {
 	c.t.Helper()
 	return c.anonymous().send(c.linkFrom(testRegion, line), body, headers...)
 }
@@ -38,22 +38,22 @@ func queryOf(values map[string]string) string {
 }
 
 // carriers returns the ways to upload hello with x-amz-* values.
-func (c caller) carriers() map[string]func(key string, values map[string]string) answer {
-	return map[string]func(string, map[string]string) answer{
-		"header": func(key string, values map[string]string) answer {
+func (c caller) carriers() map[string]func(key string, values map[string]string) response {
+	return map[string]func(string, map[string]string) response{
+		"header": func(key string, values map[string]string) response {
 			var headers []string
 			for name, value := range values {
 				headers = append(headers, name+": "+value)
 			}
 			return c.send("PUT /"+key, hello, headers...)
 		},
-		"query": func(key string, values map[string]string) answer {
+		"query": func(key string, values map[string]string) response {
 			return c.send("PUT /"+key+"?"+queryOf(values), hello)
 		},
-		"link": func(key string, values map[string]string) answer {
+		"link": func(key string, values map[string]string) response {
 			return c.follow("PUT /"+key+"?"+queryOf(values), hello)
 		},
-		"form": func(key string, values map[string]string) answer {
+		"form": func(key string, values map[string]string) response {
 			conditions := `{"success_action_status":"200"},["starts-with","$key",""]`
 			for name, value := range values {
 				conditions += fmt.Sprintf(",{%q:%q}", name, value)
@@ -96,10 +96,10 @@ func testCarriers(c caller) {
 			key := fmt.Sprint(way, i)
 			if got := upload(key, row.values); row.status == 200 {
 				got.is(200)
-				c.ask("HEAD /"+key).is(200, row.want)
+				c.do("HEAD /"+key).is(200, row.want)
 			} else {
 				got.is(row.status, row.want)
-				c.ask("HEAD /" + key).is(404)
+				c.do("HEAD /" + key).is(404)
 			}
 		}
 	}
@@ -135,17 +135,17 @@ func testLinkParameters(c caller) {
 	c.follow(part+placeholder, hello).is(200)
 	c.follow("POST /parts?uploadId="+id, element("CompleteMultipartUpload",
 		element("Part", element("PartNumber", "1"), element("ETag", helloTag)))).is(200)
-	c.ask("GET /parts").shows(200, hello).is(200, "X-Amz-Meta-A: b")
+	c.do("GET /parts").shows(200, hello).is(200, "X-Amz-Meta-A: b")
 	c.follow("PUT /js?X-Amz-Content-Sha256=UNSIGNED-PAYLOAD&x-id=PutObject"+placeholder, hello).is(200)
 	c.follow("PUT /go?X-Amz-Sdk-Checksum-Algorithm=CRC32", hello).is(200)
 
 	link := c.linkFrom(testRegion, "PUT /b?x-amz-meta-a=b")
 	for _, changed := range []string{link + "&x-amz-tagging=a%3Db", link + "&" + source,
 		strings.Replace(link, "meta-a=b", "meta-a=c", 1), strings.Replace(link, "/b", "/c", 1)} {
-		c.anonymous().ask(changed).fails(403, "SignatureDoesNotMatch")
+		c.anonymous().do(changed).fails(403, "SignatureDoesNotMatch")
 	}
-	c.anonymous().ask(link, "X-Amz-Tagging: a=b").is(403, "not signed")
-	c.anonymous().ask("PUT /b?x-amz-meta-a=b").denied()
+	c.anonymous().do(link, "X-Amz-Tagging: a=b").is(403, "not signed")
+	c.anonymous().do("PUT /b?x-amz-meta-a=b").denied()
 	c.as(c.bob).follow("PUT /b?x-amz-meta-a=b", hello).denied()
 	for _, query := range []string{"x-amz-meta-a=b%0Ac", "x-amz-meta-a%20b=c",
 		"x-amz-acl=private&X-Amz-Acl=public-read"} {
@@ -153,11 +153,11 @@ func testLinkParameters(c caller) {
 	}
 	c.send("PUT /b?x-amz-meta-a=b", hello, "X-Amz-Meta-A: c").fails(400, "InvalidArgument")
 	c.follow("PUT /b?x-amz-content-sha256="+strings.Repeat("0", 64), hello).is(400, "Mismatch")
-	c.ask("HEAD /b").is(404)
+	c.do("HEAD /b").is(404)
 
 	c.setPolicy(rule("Allow", "*", "PutObject", "/*"))
 	c.anonymous().send("PUT /b?x-amz-meta-a=b", hello, "X-Amz-Acl: private").is(200)
-	c.ask("HEAD /b").is(200, "X-Amz-Meta-A: b")
+	c.do("HEAD /b").is(200, "X-Amz-Meta-A: b")
 	c.anonymous().send("PUT /b?x-amz-tagging=a%3Db", hello).denied()
 	c.as(c.bob).follow("PUT /b?"+source, "").denied()
 }

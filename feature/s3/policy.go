@@ -25,8 +25,8 @@ type statement struct {
 	Resource  any    `json:"Resource"`
 }
 
-// aboutAllActions returns a statement about all actions on a bucket and its objects.
-func aboutAllActions(effect, who, bucket string) statement {
+// allActionsStatement returns a statement about all actions on a bucket and its objects.
+func allActionsStatement(effect, who, bucket string) statement {
 	arn := auth.ResourceArnPrefix + bucket
 	return statement{effect, who, auth.AllActions, []string{arn, arn + "/*"}}
 }
@@ -45,7 +45,7 @@ func statementsFor(b *buckets.Bucket, who string) (statements []any) {
 	faulty := b.Fault(docPolicy) != nil
 	all, err := statementsOf([]byte(stored))
 	if err != nil || who != principal(b.Account) && (faulty || isRestricted(b)) {
-		return []any{aboutAllActions("Deny", "*", b.Name)}
+		return []any{allActionsStatement("Deny", "*", b.Name)}
 	}
 	for _, s := range all {
 		if !faulty || checkStatement(s) == nil {
@@ -59,15 +59,15 @@ func statementsFor(b *buckets.Bucket, who string) (statements []any) {
 
 // widestDenial returns a denial of everything that a faulty statement may be meant to deny.
 func widestDenial(faulty json.RawMessage, bucket string) (_ statement, denies bool) {
-	denial := aboutAllActions("Deny", "*", bucket)
-	s, err := membersOf(faulty)
-	if err != nil || s.unique() != nil {
+	denial := allActionsStatement("Deny", "*", bucket)
+	s, err := parseObject(faulty)
+	if err != nil || s.checkUnique() != nil {
 		return denial, true
 	}
 	if textOf(s.get("Effect")) == "Allow" {
 		return statement{}, false
 	}
-	if s.only("Sid", "Effect", "Principal", "NotPrincipal", "Action", "Resource", "Condition") != nil {
+	if s.checkNames("Sid", "Effect", "Principal", "NotPrincipal", "Action", "Resource", "Condition") != nil {
 		return denial, true
 	}
 	if action := s.get("Action"); action != nil {
@@ -83,7 +83,7 @@ func widestDenial(faulty json.RawMessage, bucket string) (_ statement, denies bo
 // policy does not allow, so the owner gets a statement that allows everything.
 func ownersPolicy(b *buckets.Bucket) ([]byte, error) {
 	owner := principal(b.Account)
-	return policyOf(append(statementsFor(b, owner), aboutAllActions("Allow", owner, b.Name))...)
+	return policyOf(append(statementsFor(b, owner), allActionsStatement("Allow", owner, b.Name))...)
 }
 
 // GetBucketPolicy returns the policy that the library evaluates. No stored statement applies to the
@@ -101,13 +101,13 @@ func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
 		}
 		switch {
 		case c.formFields() != nil && !c.knowsFormKey: // mayUpload decides, for the form's key
-			return policyOf(aboutAllActions("Allow", "*", name))
+			return policyOf(allActionsStatement("Allow", "*", name))
 		case !isOwner && b.Fault(docPolicy) == nil && !isRestricted(b):
 			return []byte(b.Documents[docPolicy]), nil
 		case !isOwner:
 			return policyOf(statementsFor(b, who)...)
 		case c.isForPolicy():
-			return policyOf(aboutAllActions("Allow", who, name))
+			return policyOf(allActionsStatement("Allow", who, name))
 		}
 		return ownersPolicy(b)
 	})

@@ -15,11 +15,11 @@ import (
 
 // The library skips the parts of a policy that it does not know. This file finds those parts.
 
-// members are the members of a JSON object, in order and with duplicates. Names match in any case,
-// as they do in the library.
-type members []member
+// jsonObject are the members of a JSON object, in order and with duplicates. Names match in any
+// case, as they do in the library.
+type jsonObject []jsonMember
 
-type member struct {
+type jsonMember struct {
 	name  string
 	value json.RawMessage
 }
@@ -27,7 +27,7 @@ type member struct {
 // errNotObject reports malformed JSON, or a value of another type.
 var errNotObject = errors.New("a JSON object is malformed or missing")
 
-func membersOf(object []byte) (all members, err error) {
+func parseObject(object []byte) (all jsonObject, err error) {
 	in := json.NewDecoder(bytes.NewReader(object))
 	if first, err := in.Token(); err != nil || first != json.Delim('{') || !json.Valid(object) {
 		return nil, errNotObject
@@ -37,7 +37,7 @@ func membersOf(object []byte) (all members, err error) {
 		if err != nil {
 			return nil, errNotObject
 		}
-		m := member{name: fmt.Sprint(name)}
+		m := jsonMember{name: fmt.Sprint(name)}
 		if err := in.Decode(&m.value); err != nil {
 			return nil, errNotObject
 		}
@@ -47,7 +47,7 @@ func membersOf(object []byte) (all members, err error) {
 }
 
 // get returns the value of the first member with a name, or nil.
-func (all members) get(name string) json.RawMessage {
+func (all jsonObject) get(name string) json.RawMessage {
 	for _, m := range all {
 		if strings.EqualFold(m.name, name) {
 			return m.value
@@ -56,8 +56,8 @@ func (all members) get(name string) json.RawMessage {
 	return nil
 }
 
-// unique refuses duplicate names. The library would use only the last one.
-func (all members) unique() error {
+// checkUnique refuses duplicate names. The library would use only the last one.
+func (all jsonObject) checkUnique() error {
 	seen := make(map[string]bool)
 	for _, m := range all {
 		folded := strings.ToLower(strings.ToUpper(m.name))
@@ -69,15 +69,15 @@ func (all members) unique() error {
 	return nil
 }
 
-// only refuses duplicates, and names other than the known ones.
-func (all members) only(known ...string) error {
+// checkNames refuses duplicates, and names other than the known ones.
+func (all jsonObject) checkNames(known ...string) error {
 	for _, m := range all {
 		if !slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, m.name) }) {
 			return fmt.Errorf("the element %.64q is not supported; use only %s", m.name,
 				strings.Join(known, ", "))
 		}
 	}
-	return all.unique()
+	return all.checkUnique()
 }
 
 // listOf returns the items of a JSON array. Any other value is a list of one.
@@ -100,11 +100,11 @@ func textOf(value json.RawMessage) string {
 
 // statementsOf returns the statements of a policy whose top level has no fault.
 func statementsOf(policy []byte) ([]json.RawMessage, error) {
-	top, err := membersOf(policy)
+	top, err := parseObject(policy)
 	if err != nil {
 		return nil, err
 	}
-	if err := top.only("Version", "Id", "Statement"); err != nil {
+	if err := top.checkNames("Version", "Id", "Statement"); err != nil {
 		return nil, err
 	}
 	return listOf(top.get("Statement")), nil
@@ -135,11 +135,11 @@ func checkPolicy(policy []byte) error {
 
 // checkElements checks only the names of a statement's elements.
 func checkElements(statement json.RawMessage) error {
-	s, err := membersOf(statement)
+	s, err := parseObject(statement)
 	if err != nil {
 		return err
 	}
-	if err := s.only("Sid", "Effect", "Principal", "Action", "Resource", "Condition"); err != nil {
+	if err := s.checkNames("Sid", "Effect", "Principal", "Action", "Resource", "Condition"); err != nil {
 		return err
 	}
 	for _, name := range []string{"Effect", "Principal", "Action", "Resource"} {
@@ -154,12 +154,12 @@ func checkStatement(statement json.RawMessage) error {
 	if err := checkElements(statement); err != nil {
 		return err
 	}
-	s, err := membersOf(statement)
+	s, err := parseObject(statement)
 	if err != nil {
 		return err
 	}
-	if kinds, err := membersOf(s.get("Principal")); err == nil {
-		if err := kinds.only("AWS"); err != nil {
+	if kinds, err := parseObject(s.get("Principal")); err == nil {
+		if err := kinds.checkNames("AWS"); err != nil {
 			return err
 		}
 	}
@@ -183,12 +183,12 @@ func checkConditions(block json.RawMessage) error {
 	if block == nil || string(block) == "null" {
 		return nil
 	}
-	operators, err := membersOf(block)
+	operators, err := parseObject(block)
 	if err != nil {
 		return err
 	}
 	for _, operator := range operators {
-		keys, err := membersOf(operator.value)
+		keys, err := parseObject(operator.value)
 		if err != nil || len(keys) == 0 {
 			return fmt.Errorf("the condition %.64q has no key", operator.name)
 		}
@@ -197,11 +197,11 @@ func checkConditions(block json.RawMessage) error {
 				return err
 			}
 		}
-		if err := keys.unique(); err != nil {
+		if err := keys.checkUnique(); err != nil {
 			return err
 		}
 	}
-	return operators.unique()
+	return operators.checkUnique()
 }
 
 // comparisons returns the families of operators that can compare the value of a condition key,
@@ -225,7 +225,7 @@ func comparisons(key string) (families []string, known bool) {
 }
 
 // checkCondition refuses a comparison whose result cannot depend on the request.
-func checkCondition(operator string, key member) error {
+func checkCondition(operator string, key jsonMember) error {
 	families, known := comparisons(key.name)
 	if !known {
 		return fmt.Errorf("the condition key %.64q is not supported", key.name)

@@ -99,7 +99,7 @@ func FuzzCheckPolicy(f *testing.F) {
 	f.Add([]byte(`{"Statement":[` + when("Bool", "aws:SecureTransport", "false") + "]}"))
 	f.Fuzz(func(t *testing.T, policy []byte) {
 		widestDenial(policy, "b")
-		if listed, err := rewritePolicy(policy, spellOut); err == nil && !json.Valid(listed) {
+		if listed, err := rewritePolicy(policy, expandWildcard); err == nil && !json.Valid(listed) {
 			t.Errorf("got the malformed policy %s", listed)
 		}
 		if checkPolicy(policy) == nil && !json.Valid(policy) {

@@ -26,14 +26,14 @@ func rewritePolicy(policy []byte, replace rewriter) ([]byte, error) {
 	if err := eachStatement(policy, checkElements); err != nil {
 		return nil, err
 	}
-	top, _ := membersOf(policy) // checked above, as are the statements
+	top, _ := parseObject(policy) // checked above, as are the statements
 	out := struct {
 		Version   json.RawMessage  `json:"Version,omitempty"`
 		Id        json.RawMessage  `json:"Id,omitempty"`
 		Statement []map[string]any `json:"Statement"`
 	}{Version: top.get("Version"), Id: top.get("Id"), Statement: []map[string]any{}}
 	for _, statement := range listOf(top.get("Statement")) {
-		elements, _ := membersOf(statement)
+		elements, _ := parseObject(statement)
 		rewritten := make(map[string]any)
 		for _, e := range elements {
 			rewritten[e.name] = e.value
@@ -50,8 +50,8 @@ func rewritePolicy(policy []byte, replace rewriter) ([]byte, error) {
 	return json.Marshal(out)
 }
 
-// spellOut replaces a bare "*".
-func spellOut(element, value string) []string {
+// expandWildcard replaces a bare "*".
+func expandWildcard(element, value string) []string {
 	switch {
 	case value != "*":
 		return []string{value}
@@ -80,12 +80,12 @@ func forValidation(bucket string) rewriter {
 	}
 }
 
-// reconsiderPolicy amends the library's refusal of a policy, or returns nil. It names an
+// retryPutPolicy amends the library's refusal of a policy, or returns nil. It names an
 // unsupported element, and stores a policy that the library refuses only for its form. The library
 // has authorized the request.
-func (c *call) reconsiderPolicy() controllers.Controller {
+func (c *call) retryPutPolicy() controllers.Controller {
 	text, name := c.fast.Request.Body(), c.firstBucket.Name
-	policy, err := rewritePolicy(text, spellOut)
+	policy, err := rewritePolicy(text, expandWildcard)
 	if errors.Is(err, errNotObject) {
 		return nil
 	} else if err != nil {
@@ -107,7 +107,7 @@ func (c *call) reconsiderPolicy() controllers.Controller {
 // writtenPolicy returns a bucket's policy as its author wrote it. A member of 0.3
 // replaces and deletes a policy without its text.
 func writtenPolicy(documents map[string]string) string {
-	policy, err := rewritePolicy([]byte(documents[docPolicyText]), spellOut)
+	policy, err := rewritePolicy([]byte(documents[docPolicyText]), expandWildcard)
 	if err == nil && string(policy) == documents[docPolicy] {
 		return documents[docPolicyText]
 	}

@@ -39,12 +39,12 @@ func testPolicyForms(c caller) {
 			}
 			other.as(c.bob).send("PUT ?policy", policy).denied()
 			c.send("PUT ?policy", policy).is(204)
-			c.ask("GET ?policy").shows(200, policy)
-			if got := fmt.Sprint(bob.ask("GET").status, bob.ask("GET /open/a").status,
-				bob.ask("GET /closed/a").status); got != row.want {
+			c.do("GET ?policy").shows(200, policy)
+			if got := fmt.Sprint(bob.do("GET").status, bob.do("GET /open/a").status,
+				bob.do("GET /closed/a").status); got != row.want {
 				c.t.Errorf("%s: got %s, want %s", policy, got, row.want)
 			}
-			other.as(c.bob).ask("GET /open/a").denied()
+			other.as(c.bob).do("GET /open/a").denied()
 			// Members of earlier releases pass the stored policy to the library unchanged.
 			if _, err := auth.ParsePolicyDocument([]byte(c.stored().Documents[docPolicy])); err != nil {
 				c.t.Errorf("%s: the library cannot read the stored form: %v", policy, err)
@@ -53,10 +53,10 @@ func testPolicyForms(c caller) {
 	}
 	c.send("PUT ?policy", `{"Statement":{"Effect":"Deny","Principal":"*","Action":"*","Resource":"*",`+
 		`"Condition":{"Bool":{"aws:SecureTransport":false}}}}`).is(204)
-	c.ask("GET /open/a").denied()
+	c.do("GET /open/a").denied()
 	replaced := policyWith(rule("Allow", "bob", "GetObject", "/*"))
 	c.storeUnchecked(docPolicy, replaced)
-	c.ask("GET ?policy").shows(200, strings.ReplaceAll(replaced, "BUCKET", c.bucket))
+	c.do("GET ?policy").shows(200, strings.ReplaceAll(replaced, "BUCKET", c.bucket))
 	c.storeUnchecked(docPolicy, "")
-	c.ask("GET ?policy").fails(404, "NoSuchBucketPolicy")
+	c.do("GET ?policy").fails(404, "NoSuchBucketPolicy")
 }

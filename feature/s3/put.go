@@ -22,10 +22,10 @@ import (
 )
 
 const (
-	untyped        = "binary/octet-stream"
-	redirectHeader = "x-amz-website-redirect-location"
-	cidHeader      = "x-amz-ipfs-cid" // has the CID even if the metadata cid is the client's own
-	versionQuery   = "?versionId="
+	defaultContentType = "binary/octet-stream"
+	redirectHeader     = "x-amz-website-redirect-location"
+	cidHeader          = "x-amz-ipfs-cid" // has the CID even if the metadata cid is the client's own
+	versionQuery       = "?versionId="
 )
 
 // objectFields has the fields that all requests for a new object share.
@@ -53,7 +53,7 @@ func (d objectFields) object(b *buckets.Bucket) (o buckets.Object, err error) {
 				name)
 		}
 	}
-	if text(d.kind) != untyped {
+	if text(d.kind) != defaultContentType {
 		o.Type = text(d.kind)
 	}
 	if o.Lock.Mode+o.Lock.Legal != "" && b.Documents[docLock] == "" {

@@ -58,22 +58,22 @@ func testPartsAndMaxPins(c caller) {
 		// At the limit parts fit, but neither they nor their content become another object.
 		u, first = c.uploadOf("c", "four", "five", "six")
 		u.sendPart(3, "seven").is(200)
-		twin, _ := c.uploadOf("d", "four")
+		duplicate, _ := c.uploadOf("d", "four")
 		c.send("PUT /d", "eight").is(507, "has 2 of 2 pins")
 		c.send("PUT /d", "five").fails(507, full)
-		twin.ask("DELETE " + twin.path).is(204)
+		duplicate.do("DELETE " + duplicate.path).is(204)
 		u.complete(first).fails(507, full)
 		replacing, itsFirst := c.uploadOf("a", "nine", "ten")
 		replacing.complete(itsFirst).is(200)
 		c.put("b", "a replacement")
 		c.usesPins(2)
 
-		c.ask("DELETE /a").is(204)
+		c.do("DELETE /a").is(204)
 		u.complete(first).is(200)
-		c.ask("GET /c").shows(200, "four")
+		c.do("GET /c").shows(200, "four")
 		bytes := c.usesPins(2)
 		u, _ = c.uploadOf("e", "eleven", "twelve")
-		u.ask("DELETE " + u.path).is(204)
+		u.do("DELETE " + u.path).is(204)
 		if now := c.usesPins(2); now != bytes {
 			c.t.Errorf("%s: got %d bytes after an abort, want %d", kind, now, bytes)
 		}
@@ -90,12 +90,12 @@ func testCompletionsAtOnce(c caller) {
 		key := fmt.Sprint(c.bucket, i)
 		clients.Go(func() {
 			u, first := c.uploadOf(key, key+"a", key+"b", key+"c")
-			var got answer
+			var got response
 			if i%2 == 0 {
 				got = u.complete(first)
 			} else {
 				got = c.send("PUT /"+key, key)
-				u.ask("DELETE " + u.path).is(204)
+				u.do("DELETE " + u.path).is(204)
 			}
 			if got.status == 200 {
 				stored.Add(1)

@@ -151,7 +151,7 @@ func isForAll(s auth.BucketPolicyItem) bool {
 }
 
 func hasCondition(s auth.BucketPolicyItem) bool {
-	operators, _ := membersOf(s.Condition) // none if it is absent or null
+	operators, _ := parseObject(s.Condition) // none if it is absent or null
 	return len(operators) > 0
 }
 

@@ -13,16 +13,16 @@ import (
 // the object pub/a.
 func (c caller) showsReaders(want string) {
 	c.t.Helper()
-	shown, err := c.stored().ShownWithChange(c.asOwner())
+	shown, err := c.stored().ToAPIWithStatus(c.asOwner())
 	testkit.Must(c.t, err)
 	if got := strings.Join(human.OtherReaders(shown), "; "); got != want {
 		c.t.Errorf("%s: got the readers %q, want %q", c.bucket, got, want)
 	}
-	reads := c.anonymous().ask("GET /pub/a", "Referer: http://site.test/").status == 200
+	reads := c.anonymous().do("GET /pub/a", "Referer: http://site.test/").status == 200
 	if reads != shown.OpenToEverybody() {
 		c.t.Errorf("%s: everybody can read: %t, but the readers are %q", c.bucket, reads, want)
 	}
-	if c.as(c.bob).ask("GET /pub/a").status == 200 && want == "" {
+	if c.as(c.bob).do("GET /pub/a").status == 200 && want == "" {
 		c.t.Errorf("%s: another account can read, but only the owner is listed", c.bucket)
 	}
 }

@@ -64,7 +64,7 @@ func (c *call) route() s3err.S3Error {
 // routerOfRegion returns the router for the request. A new one takes about a millisecond of CPU
 // time, so it needs an existing key, and only one is built at a time.
 func (c *call) routerOfRegion() (router, s3err.S3Error) {
-	if c.region == c.home {
+	if c.region == c.defaultRegion {
 		return c.router, nil
 	}
 	if r, cached := c.routers.Get(c.region); cached {
@@ -75,8 +75,8 @@ func (c *call) routerOfRegion() (router, s3err.S3Error) {
 	} else if err != nil {
 		return router{}, asS3Error(err)
 	}
-	c.building.Lock()
-	defer c.building.Unlock()
+	c.buildMu.Lock()
+	defer c.buildMu.Unlock()
 	if r, cached := c.routers.Get(c.region); cached {
 		return r, nil
 	}

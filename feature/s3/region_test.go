@@ -7,7 +7,7 @@ import (
 )
 
 // sendFrom is send with a signature for a region.
-func (c caller) sendFrom(region, line, body string, headers ...string) answer {
+func (c caller) sendFrom(region, line, body string, headers ...string) response {
 	c.t.Helper()
 	r := c.request(line, body, headers...)
 	testkit.Must(c.t, signerOfS3().SignHTTP(c.t.Context(), c.credentials(), r,
@@ -25,7 +25,7 @@ func testRegions(c caller) {
 	for _, region := range []string{"main", "auto", "eu-west-1", "US_East", ""} {
 		c.sendFrom(region, "PUT /a", hello).is(200)
 		c.as(wrong).sendFrom(region, "GET /a", "").fails(403, "SignatureDoesNotMatch")
-		c.anonymous().ask(c.linkFrom(region, "GET /a?")).shows(200, hello)
+		c.anonymous().do(c.linkFrom(region, "GET /a?")).shows(200, hello)
 		c.anonymous().send(c.linkFrom(region, "PUT /a?x-amz-meta-a=b"), hello).is(200)
 		c.postForm(c.signedAt(time.Now(), region, `{"key":"a"}`), "a", "a", hello).is(204)
 		c.sendFrom(region, "GET ?location", "").is(200, ">"+region+"</LocationConstraint>")
@@ -43,8 +43,8 @@ func testRegions(c caller) {
 		created := c
 		created.bucket += suffix
 		created.send("PUT", located(region, tags), "X-Amz-Grant-Read: id=bob").is(200)
-		created.ask("GET ?tagging").lists("Key|Value", "k v")
-		created.as(c.bob).ask("GET").is(200)
+		created.do("GET ?tagging").lists("Key|Value", "k v")
+		created.as(c.bob).do("GET").is(200)
 	}
 	c.send("PUT", located("main")).is(200)
 	c.sendFrom("main", "PUT", located("main")).fails(409, "BucketAlreadyOwnedByYou")

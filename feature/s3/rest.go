@@ -60,7 +60,7 @@ func countBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := may(buckets.Act{Action: buckets.ListBucket}); err != nil {
+	if err := may(buckets.AccessRequest{Action: buckets.ListBucket}); err != nil {
 		return nil, err
 	}
 	objects, bytes, err := b.Count()
@@ -108,7 +108,7 @@ func setKind(r *http.Request, b *buckets.Bucket) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := may(buckets.Act{Action: buckets.SetKind}); err != nil {
+	if err := may(buckets.AccessRequest{Action: buckets.SetKind}); err != nil {
 		return nil, err
 	}
 	var body api.KindRequest

@@ -41,7 +41,7 @@ func (c caller) share(key string) shares.Link {
 }
 
 // visit requests the address of a link, as the gateway would.
-func (c caller) visit(method, address string, headers ...string) answer {
+func (c caller) visit(method, address string, headers ...string) response {
 	r := httptest.NewRequestWithContext(c.t.Context(), method, address, nil)
 	for _, header := range headers {
 		name, value, _ := strings.Cut(header, ": ")
@@ -49,7 +49,7 @@ func (c caller) visit(method, address string, headers ...string) answer {
 	}
 	w := httptest.NewRecorder()
 	c.Shares().ServeHTTP(w, r)
-	return answer{c.t, method + " " + address, w.Code, w.Header(), w.Body.String()}
+	return response{c.t, method + " " + address, w.Code, w.Header(), w.Body.String()}
 }
 
 func testShareContent(c caller) {
@@ -87,7 +87,7 @@ func testShareEnds(c caller) {
 		"revoked": func(c caller, link shares.Link) {
 			testkit.Must(c.t, c.Shares().Revoke(c.asOwner(), c.stored(), link.ID))
 		},
-		"deleted":     func(c caller, _ shares.Link) { c.ask("DELETE /a").is(204) },
+		"deleted":     func(c caller, _ shares.Link) { c.do("DELETE /a").is(204) },
 		"overwritten": func(c caller, _ shares.Link) { c.put("a", hello) },
 		"superseded": func(c caller, _ shares.Link) {
 			c.setVersioning("Enabled").is(200)
@@ -95,14 +95,14 @@ func testShareEnds(c caller) {
 		},
 		"marked": func(c caller, _ shares.Link) {
 			c.setVersioning("Enabled").is(200)
-			c.ask("DELETE /a").is(204)
+			c.do("DELETE /a").is(204)
 		},
 		"given": func(c caller, _ shares.Link) {
 			testkit.Must(c.t, c.stored().Give(consensus.AsOperator(c.t.Context()), c.bob.Account))
 		},
 		"removed": func(c caller, _ shares.Link) {
-			c.ask("DELETE /a").is(204)
-			c.ask("DELETE").is(204)
+			c.do("DELETE /a").is(204)
+			c.do("DELETE").is(204)
 			c.withPrivateBucket("").put("a", hello)
 		},
 		"published": func(c caller, _ shares.Link) {

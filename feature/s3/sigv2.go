@@ -78,11 +78,11 @@ func (c *call) upgradeSignature() s3err.S3Error {
 		dropPlaceholder(r.Header)
 	}
 	r.URL.RawQuery = query.Encode()
-	return c.signAgain(r, key)
+	return c.signV4(r, key)
 }
 
-// signAgain gives a request a version 4 signature, and makes it the call's.
-func (c *call) signAgain(r *http.Request, key accounts.S3Key) s3err.S3Error {
+// signV4 gives a request a version 4 signature, and makes it the call's.
+func (c *call) signV4(r *http.Request, key accounts.S3Key) s3err.S3Error {
 	payload := r.Header.Get(payloadHeader)
 	if len(payload) != 2*sha256.Size {
 		payload = unsignedPayload

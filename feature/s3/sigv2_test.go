@@ -22,7 +22,7 @@ func (c caller) signV2(lines ...string) string {
 
 func testSignatureV2(c caller) {
 	now, path := time.Now().UTC().Format(http.TimeFormat), "/"+c.bucket
-	send := func(line, body, signature string, headers ...string) answer {
+	send := func(line, body, signature string, headers ...string) response {
 		headers = append([]string{"Date: " + now, "Authorization: AWS ann:" + signature}, headers...)
 		return c.roundTrip(c.anonymous().request(line, body, headers...))
 	}
@@ -64,10 +64,10 @@ func testLinks(c caller) {
 		},
 	} {
 		valid, expired := link(time.Now().Add(time.Hour)), link(time.Now().Add(-time.Minute))
-		c.anonymous().ask("GET /a?"+valid).shows(200, hello)
-		c.anonymous().ask("GET /a?"+expired).is(403, "expired")
+		c.anonymous().do("GET /a?"+valid).shows(200, hello)
+		c.anonymous().do("GET /a?"+expired).is(403, "expired")
 		for _, line := range []string{"GET /b?", "DELETE /a?", "GET /a?tagging&"} {
-			if got := c.anonymous().ask(line + valid); got.status != 400 && got.status != 403 {
+			if got := c.anonymous().do(line + valid); got.status != 400 && got.status != 403 {
 				c.t.Errorf("%s with a link of version %s to a: got status %d", line, version, got.status)
 			}
 		}

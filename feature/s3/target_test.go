@@ -16,7 +16,7 @@ func testLinkTargets(c caller) {
 	other.put("a", "of another bucket")
 	c.put("a", hello)
 	c.put("x%3A//y", hello)
-	c.ask("GET /x%3A//y").shows(200, hello)
+	c.do("GET /x%3A//y").shows(200, hello)
 	c.send("PUT //"+c.bucket+"//else/a", "of another key").is(200)
 	host := c.bucket + "." + testDomain
 	for _, more := range []string{"", "&x-amz-checksum-mode=ENABLED"} {
@@ -26,7 +26,7 @@ func testLinkTargets(c caller) {
 			unsignedPayload, "s3", testRegion, time.Now())
 		testkit.Must(c.t, err)
 		_, query, _ := strings.Cut(signed, "?")
-		get := func(path, extra string) answer {
+		get := func(path, extra string) response {
 			r := c.anonymous().request("GET", "", "Host: "+host)
 			r.URL = &url.URL{Scheme: "http", Host: r.URL.Host, Path: path, RawQuery: query + extra}
 			return c.roundTrip(r)
@@ -55,6 +55,6 @@ func testRetentionRace(c caller) {
 		}
 		version := c.put("a", hello, "X-Amz-Object-Lock-Mode: COMPLIANCE", until).version()
 		lifting.Wait()
-		c.ask("HEAD /a?versionId="+version).is(200, "Lock-Mode: COMPLIANCE")
+		c.do("HEAD /a?versionId="+version).is(200, "Lock-Mode: COMPLIANCE")
 	}
 }

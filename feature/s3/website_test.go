@@ -11,7 +11,7 @@ import (
 )
 
 func testWebsiteSettings(c caller) {
-	configure := func(parts ...string) answer {
+	configure := func(parts ...string) response {
 		return c.send("PUT ?website", element("WebsiteConfiguration", parts...))
 	}
 	index := element("IndexDocument", element("Suffix", "index.html"))
@@ -21,7 +21,7 @@ func testWebsiteSettings(c caller) {
 	configure(index, element("RoutingRules", element("RoutingRule", element("Redirect", elsewhere)))).
 		is(501, "_redirects")
 	configure(index, element("Unknown", "a")).is(501, "Unknown")
-	c.ask("GET ?website").fails(404, "NoSuchWebsiteConfiguration")
+	c.do("GET ?website").fails(404, "NoSuchWebsiteConfiguration")
 
 	ctx := consensus.AsOperator(c.t.Context())
 	c.put("error.html", hello)
@@ -48,7 +48,7 @@ func testWebsiteSettings(c caller) {
 	if !warns(false) || warns(true) {
 		c.t.Error("want a warning for a version over the bucket's website, and none for a preview")
 	}
-	c.ask("DELETE ?website").is(204)
+	c.do("DELETE ?website").is(204)
 	if warns(false) {
 		c.t.Error("the warning outlasts the website")
 	}

@@ -18,7 +18,7 @@ func (s *Sites) editorsOf(ctx context.Context, n keys.Site) (editors []string) {
 		return nil
 	}
 	for _, e := range n.Editors {
-		tenure, err := accounts.TenureOf(ctx, s.o.State, e.Account)
+		tenure, err := accounts.IncarnationOf(ctx, s.o.State, e.Account)
 		if err != nil { // the owner must still be able to use the name
 			s.o.Logger.Error("an editor's account is unreadable", "name", n.Label, "error", err)
 		} else if tenure == e.Tenure && e.Account != n.Account {
@@ -91,7 +91,7 @@ func (s *Sites) findNewEditor(ctx context.Context, n keys.Site, r *request) erro
 		return invalid("cannot share %s with %s; choose another account", n.Label, api.OperatorName)
 	}
 	r.Share = editor.Name
-	r.tenure, err = accounts.TenureOf(ctx, s.o.State, editor.Name)
+	r.tenure, err = accounts.IncarnationOf(ctx, s.o.State, editor.Name)
 	return err
 }
 

@@ -36,7 +36,7 @@ func startOffice(t *testing.T) office {
 	var err error
 	o.guard, err = accounts.Open(p, accounts.Options{Logger: logger,
 		PasswordCost: bcrypt.MinCost,
-		Terms:        accounts.Terms{AdminToken: adminToken}})
+		Settings:     accounts.Settings{AdminToken: adminToken}})
 	o.check(err)
 	served := make(chan error, 1)
 	go func() { served <- o.guard.Feature().Serve(o.admin) }()

@@ -98,7 +98,7 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 	proxytest.Serve(t, calls, r.self, time.Second)
 	network.Reach(r.self, calls.Addr().String())
 	guard := accountstest.NewGuard(t, r.self, accounts.Options{Kubo: conf.API.Authorizations,
-		Terms: accounts.Terms{Open: true}})
+		Settings: accounts.Settings{Open: true}})
 	none := http.NotFoundHandler()
 	r.Serving = proxytest.Serve(t, l,
 		guard.Wrap(proxy.Handler(proxy.Parts{RPC: rpc.Clients, Debug: none,

@@ -18,16 +18,16 @@ type Credentials struct {
 	*cli.Globals
 	Kind client.Credentials
 	Noun string // the singular noun for the kind, such as "token"
-	// Heads are the headings of the first columns that ls prints, and Cells returns their contents.
+	// Headings are the headings of the first columns that ls prints, and Cells returns their contents.
 	// The first column identifies the credential in commands.
-	Heads []string
-	Cells func(client.Grant) []string
+	Headings []string
+	Cells    func(client.Grant) []string
 }
 
 // Column is an extra column at the end of the table that the command ls prints.
 type Column struct {
-	Head string
-	Cell func(client.Grant) string
+	Heading string
+	Cell    func(client.Grant) string
 }
 
 // ListCommand returns the command ls, whose table ends with the given columns.
@@ -40,9 +40,9 @@ func (k Credentials) ListCommand(last ...Column) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		heads := append(k.Heads, "SCOPES", "CREATED", "BY", "EXPIRES", "PINS", "BYTES")
+		heads := append(k.Headings, "SCOPES", "CREATED", "BY", "EXPIRES", "PINS", "BYTES")
 		for _, c := range last {
-			heads = append(heads, c.Head)
+			heads = append(heads, c.Heading)
 		}
 		s.BeginTable(heads...)
 		for _, grant := range all {
@@ -63,9 +63,9 @@ func (k Credentials) ListCommand(last ...Column) *cobra.Command {
 func (k Credentials) RemoveCommand() *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
-		Use:               "rm " + k.Heads[0] + "...",
+		Use:               "rm " + k.Headings[0] + "...",
 		Short:             "Revoke " + k.Noun + "s on all peers; their accounts keep their content",
-		ValidArgsFunction: k.Completion(k.Offer),
+		ValidArgsFunction: k.Completion(k.Completions),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "also revoke the last credential with the scope admin")
 	return k.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
@@ -92,9 +92,9 @@ func (k Credentials) RemoveCommand() *cobra.Command {
 
 func (k Credentials) updateCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:               "update " + k.Heads[0],
+		Use:               "update " + k.Headings[0],
 		Short:             "Change the scopes, expiry or quota of a " + k.Noun,
-		ValidArgsFunction: k.Completion(k.Offer),
+		ValidArgsFunction: k.Completion(k.Completions),
 	}
 	flags := AddCredentialFlags(cmd, true)
 	return k.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
@@ -116,8 +116,8 @@ func (k Credentials) Put(ctx context.Context, s *cli.Session, id string,
 	return s.Result(changed, "", "changed "+id)
 }
 
-// Offer returns shell completions: the IDs of tokens and S3 keys, or the names of users.
-func (k Credentials) Offer(ctx context.Context, s *cli.Session,
+// Completions returns shell completions: the IDs of tokens and S3 keys, or the names of users.
+func (k Credentials) Completions(ctx context.Context, s *cli.Session,
 	_ string) (offers []cobra.Completion) {
 	all, _ := s.API.Grants(ctx, k.Kind)
 	for _, grant := range all {
@@ -127,7 +127,7 @@ func (k Credentials) Offer(ctx context.Context, s *cli.Session,
 }
 
 func tokenCommand(g *cli.Globals) *cobra.Command {
-	k := Credentials{Globals: g, Kind: client.Tokens, Noun: "token", Heads: []string{"ID", "NAME"},
+	k := Credentials{Globals: g, Kind: client.Tokens, Noun: "token", Headings: []string{"ID", "NAME"},
 		Cells: func(c client.Grant) []string { return []string{c.ID, c.Name} }}
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "token",

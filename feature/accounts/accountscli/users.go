@@ -15,7 +15,7 @@ import (
 )
 
 func userCommand(g *cli.Globals) *cobra.Command {
-	k := Credentials{Globals: g, Kind: client.Users, Noun: "user", Heads: []string{"NAME"},
+	k := Credentials{Globals: g, Kind: client.Users, Noun: "user", Headings: []string{"NAME"},
 		Cells: func(c client.Grant) []string { return []string{c.Name} }}
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "user",
@@ -71,7 +71,7 @@ func userPasswdCommand(k Credentials) *cobra.Command {
 		Short: "Change a user's password",
 		Long: "Change a user's password, and revoke the tokens created with the old one. " +
 			passwordFrom,
-		ValidArgsFunction: k.Completion(k.Offer),
+		ValidArgsFunction: k.Completion(k.Completions),
 	}
 	cmd.Flags().StringVar(&file, "password-file", "", "`file` whose first line is the password")
 	return k.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
@@ -93,16 +93,16 @@ func readPassword(s *cli.Session, file, user string) (string, error) {
 		return firstLine(in, file)
 	}
 	if in, ok := s.Stdin.(*os.File); ok && term.IsTerminal(int(in.Fd())) {
-		return askPassword(s, in, user)
+		return promptPassword(s, in, user)
 	}
 	return firstLine(s.Stdin, "standard input")
 }
 
-// askPassword prompts twice for a password, without echo.
-func askPassword(s *cli.Session, in *os.File, user string) (string, error) {
+// promptPassword prompts twice for a password, without echo.
+func promptPassword(s *cli.Session, in *os.File, user string) (string, error) {
 	var typed [2]string
-	for i, question := range []string{"New password for " + cli.Printable(user) + ": ", "Again: "} {
-		fmt.Fprint(s.Stderr, question)
+	for i, prompt := range []string{"New password for " + cli.Printable(user) + ": ", "Again: "} {
+		fmt.Fprint(s.Stderr, prompt)
 		password, err := term.ReadPassword(int(in.Fd()))
 		fmt.Fprintln(s.Stderr)
 		if err != nil {

@@ -28,7 +28,7 @@ func peerWithState(t *testing.T, overview string) http.HandlerFunc {
 }
 
 // Every form with an argument says that it saved no content, and keeps its standard output.
-func TestStateFilesSayWhatTheyLack(t *testing.T) {
+func TestStateFilesSayWhatIsMissing(t *testing.T) {
 	store, dir := storetest.Start(t, storetest.Google()), t.TempDir()
 	for name, value := range map[string]string{"AWS_ENDPOINT_URL_S3": store.URL,
 		"AWS_ACCESS_KEY_ID": storetest.Key, "AWS_SECRET_ACCESS_KEY": storetest.Secret,

@@ -145,14 +145,14 @@ func showJob(ctx context.Context, s *cli.Session, r api.BackupRequest) error {
 	}
 	if c := j.Check; c != nil {
 		lines = append(lines, checkText(*c, j.Read))
-		err = judgeCheck(s, *c)
+		err = evaluateCheck(s, *c)
 	}
 	return cmp.Or(s.Result(j, short, strings.Join(lines, "\n")), err)
 }
 
-// judgeCheck returns an error if a check has found damage or an incomplete latest snapshot. It
+// evaluateCheck returns an error if a check has found damage or an incomplete latest snapshot. It
 // warns about unauthenticated snapshots.
-func judgeCheck(s *cli.Session, c api.BackupCheck) error {
+func evaluateCheck(s *cli.Session, c api.BackupCheck) error {
 	if c.Unauthenticated > 0 {
 		s.Warn("warning: %s not authenticated, so a change would not show; release 0.4 or another "+
 			"secret made them, or the authentication was stripped", snapshotsAre(c.Unauthenticated))
@@ -248,8 +248,8 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 	}
 	// Only problems about missing content matter here. They have a CID and sort first, so even a
 	// truncated list of problems includes one, if any exists.
-	lacking := func(p api.BackupProblem) bool { return p.Cid != "" }
-	if last.Filling != nil || slices.ContainsFunc(last.Problems, lacking) {
+	isMissing := func(p api.BackupProblem) bool { return p.Cid != "" }
+	if last.Filling != nil || slices.ContainsFunc(last.Problems, isMissing) {
 		return errors.New("the snapshot lacks some content; the rest is restored")
 	}
 	return nil

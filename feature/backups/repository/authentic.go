@@ -24,51 +24,51 @@ type Secrets interface {
 	Code(mark string, text []byte) []byte
 }
 
-// Proven describes a cluster's own snapshots. The cluster has authenticated each one from the rank
-// From on, and knows their secrets up to the rank To.
-type Proven struct {
+// AuthenticatedRange describes a cluster's own snapshots. The cluster has authenticated each one
+// from the rank From on, and knows their secrets up to the rank To.
+type AuthenticatedRange struct {
 	Cluster, From, To string
 	ID                string // of one that it has authenticated, whatever the file says now
 }
 
-func (p Proven) hadCode(s Snapshot) bool {
+func (p AuthenticatedRange) hadMAC(s Snapshot) bool {
 	return s.ID == p.ID || p.From != "" && s.Cluster == p.Cluster && s.Rank() >= p.From
 }
 
 // hadKnownSecret is false for the snapshots that a copy of the cluster has made since.
-func (p Proven) hadKnownSecret(s Snapshot) bool {
-	return s.ID == p.ID || p.hadCode(s) && s.Rank() <= p.To
+func (p AuthenticatedRange) hadKnownSecret(s Snapshot) bool {
+	return s.ID == p.ID || p.hadMAC(s) && s.Rank() <= p.To
 }
 
 // encode returns the file of a snapshot, with its code.
-func (v *Vault) encode(s Snapshot) ([]byte, error) {
-	s.Code = ""
+func (repo *Repository) encode(s Snapshot) ([]byte, error) {
+	s.MAC = ""
 	text, err := json.MarshalIndent(s, "", "  ")
 	if err != nil {
 		return nil, err
 	}
-	code := v.o.Secrets.Code(s.SecretMark, append(text, '\n'))
-	if code == nil || v.o.Secrets.Mark() != s.SecretMark {
+	code := repo.o.Secrets.Code(s.SecretMark, append(text, '\n'))
+	if code == nil || repo.o.Secrets.Mark() != s.SecretMark {
 		return nil, errRotated
 	}
-	s.Code = hex.EncodeToString(code)
+	s.MAC = hex.EncodeToString(code)
 	text, err = json.MarshalIndent(s, "", "  ")
 	return append(text, '\n'), err
 }
 
 // authenticate compares a file with its code.
-func (v *Vault) authenticate(s Snapshot, file []byte) string {
-	if s.Code == "" {
-		if s.SecretMark+s.SortsAs != "" || len(s.Sizes)+len(s.Concealed) > 0 || v.o.Proven.hadCode(s) {
+func (repo *Repository) authenticate(s Snapshot, file []byte) string {
+	if s.MAC == "" {
+		if s.SecretMark+s.SortsAs != "" || len(s.Sizes)+len(s.Privatized) > 0 || repo.o.Authenticated.hadMAC(s) {
 			return api.Stripped
 		}
 		return api.Unauthenticated
 	}
-	want := v.o.Secrets.Code(s.SecretMark, bytes.Replace(file, []byte(s.Code), nil, 1))
+	want := repo.o.Secrets.Code(s.SecretMark, bytes.Replace(file, []byte(s.MAC), nil, 1))
 	switch {
-	case want == nil && !v.o.Proven.hadKnownSecret(s):
+	case want == nil && !repo.o.Authenticated.hadKnownSecret(s):
 		return api.OtherSecret
-	case want == nil || !hmac.Equal([]byte(s.Code), hex.AppendEncode(nil, want)):
+	case want == nil || !hmac.Equal([]byte(s.MAC), hex.AppendEncode(nil, want)):
 		return api.Forged
 	}
 	return api.Authentic
@@ -81,7 +81,7 @@ func findStripped(all []Snapshot) {
 		if coded && s.Authentication == api.Unauthenticated {
 			all[i].Authentication = api.Stripped
 		}
-		coded = coded || s.Code != ""
+		coded = coded || s.MAC != ""
 	}
 }
 

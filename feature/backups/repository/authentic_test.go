@@ -65,7 +65,7 @@ func TestAuthentication(t *testing.T) {
 			}
 			s := w.save()
 			if c.proven {
-				w.proven = Proven{Cluster: s.Cluster, From: s.Rank(), To: s.Rank(), ID: s.ID}
+				w.authenticated = AuthenticatedRange{Cluster: s.Cluster, From: s.Rank(), To: s.Rank(), ID: s.ID}
 			}
 			w.edit(s, c.change)
 			result, _ := w.check(Check{})
@@ -88,7 +88,8 @@ func TestALaterSecretIsNoForgery(t *testing.T) {
 	w.secrets = secrets{"second", "first"}
 	w.save()
 	w.secrets = secrets{"first"}
-	w.proven = Proven{Cluster: known.Cluster, From: known.Rank(), To: known.Rank(), ID: known.ID}
+	w.authenticated = AuthenticatedRange{Cluster: known.Cluster, From: known.Rank(), To: known.Rank(),
+		ID: known.ID}
 	if got := w.assessed()[1].Authentication; got != api.OtherSecret {
 		t.Errorf("the copy sees %s", got)
 	}
@@ -116,24 +117,24 @@ func TestARotationDuringABackupStartsItAgain(t *testing.T) {
 
 func TestExposedBuckets(t *testing.T) {
 	turned := time.Now()
-	later := make(Concealed)
-	later.Add("papers", Concealment{turned, true})
-	with := func(c Concealment) Snapshot {
-		s := Snapshot{Code: "code", Concealed: make(Concealed)}
-		s.Concealed.Add("papers", c)
+	later := make(PrivatizedBuckets)
+	later.Add("papers", Privatization{turned, true})
+	with := func(c Privatization) Snapshot {
+		s := Snapshot{MAC: "code", Privatized: make(PrivatizedBuckets)}
+		s.Privatized.Add("papers", c)
 		return s
 	}
 	for i, c := range []struct {
 		s    Snapshot
 		want bool
 	}{
-		{Snapshot{Code: "code", Summary: Summary{Taken: turned.Add(time.Hour)}}, true},
-		{with(Concealment{turned, false}), true},
-		{with(Concealment{turned, true}), false},
+		{Snapshot{MAC: "code", Summary: Summary{Taken: turned.Add(time.Hour)}}, true},
+		{with(Privatization{turned, false}), true},
+		{with(Privatization{turned, true}), false},
 		{Snapshot{Summary: Summary{Taken: turned.Add(-time.Hour)}}, true},
 		{Snapshot{Summary: Summary{Taken: turned.Add(time.Hour)}}, false},
 	} {
-		if got := c.s.Exposes(nil, later); got.Has("papers") != c.want || got.Has("other") {
+		if got := c.s.ExposedBuckets(nil, later); got.Has("papers") != c.want || got.Has("other") {
 			t.Errorf("row %d exposes %v", i, got)
 		}
 	}

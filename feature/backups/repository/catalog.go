@@ -21,15 +21,15 @@ import (
 
 // The first bytes of the catalog's keys.
 const (
-	keyPlaces = 'b' // and a CID: the places of the block. Merging appends one.
-	keyLinks  = 'l' // and a CID: its links, if it has any
-	keyMark   = 'm' // and a CID: the last walk that has visited it, and that walk's result
-	keyPack   = 'p' // and a name: the size and the blocks of a pack whose list was read
-	keyStale  = 's' // the number of places in packs that are gone
+	keyLocations = 'b' // and a CID: the places of the block. Merging appends one.
+	keyLinks     = 'l' // and a CID: its links, if it has any
+	keyMark      = 'm' // and a CID: the last walk that has visited it, and that walk's result
+	keyPack      = 'p' // and a name: the size and the blocks of a pack whose list was read
+	keyStale     = 's' // the number of places in packs that are gone
 )
 
 const (
-	placeBytes    = 16
+	locationBytes = 16
 	catalogCache  = 32 << 20
 	marksPerCheck = 1 << 14 // of the free space
 	catalogTable  = 8 << 20
@@ -41,9 +41,9 @@ type catalog struct {
 	dir string
 	log *slog.Logger
 	db  *pebble.DB
-	// hopeful is set if the caller checks each block, see wholePack.
-	hopeful bool
-	marks   int // set so far, by the one goroutine that walks
+	// tryDamaged is set if the caller checks each block, see wholePack.
+	tryDamaged bool
+	marks      int // set so far, by the one goroutine that walks
 
 	mu    sync.RWMutex
 	packs map[packID]*pack
@@ -51,11 +51,11 @@ type catalog struct {
 
 // pack is the state of a pack in the destination.
 type pack struct {
-	name     string
-	size     int64           // of its file; 0: it is missing
-	written  int64           // the size in its list; 0: unknown
-	damaged  map[uint32]bool // the offsets of damaged blocks, or wholePack
-	archived bool
+	name       string
+	size       int64           // of its file; 0: it is missing
+	listedSize int64           // the size in its list; 0: unknown
+	damaged    map[uint32]bool // the offsets of damaged blocks, or wholePack
+	archived   bool
 }
 
 // isBetter reports whether a pack is the better source of a block that both have.
@@ -70,15 +70,15 @@ func (p *pack) isBetter(other *pack) bool {
 // Restores try them all.
 const wholePack = 0
 
-// place is a copy of a block.
-type place struct {
+// blockLocation is a copy of a block.
+type blockLocation struct {
 	pack           packID
 	offset, length uint32
 }
 
-// placeIn decodes the first of a block's places.
-func placeIn(value []byte) place {
-	return place{packID(binary.BigEndian.Uint64(value)), binary.BigEndian.Uint32(value[8:]),
+// decodeLocation decodes the first of a block's places.
+func decodeLocation(value []byte) blockLocation {
+	return blockLocation{packID(binary.BigEndian.Uint64(value)), binary.BigEndian.Uint32(value[8:]),
 		binary.BigEndian.Uint32(value[12:])}
 }
 
@@ -98,8 +98,8 @@ func (c *catalog) open() (err error) {
 	return nil
 }
 
-// renew replaces the database with an empty one.
-func (c *catalog) renew() error {
+// recreate replaces the database with an empty one.
+func (c *catalog) recreate() error {
 	if err := errors.Join(c.close(), os.RemoveAll(c.dir)); err != nil {
 		return fmt.Errorf("remove the catalog in %s: %w", c.dir, err)
 	}
@@ -111,16 +111,16 @@ func (c *catalog) close() error {
 		return nil
 	}
 	var err error
-	if checkRoom(c.dir) == nil {
-		err = c.settle()
+	if checkFreeSpace(c.dir) == nil {
+		err = c.flush()
 	}
 	err = errors.Join(err, c.db.Close())
 	c.db = nil
 	return err
 }
 
-// settle prepares for many reads, which take half as long in tables as in Pebble's memory.
-func (c *catalog) settle() error {
+// flush prepares for many reads, which take half as long in tables as in Pebble's memory.
+func (c *catalog) flush() error {
 	if err := c.db.Flush(); err != nil {
 		return fmt.Errorf("write the catalog in %s: %w", c.dir, err)
 	}
@@ -150,18 +150,18 @@ func (c *catalog) read(key []byte, f func(value []byte)) error {
 }
 
 // add enters the list of a pack.
-func (c *catalog) add(name string, l list) error {
-	if err := checkRoom(c.dir); err != nil {
+func (c *catalog) add(name string, l packList) error {
+	if err := checkFreeSpace(c.dir); err != nil {
 		return err
 	}
 	batch := c.db.NewBatch() // its methods fail only if it is closed
 	defer batch.Close()
-	value := make([]byte, placeBytes)
+	value := make([]byte, locationBytes)
 	binary.BigEndian.PutUint64(value, uint64(idOf(name)))
 	for _, e := range l.entries {
 		binary.BigEndian.PutUint32(value[8:], e.offset)
 		binary.BigEndian.PutUint32(value[12:], e.length)
-		_ = batch.Merge(key(keyPlaces, e.cid), value, nil)
+		_ = batch.Merge(key(keyLocations, e.cid), value, nil)
 		if len(e.links) > 0 {
 			_ = batch.Set(key(keyLinks, e.cid), appendLinks(nil, e.links), nil)
 		}
@@ -174,8 +174,8 @@ func (c *catalog) add(name string, l list) error {
 	return nil
 }
 
-// use makes the blocks of a pack count.
-func (c *catalog) use(p *pack) {
+// activate makes the blocks of a pack count.
+func (c *catalog) activate(p *pack) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.packs[idOf(p.name)] = p
@@ -183,18 +183,18 @@ func (c *catalog) use(p *pack) {
 
 // find returns the intact copy of a block in the best pack. If there is none, ok is false, and
 // the place belongs to a lost copy, or is in noPack.
-func (c *catalog) find(block cid.Cid) (best place, ok bool, err error) {
-	err = c.read(key(keyPlaces, block), func(value []byte) {
+func (c *catalog) find(block cid.Cid) (best blockLocation, ok bool, err error) {
+	err = c.read(key(keyLocations, block), func(value []byte) {
 		c.mu.RLock()
 		defer c.mu.RUnlock()
-		for ; len(value) >= placeBytes; value = value[placeBytes:] {
-			at := placeIn(value)
+		for ; len(value) >= locationBytes; value = value[locationBytes:] {
+			at := decodeLocation(value)
 			p := c.packs[at.pack]
 			if p == nil {
 				continue
 			}
 			intact := int64(at.offset)+int64(at.length) <= p.size && !p.damaged[at.offset] &&
-				(c.hopeful || !p.damaged[wholePack])
+				(c.tryDamaged || !p.damaged[wholePack])
 			if !ok || intact && p.isBetter(c.packs[best.pack]) {
 				best, ok = at, intact
 			}
@@ -224,7 +224,7 @@ func (c *catalog) nameOf(id packID) string {
 }
 
 // markDamaged stops the use of a copy.
-func (c *catalog) markDamaged(at place) {
+func (c *catalog) markDamaged(at blockLocation) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.packs[at.pack]

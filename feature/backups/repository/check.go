@@ -25,51 +25,52 @@ type Check struct {
 	// at least. They follow the pack After. 0: the check reads everything.
 	Share float64
 	After string
-	// Note writes the damage into the destination, so that the next backup replaces those blocks.
-	Note bool
+	// RecordDamage writes the damage into the destination, so that the next backup replaces those
+	// blocks.
+	RecordDamage bool
 	// Expected is the ID of the latest snapshot that the caller knows; empty: none.
 	Expected string
 	Rate     uint64 // bytes a second; 0: no limit
 }
 
-// checking is a running check.
-type checking struct {
-	*Vault
+// checkRun is a running check.
+type checkRun struct {
+	*Repository
 	Check
-	work  Work
-	pace  pace
-	notes map[string][]string // see listNotes
+	hooks   JobHooks
+	limiter byteLimiter
+	notes   map[string][]string // see listNotes
 
 	mu     sync.Mutex
-	result Checked
+	result CheckResult
 }
 
 // Check reads snapshots and their packs. It reports each damaged or missing file, and the content
 // that is lost with it. last is the last pack that it has read.
-func (v *Vault) Check(ctx context.Context, how Check,
-	w Work) (_ Checked, last string, err error) {
-	c := &checking{Vault: v, Check: how, work: w, pace: newPace(how.Rate)}
-	c.result.At = v.o.Now().UTC()
+func (repo *Repository) Check(ctx context.Context, how Check,
+	w JobHooks) (_ CheckResult, last string, err error) {
+	c := &checkRun{Repository: repo, Check: how, hooks: w, limiter: newByteLimiter(how.Rate)}
+	c.result.At = repo.o.Now().UTC()
 	w.Step("checking the snapshots")
-	all, err := v.Snapshots(ctx)
+	all, err := repo.Snapshots(ctx)
 	if err == nil {
-		c.notes, err = v.listNotes(ctx)
+		c.notes, err = repo.listNotes(ctx)
 	}
 	if err != nil {
 		return c.result, "", err
 	}
-	if how.Expected != "" && !has(all, how.Expected) {
+	if how.Expected != "" && !hasSnapshot(all, how.Expected) {
 		c.result.Lost++
 		c.report(Problem{File: snapshotFile(how.Expected), Snapshot: how.Expected,
-			Reason: lossOf(fs.ErrNotExist)})
+			Reason: describeLoss(fs.ErrNotExist)})
 	}
 	if how.Share > 0 {
 		all = all[max(0, len(all)-1):]
 	}
 	needed := make(map[string]bool)
-	readable, err := c.snapshots(ctx, all, needed)
+	readable, err := c.checkSnapshots(ctx, all, needed)
 	if err == nil {
-		err = v.sync(ctx, needed)
+		err = repo.sync(ctx, needed)
 	}
 	if err != nil {
 		return c.result, "", err
@@ -77,24 +78,25 @@ func (v *Vault) Check(ctx context.Context, how Check,
 	w.Step("checking the packs")
 	names := slices.Sorted(maps.Keys(needed))
 	chosen := how.choose(names)
-	if err := c.packs(ctx, chosen); err != nil {
+	if err := c.checkPacks(ctx, chosen); err != nil {
 		return c.result, "", err
 	}
 	if len(chosen) > 0 {
 		last = chosen[len(chosen)-1]
 	}
 	c.result.Snapshots, c.result.Packs = len(all), len(chosen)
-	if harmed := v.reportPacks(names, c.report); harmed {
-		err = c.lostContent(ctx, readable)
+	if damaged := repo.reportPacks(names, c.report); damaged {
+		err = c.reportLostRoots(ctx, readable)
 	}
 	if err == nil {
-		err = c.judge(ctx, all)
+		err = c.countIncomplete(ctx, all)
 	}
 	return c.result, last, err
 }
 
-// judge counts the snapshots that are not complete, and reports the latest if it is among them.
-func (c *checking) judge(ctx context.Context, all []Snapshot) error {
+// countIncomplete counts the snapshots that are not complete, and reports the latest if it is among
+// them.
+func (c *checkRun) countIncomplete(ctx context.Context, all []Snapshot) error {
 	if err := c.Assess(ctx, all); err != nil {
 		return err
 	}
@@ -108,7 +110,7 @@ func (c *checking) judge(ctx context.Context, all []Snapshot) error {
 		c.result.Incomplete++
 		c.result.LatestIncomplete = i == len(all)-1
 		if c.result.LatestIncomplete && c.Share == 0 {
-			c.work.Report(Problem{File: snapshotFile(s.ID), Snapshot: s.ID,
+			c.hooks.Report(Problem{File: snapshotFile(s.ID), Snapshot: s.ID,
 				Reason: "the latest snapshot is " + human.Snapshot(api.Snapshot(s.Summary))})
 		}
 	}
@@ -129,23 +131,23 @@ func (c Check) choose(names []string) []string {
 }
 
 // report passes a problem on, and counts it.
-func (c *checking) report(p Problem) {
+func (c *checkRun) report(p Problem) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if p.Cid == "" {
 		c.result.Damaged++
 	}
-	c.work.Report(p)
+	c.hooks.Report(p)
 }
 
-// snapshots checks the parts of snapshots, and adds their packs to needed. It returns the readable
-// snapshots.
-func (c *checking) snapshots(ctx context.Context, all []Snapshot,
+// checkSnapshots checks the parts of snapshots, and adds their packs to needed. It returns the
+// readable snapshots.
+func (c *checkRun) checkSnapshots(ctx context.Context, all []Snapshot,
 	needed map[string]bool) (intact []Snapshot, err error) {
 	for _, s := range all {
 		file, err := snapshotFile(s.ID), errDamaged
 		if s.Error == "" {
-			file, err = c.parts(ctx, s, needed)
+			file, err = c.checkParts(ctx, s, needed)
 		}
 		switch {
 		case s.Archived > 0, errors.Is(err, folder.ErrArchived): // judge counts it
@@ -157,7 +159,7 @@ func (c *checking) snapshots(ctx context.Context, all []Snapshot,
 				Reason: human.Authentication(s.Authentication)})
 		case err != nil:
 			c.result.Lost++
-			c.report(Problem{File: file, Snapshot: s.ID, Reason: lossOf(err)})
+			c.report(Problem{File: file, Snapshot: s.ID, Reason: describeLoss(err)})
 			c.record(ctx, s.ID, false, []uint32{wholePack})
 		default:
 			intact = append(intact, s)
@@ -168,21 +170,21 @@ func (c *checking) snapshots(ctx context.Context, all []Snapshot,
 }
 
 // record keeps the findings about a pack or a snapshot, and notes them if they have changed.
-func (c *checking) record(ctx context.Context, name string, changed bool, offsets []uint32) {
+func (c *checkRun) record(ctx context.Context, name string, changed bool, offsets []uint32) {
 	switch noted := len(c.notes[name]) > 0; {
-	case !c.Note:
-		c.setUnnoted(name, len(offsets) > 0)
+	case !c.RecordDamage:
+		c.setUnrecorded(name, len(offsets) > 0)
 	case changed || noted != (len(offsets) > 0):
-		if err := c.renote(ctx, name, c.notes[name], offsets); err != nil {
+		if err := c.replaceNotes(ctx, name, c.notes[name], offsets); err != nil {
 			c.o.Logger.Warn("cannot update a note of damage in the backups", "error", err)
 		}
 	default:
-		c.setUnnoted(name, false)
+		c.setUnrecorded(name, false)
 	}
 }
 
-// parts returns the first part of a snapshot that it cannot read.
-func (c *checking) parts(ctx context.Context, s Snapshot,
+// checkParts returns the first part of a snapshot that it cannot read.
+func (c *checkRun) checkParts(ctx context.Context, s Snapshot,
 	needed map[string]bool) (file string, err error) {
 	used, err := c.usageOf(ctx, s)
 	if err != nil {
@@ -199,8 +201,8 @@ func (c *checking) parts(ctx context.Context, s Snapshot,
 	return "", nil
 }
 
-// lossOf describes an error for which isLost is true.
-func lossOf(err error) string {
+// describeLoss describes an error for which isLost is true.
+func describeLoss(err error) string {
 	if errors.Is(err, fs.ErrNotExist) {
 		return "it is missing"
 	}
@@ -210,8 +212,8 @@ func lossOf(err error) string {
 	return err.Error()
 }
 
-// packs reads packs, and tells the catalog about their damage.
-func (c *checking) packs(ctx context.Context, names []string) error {
+// checkPacks reads packs, and tells the catalog about their damage.
+func (c *checkRun) checkPacks(ctx context.Context, names []string) error {
 	g, ctx := errgroup.WithContext(ctx)
 	buffers := make(chan []byte, parallelChecks)
 	for range parallelChecks {
@@ -224,7 +226,7 @@ func (c *checking) packs(ctx context.Context, names []string) error {
 		}
 		g.Go(func() (err error) {
 			defer func() { buffers <- buffer }()
-			buffer, err = c.pack(ctx, name, buffer)
+			buffer, err = c.checkPack(ctx, name, buffer)
 			return err
 		})
 	}
@@ -232,8 +234,8 @@ func (c *checking) packs(ctx context.Context, names []string) error {
 	return g.Wait()
 }
 
-// pack reads one pack into a buffer, which it returns.
-func (c *checking) pack(ctx context.Context, name string, buffer []byte) ([]byte, error) {
+// checkPack reads one pack into a buffer, which it returns.
+func (c *checkRun) checkPack(ctx context.Context, name string, buffer []byte) ([]byte, error) {
 	id := idOf(name)
 	data, found, err := c.verify(ctx, name, buffer, c.report)
 	switch {
@@ -252,14 +254,15 @@ func (c *checking) pack(ctx context.Context, name string, buffer []byte) ([]byte
 		return buffer, err
 	}
 	c.record(ctx, name, !slices.Equal(c.catalog.setDamage(id, found), found), found)
-	c.work.Moved(len(data), 0)
-	return data, c.pace.wait(ctx, len(data))
+	c.hooks.CountBytes(len(data), 0)
+	return data, c.limiter.wait(ctx, len(data))
 }
 
-// lostContent reports the roots that lack blocks because of damage, each with its latest snapshot.
-func (c *checking) lostContent(ctx context.Context, all []Snapshot) error {
-	c.work.Step("finding the affected content")
-	walk := c.catalog.newSurvey()
+// reportLostRoots reports the roots that lack blocks because of damage, each with its latest
+// snapshot.
+func (c *checkRun) reportLostRoots(ctx context.Context, all []Snapshot) error {
+	c.hooks.Step("finding the affected content")
+	walk := c.catalog.newAuditWalk()
 	seen := make(map[Root]bool)
 	for _, s := range slices.Backward(all) {
 		roots, err := c.download(ctx, s, rootsPart)
@@ -267,7 +270,7 @@ func (c *checking) lostContent(ctx context.Context, all []Snapshot) error {
 			return err
 		}
 		err = roots.eachRoot(func(r Root) error {
-			causes, err := walk.causes(ctx, r)
+			causes, err := walk.lossCauses(ctx, r)
 			if !c.catalog.isDamage(s, causes) || seen[r] {
 				return err
 			}

@@ -44,9 +44,9 @@ func TestDamageIsNamedAndHealed(t *testing.T) {
 		for _, member := range []string{"the writer", "a new member"} {
 			t.Run(name+" on "+member, func(t *testing.T) {
 				w := newWorld(t)
-				harmed, _ := w.pinFile("harmed", 3)
+				damaged, _ := w.pinFile("harmed", 3)
 				w.save()
-				w.roots = append(w.roots, Root{Cid: w.parent(harmed).Cid(), Name: "above it"})
+				w.roots = append(w.roots, Root{Cid: w.parent(damaged).Cid(), Name: "above it"})
 				w.pinFile("other", 3)
 				s := w.save()
 				pack := w.files(packsDir)[0]
@@ -66,7 +66,7 @@ func (w *world) expectDamage(s Snapshot, pack string, lost bool) {
 	if lost {
 		want = []string{"above it", "harmed"}
 	}
-	result, _ := w.check(Check{Note: true})
+	result, _ := w.check(Check{RecordDamage: true})
 	named := slices.ContainsFunc(w.problems,
 		func(p Problem) bool { return strings.Contains(p.File, pack) })
 	if !named || result.Lost != len(want) || !slices.Equal(w.affected(), want) {
@@ -92,12 +92,12 @@ func TestARestoreNamesTheDamageThatItMeets(t *testing.T) {
 	s := w.save()
 	testkit.Must(t, flip(w.files(packsDir)[0]))
 	w.read(s, func(r *Reader) {
-		if w.restores(r, root.Cid(), false, cid.NewSet()) || len(r.Harm) == 0 {
+		if w.restores(r, root.Cid(), false, cid.NewSet()) || len(r.DamageFound) == 0 {
 			t.Fatal("the reader has not noticed the damage")
 		}
-		_, err := r.Admit(t.Context(), func(Root) (bool, error) { return true, nil }, w.Report)
+		_, err := r.ServeRoots(t.Context(), func(Root) (bool, error) { return true, nil }, w.Report)
 		testkit.Must(t, err)
-		if whole, _ := r.Whole(root.Cid()); whole || len(w.problems) != 2 || w.affected()[0] != "harmed" {
+		if whole, _ := r.HasAllBlocks(root.Cid()); whole || len(w.problems) != 2 || w.affected()[0] != "harmed" {
 			t.Errorf("whole: %t; problems: %v", whole, w.problems)
 		}
 	})
@@ -141,7 +141,7 @@ func TestPartialChecksReadEveryPackInTurn(t *testing.T) {
 	testkit.Must(t, flip(packs[len(packs)-1]))
 	how := Check{Share: 0.25}
 	for round := 1; round <= 4; round++ {
-		var result Checked
+		var result CheckResult
 		result, how.After = w.check(how)
 		if found := result.Lost > 0; result.Packs != 3 || found != (round == 4) {
 			t.Fatalf("round %d of %d packs: %+v", round, len(packs), result)

@@ -9,9 +9,9 @@ import (
 	"github.com/underlay/underlay/feature/moves/folder"
 )
 
-// Judged is the only place that decides whether a snapshot is complete: a restore brings all of it
-// back, at once and from its own files, as far as anybody knows. It returns s with that verdict.
-func (s Summary) Judged() Summary {
+// Evaluated is the only place that decides whether a snapshot is complete: a restore brings all of
+// it back, at once and from its own files, as far as anybody knows. It returns s with that verdict.
+func (s Summary) Evaluated() Summary {
 	s.Complete = s.Complete && s.Lacking == 0 && s.Damaged == 0 && s.Archived == 0 &&
 		s.Error == "" && !s.Suspect()
 	return s
@@ -19,12 +19,12 @@ func (s Summary) Judged() Summary {
 
 // Assess judges snapshots by the destination's listings, and by the notes of damage. It reads no
 // content, and needs no catalog.
-func (v *Vault) Assess(ctx context.Context, all []Snapshot) error {
-	in, err := v.takeInventory(ctx)
+func (repo *Repository) Assess(ctx context.Context, all []Snapshot) error {
+	in, err := repo.takeInventory(ctx)
 	if err != nil {
 		return err
 	}
-	parts, err := v.listing(ctx, partsDir)
+	parts, err := repo.listing(ctx, partsDir)
 	if err != nil {
 		return err
 	}
@@ -32,29 +32,29 @@ func (v *Vault) Assess(ctx context.Context, all []Snapshot) error {
 	g.SetLimit(parallelLists)
 	for i := range all {
 		if s := &all[i]; s.Error == "" {
-			g.Go(func() error { return v.assess(ctx, s, in, parts) })
+			g.Go(func() error { return repo.assess(ctx, s, in, parts) })
 		}
 	}
 	return g.Wait()
 }
 
-// Assessed returns all snapshots with their verdicts, the oldest first.
-func (v *Vault) Assessed(ctx context.Context) ([]Snapshot, error) {
-	all, err := v.Snapshots(ctx)
+// AssessAll returns all snapshots with their verdicts, the oldest first.
+func (repo *Repository) AssessAll(ctx context.Context) ([]Snapshot, error) {
+	all, err := repo.Snapshots(ctx)
 	if err != nil || len(all) == 0 {
 		return nil, err
 	}
-	return all, v.Assess(ctx, all)
+	return all, repo.Assess(ctx, all)
 }
 
-func (v *Vault) assess(ctx context.Context, s *Snapshot, in inventory,
+func (repo *Repository) assess(ctx context.Context, s *Snapshot, in inventory,
 	parts map[string]folder.File) error {
 	for _, part := range []string{statePart, rootsPart, packsPart} {
 		f, listed := parts[partFile(s.ID, part)]
 		size, known := s.Sizes[part]
 		s.count(f, !listed || known && f.Size != size)
 	}
-	used, err := v.usageOf(ctx, *s)
+	used, err := repo.usageOf(ctx, *s)
 	switch {
 	case errors.Is(err, folder.ErrArchived):
 		s.Archived = max(s.Archived, 1)
@@ -63,7 +63,7 @@ func (v *Vault) assess(ctx context.Context, s *Snapshot, in inventory,
 	case err != nil:
 		return err
 	}
-	s.Summary = in.judge(s.Summary, used)
+	s.Summary = in.evaluate(s.Summary, used)
 	return nil
 }
 
@@ -82,23 +82,23 @@ type inventory struct {
 	noted map[string]bool // the names of damaged packs and snapshots
 }
 
-func (v *Vault) takeInventory(ctx context.Context) (in inventory, err error) {
-	if in.packs, err = v.files(ctx, packsDir, packFile); err != nil {
+func (repo *Repository) takeInventory(ctx context.Context) (in inventory, err error) {
+	if in.packs, err = repo.files(ctx, packsDir, packFile); err != nil {
 		return in, err
 	}
-	notes, err := v.listNotes(ctx)
+	notes, err := repo.listNotes(ctx)
 	in.noted = make(map[string]bool)
 	for name := range notes {
 		in.noted[name] = true
 	}
-	for _, name := range v.Unnoted() {
+	for _, name := range repo.UnrecordedDamage() {
 		in.noted[name] = true
 	}
 	return in, err
 }
 
-// judge adds the findings about a snapshot's packs, and returns it with its verdict.
-func (in inventory) judge(s Summary, used usage) Summary {
+// evaluate adds the findings about a snapshot's packs, and returns it with its verdict.
+func (in inventory) evaluate(s Summary, used packUsage) Summary {
 	var bytes uint64
 	for name := range used {
 		f := in.packs[name]
@@ -108,5 +108,5 @@ func (in inventory) judge(s Summary, used usage) Summary {
 	if len(used) > 0 && bytes < s.Bytes { // a pack is cut off
 		s.Damaged = max(s.Damaged, 1)
 	}
-	return s.Judged()
+	return s.Evaluated()
 }

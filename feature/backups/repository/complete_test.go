@@ -14,17 +14,17 @@ import (
 )
 
 // After each harm a listing shows the snapshot as incomplete, and the next backup is complete.
-func TestHarmEndsCompleteness(t *testing.T) {
+func TestDamageEndsCompleteness(t *testing.T) {
 	restore := func(w *world, s Snapshot) {
 		w.read(s, func(r *Reader) {
 			w.restores(r, w.roots[0].Cid, false, cid.NewSet())
-			w.unnoted = r.Unnoted()
+			w.unrecorded = r.UnrecordedDamage()
 		})
 	}
 	state := func(w *world, s Snapshot) string {
 		return filepath.Join(w.place, partFile(s.ID, statePart))
 	}
-	for name, harm := range map[string]func(w *world, s Snapshot, pack string) error{
+	for name, damage := range map[string]func(w *world, s Snapshot, pack string) error{
 		"a missing pack":   func(_ *world, _ Snapshot, pack string) error { return os.Remove(pack) },
 		"a truncated pack": func(_ *world, _ Snapshot, pack string) error { return os.Truncate(pack, 99) },
 		"a missing state":  func(w *world, s Snapshot, _ string) error { return os.Remove(state(w, s)) },
@@ -39,24 +39,24 @@ func TestHarmEndsCompleteness(t *testing.T) {
 			return flip(pack)
 		},
 		"a state that a restore has refused": func(w *world, s Snapshot, _ string) error {
-			defer w.with(w.dir, func(v *Vault) { _, _ = v.State(t.Context(), s, true) })
+			defer w.with(w.dir, func(repo *Repository) { _, _ = repo.State(t.Context(), s, true) })
 			return flip(state(w, s))
 		},
 		"roots that a restore has refused": func(w *world, s Snapshot, _ string) error {
-			defer w.with(t.TempDir(), func(v *Vault) { _, _ = v.Read(t.Context(), s.ID) })
+			defer w.with(t.TempDir(), func(repo *Repository) { _, _ = repo.Read(t.Context(), s.ID) })
 			return flip(filepath.Join(w.place, partFile(s.ID, rootsPart)))
 		},
-		"a list without its links": editList(func(l *list) { l.entries[0].links = nil }),
-		"a list without a block":   editList(func(l *list) { l.entries = l.entries[1:] }),
+		"a list without its links": editList(func(l *packList) { l.entries[0].links = nil }),
+		"a list without a block":   editList(func(l *packList) { l.entries = l.entries[1:] }),
 		"a state that a check has refused": func(w *world, s Snapshot, _ string) error {
-			defer w.check(Check{Note: true})
+			defer w.check(Check{RecordDamage: true})
 			return flip(state(w, s))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			w.pinFile("file", 3)
-			testkit.Must(t, harm(w, w.save(), w.files(packsDir)[0]))
+			testkit.Must(t, damage(w, w.save(), w.files(packsDir)[0]))
 			if s := w.assessed()[0]; s.Complete || s.Damaged == 0 {
 				t.Errorf("the snapshot is %+v", s.Summary)
 			}
@@ -68,7 +68,7 @@ func TestHarmEndsCompleteness(t *testing.T) {
 }
 
 // editList returns a harm that changes a list, with a valid checksum. A check follows.
-func editList(change func(*list)) func(*world, Snapshot, string) error {
+func editList(change func(*packList)) func(*world, Snapshot, string) error {
 	return func(w *world, _ Snapshot, _ string) error {
 		file := w.files(listsDir)[0]
 		data, err := os.ReadFile(file)
@@ -77,7 +77,7 @@ func editList(change func(*list)) func(*world, Snapshot, string) error {
 		testkit.Must(w.t, err)
 		change(&l)
 		w.dir = w.t.TempDir()
-		defer w.check(Check{Note: true})
+		defer w.check(Check{RecordDamage: true})
 		return os.WriteFile(file, l.encode(), 0o600)
 	}
 }
@@ -86,8 +86,8 @@ func TestARestoreNeedsOnlyItsOwnSnapshot(t *testing.T) {
 	w := newWorld(t)
 	first, later := w.save(), w.save()
 	w.edit(later, func(f map[string]any) { f["underlay_snapshot"] = format + 1 })
-	w.with(w.dir, func(v *Vault) {
-		all, err := v.Candidates(t.Context())
+	w.with(w.dir, func(repo *Repository) {
+		all, err := repo.Candidates(t.Context())
 		testkit.Must(t, err)
 		_, latest := Choose(all, "")
 		if _, err := Choose(all, first.ID); err != nil || latest == nil {
@@ -104,12 +104,13 @@ func TestAPackThatIsPutBackCountsAgain(t *testing.T) {
 	w.pinFile("file", 3)
 	s, pack := w.save(), w.files(packsDir)[0]
 	testkit.Must(t, flip(pack))
-	w.check(Check{Note: true})
+	w.check(Check{RecordDamage: true})
 	testkit.Must(t, flip(pack))
 	if lost := w.lostIn(s, w.roots); lost != nil {
 		t.Errorf("a restore loses %q", lost)
 	}
-	if result, _ := w.check(Check{Note: true}); result.Damaged > 0 || !w.assessed()[0].Complete {
+	if result, _ := w.check(Check{RecordDamage: true}); result.Damaged > 0 ||
+		!w.assessed()[0].Complete {
 		t.Errorf("the second check has found %+v", result)
 	}
 }
@@ -131,7 +132,7 @@ func TestArchivedFiles(t *testing.T) {
 			}
 		})
 		store.Archive(prefix)
-		result, _ := w.check(Check{Note: true})
+		result, _ := w.check(Check{RecordDamage: true})
 		if s := w.assessed()[0]; s.Complete || s.Archived == 0 || s.Damaged+result.Damaged > 0 ||
 			!result.LatestIncomplete {
 			t.Errorf("%q: the snapshot is %+v, and the check %+v", prefix, s.Summary, result)
@@ -154,7 +155,7 @@ func TestNoOversizedFileIsReadWhole(t *testing.T) {
 	w.pinFile("file", 3)
 	w.save()
 	testkit.Must(t, flip(w.files(packsDir)[0]))
-	w.check(Check{Note: true})
+	w.check(Check{RecordDamage: true})
 	w.save()
 	for _, dir := range []string{snapshotsDir, partsDir, packsDir, listsDir, damagedDir} {
 		file := w.files(dir)[len(w.files(dir))-1]

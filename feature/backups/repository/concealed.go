@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// Concealed lists the buckets that were on IPFS, and are private now. Its keys are digests of their
-// IDs, because the names of private buckets are confidential.
-type Concealed map[string]Concealment
+// PrivatizedBuckets lists the buckets that were on IPFS, and are private now. Its keys are digests
+// of their IDs, because the names of private buckets are confidential.
+type PrivatizedBuckets map[string]Privatization
 
-// Concealment is the change of one bucket.
-type Concealment struct {
+// Privatization is the change of one bucket.
+type Privatization struct {
 	Since time.Time `json:"since"`
 	Done  bool      `json:"done,omitempty"` // all its objects are encrypted
 }
@@ -23,22 +23,22 @@ func digest(id string) string {
 }
 
 // Add enters the bucket with an ID.
-func (c Concealed) Add(id string, change Concealment) { c[digest(id)] = change }
+func (c PrivatizedBuckets) Add(id string, change Privatization) { c[digest(id)] = change }
 
 // Has reports whether the bucket with an ID is listed.
-func (c Concealed) Has(id string) bool {
+func (c PrivatizedBuckets) Has(id string) bool {
 	_, found := c[digest(id)]
 	return found
 }
 
-func (c Concealed) finished() Concealed {
+func (c PrivatizedBuckets) finished() PrivatizedBuckets {
 	done := maps.Clone(c)
-	maps.DeleteFunc(done, func(_ string, change Concealment) bool { return !change.Done })
+	maps.DeleteFunc(done, func(_ string, change Privatization) bool { return !change.Done })
 	return done
 }
 
 // covers reports whether c has all the finished changes of a later list.
-func (c Concealed) covers(later Concealed) bool {
+func (c PrivatizedBuckets) covers(later PrivatizedBuckets) bool {
 	for key, change := range later.finished() {
 		if !c[key].Done || !c[key].Since.Equal(change.Since) {
 			return false
@@ -47,14 +47,15 @@ func (c Concealed) covers(later Concealed) bool {
 	return true
 }
 
-// Exposes returns those buckets of later lists that were not wholly private yet in a snapshot.
-func (s Snapshot) Exposes(later ...Concealed) Concealed {
-	exposed := make(Concealed)
+// ExposedBuckets returns those buckets of later lists that were not wholly private yet in a
+// snapshot.
+func (s Snapshot) ExposedBuckets(later ...PrivatizedBuckets) PrivatizedBuckets {
+	exposed := make(PrivatizedBuckets)
 	for _, list := range later {
 		for key, change := range list {
-			own, listed := s.Concealed[key]
+			own, listed := s.Privatized[key]
 			// Release 0.4 kept no list, so only the time tells for its snapshots.
-			if listed && !own.Done || !listed && (s.Code != "" || s.Taken.Before(change.Since)) {
+			if listed && !own.Done || !listed && (s.MAC != "" || s.Taken.Before(change.Since)) {
 				exposed[key] = change
 			}
 		}

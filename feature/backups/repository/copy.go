@@ -20,40 +20,41 @@ const (
 
 // copier writes the blocks that the destination lacks into new packs.
 type copier struct {
-	*saving
+	*backupRun
 	walk    uint64
 	uploads *errgroup.Group
 	buffers chan []byte // free ones
 
-	next   []step // a stack
-	wanted []step // the next batch
+	stack  []pendingBlock // a stack
+	batch  []pendingBlock // the next batch
 	pack   openPack
 	inPack map[string][]cid.Cid // the links of its blocks, by their keys
 
-	// unsure is set if a block was missing while some member could not be asked.
-	unsure bool
+	// memberUnreachable is set if a block was missing while some member could not be asked.
+	memberUnreachable bool
 }
 
-// step is a block to visit.
-type step struct {
+// pendingBlock is a block to visit.
+type pendingBlock struct {
 	cid    cid.Cid
 	direct bool
 }
 
 // copyBlocks returns when the destination has all blocks below the roots that the cluster has.
-func (s *saving) copyBlocks(ctx context.Context, roots *Part) (unsure bool, err error) {
+func (s *backupRun) copyBlocks(ctx context.Context,
+	roots *Part) (memberUnreachable bool, err error) {
 	g, ctx := errgroup.WithContext(ctx)
-	c := &copier{saving: s, walk: newWalk(), uploads: g, buffers: make(chan []byte, packBuffers),
+	c := &copier{backupRun: s, walk: newWalkID(), uploads: g, buffers: make(chan []byte, packBuffers),
 		pack: newPack(nil), inPack: make(map[string][]cid.Cid)}
 	for range packBuffers - 1 {
 		c.buffers <- nil
 	}
 	g.Go(func() error {
 		err := roots.eachRoot(func(r Root) error {
-			c.next = append(c.next, step{r.Cid, r.Direct})
+			c.stack = append(c.stack, pendingBlock{r.Cid, r.Direct})
 			return c.advance(ctx)
 		})
-		for err == nil && len(c.wanted) > 0 {
+		for err == nil && len(c.batch) > 0 {
 			if err = c.fetch(ctx); err == nil {
 				err = c.advance(ctx)
 			}
@@ -64,21 +65,21 @@ func (s *saving) copyBlocks(ctx context.Context, roots *Part) (unsure bool, err 
 		return c.closePack(ctx)
 	})
 	err = g.Wait()
-	return c.unsure, err
+	return c.memberUnreachable, err
 }
 
 // advance empties the stack. Some blocks may still be wanted afterwards.
 func (c *copier) advance(ctx context.Context) error {
-	for len(c.next) > 0 && ctx.Err() == nil {
-		s := c.next[len(c.next)-1]
-		c.next = c.next[:len(c.next)-1]
+	for len(c.stack) > 0 && ctx.Err() == nil {
+		s := c.stack[len(c.stack)-1]
+		c.stack = c.stack[:len(c.stack)-1]
 		links, have, err := c.lookUp(s.cid)
 		switch {
 		case err != nil:
 		case have:
 			err = c.follow(s, links)
 		default:
-			if c.wanted = append(c.wanted, s); len(c.wanted) == fetchBatch {
+			if c.batch = append(c.batch, s); len(c.batch) == fetchBatch {
 				err = c.fetch(ctx)
 			}
 		}
@@ -94,7 +95,7 @@ func (c *copier) lookUp(block cid.Cid) (links []cid.Cid, have bool, err error) {
 	if links, inline := inlineLinks(block); inline {
 		return links, true, nil
 	}
-	if links, have := c.inPack[string(key(keyPlaces, block))]; have {
+	if links, have := c.inPack[string(key(keyLocations, block))]; have {
 		return links, true, nil
 	}
 	at, ok, err := c.catalog.find(block)
@@ -106,7 +107,7 @@ func (c *copier) lookUp(block cid.Cid) (links []cid.Cid, have bool, err error) {
 }
 
 // follow puts the links of a block on the stack, unless this walk has done that before.
-func (c *copier) follow(s step, links []cid.Cid) error {
+func (c *copier) follow(s pendingBlock, links []cid.Cid) error {
 	if s.direct || len(links) == 0 {
 		return nil
 	}
@@ -114,9 +115,9 @@ func (c *copier) follow(s step, links []cid.Cid) error {
 		return err
 	}
 	for _, link := range slices.Backward(links) {
-		c.next = append(c.next, step{cid: link})
+		c.stack = append(c.stack, pendingBlock{cid: link})
 	}
-	return c.catalog.setMark(s.cid, mark{walk: c.walk})
+	return c.catalog.setMark(s.cid, walkMark{walk: c.walk})
 }
 
 // fetch copies the wanted blocks.
@@ -125,10 +126,10 @@ func (c *copier) fetch(ctx context.Context) error {
 		data []byte
 		err  error
 	}
-	wanted := c.wanted
-	c.wanted = nil
+	wanted := c.batch
+	c.batch = nil
 	var hashing blockhash.Group // for the blocks that come from other members
-	results := syncs.Parallel(wanted, func(s step) result {
+	results := syncs.Parallel(wanted, func(s pendingBlock) result {
 		ctx, leave := hashing.Join(ctx)
 		defer leave()
 		data, err := c.Block(ctx, s.cid)
@@ -143,7 +144,7 @@ func (c *copier) fetch(ctx context.Context) error {
 	for i, r := range results {
 		var err error
 		if r.err != nil {
-			below[i], err = c.without(ctx, wanted[i].cid, r.err)
+			below[i], err = c.skipBlock(ctx, wanted[i].cid, r.err)
 		} else {
 			below[i], err = c.write(ctx, wanted[i].cid, r.data)
 		}
@@ -159,14 +160,14 @@ func (c *copier) fetch(ctx context.Context) error {
 	return nil
 }
 
-// without goes on without a block of the cluster. The catalog may know its links.
-func (c *copier) without(ctx context.Context, block cid.Cid, why error) ([]cid.Cid, error) {
+// skipBlock goes on without a block of the cluster. The catalog may know its links.
+func (c *copier) skipBlock(ctx context.Context, block cid.Cid, why error) ([]cid.Cid, error) {
 	_, saved, err := c.catalog.find(block)
 	if err != nil {
 		return nil, err
 	}
-	if !saved && why != ErrNowhere {
-		c.unsure = true
+	if !saved && why != ErrBlockMissing {
+		c.memberUnreachable = true
 	}
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
@@ -176,14 +177,14 @@ func (c *copier) without(ctx context.Context, block cid.Cid, why error) ([]cid.C
 
 // write adds a block to the open pack, unless the same batch had it before.
 func (c *copier) write(ctx context.Context, block cid.Cid, data []byte) ([]cid.Cid, error) {
-	k := string(key(keyPlaces, block))
+	k := string(key(keyLocations, block))
 	if links, have := c.inPack[k]; have {
 		return links, nil
 	}
-	if err := c.pace.wait(ctx, len(data)); err != nil {
+	if err := c.limiter.wait(ctx, len(data)); err != nil {
 		return nil, err
 	}
-	c.work.Moved(len(data), 0)
+	c.hooks.CountBytes(len(data), 0)
 	if len(c.pack.data)+len(data) > c.packSize || len(c.pack.entries) == packBlocks {
 		if err := c.closePack(ctx); err != nil {
 			return nil, err
@@ -205,15 +206,15 @@ func (c *copier) closePack(ctx context.Context) error {
 	name, data, l := c.last, c.pack.data, c.pack.list()
 	c.uploads.Go(func() error {
 		defer func() { c.buffers <- data }()
-		if err := c.put(ctx, c.work, packFile(name), data); err != nil {
+		if err := c.put(ctx, c.hooks, packFile(name), data); err != nil {
 			return err
 		}
-		return c.put(ctx, c.work, listFile(name), l.encode())
+		return c.put(ctx, c.hooks, listFile(name), l.encode())
 	})
 	if err := c.catalog.add(name, l); err != nil {
 		return err
 	}
-	c.catalog.use(&pack{name: name, size: l.size, written: l.size})
+	c.catalog.activate(&pack{name: name, size: l.size, listedSize: l.size})
 	clear(c.inPack)
 	buffer := <-c.buffers
 	if buffer == nil { // this is no small backup

@@ -12,9 +12,9 @@ import (
 
 // verify reads a pack into a buffer, and compares it with its list. It returns the sorted offsets
 // of the damaged blocks.
-func (v *Vault) verify(ctx context.Context, name string, buffer []byte,
+func (repo *Repository) verify(ctx context.Context, name string, buffer []byte,
 	report func(Problem)) (data []byte, damaged []uint32, err error) {
-	l, unlisted := v.readList(ctx, name)
+	l, unlisted := repo.readList(ctx, name)
 	if unlisted != nil && !isUnreadable(unlisted) {
 		return nil, nil, unlisted
 	}
@@ -22,17 +22,17 @@ func (v *Vault) verify(ctx context.Context, name string, buffer []byte,
 	if unlisted != nil {
 		limit = maxUnlisted
 	}
-	if data, err = v.readFile(ctx, packFile(name), limit, buffer); err != nil {
+	if data, err = repo.readFile(ctx, packFile(name), limit, buffer); err != nil {
 		return nil, nil, err
 	}
 	if isLost(unlisted) {
-		report(Problem{File: listFile(name), Reason: lossOf(unlisted)})
+		report(Problem{File: listFile(name), Reason: describeLoss(unlisted)})
 	}
 	if unlisted != nil {
-		return data, verifyAlone(data), nil
+		return data, verifyWithoutList(data), nil
 	}
-	damaged, truthful := l.compare(data)
-	if !truthful {
+	damaged, listMatches := l.compare(data)
+	if !listMatches {
 		report(Problem{File: listFile(name), Reason: "it does not describe its pack"})
 		return data, []uint32{wholePack}, nil
 	}
@@ -41,7 +41,7 @@ func (v *Vault) verify(ctx context.Context, name string, buffer []byte,
 
 // compare returns the offsets of a pack's damaged blocks. A list has no key, so somebody may also
 // have taken blocks or links out of it. It is not truthful then.
-func (l list) compare(data []byte) (damaged []uint32, truthful bool) {
+func (l packList) compare(data []byte) (damaged []uint32, listMatches bool) {
 	end := len(carHeader)
 	var present []blockhash.Block // of the first entries; the pack may be truncated
 	for _, e := range l.entries {
@@ -65,8 +65,9 @@ func (l list) compare(data []byte) (damaged []uint32, truthful bool) {
 	return damaged, int64(end) == l.size
 }
 
-// verifyAlone checks a pack without a list. If its intact blocks do not fill it, none is trusted.
-func verifyAlone(data []byte) (damaged []uint32) {
+// verifyWithoutList checks a pack without a list. If its intact blocks do not fill it, none is
+// trusted.
+func verifyWithoutList(data []byte) (damaged []uint32) {
 	again := newPack(nil)
 	for _, e := range scanPack(data).entries {
 		again.add(e.cid, data[e.offset:e.offset+e.length], nil)
@@ -79,18 +80,18 @@ func verifyAlone(data []byte) (damaged []uint32) {
 
 // reportPacks reports those of some packs that are known to be damaged or missing, and whether
 // there are any.
-func (v *Vault) reportPacks(names []string, report func(Problem)) (harmed bool) {
+func (repo *Repository) reportPacks(names []string, report func(Problem)) (damaged bool) {
 	for _, name := range names {
-		if harm := v.catalog.harmOf(idOf(name)); harm != "" {
-			report(Problem{File: packFile(name), Reason: harm})
-			harmed = true
+		if damage := repo.catalog.describeDamage(idOf(name)); damage != "" {
+			report(Problem{File: packFile(name), Reason: damage})
+			damaged = true
 		}
 	}
-	return harmed
+	return damaged
 }
 
-// harmOf describes the damage of a pack, or returns "".
-func (c *catalog) harmOf(id packID) string {
+// describeDamage describes the damage of a pack, or returns "".
+func (c *catalog) describeDamage(id packID) string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	switch p := c.packs[id]; {
@@ -98,8 +99,8 @@ func (c *catalog) harmOf(id packID) string {
 		return "it is missing"
 	case p.damaged[wholePack]:
 		return "it is damaged or unreadable"
-	case p.size < p.written:
-		return fmt.Sprintf("it has only %d of its %d bytes", p.size, p.written)
+	case p.size < p.listedSize:
+		return fmt.Sprintf("it has only %d of its %d bytes", p.size, p.listedSize)
 	case len(p.damaged) > 0:
 		return "it has " + human.Plural(len(p.damaged), "damaged block")
 	}
@@ -110,8 +111,8 @@ func (c *catalog) harmOf(id packID) string {
 func (c *catalog) wantedSize(id packID) int64 {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	if p := c.packs[id]; p.size < p.written {
-		return p.written
+	if p := c.packs[id]; p.size < p.listedSize {
+		return p.listedSize
 	}
 	return 0
 }
@@ -128,7 +129,7 @@ func (c *catalog) anyUnknown() bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for _, p := range c.packs {
-		if p.written == 0 {
+		if p.listedSize == 0 {
 			return true
 		}
 	}

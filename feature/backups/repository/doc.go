@@ -8,7 +8,7 @@
 // removes no pack that a kept snapshot needs. Memory does not grow with the number of blocks, or
 // with the size of a file.
 //
-// Not promised: that two writers can work at once. The caller ensures that, see [Work].
+// Not promised: that two writers can work at once. The caller ensures that, see [JobHooks].
 //
 // Start reading at save.go, and at complete.go, which judges snapshots. catalog.go is the local
 // index of the packs' lists, which has all links, so that walks read no content. prune.go removes,

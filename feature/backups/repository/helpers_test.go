@@ -39,19 +39,19 @@ type world struct {
 	t        *testing.T
 	place    string
 	dir      string // for the catalog
-	folder   *mortal
+	folder   *faultyFolder
 	packSize int
 	clock    atomic.Int64 // milliseconds
 
-	blocks    map[cid.Cid][]byte
-	roots     []Root
-	away      map[cid.Cid]bool // blocks of a member that does not answer
-	reads     atomic.Int64
-	concealed Concealed
-	secrets   secrets
-	proven    Proven
-	unnoted   []string
-	purge     bool
+	blocks        map[cid.Cid][]byte
+	roots         []Root
+	unreachable   map[cid.Cid]bool // blocks of a member that does not answer
+	reads         atomic.Int64
+	privatized    PrivatizedBuckets
+	secrets       secrets
+	authenticated AuthenticatedRange
+	unrecorded    []string
+	purge         bool
 	// captured, unless it is nil, is called after each state.
 	captured func()
 
@@ -62,11 +62,11 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	w := &world{t: t, place: t.TempDir(), dir: t.TempDir(), blocks: make(map[cid.Cid][]byte),
-		away: make(map[cid.Cid]bool), packSize: testPack, secrets: secrets{"first"},
-		concealed: make(Concealed)}
+		unreachable: make(map[cid.Cid]bool), packSize: testPack, secrets: secrets{"first"},
+		privatized: make(PrivatizedBuckets)}
 	f, err := folder.Open(t.Context(), w.place, folder.Options{})
 	testkit.Must(t, err)
-	w.folder = &mortal{Folder: f}
+	w.folder = &faultyFolder{Folder: f}
 	w.folder.left.Store(1 << 60)
 	w.clock.Store(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli())
 	return w
@@ -97,8 +97,8 @@ func (w *world) useStore() *storetest.Store {
 	return store
 }
 
-// mortal is a folder whose writer dies after some changes.
-type mortal struct {
+// faultyFolder is a folder whose writer dies after some changes.
+type faultyFolder struct {
 	folder.Folder
 	left atomic.Int64
 }
@@ -106,57 +106,58 @@ type mortal struct {
 // A file has a bad sector if there is one with this suffix beside it.
 const badSuffix = ".bad"
 
-func (m *mortal) readable(ctx context.Context, name string) error {
+func (m *faultyFolder) readable(ctx context.Context, name string) error {
 	if _, err := m.Folder.ReadAt(ctx, name+badSuffix, nil, 0); !errors.Is(err, fs.ErrNotExist) {
 		return syscall.EIO
 	}
 	return nil
 }
 
-func (m *mortal) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+func (m *faultyFolder) Open(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err := m.readable(ctx, name); err != nil {
 		return nil, err
 	}
 	return m.Folder.Open(ctx, name)
 }
 
-func (m *mortal) ReadAt(ctx context.Context, name string, p []byte, offset int64) (int, error) {
+func (m *faultyFolder) ReadAt(ctx context.Context, name string, p []byte,
+	offset int64) (int, error) {
 	if err := m.readable(ctx, name); err != nil {
 		return 0, err
 	}
 	return m.Folder.ReadAt(ctx, name, p, offset)
 }
 
-func (m *mortal) Put(ctx context.Context, name string, data []byte) error {
+func (m *faultyFolder) Put(ctx context.Context, name string, data []byte) error {
 	if m.left.Add(-1) < 0 {
 		return errKilled
 	}
 	return m.Folder.Put(ctx, name, data)
 }
 
-func (m *mortal) Create(ctx context.Context, name string, write func(io.Writer) error) error {
+func (m *faultyFolder) Create(ctx context.Context, name string, write func(io.Writer) error) error {
 	if m.left.Add(-1) < 0 {
 		return errKilled
 	}
 	return m.Folder.Create(ctx, name, write)
 }
 
-func (m *mortal) Remove(ctx context.Context, name string) error {
+func (m *faultyFolder) Remove(ctx context.Context, name string) error {
 	if m.left.Add(-1) < 0 {
 		return errKilled
 	}
 	return m.Folder.Remove(ctx, name)
 }
 
-func (w *world) Confirm(context.Context) error {
+func (w *world) CheckExclusive(context.Context) error {
 	if w.deposed {
 		return errKilled
 	}
 	return nil
 }
 
-func (*world) Step(string)    {}
-func (*world) Moved(int, int) {}
+func (*world) Step(string)         {}
+func (*world) CountBytes(int, int) {}
 
 func (w *world) Report(p Problem) {
 	w.mu.Lock()
@@ -165,15 +166,15 @@ func (w *world) Report(p Problem) {
 }
 
 // with calls f with a vault, as one job has it.
-func (w *world) with(dir string, f func(*Vault)) {
+func (w *world) with(dir string, f func(*Repository)) {
 	w.t.Helper()
 	w.problems = nil
-	v := New(Options{Folder: w.folder, Dir: dir, Logger: slog.New(slog.DiscardHandler),
-		Secrets: &w.secrets, Proven: w.proven, Unnoted: w.unnoted,
+	repo := New(Options{Folder: w.folder, Dir: dir, Logger: slog.New(slog.DiscardHandler),
+		Secrets: &w.secrets, Authenticated: w.authenticated, UnrecordedDamage: w.unrecorded,
 		Now: func() time.Time { return time.UnixMilli(w.clock.Add(1)) }})
-	v.packSize = w.packSize
-	f(v)
-	testkit.Must(w.t, v.Close())
+	repo.packSize = w.packSize
+	f(repo)
+	testkit.Must(w.t, repo.Close())
 }
 
 func (w *world) leaf(text string, size int) ipld.Node {
@@ -209,16 +210,16 @@ func (w *world) block(_ context.Context, c cid.Cid) ([]byte, error) {
 	w.reads.Add(1)
 	data, ok := w.blocks[c]
 	switch {
-	case w.away[c]:
+	case w.unreachable[c]:
 		return nil, errors.New("a member does not answer")
 	case !ok:
-		return nil, ErrNowhere
+		return nil, ErrBlockMissing
 	}
 	return data, nil
 }
 
-func (w *world) capture(_ context.Context, f func(Moment) error) error {
-	err := f(Moment{Concealed: maps.Clone(w.concealed),
+func (w *world) capture(_ context.Context, f func(ClusterState) error) error {
+	err := f(ClusterState{Privatized: maps.Clone(w.privatized),
 		State: func(out io.Writer) error {
 			_, err := fmt.Fprint(out, w.roots)
 			return err
@@ -237,10 +238,10 @@ func (w *world) capture(_ context.Context, f func(Moment) error) error {
 
 func (w *world) trySave() (s Snapshot, err error) {
 	w.reads.Store(0)
-	w.with(w.dir, func(v *Vault) {
-		s, err = v.Save(w.t.Context(), Backup{Cluster: "one", Capture: w.capture, Block: w.block,
-			Purge: w.purge, Continues: func([]Snapshot) error { return nil },
-			Announce: func(ctx context.Context, _ string) error { return w.Confirm(ctx) }}, w)
+	w.with(w.dir, func(repo *Repository) {
+		s, err = repo.Save(w.t.Context(), Backup{Cluster: "one", Capture: w.capture, Block: w.block,
+			Purge: w.purge, CheckChain: func([]Snapshot) error { return nil },
+			Announce: func(ctx context.Context, _ string) error { return w.CheckExclusive(ctx) }}, w)
 	})
 	return s, err
 }
@@ -252,16 +253,16 @@ func (w *world) save() Snapshot {
 	return s
 }
 
-func (w *world) prune(keep Retention) (done Pruned, err error) {
-	w.with(w.dir, func(v *Vault) { done, err = v.Prune(w.t.Context(), keep, false, w) })
+func (w *world) prune(keep Retention) (done PruneResult, err error) {
+	w.with(w.dir, func(repo *Repository) { done, err = repo.Prune(w.t.Context(), keep, false, w) })
 	return done, err
 }
 
-func (w *world) check(how Check) (result Checked, last string) {
+func (w *world) check(how Check) (result CheckResult, last string) {
 	w.t.Helper()
-	w.with(w.dir, func(v *Vault) {
+	w.with(w.dir, func(repo *Repository) {
 		var err error
-		result, last, err = v.Check(w.t.Context(), how, w)
+		result, last, err = repo.Check(w.t.Context(), how, w)
 		testkit.Must(w.t, err)
 	})
 	return result, last
@@ -269,9 +270,9 @@ func (w *world) check(how Check) (result Checked, last string) {
 
 func (w *world) assessed() (all []Snapshot) {
 	w.t.Helper()
-	w.with(w.dir, func(v *Vault) {
+	w.with(w.dir, func(repo *Repository) {
 		var err error
-		all, err = v.Assessed(w.t.Context())
+		all, err = repo.AssessAll(w.t.Context())
 		testkit.Must(w.t, err)
 	})
 	return all
@@ -280,11 +281,11 @@ func (w *world) assessed() (all []Snapshot) {
 // read calls f with a reader on a new machine, which has no catalog.
 func (w *world) read(s Snapshot, f func(*Reader)) {
 	w.t.Helper()
-	w.with(w.t.TempDir(), func(v *Vault) {
-		r, err := v.Read(w.t.Context(), s.ID)
+	w.with(w.t.TempDir(), func(repo *Repository) {
+		r, err := repo.Read(w.t.Context(), s.ID)
 		testkit.Must(w.t, err)
 		defer r.Close()
-		_, err = r.Admit(w.t.Context(), func(Root) (bool, error) { return true, nil }, w.Report)
+		_, err = r.ServeRoots(w.t.Context(), func(Root) (bool, error) { return true, nil }, w.Report)
 		testkit.Must(w.t, err)
 		f(r)
 	})

@@ -12,15 +12,15 @@ type Retention struct {
 	// Daily and Monthly keep the best snapshot of each of the latest days and months that have any,
 	// in UTC.
 	Daily, Monthly int
-	Also           []string // IDs
+	AlsoKeep       []string // IDs
 	// Expected is the ID of a snapshot without which the prune refuses; empty: none.
 	Expected string
 }
 
-// kept returns the IDs to keep of snapshots that are sorted by age, the oldest first.
-func (r Retention) kept(all []Snapshot) map[string]bool {
+// idsToKeep returns the IDs to keep of snapshots that are sorted by age, the oldest first.
+func (r Retention) idsToKeep(all []Snapshot) map[string]bool {
 	kept := make(map[string]bool)
-	for _, id := range r.Also {
+	for _, id := range r.AlsoKeep {
 		kept[id] = true
 	}
 	for _, s := range all[max(0, len(all)-max(1, r.Last)):] {

@@ -18,20 +18,20 @@ const listMagic = "underlay pack list 1\n"
 // errDamaged reports a file that has changed since it was written.
 var errDamaged = errors.New("it is damaged")
 
-// list describes the blocks of a pack.
-type list struct {
+// packList describes the blocks of a pack.
+type packList struct {
 	size    int64 // of the pack
-	entries []entry
+	entries []listEntry
 }
 
-// entry is a block in a pack.
-type entry struct {
+// listEntry is a block in a pack.
+type listEntry struct {
 	cid            cid.Cid
 	offset, length uint32 // of its data
 	links          []cid.Cid
 }
 
-func (l list) encode() []byte {
+func (l packList) encode() []byte {
 	b := binary.AppendUvarint([]byte(listMagic), uint64(l.size))
 	for _, e := range l.entries {
 		b = append(b, e.cid.KeyString()...)
@@ -51,7 +51,7 @@ func appendLinks(b []byte, links []cid.Cid) []byte {
 	return b
 }
 
-func decodeList(b []byte) (l list, err error) {
+func decodeList(b []byte) (l packList, err error) {
 	end := len(b) - sha256.Size
 	if end < len(listMagic) || !bytes.HasPrefix(b, []byte(listMagic)) ||
 		sha256.Sum256(b[:end]) != [sha256.Size]byte(b[end:]) {
@@ -60,7 +60,7 @@ func decodeList(b []byte) (l list, err error) {
 	in := varint.Reader{Rest: b[len(listMagic):end], Corrupt: errDamaged}
 	l.size = int64(in.AtMost(maxPack))
 	for len(in.Rest) > 0 {
-		e := entry{cid: readCid(&in)}
+		e := listEntry{cid: readCid(&in)}
 		e.offset = in.AtMost(uint32(l.size))
 		e.length = in.AtMost(uint32(l.size) - e.offset)
 		e.links = readLinks(&in)

@@ -27,7 +27,7 @@ func TestAListCanBeRebuiltFromItsPack(t *testing.T) {
 	}
 }
 
-func insidePack(t *testing.T, l list) {
+func insidePack(t *testing.T, l packList) {
 	for _, e := range l.entries {
 		if int64(e.offset)+int64(e.length) > l.size {
 			t.Fatalf("%+v is outside a pack of %d bytes", e, l.size)

@@ -9,13 +9,13 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// mark is a walk's note on a block. Marks are on the disk, so that memory stays flat.
-type mark struct {
+// walkMark is a walk's note on a block. Marks are on the disk, so that memory stays flat.
+type walkMark struct {
 	walk   uint64   // 0: no walk has visited the block
 	causes []packID // see survey
 }
 
-func (c *catalog) markOf(block cid.Cid) (m mark, err error) {
+func (c *catalog) markOf(block cid.Cid) (m walkMark, err error) {
 	err = c.read(key(keyMark, block), func(value []byte) {
 		m.walk = binary.BigEndian.Uint64(value)
 		for value = value[8:]; len(value) > 0; value = value[8:] {
@@ -25,9 +25,9 @@ func (c *catalog) markOf(block cid.Cid) (m mark, err error) {
 	return m, err
 }
 
-func (c *catalog) setMark(block cid.Cid, m mark) error {
+func (c *catalog) setMark(block cid.Cid, m walkMark) error {
 	if c.marks++; c.marks%marksPerCheck == 0 {
-		if err := checkRoom(c.dir); err != nil {
+		if err := checkFreeSpace(c.dir); err != nil {
 			return err
 		}
 	}
@@ -41,7 +41,7 @@ func (c *catalog) setMark(block cid.Cid, m mark) error {
 // packsWithUnvisited returns the packs with a block that a survey with markAll has not visited.
 func (c *catalog) packsWithUnvisited(ctx context.Context, walk uint64) (map[packID]bool, error) {
 	it, err := c.db.NewIter(
-		&pebble.IterOptions{LowerBound: []byte{keyPlaces}, UpperBound: []byte{keyPlaces + 1}})
+		&pebble.IterOptions{LowerBound: []byte{keyLocations}, UpperBound: []byte{keyLocations + 1}})
 	if err != nil {
 		return nil, err
 	}
@@ -50,10 +50,10 @@ func (c *catalog) packsWithUnvisited(ctx context.Context, walk uint64) (map[pack
 		visited := false
 		err = c.read(append([]byte{keyMark}, it.Key()[1:]...), func(value []byte) {
 			last := binary.BigEndian.Uint64(value)
-			visited = last == walk || last == singly(walk)
+			visited = last == walk || last == directWalkID(walk)
 		})
-		for value := it.Value(); !visited && len(value) >= placeBytes; value = value[placeBytes:] {
-			found[placeIn(value).pack] = true
+		for value := it.Value(); !visited && len(value) >= locationBytes; value = value[locationBytes:] {
+			found[decodeLocation(value).pack] = true
 		}
 	}
 	return found, errors.Join(err, ctx.Err(), it.Close())

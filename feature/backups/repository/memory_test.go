@@ -38,9 +38,9 @@ func TestABackupKeepsNothingForEachBlock(t *testing.T) {
 			t.Errorf("%s, the backup keeps %d objects, want at most %d", when, now-before, budget)
 		}
 	}
-	w.with(w.dir, func(v *Vault) {
-		_, err := v.Save(t.Context(), Backup{Cluster: "one", Capture: w.capture,
-			Continues: func([]Snapshot) error { return nil },
+	w.with(w.dir, func(repo *Repository) {
+		_, err := repo.Save(t.Context(), Backup{Cluster: "one", Capture: w.capture,
+			CheckChain: func([]Snapshot) error { return nil },
 			Block: func(ctx context.Context, c cid.Cid) ([]byte, error) {
 				if c == last {
 					check("at the last block")

@@ -17,8 +17,8 @@ import (
 const maxNote = 1 << 20
 
 // listNotes returns the files of the notes, by the names of their packs and snapshots.
-func (v *Vault) listNotes(ctx context.Context) (map[string][]string, error) {
-	files, err := v.listing(ctx, damagedDir)
+func (repo *Repository) listNotes(ctx context.Context) (map[string][]string, error) {
+	files, err := repo.listing(ctx, damagedDir)
 	notes := make(map[string][]string)
 	for file := range files {
 		if name, ok := nameOf(file); ok && strings.HasSuffix(file, ".json") {
@@ -28,28 +28,28 @@ func (v *Vault) listNotes(ctx context.Context) (map[string][]string, error) {
 	return notes, err
 }
 
-// learnDamage applies the notes to the catalog.
-func (v *Vault) learnDamage(ctx context.Context) error {
-	notes, err := v.listNotes(ctx)
+// loadDamageNotes applies the notes to the catalog.
+func (repo *Repository) loadDamageNotes(ctx context.Context) error {
+	notes, err := repo.listNotes(ctx)
 	if err != nil {
 		return err
 	}
-	for _, name := range v.Unnoted() {
-		if v.catalog.packs[idOf(name)] != nil {
-			v.catalog.markDamaged(place{pack: idOf(name), offset: wholePack})
+	for _, name := range repo.UnrecordedDamage() {
+		if repo.catalog.packs[idOf(name)] != nil {
+			repo.catalog.markDamaged(blockLocation{pack: idOf(name), offset: wholePack})
 		}
 	}
 	for name, files := range notes {
-		if v.catalog.packs[idOf(name)] == nil {
+		if repo.catalog.packs[idOf(name)] == nil {
 			continue
 		}
 		for _, file := range files {
-			offsets, err := v.readNote(ctx, file)
+			offsets, err := repo.readNote(ctx, file)
 			if err != nil {
 				return err
 			}
 			for _, offset := range offsets {
-				v.catalog.markDamaged(place{pack: idOf(name), offset: offset})
+				repo.catalog.markDamaged(blockLocation{pack: idOf(name), offset: offset})
 			}
 		}
 	}
@@ -57,8 +57,8 @@ func (v *Vault) learnDamage(ctx context.Context) error {
 }
 
 // readNote returns the offsets in a note. An unreadable one may be about any block.
-func (v *Vault) readNote(ctx context.Context, file string) (offsets []uint32, err error) {
-	data, err := v.readFile(ctx, file, maxNote, nil)
+func (repo *Repository) readNote(ctx context.Context, file string) (offsets []uint32, err error) {
+	data, err := repo.readFile(ctx, file, maxNote, nil)
 	if err != nil && !isUnreadable(err) {
 		return nil, err
 	}
@@ -68,46 +68,48 @@ func (v *Vault) readNote(ctx context.Context, file string) (offsets []uint32, er
 	return offsets, nil
 }
 
-// note writes a note. If that fails, the name is among the unnoted ones.
-func (v *Vault) note(ctx context.Context, name string, offsets ...uint32) error {
+// writeNote writes a note. If that fails, the name is among the unnoted ones.
+func (repo *Repository) writeNote(ctx context.Context, name string, offsets ...uint32) error {
 	text, _ := json.Marshal(offsets) // numbers never fail
-	file := fmt.Sprintf("%s/%s.%s.json", damagedDir, name, newName(v.o.Now()))
-	err := v.o.Folder.Put(ctx, file, text)
-	v.setUnnoted(name, err != nil)
+	file := fmt.Sprintf("%s/%s.%s.json", damagedDir, name, newName(repo.o.Now()))
+	err := repo.o.Folder.Put(ctx, file, text)
+	repo.setUnrecorded(name, err != nil)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", file, err)
 	}
 	return nil
 }
 
-// renote replaces the notes about a name with the result of reading all of it.
-func (v *Vault) renote(ctx context.Context, name string, old []string, offsets []uint32) error {
+// replaceNotes replaces the notes about a name with the result of reading all of it.
+func (repo *Repository) replaceNotes(ctx context.Context, name string, old []string,
+	offsets []uint32) error {
 	if len(offsets) == 0 {
-		v.setUnnoted(name, false)
-	} else if err := v.note(ctx, name, offsets...); err != nil {
+		repo.setUnrecorded(name, false)
+	} else if err := repo.writeNote(ctx, name, offsets...); err != nil {
 		return err
 	}
 	var failures []error
 	for _, file := range old {
-		failures = append(failures, v.o.Folder.Remove(ctx, file))
+		failures = append(failures, repo.o.Folder.Remove(ctx, file))
 	}
 	return errors.Join(failures...)
 }
 
-func (v *Vault) setUnnoted(name string, is bool) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
+func (repo *Repository) setUnrecorded(name string, is bool) {
+	repo.mu.Lock()
+	defer repo.mu.Unlock()
 	if is {
-		v.unnoted[name] = true
+		repo.unrecorded[name] = true
 	} else {
-		delete(v.unnoted, name)
+		delete(repo.unrecorded, name)
 	}
 }
 
-// Unnoted returns the damaged packs and snapshots that have no note, because the destination was
-// full or read-only. The caller keeps them for later work. Any goroutine may call it.
-func (v *Vault) Unnoted() []string {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return slices.Sorted(maps.Keys(v.unnoted))
+// UnrecordedDamage returns the damaged packs and snapshots that have no note, because the
+// destination was full or read-only. The caller keeps them for later work. Any goroutine may call
+// it.
+func (repo *Repository) UnrecordedDamage() []string {
+	repo.mu.Lock()
+	defer repo.mu.Unlock()
+	return slices.Sorted(maps.Keys(repo.unrecorded))
 }

@@ -27,7 +27,7 @@ const carHeader = "\x19\xa2\x65roots\x81\xd8\x2a\x45\x00\x01\x55\x00\x00\x67vers
 // openPack is a pack in memory that is being filled.
 type openPack struct {
 	data    []byte
-	entries []entry
+	entries []listEntry
 }
 
 // newPack returns an empty pack, which reuses a buffer.
@@ -36,15 +36,15 @@ func newPack(buffer []byte) openPack { return openPack{data: append(buffer[:0], 
 func (p *openPack) add(c cid.Cid, data []byte, links []cid.Cid) {
 	p.data = binary.AppendUvarint(p.data, uint64(c.ByteLen()+len(data)))
 	p.data = append(p.data, c.KeyString()...)
-	p.entries = append(p.entries, entry{c, uint32(len(p.data)), uint32(len(data)), links})
+	p.entries = append(p.entries, listEntry{c, uint32(len(p.data)), uint32(len(data)), links})
 	p.data = append(p.data, data...)
 }
 
-func (p *openPack) list() list { return list{int64(len(p.data)), p.entries} }
+func (p *openPack) list() packList { return packList{int64(len(p.data)), p.entries} }
 
 // scanPack rebuilds the list of a pack. It leaves out damaged blocks, and ends where it cannot find
 // the next one.
-func scanPack(data []byte) list {
+func scanPack(data []byte) packList {
 	var found []blockhash.Block
 	var offsets []int
 	for at := len(carHeader); at < len(data); {
@@ -61,11 +61,11 @@ func scanPack(data []byte) list {
 		found = append(found, blockhash.Block{Cid: c, Data: data[start+n : at]})
 		offsets = append(offsets, start+n)
 	}
-	l := list{size: int64(len(data))}
+	l := packList{size: int64(len(data))}
 	for i, intact := range blockhash.MatchAll(found) {
 		if b := found[i]; intact {
 			l.entries = append(l.entries,
-				entry{b.Cid, uint32(offsets[i]), uint32(len(b.Data)), linksOf(b.Cid, b.Data)})
+				listEntry{b.Cid, uint32(offsets[i]), uint32(len(b.Data)), linksOf(b.Cid, b.Data)})
 		}
 	}
 	return l

@@ -60,15 +60,15 @@ func (p *Part) Close() {
 	}
 }
 
-// store returns a part with the bytes that write produces.
-func (v *Vault) store(write func(io.Writer) error) (*Part, error) {
-	file, err := v.temporary()
+// storePart returns a part with the bytes that write produces.
+func (repo *Repository) storePart(write func(io.Writer) error) (*Part, error) {
+	file, err := repo.tempFile()
 	if err != nil {
 		return nil, fmt.Errorf("create a temporary file: %w", err)
 	}
 	sum := sha256.New()
 	p := &Part{file: file}
-	if err = write(io.MultiWriter(roomWriter{v.o.Dir}, file, sum)); err == nil {
+	if err = write(io.MultiWriter(freeSpaceGuard{repo.o.Dir}, file, sum)); err == nil {
 		p.size, err = file.Seek(0, io.SeekCurrent)
 	}
 	if err != nil {
@@ -80,8 +80,8 @@ func (v *Vault) store(write func(io.Writer) error) (*Part, error) {
 }
 
 // compress is store for bytes that are not compressed yet.
-func (v *Vault) compress(write func(io.Writer) error) (*Part, error) {
-	return v.store(func(w io.Writer) error {
+func (repo *Repository) compress(write func(io.Writer) error) (*Part, error) {
+	return repo.storePart(func(w io.Writer) error {
 		out, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest),
 			zstd.WithWindowSize(partWindow), zstd.WithZeroFrames(true))
 		if err != nil {
@@ -93,43 +93,44 @@ func (v *Vault) compress(write func(io.Writer) error) (*Part, error) {
 }
 
 // State downloads the state of a snapshot, and checks it. With note, it notes any damage.
-func (v *Vault) State(ctx context.Context, s Snapshot, note bool) (*Part, error) {
+func (repo *Repository) State(ctx context.Context, s Snapshot, note bool) (*Part, error) {
 	if note {
-		return v.downloadOrNote(ctx, s, statePart)
+		return repo.downloadOrNote(ctx, s, statePart)
 	}
-	return v.download(ctx, s, statePart)
+	return repo.download(ctx, s, statePart)
 }
 
 // CheckRoots reads the roots of the snapshot with an ID, without which it serves no content.
-func (v *Vault) CheckRoots(ctx context.Context, id string) error {
-	s, err := v.readSnapshot(ctx, id)
+func (repo *Repository) CheckRoots(ctx context.Context, id string) error {
+	s, err := repo.readSnapshot(ctx, id)
 	if err != nil {
 		return err
 	}
-	roots, err := v.download(ctx, s, rootsPart)
+	roots, err := repo.download(ctx, s, rootsPart)
 	roots.Close()
 	return err
 }
 
 // downloadOrNote is download for a restore. It notes a damaged part, unless that has a note.
-func (v *Vault) downloadOrNote(ctx context.Context, s Snapshot, part string) (*Part, error) {
-	p, err := v.download(ctx, s, part)
+func (repo *Repository) downloadOrNote(ctx context.Context, s Snapshot,
+	part string) (*Part, error) {
+	p, err := repo.download(ctx, s, part)
 	if isLost(err) && !errors.Is(err, fs.ErrNotExist) { // listings show a missing one
-		if notes, err := v.listNotes(ctx); err == nil && len(notes[s.ID]) == 0 {
-			_ = v.note(ctx, s.ID, wholePack) // Unnoted has it otherwise
+		if notes, err := repo.listNotes(ctx); err == nil && len(notes[s.ID]) == 0 {
+			_ = repo.writeNote(ctx, s.ID, wholePack) // Unnoted has it otherwise
 		}
 	}
 	return p, err
 }
 
-func (v *Vault) download(ctx context.Context, s Snapshot, part string) (*Part, error) {
+func (repo *Repository) download(ctx context.Context, s Snapshot, part string) (*Part, error) {
 	file := partFile(s.ID, part)
-	in, err := v.o.Folder.Open(ctx, file)
+	in, err := repo.o.Folder.Open(ctx, file)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", file, err)
 	}
 	defer in.Close()
-	p, err := v.store(func(w io.Writer) error {
+	p, err := repo.storePart(func(w io.Writer) error {
 		_, err := io.Copy(w, io.LimitReader(in, cmp.Or(s.Sizes[part], math.MaxInt64)))
 		return err
 	})
@@ -196,10 +197,10 @@ func (p *Part) eachRoot(f func(Root) error) error {
 	}
 }
 
-// usage has about how many bytes a snapshot needs of each pack, by the pack's name.
-type usage map[string]int64
+// packUsage has about how many bytes a snapshot needs of each pack, by the pack's name.
+type packUsage map[string]int64
 
-func (u usage) write(w io.Writer) error {
+func (u packUsage) write(w io.Writer) error {
 	for _, name := range slices.Sorted(maps.Keys(u)) {
 		if _, err := fmt.Fprintln(w, name, u[name]); err != nil {
 			return err
@@ -208,13 +209,13 @@ func (u usage) write(w io.Writer) error {
 	return nil
 }
 
-func (v *Vault) usageOf(ctx context.Context, s Snapshot) (usage, error) {
-	part, err := v.download(ctx, s, packsPart)
+func (repo *Repository) usageOf(ctx context.Context, s Snapshot) (packUsage, error) {
+	part, err := repo.download(ctx, s, packsPart)
 	if err != nil {
 		return nil, err
 	}
 	defer part.Close()
-	u := make(usage)
+	u := make(packUsage)
 	lines := bufio.NewScanner(part.Open())
 	damaged := fmt.Errorf("%s: %w", partFile(s.ID, packsPart), errDamaged)
 	for lines.Scan() {
@@ -230,7 +231,7 @@ func (v *Vault) usageOf(ctx context.Context, s Snapshot) (usage, error) {
 }
 
 // addTo enters the packs in a set.
-func (u usage) addTo(names map[string]bool) {
+func (u packUsage) addTo(names map[string]bool) {
 	for name := range u {
 		names[name] = true
 	}

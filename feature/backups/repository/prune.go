@@ -16,36 +16,37 @@ const removeBatch = 256
 
 // Prune removes the snapshots that are not kept, and the files that the others do not need. That
 // includes the packs of a failed backup.
-func (v *Vault) Prune(ctx context.Context, keep Retention, dry bool, w Work) (Pruned, error) {
-	return v.prune(ctx, keep, nil, dry, w)
+func (repo *Repository) Prune(ctx context.Context, keep Retention, dry bool,
+	w JobHooks) (PruneResult, error) {
+	return repo.prune(ctx, keep, nil, dry, w)
 }
 
 // prune is Prune, which leaves some more packs.
-func (v *Vault) prune(ctx context.Context, keep Retention, spared usage, dry bool,
-	w Work) (Pruned, error) {
+func (repo *Repository) prune(ctx context.Context, keep Retention, spared packUsage, dry bool,
+	w JobHooks) (PruneResult, error) {
 	w.Step("pruning")
-	var done Pruned
-	all, err := v.Assessed(ctx)
+	var done PruneResult
+	all, err := repo.AssessAll(ctx)
 	if err != nil {
 		return done, err
 	}
-	if keep.Expected != "" && !has(all, keep.Expected) {
+	if keep.Expected != "" && !hasSnapshot(all, keep.Expected) {
 		return done, fmt.Errorf("snapshot %s is gone; is the destination mounted?", keep.Expected)
 	}
-	kept := keep.kept(all)
-	needed, err := v.neededBy(ctx, all, kept)
+	kept := keep.idsToKeep(all)
+	needed, err := repo.neededBy(ctx, all, kept)
 	if err != nil {
 		return done, err
 	}
 	spared.addTo(needed)
 	// Each folder comes before those that its files refer to.
 	for _, dir := range []string{snapshotsDir, partsDir, listsDir, packsDir, damagedDir} {
-		files, err := v.listing(ctx, dir)
+		files, err := repo.listing(ctx, dir)
 		if err != nil {
 			return done, err
 		}
 		for file := range files {
-			if id, ours := nameOf(file); ours && file == snapshotFile(id) && !has(all, id) {
+			if id, ours := nameOf(file); ours && file == snapshotFile(id) && !hasSnapshot(all, id) {
 				return done, fmt.Errorf("snapshot %s has appeared during the prune", id)
 			}
 		}
@@ -54,18 +55,18 @@ func (v *Vault) prune(ctx context.Context, keep Retention, spared usage, dry boo
 			return !ours || kept[name] || needed[name]
 		})
 		if !dry {
-			if err := v.remove(ctx, slices.Sorted(maps.Keys(files)), w); err != nil {
+			if err := repo.remove(ctx, slices.Sorted(maps.Keys(files)), w); err != nil {
 				return done, err
 			}
 		}
-		count(&done, files)
+		countRemoved(&done, files)
 	}
 	return done, nil
 }
 
 // neededBy returns the packs of the kept snapshots. For an unreadable one that is unknown, so all
 // packs that are older than it count.
-func (v *Vault) neededBy(ctx context.Context, all []Snapshot,
+func (repo *Repository) neededBy(ctx context.Context, all []Snapshot,
 	kept map[string]bool) (map[string]bool, error) {
 	needed := make(map[string]bool)
 	unreadable := ""
@@ -73,7 +74,7 @@ func (v *Vault) neededBy(ctx context.Context, all []Snapshot,
 		if !kept[s.ID] {
 			continue
 		}
-		used, err := v.usageOf(ctx, s)
+		used, err := repo.usageOf(ctx, s)
 		if isUnreadable(err) {
 			unreadable = max(unreadable, s.Rank())
 			if last := all[len(all)-1]; s.Error != "" && last.SortsAs != "" { // its own rank is unknown
@@ -87,14 +88,14 @@ func (v *Vault) neededBy(ctx context.Context, all []Snapshot,
 	if unreadable == "" {
 		return needed, nil
 	}
-	packs, err := v.files(ctx, packsDir, packFile)
+	packs, err := repo.files(ctx, packsDir, packFile)
 	for name := range packs {
 		needed[name] = needed[name] || name < unreadable
 	}
 	return needed, err
 }
 
-func count(done *Pruned, files map[string]folder.File) {
+func countRemoved(done *PruneResult, files map[string]folder.File) {
 	for file, f := range files {
 		done.Bytes += uint64(f.Size)
 		switch name, _ := nameOf(file); file {
@@ -108,16 +109,16 @@ func count(done *Pruned, files map[string]folder.File) {
 
 // remove removes files. A confirmation before the packs shows that no backup has begun while they
 // still had their lists, so a prune that is paused afterwards removes nothing that is in use.
-func (v *Vault) remove(ctx context.Context, files []string, w Work) error {
+func (repo *Repository) remove(ctx context.Context, files []string, w JobHooks) error {
 	for batch := range slices.Chunk(files, removeBatch) {
-		if err := w.Confirm(ctx); err != nil {
+		if err := w.CheckExclusive(ctx); err != nil {
 			return err
 		}
 		g, ctx := errgroup.WithContext(ctx)
 		g.SetLimit(parallelLists)
 		for _, file := range batch {
 			g.Go(func() error {
-				if err := v.o.Folder.Remove(ctx, file); err != nil {
+				if err := repo.o.Folder.Remove(ctx, file); err != nil {
 					return fmt.Errorf("remove %s: %w", file, err)
 				}
 				return nil

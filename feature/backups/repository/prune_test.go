@@ -35,21 +35,21 @@ func TestRetention(t *testing.T) {
 		{Retention{Last: 4}, "02-03T11! 02-04T10 02-04T11 02-04T12!"},
 		{Retention{Daily: 3}, "02-01T10 02-03T11! 02-04T11 02-04T12!"},
 		{Retention{Monthly: 5}, "01-31T10 02-04T11 02-04T12!"},
-		{Retention{Also: []string{"01-30T10"}}, "01-30T10 02-04T11 02-04T12!"},
+		{Retention{AlsoKeep: []string{"01-30T10"}}, "01-30T10 02-04T11 02-04T12!"},
 	} {
-		if got := strings.Join(slices.Sorted(maps.Keys(c.keep.kept(all))), " "); got != c.want {
+		if got := strings.Join(slices.Sorted(maps.Keys(c.keep.idsToKeep(all))), " "); got != c.want {
 			t.Errorf("%+v keeps %s, want %s", c.keep, got, c.want)
 		}
 	}
 }
 
 // While a pin is missing for good, no snapshot is complete. One that lacks more must not win.
-func TestRetentionPrefersWhatLacksTheLeast(t *testing.T) {
+func TestRetentionPrefersTheFewestMissingRoots(t *testing.T) {
 	var all []Snapshot
-	for i, lacking := range []int{1, 1, 50, 50} {
-		all = append(all, Snapshot{Summary: Summary{ID: fmt.Sprint(i), Lacking: lacking}})
+	for i, missing := range []int{1, 1, 50, 50} {
+		all = append(all, Snapshot{Summary: Summary{ID: fmt.Sprint(i), Lacking: missing}})
 	}
-	if got := slices.Sorted(maps.Keys(Retention{}.kept(all))); !slices.Equal(got, []string{"1", "3"}) {
+	if got := slices.Sorted(maps.Keys(Retention{}.idsToKeep(all))); !slices.Equal(got, []string{"1", "3"}) {
 		t.Errorf("keeps %v", got)
 	}
 }
@@ -69,8 +69,10 @@ func TestPruneRemovesOnlyWhatNobodyNeeds(t *testing.T) {
 	w.folder.left.Store(1 << 60)
 	foreign := filepath.Join(w.place, packsDir, "notes.txt")
 	testkit.Must(t, os.WriteFile(foreign, nil, 0o600))
-	var planned Pruned
-	w.with(w.dir, func(v *Vault) { planned, _ = v.Prune(t.Context(), Retention{}, true, w) })
+	var planned PruneResult
+	w.with(w.dir, func(repo *Repository) {
+		planned, _ = repo.Prune(t.Context(), Retention{}, true, w)
+	})
 	done, err := w.prune(Retention{})
 	testkit.Must(t, err)
 	if left := w.files(packsDir); done != planned || done.Snapshots != 1 || done.Packs <= 3 ||
@@ -147,22 +149,22 @@ func TestAFullDestination(t *testing.T) {
 }
 
 // The packs must lose the blocks of a bucket that has become private, however few those are.
-func TestConcealedContentLeavesThePacks(t *testing.T) {
+func TestPrivatizedContentLeavesThePacks(t *testing.T) {
 	for name, between := range map[string]func(w *world, neighbour cid.Cid){
-		"at once": func(w *world, _ cid.Cid) { w.concealed.Add("papers", Concealment{Done: true}) },
+		"at once": func(w *world, _ cid.Cid) { w.privatized.Add("papers", Privatization{Done: true}) },
 		"after a backup during the change": func(w *world, _ cid.Cid) {
-			w.concealed.Add("papers", Concealment{})
+			w.privatized.Add("papers", Privatization{})
 			w.save()
-			w.concealed.Add("papers", Concealment{Done: true})
+			w.privatized.Add("papers", Privatization{Done: true})
 		},
 		"after a holder was down": func(w *world, neighbour cid.Cid) {
-			w.concealed.Add("papers", Concealment{Done: true})
-			w.away[neighbour] = true
+			w.privatized.Add("papers", Privatization{Done: true})
+			w.unreachable[neighbour] = true
 			w.save()
-			clear(w.away)
+			clear(w.unreachable)
 		},
 		"when its neighbour comes back": func(w *world, _ cid.Cid) {
-			w.concealed.Add("papers", Concealment{Done: true})
+			w.privatized.Add("papers", Privatization{Done: true})
 			roots := w.roots
 			w.roots = nil
 			w.save()
@@ -170,14 +172,14 @@ func TestConcealedContentLeavesThePacks(t *testing.T) {
 		},
 		"on request": func(w *world, _ cid.Cid) { w.purge = true },
 		"while a holder is down": func(w *world, neighbour cid.Cid) {
-			w.concealed.Add("papers", Concealment{Done: true})
-			w.away[neighbour] = true
+			w.privatized.Add("papers", Privatization{Done: true})
+			w.unreachable[neighbour] = true
 		},
 		"on request, while a holder is down": func(w *world, neighbour cid.Cid) {
-			w.purge, w.away[neighbour] = true, true
+			w.purge, w.unreachable[neighbour] = true, true
 		},
 		"after a clock was ahead": func(w *world, _ cid.Cid) {
-			w.concealed.Add("papers", Concealment{Done: true})
+			w.privatized.Add("papers", Privatization{Done: true})
 			w.clock.Add(-yearMillis)
 		},
 	} {
@@ -236,26 +238,26 @@ func TestOneWrongClock(t *testing.T) {
 	}
 }
 
-// blinking is a folder whose first listings are empty, as if its disk were away.
-type blinking struct {
+// flakyFolder is a folder whose first listings are empty, as if its disk were away.
+type flakyFolder struct {
 	folder.Folder
-	away int
+	outages int
 }
 
-func (b *blinking) List(ctx context.Context, dir string) (map[string]folder.File, error) {
-	if b.away--; b.away >= 0 {
+func (b *flakyFolder) List(ctx context.Context, dir string) (map[string]folder.File, error) {
+	if b.outages--; b.outages >= 0 {
 		return nil, os.ErrNotExist
 	}
 	return b.Folder.List(ctx, dir)
 }
 
-func TestPruneRemovesNothingThatItHasNotJudged(t *testing.T) {
+func TestPruneRemovesNothingThatItHasNotAssessed(t *testing.T) {
 	w := newWorld(t)
 	w.pinFile("file", 3)
 	s, disk := w.save(), w.folder.Folder
 	for away, keep := range map[int]Retention{1: {}, 2: {Expected: s.ID}} {
-		w.folder.Folder = &blinking{disk, away}
-		if done, err := w.prune(keep); err == nil || done != (Pruned{}) {
+		w.folder.Folder = &flakyFolder{disk, away}
+		if done, err := w.prune(keep); err == nil || done != (PruneResult{}) {
 			t.Errorf("without the disk for %d listings, it has removed %+v, %v", away, done, err)
 		}
 	}
@@ -266,14 +268,14 @@ func TestPruneRemovesNothingThatItHasNotJudged(t *testing.T) {
 func TestAPurgeAfterASecondRound(t *testing.T) {
 	for _, turns := range []bool{false, true} {
 		w := newWorld(t)
-		w.concealed.Add("earlier", Concealment{Done: true})
+		w.privatized.Add("earlier", Privatization{Done: true})
 		w.pinFile("kept", 1)
 		_, leaves := w.pinFile("removed", 2)
 		w.captured = func() {
 			w.unpin("removed")
 			delete(w.blocks, leaves[1].Cid())
 			if turns {
-				w.concealed.Add("papers", Concealment{Done: true})
+				w.privatized.Add("papers", Privatization{Done: true})
 			}
 		}
 		s := w.save()

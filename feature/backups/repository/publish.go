@@ -10,11 +10,11 @@ import (
 )
 
 // publish writes the parts of a draft, and then the file that makes it a snapshot.
-func (s *saving) publish(ctx context.Context, d *draft) (Snapshot, error) {
-	s.work.Step("writing the snapshot")
-	made := Snapshot{Format: format, Summary: d.Judged(), Cluster: s.Cluster,
-		Concealed: d.concealed, Purged: d.purged}
-	made.Lacking += len(d.unknown) // at least
+func (s *backupRun) publish(ctx context.Context, d *draft) (Snapshot, error) {
+	s.hooks.Step("writing the snapshot")
+	made := Snapshot{Format: format, Summary: d.Evaluated(), Cluster: s.Cluster,
+		Privatized: d.privatized, Purged: d.purged}
+	made.Lacking += len(d.rootErrors) // at least
 	now := s.o.Now()
 	if made.ID = nameAfter(s.last, now); timeOf(made.ID).Sub(now) > maxSkew {
 		made.ID, made.SortsAs = newName(now), made.ID
@@ -22,33 +22,33 @@ func (s *saving) publish(ctx context.Context, d *draft) (Snapshot, error) {
 	if err := s.uploadParts(ctx, d, &made); err != nil {
 		return made, err
 	}
-	in, err := s.checkUndisturbed(ctx, d)
+	in, err := s.checkUnchanged(ctx, d)
 	if err != nil {
 		return made, err
 	}
-	made.Written = s.work.written.Load()
+	made.Written = s.hooks.written.Load()
 	data, err := s.encode(made)
 	if err != nil {
 		return made, err
 	}
 	if len(data) > maxSnapshot {
 		return made, fmt.Errorf("a snapshot cannot list %d buckets that have become private",
-			len(made.Concealed))
+			len(made.Privatized))
 	}
 	if err := s.Announce(ctx, made.Rank()); err != nil {
 		return made, err
 	}
-	if err := s.put(ctx, s.work, snapshotFile(made.ID), data); err != nil {
+	if err := s.put(ctx, s.hooks, snapshotFile(made.ID), data); err != nil {
 		return made, err
 	}
 	made.Authentication = api.Authentic
-	made.Summary = in.judge(made.Summary, d.used)
-	return made, s.reportLacking(ctx, d)
+	made.Summary = in.evaluate(made.Summary, d.used)
+	return made, s.reportMissing(ctx, d)
 }
 
-// checkUndisturbed refuses a draft if the destination has changed under it. Another cluster may
+// checkUnchanged refuses a draft if the destination has changed under it. Another cluster may
 // have written and pruned there, or another disk may be mounted.
-func (s *saving) checkUndisturbed(ctx context.Context, d *draft) (inventory, error) {
+func (s *backupRun) checkUnchanged(ctx context.Context, d *draft) (inventory, error) {
 	in, err := s.takeInventory(ctx)
 	if err != nil {
 		return in, err
@@ -61,7 +61,7 @@ func (s *saving) checkUndisturbed(ctx context.Context, d *draft) (inventory, err
 	}
 	ids, err := s.IDs(ctx)
 	for _, id := range ids {
-		if !has(s.earlier, id) {
+		if !hasSnapshot(s.earlier, id) {
 			return in, fmt.Errorf("another writer has added snapshot %s meanwhile", id)
 		}
 	}
@@ -69,7 +69,7 @@ func (s *saving) checkUndisturbed(ctx context.Context, d *draft) (inventory, err
 }
 
 // uploadParts writes the parts of a draft, and enters them in its snapshot.
-func (s *saving) uploadParts(ctx context.Context, d *draft, made *Snapshot) error {
+func (s *backupRun) uploadParts(ctx context.Context, d *draft, made *Snapshot) error {
 	packs, err := s.compress(d.used.write)
 	if err != nil {
 		return err
@@ -86,15 +86,15 @@ func (s *saving) uploadParts(ctx context.Context, d *draft, made *Snapshot) erro
 	return nil
 }
 
-func (s *saving) upload(ctx context.Context, file string, part *Part) error {
+func (s *backupRun) upload(ctx context.Context, file string, part *Part) error {
 	err := s.o.Folder.Create(ctx, file, func(w io.Writer) error {
 		for in := part.compressed(); ; {
 			n, err := io.CopyN(w, in, 1<<20)
-			s.work.Moved(0, int(n))
+			s.hooks.CountBytes(0, int(n))
 			if err == io.EOF {
 				return nil
 			}
-			if err := cmp.Or(err, s.pace.wait(ctx, int(n))); err != nil {
+			if err := cmp.Or(err, s.limiter.wait(ctx, int(n))); err != nil {
 				return err
 			}
 		}

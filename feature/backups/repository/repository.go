@@ -22,8 +22,8 @@ import (
 // Options configure a Vault.
 type Options struct {
 	Folder folder.Folder
-	// Far says that a request to the folder costs more than sending a megabyte.
-	Far bool
+	// HighLatency says that a request to the folder costs more than sending a megabyte.
+	HighLatency bool
 	// Dir is a local directory for the catalog and for temporary files. One Vault at a time uses it.
 	Dir     string
 	Secrets Secrets
@@ -31,48 +31,49 @@ type Options struct {
 	Logger  *slog.Logger
 
 	// The caller may know these from earlier work.
-	Proven  Proven
-	Unnoted []string // see Vault.Unnoted
+	Authenticated    AuthenticatedRange
+	UnrecordedDamage []string // see Vault.Unnoted
 }
 
-// Vault is an open destination. One goroutine at a time may use it.
-type Vault struct {
+// Repository is an open destination. One goroutine at a time may use it.
+type Repository struct {
 	o        Options
 	catalog  *catalog
 	packSize int // tests make it small
 
-	mu      sync.Mutex
-	unnoted map[string]bool
+	mu         sync.Mutex
+	unrecorded map[string]bool
 }
 
 // New returns a vault, without reading anything yet. Close must be called.
-func New(o Options) *Vault {
-	v := &Vault{o: o, packSize: packBytes, unnoted: make(map[string]bool),
+func New(o Options) *Repository {
+	repo := &Repository{o: o, packSize: packBytes, unrecorded: make(map[string]bool),
 		catalog: &catalog{dir: filepath.Join(o.Dir, "catalog"), log: o.Logger}}
-	for _, name := range o.Unnoted {
-		v.unnoted[name] = true
+	for _, name := range o.UnrecordedDamage {
+		repo.unrecorded[name] = true
 	}
-	return v
+	return repo
 }
 
 // Close closes the catalog.
-func (v *Vault) Close() error { return v.catalog.close() }
+func (repo *Repository) Close() error { return repo.catalog.close() }
 
-// Work connects a backup, a check or a prune with its caller. Any goroutine may call its methods.
-type Work interface {
-	// Confirm returns nil if no other work on the destination has begun since this one.
-	Confirm(ctx context.Context) error
+// JobHooks connects a backup, a check or a prune with its caller. Any goroutine may call its
+// methods.
+type JobHooks interface {
+	// CheckExclusive returns nil if no other work on the destination has begun since this one.
+	CheckExclusive(ctx context.Context) error
 	// Step names the current step.
 	Step(text string)
-	// Moved counts bytes of content that were read, and bytes that were written.
-	Moved(read, written int)
+	// CountBytes counts bytes of content that were read, and bytes that were written.
+	CountBytes(read, written int)
 	// Report receives a problem that does not end the work.
 	Report(Problem)
 }
 
 // listing returns the files in a folder of the destination. One that is missing has none.
-func (v *Vault) listing(ctx context.Context, dir string) (map[string]folder.File, error) {
-	all, err := v.o.Folder.List(ctx, dir)
+func (repo *Repository) listing(ctx context.Context, dir string) (map[string]folder.File, error) {
+	all, err := repo.o.Folder.List(ctx, dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list %s: %w", dir, err)
 	}
@@ -81,9 +82,9 @@ func (v *Vault) listing(ctx context.Context, dir string) (map[string]folder.File
 
 // readFile returns the start of a file, up to limit bytes. A longer one then fails its checksum, or
 // has only needless bytes at its end. readFile uses buffer if that is large enough.
-func (v *Vault) readFile(ctx context.Context, file string, limit int64,
+func (repo *Repository) readFile(ctx context.Context, file string, limit int64,
 	buffer []byte) ([]byte, error) {
-	in, err := v.o.Folder.Open(ctx, file)
+	in, err := repo.o.Folder.Open(ctx, file)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", file, err)
 	}
@@ -95,20 +96,20 @@ func (v *Vault) readFile(ctx context.Context, file string, limit int64,
 	return data.Bytes(), nil
 }
 
-func (v *Vault) put(ctx context.Context, w Work, file string, data []byte) error {
-	if err := v.o.Folder.Put(ctx, file, data); err != nil {
+func (repo *Repository) put(ctx context.Context, w JobHooks, file string, data []byte) error {
+	if err := repo.o.Folder.Put(ctx, file, data); err != nil {
 		return fmt.Errorf("write %s: %w", file, err)
 	}
-	w.Moved(0, len(data))
+	w.CountBytes(0, len(data))
 	return nil
 }
 
-// temporary returns a local file that disappears when it is closed, or the process ends.
-func (v *Vault) temporary() (*os.File, error) {
-	if err := os.MkdirAll(v.o.Dir, 0o700); err != nil {
+// tempFile returns a local file that disappears when it is closed, or the process ends.
+func (repo *Repository) tempFile() (*os.File, error) {
+	if err := os.MkdirAll(repo.o.Dir, 0o700); err != nil {
 		return nil, err
 	}
-	file, err := os.CreateTemp(v.o.Dir, "part-")
+	file, err := os.CreateTemp(repo.o.Dir, "part-")
 	if err != nil {
 		return nil, err
 	}
@@ -118,35 +119,35 @@ func (v *Vault) temporary() (*os.File, error) {
 	return file, nil
 }
 
-// keepFree is the space that the catalog and temporary files leave on the peer's disk. On a full
-// disk the catalog's database would wait for ever.
-const keepFree = 64 << 20
+// minFreeSpace is the space that the catalog and temporary files leave on the peer's disk. On a
+// full disk the catalog's database would wait for ever.
+const minFreeSpace = 64 << 20
 
-func checkRoom(dir string) error {
-	if space, err := disk.Measure(dir); err == nil && space.Free < keepFree {
+func checkFreeSpace(dir string) error {
+	if space, err := disk.Measure(dir); err == nil && space.Free < minFreeSpace {
 		return fmt.Errorf("the disk of %s is full; backups and restores need some room there", dir)
 	}
 	return nil
 }
 
-// roomWriter refuses writes to a file in dir when its disk is full.
-type roomWriter struct{ dir string }
+// freeSpaceGuard refuses writes to a file in dir when its disk is full.
+type freeSpaceGuard struct{ dir string }
 
 // Write implements io.Writer.
-func (w roomWriter) Write(p []byte) (int, error) { return len(p), checkRoom(w.dir) }
+func (w freeSpaceGuard) Write(p []byte) (int, error) { return len(p), checkFreeSpace(w.dir) }
 
-// pace limits bytes per second.
-type pace struct{ limiter *rate.Limiter }
+// byteLimiter limits bytes per second.
+type byteLimiter struct{ limiter *rate.Limiter }
 
-// newPace returns a limit; 0: none.
-func newPace(bytesPerSecond uint64) pace {
+// newByteLimiter returns a limit; 0: none.
+func newByteLimiter(bytesPerSecond uint64) byteLimiter {
 	if bytesPerSecond == 0 {
-		return pace{}
+		return byteLimiter{}
 	}
-	return pace{rate.NewLimiter(rate.Limit(bytesPerSecond), int(max(bytesPerSecond/10, 1)))}
+	return byteLimiter{rate.NewLimiter(rate.Limit(bytesPerSecond), int(max(bytesPerSecond/10, 1)))}
 }
 
-func (p pace) wait(ctx context.Context, bytes int) error {
+func (p byteLimiter) wait(ctx context.Context, bytes int) error {
 	for p.limiter != nil && bytes > 0 {
 		n := min(bytes, p.limiter.Burst())
 		if err := p.limiter.WaitN(ctx, n); err != nil {

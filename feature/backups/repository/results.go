@@ -22,15 +22,15 @@ type Summary struct {
 	SecretMark     string `json:"secret_mark,omitempty"`
 }
 
-// Pruned is the result of a prune, see api.Pruned.
-type Pruned struct {
+// PruneResult is the result of a prune, see api.Pruned.
+type PruneResult struct {
 	Snapshots int    `json:"snapshots"`
 	Packs     int    `json:"packs"`
 	Bytes     uint64 `json:"bytes"`
 }
 
-// Checked is the result of a check, see api.BackupCheck.
-type Checked struct {
+// CheckResult is the result of a check, see api.BackupCheck.
+type CheckResult struct {
 	At        time.Time `json:"at"`
 	Snapshots int       `json:"snapshots"`
 	Packs     int       `json:"packs"`

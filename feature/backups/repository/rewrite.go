@@ -14,11 +14,11 @@ import (
 // This file chooses the packs that a backup gives up. It writes their needed blocks again, so that
 // they expire with the earlier snapshots.
 
-// harmedPacks returns the packs that are damaged or archived.
-func (c *catalog) harmedPacks() map[packID]bool {
+// unusablePacks returns the packs that are damaged or archived.
+func (c *catalog) unusablePacks() map[packID]bool {
 	ids := make(map[packID]bool)
 	for id, p := range c.packs {
-		if p.archived || c.harmOf(id) != "" {
+		if p.archived || c.describeDamage(id) != "" {
 			ids[id] = true
 		}
 	}
@@ -27,7 +27,7 @@ func (c *catalog) harmedPacks() map[packID]bool {
 
 // sparsePacks returns packs of which a snapshot needs less than half, the emptiest first, up to a
 // hundredth of its size.
-func (c *catalog) sparsePacks(previous Snapshot, used usage) map[packID]bool {
+func (c *catalog) sparsePacks(previous Snapshot, used packUsage) map[packID]bool {
 	names := slices.DeleteFunc(slices.Collect(maps.Keys(used)), func(name string) bool {
 		p := c.packs[idOf(name)]
 		return p == nil || !p.isSparse(used[name])
@@ -49,22 +49,22 @@ func (p *pack) isSparse(used int64) bool { return 2*(used+int64(len(carHeader)))
 // purge writes the packs again that may have content from before it was concealed. Those are all
 // with any block that the draft does not need, because the old blocks of a bucket are unknown. The
 // packs of a previous snapshot that has been purged are clean.
-func (s *saving) purge(ctx context.Context, d *draft) error {
-	if len(d.concealed.finished()) == 0 && !s.Purge {
+func (s *backupRun) purge(ctx context.Context, d *draft) error {
+	if len(d.privatized.finished()) == 0 && !s.Purge {
 		return nil
 	}
 	d.purged = true
 	doubtful := maps.Clone(d.used)
-	clean := !s.Purge && s.previous.Purged && s.previous.Concealed.covers(d.concealed)
+	clean := !s.Purge && s.previous.Purged && s.previous.Privatized.covers(d.privatized)
 	maps.DeleteFunc(doubtful, func(name string, _ int64) bool {
 		_, before := s.previousUsed[name]
-		return before && clean || name > d.after
+		return before && clean || name > d.lastOldPack
 	})
 	if len(doubtful) == 0 {
 		return nil
 	}
-	s.work.Step("looking for packs with unused blocks")
-	dirty, err := s.packsWithRemains(ctx, d.roots, doubtful)
+	s.hooks.Step("looking for packs with unused blocks")
+	dirty, err := s.packsWithUnused(ctx, d.roots, doubtful)
 	if err != nil || len(dirty) == 0 {
 		return err
 	}
@@ -83,7 +83,7 @@ func (s *saving) purge(ctx context.Context, d *draft) error {
 
 // salvage reads a block that no member supplies from its pack, if a purge gives that pack up.
 // Otherwise the snapshot would need the pack, and keep the removed content in it.
-func (s *saving) salvage(ctx context.Context, block cid.Cid) (data []byte, ok bool) {
+func (s *backupRun) salvage(ctx context.Context, block cid.Cid) (data []byte, ok bool) {
 	at, found, err := s.catalog.find(block)
 	if err != nil || !found || !s.purging[at.pack] {
 		return nil, false
@@ -92,17 +92,17 @@ func (s *saving) salvage(ctx context.Context, block cid.Cid) (data []byte, ok bo
 	return data, err == nil && blockhash.Matches(ctx, block, data)
 }
 
-// KeepsConcealed reports whether a snapshot still needs packs that may have the old blocks of a
+// MayKeepPlaintext reports whether a snapshot still needs packs that may have the old blocks of a
 // bucket that has become private.
-func (s Snapshot) KeepsConcealed() bool { return !s.Purged && len(s.Concealed.finished()) > 0 }
+func (s Snapshot) MayKeepPlaintext() bool { return !s.Purged && len(s.Privatized.finished()) > 0 }
 
-// packsWithRemains returns those of some packs that have a block below none of the roots.
-func (s *saving) packsWithRemains(ctx context.Context, roots *Part,
-	among usage) (map[packID]bool, error) {
-	walk := s.catalog.newSurvey()
+// packsWithUnused returns those of some packs that have a block below none of the roots.
+func (s *backupRun) packsWithUnused(ctx context.Context, roots *Part,
+	among packUsage) (map[packID]bool, error) {
+	walk := s.catalog.newAuditWalk()
 	walk.markAll = true
 	err := roots.eachRoot(func(r Root) error {
-		_, err := walk.causes(ctx, r)
+		_, err := walk.lossCauses(ctx, r)
 		return err
 	})
 	if err != nil {
@@ -116,9 +116,9 @@ func (s *saving) packsWithRemains(ctx context.Context, roots *Part,
 	return dirty, err
 }
 
-// Archived counts the packs that the last work has found in an archive class.
-func (v *Vault) Archived() (packs int) {
-	for _, p := range v.catalog.packs {
+// ArchivedPacks counts the packs that the last work has found in an archive class.
+func (repo *Repository) ArchivedPacks() (packs int) {
+	for _, p := range repo.catalog.packs {
 		if p.archived {
 			packs++
 		}

@@ -77,8 +77,8 @@ func TestEveryShapeOfContentComesBack(t *testing.T) {
 		})
 		testkit.Must(t, errors.Join(err, file.Close()))
 	}
-	w.with(t.TempDir(), func(v *Vault) {
-		state, err := v.State(t.Context(), s, false)
+	w.with(t.TempDir(), func(repo *Repository) {
+		state, err := repo.State(t.Context(), s, false)
 		testkit.Must(t, err)
 		defer state.Close()
 		if got, err := io.ReadAll(state.Open()); err != nil || string(got) != fmt.Sprint(w.roots) {
@@ -106,18 +106,18 @@ func TestOnlyNewBlocksAreRead(t *testing.T) {
 
 func TestUnreadableContentIsReportedAndTheRestSaved(t *testing.T) {
 	for name, c := range map[string]struct {
-		harm   func(w *world, leaf cid.Cid)
+		damage func(w *world, leaf cid.Cid)
 		reason string
 	}{
 		"no member has it":   {func(w *world, leaf cid.Cid) { delete(w.blocks, leaf) }, "no member"},
-		"its holder is down": {func(w *world, leaf cid.Cid) { w.away[leaf] = true }, "answered"},
+		"its holder is down": {func(w *world, leaf cid.Cid) { w.unreachable[leaf] = true }, "answered"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			bad, leaves := w.pinFile("bad", 5)
 			w.roots = append(w.roots, Root{Cid: w.parent(bad).Cid(), Name: "above it"})
 			w.pinFile("good", 5)
-			c.harm(w, leaves[2].Cid())
+			c.damage(w, leaves[2].Cid())
 			s, want := w.save(), []string{"above it", "bad"}
 			if got := w.affected(); !slices.Equal(got, want) || s.Lacking != 2 || s.Complete ||
 				!strings.Contains(w.problems[0].Reason, c.reason) {
@@ -126,7 +126,7 @@ func TestUnreadableContentIsReportedAndTheRestSaved(t *testing.T) {
 			if lost := w.lostIn(s, w.roots); !slices.Equal(lost, []string{"bad", "above it"}) {
 				t.Errorf("lost %q", lost)
 			}
-			clear(w.away)
+			clear(w.unreachable)
 			w.blocks[leaves[2].Cid()] = leaves[2].RawData()
 			if s := w.save(); !s.Complete || s.Lacking != 0 || w.reads.Load() != 1 {
 				t.Errorf("the next backup is %+v, and has read %d blocks", s, w.reads.Load())

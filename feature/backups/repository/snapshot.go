@@ -33,38 +33,39 @@ type Snapshot struct {
 	// SortsAs replaces the ID in the order of snapshots, after a clock was wrong.
 	SortsAs string `json:"sorts_as,omitempty"`
 	// Parts has the SHA-256 of each part's file, and Sizes its size. Release 0.4 wrote no sizes.
-	Parts     map[string]string `json:"parts"`
-	Sizes     map[string]int64  `json:"sizes,omitempty"`
-	Concealed Concealed         `json:"concealed,omitempty"`
+	Parts      map[string]string `json:"parts"`
+	Sizes      map[string]int64  `json:"sizes,omitempty"`
+	Privatized PrivatizedBuckets `json:"concealed,omitempty"`
 	// Purged means that none of its packs has the old blocks of a finished change in Concealed.
 	Purged bool `json:"purged,omitempty"`
-	// Code authenticates the file, and through Parts the whole snapshot.
-	Code string `json:"code"`
+	// MAC authenticates the file, and through Parts the whole snapshot.
+	MAC string `json:"code"`
 }
 
 // Rank is a name that sorts after the ranks of all earlier snapshots in a destination.
 func (s Snapshot) Rank() string { return cmp.Or(s.SortsAs, s.ID) }
 
 // IDs returns the sorted IDs of the snapshots. It reads no file.
-func (v *Vault) IDs(ctx context.Context) ([]string, error) {
-	files, err := v.files(ctx, snapshotsDir, snapshotFile)
+func (repo *Repository) IDs(ctx context.Context) ([]string, error) {
+	files, err := repo.files(ctx, snapshotsDir, snapshotFile)
 	return slices.Sorted(maps.Keys(files)), err
 }
 
 // Snapshots returns all snapshots as their own files describe them, the oldest first. Unreadable
 // ones have an Error. Only [Vault.Assess] knows whether they are still complete.
-func (v *Vault) Snapshots(ctx context.Context) ([]Snapshot, error) {
-	return v.readSnapshots(ctx, isUnreadable)
+func (repo *Repository) Snapshots(ctx context.Context) ([]Snapshot, error) {
+	return repo.readSnapshots(ctx, isUnreadable)
 }
 
 // Candidates is Snapshots for a restore, which needs only one of them. Any failure to read a file
 // becomes its Error.
-func (v *Vault) Candidates(ctx context.Context) ([]Snapshot, error) {
-	return v.readSnapshots(ctx, func(err error) bool { return err != nil && ctx.Err() == nil })
+func (repo *Repository) Candidates(ctx context.Context) ([]Snapshot, error) {
+	return repo.readSnapshots(ctx, func(err error) bool { return err != nil && ctx.Err() == nil })
 }
 
-func (v *Vault) readSnapshots(ctx context.Context, passes func(error) bool) ([]Snapshot, error) {
-	ids, err := v.IDs(ctx)
+func (repo *Repository) readSnapshots(ctx context.Context,
+	passes func(error) bool) ([]Snapshot, error) {
+	ids, err := repo.IDs(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +74,7 @@ func (v *Vault) readSnapshots(ctx context.Context, passes func(error) bool) ([]S
 	g.SetLimit(parallelLists)
 	for i, id := range ids {
 		g.Go(func() (err error) {
-			if all[i], err = v.readSnapshot(ctx, id); !passes(err) {
+			if all[i], err = repo.readSnapshot(ctx, id); !passes(err) {
 				return err
 			}
 			all[i] = Snapshot{Summary: Summary{ID: id, Taken: timeOf(id), Error: err.Error()}}
@@ -89,12 +90,12 @@ func (v *Vault) readSnapshots(ctx context.Context, passes func(error) bool) ([]S
 	slices.SortStableFunc(all, func(a, b Snapshot) int { return cmp.Compare(a.Rank(), b.Rank()) })
 	findStripped(all)
 	for i := range all {
-		all[i].Summary = all[i].Judged()
+		all[i].Summary = all[i].Evaluated()
 	}
 	return all, nil
 }
 
-func has(all []Snapshot, id string) bool {
+func hasSnapshot(all []Snapshot, id string) bool {
 	return slices.ContainsFunc(all, func(s Snapshot) bool { return s.ID == id })
 }
 
@@ -113,16 +114,16 @@ func Choose(all []Snapshot, prefix string) (int, error) {
 	return 0, fmt.Errorf("%w: %s", ErrNoSnapshot, prefix)
 }
 
-func (v *Vault) readSnapshot(ctx context.Context, id string) (s Snapshot, err error) {
+func (repo *Repository) readSnapshot(ctx context.Context, id string) (s Snapshot, err error) {
 	file := snapshotFile(id)
-	data, err := v.readFile(ctx, file, maxSnapshot, nil)
+	data, err := repo.readFile(ctx, file, maxSnapshot, nil)
 	if err != nil {
 		return s, err
 	}
-	return v.decodeSnapshot(id, data)
+	return repo.decodeSnapshot(id, data)
 }
 
-func (v *Vault) decodeSnapshot(id string, data []byte) (s Snapshot, err error) {
+func (repo *Repository) decodeSnapshot(id string, data []byte) (s Snapshot, err error) {
 	file := snapshotFile(id)
 	err = json.Unmarshal(data, &s)
 	if err == nil && s.Format > format {
@@ -132,6 +133,6 @@ func (v *Vault) decodeSnapshot(id string, data []byte) (s Snapshot, err error) {
 		return s, fmt.Errorf("%s: %w", file, errDamaged)
 	}
 	// These are findings about a file, so it cannot state them itself.
-	s.Error, s.Damaged, s.Archived, s.Authentication = "", 0, 0, v.authenticate(s, data)
+	s.Error, s.Damaged, s.Archived, s.Authentication = "", 0, 0, repo.authenticate(s, data)
 	return s, nil
 }

@@ -11,9 +11,9 @@ import (
 // maxCauses bounds the packs that are named for one root.
 const maxCauses = 16
 
-// survey is a walk through the catalog that finds out which roots are whole. It reads no content,
-// and visits each block with links once.
-type survey struct {
+// auditWalk is a walk through the catalog that finds out which roots are whole. It reads no
+// content, and visits each block with links once.
+type auditWalk struct {
 	catalog *catalog
 	walk    uint64
 	// markAll marks the blocks without links too.
@@ -22,30 +22,30 @@ type survey struct {
 	used map[packID]int64
 }
 
-func newWalk() uint64 { return rand.Uint64() | 1 }
+func newWalkID() uint64 { return rand.Uint64() | 1 }
 
-// singly returns a walk's number for blocks that it has visited without those below them.
-func singly(walk uint64) uint64 { return walk + 1 }
+// directWalkID returns a walk's number for blocks that it has visited without those below them.
+func directWalkID(walk uint64) uint64 { return walk + 1 }
 
-func (c *catalog) newSurvey() *survey {
-	return &survey{catalog: c, walk: newWalk(), used: make(map[packID]int64)}
+func (c *catalog) newAuditWalk() *auditWalk {
+	return &auditWalk{catalog: c, walk: newWalkID(), used: make(map[packID]int64)}
 }
 
-// visit is a block whose links are being followed.
-type visit struct {
-	cid    cid.Cid
-	links  []cid.Cid // those that are left
-	causes []packID
-	marks  bool
+// walkFrame is a block whose links are being followed.
+type walkFrame struct {
+	cid       cid.Cid
+	links     []cid.Cid // those that are left
+	causes    []packID
+	needsMark bool
 }
 
-// causes returns the packs with lost blocks of a root, and noPack for blocks that are in none. A
-// whole root has no causes.
-func (s *survey) causes(ctx context.Context, root Root) ([]packID, error) {
+// lossCauses returns the packs with lost blocks of a root, and noPack for blocks that are in none.
+// A whole root has no causes.
+func (s *auditWalk) lossCauses(ctx context.Context, root Root) ([]packID, error) {
 	if root.Direct {
-		return s.single(root.Cid)
+		return s.directCauses(root.Cid)
 	}
-	path := []visit{{links: []cid.Cid{root.Cid}}}
+	path := []walkFrame{{links: []cid.Cid{root.Cid}}}
 	for ctx.Err() == nil {
 		last := &path[len(path)-1]
 		if len(last.links) > 0 {
@@ -57,20 +57,20 @@ func (s *survey) causes(ctx context.Context, root Root) ([]packID, error) {
 			path = append(path, next)
 			continue
 		}
-		if last.marks {
-			if err := s.catalog.setMark(last.cid, mark{s.walk, last.causes}); err != nil {
+		if last.needsMark {
+			if err := s.catalog.setMark(last.cid, walkMark{s.walk, last.causes}); err != nil {
 				return nil, err
 			}
 		}
 		if path = path[:len(path)-1]; len(path) == 0 {
 			return last.causes, nil
 		}
-		path[len(path)-1].blame(last.causes)
+		path[len(path)-1].addCauses(last.causes)
 	}
 	return nil, ctx.Err()
 }
 
-func (v *visit) blame(causes []packID) {
+func (v *walkFrame) addCauses(causes []packID) {
 	for _, id := range causes {
 		if len(v.causes) < maxCauses && !slices.Contains(v.causes, id) {
 			v.causes = append(v.causes, id)
@@ -78,25 +78,26 @@ func (v *visit) blame(causes []packID) {
 	}
 }
 
-func (s *survey) enter(c cid.Cid) (v visit, err error) {
+func (s *auditWalk) enter(c cid.Cid) (v walkFrame, err error) {
 	links, inline := inlineLinks(c)
 	if inline {
-		return visit{cid: c, links: links, marks: s.markAll}, nil
+		return walkFrame{cid: c, links: links, needsMark: s.markAll}, nil
 	}
 	if links, err = s.catalog.links(c); err != nil {
 		return v, err
 	}
 	if len(links) > 0 {
 		if m, err := s.catalog.markOf(c); err != nil || m.walk == s.walk {
-			return visit{causes: m.causes}, err
+			return walkFrame{causes: m.causes}, err
 		}
 	}
 	causes, err := s.count(c)
-	return visit{c, links, causes, s.markAll || len(links) > 0}, err
+	return walkFrame{c, links, causes, s.markAll || len(links) > 0}, err
 }
 
-// single is causes for one block. Its mark must not look like the result for the blocks below it.
-func (s *survey) single(c cid.Cid) ([]packID, error) {
+// directCauses is causes for one block. Its mark must not look like the result for the blocks below
+// it.
+func (s *auditWalk) directCauses(c cid.Cid) ([]packID, error) {
 	if _, inline := inlineLinks(c); inline {
 		return nil, nil
 	}
@@ -107,11 +108,11 @@ func (s *survey) single(c cid.Cid) ([]packID, error) {
 	if m, err := s.catalog.markOf(c); err != nil || m.walk == s.walk {
 		return causes, err
 	}
-	return causes, s.catalog.setMark(c, mark{singly(s.walk), causes})
+	return causes, s.catalog.setMark(c, walkMark{directWalkID(s.walk), causes})
 }
 
 // count looks one block up.
-func (s *survey) count(c cid.Cid) (causes []packID, err error) {
+func (s *auditWalk) count(c cid.Cid) (causes []packID, err error) {
 	at, ok, err := s.catalog.find(c)
 	if err != nil || !ok {
 		return []packID{at.pack}, err

@@ -21,17 +21,17 @@ import (
 // parallelLists is the number of lists that are read at once.
 const parallelLists = 8
 
-// known is a pack whose list the catalog has.
-type known struct{ size, blocks uint32 }
+// packStats is a pack whose list the catalog has.
+type packStats struct{ size, blocks uint32 }
 
 // sync makes the catalog match the destination. A pack counts if it has a list, or if a snapshot
 // needs it. A prune removes the list first, so no later backup relies on that pack.
-func (v *Vault) sync(ctx context.Context, needed map[string]bool) error {
-	lists, err := v.files(ctx, listsDir, listFile)
+func (repo *Repository) sync(ctx context.Context, needed map[string]bool) error {
+	lists, err := repo.files(ctx, listsDir, listFile)
 	if err != nil {
 		return err
 	}
-	packs, err := v.files(ctx, packsDir, packFile)
+	packs, err := repo.files(ctx, packsDir, packFile)
 	if err != nil {
 		return err
 	}
@@ -40,23 +40,23 @@ func (v *Vault) sync(ctx context.Context, needed map[string]bool) error {
 	for name := range lists {
 		counting[name] = true
 	}
-	have, err := v.catalog.keepOnly(counting)
+	have, err := repo.catalog.keepOnly(counting)
 	if err != nil {
 		return err
 	}
-	v.catalog.packs = make(map[packID]*pack, len(counting))
+	repo.catalog.packs = make(map[packID]*pack, len(counting))
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(parallelLists)
 	for name := range counting {
 		p := &pack{name: name, size: packs[name].Size, archived: packs[name].Archived,
-			written: int64(have[name].size)}
-		v.catalog.use(p)
-		if p.written > 0 {
+			listedSize: int64(have[name].size)}
+		repo.catalog.activate(p)
+		if p.listedSize > 0 {
 			continue
 		}
 		g.Go(func() error {
-			err := v.learn(gctx, p)
-			if errors.Is(err, folder.ErrArchived) && !(v.catalog.hopeful && needed[name]) {
+			err := repo.indexPack(gctx, p)
+			if errors.Is(err, folder.ErrArchived) && !(repo.catalog.tryDamaged && needed[name]) {
 				p.archived = true
 				return nil // only a restore must wait for it
 			}
@@ -66,13 +66,13 @@ func (v *Vault) sync(ctx context.Context, needed map[string]bool) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	return errors.Join(v.learnDamage(ctx), v.catalog.settle())
+	return errors.Join(repo.loadDamageNotes(ctx), repo.catalog.flush())
 }
 
 // files returns the finished files in a folder, by their names.
-func (v *Vault) files(ctx context.Context, dir string,
+func (repo *Repository) files(ctx context.Context, dir string,
 	fileOf func(name string) string) (map[string]folder.File, error) {
-	all, err := v.listing(ctx, dir)
+	all, err := repo.listing(ctx, dir)
 	named := make(map[string]folder.File, len(all))
 	for file, f := range all {
 		if name, ok := nameOf(file); ok && file == fileOf(name) {
@@ -82,12 +82,12 @@ func (v *Vault) files(ctx context.Context, dir string,
 	return named, err
 }
 
-// learn adds a pack to the catalog, from its list or from the pack itself.
-func (v *Vault) learn(ctx context.Context, p *pack) error {
-	l, err := v.readList(ctx, p.name)
+// indexPack adds a pack to the catalog, from its list or from the pack itself.
+func (repo *Repository) indexPack(ctx context.Context, p *pack) error {
+	l, err := repo.readList(ctx, p.name)
 	if isUnreadable(err) {
 		var data []byte
-		if data, err = v.readFile(ctx, packFile(p.name), maxUnlisted, nil); isLost(err) {
+		if data, err = repo.readFile(ctx, packFile(p.name), maxUnlisted, nil); isLost(err) {
 			return nil
 		}
 		l = scanPack(data)
@@ -95,14 +95,14 @@ func (v *Vault) learn(ctx context.Context, p *pack) error {
 	if err != nil {
 		return err
 	}
-	p.written = l.size
-	return v.catalog.add(p.name, l)
+	p.listedSize = l.size
+	return repo.catalog.add(p.name, l)
 }
 
-func (v *Vault) readList(ctx context.Context, name string) (list, error) {
-	data, err := v.readFile(ctx, listFile(name), maxUnlisted, nil)
+func (repo *Repository) readList(ctx context.Context, name string) (packList, error) {
+	data, err := repo.readFile(ctx, listFile(name), maxUnlisted, nil)
 	if err != nil {
-		return list{}, err
+		return packList{}, err
 	}
 	return decodeList(data)
 }
@@ -118,8 +118,8 @@ func isUnreadable(err error) bool { return isLost(err) || errors.Is(err, folder.
 
 // keepOnly forgets the other packs, and returns those that are known. It starts anew when most
 // entries belong to forgotten packs.
-func (c *catalog) keepOnly(names map[string]bool) (map[string]known, error) {
-	if err := checkRoom(filepath.Dir(c.dir)); err != nil {
+func (c *catalog) keepOnly(names map[string]bool) (map[string]packStats, error) {
+	if err := checkFreeSpace(filepath.Dir(c.dir)); err != nil {
 		return nil, err
 	}
 	if c.db == nil {
@@ -129,11 +129,12 @@ func (c *catalog) keepOnly(names map[string]bool) (map[string]known, error) {
 	}
 	have, err := c.knownPacks()
 	if err != nil {
-		return nil, c.renew()
+		return nil, c.recreate()
 	}
 	var stale, live uint64
-	if err := c.read([]byte{keyStale}, func(v []byte) { stale, _ = binary.Uvarint(v) }); err != nil {
-		return nil, c.renew()
+	if err := c.read([]byte{keyStale},
+		func(repo []byte) { stale, _ = binary.Uvarint(repo) }); err != nil {
+		return nil, c.recreate()
 	}
 	batch := c.db.NewBatch() // its methods fail only if it is closed
 	for name, p := range have {
@@ -150,21 +151,21 @@ func (c *catalog) keepOnly(names map[string]bool) (map[string]known, error) {
 		return nil, fmt.Errorf("write the catalog in %s: %w", c.dir, err)
 	}
 	if stale > live {
-		return nil, c.renew()
+		return nil, c.recreate()
 	}
 	return have, nil
 }
 
-func (c *catalog) knownPacks() (map[string]known, error) {
+func (c *catalog) knownPacks() (map[string]packStats, error) {
 	it, err := c.db.NewIter(
 		&pebble.IterOptions{LowerBound: []byte{keyPack}, UpperBound: []byte{keyPack + 1}})
 	if err != nil {
 		return nil, err
 	}
-	have := make(map[string]known)
+	have := make(map[string]packStats)
 	for it.First(); it.Valid(); it.Next() {
 		in := varint.Reader{Rest: it.Value(), Corrupt: errDamaged}
-		have[string(it.Key()[1:])] = known{in.AtMost(maxPack), in.AtMost(math.MaxUint32)}
+		have[string(it.Key()[1:])] = packStats{in.AtMost(maxPack), in.AtMost(math.MaxUint32)}
 	}
 	return have, it.Close()
 }

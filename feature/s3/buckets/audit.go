@@ -7,9 +7,9 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// onObject returns the context for one change of an object. The audit log records that change as
+// auditObject returns the context for one change of an object. The audit log records that change as
 // the verb, followed by the object's address.
-func (b *Bucket) onObject(ctx context.Context, verb, key string) context.Context {
+func (b *Bucket) auditObject(ctx context.Context, verb, key string) context.Context {
 	ctx = consensus.AsFrequent(ctx)
 	consensus.Describe(ctx, "%s %s", verb, b.Address(key))
 	return ctx

@@ -118,7 +118,7 @@ func TestExpiry(t *testing.T) {
 	s.o.Now = func() time.Time { return noon }
 	b := s.Make(t, "expiry", Settings{Versioning: Enabled, Rules: []Rule{
 		{Prefix: "log", Days: 1, EarlierDays: 2, Markers: true, UploadDays: 3},
-		{Tags: tags, Above: new(int64(1)), EarlierDays: 1, EarlierKept: 1},
+		{Tags: tags, LargerThan: new(int64(1)), EarlierDays: 1, EarlierKept: 1},
 	}})
 	put(t, b, Object{Key: "log"}, "l")
 	put(t, b, Object{Key: "log-held", Lock: Lock{Legal: "ON"}}, "h")

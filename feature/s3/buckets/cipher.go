@@ -20,9 +20,9 @@ import (
 
 const (
 	keyBytes = 32
-	// keyPlace is the label under which the keys of private content are sealed. It names no record,
-	// so a copied object can share its sealed key.
-	keyPlace = "object key"
+	// keySealLabel is the label under which the keys of private content are sealed. It names no
+	// record, so a copied object can share its sealed key.
+	keySealLabel = "object key"
 )
 
 // contentKey encrypts the leaves of one upload. The zero value leaves them as they are.
@@ -43,7 +43,8 @@ func (s *Store) sealKey(raw []byte) (contentKey, error) {
 	if err != nil {
 		return contentKey{}, fmt.Errorf("use the key of a private object: %w", err)
 	}
-	return contentKey{base64.RawStdEncoding.EncodeToString(s.o.Sealer.Seal(keyPlace, raw)), block}, nil
+	return contentKey{base64.RawStdEncoding.EncodeToString(s.o.Sealer.Seal(keySealLabel, raw)), block},
+		nil
 }
 
 // unsealKey returns the raw encryption key of private content.
@@ -52,7 +53,7 @@ func (s *Store) unsealKey(c Content) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the key of a private object: %w", err)
 	}
-	return s.o.Sealer.Open(keyPlace, sealed)
+	return s.o.Sealer.Open(keySealLabel, sealed)
 }
 
 // keyOf returns the encryption key of private content, and the zero key for other content.
@@ -83,23 +84,23 @@ func (k contentKey) leaf(data []byte) []byte {
 	return leaf
 }
 
-// portion is a range of the bytes in a leaf. Its data is shared with caches, and must not be
+// leafRange is a range of the bytes in a leaf. Its data is shared with caches, and must not be
 // modified.
-type portion struct {
+type leafRange struct {
 	data   []byte
 	stream cipher.Stream // decrypts data; nil if the leaf is not encrypted
 }
 
-// portionOf returns the range [from, to) of the file bytes in a leaf.
-func (k contentKey) portionOf(leaf []byte, from, to int64) (portion, error) {
+// rangeOf returns the range [from, to) of the file bytes in a leaf.
+func (k contentKey) rangeOf(leaf []byte, from, to int64) (leafRange, error) {
 	head := 0
 	if k.block != nil {
 		head = aes.BlockSize
 	}
 	if int64(len(leaf)-head) < to {
-		return portion{}, fmt.Errorf("it has %d bytes, and its file needs %d", len(leaf), int64(head)+to)
+		return leafRange{}, fmt.Errorf("it has %d bytes, and its file needs %d", len(leaf), int64(head)+to)
 	}
-	p := portion{data: leaf[head:][from:to]}
+	p := leafRange{data: leaf[head:][from:to]}
 	if k.block != nil {
 		p.stream = k.streamAt(leaf[:head], from)
 	}
@@ -120,7 +121,7 @@ func (k contentKey) streamAt(first []byte, offset int64) cipher.Stream {
 }
 
 // take moves the first bytes of the portion to a buffer, decrypted, and returns their number.
-func (p *portion) take(to []byte) int {
+func (p *leafRange) take(to []byte) int {
 	n := min(len(to), len(p.data))
 	if p.stream == nil {
 		copy(to, p.data)
@@ -132,7 +133,7 @@ func (p *portion) take(to []byte) int {
 }
 
 // writeTo writes all bytes of the portion.
-func (p *portion) writeTo(w io.Writer) (int, error) {
+func (p *leafRange) writeTo(w io.Writer) (int, error) {
 	if p.stream == nil {
 		return w.Write(p.data)
 	}

@@ -89,14 +89,14 @@ func TestStoredLeaf(t *testing.T) {
 		"601ec313775789a5b7a7f504bbf3d228f443e3ca4d62b59aca84e990cacaf5c5")
 	want := unhex("6bc1bee22e409f96e93d7e117393172aae2d8a571e03ac9c9eb76fac45af8e51")
 	for from := range int64(len(want)) {
-		p, err := contentKey{block: block}.portionOf(leaf, from, int64(len(want)))
+		p, err := contentKey{block: block}.rangeOf(leaf, from, int64(len(want)))
 		testkit.Must(t, err)
 		got := make([]byte, len(want))
 		if got = got[:p.take(got)]; !bytes.Equal(got, want[from:]) {
 			t.Errorf("from %d: got %x, want %x", from, got, want[from:])
 		}
 	}
-	if _, err := (contentKey{block: block}).portionOf(leaf, 0, 33); err == nil {
+	if _, err := (contentKey{block: block}).rangeOf(leaf, 0, 33); err == nil {
 		t.Error("a leaf that is too short was read")
 	}
 

@@ -68,8 +68,9 @@ func (b *Bucket) pinName(content Content, key string) string {
 
 func (c *change) release(content Content) { c.use(content, records.Use{Release: true}) }
 
-// with returns a copy of the bucket that commits its objects and parts with the given options.
-func (b *Bucket) with(o consensus.CommitOptions) *Bucket {
+// withOptions returns a copy of the bucket that commits its objects and parts with the given
+// options.
+func (b *Bucket) withOptions(o consensus.CommitOptions) *Bucket {
 	copied := *b
 	copied.options = o
 	return &copied

@@ -57,7 +57,7 @@ func turnTo(kind Kind) func(*testing.T, context.Context, *Bucket) {
 func allHaveTheKind(t *testing.T, _ context.Context, b *Bucket) {
 	rewriteAll(t, b)
 	for _, o := range allVersions(t, b) {
-		if b.isOtherKind(o) {
+		if b.needsRewrite(o) {
 			t.Errorf("the %s bucket keeps %+v", b.Kind, o.Content)
 		}
 	}
@@ -152,7 +152,7 @@ func TestTidyingEndsAnInterruptedRemoval(t *testing.T) {
 	put(t, s.Make(t, "removed", Settings{}), Object{Key: "key"}, "text")
 	testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(s.buckets.Prefix+"removed")))
 	s.Make(t, "removed", Settings{})
-	_, err := s.tidy(ctx)
+	_, err := s.cleanUp(ctx)
 	testkit.Must(t, err)
 	isEmpty(t, s)
 }
@@ -183,7 +183,7 @@ func TestRepairPrecedesTheFinish(t *testing.T) {
 	expectRepair(capability.Previous)
 
 	testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(kindNotes+b.Name)))
-	testkit.Must(t, b.tidy(ctx)) // it searches too, while members of 0.5 may write
+	testkit.Must(t, b.cleanUp(ctx)) // it searches too, while members of 0.5 may write
 	_, err := s.o.State.Value(ctx, kindNotes+b.Name)
 	testkit.Must(t, err)
 

@@ -37,36 +37,36 @@ func (s *Store) Confidential(ctx context.Context, key string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	last := s.lastAsked.Load()
+	last := s.lastDecoded.Load()
 	if last == nil || !bytes.Equal(last.record, stored.Data) {
 		found, damaged := s.buckets.Codec.Decode(stored.Data)
-		last = &askedBucket{stored.Data, found.ID, damaged != nil || found.HadPrivate}
-		s.lastAsked.Store(last)
+		last = &decodedBucket{stored.Data, found.ID, damaged != nil || found.HadPrivate}
+		s.lastDecoded.Store(last)
 	}
 	return last.confidential || isObject && last.id != id, nil
 }
 
-// askedBucket caches the bucket record that Store.Confidential decoded last, because a backup calls
-// that method for each object.
-type askedBucket struct {
+// decodedBucket caches the bucket record that Store.Confidential decoded last, because a backup
+// calls that method for each object.
+type decodedBucket struct {
 	record       []byte
 	id           string
 	confidential bool
 }
 
-// EachConcealed calls f with the ID of each private bucket that was once on IPFS. The argument done
-// is true if all objects of the bucket are encrypted by now.
-func (s *Store) EachConcealed(ctx context.Context,
+// EachPrivatized calls f with the ID of each private bucket that was once on IPFS. The argument
+// done is true if all objects of the bucket are encrypted by now.
+func (s *Store) EachPrivatized(ctx context.Context,
 	f func(id string, since time.Time, done bool)) error {
 	// Unreadable buckets are skipped here, because the backup reports them.
 	all, err := s.buckets.Readable(ctx, func(records.UnreadableRecord) {})
 	for _, record := range all {
-		if b := record.Value; b.IsPrivate() && !b.Turned.IsZero() {
+		if b := record.Value; b.IsPrivate() && !b.KindChanged.IsZero() {
 			_, err := s.o.State.Value(ctx, kindNotes+record.ID)
 			if err != nil && !errors.Is(err, state.ErrNotFound) {
 				return err
 			}
-			f(b.ID, b.Turned, err != nil)
+			f(b.ID, b.KindChanged, err != nil)
 		}
 	}
 	return err

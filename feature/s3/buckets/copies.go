@@ -72,7 +72,7 @@ func (b *Bucket) setWebsiteCopies(ctx context.Context, copies replication.Copies
 		_, err = b.s.o.Sites.Change(b.asOwner(consensus.AsSideEffect(ctx)), b.Site.IPNS,
 			api.NameRequest{Copies: new(api.CopyRange(copies))})
 	}
-	if err != nil && !isLost(err) {
+	if err != nil && !isNameLost(err) {
 		return fmt.Errorf("set the copies of the website of %s: %w; repeat the request", b.Name, err)
 	}
 	return nil

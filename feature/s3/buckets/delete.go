@@ -14,7 +14,7 @@ import (
 // version is not an error.
 type Deletion struct {
 	Key, Version string
-	When         Condition
+	Condition    Condition
 
 	Result  Object // the deleted version, or the new delete marker
 	Refused error
@@ -57,7 +57,7 @@ func (c *change) delete(ctx context.Context, d *Deletion) error {
 	case errors.Is(err, ErrBadKey), errors.Is(err, ErrLongKey), errors.Is(err, ErrBadID):
 		d.Refused = err
 	case err == nil:
-		d.Refused = d.When.check(o)
+		d.Refused = d.Condition.check(o)
 	case !errors.Is(err, ErrNoKey) && !errors.Is(err, ErrNoVersion):
 		return err
 	}
@@ -86,7 +86,7 @@ func (c *change) remove(ctx context.Context, head, o Object) error {
 		c.setHead(head, head.revision)
 		return nil
 	}
-	for before, err := range c.earlier(ctx, o.Key, o.Stamp) {
+	for before, err := range c.versionsBefore(ctx, o.Key, o.Stamp) {
 		if err != nil {
 			return err
 		}
@@ -94,9 +94,9 @@ func (c *change) remove(ctx context.Context, head, o Object) error {
 		if before.ID == "" {
 			before.NullStamp = 0
 		}
-		c.add(pinset.DelValueOp(before.at))
+		c.add(pinset.DelValueOp(before.storeKey))
 		c.setHead(before, head.revision)
-		c.noteIfOtherKind(before)
+		c.scheduleRewrite(before)
 		return nil
 	}
 	return c.deleteHead(ctx, head)

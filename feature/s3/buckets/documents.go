@@ -28,8 +28,8 @@ type Documents interface {
 	Permission(r *http.Request, b *Bucket) (Permission, error)
 	// Readers returns who besides the owner may read objects under the policy and the ACL.
 	Readers(b *Bucket) ([]api.Readers, error)
-	// KeepBlock applies the bucket's current public access block to the settings from a backup.
-	KeepBlock(saved *Settings, now Settings)
+	// KeepAccessBlock applies the bucket's current public access block to the settings from a backup.
+	KeepAccessBlock(saved *Settings, now Settings)
 }
 
 // Action is the name of an operation in policies.
@@ -48,15 +48,15 @@ const (
 	SetCopies           Action = "s3:PutReplicationConfiguration"
 )
 
-// Act is a policy Action with the object or the listing that it applies to.
-type Act struct {
+// AccessRequest is a policy Action with the object or the listing that it applies to.
+type AccessRequest struct {
 	Action Action
 	Key    string // the object's key; empty for an action on the bucket
 	List   Query  // the query of a ListBucket action
 }
 
 // Permission returns an error with status 403 if the bucket's policy denies an act.
-type Permission func(Act) error
+type Permission func(AccessRequest) error
 
 // Permission returns a function that checks acts against the bucket's policy, for a request to an
 // API other than S3. Callers get the bucket from [Store.OwnBucket], and call the function before
@@ -65,8 +65,8 @@ func (b *Bucket) Permission(r *http.Request) (Permission, error) {
 	return b.s.o.Documents.Permission(r, b)
 }
 
-// maxChecked bounds the number of buckets whose document errors (see Bucket.Fault) are cached.
-const maxChecked = 10_000
+// maxCachedFaults bounds the number of buckets whose document errors (see Bucket.Fault) are cached.
+const maxCachedFaults = 10_000
 
 // checkedDocuments caches the errors in the documents of one revision of a bucket.
 type checkedDocuments struct {
@@ -75,7 +75,7 @@ type checkedDocuments struct {
 }
 
 func (s *Store) cachedFaults(name string, revision uint64) (faults map[string]error, ok bool) {
-	known, ok := s.checked.Get(name)
+	known, ok := s.faultCache.Get(name)
 	if !ok || known.revision != revision {
 		return nil, false
 	}
@@ -95,7 +95,7 @@ func (b *Bucket) faults() map[string]error {
 			faults[kind] = err
 		}
 	}
-	b.s.checked.Add(b.Name, checkedDocuments{b.revision, faults})
+	b.s.faultCache.Add(b.Name, checkedDocuments{b.revision, faults})
 	return faults
 }
 

@@ -14,48 +14,48 @@ import (
 	"github.com/underlay/underlay/peer/pins"
 )
 
-// maxDrafts bounds the number of websites for which a peer keeps a draft.
-const maxDrafts = 4096
+// maxCachedBuilds bounds the number of websites for which a peer keeps a draft.
+const maxCachedBuilds = 4096
 
-// draft is the folder that this peer last built for a website, with the changes since. It is only
-// in memory, so the first publication after a restart or an election reads all objects.
-type draft struct {
+// siteBuild is the folder that this peer last built for a website, with the changes since. It is
+// only in memory, so the first publication after a restart or an election reads all objects.
+type siteBuild struct {
 	root     clusterapi.Cid // the folder's CID; undefined before the first build
 	changes  *pinset.Watch
 	errorKey string // the key of the error document when the folder was built
 }
 
-// drafts keeps the drafts between publications, by the ID of their bucket.
-type drafts struct {
+// buildCache keeps the drafts between publications, by the ID of their bucket.
+type buildCache struct {
 	mu       sync.Mutex
-	byBucket map[string]*draft
+	byBucket map[string]*siteBuild
 }
 
 // take removes and returns a bucket's draft, or returns an empty draft. The caller must pass the
 // result to keep, or discard it.
-func (all *drafts) take(bucket string) *draft {
+func (all *buildCache) take(bucket string) *siteBuild {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	d := all.byBucket[bucket]
 	if d == nil {
-		return new(draft)
+		return new(siteBuild)
 	}
 	delete(all.byBucket, bucket)
 	return d
 }
 
-// keep stores a draft. If there are too many, it discards some other one.
-func (all *drafts) keep(bucket string, d *draft) {
+// put stores a draft. If there are too many, it discards some other one.
+func (all *buildCache) put(bucket string, d *siteBuild) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.byBucket == nil {
-		all.byBucket = make(map[string]*draft)
+		all.byBucket = make(map[string]*siteBuild)
 	}
 	if rival := all.byBucket[bucket]; rival != nil {
 		rival.discard()
 	}
 	for other, old := range all.byBucket {
-		if len(all.byBucket) < maxDrafts {
+		if len(all.byBucket) < maxCachedBuilds {
 			break
 		}
 		old.discard()
@@ -64,7 +64,7 @@ func (all *drafts) keep(bucket string, d *draft) {
 	all.byBucket[bucket] = d
 }
 
-func (d *draft) discard() {
+func (d *siteBuild) discard() {
 	if d.changes != nil {
 		d.changes.Close()
 	}
@@ -73,7 +73,7 @@ func (d *draft) discard() {
 // update returns the store step that brings a draft up to date. shown is the CID that the website
 // shows. Only that folder is certain to be stored, so a draft with another root is rebuilt from
 // scratch.
-func (b *Bucket) update(d *draft, shown, errorKey string) pins.Store {
+func (b *Bucket) update(d *siteBuild, shown, errorKey string) pins.Store {
 	return func(ctx context.Context, w pins.Write, to ipld.DAGService) ([]clusterapi.Cid, error) {
 		keys, known := b.changedKeys(d)
 		if !known || d.root.String() != shown || d.errorKey != errorKey {
@@ -93,7 +93,7 @@ func (b *Bucket) update(d *draft, shown, errorKey string) pins.Store {
 
 // changedKeys returns and forgets the object keys that may have changed since a draft was built.
 // known is false if the list is incomplete.
-func (b *Bucket) changedKeys(d *draft) (keys []string, known bool) {
+func (b *Bucket) changedKeys(d *siteBuild) (keys []string, known bool) {
 	if d.changes == nil {
 		return nil, false
 	}

@@ -27,16 +27,17 @@ const (
 	quietPeriod = 2 * time.Second
 	// maxDelay is how long the leader postpones a note at most, even if writes never pause.
 	maxDelay = 5 * time.Minute
-	// The backoff after errNoRoom is minBackoff, plus backoffFactor times the attempt's duration.
+	// The backoff after errNoSpace is minBackoff, plus backoffFactor times the attempt's duration.
 	minBackoff, backoffFactor = 5 * time.Second, 20
 )
 
 // A note's handler returns one of these errors to keep the note for a retry. The retry comes at
-// once for errMore, after the next quietPeriod for errLater, and after the backoff for errNoRoom.
+// once for errMoreWork, after the next quietPeriod for errRetryLater, and after the backoff for
+// errNoSpace.
 var (
-	errMore   = errors.New("the work goes on after that for other buckets")
-	errLater  = errors.New("the work has to wait")
-	errNoRoom = errors.New("the work has to wait for room")
+	errMoreWork   = errors.New("the work goes on after that for other buckets")
+	errRetryLater = errors.New("the work has to wait")
+	errNoSpace    = errors.New("the work has to wait for room")
 )
 
 func (b *Bucket) note(kind string) pinset.Op { return pinset.SetValueOp(kind+b.Name, nil) }
@@ -49,7 +50,7 @@ func (s *Store) LeaderTasks() []leadertask.Task {
 		rewriting,
 		s.onNotes("publish buckets", siteNotes, (*Bucket).republish),
 		s.onNotes("expire objects", ruleNotes, (*Bucket).expire),
-		{Name: "tidy buckets", First: time.Minute, Every: time.Hour, Do: s.tidy},
+		{Name: "tidy buckets", First: time.Minute, Every: time.Hour, Do: s.cleanUp},
 	}
 }
 
@@ -67,16 +68,16 @@ type noteWorker struct {
 	s       *Store
 	kind    string
 	work    func(*Bucket, context.Context) error
-	waiting map[string]sighting // the pending notes, by their keys
+	waiting map[string]pendingNote // the pending notes, by their keys
 }
 
-// sighting records when the leader first saw a note, and when it saw the note's latest revision.
-type sighting struct {
+// pendingNote records when the leader first saw a note, and when it saw the note's latest revision.
+type pendingNote struct {
 	revision       uint64
 	first, changed time.Time
 }
 
-func (s sighting) isDue(now time.Time) bool {
+func (s pendingNote) isDue(now time.Time) bool {
 	// The time is rounded, because two pauses between rounds may add up to slightly less.
 	return now.Sub(s.changed).Round(quietPeriod/100) >= quietPeriod || now.Sub(s.first) >= maxDelay
 }
@@ -86,7 +87,7 @@ func (w *noteWorker) round(ctx context.Context) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	waiting, now := make(map[string]sighting), time.Now()
+	waiting, now := make(map[string]pendingNote), time.Now()
 	var failures []error
 	for _, note := range notes {
 		seen, ok := w.waiting[note.Key]
@@ -102,12 +103,12 @@ func (w *noteWorker) round(ctx context.Context) (more bool, err error) {
 		}
 		began := time.Now()
 		switch err := w.finish(ctx, note); {
-		case errors.Is(err, errMore):
-			waiting[note.Key] = sighting{revision: note.Revision} // zero times make the note due at once
-		case errors.Is(err, errNoRoom):
+		case errors.Is(err, errMoreWork):
+			waiting[note.Key] = pendingNote{revision: note.Revision} // zero times make the note due at once
+		case errors.Is(err, errNoSpace):
 			backoff := minBackoff + backoffFactor*time.Since(began)
-			waiting[note.Key] = sighting{note.Revision, began, began.Add(backoff)}
-		case err != nil && !errors.Is(err, errLater):
+			waiting[note.Key] = pendingNote{note.Revision, began, began.Add(backoff)}
+		case err != nil && !errors.Is(err, errRetryLater):
 			waiting[note.Key] = seen
 			failures = append(failures, err)
 		}
@@ -130,9 +131,9 @@ func (w *noteWorker) finish(ctx context.Context, note pinset.Value) error {
 	return err
 }
 
-// tidy visits each bucket that has records. It applies the lifecycle rules, retries a refused
+// cleanUp visits each bucket that has records. It applies the lifecycle rules, retries a refused
 // publication of the website, and deletes the records left by an interrupted removal of the bucket.
-func (s *Store) tidy(ctx context.Context) (more bool, err error) {
+func (s *Store) cleanUp(ctx context.Context) (more bool, err error) {
 	const all = space.Object + "/"
 	for from := all; ; {
 		next, err := s.o.State.ValuesBetween(ctx, from, all+endOfPrefix, 1)
@@ -142,7 +143,7 @@ func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 		id, _, _ := strings.Cut(next[0].Key[len(all):], "/")
 		name, _, _ := strings.Cut(id, "~")
 		b := &Bucket{Settings: Settings{ID: id}, Name: name, s: s}
-		if err := b.tidy(ctx); err != nil {
+		if err := b.cleanUp(ctx); err != nil {
 			return false, err
 		}
 		from = b.keyPrefix(endOfPrefix)
@@ -153,17 +154,17 @@ func (s *Store) tidy(ctx context.Context) (more bool, err error) {
 // of the old kind. That needs a write that began before the upgrade to 0.5 was finished.
 const recheckFor = 3 * time.Hour
 
-// tidy does the hourly cleanup of one bucket, which may have been removed. Of b's fields, it needs
-// only the name and the ID.
-func (b *Bucket) tidy(ctx context.Context) error {
+// cleanUp does the hourly cleanup of one bucket, which may have been removed. Of b's fields, it
+// needs only the name and the ID.
+func (b *Bucket) cleanUp(ctx context.Context) error {
 	now, err := b.reload(ctx)
 	if errors.Is(err, ErrNoBucket) {
-		return b.with(consensus.CommitOptions{Maintenance: true}).sweep(ctx)
+		return b.withOptions(consensus.CommitOptions{Maintenance: true}).sweep(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	if b.s.o.Now().Sub(now.Turned) < recheckFor &&
+	if b.s.o.Now().Sub(now.KindChanged) < recheckFor &&
 		!capability.Finished(ctx, b.s.o.State, capability.Keepalive) {
 		if err := now.checkVersions(ctx); err != nil {
 			return err

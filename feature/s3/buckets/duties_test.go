@@ -31,8 +31,8 @@ func TestNotes(t *testing.T) {
 		{name: "a new note", writes: true, isLeft: true},
 		{name: "a write ends the pause", pauses: true, writes: true, isLeft: true},
 		{name: "a failure", pauses: true, result: failure, works: true, isLeft: true},
-		{name: "no room", result: errNoRoom, works: true, isLeft: true},
-		{name: "later", pauses: true, result: errLater, works: true, isLeft: true},
+		{name: "no room", result: errNoSpace, works: true, isLeft: true},
+		{name: "later", pauses: true, result: errRetryLater, works: true, isLeft: true},
 		{name: "the wait begins again", isLeft: true},
 		{name: "success", pauses: true, works: true},
 	} {

@@ -14,11 +14,11 @@ import (
 
 // Rule is a lifecycle rule that expires objects. A zero field has no effect.
 type Rule struct {
-	ID     string            `json:"id,omitempty"`
-	Prefix string            `json:"prefix,omitempty"`
-	Tags   map[string]string `json:"tags,omitempty"`
-	Above  *int64            `json:"above,omitempty"` // bytes
-	Below  *int64            `json:"below,omitempty"` // bytes
+	ID          string            `json:"id,omitempty"`
+	Prefix      string            `json:"prefix,omitempty"`
+	Tags        map[string]string `json:"tags,omitempty"`
+	LargerThan  *int64            `json:"above,omitempty"` // bytes
+	SmallerThan *int64            `json:"below,omitempty"` // bytes
 
 	// The latest version expires after Days, or at Date.
 	Days int       `json:"days,omitempty"`
@@ -38,8 +38,8 @@ func (r Rule) selects(o Object) bool {
 			return false
 		}
 	}
-	return strings.HasPrefix(o.Key, r.Prefix) && (r.Above == nil || o.Size > *r.Above) &&
-		(r.Below == nil || o.Size < *r.Below)
+	return strings.HasPrefix(o.Key, r.Prefix) && (r.LargerThan == nil || o.Size > *r.LargerThan) &&
+		(r.SmallerThan == nil || o.Size < *r.SmallerThan)
 }
 
 // dueAfter returns the end of a period of days, rounded up to the next midnight UTC as in S3.
@@ -81,7 +81,7 @@ func (b *Bucket) expire(ctx context.Context) error {
 	if len(b.Rules) == 0 || b.Fault(Lifecycle) != nil {
 		return nil
 	}
-	b = b.with(consensus.CommitOptions{Maintenance: true})
+	b = b.withOptions(consensus.CommitOptions{Maintenance: true})
 	now := b.s.o.Now()
 	if err := b.expireObjects(ctx, now); err != nil {
 		return err
@@ -144,7 +144,7 @@ func (b *Bucket) appendExpired(ctx context.Context, due []*Deletion, head Object
 	now time.Time) ([]*Deletion, error) {
 	expires := func(o Object, version string, when func(Rule) bool) {
 		if slices.ContainsFunc(b.Rules, func(r Rule) bool { return r.selects(o) && when(r) }) {
-			due = append(due, &Deletion{Key: o.Key, Version: version, When: func(is Object) error {
+			due = append(due, &Deletion{Key: o.Key, Version: version, Condition: func(is Object) error {
 				if is.revision != o.revision {
 					return consensus.ErrConflict
 				}
@@ -159,7 +159,7 @@ func (b *Bucket) appendExpired(ctx context.Context, due []*Deletion, head Object
 		expires(head, "", old)
 	}
 	replaced, newer := head.Modified(), 0
-	for o, err := range b.earlier(ctx, head.Key, head.Stamp) {
+	for o, err := range b.versionsBefore(ctx, head.Key, head.Stamp) {
 		if err != nil {
 			return nil, err
 		}

@@ -31,23 +31,23 @@ const (
 	maxLinks  = 174
 )
 
-// piece is a node in the DAG of a file.
-type piece struct {
+// fileNode is a node in the DAG of a file.
+type fileNode struct {
 	cid     cid.Cid
 	size    int64 // the file bytes below the node, without the counters of encrypted leaves
 	dagSize uint64
 }
 
-// tree builds a balanced file of leaves. Unlike boxo's builder it also takes leaves that are
+// fileBuilder builds a balanced file of leaves. Unlike boxo's builder it also takes leaves that are
 // already stored, so that joining parts reads no content.
-type tree struct {
+type fileBuilder struct {
 	to       Target
-	levels   [][]piece // the nodes that have no parent yet, by level; level 0 has the leaves
+	levels   [][]fileNode // the nodes that have no parent yet, by level; level 0 has the leaves
 	unstored []ipld.Node
 }
 
 // flush stores the new nodes.
-func (t *tree) flush(ctx context.Context) error {
+func (t *fileBuilder) flush(ctx context.Context) error {
 	nodes := t.unstored
 	t.unstored = nil
 	if err := ctx.Err(); err != nil || len(nodes) == 0 {
@@ -56,7 +56,7 @@ func (t *tree) flush(ctx context.Context) error {
 	return t.to.dag.AddMany(ctx, nodes)
 }
 
-func (t *tree) add(ctx context.Context, level int, p piece) error {
+func (t *fileBuilder) add(ctx context.Context, level int, p fileNode) error {
 	if level == len(t.levels) {
 		t.levels = append(t.levels, nil)
 	}
@@ -70,7 +70,7 @@ func (t *tree) add(ctx context.Context, level int, p piece) error {
 }
 
 // close creates the parent node for the parentless nodes at one level of the tree.
-func (t *tree) close(ctx context.Context, level int) error {
+func (t *fileBuilder) close(ctx context.Context, level int) error {
 	file, node := unixfs.NewFSNode(unixfs.TFile), new(merkledag.ProtoNode)
 	if err := node.SetCidBuilder(merkledag.V1CidPrefix()); err != nil {
 		return err
@@ -94,12 +94,12 @@ func (t *tree) close(ctx context.Context, level int) error {
 		}
 	}
 	t.levels[level] = t.levels[level][:0]
-	parent := piece{node.Cid(), int64(file.FileSize()), below + uint64(len(node.RawData()))}
+	parent := fileNode{node.Cid(), int64(file.FileSize()), below + uint64(len(node.RawData()))}
 	return t.add(ctx, level+1, parent)
 }
 
 // addLeaves hashes the next chunks of the file together, and stores them. It owns their buffers.
-func (t *tree) addLeaves(ctx context.Context, chunks ...[]byte) error {
+func (t *fileBuilder) addLeaves(ctx context.Context, chunks ...[]byte) error {
 	leaves := make([][]byte, len(chunks))
 	for i, data := range chunks {
 		leaves[i] = t.to.key.leaf(data)
@@ -114,7 +114,7 @@ func (t *tree) addLeaves(ctx context.Context, chunks ...[]byte) error {
 			return err
 		}
 		t.unstored = append(t.unstored, &merkledag.RawNode{Block: leaf})
-		p := piece{leaf.Cid(), int64(len(chunks[i])), uint64(len(leaves[i]))}
+		p := fileNode{leaf.Cid(), int64(len(chunks[i])), uint64(len(leaves[i]))}
 		if err := t.add(ctx, 0, p); err != nil {
 			return err
 		}
@@ -122,7 +122,7 @@ func (t *tree) addLeaves(ctx context.Context, chunks ...[]byte) error {
 	return t.flush(ctx)
 }
 
-func (t *tree) finish(ctx context.Context) (Content, error) {
+func (t *fileBuilder) finish(ctx context.Context) (Content, error) {
 	if len(t.levels) == 0 {
 		if err := t.addLeaves(ctx, []byte{}); err != nil {
 			return Content{}, err
@@ -160,7 +160,7 @@ func (s *stickyReader) Read(p []byte) (n int, _ error) {
 // FromReader returns a Source that stores the bytes of r. Their MD5 is the ETag.
 func FromReader(r io.Reader) Source {
 	return func(ctx context.Context, to Target) (Content, error) {
-		in, sum, t := &stickyReader{Reader: r}, md5.New(), &tree{to: to}
+		in, sum, t := &stickyReader{Reader: r}, md5.New(), &fileBuilder{to: to}
 		var storing errgroup.Group // hashes and stores some leaves while the next ones are read
 		for splitter := chunk.NewSizeSplitter(in, leafBytes); in.err == nil; {
 			chunks := nextChunks(splitter, sum)

@@ -31,7 +31,7 @@ func TestTree(t *testing.T) {
 	for _, leaves := range []int{0, 1, 2, maxLinks, maxLinks + 1, maxLinks*maxLinks + 1} {
 		dag, data := dagtest.Mock(), make([]byte, 2*leaves)
 		_, _ = rand.Read(data[max(0, len(data)-1000):])
-		ours := &tree{to: Target{dag: dag}}
+		ours := &fileBuilder{to: Target{dag: dag}}
 		for some := range slices.Chunk(slices.Collect(slices.Chunk(data, 2)), blockhash.Lanes) {
 			testkit.Must(t, ours.addLeaves(consensus.AsOperator(t.Context()), some...))
 		}
@@ -92,7 +92,7 @@ func TestShardedFolder(t *testing.T) {
 	for _, key := range []string{"empty/", "many", "no//path", "/no"} {
 		put(t, b, Object{Key: key}, "")
 	}
-	got, err := b.Snapshot(consensus.AsOperator(t.Context()), func(Act) error { return nil })
+	got, err := b.Snapshot(consensus.AsOperator(t.Context()), func(AccessRequest) error { return nil })
 	testkit.Must(t, err)
 	adder, err := coreunix.NewAdder(consensus.AsOperator(t.Context()), nil, nil, dagtest.Mock())
 	testkit.Must(t, err)

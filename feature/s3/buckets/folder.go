@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/peer/pins"
 )
 
-// folders builds nested folders from keys in sorted order. It keeps only one path in memory.
-type folders struct {
+// folderBuilder builds nested folders from keys in sorted order. It keeps only one path in memory.
+type folderBuilder struct {
 	dag  linkingDAG
 	path []string          // the folder names of the current path; the first is the unnamed root
 	open []ufsio.Directory // the unfinished folder for each name in path
@@ -26,7 +26,7 @@ type folders struct {
 
 // leave stores the innermost open folder, and links it into its parent. The folder replaces any
 // file with the same name.
-func (f *folders) leave(ctx context.Context) (ipld.Node, error) {
+func (f *folderBuilder) leave(ctx context.Context) (ipld.Node, error) {
 	n := len(f.open) - 1
 	node, err := f.dag.store(ctx, f.open[n])
 	if err != nil {
@@ -42,7 +42,7 @@ func (f *folders) leave(ctx context.Context) (ipld.Node, error) {
 }
 
 // enter makes path the current folder, storing and creating folders as needed.
-func (f *folders) enter(ctx context.Context, path ...string) error {
+func (f *folderBuilder) enter(ctx context.Context, path ...string) error {
 	for len(f.path) > len(path) || !slices.Equal(f.path, path[:len(f.path)]) {
 		if _, err := f.leave(ctx); err != nil {
 			return err
@@ -69,7 +69,7 @@ func (o Object) isOnIPFS() bool { return o.Exists() && !o.IsPrivate() }
 
 // put adds an object, unless it is private or its key is not a valid path. A key ending in a slash
 // is only a folder.
-func (f *folders) put(ctx context.Context, o Object) error {
+func (f *folderBuilder) put(ctx context.Context, o Object) error {
 	if !isPath(o.Key) || !o.isOnIPFS() {
 		return nil
 	}
@@ -81,14 +81,15 @@ func (f *folders) put(ctx context.Context, o Object) error {
 	if name == "" {
 		return nil
 	}
-	file, err := entryOf(o)
+	file, err := stubOf(o)
 	if err != nil {
 		return err
 	}
 	return f.open[len(f.open)-1].AddChild(ctx, name, file)
 }
 
-func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission, errorKey string) error {
+func (f *folderBuilder) putAll(ctx context.Context, b *Bucket, may Permission,
+	errorKey string) error {
 	// Add the error page before the objects, so that a folder with the same name replaces it.
 	if errorKey != "" {
 		page, err := b.shownAt(ctx, errorFile, errorKey)
@@ -107,7 +108,7 @@ func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission, errorKe
 			continue
 		}
 		if may != nil {
-			if err := may(Act{Action: GetObject, Key: o.Key}); err != nil {
+			if err := may(AccessRequest{Action: GetObject, Key: o.Key}); err != nil {
 				return err
 			}
 		}
@@ -123,7 +124,7 @@ func (f *folders) putAll(ctx context.Context, b *Bucket, may Permission, errorKe
 // document, or empty.
 func (b *Bucket) asFolder(root *clusterapi.Cid, may Permission, errorKey string) pins.Store {
 	return func(ctx context.Context, _ pins.Write, to ipld.DAGService) ([]clusterapi.Cid, error) {
-		f := &folders{dag: linkingDAG{to}}
+		f := &folderBuilder{dag: linkingDAG{to}}
 		if err := f.putAll(ctx, b, may, errorKey); err != nil {
 			return nil, fmt.Errorf("make a folder of bucket %s: %w", b.Name, err)
 		}
@@ -142,13 +143,13 @@ func (b *Bucket) asFolder(root *clusterapi.Cid, may Permission, errorKey string)
 // Snapshot pins the current objects as a folder, for the owner of ctx, and returns its CID. The
 // permission must allow listing and reading all objects.
 func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root clusterapi.Cid, err error) {
-	if err := may(Act{Action: ListBucket}); err != nil {
+	if err := may(AccessRequest{Action: ListBucket}); err != nil {
 		return root, err
 	}
 	if b.IsPrivate() {
 		return root, ErrNeedsIPFS
 	}
-	if changing, err := b.Changing(ctx); changing != nil || err != nil {
+	if changing, err := b.KindProgress(ctx); changing != nil || err != nil {
 		return root, cmp.Or(err, error(ErrChanging))
 	}
 	owner := consensus.OwnerOf(ctx).Name

@@ -34,7 +34,7 @@ func TestHandOverFindsAllClaimsOfOneBucket(t *testing.T) {
 	b.checkCount(t, "with versions and a part")
 
 	roots := func(ctx context.Context, f func(pins.Root) error) error {
-		return b.movingRoots(ctx, func(root pins.Root) error {
+		return b.rootsDuringWrites(ctx, func(root pins.Root) error {
 			if root.Cid.String() == hiding.Cid {
 				testkit.Must(t, b.Delete(ctx, &Deletion{Key: "a", Version: hiding.ID}))
 			}

@@ -2,12 +2,12 @@ package buckets
 
 import "context"
 
-// maxRecut bounds the bytes that join rechunks, because the client waits meanwhile.
-const maxRecut = 1 << 30
+// maxRechunk bounds the bytes that join rechunks, because the client waits meanwhile.
+const maxRechunk = 1 << 30
 
 // join concatenates files by linking their leaves. If a file other than the last ends with a
 // partial leaf, the CID would differ from that of a single upload. join then rechunks the content,
-// unless it is private or larger than maxRecut.
+// unless it is private or larger than maxRechunk.
 func (b *Bucket) join(ctx context.Context, to Target, files []Content) (_ Content, err error) {
 	size, aligned := int64(0), true
 	for i, file := range files {
@@ -26,10 +26,10 @@ func (b *Bucket) join(ctx context.Context, to Target, files []Content) (_ Conten
 		return Content{}, err
 	}
 	defer r.Close()
-	if !aligned && size <= maxRecut && to.key.block == nil {
+	if !aligned && size <= maxRechunk && to.key.block == nil {
 		return FromReader(r)(ctx, to)
 	}
-	t := &tree{to: to}
+	t := &fileBuilder{to: to}
 	for r.left > 0 {
 		leaf, _, _, err := r.next()
 		if err != nil {

@@ -106,9 +106,10 @@ func (c *change) deleteHead(ctx context.Context, o Object) error {
 	return nil
 }
 
-// between yields the records with from <= key < to. Its batches start at one record and double,
-// because listings with a delimiter stop after the first. It continues after an unreadable record.
-func (b *Bucket) between(ctx context.Context, from, to string) iter.Seq2[Object, error] {
+// recordsBetween yields the records with from <= key < to. Its batches start at one record and
+// double, because listings with a delimiter stop after the first. It continues after an unreadable
+// record.
+func (b *Bucket) recordsBetween(ctx context.Context, from, to string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		ctx, objects := consensus.WithStale(ctx), b.objects()
 		for from, size := from, 1; ; size = min(2*size, 128) {
@@ -122,7 +123,7 @@ func (b *Bucket) between(ctx context.Context, from, to string) iter.Seq2[Object,
 				found, err := objects.Read(values[i : i+1])
 				if err == nil {
 					o = found[0].Value
-					o.at, o.revision = found[0].ID, found[0].Revision
+					o.storeKey, o.revision = found[0].ID, found[0].Revision
 				}
 				if !yield(o, err) {
 					return
@@ -145,21 +146,22 @@ func (b *Bucket) heads(ctx context.Context, from string) iter.Seq2[Object, error
 // is the common beginning of all object keys there. The start key, from, omits that beginning.
 func (b *Bucket) walk(ctx context.Context, prefix, stems, from string,
 	yield func(Object, error) bool) (more bool) {
-	for o, err := range b.between(ctx, prefix+from[:min(len(from), stemBytes)], prefix+endOfPrefix) {
+	for o, err := range b.recordsBetween(ctx, prefix+from[:min(len(from), stemBytes)],
+		prefix+endOfPrefix) {
 		if err != nil {
 			if !yield(o, err) {
 				return false
 			}
 			continue
 		}
-		switch rest := o.at[len(prefix):]; {
+		switch rest := o.storeKey[len(prefix):]; {
 		case len(rest) < stemBytes:
 			o.Key, o.Latest = stems+rest, true
 			more = yield(o, nil)
 		case strings.HasPrefix(from, rest):
-			more = b.walk(ctx, b.rangeOfLink(o.at), stems+rest, from[len(rest):], yield)
+			more = b.walk(ctx, b.rangeOfLink(o.storeKey), stems+rest, from[len(rest):], yield)
 		default:
-			more = rest < from || b.walk(ctx, b.rangeOfLink(o.at), stems+rest, "", yield)
+			more = rest < from || b.walk(ctx, b.rangeOfLink(o.storeKey), stems+rest, "", yield)
 		}
 		if !more {
 			return false

@@ -29,8 +29,8 @@ func (s Settings) IsPrivate() bool { return s.Kind == Private }
 // wantsPrivate reports whether a version, or the object of an upload, must be encrypted.
 func (s Settings) wantsPrivate(o Object) bool { return s.IsPrivate() || o.StaysPrivate }
 
-// isOtherKind reports whether a version is encrypted but should be on IPFS, or the reverse.
-func (s Settings) isOtherKind(o Object) bool {
+// needsRewrite reports whether a version is encrypted but should be on IPFS, or the reverse.
+func (s Settings) needsRewrite(o Object) bool {
 	return o.Exists() && o.IsPrivate() != s.wantsPrivate(o)
 }
 
@@ -98,7 +98,7 @@ func (s *Store) RepairOldData(ctx context.Context) error {
 		return err
 	}
 	for _, b := range all {
-		if b.Turned.IsZero() {
+		if b.KindChanged.IsZero() {
 			continue
 		}
 		if _, err := b.checkVersionsUnlessDamaged(ctx); err != nil {
@@ -123,7 +123,7 @@ func (b *Bucket) checkVersionsUnlessDamaged(ctx context.Context) (damage, err er
 // checkVersions restarts the rewriting if any version has the wrong kind, as it may after a
 // restore.
 func (b *Bucket) checkVersions(ctx context.Context) error {
-	for o, err := range b.selected(ctx, Query{Versions: true}, "") {
+	for o, err := range b.matchingVersions(ctx, Query{Versions: true}, "") {
 		if err != nil {
 			return err
 		}
@@ -133,17 +133,17 @@ func (b *Bucket) checkVersions(ctx context.Context) error {
 				return err
 			}
 		}
-		if b.isOtherKind(o) {
+		if b.needsRewrite(o) {
 			return b.renewKindNote(ctx)
 		}
 	}
 	return nil
 }
 
-// followKind refuses changed settings that conflict with the bucket's kind, and updates
+// applyKind refuses changed settings that conflict with the bucket's kind, and updates
 // Settings.HadPrivate and Settings.Turned. If the kind has changed, it returns the operation that
 // asks the leader for a pass.
-func (b *Bucket) followKind(ctx context.Context, before Settings) ([]pinset.Op, error) {
+func (b *Bucket) applyKind(ctx context.Context, before Settings) ([]pinset.Op, error) {
 	switch {
 	case b.Restricted && !b.IsPrivate():
 		return nil, ErrBlocked
@@ -159,7 +159,7 @@ func (b *Bucket) followKind(ctx context.Context, before Settings) ([]pinset.Op, 
 	if b.IsPrivate() == before.IsPrivate() {
 		return nil, nil
 	}
-	b.Turned = b.s.o.Now().UTC()
+	b.KindChanged = b.s.o.Now().UTC()
 	return []pinset.Op{b.note(kindNotes)}, nil
 }
 
@@ -227,10 +227,10 @@ func (c *change) checkNotExposed(content Content) error {
 	return nil
 }
 
-// noteIfOtherKind renews the bucket's kind note if this change adds or moves a version that needs
+// scheduleRewrite renews the bucket's kind note if this change adds or moves a version that needs
 // rewriting. The leader's pass may already be past the version's new record.
-func (c *change) noteIfOtherKind(o Object) {
-	if c.isOtherKind(o) && !c.notesKind {
+func (c *change) scheduleRewrite(o Object) {
+	if c.needsRewrite(o) && !c.notesKind {
 		c.notesKind = true
 		c.add(c.note(kindNotes))
 	}

@@ -10,24 +10,24 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 )
 
-// entry is a stub node for a stored file: enough for a folder to link to it, without its blocks.
-type entry struct {
+// stubNode is a stub node for a stored file: enough for a folder to link to it, without its blocks.
+type stubNode struct {
 	ipld.Node
-	piece
+	fileNode
 }
 
 // Cid implements ipld.Node.
-func (e entry) Cid() cid.Cid { return e.cid }
+func (e stubNode) Cid() cid.Cid { return e.cid }
 
 // Size implements ipld.Node.
-func (e entry) Size() (uint64, error) { return e.dagSize, nil }
+func (e stubNode) Size() (uint64, error) { return e.dagSize, nil }
 
-func entryOf(o Object) (ipld.Node, error) {
+func stubOf(o Object) (ipld.Node, error) {
 	c, err := cid.Decode(o.Cid)
 	if err != nil {
 		return nil, err
 	}
-	return entry{piece: piece{c, o.Size, o.DAGSize}}, nil
+	return stubNode{fileNode: fileNode{c, o.Size, o.DAGSize}}, nil
 }
 
 // isFolder reports whether a node, which may be nil, is a folder.
@@ -45,7 +45,7 @@ type linkingDAG struct{ ipld.DAGService }
 
 // Add implements ipld.DAGService. It skips stub entries, which sharded folders try to store.
 func (d linkingDAG) Add(ctx context.Context, n ipld.Node) error {
-	if _, stored := n.(entry); stored {
+	if _, stored := n.(stubNode); stored {
 		return nil
 	}
 	return d.DAGService.Add(ctx, n)
@@ -55,7 +55,7 @@ func (d linkingDAG) Add(ctx context.Context, n ipld.Node) error {
 // instead of fetching it.
 func (d linkingDAG) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	if c.Type() == cid.Raw {
-		return entry{piece: piece{cid: c}}, nil
+		return stubNode{fileNode: fileNode{cid: c}}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()

@@ -54,7 +54,7 @@ func (q Query) start() string {
 // however many objects the folder has.
 func (b *Bucket) List(ctx context.Context, q Query) (p Page, err error) {
 	for from := q.start(); from != "" && q.Limit > 0; {
-		objects := b.selected(ctx, q, from)
+		objects := b.matchingVersions(ctx, q, from)
 		from = ""
 		for o, err := range objects {
 			if err != nil {
@@ -77,8 +77,10 @@ func (b *Bucket) List(ctx context.Context, q Query) (p Page, err error) {
 	return p, nil
 }
 
-// selected yields the versions that match q, starting at from. It ignores folders and the limit.
-func (b *Bucket) selected(ctx context.Context, q Query, from string) iter.Seq2[Object, error] {
+// matchingVersions yields the versions that match q, starting at from. It ignores folders and the
+// limit.
+func (b *Bucket) matchingVersions(ctx context.Context, q Query, from string) iter.Seq2[Object,
+	error] {
 	return func(yield func(Object, error) bool) {
 		for head, err := range b.heads(ctx, from) {
 			if err != nil {
@@ -100,7 +102,7 @@ func (b *Bucket) selected(ctx context.Context, q Query, from string) iter.Seq2[O
 			if !q.Versions {
 				continue
 			}
-			for o, err := range b.earlier(ctx, head.Key, min(before, head.Stamp)) {
+			for o, err := range b.versionsBefore(ctx, head.Key, min(before, head.Stamp)) {
 				if !yield(o, err) {
 					return
 				}
@@ -109,14 +111,14 @@ func (b *Bucket) selected(ctx context.Context, q Query, from string) iter.Seq2[O
 	}
 }
 
-// Earlier yields the earlier versions of a key, latest first.
-func (b *Bucket) Earlier(ctx context.Context, key string) iter.Seq2[Object, error] {
-	return b.earlier(ctx, key, math.MaxInt64)
+// EarlierVersions yields the earlier versions of a key, latest first.
+func (b *Bucket) EarlierVersions(ctx context.Context, key string) iter.Seq2[Object, error] {
+	return b.versionsBefore(ctx, key, math.MaxInt64)
 }
 
 // Current yields the current objects in order, and an error for each unreadable one.
 func (b *Bucket) Current(ctx context.Context) iter.Seq2[Object, error] {
-	return b.selected(ctx, Query{}, "")
+	return b.matchingVersions(ctx, Query{}, "")
 }
 
 // Count returns the number and size of the current objects, from this peer's running totals.

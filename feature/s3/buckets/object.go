@@ -82,7 +82,7 @@ type Object struct {
 	// ID Null, if there is one.
 	NullStamp int64 `json:"null,omitempty"`
 
-	at       string // the key of this version's record in the replicated state
+	storeKey string // the key of this version's record in the replicated state
 	revision uint64 // the revision of the version's record; 0 if there is no record
 }
 
@@ -144,7 +144,7 @@ func (b *Bucket) read(ctx context.Context, key, at string) (Object, error) {
 	if err != nil {
 		return Object{}, err
 	}
-	r.Value.Key, r.Value.at, r.Value.revision = key, at, r.Revision
+	r.Value.Key, r.Value.storeKey, r.Value.revision = key, at, r.Revision
 	return r.Value, nil
 }
 
@@ -163,13 +163,14 @@ func (b *Bucket) head(ctx context.Context, key string) (Object, error) {
 	return o, nil
 }
 
-// earlier yields the versions of a key before a stamp, latest first, but never the head.
-func (b *Bucket) earlier(ctx context.Context, key string, before int64) iter.Seq2[Object, error] {
+// versionsBefore yields the versions of a key before a stamp, latest first, but never the head.
+func (b *Bucket) versionsBefore(ctx context.Context, key string, before int64) iter.Seq2[Object,
+	error] {
 	return func(yield func(Object, error) bool) {
 		if b.Versioning == "" {
 			return
 		}
-		for o, err := range b.between(ctx, b.earlierAt(key, before-1), b.earlierAt(key, 0)) {
+		for o, err := range b.recordsBetween(ctx, b.earlierAt(key, before-1), b.earlierAt(key, 0)) {
 			o.Key = key
 			if !yield(o, err) {
 				return

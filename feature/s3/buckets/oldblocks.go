@@ -17,7 +17,7 @@ import (
 // oldBlocksID is the ID of the record that marks a bucket whose unencrypted blocks may still exist.
 const oldBlocksID = "uncollected"
 
-func (b *Bucket) marks() records.Table[struct{}] {
+func (b *Bucket) markers() records.Table[struct{}] {
 	return records.NewTable[struct{}](b.s.o.State, b.keyPrefix("k/"))
 }
 
@@ -30,12 +30,12 @@ func (s *Store) Collecting(ctx context.Context) (done func() error, err error) {
 	}
 	var ops []pinset.Op
 	for _, b := range all {
-		mark, err := b.marks().Get(consensus.WithStale(ctx), oldBlocksID)
+		mark, err := b.markers().Get(consensus.WithStale(ctx), oldBlocksID)
 		if err != nil {
 			return nil, err
 		}
 		if mark.Revision != 0 {
-			ops = append(ops, b.marks().Delete(mark))
+			ops = append(ops, b.markers().Delete(mark))
 		}
 	}
 	return func() error {
@@ -49,16 +49,16 @@ func (s *Store) Collecting(ctx context.Context) (done func() error, err error) {
 	}, nil
 }
 
-// ShownWithChange is like Shown, but adds the progress of a change of kind, and who can read the
+// ToAPIWithStatus is like Shown, but adds the progress of a change of kind, and who can read the
 // objects.
-func (b *Bucket) ShownWithChange(ctx context.Context) (shown api.Bucket, err error) {
-	shown = b.Shown()
-	shown.Changing, err = b.Changing(ctx)
+func (b *Bucket) ToAPIWithStatus(ctx context.Context) (shown api.Bucket, err error) {
+	shown = b.ToAPI()
+	shown.Changing, err = b.KindProgress(ctx)
 	if err != nil {
 		return shown, err
 	}
 	if shown.Changing == nil && b.IsPrivate() {
-		mark, err := b.marks().Get(consensus.WithStale(ctx), oldBlocksID)
+		mark, err := b.markers().Get(consensus.WithStale(ctx), oldBlocksID)
 		if err != nil {
 			return shown, err
 		}

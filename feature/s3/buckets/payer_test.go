@@ -12,9 +12,9 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// gift is a bucket as a request has looked it up before its hand-over. It has an object, and an
+// handOver is a bucket as a request has looked it up before its hand-over. It has an object, and an
 // upload whose part has the same content.
-type gift struct {
+type handOver struct {
 	*Bucket
 	t      *testing.T
 	ctx    context.Context
@@ -28,16 +28,16 @@ func withQuota(id string) consensus.Owner {
 	return consensus.Owner{Name: id, MaxPins: 10, MaxBytes: 1000}
 }
 
-// newGift prepares the hand-over of a bucket, alone or with its whole account.
-func newGift(t *testing.T, s *Store, name string, wholeAccount bool) gift {
-	g := gift{t: t, ctx: consensus.AsOperator(t.Context())}
+// newHandOver prepares the hand-over of a bucket, alone or with its whole account.
+func newHandOver(t *testing.T, s *Store, name string, wholeAccount bool) handOver {
+	g := handOver{t: t, ctx: consensus.AsOperator(t.Context())}
 	testkit.Must(t, s.Create(consensus.WithOwner(g.ctx, withQuota("giver "+name)), name, Settings{}))
 	b, err := s.Bucket(g.ctx, name)
 	testkit.Must(t, err)
 	g.object = put(t, b, Object{Key: "old"}, "old "+name)
 	g.upload, err = b.Begin(g.ctx, Object{Key: "upload"}, "")
 	testkit.Must(t, err)
-	g.part, err = b.PutPart(g.ctx, g.upload, 1, Same(g.object.Content))
+	g.part, err = b.PutPart(g.ctx, g.upload, 1, FromContent(g.object.Content))
 	testkit.Must(t, err)
 	g.Bucket = new(*b)
 	g.give = func() {
@@ -47,7 +47,7 @@ func newGift(t *testing.T, s *Store, name string, wholeAccount bool) gift {
 		if wholeAccount {
 			_, err = s.o.Pins.Accounts.HandOver(g.ctx, g.Account, heir)
 		} else {
-			err = s.o.Pins.Accounts.HandOverClaims(g.ctx, b.claimant(), heir, b.movingRoots)
+			err = s.o.Pins.Accounts.HandOverClaims(g.ctx, b.claimant(), heir, b.rootsDuringWrites)
 		}
 		testkit.Must(t, err)
 	}
@@ -55,7 +55,7 @@ func newGift(t *testing.T, s *Store, name string, wholeAccount bool) gift {
 }
 
 // body returns content whose bucket is handed over while it is stored.
-func (g gift) body(text string) Source {
+func (g handOver) body(text string) Source {
 	from := FromReader(strings.NewReader(text))
 	return func(ctx context.Context, to Target) (Content, error) {
 		g.give()
@@ -64,7 +64,7 @@ func (g gift) body(text string) Source {
 }
 
 // expectHeirPays checks that all claims of the bucket count for the new owner alone.
-func (g gift) expectHeirPays() {
+func (g handOver) expectHeirPays() {
 	entries, err := g.s.o.State.Entries(g.ctx, clusterapi.CidUndef, 999)
 	testkit.Must(g.t, err)
 	heir := "heir " + g.Name
@@ -88,27 +88,27 @@ func (g gift) expectHeirPays() {
 
 func errorOf(_ any, err error) error { return err }
 
-func writesDuringHandOver() map[string]func(gift) error {
-	return map[string]func(gift) error{
-		"put": func(g gift) error {
+func writesDuringHandOver() map[string]func(handOver) error {
+	return map[string]func(handOver) error{
+		"put": func(g handOver) error {
 			return errorOf(g.Put(g.ctx, Object{Key: "new"}, g.body(g.Name), nil))
 		},
-		"overwrite": func(g gift) error {
+		"overwrite": func(g handOver) error {
 			return errorOf(g.Put(g.ctx, Object{Key: "old"}, g.body(g.Name), nil))
 		},
-		"part": func(g gift) error { return errorOf(g.PutPart(g.ctx, g.upload, 2, g.body(g.Name))) },
-		"copy": func(g gift) error {
+		"part": func(g handOver) error { return errorOf(g.PutPart(g.ctx, g.upload, 2, g.body(g.Name))) },
+		"copy": func(g handOver) error {
 			g.give()
-			return errorOf(g.Put(g.ctx, Object{Key: "new"}, Same(g.object.Content), nil))
+			return errorOf(g.Put(g.ctx, Object{Key: "new"}, FromContent(g.object.Content), nil))
 		},
-		"complete": func(g gift) error {
+		"complete": func(g handOver) error {
 			g.give()
 			return errorOf(g.Complete(g.ctx, g.upload, []Part{g.part}, nil))
 		},
-		"abort":   func(g gift) error { g.give(); return g.Abort(g.ctx, g.upload) },
-		"delete":  func(g gift) error { g.give(); return g.Delete(g.ctx, &Deletion{Key: "old"}) },
-		"decided": func(g gift) error { return errorOf(racedWrite(g.t, g.Bucket, g.give)) },
-		"beyond-the-quota": func(g gift) error {
+		"abort":   func(g handOver) error { g.give(); return g.Abort(g.ctx, g.upload) },
+		"delete":  func(g handOver) error { g.give(); return g.Delete(g.ctx, &Deletion{Key: "old"}) },
+		"decided": func(g handOver) error { return errorOf(racedWrite(g.t, g.Bucket, g.give)) },
+		"beyond-the-quota": func(g handOver) error {
 			_, err := g.Put(g.ctx, Object{Key: "new"}, g.body(strings.Repeat("x", 999)), nil)
 			if !errors.Is(err, consensus.ErrOverBytes) {
 				g.t.Errorf("got %v, want a refusal by the heir's quota", err)
@@ -126,7 +126,7 @@ func TestWritesDuringHandOver(t *testing.T) {
 	for _, way := range []string{"bucket", "account"} {
 		for name, write := range writesDuringHandOver() {
 			t.Run(way+"-"+name, func(t *testing.T) {
-				g := newGift(t, s, way+"-"+name, way == "account")
+				g := newHandOver(t, s, way+"-"+name, way == "account")
 				testkit.Must(t, write(g))
 				g.expectHeirPays()
 			})

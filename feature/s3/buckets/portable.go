@@ -15,8 +15,8 @@ type Sealer interface {
 	OpenPortable(place string, sealed []byte) ([]byte, error)
 }
 
-// Portable is a private object in an export.
-type Portable struct {
+// PortableObject is a private object in an export.
+type PortableObject struct {
 	Bucket string `json:"bucket"`
 	Kind   Kind   `json:"kind,omitempty"` // of the bucket
 	Key    string `json:"key"`
@@ -26,8 +26,8 @@ type Portable struct {
 	ContentKey []byte `json:"content_key"`
 }
 
-// portablePlace is the label under which a Portable is sealed.
-const portablePlace = "exported object"
+// portableSealLabel is the label under which a Portable is sealed.
+const portableSealLabel = "exported object"
 
 // ErrOtherSecret reports a Portable that this cluster cannot open.
 var ErrOtherSecret = errors.New("it is a private object, and was exported by a cluster with " +
@@ -36,7 +36,7 @@ var ErrOtherSecret = errors.New("it is a private object, and was exported by a c
 // SealPortable returns a private object as a sealed Portable. With that and the object's blocks, a
 // cluster with the same secret can adopt the object. Its lock and version ID are left out.
 func (b *Bucket) SealPortable(o Object) (_ []byte, err error) {
-	p := Portable{Bucket: b.Name, Kind: b.Kind, Key: o.Key, Object: Object{Content: o.Content,
+	p := PortableObject{Bucket: b.Name, Kind: b.Kind, Key: o.Key, Object: Object{Content: o.Content,
 		Type: o.Type, Headers: o.Headers, Meta: o.Meta, Tags: o.Tags, StaysPrivate: o.StaysPrivate}}
 	p.Object.SealedKey = ""
 	if p.ContentKey, err = b.s.unsealKey(o.Content); err != nil {
@@ -46,13 +46,13 @@ func (b *Bucket) SealPortable(o Object) (_ []byte, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode an object of %s: %w", b.Name, err)
 	}
-	return b.s.o.Sealer.SealPortable(portablePlace, plain)
+	return b.s.o.Sealer.SealPortable(portableSealLabel, plain)
 }
 
 // OpenPortable is the inverse of SealPortable. It seals the object's encryption key again, for this
 // cluster.
-func (s *Store) OpenPortable(sealed []byte) (p Portable, err error) {
-	plain, err := s.o.Sealer.OpenPortable(portablePlace, sealed)
+func (s *Store) OpenPortable(sealed []byte) (p PortableObject, err error) {
+	plain, err := s.o.Sealer.OpenPortable(portableSealLabel, sealed)
 	if err != nil {
 		return p, ErrOtherSecret
 	}

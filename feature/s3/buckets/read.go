@@ -31,10 +31,10 @@ type reader struct {
 	ctx        context.Context
 	end        context.CancelFunc
 	dag        ipld.NodeGetter
-	todo       []piece // a stack of the DAG nodes still to read; the next one is last
-	skip, left int64   // bytes to skip before the range; bytes left in the range
+	todo       []fileNode // a stack of the DAG nodes still to read; the next one is last
+	skip, left int64      // bytes to skip before the range; bytes left in the range
 	key        contentKey
-	ready      []portion
+	ready      []leafRange
 	buffer     []byte // a pooled buffer for the current leaf, if it was read locally
 	remote     bool   // true once a leaf bypassed buffer, as one fetched from another peer does
 }
@@ -53,7 +53,7 @@ func (b *Bucket) newReader(ctx context.Context, from, length int64,
 		if err != nil {
 			return nil, fmt.Errorf("read the CID of an object in %s: %w", b.Name, err)
 		}
-		r.todo = append(r.todo, piece{c, file.Size, file.DAGSize})
+		r.todo = append(r.todo, fileNode{c, file.Size, file.DAGSize})
 	}
 	if files[0].IsPrivate() {
 		ctx = exchange.WithoutGateways(ctx)
@@ -94,7 +94,7 @@ func (r *reader) get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 
 // next returns the next leaf, and the bounds of the requested bytes within it. It reads only inner
 // nodes.
-func (r *reader) next() (leaf piece, from, to int64, err error) {
+func (r *reader) next() (leaf fileNode, from, to int64, err error) {
 	for len(r.todo) > 0 {
 		p := r.todo[len(r.todo)-1]
 		r.todo = r.todo[:len(r.todo)-1]
@@ -116,7 +116,7 @@ func (r *reader) next() (leaf piece, from, to int64, err error) {
 			return p, 0, 0, errUnread(p.cid, err)
 		}
 		for i, link := range slices.Backward(node.Links()) {
-			r.todo = append(r.todo, piece{link.Cid, int64(file.BlockSize(i)), link.Size})
+			r.todo = append(r.todo, fileNode{link.Cid, int64(file.BlockSize(i)), link.Size})
 		}
 	}
 	return leaf, 0, 0, io.ErrUnexpectedEOF
@@ -182,7 +182,7 @@ func (r *reader) fetchLeaves() error {
 }
 
 func (r *reader) addReady(leaf ipld.Node, part [2]int64) error {
-	p, err := r.key.portionOf(leaf.RawData(), part[0], part[1])
+	p, err := r.key.rangeOf(leaf.RawData(), part[0], part[1])
 	if err != nil {
 		return errUnread(leaf.Cid(), err)
 	}

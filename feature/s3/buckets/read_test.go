@@ -13,21 +13,22 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// halfHere is a DAG that returns some leaves in buffers of their own, as it does for fetched ones.
-type halfHere struct {
+// partlyLocalDAG is a DAG that returns some leaves in buffers of their own, as it does for fetched
+// ones.
+type partlyLocalDAG struct {
 	ipld.NodeGetter
 	here     int // the number of nodes that are stored here
 	together int // the number of nodes that were asked for together
 }
 
-func (d *halfHere) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
+func (d *partlyLocalDAG) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	if d.here--; d.here < 0 {
 		ctx = blocks.IntoBuffer(ctx, nil)
 	}
 	return d.NodeGetter.Get(ctx, c)
 }
 
-func (d *halfHere) GetMany(ctx context.Context, cids []cid.Cid) <-chan *ipld.NodeOption {
+func (d *partlyLocalDAG) GetMany(ctx context.Context, cids []cid.Cid) <-chan *ipld.NodeOption {
 	d.together += len(cids)
 	return d.NodeGetter.GetMany(ctx, cids)
 }
@@ -40,7 +41,7 @@ func TestOnlyFetchedLeavesAreReadAhead(t *testing.T) {
 	for name, with := range map[string]Settings{"plain": {}, "private": {Kind: Private}} {
 		o := put(t, store.Make(t, name, with), Object{Key: "a"}, string(data))
 		for here, want := range map[int]int{0: leaves - 1, 5: leaves - 6, leaves: 0} {
-			dag, options := &halfHere{NodeGetter: store.o.DAG, here: 1 + here}, store.o
+			dag, options := &partlyLocalDAG{NodeGetter: store.o.DAG, here: 1 + here}, store.o
 			options.DAG = dag
 			r, err := (&Bucket{s: New(options)}).Open(t.Context(), o.Content, 3, o.Size-3)
 			testkit.Must(t, err)

@@ -45,8 +45,8 @@ func TestStoredRecords(t *testing.T) {
 	at, tags := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), map[string]string{"k": "v"}
 	b := &Bucket{s: New(Options{})}
 	checkStored(t, b.s.buckets, Settings{ID: "b~1", Account: "ann", Created: at, Versioning: Enabled,
-		Retain: Retain{Mode: "GOVERNANCE", Years: 1, Days: 2},
-		Rules: []Rule{{ID: "r", Prefix: "p", Tags: tags, Above: new(int64(0)), Below: new(int64(9)),
+		Retain: DefaultRetention{Mode: "GOVERNANCE", Years: 1, Days: 2},
+		Rules: []Rule{{ID: "r", Prefix: "p", Tags: tags, LargerThan: new(int64(0)), SmallerThan: new(int64(9)),
 			Days: 1, Date: at, EarlierDays: 2, EarlierKept: 3, Markers: true, UploadDays: 4}},
 		Site:      Site{On: true, IPNS: "k51", Problem: "full"},
 		Documents: map[string]string{Lifecycle: "rules"}, Closing: true},
@@ -93,7 +93,7 @@ func TestStoredKeys(t *testing.T) {
 		{b.rangeOfLink("a"), "object/b~1/l/" + digestOfA + "/"},
 		{b.earlierAt("a", 1), "object/b~1/v/" + digestOfA + "/7ffffffffffffffe"},
 		{b.uploads().Prefix, "object/b~1/u/"},
-		{b.parts("u").Prefix + numbered(2), "object/b~1/p/u/00002"},
+		{b.parts("u").Prefix + partID(2), "object/b~1/p/u/00002"},
 		{b.layouts("u").Prefix, "object/b~1/e/u/"},
 	} {
 		if key.got != key.want {

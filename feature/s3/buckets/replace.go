@@ -35,8 +35,9 @@ type original struct {
 	imports bool   // true if the replacement must also be imported as a CAR file
 }
 
-// prepare stores the replacement of some content, unless it exists, and waits for its holders.
-func (b *Bucket) prepare(ctx context.Context, of original, key contentKey) error {
+// prepareReplacement stores the replacement of some content, unless it exists, and waits for its
+// holders.
+func (b *Bucket) prepareReplacement(ctx context.Context, of original, key contentKey) error {
 	_, err, _ := b.s.preparing.Do(b.replacements().Prefix+of.id, func() (any, error) {
 		known, err := b.replacements().Get(consensus.WithStale(ctx), of.id)
 		if err != nil {
@@ -63,14 +64,14 @@ const quotaAttempts = 4 * rewriters
 // limits for that commit, because a quota must not keep a bucket public.
 func (b *Bucket) storeReplacement(ctx context.Context, of original, key contentKey) (err error) {
 	var content Content
-	from, roomy := Same(of.Content), *b
+	from, raised := FromContent(of.Content), *b
 	for range quotaAttempts {
-		roomy.options.Payer, err = b.withRoomFor(ctx, of)
+		raised.options.Payer, err = b.raisedQuota(ctx, of)
 		if err != nil {
 			return err
 		}
 		store := b.storeStep(from, key, &content, of.imports)
-		err = roomy.commit(ctx, store, func(ctx context.Context, c *change) error {
+		err = raised.commit(ctx, store, func(ctx context.Context, c *change) error {
 			known, err := c.replacements().Get(ctx, of.id)
 			if err != nil || known.Revision != 0 {
 				return err
@@ -85,13 +86,13 @@ func (b *Bucket) storeReplacement(ctx context.Context, of original, key contentK
 		if _, refused := errors.AsType[*consensus.QuotaError](err); !refused || content.Cid == "" {
 			break
 		}
-		from = Same(content)
+		from = FromContent(content)
 	}
 	return err
 }
 
-// withRoomFor returns the bucket's account with its quota raised enough for one replacement.
-func (b *Bucket) withRoomFor(ctx context.Context, of original) (*consensus.Owner, error) {
+// raisedQuota returns the bucket's account with its quota raised enough for one replacement.
+func (b *Bucket) raisedQuota(ctx context.Context, of original) (*consensus.Owner, error) {
 	owner := b.s.o.Owner(b.Account)
 	if !owner.Limited() {
 		return &owner, nil
@@ -203,7 +204,7 @@ func (b *Bucket) rewriteVersion(ctx context.Context, listed Object) (err error) 
 	imports := listed.isCAR() && key.block == nil
 	of := original{listed.Content, replacementID(listed.Content, fmt.Sprint(imports)),
 		listed.Key, imports}
-	if err := b.prepare(ctx, of, key); err != nil {
+	if err := b.prepareReplacement(ctx, of, key); err != nil {
 		return err
 	}
 	return b.commit(ctx, nil, func(ctx context.Context, c *change) error {
@@ -227,7 +228,7 @@ func (b *Bucket) findDue(ctx context.Context, listed Object) (head, o Object, du
 	if errors.Is(err, ErrNoKey) || errors.Is(err, ErrNoVersion) {
 		return head, o, false, nil
 	}
-	return head, o, err == nil && o.Content == listed.Content && b.isOtherKind(o), err
+	return head, o, err == nil && o.Content == listed.Content && b.needsRewrite(o), err
 }
 
 // encryptParts encrypts the parts of uploads that a private bucket still has on IPFS. If a bucket
@@ -270,7 +271,7 @@ func (b *Bucket) encryptPartsOf(ctx context.Context, u Upload) error {
 
 func (b *Bucket) encryptPart(ctx context.Context, u Upload, listed Part, key contentKey) error {
 	of := original{Content: listed.Content, id: replacementID(listed.Content, u.ID), name: u.Key}
-	if err := b.prepare(ctx, of, key); err != nil {
+	if err := b.prepareReplacement(ctx, of, key); err != nil {
 		return err
 	}
 	return b.commit(ctx, nil, func(ctx context.Context, c *change) error {
@@ -278,7 +279,7 @@ func (b *Bucket) encryptPart(ctx context.Context, u Upload, listed Part, key con
 		if err != nil {
 			return err
 		}
-		p, err := c.parts(u.ID).Get(ctx, numbered(listed.Number))
+		p, err := c.parts(u.ID).Get(ctx, partID(listed.Number))
 		if err != nil || p.Value.Content != listed.Content {
 			return err
 		}

@@ -30,7 +30,7 @@ func TestRewriteKeepsContentAndQuota(t *testing.T) {
 	key, err := s.newKey()
 	testkit.Must(t, err)
 	of := original{Content: was.Content, id: replacementID(was.Content, "false"), name: was.Key}
-	testkit.Must(t, b.prepare(ctx, of, key))
+	testkit.Must(t, b.prepareReplacement(ctx, of, key))
 	if now := allVersions(t, b)[3]; now.Content != was.Content {
 		t.Errorf("got %+v before the second commit, want the original", now.Content)
 	}
@@ -51,7 +51,7 @@ func TestMissedVersions(t *testing.T) {
 	t.Parallel()
 	ctx, s := consensus.AsOperator(t.Context()), OpenStore(t)
 	for name, find := range map[string]func() error{
-		"restored": func() error { return (&restoring{s: s}).finish(ctx) },
+		"restored": func() error { return (&restoreRun{s: s}).finish(ctx) },
 		"repaired": func() error { return s.RepairOldData(ctx) },
 	} {
 		b := s.Make(t, name, Settings{})

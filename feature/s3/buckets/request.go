@@ -13,8 +13,8 @@ import (
 // package lease) and rarely change, so these lookups usually read no database, and those for a
 // write need no round trip.
 
-// maxRecent bounds the number of cached buckets. A record has at most 64 KiB.
-const maxRecent = 1000
+// maxCachedBuckets bounds the number of cached buckets. A record has at most 64 KiB.
+const maxCachedBuckets = 1000
 
 // cachedBucket is a bucket with the result of Consensus.LastLeased from before it was read. It is
 // outdated once that result changes.
@@ -57,14 +57,14 @@ func (s *Store) cached(ctx context.Context, name string) (*Bucket, error) {
 		return nil, fmt.Errorf("open bucket %.63s: %w", name, err)
 	}
 	lastLeased := s.o.State.LastLeased()
-	known, ok := s.recent.Get(name)
+	known, ok := s.bucketCache.Get(name)
 	if !ok || known.lastLeased != lastLeased {
 		b, err := s.Bucket(consensus.WithStale(consensus.WithoutReadSnapshot(ctx)), name)
 		if err != nil {
 			return nil, err
 		}
 		known = &cachedBucket{*b, lastLeased}
-		s.recent.Add(b.Name, known)
+		s.bucketCache.Add(b.Name, known)
 	}
 	b := known.bucket
 	b.Documents = maps.Clone(b.Documents)

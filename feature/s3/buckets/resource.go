@@ -64,10 +64,10 @@ func (b *Bucket) unreadable(err error) error {
 	return fmt.Errorf("bucket %s: %w", b.Name, err)
 }
 
-// movingRoots lists the content of a bucket despite concurrent writes, and may list a root twice.
-// It rereads the records that changed during the listing, because a version may have moved to a
-// record that was already read.
-func (b *Bucket) movingRoots(ctx context.Context, f func(pins.Root) error) error {
+// rootsDuringWrites lists the content of a bucket despite concurrent writes, and may list a root
+// twice. It rereads the records that changed during the listing, because a version may have moved
+// to a record that was already read.
+func (b *Bucket) rootsDuringWrites(ctx context.Context, f func(pins.Root) error) error {
 	watch := b.s.o.State.WatchValues(b.keyPrefix(""))
 	defer watch.Close()
 	if err := b.roots(ctx, f); err != nil {
@@ -92,7 +92,7 @@ func (b *Bucket) roots(ctx context.Context, f func(pins.Root) error) error {
 // rootsBetween lists the content of the records with from <= key < to.
 func (b *Bucket) rootsBetween(ctx context.Context, from, to string, f func(pins.Root) error) error {
 	root := pins.Root{Account: b.Account, Owner: b.claimant()}
-	for o, err := range b.between(ctx, from, to) {
+	for o, err := range b.recordsBetween(ctx, from, to) {
 		if err != nil {
 			return err
 		}

@@ -26,18 +26,18 @@ import (
 // the settings of object lock, and public access blocks. restorelocks.go has the rules for
 // versions.
 
-// restoring is the state of one running restore.
-type restoring struct {
+// restoreRun is the state of one running restore.
+type restoreRun struct {
 	s       *Store
 	only    string               // the name of the only bucket to restore, if any
 	before  map[string]*Bucket   // the readable buckets before the restore, by ID
 	locks   map[string]*lockScan // the locked versions of each bucket with object lock, by bucket ID
 	skipped map[string]bool      // the IDs of the buckets whose records stay as they are
 	gone    map[string]bool      // the IDs of the buckets that the restore removes or replaces
-	// undone tracks the heads that clients wrote during the restore and that the restore reverted. It
-	// maps the record prefix of each object's earlier versions to the reverted head's revision.
-	undone map[string]uint64
-	report func(error)
+	// reverted tracks the heads that clients wrote during the restore and that the restore reverted.
+	// It maps the record prefix of each object's earlier versions to the reverted head's revision.
+	reverted map[string]uint64
+	report   func(error)
 }
 
 // Restoring implements restore.Keeper.
@@ -45,9 +45,9 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 	if !from.Only.IsZero() && from.Only.Bucket == "" {
 		return restore.Rules{}, nil
 	}
-	r := &restoring{s: s, only: from.Only.Bucket, before: make(map[string]*Bucket),
+	r := &restoreRun{s: s, only: from.Only.Bucket, before: make(map[string]*Bucket),
 		locks: make(map[string]*lockScan), skipped: make(map[string]bool),
-		gone: make(map[string]bool), undone: make(map[string]uint64), report: from.Report}
+		gone: make(map[string]bool), reverted: make(map[string]uint64), report: from.Report}
 	rules := restore.Rules{Spaces: []string{space.Bucket, space.Object}, Decide: r.decide,
 		Finish: r.finish}
 	// Unreadable buckets are skipped here, because the restore overwrites their records.
@@ -97,19 +97,19 @@ func (*Store) Selection(only api.RestorePart) restore.Selection {
 	return s
 }
 
-func (r *restoring) selects(name string) bool { return r.only == "" || r.only == name }
+func (r *restoreRun) selects(name string) bool { return r.only == "" || r.only == name }
 
 // hasLock reports whether object lock is on, so that a version may be locked at any moment.
 func (s Settings) hasLock() bool { return s.Documents[ObjectLock] != "" }
 
-// continues reports whether s and the settings from a backup have the same bucket ID and account.
-func (s Settings) continues(saved Settings) bool {
+// sameBucket reports whether s and the settings from a backup have the same bucket ID and account.
+func (s Settings) sameBucket(saved Settings) bool {
 	return s.ID == saved.ID && s.Account == saved.Account
 }
 
 // part returns the restore.Part for restoring a single bucket. It also covers other buckets that
 // have had the same name, whose records the restore removes.
-func (r *restoring) part(ctx context.Context, data []byte) (*restore.Part, error) {
+func (r *restoreRun) part(ctx context.Context, data []byte) (*restore.Part, error) {
 	saved, err := r.s.buckets.Codec.Decode(data)
 	if err != nil {
 		return nil, fmt.Errorf("read the bucket %s in the backup: %w", r.only, err)
@@ -119,7 +119,7 @@ func (r *restoring) part(ctx context.Context, data []byte) (*restore.Part, error
 	case err != nil && now.Revision == 0:
 		return nil, err
 	case err != nil, now.Revision == 0: // a damaged or missing bucket skips the checks below
-	case now.Value.hasLock() && !now.Value.continues(saved):
+	case now.Value.hasLock() && !now.Value.sameBucket(saved):
 		return nil, fault.Errorf(http.StatusConflict, "the bucket %s has object lock, and was replaced "+
 			"or handed over since the backup; restore the backup into another cluster, and copy the "+
 			"objects from there", r.only)
@@ -182,10 +182,10 @@ func refuseKindChanges(changedKinds map[string]Kind) error {
 		strings.Join(changes, " and "))
 }
 
-func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
+func (r *restoreRun) decide(ctx context.Context, c *restore.Change) error {
 	if name, ok := strings.CutPrefix(c.Key, r.s.buckets.Prefix); ok {
 		err := r.decideBucket(name, c)
-		r.follow(name, c)
+		r.trackBucket(name, c)
 		return err
 	}
 	rest, isObject := strings.CutPrefix(c.Key, space.Object+"/")
@@ -201,14 +201,14 @@ func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
 	if b == nil {
 		return nil
 	}
-	if c.IsLate() && !r.gone[id] && !r.isUndone(c) {
+	if c.IsLate() && !r.gone[id] && !r.isReverted(c) {
 		c.Hold(b.claimant())
 		return r.locks[id].rescan(ctx, rest, c)
 	}
 	if c.IsLate() {
 		c.Remove()
 	} else if key, isHead := strings.CutPrefix(rest, "o/"); isHead && c.Written != 0 {
-		r.undone[b.keyPrefix("v/"+digest(key)+"/")] = c.Written
+		r.reverted[b.keyPrefix("v/"+digest(key)+"/")] = c.Written
 	}
 	if c.Saved.Exists && c.Current.Exists && bytes.Equal(c.Saved.Data, c.Current.Data) {
 		c.Stay() // the saved record equals the current one, so skip the write
@@ -220,16 +220,16 @@ func (r *restoring) decide(ctx context.Context, c *restore.Change) error {
 	return nil
 }
 
-// isUndone reports whether a record is an earlier version that a client wrote during the restore,
+// isReverted reports whether a record is an earlier version that a client wrote during the restore,
 // together with a head that the restore has reverted.
-func (r *restoring) isUndone(c *restore.Change) bool {
-	return c.Written <= r.undone[c.Key[:strings.LastIndex(c.Key, "/")+1]]
+func (r *restoreRun) isReverted(c *restore.Change) bool {
+	return c.Written <= r.reverted[c.Key[:strings.LastIndex(c.Key, "/")+1]]
 }
 
-// follow rereads a bucket's current record, which may have changed since the restore began. It
+// trackBucket rereads a bucket's current record, which may have changed since the restore began. It
 // remembers the bucket's settings and whether the restore removes it, and starts tracking its
 // locked versions if it now has object lock.
-func (r *restoring) follow(name string, c *restore.Change) {
+func (r *restoreRun) trackBucket(name string, c *restore.Change) {
 	now, unreadable := r.s.buckets.Codec.Decode(c.Current.Data)
 	if unreadable != nil { // the bucket's current record is missing or damaged
 		return
@@ -246,25 +246,25 @@ func (r *restoring) follow(name string, c *restore.Change) {
 // decideBucket decides how a bucket's record is restored. The current object lock and public access
 // block stay. A bucket with object lock is not restored at all if it was replaced or handed over,
 // because a mix of old and new objects would expose some to the wrong account.
-func (r *restoring) decideBucket(name string, c *restore.Change) error {
+func (r *restoreRun) decideBucket(name string, c *restore.Change) error {
 	c.Describe("buckets", name)
 	codec := r.s.buckets.Codec
 	now, unreadable := codec.Decode(c.Current.Data)
 	if unreadable != nil { // the bucket's current record is missing or damaged
 		return nil
 	}
-	saved, lacking := codec.Decode(c.Saved.Data)
+	saved, savedErr := codec.Decode(c.Saved.Data)
 	switch {
-	case now.hasLock() && lacking != nil:
+	case now.hasLock() && savedErr != nil:
 		c.Stay()
 		c.Kept("buckets with object lock", name)
 		return nil
-	case now.hasLock() && !now.continues(saved):
+	case now.hasLock() && !now.sameBucket(saved):
 		r.skipped[saved.ID] = true
 		c.Stay()
 		c.Kept("buckets with object lock, in place of the saved ones of that name", name)
 		return nil
-	case lacking != nil:
+	case savedErr != nil:
 		return nil
 	}
 	after, _ := codec.Decode(c.Saved.Data) // decode again, so that edits do not change saved.Documents
@@ -280,7 +280,7 @@ func (r *restoring) decideBucket(name string, c *restore.Change) error {
 		}
 	}
 	if block := now.Documents[AccessBlock]; block != "" && block != saved.Documents[AccessBlock] {
-		r.s.o.Documents.KeepBlock(&after, now)
+		r.s.o.Documents.KeepAccessBlock(&after, now)
 		c.Kept("public access blocks", name)
 	}
 	if reflect.DeepEqual(after, saved) {
@@ -321,7 +321,7 @@ func (b *Bucket) nameInPlan(key string) string {
 
 // finish restarts the leader's background work, which may have treated a half-restored bucket as
 // finished.
-func (r *restoring) finish(ctx context.Context) error {
+func (r *restoreRun) finish(ctx context.Context) error {
 	all, _, err := r.s.Readable(ctx) // the restore has already reported unreadable buckets
 	if err != nil {
 		return err

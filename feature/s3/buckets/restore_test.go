@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
-// scene is a store whose backup a test restores.
-type scene struct {
+// restoreFixture is a store whose backup a test restores.
+type restoreFixture struct {
 	*Store
 	t     *testing.T
 	ctx   context.Context
@@ -28,11 +28,11 @@ type scene struct {
 
 func TestForcedRestore(t *testing.T) {
 	p := peertest.Start(t, nil)
-	s := scene{Store: storeOf(t, p), ctx: consensus.AsOperator(t.Context()), peer: p,
+	s := restoreFixture{Store: storeOf(t, p), ctx: consensus.AsOperator(t.Context()), peer: p,
 		probe: &peertest.Unrepaired{}}
 	testkit.Must(t, p.Pinset().Resources.Register(s.probe))
 	testkit.Must(t, p.Pinset().Resources.Register(s.Store))
-	for name, test := range map[string]func(scene){
+	for name, test := range map[string]func(restoreFixture){
 		"a write meanwhile keeps its claim":         writeKeepsItsClaim,
 		"a write meanwhile leaves no hidden record": writeLeavesNothingHidden,
 		"a lock meanwhile keeps its bucket":         lateLockKeepsItsBucket,
@@ -47,14 +47,14 @@ func TestForcedRestore(t *testing.T) {
 }
 
 // restore calls meanwhile after the checks of the restore.
-func (s scene) restore(r peer.RestoreRequest, meanwhile func()) {
+func (s restoreFixture) restore(r peer.RestoreRequest, meanwhile func()) {
 	s.t.Helper()
 	r.Checked = func(context.Context) error { meanwhile(); return nil }
 	_, err := s.peer.Restore(s.ctx, r)
 	testkit.Must(s.t, err)
 }
 
-func (s scene) isClaimed(b *Bucket, o Object) bool {
+func (s restoreFixture) isClaimed(b *Bucket, o Object) bool {
 	c, err := clusterapi.DecodeCid(o.Cid)
 	testkit.Must(s.t, err)
 	entry, err := s.o.State.Local().Entry(s.ctx, c)
@@ -63,7 +63,7 @@ func (s scene) isClaimed(b *Bucket, o Object) bool {
 }
 
 // expect checks that a bucket has the records of exactly these versions, and their claims.
-func (s scene) expect(b *Bucket, versions ...Object) {
+func (s restoreFixture) expect(b *Bucket, versions ...Object) {
 	s.t.Helper()
 	n := 0
 	testkit.Must(s.t, b.roots(s.ctx, func(pins.Root) error { n++; return nil }))
@@ -85,7 +85,7 @@ func withLock() Settings {
 
 func lockFor(d time.Duration) Lock { return Lock{Mode: compliance, Until: time.Now().Add(d)} }
 
-func writeKeepsItsClaim(s scene) {
+func writeKeepsItsClaim(s restoreFixture) {
 	b := s.Make(s.t, "written", Settings{})
 	r := peertest.Backup(s.t, s.peer)
 	lost := put(s.t, b, Object{Key: "lost"}, strings.Repeat("lost", 99))
@@ -106,7 +106,7 @@ func writeKeepsItsClaim(s scene) {
 	}
 }
 
-func writeLeavesNothingHidden(s scene) {
+func writeLeavesNothingHidden(s restoreFixture) {
 	b := s.Make(s.t, "versioned", Settings{Versioning: Enabled})
 	saved := put(s.t, b, Object{Key: "key"}, "saved")
 	r := peertest.Backup(s.t, s.peer)
@@ -120,7 +120,7 @@ func writeLeavesNothingHidden(s scene) {
 	s.expect(later)
 }
 
-func lateLockKeepsItsBucket(s scene) {
+func lateLockKeepsItsBucket(s restoreFixture) {
 	plain := s.Make(s.t, "locked-late", Settings{Versioning: Enabled})
 	saved := put(s.t, plain, Object{Key: "key"}, "saved")
 	r := peertest.Backup(s.t, s.peer)
@@ -141,7 +141,7 @@ func lateLockKeepsItsBucket(s scene) {
 	s.expect(plain, saved, second)
 }
 
-func handOverStays(s scene) {
+func handOverStays(s restoreFixture) {
 	b := s.Make(s.t, "given", withLock())
 	hers := put(s.t, b, Object{Key: "hers"}, "deleted before the hand-over")
 	r := peertest.Backup(s.t, s.peer)
@@ -161,7 +161,7 @@ func handOverStays(s scene) {
 	}
 }
 
-func unreadableIsReported(s scene) {
+func unreadableIsReported(s restoreFixture) {
 	bad, good := s.Make(s.t, "bad", Settings{}), s.Make(s.t, "good", Settings{})
 	hidden := put(s.t, bad, Object{Key: "key"}, "hidden")
 	saved := put(s.t, good, Object{Key: "key"}, "saved")

@@ -123,7 +123,7 @@ func (b *Bucket) lockedVersions(ctx context.Context, key string, head []byte) ([
 	var locked []Object
 	for i, v := range append([]pinset.Value{{Data: head}}, earlier...) {
 		if o, ok := b.decodeLocked(v.Data); ok {
-			o.Key, o.Latest, o.at = key, i == 0, v.Key
+			o.Key, o.Latest, o.storeKey = key, i == 0, v.Key
 			locked = append(locked, o)
 		}
 	}
@@ -169,8 +169,8 @@ func (s *lockScan) decideInPlace(c *restore.Change) error {
 	if !locked {
 		return nil
 	}
-	saved, lacking := s.objects().Codec.Decode(c.Saved.Data)
-	if lacking != nil || saved.Stamp != now.Stamp {
+	saved, savedErr := s.objects().Codec.Decode(c.Saved.Data)
+	if savedErr != nil || saved.Stamp != now.Stamp {
 		c.Stay()
 		c.Kept(keptVersions, s.Name)
 		return nil
@@ -235,7 +235,7 @@ func (s *lockScan) decideHead(ctx context.Context, key string, c *restore.Change
 	}
 	moves := func(o Object) bool { return o.Stamp == head.Stamp && !o.Latest }
 	if i := slices.IndexFunc(locked, moves); i >= 0 {
-		c.Also = append(c.Also, pinset.DelValueOp(locked[i].at))
+		c.Also = append(c.Also, pinset.DelValueOp(locked[i].storeKey))
 	}
 	if head.NullStamp = null; head.ID == "" {
 		head.NullStamp = 0

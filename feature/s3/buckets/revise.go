@@ -146,7 +146,7 @@ func (r folderUpdate) entry(ctx context.Context, old ipld.Node, key string,
 	if !o.isOnIPFS() {
 		return nil, nil
 	}
-	return entryOf(o)
+	return stubOf(o)
 }
 
 var errLarge = errors.New("the folder needs shards")
@@ -178,7 +178,7 @@ func (r folderUpdate) unshardIfSmall(ctx context.Context, node ipld.Node) (ipld.
 		return nil, err
 	}
 	for _, link := range links {
-		stored := entry{piece: piece{cid: link.Cid, dagSize: link.Size}}
+		stored := stubNode{fileNode: fileNode{cid: link.Cid, dagSize: link.Size}}
 		if err := dir.AddChild(ctx, link.Name, stored); err != nil {
 			return nil, err
 		}

@@ -36,7 +36,7 @@ type siteModel struct {
 	t        *testing.T
 	ctx      context.Context
 	dag      *countingDAG
-	draft    draft
+	draft    siteBuild
 	errorKey string
 }
 
@@ -106,7 +106,7 @@ func TestRevisedFolderEqualsFullBuild(t *testing.T) {
 					fallthrough
 				case 1:
 					if key != "" {
-						_, err := m.Put(m.ctx, Object{Key: key}, Same(contents[random.IntN(3)]), nil)
+						_, err := m.Put(m.ctx, Object{Key: key}, FromContent(contents[random.IntN(3)]), nil)
 						testkit.Must(t, err)
 					}
 				case 2:

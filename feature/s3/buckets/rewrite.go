@@ -25,17 +25,18 @@ import (
 const (
 	// rewriters is the number of keys that are rewritten at a time.
 	rewriters = 16
-	// firstRetry and lastRetry bound the pause after a failed pass. The pause grows with the duration
-	// of that pass.
-	firstRetry, lastRetry = 10 * time.Second, time.Hour
+	// minRetryPause and maxRetryPause bound the pause after a failed pass. The pause grows with the
+	// duration of that pass.
+	minRetryPause, maxRetryPause = 10 * time.Second, time.Hour
 )
 
-// pass is the record of the leader's progress in rewriting a bucket. A new leader resumes from it.
-type pass struct {
-	Private bool   `json:"to_private,omitempty"`
-	Note    uint64 `json:"note"`            // the revision of the bucket's note when the pass began
-	From    string `json:"from,omitempty"`  // the next key
-	Again   bool   `json:"again,omitempty"` // an earlier pass has reached the last key
+// rewritePass is the record of the leader's progress in rewriting a bucket. A new leader resumes
+// from it.
+type rewritePass struct {
+	Private  bool   `json:"to_private,omitempty"`
+	Note     uint64 `json:"note"`            // the revision of the bucket's note when the pass began
+	From     string `json:"from,omitempty"`  // the next key
+	Repeated bool   `json:"again,omitempty"` // an earlier pass has reached the last key
 	// Versions and Bytes count the content that the pass has visited, which is that of the keys before
 	// From.
 	Versions uint64 `json:"versions,omitempty"`
@@ -51,37 +52,39 @@ type pass struct {
 // passID is the ID of a bucket's single record of type pass.
 const passID = "pass"
 
-func (b *Bucket) passes() records.Table[pass] {
-	return records.NewTable[pass](b.s.o.State, b.keyPrefix("k/"))
+func (b *Bucket) passes() records.Table[rewritePass] {
+	return records.NewTable[rewritePass](b.s.o.State, b.keyPrefix("k/"))
 }
 
 // currentPass returns the progress of rewriting the bucket, and the revision of its kind note. The
 // revision is 0 if there is nothing to rewrite.
-func (b *Bucket) currentPass(ctx context.Context) (_ records.Record[pass], note uint64, _ error) {
+func (b *Bucket) currentPass(ctx context.Context) (_ records.Record[rewritePass], note uint64,
+	_ error) {
 	ctx = consensus.WithStale(ctx)
 	noted, err := b.s.o.State.Value(ctx, kindNotes+b.Name)
 	if errors.Is(err, state.ErrNotFound) {
-		return records.Record[pass]{}, 0, nil
+		return records.Record[rewritePass]{}, 0, nil
 	}
 	if err != nil {
-		return records.Record[pass]{}, 0, err
+		return records.Record[rewritePass]{}, 0, err
 	}
 	p, err := b.passes().Get(ctx, passID)
 	if err != nil {
-		return records.Record[pass]{}, 0, err
+		return records.Record[rewritePass]{}, 0, err
 	}
 	now, retry := b.s.o.Now(), p.Value.Retry
 	switch {
 	case p.Revision == 0 || p.Value.Private != b.IsPrivate():
-		p.Value = pass{Private: b.IsPrivate(), Note: noted.Revision, Began: now}
+		p.Value = rewritePass{Private: b.IsPrivate(), Note: noted.Revision, Began: now}
 	case !retry.IsZero() && (p.Value.Note != noted.Revision || now.After(retry)):
-		p.Value = pass{Private: b.IsPrivate(), Note: noted.Revision, Began: now, Again: true}
+		p.Value = rewritePass{Private: b.IsPrivate(), Note: noted.Revision, Began: now, Repeated: true}
 	}
 	return p, noted.Revision, nil
 }
 
-// Changing returns the progress of a change of the bucket's kind, or nil if no change is running.
-func (b *Bucket) Changing(ctx context.Context) (*api.KindChange, error) {
+// KindProgress returns the progress of a change of the bucket's kind, or nil if no change is
+// running.
+func (b *Bucket) KindProgress(ctx context.Context) (*api.KindChange, error) {
 	p, note, err := b.currentPass(ctx)
 	if err != nil || note == 0 {
 		return nil, err
@@ -97,7 +100,7 @@ func (b *Bucket) Changing(ctx context.Context) (*api.KindChange, error) {
 	shown := &api.KindChange{Versions: uint64(all.Values), Bytes: uint64(all.Bytes),
 		Problem: p.Value.Problem}
 	shown.DoneVersions, shown.DoneBytes = shown.Versions, shown.Bytes
-	if !p.Value.Again {
+	if !p.Value.Repeated {
 		shown.DoneVersions = min(p.Value.Versions, shown.Versions)
 		shown.DoneBytes = min(p.Value.Bytes, shown.Bytes)
 	}
@@ -107,13 +110,13 @@ func (b *Bucket) Changing(ctx context.Context) (*api.KindChange, error) {
 // rewriteSome continues the pass for a limited time. It returns nil when nothing is left to
 // rewrite.
 func (b *Bucket) rewriteSome(ctx context.Context) error {
-	b = b.with(consensus.CommitOptions{Maintenance: true})
+	b = b.withOptions(consensus.CommitOptions{Maintenance: true})
 	p, note, err := b.currentPass(ctx)
 	if err != nil || note == 0 {
 		return err
 	}
 	if !p.Value.Retry.IsZero() {
-		return errLater
+		return errRetryLater
 	}
 	ended, err := b.continuePass(ctx, &p.Value)
 	if err != nil {
@@ -123,21 +126,21 @@ func (b *Bucket) rewriteSome(ctx context.Context) error {
 	case !ended:
 	case p.Value.Problem != "":
 		p.Value.Note = note
-		p.Value.Retry = now.Add(min(firstRetry+backoffFactor*now.Sub(p.Value.Began), lastRetry))
+		p.Value.Retry = now.Add(min(minRetryPause+backoffFactor*now.Sub(p.Value.Began), maxRetryPause))
 	case p.Value.Note != note:
-		p.Value = pass{Private: b.IsPrivate(), Note: note, Began: now, Again: true}
+		p.Value = rewritePass{Private: b.IsPrivate(), Note: note, Began: now, Repeated: true}
 	default:
 		return b.endRewriting(ctx, p)
 	}
-	return cmp.Or(b.s.commitOne(ctx, b.passes().Set(p)), errMore)
+	return cmp.Or(b.s.commitOne(ctx, b.passes().Set(p)), errMoreWork)
 }
 
-func (b *Bucket) endRewriting(ctx context.Context, p records.Record[pass]) error {
+func (b *Bucket) endRewriting(ctx context.Context, p records.Record[rewritePass]) error {
 	if err := b.dropReplacements(ctx); err != nil {
 		return err
 	}
 	if b.IsPrivate() {
-		if err := b.s.commitOne(ctx, b.marks().Put(oldBlocksID, struct{}{})); err != nil {
+		if err := b.s.commitOne(ctx, b.markers().Put(oldBlocksID, struct{}{})); err != nil {
 			return err
 		}
 	}
@@ -158,7 +161,7 @@ func (s *Store) commitOne(ctx context.Context, op pinset.Op) error {
 
 // continuePass rewrites the next keys, and after the last one the unfinished uploads. A version
 // that fails does not stop the others.
-func (b *Bucket) continuePass(ctx context.Context, p *pass) (ended bool, err error) {
+func (b *Bucket) continuePass(ctx context.Context, p *rewritePass) (ended bool, err error) {
 	var workers errgroup.Group
 	var failure sync.Once
 	workers.SetLimit(rewriters)
@@ -196,15 +199,15 @@ func (b *Bucket) continuePass(ctx context.Context, p *pass) (ended bool, err err
 func (b *Bucket) versions(ctx context.Context, head Object) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		if yield(head, nil) {
-			b.earlier(ctx, head.Key, head.Stamp)(yield)
+			b.versionsBefore(ctx, head.Key, head.Stamp)(yield)
 		}
 	}
 }
 
 // versionsToRewrite adds the versions of a key to the pass's counts, and returns those that need
 // rewriting.
-func (b *Bucket) versionsToRewrite(ctx context.Context, head Object, p *pass) (others []Object,
-	err error) {
+func (b *Bucket) versionsToRewrite(ctx context.Context, head Object,
+	p *rewritePass) (others []Object, err error) {
 	for o, err := range b.versions(ctx, head) {
 		if err != nil {
 			return nil, err
@@ -213,7 +216,7 @@ func (b *Bucket) versionsToRewrite(ctx context.Context, head Object, p *pass) (o
 			p.Versions++
 			p.Bytes += uint64(o.Size)
 		}
-		if b.isOtherKind(o) {
+		if b.needsRewrite(o) {
 			others = append(others, o)
 		}
 	}

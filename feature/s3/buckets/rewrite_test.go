@@ -27,7 +27,7 @@ func rewriteStep(t *testing.T, b *Bucket) (done bool) {
 	testkit.Must(t, err)
 	for _, note := range notes {
 		err := (&noteWorker{s: b.s, kind: kindNotes, work: (*Bucket).rewriteSome}).finish(ctx, note)
-		if !errors.Is(err, errMore) {
+		if !errors.Is(err, errMoreWork) {
 			testkit.Must(t, err)
 		}
 	}
@@ -116,7 +116,7 @@ func checkRewritten(t *testing.T, b *Bucket, written map[string]Object) {
 			t.Errorf("%s: got %+v, which was %+v", b.Kind, o.Content, was.Content)
 		}
 	}
-	if left, err := b.Changing(t.Context()); left != nil || err != nil {
+	if left, err := b.KindProgress(t.Context()); left != nil || err != nil {
 		t.Errorf("got the progress %+v, %v after the end", left, err)
 	}
 	checkClaims(t, b)
@@ -134,7 +134,8 @@ func TestWritesBehindThePass(t *testing.T) {
 	early := *b
 	testkit.Must(t, b.SetKind(ctx, OnIPFS))
 	rewriteStep(t, b)
-	if p, err := b.Changing(ctx); err != nil || p == nil || p.DoneVersions != 1 || p.Versions != 3 {
+	if p, err := b.KindProgress(ctx); err != nil || p == nil || p.DoneVersions != 1 ||
+		p.Versions != 3 {
 		t.Fatalf("got the progress %+v, %v, want 1 of 3", p, err)
 	}
 	if o := put(t, &early, Object{Key: "a", Type: "a"}, "a"); !o.IsPrivate() {
@@ -209,10 +210,10 @@ func TestRewriteGoesOnAfterAFailure(t *testing.T) {
 	}))
 	testkit.Must(t, b.SetKind(ctx, OnIPFS))
 	rewriteStep(t, b)
-	if err := b.rewriteSome(ctx); !errors.Is(err, errLater) {
+	if err := b.rewriteSome(ctx); !errors.Is(err, errRetryLater) {
 		t.Fatalf("got %v, want a later retry", err)
 	}
-	p, err := b.Changing(ctx)
+	p, err := b.KindProgress(ctx)
 	if testkit.Must(t, err); p == nil || !strings.Contains(p.Problem, "cannot be opened") {
 		t.Errorf("got the progress %+v, want the problem", p)
 	}
@@ -221,7 +222,7 @@ func TestRewriteGoesOnAfterAFailure(t *testing.T) {
 	}
 	testkit.Must(t, b.Edit(ctx, "a", "", func(o *Object) error { o.SealedKey = key; return nil }))
 	testkit.Must(t, b.SetKind(ctx, OnIPFS))
-	if p, err := b.Changing(ctx); err != nil || p.Problem != "" {
+	if p, err := b.KindProgress(ctx); err != nil || p.Problem != "" {
 		t.Errorf("got the progress %+v, %v, want a new attempt", p, err)
 	}
 	rewriteAll(t, b)

@@ -88,8 +88,8 @@ func (b *Bucket) checkFree(ctx context.Context, name api.Name) error {
 	return nil
 }
 
-// FollowedBy returns the bucket whose changes are published under a name, or "".
-func (s *Store) FollowedBy(ctx context.Context, name api.Name) (string, error) {
+// BucketOfSite returns the bucket whose changes are published under a name, or "".
+func (s *Store) BucketOfSite(ctx context.Context, name api.Name) (string, error) {
 	// Unreadable buckets are skipped, because they publish nothing.
 	all, _, err := s.Readable(consensus.AsOperator(ctx))
 	for _, b := range all {
@@ -120,7 +120,7 @@ func (b *Bucket) setSite(ctx context.Context, edit func(*Site)) error {
 //
 // Building the folder takes time. If the name is taken down meanwhile, it stays down.
 func (b *Bucket) publish(ctx context.Context, as api.Name, errorKey string) (api.Name, error) {
-	d := b.s.drafts.take(b.ID)
+	d := b.s.builds.take(b.ID)
 	release, err := b.s.o.Pins.Stage(ctx, b.update(d, as.Current().Cid, errorKey))
 	if err != nil {
 		d.discard()
@@ -128,7 +128,7 @@ func (b *Bucket) publish(ctx context.Context, as api.Name, errorKey string) (api
 	}
 	defer release()
 	root := d.root
-	b.s.drafts.keep(b.ID, d)
+	b.s.builds.put(b.ID, d)
 	foreign := as.IPNS != "" && as.IPNS != b.Site.IPNS && as.Gone == nil
 	if foreign && as.Current().Cid != root.String() {
 		return api.Name{}, inUse(as)
@@ -165,18 +165,18 @@ func (b *Bucket) takeDown(ctx context.Context) error {
 	if !b.Site.On {
 		return nil
 	}
-	b.s.drafts.take(b.ID).discard()
+	b.s.builds.take(b.ID).discard()
 	ctx = b.asOwner(consensus.AsSideEffect(ctx))
 	_, err := b.s.o.Sites.Change(ctx, b.Site.IPNS, api.NameRequest{Gone: new(true)})
-	if isLost(err) {
+	if isNameLost(err) {
 		return nil
 	}
 	return err
 }
 
-// isLost reports whether err says that a website's name was removed, or handed over to another
+// isNameLost reports whether err says that a website's name was removed, or handed over to another
 // account.
-func isLost(err error) bool {
+func isNameLost(err error) bool {
 	return err != nil && (fault.Status(err) == http.StatusNotFound ||
 		fault.Status(err) == http.StatusForbidden)
 }
@@ -204,7 +204,8 @@ func (b *Bucket) republish(ctx context.Context) error {
 // siteRefusal says why a bucket's website could not be updated. The zero value means success.
 type siteRefusal struct {
 	problem string // the message for the bucket's owner
-	// retry says why the update must wait: errLater or errNoRoom. It is nil if waiting does not help.
+	// retry says why the update must wait: errRetryLater or errNoSpace. It is nil if waiting does not
+	// help.
 	retry error
 }
 
@@ -212,13 +213,13 @@ type siteRefusal struct {
 func (b *Bucket) updateName(ctx context.Context) (siteRefusal, error) {
 	name, err := b.Website(ctx)
 	switch {
-	case isLost(err):
+	case isNameLost(err):
 		return siteRefusal{problem: "its name was removed, or handed over to another account; " +
 			`"aws s3 website" publishes the bucket again`}, nil
 	case err != nil:
 		return siteRefusal{}, err
 	case name.Gone != nil:
-		return siteRefusal{`its name was taken down; "underlay names up" brings it back`, errLater}, nil
+		return siteRefusal{`its name was taken down; "underlay names up" brings it back`, errRetryLater}, nil
 	}
 	return b.addVersion(ctx, name)
 }
@@ -232,12 +233,12 @@ func (b *Bucket) addVersion(ctx context.Context, name api.Name) (siteRefusal, er
 	case err == nil:
 		return siteRefusal{}, nil
 	case errors.Is(err, sites.ErrNotUp): // the name is down or removed; the retry finds out which
-		return siteRefusal{b.Site.Problem, errLater}, nil
+		return siteRefusal{b.Site.Problem, errRetryLater}, nil
 	case overQuota:
 		return siteRefusal{fmt.Sprintf("%s; each kept version of the website counts, so run "+
-			`"underlay names set --keep=1 %s" or raise the quota`, err, name.Label), errNoRoom}, nil
+			`"underlay names set --keep=1 %s" or raise the quota`, err, name.Label), errNoSpace}, nil
 	case fault.Status(err) == http.StatusInsufficientStorage:
-		return siteRefusal{err.Error(), errNoRoom}, nil
+		return siteRefusal{err.Error(), errNoSpace}, nil
 	case fault.Status(err) < http.StatusInternalServerError:
 		return siteRefusal{problem: err.Error()}, nil
 	}

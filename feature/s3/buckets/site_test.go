@@ -22,7 +22,7 @@ func TestWebsite(t *testing.T) {
 		t.Helper()
 		name, err := b.Website(ctx)
 		testkit.Must(t, err)
-		folder, err := b.Snapshot(ctx, func(Act) error { return nil })
+		folder, err := b.Snapshot(ctx, func(AccessRequest) error { return nil })
 		testkit.Must(t, err)
 		return name.Label == "my-site" && name.Current().Cid == folder.String()
 	}
@@ -44,7 +44,7 @@ func TestWebsite(t *testing.T) {
 	put(t, b, Object{Key: "index.html"}, "second")
 	setGone(true)
 	err := b.republish(ctx)
-	if !errors.Is(err, errLater) || !strings.Contains(b.Shown().Problem, "taken down") {
+	if !errors.Is(err, errRetryLater) || !strings.Contains(b.ToAPI().Problem, "taken down") {
 		t.Errorf("a name that is down: got %v and the problem %q", err, b.Site.Problem)
 	}
 	setGone(false)
@@ -91,7 +91,7 @@ func TestTakedownOutlastsARunningUpdate(t *testing.T) {
 				testkit.Must(t, takeDown(b))
 				_, err = leaders.addVersion(ctx, name)
 				testkit.Must(t, err)
-				if now, err := b.Website(ctx); now.Gone == nil && !isLost(err) {
+				if now, err := b.Website(ctx); now.Gone == nil && !isNameLost(err) {
 					t.Errorf("the name is up again: %+v, %v", now, err)
 				}
 			})
@@ -113,7 +113,7 @@ func TestFailedTakedownIsReported(t *testing.T) {
 		t.Errorf("got %v with the website on: %t, want the fault of the name", err, b.Site.On)
 	}
 	for _, cause := range []error{consensus.ErrDiskFull, consensus.ErrConflict} {
-		if isLost(cause) {
+		if isNameLost(cause) {
 			t.Errorf("%v counts as the loss of the name", cause)
 		}
 	}

@@ -19,10 +19,10 @@ type Target struct {
 	key    contentKey
 }
 
-// Same returns a Source for content that the cluster already has. It reuses the blocks and their
-// encryption key. If the content is private and the target is not, or the reverse, it stores the
-// bytes again.
-func Same(c Content) Source {
+// FromContent returns a Source for content that the cluster already has. It reuses the blocks and
+// their encryption key. If the content is private and the target is not, or the reverse, it stores
+// the bytes again.
+func FromContent(c Content) Source {
 	return func(ctx context.Context, to Target) (Content, error) {
 		if c.IsPrivate() == (to.key.block != nil) {
 			return c, nil
@@ -52,7 +52,7 @@ func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) 
 	return func(ctx context.Context, w pins.Write, to ipld.DAGService) (_ []clusterapi.Cid,
 		err error) {
 		if key.block == nil {
-			to = whileOnIPFS{to, b}
+			to = plaintextGuard{to, b}
 		}
 		*c, err = from(ctx, Target{b, to, key})
 		if err != nil {
@@ -75,15 +75,15 @@ func (b *Bucket) storeStep(from Source, key contentKey, c *Content, isCAR bool) 
 	}
 }
 
-// whileOnIPFS is a DAGService that refuses batches of plaintext once its bucket has become private.
-// Small files are not stored in batches, and skip this check.
-type whileOnIPFS struct {
+// plaintextGuard is a DAGService that refuses batches of plaintext once its bucket has become
+// private. Small files are not stored in batches, and skip this check.
+type plaintextGuard struct {
 	ipld.DAGService
 	bucket *Bucket
 }
 
 // AddMany implements ipld.DAGService.
-func (w whileOnIPFS) AddMany(ctx context.Context, nodes []ipld.Node) error {
+func (w plaintextGuard) AddMany(ctx context.Context, nodes []ipld.Node) error {
 	now, err := w.bucket.reload(ctx)
 	if err != nil {
 		return err

@@ -47,24 +47,24 @@ type Options struct {
 type Store struct {
 	o       Options
 	buckets records.Table[Settings]
-	// checked caches the errors in each bucket's documents, by bucket name.
-	checked *lru.Cache[string, checkedDocuments]
-	// recent caches the buckets of recent requests, by name.
-	recent *lru.Cache[string, *cachedBucket]
-	drafts drafts
+	// faultCache caches the errors in each bucket's documents, by bucket name.
+	faultCache *lru.Cache[string, checkedDocuments]
+	// bucketCache caches the buckets of recent requests, by name.
+	bucketCache *lru.Cache[string, *cachedBucket]
+	builds      buildCache
 	// rewriteSlice is how long the leader rewrites one bucket before it saves its progress and turns
 	// to other buckets.
 	rewriteSlice time.Duration
 	extraPins    uint64             // the constant maxExtraPins; tests lower it
 	preparing    singleflight.Group // merges concurrent calls of prepare for the same replacement
-	lastAsked    atomic.Pointer[askedBucket]
+	lastDecoded  atomic.Pointer[decodedBucket]
 }
 
 // New returns the store.
 func New(o Options) *Store {
-	checked, _ := lru.New[string, checkedDocuments](maxChecked) // fails only if the size is 0
-	recent, _ := lru.New[string, *cachedBucket](maxRecent)
-	return &Store{o: o, checked: checked, recent: recent, rewriteSlice: time.Second,
+	checked, _ := lru.New[string, checkedDocuments](maxCachedFaults) // fails only if the size is 0
+	recent, _ := lru.New[string, *cachedBucket](maxCachedBuckets)
+	return &Store{o: o, faultCache: checked, bucketCache: recent, rewriteSlice: time.Second,
 		extraPins: maxExtraPins, buckets: records.Table[Settings]{State: o.State,
 			Prefix: space.BucketSettings, Codec: settingsCodec()}}
 }
@@ -78,16 +78,16 @@ const (
 // Settings is the record of a bucket.
 type Settings struct {
 	// ID is the name with a random suffix. A later bucket of the same name gets a new ID.
-	ID         string    `json:"id"`
-	Account    string    `json:"account,omitempty"` // empty: the operator's
-	Created    time.Time `json:"created"`
-	Versioning string    `json:"versioning,omitempty"`
-	Retain     Retain    `json:"retain,omitzero"`
-	Rules      []Rule    `json:"rules,omitempty"`
-	Site       Site      `json:"site,omitzero"`
-	Kind       Kind      `json:"kind,omitempty"`
-	// Turned is when the bucket last became private, or ceased to be.
-	Turned time.Time `json:"turned,omitzero"`
+	ID         string           `json:"id"`
+	Account    string           `json:"account,omitempty"` // empty: the operator's
+	Created    time.Time        `json:"created"`
+	Versioning string           `json:"versioning,omitempty"`
+	Retain     DefaultRetention `json:"retain,omitzero"`
+	Rules      []Rule           `json:"rules,omitempty"`
+	Site       Site             `json:"site,omitzero"`
+	Kind       Kind             `json:"kind,omitempty"`
+	// KindChanged is when the bucket last became private, or ceased to be.
+	KindChanged time.Time `json:"turned,omitzero"`
 	// HadPrivate is set before the bucket's first private object is stored. Only a restore can clear
 	// it.
 	HadPrivate bool `json:"had_private,omitempty"`
@@ -100,8 +100,8 @@ type Settings struct {
 	Closing bool `json:"closing,omitempty"`
 }
 
-// Retain is the default retention for new objects.
-type Retain struct {
+// DefaultRetention is the default retention for new objects.
+type DefaultRetention struct {
 	Mode  string `json:"mode"`
 	Years int    `json:"years,omitempty"`
 	Days  int    `json:"days,omitempty"`
@@ -246,7 +246,7 @@ func (b *Bucket) reload(ctx context.Context) (*Bucket, error) {
 // leader rewrites the objects, see [Bucket.Changing].
 func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 	var now *Bucket
-	var turns bool
+	var kindChanged bool
 	done, err := b.s.o.State.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
 		now, err = b.reload(ctx)
 		if err != nil {
@@ -258,18 +258,18 @@ func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 		if err := edit(&now.Settings); err != nil {
 			return nil, err
 		}
-		ops, err := now.followKind(ctx, before)
+		ops, err := now.applyKind(ctx, before)
 		if err != nil {
 			return nil, err
 		}
-		turns = len(ops) > 0
+		kindChanged = len(ops) > 0
 		return append(ops, b.s.buckets.Set(now.record())), nil
 	}, consensus.CommitOptions{})
 	if err != nil {
 		return err
 	}
 	b.Settings, b.revision = now.Settings, done.Index
-	if err := b.s.o.State.WaitApplied(ctx, done.Index); err != nil || !turns {
+	if err := b.s.o.State.WaitApplied(ctx, done.Index); err != nil || !kindChanged {
 		return err
 	}
 	return b.endIfEmpty(ctx, done.Index)
@@ -303,7 +303,7 @@ func (b *Bucket) Give(ctx context.Context, account string) error {
 // handOverClaims charges the bucket's content to an account, even beyond its quota.
 func (b *Bucket) handOverClaims(ctx context.Context, to consensus.Owner) error {
 	unlimited := consensus.WithOwner(ctx, consensus.Owner{Name: consensus.OwnerOf(ctx).Name})
-	err := b.s.o.Pins.Accounts.HandOverClaims(unlimited, b.claimant(), to, b.movingRoots)
+	err := b.s.o.Pins.Accounts.HandOverClaims(unlimited, b.claimant(), to, b.rootsDuringWrites)
 	if err != nil {
 		return fmt.Errorf("hand over the objects of %s: %w; repeat the request to move the rest",
 			b.Name, err)
@@ -323,8 +323,8 @@ func (b *Bucket) asOwner(ctx context.Context) context.Context {
 // keyPrefix returns the key prefix for one kind of the bucket's records.
 func (b *Bucket) keyPrefix(kind string) string { return space.Object + "/" + b.ID + "/" + kind }
 
-// Shown returns the bucket as clients see it.
-func (b *Bucket) Shown() api.Bucket {
+// ToAPI returns the bucket as clients see it.
+func (b *Bucket) ToAPI() api.Bucket {
 	shown := api.Bucket{Name: b.Name, Account: cmp.Or(b.Account, consensus.ByCluster),
 		Created: b.Created, Versioning: b.Versioning, Faults: b.Faults(),
 		Kind: string(cmp.Or(b.Kind, OnIPFS)), Unchosen: b.Kind == ""}

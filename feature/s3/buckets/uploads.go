@@ -59,7 +59,7 @@ func (b *Bucket) layouts(upload string) records.Table[layout] {
 	return records.NewTable[layout](b.s.o.State, b.keyPrefix("e/"+upload+"/"))
 }
 
-func numbered(n int32) string { return fmt.Sprintf("%05d", n) }
+func partID(n int32) string { return fmt.Sprintf("%05d", n) }
 
 // valuesOf returns all values of a table that this peer has applied.
 func valuesOf[T any](ctx context.Context, t records.Table[T]) (values []T, err error) {
@@ -149,9 +149,9 @@ func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Sourc
 		return p, err
 	}
 	store := b.storeStep(from, key, &p.Content, false)
-	ctx = b.onObject(ctx, "upload a part of", u.Key)
+	ctx = b.auditObject(ctx, "upload a part of", u.Key)
 	interim := consensus.CommitOptions{Interim: true, ExtraPins: b.s.extraPins}
-	err = b.with(interim).commit(ctx, store, func(ctx context.Context, c *change) error {
+	err = b.withOptions(interim).commit(ctx, store, func(ctx context.Context, c *change) error {
 		if err := c.checkNotExposed(p.Content); err != nil {
 			return err
 		}
@@ -159,7 +159,7 @@ func (b *Bucket) PutPart(ctx context.Context, u Upload, number int32, from Sourc
 		if err != nil {
 			return err
 		}
-		old, err := b.parts(u.ID).Get(ctx, numbered(number))
+		old, err := b.parts(u.ID).Get(ctx, partID(number))
 		if err != nil {
 			return err
 		}
@@ -239,7 +239,7 @@ func (c *change) endUpload(ctx context.Context, u Upload) error {
 
 // Abort ends an upload without an object.
 func (b *Bucket) Abort(ctx context.Context, u Upload) error {
-	ctx = b.onObject(ctx, "abort an upload of", u.Key)
+	ctx = b.auditObject(ctx, "abort an upload of", u.Key)
 	return b.commit(ctx, nil, func(ctx context.Context, c *change) error {
 		return c.endUpload(ctx, u)
 	})
@@ -276,7 +276,7 @@ func (b *Bucket) Complete(ctx context.Context, u Upload, parts []Part,
 	}
 	return b.put(ctx, o, joined, key, when, func(ctx context.Context, c *change) error {
 		for i := 0; i < len(extents); i += batch {
-			c.add(b.layouts(u.ID).Put(numbered(int32(i)), layout{extents[i:min(i+batch, len(extents))]}))
+			c.add(b.layouts(u.ID).Put(partID(int32(i)), layout{extents[i:min(i+batch, len(extents))]}))
 		}
 		// An object with a single part shares that part's pin. Relabel makes the quota count that pin as
 		// a finished object, and no longer as a part.

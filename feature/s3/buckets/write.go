@@ -31,11 +31,11 @@ func (b *Bucket) Put(ctx context.Context, o Object, from Source, when Condition)
 // put is like Put, but takes the encryption key, and further changes for the same commit.
 func (b *Bucket) put(ctx context.Context, o Object, from Source, key contentKey, when Condition,
 	also func(context.Context, *change) error) (stored Object, err error) {
-	if err := b.checkEarly(ctx, o.Key, when); err != nil {
+	if err := b.precheck(ctx, o.Key, when); err != nil {
 		return o, err
 	}
 	store := b.storeStep(from, key, &o.Content, o.isCAR())
-	err = b.commit(b.onObject(ctx, "put", o.Key), store, func(ctx context.Context, c *change) error {
+	err = b.commit(b.auditObject(ctx, "put", o.Key), store, func(ctx context.Context, c *change) error {
 		if err := c.checkNotExposed(o.Content); err != nil {
 			return err
 		}
@@ -46,7 +46,7 @@ func (b *Bucket) put(ctx context.Context, o Object, from Source, key contentKey,
 		if err != nil {
 			return err
 		}
-		stored, err = c.push(ctx, head, withoutEcho(o, head))
+		stored, err = c.push(ctx, head, withoutEchoedCID(o, head))
 		return err
 	})
 	return stored, err
@@ -61,9 +61,9 @@ func (b *Bucket) headIf(ctx context.Context, key string, when Condition) (Object
 	return head, when.check(head)
 }
 
-// checkEarly refuses a write with a bad key or a failed condition before the client sends the
+// precheck refuses a write with a bad key or a failed condition before the client sends the
 // content.
-func (b *Bucket) checkEarly(ctx context.Context, key string, when Condition) error {
+func (b *Bucket) precheck(ctx context.Context, key string, when Condition) error {
 	if err := checkKey(key); err != nil || when == nil {
 		return err
 	}
@@ -82,10 +82,10 @@ func (b *Bucket) checkEarly(ctx context.Context, key string, when Condition) err
 // stored under this key takes precedence.
 const CidMeta = "cid"
 
-// withoutEcho removes the metadata CidMeta if it equals the CID of o or of the replaced version, as
-// when a client sends back metadata that it has read. A stored value would hide the real CID once
-// the content changes.
-func withoutEcho(o, replaced Object) Object {
+// withoutEchoedCID removes the metadata CidMeta if it equals the CID of o or of the replaced
+// version, as when a client sends back metadata that it has read. A stored value would hide the
+// real CID once the content changes.
+func withoutEchoedCID(o, replaced Object) Object {
 	if own := o.Meta[CidMeta]; own != "" && (own == o.Root() || own == replaced.Root()) {
 		o.Meta = maps.Clone(o.Meta)
 		delete(o.Meta, CidMeta)
@@ -93,8 +93,9 @@ func withoutEcho(o, replaced Object) Object {
 	return o
 }
 
-// Fits returns an error if content of this size can never fit the quota of the bucket's account.
-func (b *Bucket) Fits(bytes int64) error {
+// CheckSize returns an error if content of this size can never fit the quota of the bucket's
+// account.
+func (b *Bucket) CheckSize(bytes int64) error {
 	return b.s.o.State.Quotas.CheckSize(b.s.o.Owner(b.Account), uint64(max(bytes, 0)))
 }
 
@@ -113,9 +114,9 @@ func (c *change) push(ctx context.Context, head, o Object) (Object, error) {
 	}
 	if head.revision != 0 && head.ID != o.ID {
 		c.add(c.objects().Put(c.earlierAt(o.Key, head.Stamp), head))
-		c.noteIfOtherKind(head)
+		c.scheduleRewrite(head)
 	}
-	c.noteIfOtherKind(o)
+	c.scheduleRewrite(o)
 	if head.Exists() {
 		c.claimSuccessor(o.Content, o.Key)
 	} else {
@@ -146,7 +147,7 @@ func (c *change) discardNull(ctx context.Context, key string, head Object) error
 func (c *change) discard(ctx context.Context, o Object) error {
 	c.release(o.Content)
 	if !o.Latest && o.revision != 0 {
-		c.add(pinset.DelValueOp(o.at))
+		c.add(pinset.DelValueOp(o.storeKey))
 	}
 	if o.Upload == "" {
 		return nil
@@ -163,7 +164,7 @@ func (c *change) discard(ctx context.Context, o Object) error {
 
 // Edit changes the tags or the lock of a version. edit may be called several times.
 func (b *Bucket) Edit(ctx context.Context, key, id string, edit func(*Object) error) error {
-	ctx = b.onObject(ctx, "change the tags or the lock of", key)
+	ctx = b.auditObject(ctx, "change the tags or the lock of", key)
 	return b.transact(ctx, nil, func(ctx context.Context, c *change) error {
 		head, o, err := b.find(ctx, key, id)
 		if err != nil {
@@ -182,7 +183,7 @@ func (c *change) replaceVersion(head, o Object) {
 	if o.Latest {
 		head = o
 	} else {
-		c.add(c.objects().Put(o.at, o))
+		c.add(c.objects().Put(o.storeKey, o))
 	}
 	c.setHead(head, head.revision)
 }

@@ -75,7 +75,7 @@ func keyUpdateCommand(k accountscli.Credentials) *cobra.Command {
 		Short: "Change the scopes, limits, expiry or quota of a key, or the kind of its new buckets",
 		Example: "  underlay s3 key update ID --private\n" +
 			"  underlay s3 key update ID --no-delete=false --objects-only=false",
-		ValidArgsFunction: k.Completion(k.Offer),
+		ValidArgsFunction: k.Completion(k.Completions),
 	}
 	flags, own := accountscli.AddCredentialFlags(cmd, true), addKeyFlags(cmd)
 	return k.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
@@ -109,9 +109,9 @@ func limitOfKey(key client.Grant) string {
 	return "-"
 }
 
-// askKind asks the user which kind of buckets an S3 key should create. Without a terminal it
+// promptKind asks the user which kind of buckets an S3 key should create. Without a terminal it
 // returns "".
-func askKind(s *cli.Session) (kind string, err error) {
+func promptKind(s *cli.Session) (kind string, err error) {
 	in, ok := s.Terminal()
 	if !ok {
 		return "", nil

@@ -70,7 +70,7 @@ func TestKeyUpdate(t *testing.T) {
 }
 
 // Enter chooses private. Ctrl-C and Ctrl-D choose nothing.
-func TestQuestionForKind(t *testing.T) {
+func TestPromptForKind(t *testing.T) {
 	for typed, want := range map[string]string{"\r": api.Private, "Yes\r": api.Private,
 		"what\rn\r": api.OnIPFS, "\x03": "", "\x04": ""} {
 		got, err := readKind(struct {

@@ -12,13 +12,13 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-const notRecalled = "going private cannot recall what has been public: other nodes and caches " +
+const stillPublicWarning = "going private cannot recall what has been public: other nodes and caches " +
 	"keep what they have fetched, and whoever knows a CID can read it there. Bucket snapshots, " +
 	"versions of its website and other pins of the same content stay public here too, and " +
 	"earlier backups and events keep the names of the objects. Those backups no longer restore " +
 	"this bucket, so take a new one afterwards"
 
-const untilCollected = `the gateway serves the old blocks until an administrator runs ` +
+const oldBlocksWarning = `the gateway serves the old blocks until an administrator runs ` +
 	`"underlay gc" while all peers are up`
 
 func privateCommand(g *cli.Globals) *cobra.Command {
@@ -27,7 +27,7 @@ func privateCommand(g *cli.Globals) *cobra.Command {
 		Short: "Make a bucket private, and encrypt its objects",
 		Long: "Make a bucket private. New objects are encrypted at once, and the cluster rewrites the " +
 			"others, even if this command ends. Their CIDs go away. Then the command collects garbage, " +
-			"because the gateway serves the old blocks until then. But " + notRecalled + ".",
+			"because the gateway serves the old blocks until then. But " + stillPublicWarning + ".",
 	}
 	wait := addRewriteWait(cmd)
 	keep := cmd.Flags().Bool("no-gc", false, "do not collect garbage afterwards")
@@ -43,7 +43,7 @@ func privateCommand(g *cli.Globals) *cobra.Command {
 			s.Note(`the gateway serves objects that were deleted from it until "underlay gc"`)
 			return s.Result(b, "", b.Name+" is private")
 		}
-		s.Warn("%s", notRecalled)
+		s.Warn("%s", stillPublicWarning)
 		if !*wait {
 			s.Warn(`when "underlay s3 ls" shows that it is done, run "underlay gc"`)
 			return s.Result(b, "", b.Name+" is becoming private")
@@ -154,7 +154,7 @@ func awaitKind(ctx context.Context, s *cli.Session, b api.Bucket) (api.Bucket, e
 // removeOldBlocks collects garbage on all peers, to delete a bucket's unencrypted blocks. It only
 // warns if skip is set, or if the caller lacks the permission.
 func removeOldBlocks(ctx context.Context, s *cli.Session, skip bool) error {
-	const until = "all objects are encrypted, but " + untilCollected
+	const until = "all objects are encrypted, but " + oldBlocksWarning
 	if skip {
 		s.Warn(until)
 		return nil

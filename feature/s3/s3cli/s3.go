@@ -17,12 +17,12 @@ import (
 
 func s3Command(g *cli.Globals) *cobra.Command {
 	k := accountscli.Credentials{Globals: g, Kind: client.S3Keys, Noun: "key",
-		Heads: []string{"ID", "NAME", "BUCKET"},
-		Cells: func(c client.Grant) []string { return []string{c.ID, c.Name, cmp.Or(c.Bucket, "all")} }}
+		Headings: []string{"ID", "NAME", "BUCKET"},
+		Cells:    func(c client.Grant) []string { return []string{c.ID, c.Name, cmp.Or(c.Bucket, "all")} }}
 	keys := cli.CommandGroup(&cobra.Command{Use: "key",
 		Short: "Create, list, change and revoke S3 keys"},
-		s3KeyCommand(g), k.ListCommand(accountscli.Column{Head: "KIND", Cell: kindOfKey},
-			accountscli.Column{Head: "LIMIT", Cell: limitOfKey}),
+		s3KeyCommand(g), k.ListCommand(accountscli.Column{Heading: "KIND", Cell: kindOfKey},
+			accountscli.Column{Heading: "LIMIT", Cell: limitOfKey}),
 		keyUpdateCommand(k), k.RemoveCommand())
 	return cli.CommandGroup(&cobra.Command{
 		Use:   "s3",
@@ -114,7 +114,7 @@ func createS3Key(ctx context.Context, s *cli.Session, r api.S3KeyRequest,
 	}
 	r.For = cmp.Or(r.For, existing.Account)
 	if createsBuckets && existing.Name == "" && r.Kind == "" {
-		r.Kind, err = askKind(s)
+		r.Kind, err = promptKind(s)
 		if err != nil {
 			return err
 		}

@@ -66,7 +66,7 @@ func (e exposedBuckets) advice() (all []string) {
 	}
 	if len(e.Uncollected) > 0 {
 		all = append(all, "these buckets have become private: "+someOf(e.Uncollected)+". But "+
-			untilCollected)
+			oldBlocksWarning)
 	}
 	return all
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// askTimeout bounds the wait for the leader. An election takes about a second.
-const askTimeout = 5 * time.Second
+// leaderTimeout bounds the wait for the leader. An election takes about a second.
+const leaderTimeout = 5 * time.Second
 
 // sandbox lets a browser show a picture or play a recording, but run no script. Its player needs
 // the same origin to fetch the recording.
@@ -38,8 +38,8 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "only GET and HEAD are allowed here", http.StatusMethodNotAllowed)
 		return
 	}
-	visitor := consensus.Owner{Name: "anonymous", Confined: true, Tenant: true}
-	r = r.WithContext(consensus.WithOwner(r.Context(), visitor))
+	anonymous := consensus.Owner{Name: "anonymous", Confined: true, Tenant: true}
+	r = r.WithContext(consensus.WithOwner(r.Context(), anonymous))
 	b, o, err := s.open(r)
 	switch {
 	case errors.Is(err, errEnded):
@@ -53,7 +53,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // open returns the object of the request's link.
 func (s *Store) open(r *http.Request) (*buckets.Bucket, buckets.Object, error) {
-	ctx, cancel := context.WithTimeout(r.Context(), askTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), leaderTimeout)
 	defer cancel()
 	link, err := s.get(ctx, strings.TrimPrefix(r.URL.Path, Path))
 	if err != nil {

@@ -92,7 +92,7 @@ func IsPrivate(b *buckets.Bucket, o buckets.Object) bool { return b.IsPrivate() 
 // do not name the object, because they may be logged.
 func Readable(ctx context.Context, b *buckets.Bucket, may buckets.Permission,
 	key string) (buckets.Object, error) {
-	if may(buckets.Act{Action: buckets.GetObject, Key: key}) != nil {
+	if may(buckets.AccessRequest{Action: buckets.GetObject, Key: key}) != nil {
 		return buckets.Object{}, httperr.With(http.StatusForbidden, fmt.Errorf(
 			"the policy of the bucket %s denies reading this object; change the policy first", b.Name))
 	}
@@ -119,7 +119,7 @@ func (s *Store) Create(ctx context.Context, b *buckets.Bucket, may buckets.Permi
 		return Link{}, httperr.With(http.StatusConflict, fmt.Errorf(
 			"the bucket %s is on IPFS, where a link cannot end; share the object's CID", b.Name))
 	}
-	if err := s.checkRoom(ctx, b); err != nil {
+	if err := s.checkCapacity(ctx, b); err != nil {
 		return Link{}, err
 	}
 	id, token := (groupOf(b) + strings.ToLower(rand.Text()))[:idDigits], rand.Text()
@@ -134,7 +134,7 @@ func (s *Store) Create(ctx context.Context, b *buckets.Bucket, may buckets.Permi
 	return Link{id, key, now, link.Expires, Path + id + "?" + tokenParameter + "=" + token}, nil
 }
 
-func (s *Store) checkRoom(ctx context.Context, b *buckets.Bucket) error {
+func (s *Store) checkCapacity(ctx context.Context, b *buckets.Bucket) error {
 	all, err := s.List(ctx, b)
 	if err == nil && len(all) >= maxLinks {
 		return httperr.With(http.StatusConflict,

@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// sweptAtOnce is the number of records that the leader reads and removes together.
-const sweptAtOnce = 250
+// sweepBatch is the number of records that the leader reads and removes together.
+const sweepBatch = 250
 
 // LeaderTask returns the leader's removal of the links that have ended.
 func (s *Store) LeaderTask() leadertask.Task {
@@ -24,7 +24,7 @@ func (s *Store) LeaderTask() leadertask.Task {
 func (s *Store) sweep(ctx context.Context) (more bool, err error) {
 	var failure error
 	for from := s.links.Prefix; ; {
-		page, err := s.state.ValuesBetween(ctx, from, s.links.Prefix+"\xff", sweptAtOnce)
+		page, err := s.state.ValuesBetween(ctx, from, s.links.Prefix+"\xff", sweepBatch)
 		if err != nil || len(page) == 0 {
 			return more, errors.Join(failure, err)
 		}
