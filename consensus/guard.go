@@ -20,7 +20,7 @@ var (
 
 // raftGuard filters calls between the network and a follower's raft. It keeps raft from going back
 // to an older snapshot or an earlier term (see terms), from electing two leaders for a term (see
-// floor.go), and from overwriting committed entries (see foreign.go).
+// termfloor.go), and from overwriting committed entries (see divergence.go).
 //
 // Upstream: when a follower's responses are lost, the leader may underestimate how far it has
 // caught up. raft's appendEntries refuses an append whose previous entry is only in the

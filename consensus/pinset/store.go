@@ -19,13 +19,13 @@ const (
 	keyAccount   = 'a' // usage and limits, by account
 	keyMember    = 'b' // member records, by peer ID
 	keyCharge    = 'c' // charges of a pin, by CID
-	keyDate      = 'd' // index of pins by date, see local.go
-	keyExpiry    = 'e' // index of pins by expiry, see local.go
+	keyDate      = 'd' // index of pins by date, see localindex.go
+	keyExpiry    = 'e' // index of pins by expiry, see localindex.go
 	keyEvent     = 'h' // events, see eventstore.go
 	keyName      = 'i' // index of pins by name, see index.go
 	keyMetadata  = 'k' // index of pins by metadata, see index.go
 	keyMeta      = 'm' // the state's own counters and version, such as metaApplied
-	keyClaim     = 'o' // index of claims by owner, see local.go
+	keyClaim     = 'o' // index of claims by owner, see localindex.go
 	keyPin       = 'p' // pins, by CID
 	keyOutcome   = 'r' // outcomes of entries, by client ID and sequence number
 	keyUnsettled = 'u' // marks of pins whose size is unknown, by CID

@@ -15,8 +15,9 @@ import (
 // so they include the writes of members whose release has no sums, and writers never conflict on
 // them.
 //
-// The sums are stored within the local index of claims (see local.go), under an owner name that
-// never occurs. Releases before 0.4 thus treat the sums as local, and leave them out of snapshots.
+// The sums are stored within the local index of claims (see localindex.go), under an owner name
+// that never occurs. Releases before 0.4 thus treat the sums as local, and leave them out of
+// snapshots.
 const (
 	// prefixSums, followed by a space.GroupOf name, is the key of that group's space.Sum. A sum is
 	// stored as three numbers of 8 bytes, big endian.

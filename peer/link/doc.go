@@ -17,7 +17,7 @@
 //
 // Not promised: retries. A member that is not connected counts as down.
 //
-// Start reading at [Calls], which carries the typed questions of question.go and the surveys of
+// Start reading at [Calls], which carries the typed questions of method.go and the surveys of
 // survey.go. handshake.go identifies the peer at an address, and admission.go refuses clones of a
 // peer.
 package link

@@ -14,7 +14,7 @@ import (
 // therefore compares a leader's entries with this peer's committed ones before raft sees them. If
 // they differ, this peer stops with ErrDiverged, and must not return under its old ID.
 //
-// Two entries can be compared by their terms, because no term has two leaders: see floor.go.
+// Two entries can be compared by their terms, because no term has two leaders: see termfloor.go.
 
 // position identifies an entry in a cluster's history.
 type position struct{ index, term uint64 }
