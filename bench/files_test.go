@@ -45,21 +45,21 @@ func BenchmarkFiles(b *testing.B) {
 	b.ReportMetric(0, "ns/op") // hides a meaningless figure
 }
 
-// filesWork is a kind of request. do gets a new number for each request.
-type filesWork struct {
+// filesOperation is a kind of request. do gets a new number for each request.
+type filesOperation struct {
 	what  string
 	count int
 	do    func(s *filesSide, n int) error
 }
 
-func filesWorks() []filesWork {
+func filesWorks() []filesOperation {
 	small, large := testkit.RandomBytes(4<<10), testkit.RandomBytes(10<<20)
 	fresh := func(content []byte, n int) []byte { // returns content that no node has
 		out := bytes.Clone(content)
 		copy(out, fmt.Sprintf("%08d-%s", n, time.Now()))
 		return out
 	}
-	return []filesWork{
+	return []filesOperation{
 		{"mkdir", 300, func(s *filesSide, n int) error {
 			return s.call("files/mkdir?parents=true&arg=/dirs/"+fmt.Sprint(n), nil, io.Discard)
 		}},
@@ -123,7 +123,7 @@ func compareFiles(b *testing.B, kubo, ours *filesSide, rounds int) {
 
 // times makes the requests of a round and returns their times. First it syncs all disks, so that
 // the requests do not wait for the other side's writes.
-func (w filesWork) times(b *testing.B, s *filesSide, round int) (took []time.Duration) {
+func (w filesOperation) times(b *testing.B, s *filesSide, round int) (took []time.Duration) {
 	b.Helper()
 	syscall.Sync()
 	for n := range w.count {

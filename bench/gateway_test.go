@@ -25,14 +25,14 @@ const bareServerPackage = "github.com/underlay/underlay/bench/bareserver"
 // is a list.
 const workVariable = "BENCH_WORK"
 
-// gatewayMoment is the length of a measurement.
-const gatewayMoment = 1500 * time.Millisecond
+// gatewayRunTime is the length of a measurement.
+const gatewayRunTime = 1500 * time.Millisecond
 
 // webServer is one of the compared servers.
 type webServer struct {
 	name     string
-	address  string                // host:port
-	requests map[string][]fetching // by gatewayCell.file
+	address  string                 // host:port
+	requests map[string][]fetchSpec // by gatewayCell.file
 	pids     func() []int
 }
 
@@ -82,9 +82,9 @@ func measureGateway(b *testing.B, s webServer, c gatewayCell) gatewayFigures {
 		all[i].rangeOf = c.rangeOf
 	}
 	pids := s.pids()
-	fetch(b, s.address, c.connections, all, gatewayMoment/10) // warms caches and buffers
+	fetch(b, s.address, c.connections, all, gatewayRunTime/10) // warms caches and buffers
 	before := cpuTime(b, pids)
-	r := fetch(b, s.address, c.connections, all, gatewayMoment)
+	r := fetch(b, s.address, c.connections, all, gatewayRunTime)
 	return gatewayFigures{
 		requests:  r.perSecond(),
 		mebibytes: float64(r.bytes) / (1 << 20) / r.took.Seconds(),
@@ -117,9 +117,9 @@ func startWebServers(b *testing.B, files map[string][]byte) []webServer {
 	for i, paths := range []map[string]string{plain, plain, plainKubo.addAll(b, files),
 		ours.addAll(b, files)} {
 		s := &servers[i]
-		s.requests = make(map[string][]fetching)
+		s.requests = make(map[string][]fetchSpec)
 		for name, path := range paths {
-			s.requests[name] = []fetching{{host: s.address, path: path, content: files[name]}}
+			s.requests[name] = []fetchSpec{{host: s.address, path: path, content: files[name]}}
 		}
 	}
 	return servers

@@ -18,8 +18,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// fetching is a repeated request of a measurement.
-type fetching struct {
+// fetchSpec is a repeated request of a measurement.
+type fetchSpec struct {
 	host    string
 	path    string
 	header  string // further lines, each with its line end
@@ -27,20 +27,20 @@ type fetching struct {
 	rangeOf int    // the length of random ranges; 0: the whole file
 }
 
-// fetched is the result of a measurement.
-type fetched struct {
+// fetchResult is the result of a measurement.
+type fetchResult struct {
 	requests int
 	bytes    int64 // of the bodies
 	took     time.Duration
 }
 
-func (f fetched) perSecond() float64 { return perSecond(f.requests, f.took) }
+func (f fetchResult) perSecond() float64 { return perSecond(f.requests, f.took) }
 
 // fetch repeats the requests in turn on this many connections until the time is over, and checks
 // every byte. It has its own small HTTP client, because a full one takes as much processor time as
 // the servers and hides their differences.
-func fetch(b *testing.B, address string, connections int, all []fetching,
-	howLong time.Duration) fetched {
+func fetch(b *testing.B, address string, connections int, all []fetchSpec,
+	howLong time.Duration) fetchResult {
 	b.Helper()
 	var requests, received atomic.Int64
 	var g errgroup.Group
@@ -57,7 +57,7 @@ func fetch(b *testing.B, address string, connections int, all []fetching,
 				buffer: make([]byte, 256<<10)}
 			for i := 0; ; i++ {
 				f := all[i%len(all)]
-				if err := c.ask(f); err != nil {
+				if err := c.roundTrip(f); err != nil {
 					return fmt.Errorf("GET %s%s: %w", f.host, f.path, err)
 				}
 				received.Add(int64(cmp.Or(f.rangeOf, len(f.content))))
@@ -73,7 +73,7 @@ func fetch(b *testing.B, address string, connections int, all []fetching,
 	if err != nil {
 		b.Fatalf("%s on %d connections: %v", address, connections, err)
 	}
-	return fetched{requests: int(requests.Load()), bytes: received.Load(), took: took}
+	return fetchResult{requests: int(requests.Load()), bytes: received.Load(), took: took}
 }
 
 // rawClient is a persistent connection.
@@ -84,8 +84,8 @@ type rawClient struct {
 	buffer  []byte
 }
 
-// ask sends one request and checks the answer.
-func (c *rawClient) ask(f fetching) error {
+// roundTrip sends one request and checks the answer.
+func (c *rawClient) roundTrip(f fetchSpec) error {
 	c.request = fmt.Appendf(c.request[:0], "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: bench\r\n%s",
 		f.path, f.host, f.header)
 	status, want := "200", f.content

@@ -23,16 +23,16 @@ const (
 	scrapesMeasured = 200             // of each peer, without other load
 )
 
-// observed is a way to observe the peers.
-type observed struct {
+// observationMode is a way to observe the peers.
+type observationMode struct {
 	name    string
 	scraped bool
 	traced  int64 // traces one request of this many; 0: none
 }
 
 // waysToObserve returns the compared ways. The first is the baseline.
-func waysToObserve() []observed {
-	return []observed{
+func waysToObserve() []observationMode {
+	return []observationMode{
 		{name: "not at all"},
 		{name: fmt.Sprintf("metrics read every %s", scrapeInterval), scraped: true},
 		{name: "one request in 100 traced", traced: 100},
@@ -53,10 +53,10 @@ func BenchmarkObserve(b *testing.B) {
 	b.Setenv("OTEL_BSP_SCHEDULE_DELAY", "200")
 	for range b.N {
 		s := startOurs(b, inlineCIDs(1000))
-		client := &tracing{RoundTripper: s.client.Transport}
+		client := &tracingTransport{RoundTripper: s.client.Transport}
 		s.client.Transport = client
 		w := startWrites(b, s)
-		w.window(b, client, observed{}) // warms the caches
+		w.window(b, client, observationMode{}) // warms the caches
 		ways := waysToObserve()
 		used := make([][]usage, len(ways)) // by way and round
 		for range rounds {
@@ -71,7 +71,7 @@ func BenchmarkObserve(b *testing.B) {
 }
 
 // printObserved prints the processor time of a write for each way, and that of a scrape.
-func printObserved(ways []observed, used [][]usage, scrape time.Duration) {
+func printObserved(ways []observationMode, used [][]usage, scrape time.Duration) {
 	fmt.Printf("\n### Observed, %d rounds\n\n| how | CPU ms a write, all peers | difference "+
 		"|\n|---|---|---|\n", len(used[0]))
 	alone := each(used[0], usage.perWrite)
@@ -128,14 +128,14 @@ func difference(from, to []float64) (percent, deviation float64) {
 	return percent, math.Sqrt(squares / max(n-1, 1) / n)
 }
 
-// tracing requests a trace for one request of every many.
-type tracing struct {
+// tracingTransport requests a trace for one request of every many.
+type tracingTransport struct {
 	http.RoundTripper
 	every, sent atomic.Int64
 }
 
 // RoundTrip implements http.RoundTripper.
-func (t *tracing) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t *tracingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if every := t.every.Load(); every > 0 && t.sent.Add(1)%every == 0 {
 		r = r.Clone(r.Context())
 		r.Header.Set("Traceparent", fmt.Sprintf("00-%032x-%016x-01", t.sent.Load(), 1))
@@ -143,8 +143,8 @@ func (t *tracing) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.RoundTripper.RoundTrip(r)
 }
 
-// writes are clients that pin and unpin until they are stopped.
-type writes struct {
+// pinLoad are clients that pin and unpin until they are stopped.
+type pinLoad struct {
 	side *side
 	done atomic.Int64 // acknowledged
 	stop func()
@@ -152,10 +152,10 @@ type writes struct {
 
 // startWrites starts 64 clients. Each has its own blocks, which all hosts store. It keeps half of
 // them pinned, so that the nodes have time to pin them too.
-func startWrites(b *testing.B, s *side) *writes {
+func startWrites(b *testing.B, s *side) *pinLoad {
 	b.Helper()
 	const clients, blocks = 64, 64
-	w := &writes{side: s}
+	w := &pinLoad{side: s}
 	cids := s.importBlocks(b, clients*blocks)
 	ctx, cancel := context.WithCancel(b.Context())
 	var g errgroup.Group
@@ -174,7 +174,7 @@ func startWrites(b *testing.B, s *side) *writes {
 }
 
 // write runs a client, which uses the hosts in turn.
-func (w *writes) write(ctx context.Context, client int, own []string) error {
+func (w *pinLoad) write(ctx context.Context, client int, own []string) error {
 	for n := 0; ctx.Err() == nil; n++ {
 		host := (client + n) % len(w.side.hosts)
 		if err := w.side.pin(host, own[n%len(own)]); err != nil {
@@ -193,7 +193,7 @@ func (w *writes) write(ctx context.Context, client int, own []string) error {
 }
 
 // window measures the peers for windowLength while they are observed in this way.
-func (w *writes) window(b *testing.B, client *tracing, how observed) usage {
+func (w *pinLoad) window(b *testing.B, client *tracingTransport, how observationMode) usage {
 	b.Helper()
 	client.every.Store(how.traced)
 	ctx, cancel := context.WithTimeout(b.Context(), windowLength)

@@ -16,8 +16,8 @@ import (
 // bulkPins is the number of pins in a bulk request.
 const bulkPins = 20000
 
-// ours controls a cluster of underlay peers.
-type ours struct {
+// ourCluster controls a cluster of underlay peers.
+type ourCluster struct {
 	b       *testing.B
 	cluster *itest.Cluster
 	side    *side
@@ -33,7 +33,7 @@ func startOurs(b *testing.B, existing []string) *side {
 // sideOf is startOurs for a cluster that runs already.
 func sideOf(b *testing.B, cluster *itest.Cluster, existing []string) *side {
 	b.Helper()
-	o := &ours{b: b, cluster: cluster}
+	o := &ourCluster{b: b, cluster: cluster}
 	o.side = &side{name: "underlay", control: o, startup: o.cluster.Startup, client: newClient()}
 	for _, p := range o.cluster.Peers {
 		o.side.hosts = append(o.side.hosts, &host{rest: p.REST, rpc: p.API, api: p.API,
@@ -51,17 +51,17 @@ func sideOf(b *testing.B, cluster *itest.Cluster, existing []string) *side {
 	return o.side
 }
 
-func (o *ours) kill(host int) { o.cluster.Kill(o.cluster.Peers[host]) }
+func (o *ourCluster) kill(host int) { o.cluster.Kill(o.cluster.Peers[host]) }
 
-func (o *ours) stop(host int) { o.cluster.Stop(o.cluster.Peers[host]) }
+func (o *ourCluster) stop(host int) { o.cluster.Stop(o.cluster.Peers[host]) }
 
-func (o *ours) start(host int) {
+func (o *ourCluster) start(host int) {
 	o.cluster.Restart(o.cluster.Peers[host])
 	o.side.hosts[host].pids = []int{o.cluster.Peers[host].PID}
 }
 
 // bulk pins or unpins through a host in a single request.
-func (o *ours) bulk(host int, op string, cids []string) error {
+func (o *ourCluster) bulk(host int, op string, cids []string) error {
 	body, lines := io.Pipe()
 	go func() {
 		out := bufio.NewWriter(lines)
@@ -93,10 +93,10 @@ func (o *ours) bulk(host int, op string, cids []string) error {
 }
 
 // check always succeeds, because the cluster checks its own processes.
-func (o *ours) check(int) error { return nil }
+func (o *ourCluster) check(int) error { return nil }
 
 // leader returns the peer that reports itself as leader.
-func (o *ours) leader() (int, error) {
+func (o *ourCluster) leader() (int, error) {
 	for i, h := range o.side.hosts {
 		body, err := o.side.request(http.MethodGet, h.rest+"/health/consensus")
 		if err != nil {

@@ -40,7 +40,7 @@ func unpinAll(b *testing.B, s *side, cids []string) {
 // measureBulk pins through one host in a single request, which the stock side does not support.
 func measureBulk(b *testing.B, s *side, t *table) {
 	b.Helper()
-	o, supported := s.control.(*ours)
+	o, supported := s.control.(*ourCluster)
 	if !supported {
 		return
 	}

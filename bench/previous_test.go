@@ -38,7 +38,7 @@ func BenchmarkPrevious(b *testing.B) {
 
 // measureIdle measures all sides during the same time.
 func measureIdle(b *testing.B, sides []*side, t *table) {
-	var began []mark
+	var began []checkpoint
 	for _, s := range sides {
 		began = append(began, s.mark(b))
 	}

@@ -203,8 +203,8 @@ func (s *side) upload(url string, content io.Reader) ([]byte, error) {
 		}
 		form.CloseWithError(err) // nil ends the body; an error means that the request has ended
 	}()
-	patient := &http.Client{Transport: s.client.Transport}
-	resp, err := patient.Post(url, parts.FormDataContentType(), body)
+	untimed := &http.Client{Transport: s.client.Transport}
+	resp, err := untimed.Post(url, parts.FormDataContentType(), body)
 	if err != nil {
 		return nil, err
 	}

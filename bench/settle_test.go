@@ -21,21 +21,21 @@ const (
 	settleLimit = 30 * time.Minute
 )
 
-// mark is a point in a measurement.
-type mark struct {
+// checkpoint is a point in a measurement.
+type checkpoint struct {
 	at  time.Time
 	cpu time.Duration // of all processes of a side so far
 }
 
-func (s *side) mark(b *testing.B) mark {
+func (s *side) mark(b *testing.B) checkpoint {
 	b.Helper()
-	return mark{at: time.Now(), cpu: cpuTime(b, s.pids())}
+	return checkpoint{at: time.Now(), cpu: cpuTime(b, s.pids())}
 }
 
 // awaitSettled waits until all CIDs have the status want on every host's node, and returns that
 // moment. It polls a random sample and then checks all CIDs once. The CIDs must be in the order of
 // their requests.
-func awaitSettled(b *testing.B, s *side, want string, cids []string) mark {
+func awaitSettled(b *testing.B, s *side, want string, cids []string) checkpoint {
 	b.Helper()
 	chosen := rand.Perm(len(cids))[:min(sampleSize, len(cids))]
 	slices.Sort(chosen)

@@ -40,8 +40,8 @@ type store interface {
 	pid() int
 }
 
-// filled is a side with content.
-type filled struct {
+// filledStore is a side with content.
+type filledStore struct {
 	*side
 	store
 	b       *testing.B
@@ -95,8 +95,8 @@ func listSetting(b *testing.B, name, all string) []string {
 	return chosen
 }
 
-func startFilled(b *testing.B, name string, c *content) *filled {
-	f := &filled{side: &side{name: name, client: newClient()}, b: b, content: c}
+func startFilled(b *testing.B, name string, c *content) *filledStore {
+	f := &filledStore{side: &side{name: name, client: newClient()}, b: b, content: c}
 	if name == "stock" {
 		f.store = newStockStore(b, f.side)
 	} else {
@@ -107,18 +107,18 @@ func startFilled(b *testing.B, name string, c *content) *filled {
 }
 
 // step prints how long a part of the run has taken, at once.
-func (f *filled) step(what string, do func()) {
+func (f *filledStore) step(what string, do func()) {
 	began := time.Now()
 	do()
 	fmt.Printf("%s: %s: %.1f s\n", f.b.Name(), what, time.Since(began).Seconds())
 }
 
-func (f *filled) note(what, format string, value float64) {
+func (f *filledStore) note(what, format string, value float64) {
 	f.table.add(f.side, what, format, true, value)
 	fmt.Printf("%s: %s: "+format+"\n", f.b.Name(), what, value) // a later failure loses nothing
 }
 
-func (f *filled) measure(shape string, work []string) {
+func (f *filledStore) measure(shape string, work []string) {
 	f.step("pin as "+shape, func() {
 		if shape == "root" {
 			f.store.litter(f.content.eachFolder) // a collection under the other shape removes them
@@ -143,14 +143,14 @@ func (f *filled) measure(shape string, work []string) {
 }
 
 // addGarbage stores new unreferenced blocks, and returns their number.
-func (f *filled) addGarbage() int {
+func (f *filledStore) addGarbage() int {
 	f.rounds++
 	garbage := &content{files: f.content.files / garbageShare, raw: f.content.raw, seed: f.rounds}
 	f.litter(garbage.eachLeaf)
 	return garbage.leaves()
 }
 
-func (f *filled) measureRestart() {
+func (f *filledStore) measureRestart() {
 	ready, checked := f.restart()
 	f.note("restart until it serves requests, s", "%.2f", ready.Seconds())
 	f.note("restart until it has checked its pins, s", "%.2f", checked.Seconds())
@@ -158,7 +158,7 @@ func (f *filled) measureRestart() {
 
 // measureCollection and the other measurements of memory begin with a new process, which has
 // nothing left from earlier work.
-func (f *filled) measureCollection() {
+func (f *filledStore) measureCollection() {
 	garbage := f.addGarbage()
 	f.restart()
 	leaves := evict(f.b, f.leafFiles())
@@ -175,7 +175,7 @@ func (f *filled) measureCollection() {
 	f.note("collection: peak memory, MiB", "%.0f", peak())
 }
 
-func (f *filled) measureBackup(o *ourStore) {
+func (f *filledStore) measureBackup(o *ourStore) {
 	f.restart()
 	peak, began := watchMemory(f.b, f.pid()), time.Now()
 	o.backUp()
@@ -184,7 +184,7 @@ func (f *filled) measureBackup(o *ourStore) {
 	o.removeBackups()
 }
 
-func (f *filled) measureFetch() {
+func (f *filledStore) measureFetch() {
 	var peak func() float64
 	var pid int
 	began := time.Now()
@@ -200,7 +200,7 @@ func (f *filled) measureFetch() {
 func BenchmarkJoin(b *testing.B) {
 	pins := intSetting(b, existingVariable, 100000)
 	limitMemory(b)
-	f := &filled{side: &side{name: "underlay", client: newClient()}, b: b, table: newTable()}
+	f := &filledStore{side: &side{name: "underlay", client: newClient()}, b: b, table: newTable()}
 	o := newOurStore(b, f.side)
 	f.store = o
 	f.step("fill", func() {

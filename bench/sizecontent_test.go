@@ -33,11 +33,11 @@ type content struct {
 	seed  uint64
 
 	// These are set by eachLeaf. The last folder is the root.
-	fileRoots, folders []linked
+	fileRoots, folders []linkedBlock
 }
 
-// linked is a block with links.
-type linked struct {
+// linkedBlock is a block with links.
+type linkedBlock struct {
 	blocks.Block
 	size uint64 // with all blocks below it
 }
@@ -85,13 +85,13 @@ func (c *content) eachLeaf(put blockSink) {
 	}
 }
 
-func (c *content) node(data []byte, links []*ipld.Link) linked {
+func (c *content) node(data []byte, links []*ipld.Link) linkedBlock {
 	node := merkledag.NodeWithData(data)
 	if c.raw {
 		must(0, node.SetCidBuilder(merkledag.V1CidPrefix()))
 	}
 	must(0, node.SetLinks(links))
-	return linked{must(blocks.NewBlockWithCid(node.RawData(), node.Cid())), must(node.Size())}
+	return linkedBlock{must(blocks.NewBlockWithCid(node.RawData(), node.Cid())), must(node.Size())}
 }
 
 func (c *content) eachFileRoot(put blockSink) {

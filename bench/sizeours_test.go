@@ -26,7 +26,7 @@ import (
 type ourStore struct {
 	b       *testing.B
 	side    *side
-	cluster itest.Grown
+	cluster itest.ManualCluster
 	peer    *itest.Peer
 	edge    *itest.Peer // nil until needed
 	backups string
@@ -35,7 +35,7 @@ type ourStore struct {
 }
 
 func newOurStore(b *testing.B, s *side) *ourStore {
-	o := &ourStore{b: b, side: s, cluster: itest.NewGrown(b, os.Getenv(programVariable)),
+	o := &ourStore{b: b, side: s, cluster: itest.NewManualCluster(b, os.Getenv(programVariable)),
 		backups: b.TempDir()}
 	o.peer = o.join("--backup-to="+o.backups, "--backup-every=0s")
 	s.hosts = []*host{{rest: o.peer.REST, rpc: o.peer.API}}
@@ -90,7 +90,7 @@ func (o *ourStore) litter(each blockSource) {
 }
 
 func (o *ourStore) pin(cids []string) {
-	bulk := &ours{side: o.side}
+	bulk := &ourCluster{side: o.side}
 	o.check(bulk.bulk(0, "pin", cids))
 	o.awaitPins(o.peer, len(cids)+len(o.pinned))
 	if len(o.pinned) > 0 {

@@ -68,12 +68,12 @@ func processFigure(pid int, file, name string) (int64, error) {
 	return strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
 }
 
-// evicted has the sizes of files that were removed from the page cache, by their names.
-type evicted map[string]int64
+// evictedFiles has the sizes of files that were removed from the page cache, by their names.
+type evictedFiles map[string]int64
 
 // evict removes the existing ones of some files from the page cache.
-func evict(b *testing.B, files []string) evicted {
-	sizes := make(evicted)
+func evict(b *testing.B, files []string) evictedFiles {
+	sizes := make(evictedFiles)
 	for _, name := range files {
 		info, err := os.Stat(name)
 		if errors.Is(err, os.ErrNotExist) {
@@ -100,7 +100,7 @@ func evict(b *testing.B, files []string) evicted {
 
 // readShare returns the share of the bytes that any program has read since, or NaN without files.
 // It may be too high, because the kernel reads ahead. A file that is gone counts as copied.
-func (e evicted) readShare(b *testing.B) float64 {
+func (e evictedFiles) readShare(b *testing.B) float64 {
 	var read, all int64
 	for name, size := range e {
 		pages, err := cachedPages(name)

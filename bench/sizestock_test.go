@@ -116,9 +116,9 @@ func (s *stockStore) fetch(started func(pid int), done func()) {
 	for some := range slices.Chunk(s.pinned, statusBatch) {
 		commands = append(commands, "pin/add?arg="+strings.Join(some, "&arg="))
 	}
-	patient := &side{client: &http.Client{Transport: s.side.client.Transport}}
+	untimed := &side{client: &http.Client{Transport: s.side.client.Transport}}
 	for _, command := range commands {
-		if _, err := patient.request(http.MethodPost, h.RPC()+"/api/v0/"+command); err != nil {
+		if _, err := untimed.request(http.MethodPost, h.RPC()+"/api/v0/"+command); err != nil {
 			s.b.Fatal(err)
 		}
 	}

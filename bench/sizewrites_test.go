@@ -23,7 +23,7 @@ const (
 
 // measureWrites adds files of 4 KiB, without a collection and then during collections. These are
 // repeated until enough writes have begun during one.
-func (f *filled) measureWrites() {
+func (f *filledStore) measureWrites() {
 	urls := f.writeURLs()
 	quiet, during := make([][]time.Duration, len(urls)), make([][]time.Duration, len(urls))
 	f.addGarbage()
@@ -45,7 +45,7 @@ func (f *filled) measureWrites() {
 }
 
 // writeDuring fills latencies with the sorted times of the writes that begin during work, by URL.
-func (f *filled) writeDuring(urls []string, latencies [][]time.Duration, work func() error) {
+func (f *filledStore) writeDuring(urls []string, latencies [][]time.Duration, work func() error) {
 	var (
 		g  errgroup.Group
 		mu sync.Mutex

@@ -8,8 +8,8 @@ import (
 	"github.com/underlay/underlay/test/stock"
 )
 
-// theirs controls three hosts of the stock stack.
-type theirs struct {
+// stockCluster controls three hosts of the stock stack.
+type stockCluster struct {
 	cluster *stock.Cluster
 	side    *side
 }
@@ -17,7 +17,7 @@ type theirs struct {
 // startStock starts three hosts whose pinset and nodes already have the existing pins.
 func startStock(b *testing.B, existing []string) *side {
 	b.Helper()
-	s := &theirs{cluster: stock.New(b, 3)}
+	s := &stockCluster{cluster: stock.New(b, 3)}
 	// This host is never started, because a running one syncs several times for each pin.
 	filled := stock.New(b, 1).Hosts[0]
 	filled.Dir = memoryDir(b)
@@ -53,27 +53,27 @@ func startStock(b *testing.B, existing []string) *side {
 	return s.side
 }
 
-func (s *theirs) start(host int) {
+func (s *stockCluster) start(host int) {
 	s.cluster.Hosts[host].StartKubo()
 	s.startCluster(host)
 }
 
-func (s *theirs) startCluster(host int) {
+func (s *stockCluster) startCluster(host int) {
 	h := s.cluster.Hosts[host]
 	h.StartCluster()
 	s.side.hosts[host].pids = []int{h.Kubo.PID(), h.Cluster.PID()}
 }
 
-func (s *theirs) stop(host int) { s.cluster.Hosts[host].Stop() }
+func (s *stockCluster) stop(host int) { s.cluster.Hosts[host].Stop() }
 
-func (s *theirs) check(host int) error {
+func (s *stockCluster) check(host int) error {
 	h := s.cluster.Hosts[host]
 	return errors.Join(h.Kubo.Check(), h.Cluster.Check())
 }
 
-func (s *theirs) kill(host int) {
+func (s *stockCluster) kill(host int) {
 	s.cluster.Hosts[host].Cluster.Kill()
 	s.cluster.Hosts[host].Kubo.Kill()
 }
 
-func (s *theirs) leader() (int, error) { return s.cluster.Leader() }
+func (s *stockCluster) leader() (int, error) { return s.cluster.Leader() }

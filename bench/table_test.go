@@ -40,7 +40,7 @@ func (t *table) add(s *side, what, format string, smaller bool, value float64) {
 
 // addLoad adds the figures of a load that began at one mark, and was complete on all hosts at the
 // other.
-func (t *table) addLoad(s *side, what string, r loadResult, began, done mark) {
+func (t *table) addLoad(s *side, what string, r loadResult, began, done checkpoint) {
 	n := len(r.latencies)
 	t.add(s, what+": acknowledged per s", "%.0f", false, perSecond(n, r.took))
 	t.add(s, what+": p50 ms", "%.1f", true, quantile(r.latencies, 0.5))

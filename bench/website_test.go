@@ -129,11 +129,11 @@ func (s *builtSite) publish(b *testing.B, p *itest.Peer) string {
 // servedBy returns the server with the requests for the website.
 func (s *builtSite) servedBy(server webServer, host, prefix string, bodies map[string][]byte,
 	header string) webServer {
-	var all []fetching
+	var all []fetchSpec
 	for _, at := range s.paths {
-		all = append(all, fetching{host: host, path: prefix + at, header: header, content: bodies[at]})
+		all = append(all, fetchSpec{host: host, path: prefix + at, header: header, content: bodies[at]})
 	}
-	server.requests = map[string][]fetching{"page": all[:1], "all": all}
+	server.requests = map[string][]fetchSpec{"page": all[:1], "all": all}
 	return server
 }
 

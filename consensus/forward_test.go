@@ -57,8 +57,8 @@ func FuzzForwarded(f *testing.F) {
 	f.Add(forwardedCodec().Append(nil, forwardedEntry{[]byte("entry"), []string{"a", ""}}))
 	f.Add(proposalCodec().Append(nil, proposal{300, []byte{1}, true}))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		testkit.DecodesAgain(t, "entry", raw, forwardedCodec())
-		testkit.DecodesAgain(t, "proposal", raw, proposalCodec())
-		testkit.DecodesAgain(t, "read index", raw, readIndexCodec())
+		testkit.CheckCodecRoundTrip(t, "entry", raw, forwardedCodec())
+		testkit.CheckCodecRoundTrip(t, "proposal", raw, proposalCodec())
+		testkit.CheckCodecRoundTrip(t, "read index", raw, readIndexCodec())
 	})
 }

@@ -280,7 +280,7 @@ func (p *simPeer) crash(rng *rand.Rand) {
 	p.mu.Lock()
 	p.disk = p.disk.Crash(rng, keep)
 	if p.w.broke.lyingDisks {
-		p.disk.Forget(3)
+		p.disk.DropLastEntries(3)
 	}
 	p.life = nil
 	p.mu.Unlock()

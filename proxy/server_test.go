@@ -31,7 +31,7 @@ func TestHandlerSharesThePort(t *testing.T) {
 		"/ui/": "console", "/ui/pins": "console", "/uid": "rest",
 		"/metrics": "metrics", "/metrics/history": "metrics", "/metric": "rest", "/api/v0/metrics": "rpc",
 	} {
-		if reply := proxytest.Ask(t, http.MethodGet, s.URL+path, nil); reply.Text != want {
+		if reply := proxytest.Do(t, http.MethodGet, s.URL+path, nil); reply.Text != want {
 			t.Errorf("%s is answered by %q, want %q", path, reply.Text, want)
 		}
 	}

@@ -127,7 +127,7 @@ func (m *matrix) bad() map[string]string {
 	}
 	_, expired := m.make(`"admin"`, `, "expires": "`+time.Now().Add(time.Second).UTC().Format(
 		time.RFC3339Nano)+`"`)
-	testkit.Eventually(m.t, proxytest.Patience, "a token expires", func() bool {
+	testkit.Eventually(m.t, proxytest.Timeout, "a token expires", func() bool {
 		return m.send("GET", "/id", expired, "").Code == http.StatusUnauthorized
 	})
 	return map[string]string{

@@ -45,7 +45,7 @@ func TestContentIndexAsksOtherMembers(t *testing.T) {
 		m := network.Join(t, fmt.Sprint("peer", i))
 		c := newContentIndex(r.describe, m)
 		if i < 2 { // the third is down
-			network.Reach(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
+			network.SetAddr(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
 		}
 		if i == 0 {
 			here = c

@@ -17,7 +17,7 @@ import (
 func TestContract(t *testing.T) {
 	contract.Run(t, contract.Subject{Kind: "buckets", Create: createFilledBucket,
 		List: listFilledBuckets, Delete: deleteFilledBucket,
-		Alone: func(name, _ string) api.RestorePart { return api.RestorePart{Bucket: name} }})
+		RestorePart: func(name, _ string) api.RestorePart { return api.RestorePart{Bucket: name} }})
 }
 
 func clientOf(c *contract.Caller) *sdk.Client {

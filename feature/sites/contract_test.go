@@ -28,6 +28,6 @@ func TestContract(t *testing.T) {
 		Delete: func(c *contract.Caller, name, _ string) error {
 			return c.Client.RemoveName(c.Context, name)
 		},
-		Alone: func(name, _ string) api.RestorePart { return api.RestorePart{Name: name} },
+		RestorePart: func(name, _ string) api.RestorePart { return api.RestorePart{Name: name} },
 	})
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
-// askS3 sends one request with the options for S3.
-func askS3(t *testing.T, c *Cloud) error {
+// callS3 sends one request with the options for S3.
+func callS3(t *testing.T, c *Cloud) error {
 	o, err := c.S3(t.Context())
 	if err == nil {
 		_, err = s3.New(o).HeadBucket(t.Context(), &s3.HeadBucketInput{Bucket: new("bucket")})
@@ -37,7 +37,7 @@ func TestOrderOfEndpoints(t *testing.T) {
 	defer server.Close()
 	ctx, file := t.Context(), filepath.Join(t.TempDir(), "config")
 	for id, call := range map[string]func(*Cloud) error{
-		"S3":             func(c *Cloud) error { return askS3(t, c) },
+		"S3":             func(c *Cloud) error { return callS3(t, c) },
 		"SSM":            func(c *Cloud) error { _, err := c.Secret(ctx, "/name"); return err },
 		"EC2":            func(c *Cloud) error { _, err := c.Tagged(ctx, nil); return err },
 		"CLOUDFORMATION": func(c *Cloud) error { _, err := c.StackParameters(ctx, "prod"); return err },

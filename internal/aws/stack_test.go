@@ -10,8 +10,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// moment is a state of a stack, and its answer to a signal for Formed.
-type moment struct {
+// stackState is a state of a stack, and its answer to a signal for Formed.
+type stackState struct {
 	stack, formed string // statuses; formed is empty before the stack has reached it
 	describing    string // the code with which a description is refused; empty: it is not
 	signalling    string // the same for a signal
@@ -20,7 +20,7 @@ type moment struct {
 // fakeStack goes to its next moment with each description of its resources.
 type fakeStack struct {
 	fakeEC2
-	moments []moment
+	states  []stackState
 	seen    int      // the number of moments so far
 	signals []string // each with the number of its moment
 }
@@ -36,7 +36,7 @@ func (f *fakeStack) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if action == "DescribeStackResources" {
 		f.seen++
 	}
-	now := f.moments[max(1, min(f.seen, len(f.moments)))-1]
+	now := f.states[max(1, min(f.seen, len(f.states)))-1]
 	code := now.describing
 	if action == "SignalResource" {
 		code = now.signalling
@@ -63,33 +63,33 @@ func (f *fakeStack) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // repeats a refused signal as long as the stack waits.
 func TestSignal(t *testing.T) {
 	const creating, created, invalid = "CREATE_IN_PROGRESS", "CREATE_COMPLETE", "ValidationError"
-	early, waiting := moment{stack: creating}, moment{stack: creating, formed: creating}
-	refusing := moment{stack: creating, formed: creating, signalling: invalid}
-	over := moment{stack: created, formed: created, signalling: invalid}
-	rollback := moment{stack: "ROLLBACK_IN_PROGRESS", signalling: invalid}
-	absent := moment{describing: invalid, signalling: invalid}
-	denying := moment{formed: creating, signalling: "AccessDenied"}
+	early, waiting := stackState{stack: creating}, stackState{stack: creating, formed: creating}
+	refusing := stackState{stack: creating, formed: creating, signalling: invalid}
+	over := stackState{stack: created, formed: created, signalling: invalid}
+	rollback := stackState{stack: "ROLLBACK_IN_PROGRESS", signalling: invalid}
+	absent := stackState{describing: invalid, signalling: invalid}
+	denying := stackState{formed: creating, signalling: "AccessDenied"}
 	for name, c := range map[string]struct {
-		moments []moment
-		sentAt  []int
-		result  string
+		states []stackState
+		sentAt []int
+		result string
 	}{
-		"a waiting stack":          {[]moment{waiting}, []int{1}, "accepted"},
-		"an early machine":         {[]moment{early, early, waiting}, []int{3}, "accepted"},
-		"a refused signal":         {[]moment{refusing, refusing, waiting}, []int{1, 2, 3}, "accepted"},
-		"refused to the end":       {[]moment{refusing, over}, []int{1, 2}, "not awaited"},
-		"a finished stack":         {[]moment{over}, []int{1}, "not awaited"},
-		"a rollback before Formed": {[]moment{early, rollback}, []int{2}, "not awaited"},
-		"an earlier stack":         {[]moment{{describing: "AccessDenied"}}, []int{1}, "accepted"},
-		"no stack":                 {[]moment{absent}, []int{1}, "not awaited"},
-		"throttled":                {[]moment{{describing: "Throttling"}}, nil, "failed"},
-		"no permission":            {[]moment{denying}, []int{1}, "failed"},
+		"a waiting stack":          {[]stackState{waiting}, []int{1}, "accepted"},
+		"an early machine":         {[]stackState{early, early, waiting}, []int{3}, "accepted"},
+		"a refused signal":         {[]stackState{refusing, refusing, waiting}, []int{1, 2, 3}, "accepted"},
+		"refused to the end":       {[]stackState{refusing, over}, []int{1, 2}, "not awaited"},
+		"a finished stack":         {[]stackState{over}, []int{1}, "not awaited"},
+		"a rollback before Formed": {[]stackState{early, rollback}, []int{2}, "not awaited"},
+		"an earlier stack":         {[]stackState{{describing: "AccessDenied"}}, []int{1}, "accepted"},
+		"no stack":                 {[]stackState{absent}, []int{1}, "not awaited"},
+		"throttled":                {[]stackState{{describing: "Throttling"}}, nil, "failed"},
+		"no permission":            {[]stackState{denying}, []int{1}, "failed"},
 	} {
 		for status, signal := range map[string]func(*Cloud) error{
 			"SUCCESS": func(c *Cloud) error { return c.Signal(t.Context(), "prod", "Formed") },
 			"FAILURE": func(c *Cloud) error { return c.SignalFailure(t.Context(), "prod", "Formed") },
 		} {
-			fake := &fakeStack{moments: c.moments}
+			fake := &fakeStack{states: c.states}
 			err, result := signal(openFakeEC2(t, fake)), "accepted"
 			if errors.Is(err, ErrNotAwaited) {
 				result = "not awaited"

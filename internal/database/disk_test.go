@@ -92,7 +92,7 @@ func (v *volume) clone() vfs.FS {
 	return v.FS.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{})
 }
 
-func (v *volume) room() error {
+func (v *volume) free() error {
 	if v.full.Load() {
 		return syscall.ENOSPC
 	}
@@ -100,7 +100,7 @@ func (v *volume) room() error {
 }
 
 func (v *volume) Create(name string, use vfs.DiskWriteCategory) (vfs.File, error) {
-	if err := v.room(); err != nil {
+	if err := v.free(); err != nil {
 		return nil, err
 	}
 	f, err := v.FS.Create(name, use)
@@ -119,7 +119,7 @@ type volumeFile struct {
 
 // Write stores half of what finds no room, as a disk may do.
 func (f *volumeFile) Write(b []byte) (int, error) {
-	if err := f.on.room(); err != nil && len(b) > 1 {
+	if err := f.on.free(); err != nil && len(b) > 1 {
 		n, _ := f.File.Write(b[:len(b)/2])
 		return n, err
 	} else if err != nil {

@@ -19,14 +19,14 @@ import (
 func TestDrainAnswersTheNextRequestOnAnIdleConnection(t *testing.T) {
 	for range 50 {
 		l := watch(t)
-		s := serve(t, l, hello(), patience)
+		s := serve(t, l, hello(), testTimeout)
 		c := dial(t, s.addr)
-		if last, err := c.ask(); err != nil || last {
+		if last, err := c.request(); err != nil || last {
 			t.Fatalf("the first request: last %t, %v", last, err)
 		}
 		s.cancel()
 		<-l.ending
-		if last, err := c.ask(); err != nil || !last {
+		if last, err := c.request(); err != nil || !last {
 			t.Fatalf("the request while the server drains: last %t, %v", last, err)
 		}
 		if err := c.closed(); err != nil {
@@ -43,7 +43,7 @@ func TestDrainAnswersConnectionsThatWaitToBeAccepted(t *testing.T) {
 	l := watch(t)
 	accept := make(chan struct{})
 	l.accept = accept
-	s := serve(t, l, hello(), patience)
+	s := serve(t, l, hello(), testTimeout)
 	clients := make([]*client, 50)
 	for i := range clients {
 		clients[i] = dial(t, s.addr)
@@ -72,10 +72,10 @@ func TestDrainAnswersConnectionsThatWaitToBeAccepted(t *testing.T) {
 func TestDrainAnswersOrRefuses(t *testing.T) {
 	var rounds sync.WaitGroup
 	for range 8 {
-		s, asked := serve(t, watch(t), hello(), patience), make(chan error)
+		s, asked := serve(t, watch(t), hello(), testTimeout), make(chan error)
 		rounds.Go(func() {
 			for range 2 {
-				rounds.Go(func() { askUntilRefused(s.addr, asked) })
+				rounds.Go(func() { requestUntilRefused(s.addr, asked) })
 			}
 			answered, refused := 0, 0
 			for refused < 2 {
@@ -99,13 +99,13 @@ func TestDrainAnswersOrRefuses(t *testing.T) {
 	rounds.Wait()
 }
 
-// askUntilRefused sends requests on one connection after the other, until one is refused. It
+// requestUntilRefused sends requests on one connection after the other, until one is refused. It
 // reports each result.
-func askUntilRefused(addr string, asked chan<- error) {
+func requestUntilRefused(addr string, asked chan<- error) {
 	for {
 		conn, err := net.Dial("tcp", addr)
 		if err == nil {
-			_, err = (&client{conn, bufio.NewReader(conn)}).ask()
+			_, err = (&client{conn, bufio.NewReader(conn)}).request()
 			_ = conn.Close() // the whole answer has been read
 		}
 		asked <- err
@@ -131,7 +131,7 @@ func TestDrainTakesNoLongerThanItsConnections(t *testing.T) {
 	nothing := func(*testing.T, *pipes) func() { return func() {} }
 	kept := func(t *testing.T, l *pipes) *client {
 		c := l.dial()
-		if last, err := c.ask(); err != nil || last {
+		if last, err := c.request(); err != nil || last {
 			t.Errorf("the first request: last %t, %v", last, err)
 		}
 		return c
@@ -167,7 +167,7 @@ func TestDrainTakesNoLongerThanItsConnections(t *testing.T) {
 			c := kept(t, l)
 			return func() {
 				time.Sleep(drainIdleTimeout / 2)
-				if last, err := c.ask(); err != nil || !last {
+				if last, err := c.request(); err != nil || !last {
 					t.Errorf("the last request: last %t, %v", last, err)
 				}
 			}
@@ -176,7 +176,7 @@ func TestDrainTakesNoLongerThanItsConnections(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := newPipes()
-				s := serve(t, l, hello(), patience)
+				s := serve(t, l, hello(), testTimeout)
 				took := stopTakes(t, s, test.begin(t, l))
 				if took < test.least || took > test.least+drainStep {
 					t.Errorf("stopped after %s, want %s", took, test.least)
@@ -190,7 +190,7 @@ func TestDrainTakesNoLongerThanItsConnections(t *testing.T) {
 func TestDrainLingersAfterALongRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, g := newPipes(), newGate()
-		s := serve(t, l, g, patience)
+		s := serve(t, l, g, testTimeout)
 		c := l.dial()
 		received := make(chan error, 1)
 		var last bool
@@ -210,7 +210,7 @@ func TestDrainLingersAfterALongRequest(t *testing.T) {
 				t.Fatalf("the request from before: last %t, %v", last, err)
 			}
 			time.Sleep(drainIdleTimeout / 2)
-			if last, err := c.ask(); err != nil || !last {
+			if last, err := c.request(); err != nil || !last {
 				t.Errorf("the next one: last %t, %v", last, err)
 			}
 		})

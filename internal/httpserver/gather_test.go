@@ -26,7 +26,7 @@ func (c counting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // returns one write, if the reader waits for it.
 func pieces(t *testing.T, h http.Handler) (n int, answer string) {
 	t.Helper()
-	c := dial(t, serve(t, listenLoopback(t), h, patience).addr)
+	c := dial(t, serve(t, listenLoopback(t), h, testTimeout).addr)
 	if err := c.send(); err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +42,7 @@ func pieces(t *testing.T, h http.Handler) (n int, answer string) {
 	return n, answer
 }
 
-func TestGatheredAnswerIsOnePiece(t *testing.T) {
+func TestGatheredResponseIsOnePiece(t *testing.T) {
 	n, gathered := pieces(t, counting{4 << 10, Gather})
 	if n != 1 {
 		t.Errorf("it comes in %d pieces", n)
@@ -73,7 +73,7 @@ func (n *noting) Write(p []byte) (int, error) {
 func (*noting) SetWriteDeadline(time.Time) error { return nil }
 
 // A deadline before an answer does not split it. One after it sends it.
-func TestGatheredAnswerWithADeadline(t *testing.T) {
+func TestGatheredResponseWithADeadline(t *testing.T) {
 	n := &noting{}
 	c := &conn{tcpConn: n, buffers: &newLimiter(nil, ConnLimits{}, 0).buffers, gathering: true}
 	write := func(text string) {
@@ -82,7 +82,7 @@ func TestGatheredAnswerWithADeadline(t *testing.T) {
 		}
 	}
 	deadline := func() {
-		if err := c.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+		if err := c.SetWriteDeadline(time.Now().Add(testTimeout)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -100,7 +100,7 @@ func TestGatheredAnswerWithADeadline(t *testing.T) {
 }
 
 // An answer larger than announced is still sent in order, and so is the next one.
-func TestGatheredAnswerOfAnySize(t *testing.T) {
+func TestGatheredResponseOfAnySize(t *testing.T) {
 	for _, size := range []int{0, 1, 4 << 10, gatherLimit - 300, gatherLimit, 1 << 20} {
 		body := bytes.Repeat([]byte("0123456789abcdef"), size/16+1)[:size]
 		s := serve(t, listenLoopback(t), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -108,7 +108,7 @@ func TestGatheredAnswerOfAnySize(t *testing.T) {
 			for rest := body; len(rest) > 0; rest = rest[min(len(rest), 1000):] {
 				_, _ = w.Write(rest[:min(len(rest), 1000)])
 			}
-		}), patience)
+		}), testTimeout)
 		client := &http.Client{Transport: &http.Transport{}}
 		for range 3 {
 			if got, err := fetch(client, "http://"+s.addr); err != nil || got != string(body) {
@@ -120,12 +120,12 @@ func TestGatheredAnswerOfAnySize(t *testing.T) {
 }
 
 // A body that the kernel copies follows its header.
-func TestGatheredAnswerThatIsCopied(t *testing.T) {
+func TestGatheredResponseThatIsCopied(t *testing.T) {
 	content := strings.Repeat("0123456789abcdef", 1000)
 	s := serve(t, listenLoopback(t), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		Gather(r)
 		http.ServeContent(w, r, "name.txt", time.Time{}, strings.NewReader(content))
-	}), patience)
+	}), testTimeout)
 	client := &http.Client{Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
 	for range 3 {
@@ -136,12 +136,12 @@ func TestGatheredAnswerThatIsCopied(t *testing.T) {
 }
 
 // The last answer on a connection is not held back.
-func TestGatheredAnswerBeforeTheEnd(t *testing.T) {
+func TestGatheredResponseBeforeTheEnd(t *testing.T) {
 	s := serve(t, listenLoopback(t), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		Gather(r)
 		w.Header().Set("Connection", "close")
 		_, _ = io.WriteString(w, "the last one")
-	}), patience)
+	}), testTimeout)
 	if got, err := fetch(&http.Client{Transport: &http.Transport{}}, "http://"+s.addr); err != nil ||
 		got != "the last one" {
 		t.Errorf("%q, %v", got, err)

@@ -26,7 +26,7 @@ func TestGatheredHeader(t *testing.T) {
 				GatherHeader(r, h, more)
 			}
 			_, _ = io.WriteString(w, body)
-		}), patience)
+		}), testTimeout)
 		client := &http.Client{Transport: &http.Transport{}}
 		var want http.Header
 		for _, path := range []string{"/plain", "/gathered", "/gathered", "/plain"} {

@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// patience is the timeout for events that should happen at once.
-const patience = 20 * time.Second
+// testTimeout is the timeout for events that should happen at once.
+const testTimeout = 20 * time.Second
 
 func newServer(l net.Listener, handler http.Handler, grace time.Duration) *Server {
 	return newServerWith(l, Options{Handler: handler, Grace: grace})
@@ -60,7 +60,7 @@ func (s *serving) ended(t testing.TB) error {
 	select {
 	case err := <-s.done:
 		return err
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Fatal("Serve does not return")
 		return nil
 	}
@@ -143,7 +143,7 @@ func (c *client) receive() (last bool, err error) {
 	return res.Close, nil
 }
 
-func (c *client) ask() (last bool, err error) {
+func (c *client) request() (last bool, err error) {
 	if err := c.send(); err != nil {
 		return false, err
 	}

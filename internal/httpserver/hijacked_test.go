@@ -7,7 +7,7 @@ import (
 
 // Requests through a tunnel are answered one by one, and drained like all others.
 func TestTunnelEndsHere(t *testing.T) {
-	s := serveOn(t, listenLoopback(t), Options{Handler: hello(), Grace: patience, Tunnels: true})
+	s := serveOn(t, listenLoopback(t), Options{Handler: hello(), Grace: testTimeout, Tunnels: true})
 	c := dial(t, s.addr)
 	if _, err := c.Write(
 		[]byte("CONNECT elsewhere.test:80 HTTP/1.1\r\nHost: elsewhere.test:80\r\n\r\n")); err != nil {
@@ -18,7 +18,7 @@ func TestTunnelEndsHere(t *testing.T) {
 		t.Fatalf("%v, %v", res, err)
 	}
 	for range 2 {
-		if last, err := c.ask(); err != nil || last {
+		if last, err := c.request(); err != nil || last {
 			t.Fatalf("ends after this answer: %v, error %v", last, err)
 		}
 	}

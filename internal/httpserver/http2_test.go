@@ -23,7 +23,7 @@ func serve2(t *testing.T, handler http.Handler, grace time.Duration) (*serving, 
 	transport := &http.Transport{Protocols: new(http.Protocols)}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	t.Cleanup(transport.CloseIdleConnections)
-	return s, &http.Client{Transport: transport, Timeout: patience}
+	return s, &http.Client{Transport: transport, Timeout: testTimeout}
 }
 
 // fetch sends a request and returns the body.
@@ -40,7 +40,7 @@ func fetch(c *http.Client, url string) (string, error) {
 func TestHTTP2WithoutTLS(t *testing.T) {
 	s, client := serve2(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, r.Proto, " from ", r.RemoteAddr, " ", strings.Repeat("x", 100<<10))
-	}), patience)
+	}), testTimeout)
 	first, err := fetch(client, "http://"+s.addr)
 	if err != nil || !strings.HasPrefix(first, "HTTP/2.0 from 127.0.0.1:") || len(first) < 100<<10 {
 		t.Fatalf("%.40q, %v", first, err)
@@ -60,7 +60,7 @@ func TestHTTP2WithoutTLS(t *testing.T) {
 }
 
 func TestHTTP2IsRefusedUnlessAskedFor(t *testing.T) {
-	s := serve(t, listenLoopback(t), hello(), patience)
+	s := serve(t, listenLoopback(t), hello(), testTimeout)
 	transport := &http.Transport{Protocols: new(http.Protocols)}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	if body, err := fetch(&http.Client{Transport: transport}, "http://"+s.addr); err == nil {
@@ -72,7 +72,7 @@ func TestHTTP2IsRefusedUnlessAskedFor(t *testing.T) {
 // client then needs a new connection, which is refused.
 func TestDrainOfHTTP2(t *testing.T) {
 	g := newGate()
-	s, client := serve2(t, g, patience)
+	s, client := serve2(t, g, testTimeout)
 	result := make(chan error, 1)
 	go func() {
 		body, err := fetch(client, "http://"+s.addr)
@@ -83,7 +83,7 @@ func TestDrainOfHTTP2(t *testing.T) {
 	}()
 	<-g.entered
 	s.cancel()
-	testkit.Eventually(t, patience, "new connections are refused",
+	testkit.Eventually(t, testTimeout, "new connections are refused",
 		func() bool { return refused(s.addr) })
 	select {
 	case err := <-s.done:
@@ -103,7 +103,7 @@ func TestDrainOfHTTP2(t *testing.T) {
 // lost: each is answered, or rejected as too late, so that the client can retry elsewhere.
 func TestDrainOfHTTP2LosesNothing(t *testing.T) {
 	for range 10 {
-		s, client := serve2(t, hello(), patience)
+		s, client := serve2(t, hello(), testTimeout)
 		var stopped atomic.Bool
 		client.Transport.(*http.Transport).DialContext = func(ctx context.Context, network,
 			addr string) (net.Conn, error) {

@@ -46,7 +46,7 @@ func dialFrom(t *testing.T, from, addr string) *client {
 // ends waits until the server has closed the connection.
 func (c *client) ends(t *testing.T) {
 	t.Helper()
-	_ = c.SetReadDeadline(time.Now().Add(patience))
+	_ = c.SetReadDeadline(time.Now().Add(testTimeout))
 	if _, err := c.in.ReadByte(); err == nil {
 		t.Error("got content where the end was expected")
 	} else if ne, ok := err.(net.Error); ok && ne.Timeout() {
@@ -58,24 +58,24 @@ func TestConnectionsOfOneAddress(t *testing.T) {
 	addr := serveBounded(t, ConnLimits{PerAddress: 2}, hello())
 	first, second := dialFrom(t, "127.0.0.2", addr), dialFrom(t, "127.0.0.2", addr)
 	for _, c := range []*client{first, second} {
-		if _, err := c.ask(); err != nil {
+		if _, err := c.request(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	dialFrom(t, "127.0.0.2", addr).ends(t)
-	if _, err := dialFrom(t, "127.0.0.3", addr).ask(); err != nil {
+	if _, err := dialFrom(t, "127.0.0.3", addr).request(); err != nil {
 		t.Errorf("another address: %v", err)
 	}
 	_ = first.Close()
-	testkit.Eventually(t, patience, "a place is free again", func() bool {
-		_, err := dialFrom(t, "127.0.0.2", addr).ask()
+	testkit.Eventually(t, testTimeout, "a place is free again", func() bool {
+		_, err := dialFrom(t, "127.0.0.2", addr).request()
 		return err == nil
 	})
 }
 
 // Connections without a running request are closed for others, even if they have sent a part of
 // one.
-func TestWaitingConnectionsMakeRoom(t *testing.T) {
+func TestIdleConnectionsAreEvicted(t *testing.T) {
 	g := newGate()
 	addr := serveBounded(t, ConnLimits{Total: 3}, g)
 	busy := dial(t, addr)
@@ -101,7 +101,7 @@ func TestWaitingConnectionsMakeRoom(t *testing.T) {
 			t.Errorf("a connection that %s: %v", name, err)
 		}
 	}
-	if _, err := another.ask(); err != nil {
+	if _, err := another.request(); err != nil {
 		t.Error(err)
 	}
 }
@@ -133,7 +133,7 @@ func TestConnectionsThatAreNotCounted(t *testing.T) {
 	}
 	all = append(all, dialFrom(t, "127.0.0.2", addr))
 	for i, c := range all {
-		if _, err := c.ask(); err != nil {
+		if _, err := c.request(); err != nil {
 			t.Errorf("connection %d: %v", i, err)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // A response in HTTP/1.0 ends with its connection, so only a reset shows that it is incomplete.
-func TestUnfinishedAnswerInHTTP10IsAnError(t *testing.T) {
+func TestUnfinishedResponseInHTTP10IsAnError(t *testing.T) {
 	certified := httptest.NewTLSServer(nil)
 	defer certified.Close()
 	for _, c := range []struct {

@@ -63,11 +63,11 @@ func refused(addr string) bool {
 
 func TestServerDrains(t *testing.T) {
 	g := newGate()
-	s := serve(t, listenLoopback(t), g, patience)
+	s := serve(t, listenLoopback(t), g, testTimeout)
 	result := request(t, "http://"+s.addr)
 	<-g.entered
 	s.cancel()
-	testkit.Eventually(t, patience, "new connections are refused",
+	testkit.Eventually(t, testTimeout, "new connections are refused",
 		func() bool { return refused(s.addr) })
 	select {
 	case err := <-s.done:
@@ -115,7 +115,7 @@ func TestServerStoppedBeforeItBegins(t *testing.T) {
 func TestServerThatFailsSaysWhere(t *testing.T) {
 	l := listenLoopback(t)
 	s := serve(t, l, http.NotFoundHandler(), time.Second)
-	testkit.Eventually(t, patience, "it answers", func() bool { return !refused(s.addr) })
+	testkit.Eventually(t, testTimeout, "it answers", func() bool { return !refused(s.addr) })
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}

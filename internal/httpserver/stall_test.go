@@ -44,7 +44,7 @@ func (c stallCase) run(t *testing.T, http2 bool, timeout time.Duration) error {
 	select {
 	case err := <-result:
 		return err
-	case <-time.After(patience + 4*timeout):
+	case <-time.After(testTimeout + 4*timeout):
 		t.Fatal("the handler does not end")
 		return nil
 	}
@@ -156,7 +156,7 @@ func TestClientsThatMakeProgressGoOn(t *testing.T) {
 	}, func(t *testing.T, c stallCase, http2 bool) {
 		var err error
 		// An overloaded machine can stall the client.
-		for timeout := 300 * time.Millisecond; timeout < patience; timeout *= 4 {
+		for timeout := 300 * time.Millisecond; timeout < testTimeout; timeout *= 4 {
 			if err = c.run(t, http2, timeout); err == nil {
 				return
 			}

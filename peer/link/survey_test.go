@@ -37,7 +37,7 @@ func respondents(t *testing.T, fresh time.Duration, names ...string) (all []*res
 				}
 				return name, nil
 			})
-		n.Reach(r.Member, proxytest.Serve(t, proxytest.Listen(t), r.Member, time.Second).Addr)
+		n.SetAddr(r.Member, proxytest.Serve(t, proxytest.Listen(t), r.Member, time.Second).Addr)
 		all = append(all, r)
 	}
 	return all
@@ -48,7 +48,7 @@ func TestSurvey(t *testing.T) {
 	all := respondents(t, 0, "c", "a", "b", "d")
 	all[2].fails.Store(true)
 	all[3].hangs.Store(true)
-	all[0].Reach(all[1].Member, "")
+	all[0].SetAddr(all[1].Member, "")
 	begun := time.Now()
 	got, err := all[0].survey.Collect(t.Context())
 	if err != nil || len(got.All) != 4 || got.At.Before(begun) {

@@ -35,7 +35,7 @@ func FuzzRecords(f *testing.F) {
 			})
 			return m, err
 		}
-		testkit.ReadsAgain(t, "member", raw, member, encoded(t))
+		testkit.CheckRoundTrip(t, "member", raw, member, encoded(t))
 	})
 }
 

@@ -71,7 +71,7 @@ func join(t *testing.T, names ...string) (nodes []node) {
 		b := &self{vitals: api.Vitals{ID: m.ID().String(), Name: name, Version: "1",
 			Consensus: api.ConsensusVitals{Voter: true, Term: 3, Applied: 100}}}
 		c := overview.New(b, m, noPins{}, slog.New(slog.DiscardHandler))
-		network.Reach(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
+		network.SetAddr(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
 		nodes = append(nodes, node{b, m, c})
 	}
 	for _, p := range nodes {
@@ -149,9 +149,9 @@ func TestPeersThatDoNotAnswer(t *testing.T) {
 	p := join(t, "a", "gone", "hangs")
 	p[1].vitals.Version, p[2].vitals.Version = "0.9", "0.9"
 	p[0].look(t)
-	p[0].member.Reach(p[1].member, "")
+	p[0].member.SetAddr(p[1].member, "")
 	p[2].hangs.Store(true)
-	testkit.Eventually(t, proxytest.Patience, "both peers count as down", func() bool {
+	testkit.Eventually(t, proxytest.Timeout, "both peers count as down", func() bool {
 		return p[0].look(t).Answering() == 1
 	})
 	o := p[0].look(t)
@@ -181,7 +181,7 @@ func TestLatestTermDecides(t *testing.T) {
 	for _, one := range p {
 		one.vitals.Consensus = api.ConsensusVitals{Term: 5, Voter: true}
 	}
-	testkit.Eventually(t, proxytest.Patience, "there is no leader", func() bool {
+	testkit.Eventually(t, proxytest.Timeout, "there is no leader", func() bool {
 		return p[0].look(t).Leader == ""
 	})
 	if o := p[0].look(t); len(o.Alerts) == 0 || !o.Alerts[0].Grave ||
@@ -196,8 +196,8 @@ func TestAlertsAboutDifferences(t *testing.T) {
 	p[1].vitals.Version = "2"
 	p[0].vitals.SecretDiffers, p[3].vitals.SecretDiffers = true, true
 	p[0].look(t)
-	p[0].member.Reach(p[2].member, "")
-	testkit.Eventually(t, proxytest.Patience, "the old peer counts as down", func() bool {
+	p[0].member.SetAddr(p[2].member, "")
+	testkit.Eventually(t, proxytest.Timeout, "the old peer counts as down", func() bool {
 		return p[0].look(t).Answering() == 3
 	})
 	texts := make(map[string]string)

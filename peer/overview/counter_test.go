@@ -165,7 +165,7 @@ func newModel(t *testing.T, members int) (*model, *counter) {
 		m.states = append(m.states, memberState{id: member.ID()})
 		counters = append(counters,
 			newCounter(modelPeer{m, member.ID()}, member, slog.New(slog.DiscardHandler)))
-		network.Reach(member, proxytest.Serve(t, proxytest.Listen(t), member, time.Second).Addr)
+		network.SetAddr(member, proxytest.Serve(t, proxytest.Listen(t), member, time.Second).Addr)
 	}
 	m.clear()
 	return m, counters[0]

@@ -73,7 +73,7 @@ func TestRoutesToTheAgreedMember(t *testing.T) {
 				cut = there.ID()
 			}
 			if c.down {
-				network.Reach(there, "")
+				network.SetAddr(there, "")
 			}
 			self, peers := joinNamed(t, network, here, cut)
 			nominees := []peer.ID{self.ID()}
@@ -103,6 +103,6 @@ func joinNamed(t *testing.T, network *proxytest.Network, name string,
 	h := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(name)) })
 	a := NewRouter(cutMember{m, cut}, h, h, slog.New(slog.DiscardHandler))
 	proxytest.Serve(t, l, a, time.Second)
-	network.Reach(m, l.Addr().String())
+	network.SetAddr(m, l.Addr().String())
 	return m, a
 }

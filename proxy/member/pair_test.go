@@ -12,14 +12,14 @@ import (
 
 // newAddressedPair serves the API of one member, here. The other member runs handler.
 func newAddressedPair(t *testing.T,
-	handler http.HandlerFunc) (here *proxytest.Serving, self, other proxytest.Member) {
+	handler http.HandlerFunc) (here *proxytest.Server, self, other proxytest.Member) {
 	t.Helper()
 	n := proxytest.NewNetwork()
 	self, other = n.Join(t, "here"), n.Join(t, "there")
 	logger := slog.New(slog.DiscardHandler)
 	l := proxytest.Listen(t)
 	proxytest.Serve(t, l, NewRouter(other, handler, http.NotFoundHandler(), logger), time.Second)
-	n.Reach(other, l.Addr().String())
+	n.SetAddr(other, l.Addr().String())
 	local := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "alone") })
 	cluster := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, "cluster")

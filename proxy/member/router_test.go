@@ -26,7 +26,7 @@ func TestRequestsReachThePeerTheyName(t *testing.T) {
 		{"name of another peer", "there", there, other.ID().String()},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			reply := proxytest.Ask(t, http.MethodPost, here.URL+"/api/v0/command?arg=1&b=%zz", nil,
+			reply := proxytest.Do(t, http.MethodPost, here.URL+"/api/v0/command?arg=1&b=%zz", nil,
 				Header, c.header)
 			if reply.StatusCode != http.StatusOK || reply.Text != c.body ||
 				reply.Header.Get(Header) != c.answeredBy {
@@ -42,7 +42,7 @@ func TestUnknownAndAmbiguousNamesAreRefused(t *testing.T) {
 	self.Join(t, "twin")
 	self.Join(t, "twin")
 	for _, name := range []string{"nobody", "twin", other.ID().String() + "x"} {
-		reply := proxytest.Ask(t, http.MethodPost, here.URL+"/api/v0/id", nil, Header, name)
+		reply := proxytest.Do(t, http.MethodPost, here.URL+"/api/v0/id", nil, Header, name)
 		var failure proxytest.KuboError
 		reply.Decode(t, &failure)
 		if reply.StatusCode != http.StatusBadRequest || !strings.Contains(failure.Message, name) ||
@@ -54,8 +54,8 @@ func TestUnknownAndAmbiguousNamesAreRefused(t *testing.T) {
 
 func TestUnreachablePeerIsServiceUnavailable(t *testing.T) {
 	here, self, other := newAddressedPair(t, unreached(t))
-	self.Reach(other, "")
-	reply := proxytest.Ask(t, http.MethodPost, here.URL+"/api/v0/id", nil, Header, "there")
+	self.SetAddr(other, "")
+	reply := proxytest.Do(t, http.MethodPost, here.URL+"/api/v0/id", nil, Header, "there")
 	var failure proxytest.KuboError
 	reply.Decode(t, &failure)
 	if reply.StatusCode != http.StatusServiceUnavailable || reply.Header.Get("Retry-After") == "" ||
@@ -77,7 +77,7 @@ func TestForwardedAnswersAreUnchanged(t *testing.T) {
 		fmt.Fprint(w, "partly")
 		w.Header().Set(fault.StreamError, "failed late")
 	})
-	reply := proxytest.Ask(t, http.MethodPost, here.URL+"/api/v0/cat", nil, Header, "there")
+	reply := proxytest.Do(t, http.MethodPost, here.URL+"/api/v0/cat", nil, Header, "there")
 	if reply.StatusCode != http.StatusTeapot || reply.Text != "partly" ||
 		reply.Header.Get("X-Chunked-Output") != "1" {
 		t.Errorf("status %d, %q, %v", reply.StatusCode, reply.Text, reply.Header)
@@ -104,7 +104,7 @@ func TestForwardedRequestsStream(t *testing.T) {
 			}
 		}
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), proxytest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), proxytest.Timeout)
 	defer cancel()
 	body, send := io.Pipe()
 	defer send.Close()
@@ -156,7 +156,7 @@ func TestForwardedRequestsEndWithTheirClient(t *testing.T) {
 	<-done
 	select {
 	case <-ended:
-	case <-time.After(proxytest.Patience):
+	case <-time.After(proxytest.Timeout):
 		t.Error("the command still runs after its client has left")
 	}
 }

@@ -19,7 +19,7 @@ import (
 // A client that reads while it sends gets each file when it is stored.
 func TestRESTAddShowsFilesToADirectClient(t *testing.T) {
 	api := serve(t, newFake(), nil)
-	s := proxytest.Send(t, api.URL+"/add")
+	s := proxytest.StartUpload(t, api.URL+"/add")
 	s.File("one", "first file")
 	s.File("two", "second file") // ends the first one
 	if line := s.Line(); !strings.Contains(line, `"name":"one"`) {
@@ -36,7 +36,7 @@ func TestRESTAddThroughAProxyAnswersAtTheEnd(t *testing.T) {
 	f := newFake()
 	api := serve(t, f, nil)
 	upload := func() proxytest.Reply {
-		s := proxytest.Send(t, api.URL+"/add?progress=true", "X-Forwarded-For", "192.0.2.1")
+		s := proxytest.StartUpload(t, api.URL+"/add?progress=true", "X-Forwarded-For", "192.0.2.1")
 		for i := range 30 { // more than the buffers of the connection
 			s.File(fmt.Sprint(i), strings.Repeat("x", 100_000+i))
 		}
@@ -110,7 +110,7 @@ func TestCancelledUploadEnds(t *testing.T) {
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v, want a cancelled upload", err)
 		}
-	case <-time.After(proxytest.Patience):
+	case <-time.After(proxytest.Timeout):
 		t.Error("the upload still runs")
 	}
 }

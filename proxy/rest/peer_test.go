@@ -19,7 +19,7 @@ func TestPeerParameterIsNeverIgnored(t *testing.T) {
 		_, _ = w.Write([]byte(member.NamedPeer(r) + " " + r.URL.RequestURI()))
 	}))
 	defer echo.Close()
-	network.Reach(there, echo.Listener.Addr().String())
+	network.SetAddr(there, echo.Listener.Addr().String())
 	s := serve(t, newFake(), func(o *Options) { o.Peers = here })
 	variable := regexp.MustCompile(`{.*?}`)
 	for _, route := range Routes() {

@@ -58,7 +58,7 @@ func TestRESTStreamsBehindAProxy(t *testing.T) {
 		s.Start()
 		defer s.Close()
 		method, path, _ := strings.Cut(c.route, " ")
-		direct := proxytest.Ask(t, method, s.URL+path, nil)
+		direct := proxytest.Do(t, method, s.URL+path, nil)
 		if got := direct.Trailer.Get(fault.StreamError); got != f.fail.Error() {
 			t.Errorf("%v, direct: status %d, trailer %q", c, direct.StatusCode, got)
 		}

@@ -96,7 +96,7 @@ func TestFailedAcknowledgementIsAStreamError(t *testing.T) {
 			[]string{"its own"}},
 	} {
 		t.Run(r.name, func(t *testing.T) {
-			reply := proxytest.Ask(t, http.MethodPost, acked(t, r.trailer, r.awaits...), nil)
+			reply := proxytest.Do(t, http.MethodPost, acked(t, r.trailer, r.awaits...), nil)
 			got := reply.Trailer.Get(fault.StreamError)
 			if reply.StatusCode != http.StatusOK || reply.Text != "first line\n" ||
 				(got == "") != (r.want == nil) {

@@ -77,7 +77,7 @@ func TestAddLeavesTheSyncToItsPin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Serving = proxytest.Serve(t, proxytest.Listen(t), k.onRepo(r.options.Repo, node), time.Second)
+	r.Server = proxytest.Serve(t, proxytest.Listen(t), k.onRepo(r.options.Repo, node), time.Second)
 	for _, row := range []struct {
 		options []string
 		syncs   int32

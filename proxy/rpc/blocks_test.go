@@ -25,7 +25,7 @@ import (
 // refsLocal lists blocks through a peer, and fails on duplicates.
 func (r *rpcRig) refsLocal(command string, header ...string) map[string]bool {
 	r.t.Helper()
-	reply := proxytest.Ask(r.t, http.MethodPost, r.Command(command, nil, "encoding", "text"),
+	reply := proxytest.Do(r.t, http.MethodPost, r.Command(command, nil, "encoding", "text"),
 		nil, header...)
 	if reply.StatusCode != http.StatusOK {
 		r.t.Fatalf("%s: %d, %s", command, reply.StatusCode, reply.Text)
@@ -74,7 +74,7 @@ func TestLocalBlocksAreThoseOfAllPeers(t *testing.T) {
 		}
 	}
 	down := rigs[2].self
-	down.Reach(down, "")
+	down.SetAddr(down, "")
 	reply := rigs[0].post("refs/local", nil)
 	if got := reply.Header.Get(member.UnreachableHeader); got != down.ID().String() {
 		t.Errorf("without a peer: unreachable %q", got)
@@ -122,7 +122,7 @@ func TestOfflineReadsWhatAnyPeerHas(t *testing.T) {
 		t.Error("reading offline has stored blocks")
 	}
 	// A request that names a peer sees only the blocks of that peer.
-	reply := proxytest.Ask(t, http.MethodPost, rigs[0].Command("cat", []string{leaf.Cid().String()},
+	reply := proxytest.Do(t, http.MethodPost, rigs[0].Command("cat", []string{leaf.Cid().String()},
 		"offline", "true"), nil, member.Header, "peer-2")
 	if reply.StatusCode != http.StatusInternalServerError ||
 		!strings.Contains(reply.Text, "block was not found locally") {
@@ -231,7 +231,7 @@ func TestBlockRmRemovesFromAllPeers(t *testing.T) {
 		}
 	}
 	rigs[2].store(both)
-	rigs[1].self.Reach(rigs[1].self, "")
+	rigs[1].self.SetAddr(rigs[1].self, "")
 	if got := remove(both).Error; !strings.Contains(got, rigs[1].self.ID().String()) ||
 		rigs[2].has(both) {
 		t.Errorf("with an unreachable peer: %q, still on another: %t", got, rigs[2].has(both))
@@ -246,7 +246,7 @@ func newPeerBeside(t *testing.T, handler http.HandlerFunc) (r *rpcRig, other pro
 	other = network.Join(t, "there")
 	l := proxytest.Listen(t)
 	proxytest.Serve(t, l, handler, time.Second)
-	network.Reach(other, l.Addr().String())
+	network.SetAddr(other, l.Addr().String())
 	return r, other
 }
 
@@ -299,7 +299,7 @@ func TestAListEndsWithItsReader(t *testing.T) {
 	cancel()
 	select {
 	case <-ended:
-	case <-time.After(proxytest.Patience):
+	case <-time.After(proxytest.Timeout):
 		t.Error("the other peer still lists its blocks")
 	}
 	for range keys { // ends when the channel is closed

@@ -191,7 +191,7 @@ func TestFilesFromAPageOfAFollower(t *testing.T) {
 	rigs[0].files.leader = rigs[1].self.ID()
 	for origin, want := range map[string]int{rigs[0].URL: http.StatusOK,
 		"http://127.0.0.1:1": http.StatusForbidden} {
-		reply := proxytest.Ask(t, http.MethodPost, rigs[0].Command("files/mkdir", []string{"/d"}), nil,
+		reply := proxytest.Do(t, http.MethodPost, rigs[0].Command("files/mkdir", []string{"/d"}), nil,
 			"Origin", origin, "Referer", origin+"/webui/", "User-Agent", "Mozilla/5.0")
 		if reply.StatusCode != want {
 			t.Errorf("page of %s: status %d, want %d", origin, reply.StatusCode, want)
@@ -221,7 +221,7 @@ func TestFilesArePlaced(t *testing.T) {
 		if c.named != "" {
 			headers = []string{member.Header, c.named}
 		}
-		reply := proxytest.Ask(t, http.MethodPost, rigs[0].Command(c.command, []string{"/d"}), nil,
+		reply := proxytest.Do(t, http.MethodPost, rigs[0].Command(c.command, []string{"/d"}), nil,
 			headers...)
 		if got := reply.Header.Values(member.Header); len(got) != 1 ||
 			got[0] != c.want.self.ID().String() {
@@ -240,7 +240,7 @@ func TestFilesReadWithoutALeader(t *testing.T) {
 	if reply := r.post("files/ls", nil); reply.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("status %d, %s", reply.StatusCode, reply.Text)
 	}
-	if reply := proxytest.Ask(t, http.MethodPost, r.Command("files/ls", nil), nil, member.Header,
+	if reply := proxytest.Do(t, http.MethodPost, r.Command("files/ls", nil), nil, member.Header,
 		r.self.ID().String()); reply.StatusCode != http.StatusOK {
 		t.Errorf("named peer: status %d, %s", reply.StatusCode, reply.Text)
 	}

@@ -87,7 +87,7 @@ func TestGCOfOnePeerLeavesTheOthersAlone(t *testing.T) {
 	for _, r := range rigs {
 		r.store(loose)
 	}
-	reply := proxytest.Ask(t, http.MethodPost, rigs[0].Command("repo/gc", nil), nil,
+	reply := proxytest.Do(t, http.MethodPost, rigs[0].Command("repo/gc", nil), nil,
 		member.Header, "peer-2")
 	if keys, _ := collected(t, reply.Text); reply.StatusCode != http.StatusOK ||
 		times(keys, loose) != 1 {
@@ -104,7 +104,7 @@ func TestGCReportsFailedPeers(t *testing.T) {
 	t.Parallel()
 	rigs := newRPCRigs(t, 3)
 	down := rigs[1]
-	down.self.Reach(down.self, "")
+	down.self.SetAddr(down.self, "")
 	for _, c := range []struct {
 		name    string
 		loose   bool // there is something to remove
@@ -194,7 +194,7 @@ func TestGCRespondsLikeKubo(t *testing.T) {
 	} {
 		describe := func(header ...string) string {
 			rigs[0].store(branch(t, "loose"))
-			reply := proxytest.Ask(t, c.method, rigs[0].Command("repo/gc", nil, c.options...), nil,
+			reply := proxytest.Do(t, c.method, rigs[0].Command("repo/gc", nil, c.options...), nil,
 				append(header, c.header...)...)
 			reply.Header.Del("Date")
 			return fmt.Sprint(reply.StatusCode, reply.TransferEncoding, reply.Header, reply.Trailer,

@@ -101,7 +101,7 @@ func TestKeyCommandsActOnTheCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, header := range [][]string{nil, {member.Header, r.self.ID().String()}} {
-		list := proxytest.Ask(t, http.MethodPost, r.Command("key/list", nil, "ipns-base", "b58mh"),
+		list := proxytest.Do(t, http.MethodPost, r.Command("key/list", nil, "ipns-base", "b58mh"),
 			nil, header...)
 		if !strings.Contains(list.Text, `{"Name":"self","Id":"`+self.String()+`"}`) ||
 			!strings.Contains(list.Text, `"imported"`) {

@@ -58,7 +58,7 @@ func TestAuthorizationsHoldForTheWholeCluster(t *testing.T) {
 		{"garbage collection without token", here.Command("repo/gc", nil), nil, http.StatusForbidden},
 		{"path for members", here.URL + nodePath + "/api/v0/id", nil, http.StatusUnauthorized},
 	} {
-		if reply := proxytest.Ask(t, http.MethodPost, c.target, nil,
+		if reply := proxytest.Do(t, http.MethodPost, c.target, nil,
 			c.header...); reply.StatusCode != c.want {
 			t.Errorf("%s: %d, %s", c.name, reply.StatusCode, reply.Text)
 		}

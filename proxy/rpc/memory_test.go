@@ -26,7 +26,7 @@ func TestInputOfOneBlockIsBounded(t *testing.T) {
 	for _, command := range []string{"block/put", "dag/put?input-codec=raw&store-codec=raw"} {
 		form := files.NewMultiFileReader(files.NewMapDirectory(map[string]files.Node{
 			"f": files.NewReaderFile(bytes.NewReader(make([]byte, maxInput+1)))}), true, false)
-		got := proxytest.Ask(t, http.MethodPost, r.URL+"/api/v0/"+command, form,
+		got := proxytest.Do(t, http.MethodPost, r.URL+"/api/v0/"+command, form,
 			"Content-Type", "multipart/form-data; boundary="+form.Boundary())
 		if !strings.Contains(got.Text, "the input for one block is over 16 MiB") {
 			t.Errorf("%s: %d %s", command, got.StatusCode, got.Text)

@@ -67,14 +67,14 @@ func TestConnectWithoutAMember(t *testing.T) {
 	outside, _ := newNode(t)
 	connect := r.Command("swarm/connect",
 		[]string{fmt.Sprint(outside.PeerHost.Addrs()[0], "/p2p/", outside.Identity)})
-	reply := proxytest.Ask(t, http.MethodPost, connect, nil, "Via", "lb",
+	reply := proxytest.Do(t, http.MethodPost, connect, nil, "Via", "lb",
 		"Origin", "https://other.example")
 	if reply.StatusCode != http.StatusForbidden || len(r.node.PeerHost.Network().Peers()) > 0 {
 		t.Errorf("a request of another website: %d, %s", reply.StatusCode, reply.Text)
 	}
 	for _, s := range []int32{0, http.StatusForbidden, http.StatusNotFound} {
 		status.Store(s)
-		reply := proxytest.Ask(t, http.MethodPost, connect, nil, "Via", "lb")
+		reply := proxytest.Do(t, http.MethodPost, connect, nil, "Via", "lb")
 		missing := reply.Header.Get(member.UnreachableHeader)
 		if !strings.Contains(reply.Text, "success") || missing != other.ID().String() {
 			t.Errorf("a member with the status %d: %s, missing %q", s, reply.Text, missing)

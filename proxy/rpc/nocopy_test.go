@@ -45,7 +45,7 @@ func TestNoCopy(t *testing.T) {
 		_, _ = io.WriteString(part, c.path)
 		_ = form.Close() // a buffer never fails
 		var added struct{ Hash string }
-		proxytest.Ask(t, http.MethodPost, r.Command("add", nil, "nocopy", "true"), &body,
+		proxytest.Do(t, http.MethodPost, r.Command("add", nil, "nocopy", "true"), &body,
 			"Content-Type", form.FormDataContentType()).Decode(t, &added)
 		if got := r.post("cat", []string{added.Hash}); got.Text != c.path {
 			t.Errorf("%s: cat returns %s", c.path, got.Text)

@@ -21,10 +21,10 @@ func TestPeerParameterEqualsTheHeader(t *testing.T) {
 		_, _ = w.Write([]byte(member.NamedPeer(r) + " " + r.URL.RequestURI()))
 	}))
 	defer echo.Close()
-	there.Reach(there, echo.Listener.Addr().String())
+	there.SetAddr(there, echo.Listener.Addr().String())
 	for _, command := range Commands() {
 		if slices.Contains([]string{"bitswap/wantlist", "pubsub/reset", "stats/bw"}, command) {
-			got := proxytest.Ask(t, http.MethodPost, here.Command(command, nil, "peer", "its-own"), nil,
+			got := proxytest.Do(t, http.MethodPost, here.Command(command, nil, "peer", "its-own"), nil,
 				member.Header, "peer-2")
 			if !strings.HasSuffix(got.Text, "?peer=its-own") {
 				t.Errorf("%s loses kubo's option: %s", command, got.Text)
@@ -36,7 +36,7 @@ func TestPeerParameterEqualsTheHeader(t *testing.T) {
 			if status == 200 && (use == filesChanged || use == filesReplaced) {
 				continue // the leader runs it, whichever member is named
 			}
-			header := proxytest.Ask(t, http.MethodPost, here.Command(command, []string{"a"}), nil,
+			header := proxytest.Do(t, http.MethodPost, here.Command(command, []string{"a"}), nil,
 				member.Header, name)
 			parameter := here.post(command, []string{"a"}, "peer", name)
 			if header.StatusCode != status || parameter.StatusCode != status ||
@@ -65,7 +65,7 @@ func TestPeerParameterSelectsBlocks(t *testing.T) {
 	}
 	for _, query := range []string{"peer=", "peer", "peer=%zz", "peer=peer-1",
 		"peer=peer-2&peer=peer-1"} {
-		got := proxytest.Ask(t, http.MethodPost, rigs[0].URL+"/api/v0/id?"+query, nil,
+		got := proxytest.Do(t, http.MethodPost, rigs[0].URL+"/api/v0/id?"+query, nil,
 			member.Header, "peer-2")
 		if got.StatusCode != http.StatusBadRequest {
 			t.Errorf("%s, with another peer in the header: %d, %s", query, got.StatusCode, got.Text)

@@ -30,7 +30,7 @@ import (
 
 // rpcRig is the RPC API of a real node, with a pinset in a map.
 type rpcRig struct {
-	*proxytest.Serving
+	*proxytest.Server
 	t        testing.TB
 	node     *core.IpfsNode
 	pinset   *mapPinset
@@ -96,11 +96,11 @@ func joinRPC(t testing.TB, network *proxytest.Network, name string, pinset *mapP
 		t.Fatalf("make RPC API: %v", err)
 	}
 	proxytest.Serve(t, calls, r.self, time.Second)
-	network.Reach(r.self, calls.Addr().String())
+	network.SetAddr(r.self, calls.Addr().String())
 	guard := accountstest.NewGuard(t, r.self, accounts.Options{Kubo: conf.API.Authorizations,
 		Settings: accounts.Settings{Open: true}})
 	none := http.NotFoundHandler()
-	r.Serving = proxytest.Serve(t, l,
+	r.Server = proxytest.Serve(t, l,
 		guard.Wrap(proxy.Handler(proxy.Parts{RPC: rpc.Clients, Debug: none,
 			Metrics: none, REST: none, WebUI: none}), accounts.Private), time.Second)
 	return r
@@ -124,7 +124,7 @@ func (r *rpcRig) NoteRemoval() {}
 // post sends a command without a body. options are pairs of name and value.
 func (r *rpcRig) post(name string, args []string, options ...string) proxytest.Reply {
 	r.t.Helper()
-	return proxytest.Ask(r.t, http.MethodPost, r.Command(name, args, options...), nil)
+	return proxytest.Do(r.t, http.MethodPost, r.Command(name, args, options...), nil)
 }
 
 // store stores blocks on the node without a pin.
@@ -164,7 +164,7 @@ func TestRPCAnswersLikeKubo(t *testing.T) {
 	if reply := r.post("no/such/command", nil); reply.StatusCode != http.StatusNotFound {
 		t.Errorf("an unknown command: %d, %s", reply.StatusCode, reply.Text)
 	}
-	if reply := proxytest.Ask(t, http.MethodGet, r.URL+"/elsewhere",
+	if reply := proxytest.Do(t, http.MethodGet, r.URL+"/elsewhere",
 		nil); reply.StatusCode != http.StatusNotFound ||
 		!strings.Contains(reply.Text, "404 page not found") {
 		t.Errorf("outside the RPC API: %d, %s", reply.StatusCode, reply.Text)
@@ -194,7 +194,7 @@ func TestRPCKeepsOtherSitesOut(t *testing.T) {
 		{"own origin", http.MethodPost, "id", []string{"Origin", r.URL}, http.StatusOK},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			reply := proxytest.Ask(t, c.method, r.Command(c.command, nil), nil, c.header...)
+			reply := proxytest.Do(t, c.method, r.Command(c.command, nil), nil, c.header...)
 			if reply.StatusCode != c.want {
 				t.Errorf("status is %d, want %d: %s", reply.StatusCode, c.want, reply.Text)
 			}
@@ -221,7 +221,7 @@ func TestRPCRefusesToStopThePeer(t *testing.T) {
 	if got := reply.Header.Get("Server"); !strings.HasPrefix(got, "kubo/") {
 		t.Errorf("kubo's headers are missing: %v", reply.Header)
 	}
-	reply = proxytest.Ask(t, http.MethodPost, r.Command("shutdown", nil), nil, "Origin",
+	reply = proxytest.Do(t, http.MethodPost, r.Command("shutdown", nil), nil, "Origin",
 		"https://evil.example")
 	if reply.StatusCode != http.StatusForbidden || strings.Contains(reply.Text, "service") {
 		t.Errorf("from another website: %d, %s", reply.StatusCode, reply.Text)
@@ -340,7 +340,7 @@ func TestOtherCommandsFetchMissingBlocks(t *testing.T) {
 			return r.post("pin/add", []string{root.Cid().String()}, "offline", "true")
 		},
 		"dag/import": func() proxytest.Reply {
-			s := proxytest.Send(t, r.URL+"/api/v0/dag/import")
+			s := proxytest.StartUpload(t, r.URL+"/api/v0/dag/import")
 			s.File("car", exported.Text)
 			return s.End()
 		},

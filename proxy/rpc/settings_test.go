@@ -68,7 +68,7 @@ func TestReadsOfSettingsWaitForChanges(t *testing.T) {
 		"bootstrap", "bootstrap/list", "pin/remote/service/ls", "pin/remote/ls?service=x",
 		"pin/remote/rm?service=x", "pin/remote/add?service=x&arg=/ipfs/x",
 	} {
-		proxytest.Ask(t, http.MethodPost, r.URL+"/api/v0/"+command, nil)
+		proxytest.Do(t, http.MethodPost, r.URL+"/api/v0/"+command, nil)
 		if got := r.settings.syncs(); got != n+1 {
 			t.Fatalf("%d calls of Sync after %s, want %d", got, command, n+1)
 		}
@@ -133,7 +133,7 @@ func TestRefusedChangesOfSettings(t *testing.T) {
 // The answer to a change waits for the other peers, but not long for an unreachable one.
 func TestChangesOfSettingsReachTheOthers(t *testing.T) {
 	rigs := newRPCRigs(t, 3)
-	rigs[0].self.Reach(rigs[2].self, "")
+	rigs[0].self.SetAddr(rigs[2].self, "")
 	if reply := rigs[0].post("config",
 		[]string{"Pubsub.Router", "floodsub"}); reply.StatusCode != http.StatusOK {
 		t.Fatalf("status %d: %s", reply.StatusCode, reply.Text)
@@ -173,7 +173,7 @@ func TestConfigurationReturnsToItsPeer(t *testing.T) {
 			t.Errorf("%s: answered by %s", name, got)
 		}
 	}
-	rigs[1].self.Reach(rigs[0].self, "")
+	rigs[1].self.SetAddr(rigs[0].self, "")
 	rigs[1].settings.behave(func(s *fakeSettings) {
 		s.late = fault.Errorf(http.StatusForbidden, "Addresses is each peer's own")
 	})

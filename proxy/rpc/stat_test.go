@@ -98,7 +98,7 @@ func TestStatMeasuresTheCluster(t *testing.T) {
 func TestStatNamesMissingPeers(t *testing.T) {
 	rigs := newRPCRigs(t, 3)
 	down := rigs[1].self
-	down.Reach(down, "")
+	down.SetAddr(down, "")
 	reply := rigs[0].post("repo/stat", nil)
 	if got := reply.Header.Get(member.UnreachableHeader); reply.StatusCode != http.StatusOK ||
 		got != down.ID().String() {

@@ -23,9 +23,9 @@ import (
 )
 
 // send starts an add that the test feeds file by file.
-func (r *rpcRig) send(query string, header ...string) *proxytest.Sending {
+func (r *rpcRig) send(query string, header ...string) *proxytest.Upload {
 	r.t.Helper()
-	return proxytest.Send(r.t, r.URL+"/api/v0/add?"+query, header...)
+	return proxytest.StartUpload(r.t, r.URL+"/api/v0/add?"+query, header...)
 }
 
 // A client like kubo's, which reads while it sends, gets a line for each stored file.
@@ -113,7 +113,7 @@ func TestCutUploadPinsNothing(t *testing.T) {
 	}
 	testkit.Await(t, "the first file is pinned", func() bool { return len(r.pinset.all()) == 1 })
 	s.Pipe.CloseWithError(errors.New("cut"))
-	<-s.Answer
+	<-s.Response
 	r.node.Blockstore.GCLock(t.Context()).Unlock(t.Context()) // waits for the end of the command
 	if got := r.pinset.all(); len(got) != 1 {
 		t.Errorf("pinned %v", got)
@@ -260,6 +260,6 @@ func (r *rpcRig) uploadTo(url, content string, header ...string) proxytest.Reply
 	if err = errors.Join(err, form.Close()); err != nil {
 		r.t.Fatal(err)
 	}
-	return proxytest.Ask(r.t, http.MethodPost, url, &body,
+	return proxytest.Do(r.t, http.MethodPost, url, &body,
 		append(header, "Content-Type", form.FormDataContentType())...)
 }

@@ -49,8 +49,8 @@ type Capture struct{ Name, Pattern string }
 const notCaptured = "no $"
 
 // Capture stores captured values. It returns a field for each capture without a match.
-func (v Variables) Capture(captures []Capture, body string) Answer {
-	missed := make(Answer)
+func (v Variables) Capture(captures []Capture, body string) Response {
+	missed := make(Response)
 	for _, c := range captures {
 		if found := regexp.MustCompile(c.Pattern).FindStringSubmatch(body); found != nil {
 			v[c.Name] = found[1]
@@ -65,12 +65,12 @@ func (v Variables) Capture(captures []Capture, body string) Answer {
 // is the model. A failed target, or a capture without a match in the model's answers, ends the
 // test.
 func PlayAll(t testing.TB, targets, labels []string,
-	play func(target int) ([]Answer, error)) [][]Answer {
+	play func(target int) ([]Response, error)) [][]Response {
 	t.Helper()
-	answers, errs := make([][]Answer, len(targets)), make([]error, len(targets))
+	responses, errs := make([][]Response, len(targets)), make([]error, len(targets))
 	var running sync.WaitGroup
 	for i := range targets {
-		running.Go(func() { answers[i], errs[i] = play(i) })
+		running.Go(func() { responses[i], errs[i] = play(i) })
 	}
 	running.Wait()
 	for i, err := range errs {
@@ -78,7 +78,7 @@ func PlayAll(t testing.TB, targets, labels []string,
 			t.Errorf("%s: %v", targets[i], err)
 		}
 	}
-	for i, a := range answers[0] {
+	for i, a := range responses[0] {
 		for field := range a {
 			if strings.HasPrefix(field, notCaptured) {
 				t.Errorf("correct the case: in step %s, the answer of %s has %s (pattern %s): %s",
@@ -89,15 +89,15 @@ func PlayAll(t testing.TB, targets, labels []string,
 	if t.Failed() {
 		t.FailNow()
 	}
-	return answers
+	return responses
 }
 
 // Report fails the test for each unknown mismatch, and for each known difference that no longer
 // shows.
 func Report(t testing.TB, known []Difference, test string, found []Mismatch) {
 	t.Helper()
-	surprises, stale := Judge(known, test, found)
-	for _, m := range surprises {
+	unexpected, stale := Evaluate(known, test, found)
+	for _, m := range unexpected {
 		t.Errorf("the answer differs from the model's: %s", m)
 	}
 	for _, d := range stale {

@@ -8,7 +8,7 @@ import (
 func TestVariables(t *testing.T) {
 	v := make(Variables)
 	missed := v.Capture([]Capture{{"a", `x=(\w+)`}, {"ab", `y=(\w+)`}, {"c", `z=(\w+)`}}, "x=1 y=22")
-	if want := (Answer{"no $c": `z=(\w+)`}); !maps.Equal(missed, want) {
+	if want := (Response{"no $c": `z=(\w+)`}); !maps.Equal(missed, want) {
 		t.Errorf("capture: got missed %v, want %v", missed, want)
 	}
 	if got := v.Fill("$ab $a $c"); got != "22 1 $c" {

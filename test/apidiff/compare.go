@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// Answer has the comparable fields of the answer to one step of a test. Each suite chooses the
+// Response has the comparable fields of the answer to one step of a test. Each suite chooses the
 // names of the fields, except Body.
-type Answer map[string]string
+type Response map[string]string
 
 // Body is the field that Compare looks into if both sides have JSON.
 const Body = "body"
@@ -34,7 +34,7 @@ const Absent = "(absent)"
 
 // Compare returns the differences between a target's answers to the steps of a test and the
 // model's. Labels are the names of the steps.
-func Compare(target, test string, labels []string, model, ours []Answer) []Mismatch {
+func Compare(target, test string, labels []string, model, ours []Response) []Mismatch {
 	var all []Mismatch
 	for i, label := range unique(labels) {
 		for _, field := range union(model[i], ours[i]) {
@@ -84,7 +84,7 @@ func unique(labels []string) []string {
 }
 
 // union returns the fields of both answers.
-func union(a, b Answer) []string {
+func union(a, b Response) []string {
 	all := maps.Clone(a)
 	maps.Copy(all, b)
 	return slices.Sorted(maps.Keys(all))

@@ -4,13 +4,13 @@ import (
 	"testing"
 )
 
-// TestCompareAndJudge checks that Compare returns exactly the part that differs, and that Judge
+// TestCompareAndEvaluate checks that Compare returns exactly the part that differs, and that Judge
 // accepts it with a matching entry only.
-func TestCompareAndJudge(t *testing.T) {
+func TestCompareAndEvaluate(t *testing.T) {
 	const target, other = "one", "another"
-	base := Answer{"status": "200", "body": `{"A":{"B":1},"C":[1,2]}`, "header X": "x"}
-	with := func(field, value string) Answer {
-		changed := Answer{"status": base["status"], "body": base["body"], "header X": base["header X"]}
+	base := Response{"status": "200", "body": `{"A":{"B":1},"C":[1,2]}`, "header X": "x"}
+	with := func(field, value string) Response {
+		changed := Response{"status": base["status"], "body": base["body"], "header X": base["header X"]}
 		if changed[field] = value; value == "" {
 			delete(changed, field)
 		}
@@ -18,7 +18,7 @@ func TestCompareAndJudge(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name               string
-		model, ours        Answer
+		model, ours        Response
 		field, modelV, our string // of the one mismatch; no field: none
 	}{
 		{"equal", base, base, "", "", ""},
@@ -38,7 +38,7 @@ func TestCompareAndJudge(t *testing.T) {
 		{"order of lines", with("body", "a\nb"), with("body", "b\na"), "body", "a\nb", "b\na"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			found := Compare(target, "case", []string{"cmd"}, []Answer{c.model}, []Answer{c.ours})
+			found := Compare(target, "case", []string{"cmd"}, []Response{c.model}, []Response{c.ours})
 			if c.field == "" {
 				if len(found) != 0 {
 					t.Errorf("compare equal answers: got %v, want no difference", found)
@@ -50,16 +50,16 @@ func TestCompareAndJudge(t *testing.T) {
 				t.Fatalf("compare: got %+v, want only %+v", found, want)
 			}
 			entry := Difference{Test: "c*", Step: "cmd", Field: c.field, On: []string{other, target}}
-			if surprises, stale := Judge([]Difference{entry}, "case", found); len(surprises)+
+			if unexpected, stale := Evaluate([]Difference{entry}, "case", found); len(unexpected)+
 				len(stale) != 0 {
-				t.Errorf("judge with a matching entry: got unknown %v and stale %v, want neither", surprises,
+				t.Errorf("judge with a matching entry: got unknown %v and stale %v, want neither", unexpected,
 					stale)
 			}
 			elsewhere := Difference{Test: "case", Step: "cmd", Field: c.field, On: []string{other}}
-			if surprises, stale := Judge([]Difference{elsewhere}, "case", found); len(surprises) != 1 ||
+			if unexpected, stale := Evaluate([]Difference{elsewhere}, "case", found); len(unexpected) != 1 ||
 				len(stale) != 1 {
 				t.Errorf("judge with an entry for another target: got unknown %v and stale %v, want one each",
-					surprises, stale)
+					unexpected, stale)
 			}
 		})
 	}

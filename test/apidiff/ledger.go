@@ -18,33 +18,34 @@ type Difference struct {
 }
 
 func (d Difference) covers(m Mismatch) bool {
-	return like(d.Test, m.Test) && like(d.Step, m.Step) && like(d.Field, m.Field) &&
+	return matchesGlob(d.Test, m.Test) && matchesGlob(d.Step, m.Step) &&
+		matchesGlob(d.Field, m.Field) &&
 		slices.Contains(d.On, m.Target) && regexp.MustCompile(d.Ours).MatchString(m.Ours)
 }
 
-// like reports whether name matches a pattern in which * matches any text.
-func like(pattern, name string) bool {
+// matchesGlob reports whether name matches a pattern in which * matches any text.
+func matchesGlob(pattern, name string) bool {
 	expr := strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, "(?s:.*)")
 	return regexp.MustCompile("^" + expr + "$").MatchString(name)
 }
 
-// Judge returns the mismatches of a test that no entry of known covers, and the entries for this
+// Evaluate returns the mismatches of a test that no entry of known covers, and the entries for this
 // test that cover none. The first entry that covers a mismatch counts, so specific entries must
 // come before general ones.
-func Judge(known []Difference, test string,
-	found []Mismatch) (surprises []Mismatch, stale []Difference) {
+func Evaluate(known []Difference, test string,
+	found []Mismatch) (unexpected []Mismatch, stale []Difference) {
 	seen := make([]bool, len(known))
 	for _, m := range found {
 		if i := slices.IndexFunc(known, func(d Difference) bool { return d.covers(m) }); i >= 0 {
 			seen[i] = true
 		} else {
-			surprises = append(surprises, m)
+			unexpected = append(unexpected, m)
 		}
 	}
 	for i, d := range known {
-		if like(d.Test, test) && !seen[i] && !d.Varies {
+		if matchesGlob(d.Test, test) && !seen[i] && !d.Varies {
 			stale = append(stale, d)
 		}
 	}
-	return merge(surprises), stale
+	return merge(unexpected), stale
 }

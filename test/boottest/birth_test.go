@@ -19,7 +19,7 @@ func inline() string { return "/ipfs/" + itest.InlineCID("inline") }
 func (c *cluster) awaitFoundPeers(i *instance, have int) {
 	c.t.Helper()
 	want := fmt.Sprintf("waiting for 3 peers, have %d", have)
-	itest.Eventually(c.t, patience, func() error {
+	itest.Eventually(c.t, waitTimeout, func() error {
 		if _, err := c.get(i.gateway("/healthz")); err != nil {
 			return err
 		}
@@ -31,7 +31,7 @@ func (c *cluster) awaitFoundPeers(i *instance, have int) {
 	})
 	for _, r := range []struct{ method, path string }{{http.MethodGet, "/pins"},
 		{http.MethodGet, "/psa/pins"}, {http.MethodPost, "/api/v0/pin/ls"}} {
-		itest.Eventually(c.t, patience, func() error { // /health may report the reason sooner
+		itest.Eventually(c.t, waitTimeout, func() error { // /health may report the reason sooner
 			_, err := c.do(r.method, i.api(r.path), "", nil)
 			if statusOf(err) != http.StatusServiceUnavailable {
 				c.t.Fatalf("%s %s in slot %s without a cluster: got %v, want 503", r.method, r.path,
@@ -127,7 +127,7 @@ func TestTwoFirstBootsAtOnce(t *testing.T) {
 		groups[1][n].boot()
 	}
 	var founders, others []*instance
-	itest.Eventually(t, patience, func() error {
+	itest.Eventually(t, waitTimeout, func() error {
 		for n, group := range groups {
 			if c.ready(group[0]) == nil && c.ready(group[1]) == nil && c.ready(group[2]) == nil {
 				founders, others = group, groups[1-n]
@@ -137,7 +137,7 @@ func TestTwoFirstBootsAtOnce(t *testing.T) {
 		return fmt.Errorf("no group has formed a cluster; the first members are %q", c.genesis())
 	})
 	for _, i := range others {
-		itest.Eventually(t, patience, func() error {
+		itest.Eventually(t, waitTimeout, func() error {
 			_, err := c.get(i.api("/health"))
 			if err == nil {
 				t.Fatalf("%s has joined a second cluster", i.id)
@@ -151,8 +151,8 @@ func TestTwoFirstBootsAtOnce(t *testing.T) {
 	c.between(groups[0], groups[1], mend)
 	ids := make(map[string]bool)
 	for _, i := range append(founders, others...) {
-		itest.Eventually(t, patience, func() error { return c.ready(i) })
-		itest.Eventually(t, patience, func() error {
+		itest.Eventually(t, waitTimeout, func() error { return c.ready(i) })
+		itest.Eventually(t, waitTimeout, func() error {
 			seen, err := c.members(i)
 			if err == nil && len(seen) != 6 {
 				err = fmt.Errorf("got %d members from %s, want 6", len(seen), i.id)
@@ -192,7 +192,7 @@ func TestGenesisWriterDies(t *testing.T) {
 		c.launch(slot)
 	}
 	var writer *instance
-	itest.Eventually(t, patience, func() error {
+	itest.Eventually(t, waitTimeout, func() error {
 		select {
 		case writer = <-died:
 			return nil

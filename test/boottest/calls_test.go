@@ -32,7 +32,7 @@ func (r *region) serveCall(w http.ResponseWriter, req *http.Request) {
 	by, signed := r.caller(req), req.Header.Get("Authorization")
 	if !strings.Contains(signed, "Credential="+operatorKey+"/") &&
 		(by == nil || !strings.Contains(signed, "Credential="+by.accessKey()+"/")) {
-		answerFault(w, req, &fault{http.StatusForbidden, "AuthFailure",
+		writeFault(w, req, &fault{http.StatusForbidden, "AuthFailure",
 			"the credentials are not those of the calling instance"})
 		return
 	}
@@ -41,7 +41,7 @@ func (r *region) serveCall(w http.ResponseWriter, req *http.Request) {
 		return
 	}
 	if refused := r.throttle(by, req); refused != nil {
-		answerFault(w, req, refused)
+		writeFault(w, req, refused)
 		return
 	}
 	var answer any
@@ -56,7 +56,7 @@ func (r *region) serveCall(w http.ResponseWriter, req *http.Request) {
 		answer, err = r.query(by, req)
 	}
 	if refused, isFault := errors.AsType[*fault](err); isFault {
-		answerFault(w, req, refused)
+		writeFault(w, req, refused)
 		return
 	}
 	if err == nil {
@@ -93,7 +93,7 @@ func (r *region) throttle(by *instance, req *http.Request) *fault {
 	return &fault{http.StatusBadRequest, "Throttling", "Rate exceeded"}
 }
 
-func answerFault(w http.ResponseWriter, req *http.Request, f *fault) {
+func writeFault(w http.ResponseWriter, req *http.Request, f *fault) {
 	format := "<ErrorResponse><Error><Code>%s</Code><Message>%s</Message></Error></ErrorResponse>"
 	if req.Header.Get("X-Amz-Target") != "" {
 		format = `{"__type":%q,"message":%q}`
@@ -115,7 +115,7 @@ func (r *region) parameter(by *instance, w http.ResponseWriter, req *http.Reques
 		if req.Header.Get("X-Amz-Target") == "AmazonSSM.PutParameter" {
 			r.nth(by.id, "wrote", in.Name)
 		} else if r.asked[by.id+" wrote "+in.Name] > 0 && r.nth(by.id, "read", in.Name) == 1 {
-			answerFault(w, req, &fault{http.StatusBadRequest, "ParameterNotFound", in.Name})
+			writeFault(w, req, &fault{http.StatusBadRequest, "ParameterNotFound", in.Name})
 			return
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/test/itest"
 )
 
-// patience is the timeout for events that take seconds on an idle machine.
-const patience = 4 * time.Minute
+// waitTimeout is the timeout for events that take seconds on an idle machine.
+const waitTimeout = 4 * time.Minute
 
 // everyPeer is the default of the stack's parameter Copies.
 const everyPeer = "all"
@@ -141,7 +141,7 @@ func (c *cluster) terminate(i *instance) {
 	c.t.Helper()
 	c.setState(i, shuttingDown)
 	i.shutDown()
-	i.await(patience)
+	i.await(waitTimeout)
 	c.setState(i, terminated)
 }
 
@@ -157,7 +157,7 @@ func (c *cluster) replace(slot string) *instance {
 func (c *cluster) awaitSignal(resource string, i *instance) time.Time {
 	c.t.Helper()
 	var at time.Time
-	itest.Eventually(c.t, patience, func() (err error) {
+	itest.Eventually(c.t, waitTimeout, func() (err error) {
 		at, err = c.signalOf(resource, i)
 		return err
 	})
@@ -168,7 +168,7 @@ func (c *cluster) awaitSignal(resource string, i *instance) time.Time {
 func (c *cluster) awaitBalanced(slots ...string) {
 	c.t.Helper()
 	for _, slot := range slots {
-		itest.Eventually(c.t, patience, func() error { return c.balancer.up(slot) })
+		itest.Eventually(c.t, waitTimeout, func() error { return c.balancer.up(slot) })
 	}
 }
 

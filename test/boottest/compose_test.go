@@ -123,7 +123,7 @@ func (c container) must(name string, args ...string) {
 // exec repeats a command in the container until it succeeds, and returns its output.
 func (c container) exec(args ...string) (out string) {
 	c.t.Helper()
-	itest.Eventually(c.t, patience, func() (err error) {
+	itest.Eventually(c.t, waitTimeout, func() (err error) {
 		out, err = c.run(slices.Concat(c.as, args)...)
 		return err
 	})
@@ -158,7 +158,7 @@ func TestCompose(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(p.dir, "secret"), []byte(secret), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p.start("secrets").await(patience)
+	p.start("secrets").await(waitTimeout)
 	peers := []container{p.start("peer1"), p.start("peer2"), p.start("peer3")}
 	for _, c := range peers {
 		c.exec(p.Services[c.id].Healthcheck.Test[1:]...)
@@ -172,7 +172,7 @@ func TestCompose(t *testing.T) {
 	token := peers[0].exec("cat", "/run/secrets/admin-token")
 	peers[1].serves(token, peers[2].addr+":8080")
 
-	p.start("secrets").await(patience) // as at each `docker compose up`
+	p.start("secrets").await(waitTimeout) // as at each `docker compose up`
 	if again := peers[0].exec("cat", "/run/secrets/admin-token"); again != token {
 		t.Error("a second start has changed the token")
 	}

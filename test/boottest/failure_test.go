@@ -36,16 +36,16 @@ func TestFailuresAreReported(t *testing.T) {
 				t.Errorf("got the reasons %q, want %q", got, f.reason)
 			}
 			t.Log(c.reasonsOf(i))
-			itest.Eventually(t, patience, func() error { return c.triedEarly(i) })
+			itest.Eventually(t, waitTimeout, func() error { return c.triedEarly(i) })
 			c.setEarly(false)
 			c.awaitSignal("Formed FAILURE", i)
-			itest.Eventually(t, patience, func() error { // the service may still be restarting
+			itest.Eventually(t, waitTimeout, func() error { // the service may still be restarting
 				_, err := i.run("sh", "-c", "systemctl is-failed underlay || ! systemctl is-enabled underlay")
 				return err
 			})
 			i.awaitDeadlineTimer()
 			_, _ = i.run("systemctl", "start", "underlay-deadline.service") // the shutdown may end it
-			i.await(patience)
+			i.await(waitTimeout)
 		})
 	}
 }
@@ -53,7 +53,7 @@ func TestFailuresAreReported(t *testing.T) {
 // awaitDeadlineTimer waits until the timer runs that turns off a machine without a peer.
 func (i *instance) awaitDeadlineTimer() {
 	i.t.Helper()
-	itest.Eventually(i.t, patience, func() error {
+	itest.Eventually(i.t, waitTimeout, func() error {
 		_, err := i.run("systemctl", "is-active", "underlay-deadline.timer")
 		return err
 	})

@@ -50,7 +50,7 @@ func TestOldInstanceHalfAlive(t *testing.T) {
 // awaitLog waits until a unit has logged a text.
 func (i *instance) awaitLog(unit, text string) {
 	i.t.Helper()
-	itest.Eventually(i.t, patience, func() error { return i.says(unit, text) })
+	itest.Eventually(i.t, waitTimeout, func() error { return i.says(unit, text) })
 }
 
 // TestClonedVolume boots a machine with a copy of the volume of a running member. Its peer must
@@ -89,7 +89,7 @@ func TestVolumeMissing(t *testing.T) {
 	before, err := c.self(i)
 	i.check(err)
 	i.shutDown()
-	i.await(patience)
+	i.await(waitTimeout)
 	c.setState(i, stopped)
 	c.takeVolumes(i)
 	c.plugIn(i)

@@ -20,7 +20,7 @@ func TestGrowToFiveSlots(t *testing.T) {
 	writes.end()
 	c.isOneCluster()
 	for _, i := range c.has {
-		itest.Eventually(t, patience, func() error { return c.votes(i) })
+		itest.Eventually(t, waitTimeout, func() error { return c.votes(i) })
 	}
 
 	for _, slot := range []string{"a", "b"} {
@@ -29,7 +29,7 @@ func TestGrowToFiveSlots(t *testing.T) {
 		i.crash()
 		c.setState(i, terminated)
 	}
-	itest.Eventually(t, patience, func() error {
+	itest.Eventually(t, waitTimeout, func() error {
 		_, err := c.add(c.has["e"].api(""), []byte("three of five"))
 		return err
 	})
@@ -56,7 +56,7 @@ func TestSixSlotsFormOneCluster(t *testing.T) {
 		c.launch(slot)
 	}
 	for _, i := range c.has {
-		itest.Eventually(t, patience, func() error {
+		itest.Eventually(t, waitTimeout, func() error {
 			// The reason ends here once all peers have answered.
 			const want = `waiting for a cluster to join, because cluster.bootstrap_expect is -1"`
 			_, err := c.get(i.api("/health"))

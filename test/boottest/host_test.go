@@ -54,7 +54,7 @@ func bootHost(t *testing.T, number int, name string) host {
 // try runs a script as ops, until its first failing command.
 func (h host) try(script string) (string, error) {
 	script = strings.ReplaceAll(script, "_amd64.", "_"+runtime.GOARCH+".")
-	return h.run("timeout", fmt.Sprint(patience.Seconds()), "runuser", "--login", "ops", "--command", "set -e\n"+script)
+	return h.run("timeout", fmt.Sprint(waitTimeout.Seconds()), "runuser", "--login", "ops", "--command", "set -e\n"+script)
 }
 
 // sh runs a script that must succeed, and returns its output.
@@ -96,7 +96,7 @@ func (h host) terminal(script string) (interrupt func()) {
 // await repeats a script until it succeeds and its output contains want.
 func (h host) await(script, want string) {
 	h.t.Helper()
-	itest.Eventually(h.t, patience, func() error {
+	itest.Eventually(h.t, waitTimeout, func() error {
 		out, err := h.try(script)
 		if err == nil && !strings.Contains(out, want) {
 			err = fmt.Errorf("%s on %s: got\n%s\nwant %q", script, h.id, out, want)

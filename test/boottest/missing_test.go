@@ -15,19 +15,19 @@ func missing() string {
 	if os.Geteuid() != 0 {
 		return "booting machines needs root"
 	}
-	lacks := make(map[string]bool)
+	absent := make(map[string]bool)
 	for tool, pkg := range map[string]string{
 		"systemd-nspawn": "systemd-container", "debootstrap": "debootstrap", "ip": "iproute2",
 		"losetup": "util-linux", "nsenter": "util-linux",
 		"haproxy": "haproxy",
 	} {
 		if _, err := exec.LookPath(tool); err != nil {
-			lacks[pkg] = true
+			absent[pkg] = true
 		}
 	}
-	if len(lacks) > 0 {
+	if len(absent) > 0 {
 		return "booting machines needs tools: apt-get install " +
-			strings.Join(slices.Sorted(maps.Keys(lacks)), " ")
+			strings.Join(slices.Sorted(maps.Keys(absent)), " ")
 	}
 	probe := exec.Command("true")
 	probe.SysProcAttr = &syscall.SysProcAttr{

@@ -37,7 +37,7 @@ func TestMoveFromBackup(t *testing.T) {
 	}
 	moved.contents = old.acknowledged()
 	for _, slot := range slots() {
-		itest.Eventually(t, patience, func() error { return moved.replicated(moved.has[slot]) })
+		itest.Eventually(t, waitTimeout, func() error { return moved.replicated(moved.has[slot]) })
 	}
 	old.figure("move to a new cluster from a backup: %s until it holds all pins",
 		seconds(time.Since(began)))

@@ -151,14 +151,14 @@ func (c *cluster) replicated(i *instance) error {
 			}
 		}
 	}
-	lacks := 0
+	absent := 0
 	for cid := range want {
 		if !held[cid] {
-			lacks++
+			absent++
 		}
 	}
-	if lacks > 0 {
-		return fmt.Errorf("%s lacks %d of %d pins", i.id, lacks, len(want))
+	if absent > 0 {
+		return fmt.Errorf("%s lacks %d of %d pins", i.id, absent, len(want))
 	}
 	return nil
 }
@@ -169,7 +169,7 @@ func (c *cluster) isOneCluster() {
 	c.t.Helper()
 	var first map[string]bool
 	for _, i := range c.has {
-		itest.Eventually(c.t, patience, func() error {
+		itest.Eventually(c.t, waitTimeout, func() error {
 			seen, err := c.members(i)
 			if err != nil {
 				return err

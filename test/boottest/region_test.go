@@ -45,7 +45,7 @@ type region struct {
 	store     testkit.ParameterStore
 	packages  map[string]string // files by the path of their URL
 	objects   map[string][]byte // the contents of buckets, by BUCKET/KEY
-	signals   []signalled
+	signals   []stackSignal
 	early     bool               // the stack has not reached Formed
 	asked     map[string]int     // see nth
 	addrs     int                // the number of used addresses

@@ -38,7 +38,7 @@ func (c *cluster) rebootAll() time.Duration {
 	}
 	for _, slot := range slots() {
 		i := c.has[slot]
-		i.await(patience)
+		i.await(waitTimeout)
 		c.setState(i, stopped)
 		c.plugIn(i)
 		c.balancer.register(i)
@@ -47,7 +47,7 @@ func (c *cluster) rebootAll() time.Duration {
 		c.has[slot].boot()
 	}
 	for _, slot := range slots() {
-		itest.Eventually(c.t, patience, func() error { return c.ready(c.has[slot]) })
+		itest.Eventually(c.t, waitTimeout, func() error { return c.ready(c.has[slot]) })
 	}
 	back := time.Now()
 	var last time.Time
@@ -110,7 +110,7 @@ func TestReplaceInstanceKeepingVolume(t *testing.T) {
 func (c *cluster) measureReplacement(what string, i *instance, began time.Time) {
 	c.t.Helper()
 	ready := c.awaitSignal("Slot"+strings.ToUpper(i.slot), i)
-	itest.Eventually(c.t, patience, func() error { return c.replicated(i) })
+	itest.Eventually(c.t, waitTimeout, func() error { return c.replicated(i) })
 	replicated := time.Now()
 	c.awaitBalanced(i.slot)
 	c.figure("replacement of %s: %s from launch to ready, %s from the termination to fully replicated",
@@ -122,7 +122,7 @@ func (c *cluster) measureReplacement(what string, i *instance, began time.Time) 
 func (c *cluster) leader() string {
 	c.t.Helper()
 	var leader string
-	itest.Eventually(c.t, patience, func() error {
+	itest.Eventually(c.t, waitTimeout, func() error {
 		for _, slot := range slots() {
 			raw, err := c.get(c.has[slot].api("/health/consensus"))
 			if err != nil {

@@ -48,7 +48,7 @@ func TestTearDownAndBringBack(t *testing.T) {
 		c.has[slot].shutDown()
 	}
 	for _, slot := range slots() {
-		c.has[slot].await(patience)
+		c.has[slot].await(waitTimeout)
 		c.setState(c.has[slot], terminated)
 	}
 	c.forgetGenesis()
@@ -56,7 +56,7 @@ func TestTearDownAndBringBack(t *testing.T) {
 	began := time.Now()
 	c.setEarly(true)
 	for _, i := range []*instance{c.launch("a"), c.launch("b")} {
-		itest.Eventually(t, patience, func() error { return c.triedEarly(i) })
+		itest.Eventually(t, waitTimeout, func() error { return c.triedEarly(i) })
 	}
 	c.launch("c")
 	c.setEarly(false)

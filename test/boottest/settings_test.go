@@ -57,7 +57,7 @@ func TestOwnSettings(t *testing.T) {
 	c.store.Delete(ownSettings + "/purge-token")
 	i := c.replace("b")
 	c.awaitSignal("SlotB FAILURE", i)
-	itest.Eventually(t, patience, func() error {
+	itest.Eventually(t, waitTimeout, func() error {
 		return i.says("cloud-final", ownSettings+"/purge-token does not exist")
 	})
 	c.store.Put(ownSettings+"/purge-token", purgeToken)
@@ -79,7 +79,7 @@ func TestOwnSettings(t *testing.T) {
 	purged()
 	_, err := i.run("underlay", "deny", "add", itest.InlineCID("denied"))
 	i.check(err)
-	itest.Eventually(t, patience, func() error {
+	itest.Eventually(t, waitTimeout, func() error {
 		if got := purged(); got != "Bearer "+purgeToken {
 			return fmt.Errorf("got a purge with %q, want the token", got)
 		}

@@ -61,7 +61,7 @@ func (c *cluster) staysOut(removed *instance) {
 	c.terminate(removed)
 	next := c.prepareAside(removed.slot, removed.volume)
 	next.boot()
-	itest.Eventually(c.t, patience, func() error {
+	itest.Eventually(c.t, waitTimeout, func() error {
 		return next.says("underlay", "this peer was removed from its cluster")
 	})
 	if _, err := c.signalOf("Slot"+strings.ToUpper(next.slot), next); err == nil {
@@ -74,7 +74,7 @@ func (c *cluster) staysOut(removed *instance) {
 // hold each acknowledged pin. It returns the number of pins by slot.
 func (c *cluster) awaitSpread() (held map[string]int) {
 	c.t.Helper()
-	itest.Eventually(c.t, patience, func() error {
+	itest.Eventually(c.t, waitTimeout, func() error {
 		members, err := c.members(c.has["a"])
 		if err != nil {
 			return err

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// signalled is a signal to a stack.
-type signalled struct {
+// stackSignal is a signal to a stack.
+type stackSignal struct {
 	resource, instance string
 	at                 time.Time
 }
@@ -74,7 +74,7 @@ func (r *region) signal(by *instance, req *http.Request) (any, error) {
 			resource)
 	default:
 		resource = strings.TrimSuffix(resource+" "+status, " SUCCESS")
-		r.signals = append(r.signals, signalled{resource, req.FormValue("UniqueId"), time.Now()})
+		r.signals = append(r.signals, stackSignal{resource, req.FormValue("UniqueId"), time.Now()})
 	}
 	return struct {
 		XMLName xml.Name `xml:"SignalResourceResponse"`

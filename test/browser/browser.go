@@ -161,7 +161,7 @@ func isReplaced(err error) bool {
 func (b *Tab) Goto(url string, width int64, scheme string) {
 	b.T.Helper()
 	if b.signIn != "" {
-		b.enter(url)
+		b.submitSignIn(url)
 	}
 	b.mu.Lock()
 	b.requests, b.responses, b.blocked, b.errors, b.bytes = nil, nil, nil, nil, 0
@@ -182,15 +182,15 @@ func (b *Tab) Emulate(width int64, scheme string) {
 		}))
 }
 
-// Weight returns how many bytes the page has loaded over the network.
-func (b *Tab) Weight() int {
+// BytesLoaded returns how many bytes the page has loaded over the network.
+func (b *Tab) BytesLoaded() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return int(b.bytes)
 }
 
-// NoFaults checks that no script of the page has failed.
-func (b *Tab) NoFaults() {
+// ExpectNoScriptErrors checks that no script of the page has failed.
+func (b *Tab) ExpectNoScriptErrors() {
 	b.T.Helper()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -199,8 +199,9 @@ func (b *Tab) NoFaults() {
 	}
 }
 
-// OnlyAsked checks that the page has sent requests only to the host of the URL and its subdomains.
-func (b *Tab) OnlyAsked(base string) {
+// ExpectOnlyHost checks that the page has sent requests only to the host of the URL and its
+// subdomains.
+func (b *Tab) ExpectOnlyHost(base string) {
 	b.T.Helper()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -225,9 +226,9 @@ func (b *Tab) OnlyAsked(base string) {
 	}
 }
 
-// Shoot takes a screenshot of the whole page. It saves the picture if the test fails, or always if
-// UNDERLAY_SCREENSHOTS names a directory.
-func (b *Tab) Shoot(name string) {
+// Screenshot takes a screenshot of the whole page. It saves the picture if the test fails, or
+// always if UNDERLAY_SCREENSHOTS names a directory.
+func (b *Tab) Screenshot(name string) {
 	b.T.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, stepTimeout)
 	defer cancel()
@@ -264,8 +265,8 @@ func (b *Tab) StatusOf(suffix string) int64 {
 	return 0
 }
 
-// Parts returns the ranges of all partial responses whose URL has the suffix.
-func (b *Tab) Parts(suffix string) (ranges []string) {
+// PartialRanges returns the ranges of all partial responses whose URL has the suffix.
+func (b *Tab) PartialRanges(suffix string) (ranges []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, r := range b.responses {

@@ -60,7 +60,7 @@ func TestChooseFolder(t *testing.T) {
 	}
 	b := browser.Open(t)
 	b.Goto(serve(t, "<input type=file id=folder webkitdirectory>"), 1280, "light")
-	b.Choose("#folder", testkit.TempTree(t, tree))
+	b.ChooseFiles("#folder", testkit.TempTree(t, tree))
 	if got := browser.Evaluate[int](b, "folder.files.length"); got != len(tree) {
 		t.Errorf("the page has %d of %d files", got, len(tree))
 	}

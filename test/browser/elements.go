@@ -32,9 +32,9 @@ func (b *Tab) await(selector, script string) {
 	}
 }
 
-// aim stores the position of the element in window.aim. The page can move the element before the
-// mouse arrives, so a listener cancels a click on anything else.
-const aim = `if (!element.checkVisibility()) return 'it is hidden'
+// locateScript stores the position of the element in window.aim. The page can move the element
+// before the mouse arrives, so a listener cancels a click on anything else.
+const locateScript = `if (!element.checkVisibility()) return 'it is hidden'
 	element.scrollIntoView({block: 'center'})
 	const box = element.getClientRects()[0]
 	if (!box) return 'it has no box'
@@ -56,7 +56,7 @@ func (b *Tab) Click(selector string) {
 	b.T.Helper()
 	b.clicks++
 	for began := time.Now(); time.Since(began) < stepTimeout; {
-		b.await(selector, aim)
+		b.await(selector, locateScript)
 		at := Evaluate[[]float64](b, "window.aim?.at ?? []")
 		if len(at) == 0 { // a new page
 			continue

@@ -11,8 +11,9 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// Choose selects local files in a file input, as in its dialog, and waits until the page has them.
-func (b *Tab) Choose(selector string, paths ...string) {
+// ChooseFiles selects local files in a file input, as in its dialog, and waits until the page has
+// them.
+func (b *Tab) ChooseFiles(selector string, paths ...string) {
 	b.T.Helper()
 	b.clicks++ // a user clicks to open the dialog
 	b.await(selector, `window.choosing = element
@@ -28,8 +29,8 @@ func (b *Tab) Choose(selector string, paths ...string) {
 	b.await("html", `return window.choosing?.files.length === 0 ? 'no file is chosen' : ''`)
 }
 
-// Loaded waits for the page with its scripts.
-func (b *Tab) Loaded() {
+// AwaitLoad waits for the page with its scripts.
+func (b *Tab) AwaitLoad() {
 	b.T.Helper()
 	Evaluate[bool](b, `document.readyState === 'complete' ||
 		new Promise(done => addEventListener('load', () => done(true)))`)
@@ -59,8 +60,8 @@ func (b *Tab) Drop(selector string, paths ...string) {
 	}
 }
 
-// NoScripts disables JavaScript until the test ends.
-func (b *Tab) NoScripts() {
+// DisableScripts disables JavaScript until the test ends.
+func (b *Tab) DisableScripts() {
 	b.T.Helper()
 	set := func(off bool) {
 		b.noScripts = off

@@ -12,8 +12,8 @@ func (b *Tab) SignIn(user, password string) {
 	b.signIn = url.Values{"name": {user}, "password": {password}}.Encode()
 }
 
-// enter sends the form of the page to sign in.
-func (b *Tab) enter(page string) {
+// submitSignIn sends the form of the page to sign in.
+func (b *Tab) submitSignIn(page string) {
 	b.T.Helper()
 	form := b.signIn
 	b.signIn = ""

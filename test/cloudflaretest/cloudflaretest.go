@@ -73,12 +73,12 @@ func (a *API) Limited() int {
 func (a *API) take() time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	lacking := max(0, a.full.Sub(a.now())) + refill
-	if wait := lacking - bucket*refill; wait > 0 {
+	untilFull := max(0, a.full.Sub(a.now())) + refill
+	if wait := untilFull - bucket*refill; wait > 0 {
 		a.limited++
 		return wait
 	}
-	a.full = a.now().Add(lacking)
+	a.full = a.now().Add(untilFull)
 	return 0
 }
 
@@ -101,7 +101,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		a.purge(strings.Fields(strings.ToLower(strings.Join(body.Tags, " "))))
-		answer(w, http.StatusOK, map[string]string{"id": Zone})
+		respond(w, http.StatusOK, map[string]string{"id": Zone})
 	}
 }
 
@@ -116,10 +116,10 @@ func areValid(tags []string) bool {
 }
 
 func refuse(w http.ResponseWriter, status, code int, message string) {
-	answer(w, status, nil, map[string]any{"code": code, "message": message})
+	respond(w, status, nil, map[string]any{"code": code, "message": message})
 }
 
-func answer(w http.ResponseWriter, status int, result any, errors ...any) {
+func respond(w http.ResponseWriter, status int, result any, errors ...any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(map[string]any{"success": len(errors) == 0, "result": result,

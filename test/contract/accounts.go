@@ -12,7 +12,7 @@ import (
 // This file has the duties towards accounts, their pins and their quotas.
 
 // checkRegistration: the core knows the kind of resource.
-func checkRegistration(t *trial) {
+func checkRegistration(t *fixture) {
 	result, err := t.admin().Give(t.Context(), t.ann.name, t.bob.name)
 	t.must("hand over an empty account", err)
 	if _, known := result.Moved[t.Kind]; !known {
@@ -21,7 +21,7 @@ func checkRegistration(t *trial) {
 }
 
 // checkCreation: every peer lists a new resource at once, and gets its content.
-func checkCreation(t *trial) {
+func checkCreation(t *fixture) {
 	it := t.create(t.ann, "new")
 	for range t.Peers {
 		t.expectOnly(t.ann, "after its creation", it)
@@ -29,7 +29,7 @@ func checkCreation(t *trial) {
 }
 
 // checkScopes: a credential that may only read changes nothing, even in its own account.
-func checkScopes(t *trial) {
+func checkScopes(t *fixture) {
 	it := t.create(t.ann, "kept")
 	grant, err := t.admin().Grant(t.Context(), client.Tokens,
 		api.GrantRequest{Name: unique("reader"), For: t.ann.name, Scopes: []string{"read"}})
@@ -46,7 +46,7 @@ func checkScopes(t *trial) {
 }
 
 // checkAccounts: without tenants an account may see the resources of another, but not delete them.
-func checkAccounts(t *trial) {
+func checkAccounts(t *fixture) {
 	if t.Shared {
 		t.Skipf("all accounts share the %s", t.Kind)
 	}
@@ -61,7 +61,7 @@ func checkAccounts(t *trial) {
 
 // checkTenants: a tenant can neither see nor delete the resources of another, even with the same
 // content.
-func checkTenants(t *trial) {
+func checkTenants(t *fixture) {
 	hers := t.create(t.ann, "hers")
 	t.expectOnly(t.ann, "after its creation", hers)
 	t.expectOnly(t.bob, "after the creation of another tenant's")
@@ -85,24 +85,24 @@ func checkTenants(t *trial) {
 	t.expectOnly(t.bob, "with the content of another tenant", his)
 	t.delete(t.bob, his)
 	t.expectOnly(t.ann, "after another tenant has deleted the same content", hers)
-	t.expectKept(hers, "after another tenant has deleted the same content")
+	t.expectRetained(hers, "after another tenant has deleted the same content")
 }
 
 // checkCollection: content stays exactly as long as one of its resources.
-func checkCollection(t *trial) {
+func checkCollection(t *fixture) {
 	first := t.createWithContent(t.ann, "first")
-	t.expectKept(first, "after its creation")
+	t.expectRetained(first, "after its creation")
 	second := t.createItem(t.ann, item{name: unique("second"), content: first.content})
 	if t.lists(t.ann, first) { // an account has only one pin for a CID
 		t.delete(t.ann, first)
-		t.expectKept(second, "after the deletion of another resource with the same content")
+		t.expectRetained(second, "after the deletion of another resource with the same content")
 	}
-	t.deleteWholly(t.ann, second)
+	t.deleteAndVerify(t.ann, second)
 }
 
 // checkUnpin: an unpin either leaves a resource its content, or visibly ends the resource. Another
 // tenant's unpin does neither.
-func checkUnpin(t *trial) {
+func checkUnpin(t *fixture) {
 	for _, who := range []account{t.bob, t.ann, t.operator()} {
 		it := t.createWithContent(t.ann, "unpinned")
 		_, refusal := t.as(who).Client.Unpin(t.Context(), it.cid)
@@ -112,8 +112,8 @@ func checkUnpin(t *trial) {
 		}
 		switch listed := t.lists(t.ann, it); {
 		case listed:
-			t.expectKept(it, "after an unpin by "+who.name)
-			t.deleteWholly(t.ann, it)
+			t.expectRetained(it, "after an unpin by "+who.name)
+			t.deleteAndVerify(t.ann, it)
 		case who.id == t.bob.id:
 			t.Error("the unpin of another tenant has ended the resource")
 		case refusal != nil:
@@ -125,7 +125,7 @@ func checkUnpin(t *trial) {
 }
 
 // checkQuota: content counts toward the quota of its account for as long as the resource exists.
-func checkQuota(t *trial) {
+func checkQuota(t *fixture) {
 	t.setQuota(t.ann, contentBytes*3/2)
 	first := t.createWithContent(t.ann, "within")
 
@@ -145,7 +145,7 @@ func checkQuota(t *trial) {
 	t.expectOnly(t.ann, "after a deletion has made room", next)
 }
 
-func (t *trial) setQuota(a account, bytes uint64) {
+func (t *fixture) setQuota(a account, bytes uint64) {
 	t.Helper()
 	_, err := t.admin().ChangeAccount(t.Context(), a.name,
 		api.AccountRequest{MaxBytes: api.Limit(bytes)})
@@ -153,7 +153,7 @@ func (t *trial) setQuota(a account, bytes uint64) {
 }
 
 // usage returns the usage of an account with a quota, once the size of its one resource is known.
-func (t *trial) usage(a account) (used api.Usage) {
+func (t *fixture) usage(a account) (used api.Usage) {
 	t.Helper()
 	t.eventually(func() error {
 		used = t.usageNow(a)
@@ -165,7 +165,7 @@ func (t *trial) usage(a account) (used api.Usage) {
 	return used
 }
 
-func (t *trial) usageNow(a account) api.Usage {
+func (t *fixture) usageNow(a account) api.Usage {
 	t.Helper()
 	self, err := t.as(a).Client.Self(t.Context())
 	t.must("read the usage of "+a.name, err)
@@ -175,7 +175,7 @@ func (t *trial) usageNow(a account) api.Usage {
 	return *self.Used
 }
 
-func (t *trial) expectUsage(a account, want api.Usage, when string) {
+func (t *fixture) expectUsage(a account, want api.Usage, when string) {
 	t.Helper()
 	t.eventually(func() error {
 		if got := t.usageNow(a); got != want {
@@ -186,7 +186,7 @@ func (t *trial) expectUsage(a account, want api.Usage, when string) {
 }
 
 // checkAudit: the audit log names the account that has made a change, and no other.
-func checkAudit(t *trial) {
+func checkAudit(t *fixture) {
 	var it item
 	t.expectAudited("the creation", t.ann, func() { it = t.create(t.ann, "audited") })
 	t.expectAudited("the deletion", t.ann, func() { t.delete(t.ann, it) })
@@ -198,7 +198,7 @@ func checkAudit(t *trial) {
 }
 
 // expectAudited checks that a change adds an entry with its actor and address to the audit log.
-func (t *trial) expectAudited(what string, actor account, change func()) {
+func (t *fixture) expectAudited(what string, actor account, change func()) {
 	t.Helper()
 	before, err := t.admin().AuditLog(t.Context(), api.AuditQuery{Limit: 1})
 	t.must("read the audit log", err)
@@ -219,7 +219,7 @@ func (t *trial) expectAudited(what string, actor account, change func()) {
 }
 
 // checkHandOver: a resource moves to another account with all its rights and claims.
-func checkHandOver(t *trial) {
+func checkHandOver(t *fixture) {
 	given, own := t.create(t.ann, "given"), t.create(t.bob, "own")
 	result, err := t.admin().Give(t.Context(), t.ann.name, t.bob.name)
 	t.must("hand over", err)
@@ -228,11 +228,11 @@ func checkHandOver(t *trial) {
 	}
 	t.expectOnly(t.ann, "after giving everything away")
 	t.expectOnly(t.bob, "after the hand-over", given, own)
-	t.expectKept(given, "after the hand-over")
+	t.expectRetained(given, "after the hand-over")
 	if given.cid != "" {
 		if _, err := t.as(t.ann).Client.Allocation(t.Context(), given.cid); err == nil {
 			t.Error("the earlier account still has the pin of the content")
 		}
 	}
-	t.deleteWholly(t.bob, given)
+	t.deleteAndVerify(t.bob, given)
 }

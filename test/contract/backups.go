@@ -19,7 +19,7 @@ import (
 // This file has the duties towards exports, backups and restores.
 
 // checkExport: an export has the content of every resource of the selected accounts.
-func checkExport(t *trial) {
+func checkExport(t *fixture) {
 	hers, his := t.createWithContent(t.ann, "hers"), t.create(t.bob, "his")
 	all := t.export("")
 	if !hasContent(all, hers) || !hasContent(all, his) {
@@ -35,7 +35,7 @@ func checkExport(t *trial) {
 }
 
 // export returns the CAR files of an export of one account, or of all.
-func (t *trial) export(account string) (cars [][]byte) {
+func (t *fixture) export(account string) (cars [][]byte) {
 	t.Helper()
 	dir, rest := t.TempDir(), t.admin()
 	move, err := rest.StartMove(t.Context(), api.MoveRequest{To: dir, Account: account})
@@ -64,7 +64,7 @@ func hasContent(cars [][]byte, it item) bool {
 }
 
 // checkBackup: a backup and an export bring a resource back in a new cluster.
-func checkBackup(t *trial) {
+func checkBackup(t *fixture) {
 	it := t.create(t.ann, "saved")
 	file, cars := t.backup(), t.export("")
 
@@ -82,11 +82,11 @@ func checkBackup(t *trial) {
 
 	fresh.expectOnly(t.ann, "in a new cluster", it)
 	fresh.expectOnly(t.bob, "in a new cluster")
-	fresh.expectKept(it, "after a restore into a new cluster")
-	fresh.deleteWholly(t.ann, it)
+	fresh.expectRetained(it, "after a restore into a new cluster")
+	fresh.deleteAndVerify(t.ann, it)
 }
 
-func (t *trial) backup() []byte {
+func (t *fixture) backup() []byte {
 	t.Helper()
 	stream, err := t.admin().Backup(t.Context())
 	t.must("start a backup", err)
@@ -96,7 +96,7 @@ func (t *trial) backup() []byte {
 	return file
 }
 
-func (t *trial) restore(file []byte, o client.RestoreOptions) api.Restored {
+func (t *fixture) restore(file []byte, o client.RestoreOptions) api.Restored {
 	t.Helper()
 	done, err := t.admin().Restore(t.Context(), bytes.NewReader(file), o)
 	t.must("restore", err)
@@ -104,7 +104,7 @@ func (t *trial) restore(file []byte, o client.RestoreOptions) api.Restored {
 }
 
 // replaceAfterBackup creates one resource, takes a backup, and replaces it with another.
-func (t *trial) replaceAfterBackup() (file []byte, earlier, later item) {
+func (t *fixture) replaceAfterBackup() (file []byte, earlier, later item) {
 	t.Helper()
 	earlier = t.create(t.ann, "earlier")
 	file = t.backup()
@@ -115,7 +115,7 @@ func (t *trial) replaceAfterBackup() (file []byte, earlier, later item) {
 
 // checkFullRestore: a full restore returns to the resources of the backup. Its dry run reports the
 // loss, and changes nothing.
-func checkFullRestore(t *trial) {
+func checkFullRestore(t *fixture) {
 	file, earlier, later := t.replaceAfterBackup()
 	plan := t.restore(file, client.RestoreOptions{Force: true, DryRun: true}).Plan
 	isNamed := func(items api.RestoreItems) bool { return items.Kind != "other values" }
@@ -125,15 +125,15 @@ func checkFullRestore(t *trial) {
 	t.expectOnly(t.ann, "after a dry run", later)
 	t.restore(file, client.RestoreOptions{Force: true})
 	t.expectOnly(t.ann, "after the restore", earlier)
-	t.expectKept(earlier, "after the restore")
+	t.expectRetained(earlier, "after the restore")
 	t.expectCollected(later, "after the restore of an earlier backup")
-	t.deleteWholly(t.ann, earlier)
+	t.deleteAndVerify(t.ann, earlier)
 }
 
 // checkRestoreAlone: one resource comes back with its owner, its content and its charges, and
 // nothing else changes. Only force replaces it.
-func checkRestoreAlone(t *trial) {
-	if t.Alone == nil {
+func checkRestoreAlone(t *fixture) {
+	if t.RestorePart == nil {
 		t.Skip("this kind is not restored alone")
 	}
 	t.setQuota(t.ann, 10*contentBytes)
@@ -141,7 +141,7 @@ func checkRestoreAlone(t *trial) {
 	file, earlier, later := t.replaceAfterBackup()
 	used := t.usage(t.ann) // of two resources, as after the restore
 	t.delete(t.ann, other)
-	how := client.RestoreOptions{Only: t.Alone(earlier.name, earlier.cid)}
+	how := client.RestoreOptions{Only: t.RestorePart(earlier.name, earlier.cid)}
 	t.restore(file, how)
 	_, err := t.admin().Restore(t.Context(), bytes.NewReader(file), how)
 	if refusal, _ := errors.AsType[*client.Error](err); refusal == nil ||
@@ -154,14 +154,14 @@ func checkRestoreAlone(t *trial) {
 		how.Force = true
 		t.restore(file, how)
 	}
-	t.expectKept(earlier, "after the restore of one")
+	t.expectRetained(earlier, "after the restore of one")
 	t.delete(t.ann, later)
-	t.deleteWholly(t.ann, earlier)
+	t.deleteAndVerify(t.ann, earlier)
 }
 
 // checkPinsOnlyRestore: a restore of pins leaves all other resources as they are, with their
 // content. Their accounts can remove the pins that come back without a resource.
-func checkPinsOnlyRestore(t *trial) {
+func checkPinsOnlyRestore(t *fixture) {
 	t.setQuota(t.ann, 10*contentBytes)
 	file, earlier, later := t.replaceAfterBackup()
 	used := t.usage(t.ann)
@@ -171,18 +171,18 @@ func checkPinsOnlyRestore(t *trial) {
 		stays, gone = earlier, later
 	}
 	t.expectOnly(t.ann, "after the restore", stays)
-	t.expectKept(stays, "after the restore")
+	t.expectRetained(stays, "after the restore")
 	if gone.cid != "" {
 		_, err := t.as(t.ann).Client.Unpin(t.Context(), gone.cid)
 		t.expectCollected(gone, fmt.Sprintf("after an unpin (error: %v) of what is left of it", err))
 	}
 	t.expectUsage(t.ann, used, "after the restore")
-	t.deleteWholly(t.ann, stays)
+	t.deleteAndVerify(t.ann, stays)
 }
 
 // checkRepair: a backup reads its records and its pins at different times. A resource whose pin is
 // missing in it gets that back, or visibly ends.
-func checkRepair(t *trial) {
+func checkRepair(t *fixture) {
 	t.setQuota(t.ann, 10*contentBytes)
 	it := t.createWithContent(t.ann, "repaired")
 	used := t.usage(t.ann)
@@ -191,13 +191,13 @@ func checkRepair(t *trial) {
 		t.expectCollected(it, "after a restore that has ended the resource")
 		return
 	}
-	t.expectKept(it, "after the restore of a backup without its pin")
+	t.expectRetained(it, "after the restore of a backup without its pin")
 	t.expectUsage(t.ann, used, "after the restore of a backup without its pin")
-	t.deleteWholly(t.ann, it)
+	t.deleteAndVerify(t.ann, it)
 }
 
 // withoutPin returns a valid backup that lacks the pin of a CID.
-func (t *trial) withoutPin(file []byte, cid string) []byte {
+func (t *fixture) withoutPin(file []byte, cid string) []byte {
 	t.Helper()
 	read := func(v backup.Visitor) error {
 		_, err := backup.Read(bytes.NewReader(file), v)

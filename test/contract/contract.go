@@ -28,8 +28,8 @@ type Subject struct {
 	List func(c *Caller) ([]string, error)
 	// Delete removes a resource, whose content has this CID.
 	Delete func(c *Caller, name, cid string) error
-	// Alone selects a resource for a restore of that one thing. It is nil if the kind has none.
-	Alone func(name, cid string) api.RestorePart
+	// RestorePart selects a resource for a restore of that one thing. It is nil if the kind has none.
+	RestorePart func(name, cid string) api.RestorePart
 
 	// NoContent is for a kind that refers to no content, such as keys. Its Create returns "".
 	NoContent bool
@@ -37,16 +37,16 @@ type Subject struct {
 	Shared bool
 }
 
-// duty is one thing that the core promises for every resource.
-type duty struct {
+// requirement is one thing that the core promises for every resource.
+type requirement struct {
 	name  string
-	check func(*trial)
+	check func(*fixture)
 	hint  string // for the author of a resource that fails
 }
 
 // basics are the duties that all others build on.
-func basics() []duty {
-	return []duty{
+func basics() []requirement {
+	return []requirement{
 		{"registration", checkRegistration, "implement pins.Resource with this Kind, and set it as " +
 			"Feature.Resource"},
 		{"creation", checkCreation, "read records from the replicated state, without WithStale. " +
@@ -55,8 +55,8 @@ func basics() []duty {
 	}
 }
 
-func duties() []duty {
-	return []duty{
+func requirements() []requirement {
+	return []requirement{
 		{"scopes", checkScopes, "a route that changes something needs more than access.Read"},
 		{"accounts", checkAccounts, "before a change, check the record's account with " +
 			"consensus.OwnerOf(ctx).May(consensus.Change, consensus.AClaim, account)"},
@@ -94,16 +94,16 @@ func Run(t *testing.T, s Subject) {
 	if s.Kind == "" || s.Create == nil || s.List == nil || s.Delete == nil {
 		t.Fatal("the subject needs Kind, Create, List and Delete")
 	}
-	var failed []duty
+	var failed []requirement
 	t.Cleanup(func() { // after the logs of the peers
 		for _, d := range failed {
 			t.Logf("%s fail the duty %q: %s", s.Kind, d.name, d.hint)
 		}
 	})
 	shared := startCluster(t, t.TempDir(), 3)
-	for _, stage := range [][]duty{basics(), duties()} {
+	for _, stage := range [][]requirement{basics(), requirements()} {
 		for _, d := range stage { // one after the other, because restores change the whole cluster
-			if !t.Run(d.name, func(t *testing.T) { d.check(newTrial(t, shared, s)) }) {
+			if !t.Run(d.name, func(t *testing.T) { d.check(newFixture(t, shared, s)) }) {
 				failed = append(failed, d)
 			}
 		}

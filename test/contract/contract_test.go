@@ -33,7 +33,7 @@ func TestContractOfPins(t *testing.T) {
 			_, err := c.RPC("pin/rm", cid)
 			return err
 		},
-		Alone: func(_, cid string) api.RestorePart { return api.RestorePart{Pin: cid} },
+		RestorePart: func(_, cid string) api.RestorePart { return api.RestorePart{Pin: cid} },
 	})
 }
 

@@ -15,14 +15,14 @@ import (
 	"github.com/underlay/underlay/test/itest"
 )
 
-// patience bounds the wait for background work. It is long enough for a loaded machine.
-const patience = 30 * time.Second
+// waitTimeout bounds the wait for background work. It is long enough for a loaded machine.
+const waitTimeout = 30 * time.Second
 
 // contentBytes is the size of the content of each resource.
 const contentBytes = 10_000
 
-// trial is the check of one duty, with two new tenants.
-type trial struct {
+// fixture is the check of one duty, with two new tenants.
+type fixture struct {
 	*testing.T
 	*cluster
 	Subject
@@ -36,8 +36,8 @@ type item struct {
 	cid     string // empty: this kind has no content
 }
 
-func newTrial(t *testing.T, c *cluster, s Subject) *trial {
-	tr := &trial{T: t, cluster: c, Subject: s}
+func newFixture(t *testing.T, c *cluster, s Subject) *fixture {
+	tr := &fixture{T: t, cluster: c, Subject: s}
 	tr.ann = tr.newAccount("ann")
 	tr.bob = tr.newAccount("bob")
 	return tr
@@ -46,7 +46,7 @@ func newTrial(t *testing.T, c *cluster, s Subject) *trial {
 // unique returns a name that begins with prefix, and that no other trial has.
 func unique(prefix string) string { return prefix + "-" + strings.ToLower(rand.Text()[:8]) }
 
-func (t *trial) newAccount(prefix string) account {
+func (t *fixture) newAccount(prefix string) account {
 	t.Helper()
 	name := unique(prefix)
 	grant, err := t.admin().Grant(t.Context(), client.Tokens,
@@ -59,18 +59,18 @@ func (t *trial) newAccount(prefix string) account {
 }
 
 // must ends the trial if a step has failed.
-func (t *trial) must(step string, err error) {
+func (t *fixture) must(step string, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatalf("%s: %v", step, err)
 	}
 }
 
-func (t *trial) as(a account) *Caller { return t.caller(t.T, a) }
+func (t *fixture) as(a account) *Caller { return t.caller(t.T, a) }
 
-func (t *trial) operator() account { return account{name: "the operator", token: adminToken} }
+func (t *fixture) operator() account { return account{name: "the operator", token: adminToken} }
 
-func (t *trial) admin() *client.Client { return t.as(t.operator()).Client }
+func (t *fixture) admin() *client.Client { return t.as(t.operator()).Client }
 
 // newItem returns a resource with new content, which is not created yet.
 func newItem(prefix string) item {
@@ -80,13 +80,13 @@ func newItem(prefix string) item {
 }
 
 // create makes a resource with new content for an account.
-func (t *trial) create(a account, prefix string) item {
+func (t *fixture) create(a account, prefix string) item {
 	t.Helper()
 	return t.createItem(a, newItem(prefix))
 }
 
 // createItem makes a resource, and waits until all peers have its content.
-func (t *trial) createItem(a account, it item) item {
+func (t *fixture) createItem(a account, it item) item {
 	t.Helper()
 	var err error
 	it.cid, err = t.Create(t.as(a), it.name, it.content)
@@ -101,7 +101,7 @@ func (t *trial) createItem(a account, it item) item {
 }
 
 // createWithContent is create for a duty that concerns only content.
-func (t *trial) createWithContent(a account, prefix string) item {
+func (t *fixture) createWithContent(a account, prefix string) item {
 	t.Helper()
 	if t.NoContent {
 		t.Skipf("%s have no content", t.Kind)
@@ -109,18 +109,18 @@ func (t *trial) createWithContent(a account, prefix string) item {
 	return t.create(a, prefix)
 }
 
-func (t *trial) delete(a account, it item) {
+func (t *fixture) delete(a account, it item) {
 	t.Helper()
 	t.must("delete "+it.name, t.Delete(t.as(a), it.name, it.cid))
 }
 
-func (t *trial) eventually(f func() error) {
+func (t *fixture) eventually(f func() error) {
 	t.Helper()
-	itest.Eventually(t.T, patience, f)
+	itest.Eventually(t.T, waitTimeout, f)
 }
 
 // lists reports whether an account sees a resource.
-func (t *trial) lists(a account, it item) bool {
+func (t *fixture) lists(a account, it item) bool {
 	t.Helper()
 	names, err := t.List(t.as(a))
 	t.must("list the "+t.Kind+" of "+a.name, err)
@@ -128,7 +128,7 @@ func (t *trial) lists(a account, it item) bool {
 }
 
 // expectOnly checks that an account sees exactly these resources.
-func (t *trial) expectOnly(a account, when string, items ...item) {
+func (t *fixture) expectOnly(a account, when string, items ...item) {
 	t.Helper()
 	got, err := t.List(t.as(a))
 	t.must("list the "+t.Kind+" of "+a.name, err)
@@ -144,7 +144,7 @@ func (t *trial) expectOnly(a account, when string, items ...item) {
 }
 
 // collect runs garbage collection on all peers. Each first drops the pins that are gone.
-func (t *trial) collect() {
+func (t *fixture) collect() {
 	t.Helper()
 	t.eventually(func() error {
 		result, err := t.admin().CollectGarbage(t.Context(), false)
@@ -161,7 +161,7 @@ func (t *trial) collect() {
 }
 
 // expectCopies returns nil if exactly so many peers store the content of a resource.
-func (t *trial) expectCopies(it item, want int) error {
+func (t *fixture) expectCopies(it item, want int) error {
 	c, err := cid.Decode(it.cid)
 	if err != nil {
 		return fmt.Errorf("the CID of %s: %w", it.name, err)
@@ -182,8 +182,8 @@ func (t *trial) expectCopies(it item, want int) error {
 	return nil
 }
 
-// expectKept checks that the content of a resource survives garbage collection.
-func (t *trial) expectKept(it item, when string) {
+// expectRetained checks that the content of a resource survives garbage collection.
+func (t *fixture) expectRetained(it item, when string) {
 	t.Helper()
 	if it.cid == "" {
 		return
@@ -195,7 +195,7 @@ func (t *trial) expectKept(it item, when string) {
 }
 
 // expectCollected checks that garbage collection removes the content of a resource.
-func (t *trial) expectCollected(it item, when string) {
+func (t *fixture) expectCollected(it item, when string) {
 	t.Helper()
 	if it.cid == "" {
 		return
@@ -209,8 +209,8 @@ func (t *trial) expectCollected(it item, when string) {
 	})
 }
 
-// deleteWholly deletes a resource, and checks that nothing of it remains.
-func (t *trial) deleteWholly(a account, it item) {
+// deleteAndVerify deletes a resource, and checks that nothing of it remains.
+func (t *fixture) deleteAndVerify(a account, it item) {
 	t.Helper()
 	t.delete(a, it)
 	if t.lists(a, it) {

@@ -48,9 +48,9 @@ func (e emulator) send(service, contentType, target, path, body string) []byte {
 	return answer
 }
 
-// ask sends a request to a service with XML answers, and decodes the answer. Parameters are pairs
+// call sends a request to a service with XML answers, and decodes the answer. Parameters are pairs
 // of name and value.
-func (e emulator) ask(service, version, action string, into any, params ...string) {
+func (e emulator) call(service, version, action string, into any, params ...string) {
 	e.t.Helper()
 	form := url.Values{"Action": {action}, "Version": {version}}
 	for i := 0; i+1 < len(params); i += 2 {
@@ -64,12 +64,12 @@ func (e emulator) ask(service, version, action string, into any, params ...strin
 
 func (e emulator) balancing(action string, into any, params ...string) {
 	e.t.Helper()
-	e.ask("elasticloadbalancing", "2015-12-01", action, into, params...)
+	e.call("elasticloadbalancing", "2015-12-01", action, into, params...)
 }
 
 func (e emulator) ec2(action string, into any, params ...string) {
 	e.t.Helper()
-	e.ask("ec2", "2016-11-15", action, into, params...)
+	e.call("ec2", "2016-11-15", action, into, params...)
 }
 
 // stack is a created stack.
@@ -110,7 +110,7 @@ func (e emulator) apply(action, name string, tmpl template, params map[string]st
 			form = append(form, at+"Key", param, at+"Value", value)
 		}
 	}
-	e.ask("cloudformation", "2010-05-15", action, new(struct{}), form...)
+	e.call("cloudformation", "2010-05-15", action, new(struct{}), form...)
 }
 
 // read returns a stack, which must have the given status.
@@ -122,7 +122,7 @@ func (e emulator) read(name, status string) stack {
 			Outputs     []struct{ OutputKey, OutputValue string } `xml:"Outputs>member"`
 		} `xml:"DescribeStacksResult>Stacks>member"`
 	}
-	e.ask("cloudformation", "2010-05-15", "DescribeStacks", &described, "StackName", name)
+	e.call("cloudformation", "2010-05-15", "DescribeStacks", &described, "StackName", name)
 	if len(described.Stacks) != 1 || described.Stacks[0].StackStatus != status {
 		e.t.Fatalf("stack %s: got %+v, want the status %s", name, described, status)
 	}
@@ -136,7 +136,7 @@ func (e emulator) read(name, status string) stack {
 			ResourceStatus string
 		} `xml:"DescribeStackResourcesResult>StackResources>member"`
 	}
-	e.ask("cloudformation", "2010-05-15", "DescribeStackResources", &has, "StackName", name)
+	e.call("cloudformation", "2010-05-15", "DescribeStackResources", &has, "StackName", name)
 	for _, r := range has.Resources {
 		if r.LogicalResourceId != "" && strings.HasSuffix(r.ResourceStatus, "E_COMPLETE") &&
 			r.ResourceStatus != "DELETE_COMPLETE" {

@@ -186,12 +186,12 @@ func (r *recorder) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		call.action = req.FormValue("Action")
 		call.form = req.PostForm
 		r.attached = r.attached || call.action == "AttachVolume"
-		_, _ = io.WriteString(w, r.answer(call.action))
+		_, _ = io.WriteString(w, r.respond(call.action))
 	}
 	r.calls = append(r.calls, call)
 }
 
-func (r *recorder) answer(action string) string {
+func (r *recorder) respond(action string) string {
 	switch {
 	case action == "DescribeInstances":
 		return fmt.Sprintf("<r><reservationSet><item><instancesSet><item><instanceId>%s</instanceId>"+

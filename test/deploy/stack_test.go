@@ -279,7 +279,7 @@ func machines(t *testing.T, e emulator, made stack) {
 			Targets []string `xml:"DescribeAutoScalingGroupsResult>AutoScalingGroups>member>TargetGroupARNs>member"`
 			Health  string   `xml:"DescribeAutoScalingGroupsResult>AutoScalingGroups>member>HealthCheckType"`
 		}
-		e.ask("autoscaling", "2011-01-01", "DescribeAutoScalingGroups", &group,
+		e.call("autoscaling", "2011-01-01", "DescribeAutoScalingGroups", &group,
 			"AutoScalingGroupNames.member.1", made.resources["Slot"+slot])
 		want := []string{made.resources["GatewayTargets"], made.resources["ClusterTargets"],
 			made.resources["S3Targets"]}

@@ -16,7 +16,7 @@ type Server struct {
 
 	t       testing.TB
 	records atomic.Pointer[[]dns.RR]
-	spoil   atomic.Pointer[func(reply *dns.Msg)]
+	modify  atomic.Pointer[func(reply *dns.Msg)]
 }
 
 // Start starts a server with records as in Set.
@@ -58,15 +58,15 @@ func (s *Server) Set(lines ...string) {
 	s.records.Store(&records)
 }
 
-// Spoil makes the server pass each reply to a function before it is sent.
-func (s *Server) Spoil(change func(reply *dns.Msg)) { s.spoil.Store(&change) }
+// ModifyReplies makes the server pass each reply to a function before it is sent.
+func (s *Server) ModifyReplies(change func(reply *dns.Msg)) { s.modify.Store(&change) }
 
 // ServeDNS implements dns.Handler.
-func (s *Server) ServeDNS(w dns.ResponseWriter, question *dns.Msg) {
-	reply := new(dns.Msg).SetReply(question)
+func (s *Server) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
+	reply := new(dns.Msg).SetReply(query)
 	reply.Authoritative, reply.RecursionAvailable = true, true
-	reply.Answer = s.find(question.Question[0].Name, question.Question[0].Qtype)
-	if change := s.spoil.Load(); change != nil {
+	reply.Answer = s.find(query.Question[0].Name, query.Question[0].Qtype)
+	if change := s.modify.Load(); change != nil {
 		(*change)(reply)
 	}
 	_ = w.WriteMsg(reply) // the client times out

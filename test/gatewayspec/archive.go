@@ -10,7 +10,7 @@ import (
 // archive expects a TAR with at least these files. The text of a symbolic link is "-> " and its
 // target.
 func archive(want map[string]string) expect {
-	return func(a *answer) error {
+	return func(a *response) error {
 		got := make(map[string]string)
 		r := tar.NewReader(bytes.NewReader(a.body))
 		for {

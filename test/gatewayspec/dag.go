@@ -31,16 +31,16 @@ const (
 	codecDagCBOR = 0x71
 )
 
-// maker builds DAGs in memory.
-type maker struct {
+// dagBuilder builds DAGs in memory.
+type dagBuilder struct {
 	dags  ipld.DAGService
 	store *recorder
 }
 
-func newMaker() maker {
+func newDAGBuilder() dagBuilder {
 	store := &recorder{Blockstore: blockstore.NewBlockstore(
 		dssync.MutexWrap(datastore.NewMapDatastore()))}
-	return maker{merkledag.NewDAGService(blockservice.New(store, offline.Exchange(store))), store}
+	return dagBuilder{merkledag.NewDAGService(blockservice.New(store, offline.Exchange(store))), store}
 }
 
 // recorder keeps all blocks with their CIDs. A blockstore alone knows only hashes.
@@ -66,7 +66,7 @@ func cidV1() cid.Builder {
 }
 
 // file stores a file in blocks of the given size.
-func (m maker) file(content []byte, size int64) (ipld.Node, error) {
+func (m dagBuilder) file(content []byte, size int64) (ipld.Node, error) {
 	params := helpers.DagBuilderParams{Maxlinks: helpers.DefaultLinksPerBlock, RawLeaves: true,
 		CidBuilder: cidV1(), Dagserv: m.dags}
 	builder, err := params.New(chunk.NewSizeSplitter(bytes.NewReader(content), size))
@@ -77,7 +77,7 @@ func (m maker) file(content []byte, size int64) (ipld.Node, error) {
 }
 
 // symlink stores a symbolic link to a path relative to its directory.
-func (m maker) symlink(to string) (ipld.Node, error) {
+func (m dagBuilder) symlink(to string) (ipld.Node, error) {
 	data, err := unixfs.SymlinkData(to)
 	if err != nil {
 		return nil, err
@@ -90,7 +90,7 @@ func (m maker) symlink(to string) (ipld.Node, error) {
 }
 
 // dir stores a directory. An entry is text, bytes or a node.
-func (m maker) dir(entries map[string]any) (ipld.Node, error) {
+func (m dagBuilder) dir(entries map[string]any) (ipld.Node, error) {
 	node := unixfs.EmptyDirNode()
 	if err := node.SetCidBuilder(cidV1()); err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func (m maker) dir(entries map[string]any) (ipld.Node, error) {
 	return node, m.dags.Add(context.Background(), node)
 }
 
-func (m maker) entry(e any) (ipld.Node, error) {
+func (m dagBuilder) entry(e any) (ipld.Node, error) {
 	switch e := e.(type) {
 	case string:
 		return m.file([]byte(e), 256<<10)
@@ -120,7 +120,7 @@ func (m maker) entry(e any) (ipld.Node, error) {
 }
 
 // sharded stores a directory of n files in a HAMT.
-func (m maker) sharded(n int) (ipld.Node, error) {
+func (m dagBuilder) sharded(n int) (ipld.Node, error) {
 	shard, err := hamt.NewShard(m.dags, 16)
 	if err != nil {
 		return nil, err
@@ -143,7 +143,7 @@ func (m maker) sharded(n int) (ipld.Node, error) {
 }
 
 // data stores a block with the given codec.
-func (m maker) data(codec uint64, content []byte) (cid.Cid, error) {
+func (m dagBuilder) data(codec uint64, content []byte) (cid.Cid, error) {
 	c, err := cid.V1Builder{Codec: codec, MhType: multihash.SHA2_256}.Sum(content)
 	if err != nil {
 		return c, err

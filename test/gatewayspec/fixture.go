@@ -61,9 +61,9 @@ const (
 
 // New returns the content of the rules. Only the times in the records differ between calls.
 func New() (*Fixture, error) {
-	m := newMaker()
+	m := newDAGBuilder()
 	f := &Fixture{Records: make(map[string][]byte)}
-	for _, step := range []func(maker) error{f.makeSite, f.makeRedirects, f.makeData, f.makeGap} {
+	for _, step := range []func(dagBuilder) error{f.makeSite, f.makeRedirects, f.makeData, f.makeGap} {
 		if err := step(m); err != nil {
 			return nil, fmt.Errorf("build the content of the rules: %w", err)
 		}
@@ -113,7 +113,7 @@ func (f *Fixture) Rules() []Group {
 	}
 }
 
-func (f *Fixture) makeSite(m maker) (err error) {
+func (f *Fixture) makeSite(m dagBuilder) (err error) {
 	f.largeBytes = testkit.Noise(0, 2500)
 	if f.large, err = m.file(f.largeBytes, 1000); err != nil {
 		return err
@@ -139,7 +139,7 @@ func (f *Fixture) makeSite(m maker) (err error) {
 	return err
 }
 
-func (f *Fixture) makeRedirects(m maker) (err error) {
+func (f *Fixture) makeRedirects(m dagBuilder) (err error) {
 	f.redirectBytes = `# rules are tried in order
 /old            /new.html
 /found          /new.html                302
@@ -168,7 +168,7 @@ func (f *Fixture) makeRedirects(m maker) (err error) {
 	return err
 }
 
-func (f *Fixture) makeData(m maker) (err error) {
+func (f *Fixture) makeData(m dagBuilder) (err error) {
 	// {"doc": link to the site, "text": "value"}, in each codec
 	f.cborBytes = bytes.Join([][]byte{[]byte("\xa2\x63doc"), testkit.CBORLink(f.site.Cid()),
 		[]byte("\x64text\x65value")}, nil)
@@ -196,7 +196,7 @@ func (f *Fixture) makeData(m maker) (err error) {
 }
 
 // makeGap makes a file of three blocks. New leaves out the second.
-func (f *Fixture) makeGap(m maker) (err error) {
+func (f *Fixture) makeGap(m dagBuilder) (err error) {
 	f.gapBytes = testkit.Noise(0, 15_000) // detecting the type reads the first 4096
 	if f.gap, err = m.file(f.gapBytes, 5000); err != nil {
 		return err

@@ -81,7 +81,7 @@ func (f *Fixture) subdomainRules() []Rule {
 		{"no other CIDs under this host", get("/ipfs/" + docs).on(own(site, "ipfs")),
 			[]expect{status(404)}},
 		{"a listing links within the host", get("/docs/").on(own(site, "ipfs")),
-			[]expect{status(200), contains(`href="/docs/a%20note.txt"`), lacks(`href="/ipfs/` + site)}},
+			[]expect{status(200), contains(`href="/docs/a%20note.txt"`), omits(`href="/ipfs/` + site)}},
 		{"a directory redirects to its path with a slash", get("/docs").on(own(site, "ipfs")),
 			[]expect{status(301), header("Location", "/docs/")}},
 		{"other forms", get("/docs?format=raw").on(own(site, "ipfs")),
@@ -105,7 +105,7 @@ func (f *Fixture) subdomainRules() []Rule {
 		{"content under a DNSLink in several", get("/a%20note.txt").on(own(subPathName, "ipns")),
 			[]expect{status(200), text(note)}},
 		{"a subdomain of an unknown host", get("/").on(site + ".ipfs.elsewhere.example"),
-			[]expect{lacks("front page")}},
+			[]expect{omits("front page")}},
 	}
 }
 
@@ -125,7 +125,7 @@ func (f *Fixture) dnslinkRules() []Rule {
 		{"a listing links within the website", get("/docs/").on(siteName),
 			[]expect{status(200), contains(`href="/docs/a%20note.txt"`), contains(">..<")}},
 		{"the listing of the root has no link to a parent", get("/").on(subPathName),
-			[]expect{status(200), contains("a note.txt"), lacks(">..<")}},
+			[]expect{status(200), contains("a note.txt"), omits(">..<")}},
 		{"a DNSLink to a key", get("/docs/a%20note.txt").on(ipnsName),
 			[]expect{status(200), text(note)}},
 		{"a missing file", get("/nothing").on(siteName), []expect{status(404)}},

@@ -29,7 +29,7 @@ func (f *Fixture) listingRules() []Rule {
 		{"a listing has a link to the parent", get(ipfs(site, "docs") + "/"),
 			[]expect{status(200), contains(">..<")}},
 		{"a listing of a root has no link to a parent", get(ipfs(docs) + "/"),
-			[]expect{status(200), lacks(">..<")}},
+			[]expect{status(200), omits(">..<")}},
 		{"?go-get serves no package", get(ipfs(docs) + "/?go-get=1"), []expect{status(200)}},
 	}
 }

@@ -81,7 +81,7 @@ func (f *Fixture) rangeRules() []Rule {
 // parts expects a multipart body with these parts of the content, each with its first byte and the
 // byte after its last. Content-Length must be right.
 func parts(size string, content []byte, want ...[2]int) expect {
-	return func(a *answer) error {
+	return func(a *response) error {
 		kind, params, err := mime.ParseMediaType(a.Header.Get("Content-Type"))
 		if err != nil || kind != "multipart/byteranges" {
 			return fmt.Errorf("got Content-Type %q, want multipart/byteranges: %v",

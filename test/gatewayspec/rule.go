@@ -20,9 +20,9 @@ type Group struct {
 
 // Rule is a requirement of a specification.
 type Rule struct {
-	Name string
-	ask  request
-	want []expect
+	Name    string
+	request request
+	want    []expect
 }
 
 // request is the request of a rule. host is the Host header; Run gets the address.
@@ -57,15 +57,15 @@ func (r request) with(lines ...string) request {
 	return r
 }
 
-// answer is the answer to a rule's request.
-type answer struct {
+// response is the answer to a rule's request.
+type response struct {
 	*http.Response
-	body  []byte
-	again func(lines ...string) (*answer, error) // repeats the request with more header lines
+	body   []byte
+	resend func(lines ...string) (*response, error) // repeats the request with more header lines
 }
 
 // expect returns an error if the answer is wrong.
-type expect func(*answer) error
+type expect func(*response) error
 
 // Run sends the requests of all rules to the server at address (host:port), and checks the answers.
 func Run(t *testing.T, address string, groups []Group) {
@@ -93,14 +93,15 @@ func run(t *testing.T, transport *http.Transport, address string, groups []Group
 		t.Run(g.Name, func(t *testing.T) {
 			for _, rule := range g.Rules {
 				t.Run(rule.Name, func(t *testing.T) {
-					got, err := rule.ask.send(t.Context(), client, address)
+					got, err := rule.request.send(t.Context(), client, address)
 					if err != nil {
 						t.Fatal(err)
 					}
 					for _, e := range rule.want {
 						if err := e(got); err != nil {
 							t.Errorf("%s %s on %s: %v; the answer was %s with headers %v and body %.300q",
-								rule.ask.method, rule.ask.path, rule.ask.host, err, got.Status, got.Header, got.body)
+								rule.request.method, rule.request.path, rule.request.host, err, got.Status, got.Header,
+								got.body)
 						}
 					}
 				})
@@ -109,7 +110,7 @@ func run(t *testing.T, transport *http.Transport, address string, groups []Group
 	}
 }
 
-func (r request) send(ctx context.Context, client *http.Client, address string) (*answer, error) {
+func (r request) send(ctx context.Context, client *http.Client, address string) (*response, error) {
 	target, err := url.Parse("http://" + address + r.path)
 	if err != nil {
 		return nil, err
@@ -131,13 +132,13 @@ func (r request) send(ctx context.Context, client *http.Client, address string) 
 	if err != nil {
 		return nil, fmt.Errorf("read the body: %w", err)
 	}
-	return &answer{Response: resp, body: body, again: func(lines ...string) (*answer, error) {
+	return &response{Response: resp, body: body, resend: func(lines ...string) (*response, error) {
 		return r.with(lines...).send(ctx, client, address)
 	}}, nil
 }
 
 func status(want int) expect {
-	return func(a *answer) error {
+	return func(a *response) error {
 		if a.StatusCode != want {
 			return fmt.Errorf("got status %d, want %d", a.StatusCode, want)
 		}
@@ -147,7 +148,7 @@ func status(want int) expect {
 
 // header expects a header with exactly this value. An empty value expects no such header.
 func header(name, want string) expect {
-	return func(a *answer) error {
+	return func(a *response) error {
 		if got := strings.Join(a.Header.Values(name), ", "); got != want {
 			return fmt.Errorf("got %s %q, want %q", name, got, want)
 		}
@@ -157,7 +158,7 @@ func header(name, want string) expect {
 
 // headerHas expects a header that contains want.
 func headerHas(name, want string) expect {
-	return func(a *answer) error {
+	return func(a *response) error {
 		if got := strings.Join(a.Header.Values(name), ", "); !strings.Contains(got, want) {
 			return fmt.Errorf("got %s %q, want %q in it", name, got, want)
 		}
@@ -167,7 +168,7 @@ func headerHas(name, want string) expect {
 
 // body expects exactly these bytes.
 func body(want []byte) expect {
-	return func(a *answer) error {
+	return func(a *response) error {
 		if !bytes.Equal(a.body, want) {
 			return fmt.Errorf("got a body of %d bytes, want %d: %.60q", len(a.body), len(want), want)
 		}
@@ -179,7 +180,7 @@ func text(want string) expect { return body([]byte(want)) }
 
 // contains expects this text in the body.
 func contains(want string) expect {
-	return func(a *answer) error {
+	return func(a *response) error {
 		if !bytes.Contains(a.body, []byte(want)) {
 			return fmt.Errorf("the body lacks %q", want)
 		}
@@ -187,8 +188,8 @@ func contains(want string) expect {
 	}
 }
 
-func lacks(unwanted string) expect {
-	return func(a *answer) error {
+func omits(unwanted string) expect {
+	return func(a *response) error {
 		if bytes.Contains(a.body, []byte(unwanted)) {
 			return fmt.Errorf("the body must not have %q", unwanted)
 		}
@@ -197,13 +198,13 @@ func lacks(unwanted string) expect {
 }
 
 // notModifiedAgain repeats the request with the answer's Etag and expects 304.
-func notModifiedAgain(a *answer) error {
+func notModifiedAgain(a *response) error {
 	etag := a.Header.Get("Etag")
 	if !strings.HasSuffix(etag, `"`) {
 		return fmt.Errorf("got Etag %q, want one in quotes", etag)
 	}
 	for _, condition := range []string{etag, `"other", W/` + strings.TrimPrefix(etag, "W/"), "*"} {
-		again, err := a.again("If-None-Match: " + condition)
+		again, err := a.resend("If-None-Match: " + condition)
 		if err != nil {
 			return err
 		}
@@ -212,7 +213,7 @@ func notModifiedAgain(a *answer) error {
 				condition, again.StatusCode, len(again.body))
 		}
 	}
-	again, err := a.again(`If-None-Match: "other"`)
+	again, err := a.resend(`If-None-Match: "other"`)
 	if err == nil && again.StatusCode != a.StatusCode {
 		err = fmt.Errorf("with another Etag in If-None-Match, got status %d, want %d", again.StatusCode,
 			a.StatusCode)
@@ -224,7 +225,7 @@ func notModifiedAgain(a *answer) error {
 var immutable = header("Cache-Control", "public, max-age=29030400, immutable")
 
 // mutable expects an answer that caches do not keep forever.
-func mutable(a *answer) error {
+func mutable(a *response) error {
 	if got := a.Header.Get("Cache-Control"); strings.Contains(got, "immutable") {
 		return fmt.Errorf("got Cache-Control %q, want it without immutable", got)
 	}

@@ -77,7 +77,7 @@ func (f *Fixture) carRules() []Rule {
 		{"a directory without its files", scope(ipfs(site, "docs"), "entity"),
 			[]expect{car(site, docs)}},
 		{"a sharded directory", scope(ipfs(site, "sharded"), "entity"),
-			[]expect{status(200), carHas(site, f.sharded.Cid()), carLacks(f.missing)}},
+			[]expect{status(200), carHas(site, f.sharded.Cid()), carOmits(f.missing)}},
 		{"all of a file", scope(ipfs(site, "large.bin"), "entity"),
 			[]expect{car(append([]cid.Cid{site, large}, leaves...)...)}},
 		{"all of a directory", scope(ipfs(site), "all"),
@@ -85,7 +85,7 @@ func (f *Fixture) carRules() []Rule {
 		{"all is the default", get(ipfs(site) + "?format=car"),
 			[]expect{carHas(append([]cid.Cid{site, docs, large}, leaves...)...)}},
 		{"a path through a sharded directory", scope(ipfs(site, "sharded/042.txt"), "block"),
-			[]expect{status(200), carHas(site, f.sharded.Cid()), carLacks(docs, large)}},
+			[]expect{status(200), carHas(site, f.sharded.Cid()), carOmits(docs, large)}},
 		{"a path through DAG-CBOR", scope(ipfs(f.cbor, "doc/docs"), "block"),
 			[]expect{car(f.cbor, site, docs)}},
 		{"DAG-CBOR without linked blocks", scope(ipfs(f.cbor), "entity"),
@@ -181,9 +181,9 @@ func (f *Fixture) trustlessRules() []Rule {
 				[]expect{status(200), carHas(f.site.Cid(), f.docs.Cid())}},
 			Rule{"records" + what, at(name + "?format=ipns-record"),
 				[]expect{status(200), body(f.Records[f.name.String()])}},
-			Rule{"no pages" + what, at(site + "/index.html"), []expect{status(406), lacks("front page"),
+			Rule{"no pages" + what, at(site + "/index.html"), []expect{status(406), omits("front page"),
 				mutable}},
-			Rule{"no listings" + what, at(site + "/docs/"), []expect{status(406), lacks("pixel.png")}},
+			Rule{"no listings" + what, at(site + "/docs/"), []expect{status(406), omits("pixel.png")}},
 			Rule{"no archives" + what, at(site + "?format=tar"), []expect{status(406)}},
 			Rule{"no other codecs" + what, at(ipfs(f.cbor) + "?format=dag-cbor"), []expect{status(406)}},
 			Rule{"no ranges of files" + what, at(ipfs(f.large.Cid())).with("Range: bytes=0-1,4-5"),
@@ -199,7 +199,7 @@ func (f *Fixture) trustlessRules() []Rule {
 
 // car expects a CAR with exactly these blocks, in any order.
 func car(want ...cid.Cid) expect {
-	return func(a *answer) error {
+	return func(a *response) error {
 		if a.StatusCode != 200 {
 			return fmt.Errorf("got status %d, want 200 with a CAR", a.StatusCode)
 		}
@@ -216,7 +216,7 @@ func car(want ...cid.Cid) expect {
 
 // carHas expects a CAR with at least these blocks.
 func carHas(want ...cid.Cid) expect {
-	return func(a *answer) error {
+	return func(a *response) error {
 		got, err := readCAR(a.body)
 		for _, c := range want {
 			if err == nil && !slices.Contains(got, c) {
@@ -227,8 +227,8 @@ func carHas(want ...cid.Cid) expect {
 	}
 }
 
-func carLacks(unwanted ...cid.Cid) expect {
-	return func(a *answer) error {
+func carOmits(unwanted ...cid.Cid) expect {
+	return func(a *response) error {
 		got, err := readCAR(a.body)
 		for _, c := range unwanted {
 			if err == nil && slices.Contains(got, c) {
@@ -241,7 +241,7 @@ func carLacks(unwanted ...cid.Cid) expect {
 
 // carTimes expects a CAR that has a block this many times.
 func carTimes(c cid.Cid, want int) expect {
-	return func(a *answer) error {
+	return func(a *response) error {
 		got, err := readCAR(a.body)
 		times := 0
 		for _, g := range got {
@@ -258,7 +258,7 @@ func carTimes(c cid.Cid, want int) expect {
 
 // inOrder expects exactly these blocks, in this order.
 func inOrder(want []cid.Cid) expect {
-	return func(a *answer) error {
+	return func(a *response) error {
 		got, err := readCAR(a.body)
 		if err == nil && !slices.Equal(got, want) {
 			err = fmt.Errorf("got a CAR with blocks %v, want %v in this order", got, want)

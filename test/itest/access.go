@@ -14,19 +14,19 @@ func (c *Cluster) As(token string) {
 	for _, p := range c.Peers {
 		p.http = p.newClient()
 		if token != "" {
-			p.http.Transport = bearing{p.http.Transport, token}
+			p.http.Transport = bearerTransport{p.http.Transport, token}
 		}
 	}
 }
 
-// bearing adds a token to each request that has no credential of its own.
-type bearing struct {
+// bearerTransport adds a token to each request that has no credential of its own.
+type bearerTransport struct {
 	http.RoundTripper
 	token string
 }
 
 // RoundTrip implements http.RoundTripper.
-func (b bearing) RoundTrip(req *http.Request) (*http.Response, error) {
+func (b bearerTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.Header.Get("Authorization") == "" {
 		req = req.Clone(req.Context())
 		req.Header.Set("Authorization", "Bearer "+b.token)
@@ -78,14 +78,14 @@ func (p *Peer) tryBody(method, url, token string) (status int, body string, err 
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	client := p.http
-	if b, ok := client.Transport.(bearing); ok {
+	if b, ok := client.Transport.(bearerTransport); ok {
 		client = &http.Client{Timeout: requestTimeout, Transport: b.RoundTripper}
 	}
 	resp, err := client.Do(req)
 	if err != nil {
 		return 0, "", err
 	}
-	answer, err := ReadAnswer(resp)
+	answer, err := ReadResponse(resp)
 	if refused, ok := errors.AsType[*StatusError](err); ok {
 		return refused.Code, refused.Body, nil
 	}

@@ -29,14 +29,14 @@ type tenant struct {
 // newTenant makes an account with one thing of each kind. All texts contain its mark.
 func newTenant(t *testing.T, c *Cluster, name, common string) *tenant {
 	t.Helper()
-	through := *c.others(c.leader())[0]
+	through := *c.Others(c.Leader())[0]
 	answer, err := through.post("/access/tokens", fmt.Sprintf(
 		`{"name": "app", "for": %q, "scopes": ["add", "pin"], "max_bytes": 100000}`, name))
 	c.must(nil, err)
 	var made api.Grant
 	c.must(nil, json.Unmarshal(answer, &made))
 	through.http = newClient()
-	through.http.Transport = bearing{through.http.Transport, made.Token}
+	through.http.Transport = bearerTransport{through.http.Transport, made.Token}
 	n, mark := &tenant{Peer: &through, id: made.Account, token: made.Token}, "mark-of-"+name
 	n.events = n.follow(t, "")
 	n.content = c.add(n.Peer, []byte(mark), "pin-name="+mark)

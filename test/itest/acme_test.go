@@ -66,7 +66,7 @@ func startPebble(t *testing.T, lifetime time.Duration) *pebble {
 		if err != nil {
 			return err
 		}
-		root, err := ReadAnswer(resp)
+		root, err := ReadResponse(resp)
 		a.roots.AppendCertsFromPEM(root)
 		return err
 	})
@@ -130,7 +130,7 @@ func (a *pebble) visit(p *Peer, url string) (*http.Response, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	body, err := ReadAnswer(resp)
+	body, err := ReadResponse(resp)
 	return resp, string(body), err
 }
 
@@ -167,8 +167,8 @@ func TestCertificates(t *testing.T) {
 	t.Parallel()
 	a := startPebble(t, time.Hour)
 	c := Start(t, "--config", a.settings)
-	u, leader := c.shell(), c.leader()
-	rest := c.others(leader)
+	u, leader := c.shell(), c.Leader()
+	rest := c.Others(leader)
 	testkit.WriteTree(t, u.dir, map[string]string{"shop/index.html": "shop"})
 	u.must("publish", "shop")
 	u.must("names", "set", "--host=www.shop.test", "shop")
@@ -197,8 +197,8 @@ func TestCertificates(t *testing.T) {
 		t.Errorf("a host without a name: %v", err)
 	}
 
-	leader = c.leader()
-	rest = c.others(leader)
+	leader = c.Leader()
+	rest = c.Others(leader)
 	asked, ask := context.WithTimeout(t.Context(), time.Minute)
 	killed := make(chan struct{})
 	a.route.Store(new(func(secure bool) string {

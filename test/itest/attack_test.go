@@ -160,7 +160,7 @@ func attackMissingContent(t testing.TB) {
 	needFiles(t)
 	x := StartTarget(t)
 	x.Withstand(400, func(ctx context.Context, ready func()) error {
-		var got tally
+		var got statusCounts
 		crowd(ctx, 100, 20, func(ctx context.Context, a *attacker, n int) {
 			if n >= requests {
 				<-ctx.Done() // all requests are sent
@@ -201,7 +201,7 @@ func attackLargeDirectory(t testing.TB) {
 			len(page), err)
 	}
 	x.Withstand(300, func(ctx context.Context, ready func()) error {
-		var got tally
+		var got statusCounts
 		crowd(ctx, 4, 2, func(ctx context.Context, a *attacker, n int) {
 			if got.add(a.fetch(ctx, x.Gateway+"/ipfs/"+root+"/", 1<<30)) == 8 {
 				ready()
@@ -224,7 +224,7 @@ func attackDeepDAG(t testing.TB) {
 	targets := []string{"?format=car", "?format=tar", "/", strings.Repeat("/a", 200) + "/",
 		strings.Repeat("/a", 3000), "?format=car&dag-scope=entity"}
 	x.Withstand(300, func(ctx context.Context, ready func()) error {
-		var got tally
+		var got statusCounts
 		crowd(ctx, 2, 2, func(ctx context.Context, a *attacker, n int) {
 			if got.add(a.fetch(ctx, x.Gateway+"/ipfs/"+root+targets[n%len(targets)],
 				1<<30)) == 2*len(targets) {
@@ -313,7 +313,7 @@ func attackGarbage(t testing.TB) {
 	}
 	address := strings.TrimPrefix(x.Gateway, "http://")
 	x.Withstand(200, func(ctx context.Context, ready func()) error {
-		var got tally
+		var got statusCounts
 		crowd(ctx, 50, 1, func(ctx context.Context, a *attacker, n int) {
 			conn, err := a.dialer.DialContext(ctx, "tcp", address)
 			if err != nil {

@@ -286,15 +286,15 @@ func (a *attacker) fetch(ctx context.Context, url string, most int64) int {
 	return res.StatusCode
 }
 
-// tally counts the statuses of answers.
-type tally struct {
+// statusCounts counts the statuses of answers.
+type statusCounts struct {
 	mu   sync.Mutex
 	seen map[int]int
 	n    int
 }
 
 // add counts a status, and returns the number of answers so far.
-func (c *tally) add(status int) int {
+func (c *statusCounts) add(status int) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.seen == nil {

@@ -32,7 +32,7 @@ func TestGuessedPasswordsAreLimitedOnAllListeners(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, _ = ReadAnswer(resp)
+		_, _ = ReadResponse(resp)
 		if resp.StatusCode == http.StatusTooManyRequests && resp.Header.Get("Retry-After") == "" {
 			t.Errorf("%s: status 429 without Retry-After", url)
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/underlay/underlay/api"
 )
 
-// deed is a request, and the entry that it must leave in the audit log.
-type deed struct {
+// auditCase is a request, and the entry that it must leave in the audit log.
+type auditCase struct {
 	by      *actor
 	request string // see actor.do
 	logged  string // a part of "WHAT: DETAIL"; empty: it leaves no entry
@@ -25,7 +25,7 @@ type deed struct {
 func TestAuditNamesTheActor(t *testing.T) {
 	t.Parallel()
 	c := startWithAdmin(t, "", "--peers", "2")
-	follower := c.others(c.leader())[0]
+	follower := c.Others(c.Leader())[0]
 	s := auditScene{
 		Cluster: c,
 		ann:     newActor(t, follower, "ann", `"add", "pin"`),
@@ -36,7 +36,7 @@ func TestAuditNamesTheActor(t *testing.T) {
 	}
 	for _, group := range []struct {
 		name  string
-		deeds func(*testing.T) []deed
+		deeds func(*testing.T) []auditCase
 	}{
 		{"pins", s.pins}, {"requests", s.requests}, {"names", s.names}, {"buckets", s.buckets},
 		{"objects", s.objects}, {"files", s.files}, {"keys", s.keys}, {"cluster", s.cluster},
@@ -74,7 +74,7 @@ func (s auditScene) entriesAfter(t *testing.T, id string, turn int) (all []api.A
 	return all
 }
 
-func (s auditScene) expect(t *testing.T, d deed) {
+func (s auditScene) expect(t *testing.T, d auditCase) {
 	t.Helper()
 	before := s.entriesAfter(t, "", 0)
 	credential, err := d.by.do(t.Context(), d.request)
@@ -96,9 +96,9 @@ func (s auditScene) expect(t *testing.T, d deed) {
 	}
 }
 
-func (s auditScene) pins(*testing.T) []deed {
+func (s auditScene) pins(*testing.T) []auditCase {
 	one, two := InlineCID("audited pin"), InlineCID("audited pin of two")
-	return []deed{
+	return []auditCase{
 		{s.ann, "rpc pin/add?arg=" + one, "pin " + one},
 		{s.ann, "rpc pin/rm?arg=" + one, "unpin " + one},
 		{s.ann, "rest POST /pins/" + one, "pin " + one},
@@ -110,7 +110,7 @@ func (s auditScene) pins(*testing.T) []deed {
 	}
 }
 
-func (s auditScene) requests(t *testing.T) []deed {
+func (s auditScene) requests(t *testing.T) []auditCase {
 	content := InlineCID("audited request")
 	request := func() string {
 		made, err := s.ann.RequestPin(content, "audited")
@@ -120,7 +120,7 @@ func (s auditScene) requests(t *testing.T) []deed {
 		return "/psa/pins/" + made.RequestID
 	}
 	body := fmt.Sprintf(` {"cid": %q}`, content)
-	return []deed{
+	return []auditCase{
 		{s.ann, "rest POST /psa/pins" + body, "pin " + content},
 		{s.ann, "rest DELETE " + request(), "pin " + content},
 		{s.root, "rest POST " + request() + body, "pin " + content},
@@ -129,11 +129,11 @@ func (s auditScene) requests(t *testing.T) []deed {
 	}
 }
 
-func (s auditScene) names(*testing.T) []deed {
+func (s auditScene) names(*testing.T) []auditCase {
 	publish := func(text string) string {
 		return fmt.Sprintf(`rest POST /names/site {"cid": %q}`, InlineCID(text))
 	}
-	return []deed{
+	return []auditCase{
 		{s.ann, publish("first"), "published site"},
 		{s.ci, publish("second"), "replaced site"},
 		{s.root, publish("third"), "replaced site"},
@@ -147,9 +147,9 @@ func (s auditScene) names(*testing.T) []deed {
 	}
 }
 
-func (s auditScene) buckets(*testing.T) []deed {
+func (s auditScene) buckets(*testing.T) []auditCase {
 	const b = "s3 PUT /settings"
-	return []deed{
+	return []auditCase{
 		{s.ann, b, "create the bucket settings"},
 		{s.ann, b + "?policy " + policyFor("settings", s.bob.account), "PUT s3://settings?policy"},
 		{s.bob, b + "?versioning " + versioningOn, "PUT s3://settings?versioning"},
@@ -173,8 +173,8 @@ func (s auditScene) buckets(*testing.T) []deed {
 	}
 }
 
-func (s auditScene) objects(*testing.T) []deed {
-	return []deed{
+func (s auditScene) objects(*testing.T) []auditCase {
+	return []auditCase{
 		{s.ann, "s3 PUT /inbox", "create the bucket inbox"},
 		{s.ann, "s3 PUT /inbox?policy " + policyFor("inbox", "*"), "?policy"},
 		{s.ann, "s3 PUT /inbox/a from ann", "put s3://inbox/a"},
@@ -200,8 +200,8 @@ func (s auditScene) objects(*testing.T) []deed {
 	}
 }
 
-func (s auditScene) files(*testing.T) []deed {
-	return []deed{
+func (s auditScene) files(*testing.T) []auditCase {
+	return []auditCase{
 		{s.ann, "rpc files/mkdir?arg=/a", "files/mkdir /a"},
 		{s.ann, "upload /api/v0/files/write?create=true&arg=/a/b", "files/write /a/b"},
 		{s.bob, "upload /api/v0/add?pin=false&to-files=/c", "add /c"},
@@ -215,8 +215,8 @@ func (s auditScene) files(*testing.T) []deed {
 	}
 }
 
-func (s auditScene) keys(*testing.T) []deed {
-	return []deed{
+func (s auditScene) keys(*testing.T) []auditCase {
+	return []auditCase{
 		{s.ann, "rpc key/gen?arg=one", "key/gen one"},
 		{s.root, "rpc key/rename?arg=one&arg=two", "key/rename one two"},
 		{s.bob, "rpc key/rm?arg=two", ""},
@@ -226,10 +226,10 @@ func (s auditScene) keys(*testing.T) []deed {
 	}
 }
 
-func (s auditScene) cluster(*testing.T) []deed {
+func (s auditScene) cluster(*testing.T) []auditCase {
 	exported := fmt.Sprintf(`{"cid": %q, "type": "pin", "max_depth": -1, `+
 		`"replication_factor_min": -1, "replication_factor_max": -1}`, InlineCID("restored"))
-	return []deed{
+	return []auditCase{
 		{s.root, `rest POST /access/tokens {"name": "x", "for": "ann", "scopes": ["read"]}`, "create "},
 		{s.root, "rest DELETE /access/s3keys/" + s.ci.key.ID, "revoke "},
 		{s.root, "console /ui/admin/revoke kind=token&id=" + s.ci.tokenID, "revoke "},
@@ -246,7 +246,7 @@ func (s auditScene) cluster(*testing.T) []deed {
 // expectAdoption checks the entries of work that goes on after its request.
 func (s auditScene) expectAdoption(t *testing.T) {
 	content := InlineCID("adopted")
-	s.expect(t, deed{s.root, fmt.Sprintf(`rest POST /moves {"list": %q}`, content), "start the move"})
+	s.expect(t, auditCase{s.root, fmt.Sprintf(`rest POST /moves {"list": %q}`, content), "start the move"})
 	want := api.AuditEntry{Account: s.root.account, Credential: "token " + s.root.tokenID,
 		From: "127.0.0.1", Via: s.root.ID, What: "pin " + content}
 	Eventually(t, time.Minute, func() error {

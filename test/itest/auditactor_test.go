@@ -34,7 +34,7 @@ func newActor(t *testing.T, through *Peer, account, scopes string) *actor {
 		fmt.Sprintf(`{"name": "audited", "for": %q, "scopes": [%s]}`, account, scopes), &token)
 	own := *through
 	own.http = newClient()
-	own.http.Transport = bearing{own.http.Transport, token.Token}
+	own.http.Transport = bearerTransport{own.http.Transport, token.Token}
 	own.http.CheckRedirect = func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse
 	}
@@ -118,7 +118,7 @@ func sendAsIs(req *http.Request) error {
 	if err != nil {
 		return err
 	}
-	_, err = ReadAnswer(resp)
+	_, err = ReadResponse(resp)
 	return err
 }
 

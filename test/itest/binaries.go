@@ -99,7 +99,7 @@ func stockProgram(pkg string) (string, error) {
 		return "", err
 	}
 	name := fmt.Sprintf("stock-%.6x/%s", sha256.Sum256(versions), filepath.Base(pkg))
-	return testkit.Kept(name, func(out string) error { return compile(moduleOf(pkg), pkg, out) })
+	return testkit.Cached(name, func(out string) error { return compile(moduleOf(pkg), pkg, out) })
 }
 
 // compile builds a package of the module in dir. Test processes take turns: otherwise one could

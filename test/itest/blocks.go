@@ -73,9 +73,9 @@ func (p *Peer) collect() error {
 	return nil
 }
 
-// checkWhole returns nil if every running peer holds every pin, with all blocks on its own node. It
-// also returns the hashes of these blocks.
-func (c *Cluster) checkWhole() (wanted map[string]bool, err error) {
+// checkComplete returns nil if every running peer holds every pin, with all blocks on its own node.
+// It also returns the hashes of these blocks.
+func (c *Cluster) checkComplete() (wanted map[string]bool, err error) {
 	running := c.running()
 	pins, err := running[0].Allocations()
 	if err != nil {
@@ -105,7 +105,7 @@ func (c *Cluster) checkCollected(start map[string]bool) error {
 			return err
 		}
 	}
-	wanted, err := c.checkWhole()
+	wanted, err := c.checkComplete()
 	if err != nil {
 		return fmt.Errorf("after the garbage collection: %w", err)
 	}

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// bulkAnswer is a line of the answer to POST /pins.
-type bulkAnswer struct {
+// bulkResult is a line of the answer to POST /pins.
+type bulkResult struct {
 	Line   int
 	Cid    string
 	Status int
@@ -20,18 +20,18 @@ type bulkAnswer struct {
 }
 
 // bulk sends lines to POST /pins, and returns the answers.
-func (p *Peer) bulk(lines io.Reader) ([]bulkAnswer, error) {
+func (p *Peer) bulk(lines io.Reader) ([]bulkResult, error) {
 	resp, err := p.http.Post(p.REST+"/pins", "application/x-ndjson", lines)
 	if err != nil {
 		return nil, err
 	}
-	body, err := ReadAnswer(resp)
+	body, err := ReadResponse(resp)
 	if err != nil {
 		return nil, err
 	}
-	var answers []bulkAnswer
+	var answers []bulkResult
 	for line := range strings.Lines(string(body)) {
-		var a bulkAnswer
+		var a bulkResult
 		if err := json.Unmarshal([]byte(line), &a); err != nil {
 			return nil, err
 		}

@@ -90,7 +90,7 @@ func (d *CDN) Get(path string) (status int, body string, cached bool, err error)
 	if err != nil {
 		return 0, "", false, err
 	}
-	raw, err := ReadAnswer(resp)
+	raw, err := ReadResponse(resp)
 	if _, refused := asStatus(err); refused {
 		err = nil
 	}

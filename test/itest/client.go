@@ -189,7 +189,7 @@ func (p *Peer) callNode(node, command string, args ...string) (body, answeredBy 
 	if err != nil {
 		return "", "", err
 	}
-	answer, err := ReadAnswer(resp)
+	answer, err := ReadResponse(resp)
 	return string(answer), resp.Header.Get(peerHeader), err
 }
 
@@ -240,7 +240,7 @@ func (p *Peer) send(method, url string, body io.Reader, contentType string) ([]b
 	if err != nil {
 		return nil, err
 	}
-	return ReadAnswer(resp)
+	return ReadResponse(resp)
 }
 
 // StatusError is an answer with an error status.
@@ -267,9 +267,9 @@ func isStatus(err error, code int) bool {
 	return ok && status == code
 }
 
-// ReadAnswer returns the body of a successful answer. Kubo reports an error after the first byte in
-// the trailer, which counts as a failure.
-func ReadAnswer(resp *http.Response) ([]byte, error) {
+// ReadResponse returns the body of a successful answer. Kubo reports an error after the first byte
+// in the trailer, which counts as a failure.
+func ReadResponse(resp *http.Response) ([]byte, error) {
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	if err == nil && resp.StatusCode >= 300 {

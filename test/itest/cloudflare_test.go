@@ -81,7 +81,7 @@ func (e *edge) shows(text string, want bool, paths ...string) {
 		for _, path := range paths {
 			var body []byte
 			if resp, err := http.Get(e.url[keepEverything] + path); err == nil { // archives are aborted
-				body, _ = ReadAnswer(resp)
+				body, _ = ReadResponse(resp)
 			}
 			if strings.Contains(string(body), text) != want {
 				return fmt.Errorf("%s shows %q: %t", path, text, !want)

@@ -37,7 +37,7 @@ func TestCollectionsUnderLoad(t *testing.T) {
 		for j := range 3 {
 			random := rand.New(rand.NewPCG(seed, uint64(10*i+j)))
 			l.run(fmt.Sprint(p.Name, " ", j), time.Millisecond, func(int) error {
-				return l.pinRandom(p, c.others(p)[0], random)
+				return l.pinRandom(p, c.Others(p)[0], random)
 			})
 		}
 		dir := t.TempDir()
@@ -54,7 +54,7 @@ func TestCollectionsUnderLoad(t *testing.T) {
 		cs.expectNoFailures()
 	}
 	l.end()
-	Eventually(t, time.Minute, func() error { _, err := c.checkWhole(); return err })
+	Eventually(t, time.Minute, func() error { _, err := c.checkComplete(); return err })
 	Eventually(t, time.Minute, func() error { return c.checkCollected(start) })
 	pins, err := c.Peers[0].Allocations()
 	c.must(nil, err)
@@ -133,7 +133,7 @@ func TestCollectionWhilePeersFetch(t *testing.T) {
 	}
 	c.Acked(roots[0])
 	Eventually(t, time.Minute, func() error { return c.checkCollected(start) })
-	if _, err := c.checkWhole(); err != nil {
+	if _, err := c.checkComplete(); err != nil {
 		t.Error(err)
 	}
 }

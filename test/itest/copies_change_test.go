@@ -79,7 +79,7 @@ func TestCopiesChange(t *testing.T) {
 	t.Parallel()
 	c := changingCopies{Cluster: Start(t, "--peers", "5")}
 	for _, p := range c.Peers {
-		Eventually(t, time.Minute, func() error { return p.knowsRoom(5, 0) })
+		Eventually(t, time.Minute, func() error { return p.knowsFreeSpace(5, 0) })
 	}
 	user, key := c.asAdmin()
 	c.user, c.s3 = user, s3Client(c.Peers[0].S3, key)

@@ -24,13 +24,13 @@ func startTwoCopies(t *testing.T, repinAfter string) *Cluster {
 	c := Start(t, "--peers", "5", "--config", settingsFile(t,
 		"cluster: {replication_min: 2, replication_max: 2, repin_after: "+repinAfter+"}\n"))
 	for _, p := range c.Peers {
-		Eventually(t, time.Minute, func() error { return p.knowsRoom(5, 0) })
+		Eventually(t, time.Minute, func() error { return p.knowsFreeSpace(5, 0) })
 	}
 	return c
 }
 
-// knowsRoom returns nil if the peer knows so many members with room, and so many without.
-func (p *Peer) knowsRoom(with, without int) error {
+// knowsFreeSpace returns nil if the peer knows so many members with room, and so many without.
+func (p *Peer) knowsFreeSpace(with, without int) error {
 	var metrics []clusterapi.Metric
 	if err := p.get("/monitor/metrics/freespace", &metrics); err != nil {
 		return err
@@ -103,7 +103,7 @@ func TestFullHoldersKeepTheirPins(t *testing.T) {
 	cid := c.addOn(content, full...)
 	limitStorage(t, "1MB", full...)
 	for _, p := range c.Peers {
-		Eventually(t, time.Minute, func() error { return p.knowsRoom(3, 2) })
+		Eventually(t, time.Minute, func() error { return p.knowsFreeSpace(3, 2) })
 	}
 	var request PinRequest
 	for _, change := range []struct {

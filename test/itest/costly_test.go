@@ -27,7 +27,7 @@ func idRefusals(t *testing.T, p *Peer, word string) map[string]string {
 		if err != nil {
 			t.Fatalf("%s %s: %v", method, abridge(address), err)
 		}
-		answer, err := ReadAnswer(resp)
+		answer, err := ReadResponse(resp)
 		return fmt.Sprint(string(answer), err)
 	}
 	rpc, pin := p.API+"/api/v0/", InlineCID("limited")

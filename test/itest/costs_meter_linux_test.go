@@ -60,10 +60,10 @@ func (c cost) within(most cost) bool {
 // costReading has the counters of all peers together at one time.
 type costReading struct {
 	cost
-	at        time.Time
-	scrapes   int     // readings so far
-	greetings float64 // and negotiations of streams, which greetings need too; not in cost
-	busy      bool    // a peer has entries to apply or pins to fetch
+	at      time.Time
+	scrapes int     // readings so far
+	hellos  float64 // and negotiations of streams, which greetings need too; not in cost
+	busy    bool    // a peer has entries to apply or pins to fetch
 }
 
 // costMeter measures a cluster.
@@ -110,7 +110,7 @@ func (m *costMeter) read() costReading {
 				r.cost[costSyncs] += value
 			case "underlay_peer_messages_total":
 				if strings.Contains(labels, "/underlay/peer/") || strings.Contains(labels, "negotiation") {
-					r.greetings += value
+					r.hellos += value
 				} else {
 					r.cost[costMessages] += value
 				}
@@ -188,21 +188,21 @@ const idleWindow = 3 * time.Second
 
 // watch returns the cost per second of all peers while they have nothing to do. It has the
 // greetings separately.
-func (m *costMeter) watch() (perSecond cost, greetings float64) {
+func (m *costMeter) watch() (perSecond cost, hellos float64) {
 	from := m.settle()
 	<-time.After(idleWindow)
 	to := m.read()
 	m.measureScrape()
 	seconds := to.at.Sub(from.at).Seconds()
-	return cost{}.plus(1/seconds, m.between(from, to)), (to.greetings - from.greetings) / seconds
+	return cost{}.plus(1/seconds, m.between(from, to)), (to.hellos - from.hellos) / seconds
 }
 
 // idle returns the cost of one idle peer per second. A slow machine only lowers it. An election or
 // the end of earlier work raises it, so it is measured again while it is above the budget.
 func (m *costMeter) idle(most cost) (each cost) {
 	for range 15 {
-		all, greetings := m.watch()
-		all[costMessages] += greetings
+		all, hellos := m.watch()
+		all[costMessages] += hellos
 		if each = (cost{}).plus(1/float64(len(m.Peers)), all).rounded(); each.within(most) {
 			break
 		}

@@ -45,7 +45,7 @@ func (c *Cluster) awaitNodePings() {
 	c.t.Helper()
 	var pairs [][2]*Peer
 	for _, p := range c.Peers {
-		for _, q := range c.others(p) {
+		for _, q := range c.Others(p) {
 			pairs = append(pairs, [2]*Peer{p, q})
 		}
 	}

@@ -40,7 +40,7 @@ func TestDevTellsAndStops(t *testing.T) {
 	if err := c.dev.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	for _, p := range c.others(dead) {
+	for _, p := range c.Others(dead) {
 		c.awaitExit(p)
 		p.running = false
 	}

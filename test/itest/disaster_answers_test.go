@@ -14,12 +14,12 @@ import (
 // query is a request of an account, in the form "API path".
 type query struct{ account, request string }
 
-// answers has the answer to each question.
-type answers map[query]string
+// queryResults has the answer to each question.
+type queryResults map[query]string
 
-func (e *estate) ask(account string, requests ...string) {
+func (e *inventory) addQueries(account string, requests ...string) {
 	for _, request := range requests {
-		e.questions = append(e.questions, query{account, request})
+		e.queries = append(e.queries, query{account, request})
 	}
 }
 
@@ -27,10 +27,10 @@ func (e *estate) ask(account string, requests ...string) {
 var localParts = regexp.MustCompile(`127\.0\.0\.1:\d+|"(allocations|delegates)":(\[.*?\]|null)|` +
 	`,"info":\{.*?\}|"(last_used|local_url)":"[^"]*",?|<(RequestId|HostId)>.*?</\w+>`)
 
-// answer returns a peer's answer, in a form that is the same for all peers of all clusters.
-func (e *estate) answer(p *Peer, q query) (string, error) {
+// runQuery returns a peer's answer, in a form that is the same for all peers of all clusters.
+func (e *inventory) runQuery(p *Peer, q query) (string, error) {
 	api, path, _ := strings.Cut(q.request, " ")
-	var a storedAnswer
+	var a storedResponse
 	var err error
 	switch token := e.tokens[q.account]; api {
 	case "rest":
@@ -63,7 +63,7 @@ func (e *estate) answer(p *Peer, q query) (string, error) {
 
 // record returns the answers of the cluster. It adds questions about the claims and all bytes of
 // each pin.
-func (e *estate) record() answers {
+func (e *inventory) record() queryResults {
 	e.t.Helper()
 	p := e.Peers[0]
 	e.awaitHeld()
@@ -74,16 +74,16 @@ func (e *estate) record() answers {
 		if strings.Contains(pin, `"mode":"direct"`) {
 			bytes = "rpc block/get?arg="
 		}
-		e.ask("", bytes+cid, "rest /allocations/"+cid, "rest /pins/"+cid+"/claims")
+		e.addQueries("", bytes+cid, "rest /allocations/"+cid, "rest /pins/"+cid+"/claims")
 	}
-	e.ask("", "rest /deny", "rest /names", "rest /history/names", "rest /access/tenants",
+	e.addQueries("", "rest /deny", "rest /names", "rest /history/names", "rest /access/tenants",
 		"rest /access/users", "rpc key/list", "rpc files/stat?arg=/", "psa /pins?"+anyStatus)
 	// The denied pin, the name that is down, two deleted objects and the bucket of another account.
 	const refusals = 5
 	var refused []string
-	all := make(answers)
-	for _, q := range e.questions {
-		all[q], err = e.answer(p, q)
+	all := make(queryResults)
+	for _, q := range e.queries {
+		all[q], err = e.runQuery(p, q)
 		e.must(nil, err)
 		if !strings.HasPrefix(all[q], "200") {
 			refused = append(refused, fmt.Sprintf("%s: %.3s", q.request, all[q]))
@@ -96,15 +96,15 @@ func (e *estate) record() answers {
 }
 
 // expect asks each question in want once. The peers take turns, beginning at index first.
-func (e *estate) expect(when string, want answers, first int) {
+func (e *inventory) expect(when string, want queryResults, first int) {
 	e.t.Helper()
 	peers := e.running()
-	for i, q := range e.questions {
+	for i, q := range e.queries {
 		p := peers[(first+i)%len(peers)]
 		if want[q] == "" {
 			continue
 		}
-		if got, err := e.answer(p, q); err != nil || got != want[q] {
+		if got, err := e.runQuery(p, q); err != nil || got != want[q] {
 			e.t.Errorf("%s, %s answers %q of %q with %v\n%s\nwant\n%s", when, p.Name, q.request,
 				q.account, err, got, want[q])
 		}

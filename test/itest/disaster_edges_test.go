@@ -96,8 +96,8 @@ func TestRemovedPeerStaysOutOfANewCluster(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 2)
 	s.found(2)
-	removed := s.leader() // a leader always has its own removal in its log
-	member := s.others(removed)[0]
+	removed := s.Leader() // a leader always has its own removal in its log
+	member := s.Others(removed)[0]
 	s.must(member.Do(http.MethodDelete, "/peers/"+removed.ID))
 	s.awaitRemoved(removed)
 	s.Kill(member)

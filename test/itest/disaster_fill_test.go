@@ -19,28 +19,28 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// estate is one of everything that a cluster can keep, with the credentials of its owners.
-type estate struct {
+// inventory is one of everything that a cluster can keep, with the credentials of its owners.
+type inventory struct {
 	*site
 	tokens  map[string]string    // by account; "" is the administrator
 	keys    map[string]api.S3Key // likewise
 	large   string               // the CID of a file with many blocks
-	uploads []unfinished
-	// questions have the answers that a restore must bring back, besides the lists that every
+	uploads []unfinishedUpload
+	// queries have the answers that a restore must bring back, besides the lists that every
 	// cluster has.
-	questions []query
+	queries []query
 }
 
-// newEstate makes only the accounts. The site must have an admin token.
-func newEstate(s *site) *estate {
-	e := &estate{site: s, tokens: map[string]string{"": s.token}, keys: map[string]api.S3Key{}}
+// newInventory makes only the accounts. The site must have an admin token.
+func newInventory(s *site) *inventory {
+	e := &inventory{site: s, tokens: map[string]string{"": s.token}, keys: map[string]api.S3Key{}}
 	e.fillAccounts()
 	return e
 }
 
-// fillEstate fills a cluster through every resource.
-func fillEstate(s *site) *estate {
-	e := newEstate(s)
+// fillInventory fills a cluster through every resource.
+func fillInventory(s *site) *inventory {
+	e := newInventory(s)
 	e.fillPins()
 	e.fillFilesAndKeys()
 	e.fillNames()
@@ -49,12 +49,12 @@ func fillEstate(s *site) *estate {
 }
 
 // as returns a client of an account. Accounts use different peers.
-func (e *estate) as(account string) *Peer {
+func (e *inventory) as(account string) *Peer {
 	peers := e.running()
 	return peers[len(account)%len(peers)].As(e.tokens[account])
 }
 
-func (e *estate) fillAccounts() {
+func (e *inventory) fillAccounts() {
 	p := e.as("")
 	e.must(p.send(http.MethodPut, "/access/tenants", strings.NewReader(`{"on":true}`), ""))
 	for _, account := range []string{"anna", "bob", scribe} {
@@ -69,14 +69,14 @@ func (e *estate) fillAccounts() {
 		strings.NewReader(`{"max_pins":500,"max_bytes":900000000}`), ""))
 	e.must(p.post("/access/users", `{"name":"carl","password":"correct horse","scopes":["read"]}`))
 	e.must(p.RPC("config", "Import.UnixFSRawLeaves", "true", "json=true"))
-	e.ask("", "rpc config?arg=Import.UnixFSRawLeaves")
+	e.addQueries("", "rpc config?arg=Import.UnixFSRawLeaves")
 	for _, account := range []string{"anna", "bob"} {
-		e.ask(account, "rest /access/self", "rest /allocations", "rest /names", "rpc key/list",
+		e.addQueries(account, "rest /access/self", "rest /allocations", "rest /names", "rpc key/list",
 			"rpc files/stat?arg=/", "psa /pins?"+anyStatus, "s3 /")
 	}
 }
 
-func (e *estate) fillPins() {
+func (e *inventory) fillPins() {
 	admin, anna, bob := e.as(""), e.as("anna"), e.as("bob")
 	e.large = admin.mustAdd(e.t, testkit.RandomBytes(1500_000), "cid-version=1&chunker=size-100000")
 	old := anna.mustAdd(e.t, testkit.RandomBytes(300_000), "cid-version=0&raw-leaves=false")
@@ -96,16 +96,16 @@ func (e *estate) fillPins() {
 	denied := admin.mustAdd(e.t, []byte("denied"), "")
 	e.must(admin.post("/deny", `{"rule":"/ipfs/`+denied+`","status":451,"reason":"a court"}`))
 	for _, cid := range []string{e.large, old, leaf, inline, expiring, requested, denied} {
-		e.ask("", "gateway /ipfs/"+cid)
+		e.addQueries("", "gateway /ipfs/"+cid)
 	}
 }
 
-func (e *estate) fillFilesAndKeys() {
+func (e *inventory) fillFilesAndKeys() {
 	for _, account := range []string{"", "anna", "bob"} {
 		p := e.as(account)
 		e.must(nil, p.WriteFile("/docs/large", testkit.RandomBytes(400_000)))
 		e.must(nil, p.WriteFile("/note", []byte("a note of "+account)))
-		e.ask(account, "rpc files/read?arg=/docs/large", "rpc files/read?arg=/note",
+		e.addQueries(account, "rpc files/read?arg=/docs/large", "rpc files/read?arg=/note",
 			"rpc files/ls?long=true&arg=/docs")
 
 		name := "key-" + account
@@ -117,19 +117,19 @@ func (e *estate) fillFilesAndKeys() {
 			cid := p.mustAdd(e.t, []byte(text+" of "+name), "")
 			e.must(p.RPC("name/publish", cid, "key="+name, "allow-offline=true"))
 		}
-		e.ask(account, "rpc name/resolve?arg="+key.ID, "gateway /ipns/"+key.ID)
+		e.addQueries(account, "rpc name/resolve?arg="+key.ID, "gateway /ipns/"+key.ID)
 	}
-	e.ask("", "sign key-")
+	e.addQueries("", "sign key-")
 }
 
-func (e *estate) fillNames() {
+func (e *inventory) fillNames() {
 	anna := e.as("anna")
 	publish := func(label, text, more string) {
 		cid, err := anna.AddTree(map[string][]byte{"index.html": []byte(text)})
 		e.must(nil, err)
 		e.must(anna.post("/names/"+label, fmt.Sprintf(`{"cid":%q%s}`, cid, more)))
 		e.must(anna.RPC("pin/rm", cid)) // only the name keeps it
-		e.ask("", "gateway /ipfs/"+cid+"/")
+		e.addQueries("", "gateway /ipfs/"+cid+"/")
 	}
 	publish("shop", "an earlier version", "")
 	publish("shop", "the current version", `,"title":"Shop"`)
@@ -139,14 +139,14 @@ func (e *estate) fillNames() {
 	for _, label := range []string{"shop", "closed"} {
 		var name api.Name
 		e.must(nil, anna.get("/names/"+label, &name))
-		e.ask("anna", "rest /names/"+label+"/history", "gateway /ipns/"+name.IPNS+"/")
+		e.addQueries("anna", "rest /names/"+label+"/history", "gateway /ipns/"+name.IPNS+"/")
 	}
 }
 
-func (e *estate) fillBuckets() {
+func (e *inventory) fillBuckets() {
 	const versioned = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"
 	for account, kind := range map[string]string{"anna": api.OnIPFS, "bob": api.Private} {
-		put := func(path string, body []byte, headers ...string) storedAnswer {
+		put := func(path string, body []byte, headers ...string) storedResponse {
 			return e.mustS3(account, "PUT /"+account+path, body, headers...)
 		}
 		put("", nil, "X-Amz-Bucket-Object-Lock-Enabled: true")
@@ -162,7 +162,7 @@ func (e *estate) fillBuckets() {
 			made := put("/"+object[0], testkit.RandomBytes(100_000), object[1:]...)
 			version := "s3 /" + account + "/" + object[0] + "?versionId=" +
 				made.header.Get("X-Amz-Version-Id")
-			e.ask(account, version, version+"&tagging")
+			e.addQueries(account, version, version+"&tagging")
 		}
 		put("/empty", nil)
 		put("/large", testkit.RandomBytes(1200_000))
@@ -172,24 +172,24 @@ func (e *estate) fillBuckets() {
 			FindStringSubmatch(begun.body)[1]
 		part := testkit.RandomBytes(200_000)
 		etag := put(upload+"&partNumber=1", part).header.Get("ETag")
-		e.uploads = append(e.uploads, unfinished{account, "/" + account + upload, etag, part})
+		e.uploads = append(e.uploads, unfinishedUpload{account, "/" + account + upload, etag, part})
 		for _, path := range []string{"?versions", "?uploads", "?object-lock", "?versioning", "/large",
 			"/empty", "/deleted", upload} {
-			e.ask(account, "s3 /"+account+path)
+			e.addQueries(account, "s3 /"+account+path)
 		}
-		e.ask("", "rest /buckets/"+account)
+		e.addQueries("", "rest /buckets/"+account)
 	}
-	e.ask("anna", "s3 /bob/doc") // stays refused
+	e.addQueries("anna", "s3 /bob/doc") // stays refused
 }
 
-// unfinished is a multipart upload with one part.
-type unfinished struct {
+// unfinishedUpload is a multipart upload with one part.
+type unfinishedUpload struct {
 	account, path, etag string
 	part                []byte
 }
 
 // finishUploads completes the multipart uploads, which is the only way to read their bytes.
-func (e *estate) finishUploads() {
+func (e *inventory) finishUploads() {
 	for _, u := range e.uploads {
 		e.mustS3(u.account, "POST "+u.path, fmt.Appendf(nil, "<CompleteMultipartUpload><Part>"+
 			"<PartNumber>1</PartNumber><ETag>%s</ETag></Part></CompleteMultipartUpload>", u.etag))
@@ -200,7 +200,7 @@ func (e *estate) finishUploads() {
 	}
 }
 
-func (e *estate) mustS3(account, request string, body []byte, headers ...string) storedAnswer {
+func (e *inventory) mustS3(account, request string, body []byte, headers ...string) storedResponse {
 	e.t.Helper()
 	answer, err := e.as(account).signedS3(e.keys[account], request, body, headers...)
 	if err != nil || answer.status >= http.StatusMultipleChoices {
@@ -211,11 +211,11 @@ func (e *estate) mustS3(account, request string, body []byte, headers ...string)
 
 // signedS3 sends a method and a path to the S3 API. Headers have the form "Name: value".
 func (p *Peer) signedS3(key api.S3Key, request string, body []byte,
-	headers ...string) (storedAnswer, error) {
+	headers ...string) (storedResponse, error) {
 	method, path, _ := strings.Cut(request, " ")
 	req, err := http.NewRequest(method, p.S3+path, bytes.NewReader(body))
 	if err != nil {
-		return storedAnswer{}, err
+		return storedResponse{}, err
 	}
 	const unsigned = "UNSIGNED-PAYLOAD"
 	sum := md5.Sum(body)
@@ -227,7 +227,7 @@ func (p *Peer) signedS3(key api.S3Key, request string, body []byte,
 	err = v4.NewSigner().SignHTTP(context.Background(), aws.Credentials{AccessKeyID: key.ID,
 		SecretAccessKey: key.Secret}, req, unsigned, "s3", "us-east-1", time.Now())
 	if err != nil {
-		return storedAnswer{}, err
+		return storedResponse{}, err
 	}
 	return storedPeer{}.exchange(req)
 }

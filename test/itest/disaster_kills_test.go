@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// moment says when the member that runs a job is killed, and what happens to it.
-type moment struct {
+// killPoint says when the member that runs a job is killed, and what happens to it.
+type killPoint struct {
 	// request is a method and a folder. In a bucket the kill comes before the nth such request, or
 	// after it. In a directory it comes when the request's effect is visible.
 	request string
@@ -32,7 +32,7 @@ type moment struct {
 	quick string // the destination with which `make check` has this moment
 }
 
-func (m moment) String() string {
+func (m killPoint) String() string {
 	when := fmt.Sprintf("%d%% of the pins", m.pins)
 	if m.request != "" {
 		when = fmt.Sprint(map[bool]string{false: "before ", true: "after "}[m.after], m.request, m.nth)
@@ -42,10 +42,10 @@ func (m moment) String() string {
 
 // killings are the jobs, each with ten moments.
 var killings = map[string]struct {
-	run     func(*site, *destination, []moment)
-	moments []moment
+	run        func(*site, *destination, []killPoint)
+	killPoints []killPoint
 }{
-	"backup": {killBackups, []moment{
+	"backup": {killBackups, []killPoint{
 		{request: "LIST lists/", nth: 1, leads: true},
 		{request: "PUT packs/", nth: 1},
 		{request: "PUT packs/", nth: 1, after: true, dead: true},
@@ -57,7 +57,7 @@ var killings = map[string]struct {
 		{request: "PUT snapshots/", nth: 1, leads: true, dead: true},
 		{request: "PUT snapshots/", nth: 1, after: true, quick: "bucket"},
 	}},
-	"prune": {killPrunes, []moment{
+	"prune": {killPrunes, []killPoint{
 		{request: "LIST packs/", nth: 1},
 		{request: "DELETE snapshots/", nth: 1, leads: true},
 		{request: "DELETE snapshots/", nth: 1, after: true, dead: true},
@@ -69,7 +69,7 @@ var killings = map[string]struct {
 		{request: "DELETE packs/", nth: 1, after: true, leads: true, quick: "bucket"},
 		{request: "DELETE packs/", nth: 3, after: true},
 	}},
-	"restore": {killRestores, []moment{
+	"restore": {killRestores, []killPoint{
 		{request: "GET snapshots/", nth: 1},
 		{request: "GET parts/", nth: 1, after: true, leads: true, dead: true},
 		{request: "GET lists/", nth: 1, pins: 1},
@@ -88,43 +88,43 @@ func TestKillsDuringBackupJobs(t *testing.T) {
 	t.Parallel()
 	for job, row := range killings {
 		for kind, open := range destinations {
-			moments := slices.DeleteFunc(slices.Clone(row.moments),
-				func(m moment) bool { return m.quick != kind && !testkit.FaultMode() })
-			if len(moments) == 0 {
+			killPoints := slices.DeleteFunc(slices.Clone(row.killPoints),
+				func(m killPoint) bool { return m.quick != kind && !testkit.FaultMode() })
+			if len(killPoints) == 0 {
 				continue
 			}
 			t.Run(job+"/"+kind, func(t *testing.T) {
 				t.Parallel()
 				d := open(t)
-				row.run(startSite(t, 3, d), d, moments)
+				row.run(startSite(t, 3, d), d, killPoints)
 			})
 		}
 	}
 }
 
 // choose returns the peer to kill at a moment.
-func (s *site) choose(m moment) *Peer {
+func (s *site) choose(m killPoint) *Peer {
 	s.t.Helper()
 	s.t.Log(m)
 	s.awaitMembers()
 	if m.leads {
-		return s.leader()
+		return s.Leader()
 	}
-	return s.others(s.leader())[0]
+	return s.Others(s.Leader())[0]
 }
 
 // chooseWriter returns the peer that continues the backups, once it has the role for a moment.
-func (s *site) chooseWriter(m moment) *Peer {
+func (s *site) chooseWriter(m killPoint) *Peer {
 	s.t.Helper()
-	for chosen := s.choose(m); ; chosen = s.leader() {
+	for chosen := s.choose(m); ; chosen = s.Leader() {
 		last := s.byID(s.backUp(chosen).Peer)
-		if (last == s.leader()) == m.leads {
+		if (last == s.Leader()) == m.leads {
 			return last
 		}
 		s.Stop(last) // if it is the leader, it comes back as a follower
 		s.AwaitReady(s.running()...)
 		if m.leads {
-			s.backUp(s.leader())
+			s.backUp(s.Leader())
 		}
 		s.RestartReady(last)
 		s.awaitMembers()
@@ -133,7 +133,8 @@ func (s *site) chooseWriter(m moment) *Peer {
 
 // killAt calls start, and kills a peer at a moment. reached reports whether a moment without a
 // visible request has come.
-func (s *site) killAt(m moment, victim *Peer, d *destination, start func(), reached func() bool) {
+func (s *site) killAt(m killPoint, victim *Peer, d *destination, start func(),
+	reached func() bool) {
 	s.t.Helper()
 	method, dir, _ := strings.Cut(m.request, " ")
 	switch pid := victim.PID; {
@@ -185,10 +186,10 @@ func (p *Peer) runs(kind, other string) bool {
 // interrupt runs a command through one peer, and kills the writer at a moment. The command must
 // succeed all the same. An inspector checks the destination as the kill has left it. interrupt
 // returns the lists that it had then.
-func (s *site) interrupt(m moment, writer *Peer, d *destination, inspector *site,
+func (s *site) interrupt(m killPoint, writer *Peer, d *destination, inspector *site,
 	command ...string) (lists map[string]int64) {
 	s.t.Helper()
-	other := s.others(writer)[0]
+	other := s.Others(writer)[0]
 	last := s.awaitFilled(other).Job.ID
 	var wait func() output
 	s.killAt(m, writer, d, func() { wait = s.user(other).start(command...) },
@@ -224,13 +225,13 @@ func startInspector(t *testing.T) *site {
 	return s
 }
 
-func killBackups(s *site, d *destination, moments []moment) {
+func killBackups(s *site, d *destination, killPoints []killPoint) {
 	const packBytes = 16 << 20
 	inspector, size := startInspector(s.t), testkit.Scaled(1, 2)*packBytes+1<<20
 	s.add(s.Peers[0], []byte("in all snapshots"), "")
 	s.backUp(s.Peers[0])
 	s.reconfigure(1000*time.Hour, map[string]any{"keep_last": 3, "keep_daily": 0})
-	for _, m := range moments {
+	for _, m := range killPoints {
 		writer := s.chooseWriter(m)
 		large := writer.mustAdd(s.t, testkit.RandomBytes(size), "cid-version=1")
 		s.awaitHeld()
@@ -259,11 +260,11 @@ func killBackups(s *site, d *destination, moments []moment) {
 	}
 }
 
-func killPrunes(s *site, d *destination, moments []moment) {
+func killPrunes(s *site, d *destination, killPoints []killPoint) {
 	inspector := startInspector(s.t)
 	s.add(s.Peers[0], []byte("in all snapshots"), "")
 	s.backUp(s.Peers[0])
-	for i, m := range moments {
+	for i, m := range killPoints {
 		s.reconfigure(1000*time.Hour, map[string]any{"keep_last": 100, "keep_daily": 0})
 		writer := s.chooseWriter(m)
 		for n := range 3 {
@@ -284,18 +285,18 @@ func killPrunes(s *site, d *destination, moments []moment) {
 	}
 }
 
-func killRestores(s *site, d *destination, moments []moment) {
-	e := fillEstate(s)
+func killRestores(s *site, d *destination, killPoints []killPoint) {
+	e := fillInventory(s)
 	want := e.record()
 	order := s.pinFillers(testkit.Scaled(1100, 4000)) // a restore commits 512 at a time
 	s.backUp(s.Peers[0])
 	pins, err := s.Peers[0].Allocations()
 	s.must(nil, err)
-	for _, m := range moments {
+	for _, m := range killPoints {
 		s.loseAll()
 		s.found(3)
 		runner := s.choose(m)
-		other := s.others(runner)[0]
+		other := s.Others(runner)[0]
 		s.killAt(m, runner, d, func() { s.user(runner).start("restore") }, func() bool {
 			if m.pins == 0 {
 				return other.runs(api.JobRestore, "")

@@ -122,7 +122,7 @@ func (m *backupModel) steps() map[string]func() {
 func (m *backupModel) flake() {
 	refusals := []storetest.Refusal{storetest.SlowDown(), storetest.TooManyRequests()}
 	var requests atomic.Int32
-	m.store.BreakOff(1)
+	m.store.InterruptDownloads(1)
 	m.store.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
 		n := requests.Add(1)
 		if n%9 == 1 {

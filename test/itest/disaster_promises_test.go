@@ -74,7 +74,7 @@ func backsUpOnSchedule(s *site, p *Peer, d *destination) {
 		s.t.Errorf("1.5 MB at 1 MB a second took %s: %+v", took, first.Job)
 	}
 
-	s.Kill(s.leader())
+	s.Kill(s.Leader())
 	s.AwaitReady(s.running()...)
 	p = s.running()[0]
 	s.reconfigure(time.Second, nil)
@@ -200,7 +200,7 @@ func namesDamage(s *site, p *Peer, d *destination) {
 // cluster does not serve it. `backups stop` ends the reading from the destination.
 func hidesRemovedContent(s *site, p *Peer, d *destination) {
 	_, withheld := s.addInOwnPack(d, []byte("keeps the restore going"))
-	e := newEstate(s)
+	e := newInventory(s)
 	e.mustS3("anna", "PUT /photos", nil)
 	e.mustS3("anna", "PUT /photos/a", []byte("made private"))
 	object, removed := testkit.BlockCID("made private"), p.mustAdd(s.t, []byte("removed"), "")
@@ -243,7 +243,7 @@ func hidesRemovedContent(s *site, p *Peer, d *destination) {
 
 // A name, a bucket and a pin come back one by one, after they were deleted and collected.
 func restoresOneThing(s *site, p *Peer, d *destination) {
-	e := newEstate(s)
+	e := newInventory(s)
 	anna, content := e.as("anna"), testkit.RandomBytes(600_000)
 	pin, other := anna.mustAdd(s.t, content, ""), anna.mustAdd(s.t, []byte("stays deleted"), "")
 	page := anna.mustAdd(s.t, []byte("a page"), "")

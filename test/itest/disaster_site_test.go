@@ -156,8 +156,8 @@ func (u *commandLine) fails(command string, texts ...string) {
 func expectFailure(t testing.TB, command string, out output, texts ...string) {
 	t.Helper()
 	said := out.stdout + out.stderr
-	lacking := slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(said, s) })
-	if out.code == 0 || lacking {
+	missing := slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(said, s) })
+	if out.code == 0 || missing {
 		t.Errorf("underlay %s: exit code %d, want a failure with %q:\n%s", command, out.code, texts,
 			said)
 	}

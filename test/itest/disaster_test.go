@@ -53,7 +53,7 @@ func (row disaster) run(t *testing.T) {
 	late := s.Peers[0].mustAdd(t, []byte("has a pack of its own"), "cid-version=1")
 	s.backUp(s.Peers[0])
 	pack := d.added("packs", nil)[0]
-	e := fillEstate(s)
+	e := fillInventory(s)
 	secret := strings.Repeat("7a", 32)
 	s.must(s.Peers[0].post("/secret", `{"secret":"`+secret+`"}`))
 	want, audit := e.record(), s.auditLog()
@@ -132,7 +132,7 @@ func (s *site) auditLog() []api.AuditEntry {
 const scribe = "writer"
 
 // writes is a client that writes numbered items. Each is a pin, an object and a file.
-type writes struct{ *estate }
+type writes struct{ *inventory }
 
 // The first items are deleted during the backup. Some others exist before it.
 const doomedItems, earlyItems, mostItems = 8, 12, 150
@@ -160,8 +160,8 @@ func (w *writes) object(request string, body []byte) error {
 
 // backUpWhileWriting backs up from the command line. Meanwhile a client writes, and content in
 // the state of the backup is deleted and collected.
-func (e *estate) backUpWhileWriting() *writes {
-	w := &writes{estate: e}
+func (e *inventory) backUpWhileWriting() *writes {
+	w := &writes{inventory: e}
 	e.mustS3(scribe, "PUT /writer", nil)
 	for n := range earlyItems {
 		e.must(nil, w.write(n))

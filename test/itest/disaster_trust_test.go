@@ -33,7 +33,7 @@ func stripSnapshot(t *testing.T, file []byte) []byte {
 // A restore says what it would disclose before it acts: buckets that have become private since, and
 // the administrators in a snapshot that anybody may have edited.
 func warnsBeforeRestoring(s *site, p *Peer, d *destination) {
-	e := newEstate(s)
+	e := newInventory(s)
 	s.must(p.post("/access/tokens", `{"name":"mallory","scopes":["admin"]}`))
 	for _, bucket := range []string{"papers", "empty", "stays"} {
 		e.mustS3("anna", "PUT /"+bucket, nil)

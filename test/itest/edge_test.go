@@ -39,9 +39,9 @@ func TestEdge(t *testing.T) {
 	Eventually(t, time.Minute, c.checkFilesHeld)
 
 	c.becomeEdgeWithOnlyCopy()
-	doors := c.doors()
-	t.Run("near writes", func(t *testing.T) { c.writeNear(t, doors) })
-	t.Run("writes through it", func(t *testing.T) { c.writeThrough(t, doors) })
+	routes := c.routes()
+	t.Run("near writes", func(t *testing.T) { c.writeNear(t, routes) })
+	t.Run("writes through it", func(t *testing.T) { c.writeThrough(t, routes) })
 	t.Run("refusals", c.expectRefusals)
 	t.Run("totals", c.expectTotals)
 	t.Run("cache", c.expectBoundedCache)
@@ -144,13 +144,13 @@ func (c edgeCluster) noneOnEdge(cids []string) error {
 }
 
 // writeNear checks that writes on a storing member neither ask the edge nor send it blocks.
-func (c edgeCluster) writeNear(t *testing.T, doors []edgeDoor) {
+func (c edgeCluster) writeNear(t *testing.T, routes []edgeRoute) {
 	logged := len(c.edge.log(t))
 	var roots []string
-	for i, door := range doors {
-		root, err := door.write(c.stores[0], testkit.Noise(uint64(4620+i), 1<<10))
+	for i, route := range routes {
+		root, err := route.write(c.stores[0], testkit.Noise(uint64(4620+i), 1<<10))
 		if err != nil {
-			t.Errorf("%s: %v", door.name, err)
+			t.Errorf("%s: %v", route.name, err)
 			continue
 		}
 		roots = append(roots, root)
@@ -168,31 +168,31 @@ func (c edgeCluster) writeNear(t *testing.T, doors []edgeDoor) {
 
 // writeThrough checks that the storing members hold what the edge has acknowledged, and that the
 // edge serves it without keeping it.
-func (c edgeCluster) writeThrough(t *testing.T, doors []edgeDoor) {
+func (c edgeCluster) writeThrough(t *testing.T, routes []edgeRoute) {
 	var roots []string
 	contents := make(map[string][]byte)
-	for i, door := range doors {
+	for i, route := range routes {
 		content := testkit.Noise(uint64(4650+i), 300<<10)
-		root, err := door.write(c.edge, content)
+		root, err := route.write(c.edge, content)
 		if err != nil {
-			t.Fatalf("%s: %v", door.name, err)
+			t.Fatalf("%s: %v", route.name, err)
 		}
 		for _, p := range c.stores {
 			if err := p.hasDAG(root); err != nil {
-				t.Errorf("%s is acknowledged, but %v", door.name, err)
+				t.Errorf("%s is acknowledged, but %v", route.name, err)
 			}
 		}
-		if err := c.checkRemote(root); err != nil && !door.unpinned {
-			t.Errorf("%s: %v", door.name, err)
+		if err := c.checkRemote(root); err != nil && !route.unpinned {
+			t.Errorf("%s: %v", route.name, err)
 		}
 		roots = append(roots, root)
 		contents[root] = content
 	}
 	c.awaitGoneFromEdge(t, roots...)
 	for i, root := range roots {
-		got, err := c.edge.Fetch("/ipfs/" + root + doors[i].path)
+		got, err := c.edge.Fetch("/ipfs/" + root + routes[i].path)
 		if err != nil || !bytes.Equal(got, contents[root]) {
-			t.Errorf("%s: the edge serves %d bytes, %v", doors[i].name, len(got), err)
+			t.Errorf("%s: the edge serves %d bytes, %v", routes[i].name, len(got), err)
 		}
 	}
 	if got, err := c.edge.ReadFile("/before"); err != nil || len(got) != 300<<10 {

@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/api"
 )
 
-// edgeDoor is one way to store content through a peer.
-type edgeDoor struct {
+// edgeRoute is one way to store content through a peer.
+type edgeRoute struct {
 	name string
 	// write returns the root of the content once the peer has called it safe.
 	write    func(p *Peer, content []byte) (root string, err error)
@@ -21,15 +21,15 @@ type edgeDoor struct {
 	unpinned bool   // the root has no pin
 }
 
-// doors lists the ways to store content.
-func (c edgeCluster) doors() []edgeDoor {
-	return []edgeDoor{
+// routes lists the ways to store content.
+func (c edgeCluster) routes() []edgeRoute {
+	return []edgeRoute{
 		{name: "add", write: func(p *Peer, content []byte) (string, error) {
 			return p.Add(content, "")
 		}},
-		{name: "REST add", write: restDoor("")},
-		{name: "REST add with two copies", write: restDoor("replication=2")},
-		{name: "REST add with 1 to 5 copies", write: restDoor("replication-min=1&replication-max=5")},
+		{name: "REST add", write: restRoute("")},
+		{name: "REST add with two copies", write: restRoute("replication=2")},
+		{name: "REST add with 1 to 5 copies", write: restRoute("replication-min=1&replication-max=5")},
 		{name: "block put", write: func(p *Peer, content []byte) (string, error) {
 			answer, err := p.Upload("block/put?pin=true", content)
 			return textField(answer, "Key", err)
@@ -51,9 +51,9 @@ func (c edgeCluster) doors() []edgeDoor {
 			return err
 		})},
 		{name: "pinning service", write: staged(c.requestPin)},
-		{name: "publish", path: "/page", write: publishDoor},
-		{name: "files write", unpinned: true, write: c.filesDoor},
-		{name: "S3 put", write: c.s3Door()},
+		{name: "publish", path: "/page", write: publishRoute},
+		{name: "files write", unpinned: true, write: c.filesRoute},
+		{name: "S3 put", write: c.s3Route()},
 	}
 }
 
@@ -69,7 +69,7 @@ func textField(answer []byte, name string, err error) (string, error) {
 	return fmt.Sprint(fields[name]), nil
 }
 
-func restDoor(query string) func(*Peer, []byte) (string, error) {
+func restRoute(query string) func(*Peer, []byte) (string, error) {
 	return func(p *Peer, content []byte) (string, error) {
 		body, contentType := FileForm(content)
 		answer, err := p.send(http.MethodPost, "/add?"+query, body, contentType)
@@ -103,7 +103,7 @@ func (c edgeCluster) requestPin(p *Peer, root string) error {
 	return nil
 }
 
-func publishDoor(p *Peer, content []byte) (string, error) {
+func publishRoute(p *Peer, content []byte) (string, error) {
 	root, err := p.AddTree(map[string][]byte{"page": content})
 	if err != nil {
 		return "", err
@@ -115,7 +115,7 @@ func publishDoor(p *Peer, content []byte) (string, error) {
 	return root, err
 }
 
-func (c edgeCluster) filesDoor(p *Peer, content []byte) (string, error) {
+func (c edgeCluster) filesRoute(p *Peer, content []byte) (string, error) {
 	path := "/through-" + p.Name
 	if err := p.WriteFile(path, content); err != nil {
 		return "", err
@@ -123,7 +123,7 @@ func (c edgeCluster) filesDoor(p *Peer, content []byte) (string, error) {
 	return c.fileCID(path), nil
 }
 
-func (c edgeCluster) s3Door() func(*Peer, []byte) (string, error) {
+func (c edgeCluster) s3Route() func(*Peer, []byte) (string, error) {
 	var key api.S3Key
 	c.stores[0].postFor(c.t, "/access/s3keys", `{}`, &key)
 	ctx, bucket := c.t.Context(), new("door")

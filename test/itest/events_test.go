@@ -193,8 +193,8 @@ func TestEvents(t *testing.T) {
 		})
 	}
 
-	leader := c.leader()
-	watcher := c.others(leader)[0].follow(t, "?type=membership")
+	leader := c.Leader()
+	watcher := c.Others(leader)[0].follow(t, "?type=membership")
 	c.Kill(leader)
 	Eventually(t, time.Minute, func() error {
 		for _, e := range watcher.seen("membership") {

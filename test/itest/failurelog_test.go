@@ -22,8 +22,8 @@ func (p *Peer) warnings(t *testing.T, since int) (found []string) {
 // other peer.
 func TestOneLineForOneFailure(t *testing.T) {
 	c := Start(t, "--config", settingsFile(t, "log: {format: json}\n"))
-	first := c.leader()
-	rest := c.others(first)
+	first := c.Leader()
+	rest := c.Others(first)
 	before := make(map[*Peer]int)
 	mark := func() {
 		for _, p := range c.Peers {
@@ -69,7 +69,7 @@ func TestOneLineForOneFailure(t *testing.T) {
 	mark()
 	c.Kill(first)
 	work(rest...)
-	next := c.leader()
+	next := c.Leader()
 	for _, p := range rest {
 		want := []string{"underlay/consensus: the cluster has no leader <nil>"}
 		if p == next {

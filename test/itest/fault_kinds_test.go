@@ -10,22 +10,22 @@ import (
 )
 
 // fault strikes a cluster. All peers run again when it returns, but need not be ready.
-type fault func(*trial)
+type fault func(*faultRun)
 
 // leaderRestarts kills the leader and starts it again at once.
-func leaderRestarts(r *trial) {
-	r.victim = r.leader()
+func leaderRestarts(r *faultRun) {
+	r.victim = r.Leader()
 	victimRestarts(r)
 }
 
-func victimRestarts(r *trial) {
+func victimRestarts(r *faultRun) {
 	r.Kill(r.victim)
 	r.Restart(r.victim)
 }
 
 // leaderDown kills the leader. The others must serve the workload without it.
-func leaderDown(r *trial) {
-	leader := r.leader()
+func leaderDown(r *faultRun) {
+	leader := r.Leader()
 	r.Kill(leader)
 	r.work.progress()
 	r.work.verify()
@@ -33,7 +33,7 @@ func leaderDown(r *trial) {
 }
 
 // leaderStops is a planned restart of the leader, which hands over its role first.
-func leaderStops(r *trial) {
+func leaderStops(r *faultRun) {
 	r.Stop(r.victim)
 	r.work.progress()
 	r.Restart(r.victim)
@@ -41,33 +41,33 @@ func leaderStops(r *trial) {
 
 // failover kills the leader. The others must accept an add within 5 s, and the old leader must
 // fetch it when it is back.
-func failover(r *trial) {
-	leader := r.leader()
+func failover(r *faultRun) {
+	leader := r.Leader()
 	r.add(leader, []byte("before the leader died"), "")
 	r.Kill(leader)
 	content, began := []byte("added while the old leader is dead"), time.Now()
-	cid := r.add(r.others(leader)[0], content, "")
+	cid := r.add(r.Others(leader)[0], content, "")
 	r.expectWithin("the first add after a kill of the leader", began, TimeLimit(5*time.Second))
 	r.RestartReady(leader)
 	r.expectEverywhere(cid, content)
 }
 
 // allKilled kills all peers at the same moment.
-func allKilled(r *trial) {
+func allKilled(r *faultRun) {
 	r.KillAll(r.Peers...)
 	r.RestartReady(r.Peers...)
 }
 
-// within is a fault with a time limit.
-func within(limit time.Duration, f fault) fault {
-	return func(r *trial) {
+// recoversWithin is a fault with a time limit.
+func recoversWithin(limit time.Duration, f fault) fault {
+	return func(r *faultRun) {
 		defer r.expectWithin("the recovery", time.Now(), TimeLimit(limit))
 		f(r)
 	}
 }
 
 // restartInTurn restarts two peers one after the other. The third must connect to both again.
-func restartInTurn(r *trial) {
+func restartInTurn(r *faultRun) {
 	for _, p := range []*Peer{r.Peers[1], r.Peers[0]} {
 		r.Stop(p)
 		r.RestartReady(p)
@@ -77,7 +77,7 @@ func restartInTurn(r *trial) {
 
 // startInOrder stops all peers, and starts them one by one.
 func startInOrder(order ...int) fault {
-	return func(r *trial) {
+	return func(r *faultRun) {
 		for _, p := range r.Peers {
 			r.Stop(p)
 		}
@@ -94,11 +94,11 @@ func startInOrder(order ...int) fault {
 	}
 }
 
-func victimAbsent(r *trial) { r.absence(r.victim) }
-func othersAbsent(r *trial) { r.absence(r.others(r.victim)...) }
+func victimAbsent(r *faultRun) { r.absence(r.victim) }
+func othersAbsent(r *faultRun) { r.absence(r.Others(r.victim)...) }
 
 // absence keeps peers down for long. They must be ready at once when they are back.
-func (r *trial) absence(peers ...*Peer) {
+func (r *faultRun) absence(peers ...*Peer) {
 	away := time.Duration(testkit.Scaled(4, 60)) * time.Second
 	r.KillAll(peers...)
 	<-time.After(away) // the length of the absence is the fault

@@ -15,7 +15,7 @@ import (
 // faultRow is a row of the table of fault tests.
 type faultRow struct {
 	name   string
-	start  func(*trial) workload
+	start  func(*faultRun) workload
 	faults []fault // strike in turn
 	rounds int     // faults per epoch
 	epochs int     // each has a new workload
@@ -29,7 +29,7 @@ func TestFaultsWithTimeLimits(t *testing.T) {
 			startInOrder(2, 0, 1), startInOrder(0, 1, 2), startInOrder(0, 2, 1), startInOrder(1, 0, 2),
 			startInOrder(1, 2, 0), startInOrder(2, 1, 0)}, testkit.Scaled(4, 8), 1},
 		{"pins, long absence", pinsOnly, []fault{victimAbsent, othersAbsent}, 2, 1},
-		{"pins and files, all killed", pinsAndFiles, []fault{within(15*time.Second, allKilled)},
+		{"pins and files, all killed", pinsAndFiles, []fault{recoversWithin(15*time.Second, allKilled)},
 			testkit.Scaled(2, 50), 1},
 		{"pins and files, leader stops", writesThatNeverFail, []fault{leaderStops},
 			1, testkit.Scaled(1, 10)},
@@ -72,8 +72,8 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// trial is a running row.
-type trial struct {
+// faultRun is a running row.
+type faultRun struct {
 	*Cluster
 	t            *testing.T
 	seed         uint64
@@ -84,9 +84,9 @@ type trial struct {
 }
 
 func (row faultRow) play(t *testing.T, c *Cluster, seed uint64) {
-	r := &trial{Cluster: c, t: t, seed: seed, random: rand.New(rand.NewPCG(seed, 0))}
+	r := &faultRun{Cluster: c, t: t, seed: seed, random: rand.New(rand.NewPCG(seed, 0))}
 	for r.epoch = 0; r.epoch < row.epochs && !t.Failed(); r.epoch++ {
-		r.victim = c.leader()
+		r.victim = c.Leader()
 		r.work = row.start(r)
 		for r.round = range row.rounds {
 			r.work.progress()

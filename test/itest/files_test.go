@@ -136,10 +136,10 @@ func TestCollectionsSpareFiles(t *testing.T) {
 func TestPeerCatchesUpWithFiles(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
-	away := c.others(c.leader())[0]
+	away := c.Others(c.Leader())[0]
 	c.Kill(away)
 	for n := range 5 {
-		if err := c.others(away)[n%2].WriteFile(fmt.Sprintf("/away/%d", n),
+		if err := c.Others(away)[n%2].WriteFile(fmt.Sprintf("/away/%d", n),
 			testkit.Noise(uint64(n), 600_000)); err != nil {
 			t.Fatal(err)
 		}

@@ -73,7 +73,7 @@ func expectIsolationRefused(t *testing.T, p *Peer) {
 func expectOnlyMembersConnect(t *testing.T, c *Cluster) {
 	t.Helper()
 	for _, p := range c.Peers {
-		other := listeningNode(t, c.others(p)[0]).ID.String()
+		other := listeningNode(t, c.Others(p)[0]).ID.String()
 		Eventually(t, time.Minute, func() error {
 			peers, err := p.RPC("swarm/peers")
 			if err == nil && !strings.Contains(peers, other) {

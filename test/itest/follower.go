@@ -3,5 +3,5 @@ package itest
 // Follower waits until there is a leader, and returns another running peer.
 func (c *Cluster) Follower() *Peer {
 	c.t.Helper()
-	return c.others(c.leader())[0]
+	return c.Others(c.Leader())[0]
 }

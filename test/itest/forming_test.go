@@ -68,8 +68,8 @@ func psaRefusal(body []byte) (string, error) {
 	return e.Error.Details, err
 }
 
-// question is a request that needs a cluster.
-type question struct {
+// apiRequest is a request that needs a cluster.
+type apiRequest struct {
 	form        refusal
 	method, url string
 	body        string // "file" stands for a form with a file
@@ -77,8 +77,8 @@ type question struct {
 
 const absentPeer = "12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5"
 
-// questions returns requests to all private APIs of a peer that can be repeated.
-func (p *Peer) questions() (all []question) {
+// apiRequests returns requests to all private APIs of a peer that can be repeated.
+func (p *Peer) apiRequests() (all []apiRequest) {
 	cid := InlineCID("forming")
 	for _, base := range []string{p.REST, p.API} {
 		for _, q := range []string{
@@ -88,32 +88,32 @@ func (p *Peer) questions() (all []question) {
 			"GET /backup", "GET /deny", "DELETE /pins/" + cid,
 		} {
 			method, path, _ := strings.Cut(q, " ")
-			all = append(all, question{restRefusal, method, base + path, ""})
+			all = append(all, apiRequest{restRefusal, method, base + path, ""})
 		}
-		all = append(all, question{restRefusal, "POST", base + "/pins", `{"cid":"` + cid + `"}`},
-			question{restRefusal, "POST", base + "/add", "file"})
+		all = append(all, apiRequest{restRefusal, "POST", base + "/pins", `{"cid":"` + cid + `"}`},
+			apiRequest{restRefusal, "POST", base + "/add", "file"})
 	}
-	all = append(all, question{restRefusal, "GET", p.API + "/access/tokens", ""})
+	all = append(all, apiRequest{restRefusal, "GET", p.API + "/access/tokens", ""})
 	for _, command := range []string{
 		"pin/ls", "pin/add?arg=" + cid, "pin/verify", "pin/update?arg=" + cid + "&arg=" + cid, "files/ls",
 		"files/mkdir?parents=true&arg=/a", "files/stat?arg=/",
 		"key/list", "name/publish?arg=/ipfs/" + cid, "repo/gc", "config/show", "bootstrap/list",
 		"block/rm?force=true&arg=" + cid, "pin/rm?arg=" + cid,
 	} {
-		all = append(all, question{rpcRefusal, "POST", p.API + "/api/v0/" + command, ""})
+		all = append(all, apiRequest{rpcRefusal, "POST", p.API + "/api/v0/" + command, ""})
 	}
 	for _, command := range []string{"add", "add?to-files=/", "files/write?create=true&arg=/f"} {
-		all = append(all, question{rpcRefusal, "POST", p.API + "/api/v0/" + command, "file"})
+		all = append(all, apiRequest{rpcRefusal, "POST", p.API + "/api/v0/" + command, "file"})
 	}
 	for _, base := range []string{p.PSA, p.API + "/psa"} {
-		all = append(all, question{psaRefusal, "GET", base + "/pins", ""},
-			question{psaRefusal, "POST", base + "/pins", `{"cid":"` + cid + `"}`})
+		all = append(all, apiRequest{psaRefusal, "GET", base + "/pins", ""},
+			apiRequest{psaRefusal, "POST", base + "/pins", `{"cid":"` + cid + `"}`})
 	}
 	return all
 }
 
-// pose sends a question and returns the answer.
-func (p *Peer) pose(q question) (*http.Response, []byte, error) {
+// sendRequest sends a question and returns the answer.
+func (p *Peer) sendRequest(q apiRequest) (*http.Response, []byte, error) {
 	// Less than the timeout of requests that wait for a leader.
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 	defer cancel()
@@ -151,11 +151,11 @@ func TestTwoOfThreeStarted(t *testing.T) {
 		Eventually(t, time.Minute, func() error { return p.refusesWith("/health", reason) })
 		// Refusals come from the peer's published state, which follows /health by a moment.
 		Eventually(t, time.Minute, func() error { return p.refusesWith("/pins", reason) })
-		questions := append(p.questions(), question{restRefusal, "GET", p.REST + "/events", ""},
-			question{restRefusal, "POST", p.REST + "/peers", `{"peer_id":"` + absentPeer + `"}`},
-			question{restRefusal, "DELETE", p.REST + "/peers/" + absentPeer, ""})
-		for _, q := range questions {
-			resp, body, err := p.pose(q)
+		requests := append(p.apiRequests(), apiRequest{restRefusal, "GET", p.REST + "/events", ""},
+			apiRequest{restRefusal, "POST", p.REST + "/peers", `{"peer_id":"` + absentPeer + `"}`},
+			apiRequest{restRefusal, "DELETE", p.REST + "/peers/" + absentPeer, ""})
+		for _, q := range requests {
+			resp, body, err := p.sendRequest(q)
 			if err != nil {
 				t.Errorf("%s %s: %v", q.method, q.url, err)
 				continue
@@ -187,8 +187,8 @@ func TestTwoOfThreeStarted(t *testing.T) {
 	c.Restart(c.Peers[2])
 	c.AwaitReady(c.Peers...)
 	for _, p := range c.Peers {
-		for _, q := range p.questions() {
-			if resp, body, err := p.pose(q); err != nil || resp.StatusCode >= 500 {
+		for _, q := range p.apiRequests() {
+			if resp, body, err := p.sendRequest(q); err != nil || resp.StatusCode >= 500 {
 				t.Errorf("%s %s with a cluster: %v, want no 5xx: %s", q.method, q.url, err, body)
 			}
 		}

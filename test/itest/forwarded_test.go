@@ -14,9 +14,9 @@ import (
 func TestTheLeaderKnowsAForwardedRequest(t *testing.T) {
 	t.Parallel()
 	c, traces := startTraced(t)
-	leader := c.leader()
+	leader := c.Leader()
 	leader.setLevel(t, "underlay/consensus", "debug")
-	follower := c.others(leader)[0]
+	follower := c.Others(leader)[0]
 	const id, trace, client = "forwarded-1", "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
 	block := follower.mustPut(t, []byte("forwarded"))
 	req, err := http.NewRequest(http.MethodPost, follower.API+"/api/v0/pin/add?arg="+block, nil)

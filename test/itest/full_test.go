@@ -135,8 +135,8 @@ func TestRefusedBlocksAreNotMissing(t *testing.T) {
 	c := Start(t)
 	large := c.Peers[0].mustAdd(t, testkit.Noise(1, 8<<20), "")
 	Eventually(t, time.Minute, func() error { return c.Peers[0].PinnedOn(large, len(c.Peers)) })
-	leader := c.leader()
-	full, away := c.others(leader)[0], c.others(leader)[1]
+	leader := c.Leader()
+	full, away := c.Others(leader)[0], c.Others(leader)[1]
 	c.Stop(full)
 	full.env = append(full.env, "UNDERLAY_STORAGE_MAX=1MB")
 	c.RestartReady(full)

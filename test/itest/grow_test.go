@@ -22,13 +22,13 @@ type machine struct {
 	mib  uint64
 }
 
-// growth is a cluster with two copies whose members change while clients use it.
-type growth struct {
+// growthTest is a cluster with two copies whose members change while clients use it.
+type growthTest struct {
 	*Cluster
 	t        *testing.T
 	random   *rand.Rand
 	machines map[*Peer]machine
-	library  *library
+	library  *ackedFiles
 	user     *commandLine
 }
 
@@ -54,9 +54,9 @@ func TestGrowAndShrink(t *testing.T) {
 	g.expectAllStored()
 }
 
-func startGrowth(t *testing.T, first ...machine) *growth {
-	g := &growth{Cluster: newCluster(t), t: t, random: rand.New(rand.NewPCG(testkit.Seed(t), 46)),
-		machines: make(map[*Peer]machine), library: new(library)}
+func startGrowth(t *testing.T, first ...machine) *growthTest {
+	g := &growthTest{Cluster: newCluster(t), t: t, random: rand.New(rand.NewPCG(testkit.Seed(t), 46)),
+		machines: make(map[*Peer]machine), library: new(ackedFiles)}
 	t.Cleanup(g.close)
 	g.user = g.shell()
 	for i, p := range g.prepareThree() {
@@ -66,7 +66,7 @@ func startGrowth(t *testing.T, first ...machine) *growth {
 	return g
 }
 
-func (g *growth) equip(p *Peer, m machine) {
+func (g *growthTest) equip(p *Peer, m machine) {
 	g.machines[p] = m
 	p.Name = fmt.Sprint("host-", slices.Index(g.Peers, p)+1)
 	changeSettings(g.t, p, func(settings map[string]any) {
@@ -77,7 +77,7 @@ func (g *growth) equip(p *Peer, m machine) {
 }
 
 // launch starts peers, and lets the clients use them.
-func (g *growth) launch(peers ...*Peer) {
+func (g *growthTest) launch(peers ...*Peer) {
 	g.RestartReady(peers...)
 	for _, p := range peers {
 		g.AwaitID(p)
@@ -86,20 +86,20 @@ func (g *growth) launch(peers ...*Peer) {
 }
 
 // command runs the command line against the first peer, which stays to the end.
-func (g *growth) command(args ...string) (output string) {
+func (g *growthTest) command(args ...string) (output string) {
 	g.t.Helper()
 	return g.user.must(append([]string{"--api", g.Peers[0].API}, args...)...)
 }
 
 // upload adds files through one peer, until the cluster has so many bytes.
-func (g *growth) upload(p *Peer, total uint64) {
+func (g *growthTest) upload(p *Peer, total uint64) {
 	for g.library.bytes() < total {
 		g.must(nil, g.library.add(p, g.random.Uint64(), g.fileSize()))
 	}
 }
 
 // fileSize returns a size from 16 KiB to 4 MiB. Small files are more frequent.
-func (g *growth) fileSize() int {
+func (g *growthTest) fileSize() int {
 	least := 16 << 10 << g.random.IntN(8)
 	return least + g.random.IntN(least)
 }
@@ -107,10 +107,10 @@ func (g *growth) fileSize() int {
 // At slowRate the transfers outlast all kills, even on a busy machine.
 const slowRate, fastRate = "1MiB", "16MiB"
 
-func (g *growth) setRate(rate string) { g.command("balance", "--rate", rate, "--drain-rate", rate) }
+func (g *growthTest) setRate(rate string) { g.command("balance", "--rate", rate, "--drain-rate", rate) }
 
 // join adds new peers.
-func (g *growth) join(machines ...machine) {
+func (g *growthTest) join(machines ...machine) {
 	first := len(g.Peers)
 	for _, m := range machines {
 		g.equip(g.prepare(fmt.Sprint("peer", len(g.Peers)+1), 0, 1, 2), m)
@@ -118,11 +118,11 @@ func (g *growth) join(machines ...machine) {
 	g.launch(g.Peers[first:]...)
 }
 
-func (g *growth) grow(machines ...machine) {
+func (g *growthTest) grow(machines ...machine) {
 	moves := g.watchMoves()
 	g.setRate(slowRate)
 	g.join(machines...)
-	g.crashDuringTransfers(g.leader)
+	g.crashDuringTransfers(g.Leader)
 	g.crashDuringTransfers(func() *Peer { return g.Peers[4] })
 	g.crashDuringTransfers(func() *Peer { return g.Peers[1] })
 	g.setRate(fastRate)
@@ -130,7 +130,7 @@ func (g *growth) grow(machines ...machine) {
 	g.expectThrift("growing", moves)
 }
 
-func (g *growth) shrink(leaving ...*Peer) {
+func (g *growthTest) shrink(leaving ...*Peer) {
 	moves := g.watchMoves()
 	drain := []string{"peers", "drain", "--wait=false"}
 	for _, p := range leaving {
@@ -138,7 +138,7 @@ func (g *growth) shrink(leaving ...*Peer) {
 	}
 	g.setRate(slowRate)
 	g.command(drain...)
-	g.crashDuringTransfers(g.leader)
+	g.crashDuringTransfers(g.Leader)
 	g.crashDuringTransfers(func() *Peer { return leaving[1] })
 	g.crashDuringTransfers(func() *Peer { return g.Peers[6] })
 	g.setRate(fastRate)
@@ -153,7 +153,7 @@ func (g *growth) shrink(leaving ...*Peer) {
 }
 
 // crashDuringTransfers kills a peer while pins are in motion, and starts it again.
-func (g *growth) crashDuringTransfers(victim func() *Peer) {
+func (g *growthTest) crashDuringTransfers(victim func() *Peer) {
 	g.t.Helper()
 	Eventually(g.t, 3*time.Minute, func() error {
 		o, err := g.overview()
@@ -169,14 +169,14 @@ func (g *growth) crashDuringTransfers(victim func() *Peer) {
 	g.launch(p)
 }
 
-func (g *growth) overview() (o api.Overview, err error) {
+func (g *growthTest) overview() (o api.Overview, err error) {
 	err = g.Peers[0].get("/overview", &o)
 	return o, err
 }
 
 // awaitRest waits until no pin moves, every pin has two holders in two zones, and the fill levels
 // are within ten points.
-func (g *growth) awaitRest() {
+func (g *growthTest) awaitRest() {
 	g.t.Helper()
 	var fills []float64
 	Eventually(g.t, 5*time.Minute, func() error {
@@ -199,7 +199,7 @@ func (g *growth) awaitRest() {
 	g.t.Logf("%d disks are filled to %.1f %%", len(fills), fills)
 }
 
-func (g *growth) checkZones() error {
+func (g *growthTest) checkZones() error {
 	all, err := g.Peers[0].holdersByCID()
 	if err != nil {
 		return err
@@ -212,12 +212,12 @@ func (g *growth) checkZones() error {
 	return nil
 }
 
-func (g *growth) peerOf(id string) *Peer {
+func (g *growthTest) peerOf(id string) *Peer {
 	return g.Peers[slices.IndexFunc(g.Peers, func(p *Peer) bool { return p.ID == id })]
 }
 
 // fillThrough uploads through one peer until the first refusal.
-func (g *growth) fillThrough(p *Peer) {
+func (g *growthTest) fillThrough(p *Peer) {
 	var usable uint64
 	for _, m := range g.machines {
 		usable += m.mib << 20 / 2
@@ -234,7 +234,7 @@ func (g *growth) fillThrough(p *Peer) {
 }
 
 // removeDownTo unpins files until so many bytes are left, and waits until the disks are level.
-func (g *growth) removeDownTo(total uint64) {
+func (g *growthTest) removeDownTo(total uint64) {
 	for g.library.bytes() > total {
 		g.must(g.Peers[0].RPC("pin/rm", g.library.takeAny()))
 	}
@@ -246,18 +246,18 @@ func (g *growth) removeDownTo(total uint64) {
 
 // expectAllStored checks that both holders of every file have all its blocks, after a collection.
 // It turns balancing off. A transfer may still end during the check, which then starts over.
-func (g *growth) expectAllStored() {
+func (g *growthTest) expectAllStored() {
 	g.command("balance", "off")
 	for _, p := range g.running() {
 		g.must(nil, p.collect())
 	}
-	var lacking error
+	var missing error
 	Eventually(g.t, time.Minute, func() error {
 		before, err := g.Peers[0].holdersByCID()
 		if err != nil {
 			return err
 		}
-		lacking = g.readFrom(before)
+		missing = g.readFrom(before)
 		after, err := g.Peers[0].holdersByCID()
 		if err != nil {
 			return err
@@ -270,23 +270,23 @@ func (g *growth) expectAllStored() {
 		}
 		return nil
 	})
-	if lacking != nil {
-		g.t.Error(lacking)
+	if missing != nil {
+		g.t.Error(missing)
 	}
 }
 
 // readFrom reads every file from the disk of each of its holders.
-func (g *growth) readFrom(holders map[string][]string) (lacking error) {
+func (g *growthTest) readFrom(holders map[string][]string) (missing error) {
 	for _, f := range g.library.list() {
 		for _, id := range holders[f.cid] {
 			got, err := g.peerOf(id).NodeRPC("cat", f.cid, "offline=true")
 			if err != nil || got != string(f.content()) {
-				lacking = errors.Join(lacking,
+				missing = errors.Join(missing,
 					fmt.Errorf("%s on %s: %d of %d bytes, %v", f.cid, g.peerOf(id).Name, len(got), f.size, err))
 			}
 		}
 	}
-	return lacking
+	return missing
 }
 
 // moveWatch counts from outside how often pins get another holder. Counters on the peers would be
@@ -300,7 +300,7 @@ type moveWatch struct {
 	copied      int
 }
 
-func (g *growth) watchMoves() *moveWatch {
+func (g *growthTest) watchMoves() *moveWatch {
 	holders, err := g.Peers[0].holdersByCID()
 	g.must(nil, err)
 	w := &moveWatch{clients: newClients(g.t, 0), sizes: make(map[string]int), first: holders,
@@ -337,7 +337,7 @@ func (w *moveWatch) look(p *Peer) error {
 
 // expectThrift compares the copied bytes with the necessary ones, which are the net gains of the
 // peers.
-func (g *growth) expectThrift(phase string, w *moveWatch) {
+func (g *growthTest) expectThrift(phase string, w *moveWatch) {
 	w.stop()
 	w.expectNoFailures()
 	g.must(nil, w.look(g.Peers[0]))

@@ -15,12 +15,12 @@ import (
 // readInterval is the pace of each reader.
 const readInterval = 100 * time.Millisecond
 
-// library has the acknowledged files of a cluster, and the peers through which clients reach it.
-type library struct {
+// ackedFiles has the acknowledged files of a cluster, and the peers through which clients reach it.
+type ackedFiles struct {
 	// using is held for reading during each request, so that no peer or file leaves in the middle.
-	using sync.RWMutex
-	doors []*Peer
-	reads atomic.Int64
+	using      sync.RWMutex
+	entryPeers []*Peer
+	reads      atomic.Int64
 
 	mu    sync.Mutex
 	files []libraryFile
@@ -35,31 +35,33 @@ type libraryFile struct {
 func (f libraryFile) content() []byte { return testkit.Noise(f.seed, f.size) }
 
 // open lets clients use a peer.
-func (l *library) open(p *Peer) {
+func (l *ackedFiles) open(p *Peer) {
 	l.using.Lock()
 	defer l.using.Unlock()
-	l.doors = append(l.doors, p.As(""))
+	l.entryPeers = append(l.entryPeers, p.As(""))
 }
 
 // shut waits for the running requests, and sends no further ones to a peer.
-func (l *library) shut(p *Peer) {
+func (l *ackedFiles) shut(p *Peer) {
 	l.using.Lock()
 	defer l.using.Unlock()
-	l.doors = slices.DeleteFunc(l.doors, func(door *Peer) bool { return door.Name == p.Name })
+	l.entryPeers = slices.DeleteFunc(l.entryPeers, func(route *Peer) bool {
+		return route.Name == p.Name
+	})
 }
 
 // through makes a request through a random peer.
-func (l *library) through(request func(*Peer) error) error {
+func (l *ackedFiles) through(request func(*Peer) error) error {
 	l.using.RLock()
 	defer l.using.RUnlock()
-	p := l.doors[rand.IntN(len(l.doors))]
+	p := l.entryPeers[rand.IntN(len(l.entryPeers))]
 	if err := request(p); err != nil {
 		return fmt.Errorf("through %s: %w", p.Name, err)
 	}
 	return nil
 }
 
-func (l *library) add(p *Peer, seed uint64, size int) error {
+func (l *ackedFiles) add(p *Peer, seed uint64, size int) error {
 	f := libraryFile{seed: seed, size: size}
 	var err error
 	f.cid, err = p.Add(f.content(), "cid-version=1")
@@ -73,7 +75,7 @@ func (l *library) add(p *Peer, seed uint64, size int) error {
 }
 
 // takeAny returns a file that clients no longer read.
-func (l *library) takeAny() (cid string) {
+func (l *ackedFiles) takeAny() (cid string) {
 	l.using.Lock()
 	defer l.using.Unlock()
 	l.mu.Lock()
@@ -84,27 +86,27 @@ func (l *library) takeAny() (cid string) {
 	return cid
 }
 
-func (l *library) list() []libraryFile {
+func (l *ackedFiles) list() []libraryFile {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.files)
 }
 
-func (l *library) bytes() (sum uint64) {
+func (l *ackedFiles) bytes() (sum uint64) {
 	for _, f := range l.list() {
 		sum += uint64(f.size)
 	}
 	return sum
 }
 
-func (l *library) readAny(p *Peer) error {
+func (l *ackedFiles) readAny(p *Peer) error {
 	defer l.reads.Add(1)
 	files := l.list()
 	f := files[rand.IntN(len(files))]
 	return visit(p.http, p.Gateway+"/ipfs/"+f.cid, f.content())
 }
 
-func (l *library) awaitReads(t testing.TB, n int64) {
+func (l *ackedFiles) awaitReads(t testing.TB, n int64) {
 	t.Helper()
 	before := l.reads.Load()
 	Eventually(t, 2*time.Minute, func() error {
@@ -115,14 +117,14 @@ func (l *library) awaitReads(t testing.TB, n int64) {
 	})
 }
 
-// libraryLoad has clients that read the files, and clients that add small ones.
-type libraryLoad struct {
-	library          *library
+// fileLoad has clients that read the files, and clients that add small ones.
+type fileLoad struct {
+	library          *ackedFiles
 	readers, writers *clients
 }
 
-func (l *library) startLoad(t testing.TB) *libraryLoad {
-	load := &libraryLoad{library: l, readers: newClients(t, 0)}
+func (l *ackedFiles) startLoad(t testing.TB) *fileLoad {
+	load := &fileLoad{library: l, readers: newClients(t, 0)}
 	t.Cleanup(load.readers.expectNoFailures)
 	for i := range 4 {
 		load.readers.run(fmt.Sprint("reader ", i), readInterval,
@@ -132,7 +134,7 @@ func (l *library) startLoad(t testing.TB) *libraryLoad {
 	return load
 }
 
-func (load *libraryLoad) startWriters(t testing.TB) {
+func (load *fileLoad) startWriters(t testing.TB) {
 	load.writers = newClients(t, 0)
 	t.Cleanup(load.writers.expectNoFailures)
 	load.writers.run("writer", 200*time.Millisecond, func(int) error {
@@ -142,7 +144,7 @@ func (load *libraryLoad) startWriters(t testing.TB) {
 	})
 }
 
-func (load *libraryLoad) stop() {
+func (load *fileLoad) stop() {
 	load.writers.stop()
 	load.readers.stop()
 }

@@ -4,25 +4,25 @@ import (
 	"testing"
 )
 
-// Grown is a cluster whose peers are started one by one. It checks no invariants at its end, which
-// would take long with many pins.
-type Grown struct {
+// ManualCluster is a cluster whose peers are started one by one. It checks no invariants at its
+// end, which would take long with many pins.
+type ManualCluster struct {
 	*Cluster
 	program string
 }
 
-// NewGrown returns a cluster without peers. They will run a program, or the binary under test if
-// that is empty.
-func NewGrown(t testing.TB, program string) Grown {
+// NewManualCluster returns a cluster without peers. They will run a program, or the binary under
+// test if that is empty.
+func NewManualCluster(t testing.TB, program string) ManualCluster {
 	t.Helper()
 	c := newCluster(t)
 	t.Cleanup(c.end)
-	return Grown{c, program}
+	return ManualCluster{c, program}
 }
 
 // Join starts a peer with further flags, and returns when it is ready. The first one founds the
 // cluster.
-func (c Grown) Join(name string, flags ...string) *Peer {
+func (c ManualCluster) Join(name string, flags ...string) *Peer {
 	c.t.Helper()
 	var p *Peer
 	if len(c.Peers) == 0 {

@@ -25,7 +25,7 @@ func (p *Peer) As(token string) *Peer {
 	other := &Peer{Name: p.Name, Gateway: p.Gateway, API: p.API, REST: p.REST, PSA: p.PSA, S3: p.S3,
 		http: p.newClient()}
 	if token != "" {
-		other.http.Transport = bearing{other.http.Transport, token}
+		other.http.Transport = bearerTransport{other.http.Transport, token}
 	}
 	return other
 }

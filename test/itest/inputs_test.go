@@ -174,7 +174,7 @@ func limitChecks(t *testing.T, p *Peer, user *commandLine) map[string]limitCheck
 			t.Errorf("%s %s: no answer: %v", method, abridge(url), err)
 			return false
 		}
-		answer, err := ReadAnswer(resp)
+		answer, err := ReadResponse(resp)
 		return err == nil && !bytes.Contains(answer, []byte(`"status":4`))
 	}
 	// padded sends a JSON object with spaces up to the given size.

@@ -40,16 +40,16 @@ func newInternet(t testing.TB) *internet {
 // newNamespace returns a namespace that forwards packets, and lasts until the test ends.
 func (n *internet) newNamespace() Namespace {
 	n.t.Helper()
-	keeper := exec.Command("sleep", "infinity")
-	keeper.SysProcAttr = &unix.SysProcAttr{Cloneflags: unix.CLONE_NEWNET, Pdeathsig: unix.SIGKILL}
-	if err := keeper.Start(); err != nil {
+	holder := exec.Command("sleep", "infinity")
+	holder.SysProcAttr = &unix.SysProcAttr{Cloneflags: unix.CLONE_NEWNET, Pdeathsig: unix.SIGKILL}
+	if err := holder.Start(); err != nil {
 		n.t.Skipf("needs root for network namespaces: %v", err)
 	}
 	n.t.Cleanup(func() {
-		_ = keeper.Process.Kill() // fails if it has ended
-		_ = keeper.Wait()         // reports the signal
+		_ = holder.Process.Kill() // fails if it has ended
+		_ = holder.Wait()         // reports the signal
 	})
-	ns := Namespace(fmt.Sprintf("/proc/%d/ns/net", keeper.Process.Pid))
+	ns := Namespace(fmt.Sprintf("/proc/%d/ns/net", holder.Process.Pid))
 	n.shell(ns, `ip link set lo up; cd /proc/sys/net; echo 1 >ipv4/ip_forward
 		[ ! -d ipv6 ] || { echo 1 >ipv6/conf/all/forwarding; echo 0 >ipv6/conf/default/accept_dad; }`)
 	return ns

@@ -73,9 +73,9 @@ type itemOutcome struct {
 // Behind a proxy that drops trailers, stock clients get the error of each item in a whole response.
 // packages is a directory with kubo-rpc-client.
 func testItemErrors(t *testing.T, c *Cluster, packages string) {
-	p := c.leader()
-	other, last := c.others(p)[0], c.others(p)[1]
-	ways := []way{{name: "nginx", api: StartBalancer(t, []string{p.API})},
+	p := c.Leader()
+	other, last := c.Others(p)[0], c.Others(p)[1]
+	ways := []clientRoute{{name: "nginx", api: StartBalancer(t, []string{p.API})},
 		{name: "nginx and forwarded", api: StartBalancer(t, []string{other.API}), peer: p.ID}}
 	pinned := p.mustAdd(t, []byte("pinned"), "cid-version=1")
 	unfetchable := p.REST + "/pins/QmY7Yh4UquoXHLPFo2XbhXkhBvFoPwmQUSa92pxnxjQuPU"
@@ -84,7 +84,7 @@ func testItemErrors(t *testing.T, c *Cluster, packages string) {
 	c.must(p.Do(http.MethodDelete, unfetchable))
 	for _, w := range ways {
 		storeCorruptBlock(t, p, []byte("corrupt through "+w.name)) // the first read drops it
-		checkItemErrors(t, packages, []way{w},
+		checkItemErrors(t, packages, []clientRoute{w},
 			[]itemError{{line: "repo/verify", says: "was corrupt", fails: true}})
 	}
 
@@ -118,7 +118,7 @@ func storeCorruptBlock(t *testing.T, p *Peer, content []byte) {
 	}
 }
 
-func checkItemErrors(t *testing.T, packages string, ways []way, rows []itemError) {
+func checkItemErrors(t *testing.T, packages string, ways []clientRoute, rows []itemError) {
 	var calls []map[string]string
 	var checks []func(string, itemOutcome)
 	for _, row := range rows {
@@ -157,7 +157,7 @@ func checkItemErrors(t *testing.T, packages string, ways []way, rows []itemError
 }
 
 // call sends the request with kubo's client for Go.
-func (e itemError) call(ctx context.Context, w way) ([]byte, error) {
+func (e itemError) call(ctx context.Context, w clientRoute) ([]byte, error) {
 	client, err := kuborpc.NewURLApiWithClient(w.api, newClient())
 	if err != nil {
 		return nil, err

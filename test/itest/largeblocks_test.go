@@ -23,15 +23,15 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// blockEntrance is a way for a single block into a cluster.
-type blockEntrance struct {
+// blockRoute is a way for a single block into a cluster.
+type blockRoute struct {
 	name    string
 	send    func(content []byte) (cid string, err error)
 	refusal string // of too large a block
 }
 
 // blockEntrances returns those of a peer. feature/moves tests the other sources of an adoption.
-func blockEntrances(t *testing.T, c *Cluster, p *Peer) []blockEntrance {
+func blockEntrances(t *testing.T, c *Cluster, p *Peer) []blockRoute {
 	const ours, ofKubo = "is too large: peers copy blocks of up to 32 MiB", "beyond allowable maximum"
 	upload := func(command string, body []byte) error {
 		_, err := p.Upload(command, body)
@@ -43,7 +43,7 @@ func blockEntrances(t *testing.T, c *Cluster, p *Peer) []blockEntrance {
 			return b.Cid().String(), send(b, testkit.CAR([]cid.Cid{b.Cid()}, []block.Block{b}))
 		}
 	}
-	return []blockEntrance{
+	return []blockRoute{
 		{"block/put", raw(func(b block.Block, _ []byte) error {
 			return upload("block/put?allow-big-block=true&pin=true", b.RawData())
 		}), ours},
@@ -74,7 +74,7 @@ func blockEntrances(t *testing.T, c *Cluster, p *Peer) []blockEntrance {
 // mendInConsole pins missing content, and supplies it on the page of the pin.
 func mendInConsole(t *testing.T, c *Cluster, p *Peer, cid string, car []byte) error {
 	c.must(p.Do(http.MethodPost, "/pins/"+cid))
-	form := roomDoors{t: t, tight: p, name: "block.car"}
+	form := spillRig{t: t, tight: p, name: "block.car"}
 	err := form.postForm(p.API+"/ui/pins/"+cid+"/mend", nil, car)
 	if err != nil {
 		c.must(p.Do(http.MethodDelete, "/pins/"+cid))

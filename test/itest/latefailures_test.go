@@ -82,8 +82,8 @@ func brokenContent(t *testing.T, c *Cluster, p *Peer) map[string]string {
 	return names
 }
 
-// way is a way from a client to the peer that has the content.
-type way struct {
+// clientRoute is a way from a client to the peer that has the content.
+type clientRoute struct {
 	name         string
 	api, gateway string
 	peer         string // is named in the request, which the first peer then forwards
@@ -91,7 +91,7 @@ type way struct {
 }
 
 // waysTo returns the ways to a peer, some of which lead through another one.
-func waysTo(t *testing.T, p, other *Peer) []way {
+func waysTo(t *testing.T, p, other *Peer) []clientRoute {
 	var config, listen string
 	nginx := func(lines, origin string) string {
 		listen = freeAddress(t)
@@ -102,7 +102,7 @@ func waysTo(t *testing.T, p, other *Peer) []way {
 	manual := manualNginxLines(t)
 	const onlyHost = "proxy_http_version 1.1; proxy_set_header Host $http_host;"
 	const plain = "proxy_http_version 1.0;" // the default of most versions
-	ways := []way{
+	ways := []clientRoute{
 		{"direct", p.API, p.Gateway, "", true},
 		{"direct by name", strings.Replace(p.API, "127.0.0.1", "localhost", 1), p.Gateway, "", true},
 		{"direct and forwarded", other.API, other.Gateway, p.ID, true},
@@ -124,8 +124,8 @@ func waysTo(t *testing.T, p, other *Peer) []way {
 
 // Every client sees a failure that follows a part of the output. Direct clients get its message.
 func testLateFailures(t *testing.T, c *Cluster) {
-	p := c.leader() // the others forward changes of the files to it
-	names, ways := brokenContent(t, c, p), waysTo(t, p, c.others(p)[0])
+	p := c.Leader() // the others forward changes of the files to it
+	names, ways := brokenContent(t, c, p), waysTo(t, p, c.Others(p)[0])
 	for _, f := range lateFailures() {
 		var asking sync.WaitGroup
 		for _, w := range ways {
@@ -148,7 +148,7 @@ func testLateFailures(t *testing.T, c *Cluster) {
 }
 
 // build returns the request for a way, or nil if it cannot take that way.
-func (f lateFailure) build(w way, names map[string]string) (*http.Request, error) {
+func (f lateFailure) build(w clientRoute, names map[string]string) (*http.Request, error) {
 	line := os.Expand(f.request, func(name string) string { return names[name] })
 	method, path, _ := strings.Cut(line, " ")
 	if w.peer != "" && !strings.HasPrefix(path, "/api/v0/") {
@@ -180,7 +180,7 @@ func (f lateFailure) build(w way, names map[string]string) (*http.Request, error
 }
 
 // check sends the request, and returns an error unless the client sees its failure.
-func (f lateFailure) check(client *http.Client, w way, names map[string]string) error {
+func (f lateFailure) check(client *http.Client, w clientRoute, names map[string]string) error {
 	req, err := f.build(w, names)
 	if req == nil {
 		return err
@@ -210,7 +210,7 @@ func (f lateFailure) check(client *http.Client, w way, names map[string]string) 
 }
 
 // expectProgramsToFail checks the exit codes of the stock client and of our own.
-func expectProgramsToFail(t *testing.T, c *Cluster, w way, cut string) {
+func expectProgramsToFail(t *testing.T, c *Cluster, w clientRoute, cut string) {
 	u := c.shell()
 	testkit.WriteTree(t, u.dir, map[string]string{"tree/a": "a", "tree/b": strings.Repeat("b", 200)})
 	for _, args := range [][]string{

@@ -7,7 +7,7 @@ import (
 )
 
 func testLeadByCommand(t *testing.T, c *Cluster) {
-	chosen, u := c.others(c.leader())[0], c.shell()
+	chosen, u := c.Others(c.Leader())[0], c.shell()
 	// A busy machine may hold another election, which ends the choice.
 	Eventually(t, time.Minute, func() error {
 		u.run("", "peers", "lead", chosen.Name)

@@ -13,7 +13,7 @@ import (
 func TestNamesOnASuspendedFollower(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
-	followers := c.others(c.leader())
+	followers := c.Others(c.Leader())
 	writer, frozen := followers[0], followers[1]
 	one, two := c.add(writer, []byte("one"), ""), c.add(writer, []byte("two"), "")
 	for _, cid := range []string{one, two} {
@@ -49,7 +49,7 @@ func TestNamesOnASuspendedFollower(t *testing.T) {
 
 	post("/names/later", fmt.Sprintf(`{"cid": %q}`, two))()
 	c.must(nil, c.allShow("two", "/ipns/later/"))
-	c.KillAll(c.others(frozen)...)
+	c.KillAll(c.Others(frozen)...)
 	awaitNoLeader(t, frozen)
 	c.must(nil, c.allShow("two", "/ipns/later/", key))
 	c.Kill(frozen)

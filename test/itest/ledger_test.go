@@ -17,20 +17,20 @@ const gone = ""
 type ledger struct {
 	*clients
 	read reader
-	keys map[string]*written
+	keys map[string]*writeHistory
 }
 
 // reader returns the values of keys on a peer.
 type reader func(p *Peer, keys []string) (map[string]string, error)
 
-// written has the values of a key in the order of their requests. The first one is gone.
-type written struct {
+// writeHistory has the values of a key in the order of their requests. The first one is gone.
+type writeHistory struct {
 	values []string
 	acked  int // index of the latest acknowledged value
 }
 
 func newLedger(t testing.TB, batch int, read reader) *ledger {
-	return &ledger{clients: newClients(t, batch), read: read, keys: make(map[string]*written)}
+	return &ledger{clients: newClients(t, batch), read: read, keys: make(map[string]*writeHistory)}
 }
 
 // oneByOne returns a reader that makes a request for each key.
@@ -47,9 +47,9 @@ func oneByOne(read func(p *Peer, key string) (string, error)) reader {
 }
 
 // of returns the record of a key. The caller holds the lock.
-func (l *ledger) of(key string) *written {
+func (l *ledger) of(key string) *writeHistory {
 	if l.keys[key] == nil {
-		l.keys[key] = &written{values: []string{gone}}
+		l.keys[key] = &writeHistory{values: []string{gone}}
 	}
 	return l.keys[key]
 }
@@ -135,19 +135,19 @@ func (l *ledger) expect(limit time.Duration, peers ...*Peer) {
 	}
 }
 
-// complaints counts the errors of a test instead of failing it.
-type complaints struct {
+// errorCounter counts the errors of a test instead of failing it.
+type errorCounter struct {
 	testing.TB
 	n int
 }
 
-func (c *complaints) Errorf(string, ...any) { c.n++ }
+func (c *errorCounter) Errorf(string, ...any) { c.n++ }
 
 // Tests the ledger itself, because one that accepts every value would prove nothing.
 func TestLedger(t *testing.T) {
 	for value, want := range map[string]int{gone: 1, "replaced": 1, "acknowledged": 0, "uncertain": 0,
 		"never written": 1} {
-		got := &complaints{TB: t}
+		got := &errorCounter{TB: t}
 		l := newLedger(got, 0, oneByOne(func(*Peer, string) (string, error) { return value, nil }))
 		l.attempt("key", "replaced")()
 		l.attempt("key", "acknowledged")()

@@ -33,7 +33,7 @@ type filesClient struct {
 	random *rand.Rand
 }
 
-func fileChanges(r *trial) workload {
+func fileChanges(r *faultRun) workload {
 	run := &filesRun{ledger: newLedger(r.t, testkit.Scaled(100, 910), oneByOne(readEntry)),
 		c: r.Cluster}
 	for i := range sharedDirs {

@@ -18,20 +18,20 @@ const (
 	linearCIDs    = 40
 	// linearPause keeps the history short enough to check.
 	linearPause = 80 * time.Millisecond
-	// linearPatience limits the search for a linearization of one history.
-	linearPatience = 2 * time.Minute
+	// linearTimeout limits the search for a linearization of one history.
+	linearTimeout = 2 * time.Minute
 )
 
 // linearRun pins, unpins and reads the same few CIDs through all peers. The history is
 // linearizable: one machine without faults could have given all answers.
 type linearRun struct {
 	*clients
-	r       *trial
+	r       *faultRun
 	cids    []string // each epoch has its own
 	history []porcupine.Operation
 }
 
-func pinHistory(r *trial) workload {
+func pinHistory(r *faultRun) workload {
 	h := &linearRun{clients: newClients(r.t, testkit.Scaled(75, 115)), r: r}
 	for i := range linearCIDs {
 		h.cids = append(h.cids, missingCIDOf(fmt.Sprintf("%d/%d/%d", r.seed, r.epoch, i)))
@@ -68,10 +68,10 @@ func (h *linearRun) progress() {
 // leaderFrozen suspends the leader until the others have elected another one and written through
 // it. Reads wait at the old leader meanwhile. It gets them when it continues, before it learns that
 // it is no longer the leader.
-func leaderFrozen(r *trial) {
-	h, leader := r.work.(*linearRun), r.leader()
+func leaderFrozen(r *faultRun) {
+	h, leader := r.work.(*linearRun), r.Leader()
 	r.Pause(leader)
-	successor := r.leader()
+	successor := r.Leader()
 	var reads sync.WaitGroup
 	for i, cid := range h.cids {
 		client := linearClients + i
@@ -86,7 +86,7 @@ func leaderFrozen(r *trial) {
 // request makes and records one request.
 func (h *linearRun) request(client int, p *Peer, in linearInput) outcome {
 	called := time.Since(h.began)
-	out, err := answer(p, in)
+	out, err := sendLinear(p, in)
 	returned := time.Since(h.began)
 	if err != nil {
 		h.t.Errorf("%s of %s through %s: %v", in.kind, in.cid, p.Name, err)
@@ -100,7 +100,7 @@ func (h *linearRun) request(client int, p *Peer, in linearInput) outcome {
 	return out.outcome
 }
 
-func answer(p *Peer, in linearInput) (out linearOutput, err error) {
+func sendLinear(p *Peer, in linearInput) (out linearOutput, err error) {
 	switch in.kind {
 	case linearPin:
 		_, err = p.Do("POST", "/pins/"+in.cid+"?name="+in.name)
@@ -122,14 +122,14 @@ func (h *linearRun) finish() {
 			h.request(linearClients+i, p, linearInput{kind: linearRead, cid: cid})
 		}
 	}
-	verdict := porcupine.CheckOperationsTimeout(linearModel(), h.history, linearPatience)
-	if verdict == porcupine.Ok {
+	result := porcupine.CheckOperationsTimeout(linearModel(), h.history, linearTimeout)
+	if result == porcupine.Ok {
 		return
 	}
-	h.t.Errorf("the history of %d requests is not linearizable (%s)", len(h.history), verdict)
+	h.t.Errorf("the history of %d requests is not linearizable (%s)", len(h.history), result)
 	dir, err := os.MkdirTemp("", "underlay-linear-") // kept after the test
 	h.r.must(nil, err)
-	_, info := porcupine.CheckOperationsVerbose(linearModel(), h.history, linearPatience)
+	_, info := porcupine.CheckOperationsVerbose(linearModel(), h.history, linearTimeout)
 	h.r.must(nil, porcupine.VisualizePath(linearModel(), info, dir+"/history.html"))
 	h.t.Logf("open %s/history.html in a browser", dir)
 }

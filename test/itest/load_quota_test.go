@@ -22,7 +22,7 @@ const (
 // quota, and can use all of it. Unpins free it again, and the usage survives a kill of all peers.
 type quotaRace struct {
 	*clients
-	c                    *trial
+	c                    *faultRun
 	admin                string // token
 	next, added, refused atomic.Int64
 	cids                 []string // acknowledged pins
@@ -118,7 +118,7 @@ func (r *quotaRace) usage() (kept usage) {
 }
 
 // quotaChurn fills the quota twice, and then starts clients that pin and unpin.
-func quotaChurn(c *trial) workload {
+func quotaChurn(c *faultRun) workload {
 	t := c.t
 	r := &quotaRace{clients: newClients(t, 30), c: c, admin: mustToken(t, c.Peers[0], `"admin"`)}
 	c.As(r.admin)

@@ -8,9 +8,9 @@ import (
 
 // largeRequest prepares a request that stores and pins a DAG on the victim. The request returns the
 // pinned CIDs, and fails unless all of them were acknowledged.
-type largeRequest func(r *trial, d dagShape) func() ([]string, error)
+type largeRequest func(r *faultRun, d dagShape) func() ([]string, error)
 
-func addFile(r *trial, d dagShape) func() ([]string, error) {
+func addFile(r *faultRun, d dagShape) func() ([]string, error) {
 	content := make([]byte, d.blocks()*d.size)
 	_, _ = rand.NewChaCha8([32]byte(fmt.Appendf(nil, "%032d", d.seed))).Read(content) // never fails
 	return func() ([]string, error) {
@@ -19,12 +19,12 @@ func addFile(r *trial, d dagShape) func() ([]string, error) {
 	}
 }
 
-func importCAR(r *trial, d dagShape) func() ([]string, error) {
+func importCAR(r *faultRun, d dagShape) func() ([]string, error) {
 	return func() ([]string, error) { return r.victim.importDAG(d, "") }
 }
 
-func pinFromOther(r *trial, d dagShape) func() ([]string, error) {
-	roots, err := r.others(r.victim)[0].importDAG(d, "pin-roots=false")
+func pinFromOther(r *faultRun, d dagShape) func() ([]string, error) {
+	roots, err := r.Others(r.victim)[0].importDAG(d, "pin-roots=false")
 	r.must(nil, err)
 	return func() ([]string, error) {
 		_, err := r.victim.RPC("pin/add", append(roots, "progress=true")...)
@@ -36,7 +36,7 @@ func pinFromOther(r *trial, d dagShape) func() ([]string, error) {
 // Acknowledged pins survive, every pin is complete, and a garbage collection removes exactly the
 // unpinned blocks.
 type singleRequests struct {
-	r       *trial
+	r       *faultRun
 	request largeRequest
 	shape   dagShape
 	start   map[string]bool // blocks of new peers
@@ -46,8 +46,8 @@ type singleRequests struct {
 	cids    []string   // valid after result
 }
 
-func single(request largeRequest, shape dagShape) func(*trial) workload {
-	return func(r *trial) workload {
+func single(request largeRequest, shape dagShape) func(*faultRun) workload {
+	return func(r *faultRun) workload {
 		for _, p := range r.Peers {
 			p.http.Timeout = 15 * time.Minute // for the large DAGs of fault mode
 		}
@@ -91,7 +91,7 @@ func (s *singleRequests) progress() {
 
 func (s *singleRequests) verify() {
 	s.r.t.Logf("request to %s: error %.300s", s.r.victim.Name, fmt.Sprint(s.wait()))
-	Eventually(s.r.t, 5*time.Minute, func() error { _, err := s.r.checkWhole(); return err })
+	Eventually(s.r.t, 5*time.Minute, func() error { _, err := s.r.checkComplete(); return err })
 	Eventually(s.r.t, time.Minute, func() error { return s.r.checkCollected(s.start) })
 }
 

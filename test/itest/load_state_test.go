@@ -16,7 +16,7 @@ type nameLoad struct {
 	peers []*Peer
 }
 
-func publications(r *trial) workload {
+func publications(r *faultRun) workload {
 	l := nameLoad{newLedger(r.t, 0, oneByOne(resolveName)), r.Peers}
 	content := r.add(r.Peers[0], []byte("content"), "cid-version=1")
 	for i := range 4 {
@@ -44,7 +44,7 @@ func resolveName(p *Peer, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var answer keyAnswer
+	var answer keyResponse
 	err = json.Unmarshal([]byte(body), &answer)
 	return answer.Path, err
 }
@@ -70,7 +70,7 @@ type settingsLoad struct {
 	values map[string]bool // of a setting that all clients change
 }
 
-func settingChanges(r *trial) workload {
+func settingChanges(r *faultRun) workload {
 	const clients = 6
 	l := &settingsLoad{clients: newClients(r.t, 16), c: r.Cluster, values: make(map[string]bool)}
 	for i := range clients {
@@ -128,7 +128,7 @@ type requestLoad struct {
 	c *Cluster
 }
 
-func pinningRequestLoad(r *trial) workload {
+func pinningRequestLoad(r *faultRun) workload {
 	l := requestLoad{newLedger(r.t, 25, oneByOne(readRequest)), r.Cluster}
 	for i := range 8 {
 		l.run(fmt.Sprint("client ", i), pace(500*time.Millisecond), func(n int) error {

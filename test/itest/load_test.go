@@ -145,14 +145,14 @@ func (l *load) end() {
 
 // pinsAndFiles keeps every peer busy. Peers acknowledge pins faster than nodes fetch them, and adds
 // wait behind these, so the pace is limited.
-func pinsAndFiles(r *trial) workload {
+func pinsAndFiles(r *faultRun) workload {
 	l := r.startLoad(fmt.Sprint(r.seed), append(through(r.Peers, true, 15*time.Millisecond),
 		through(r.Peers, false, 60*time.Millisecond)...)...)
 	l.writes, l.files = 50, 5
 	return l
 }
 
-func pinsOnly(r *trial) workload {
+func pinsOnly(r *faultRun) workload {
 	l := r.startLoad("pins", through(r.Peers, false, 10*time.Millisecond)...)
 	l.writes = 20
 	return l
@@ -160,8 +160,8 @@ func pinsOnly(r *trial) workload {
 
 // writesThatNeverFail writes through the peers other than the victim, and through a load balancer
 // that skips closed ports.
-func writesThatNeverFail(r *trial) workload {
-	others := r.others(r.victim)
+func writesThatNeverFail(r *faultRun) workload {
+	others := r.Others(r.victim)
 	l := r.startLoad(fmt.Sprint("epoch ", r.epoch), slices.Concat(
 		through(others, false, 5*time.Millisecond), through(others, true, 20*time.Millisecond),
 		[]writer{{"pins through a load balancer", r.Peers, false, 5 * time.Millisecond}})...)

@@ -14,14 +14,14 @@ import (
 func TestWithoutMajority(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
-	alone := c.others(c.leader())[0] // a leader notices the loss of the others only later
+	alone := c.Others(c.Leader())[0] // a leader notices the loss of the others only later
 	content := c.add(alone, []byte("content"), "")
 	name := alone.keyCommand(t, "name/publish", "/ipfs/"+content).Name
 	alone.keyCommand(t, "name/resolve", name)
 	c.must(alone.RPC("config", "Pubsub.Router", "floodsub"))
 	start := c.startBlocks()
 	block := alone.mustPut(t, []byte("stored, not pinned"))
-	c.KillAll(c.others(alone)...)
+	c.KillAll(c.Others(alone)...)
 	c.must(nil, alone.reads(`"/ipfs/`+content+`"`, "name/resolve", name, "consistency=stale"))
 
 	var asking sync.WaitGroup

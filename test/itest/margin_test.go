@@ -97,7 +97,7 @@ func (c *Cluster) expectWarningOfAdds() {
 func (c *Cluster) expectMetricOnLeader(line string) {
 	c.t.Helper()
 	Eventually(c.t, time.Minute, func() error {
-		leader := c.leader()
+		leader := c.Leader()
 		if _, err := leader.Do(http.MethodGet, "/overview"); err != nil { // sooner than its duty
 			return err
 		}

@@ -133,10 +133,10 @@ func (c *Cluster) clusterAddr(n int) string {
 }
 
 // running returns the running peers.
-func (c *Cluster) running() []*Peer { return c.others(nil) }
+func (c *Cluster) running() []*Peer { return c.Others(nil) }
 
-// others returns the running peers apart from p.
-func (c *Cluster) others(p *Peer) []*Peer {
+// Others returns the running peers apart from p.
+func (c *Cluster) Others(p *Peer) []*Peer {
 	var others []*Peer
 	for _, q := range c.Peers {
 		if q != p && q.running {
@@ -160,8 +160,8 @@ func (p *Peer) consensus() (s consensusStatus, err error) {
 	return s, err
 }
 
-// leader waits until a running peer is the leader, and returns it.
-func (c *Cluster) leader() (leader *Peer) {
+// Leader waits until a running peer is the leader, and returns it.
+func (c *Cluster) Leader() (leader *Peer) {
 	c.t.Helper()
 	Eventually(c.t, 20*time.Second, func() error {
 		for _, p := range c.running() {

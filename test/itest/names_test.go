@@ -16,11 +16,11 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// keyAnswer is the answer of the key and name commands.
-type keyAnswer struct{ Name, Id, Value, Path string } // kubo's spelling
+// keyResponse is the answer of the key and name commands.
+type keyResponse struct{ Name, Id, Value, Path string } // kubo's spelling
 
-// keyCommand calls a command that answers with a keyAnswer.
-func (p *Peer) keyCommand(t *testing.T, command string, args ...string) (answer keyAnswer) {
+// keyCommand calls a command that answers with a keyResponse.
+func (p *Peer) keyCommand(t *testing.T, command string, args ...string) (answer keyResponse) {
 	t.Helper()
 	body, err := p.RPC(command, args...)
 	if err == nil {
@@ -36,7 +36,7 @@ func (p *Peer) keyCommand(t *testing.T, command string, args ...string) (answer 
 func (p *Peer) keyNames(t *testing.T) (names []string) {
 	t.Helper()
 	body, err := p.RPC("key/list")
-	var list struct{ Keys []keyAnswer }
+	var list struct{ Keys []keyResponse }
 	if err == nil {
 		err = json.Unmarshal([]byte(body), &list)
 	}
@@ -101,7 +101,7 @@ func testKeysThroughTheBalancer(t *testing.T, c *Cluster) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var by struct{ Key keyAnswer }
+		var by struct{ Key keyResponse }
 		if err := json.Unmarshal(signed, &by); err != nil || by.Key.Id != id {
 			t.Fatalf("round %d: key/sign: %s, %v, want the key %s", i, signed, err, id)
 		}
@@ -174,13 +174,13 @@ func TestNamesOutliveTheLeader(t *testing.T) {
 	c.Peers[1].keyCommand(t, "key/gen", "key")
 	name := c.Peers[2].keyCommand(t, "name/publish", "/ipfs/"+other, "key=key").Name
 
-	leader := c.leader()
+	leader := c.Leader()
 	if done := leader.keyCommand(t, "name/publish", "/ipfs/"+cid, "key=key",
 		"lifetime=2h"); done.Name != name {
 		t.Fatalf("name/publish through the leader returns the name %s, want %s", done.Name, name)
 	}
 	c.Kill(leader)
-	survivors := c.others(leader)
+	survivors := c.Others(leader)
 	c.expectName(name, cid, content)
 	for i, target := range []string{other, cid} {
 		survivors[i].keyCommand(t, "name/publish", "/ipfs/"+target, "key=key", "lifetime=2h")

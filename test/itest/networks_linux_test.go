@@ -20,7 +20,7 @@ type networkRow struct {
 	apart    bool  // the second and the third peer cannot meet
 }
 
-type networkFault func(*trial, *netCluster)
+type networkFault func(*faultRun, *netCluster)
 
 // On each network, writes go on through every peer, the history is linearizable, and the lead comes
 // to rest after each fault.
@@ -55,7 +55,7 @@ func (row networkRow) play(t *testing.T) {
 	row.awaitRest(c)
 	var faults []fault
 	for _, strike := range row.faults {
-		faults = append(faults, func(r *trial) {
+		faults = append(faults, func(r *faultRun) {
 			strike(r, c)
 			row.awaitRest(c)
 		})
@@ -119,7 +119,7 @@ func (c *Cluster) awaitMesh() {
 		var id struct{ IPFS struct{ ID string } }
 		c.must(nil, p.get("/id", &id))
 		Eventually(c.t, time.Minute, func() error { return p.reaches(len(c.Peers)) })
-		for _, q := range c.others(p) {
+		for _, q := range c.Others(p) {
 			Eventually(c.t, time.Minute, func() error {
 				nodes, err := q.RPC("swarm/peers")
 				if err == nil && !strings.Contains(nodes, `"`+id.IPFS.ID+`"`) {
@@ -131,18 +131,18 @@ func (c *Cluster) awaitMesh() {
 	}
 }
 
-func firewallForgets(r *trial, c *netCluster) {
+func firewallForgets(r *faultRun, c *netCluster) {
 	c.net.forget("")
 	r.expectReconnection("the firewall forgot its connections")
 }
 
-func leaderChangesAddress(r *trial, c *netCluster) {
-	c.net.hosts[slices.Index(c.Peers, c.leader())].changeAddress()
+func leaderChangesAddress(r *faultRun, c *netCluster) {
+	c.net.hosts[slices.Index(c.Peers, c.Leader())].changeAddress()
 	r.expectReconnection("the leader changed its address")
 }
 
 // expectReconnection checks that all peers take adds again before TCP gives up on its connections.
-func (r *trial) expectReconnection(event string) {
+func (r *faultRun) expectReconnection(event string) {
 	defer r.expectWithin(event+": adding through each peer", time.Now(), TimeLimit(20*time.Second))
 	for _, p := range r.Peers {
 		Eventually(r.t, time.Minute, func() error {
@@ -153,17 +153,17 @@ func (r *trial) expectReconnection(event string) {
 }
 
 // leaderReturns is a planned restart of the leader. The others may have no majority meanwhile.
-func leaderReturns(_ *trial, c *netCluster) {
-	leader := c.leader()
+func leaderReturns(_ *faultRun, c *netCluster) {
+	leader := c.Leader()
 	c.Stop(leader)
 	c.Restart(leader)
 }
 
 // leaderCrashes leaves the choice of the next leader to an election.
-func leaderCrashes(r *trial, _ *netCluster) { leaderRestarts(r) }
+func leaderCrashes(r *faultRun, _ *netCluster) { leaderRestarts(r) }
 
 // allReturn kills all peers. The others must find each other before the first one is back.
-func allReturn(_ *trial, c *netCluster) {
+func allReturn(_ *faultRun, c *netCluster) {
 	c.KillAll(c.Peers...)
 	c.RestartReady(c.Peers[1:]...)
 	c.RestartReady(c.Peers[0])
@@ -175,7 +175,7 @@ type networkLoad struct {
 	history workload
 }
 
-func historyAndFiles(r *trial) workload {
+func historyAndFiles(r *faultRun) workload {
 	return networkLoad{r.startLoad("networks", through(r.Peers, true, 500*time.Millisecond)...),
 		pinHistory(r)}
 }

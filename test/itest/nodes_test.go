@@ -95,7 +95,7 @@ func addThroughAnother(t *testing.T, c *Cluster, b *Peer) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer, err := ReadAnswer(resp)
+	answer, err := ReadResponse(resp)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -226,7 +226,7 @@ func TestRepoStatIsThatOfOneNode(t *testing.T) {
 			t.Fatal(err)
 		}
 		missing = resp.Header.Get(unreachableHeader)
-		body, err := ReadAnswer(resp)
+		body, err := ReadResponse(resp)
 		if err == nil {
 			err = json.Unmarshal(body, &s)
 		}

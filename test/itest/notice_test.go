@@ -36,7 +36,7 @@ func pairs(env map[string]string) (list []string) {
 func (c *Cluster) awaitLeaderAfter(before *Peer) (leader *Peer) {
 	c.t.Helper()
 	Eventually(c.t, 30*time.Second, func() error {
-		if leader = c.leader(); leader == before {
+		if leader = c.Leader(); leader == before {
 			return fmt.Errorf("%s is still the leader", before.Name)
 		}
 		return nil
@@ -77,7 +77,7 @@ func TestMachinesThatEnd(t *testing.T) {
 	api := startVisitors(t, 10, 100*time.Millisecond, startChecked(t, apis, "/readyz",
 		200*time.Millisecond).URL+"/allocations/"+cid, pin)
 
-	first := c.leader()
+	first := c.Leader()
 	machines[first].Set("events/recommendations/rebalance", `{"noticeTime": "2026-01-02T03:04:05Z"}`)
 	leader := c.awaitLeaderAfter(first)
 	api.awaitSteps(100)

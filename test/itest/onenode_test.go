@@ -29,7 +29,7 @@ func TestOneNodeTowardsTheNetwork(t *testing.T) {
 	c.RestartReady(c.Peers...)
 	c.learnIDs()
 	for _, p := range c.Peers {
-		for _, other := range c.others(p) {
+		for _, other := range c.Others(p) {
 			Eventually(t, time.Minute, func() error {
 				node := other.nodeID(t)
 				return errors.Join(p.reads(node, "swarm/peering/ls"), p.reads(node, "swarm/peers"))
@@ -98,7 +98,7 @@ func testMembersStayConnected(t *testing.T, c *Cluster) {
 	}
 	for _, list := range []string{"swarm/peers", "swarm/addrs", "swarm/peering/ls"} {
 		c.must(nil, p.reads(node, list))
-		hidden := c.others(c.agreedMember())[0].nodeID(t)
+		hidden := c.Others(c.agreedMember())[0].nodeID(t)
 		if got, err := p.balanced().RPC(list); err != nil || strings.Contains(got, hidden) {
 			t.Errorf("%s through a balancer: %s, %v, want no members", list, got, err)
 		}
@@ -128,7 +128,7 @@ func testProvideElsewhere(t *testing.T, c *Cluster) {
 
 func testNamesOverPubsub(t *testing.T, c *Cluster) {
 	const name = "/ipns/12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5"
-	others := c.others(c.agreedMember())
+	others := c.Others(c.agreedMember())
 	Eventually(t, 30*time.Second, func() error {
 		_, _ = others[0].balanced().RPC("name/resolve", name, "timeout=200ms") // nobody publishes it
 		return others[1].balanced().reads(name, "name/pubsub/subs", "ipns-base=b58mh")
@@ -143,11 +143,11 @@ func testAgreedMember(t *testing.T, c *Cluster) {
 			t.Fatalf("after %s the agreed member is %s, want %s", after, got.Name, want.Name)
 		}
 	}
-	if leader := c.leader(); leader != first {
+	if leader := c.Leader(); leader != first {
 		c.switchAll("", leader)
 		expect(first, "an election")
 	}
-	others := c.others(first)
+	others := c.Others(first)
 	streams := []func(){first.subscribe(t), others[0].subscribe(t)}
 	c.Pause(first)
 	Eventually(t, time.Minute, func() error {
@@ -175,7 +175,7 @@ func (c *Cluster) useOneNode(upgraded *Peer) {
 	upgraded.balanced().nodeID(c.t)
 	resp, err := upgraded.balanced().http.Post(upgraded.API+"/api/v0/bitswap/wantlist", "", nil)
 	c.must(nil, err)
-	c.must(ReadAnswer(resp))
+	c.must(ReadResponse(resp))
 	if missing := resp.Header.Get("X-Underlay-Unreachable"); missing != "" {
 		c.t.Errorf("a command for every member has not run on %s", missing)
 	}

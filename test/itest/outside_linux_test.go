@@ -113,7 +113,7 @@ func (h *hosts) round(f outsideFault) {
 	began := time.Now()
 	victim := h.Peers[h.random.IntN(3)]
 	if h.random.IntN(2) == 0 {
-		victim = h.leader()
+		victim = h.Leader()
 	}
 	if other := h.Peers[h.random.IntN(2)]; f.restarts && victim == h.survivor() {
 		victim = other

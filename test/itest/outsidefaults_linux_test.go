@@ -152,14 +152,14 @@ func (h *hosts) restoreOne(p *Peer) {
 func (h *hosts) restoreAll() {
 	h.listCurrentAddresses()
 	newest := h.Peers[h.random.IntN(3)]
-	older := h.others(newest)
+	older := h.Others(newest)
 	for _, p := range older {
 		h.snapshot(p, p.snapshotDir())
 	}
 	for i := range 20 {
 		newest.mustAdd(h.t, fmt.Append(nil, "only in the newest snapshot ", i), "")
 	}
-	leader := h.leader() // an election too is forgotten
+	leader := h.Leader() // an election too is forgotten
 	h.Stop(leader)
 	h.RestartReady(leader)
 	mustToken(h.t, newest, `"read"`) // flushes the state

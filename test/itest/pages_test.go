@@ -97,7 +97,7 @@ func TestPagesInABrowser(t *testing.T) {
 // from other hosts.
 func checkPage(b *browser.Tab, url, want string, status, width int64, scheme, name string) {
 	b.Goto(url, width, scheme)
-	b.Shoot(name)
+	b.Screenshot(name)
 	if got := b.StatusOf(strings.TrimPrefix(url, "http://")); got != status {
 		b.T.Errorf("status %d of %s, want %d", got, url, status)
 	}
@@ -115,7 +115,7 @@ func checkPage(b *browser.Tab, url, want string, status, width int64, scheme, na
 	if isLight := lightColour.MatchString(background); isLight != (scheme == "light") {
 		b.T.Errorf("the background is %s with a %s colour scheme", background, scheme)
 	}
-	b.OnlyAsked(url)
+	b.ExpectOnlyHost(url)
 }
 
 // useKeyboard visits all links of a listing with the tab key, and opens one with the enter key.
@@ -142,7 +142,7 @@ func useKeyboard(b *browser.Tab, listing string) {
 
 func showImage(b *browser.Tab, url string) {
 	b.Goto(url, 1280, "light")
-	b.Shoot("image")
+	b.Screenshot("image")
 	if size := browser.Evaluate[[]int](b, "[document.images[0].naturalWidth, "+
 		"document.images[0].naturalHeight]"); size[0] != 300 || size[1] != 200 {
 		b.T.Errorf("the picture has %v pixels, want 300 by 200", size)
@@ -178,10 +178,10 @@ func seekInFilm(b *browser.Tab, url string) {
 		})
 	}
 	shows(8, 2, 0, "blue")
-	b.Shoot("video")
+	b.Screenshot("video")
 	shows(2, 0, 2, "red")
 	far := false
-	for _, part := range b.Parts("/film.mp4") {
+	for _, part := range b.PartialRanges("/film.mp4") {
 		var from, to, size int
 		if _, err := fmt.Sscanf(part, "bytes %d-%d/%d", &from, &to, &size); err != nil {
 			b.T.Errorf("range %q: %v", part, err)
@@ -190,7 +190,7 @@ func seekInFilm(b *browser.Tab, url string) {
 	}
 	if !far {
 		b.T.Errorf("the browser requested the ranges %q, want one that begins near the end",
-			b.Parts("/film.mp4"))
+			b.PartialRanges("/film.mp4"))
 	}
 }
 
@@ -210,7 +210,7 @@ func isolateSites(b *browser.Tab, c *Cluster, gateway string) {
 		}
 		c.Acked(site)
 		b.Goto(gateway+"/ipfs/"+site+"/", 1280, "light")
-		b.Shoot(fmt.Sprint("site-", n))
+		b.Screenshot(fmt.Sprint("site-", n))
 		host := browser.Evaluate[string](b, "location.host")
 		if !strings.HasPrefix(host, site+".ipfs.localhost:") {
 			b.T.Errorf("the site has the host %s, want one that begins with its CID", host)
@@ -222,7 +222,7 @@ func isolateSites(b *browser.Tab, c *Cluster, gateway string) {
 			"getComputedStyle(document.querySelector('h1')).color"); colour != "rgb(1, 2, 3)" {
 			b.T.Errorf("the heading has the colour %s, want that of style.css", colour)
 		}
-		b.OnlyAsked(gateway)
+		b.ExpectOnlyHost(gateway)
 		hosts = append(hosts, host)
 	}
 	b.Goto("http://"+hosts[0]+"/", 1280, "light")

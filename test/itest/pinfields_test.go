@@ -74,7 +74,7 @@ func TestPinFieldsDoNotLeak(t *testing.T) {
 		// The stopped peer gets this round later, from the log or a snapshot.
 		away := c.Peers[round%len(c.Peers)]
 		c.Stop(away)
-		here := c.others(away)
+		here := c.Others(away)
 		for i, spec := range specs {
 			cid := here[0].mustAdd(t, fmt.Appendf(nil, "content %d of round %d", i, round), "pin=false")
 			c.must(here[i%len(here)].Do("POST", "/pins/"+cid+"?"+spec.query()))

@@ -20,10 +20,10 @@ func (c *Cluster) allAgree(t *testing.T) {
 		out := u.must(append([]string{"--api", p.API}, args...)...)
 		return regexp.MustCompile(`  +`).ReplaceAllString(out, "  ")
 	}
-	const verdict = "peer2 is down. 1 pin cannot be read until it is back."
+	const result = "peer2 is down. 1 pin cannot be read until it is back."
 	Eventually(t, time.Minute, func() error {
 		overview, err := p.Do(http.MethodGet, "/overview")
-		return errors.Join(err, contains(string(overview), verdict), contains(say("status"), verdict),
+		return errors.Join(err, contains(string(overview), result), contains(say("status"), result),
 			contains(say("pin", "ls", "--status=pinned", "--prefix=pair"), "pair  2/2"),
 			contains(say("pin", "ls", "--status=remote"), "pair  2/2"),
 			contains(say("pin", "ls", "--status=remote"), "one  1/1"),

@@ -58,7 +58,7 @@ func TestNoTemporaryDirectory(t *testing.T) {
 func TestLeavingPeerClosesConnections(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "drain_delay: 4s\n"))
-	p := c.leader()
+	p := c.Leader()
 	// A follower learns of the drain only after it has acknowledged it.
 	via := c.Peers[(slices.Index(c.Peers, p)+1)%len(c.Peers)]
 	cid := c.add(p, []byte("hello"), "")

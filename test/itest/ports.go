@@ -27,7 +27,7 @@ func portsFor(t testing.TB, peers int) (base int) {
 	blocks := (lastPort - firstPort) / size
 	Eventually(t, 5*time.Minute, func() error {
 		for i := range blocks {
-			if base = firstPort + i*size; reserve(t, base, peers) {
+			if base = firstPort + i*size; reservePorts(t, base, peers) {
 				return nil
 			}
 		}
@@ -36,9 +36,9 @@ func portsFor(t testing.TB, peers int) (base int) {
 	return base
 }
 
-// reserve reports whether the test got the ports of some peers. As in testkit.FreePort, an unused
-// UDP port is the lock, because processes may have different temporary directories.
-func reserve(t testing.TB, base, peers int) bool {
+// reservePorts reports whether the test got the ports of some peers. As in testkit.FreePort, an
+// unused UDP port is the lock, because processes may have different temporary directories.
+func reservePorts(t testing.TB, base, peers int) bool {
 	t.Helper()
 	var locks []net.PacketConn
 	release := func() {
@@ -51,7 +51,7 @@ func reserve(t testing.TB, base, peers int) bool {
 		if err == nil {
 			locks = append(locks, lock)
 		}
-		if err != nil || !free(port) {
+		if err != nil || !arePortsFree(port) {
 			release()
 			return false
 		}
@@ -66,8 +66,9 @@ func freeAddress(t testing.TB) string { t.Helper(); return localAddr(portsFor(t,
 func localAddr(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 func localURL(port int) string  { return "http://" + localAddr(port) }
 
-// free reports whether nobody listens on the ports of a peer, at the offsets of `underlay dev`.
-func free(base int) bool {
+// arePortsFree reports whether nobody listens on the ports of a peer, at the offsets of `underlay
+// dev`.
+func arePortsFree(base int) bool {
 	for _, offset := range []int{1, 80, 94, 95, 96, 97, 98} {
 		l, err := net.Listen("tcp", localAddr(base+offset))
 		if err != nil {

@@ -187,7 +187,7 @@ func startOnDisks(t *testing.T) (*Cluster, map[string]*disk) {
 
 // powerCut strikes one peer and all peers in turn, after a random number of writes.
 func powerCut(disks map[string]*disk) fault {
-	return func(r *trial) {
+	return func(r *faultRun) {
 		r.work.(*load).awaitAcks(r.random.IntN(60), r.random.IntN(6))
 		victims := r.Peers
 		if r.round%2 == 0 {

@@ -18,7 +18,7 @@ import (
 func TestPowerCutsDuringOverwrites(t *testing.T) {
 	needDisks(t)
 	c, disks := startOnDisks(t)
-	cutAll := func(r *trial) {
+	cutAll := func(r *faultRun) {
 		work := r.work.(overwrites)
 		work.awaitSteps(r.random.IntN(30))
 		r.cutPower(disks, r.Peers, r.random.IntN(2) == 0)
@@ -62,7 +62,7 @@ type overwrites struct {
 	peers []*Peer
 }
 
-func startOverwrites(r *trial) workload {
+func startOverwrites(r *faultRun) workload {
 	_, key := r.asAdmin()
 	send := func(p *Peer, request, content string) (string, error) {
 		answer, err := p.signedS3(key, request, []byte(content))

@@ -20,7 +20,7 @@ type slowAdd struct {
 	part   io.Writer
 	form   *multipart.Writer
 	pipe   *io.PipeWriter
-	answer chan error
+	result chan error
 	cid    string // valid after answer has returned nil
 }
 
@@ -31,7 +31,7 @@ var addRoutes = []string{"/api/v0/add?cid-version=1", "/add?cid-version=1"}
 func (p *Peer) beginAdd(t *testing.T, route string, content []byte) *slowAdd {
 	t.Helper()
 	body, pipe := io.Pipe()
-	a := &slowAdd{t: t, pipe: pipe, form: multipart.NewWriter(pipe), answer: make(chan error, 1)}
+	a := &slowAdd{t: t, pipe: pipe, form: multipart.NewWriter(pipe), result: make(chan error, 1)}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(cancel)
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, p.API+route, body)
@@ -44,13 +44,13 @@ func (p *Peer) beginAdd(t *testing.T, route string, content []byte) *slowAdd {
 		var added struct{ Hash, CID string }
 		if err == nil {
 			var answer []byte
-			if answer, err = ReadAnswer(resp); err == nil {
+			if answer, err = ReadResponse(resp); err == nil {
 				err = json.Unmarshal(answer, &added)
 			}
 		}
 		a.cid = added.Hash + added.CID              // one of them is empty
 		pipe.CloseWithError(errors.New("answered")) // unblocks the writer
-		a.answer <- err
+		a.result <- err
 	}()
 	if a.part, err = a.form.CreateFormFile("file", "large"); err == nil {
 		_, err = a.part.Write(content)
@@ -72,7 +72,7 @@ func (a *slowAdd) end(content []byte) string {
 		err = a.pipe.Close()
 	}
 	if err == nil {
-		err = <-a.answer
+		err = <-a.result
 	}
 	if err != nil {
 		a.t.Fatal(err)
@@ -84,7 +84,7 @@ func (a *slowAdd) end(content []byte) string {
 func (a *slowAdd) cancel() {
 	a.t.Helper()
 	a.pipe.CloseWithError(errCancelled)
-	if err := <-a.answer; !errors.Is(err, errCancelled) {
+	if err := <-a.result; !errors.Is(err, errCancelled) {
 		a.t.Errorf("upload after the client has disconnected: %v, want %v", err, errCancelled)
 	}
 }
@@ -102,9 +102,9 @@ func (p *Peer) stores(bytes int) error {
 
 const slowSize = 64 << 20
 
-// startWithRoom starts peers whose room is a size. By default it is a share of the machine's disk,
-// and on a nearly full one they would fetch nothing before it is pinned.
-func startWithRoom(t *testing.T, settings string) *Cluster {
+// startWithStorageMax starts peers whose room is a size. By default it is a share of the machine's
+// disk, and on a nearly full one they would fetch nothing before it is pinned.
+func startWithStorageMax(t *testing.T, settings string) *Cluster {
 	t.Helper()
 	return Start(t, "--config", settingsFile(t, "storage: {max: 1GiB}\n"+settings))
 }
@@ -129,7 +129,7 @@ func (c *Cluster) awaitHelper(t *testing.T) (helper, other *Peer) {
 // blocks.
 func TestPeersFetchDuringAnAdd(t *testing.T) {
 	t.Parallel()
-	c := startWithRoom(t, "cluster: {ack_replicas: 3}\n")
+	c := startWithStorageMax(t, "cluster: {ack_replicas: 3}\n")
 	for i, route := range addRoutes {
 		c.expectFetchDuringAdd(t, route, i+1)
 	}
@@ -158,7 +158,7 @@ func (c *Cluster) expectFetchDuringAdd(t *testing.T, route string, n int) {
 // A cancelled add leaves no pin, and a garbage collection removes its blocks on every peer.
 func TestCancelledAddLeavesNoPin(t *testing.T) {
 	t.Parallel()
-	c := startWithRoom(t, "")
+	c := startWithStorageMax(t, "")
 	start := c.startBlocks()
 	add := c.Peers[0].beginAdd(t, addRoutes[0], testkit.Noise(2, slowSize))
 	c.awaitHelper(t)
@@ -174,7 +174,7 @@ func TestCancelledAddLeavesNoPin(t *testing.T) {
 // Only the future holders of a pin fetch its blocks during the add.
 func TestOnlyHoldersFetchDuringAnAdd(t *testing.T) {
 	t.Parallel()
-	c := startWithRoom(t, "cluster: {replication_min: 2, replication_max: 2}\n")
+	c := startWithStorageMax(t, "cluster: {replication_min: 2, replication_max: 2}\n")
 	content := testkit.Noise(3, slowSize)
 	add := c.Peers[0].beginAdd(t, addRoutes[0], content[:slowSize-1])
 	helper, other := c.awaitHelper(t)

@@ -26,7 +26,7 @@ func BenchmarkPSA(b *testing.B) {
 	c := Start(b)
 	measure := func(what string, total int, one func(p *Peer, n int) error) {
 		began, before := time.Now(), c.cpu()
-		askMany(b, c, total, one)
+		requestMany(b, c, total, one)
 		b.ReportMetric(float64(total)/time.Since(began).Seconds(), what+"/s")
 		b.ReportMetric(float64((c.cpu()-before).Microseconds())/1000/float64(total), "cpu-ms/"+what)
 	}
@@ -103,8 +103,8 @@ func (c *Cluster) cpu() (total time.Duration) {
 	return total
 }
 
-// askMany calls one for each number below total, with several clients at a time.
-func askMany(b *testing.B, c *Cluster, total int, one func(p *Peer, n int) error) {
+// requestMany calls one for each number below total, with several clients at a time.
+func requestMany(b *testing.B, c *Cluster, total int, one func(p *Peer, n int) error) {
 	b.Helper()
 	var next atomic.Int64
 	var g errgroup.Group

@@ -11,8 +11,8 @@ import (
 // sharedQuota is the limit of the accounts in secondClaims, in bytes.
 const sharedQuota = 1500
 
-// claimed is content that eve has claimed before any peer had it.
-type claimed struct {
+// claimedContent is content that eve has claimed before any peer had it.
+type claimedContent struct {
 	steps, content, cid, eve string
 	othersStay               bool
 }
@@ -22,10 +22,10 @@ type claimed struct {
 func (c *Cluster) secondClaims(t *testing.T) { c.settleClaims(t, c.claimMissing(t)) }
 
 // claimMissing claims content that no peer has, in many ways, through the second peer.
-func (c *Cluster) claimMissing(t *testing.T) []claimed {
+func (c *Cluster) claimMissing(t *testing.T) []claimedContent {
 	p := c.Peers[1]
 	_, bob := p.makeLimited(t, `"max_bytes": 1000000`)
-	var all []claimed
+	var all []claimedContent
 	for steps, othersStay := range map[string]bool{
 		"eve requests":                       false,
 		"eve requests, eve requests":         false,
@@ -40,7 +40,7 @@ func (c *Cluster) claimMissing(t *testing.T) []claimed {
 	} {
 		for _, size := range []int{sharedQuota, sharedQuota + 1} {
 			c.As(adminToken)
-			one := claimed{steps: steps, content: fmt.Sprintf("%*s", size, steps), othersStay: othersStay}
+			one := claimedContent{steps: steps, content: fmt.Sprintf("%*s", size, steps), othersStay: othersStay}
 			_, one.eve = p.makeLimited(t, fmt.Sprintf(`"max_bytes": %d`, sharedQuota))
 			one.cid = missingCIDOf(one.content)
 			for step := range strings.SplitSeq(steps, ", ") {
@@ -58,7 +58,7 @@ func (c *Cluster) claimMissing(t *testing.T) []claimed {
 }
 
 // settleClaims provides the content of claims, and checks who pays for it and who loses it.
-func (c *Cluster) settleClaims(t *testing.T, all []claimed) {
+func (c *Cluster) settleClaims(t *testing.T, all []claimedContent) {
 	p := c.Peers[1]
 	for _, one := range all {
 		p.mustPut(t, []byte(one.content))
@@ -97,7 +97,7 @@ func (p *Peer) changeClaim(does, cid string) (err error) {
 }
 
 // checkClaimed returns nil if eve pays for the content, or has lost it for lack of room.
-func (c *Cluster) checkClaimed(p *Peer, one claimed) error {
+func (c *Cluster) checkClaimed(p *Peer, one claimedContent) error {
 	fits, want := len(one.content) <= sharedQuota, usage{}
 	if fits {
 		want = usage{1, sharedQuota}

@@ -34,7 +34,7 @@ func releaseProgram(t testing.TB, release string) string {
 		t.Skipf("builds release %s: only in fault mode (UNDERLAY_FAULT=1)", release)
 	}
 	commit := commitOf(t, release)
-	path, err := testkit.Kept("underlay-"+commit, func(out string) error {
+	path, err := testkit.Cached("underlay-"+commit, func(out string) error {
 		if exec.Command("git", "-C", root(), "cat-file", "-e", commit+"^{commit}").Run() != nil {
 			t.Skipf("the Git history lacks release %s (%s); run git fetch --unshallow", release, commit)
 		}

@@ -31,8 +31,8 @@ func reload(t *testing.T, p *Peer, logged string, change func(settings map[strin
 	})
 }
 
-// reloading is a peer whose settings change while it serves content.
-type reloading struct {
+// reloadingPeer is a peer whose settings change while it serves content.
+type reloadingPeer struct {
 	t       *testing.T
 	p       *Peer
 	page    string // URL
@@ -40,16 +40,16 @@ type reloading struct {
 	dir     string // has the files that the settings name
 }
 
-func startReloading(t *testing.T, c *Cluster) reloading {
+func startReloading(t *testing.T, c *Cluster) reloadingPeer {
 	t.Helper()
-	r := reloading{t, c.Peers[1], "", testkit.Noise(1, 4096), t.TempDir()}
+	r := reloadingPeer{t, c.Peers[1], "", testkit.Noise(1, 4096), t.TempDir()}
 	cid := c.add(r.p, r.content, "cid-version=1")
 	r.page = r.p.Gateway + "/ipfs/" + cid
 	return r
 }
 
 // expect waits until a request with a token has a status. Paths belong to the REST API.
-func (r reloading) expect(url, token string, want int) {
+func (r reloadingPeer) expect(url, token string, want int) {
 	r.t.Helper()
 	Eventually(r.t, 10*time.Second, func() error { // denylists are read a little later
 		got, err := r.p.Try(http.MethodGet, url, token)
@@ -61,7 +61,7 @@ func (r reloading) expect(url, token string, want int) {
 }
 
 // write writes a file for the settings.
-func (r reloading) write(name, text string) (file string) {
+func (r reloadingPeer) write(name, text string) (file string) {
 	r.t.Helper()
 	file = filepath.Join(r.dir, name)
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -116,7 +116,7 @@ func TestSettingsAreReadAgain(t *testing.T) {
 
 // nameGateway gives the peer another gateway, while a pin waits for a block that only that one has.
 // The other peers get the block from this one.
-func (r reloading) nameGateway(c *Cluster) {
+func (r reloadingPeer) nameGateway(c *Cluster) {
 	r.t.Helper()
 	const pinned, visited = "pinned elsewhere", "visited elsewhere"
 	texts := map[string]string{"/ipfs/" + testkit.BlockCID(pinned): pinned,
@@ -136,7 +136,7 @@ func (r reloading) nameGateway(c *Cluster) {
 }
 
 // reset removes the admin token, denies the content and changes drain_delay.
-func (r reloading) reset(c *Cluster) {
+func (r reloadingPeer) reset(c *Cluster) {
 	r.t.Helper()
 	_, path, _ := strings.Cut(r.page, "/ipfs/")
 	r.write("x.deny", "/ipfs/"+path+"\n")

@@ -54,8 +54,8 @@ func (c *Cluster) pinOn(n, copies int, preferred *Peer) {
 func TestPinsOfAbsentMember(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "cluster:\n  repin_after: 12s\n"))
-	gone := c.others(c.leader())[0]
-	stay := c.others(gone)
+	gone := c.Others(c.Leader())[0]
+	stay := c.Others(gone)
 	const files = 10
 	c.pinOn(files, 2, gone)
 	Eventually(t, time.Minute, func() error { return stay[0].heldBy(files, 2) })

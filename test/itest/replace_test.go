@@ -18,9 +18,9 @@ func TestReplaceLostVolume(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	cloud := c.onEC2()
-	old := c.others(c.leader())[0]
+	old := c.Others(c.Leader())[0]
 	slot := slices.Index(c.Peers, old)
-	stay := c.others(old)
+	stay := c.Others(old)
 	const files = 20
 	c.pinOn(files, 2, old)
 	for i := range files {
@@ -110,8 +110,8 @@ func TestNoReplacementOfTheLiving(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	cloud := c.onEC2()
-	leader := c.leader()
-	old := c.others(leader)[0]
+	leader := c.Leader()
+	old := c.Others(leader)[0]
 	slot := letter(slices.Index(c.Peers, old))
 	founders := slices.Clone(c.Peers)
 	c.add(leader, []byte("held by three"), "")

@@ -20,7 +20,7 @@ func startSharing(t *testing.T, peers int) *Cluster {
 	c := Start(t, "--peers", fmt.Sprint(peers), "--config", settingsFile(t,
 		"cluster: {replication_min: 2, replication_max: 2}\n"))
 	for _, p := range c.Peers {
-		Eventually(t, time.Minute, func() error { return p.knowsRoom(peers, 0) })
+		Eventually(t, time.Minute, func() error { return p.knowsFreeSpace(peers, 0) })
 	}
 	return c
 }
@@ -33,10 +33,10 @@ func (c *Cluster) awaitSizes(t *testing.T, sizes map[*Peer]int) {
 	}
 	for _, p := range c.Peers {
 		Eventually(t, time.Minute, func() error {
-			rooms, err := p.rooms()
+			free, err := p.freeSpace()
 			for member, size := range sizes {
-				if err == nil && rooms[member.ID] > size {
-					err = fmt.Errorf("%s gives %s a room of %d", p.Name, member.Name, rooms[member.ID])
+				if err == nil && free[member.ID] > size {
+					err = fmt.Errorf("%s gives %s a room of %d", p.Name, member.Name, free[member.ID])
 				}
 			}
 			return err
@@ -44,8 +44,8 @@ func (c *Cluster) awaitSizes(t *testing.T, sizes map[*Peer]int) {
 	}
 }
 
-// rooms returns the room of each member by its ID, as far as the peer knows.
-func (p *Peer) rooms() (map[string]int, error) {
+// freeSpace returns the room of each member by its ID, as far as the peer knows.
+func (p *Peer) freeSpace() (map[string]int, error) {
 	var metrics []struct {
 		Peer  string
 		Value int `json:",string"`
@@ -53,11 +53,11 @@ func (p *Peer) rooms() (map[string]int, error) {
 	if err := p.get("/monitor/metrics/freespace", &metrics); err != nil {
 		return nil, err
 	}
-	rooms := make(map[string]int)
+	free := make(map[string]int)
 	for _, m := range metrics {
-		rooms[m.Peer] = m.Value
+		free[m.Peer] = m.Value
 	}
-	return rooms, nil
+	return free, nil
 }
 
 // Every API takes content through a peer that is full, or whose whole disk is smaller than the
@@ -65,22 +65,22 @@ func (p *Peer) rooms() (map[string]int, error) {
 func TestAnyPeerTakesUploads(t *testing.T) {
 	t.Parallel()
 	c := startSharing(t, 3)
-	leader := c.leader()
-	d := roomDoors{c: c, tight: c.others(leader)[0], roomy: leader}
+	leader := c.Leader()
+	d := spillRig{c: c, tight: c.Others(leader)[0], spacious: leader}
 	leader.postFor(t, leader.REST+string(client.S3Keys), "{}", &d.key)
 	c.must(s3Client(leader.S3, d.key).CreateBucket(t.Context(),
-		&s3.CreateBucketInput{Bucket: new(roomBucket)}))
+		&s3.CreateBucketInput{Bucket: new(spillBucket)}))
 	seed := uint64(4600)
 	for _, state := range []struct {
 		name string
 		size int
 	}{{"small", 600 << 10}, {"full", 1}} {
 		c.awaitSizes(t, map[*Peer]int{d.tight: state.size})
-		for _, door := range allRoomDoors() {
+		for _, route := range spillRoutes() {
 			seed++
-			t.Run(state.name+"/"+door.name, func(t *testing.T) {
+			t.Run(state.name+"/"+route.name, func(t *testing.T) {
 				d.t, d.name = t, fmt.Sprint("door", seed)
-				d.check(door, testkit.Noise(seed, 900<<10))
+				d.check(route, testkit.Noise(seed, 900<<10))
 			})
 		}
 	}
@@ -90,14 +90,14 @@ func TestAnyPeerTakesUploads(t *testing.T) {
 }
 
 // check pins content through a door, and reads it through the same peer.
-func (d roomDoors) check(door roomDoor, content []byte) {
-	cid, err := door.pin(d, content)
+func (d spillRig) check(route spillRoute, content []byte) {
+	cid, err := route.pin(d, content)
 	if err != nil {
 		d.t.Fatal(err)
 	}
 	d.c.Acked(cid)
 	Eventually(d.t, time.Minute, func() error { return d.tight.PinnedOn(cid, 2) })
-	got, err := d.tight.RPC("cat", cid+door.file)
+	got, err := d.tight.RPC("cat", cid+route.file)
 	if err != nil || got != string(content) {
 		d.t.Errorf("cat: %d bytes of %d, %v", len(got), len(content), err)
 	}
@@ -127,13 +127,13 @@ func (c *Cluster) checkFilesThrough(t *testing.T, full, leader *Peer) {
 		t.Errorf("files/read: %d bytes of %d, %v", len(got), len(content), err)
 	}
 	c.awaitSizes(t, map[*Peer]int{leader: 1})
-	var roomy *Peer
-	for _, p := range c.others(leader) {
+	var spacious *Peer
+	for _, p := range c.Others(leader) {
 		if p != full {
-			roomy = p
+			spacious = p
 		}
 	}
-	elsewhere := roomy.mustAdd(t, testkit.Noise(4692, 600<<10), "pin=false")
+	elsewhere := spacious.mustAdd(t, testkit.Noise(4692, 600<<10), "pin=false")
 	_, copyErr := full.RPC("files/cp", "/ipfs/"+elsewhere, "/refused")
 	for _, err := range []error{copyErr, full.WriteFile("/refused", testkit.Noise(4693, 600<<10))} {
 		if asRefusal(err) != nil || !strings.Contains(err.Error(), "files are on every peer") {
@@ -184,13 +184,13 @@ func TestUploadsThatDoNotFit(t *testing.T) {
 
 // knowsEmpty returns nil if the peer knows that most of each member's space is free.
 func (p *Peer) knowsEmpty(sizes map[*Peer]int) error {
-	rooms, err := p.rooms()
+	free, err := p.freeSpace()
 	if err != nil {
 		return err
 	}
 	for member, size := range sizes {
-		if rooms[member.ID] < size*9/10 {
-			return fmt.Errorf("%s has a room of %d, and a size of %d", member.Name, rooms[member.ID], size)
+		if free[member.ID] < size*9/10 {
+			return fmt.Errorf("%s has a room of %d, and a size of %d", member.Name, free[member.ID], size)
 		}
 	}
 	return nil

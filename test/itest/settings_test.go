@@ -126,12 +126,12 @@ func TestSettingsThroughBalancer(t *testing.T) {
 func TestSettingsOutliveRestarts(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
-	away := c.others(c.leader())[0]
+	away := c.Others(c.Leader())[0]
 	if _, err := away.RPC("pubsub/ls"); err == nil {
 		t.Fatal("pubsub is enabled by default")
 	}
 	c.Stop(away)
-	c.must(c.leader().RPC("config", "Pubsub.Enabled", "true", "bool=true"))
+	c.must(c.Leader().RPC("config", "Pubsub.Enabled", "true", "bool=true"))
 	c.RestartReady(away)
 	if got, err := away.RPC("config", "Pubsub.Enabled"); err != nil || !strings.Contains(got, "true") {
 		t.Errorf("Pubsub.Enabled on the peer that was down: %s, %v, want true", got, err)

@@ -216,7 +216,7 @@ func (s *stateTest) expect(p *Peer, state peerState, when string) {
 func (s *stateTest) checkPrompt(p *Peer, probe stateProbe) (err error) {
 	limit := 2 * time.Second // a page of the console first waits 1.5 s for an election
 	for range 10 {
-		if _, _, err = s.ask(p, probe, limit); err == nil {
+		if _, _, err = s.request(p, probe, limit); err == nil {
 			break
 		}
 	}
@@ -246,7 +246,7 @@ func (s *stateTest) isIn(p *Peer, state peerState) error {
 
 // says returns nil if the status or the body of a prompt answer contains a text.
 func (s *stateTest) says(p *Peer, listener, request, text string) error {
-	resp, body, err := s.ask(p, stateProbe{listener: listener, request: request}, time.Second)
+	resp, body, err := s.request(p, stateProbe{listener: listener, request: request}, time.Second)
 	if err == nil && !strings.Contains(resp.Status+string(body), text) {
 		err = fmt.Errorf("%s of %s: %s %s, want %q", request, p.Name, resp.Status, body, text)
 	}
@@ -256,7 +256,7 @@ func (s *stateTest) says(p *Peer, listener, request, text string) error {
 // check sends a request, and checks its status and the form of a refusal.
 func (s *stateTest) check(p *Peer, probe stateProbe, want int) error {
 	const limit = 18 * time.Second // below the 20 s for which a request can wait for a leader
-	resp, body, err := s.ask(p, probe, limit)
+	resp, body, err := s.request(p, probe, limit)
 	if err != nil {
 		return err
 	}
@@ -309,8 +309,8 @@ func pageRefusal(body []byte) (string, error) {
 	return string(body), nil
 }
 
-// ask sends the request of a probe.
-func (s *stateTest) ask(p *Peer, probe stateProbe, limit time.Duration) (*http.Response, []byte,
+// request sends the request of a probe.
+func (s *stateTest) request(p *Peer, probe stateProbe, limit time.Duration) (*http.Response, []byte,
 	error) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()

@@ -68,7 +68,7 @@ func TestStatusOfAllPins(t *testing.T) {
 		want = append(want, name+": peer1 pinned, peer2 pinned, peer3 pinned")
 	}
 	answers, err := c.Peers[0].bulk(strings.NewReader(strings.Join(lines, "\n")))
-	if failed := func(a bulkAnswer) bool { return a.Status != http.StatusOK }; err != nil ||
+	if failed := func(a bulkResult) bool { return a.Status != http.StatusOK }; err != nil ||
 		len(answers) != many || slices.ContainsFunc(answers, failed) {
 		t.Fatalf("%d answers to a bulk request, %v, want %d with status 200", len(answers), err, many)
 	}
@@ -135,7 +135,7 @@ func (p *Peer) page(url string) (names []string, next string, err error) {
 		return nil, "", err
 	}
 	next = resp.Header.Get("X-Underlay-Next")
-	body, err := ReadAnswer(resp)
+	body, err := ReadResponse(resp)
 	if err != nil {
 		return nil, "", err
 	}

@@ -24,18 +24,18 @@ type s3Session struct {
 	err  error
 }
 
-// ask sends a method and a path, signed with a key unless that is empty. Headers have the form
+// request sends a method and a path, signed with a key unless that is empty. Headers have the form
 // "Name: value".
-func (s *s3Session) ask(key, request string, headers ...string) (answer storedAnswer) {
+func (s *s3Session) request(key, request string, headers ...string) (answer storedResponse) {
 	if s.err == nil {
-		answer, s.err = s.peer.askS3(key, request, headers...)
+		answer, s.err = s.peer.callS3(key, request, headers...)
 	}
 	return answer
 }
 
 // read gets a path as the owner of the buckets. A refusal is a failure.
-func (s *s3Session) read(path string) storedAnswer {
-	answer := s.ask(s.peer.keys.Key, "GET "+path)
+func (s *s3Session) read(path string) storedResponse {
+	answer := s.request(s.peer.keys.Key, "GET "+path)
 	if s.err == nil && answer.status >= http.StatusMultipleChoices {
 		s.err = fmt.Errorf("GET %s: %w", path, &StatusError{answer.status, answer.body})
 	}
@@ -43,7 +43,7 @@ func (s *s3Session) read(path string) storedAnswer {
 }
 
 // readXML is read for a document.
-func (s *s3Session) readXML(path string, document any) storedAnswer {
+func (s *s3Session) readXML(path string, document any) storedResponse {
 	answer := s.read(path)
 	if s.err == nil {
 		s.err = xml.Unmarshal([]byte(answer.body), document)
@@ -59,11 +59,11 @@ func (s *s3Session) expect(want []string, got ...string) error {
 	return sameLines(got, want)
 }
 
-func (p storedPeer) askS3(key, request string, headers ...string) (storedAnswer, error) {
+func (p storedPeer) callS3(key, request string, headers ...string) (storedResponse, error) {
 	method, path, _ := strings.Cut(request, " ")
 	req, err := http.NewRequest(method, p.S3+path, nil)
 	if err != nil {
-		return storedAnswer{}, err
+		return storedResponse{}, err
 	}
 	for _, header := range headers {
 		name, value, _ := strings.Cut(header, ": ")
@@ -77,14 +77,14 @@ func (p storedPeer) askS3(key, request string, headers ...string) (storedAnswer,
 			aws.Credentials{AccessKeyID: id, SecretAccessKey: secret}, req, unsigned, "s3",
 			"us-east-1", time.Now())
 		if err != nil {
-			return storedAnswer{}, err
+			return storedResponse{}, err
 		}
 	}
 	return p.exchange(req)
 }
 
 // elements returns the XML elements whose names match a pattern, in the form name=text.
-func (a storedAnswer) elements(names string) string {
+func (a storedResponse) elements(names string) string {
 	var found []string
 	for _, m := range regexp.MustCompile(`<(`+names+`)>([^<]+)<`).FindAllStringSubmatch(a.body, -1) {
 		found = append(found, m[1]+"="+m[2])
@@ -97,15 +97,15 @@ func (p storedPeer) hasBuckets(want []string) error {
 	buckets, rest := partition(want, `"created":`)
 	s := &s3Session{peer: p}
 	got := []string{
-		s.ask(p.keys.Own, "GET /").elements("Name"),
-		s.ask(p.keys.Key, "GET /").elements("Name"),
-		s.ask(p.keys.Later, "GET /").elements("Name"),
-		fmt.Sprintf("reader: %s %s %s", s.ask(p.keys.Reader, "GET /versions/doc").body,
-			s.ask(p.keys.Reader, "PUT /versions/doc").elements("Code"),
-			s.ask(p.keys.Reader, "GET /plain/a").elements("Code")),
-		"operator: " + shortHash(s.ask(p.keys.Own, "GET /operator/same-as-a-pin").body),
-		s.ask("", "GET /plain/headers").summary("public"),
-		s.ask("", "GET /plain/a").summary("private"),
+		s.request(p.keys.Own, "GET /").elements("Name"),
+		s.request(p.keys.Key, "GET /").elements("Name"),
+		s.request(p.keys.Later, "GET /").elements("Name"),
+		fmt.Sprintf("reader: %s %s %s", s.request(p.keys.Reader, "GET /versions/doc").body,
+			s.request(p.keys.Reader, "PUT /versions/doc").elements("Code"),
+			s.request(p.keys.Reader, "GET /plain/a").elements("Code")),
+		"operator: " + shortHash(s.request(p.keys.Own, "GET /operator/same-as-a-pin").body),
+		s.request("", "GET /plain/headers").summary("public"),
+		s.request("", "GET /plain/a").summary("private"),
 	}
 	return errors.Join(p.answerHolds("/buckets", "", buckets), s.expect(rest, got...))
 }
@@ -120,7 +120,7 @@ type storedVersion struct {
 func (v storedVersion) escapedKey() string { return (&url.URL{Path: v.Key}).EscapedPath() }
 
 // versions lists the versions in a bucket.
-func (s *s3Session) versions(bucket string) (storedAnswer, []storedVersion) {
+func (s *s3Session) versions(bucket string) (storedResponse, []storedVersion) {
 	var list struct{ Version []storedVersion }
 	answer := s.readXML("/"+bucket+"?versions", &list)
 	return answer, list.Version
@@ -181,7 +181,7 @@ func (p storedPeer) keepsLocks(want []string) error {
 	_, versions := s.versions("locked")
 	var got []string
 	for _, v := range versions {
-		answer := s.ask(p.keys.Key, "DELETE /locked/"+v.escapedKey()+"?versionId="+v.ID)
+		answer := s.request(p.keys.Key, "DELETE /locked/"+v.escapedKey()+"?versionId="+v.ID)
 		got = append(got, fmt.Sprint(answer.status))
 	}
 	return s.expect(want, got...)
@@ -195,10 +195,10 @@ func (p storedPeer) keepsPrivate(want []string) error {
 	got := []string{
 		s.read("/secret?encryption").elements("SSEAlgorithm"),
 		s.read("/secret?publicAccessBlock").elements("BlockPublicAcls|BlockPublicPolicy"),
-		shortHash(s.ask(p.keys.Key, "GET /secret/large", "Range: bytes=262000-262400").body),
+		shortHash(s.request(p.keys.Key, "GET /secret/large", "Range: bytes=262000-262400").body),
 		encryption + ": " + strings.ToLower(s.read("/secret/note").header.Get(encryption)),
-		fmt.Sprintf("keeper: %s %s", s.ask(p.keys.Keeper, "GET /secret/note").body,
-			s.ask(p.keys.Keeper, "DELETE /secret/note").elements("Code")),
+		fmt.Sprintf("keeper: %s %s", s.request(p.keys.Keeper, "GET /secret/note").body,
+			s.request(p.keys.Keeper, "DELETE /secret/note").elements("Code")),
 	}
 	return s.expect(want, got...)
 }

@@ -185,15 +185,15 @@ func (p storedPeer) visit(page string) (string, error) {
 	return answer.summary(page), nil
 }
 
-// storedAnswer is an answer with any status.
-type storedAnswer struct {
+// storedResponse is an answer with any status.
+type storedResponse struct {
 	status int
 	header http.Header
 	body   string
 }
 
 // summary returns the status, a label, and the hash of any content.
-func (a storedAnswer) summary(label string) string {
+func (a storedResponse) summary(label string) string {
 	if a.status != http.StatusOK {
 		return fmt.Sprintf("%d %s", a.status, label)
 	}
@@ -201,16 +201,16 @@ func (a storedAnswer) summary(label string) string {
 }
 
 // exchange sends a request as it is, without the test's token, and follows no redirect.
-func (storedPeer) exchange(req *http.Request) (storedAnswer, error) {
+func (storedPeer) exchange(req *http.Request) (storedResponse, error) {
 	client := http.Client{Timeout: requestTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	resp, err := client.Do(req)
 	if err != nil {
-		return storedAnswer{}, err
+		return storedResponse{}, err
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	return storedAnswer{resp.StatusCode, resp.Header, string(body)}, err
+	return storedResponse{resp.StatusCode, resp.Header, string(body)}, err
 }
 
 // signs checks that private keys open, although the cluster's secret has changed since their

@@ -38,7 +38,7 @@ func newClaimant(t *testing.T, admin *Peer, name string) claimant {
 	admin.postFor(t, "/access/s3keys", fmt.Sprintf(`{"for": %q}`, name), &key)
 	p := *admin
 	p.http = newClient()
-	p.http.Transport = bearing{p.http.Transport, token}
+	p.http.Transport = bearerTransport{p.http.Transport, token}
 	client := s3Client(p.S3, key)
 	if _, err := client.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: &name}); err != nil {
 		t.Fatal(err)
@@ -228,7 +228,7 @@ func TestStricterClaimsOfOthers(t *testing.T) {
 	c := startWithAdmin(t, "access: {tenants: true}\n"+
 		"cluster: {replication_min: 2, replication_max: 2, ack_replicas: 3}\n")
 	admin, down := c.Peers[0], c.Peers[2]
-	Eventually(t, time.Minute, func() error { return admin.knowsRoom(3, 0) })
+	Eventually(t, time.Minute, func() error { return admin.knowsFreeSpace(3, 0) })
 	ann, bob := newClaimant(t, admin, "ann"), newClaimant(t, admin, "bob")
 	type row struct {
 		sharedContent

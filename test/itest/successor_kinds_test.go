@@ -16,13 +16,13 @@ import (
 // replacement is one way to replace content.
 type replacement struct {
 	name    string
-	create  func(versioned) error           // stores the old version
-	replace func(versioned) error           // replaces it with the new one
-	read    func(versioned) (string, error) // returns the current version
+	create  func(versionedResource) error           // stores the old version
+	replace func(versionedResource) error           // replaces it with the new one
+	read    func(versionedResource) (string, error) // returns the current version
 }
 
 func replacements() []replacement {
-	type v = versioned
+	type v = versionedResource
 	return []replacement{
 		{"S3 put", v.createObject, v.putNew, v.readObject},
 		{"S3 put with versioning", v.createVersionedObject, v.putNew, v.readObject},
@@ -38,8 +38,8 @@ func replacements() []replacement {
 	}
 }
 
-// versioned is a bucket, name or pin with an old and a new version, as one peer serves it.
-type versioned struct {
+// versionedResource is a bucket, name or pin with an old and a new version, as one peer serves it.
+type versionedResource struct {
 	*Peer
 	c        *Cluster
 	key      api.S3Key
@@ -49,15 +49,15 @@ type versioned struct {
 }
 
 // unpinned stores content on the peer alone.
-func (v versioned) unpinned(content []byte) string {
+func (v versionedResource) unpinned(content []byte) string {
 	return v.mustAdd(v.c.t, content, "pin=false")
 }
 
-func (v versioned) cidOf(content []byte) string {
+func (v versionedResource) cidOf(content []byte) string {
 	return v.mustAdd(v.c.t, content, "only-hash=true&pin=false")
 }
 
-func (v versioned) s3(method, path string, body []byte, headers ...string) (string, error) {
+func (v versionedResource) s3(method, path string, body []byte, headers ...string) (string, error) {
 	answer, err := v.signedS3(v.key, method+" /"+v.label+path, body, headers...)
 	if err == nil && answer.status != http.StatusOK {
 		err = &StatusError{answer.status, answer.body}
@@ -65,32 +65,32 @@ func (v versioned) s3(method, path string, body []byte, headers ...string) (stri
 	return answer.body, err
 }
 
-func (v versioned) put(path string, body []byte, headers ...string) error {
+func (v versionedResource) put(path string, body []byte, headers ...string) error {
 	_, err := v.s3(http.MethodPut, path, body, headers...)
 	return err
 }
 
-func (v versioned) createObject() error {
+func (v versionedResource) createObject() error {
 	return errors.Join(v.put("", nil), v.put("/object", v.old))
 }
 
-func (v versioned) createVersionedObject() error {
+func (v versionedResource) createVersionedObject() error {
 	return errors.Join(v.createObject(), v.put("?versioning",
 		[]byte("<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")))
 }
 
-func (v versioned) putNew() error { return v.put("/object", v.new) }
+func (v versionedResource) putNew() error { return v.put("/object", v.new) }
 
-func (v versioned) readObject() (string, error) { return v.s3(http.MethodGet, "/object", nil) }
+func (v versionedResource) readObject() (string, error) { return v.s3(http.MethodGet, "/object", nil) }
 
 // putFirst writes new content that replaces nothing. It is committed even without a second copy.
-func (v versioned) putFirst(path string) {
+func (v versionedResource) putFirst(path string) {
 	if err := v.put(path, v.new); err != nil {
 		v.c.t.Logf("%s%s is not acknowledged: %v", v.label, path, err)
 	}
 }
 
-func (v versioned) completeUpload() error {
+func (v versionedResource) completeUpload() error {
 	begun, err := v.s3(http.MethodPost, "/object?uploads", nil)
 	v.c.must(nil, err)
 	upload := "/object?uploadId=" + regexp.MustCompile("<UploadId>(.*?)<").FindStringSubmatch(begun)[1]
@@ -100,14 +100,14 @@ func (v versioned) completeUpload() error {
 	return err
 }
 
-func (v versioned) copyObject() error {
+func (v versionedResource) copyObject() error {
 	v.putFirst("/source")
 	return v.put("/object", nil, "X-Amz-Copy-Source: "+v.label+"/source")
 }
 
 // makePrivate returns when the rewrite has met a problem. If it ends instead, makePrivate
 // overwrites the private object.
-func (v versioned) makePrivate() error {
+func (v versionedResource) makePrivate() error {
 	v.c.must(v.post(v.REST+"/buckets/"+v.label+"/kind", `{"kind":"private"}`))
 	if change := v.awaitKind(true); change != nil {
 		return errors.New(change.Problem)
@@ -116,12 +116,12 @@ func (v versioned) makePrivate() error {
 }
 
 // readPrivate reads the object after its rewrite.
-func (v versioned) readPrivate() (string, error) {
+func (v versionedResource) readPrivate() (string, error) {
 	v.awaitKind(false)
 	return v.readObject()
 }
 
-func (v versioned) awaitKind(orProblem bool) (change *api.KindChange) {
+func (v versionedResource) awaitKind(orProblem bool) (change *api.KindChange) {
 	Eventually(v.c.t, 2*time.Minute, func() error {
 		var b api.Bucket
 		err := v.get("/buckets/"+v.label, &b)
@@ -133,17 +133,17 @@ func (v versioned) awaitKind(orProblem bool) (change *api.KindChange) {
 	return change
 }
 
-func (v versioned) createPin() error {
+func (v versionedResource) createPin() error {
 	_, err := v.Add(v.old, "")
 	return err
 }
 
-func (v versioned) updatePin() error {
+func (v versionedResource) updatePin() error {
 	_, err := v.RPC("pin/update", v.cidOf(v.old), v.unpinned(v.new))
 	return err
 }
 
-func (v versioned) updatePinByCommand() error {
+func (v versionedResource) updatePinByCommand() error {
 	out := v.c.shell().run("", "--api", v.API, "--timeout", v.timeout.String(), "pin", "update",
 		"--unpin", v.cidOf(v.old), v.unpinned(v.new))
 	if out.code != 0 {
@@ -153,7 +153,7 @@ func (v versioned) updatePinByCommand() error {
 }
 
 // readPin reads the old version while that is pinned.
-func (v versioned) readPin() (string, error) {
+func (v versionedResource) readPin() (string, error) {
 	cid := v.cidOf(v.old)
 	if _, err := v.Allocation(cid); isStatus(err, http.StatusNotFound) {
 		cid = v.cidOf(v.new)
@@ -161,30 +161,30 @@ func (v versioned) readPin() (string, error) {
 	return v.RPC("cat", cid)
 }
 
-func nameKeeping(versions int) func(versioned) error {
-	return func(v versioned) error {
+func nameKeeping(versions int) func(versionedResource) error {
+	return func(v versionedResource) error {
 		_, err := v.post(v.REST+"/names/"+v.label,
 			fmt.Sprintf(`{"cid":%q,"keep":%d}`, v.unpinned(v.old), versions))
 		return err
 	}
 }
 
-func (v versioned) changeName() error {
+func (v versionedResource) changeName() error {
 	_, err := v.post(v.REST+"/names/"+v.label, fmt.Sprintf(`{"cid":%q}`, v.unpinned(v.new)))
 	return err
 }
 
-func (v versioned) publishRecord() error {
+func (v versionedResource) publishRecord() error {
 	_, err := v.RPC("name/publish", "/ipfs/"+v.unpinned(v.new), "key="+v.label, "allow-offline=true")
 	return err
 }
 
-func (v versioned) readName() (string, error) {
+func (v versionedResource) readName() (string, error) {
 	content, err := v.Fetch("/ipns/" + v.label)
 	return string(content), err
 }
 
-func (v versioned) createRequest() error {
+func (v versionedResource) createRequest() error {
 	made, err := v.RequestPin(v.unpinned(v.old), v.label)
 	v.c.must(nil, err)
 	Eventually(v.c.t, time.Minute, func() error {
@@ -194,7 +194,7 @@ func (v versioned) createRequest() error {
 }
 
 // replaceRequest waits until the old version is released, or a holder has failed to fetch the new.
-func (v versioned) replaceRequest() (failure error) {
+func (v versionedResource) replaceRequest() (failure error) {
 	list, err := v.PinRequests("name="+v.label, anyStatus)
 	v.c.must(nil, err)
 	old, next := list.Results[0], v.unpinned(v.new)

@@ -18,8 +18,8 @@ import (
 func TestReplacementWithoutSecondCopy(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
-	receiver := c.leader() // it also rewrites buckets
-	others, rows := c.others(receiver), replacements()
+	receiver := c.Leader() // it also rewrites buckets
+	others, rows := c.Others(receiver), replacements()
 	all := createVersions(c, receiver, rows, 2*time.Second)
 	c.awaitSizes(t, map[*Peer]int{others[0]: 1, others[1]: 1})
 	for i, row := range rows {
@@ -30,7 +30,7 @@ func TestReplacementWithoutSecondCopy(t *testing.T) {
 	}
 	c.Kill(receiver)
 	limitStorage(t, StorageMax, others...)
-	expectVersions(t, c, rows, all, func(v versioned) []byte { return v.old })
+	expectVersions(t, c, rows, all, func(v versionedResource) []byte { return v.old })
 }
 
 // A holder of the old versions cannot take the new ones, so another member must stand in for it.
@@ -52,12 +52,12 @@ func TestReplacementWithSubstitute(t *testing.T) {
 	for _, state := range states[:testkit.Scaled(1, len(states))] {
 		t.Run(state.name, func(t *testing.T) {
 			c := startSharing(t, 3)
-			receiver := c.leader()
-			holder, substitute := c.others(receiver)[0], c.others(receiver)[1]
+			receiver := c.Leader()
+			holder, substitute := c.Others(receiver)[0], c.Others(receiver)[1]
 			c.Stop(substitute)
 			all := createVersions(c, receiver, rows, 2*time.Minute)
 			c.RestartReady(substitute)
-			Eventually(t, time.Minute, func() error { return receiver.knowsRoom(3, 0) })
+			Eventually(t, time.Minute, func() error { return receiver.knowsFreeSpace(3, 0) })
 			state.fail(c, holder)
 			for i, row := range rows {
 				if err := row.replace(all[i]); err != nil {
@@ -66,19 +66,19 @@ func TestReplacementWithSubstitute(t *testing.T) {
 			}
 			c.Kill(receiver)
 			state.heal(c, holder)
-			expectVersions(t, c, rows, all, func(v versioned) []byte { return v.new })
+			expectVersions(t, c, rows, all, func(v versionedResource) []byte { return v.new })
 		})
 	}
 }
 
 // createVersions stores the old version of each row through a peer.
 func createVersions(c *Cluster, p *Peer, rows []replacement,
-	timeout time.Duration) (all []versioned) {
+	timeout time.Duration) (all []versionedResource) {
 	var key api.S3Key
 	p.postFor(c.t, p.REST+string(client.S3Keys), "{}", &key)
 	for i, row := range rows {
 		const size = 300 << 10 // several blocks, and too large to be pushed to the holders
-		v := versioned{Peer: p, c: c, key: key, label: fmt.Sprint("thing", i), timeout: timeout,
+		v := versionedResource{Peer: p, c: c, key: key, label: fmt.Sprint("thing", i), timeout: timeout,
 			old: testkit.Noise(uint64(8900+i), size), new: testkit.Noise(uint64(8950+i), size)}
 		if err := row.create(v); err != nil {
 			c.t.Fatalf("%s: store the old version: %v", row.name, err)
@@ -89,8 +89,8 @@ func createVersions(c *Cluster, p *Peer, rows []replacement,
 }
 
 // expectVersions collects the garbage of the running peers, and then reads every row.
-func expectVersions(t *testing.T, c *Cluster, rows []replacement, all []versioned,
-	want func(versioned) []byte) {
+func expectVersions(t *testing.T, c *Cluster, rows []replacement, all []versionedResource,
+	want func(versionedResource) []byte) {
 	c.AwaitReady(c.running()...)
 	for _, p := range c.running() {
 		Eventually(t, time.Minute, p.collect)

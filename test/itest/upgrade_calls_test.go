@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// checkQuestions makes each of the three peers ask the others, whatever their releases.
-func (c *Cluster) checkQuestions(pinned string) {
+// checkMemberCalls makes each of the three peers ask the others, whatever their releases.
+func (c *Cluster) checkMemberCalls(pinned string) {
 	for _, p := range c.Peers[:3] {
 		list, err := p.Do("GET", "/peers")
 		c.must(nil, err)

@@ -144,7 +144,7 @@ func TestUpgradeWithThreeReleases(t *testing.T) {
 			c.Stop(oldest)
 			c.switchAll(previous, leader, upgraded)
 			c.RestartReady(oldest)
-			if c.leader() != leader {
+			if c.Leader() != leader {
 				leader, upgraded = upgraded, leader
 			}
 			c.upgradeUnready(upgraded, reason)

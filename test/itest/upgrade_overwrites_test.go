@@ -13,8 +13,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
-// overwritten is content whose every new version releases the earlier one.
-type overwritten struct {
+// overwrittenContent is content whose every new version releases the earlier one.
+type overwrittenContent struct {
 	write func(p *Peer, text string) error
 	read  func(*Peer) (string, error)
 }
@@ -27,7 +27,7 @@ func (s *upgradeStory) startOverwrites() (progress, end func()) {
 	})[:len(s.stores)]}
 	var all []*clients
 	var checks []func(*Peer)
-	for name, o := range map[string]overwritten{"object": s.overwrittenObject(),
+	for name, o := range map[string]overwrittenContent{"object": s.overwrittenObject(),
 		"pin": updatedPin(), "name": republishedName()} {
 		acked := "first " + name
 		s.must(nil, o.write(s.stores[0], acked))
@@ -67,7 +67,7 @@ func (s *upgradeStory) startOverwrites() (progress, end func()) {
 	}
 }
 
-func (s *upgradeStory) overwrittenObject() overwritten {
+func (s *upgradeStory) overwrittenObject() overwrittenContent {
 	ctx, name := s.t.Context(), new("overwritten")
 	s.must(s3Client(s.stores[0].S3, s.key).CreateBucket(ctx, &s3.CreateBucketInput{Bucket: name}))
 	once := func(o *s3.Options) {
@@ -75,7 +75,7 @@ func (s *upgradeStory) overwrittenObject() overwritten {
 		o.HTTPClient = &http.Client{Timeout: requestTimeout,
 			Transport: &http.Transport{DisableKeepAlives: true}}
 	}
-	return overwritten{
+	return overwrittenContent{
 		write: func(p *Peer, text string) error {
 			_, err := s3Client(p.S3, s.key).PutObject(ctx,
 				&s3.PutObjectInput{Bucket: name, Key: name, Body: strings.NewReader(text)}, once)
@@ -102,9 +102,9 @@ func asStatusError(err error) error {
 	return err
 }
 
-func updatedPin() overwritten {
+func updatedPin() overwrittenContent {
 	var current string
-	return overwritten{
+	return overwrittenContent{
 		write: func(p *Peer, text string) error {
 			next, err := p.Add([]byte(text), fmt.Sprint("pin=", current == ""))
 			if err == nil && current != "" {
@@ -124,8 +124,8 @@ func updatedPin() overwritten {
 	}
 }
 
-func republishedName() overwritten {
-	return overwritten{
+func republishedName() overwrittenContent {
+	return overwrittenContent{
 		write: func(p *Peer, text string) error {
 			cid, err := p.Add([]byte(text), "pin=false")
 			if err == nil {

@@ -49,12 +49,12 @@ func TestUpgradeRollbackAndFinish(t *testing.T) {
 func (s *upgradeStory) upgradeAndRollBack() time.Time {
 	l := s.startLoad("upgrade", writer{"token", s.robot, true, 500 * time.Millisecond},
 		writer{"user", s.anna, false, 500 * time.Millisecond})
-	leader := s.leader()
-	followers := s.others(leader)
+	leader := s.Leader()
+	followers := s.Others(leader)
 	s.switchTo(followers[0], "")
 	l.awaitAcks(4, 1)
-	s.checkQuestions(s.add(leader, []byte("asked for"), ""))
-	// The overwrites start only now, because checkQuestions collects their unpinned uploads.
+	s.checkMemberCalls(s.add(leader, []byte("asked for"), ""))
+	// The overwrites start only now, because checkMemberCalls collects their unpinned uploads.
 	awaitOverwrites, endOverwrites := s.startOverwrites()
 	move := func(program string, peers ...*Peer) {
 		for _, p := range peers {
@@ -67,7 +67,7 @@ func (s *upgradeStory) upgradeAndRollBack() time.Time {
 	s.useMixed(followers[0], leader)
 
 	move("", followers[1])
-	for s.leader() == leader { // it hands over when it stops
+	for s.Leader() == leader { // it hands over when it stops
 		move(s.old, leader)
 	}
 	s.useMixed(followers[0], leader)

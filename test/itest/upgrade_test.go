@@ -22,13 +22,13 @@ func (c *Cluster) switchTo(p *Peer, program string) {
 	c.RestartReady(p)
 }
 
-// signing changes each request before it is sent.
-type signing struct {
+// signingTransport changes each request before it is sent.
+type signingTransport struct {
 	http.RoundTripper
 	sign func(*http.Request)
 }
 
-func (s signing) RoundTrip(req *http.Request) (*http.Response, error) {
+func (s signingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	req = req.Clone(req.Context())
 	s.sign(req)
 	return s.RoundTripper.RoundTrip(req)
@@ -39,7 +39,7 @@ func (c *Cluster) signed(sign func(*http.Request)) (peers []*Peer) {
 	for _, p := range c.Peers {
 		q := *p
 		q.http = &http.Client{Timeout: requestTimeout,
-			Transport: signing{&http.Transport{DisableKeepAlives: true}, sign}}
+			Transport: signingTransport{&http.Transport{DisableKeepAlives: true}, sign}}
 		peers = append(peers, &q)
 	}
 	return peers

@@ -16,7 +16,7 @@ import (
 func (s *upgradeStory) useAll() {
 	s.AwaitReady(s.Peers...)
 	for _, p := range s.stores {
-		Eventually(s.t, time.Minute, func() error { return p.knowsRoom(3, 1) })
+		Eventually(s.t, time.Minute, func() error { return p.knowsFreeSpace(3, 1) })
 	}
 	s.checkKept()
 	for i, thing := range s.things {

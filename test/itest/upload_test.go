@@ -27,7 +27,7 @@ func cutRequest(t testing.TB, url string) {
 	}
 	resp, err := newClient().Do(req)
 	if err == nil {
-		_, err = ReadAnswer(resp)
+		_, err = ReadResponse(resp)
 	}
 	if !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("%s: %v, want no answer within a second", url, err)
@@ -60,7 +60,7 @@ func testAddOfManyFilesThroughBalancer(t *testing.T, c *Cluster) {
 		if err != nil {
 			t.Fatalf("%q: %v", query, err)
 		}
-		answer, err := ReadAnswer(resp)
+		answer, err := ReadResponse(resp)
 		if want := 50; err != nil || !strings.Contains(query, "silent") &&
 			strings.Count(string(answer), `"Hash"`) < want {
 			t.Errorf("add?%s of %d files: %d bytes of answer, %v", query, want, len(answer), err)
@@ -78,7 +78,7 @@ func testAddOfManyFilesThroughBalancer(t *testing.T, c *Cluster) {
 
 // Collections run during slow uploads of every kind, keep their blocks, and delay no other add.
 func testCollectionsDuringUploads(t *testing.T, c *Cluster) {
-	p := c.leader() // which receives uploads into the files
+	p := c.Leader() // which receives uploads into the files
 	var ends []func() (root string)
 	seed := testkit.Seed(t)
 	for i, route := range []string{

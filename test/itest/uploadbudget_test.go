@@ -42,8 +42,8 @@ func newBudgetRig(t *testing.T) *budgetRig {
 	c := Start(t, "--peers", "2", "--config", settingsFile(t,
 		"api: {upload_mib: 20, stall_timeout: 3s, admin_token: "+adminToken+"}"))
 	c.As(adminToken)
-	r := &budgetRig{Cluster: c, busy: c.leader(), token: adminToken}
-	r.other = c.others(r.busy)[0]
+	r := &budgetRig{Cluster: c, busy: c.Leader(), token: adminToken}
+	r.other = c.Others(r.busy)[0]
 	var key api.S3Key
 	r.busy.postFor(t, r.busy.REST+string(client.S3Keys), `{}`, &key)
 	r.s3 = s3Client(r.busy.S3, key)

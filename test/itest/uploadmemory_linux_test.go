@@ -46,7 +46,7 @@ func TestUploadsUnderAMemoryLimit(t *testing.T) {
 	if !testkit.FaultMode() {
 		t.Skip("make fault runs it")
 	}
-	p := NewGrown(t, withMemoryLimit(t, 512<<20)).Join("limited")
+	p := NewManualCluster(t, withMemoryLimit(t, 512<<20)).Join("limited")
 	form, contentType := FileForm(make([]byte, 16<<20))
 	rig, whole := &budgetRig{contentType: contentType}, form.Bytes()
 	const edge = 1000 // covers the header and the end of the form

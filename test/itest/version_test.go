@@ -27,7 +27,7 @@ func TestVersionThroughAPeerThatMustHoldIt(t *testing.T) {
 	outsider := c.Peers[slices.IndexFunc(c.Peers, func(p *Peer) bool {
 		return p.ID != pin.Allocations[0].String() && p.ID != pin.Allocations[1].String()
 	})]
-	away := c.others(outsider)[0]
+	away := c.Others(outsider)[0]
 	c.must(outsider.RPC("repo/gc"))
 	c.awaitSizes(t, map[*Peer]int{outsider: 1 << 20})
 	c.Stop(away)

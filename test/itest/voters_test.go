@@ -128,7 +128,7 @@ func TestHalfOfTwelveDown(t *testing.T) {
 	c.expectWrites("all-up")
 	var down, spares []*Peer
 	for _, p := range c.Peers {
-		if zones[p] == zones[c.leader()] {
+		if zones[p] == zones[c.Leader()] {
 			down = append(down, p)
 		} else if !slices.Contains(voters, p) {
 			spares = append(spares, p)

@@ -56,7 +56,7 @@ func updateFilm(t *testing.T, b *browser.Tab, c *Cluster, cache *CDN) {
 			return err
 		})
 		seekInFilm(b, cache.URL+"/ipns/"+name+"/player.html")
-		for _, part := range b.Parts("/film.mp4") {
+		for _, part := range b.PartialRanges("/film.mp4") {
 			if !strings.HasSuffix(part, fmt.Sprintf("/%d", len(film))) {
 				b.T.Errorf("version %d has %d bytes, but the browser got the range %s", version,
 					len(film), part)

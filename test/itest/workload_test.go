@@ -24,14 +24,14 @@ type workload interface {
 	finish()
 }
 
-// idle is the workload without clients.
-type idle struct{}
+// noWorkload is the workload without clients.
+type noWorkload struct{}
 
-func noClients(*trial) workload { return idle{} }
+func noClients(*faultRun) workload { return noWorkload{} }
 
-func (idle) progress() {}
-func (idle) verify()   {}
-func (idle) finish()   {}
+func (noWorkload) progress() {}
+func (noWorkload) verify()   {}
+func (noWorkload) finish()   {}
 
 // clients repeats requests until it is stopped, and records their results. Workloads embed it.
 type clients struct {

@@ -80,7 +80,7 @@ func (r *release) awaitWhole() (o api.Overview) {
 		fmt.Sprintf("[0,%d,%[1]d,%[1]d]", r.peers))
 	// After an installation, DNS may still have the address of an earlier service, or none.
 	r.await("curl -fsS -m 5 "+gatewayURL+"/readyz", "ok")
-	itest.Eventually(r.t, patience, func() error {
+	itest.Eventually(r.t, waitTimeout, func() error {
 		answer, err := r.try(r.overview("."))
 		if err != nil {
 			return err

@@ -13,8 +13,8 @@ import (
 	"github.com/underlay/underlay/test/itest"
 )
 
-// patience bounds each command and each wait.
-const patience = 6 * time.Minute
+// waitTimeout bounds each command and each wait.
+const waitTimeout = 6 * time.Minute
 
 // shell runs an operator's commands in the root of the repository.
 type shell struct {
@@ -42,7 +42,7 @@ func (s shell) command(ctx context.Context, script string) *exec.Cmd {
 
 // try returns a script's standard output. Its error has all output. It also works during a cleanup.
 func (s shell) try(script string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	cmd := s.command(ctx, script)
 	var stderr strings.Builder
@@ -83,7 +83,7 @@ func (s shell) fails(script, message string) {
 // await repeats a script until its output contains a text.
 func (s shell) await(script, text string) {
 	s.t.Helper()
-	itest.Eventually(s.t, patience, func() error {
+	itest.Eventually(s.t, waitTimeout, func() error {
 		out, err := s.try(script)
 		if err == nil && !strings.Contains(out, text) {
 			return fmt.Errorf("%s: got %q, want %q", script, out, text)

@@ -110,7 +110,7 @@ func (w *writer) send(method, url string, body io.Reader, header http.Header) ([
 	if err != nil {
 		return nil, err
 	}
-	answer, err := itest.ReadAnswer(response)
+	answer, err := itest.ReadResponse(response)
 	if err == nil && response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s: got %s, want 200", url, response.Status)
 	}

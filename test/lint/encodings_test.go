@@ -178,7 +178,7 @@ func (e encoding) record(s *types.Struct) {
 		}
 		if _, isStruct := inner.Underlying().(*types.Struct); isStruct && field.Embedded() {
 			tag = cmp.Or(tag, ",inline")
-		} else if lacksName.MatchString(tag) && field.Name() != "XMLName" {
+		} else if namelessTag.MatchString(tag) && field.Name() != "XMLName" {
 			e.t.Errorf("%s: %s needs a name in a %s tag", e.files.Position(field.Pos()), field.Name(),
 				e.format)
 			tag = field.Name() + tag
@@ -190,5 +190,5 @@ func (e encoding) record(s *types.Struct) {
 	}
 }
 
-// lacksName matches the tags with which a field is encoded under its Go name.
-var lacksName = regexp.MustCompile(`^(,(omitempty|omitzero|string|attr|flow))*$`)
+// namelessTag matches the tags with which a field is encoded under its Go name.
+var namelessTag = regexp.MustCompile(`^(,(omitempty|omitzero|string|attr|flow))*$`)

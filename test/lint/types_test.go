@@ -51,7 +51,7 @@ func load(t *testing.T, paths ...string) program {
 	p.foreign = importer.ForCompiler(p.files, "gc", func(path string) (io.ReadCloser, error) {
 		return os.Open(exports[path])
 	})
-	var own []listed // dependencies come first
+	var own []listedPackage // dependencies come first
 	compile := []string{"-json=ImportPath,Export", "-export"}
 	for _, l := range list(t, append([]string{"-json=ImportPath,Dir,GoFiles", "-deps"}, paths...)...) {
 		if strings.HasPrefix(l.ImportPath, module) {
@@ -77,7 +77,7 @@ func (p program) Import(path string) (*types.Package, error) {
 	return p.foreign.Import(path)
 }
 
-func (p program) typeCheck(t *testing.T, l listed) checkedPackage {
+func (p program) typeCheck(t *testing.T, l listedPackage) checkedPackage {
 	// Go's test cache notices changes only in what the test itself has read.
 	_, err := os.ReadDir(l.Dir)
 	if err != nil {
@@ -103,13 +103,13 @@ func (p program) typeCheck(t *testing.T, l listed) checkedPackage {
 	return pkg
 }
 
-// listed is a package as "go list" describes it.
-type listed struct {
+// listedPackage is a package as "go list" describes it.
+type listedPackage struct {
 	ImportPath, Dir, Export string
 	GoFiles                 []string
 }
 
-func list(t *testing.T, args ...string) []listed {
+func list(t *testing.T, args ...string) []listedPackage {
 	t.Helper()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list"}, args...)...)
@@ -118,9 +118,9 @@ func list(t *testing.T, args ...string) []listed {
 	if err != nil {
 		t.Fatalf("list packages: %v\n%s", err, &stderr)
 	}
-	var all []listed
+	var all []listedPackage
 	for objects := json.NewDecoder(bytes.NewReader(out)); objects.More(); {
-		var p listed
+		var p listedPackage
 		if err := objects.Decode(&p); err != nil {
 			t.Fatal(err)
 		}

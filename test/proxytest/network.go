@@ -46,8 +46,8 @@ func (n *Network) Remove(m Member) {
 	delete(n.names, m.id)
 }
 
-// Reach sets the address at which a member serves the others. Without one it is down.
-func (n *Network) Reach(m Member, addr string) {
+// SetAddr sets the address at which a member serves the others. Without one it is down.
+func (n *Network) SetAddr(m Member, addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.addrs[m.id.String()] = addr

@@ -13,22 +13,22 @@ import (
 	"time"
 )
 
-// Sending is an upload whose client writes the form while it reads the answer.
-type Sending struct {
-	t      testing.TB
-	Form   *multipart.Writer
-	Pipe   *io.PipeWriter // the request body
-	Answer chan Reply     // the whole answer; closed without one if the request fails
-	Lines  chan string    // the lines of the answer so far
+// Upload is an upload whose client writes the form while it reads the answer.
+type Upload struct {
+	t        testing.TB
+	Form     *multipart.Writer
+	Pipe     *io.PipeWriter // the request body
+	Response chan Reply     // the whole answer; closed without one if the request fails
+	Lines    chan string    // the lines of the answer so far
 }
 
-// Send starts an upload, whose files the test then writes. Like stock clients it sends no
+// StartUpload starts an upload, whose files the test then writes. Like stock clients it sends no
 // Content-Length. header has pairs of names and values.
-func Send(t testing.TB, url string, header ...string) *Sending {
+func StartUpload(t testing.TB, url string, header ...string) *Upload {
 	t.Helper()
 	body, pipe := io.Pipe()
-	s := &Sending{t, multipart.NewWriter(pipe), pipe, make(chan Reply, 1), make(chan string, 100)}
-	ctx, cancel := context.WithTimeout(t.Context(), Patience)
+	s := &Upload{t, multipart.NewWriter(pipe), pipe, make(chan Reply, 1), make(chan string, 100)}
+	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
 	t.Cleanup(cancel)
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, body)
 	if err != nil {
@@ -42,8 +42,8 @@ func Send(t testing.TB, url string, header ...string) *Sending {
 	return s
 }
 
-func (s *Sending) receive(req *http.Request) {
-	defer close(s.Answer)
+func (s *Upload) receive(req *http.Request) {
+	defer close(s.Response)
 	defer close(s.Lines)
 	res, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
 	if err != nil {
@@ -55,23 +55,23 @@ func (s *Sending) receive(req *http.Request) {
 		all.WriteString(lines.Text() + "\n")
 		s.Lines <- lines.Text()
 	}
-	s.Answer <- Reply{res, all.String()}
+	s.Response <- Reply{res, all.String()}
 }
 
 // Line returns the next line of the answer.
-func (s *Sending) Line() string {
+func (s *Upload) Line() string {
 	s.t.Helper()
 	select {
 	case line := <-s.Lines:
 		return line
-	case <-time.After(Patience):
-		s.t.Fatalf("no further line of the answer within %s", Patience)
+	case <-time.After(Timeout):
+		s.t.Fatalf("no further line of the answer within %s", Timeout)
 		return ""
 	}
 }
 
 // File writes a file. The server sees its end only when the next one begins.
-func (s *Sending) File(name, content string) {
+func (s *Upload) File(name, content string) {
 	s.t.Helper()
 	part, err := s.Form.CreateFormFile("file", name)
 	if err == nil {
@@ -83,10 +83,10 @@ func (s *Sending) File(name, content string) {
 }
 
 // End completes the upload and returns the answer.
-func (s *Sending) End() Reply {
+func (s *Upload) End() Reply {
 	s.t.Helper()
 	if err := errors.Join(s.Form.Close(), s.Pipe.Close()); err != nil {
 		s.t.Fatal(err)
 	}
-	return <-s.Answer
+	return <-s.Response
 }

@@ -16,20 +16,20 @@ import (
 	"github.com/underlay/underlay/proxy"
 )
 
-// Patience is the timeout of requests in tests. It is long enough for a busy machine.
-const Patience = 20 * time.Second
+// Timeout is the timeout of requests in tests. It is long enough for a busy machine.
+const Timeout = 20 * time.Second
 
-// Serving is a running server.
-type Serving struct {
+// Server is a running server.
+type Server struct {
 	URL  string
 	Addr string
 }
 
 // Serve runs a server of the private APIs on a listener until the test ends.
-func Serve(t testing.TB, l net.Listener, handler http.Handler, grace time.Duration) *Serving {
+func Serve(t testing.TB, l net.Listener, handler http.Handler, grace time.Duration) *Server {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &Serving{URL: "http://" + l.Addr().String(), Addr: l.Addr().String()}
+	s := &Server{URL: "http://" + l.Addr().String(), Addr: l.Addr().String()}
 	server := proxy.NewServer(l, nil, handler, grace, httpserver.StallOptions{Timeout: time.Minute},
 		slog.New(slog.DiscardHandler))
 	stopped := make(chan struct{})
@@ -69,10 +69,10 @@ type KuboError struct {
 	Type    string
 }
 
-// Ask sends a request on a new connection. header has pairs of names and values.
-func Ask(t testing.TB, method, target string, body io.Reader, header ...string) Reply {
+// Do sends a request on a new connection. header has pairs of names and values.
+func Do(t testing.TB, method, target string, body io.Reader, header ...string) Reply {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, target, body)
 	if err != nil {
@@ -103,7 +103,7 @@ func (r Reply) Decode(t testing.TB, into any) {
 }
 
 // Command returns the URL of an RPC command. options has pairs of names and values.
-func (s *Serving) Command(name string, args []string, options ...string) string {
+func (s *Server) Command(name string, args []string, options ...string) string {
 	query := url.Values{"arg": args}
 	for pair := range slices.Chunk(options, 2) {
 		query.Add(pair[0], pair[1])

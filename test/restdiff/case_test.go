@@ -18,7 +18,7 @@ type testCase struct {
 // action is a request, a call of the Go client, or a command.
 type action interface {
 	// do returns the fields to compare, with "body" among them.
-	do(ctx context.Context, t *target, vars variables) (apidiff.Answer, error)
+	do(ctx context.Context, t *target, vars variables) (apidiff.Response, error)
 	// uses returns the routes, parameters, methods or commands that the action covers.
 	uses() []string
 }
@@ -36,7 +36,7 @@ type step struct {
 	repeats  bool          // repeated entries count once
 	part     string        // text of the list entries to compare; empty: all
 	awaited  string        // regular expression for the body; the step is repeated until it matches
-	patience time.Duration // the limit for these repetitions
+	timeout  time.Duration // the limit for these repetitions
 }
 
 func (s step) named(label string) step      { s.label = label; return s }
@@ -55,7 +55,7 @@ func (s step) capture(name, pattern string) step {
 
 // until repeats the step until its body matches. Peers act on a change after they have answered.
 func (s step) until(pattern string) step {
-	s.awaited, s.patience = pattern, settleLimit
+	s.awaited, s.timeout = pattern, settleLimit
 	return s
 }
 

@@ -79,7 +79,7 @@ func removalCases() []testCase {
 		rest("DELETE /peers/{peer}").at("/peers/$id3"),
 		rest("GET /peers").until(`"peername"`).mask(maskAddresses...).mask(maskVersion...).inAnyOrder(),
 		rest("DELETE /peers/{peer}").at("/peers/$id3").named("again"),
-		{label: "the peer stops", action: probe{3}, awaited: "down", patience: settleLimit},
+		{label: "the peer stops", action: probe{3}, awaited: "down", timeout: settleLimit},
 		rest("POST /peers").with(raw("application/json", `{"peer_id":"$id3"}`)).named(
 			"a stopped peer").mask(
 			maskAddresses...),

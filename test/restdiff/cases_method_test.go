@@ -15,13 +15,13 @@ import (
 func (s suite) methodCases() []testCase {
 	var all []testCase
 	for _, kind := range []string{plainClient, failover, roundRobin} {
-		all = append(all, askCase(kind), pinMethodsCase(kind), listMethodsCase(kind),
+		all = append(all, queryCase(kind), pinMethodsCase(kind), listMethodsCase(kind),
 			s.addMethodsCase(kind))
 	}
 	return all
 }
 
-func askCase(kind string) testCase {
+func queryCase(kind string) testCase {
 	return testCase{kind + " asks", []step{
 		method(kind, "ID", func(ctx context.Context, c client.Client, _ variables) (any,
 			error) {

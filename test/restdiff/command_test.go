@@ -53,7 +53,7 @@ func (c command) uses() []string {
 
 // do runs the program. The fields of the answer are "exit", "stderr" and "body". The body is a list
 // if the output is JSON.
-func (c command) do(ctx context.Context, t *target, vars variables) (apidiff.Answer, error) {
+func (c command) do(ctx context.Context, t *target, vars variables) (apidiff.Response, error) {
 	args := append([]string{"--host", itest.Multiaddr(t.rest), "--encoding", c.encoding},
 		strings.Fields(c.name)...)
 	for _, arg := range c.args {
@@ -66,7 +66,7 @@ func (c command) do(ctx context.Context, t *target, vars variables) (apidiff.Ans
 	if _, failed := errors.AsType[*exec.ExitError](err); err != nil && !failed {
 		return nil, fmt.Errorf("run %s %s: %w", c.program, c.name, err)
 	}
-	a := apidiff.Answer{"exit": fmt.Sprint(cmd.ProcessState.ExitCode()), "stderr": faults.String(),
+	a := apidiff.Response{"exit": fmt.Sprint(cmd.ProcessState.ExitCode()), "stderr": faults.String(),
 		apidiff.Body: out.String()}
 	if c.encoding == "json" {
 		if values, ok := decodeAll([]byte(out.String())); ok {

@@ -10,14 +10,14 @@ import (
 	"github.com/underlay/underlay/test/apidiff"
 )
 
-// answerLimit is the timeout of an action.
-const answerLimit = 60 * time.Second
+// responseTimeout is the timeout of an action.
+const responseTimeout = 60 * time.Second
 
 // play runs the steps of a case against a target. An error means that a step got no answer, or not
 // the awaited one.
-func play(ctx context.Context, t *target, c testCase) ([]apidiff.Answer, error) {
+func play(ctx context.Context, t *target, c testCase) ([]apidiff.Response, error) {
 	vars := maps.Clone(t.given)
-	var answers []apidiff.Answer
+	var answers []apidiff.Response
 	for _, s := range c.steps {
 		got, err := t.run(ctx, s, vars)
 		if err != nil {
@@ -29,9 +29,9 @@ func play(ctx context.Context, t *target, c testCase) ([]apidiff.Answer, error) 
 }
 
 // run runs a step, and repeats it until its body matches s.awaited.
-func (t *target) run(ctx context.Context, s step, vars variables) (apidiff.Answer, error) {
+func (t *target) run(ctx context.Context, s step, vars variables) (apidiff.Response, error) {
 	awaited := regexp.MustCompile(s.awaited)
-	giveUp := time.Now().Add(s.patience)
+	giveUp := time.Now().Add(s.timeout)
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -40,7 +40,7 @@ func (t *target) run(ctx context.Context, s step, vars variables) (apidiff.Answe
 			return got, err
 		}
 		if time.Now().After(giveUp) {
-			return nil, fmt.Errorf("after %s the answer does not match %s: %v", s.patience, s.awaited, got)
+			return nil, fmt.Errorf("after %s the answer does not match %s: %v", s.timeout, s.awaited, got)
 		}
 		select {
 		case <-tick.C:
@@ -50,8 +50,8 @@ func (t *target) run(ctx context.Context, s step, vars variables) (apidiff.Answe
 	}
 }
 
-func (t *target) once(ctx context.Context, s step, vars variables) (apidiff.Answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+func (t *target) once(ctx context.Context, s step, vars variables) (apidiff.Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	return s.action.do(ctx, t, vars)
 }

@@ -36,13 +36,13 @@ func (m call) uses() []string { return []string{m.client + "." + m.method} }
 
 // do calls the method. The fields of the answer are "body", which is the result in JSON, and
 // "error".
-func (m call) do(ctx context.Context, t *target, vars variables) (apidiff.Answer, error) {
+func (m call) do(ctx context.Context, t *target, vars variables) (apidiff.Response, error) {
 	c, err := t.client(m.client)
 	if err != nil {
 		return nil, err
 	}
 	result, err := m.run(ctx, c, vars)
-	a := make(apidiff.Answer)
+	a := make(apidiff.Response)
 	if err != nil {
 		a["error"] = err.Error()
 		if status, ok := errors.AsType[clusterapi.Error](err); ok {

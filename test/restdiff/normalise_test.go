@@ -14,7 +14,7 @@ import (
 
 // normalise captures variables and makes an answer comparable. Names replace the values that belong
 // to the target, such as its identities, those that earlier steps have captured, and masked text.
-func (t *target) normalise(s step, got apidiff.Answer, vars variables) apidiff.Answer {
+func (t *target) normalise(s step, got apidiff.Response, vars variables) apidiff.Response {
 	got = withoutCodes(got)
 	known := maps.Clone(vars)
 	a := vars.Capture(s.captures, got[apidiff.Body])
@@ -39,7 +39,7 @@ func (t *target) normalise(s step, got apidiff.Answer, vars variables) apidiff.A
 var errorCode = regexp.MustCompile(`,"error_code":"\w+"`)
 
 // withoutCodes removes the code of an error, which our API adds to every error of the stock one.
-func withoutCodes(got apidiff.Answer) apidiff.Answer {
+func withoutCodes(got apidiff.Response) apidiff.Response {
 	got = maps.Clone(got)
 	delete(got, "trailer X-Stream-Code")
 	if body, ok := got[apidiff.Body]; ok {

@@ -57,14 +57,14 @@ func (r request) uses() []string {
 
 // do sends the request. The fields of the answer are "status", "header X", "trailer X", "body" and
 // "form"; see readBody.
-func (r request) do(ctx context.Context, t *target, vars variables) (apidiff.Answer, error) {
+func (r request) do(ctx context.Context, t *target, vars variables) (apidiff.Response, error) {
 	req, err := r.build(ctx, t.rest, vars)
 	if err != nil {
 		return nil, err
 	}
 	resp, err := t.http.Do(req)
 	if errors.Is(err, io.EOF) {
-		return apidiff.Answer{"status": "none: the connection ends"}, nil
+		return apidiff.Response{"status": "none: the connection ends"}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (r request) do(ctx context.Context, t *target, vars variables) (apidiff.Ans
 	if err != nil {
 		return nil, fmt.Errorf("read the answer: %w", err)
 	}
-	a := apidiff.Answer{"status": fmt.Sprint(resp.StatusCode)}
+	a := apidiff.Response{"status": fmt.Sprint(resp.StatusCode)}
 	for name := range resp.Header {
 		a["header "+name] = strings.Join(resp.Header.Values(name), "\n")
 	}

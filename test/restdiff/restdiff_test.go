@@ -38,7 +38,7 @@ func check(t *testing.T, c testCase, model, ours *target, known []apidiff.Differ
 	}
 	targets := []*target{model, ours}
 	answers := apidiff.PlayAll(t, []string{model.name, ours.name}, labels,
-		func(i int) ([]apidiff.Answer, error) { return play(t.Context(), targets[i], c) })
+		func(i int) ([]apidiff.Response, error) { return play(t.Context(), targets[i], c) })
 	apidiff.Report(t, known, c.name, apidiff.Compare(ours.name, c.name, labels, answers[0],
 		answers[1]))
 }

@@ -175,12 +175,12 @@ type probe struct{ peer int }
 
 func (p probe) uses() []string { return nil }
 
-func (p probe) do(_ context.Context, t *target, _ variables) (apidiff.Answer, error) {
+func (p probe) do(_ context.Context, t *target, _ variables) (apidiff.Response, error) {
 	t.removed(p.peer)
 	resp, err := t.http.Get(t.all[p.peer-1] + "/health")
 	if err != nil {
-		return apidiff.Answer{apidiff.Body: "down"}, nil
+		return apidiff.Response{apidiff.Body: "down"}, nil
 	}
 	resp.Body.Close()
-	return apidiff.Answer{apidiff.Body: "up"}, nil
+	return apidiff.Response{apidiff.Body: "up"}, nil
 }

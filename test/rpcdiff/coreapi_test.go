@@ -61,10 +61,10 @@ func TestCoreAPI(t *testing.T) {
 
 // suiteResults returns the result of each test without subtests, from the verbose output.
 func suiteResults(out []byte) map[string]string {
-	verdict := regexp.MustCompile(`^\s*--- (PASS|FAIL|SKIP): TestInsideSuite/(\S+)`)
+	resultLine := regexp.MustCompile(`^\s*--- (PASS|FAIL|SKIP): TestInsideSuite/(\S+)`)
 	results := make(map[string]string)
 	for lines := bufio.NewScanner(bytes.NewReader(out)); lines.Scan(); {
-		if m := verdict.FindStringSubmatch(lines.Text()); m != nil {
+		if m := resultLine.FindStringSubmatch(lines.Text()); m != nil {
 			results[m[2]] = m[1]
 		}
 	}

@@ -13,16 +13,16 @@ import (
 	"github.com/underlay/underlay/test/apidiff"
 )
 
-// answerLimit is the timeout of a request.
-const answerLimit = 60 * time.Second
+// responseTimeout is the timeout of a request.
+const responseTimeout = 60 * time.Second
 
 // play runs the steps of a case against a target. The fields of an answer are "status", "header X",
 // "trailer X", "body", "framing", "cut" if the body had not ended in time, and "aborted" if the
 // server broke it off. An error means that a step got no answer.
-func play(ctx context.Context, t *target, c testCase) ([]apidiff.Answer, error) {
+func play(ctx context.Context, t *target, c testCase) ([]apidiff.Response, error) {
 	t.front.begin()
 	vars := make(variables)
-	var answers []apidiff.Answer
+	var answers []apidiff.Response
 	for _, s := range c.steps {
 		got, err := t.send(ctx, s, vars)
 		if err != nil {
@@ -43,7 +43,7 @@ type reply struct {
 
 // send sends the request of a step and reads the answer.
 func (t *target) send(ctx context.Context, s step, vars variables) (reply, error) {
-	limit := answerLimit
+	limit := responseTimeout
 	if s.cut > 0 {
 		limit = s.cut
 	}

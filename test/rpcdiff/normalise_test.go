@@ -13,7 +13,7 @@ import (
 
 // normalise captures variables and makes an answer comparable. Names replace the values that belong
 // to the target, such as its identity, those that earlier steps have captured, and masked text.
-func (t *target) normalise(s step, r reply, vars variables) apidiff.Answer {
+func (t *target) normalise(s step, r reply, vars variables) apidiff.Response {
 	known := maps.Clone(vars)
 	a := vars.Capture(s.captures, r.body)
 	own := strings.NewReplacer(t.own...)

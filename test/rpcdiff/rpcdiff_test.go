@@ -76,7 +76,7 @@ func check(t *testing.T, c testCase, kubo *target, ours []*target, known []apidi
 	for _, s := range c.steps {
 		labels = append(labels, s.label)
 	}
-	answers := apidiff.PlayAll(t, names, labels, func(i int) ([]apidiff.Answer, error) {
+	answers := apidiff.PlayAll(t, names, labels, func(i int) ([]apidiff.Response, error) {
 		return play(t.Context(), targets[i], c)
 	})
 	var found []apidiff.Mismatch
@@ -111,7 +111,7 @@ func startTargets(t *testing.T) (kubo *target, ours []*target) {
 	return kubo, []*target{
 		peersTarget(t, onePeer, one, newTurns(one.Peers[0].API)),
 		peersTarget(t, threePeers, three, newTurns(bases...)),
-		peersTarget(t, throughLB, behind, balanced{newTurns(lb.API)}),
+		peersTarget(t, throughLB, behind, nginxFront{newTurns(lb.API)}),
 	}
 }
 

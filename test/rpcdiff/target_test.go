@@ -31,32 +31,32 @@ type front interface {
 	client() *http.Client
 }
 
-// turns sends the requests of a case to its bases in turn, beginning with the first.
-type turns struct {
+// roundRobin sends the requests of a case to its bases in turn, beginning with the first.
+type roundRobin struct {
 	bases []string
 	turn  int
 	http  *http.Client
 }
 
-func newTurns(bases ...string) *turns {
-	return &turns{bases: bases, http: newClient()}
+func newTurns(bases ...string) *roundRobin {
+	return &roundRobin{bases: bases, http: newClient()}
 }
 
-func (f *turns) begin()               { f.turn = 0 }
-func (f *turns) hides() []string      { return nil }
-func (f *turns) client() *http.Client { return f.http }
+func (f *roundRobin) begin()               { f.turn = 0 }
+func (f *roundRobin) hides() []string      { return nil }
+func (f *roundRobin) client() *http.Client { return f.http }
 
-func (f *turns) next() string {
+func (f *roundRobin) next() string {
 	base := f.bases[f.turn%len(f.bases)]
 	f.turn++
 	return base
 }
 
-// balanced sends all requests to nginx, which distributes them. nginx replaces some headers, and
+// nginxFront sends all requests to nginx, which distributes them. nginx replaces some headers, and
 // drops trailers with the texts of late errors. The target threePeers shows those.
-type balanced struct{ *turns }
+type nginxFront struct{ *roundRobin }
 
-func (balanced) hides() []string {
+func (nginxFront) hides() []string {
 	return []string{"header Server", "header Trailer", lateError, "header Connection", "framing"}
 }
 
@@ -65,8 +65,8 @@ const lateError = "trailer X-Stream-Error"
 
 // visible removes the fields that the front of the target hides. An answer whose late error is
 // hidden must be aborted instead.
-func (tg *target) visible(answers []apidiff.Answer) []apidiff.Answer {
-	var seen []apidiff.Answer
+func (tg *target) visible(answers []apidiff.Response) []apidiff.Response {
+	var seen []apidiff.Response
 	for _, a := range answers {
 		a = maps.Clone(a)
 		for _, field := range tg.front.hides() {

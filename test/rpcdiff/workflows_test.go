@@ -25,7 +25,7 @@ func checkWorkflows(t *testing.T, kubo, cluster *target) {
 		t.Run(c.name, func(t *testing.T) {
 			want, got := runWorkflow(t, kubo, outside, c.run), runWorkflow(t, cluster, outside, c.run)
 			apidiff.Report(t, differences(), c.name, apidiff.Compare(cluster.name, c.name, want.labels,
-				cluster.visible(want.answers), cluster.visible(got.answers)))
+				cluster.visible(want.responses), cluster.visible(got.responses)))
 		})
 	}
 }
@@ -39,7 +39,7 @@ func useConnections(w *workflow) {
 	w.doThrice(rpc("ping", "arg=$outside", "count=1").only("PING"))
 	w.doThrice(rpc("id", "arg=$outside").mask(maskID...))
 	for i := range 3 {
-		w.ask(w.outside, rpc("add").with(content(fmt.Sprint("outside ", i))).capture("c",
+		w.call(w.outside, rpc("add").with(content(fmt.Sprint("outside ", i))).capture("c",
 			`"Hash":"(\w+)"`))
 		w.do(rpc("pin/add", "arg=$c"))
 	}
@@ -59,7 +59,7 @@ func useSubscriptions(w *workflow) {
 		w.receive(messages)
 	}
 	w.await(w.outside, rpc("pubsub/peers", "arg="+topic), "$me")
-	w.ask(w.outside, rpc("pubsub/pub", "arg="+topic).with(content("inbound")))
+	w.call(w.outside, rpc("pubsub/pub", "arg="+topic).with(content("inbound")))
 	w.receive(messages)
 	w.open(w.outside, rpc("pubsub/sub", "arg="+outsideTopic))
 	w.await(w.target, rpc("pubsub/peers", "arg="+outsideTopic), "$outside")
@@ -84,22 +84,22 @@ type workflow struct {
 	target, outside *target
 	vars            variables
 	labels          []string
-	answers         []apidiff.Answer
+	responses       []apidiff.Response
 }
 
 func runWorkflow(t *testing.T, tg, outside *target, run func(*workflow)) *workflow {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*answerLimit)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*responseTimeout)
 	defer cancel()
 	w := &workflow{t: t, ctx: ctx, target: tg, outside: outside, vars: make(variables)}
-	w.ask(tg, rpc("id").capture("me", `"ID":"(\w+)"`))
-	w.ask(outside, rpc("id").capture("outside", `"ID":"(\w+)"`).capture("address",
+	w.call(tg, rpc("id").capture("me", `"ID":"(\w+)"`))
+	w.call(outside, rpc("id").capture("outside", `"ID":"(\w+)"`).capture("address",
 		`"(/ip4/127.0.0.1/tcp/\d+/p2p/\w+)"`))
 	run(w)
 	return w
 }
 
-// ask sends a step without recording it.
-func (w *workflow) ask(tg *target, s step) apidiff.Answer {
+// call sends a step without recording it.
+func (w *workflow) call(tg *target, s step) apidiff.Response {
 	got, err := tg.send(w.ctx, s, w.vars)
 	if err != nil {
 		w.t.Fatalf("%s on %s: %v", s.label, tg.name, err)
@@ -107,12 +107,12 @@ func (w *workflow) ask(tg *target, s step) apidiff.Answer {
 	return tg.normalise(s, got, w.vars)
 }
 
-func (w *workflow) record(label string, a apidiff.Answer) {
+func (w *workflow) record(label string, a apidiff.Response) {
 	w.labels = append(w.labels, fmt.Sprintf("%d %s", len(w.labels)+1, label))
-	w.answers = append(w.answers, a)
+	w.responses = append(w.responses, a)
 }
 
-func (w *workflow) do(s step) { w.record(s.label, w.ask(w.target, s)) }
+func (w *workflow) do(s step) { w.record(s.label, w.call(w.target, s)) }
 
 // doThrice repeats a step, so that the balancer gives it to each peer.
 func (w *workflow) doThrice(s step) {
@@ -130,8 +130,8 @@ func (w *workflow) connect() {
 
 // await repeats a step until its response contains a text.
 func (w *workflow) await(tg *target, s step, text string) {
-	itest.Eventually(w.t, answerLimit, func() error {
-		if got := w.ask(tg, s)["body"]; !strings.Contains(got, text) {
+	itest.Eventually(w.t, responseTimeout, func() error {
+		if got := w.call(tg, s)["body"]; !strings.Contains(got, text) {
 			return fmt.Errorf("%s on %s returns %s, want %s", s.label, tg.name, got, text)
 		}
 		return nil
@@ -157,6 +157,6 @@ func (w *workflow) receive(messages *bufio.Scanner) {
 	if !messages.Scan() {
 		w.t.Fatalf("the subscription on %s has ended: %v", w.target.name, messages.Err())
 	}
-	w.record("message", apidiff.Answer{
+	w.record("message", apidiff.Response{
 		"body": apidiff.Mask([]string{`"seqno":"[^"]*"`}, w.vars.Names(messages.Text()))})
 }

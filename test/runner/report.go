@@ -162,14 +162,14 @@ func (r *report) finish(err error, processor time.Duration) bool {
 	if len(r.partial) > 0 {
 		fmt.Fprintf(r.out, "%s\n", r.partial)
 	}
-	verdict := "PASS"
+	result := "PASS"
 	if err != nil || len(r.failed) > 0 {
-		verdict = "FAIL (" + cmp.Or(join(r.failed), fmt.Sprint("see above: ", err)) + ")"
+		result = "FAIL (" + cmp.Or(join(r.failed), fmt.Sprint("see above: ", err)) + ")"
 	}
 	fmt.Fprintf(r.out, "%s: %d tests passed, %d failed, %d skipped, in %s (%.0f processor seconds)\n",
-		verdict, r.passed, len(r.failed), r.skipped, time.Since(r.began).Round(time.Second),
+		result, r.passed, len(r.failed), r.skipped, time.Since(r.began).Round(time.Second),
 		processor.Seconds())
-	return verdict == "PASS"
+	return result == "PASS"
 }
 
 // printf prints a line after the time since the start.

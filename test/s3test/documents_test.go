@@ -54,15 +54,15 @@ func newDocuments(t *testing.T, c *cluster, u user) {
 		{"versioning", strings.Replace(versioned, "<Status>", "<MfaDelete>Enabled</MfaDelete><Status>",
 			1), "MfaDelete"},
 	} {
-		before := c.ask(t, u, "GET /documents?"+r.kind, "")[:3]
-		got := c.ask(t, u, "PUT /documents?"+r.kind, r.document)
+		before := c.request(t, u, "GET /documents?"+r.kind, "")[:3]
+		got := c.request(t, u, "PUT /documents?"+r.kind, r.document)
 		if strings.HasPrefix(got, "2") || !strings.Contains(got, r.want) {
 			t.Errorf("%s: got %q, want a refusal that names %s", r.document, got, r.want)
 		}
-		status(t, "after "+r.document, c.ask(t, u, "GET /documents?"+r.kind, ""), before)
+		status(t, "after "+r.document, c.request(t, u, "GET /documents?"+r.kind, ""), before)
 	}
 	single := `{"Statement":` + allow + `}`
-	status(t, "a stranger's policy", c.ask(t, c.newUser(t, "--for=stranger"),
+	status(t, "a stranger's policy", c.request(t, c.newUser(t, "--for=stranger"),
 		"PUT /documents?policy", single), "403")
 	c.do(t, u, "PUT /documents?policy", single)
 	c.do(t, user{}, "GET /documents/key", "")
@@ -80,20 +80,20 @@ func formsAndVersions(t *testing.T, c *cluster, u user) {
 			&s3.PutObjectInput{Bucket: new("open"), Key: &key}))(t).Values
 		for _, fields := range []map[string]string{signed, {"key": key}} {
 			body, header := form(t, fields, "a")
-			status(t, "a form for "+key, c.ask(t, user{}, "POST /open", body, header), want)
+			status(t, "a form for "+key, c.request(t, user{}, "POST /open", body, header), want)
 		}
 	}
 	for _, who := range []user{u, {}} {
 		for _, line := range []string{"GET /open/key?", "HEAD /open/key?", "GET /open/key?tagging&",
 			"GET /open/key?attributes&", "DELETE /open/key?tagging&", "DELETE /open/key?"} {
-			status(t, line, c.ask(t, who, line+"versionId=null", "", "X-Amz-Object-Attributes: ETag"),
+			status(t, line, c.request(t, who, line+"versionId=null", "", "X-Amz-Object-Attributes: ETag"),
 				"403")
 		}
-		status(t, "tags", c.ask(t, who, "PUT /open/tagged", "x", "X-Amz-Tagging: a=b"), "403")
+		status(t, "tags", c.request(t, who, "PUT /open/tagged", "x", "X-Amz-Tagging: a=b"), "403")
 	}
 	c.do(t, u, "PUT /open/key", "content")
 	c.do(t, u, "PUT /open?policy", policyOf(statement("Allow", "GetObject", "open/*")))
-	status(t, "a version without a grant", c.ask(t, user{}, "GET /open/key?versionId=null", ""), "403")
+	status(t, "a version without a grant", c.request(t, user{}, "GET /open/key?versionId=null", ""), "403")
 	c.do(t, u, "PUT /open?acl", "", "X-Amz-Acl: public-read")
 	c.do(t, user{}, "GET /open/key?versionId=null", "")
 
@@ -101,7 +101,7 @@ func formsAndVersions(t *testing.T, c *cluster, u user) {
 		statement("Deny", "DeleteObject", "open/*"), statement("Deny", "GetObjectTagging", "open/*")))
 	for _, line := range []string{"GET /open/key?", "HEAD /open/key?", "GET /open/key?tagging&",
 		"DELETE /open/key?"} {
-		status(t, line+" with an empty version", c.ask(t, u, line+"versionId=", ""), "403")
+		status(t, line+" with an empty version", c.request(t, u, line+"versionId=", ""), "403")
 	}
 }
 
@@ -118,13 +118,13 @@ func conditionKeys(t *testing.T, c *cluster, u user) {
 		statement("Deny", "*", "keys/*", when("VersionId", "null"))))
 	c.do(t, user{}, "GET /keys?prefix=a", "")
 	for _, line := range []string{"GET /keys/key?prefix=a", "GET /keys?acl&prefix=a"} {
-		status(t, line, c.ask(t, user{}, line, ""), "400")
+		status(t, line, c.request(t, user{}, line, ""), "400")
 	}
 	status(t, "a read with an ACL",
-		c.ask(t, user{}, "GET /keys/key", "", "X-Amz-Acl: bucket-owner-full-control"), "400")
-	status(t, "an ACL in the URL", c.ask(t, u, "PUT /keys/new?x-amz-acl=public-read", "x"), "403")
+		c.request(t, user{}, "GET /keys/key", "", "X-Amz-Acl: bucket-owner-full-control"), "400")
+	status(t, "an ACL in the URL", c.request(t, u, "PUT /keys/new?x-amz-acl=public-read", "x"), "403")
 	status(t, "a copy of a version",
-		c.ask(t, u, "PUT /keys/copy", "", "X-Amz-Copy-Source: keys/key?versionId=null"), "403")
+		c.request(t, u, "PUT /keys/copy", "", "X-Amz-Copy-Source: keys/key?versionId=null"), "403")
 	contains(t, c.do(t, u, "POST /keys?delete",
 		"<Delete><Object><Key>key</Key><VersionId>null</VersionId></Object></Delete>"), "AccessDenied")
 	c.do(t, u, "GET /keys/key", "")
@@ -189,12 +189,12 @@ func storedDocuments(t *testing.T, c *cluster, u user) {
 	edits["old-lifecycle"] += `,"rules":[{"date":"2020-01-01T00:00:00Z"}]`
 	c.plant(t, edits)
 
-	status(t, "an anonymous read", c.ask(t, user{}, "GET /old-policy/key", ""), "403")
+	status(t, "an anonymous read", c.request(t, user{}, "GET /old-policy/key", ""), "403")
 	c.do(t, u, "GET /old-policy/key", "")
 	for _, who := range []user{u, {}} {
-		status(t, "a deletion", c.ask(t, who, "DELETE /old-policy/key", ""), "403")
+		status(t, "a deletion", c.request(t, who, "DELETE /old-policy/key", ""), "403")
 	}
-	status(t, "a preflight", c.ask(t, user{}, "OPTIONS /old-cors/key", "",
+	status(t, "a preflight", c.request(t, user{}, "OPTIONS /old-cors/key", "",
 		"Origin: http://site.test", "Access-Control-Request-Method: GET"), "403")
 	head := must(u.HeadObject(t.Context(),
 		&s3.HeadObjectInput{Bucket: new("old-lifecycle"), Key: new("key")}))(t)

@@ -31,29 +31,29 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// marked is an object whose key, headers and content are recognizable.
-type marked struct {
+// markedObject is an object whose key, headers and content are recognizable.
+type markedObject struct {
 	bucket, key string
 	content     []byte
 }
 
-func newMarked(bucket, mark string, lines int) marked {
-	return marked{bucket, "name-" + mark, bytes.Repeat([]byte("content-"+mark+"\n"), lines)}
+func newMarked(bucket, mark string, lines int) markedObject {
+	return markedObject{bucket, "name-" + mark, bytes.Repeat([]byte("content-"+mark+"\n"), lines)}
 }
 
 // guess returns the CID of the object's first leaf, as somebody computes it who guesses the content.
-func (m marked) guess() string {
+func (m markedObject) guess() string {
 	return merkledag.NewRawNode(m.content[:min(len(m.content), 256<<10)]).Cid().String()
 }
 
 // traces returns the texts that reveal the object, or confirm a guess.
-func (m marked) traces() []string {
+func (m markedObject) traces() []string {
 	tag, sum := md5.Sum(m.content), sha256.Sum256(m.content)
 	return []string{m.key[len("name-"):][:12], m.guess(), hex.EncodeToString(tag[:]),
 		base64.StdEncoding.EncodeToString(sum[:])}
 }
 
-func (m marked) put(t *testing.T, u user, encryption types.ServerSideEncryption) {
+func (m markedObject) put(t *testing.T, u user, encryption types.ServerSideEncryption) {
 	must(u.PutObject(t.Context(), &s3.PutObjectInput{Bucket: &m.bucket, Key: &m.key,
 		Body: bytes.NewReader(m.content), ServerSideEncryption: encryption,
 		ChecksumAlgorithm: types.ChecksumAlgorithmSha256,
@@ -69,7 +69,7 @@ func (u user) makePrivate(t testing.TB, bucket *string) (any, error) {
 }
 
 // storeMarked stores private objects in all ways. It returns those that exist in the end, and all.
-func storeMarked(t *testing.T, c *cluster, u user) (kept, all []marked) {
+func storeMarked(t *testing.T, c *cluster, u user) (kept, all []markedObject) {
 	must(u.makePrivate(t, u.makeBucket(t, "vault")))(t)
 	u.makeBucket(t, "mixed")
 	c.do(t, u, "PUT /vault?versioning",
@@ -79,14 +79,14 @@ func storeMarked(t *testing.T, c *cluster, u user) (kept, all []marked) {
 	parts, open := newMarked("vault", "parts-2b6e77f1", 1), newMarked("vault", "open-e4419c30b", 1)
 	gone := newMarked("vault", "gone-a0937be25", 1)
 	long.key += strings.Repeat("-", 900)
-	for _, m := range []marked{small, small, large, long, gone} {
+	for _, m := range []markedObject{small, small, large, long, gone} {
 		m.put(t, u, "")
 	}
 	asked.put(t, u, types.ServerSideEncryptionAes256)
 	c.do(t, u, "PUT /vault/"+small.key+"?tagging", "<Tagging><TagSet></TagSet></Tagging>",
 		"Origin: http://site.test")
 	must(u.remove(t, &gone.bucket, gone.key))(t)
-	for _, m := range []marked{open, parts} {
+	for _, m := range []markedObject{open, parts} {
 		at := "/vault/" + m.key + "?uploadId=" +
 			element(c.do(t, u, "POST /vault/"+m.key+"?uploads", ""), "UploadId")
 		c.do(t, u, "PUT "+at+"&partNumber=1", string(m.content))
@@ -95,31 +95,31 @@ func storeMarked(t *testing.T, c *cluster, u user) (kept, all []marked) {
 				m.traces()[2]+"</ETag></Part></CompleteMultipartUpload>")
 		}
 	}
-	kept = []marked{small, large, long, asked, parts}
-	return kept, append([]marked{open, gone}, kept...)
+	kept = []markedObject{small, large, long, asked, parts}
+	return kept, append([]markedObject{open, gone}, kept...)
 }
 
-// visitor tries the doors of a cluster. It has no S3 key, and the APIs are open to it.
-type visitor struct {
+// outsider tries the doors of a cluster. It has no S3 key, and the APIs are open to it.
+type outsider struct {
 	*cluster
 	t       *testing.T
 	guesses []string // the CIDs of guessed content
 }
 
 // get returns a response with its status, or the error.
-func (v visitor) get(method, url string, headers ...string) string {
+func (v outsider) get(method, url string, headers ...string) string {
 	return exchange(v.t, newRequest(v.t, url, method+" ", "", headers...))
 }
 
 // onEachPeer joins the results for all peers.
-func (v visitor) onEachPeer(f func(*itest.Peer) string) (all string) {
+func (v outsider) onEachPeer(f func(*itest.Peer) string) (all string) {
 	for _, p := range v.Peers {
 		all += f(p) + "\n"
 	}
 	return all
 }
 
-func (v visitor) api(method string, paths ...string) string {
+func (v outsider) api(method string, paths ...string) string {
 	return v.onEachPeer(func(p *itest.Peer) (all string) {
 		for _, path := range paths {
 			all += v.get(method, p.API+path)
@@ -129,7 +129,7 @@ func (v visitor) api(method string, paths ...string) string {
 }
 
 // pinned returns the CIDs of all pins.
-func (v visitor) pinned() (all []string) {
+func (v outsider) pinned() (all []string) {
 	for cid := range must(v.Peers[0].Allocations())(v.t) {
 		all = append(all, cid)
 	}
@@ -137,7 +137,7 @@ func (v visitor) pinned() (all []string) {
 }
 
 // gateway returns all pinned content, and that of each guess which a peer has.
-func (v visitor) gateway() (all string) {
+func (v outsider) gateway() (all string) {
 	for _, cid := range v.pinned() {
 		all += v.get("GET", v.Peers[0].Gateway+"/ipfs/"+cid+"?format=car")
 	}
@@ -153,7 +153,7 @@ func (v visitor) gateway() (all string) {
 }
 
 // routing checks that each peer names providers for the public object, and for no other pin.
-func (v visitor) routing(public string) {
+func (v outsider) routing(public string) {
 	for _, p := range v.Peers {
 		for _, cid := range append(v.pinned(), v.guesses...) {
 			got := v.get("GET", p.Gateway+"/routing/v1/providers/"+cid)
@@ -169,7 +169,7 @@ func (v visitor) routing(public string) {
 }
 
 // bitswap returns the blocks that a stock node gets for the pins.
-func (v visitor) bitswap() (all string) {
+func (v outsider) bitswap() (all string) {
 	env := []string{"IPFS_PATH=" + v.t.TempDir(), "IPFS_TELEMETRY=off"}
 	ipfs := func(args ...string) (string, error) { return run(v.t, env, itest.Kubo(v.t), args...) }
 	must(ipfs("init", "--profile=test,autoconf-off"))(v.t)
@@ -196,7 +196,7 @@ func (v visitor) bitswap() (all string) {
 }
 
 // events returns all events up to that of the last pin.
-func (v visitor) events(last string) (all string) {
+func (v outsider) events(last string) (all string) {
 	err := v.cluster.api.Events(v.t.Context(), client.EventOptions{Since: "0"},
 		func(_ client.Event, raw []byte) error {
 			all += string(raw)
@@ -210,7 +210,7 @@ func (v visitor) events(last string) (all string) {
 }
 
 // files returns the files below a directory whose paths match a pattern, with their names.
-func (v visitor) files(dir, pattern string) (all string) {
+func (v outsider) files(dir, pattern string) (all string) {
 	testkit.Must(v.t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() && regexp.MustCompile(pattern).MatchString(path) {
 			content, _ := os.ReadFile(path) // a peer may have removed it
@@ -231,10 +231,10 @@ func unpacked(text string) string {
 }
 
 // No door shows a private object. Each shows a public one, so the test would see it.
-func doors(t *testing.T, c *cluster, u user, private []marked) {
+func accessRoutes(t *testing.T, c *cluster, u user, private []markedObject) {
 	public := newMarked(*u.makeBucket(t, "open"), "public-68d1f5ab", 1)
 	public.put(t, u, "")
-	v := visitor{c, t, []string{public.guess()}}
+	v := outsider{c, t, []string{public.guess()}}
 	for _, m := range private {
 		v.guesses = append(v.guesses, m.guess())
 	}
@@ -242,7 +242,7 @@ func doors(t *testing.T, c *cluster, u user, private []marked) {
 	c.underlay(t, "backup", filepath.Join(dir, "backup"))
 	c.underlay(t, "export", filepath.Join(dir, "export"))
 	refs := v.onEachPeer(func(p *itest.Peer) string { return must(p.NodeRPC("refs/local"))(t) })
-	for door, seen := range map[string]string{
+	for route, seen := range map[string]string{
 		"logs":          v.files(c.Dir, `underlay\.log$`), // before the guesses
 		"the gateway":   v.gateway(),
 		"bitswap":       v.bitswap(),
@@ -256,30 +256,30 @@ func doors(t *testing.T, c *cluster, u user, private []marked) {
 		"a backup":      unpacked(v.files(dir, "backup$")),
 		"an export":     unpacked(v.files(dir, "/export/")),
 	} {
-		shows := func(m marked) (found []string) {
+		shows := func(m markedObject) (found []string) {
 			return slices.DeleteFunc(m.traces(), func(s string) bool { return !strings.Contains(seen, s) })
 		}
 		if len(shows(public)) == 0 {
-			t.Errorf("%s: got no trace of the public object in %.300q", door, seen)
+			t.Errorf("%s: got no trace of the public object in %.300q", route, seen)
 		}
 		for _, m := range private {
 			if found := shows(m); len(found) > 0 {
-				t.Errorf("%s shows %q of %.30s", door, found, m.key)
+				t.Errorf("%s shows %q of %.30s", route, found, m.key)
 			}
 		}
 	}
 	v.routing(public.guess())
 }
 
-// s3Doors tries the S3 API as a stranger, as another account, and with a link after its end.
-func s3Doors(t *testing.T, c *cluster, u user, m marked) {
+// s3Routes tries the S3 API as a stranger, as another account, and with a link after its end.
+func s3Routes(t *testing.T, c *cluster, u user, m markedObject) {
 	other := c.newUser(t, "--for=other")
 	other.makeBucket(t, "loot")
 	at := "/" + m.bucket + "/" + m.key
 	for _, who := range []user{{}, other} {
 		for _, line := range []string{"GET " + at, "GET " + at + "?attributes", "GET /vault/absent",
 			"GET /vault", "GET /vault?versions", "GET /vault?uploads"} {
-			status(t, line, c.ask(t, who, line, "", "X-Amz-Object-Attributes: ETag"), "403")
+			status(t, line, c.request(t, who, line, "", "X-Amz-Object-Attributes: ETag"), "403")
 		}
 	}
 	refused(other.copy(t, new("loot"), "a", at))(t, "AccessDenied")
@@ -299,7 +299,7 @@ func s3Doors(t *testing.T, c *cluster, u user, m marked) {
 }
 
 // consoleOfOthers comes last, because its tokens close the API.
-func consoleOfOthers(t *testing.T, c *cluster, m marked) {
+func consoleOfOthers(t *testing.T, c *cluster, m markedObject) {
 	grant := func(r api.GrantRequest) string {
 		return must(c.api.Grant(t.Context(), client.Tokens, r))(t).Token
 	}
@@ -307,7 +307,7 @@ func consoleOfOthers(t *testing.T, c *cluster, m marked) {
 	c.As(admin)
 	c.api = must(client.New(client.Options{URL: c.Peers[0].API, Token: admin}))(t)
 	t.Cleanup(c.api.Close)
-	v := visitor{cluster: c, t: t}
+	v := outsider{cluster: c, t: t}
 	for account, sees := range map[string]bool{"owner": true, "other": false} {
 		token := grant(api.GrantRequest{Name: account, For: account, Scopes: []string{"add", "pin"}})
 		page := v.get("GET", c.Peers[0].API+"/ui/buckets/vault", "Authorization: Bearer "+token)

@@ -53,8 +53,8 @@ func newRequest(t *testing.T, base, line, body string, headers ...string) *http.
 	return r
 }
 
-// ask sends an S3 request that no SDK would build. The zero user is anonymous.
-func (c *cluster) ask(t *testing.T, u user, line, body string, headers ...string) string {
+// request sends an S3 request that no SDK would build. The zero user is anonymous.
+func (c *cluster) request(t *testing.T, u user, line, body string, headers ...string) string {
 	t.Helper()
 	r := newRequest(t, c.Peers[0].S3, line, body, headers...)
 	if u.key.ID == "" {
@@ -82,7 +82,7 @@ func status(t *testing.T, what, got, want string) {
 // do is ask for a request that has to succeed.
 func (c *cluster) do(t *testing.T, u user, line, body string, headers ...string) string {
 	t.Helper()
-	got := c.ask(t, u, line, body, headers...)
+	got := c.request(t, u, line, body, headers...)
 	status(t, line, got, "2")
 	return got
 }

@@ -65,11 +65,11 @@ func followManual(t *testing.T, c *cluster, model target) {
 	}
 	var application user
 	application.key.ID, application.key.Secret = accessKey, secret
-	ask := func(line string) string { return c.ask(t, application, line, "") }
+	ask := func(line string) string { return c.request(t, application, line, "") }
 	same(t, "the changed object", ask("GET /photos/changed"), "200 two\n")
 	contains(t, ask("GET /photos/removed"), "NoSuchKey")
 	contains(t, ask("GET /photos/open/kept?tagging"), "<Key>k</Key>")
-	same(t, "an open object", c.ask(t, user{}, "GET /photos/open/kept", ""), "200 one\n")
-	contains(t, c.ask(t, user{}, "GET /photos/changed", ""), "AccessDenied")
+	same(t, "an open object", c.request(t, user{}, "GET /photos/open/kept", ""), "200 one\n")
+	contains(t, c.request(t, user{}, "GET /photos/changed", ""), "AccessDenied")
 	contains(t, must(shell("mc stat new/photos/open/kept"))(t), ": Ann", "Expiration", "SSE-S3")
 }

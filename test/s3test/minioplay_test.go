@@ -49,7 +49,7 @@ type probe struct {
 	how, region string
 }
 
-func ask(line string, headers ...string) probe { return probe{line: line, headers: headers} }
+func call(line string, headers ...string) probe { return probe{line: line, headers: headers} }
 
 func send(line, body string, headers ...string) probe {
 	return probe{line: line, body: body, headers: headers}
@@ -71,7 +71,7 @@ func (p probe) label() string {
 }
 
 // play sends the requests of a case, and returns the comparable parts of the responses.
-func (s target) play(t *testing.T, name string, probes []probe) (answers []apidiff.Answer) {
+func (s target) play(t *testing.T, name string, probes []probe) (answers []apidiff.Response) {
 	bucket := strings.ToLower(s.name) + "-" + name
 	var upload, version string
 	for _, p := range probes {
@@ -86,7 +86,7 @@ func (s target) play(t *testing.T, name string, probes []probe) (answers []apidi
 		if response.Request.Method == http.MethodPut {
 			version = cmp.Or(response.Header.Get("X-Amz-Version-Id"), version)
 		}
-		answer := answerOf(response, body, leaves)
+		answer := responseOf(response, body, leaves)
 		for field, value := range answer {
 			answer[field] = strings.ReplaceAll(value, bucket, "$B")
 		}
@@ -181,13 +181,13 @@ func leavesOf(body string) map[string]string {
 	}
 }
 
-// answerOf returns the status and the code of a refusal. Of a success it also returns the headers
+// responseOf returns the status and the code of a refusal. Of a success it also returns the headers
 // that describe objects, and the body. Times and IDs count only as present.
-func answerOf(response *http.Response, body string, leaves map[string]string) apidiff.Answer {
+func responseOf(response *http.Response, body string, leaves map[string]string) apidiff.Response {
 	if response.StatusCode >= 400 {
-		return apidiff.Answer{"status": fmt.Sprint(response.StatusCode, " ", leaves["Error/Code"])}
+		return apidiff.Response{"status": fmt.Sprint(response.StatusCode, " ", leaves["Error/Code"])}
 	}
-	answer := apidiff.Answer{"status": fmt.Sprint(response.StatusCode)}
+	answer := apidiff.Response{"status": fmt.Sprint(response.StatusCode)}
 	describes := regexp.MustCompile(`^(Accept-Ranges|Access-Control-Allow-Origin|Cache-Control|Etag|` +
 		`Content-(Disposition|Encoding|Language|Range|Type)|Expires|Last-Modified|X-Amz-.*)$`)
 	of := response.Request

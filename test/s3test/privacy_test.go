@@ -25,14 +25,14 @@ func TestPrivacy(t *testing.T) {
 		"log: {levels: {underlay/requests: debug}}")
 	u := c.newUser(t, "--for=owner")
 	kept, all := storeMarked(t, c, u)
-	t.Run("doors", func(t *testing.T) { doors(t, c, u, all) })
-	t.Run("doors of S3", func(t *testing.T) { s3Doors(t, c, u, kept[0]) })
+	t.Run("doors", func(t *testing.T) { accessRoutes(t, c, u, all) })
+	t.Run("doors of S3", func(t *testing.T) { s3Routes(t, c, u, kept[0]) })
 	t.Run("elsewhere", func(t *testing.T) { elsewhere(t, c, u, kept) })
 	t.Run("change of the kind", func(t *testing.T) { changeKind(t, c, u) })
 	t.Run("console", func(t *testing.T) { consoleOfOthers(t, c, kept[0]) })
 }
 
-func expectMarked(t *testing.T, u user, all []marked) {
+func expectMarked(t *testing.T, u user, all []markedObject) {
 	t.Helper()
 	for _, m := range all {
 		same(t, m.key, must(u.get(t, &m.bucket, m.key))(t), m.content)
@@ -51,7 +51,7 @@ func startWithSecret(t *testing.T, secret, peers string) *cluster {
 
 // elsewhere takes a backup and an export after a new secret. Only a cluster with that secret can
 // use them, and not one with the secret from the time of the uploads.
-func elsewhere(t *testing.T, c *cluster, u user, kept []marked) {
+func elsewhere(t *testing.T, c *cluster, u user, kept []markedObject) {
 	dir, secret := t.TempDir(), strings.Repeat("5e", 32)
 	file, backup, export := dir+"/secret", dir+"/backup", dir+"/export"
 	testkit.Must(t, os.WriteFile(file, []byte(secret), 0o600))

@@ -23,13 +23,13 @@ func uploadsWith(t *testing.T, c *cluster, u user, bucket, key, acl string) map[
 	presigned := newRequest(t, link.URL, "PUT ", "x")
 	presigned.Header = link.SignedHeader
 	return map[string]string{
-		"put":       c.ask(t, u, "PUT "+at, "x", header),
-		"query":     c.ask(t, u, "PUT "+at+"?x-amz-acl="+acl, "x"),
-		"copy":      c.ask(t, u, "PUT "+at, "", header, "X-Amz-Copy-Source: "+bucket+"/pub/source"),
-		"multipart": c.ask(t, u, "POST "+at+"?uploads", "", header),
-		"form":      c.ask(t, user{}, "POST /"+bucket, body, kind),
+		"put":       c.request(t, u, "PUT "+at, "x", header),
+		"query":     c.request(t, u, "PUT "+at+"?x-amz-acl="+acl, "x"),
+		"copy":      c.request(t, u, "PUT "+at, "", header, "X-Amz-Copy-Source: "+bucket+"/pub/source"),
+		"multipart": c.request(t, u, "POST "+at+"?uploads", "", header),
+		"form":      c.request(t, user{}, "POST /"+bucket, body, kind),
 		"presigned": exchange(t, presigned),
-		"acl":       c.ask(t, u, "PUT "+strings.TrimSuffix(at, "new")+"source?acl", "", header),
+		"acl":       c.request(t, u, "PUT "+strings.TrimSuffix(at, "new")+"source?acl", "", header),
 	}
 }
 
@@ -63,12 +63,12 @@ func privateUploads(t *testing.T, c *cluster, u user) {
 			status(t, r.acl+" in "+r.bucket+" by "+way, got, want)
 		}
 		if r.want == "400" {
-			status(t, "a refused object", c.ask(t, u, "GET /"+r.bucket+"/"+r.key, ""), "404")
+			status(t, "a refused object", c.request(t, u, "GET /"+r.bucket+"/"+r.key, ""), "404")
 		}
 	}
 	const grant = "X-Amz-Grant-Read: id=ann"
-	status(t, "a grant", c.ask(t, u, "PUT /by-acl/granted", "x", grant), "400")
+	status(t, "a grant", c.request(t, u, "PUT /by-acl/granted", "x", grant), "400")
 	status(t, "a grant beside an ACL",
-		c.ask(t, u, "PUT /closed/pub/source?acl", "", grant, "X-Amz-Acl: private"), "501")
-	status(t, "a public bucket again", c.ask(t, u, "PUT /by-acl", "", "X-Amz-Acl: private"), "409")
+		c.request(t, u, "PUT /closed/pub/source?acl", "", grant, "X-Amz-Acl: private"), "501")
+	status(t, "a public bucket again", c.request(t, u, "PUT /by-acl", "", "X-Amz-Acl: private"), "409")
 }

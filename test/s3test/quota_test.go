@@ -47,10 +47,10 @@ func laterQuota(t *testing.T, c *cluster, _ user) {
 	} {
 		c.do(t, u, r.line, r.body)
 	}
-	status(t, "other content", c.ask(t, u, "PUT /early/more", content+"more"), "507")
+	status(t, "other content", c.request(t, u, "PUT /early/more", content+"more"), "507")
 	must(expire(t, u, new("early"), "old"))(t)
 	itest.Eventually(t, 30*time.Second, func() error {
-		if !strings.HasPrefix(c.ask(t, u, "GET /early/old", ""), "404") {
+		if !strings.HasPrefix(c.request(t, u, "GET /early/old", ""), "404") {
 			return errors.New("the object has not expired")
 		}
 		return nil
@@ -59,6 +59,6 @@ func laterQuota(t *testing.T, c *cluster, _ user) {
 	c.do(t, u, "PUT /early/shrinks", strings.Repeat("s", 40))
 	must(c.api.ChangeAccount(t.Context(), "early", api.AccountRequest{MaxBytes: api.Limit(10)}))(t)
 	c.do(t, u, "PUT /early/shrinks", strings.Repeat("s", 30)) // less, but more than the quota
-	status(t, "more again", c.ask(t, u, "PUT /early/shrinks", strings.Repeat("s", 35)), "507")
-	same(t, "the other object", c.ask(t, u, "GET /early/kept", ""), "200 "+content)
+	status(t, "more again", c.request(t, u, "PUT /early/shrinks", strings.Repeat("s", 35)), "507")
+	same(t, "the other object", c.request(t, u, "GET /early/kept", ""), "200 "+content)
 }

@@ -21,13 +21,13 @@ import (
 )
 
 // publish makes a text the current version of a name, and returns the name.
-func (s scene) publish(label, text string) api.Name {
+func (s restoreRig) publish(label, text string) api.Name {
 	cid := must(s.Peers[0].Add([]byte(label+text), "pin=false&cid-version=1"))(s)
 	return must(s.api.ChangeName(s.Context(), label, api.NameRequest{Cid: cid}))(s)
 }
 
 // record returns the sequence number and the target of a name.
-func (s scene) record(name string) (uint64, string) {
+func (s restoreRig) record(name string) (uint64, string) {
 	var found struct{ Extra []byte }
 	testkit.Must(s,
 		json.Unmarshal([]byte(must(s.Peers[0].RPC("routing/get", "/ipns/"+name))(s)), &found))
@@ -35,7 +35,7 @@ func (s scene) record(name string) (uint64, string) {
 	return must(rec.Sequence())(s), must(rec.Value())(s).String()
 }
 
-func (s scene) expectGateway(address string, want int) {
+func (s restoreRig) expectGateway(address string, want int) {
 	s.Helper()
 	if got := must(s.Peers[0].Try(http.MethodGet, s.Peers[0].Gateway+address, ""))(s); got != want {
 		s.Errorf("%s: status %d, want %d", address, got, want)
@@ -46,15 +46,15 @@ const emptyFolder = "/ipfs/bafyaabakaieac"
 
 // outranks returns a row for a name whose record must lead to a target, and win over all earlier
 // ones.
-func outranks(title string, before func(scene) (name, target string),
-	after func(s scene, name string) string) forward {
-	return forward{title, func(s scene) (func(), func(scene)) {
+func outranks(title string, before func(restoreRig) (name, target string),
+	after func(s restoreRig, name string) string) laterChange {
+	return laterChange{title, func(s restoreRig) (func(), func(restoreRig)) {
 		name, want := before(s)
 		var last uint64
 		return func() {
 				name = after(s, name)
 				last, _ = s.record(name)
-			}, func(s scene) {
+			}, func(s restoreRig) {
 				sequence, target := s.record(name)
 				if target != want || sequence <= last {
 					s.Errorf("got %s at %d, want %s after %d", target, sequence, want, last)
@@ -63,20 +63,21 @@ func outranks(title string, before func(scene) (name, target string),
 	}, "sequence numbers of IPNS records"}
 }
 
-func forwardNames() []forward {
-	first := func(label string) func(scene) (string, string) {
-		return func(s scene) (string, string) {
+func forwardNames() []laterChange {
+	first := func(label string) func(restoreRig) (string, string) {
+		return func(s restoreRig) (string, string) {
 			n := s.publish(label, "saved")
 			return n.IPNS, "/ipfs/" + n.Current().Cid
 		}
 	}
-	plain := func(s scene, text string) (string, string) {
+	plain := func(s restoreRig, text string) (string, string) {
 		cid := itest.InlineCID(text)
 		out := must(s.Peers[0].RPC("name/publish", cid, "key=plain", "allow-offline=true"))(s)
 		return strings.Split(out, `"`)[3], "/ipfs/" + cid
 	}
-	down := func(label string, saved bool, flags ...string) func(scene) (func(), func(scene)) {
-		return func(s scene) (func(), func(scene)) {
+	down := func(label string, saved bool, flags ...string) func(restoreRig) (func(),
+		func(restoreRig)) {
+		return func(s restoreRig) (func(), func(restoreRig)) {
 			if saved {
 				s.publish(label, "saved")
 			}
@@ -84,37 +85,37 @@ func forwardNames() []forward {
 			return func() {
 					n = s.publish(label, "later")
 					s.underlay(s, append([]string{"names", "down", label}, flags...)...)
-				}, func(s scene) {
+				}, func(s restoreRig) {
 					s.expectGateway("/ipns/"+label, http.StatusGone)
 					_, target := s.record(n.IPNS)
 					same(s, "the target", target, emptyFolder)
 				}
 		}
 	}
-	return []forward{
+	return []laterChange{
 		{"taken down", down("down", true, "--content"), "names that were taken down: 2"},
 		{"new and taken down", down("new-down", false), "new-down"},
-		{"denial", func(s scene) (func(), func(scene)) {
+		{"denial", func(s restoreRig) (func(), func(restoreRig)) {
 			cid := must(s.Peers[0].Add([]byte("denied later"), "cid-version=1"))(s)
 			return func() { s.underlay(s, "deny", "add", cid) },
-				func(s scene) { s.expectGateway("/ipfs/"+cid, http.StatusGone) }
+				func(s restoreRig) { s.expectGateway("/ipfs/"+cid, http.StatusGone) }
 		}, "denials: 3"},
 		outranks("new version", first("changed"),
-			func(s scene, _ string) string { return s.publish("changed", "later").IPNS }),
+			func(s restoreRig, _ string) string { return s.publish("changed", "later").IPNS }),
 		outranks("removed name", first("removed"),
-			func(s scene, name string) string { s.underlay(s, "names", "rm", "removed"); return name }),
-		outranks("new name", func(scene) (string, string) { return "", emptyFolder },
-			func(s scene, _ string) string { return s.publish("unsaved", "later").IPNS }),
+			func(s restoreRig, name string) string { s.underlay(s, "names", "rm", "removed"); return name }),
+		outranks("new name", func(restoreRig) (string, string) { return "", emptyFolder },
+			func(s restoreRig, _ string) string { return s.publish("unsaved", "later").IPNS }),
 		{"stored record", forwardStoredRecord, "sequence numbers of IPNS records"},
-		outranks("plain name", func(s scene) (string, string) {
+		outranks("plain name", func(s restoreRig) (string, string) {
 			must(s.Peers[0].RPC("key/gen", "plain"))(s)
 			return plain(s, "saved")
-		}, func(s scene, name string) string { plain(s, "later"); return name }),
+		}, func(s restoreRig, name string) string { plain(s, "later"); return name }),
 	}
 }
 
 // forwardStoredRecord is about the record of a client, whose key the cluster does not have.
-func forwardStoredRecord(s scene) (func(), func(scene)) {
+func forwardStoredRecord(s restoreRig) (func(), func(restoreRig)) {
 	key, _, err := crypto.GenerateEd25519Key(nil)
 	testkit.Must(s, err)
 	name := ipns.NameFromPeer(must(peer.IDFromPrivateKey(key))(s)).String()
@@ -125,7 +126,7 @@ func forwardStoredRecord(s scene) (func(), func(scene)) {
 			must(ipns.MarshalRecord(rec))(s)))(s)
 	}
 	put(1)
-	return func() { put(2) }, func(s scene) {
+	return func() { put(2) }, func(s restoreRig) {
 		sequence, _ := s.record(name)
 		same(s, "the sequence number", fmt.Sprint(sequence), "2")
 	}
@@ -135,7 +136,7 @@ func forwardStoredRecord(s scene) (func(), func(scene)) {
 // things come back, or are refused with the reason.
 func TestRestoreAfterALoss(t *testing.T) {
 	t.Parallel()
-	lost := scene{T: t, cluster: start(t, "", "--peers", "1")}
+	lost := restoreRig{T: t, cluster: start(t, "", "--peers", "1")}
 	lost.u = lost.newUser(t, "--for=owner", "--private")
 	b, file := lost.u.makeBucket(t, "vault"), filepath.Join(t.TempDir(), "backup")
 	lost.write(b, "key", "saved")
@@ -144,9 +145,9 @@ func TestRestoreAfterALoss(t *testing.T) {
 	lost.publish("page", "later")
 	last, _ := lost.record(saved.IPNS)
 
-	s := scene{T: t,
+	s := restoreRig{T: t,
 		cluster: startWithSecret(t, string(must(os.ReadFile(filepath.Join(lost.Dir, "secret")))(t)), "1")}
-	refuses := func(s scene, says string, args ...string) {
+	refuses := func(s restoreRig, says string, args ...string) {
 		t.Helper()
 		args = append([]string{"restore", file, "--api", s.Peers[0].API}, args...)
 		refused(run(t, nil, itest.Underlay(t), args...))(t, says)

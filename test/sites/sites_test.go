@@ -63,7 +63,7 @@ func visit(p project, peer *itest.Peer, v visitor) {
 	v.sees("Deep two")
 	v.Goto(n.LocalURL, 1400, "light") // a terminal shows this address
 	v.sees("Home two")
-	v.OnlyAsked(n.LocalURL)
+	v.ExpectOnlyHost(n.LocalURL)
 }
 
 // visitor is a person at a browser.
@@ -87,7 +87,7 @@ func (v visitor) sees(heading string) {
 	if failed := v.failedRequests(); len(failed) > 0 {
 		v.T.Errorf("requests of %q have failed: %q", heading, failed)
 	}
-	v.NoFaults()
+	v.ExpectNoScriptErrors()
 }
 
 // failedRequests returns those of the current page. A request without a response has the status 0.

@@ -72,8 +72,8 @@ func TestVerifiedFetch(t *testing.T) {
 		}
 		return nil
 	})
-	tab.NoFaults()
-	tab.OnlyAsked("https://example.org") // the front would miss a request without TLS
+	tab.ExpectNoScriptErrors()
+	tab.ExpectOnlyHost("https://example.org") // the front would miss a request without TLS
 	if got, want := front.hosts(), []string{"ipfs.example.org",
 		"viewer.sites.example.org"}; !slices.Equal(got, want) {
 		t.Errorf("the browser has contacted %q, want only %q", got, want)
@@ -116,7 +116,7 @@ func (f *front) hosts() []string {
 // contains all dependencies, whose installation would take 350 MB.
 func verifiedFetchBundle(t *testing.T) string {
 	npm := testkit.Program(t, "npm", "npm")
-	kept, err := testkit.Kept("verified-fetch-"+verifiedFetchVersion, func(path string) error {
+	kept, err := testkit.Cached("verified-fetch-"+verifiedFetchVersion, func(path string) error {
 		p := project{t: t, dir: t.TempDir()}
 		archive, _ := p.run(npm, "pack", "--silent", "@helia/verified-fetch@"+verifiedFetchVersion)
 		script, err := exec.Command("tar", "-xzOf", filepath.Join(p.dir, archive),

@@ -100,8 +100,8 @@ func (r repo) state() string {
 	return all.String()
 }
 
-// answers returns the sorted output of the commands that must not notice an adoption.
-func answers(ipfs func(args ...string) string, name string) (all []string) {
+// commandOutputs returns the sorted output of the commands that must not notice an adoption.
+func commandOutputs(ipfs func(args ...string) string, name string) (all []string) {
 	for _, command := range []string{"pin ls --names -t recursive", "pin ls --names -t direct",
 		"files ls -l /", "files read /docs/a.txt", "key list -l", "name resolve " + name,
 		"config Ipns.RecordLifetime"} {
@@ -124,7 +124,7 @@ func TestAdoptRepository(t *testing.T) {
 	name := old.ipfs("", "key", "gen", "site")
 	old.ipfs("", "name", "publish", "--allow-offline", "--key=site", roots[0])
 	old.ipfs("", "name", "publish", "--allow-offline", roots[1]) // older versions do so at init
-	before := answers(func(args ...string) string { return old.ipfs("", args...) }, name)
+	before := commandOutputs(func(args ...string) string { return old.ipfs("", args...) }, name)
 	identity, untouched := old.ipfs("", "config", "Identity.PeerID"), old.state()
 
 	c := itest.Start(t, "--peers", fmt.Sprint(testkit.EnvInt(t, "ADOPT_PEERS", 2)))
@@ -136,7 +136,7 @@ func TestAdoptRepository(t *testing.T) {
 	op.move("only blocks", "adopt", "--blocks-only", old.dir)
 	stop := keepReading(t, c.Peers, roots)
 	measure(t, p, "adoption", func() { op.move(all, "adopt", old.dir) })
-	after := answers(func(args ...string) string {
+	after := commandOutputs(func(args ...string) string {
 		return itest.IPFS(t, append([]string{"--api", itest.Multiaddr(last.API)}, args...)...)
 	}, name)
 	if !slices.Equal(before, after) {

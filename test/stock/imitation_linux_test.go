@@ -26,8 +26,8 @@ const (
 	inNamespace = "IN_TEST_NAMESPACES"
 	// services is the address of the test's own servers.
 	services = "45.250.0.1"
-	// patience bounds each wait.
-	patience = 2 * time.Minute
+	// waitTimeout bounds each wait.
+	waitTimeout = 2 * time.Minute
 )
 
 // imitation is a network of machines.

@@ -91,7 +91,7 @@ func (m *machine) add(options string, files map[string]string) []string {
 
 func (m *machine) await(ok func() error) {
 	m.t.Helper()
-	itest.Eventually(m.t, patience, func() error {
+	itest.Eventually(m.t, waitTimeout, func() error {
 		testkit.Must(m.t, m.run.Check())
 		return ok()
 	})

@@ -57,19 +57,19 @@ func (m *Machine) serveMetadata(w http.ResponseWriter, r *http.Request) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	text, ok := m.metadata[strings.TrimPrefix(r.URL.Path, "/latest/meta-data/")]
-	m.answer(w, r, text, ok)
+	m.respond(w, r, text, ok)
 }
 
 // serveIdentity serves the identity document.
 func (m *Machine) serveIdentity(w http.ResponseWriter, r *http.Request) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.answer(w, r, fmt.Sprintf(`{"accountId":"123456789012","region":"eu-central-1","instanceId":%q}`,
+	m.respond(w, r, fmt.Sprintf(`{"accountId":"123456789012","region":"eu-central-1","instanceId":%q}`,
 		m.metadata["instance-id"]), true)
 }
 
-// answer sends a text, or 404 if there is none. It requires the token of the metadata service.
-func (m *Machine) answer(w http.ResponseWriter, r *http.Request, text string, ok bool) {
+// respond sends a text, or 404 if there is none. It requires the token of the metadata service.
+func (m *Machine) respond(w http.ResponseWriter, r *http.Request, text string, ok bool) {
 	switch {
 	case r.Header.Get("X-Aws-Ec2-Metadata-Token") != "a token":
 		http.Error(w, "wrong token", http.StatusUnauthorized)

@@ -9,9 +9,9 @@ import (
 	"github.com/underlay/underlay/internal/streamrpc"
 )
 
-// ReadsAgain fails the test if a message changes when it is read, written and read again.
-func ReadsAgain[T any](t testing.TB, what string, raw []byte, read func(*bufio.Reader) (T, error),
-	write func(T) []byte) {
+// CheckRoundTrip fails the test if a message changes when it is read, written and read again.
+func CheckRoundTrip[T any](t testing.TB, what string, raw []byte,
+	read func(*bufio.Reader) (T, error), write func(T) []byte) {
 	t.Helper()
 	m, err := read(bufio.NewReader(bytes.NewReader(raw)))
 	if err != nil {
@@ -25,10 +25,10 @@ func ReadsAgain[T any](t testing.TB, what string, raw []byte, read func(*bufio.R
 	}
 }
 
-// DecodesAgain is ReadsAgain for a message on a kept stream.
-func DecodesAgain[T any](t testing.TB, what string, raw []byte, codec streamrpc.Codec[T]) {
+// CheckCodecRoundTrip is CheckRoundTrip for a message on a kept stream.
+func CheckCodecRoundTrip[T any](t testing.TB, what string, raw []byte, codec streamrpc.Codec[T]) {
 	t.Helper()
-	ReadsAgain(t, what, raw, func(in *bufio.Reader) (T, error) {
+	CheckRoundTrip(t, what, raw, func(in *bufio.Reader) (T, error) {
 		fields := streamrpc.NewFields(in)
 		message := codec.Read(fields)
 		return message, fields.Err()

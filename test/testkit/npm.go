@@ -38,7 +38,7 @@ func nodeModules(t testing.TB, npm, dir string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	kept, err := Kept(fmt.Sprintf("npm-%.6x", sha256.Sum256(manifest)), func(path string) error {
+	cached, err := Cached(fmt.Sprintf("npm-%.6x", sha256.Sum256(manifest)), func(path string) error {
 		cmd := exec.Command(npm, "install", "--no-audit", "--no-fund", "--ignore-scripts")
 		cmd.Dir = dir
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -50,5 +50,5 @@ func nodeModules(t testing.TB, npm, dir string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return kept
+	return cached
 }

@@ -66,16 +66,16 @@ type parameterRequest struct {
 
 // ServeHTTP answers GetParameter and PutParameter.
 func (s *ParameterStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	answer, code := s.answer(r.Header.Get("X-Amz-Target"), r.Body)
+	response, code := s.dispatch(r.Header.Get("X-Amz-Target"), r.Body)
 	w.Header().Set("Content-Type", "application/x-amz-json-1.1")
 	if code != "" {
 		w.WriteHeader(http.StatusBadRequest)
-		answer = map[string]string{"__type": code}
+		response = map[string]string{"__type": code}
 	}
-	_ = json.NewEncoder(w).Encode(answer) // the client reports a broken answer
+	_ = json.NewEncoder(w).Encode(response) // the client reports a broken answer
 }
 
-func (s *ParameterStore) answer(target string, body io.Reader) (answer any, code string) {
+func (s *ParameterStore) dispatch(target string, body io.Reader) (response any, code string) {
 	var in parameterRequest
 	if json.NewDecoder(body).Decode(&in) != nil {
 		return nil, "SerializationException"
@@ -91,7 +91,7 @@ func (s *ParameterStore) answer(target string, body io.Reader) (answer any, code
 	return nil, "UnknownOperationException"
 }
 
-func (s *ParameterStore) get(in parameterRequest) (answer any, code string) {
+func (s *ParameterStore) get(in parameterRequest) (response any, code string) {
 	name, selector, _ := strings.Cut(in.Name, ":")
 	versions := s.stored[name]
 	version := len(versions)
@@ -112,7 +112,7 @@ func (s *ParameterStore) get(in parameterRequest) (answer any, code string) {
 		"Version": version}}, ""
 }
 
-func (s *ParameterStore) put(in parameterRequest) (answer any, code string) {
+func (s *ParameterStore) put(in parameterRequest) (response any, code string) {
 	limit := 4 << 10
 	if in.Tier == "Advanced" || in.Tier == "Intelligent-Tiering" {
 		limit *= 2

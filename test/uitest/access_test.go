@@ -65,8 +65,8 @@ func keepsSession(b *browser.Tab, c *itest.Cluster) {
 	says(b, live, ".foot", "Signed in as token "+id+" (read)")
 	pin(t, c.Peers[0], "during the session")
 	says(b, live, ".figures dd", "1")
-	b.OnlyAsked(url)
-	b.NoFaults()
+	b.ExpectOnlyHost(url)
+	b.ExpectNoScriptErrors()
 	if _, err := c.Peers[0].Do(http.MethodDelete, "/access/tokens/"+id); err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +163,7 @@ func exceedsQuota(b *browser.Tab, c *itest.Cluster, admin string) {
 	b.SignIn("anybody", limitedToken(b.T, c.Peers[0], admin))
 	b.Goto(c.Peers[0].API+"/ui/add", wide, "light")
 	choosePin(b)
-	b.Choose("#upload-files", sparse(b.T, 5<<20))
+	b.ChooseFiles("#upload-files", sparse(b.T, 5<<20))
 	b.Click("form.upload button.main")
 	says(b, time.Minute, "#outcome", "Upload failed")
 	shoot(b, "console-add-quota")

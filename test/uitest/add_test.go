@@ -41,7 +41,7 @@ func adds(b *browser.Tab, c *itest.Cluster) {
 	t := b.T.(*testing.T)
 	page := c.Peers[0].API + "/ui/add"
 
-	shot{"add", page, "Who may see it?"}.check(b)
+	pageCheck{"add", page, "Who may see it?"}.check(b)
 	t.Run("dropped", func(t *testing.T) { addsDropped(b.In(t), c, page) })
 	t.Run("keyboard", func(t *testing.T) { addsByKeyboard(b.In(t), c, page) })
 	t.Run("without scripts", func(t *testing.T) { addsWithoutScripts(b.In(t), c, page) })
@@ -84,7 +84,7 @@ func addsDropped(b *browser.Tab, c *itest.Cluster, page string) {
 	if want := c.Peers[0].Gateway + "/ipfs/" + cid + "/"; open != want {
 		b.T.Errorf("the link is %s, want %s", open, want)
 	}
-	b.NoFaults()
+	b.ExpectNoScriptErrors()
 	checkAccessible(b)
 	b.Click("#outcome a.open")
 	says(b, live, "body", "photos")
@@ -124,9 +124,9 @@ func addsByKeyboard(b *browser.Tab, c *itest.Cluster, page string) {
 		"d/two.txt": []byte("two"), "d/deep/er/three.txt": []byte("three")})
 	b.Goto(page, wide, "light")
 	b.TabTo("#upload-files")
-	b.Choose("#upload-files", filepath.Join(dir, "one.txt"))
+	b.ChooseFiles("#upload-files", filepath.Join(dir, "one.txt"))
 	b.TabTo("#upload-folder")
-	b.Choose("#upload-folder", filepath.Join(dir, "d"))
+	b.ChooseFiles("#upload-folder", filepath.Join(dir, "d"))
 	says(b, live, ".chosen", "Selected: 3 files")
 	b.TabTo("#options summary")
 	b.Key("\r")
@@ -157,7 +157,7 @@ func addsByKeyboard(b *browser.Tab, c *itest.Cluster, page string) {
 		c.Acked(cid)
 	}
 	b.TabTo("#outcome a.pin")
-	b.NoFaults()
+	b.ExpectNoScriptErrors()
 }
 
 // addsWithoutScripts uploads files without JavaScript.
@@ -165,10 +165,10 @@ func addsWithoutScripts(b *browser.Tab, c *itest.Cluster, page string) {
 	const name = `a "b" ü 100%.txt`
 	dir := testkit.TempTree(b.T, map[string][]byte{name: []byte("without scripts"),
 		"d/é/f": []byte("f")})
-	b.NoScripts()
+	b.DisableScripts()
 	b.Goto(page, narrow, "light")
-	b.Choose("#upload-files", filepath.Join(dir, name))
-	b.Choose("#upload-folder", filepath.Join(dir, "d"))
+	b.ChooseFiles("#upload-files", filepath.Join(dir, name))
+	b.ChooseFiles("#upload-folder", filepath.Join(dir, "d"))
 	choosePin(b)
 	b.Click("#wrap")
 	b.Click("form.upload button.main")
@@ -196,7 +196,7 @@ func sparse(t testing.TB, size int64) string {
 
 func cancelsAdd(b *browser.Tab, page string) {
 	b.Goto(page, wide, "light")
-	b.Choose("#upload-files", sparse(b.T, 4<<30))
+	b.ChooseFiles("#upload-files", sparse(b.T, 4<<30))
 	b.Click("form.upload button.main")
 	says(b, live, ".sent", " of 4.0 GiB, file 1 of 1: large")
 	shoot(b, "console-add-sending")
@@ -214,7 +214,7 @@ func refusesAdd(b *browser.Tab, page string) {
 	says(b, live, "#outcome", "Choose a file or a folder first.")
 	choosePin(b)
 	browser.Evaluate[string](b, "document.querySelector('#copies').innerHTML = '<option value=99>'")
-	b.Choose("#upload-files", sparse(b.T, 1<<30))
+	b.ChooseFiles("#upload-files", sparse(b.T, 1<<30))
 	b.Click("form.upload button.main")
 	says(b, 40*time.Second, "#outcome", "Upload failed")
 	if text := browser.Evaluate[string](b,
@@ -230,7 +230,7 @@ func refusesAdd(b *browser.Tab, page string) {
 func addsWithoutLeader(b *browser.Tab, p *itest.Peer) {
 	b.Goto(p.API+"/ui/add", wide, "light")
 	says(b, live, "#halted", "The cluster has no leader")
-	b.Choose("#upload-files", sparse(b.T, 30<<20))
+	b.ChooseFiles("#upload-files", sparse(b.T, 30<<20))
 	b.Click("form.upload button.main")
 	says(b, live, "#outcome", "The cluster has no leader")
 	shoot(b, "console-add-no-leader")

@@ -12,7 +12,7 @@ import (
 )
 
 // drops drops files on the page, and says who may see them.
-func (o office) drops(who string, paths ...string) {
+func (o consoleUser) drops(who string, paths ...string) {
 	o.T.Helper()
 	o.Drop("main", paths...)
 	if o.sees("dialog .chosen", "Selected"); who != "anybody" {
@@ -21,15 +21,15 @@ func (o office) drops(who string, paths ...string) {
 	o.Click("dialog .go button")
 }
 
-// answers waits for a question, and answers it.
-func (o office) answers(question, answer string) {
+// answersPrompt waits for a question, and answers it.
+func (o consoleUser) answersPrompt(prompt, answer string) {
 	o.T.Helper()
-	o.sees(".question", question)
+	o.sees(".question", prompt)
 	o.Click(".question button[value=" + answer + "]")
 }
 
-// lacks fails if the page has a text.
-func (o office) lacks(text string) {
+// doesNotSee fails if the page has a text.
+func (o consoleUser) doesNotSee(text string) {
 	o.T.Helper()
 	page := browser.Evaluate[string](o.Tab, "document.body.innerText")
 	if strings.Contains(page, text) {
@@ -38,7 +38,7 @@ func (o office) lacks(text string) {
 }
 
 // addsAgain replaces a name, and an entry of a published folder, by adding them.
-func (o office) addsAgain() {
+func (o consoleUser) addsAgain() {
 	folder := func(text string) string {
 		return filepath.Join(testkit.TempTree(o.T,
 			map[string][]byte{"Menu/day.txt": []byte(text)}), "Menu")
@@ -57,7 +57,7 @@ func (o office) addsAgain() {
 	o.Click(".question button[value=replace]")
 	o.did("Anna replaced")
 	o.visitorsGet("/ipns/menu/day.txt", 200, "stew")
-	o.Choose("#upload-files", o.file("day.txt", "salad"))
+	o.ChooseFiles("#upload-files", o.file("day.txt", "salad"))
 	o.sees(".question", "“day.txt” already exists")
 	shootAll(o.Tab, "existing")
 	o.Click(".question button[value=replace]")
@@ -66,7 +66,7 @@ func (o office) addsAgain() {
 }
 
 // isWarned replaces a website by a folder without a home page. It goes live only after a question.
-func (o office) isWarned() {
+func (o consoleUser) isWarned() {
 	const site = "/ipns/harbour-festival/"
 	broken := filepath.Join(testkit.TempTree(o.T, map[string][]byte{"src/main.js": []byte("source"),
 		"src/.env": []byte("secret")}), "src")
@@ -75,7 +75,7 @@ func (o office) isWarned() {
 	}
 	before := pins()
 	o.open("harbour-festival")
-	o.Choose("#replace-file", broken)
+	o.ChooseFiles("#replace-file", broken)
 	o.sees(".question", "index.html")
 	shootAll(o.Tab, "breaks")
 	checkAccessible(o.Tab)
@@ -89,29 +89,29 @@ func (o office) isWarned() {
 	}
 	o.visitorsGet(site, 200, "second edition")
 	o.open("harbour-festival")
-	o.Choose("#replace-file", broken)
-	o.answers("may not work", "replace")
+	o.ChooseFiles("#replace-file", broken)
+	o.answersPrompt("may not work", "replace")
 	o.sees("#left-out", ".env")
 	o.visitorsGet(site+"main.js", 200, "source")
-	o.Loaded()
+	o.AwaitLoad()
 	o.Click("#done button")
 	o.did("rolled back")
 	o.visitorsGet(site, 200, "second edition")
 }
 
 // fetches returns the body of a URL, as the signed-in user.
-func (o office) fetches(url string) string {
+func (o consoleUser) fetches(url string) string {
 	return browser.Evaluate[string](o.Tab, "fetch('"+url+"').then(r => r.text())")
 }
 
 // keepsPrivate stores and replaces a private file. It has no public block, and is no listed pin.
-func (o office) keepsPrivate() {
+func (o consoleUser) keepsPrivate() {
 	o.drops("me", o.file("Salaries.txt", "first salaries"))
 	o.did("encrypted")
 	o.picture("private-files", "Salaries.txt")
 	o.begin()
 	o.drops("me", o.file("Salaries.txt", "second salaries"))
-	o.answers("“Salaries.txt” already exists", "replace")
+	o.answersPrompt("“Salaries.txt” already exists", "replace")
 	o.did("encrypted")
 	if got := o.fetches(attribute(o.Tab, "#objects a.pin", "href")); got != "second salaries" {
 		o.T.Errorf("the private file has %q", got)
@@ -125,14 +125,14 @@ func (o office) keepsPrivate() {
 	}
 	o.begin()
 	o.sees("#private", "Private files")
-	o.lacks("s3://")
+	o.doesNotSee("s3://")
 	o.picture("content-private", "Private files")
 }
 
 // sharesByLink sends a folder as one link.
-func (o office) sharesByLink() {
+func (o consoleUser) sharesByLink() {
 	o.Click("#add")
-	o.Choose("#upload-folder", filepath.Join(testkit.TempTree(o.T,
+	o.ChooseFiles("#upload-folder", filepath.Join(testkit.TempTree(o.T,
 		map[string][]byte{"Offer/a.txt": []byte("a"), "Offer/b/ü.txt": []byte("b"),
 			"Offer/.env": []byte("secret"), "Offer/b/.git/config": []byte("secret")}), "Offer"))
 	o.Click(".for-link")
@@ -158,7 +158,7 @@ func (o office) sharesByLink() {
 }
 
 // addsAsTenant checks that a tenant adds private files, and nothing else.
-func (o office) addsAsTenant() {
+func (o consoleUser) addsAsTenant() {
 	isolate := func(on string) {
 		if status := browser.Evaluate[int](o.Tab, `fetch('/access/tenants', {method: 'PUT', headers:
 			{'Content-Type': 'application/json', Authorization: 'Bearer `+o.token+`'},
@@ -176,7 +176,7 @@ func (o office) addsAsTenant() {
 	defer o.SignIn("Anna", password)
 	o.Goto(o.ui+"add", wide, "light")
 	o.sees(".who", "Only me")
-	o.lacks("Anybody")
+	o.doesNotSee("Anybody")
 	shootAll(o.Tab, "add-tenant")
 	for _, who := range []string{"anybody", "cid"} {
 		if status := browser.Evaluate[int](o.Tab, `(() => {
@@ -188,7 +188,7 @@ func (o office) addsAsTenant() {
 			o.T.Errorf("a tenant's upload for %s: status %d", who, status)
 		}
 	}
-	o.Choose("#upload-files", o.file("Salaries.txt", "of the tenant"))
+	o.ChooseFiles("#upload-files", o.file("Salaries.txt", "of the tenant"))
 	o.Click(".go button")
 	o.sees("#made", "Your link to Salaries.txt") // Anna's file is no namesake
 	o.visitorsGet(strings.TrimPrefix(attribute(o.Tab, "#made a.open", "href"), o.c.Peers[0].Gateway),

@@ -30,9 +30,9 @@ func managesBucket(b *browser.Tab, c *itest.Cluster) {
 	b.Click("#on-ipfs")
 	b.Click("#create")
 	says(b, live, "h1", "trips")
-	b.Choose("#upload-folder", folder)
+	b.ChooseFiles("#upload-folder", folder)
 	says(b, live, "#objects", "day #1/")
-	b.Choose("#upload-folder", folder)
+	b.ChooseFiles("#upload-folder", folder)
 	says(b, live, "#outcome", "already exists")
 	b.Click(".question button[value=cancel]")
 	b.Click("#publish")
@@ -44,7 +44,7 @@ func managesBucket(b *browser.Tab, c *itest.Cluster) {
 	b.Click("#bucket a")
 	b.Click("#objects a")
 	says(b, live, "h1", "day #1")
-	shot{"bucket", browser.Evaluate[string](b, "location.href"), "notes & more.txt"}.check(b)
+	pageCheck{"bucket", browser.Evaluate[string](b, "location.href"), "notes & more.txt"}.check(b)
 	b.Click(".share summary")
 	serves(browser.Evaluate[string](b, `document.querySelector(".share code").textContent`))
 	b.Click(".share button.grave")
@@ -62,14 +62,14 @@ func sharesPrivateObject(b *browser.Tab, c *itest.Cluster) {
 	if _, err := p.Do(http.MethodPost, p.API+"/ui/buckets?name=earlier"); err != nil {
 		t.Fatal(err)
 	}
-	shot{"buckets", p.API + "/ui/buckets", "not chosen"}.check(b)
+	pageCheck{"buckets", p.API + "/ui/buckets", "not chosen"}.check(b)
 	b.Click("#to-keys")
 	b.Type("#key-name", "backups")
 	b.Click("#create-key")
 	says(b, live, "#snippet", "AWS_SECRET_ACCESS_KEY")
-	b.Shoot("new-key")
-	shot{"keys", p.API + "/ui/admin/keys", "new buckets are private"}.check(b)
-	shot{"unchosen-bucket", p.API + "/ui/buckets/earlier", "cannot recall"}.check(b)
+	b.Screenshot("new-key")
+	pageCheck{"keys", p.API + "/ui/admin/keys", "new buckets are private"}.check(b)
+	pageCheck{"unchosen-bucket", p.API + "/ui/buckets/earlier", "cannot recall"}.check(b)
 	b.Click("#go-private")
 	says(b, live, "#no-website", "A website needs a bucket on IPFS")
 
@@ -77,20 +77,20 @@ func sharesPrivateObject(b *browser.Tab, c *itest.Cluster) {
 	b.Type("#bucket", "plans")
 	b.Click("#create")
 	says(b, live, "#kind-title", "private")
-	b.Choose("#upload-files", file)
+	b.ChooseFiles("#upload-files", file)
 	says(b, live, "#objects", "plan #1.txt")
 	preview := browser.Evaluate[string](b, `document.querySelector("#objects a").href`)
 	b.Click(".share summary")
 	b.Click(".share button[value=share]")
 	says(b, live, "#made", "shown only once")
-	b.Shoot("new-share-link")
+	b.Screenshot("new-share-link")
 	link := browser.Evaluate[string](b, `document.querySelector("#made code").textContent`)
 	for _, url := range []string{preview, link} {
 		if got, err := p.Do(http.MethodGet, url); string(got) != "the plan" {
 			t.Errorf("GET %s: got %q, %v, want the file", url, got, err)
 		}
 	}
-	shot{"private-bucket", p.API + "/ui/buckets/plans", "Share links"}.check(b)
+	pageCheck{"private-bucket", p.API + "/ui/buckets/plans", "Share links"}.check(b)
 	if browser.Evaluate[bool](b, `/\/ipfs\/|baf[ky]/.test(document.querySelector("main").innerHTML)`) {
 		t.Error("the page of a private bucket has a CID")
 	}

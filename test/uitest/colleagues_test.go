@@ -12,7 +12,7 @@ import (
 )
 
 // sends uploads a file as a form without scripts does, and returns the status.
-func (o office) sends(to, name, content string) int {
+func (o consoleUser) sends(to, name, content string) int {
 	return browser.Evaluate[int](o.Tab, `(() => {
 		const body = new FormData()
 		body.set('file', new Blob(['`+content+`']), '`+name+`')
@@ -21,7 +21,7 @@ func (o office) sends(to, name, content string) int {
 }
 
 // replacesOnlyWhatWasShown changes a file while the question about it is open.
-func (o office) replacesOnlyWhatWasShown() {
+func (o consoleUser) replacesOnlyWhatWasShown() {
 	o.Goto(o.ui+"buckets", wide, "light")
 	o.Type("#bucket", "notes")
 	o.Click("#create")
@@ -42,14 +42,14 @@ func (o office) replacesOnlyWhatWasShown() {
 		}
 		o.Goto(o.ui+page, wide, "light")
 		colleagueAdds(into[0], "Plans/plan.txt")
-		o.Choose("#upload-folder", folder("mine"))
+		o.ChooseFiles("#upload-folder", folder("mine"))
 		o.sees(".question", "“Plans” already exists")
 		colleagueAdds(into[1], "late.txt")
 		o.Click(".question button[value=replace]")
 		o.sees("#outcome", "has changed since you were asked")
-		o.Choose("#upload-folder", folder("mine"))
+		o.ChooseFiles("#upload-folder", folder("mine"))
 		browser.Evaluate[bool](o.Tab, "document.body.dataset.old = 'yes', true")
-		o.answers("“Plans” already exists", "replace")
+		o.answersPrompt("“Plans” already exists", "replace")
 		o.sees("body:not([data-old])", "Plans")
 	}
 	o.visitorsGet("/ipns/menu/Plans/plan.txt", 200, "mine")
@@ -60,7 +60,7 @@ func (o office) replacesOnlyWhatWasShown() {
 }
 
 // seesOneSize compares the summary of a folder in the console and on its public page.
-func (o office) seesOneSize() {
+func (o consoleUser) seesOneSize() {
 	o.open("menu")
 	about := browser.Evaluate[string](o.Tab, "document.querySelector('#about').textContent")
 	summary := regexp.MustCompile(`\d+ items, .*`).FindString(about)
@@ -85,7 +85,7 @@ func (o office) seesOneSize() {
 }
 
 // sharesWithAReader tells the owner and the reader that sharing has no effect.
-func (o office) sharesWithAReader() {
+func (o consoleUser) sharesWithAReader() {
 	_, token, err := o.c.Peers[0].MakeToken("Vera", `"read"`)
 	if err != nil {
 		o.T.Fatal(err)
@@ -103,7 +103,7 @@ func (o office) sharesWithAReader() {
 }
 
 // findsPrivate finds the user's private files under Content. A colleague sees no trace of them.
-func (o office) findsPrivate() {
+func (o consoleUser) findsPrivate() {
 	o.sees("#names > li:first-child", "Private files")
 	o.Goto(o.ui+"pins?q=salaries", wide, "light")
 	o.sees("#inside", "in Private files")
@@ -111,11 +111,11 @@ func (o office) findsPrivate() {
 	o.Click("#inside a.pin")
 	o.sees("#objects", "Salaries.txt")
 	o.sees(".top [aria-current]", "Content")
-	o.lacks("private-files-")
+	o.doesNotSee("private-files-")
 	o.SignIn("Ben", password)
 	defer o.SignIn("Anna", password)
 	o.Goto(o.ui+"pins?q=salaries", wide, "light")
-	o.lacks("Salaries.txt")
+	o.doesNotSee("Salaries.txt")
 	o.Goto(o.ui+"history", wide, "light")
-	o.lacks("private-files-")
+	o.doesNotSee("private-files-")
 }

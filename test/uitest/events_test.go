@@ -39,9 +39,9 @@ func TestEvents(t *testing.T) {
 	t.Run("filter", func(t *testing.T) { filters(b.In(t)) })
 	t.Run("pause", func(t *testing.T) { want = append(want, pauses(b.In(t), c)) })
 	t.Run("a peer is killed", func(t *testing.T) { want = goesOn(b.In(t), c, want) })
-	b.NoFaults()
-	b.OnlyAsked(url)
-	shot{"events", c.Peers[0].API + "/ui/events", "pinned"}.check(b)
+	b.ExpectNoScriptErrors()
+	b.ExpectOnlyHost(url)
+	pageCheck{"events", c.Peers[0].API + "/ui/events", "pinned"}.check(b)
 	c.AwaitReady(c.Peers...)
 }
 

@@ -26,9 +26,9 @@ func managesFiles(b *browser.Tab, c *itest.Cluster) {
 
 	t.Run("folder", func(t *testing.T) { makesFolder(b.In(t), c, page) })
 	t.Run("upload", func(t *testing.T) { uploads(b.In(t), c, page) })
-	shot{"files", page, "1 item"}.check(b)
-	shot{"files-folder", pageOf(page, "/"+odd), "photos"}.check(b)
-	shot{"files-file", pageOf(page, "/"+odd+"/one.txt"), "Download"}.check(b)
+	pageCheck{"files", page, "1 item"}.check(b)
+	pageCheck{"files-folder", pageOf(page, "/"+odd), "photos"}.check(b)
+	pageCheck{"files-file", pageOf(page, "/"+odd+"/one.txt"), "Download"}.check(b)
 	t.Run("replace", func(t *testing.T) { replacesFile(b.In(t), c, page) })
 	t.Run("rename", func(t *testing.T) { renamesByKeyboard(b.In(t), c, page) })
 	t.Run("remove", func(t *testing.T) { removes(b.In(t), c, page) })
@@ -96,7 +96,7 @@ func uploads(b *browser.Tab, c *itest.Cluster, page string) {
 		"photos/nothing/": nil, "photos/empty": {},
 	})
 	b.Goto(pageOf(page, "/"+odd), wide, "light")
-	b.Choose("#upload-files", filepath.Join(dir, "one.txt"), filepath.Join(dir, odd))
+	b.ChooseFiles("#upload-files", filepath.Join(dir, "one.txt"), filepath.Join(dir, odd))
 	says(b, time.Minute, "#entries", "one.txt")
 	b.Drop("main", filepath.Join(dir, "photos"))
 	says(b, time.Minute, "#entries", "photos")
@@ -109,12 +109,12 @@ func uploads(b *browser.Tab, c *itest.Cluster, page string) {
 			b.T.Errorf("%s: %q, %v", path, got, err)
 		}
 	}
-	b.Choose("#upload-files", filepath.Join(dir, "one.txt"))
+	b.ChooseFiles("#upload-files", filepath.Join(dir, "one.txt"))
 	says(b, live, "#outcome", "“one.txt” already exists")
 	b.Click(".question button[value=cancel]")
 	for _, row := range [][3]string{{"keep", "one.txt", "one (2).txt"}, {"replace", odd, odd}} {
 		answer, source, name := row[0], row[1], row[2]
-		b.Choose("#upload-files",
+		b.ChooseFiles("#upload-files",
 			filepath.Join(testkit.TempTree(b.T, map[string][]byte{source: []byte(answer)}), source))
 		b.Click(".question button[value=" + answer + "]")
 		says(b, time.Minute, "main:not(:has(.sending:not([hidden]))) #entries", name)
@@ -129,7 +129,7 @@ func uploads(b *browser.Tab, c *itest.Cluster, page string) {
 	if _, err := c.Peers[0].RPC("files/rm", "arg=/"+odd+"/one (2).txt"); err != nil {
 		b.T.Fatal(err)
 	}
-	b.NoFaults()
+	b.ExpectNoScriptErrors()
 	open := browser.Evaluate[string](b, "[...document.querySelectorAll('#entries li')].find(row => "+
 		"row.innerText.startsWith('one.txt')).querySelector('a.open').href")
 	resp, err := http.Get(strings.Replace(open, c.Peers[0].Gateway, c.Peers[1].Gateway, 1))
@@ -146,7 +146,7 @@ func uploads(b *browser.Tab, c *itest.Cluster, page string) {
 func replacesFile(b *browser.Tab, c *itest.Cluster, page string) {
 	dir := testkit.TempTree(b.T, map[string][]byte{"another name": []byte("one, second version")})
 	b.Goto(pageOf(page, "/"+odd+"/one.txt"), wide, "light")
-	b.Choose("#replace-file", filepath.Join(dir, "another name"))
+	b.ChooseFiles("#replace-file", filepath.Join(dir, "another name"))
 	says(b, time.Minute, "#about", "19 B")
 	itest.Eventually(b.T, time.Minute, func() error {
 		got, err := c.Peers[1].RPC("files/read", "arg=/"+odd+"/one.txt")
@@ -204,9 +204,9 @@ func removes(b *browser.Tab, c *itest.Cluster, page string) {
 
 func changesWithoutScripts(b *browser.Tab, c *itest.Cluster, page string) {
 	dir := testkit.TempTree(b.T, map[string][]byte{"plain ü.txt": []byte("plain")})
-	b.NoScripts()
+	b.DisableScripts()
 	b.Goto(pageOf(page, "/"+odd), narrow, "light")
-	b.Choose("#upload-files", filepath.Join(dir, "plain ü.txt"))
+	b.ChooseFiles("#upload-files", filepath.Join(dir, "plain ü.txt"))
 	b.Click("#upload button[type=submit]")
 	says(b, live, "#entries", "plain ü.txt")
 	listed(b.T, c.Peers[1], "/"+odd, "plain ü.txt")

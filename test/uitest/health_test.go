@@ -27,7 +27,7 @@ func seesHealth(b *browser.Tab, c *itest.Cluster) {
 	for _, p := range c.Peers {
 		says(b, live, "#figure-memory .values", p.Name)
 	}
-	shot{"health", url, "are connected"}.check(b)
+	pageCheck{"health", url, "are connected"}.check(b)
 }
 
 // seesMissingLinks kills a peer while the health page is open.
@@ -45,7 +45,7 @@ func seesMissingLinks(b *browser.Tab, c *itest.Cluster) {
 	if !browser.Evaluate[bool](b, "document.querySelector('#figure-memory canvas').kept === true") {
 		b.T.Error("a live update has replaced the charts")
 	}
-	shot{"health-killed", url, "does not answer"}.check(b)
+	pageCheck{"health-killed", url, "does not answer"}.check(b)
 	c.Restart(c.Peers[2])
 	counts(b, time.Minute, 9, ".graph .link.good")
 	c.AwaitReady(c.Peers...)

@@ -26,8 +26,8 @@ func TestContentTasks(t *testing.T) {
 	t.Run("add again", func(t *testing.T) { addsAgain(b.In(t), c, page) })
 	t.Run("publish a pin", func(t *testing.T) { publishesPin(b.In(t), c, page) })
 	fillCluster(t, b.In(t), page)
-	shot{"content", page, "Festival photos"}.check(b)
-	shot{"content-project", page + "?project=Festival+photos", "12 found"}.check(b)
+	pageCheck{"content", page, "Festival photos"}.check(b)
+	pageCheck{"content-project", page + "?project=Festival+photos", "12 found"}.check(b)
 	t.Run("compact", func(t *testing.T) { isCompact(b.In(t), c, page) })
 	t.Run("search", func(t *testing.T) { searches(b.In(t), page) })
 	t.Run("fix a stuck pin", func(t *testing.T) { fixesStuckPin(b.In(t), c, page) })
@@ -45,7 +45,7 @@ func uploadsIntoProject(b *browser.Tab, page string) {
 	link := attribute(b, ".outcome a.open", "href")
 	b.Click(".outcome .copy")
 	says(b, live, ".outcome .copy", "Copied")
-	within(b, "upload a folder and copy its link", 2)
+	expectMaxClicks(b, "upload a folder and copy its link", 2)
 	shoot(b, "console-published")
 	b.Goto(link, wide, "light")
 	says(b, live, "h1", "Harbour festival, first edition")
@@ -80,9 +80,9 @@ func replacesWebsite(b *browser.Tab, c *itest.Cluster, page string) {
 	b.Goto(page, wide, "light")
 	b.Click("#pins a.pin")
 	says(b, live, "#replace", "Replace")
-	b.Choose("#replace-file", filepath.Join(dir, "harbour-festival"))
+	b.ChooseFiles("#replace-file", filepath.Join(dir, "harbour-festival"))
 	says(b, time.Minute, "#done", "New version uploaded.")
-	within(b, "replace a website", 2)
+	expectMaxClicks(b, "replace a website", 2)
 	next := pinNamed(b.T, c, "harbour-festival")
 	pin, err := c.Peers[2].Allocation(next)
 	if err != nil || next == old || pin.Metadata["project"] != "Festival" ||
@@ -104,7 +104,7 @@ func addsAgain(b *browser.Tab, c *itest.Cluster, page string) {
 	}
 	dir := testkit.TempTree(b.T, website(b.T, "second edition"))
 	b.Goto(c.Peers[0].API+"/ui/add", wide, "light")
-	b.Choose("#upload-folder", filepath.Join(dir, "harbour-festival"))
+	b.ChooseFiles("#upload-folder", filepath.Join(dir, "harbour-festival"))
 	says(b, live, ".chosen", "Selected: 4 files")
 	choosePin(b)
 	b.Click("form.upload button.main")
@@ -137,7 +137,7 @@ func fillCluster(t *testing.T, b *browser.Tab, page string) {
 	b.Goto(add, wide, "light")
 	choosePin(b)
 	b.Type("#project", "Festival photos")
-	b.Choose("#upload-files", files...)
+	b.ChooseFiles("#upload-files", files...)
 	says(b, live, ".chosen", "Selected: 12 files")
 	b.Click("#wrap") // off: each photo gets its own pin
 	shoot(b, "console-add-options")
@@ -178,7 +178,7 @@ func searches(b *browser.Tab, page string) {
 	says(b, live, "#inside", "in tide-gauges")
 	b.Click("#inside a.pin")
 	says(b, live, "pre.preview", "2026-03-01")
-	b.NoFaults()
+	b.ExpectNoScriptErrors()
 }
 
 // fixesStuckPin uploads a file that no peer could fetch.
@@ -193,19 +193,19 @@ func fixesStuckPin(b *browser.Tab, c *itest.Cluster, page string) {
 	if _, err := c.Peers[1].Do(http.MethodPost, "/pins/"+cid+"?name=pilot.log"); err != nil {
 		b.T.Fatal(err)
 	}
-	shot{"stuck", page + "/" + cid, "No peer has the complete content"}.check(b)
+	pageCheck{"stuck", page + "/" + cid, "No peer has the complete content"}.check(b)
 	b.Goto(page+"/"+cid, wide, "light")
-	b.Choose("#upload-files", filepath.Join(dir, "other.log"))
+	b.ChooseFiles("#upload-files", filepath.Join(dir, "other.log"))
 	says(b, live, "#outcome", "has other content")
 	b.Clicks()
 	b.Goto(page, wide, "light")
 	says(b, live, "#pins", "pilot.log")
 	b.Click("#pins a.pin")
 	says(b, live, "#repair", "No peer has the complete content")
-	b.Choose("#upload-files", filepath.Join(dir, "pilot.log"))
+	b.ChooseFiles("#upload-files", filepath.Join(dir, "pilot.log"))
 	says(b, live, "#done", "Missing content uploaded.")
 	says(b, time.Minute, "#summary", "stored on 3 of 3 peers")
-	within(b, "fix a stuck pin", 2)
+	expectMaxClicks(b, "fix a stuck pin", 2)
 	shoot(b, "console-mended")
 	c.Acked(cid)
 }
@@ -219,14 +219,14 @@ func removesProject(b *browser.Tab, c *itest.Cluster, page string) {
 	says(b, live, "h1", "Festival photos")
 	b.Click("#remove-found")
 	says(b, time.Minute, "#done", "Removed 12 pins.")
-	within(b, "remove a project", 2)
+	expectMaxClicks(b, "remove a project", 2)
 	shoot(b, "console-removed")
 	if _, err := c.Peers[1].Allocation(cid); err == nil {
 		b.T.Error("a photo is still pinned")
 	}
 	b.Click("#done .undo button")
 	says(b, time.Minute, "#done", "Restored 12 pins")
-	within(b, "undo that", 1)
+	expectMaxClicks(b, "undo that", 1)
 	if pin, err := c.Peers[1].Allocation(cid); err != nil || pin.Name != "IMG_2041.jpg" ||
 		pin.Metadata["project"] != "Festival photos" {
 		b.T.Errorf("after undo the photo is %+v, %v", pin, err)
@@ -254,5 +254,5 @@ func changesMany(b *browser.Tab, c *itest.Cluster, page string) {
 		pin.Metadata["project"] != "Archive" {
 		b.T.Errorf("the pin is %+v, %v", pin, err)
 	}
-	b.NoFaults()
+	b.ExpectNoScriptErrors()
 }

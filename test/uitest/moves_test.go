@@ -19,7 +19,7 @@ func movesInAndOut(b *browser.Tab, c *itest.Cluster) {
 		if err := os.WriteFile(list, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		b.Choose("#list", list)
+		b.ChooseFiles("#list", list)
 		b.Click("#adopt")
 		says(b, time.Minute, "#live", result)
 	}
@@ -35,7 +35,7 @@ func movesInAndOut(b *browser.Tab, c *itest.Cluster) {
 	says(b, time.Minute, "#live", "to copy")
 	b.Click("#export")
 	says(b, time.Minute, "#live", "copied")
-	shot{"moves", url, "refused: line 3"}.check(b)
+	pageCheck{"moves", url, "refused: line 3"}.check(b)
 
 	b.Goto(p.API+"/ui/pins/"+cid, 1280, "light")
 	b.Click("#found")

@@ -13,9 +13,9 @@ import (
 )
 
 // previews uploads a version that visitors see only after it is published.
-func (o office) previews() {
+func (o consoleUser) previews() {
 	o.open("harbour-festival")
-	o.Choose("#preview-file", filepath.Join(testkit.TempTree(o.T, website(o.T, "second edition")),
+	o.ChooseFiles("#preview-file", filepath.Join(testkit.TempTree(o.T, website(o.T, "second edition")),
 		"harbour-festival"))
 	o.did("Anna previewed")
 	own := strings.TrimPrefix(attribute(o.Tab, "#versions a.open", "href"), o.c.Peers[0].Gateway)
@@ -27,13 +27,13 @@ func (o office) previews() {
 }
 
 // changesFolder changes the files of a published folder. Each step is a version, and leaves no pin.
-func (o office) changesFolder() {
+func (o consoleUser) changesFolder() {
 	const moved = "/ipns/trade-fair/Plans/Hall.txt"
 	o.open("trade-fair")
 	o.Click("#folder summary")
 	o.Type("#new-folder", "Plans\r")
 	o.did("Anna added Plans to Trade fair")
-	o.Choose("#upload-files", o.file("Hall.txt", "Hall 4"), o.file(odd, "odd"))
+	o.ChooseFiles("#upload-files", o.file("Hall.txt", "Hall 4"), o.file(odd, "odd"))
 	o.sees("#entries", odd)
 	o.Click(`#entries a.pin[href$="Hall.txt"]`)
 	o.sees("h1", "Hall.txt")
@@ -43,7 +43,7 @@ func (o office) changesFolder() {
 	o.did("Anna moved Hall.txt to Plans/Hall.txt in Trade fair")
 	o.visitorsGet(moved, 200, "Hall 4")
 	o.visitorsGet("/ipns/trade-fair/Hall.txt", 404, "")
-	o.Choose("#replace-file", o.file("other.txt", "Hall 7"))
+	o.ChooseFiles("#replace-file", o.file("other.txt", "Hall 7"))
 	o.did("Anna replaced Plans/Hall.txt in Trade fair")
 	o.sees("pre.preview", "Hall 7")
 	o.Click("#remove summary")
@@ -68,7 +68,7 @@ func (o office) changesFolder() {
 
 // keepsEarlierLinks replaces the content of an IPNS name, as earlier consoles made for permanent
 // links. A page that is out of date replaces nothing.
-func (o office) keepsEarlierLinks() {
+func (o consoleUser) keepsEarlierLinks() {
 	p := o.c.Peers[1]
 	var key struct{ ID string }
 	made, err := p.RPC("key/gen", "handbook")
@@ -88,20 +88,20 @@ func (o office) keepsEarlierLinks() {
 	o.Goto(o.ui+"pins/"+publish("first"), wide, "light")
 	o.Click("#share a.name")
 	o.sees("#open", key.ID)
-	o.Loaded()
+	o.AwaitLoad()
 	publish("second")
-	o.Choose("#replace-file", o.file("Handbook.txt", "third"))
+	o.ChooseFiles("#replace-file", o.file("Handbook.txt", "third"))
 	o.sees("#outcome", "Error")
 	o.visitorsGet("/ipns/"+key.ID, 200, "second")
 	o.Goto(o.ui+"names/"+key.ID, wide, "light")
 	o.sees("#versions", "Website build")
-	o.Choose("#replace-file", o.file("Handbook.txt", "third"))
+	o.ChooseFiles("#replace-file", o.file("Handbook.txt", "third"))
 	o.did("Anna replaced")
 	o.visitorsGet("/ipns/"+key.ID, 200, "third")
 }
 
 // shares lets Ben edit a single-page app for a while.
-func (o office) shares() {
+func (o consoleUser) shares() {
 	p := o.c.Peers[0]
 	app, err := p.AddTree(map[string][]byte{"app.js": []byte("0"), "prices.txt": []byte("3.00"),
 		"index.html": []byte(`<title>Shop</title><script type="module" src="/app.js"></script>`)})
@@ -130,15 +130,15 @@ func (o office) shares() {
 	asBen(func() {
 		o.Click("#suggestion button")
 		o.sees(`#spa[aria-checked="true"]`, "Single-page app")
-		o.Loaded()
+		o.AwaitLoad()
 		o.Click(`#entries a.pin[href$="prices.txt"]`)
 		o.sees("h1", "prices.txt")
-		o.Loaded()
+		o.AwaitLoad()
 		link, err := url.Parse(attribute(o.Tab, "#open", "href"))
 		if err != nil {
 			o.T.Fatal(err)
 		}
-		o.Choose("#replace-file", o.file("new.txt", "3.50"))
+		o.ChooseFiles("#replace-file", o.file("new.txt", "3.50"))
 		o.did("Ben replaced prices.txt in shop")
 		o.visitorsGet(link.Host+link.Path, 200, "3.50")
 		o.Click("#done button")
@@ -150,7 +150,7 @@ func (o office) shares() {
 	o.Goto(o.ui+"names/shop", wide, "light")
 	o.Click("#spa")
 	o.sees(`#spa[aria-checked="false"]`, "Single-page app")
-	o.Loaded()
+	o.AwaitLoad()
 	if fill := browser.Evaluate[string](o.Tab, "getComputedStyle(document.querySelector('#spa'), "+
 		"'::after').backgroundColor"); fill != "rgba(0, 0, 0, 0)" {
 		o.T.Errorf("the switch is off, but filled with %s", fill)
@@ -160,7 +160,7 @@ func (o office) shares() {
 }
 
 // deletes keeps fewer versions of one name, and deletes another.
-func (o office) deletes() {
+func (o consoleUser) deletes() {
 	o.picture("content-names", "Trade fair")
 	o.open("price-list")
 	o.Click("#keep summary")

@@ -17,8 +17,8 @@ import (
 
 const password = "a long password"
 
-// office is a person at the console of a cluster. Each task begins on the page Content.
-type office struct {
+// consoleUser is a person at the console of a cluster. Each task begins on the page Content.
+type consoleUser struct {
 	*browser.Tab
 	c     *itest.Cluster
 	dns   *dnstest.Server
@@ -29,7 +29,7 @@ type office struct {
 // The eight tasks of an office person take few clicks, and visitors of all gateways see the result.
 func TestOffice(t *testing.T) {
 	t.Parallel()
-	o := office{Tab: browser.Open(t), dns: dnstest.Start(t)}
+	o := consoleUser{Tab: browser.Open(t), dns: dnstest.Start(t)}
 	dir := testkit.TempTree(t, map[string][]byte{"settings.yaml": fmt.Appendf(nil,
 		"gateway: {dns_server: %q}\n", o.dns.Addr)})
 	o.c = itest.Start(t, "--config", filepath.Join(dir, "settings.yaml"))
@@ -38,27 +38,27 @@ func TestOffice(t *testing.T) {
 	o.c.As(o.token)
 	for _, task := range []struct {
 		name string
-		do   func(office)
+		do   func(consoleUser)
 	}{
-		{"publish", office.publishes}, {"find", office.finds}, {"rename", office.renames},
-		{"new version", office.replaces}, {"take back", office.takesBack},
-		{"colleague", office.invites}, {"who changed what", office.readsHistory},
-		{"own domain", office.addsDomain},
-		{"preview", office.previews}, {"change a folder", office.changesFolder},
-		{"share", office.shares},
-		{"add again", office.addsAgain}, {"broken website", office.isWarned},
-		{"only me", office.keepsPrivate}, {"by link", office.sharesByLink},
-		{"find private", office.findsPrivate}, {"changed meanwhile", office.replacesOnlyWhatWasShown},
-		{"one size", office.seesOneSize}, {"reader", office.sharesWithAReader},
-		{"tenant", office.addsAsTenant},
-		{"earlier links", office.keepsEarlierLinks}, {"delete", office.deletes},
+		{"publish", consoleUser.publishes}, {"find", consoleUser.finds}, {"rename", consoleUser.renames},
+		{"new version", consoleUser.replaces}, {"take back", consoleUser.takesBack},
+		{"colleague", consoleUser.invites}, {"who changed what", consoleUser.readsHistory},
+		{"own domain", consoleUser.addsDomain},
+		{"preview", consoleUser.previews}, {"change a folder", consoleUser.changesFolder},
+		{"share", consoleUser.shares},
+		{"add again", consoleUser.addsAgain}, {"broken website", consoleUser.isWarned},
+		{"only me", consoleUser.keepsPrivate}, {"by link", consoleUser.sharesByLink},
+		{"find private", consoleUser.findsPrivate}, {"changed meanwhile", consoleUser.replacesOnlyWhatWasShown},
+		{"one size", consoleUser.seesOneSize}, {"reader", consoleUser.sharesWithAReader},
+		{"tenant", consoleUser.addsAsTenant},
+		{"earlier links", consoleUser.keepsEarlierLinks}, {"delete", consoleUser.deletes},
 	} {
 		done := t.Run(task.name, func(t *testing.T) {
 			o := o
 			o.Tab = o.In(t)
 			o.begin()
 			task.do(o)
-			o.NoFaults()
+			o.ExpectNoScriptErrors()
 		})
 		if !done {
 			return // later tasks build on it, and each would wait for a minute
@@ -67,7 +67,7 @@ func TestOffice(t *testing.T) {
 }
 
 // closeCluster makes Anna the first user, and returns a token for the test.
-func (o office) closeCluster() string {
+func (o consoleUser) closeCluster() string {
 	o.Goto(o.ui+"admin", wide, "light")
 	o.Type("#user-name", "Anna")
 	o.Type("#user-password", password+"\r")
@@ -78,40 +78,40 @@ func (o office) closeCluster() string {
 	return browser.Evaluate[string](o.Tab, "document.querySelector('#secret').textContent")
 }
 
-func (o office) begin() {
+func (o consoleUser) begin() {
 	o.Goto(o.ui+"pins", wide, "light")
 	o.Clicks()
 }
 
-func (o office) sees(selector, text string) {
+func (o consoleUser) sees(selector, text string) {
 	o.T.Helper()
 	says(o.Tab, time.Minute, selector, text)
 }
 
 // open clicks on a name in the list.
-func (o office) open(label string) {
+func (o consoleUser) open(label string) {
 	o.T.Helper()
 	o.Click("#name-" + label + " a.pin")
 	o.sees("#versions", "current")
-	o.Loaded()
+	o.AwaitLoad()
 }
 
 // did waits for the notice of a change.
-func (o office) did(text string) {
+func (o consoleUser) did(text string) {
 	o.T.Helper()
 	o.sees("#done", text)
-	o.Loaded()
+	o.AwaitLoad()
 }
 
 // picture checks the current page in all sizes and colours.
-func (o office) picture(name, want string) {
+func (o consoleUser) picture(name, want string) {
 	// With a fragment the browser would not load the page again.
 	url := browser.Evaluate[string](o.Tab, "location.href.split('#')[0]")
-	shot{name, url, want}.check(o.Tab)
+	pageCheck{name, url, want}.check(o.Tab)
 }
 
 // visitorsGet checks the answer of every gateway at a path, at HOST/PATH or at a URL.
-func (o office) visitorsGet(address string, status int, text string) {
+func (o consoleUser) visitorsGet(address string, status int, text string) {
 	o.T.Helper()
 	host, path, _ := strings.Cut(strings.TrimPrefix(address, "http://"), "/")
 	for _, p := range o.c.Peers {
@@ -137,23 +137,23 @@ func (o office) visitorsGet(address string, status int, text string) {
 }
 
 // file writes a file, and returns its path.
-func (o office) file(name, content string) string {
+func (o consoleUser) file(name, content string) string {
 	return filepath.Join(testkit.TempTree(o.T, map[string][]byte{name: []byte(content)}), name)
 }
 
-func (o office) publishes() {
+func (o consoleUser) publishes() {
 	tree := map[string][]byte{"Spring fair/Offers/Offer Miller.txt": []byte("Two stands, 400 euros"),
 		"Spring fair/Guests.csv": []byte("name,company\n")}
 	for name, content := range photos(o.T, 3) {
 		tree["Spring fair/"+name] = content
 	}
 	o.Click("#add")
-	o.Choose("#upload-folder", filepath.Join(testkit.TempTree(o.T, tree), "Spring fair"))
+	o.ChooseFiles("#upload-folder", filepath.Join(testkit.TempTree(o.T, tree), "Spring fair"))
 	o.Click(".go button")
 	o.did("Anna published Spring fair")
 	o.Click("#share .copy")
 	o.sees("#share .copy", "Copied")
-	within(o.Tab, "publish a folder and send the link", 4)
+	expectMaxClicks(o.Tab, "publish a folder and send the link", 4)
 	o.sees("#open", "http://spring-fair.ipns.localhost:")
 	o.visitorsGet("/ipns/spring-fair/Offers/Offer%20Miller.txt", 200, "Two stands")
 	archive := strings.TrimPrefix(attribute(o.Tab, "#download", "href"), o.c.Peers[0].Gateway)
@@ -161,37 +161,37 @@ func (o office) publishes() {
 	o.picture("name-folder", "Guests.csv")
 }
 
-func (o office) finds() {
+func (o consoleUser) finds() {
 	o.Click("#search")
 	o.Key("miller\r")
 	o.sees("#inside", "in Spring fair/Offers")
-	within(o.Tab, "find a file in a folder", 1)
+	expectMaxClicks(o.Tab, "find a file in a folder", 1)
 	o.picture("search", "Offer Miller.txt")
 	o.Click("#inside a.pin")
 	o.sees("pre.preview", "Two stands")
 	o.sees("#open", "/Offers/Offer%20Miller.txt")
 }
 
-func (o office) renames() {
+func (o consoleUser) renames() {
 	o.open("spring-fair")
 	o.Click("#rename summary")
 	o.sees("#rename:has(#to:focus)", "New name")
 	shoot(o.Tab, "console-rename")
 	o.Key("Trade fair\r")
 	o.did("Anna renamed Spring fair to Trade fair")
-	within(o.Tab, "rename", 2)
+	expectMaxClicks(o.Tab, "rename", 2)
 	o.visitorsGet("/ipns/trade-fair/Guests.csv", 200, "company")
 	o.visitorsGet("/ipns/spring-fair/Guests.csv", 200, "company")
 }
 
-func (o office) replaces() {
+func (o consoleUser) replaces() {
 	o.drops("anybody", o.file("Price list.txt", "Apples 3.00"))
 	o.did("Anna published Price list")
 	o.begin()
 	o.open("price-list")
-	o.Choose("#replace-file", o.file("Prices in May.txt", "Apples 3.50"))
+	o.ChooseFiles("#replace-file", o.file("Prices in May.txt", "Apples 3.50"))
 	o.did("Anna replaced Price list")
-	within(o.Tab, "put a new version behind the same link", 2)
+	expectMaxClicks(o.Tab, "put a new version behind the same link", 2)
 	o.visitorsGet("/ipns/price-list", 200, "3.50")
 	o.Click("#done button")
 	o.did("Anna rolled back Price list")
@@ -203,17 +203,17 @@ func (o office) replaces() {
 
 	o.begin() // the same title again replaces nothing unasked
 	o.drops("anybody", o.file("Price list.txt", "Pears 2.00"))
-	o.answers("“Price list” is already published", "new")
+	o.answersPrompt("“Price list” is already published", "new")
 	o.sees("#open", "/ipns/price-list-2")
 	o.visitorsGet("/ipns/price-list", 200, "3.50")
 }
 
-func (o office) takesBack() {
+func (o consoleUser) takesBack() {
 	o.open("price-list")
 	direct := strings.TrimPrefix(attribute(o.Tab, "#versions a.open", "href"), o.c.Peers[0].Gateway)
 	o.Click("#down")
 	o.sees("#gone", "Copies that others have made stay")
-	within(o.Tab, "take a link back", 2)
+	expectMaxClicks(o.Tab, "take a link back", 2)
 	o.visitorsGet("/ipns/price-list", 410, "")
 	o.picture("name-down", "Taken down")
 	o.Click("#deny")
@@ -226,7 +226,7 @@ func (o office) takesBack() {
 }
 
 // invites gives Ben access and one name. He can change that one, and no other.
-func (o office) invites() {
+func (o consoleUser) invites() {
 	o.Click(`.top a[href="/ui/admin"]`)
 	o.sees("#new-user", "New user")
 	o.Click("#new-user summary")
@@ -234,7 +234,7 @@ func (o office) invites() {
 	o.Type("#user-password", password)
 	o.Click("#new-user button")
 	o.sees(".notice.fine", "Ben can sign in now.")
-	within(o.Tab, "give a colleague access", 3)
+	expectMaxClicks(o.Tab, "give a colleague access", 3)
 	o.begin()
 	o.open("price-list")
 	o.Click("#hand-over summary")
@@ -246,7 +246,7 @@ func (o office) invites() {
 	defer o.SignIn("Anna", password)
 	o.begin()
 	o.open("price-list")
-	o.Choose("#replace-file", o.file("Price list.txt", "Apples 35.00"))
+	o.ChooseFiles("#replace-file", o.file("Price list.txt", "Apples 35.00"))
 	o.did("Ben replaced Prices in May.txt with Price list.txt in Price list")
 	o.begin()
 	o.open("trade-fair")
@@ -262,18 +262,18 @@ func (o office) invites() {
 	}
 }
 
-func (o office) readsHistory() {
+func (o consoleUser) readsHistory() {
 	o.Click(`.top a[href="/ui/history"]`)
 	o.sees(".history li", "Ben replaced Prices in May.txt")
 	o.sees("#live", "Anna took down Price list")
-	within(o.Tab, "see who changed what", 1)
+	expectMaxClicks(o.Tab, "see who changed what", 1)
 	o.picture("history-names", "Anna published Spring fair")
 	o.Click(".history li:first-child button")
 	o.did("Anna rolled back Price list")
 	o.visitorsGet("/ipns/price-list", 200, "3.50")
 }
 
-func (o office) addsDomain() {
+func (o consoleUser) addsDomain() {
 	const host = "festival.example.org"
 	site := website(o.T, "first edition")
 	site["harbour-festival/_redirects"] = []byte("/plan /programme.html 301\n/tickets\n")
@@ -291,7 +291,7 @@ func (o office) addsDomain() {
 	o.Click("#add-domain")
 	o.sees(".record", host)
 	o.Click(".record dd:last-child .copy")
-	within(o.Tab, "publish a website under an own domain", 5)
+	expectMaxClicks(o.Tab, "publish a website under an own domain", 5)
 	o.picture("name-website", "Value")
 	record := browser.Evaluate[[]string](o.Tab,
 		"[...document.querySelectorAll('.record code')].map(field => field.textContent)")

@@ -32,7 +32,7 @@ func TestOverview(t *testing.T) {
 	}
 
 	t.Run("weight", func(t *testing.T) { checkWeight(b.In(t), url) })
-	shot{"overview", url, "3 of 3 peers answer"}.check(b)
+	pageCheck{"overview", url, "3 of 3 peers answer"}.check(b)
 	says(b, live, "#may-lose", "losing 2 can stop writes, losing 3 can destroy content")
 	t.Run("keyboard", func(t *testing.T) { skipToContent(b.In(t), url) })
 	step(b, "a peer hangs", c, seesHang)
@@ -44,7 +44,7 @@ func TestOverview(t *testing.T) {
 // checkWeight measures the first page with an empty cache.
 func checkWeight(b *browser.Tab, url string) {
 	b.Goto(url, wide, "light")
-	weight := b.Weight()
+	weight := b.BytesLoaded()
 	b.T.Logf("the first page is %d bytes", weight)
 	if weight < 10_000 || weight > maxWeight {
 		b.T.Errorf("the first page is %d bytes, want at most %d", weight, maxWeight)
@@ -128,14 +128,14 @@ func seesKill(b *browser.Tab, c *itest.Cluster) {
 	says(b, live, "#next", "If one more peer fails, nothing can be changed.")
 	says(b, live, "#summary", "2 of 3 peers answer. ")
 	seesLeader(b, killed, promptly(), others)
-	shot{"killed", url, "does not answer"}.check(b)
+	pageCheck{"killed", url, "does not answer"}.check(b)
 	c.Kill(others[1])
 	says(b, 3*promptly(), "#summary", "1 of 3 peers answer. There is no leader.")
 	says(b, live, "#alerts", "The cluster has no leader")
 	says(b, live, "#next", "Nothing can be changed until 2 of 3 peers answer (now: 1).")
 	answersAtOnce(b, others[0])
 	addsWithoutLeader(b, others[0])
-	shot{"no-leader", url, "no leader"}.check(b)
+	pageCheck{"no-leader", url, "no leader"}.check(b)
 	c.Restart(leader)
 	c.Restart(others[1])
 	says(b, time.Minute, "#summary", "3 of 3 peers answer")

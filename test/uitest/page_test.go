@@ -46,7 +46,7 @@ func wantsScreenshots() bool { return os.Getenv("UNDERLAY_SCREENSHOTS") != "" }
 // shoot takes a screenshot if they are wanted, or if the test has failed.
 func shoot(b *browser.Tab, name string) {
 	if b.T.Failed() || wantsScreenshots() {
-		b.Shoot(name)
+		b.Screenshot(name)
 	}
 }
 
@@ -58,7 +58,7 @@ func shootAll(b *browser.Tab, name string) {
 	for _, width := range []int64{narrow, wide} {
 		for _, scheme := range []string{"dark", "light"} {
 			b.Emulate(width, scheme)
-			b.Shoot(fmt.Sprintf("console-%s-%d-%s", name, width, scheme))
+			b.Screenshot(fmt.Sprintf("console-%s-%d-%s", name, width, scheme))
 		}
 	}
 }
@@ -81,13 +81,13 @@ func TestPages(t *testing.T) {
 	step(b, "long list", c, browsesLongList)
 }
 
-// shot is a page to check, with a text that it must contain.
-type shot struct{ name, url, want string }
+// pageCheck is a page to check, with a text that it must contain.
+type pageCheck struct{ name, url, want string }
 
 // check opens the page narrow and light, and then wide and dark. It checks the text, the width, the
 // contrast, the accessibility, and that the page loads nothing from other hosts. Screenshots show
 // all four combinations.
-func (s shot) check(b *browser.Tab) {
+func (s pageCheck) check(b *browser.Tab) {
 	b.Goto("about:blank", narrow, "light") // or live updates of the previous page would be recorded
 	b.Goto(s.url, narrow, "light")
 	for _, width := range []int64{narrow, wide} {
@@ -112,8 +112,8 @@ func (s shot) check(b *browser.Tab) {
 				if isLight != (scheme == "light") {
 					t.Errorf("in %s mode the background is light: %t", scheme, isLight)
 				}
-				b.OnlyAsked(s.url)
-				b.NoFaults()
+				b.ExpectOnlyHost(s.url)
+				b.ExpectNoScriptErrors()
 				checkAccessible(b)
 			})
 		}

@@ -32,9 +32,9 @@ func browsesLongList(b *browser.Tab, c *itest.Cluster) {
 
 	t.Run("by HTTP", func(t *testing.T) { pagesThrough(t, page) })
 	t.Run("by the browser", func(t *testing.T) { pagesByLinks(b.In(t), page) })
-	shot{"pins", page, "Next"}.check(b)
-	shot{"pins-found", page + "?name=pin+00000&meta=hundred%3D0", "9 found"}.check(b)
-	shot{"pins-missing", page + "?q=" + itest.InlineCID("not pinned"), "is not pinned"}.check(b)
+	pageCheck{"pins", page, "Next"}.check(b)
+	pageCheck{"pins-found", page + "?name=pin+00000&meta=hundred%3D0", "9 found"}.check(b)
+	pageCheck{"pins-missing", page + "?q=" + itest.InlineCID("not pinned"), "is not pinned"}.check(b)
 	for _, query := range []string{"?sort=name", "?sort=size"} {
 		if n := strings.Count(fetchPage(t, page+query), `id="pin-`); n != 50 {
 			t.Errorf("%s shows %d pins, want 50", query, n)
@@ -128,7 +128,7 @@ func pagesByLinks(b *browser.Tab, page string) {
 			b.T.Errorf("page %d on the way back is %q, want %q", n, got, seen[n])
 		}
 	}
-	b.NoFaults()
+	b.ExpectNoScriptErrors()
 }
 
 // managesPin checks that the page of a pin shows the progress of a fetch, and can change and remove
@@ -153,7 +153,7 @@ func managesPin(b *browser.Tab, c *itest.Cluster) {
 		b := b.In(t)
 		b.Goto(c.Peers[2].API+"/ui/pins?state=fetching", wide, "light")
 		says(b, live, "#pins", "late")
-		shot{"pin-fetching", page, "0 of 3 peers"}.check(b)
+		pageCheck{"pin-fetching", page, "0 of 3 peers"}.check(b)
 		b.Goto(page, wide, "light")
 		says(b, live, "#summary", "fetching")
 		says(b, live, "#holders", "0 blocks")
@@ -164,9 +164,9 @@ func managesPin(b *browser.Tab, c *itest.Cluster) {
 		}
 		says(b, time.Minute, "#summary", "stored on 3 of 3 peers")
 		says(b, live, "#summary", fmt.Sprintf("%d B", len(content)))
-		b.NoFaults()
+		b.ExpectNoScriptErrors()
 	})
-	shot{"pin", page, "stored on 3 of 3 peers"}.check(b)
+	pageCheck{"pin", page, "stored on 3 of 3 peers"}.check(b)
 	t.Run("change", func(t *testing.T) { repins(b.In(t), c, page, late) })
 	t.Run("change of an old page", func(t *testing.T) { keepsOthersChange(b.In(t), c, page, late) })
 	t.Run("unpin", func(t *testing.T) { unpins(b.In(t), c, page, late) })
@@ -180,7 +180,7 @@ func fill(b *browser.Tab, selector, text string) {
 
 // repins changes the name, copies and label of the pin without JavaScript.
 func repins(b *browser.Tab, c *itest.Cluster, page, cid string) {
-	b.NoScripts()
+	b.DisableScripts()
 	b.Goto(page, wide, "light")
 	fill(b, "#name", "moved")
 	fill(b, "#expires", "2001-01-01T00:00")
@@ -224,7 +224,7 @@ func keepsOthersChange(b *browser.Tab, c *itest.Cluster, page, cid string) {
 
 // unpins removes the pin, and then restores it.
 func unpins(b *browser.Tab, c *itest.Cluster, page, cid string) {
-	shot{"unpin", page + "/unpin", "Do you want to remove"}.check(b)
+	pageCheck{"unpin", page + "/unpin", "Do you want to remove"}.check(b)
 	b.Goto(page, wide, "light")
 	b.Click("#unpin")
 	says(b, live, ".notice.fine", "Removed 1 pin.")

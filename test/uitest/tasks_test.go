@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// within checks the number of clicks for a task.
-func within(b *browser.Tab, task string, most int) {
+// expectMaxClicks checks the number of clicks for a task.
+func expectMaxClicks(b *browser.Tab, task string, most int) {
 	b.T.Helper()
 	n := b.Clicks()
 	b.T.Logf("%s: %d clicks", task, n)
@@ -52,7 +52,7 @@ func TestOperator(t *testing.T) {
 		b.Goto(url, wide, "light")
 		says(b, live, "#verdict", "Everything is available.")
 		says(b, live, "#next", "One peer can fail without an interruption.")
-		within(b, "find out whether all is well", 0)
+		expectMaxClicks(b, "find out whether all is well", 0)
 	})
 	t.Run("stuck", func(t *testing.T) { retriesStuck(b.In(t), c, url) })
 	t.Run("heals", func(t *testing.T) { heals(b.In(t), c, url) })
@@ -69,7 +69,7 @@ func retriesStuck(b *browser.Tab, c *itest.Cluster, url string) {
 	b.Goto(url, wide, "light")
 	says(b, live, "[aria-labelledby=fetching]", "lost.mov")
 	says(b, live, "#verdict", "except 1 pin without a complete copy yet.")
-	shot{"fetching", url, "lost.mov"}.check(b)
+	pageCheck{"fetching", url, "lost.mov"}.check(b)
 	if _, err := c.Peers[0].Do(http.MethodDelete, "/pins/"+nowhere); err != nil {
 		b.T.Fatal(err)
 	}
@@ -105,14 +105,14 @@ func heals(b *browser.Tab, c *itest.Cluster, url string) {
 	b.Click(`.top a[href="/ui/history"]`)
 	b.Click(`.tabs a[href$="yesterday"]`)
 	says(b, live, "#live", "No changes in this period.")
-	within(b, "see what changed yesterday", 2)
-	shot{"history", url + "history", "was down for"}.check(b)
+	expectMaxClicks(b, "see what changed yesterday", 2)
+	pageCheck{"history", url + "history", "was down for"}.check(b)
 }
 
 // makesToken creates the first user, which closes the cluster, then a token with a quota.
 func makesToken(b *browser.Tab, c *itest.Cluster, url string) {
 	t := b.T.(*testing.T)
-	shot{"admin-open", url + "admin", "Anyone who can open this page"}.check(b)
+	pageCheck{"admin-open", url + "admin", "Anyone who can open this page"}.check(b)
 	b.Goto(url, wide, "light")
 	b.Clicks()
 	b.Click(`.top a[href="/ui/admin"]`)
@@ -120,7 +120,7 @@ func makesToken(b *browser.Tab, c *itest.Cluster, url string) {
 	b.Type("#user-password", "a long password")
 	b.Click("section[aria-labelledby=new-user] button")
 	says(b, live, ".notice.fine", "ada can sign in now.")
-	within(b, "close the cluster", 2)
+	expectMaxClicks(b, "close the cluster", 2)
 
 	b.Type("#token-name", "tests")
 	b.Type("#token-may", "do everything")
@@ -135,14 +135,14 @@ func makesToken(b *browser.Tab, c *itest.Cluster, url string) {
 	b.Type("#token-bytes", "50 MB")
 	b.Click("section[aria-labelledby=new-token] button")
 	says(b, live, "#made", "underlay add")
-	within(b, "make a token with a quota", 2)
+	expectMaxClicks(b, "make a token with a quota", 2)
 	says(b, live, "main", "0 B of 47.7 MiB")
 	secret := browser.Evaluate[string](b, "document.querySelector('#secret').textContent")
 	if status, err := c.Peers[1].Try(http.MethodGet, "/id", secret); err != nil ||
 		status != http.StatusOK {
 		t.Errorf("a request with the token: status %d, %v", status, err)
 	}
-	shot{"settings", url + "admin/settings", "cluster.repin_after"}.check(b)
+	pageCheck{"settings", url + "admin/settings", "cluster.repin_after"}.check(b)
 }
 
 // backsUp presses the button of the backups, and finds the content in the destination.
@@ -177,7 +177,7 @@ func backsUp(b *browser.Tab, c *itest.Cluster, url, to string, photos [][]byte) 
 	b.Clicks()
 	b.Click(`.top a[href="/ui/admin"]`)
 	b.Click("#back-up")
-	within(b, "back up", 2)
+	expectMaxClicks(b, "back up", 2)
 	says(b, time.Minute, "#backup-latest", ": complete")
 	says(b, time.Minute, "#backup-job", "done")
 	stored := readAll(b.T, to)
@@ -188,7 +188,7 @@ func backsUp(b *browser.Tab, c *itest.Cluster, url, to string, photos [][]byte) 
 	}
 	b.Goto(url+"admin/audit", wide, "light")
 	says(b, live, "main", "start a backup at "+to)
-	shot{"admin", url + "admin", "Latest snapshot"}.check(b)
+	pageCheck{"admin", url + "admin", "Latest snapshot"}.check(b)
 }
 
 // backupIsRefused sends the button's request, as an outdated page would.

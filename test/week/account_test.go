@@ -99,8 +99,8 @@ func (a *account) tight() bool { return a.maxPins != plenty }
 // full reports whether the account's quota has no room for another pin.
 func (a *account) full() bool { return len(a.counted()) >= a.maxPins }
 
-// lacksRoom reports whether a claim on some content would exceed the account's quota.
-func (a *account) lacksRoom(c *content) bool { return a.full() && !a.counted()[c.cid] }
+// exceedsQuota reports whether a claim on some content would exceed the account's quota.
+func (a *account) exceedsQuota(c *content) bool { return a.full() && !a.counted()[c.cid] }
 
 // check compares all resources of the account with the model, and reads up to most of its holdings.
 func (a *account) check(most int) {

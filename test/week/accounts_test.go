@@ -76,7 +76,7 @@ func (c caller) expectRefusal(what string, write func(peer) error, reason string
 			c.journal.count(what)
 			return nil
 		}
-		if o := outcomeOf(err); o != unsent && o != unknown && o != noRoom {
+		if o := outcomeOf(err); o != unsent && o != unknown && o != noSpace {
 			c.failf("%s through %s: want a refusal with %s, but it is %s (status %d, error: %v)",
 				what, through, reason, o, statusOf(err), err)
 		}

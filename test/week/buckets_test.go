@@ -66,7 +66,7 @@ func (f *buckets) copy(b *bucket) {
 	}
 	v := sources[source]
 	f.changeKey(b, key, change[history]{what: "copy " + v.content.cid,
-		apply: b.push(v), overQuota: f.lacksRoom(v.content), send: func(p peer) error {
+		apply: b.push(v), overQuota: f.exceedsQuota(v.content), send: func(p peer) error {
 			return errorOf(p.s3.CopyObject(p.ctx,
 				&s3.CopyObjectInput{Bucket: &b.name, Key: &key, CopySource: &source}))
 		}})
@@ -132,7 +132,7 @@ func (f *buckets) completeUpload(b *bucket, key string) {
 	whole := version{fmt.Sprintf(`"%x-1"`, md5.Sum(sum[:])), u.part}
 	parts := []types.CompletedPart{{PartNumber: new(int32(1)), ETag: new(versionOf(u.part).etag)}}
 	f.changeKey(b, key, change[history]{what: "complete-upload " + u.part.cid,
-		overQuota: f.lacksRoom(u.part),
+		overQuota: f.exceedsQuota(u.part),
 		apply:     becomes(b.push(whole)(b.keys[key])), send: func(p peer) error {
 			return errorOf(p.s3.CompleteMultipartUpload(p.ctx, &s3.CompleteMultipartUploadInput{
 				Bucket: &b.name, Key: &key, UploadId: &u.id,
@@ -142,7 +142,7 @@ func (f *buckets) completeUpload(b *bucket, key string) {
 
 // abortOthers aborts the uploads that the model lacks, such as those of repeated requests.
 func (f *buckets) abortOthers(b *bucket) {
-	out, _ := ask(f.caller, "the uploads of "+b.name,
+	out, _ := query(f.caller, "the uploads of "+b.name,
 		func(p peer) (*s3.ListMultipartUploadsOutput, error) {
 			return p.s3.ListMultipartUploads(p.ctx, &s3.ListMultipartUploadsInput{Bucket: &b.name})
 		})

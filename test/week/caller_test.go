@@ -19,8 +19,8 @@ import (
 	"github.com/underlay/underlay/test/itest"
 )
 
-// patience ends every wait. It is far longer than any fault, and than any recovery.
-const patience = 5 * time.Minute
+// waitTimeout ends every wait. It is far longer than any fault, and than any recovery.
+const waitTimeout = 5 * time.Minute
 
 // peer has the clients of one peer with one credential, for one attempt. None of them retries.
 type peer struct {
@@ -54,7 +54,7 @@ const (
 	acknowledged outcome = "acknowledged"
 	unsent       outcome = "not sent"
 	unknown      outcome = "unknown"
-	noRoom       outcome = "refused by a full peer"
+	noSpace      outcome = "refused by a full peer"
 	overQuota    outcome = "over quota"
 	refused      outcome = "refused"
 )
@@ -74,7 +74,7 @@ func outcomeOf(err error) outcome {
 	case strings.Contains(strings.ToLower(err.Error()), "quota"):
 		return overQuota
 	case status == http.StatusInsufficientStorage:
-		return noRoom
+		return noSpace
 	}
 	return refused
 }
@@ -115,11 +115,11 @@ type caller struct {
 func (c caller) try(request func(peer) error) (through string, err error) {
 	c.quitIfFailed()
 	p := c.clients[c.route()]
-	ctx, cancel := context.WithTimeout(c.ctx, patience)
+	ctx, cancel := context.WithTimeout(c.ctx, waitTimeout)
 	defer cancel()
 	p.ctx = ctx
 	err = request(p)
-	if outcomeOf(err) == noRoom && !c.shrunk.Load() {
+	if outcomeOf(err) == noSpace && !c.shrunk.Load() {
 		c.failf("%s has no room, although no disk has been small: %v", p.Name, err)
 	}
 	return p.Name, err
@@ -133,8 +133,8 @@ func (w *worker) until(what string, f func() error) {
 			return
 		}
 		waited := time.Since(began)
-		if waited > patience {
-			w.failf("%s: after %s still: %v", what, patience, err)
+		if waited > waitTimeout {
+			w.failf("%s: after %s still: %v", what, waitTimeout, err)
 		}
 		if !syncs.Sleep(w.ctx, min(max(waited/4, 50*time.Millisecond), 2*time.Second)) {
 			w.quit()
@@ -142,8 +142,8 @@ func (w *worker) until(what string, f func() error) {
 	}
 }
 
-// ask repeats a read until a peer gives an answer, which must be a success.
-func ask[T any](c caller, what string, read func(peer) (T, error)) (answer T, through string) {
+// query repeats a read until a peer gives an answer, which must be a success.
+func query[T any](c caller, what string, read func(peer) (T, error)) (answer T, through string) {
 	c.until(what, func() (err error) {
 		through, err = c.try(func(p peer) (err error) {
 			answer, err = read(p)
@@ -174,7 +174,7 @@ func await[T any](c caller, what string, want T, read func(peer) (T, error)) {
 }
 
 func compare[T any](c caller, what string, want T, read func(peer) (T, error)) error {
-	got, through := ask(c, what, read)
+	got, through := query(c, what, read)
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		return fmt.Errorf("want %+v, but %s shows %+v", want, through, got)
 	}

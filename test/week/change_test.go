@@ -30,7 +30,7 @@ func becomes[S any](after S) func(S) S { return func(S) S { return after } }
 // Even if it shows, a first version may still lack copies. The change is thus repeated until it
 // has a definite answer, as the manual tells clients to do. Each attempt may take effect once.
 func perform[S any](c caller, ch change[S]) (after S, done bool) {
-	b := belief[S]{state: ch.before, apply: ch.apply}
+	b := clientView[S]{state: ch.before, apply: ch.apply}
 	c.until(ch.what, func() error {
 		through, err := c.try(ch.send)
 		c.record(ch.what, through, err)
@@ -38,7 +38,7 @@ func perform[S any](c caller, ch change[S]) (after S, done bool) {
 		if o == unsent {
 			return err
 		}
-		seen, asked := ask(c, ch.what, ch.look)
+		seen, asked := query(c, ch.what, ch.look)
 		if want, ok := b.observe(o, seen); !ok {
 			c.failf("%s through %s (%s, error: %v): want one of %+v, but %s shows %+v", ch.what,
 				through, o, err, want, asked, seen)
@@ -48,9 +48,9 @@ func perform[S any](c caller, ch change[S]) (after S, done bool) {
 		}
 		switch {
 		case o == acknowledged:
-		case o == unknown, o == noRoom && (b.pending > 0 || b.applied):
+		case o == unknown, o == noSpace && (b.pending > 0 || b.applied):
 			return fmt.Errorf("no success through %s: %w", through, err)
-		case o == noRoom, o == overQuota && ch.overQuota:
+		case o == noSpace, o == overQuota && ch.overQuota:
 		case o == refused && b.applied: // the work of an earlier attempt is in the way
 		default:
 			c.failf("%s through %s: want success, got %v; %s shows %+v", ch.what, through, err,
@@ -61,8 +61,8 @@ func perform[S any](c caller, ch change[S]) (after S, done bool) {
 	return b.state, b.applied
 }
 
-// belief is the knowledge of a client about a resource while it tries to change it.
-type belief[S any] struct {
+// clientView is the knowledge of a client about a resource while it tries to change it.
+type clientView[S any] struct {
 	state   S
 	apply   func(S) S
 	pending int  // attempts that may still take effect
@@ -71,7 +71,7 @@ type belief[S any] struct {
 
 // observe takes in the outcome of an attempt and the state that was seen after it. If no order of
 // events explains them, it returns the possible states and false.
-func (b *belief[S]) observe(o outcome, seen S) (possible []S, ok bool) {
+func (b *clientView[S]) observe(o outcome, seen S) (possible []S, ok bool) {
 	state := b.state
 	switch o {
 	case acknowledged:
@@ -110,14 +110,14 @@ func TestBelief(t *testing.T) {
 		{"acknowledged, but lost", []attempt{{acknowledged, 0}}, false},
 		{"acknowledged, and applied twice", []attempt{{acknowledged, 2}}, false},
 		{"refused", []attempt{{overQuota, 0}}, true},
-		{"refused, but applied", []attempt{{noRoom, 1}}, false},
+		{"refused, but applied", []attempt{{noSpace, 1}}, false},
 		{"unknown, and never applied", []attempt{{unknown, 0}, {acknowledged, 1}}, true},
 		{"unknown, and applied", []attempt{{unknown, 1}, {acknowledged, 2}}, true},
-		{"unknown, and applied late", []attempt{{unknown, 0}, {noRoom, 0}, {acknowledged, 2}}, true},
+		{"unknown, and applied late", []attempt{{unknown, 0}, {noSpace, 0}, {acknowledged, 2}}, true},
 		{"unknown, and applied twice", []attempt{{unknown, 1}, {acknowledged, 3}}, false},
 		{"seen, and gone again", []attempt{{unknown, 1}, {unknown, 0}}, false},
 	} {
-		b := belief[int]{apply: func(n int) int { return n + 1 }}
+		b := clientView[int]{apply: func(n int) int { return n + 1 }}
 		legal := true
 		for _, a := range test.attempts {
 			_, ok := b.observe(a.outcome, a.seen)

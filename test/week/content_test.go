@@ -121,7 +121,7 @@ func (c caller) dagSize(cid string) uint64 {
 	if size, ok := c.sizes.Load(cid); ok {
 		return size.(uint64)
 	}
-	stat, _ := ask(c, "size of "+cid, func(p peer) (struct{ TotalSize uint64 }, error) {
+	stat, _ := query(c, "size of "+cid, func(p peer) (struct{ TotalSize uint64 }, error) {
 		return rpc[struct{ TotalSize uint64 }](p, "dag/stat", cid, "progress=false")
 	})
 	c.sizes.Store(cid, stat.TotalSize)

@@ -41,7 +41,7 @@ func wipe(r *run) {
 	acked := r.killAtFirstCommit(p, bucket, next)
 	r.replaceDisk(p)
 	for _, key := range keys {
-		got, through := ask(o, "read "+bucket+"/"+key+" after its overwrite", getObject(bucket, key))
+		got, through := query(o, "read "+bucket+"/"+key+" after its overwrite", getObject(bucket, key))
 		if !bytes.Equal(got, next[key]) && (acked[key] || !bytes.Equal(got, old)) {
 			o.failf("%s/%s: want the last acknowledged version or a later one, but %s shows %s", bucket,
 				key, through, digest(got))
@@ -62,7 +62,7 @@ func (r *run) killAtFirstCommit(p *itest.Peer, bucket string,
 	objects map[string][]byte) (acked map[string]bool) {
 	through := r.operator.clients[r.indexOf(p.ID)]
 	through.ctx = r.ctx
-	watching, stop := context.WithTimeout(r.ctx, patience)
+	watching, stop := context.WithTimeout(r.ctx, waitTimeout)
 	defer stop()
 	var writing sync.WaitGroup
 	var mu sync.Mutex

@@ -65,7 +65,7 @@ func (r *run) indexOf(id string) int {
 }
 
 func (r *run) overview() api.Overview {
-	o, _ := ask(r.operator, "overview", func(p peer) (api.Overview, error) {
+	o, _ := query(r.operator, "overview", func(p peer) (api.Overview, error) {
 		return p.api.Overview(p.ctx)
 	})
 	return o
@@ -81,38 +81,38 @@ func (r *run) outage(p *itest.Peer) {
 
 const (
 	smallDisk = 400 << 10
-	// roomReports is the time in which all members learn that a peer is full.
-	roomReports = 15 * time.Second
-	// ampleRoom is more than a member needs to take over the pins of a full one.
-	ampleRoom = 5 << 30
+	// spaceReportDelay is the time in which all members learn that a peer is full.
+	spaceReportDelay = 15 * time.Second
+	// ampleSpace is more than a member needs to take over the pins of a full one.
+	ampleSpace = 5 << 30
 )
 
 // shrinkDisks leaves both holders of a new pin less room than the pin needs, until they have handed
 // it over. It also pins it again, which must not cost a copy.
 func shrinkDisks(r *run) {
 	o := r.operator
-	witness := o.newFile(r.noise(o.choices.Uint64(), smallDisk+1))
-	r.addThroughNextDue(witness)
-	full := r.holders(witness.cid)[:2] // a move may have added a third
+	probe := o.newFile(r.noise(o.choices.Uint64(), smallDisk+1))
+	r.addThroughNextDue(probe)
+	full := r.holders(probe.cid)[:2] // a move may have added a third
 	r.shrunk.Store(true)
 	r.journal.count("[shrink]")
 	for _, p := range full {
-		o.notef("shrink the disk of %s, which holds %s", p.Name, witness)
+		o.notef("shrink the disk of %s, which holds %s", p.Name, probe)
 		r.cluster.Reconfigure(p, "storage", "max", fmt.Sprint(smallDisk, "B"))
 	}
-	r.awaitRoom(full, false)
-	syncs.Sleep(r.ctx, roomReports)
-	o.insist("rename-pin "+witness.cid, renamePin(witness.cid, "witness"))
-	r.awaitHandOver(witness.cid, full)
+	r.awaitFreeSpace(full, false)
+	syncs.Sleep(r.ctx, spaceReportDelay)
+	o.insist("rename-pin "+probe.cid, renamePin(probe.cid, "witness"))
+	r.awaitHandOver(probe.cid, full)
 	o.insist("collect all peers", collectAll)
-	o.expectServed("the pin of full peers", "/ipfs/"+witness.cid, witness)
+	o.expectServed("the pin of full peers", "/ipfs/"+probe.cid, probe)
 	for _, p := range full {
 		o.notef("enlarge the disk of %s", p.Name)
 		r.cluster.Reconfigure(p, "storage", "max", itest.StorageMax)
 	}
-	r.awaitRoom(full, true)
-	r.awaitCopies(o, witness.cid)
-	r.unpin(witness)
+	r.awaitFreeSpace(full, true)
+	r.awaitCopies(o, probe.cid)
+	r.unpin(probe)
 }
 
 // addThroughNextDue makes the peer that will next look for pins to hand over a holder of a file.
@@ -131,7 +131,7 @@ func (r *run) addThroughNextDue(file *content) {
 
 // holders returns the peers that a pin is assigned to.
 func (r *run) holders(cid string) (peers []*itest.Peer) {
-	status, through := ask(r.operator, "status of "+cid, statusOfPin(cid))
+	status, through := query(r.operator, "status of "+cid, statusOfPin(cid))
 	if len(status.Holders) < r.copies {
 		r.operator.failf("holders of %s: want %d, but %s shows %v", cid, r.copies, through,
 			status.Holders)
@@ -146,8 +146,8 @@ func (r *run) holders(cid string) (peers []*itest.Peer) {
 	return peers
 }
 
-// awaitRoom waits until peers report that they have more room than a small disk, or less.
-func (r *run) awaitRoom(peers []*itest.Peer, large bool) {
+// awaitFreeSpace waits until peers report that they have more room than a small disk, or less.
+func (r *run) awaitFreeSpace(peers []*itest.Peer, large bool) {
 	for _, p := range peers {
 		r.operator.until("the size of the disk of "+p.Name, func() error {
 			state, _ := r.overview().Peer(p.ID)
@@ -161,8 +161,8 @@ func (r *run) awaitRoom(peers []*itest.Peer, large bool) {
 
 // awaitHandOver waits until one of the full peers is no holder of a pin any more.
 func (r *run) awaitHandOver(cid string, full []*itest.Peer) {
-	roomy := func(p api.PeerOverview) bool { return !p.Answers() || p.Disk.Free > ampleRoom }
-	if !slices.ContainsFunc(r.overview().Peers, roomy) {
+	ample := func(p api.PeerOverview) bool { return !p.Answers() || p.Disk.Free > ampleSpace }
+	if !slices.ContainsFunc(r.overview().Peers, ample) {
 		r.t.Log("no pins are handed over, because this machine has less than 5 GiB free")
 		return
 	}
@@ -196,7 +196,7 @@ func (r *run) awaitVoters() {
 func (r *run) awaitWhole() {
 	o := r.operator
 	r.awaitVoters()
-	pinned, _ := ask(o, "the pinset", pinnedCIDs)
+	pinned, _ := query(o, "the pinset", pinnedCIDs)
 	for _, cid := range pinned {
 		r.awaitCopies(o, cid)
 	}
@@ -215,7 +215,7 @@ func (r *run) awaitCopies(admin caller, cid string) {
 		want = r.peers
 	}
 	admin.until("copies of "+cid, func() error {
-		status, through := ask(admin, "status of "+cid, statusOfPin(cid))
+		status, through := query(admin, "status of "+cid, statusOfPin(cid))
 		copies := 0
 		var others []string
 		for _, on := range status.Peers {
@@ -231,7 +231,7 @@ func (r *run) awaitCopies(admin caller, cid string) {
 		if copies >= want {
 			return nil
 		}
-		if pinned, _ := ask(admin, "the pinset", pinnedCIDs); !slices.Contains(pinned, cid) {
+		if pinned, _ := query(admin, "the pinset", pinnedCIDs); !slices.Contains(pinned, cid) {
 			return nil
 		}
 		return fmt.Errorf("want %d, but %s shows %d, and %q", want, through, copies, others)

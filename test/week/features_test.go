@@ -12,7 +12,7 @@ func features() []featureRow {
 		{"websites", newWebsites, nil},
 		{"conditional writes", newRaces, nil},
 		{"accounts", newAccounts, listUsage},
-		{"visitors", newVisitors, nil},
+		{"visitors", newGatewayReaders, nil},
 		{"maintenance", newMaintenance, nil},
 	}
 }

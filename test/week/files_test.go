@@ -74,7 +74,7 @@ func (f *files) create(verb, name string, file *content, send func(peer) error) 
 	if !done {
 		return
 	}
-	tree, _ := ask(f.writer(), "CID of "+name, entriesOf) // `files write` builds another DAG
+	tree, _ := query(f.writer(), "CID of "+name, entriesOf) // `files write` builds another DAG
 	f.entries[name] = &content{cid: tree[name], data: file.data}
 	f.notef("%s has the CID %s", name, tree[name])
 }
@@ -186,16 +186,16 @@ func (r *run) awaitTrees() {
 		}
 	}
 	for _, owner := range sorted(owners) {
-		lacking := slices.Clone(r.administrator)
+		missing := slices.Clone(r.administrator)
 		r.operator.until("copies of the files of "+owner, func() error {
-			root, _ := ask(owners[owner], "root of the files", func(p peer) (string, error) {
+			root, _ := query(owners[owner], "root of the files", func(p peer) (string, error) {
 				stat, err := rpc[struct{ Hash string }](p, "files/stat", "/", "hash=true")
 				return stat.Hash, err
 			})
-			lacking = slices.DeleteFunc(lacking,
+			missing = slices.DeleteFunc(missing,
 				func(p peer) bool { return r.operator.hasDAG(p.Name, root) })
-			if len(lacking) > 0 {
-				return fmt.Errorf("want %s on all peers, but %s lacks blocks", root, lacking[0].Name)
+			if len(missing) > 0 {
+				return fmt.Errorf("want %s on all peers, but %s lacks blocks", root, missing[0].Name)
 			}
 			return nil
 		})

@@ -22,7 +22,7 @@ func (f *keys) generate() {
 	_, done := perform(f.caller, change[bool]{what: "key-gen " + name, apply: becomes(true),
 		send: func(p peer) error { return errorOf(p.RPC("key/gen", name)) }, look: hasKey(name)})
 	if done {
-		ids, _ := ask(f.caller, "ID of "+name, keysOf)
+		ids, _ := query(f.caller, "ID of "+name, keysOf)
 		f.ids[name] = ids[name]
 	}
 }

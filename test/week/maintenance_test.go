@@ -57,7 +57,7 @@ func (r *run) awaitNoBlocks() {
 	o := r.operator
 	o.throughEachPeer(func() {
 		o.until("no block is left at the end", func() error {
-			left, through := ask(o, "blocks after a collection", collectAndList)
+			left, through := query(o, "blocks after a collection", collectAndList)
 			if len(left) > 0 {
 				return fmt.Errorf("%s has %d, such as %v", through, len(left), left[:min(3, len(left))])
 			}

@@ -77,7 +77,7 @@ func (f *names) change(verb, label string, r api.NameRequest, after nameState) {
 		what:   verb + " " + label + " " + after.versions[0].cid,
 		before: f.published[label], apply: becomes(after), look: stateOfName(label),
 		send:      func(p peer) error { return errorOf(p.api.ChangeName(p.ctx, label, r)) },
-		overQuota: f.lacksRoom(after.versions[0])})
+		overQuota: f.exceedsQuota(after.versions[0])})
 	if len(now.versions) > 0 {
 		f.published[label] = now
 		f.expectName(label, now)

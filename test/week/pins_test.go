@@ -64,7 +64,7 @@ func (f *pins) pin() {
 func (f *pins) claim(verb string, file *content, send func(peer) error) bool {
 	has, _ := perform(f.caller, change[bool]{what: verb + " " + f.name + " " + file.cid,
 		before: f.pinned[file.cid] != nil, apply: becomes(true), send: send, look: f.has(file.cid),
-		overQuota: f.lacksRoom(file)})
+		overQuota: f.exceedsQuota(file)})
 	if has {
 		f.pinned[file.cid] = file
 	}
@@ -79,7 +79,7 @@ func (f *pins) update() {
 		return
 	}
 	_, done := perform(f.caller, change[bool]{what: "update-pin " + from + " " + to.cid,
-		apply: becomes(true), look: f.has(to.cid), overQuota: f.lacksRoom(to),
+		apply: becomes(true), look: f.has(to.cid), overQuota: f.exceedsQuota(to),
 		send: func(p peer) error { return errorOf(p.RPC("pin/update", from, to.cid)) }})
 	expect(f.caller, f.name+" has a claim on the updated "+from, !done, f.has(from))
 	if done {
@@ -101,7 +101,7 @@ func (f *pins) rename() {
 		}
 		return claim.Name, nil
 	}
-	before, _ := ask(f.caller, "name of the pin "+cid, look)
+	before, _ := query(f.caller, "name of the pin "+cid, look)
 	name := f.fresh("pin")
 	perform(f.caller, change[string]{what: "rename-pin " + name + " " + cid, before: before,
 		apply: becomes(name), send: renamePin(cid, name), look: look})

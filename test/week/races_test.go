@@ -50,7 +50,7 @@ func (f *races) race(in s3.PutObjectInput, verb string) (winner *content) {
 	what := fmt.Sprint("race-to-", verb, " ", *in.Bucket)
 	files := make([]*content, len(a.clients))
 	results := make([]error, len(a.clients))
-	ctx, cancel := context.WithTimeout(a.ctx, patience)
+	ctx, cancel := context.WithTimeout(a.ctx, waitTimeout)
 	defer cancel()
 	var writers sync.WaitGroup
 	for i, p := range a.clients {

@@ -31,7 +31,7 @@ func (f *requests) request() {
 	name := f.fresh("request")
 	var latest itest.PinList
 	perform(f.caller, change[[]string]{what: "request " + name + " " + file.cid,
-		overQuota: f.lacksRoom(file),
+		overQuota: f.exceedsQuota(file),
 		apply:     func(cids []string) []string { return append(slices.Clip(cids), file.cid) },
 		send:      func(p peer) error { return errorOf(p.RequestPin(file.cid, name)) },
 		look: func(p peer) (cids []string, err error) {

@@ -147,7 +147,7 @@ func (b *bucket) histories(p peer) (map[string]history, error) {
 func (a *account) versionID(b *bucket, key string, i int) *string {
 	h := b.keys[key]
 	what := fmt.Sprintf("the versions of %s/%s", b.name, key)
-	out, through := ask(a.caller, what, func(p peer) (*s3.ListObjectVersionsOutput, error) {
+	out, through := query(a.caller, what, func(p peer) (*s3.ListObjectVersionsOutput, error) {
 		return b.list(p, key)
 	})
 	var ids []*string
@@ -202,7 +202,7 @@ func (a *account) changeKey(b *bucket, key string, ch change[history]) (done boo
 }
 
 func (a *account) putObject(b *bucket, key string, file *content) (done bool) {
-	return a.changeKey(b, key, change[history]{what: "put " + file.cid, overQuota: a.lacksRoom(file),
+	return a.changeKey(b, key, change[history]{what: "put " + file.cid, overQuota: a.exceedsQuota(file),
 		apply: b.push(versionOf(file)), send: putObject(b.name, key, file.data)})
 }
 

@@ -136,7 +136,7 @@ func (s *sharing) change(what string, drained *itest.Peer, send func(peer) error
 
 // look reads the holders of all folders.
 func (s *sharing) look() {
-	pins, _ := ask(s.operator, "the holders", func(p peer) (all []clusterapi.Pin, err error) {
+	pins, _ := query(s.operator, "the holders", func(p peer) (all []clusterapi.Pin, err error) {
 		err = p.api.Allocations(p.ctx, client.Selection{}, func(pin clusterapi.Pin) error {
 			all = append(all, pin)
 			return nil

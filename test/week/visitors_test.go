@@ -1,17 +1,19 @@
 package week
 
-// visitors read the worker's content through every gateway. Peers thus cache blocks of pins that
-// they may hold later.
-type visitors struct {
+// gatewayReaders read the worker's content through every gateway. Peers thus cache blocks of pins
+// that they may hold later.
+type gatewayReaders struct {
 	stateless
 	caller
 }
 
-func newVisitors(a *account) feature { return &visitors{caller: caller{a.worker, a.anonymous}} }
+func newGatewayReaders(a *account) feature {
+	return &gatewayReaders{caller: caller{a.worker, a.anonymous}}
+}
 
-func (f *visitors) steps() []step { return []step{{5, f.visit}} }
+func (f *gatewayReaders) steps() []step { return []step{{5, f.visit}} }
 
-func (f *visitors) visit() {
+func (f *gatewayReaders) visit() {
 	file, ok := f.held()
 	if !ok {
 		return

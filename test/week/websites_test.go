@@ -119,7 +119,7 @@ func filesBelow(p peer, cid, prefix string) (map[string]*content, error) {
 func (f *websites) remove(s *site) {
 	f.removeBucket(s.bucket)
 	// The leader may have published the bucket while it was being emptied.
-	last, through := ask(f.caller, "the name "+s.name, stateOfName(s.name))
+	last, through := query(f.caller, "the name "+s.name, stateOfName(s.name))
 	if !last.down {
 		f.failf("the name of the removed bucket %s: want it down, but %s shows %v", s.name, through,
 			last)

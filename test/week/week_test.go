@@ -217,7 +217,7 @@ func (r *run) finish() {
 	r.checkClaims()
 	for _, row := range features() {
 		if row.list != nil {
-			want, _ := ask(r.operator, "list "+row.name, row.list)
+			want, _ := query(r.operator, "list "+row.name, row.list)
 			r.expectEverywhere("the list of "+row.name+" is the same on all peers", want, row.list)
 		}
 	}
@@ -251,14 +251,14 @@ func (r *run) checkClaims() {
 			}
 		}
 	}
-	pinned, _ := ask(r.operator, "the pinset", pinnedCIDs)
+	pinned, _ := query(r.operator, "the pinset", pinnedCIDs)
 	for _, cid := range pinned {
 		if _, ok := want[cid]; !ok {
 			want[cid] = 0
 		}
 	}
 	for _, cid := range sorted(want) {
-		claims, through := ask(r.operator, "claims on "+cid, claimsOn(cid))
+		claims, through := query(r.operator, "claims on "+cid, claimsOn(cid))
 		if len(claims) != want[cid] {
 			r.operator.failf("claims on %s: want %d, but %s shows %d: %+v", cid, want[cid], through,
 				len(claims), claims)

@@ -206,15 +206,15 @@ func TestDownloadsResume(t *testing.T) {
 		<-r.Context().Done()
 		return true
 	})
-	s.BreakOff(2)
+	s.InterruptDownloads(2)
 	wantContent(t, f, "file", []byte(text))
-	s.BreakOff(1)
+	s.InterruptDownloads(1)
 	p := make([]byte, 10)
 	if _, err := f.ReadAt(t.Context(), "file", p, 4); err != nil || string(p) != text[4:14] {
 		t.Errorf("the range is %q, %v", p, err)
 	}
 
-	s.BreakOff(1)
+	s.InterruptDownloads(1)
 	file, err := f.Open(t.Context(), "file")
 	testkit.Must(t, err)
 	defer file.Close()

@@ -23,13 +23,13 @@ type restoreFixture struct {
 	t     *testing.T
 	ctx   context.Context
 	peer  *peer.Peer
-	probe *peertest.Unrepaired
+	probe *peertest.RepairProbe
 }
 
 func TestForcedRestore(t *testing.T) {
 	p := peertest.Start(t, nil)
 	s := restoreFixture{Store: storeOf(t, p), ctx: consensus.AsOperator(t.Context()), peer: p,
-		probe: &peertest.Unrepaired{}}
+		probe: &peertest.RepairProbe{}}
 	testkit.Must(t, p.Pinset().Resources.Register(s.probe))
 	testkit.Must(t, p.Pinset().Resources.Register(s.Store))
 	for name, test := range map[string]func(restoreFixture){
@@ -40,7 +40,7 @@ func TestForcedRestore(t *testing.T) {
 		"an unreadable record is reported":          unreadableIsReported,
 	} {
 		t.Run(name, func(t *testing.T) {
-			s.t, s.probe.Seen = t, func() {}
+			s.t, s.probe.OnRepair = t, func() {}
 			test(s)
 		})
 	}
@@ -91,7 +91,7 @@ func writeKeepsItsClaim(s restoreFixture) {
 	lost := put(s.t, b, Object{Key: "lost"}, strings.Repeat("lost", 99))
 	edited := put(s.t, b, Object{Key: "edited"}, strings.Repeat("edited", 99))
 	var fresh Object
-	s.probe.Seen = func() {
+	s.probe.OnRepair = func() {
 		if !s.isClaimed(b, fresh) || !s.isClaimed(b, edited) {
 			s.t.Error("a record has no claim before the repair")
 		}

@@ -144,7 +144,7 @@ func TestFailingResolver(t *testing.T) {
 	} {
 		for _, question := range []string{"_dnslink.shop.test. TXT", "_dnslink.www.shop.test. TXT",
 			"shop.test. NS", "shop.test. A", "shop.test. AAAA"} {
-			w.resolver.Spoil(func(m *dns.Msg) {
+			w.resolver.ModifyReplies(func(m *dns.Msg) {
 				if q := m.Question[0]; q.Name+" "+dns.TypeToString[q.Qtype] == question {
 					spoil(m)
 				}

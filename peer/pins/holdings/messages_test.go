@@ -27,12 +27,12 @@ func FuzzQuestions(f *testing.F) {
 	f.Add([]byte(strings.Repeat("\xff", 40)))
 	f.Add([]byte("\x02{}"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		testkit.DecodesAgain(t, "await", raw, awaitRequestCodec())
-		testkit.DecodesAgain(t, "reply", raw, awaitReplyCodec())
-		testkit.DecodesAgain(t, "survey", raw, surveyCodec())
-		testkit.ReadsAgain(t, "record", raw, readSurveyRecord,
+		testkit.CheckCodecRoundTrip(t, "await", raw, awaitRequestCodec())
+		testkit.CheckCodecRoundTrip(t, "reply", raw, awaitReplyCodec())
+		testkit.CheckCodecRoundTrip(t, "survey", raw, surveyCodec())
+		testkit.CheckRoundTrip(t, "record", raw, readSurveyRecord,
 			func(s surveyRecord) []byte { return s.append(nil) })
-		testkit.ReadsAgain(t, "self", raw, readSelf, func(self clusterapi.PinInfoShort) []byte {
+		testkit.CheckRoundTrip(t, "self", raw, readSelf, func(self clusterapi.PinInfoShort) []byte {
 			text, err := appendSelf(nil, self)
 			if err != nil {
 				t.Fatalf("what was read cannot be written: %v", err)

@@ -51,8 +51,9 @@ func Open(t testing.TB, dir string, configure ...func(*kuboconfig.Config) error)
 // Check does the first check of a new node's blocks, which its keeper does after some seconds.
 func Check(t testing.TB, node *core.IpfsNode, pins *ipfs.LocalPins) {
 	t.Helper()
-	keeper := ipfs.NewMaintainer(node, pins, slog.New(slog.DiscardHandler))
-	if err := keeper.CheckPins(t.Context(), func(context.Context) error { return nil }); err != nil {
+	maintainer := ipfs.NewMaintainer(node, pins, slog.New(slog.DiscardHandler))
+	if err := maintainer.CheckPins(t.Context(),
+		func(context.Context) error { return nil }); err != nil {
 		t.Fatalf("check the blocks: %v", err)
 	}
 }
@@ -60,8 +61,8 @@ func Check(t testing.TB, node *core.IpfsNode, pins *ipfs.LocalPins) {
 // Collect collects the garbage of a node.
 func Collect(t testing.TB, node *core.IpfsNode, pins *ipfs.LocalPins) {
 	t.Helper()
-	keeper := ipfs.NewMaintainer(node, pins, slog.New(slog.DiscardHandler))
-	if err := keeper.Collect(t.Context(), func(cid.Cid, int) error { return nil }); err != nil {
+	maintainer := ipfs.NewMaintainer(node, pins, slog.New(slog.DiscardHandler))
+	if err := maintainer.Collect(t.Context(), func(cid.Cid, int) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 }

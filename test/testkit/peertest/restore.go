@@ -42,21 +42,21 @@ func (anyAccounts) Restoring(context.Context, restore.Source) (restore.Rules, er
 func (anyAccounts) HasQuota(context.Context, string) (bool, error) { return false, nil }
 func (anyAccounts) HasAccount(string) bool                         { return true }
 
-// Unrepaired is a resource that calls Seen each time a restore is about to repair the claims. The
+// RepairProbe is a resource that calls Seen each time a restore is about to repair the claims. The
 // state is then as a kill would leave it.
-type Unrepaired struct {
+type RepairProbe struct {
 	pins.Resource
-	Seen func()
+	OnRepair func()
 }
 
 // Kind implements pins.Resource.
-func (*Unrepaired) Kind() pins.Kind {
+func (*RepairProbe) Kind() pins.Kind {
 	return pins.Kind{Name: "probes", One: "a probe", ClaimPrefix: consensus.ClaimPrefix("probes"),
 		Counted: true}
 }
 
 // Roots implements pins.Resource.
-func (u *Unrepaired) Roots(context.Context, func(pins.Root) error) error {
-	u.Seen()
+func (u *RepairProbe) Roots(context.Context, func(pins.Root) error) error {
+	u.OnRepair()
 	return nil
 }

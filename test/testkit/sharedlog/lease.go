@@ -15,8 +15,8 @@ import (
 
 // openLease gives the member a real lease, and serves it until the test ends.
 func (m *Member) openLease(t testing.TB) {
-	m.lease = lease.New(leasing{m},
-		func() time.Time { return time.Now().Add(time.Duration(m.ahead.Load())) })
+	m.lease = lease.New(leaseCluster{m},
+		func() time.Time { return time.Now().Add(time.Duration(m.clockOffset.Load())) })
 	var serving sync.WaitGroup
 	ctx := t.Context() // a fuzz test forbids this call once its target runs
 	serving.Go(func() { m.lease.Serve(ctx) })
@@ -27,26 +27,26 @@ func (m *Member) openLease(t testing.TB) {
 func (m *Member) Lease() *lease.Lease { return m.lease }
 
 // AgeLease advances the clock of the member's lease.
-func (m *Member) AgeLease(by time.Duration) { m.ahead.Add(int64(by)) }
+func (m *Member) AgeLease(by time.Duration) { m.clockOffset.Add(int64(by)) }
 
-// leasing implements lease.Cluster.
-type leasing struct{ *Member }
+// leaseCluster implements lease.Cluster.
+type leaseCluster struct{ *Member }
 
-func (m leasing) WaitApplied(ctx context.Context, index uint64) error {
+func (m leaseCluster) WaitApplied(ctx context.Context, index uint64) error {
 	return m.machine.WaitApplied(ctx, index)
 }
 
-func (m leasing) LastLeased() uint64 { return m.machine.LastLeased() }
+func (m leaseCluster) LastLeased() uint64 { return m.machine.LastLeased() }
 
-func (m leasing) HasLeader() bool { return !m.IsCut() }
+func (m leaseCluster) HasLeader() bool { return !m.IsCut() }
 
-func (m leasing) members() []*Member {
+func (m leaseCluster) members() []*Member {
 	m.log.mu.Lock()
 	defer m.log.mu.Unlock()
 	return slices.Clone(m.log.members)
 }
 
-func (m leasing) Others() (ids []peer.ID) {
+func (m leaseCluster) Others() (ids []peer.ID) {
 	for _, other := range m.members() {
 		if other != m.Member {
 			ids = append(ids, other.id)
@@ -55,16 +55,16 @@ func (m leasing) Others() (ids []peer.ID) {
 	return ids
 }
 
-func (m leasing) Connected(member peer.ID) bool {
+func (m leaseCluster) Connected(member peer.ID) bool {
 	return slices.ContainsFunc(m.members(),
 		func(other *Member) bool { return other.id == member && !other.IsCut() })
 }
 
-func (m leasing) Remaining(_ context.Context, members []peer.ID) ([]time.Duration, error) {
+func (m leaseCluster) Remaining(_ context.Context, members []peer.ID) ([]time.Duration, error) {
 	return m.log.grants.Remaining(1, members), nil
 }
 
-func (m leasing) Confirm(ctx context.Context, member peer.ID, index uint64) error {
+func (m leaseCluster) Confirm(ctx context.Context, member peer.ID, index uint64) error {
 	for _, other := range m.members() {
 		if other.id == member && !other.IsCut() {
 			return other.lease.Confirm(ctx, index)
@@ -74,4 +74,4 @@ func (m leasing) Confirm(ctx context.Context, member peer.ID, index uint64) erro
 }
 
 // Expect does nothing, because connected members apply an entry together.
-func (leasing) Expect(context.Context, peer.ID) {}
+func (leaseCluster) Expect(context.Context, peer.ID) {}

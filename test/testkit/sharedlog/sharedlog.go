@@ -38,13 +38,13 @@ type Member struct {
 	// Barriers counts the calls of Barrier.
 	Barriers atomic.Int64
 
-	log     *Log
-	machine *pinset.Machine
-	applied int
-	cut     bool
-	id      peer.ID
-	lease   *lease.Lease
-	ahead   atomic.Int64 // of the lease's clock
+	log         *Log
+	machine     *pinset.Machine
+	applied     int
+	cut         bool
+	id          peer.ID
+	lease       *lease.Lease
+	clockOffset atomic.Int64 // of the lease's clock
 }
 
 // Join adds a member, until the test ends.

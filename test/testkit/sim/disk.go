@@ -122,9 +122,9 @@ func (d *Disk) Crash(rng *rand.Rand, percent int) *Disk {
 	}
 }
 
-// Forget drops the last entries of the log, like a disk that acknowledges writes without making
-// them. It proves that a test notices such a disk.
-func (d *Disk) Forget(entries uint64) {
+// DropLastEntries drops the last entries of the log, like a disk that acknowledges writes without
+// making them. It proves that a test notices such a disk.
+func (d *Disk) DropLastEntries(entries uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for range entries {

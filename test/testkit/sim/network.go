@@ -24,7 +24,7 @@ const (
 // pair is the direction from one peer to another.
 type pair struct{ from, to peer.ID }
 
-func (p pair) back() pair { return pair{p.to, p.from} }
+func (p pair) reverse() pair { return pair{p.to, p.from} }
 
 // Link is the quality of the link from one peer to another.
 type Link struct {
@@ -97,9 +97,9 @@ func (n *Network) Disconnect(a, b peer.ID) {
 
 func (n *Network) disconnect(p pair) {
 	delete(n.connected, p)
-	delete(n.connected, p.back())
+	delete(n.connected, p.reverse())
 	for s := range n.streams {
-		if w := s.way(); w == p || w == p.back() {
+		if w := s.direction(); w == p || w == p.reverse() {
 			s.breakEnd()
 		}
 	}
@@ -133,7 +133,7 @@ func (n *Network) wake() {
 // open reports whether two live hosts reach each other.
 func (n *Network) open(p pair) bool {
 	return n.hosts[p.from] != nil && n.hosts[p.to] != nil && !n.links[p].Blocked &&
-		!n.links[p.back()].Blocked
+		!n.links[p.reverse()].Blocked
 }
 
 // delay returns how long bytes take to arrive.
@@ -179,7 +179,7 @@ func (n *Network) connect(p pair) bool {
 		return false
 	}
 	fresh := !n.connected[p]
-	n.connected[p], n.connected[p.back()] = true, true
+	n.connected[p], n.connected[p.reverse()] = true, true
 	a, b := n.hosts[p.from], n.hosts[p.to]
 	n.mu.Unlock()
 	if fresh {
@@ -195,7 +195,7 @@ func (n *Network) dial(ctx context.Context, p pair) error {
 	defer cancel()
 	n.mu.Lock()
 	connected := n.connected[p]
-	rtt := n.delay(p) + n.delay(p.back())
+	rtt := n.delay(p) + n.delay(p.reverse())
 	n.mu.Unlock()
 	if connected {
 		return nil
@@ -211,7 +211,7 @@ func (n *Network) dial(ctx context.Context, p pair) error {
 		n.mu.Lock()
 		changed := n.changed
 		alive := n.hosts[p.from] != nil
-		refused := n.hosts[p.to] == nil && !n.links[p].Blocked && !n.links[p.back()].Blocked
+		refused := n.hosts[p.to] == nil && !n.links[p].Blocked && !n.links[p.reverse()].Blocked
 		n.mu.Unlock()
 		if !alive || refused {
 			return fmt.Errorf("%w: connection refused", ErrUnreachable)

@@ -45,7 +45,7 @@ func (n *Network) newStream(from *Host, to peer.ID, p protocol.ID) (*Stream, err
 	b := &Stream{net: n, local: to, remote: from.id, protocol: p, changed: make(chan struct{}, 1)}
 	a.other, b.other = b, a
 	n.streams[a], n.streams[b] = struct{}{}, struct{}{}
-	opened := time.Now().Add(n.delay(a.way()))
+	opened := time.Now().Add(n.delay(a.direction()))
 	n.running.Go(func() { b.accept(opened) })
 	return a, nil
 }
@@ -76,15 +76,15 @@ func (s *Stream) accept(at time.Time) {
 	handle(s)
 }
 
-// way returns the direction of the bytes written to this end.
-func (s *Stream) way() pair { return pair{s.local, s.remote} }
+// direction returns the direction of the bytes written to this end.
+func (s *Stream) direction() pair { return pair{s.local, s.remote} }
 
 // forever is longer than any simulation. Only a change ends such a wait.
 const forever = 1000 * time.Hour
 
 // untilArrival returns how long to wait for data that arrives at a time.
 func (s *Stream) untilArrival(at time.Time) time.Duration {
-	if s.net.links[s.other.way()].Blocked {
+	if s.net.links[s.other.direction()].Blocked {
 		return forever
 	}
 	return max(0, time.Until(at))
@@ -154,7 +154,7 @@ func (s *Stream) Write(b []byte) (int, error) {
 	case s.ended:
 		return 0, io.ErrClosedPipe
 	}
-	if loss := s.net.links[s.way()].Loss; loss > 0 && s.net.rng.Float64() < loss {
+	if loss := s.net.links[s.direction()].Loss; loss > 0 && s.net.rng.Float64() < loss {
 		s.reset()
 		return len(b), nil // the writer notices later
 	}
@@ -165,7 +165,7 @@ func (s *Stream) Write(b []byte) (int, error) {
 }
 
 func (s *Stream) send(data []byte) {
-	at := time.Now().Add(s.net.delay(s.way()))
+	at := time.Now().Add(s.net.delay(s.direction()))
 	o := s.other
 	if n := len(o.inbox); n > 0 && o.inbox[n-1].at.After(at) {
 		at = o.inbox[n-1].at // bytes do not overtake

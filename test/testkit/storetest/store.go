@@ -36,20 +36,20 @@ type Store struct {
 
 	provider Provider
 
-	mu       sync.Mutex
-	objects  map[string]*object
-	uploads  map[string]*upload
-	keys     map[string]credential
-	kept     int64 // bytes of deleted and replaced versions
-	requests int
-	page     int
-	capacity int64
-	proxied  bool
-	refusals int
-	refusal  Refusal
-	wait     string
-	breaks   int
-	hook     Hook
+	mu           sync.Mutex
+	objects      map[string]*object
+	uploads      map[string]*upload
+	keys         map[string]credential
+	versionBytes int64 // bytes of deleted and replaced versions
+	requests     int
+	page         int
+	capacity     int64
+	proxied      bool
+	refusals     int
+	refusal      Refusal
+	wait         string
+	breaks       int
+	hook         Hook
 }
 
 type object struct {
@@ -97,8 +97,8 @@ func (s *Store) Throttle(n int, with Refusal, retryAfter string) {
 	s.locked(func() { s.refusals, s.refusal, s.wait = n, with, retryAfter })
 }
 
-// BreakOff closes the connection in the middle of the next n downloads.
-func (s *Store) BreakOff(n int) { s.locked(func() { s.breaks = n }) }
+// InterruptDownloads closes the connection in the middle of the next n downloads.
+func (s *Store) InterruptDownloads(n int) { s.locked(func() { s.breaks = n }) }
 
 // Unlimited is the capacity of a new store.
 const Unlimited = -1
@@ -209,10 +209,10 @@ func (s *Store) Used() (bytes int64) {
 }
 
 // ExpireVersions removes the kept versions, as a lifecycle rule does.
-func (s *Store) ExpireVersions() { s.locked(func() { s.kept = 0 }) }
+func (s *Store) ExpireVersions() { s.locked(func() { s.versionBytes = 0 }) }
 
 func (s *Store) used() int64 {
-	sum := s.kept
+	sum := s.versionBytes
 	for _, o := range s.objects {
 		sum += int64(len(o.data))
 	}
@@ -236,7 +236,7 @@ func (s *Store) store(key string, data []byte, etag string, header http.Header) 
 
 func (s *Store) remove(key string) {
 	if o := s.objects[key]; o != nil && s.provider.KeepsVersions {
-		s.kept += int64(len(o.data))
+		s.versionBytes += int64(len(o.data))
 	}
 	delete(s.objects, key)
 }
