@@ -127,7 +127,7 @@ func (a API) BandwidthByProtocol() clusterapi.BandwidthByProtocol {
 func (a API) Status(ctx context.Context, c clusterapi.Cid) (pinstatus.Status, error) {
 	pin, err := a.PinGet(ctx, c)
 	if errors.Is(err, state.ErrNotFound) {
-		return a.Unpinned(ctx, c)
+		return a.UnpinnedStatus(ctx, c)
 	}
 	if err != nil {
 		return pinstatus.Status{}, err

@@ -131,8 +131,8 @@ func TestEachKept(t *testing.T) {
 		pinset.SetValueOp(fmt.Sprintf("files/tree/%x", "user ann"), []byte("?"))); err != nil {
 		t.Fatal(err)
 	}
-	got := make(map[pins.Kept]int)
-	if err := p.pinset.Resources.EachKept(ctx, func(k pins.Kept) error {
+	got := make(map[pins.GCRoot]int)
+	if err := p.pinset.Resources.EachGCRoot(ctx, func(k pins.GCRoot) error {
 		if k.Err != nil {
 			k.Name, k.Err = "unreadable "+k.Name, nil
 		}
@@ -141,10 +141,10 @@ func TestEachKept(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	want := []pins.Kept{{Cid: direct.Cid, Direct: true, Name: "one", Pinned: true},
+	want := []pins.GCRoot{{Cid: direct.Cid, Direct: true, Name: "one", Pinned: true},
 		{Cid: shared.Cid, Name: "two", Pinned: true}, {Cid: pintest.Cid(3), Name: "files"},
 		{Cid: pintest.Cid(4), Name: "files of bob"}, {Name: "unreadable files"}}
-	notOnce := func(k pins.Kept) bool { return got[k] != 1 }
+	notOnce := func(k pins.GCRoot) bool { return got[k] != 1 }
 	if len(got) != len(want) || slices.ContainsFunc(want, notOnce) {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -8,12 +8,12 @@ import (
 
 // capacity returns the part of this peer's greeting that decides how many pins it gets.
 func (p *Peer) capacity(ctx context.Context) members.Capacity {
-	s := members.Capacity{Queue: p.reconciler.Queued(), Stuck: p.reconciler.AnyStuck(),
+	s := members.Capacity{Queue: p.reconciler.Queued(), HasStuckPins: p.reconciler.HasStuckPins(),
 		Fetching: p.isFetching(p.ID()), Tags: p.tags(), Edge: p.opts.Edge}
-	// A block that this peer gives up is first pinned until its new holders confirm (SurplusFor), then
+	// A block that this peer gives up is first pinned until its new holders confirm (SurplusAge), then
 	// unpinned but not yet counted as garbage (Unmeasured), and finally counted (Garbage). Call the
 	// three methods in that order, so that a block that advances meanwhile is not missed.
-	s.Unmeasured = max(p.reconciler.SurplusFor(), p.maintainer.UnmeasuredAge())
+	s.MeasurementAge = max(p.reconciler.SurplusAge(), p.maintainer.UnmeasuredAge())
 	garbage := p.maintainer.Garbage()
 	repo, err := p.connector.RepoStat(ctx)
 	if err != nil {
@@ -22,7 +22,7 @@ func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	}
 	s.Size = max(1, repo.StorageMax)
 	s.Used = repo.RepoSize - min(repo.RepoSize, garbage)
-	s.Room = repo.StorageMax - min(s.Used, repo.StorageMax)
+	s.FreeSpace = repo.StorageMax - min(s.Used, repo.StorageMax)
 	return s
 }
 

@@ -28,13 +28,13 @@ func refused(t *testing.T, o Options) {
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), waitTimeout)
 	defer cancel()
 	p, err := Open(ctx, o)
-	if errors.Is(err, members.ErrTwin) {
+	if errors.Is(err, members.ErrClone) {
 		return
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := p.Serve(ctx); !errors.Is(err, members.ErrTwin) {
+	if err := p.Serve(ctx); !errors.Is(err, members.ErrClone) {
 		t.Errorf("serve: %v", err)
 	}
 	if err := p.Close(); err != nil {
@@ -56,7 +56,7 @@ func TestCloneIsRefused(t *testing.T) {
 	if err := copyIdentity(one.Dir, copied.Dir); err != nil {
 		t.Fatal(err)
 	}
-	startPeer(t, copied).expectEnd(members.ErrTwin)
+	startPeer(t, copied).expectEnd(members.ErrClone)
 	eventually(t, "the original says so", func() bool {
 		v, err := original.Vitals(consensus.AsOperator(t.Context()))
 		return err == nil && len(v.Apart) == 1 && strings.Contains(v.Apart[0], "identity")
@@ -80,9 +80,9 @@ func serveHellos(t *testing.T, h host.Host, reply func(members.Hello) (members.H
 	e, hello := streamrpc.NewEndpoint(t.Context(), h, "/underlay/peer/2"), streamrpc.JSON[members.Hello]()
 	streamrpc.NewMethod(e, "hello", hello, hello,
 		func(_ context.Context, _ peer.ID, in members.Hello) (members.Hello, error) { return reply(in) })
-	streamrpc.NewMethod(e, "life", streamrpc.Empty(), streamrpc.JSON[members.Life](),
-		func(context.Context, peer.ID, struct{}) (members.Life, error) {
-			return members.Life{Process: "copy", Age: time.Nanosecond}, nil
+	streamrpc.NewMethod(e, "life", streamrpc.Empty(), streamrpc.JSON[members.ProcessInfo](),
+		func(context.Context, peer.ID, struct{}) (members.ProcessInfo, error) {
+			return members.ProcessInfo{Process: "copy", Age: time.Nanosecond}, nil
 		})
 	e.Listen()
 	t.Cleanup(e.Close)
@@ -108,10 +108,10 @@ func TestCloneEndsAtALateRefusal(t *testing.T) {
 		if gotHello.Swap(true) {
 			return hello, errors.New("busy")
 		}
-		hello.Process, hello.Twin = "copy", &members.Twin{At: "192.0.2.1", First: true}
+		hello.Process, hello.Clone = "copy", &members.CloneNotice{At: "192.0.2.1", First: true}
 		return hello, nil
 	})
-	clone.expectEnd(members.ErrTwin)
+	clone.expectEnd(members.ErrClone)
 }
 
 // A copy that was made during a write, or is marked as old, asks to be replaced. It must not

@@ -77,7 +77,7 @@ func (a API) RepoGC(ctx context.Context) (clusterapi.GlobalRepoGC, error) {
 	// Calling done records that all members have collected garbage, so that buckets can clear their
 	// marks for leftover unencrypted blocks. If Collecting fails, the collection still runs, and the
 	// error is logged.
-	done, recordErr := a.peer.pinset.Resources.Collecting(ctx)
+	done, recordErr := a.peer.pinset.Resources.BeginGC(ctx)
 	replies, err := callAll(ctx, a.peer, a.peer.methods.collect, struct{}{})
 	complete := err == nil
 	all := clusterapi.GlobalRepoGC{PeerMap: make(map[string]clusterapi.RepoGC, len(replies))}

@@ -186,7 +186,7 @@ func TestCopyStopsNoOriginal(t *testing.T) {
 	var hellos atomic.Int32
 	serveHellos(t, h, func(hello members.Hello) (members.Hello, error) {
 		hellos.Add(1)
-		hello.Process, hello.Twin = "copy", &members.Twin{At: "192.0.2.1", First: true}
+		hello.Process, hello.Clone = "copy", &members.CloneNotice{At: "192.0.2.1", First: true}
 		return hello, nil
 	})
 	// The original greets no more, so the member does. libp2p chooses the busiest connection.

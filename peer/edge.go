@@ -9,7 +9,9 @@ import (
 )
 
 // Stores lists the members that hold content, which are all but the edges.
-func (p *Peer) Stores(ctx context.Context) ([]peer.ID, error) { return p.members.Stores(ctx) }
+func (p *Peer) Stores(ctx context.Context) ([]peer.ID, error) {
+	return p.members.StoringMembers(ctx)
+}
 
 // KnownStores lists the members that hold content. Unlike Stores it also works outside a cluster,
 // where it knows only this peer.
@@ -18,7 +20,7 @@ func (p *Peer) KnownStores(ctx context.Context) ([]peer.ID, error) {
 	if err != nil {
 		return nil, err
 	}
-	return cluster.Stores(), nil
+	return cluster.StoringMembers(), nil
 }
 
 // filesHeldElsewhere reports whether an edge may drop its copy of the cluster's files. The number

@@ -302,7 +302,7 @@ func TestCopiedPeerEnds(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), waitTimeout)
 	defer cancel()
-	if err := clone.Serve(ctx); !errors.Is(err, members.ErrTwin) ||
+	if err := clone.Serve(ctx); !errors.Is(err, members.ErrClone) ||
 		!strings.Contains(err.Error(), addrs[0]) {
 		t.Errorf("serve: %v", err)
 	}

@@ -33,7 +33,7 @@ func (p *Peer) Vitals(ctx context.Context) (api.Vitals, error) {
 		Pins:      p.reconciler.Unfinished(),
 		Transfers: p.transfers(),
 		Upgrade:   p.upgrade(ctx),
-		Apart:     p.members.Joiner.Apart(),
+		Apart:     p.members.Joiner.SplitWarnings(),
 		Unmet:     p.members.UnreachableNodes(ctx),
 		Public:    p.publicVitals(),
 	}

@@ -43,12 +43,12 @@ func (p *Peer) openMembers(context.Context) error {
 	}
 	p.members, err = members.New(members.Options{
 		Name: p.opts.Name, Version: p.opts.Version, Slot: p.opts.Slot, Machines: p.opts.Machines,
-		Discovery: p.opts.Discovery, Expect: p.opts.Expect, Stays: p.opts.KeepCluster,
-		Host: p.host.Host, Admitted: p.host, Key: p.identity.PrivateKey, Secrets: p.secrets.Network,
+		Discovery: p.opts.Discovery, Expect: p.opts.Expect, KeepEmptyCluster: p.opts.KeepCluster,
+		Host: p.host.Host, AdmittedHost: p.host, Key: p.identity.PrivateKey, Secrets: p.secrets.Network,
 		Node: p.node, Consensus: p.consensus, Dir: p.dir.Cluster(),
-		Ballot: ballot, Record: p.opts.Record, Damaged: p.dir.SetAsideDirs,
+		Ballot: ballot, Record: p.opts.Record, DamagedDirs: p.dir.SetAsideDirs,
 		FoundingReached: p.opts.BeforeFounding, Capacity: p.capacity, RepairOldData: p.repairOldData,
-		Exclusion: &p.exclusion, Announces: len(p.opts.Announce) > 0,
+		Exclusion: &p.exclusion, HasAnnounceAddrs: len(p.opts.Announce) > 0,
 		Tags: p.tags(), Copies: p.opts.copies(), Edge: p.opts.Edge, MaxVoters: p.opts.MaxVoters,
 		Logger: p.logger,
 	})

@@ -27,9 +27,9 @@ type rebalanceLine struct {
 }
 
 func (p *Peer) openMover(context.Context) error {
-	p.mover = mover.New(mover.NewLive(mover.LiveOptions{
+	p.mover = mover.New(mover.NewPeerEnv(mover.PeerOptions{
 		Link: p, Consensus: p.consensus, Members: p.members, Policy: p.pinset.Policy,
-		Holdings: p.holdings, Reconciler: p.reconciler, Node: p.localPins, Keeper: p.maintainer,
+		Holdings: p.holdings, Reconciler: p.reconciler, Node: p.localPins, Maintainer: p.maintainer,
 		LostAfter: func() time.Duration { return p.tuning.Load().RepinAfter },
 	}), p.logger)
 	p.Handle("POST "+rebalancePath, http.HandlerFunc(p.serveRebalance))
@@ -44,8 +44,8 @@ func (p *Peer) transfers() *api.Transfers {
 	return p.mover.Status()
 }
 
-// MoverExhausted is [mover.Mover.Exhausted]. Only the leader may call it.
-func (p *Peer) MoverExhausted(since time.Time) bool { return p.mover.Exhausted(since) }
+// MoverExhausted is [mover.Mover.CannotRepair]. Only the leader may call it.
+func (p *Peer) MoverExhausted(since time.Time) bool { return p.mover.CannotRepair(since) }
 
 // TransferTotals counts the changes of holders that this peer has made as the leader.
 func (p *Peer) TransferTotals() mover.Totals { return p.mover.Totals() }

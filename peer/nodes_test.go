@@ -51,7 +51,7 @@ func TestSummaries(t *testing.T) {
 	for _, r := range []*runningPeer{a, b} {
 		eventually(t, "both hold it", func() bool {
 			p := summaryOf(t, r, held)
-			return p.Safe() && p.Held() == 2 && p.Need == 2 && p.Away == 0
+			return p.Safe() && p.Held() == 2 && p.AckCopies == 2 && p.Away == 0
 		})
 		eventually(t, "both look for the blocks", func() bool {
 			p := summaryOf(t, r, lost)

@@ -192,9 +192,9 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		Heartbeat: p.opts.Heartbeat,
 		DeadAfter: p.opts.DeadAfter,
 		Profile:   members.ProfileOf,
-		Draining:  members.Draining,
-		CheckGone: members.Gone(p.opts.Machines),
-		Replaced:  members.Replaced,
+		Draining:  members.DrainingMembers,
+		CheckGone: members.MachineGoneCheck(p.opts.Machines),
+		Replaced:  members.IsReplaced,
 		PinSize: func(ctx context.Context, pin clusterapi.Pin, most uint64) (bytes uint64, known bool) {
 			bytes, known, err := p.localPins.Size(ctx, pin, most)
 			return bytes, known && err == nil
@@ -259,24 +259,24 @@ func (p *Peer) openSettings(context.Context) error {
 func (p *Peer) openReconciler(context.Context) error {
 	p.reconciler = reconcile.New(reconcile.Options{
 		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.localPins, Feed: p.consensus,
-		Edge: p.opts.Edge, Workers: p.opts.PinWorkers, Released: p.maintainer.Release, Logger: p.logger,
+		Edge: p.opts.Edge, Workers: p.opts.PinWorkers, OnRelease: p.maintainer.Release, Logger: p.logger,
 		Confirmed: func(ctx context.Context, pin clusterapi.Pin, index uint64) bool {
 			return p.holdings.Confirmed(ctx, pin, index)
 		},
 	})
 	p.localPins.CollectOnlyIf(p.reconciler.Checked)
-	p.localPins.ProtectAlso(p.reconciler.Awaited)
+	p.localPins.ProtectAlso(p.reconciler.EachPendingPin)
 	p.localPins.OnDamage(p.reconciler.Rescan)
 	return nil
 }
 
 func (p *Peer) openPins(context.Context) error {
 	p.holdings = holdings.Open(holdings.Options{
-		Host: p.members.ForCalls(), Pinset: p.consensus, Local: p.reconciler,
+		Host: p.members.CallHost(), Pinset: p.consensus, Local: p.reconciler,
 		LastKnown: p.members.LastKnown, Alive: p.members.Contacts.Alive,
 		WithoutEdges: p.members.WithoutEdges,
 		AckReplicas:  func() int { return p.tuning.Load().AckReplicas },
-		Stalled:      func() time.Duration { return p.tuning.Load().AckTimeout },
+		StallTimeout: func() time.Duration { return p.tuning.Load().AckTimeout },
 		Logger:       p.requestLogger, Tracer: p.opts.Tracer,
 	})
 	p.onClose("questions about pins", p.holdings.Close)
@@ -288,18 +288,19 @@ func (p *Peer) openPins(context.Context) error {
 			return p.methods.size.Call(ctx, member, c)
 		},
 		Blocks: p.node.Blockstore, MemberBlocks: p.members.Blocks(), Transport: p.Transport(),
-		Prefetcher: p.prefetcher, EarlyHolders: p.prefetchHolders,
+		Prefetcher: p.prefetcher, PrefetchHolders: p.prefetchHolders,
 		Holdings: p.holdings, Cluster: p.members.Cluster, Alive: p.members.Contacts.Alive, Now: p.Now,
-		Promise: p.members.Contacts.Promise, Policy: replication.New(p.consensus, p.opts.copies()),
-		AckReplicas: func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
+		ReserveSpace: p.members.Contacts.ReserveSpace,
+		Policy:       replication.New(p.consensus, p.opts.copies()),
+		AckReplicas:  func() int { return p.tuning.Load().AckReplicas }, Logger: p.logger,
 		AckTimeout: func() time.Duration { return p.tuning.Load().AckTimeout },
 	})
-	p.Handle("POST "+spill.Path, spill.Handler(p.pinset.Lend))
+	p.Handle("POST "+spill.Path, spill.Handler(p.pinset.NewSpillSpace))
 	return nil
 }
 
 func (p *Peer) openCalls(context.Context) error {
-	p.calls = link.NewCalls(p.members.ForCalls(), p.consensus.RaftConfig.Peers)
+	p.calls = link.NewCalls(p.members.CallHost(), p.consensus.RaftConfig.Peers)
 	p.onClose("requests of members", p.calls.Close)
 	return nil
 }

@@ -144,7 +144,7 @@ func (p *Peer) Serve(ctx context.Context) error {
 // Serve.
 func (p *Peer) LeaderTasks() []leadertask.Task {
 	return []leadertask.Task{
-		p.ipns.RepublishTask(), p.pinset.Expiring(), p.secrets.Settling(),
+		p.ipns.RepublishTask(), p.pinset.ExpiryTask(), p.secrets.RotationTask(),
 		p.mover.LeaderTask(p.consensus.Leads), p.adoptCopiesTask(), p.finishUpgradeTask(),
 		p.Audit().TrimTask(), p.ipns.RecordNodesTask(), p.ipns.DeliveryTask(), p.lead.LeaderTask(),
 		files.RemotePinTask(p.node, p.keys, p.files.Root, p.logger),
@@ -192,6 +192,6 @@ func (p *Peer) Ready() error {
 	case status.LastContact > p.readyLag():
 		return fmt.Errorf("no message from the leader for %s", status.LastContact.Round(time.Millisecond))
 	}
-	return cmp.Or(p.maintainer.Reachable(), p.members.Joiner.Misplaced(),
-		p.members.Book.Recorded(context.Background()))
+	return cmp.Or(p.maintainer.Reachable(), p.members.Joiner.CheckWrongCluster(),
+		p.members.Book.CheckOwnRecord(context.Background()))
 }

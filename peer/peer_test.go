@@ -296,8 +296,8 @@ func TestPeersOfOneClusterHoldEachOthersPins(t *testing.T) {
 	gone := clusterapi.PinWithOpts(clusterapi.NewCid(root.Cid()),
 		clusterapi.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1})
 	gone.Allocations = append(gone.Allocations, b.ID())
-	if err := a.holdings.WaitForCopies(consensus.AsOperator(t.Context()), holdings.Receipt{Pin: gone},
-		1); err != nil {
+	if err := a.holdings.WaitForCopies(consensus.AsOperator(t.Context()),
+		holdings.CommittedPin{Pin: gone}, 1); err != nil {
 		t.Errorf("a pin that was removed: %v", err)
 	}
 }

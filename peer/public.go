@@ -22,7 +22,8 @@ func (p *Peer) openPublic(context.Context) (err error) {
 	p.public, err = publicnet.New(publicnet.Options{
 		Public: p.opts.Public, Node: p.node, Pins: p.localPins, Values: p.consensus, Members: p,
 		Names: p.ipns, Logger: logging.Named(p.logger, logging.Blocks), Alive: p.members.Contacts.Alive,
-		Stores: p.members.Stores, Holders: p.publicHolders, Trees: p.files.HeldRoots, Site: p.lookUpName,
+		Stores: p.members.StoringMembers, Holders: p.publicHolders, Trees: p.files.HeldRoots,
+		Site: p.lookUpName,
 	})
 	return err
 }

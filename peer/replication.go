@@ -111,7 +111,7 @@ func (p *Peer) SetDraining(ctx context.Context, id peer.ID, draining bool) error
 
 // DefaultCopies returns the default maximum number of holders of a pin; -1 means every peer.
 func (p *Peer) DefaultCopies(ctx context.Context) (int, error) {
-	rules, err := p.pinset.Policy.For(consensus.WithStale(ctx), "")
+	rules, err := p.pinset.Policy.RulesFor(consensus.WithStale(ctx), "")
 	return rules.Default.Max, err
 }
 

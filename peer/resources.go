@@ -46,7 +46,7 @@ func (p *Peer) HandOver(ctx context.Context, from string,
 // claims on pins.
 type fileTrees struct{ *files.Files }
 
-func (fileTrees) Kind() pins.Kind { return pins.Kind{Name: "files", One: "a file tree"} }
+func (fileTrees) Kind() pins.Kind { return pins.Kind{Name: "files", Singular: "a file tree"} }
 
 func (fileTrees) Needs(context.Context, pinset.Claim) error { return nil }
 
@@ -56,17 +56,17 @@ func (t fileTrees) Roots(ctx context.Context, f func(pins.Root) error) error {
 	})
 }
 
-// Restoring implements restore.Keeper. The returned rules do not affect the restore. They only make
-// the report of a dry run count the file trees.
-func (fileTrees) Restoring(context.Context, restore.Source) (restore.Rules, error) {
-	return restore.Describing(func(string, []byte) (kind, name string) { return "file trees", "" },
+// RestoreRules implements restore.Keeper. The returned rules do not affect the restore. They only
+// make the report of a dry run count the file trees.
+func (fileTrees) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
+	return restore.DescribeOnly(func(string, []byte) (kind, name string) { return "file trees", "" },
 		space.Files), nil
 }
 
 // privateKeys makes the keys of IPNS names a kind of resource. A key has no claims on pins.
 type privateKeys struct{ *keys.Keys }
 
-func (privateKeys) Kind() pins.Kind { return pins.Kind{Name: "keys", One: "a key"} }
+func (privateKeys) Kind() pins.Kind { return pins.Kind{Name: "keys", Singular: "a key"} }
 
 func (privateKeys) Needs(context.Context, pinset.Claim) error { return nil }
 

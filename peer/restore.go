@@ -18,6 +18,6 @@ type Accounts = restore.Accounts
 // export from IPFS Cluster, see [restore.Run]. After an error it may be repeated.
 func (p *Peer) Restore(ctx context.Context, r RestoreRequest) (api.Restored, error) {
 	return restore.Run(ctx, restore.Cluster{State: p.consensus, Pins: p.pinset, Secrets: p.secrets,
-		Keepers:  []restore.Keeper{denylist.RestorePolicy{}, p.ipns, p.settings},
-		Revealer: backupOpener, Now: p.Now}, r)
+		RuleProviders: []restore.RuleProvider{denylist.RestorePolicy{}, p.ipns, p.settings},
+		NewDecrypter:  backupOpener, Now: p.Now}, r)
 }

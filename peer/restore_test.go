@@ -27,7 +27,7 @@ import (
 // plainAccounts have no quotas, and are restored in one commit.
 type plainAccounts struct{}
 
-func (plainAccounts) Restoring(context.Context, restore.Source) (restore.Rules, error) {
+func (plainAccounts) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
 	return restore.Rules{Spaces: []string{space.Access}, Atomic: true,
 		Decide: func(context.Context, *restore.Change) error { return nil }}, nil
 }
@@ -95,7 +95,7 @@ func TestInterruptedRestore(t *testing.T) {
 	errCut, checks := errors.New("cut off"), 0
 	run := func(r RestoreRequest, length int) (removed int, err error) {
 		r.Summary, r.Accounts = summary, plainAccounts{}
-		r.Checked = func(context.Context) error { checks++; return nil }
+		r.OnChecked = func(context.Context) error { checks++; return nil }
 		if r.Open = func() io.Reader { return bytes.NewReader(file) }; length < len(file) {
 			end := bytes.LastIndexByte(file[:length], '\n') + 1
 			r.Open = func() io.Reader {

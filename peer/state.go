@@ -92,7 +92,7 @@ func (p *Peer) FollowState(ctx context.Context, enforce func(context.Context) er
 		}
 		f.leaderless = waited >= leaderTimeout(p.opts)
 		if f.leaderless {
-			f.cutOff = p.members.CutOff(ctx)
+			f.cutOff = p.members.CheckCutOff(ctx)
 		}
 		if f.cutOff != nil || f.leader {
 			cutOffs.Record(f.cutOff)

@@ -77,7 +77,7 @@ func TestReleaseBeforeThePreviousIsRefused(t *testing.T) {
 	p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0", addr))
 	says := func(said any) bool { return strings.Contains(fmt.Sprint(said), remedy) }
 	eventually(t, "the new peer gives the reason", func() bool {
-		return says(p.Ready()) && says(p.members.Joiner.Apart())
+		return says(p.Ready()) && says(p.members.Joiner.SplitWarnings())
 	})
 	for _, conn := range p.host.Network().ConnsToPeer(h.ID()) {
 		if p.members.Admits(conn, true) {
@@ -91,6 +91,6 @@ func TestReleaseBeforeThePreviousIsRefused(t *testing.T) {
 		return members.Hello{Node: h.ID(), HasState: true, Capability: capability.Previous}, nil
 	})
 	eventually(t, "the refusal ends", func() bool {
-		return !says(p.Ready()) && !says(p.members.Joiner.Apart())
+		return !says(p.Ready()) && !says(p.members.Joiner.SplitWarnings())
 	})
 }

@@ -15,9 +15,9 @@ import (
 
 // This file implements restore.Accounts.
 
-// Restoring implements restore.Keeper. A restore adds accounts and credentials, but never replaces
-// or removes one. It commits them together, so that an interruption leaves all or none.
-func (g *Guard) Restoring(ctx context.Context, from restore.Source) (restore.Rules, error) {
+// RestoreRules implements restore.Keeper. A restore adds accounts and credentials, but never
+// replaces or removes one. It commits them together, so that an interruption leaves all or none.
+func (g *Guard) RestoreRules(ctx context.Context, from restore.Source) (restore.Rules, error) {
 	if !from.Only.IsZero() {
 		return restore.Rules{}, nil
 	}
@@ -51,14 +51,14 @@ func restoreRule(here []pinset.Value, force bool) func(context.Context, *restore
 		switch {
 		case c.Key == changeKey && c.Saved.Exists:
 		case c.Current.Exists:
-			c.Stay()
+			c.KeepCurrent()
 			if isCredential(c.Key) && !c.Saved.Exists {
-				c.Kept("credentials", summarize(c.Key, c.Current.Data).Name)
+				c.NoteKept("credentials", summarize(c.Key, c.Current.Data).Name)
 			}
 		case isCredential(c.Key):
 			if saved := summarize(c.Key, c.Saved.Data); closed || known[saved.Account] {
-				c.Stay()
-				c.Kept("revocations of credentials", saved.Name)
+				c.KeepCurrent()
+				c.NoteKept("revocations of credentials", saved.Name)
 			}
 		}
 		return nil

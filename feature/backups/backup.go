@@ -155,7 +155,7 @@ func (r *run) capture(ctx context.Context, f func(repository.ClusterState) error
 				return write(w)
 			},
 			Roots: func(each func(repository.Root, error) error) error {
-				return r.peer.Pinset().Resources.EachKept(ctx, func(k pins.Kept) error {
+				return r.peer.Pinset().Resources.EachGCRoot(ctx, func(k pins.GCRoot) error {
 					return each(repository.Root{Cid: k.Cid.Cid, Direct: k.Direct, Tree: !k.Pinned, Name: k.Name},
 						k.Err)
 				})

@@ -187,7 +187,7 @@ func (b *Backups) whyNeeded(ctx context.Context, seen readerState, partial bool)
 		return "", err
 	}
 	stuck, full := make(map[cid.Cid]bool), false
-	for _, c := range b.peer.API().Stuck(math.MaxInt) {
+	for _, c := range b.peer.API().StuckPins(math.MaxInt) {
 		stuck[c.Cid] = true
 	}
 	for _, c := range unfinished {

@@ -51,7 +51,7 @@ func (r *run) restoreOnce(ctx context.Context, repo *repository.Repository, j *j
 	r.edit(func(j *job) { j.Snapshot, j.Older = &snapshot.Summary, chosen < len(all)-1 })
 	how := r.restoreRequest(r.job.jobRequest)
 	how.Resumed = j.Began
-	how.Checked = func(context.Context) error { return r.begin(ctx, snapshot) }
+	how.OnChecked = func(context.Context) error { return r.begin(ctx, snapshot) }
 	done, err := r.restoreState(j.asStarter(ctx), repo, all[chosen:], how,
 		func(line string) { r.warn("%s", line) })
 	if err != nil {

@@ -100,7 +100,7 @@ func (b *Backups) due(ctx context.Context, l ledger) bool {
 // failed backup.
 func (b *Backups) startDue(ctx context.Context, l ledger, tolerateThrottling bool) error {
 	if l.Latest == nil {
-		err := b.peer.Pinset().Resources.EachKept(ctx, func(pins.Kept) error { return errFound })
+		err := b.peer.Pinset().Resources.EachGCRoot(ctx, func(pins.GCRoot) error { return errFound })
 		if !errors.Is(err, errFound) {
 			return err
 		}

@@ -51,12 +51,13 @@ func (b *Backups) administrators(how peer.RestoreRequest) (string, error) {
 		return "", nil
 	}
 	var names []string
-	_, err := backup.Read(how.Open(), backup.Visitor{Again: true, Value: func(v backup.Value) error {
-		if name := b.o.Accounts.Administrator(v.Key, v.Data); name != "" {
-			names = append(names, name)
-		}
-		return nil
-	}})
+	_, err := backup.Read(how.Open(),
+		backup.Visitor{Verified: true, Value: func(v backup.Value) error {
+			if name := b.o.Accounts.Administrator(v.Key, v.Data); name != "" {
+				names = append(names, name)
+			}
+			return nil
+		}})
 	return ". Its administrators are: " + cmp.Or(strings.Join(names, ", "), "none"), err
 }
 

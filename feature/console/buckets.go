@@ -158,7 +158,7 @@ func (pg *bucketPages) describeBucket(c *call, d *bucketsData, may buckets.Permi
 	if err != nil {
 		return err
 	}
-	d.Copies = copies.Shown()
+	d.Copies = copies.ToAPI()
 	d.State, err = b.ToAPIWithStatus(c.ctx)
 	if err != nil {
 		return err

@@ -107,8 +107,9 @@ func (f *fakePins) PinRevision(_ context.Context,
 	return clusterapi.Pin{}, 0, state.ErrNotFound
 }
 
-// AskedCopies implements pinAPI.
-func (f *fakePins) AskedCopies(ctx context.Context, c clusterapi.Cid) (low, high int, err error) {
+// RequestedCopies implements pinAPI.
+func (f *fakePins) RequestedCopies(ctx context.Context,
+	c clusterapi.Cid) (low, high int, err error) {
 	pin, _, err := f.PinRevision(ctx, c)
 	return pin.ReplicationFactorMin, pin.ReplicationFactorMax, err
 }
@@ -161,7 +162,7 @@ func (f *fakePins) Owners(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim
 }
 
 // KindOf is for Sources.KindOf.
-func (f *fakePins) KindOf(pinset.Claim) pins.Kind { return pins.Kind{One: f.resource} }
+func (f *fakePins) KindOf(pinset.Claim) pins.Kind { return pins.Kind{Singular: f.resource} }
 
 // MayUnpin implements pinAPI.
 func (f *fakePins) MayUnpin(context.Context, clusterapi.Cid) error {

@@ -39,7 +39,7 @@ func (ps pinStore) checkEditable(c *call, cid clusterapi.Cid) error {
 	var owners []string
 	advice := ""
 	for _, claim := range claims {
-		owners = append(owners, cmp.Or(ps.kindOf(claim).One, c.Who(claim.Owner)))
+		owners = append(owners, cmp.Or(ps.kindOf(claim).Singular, c.Who(claim.Owner)))
 		if !consensus.IsResource(claim.Owner) {
 			advice = "; ask " + contactFor(c, claim.Owner) + " to change it"
 		}

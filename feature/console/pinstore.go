@@ -24,7 +24,7 @@ type pinAPI interface {
 	pins.Scanner
 	Now() time.Time
 	PinRevision(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, uint64, error)
-	AskedCopies(ctx context.Context, c clusterapi.Cid) (low, high int, err error)
+	RequestedCopies(ctx context.Context, c clusterapi.Cid) (low, high int, err error)
 	StatusOf(ctx context.Context, pins []clusterapi.Pin, filter clusterapi.TrackerStatus) (
 		[]*pinstatus.Status, error)
 	Owners(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, error)
@@ -101,7 +101,7 @@ func (ps pinStore) withPinForm(handle func(*call, pinWithRevision) error) handle
 // the cluster's default. If the caller saves the returned pin, it therefore still follows later
 // changes of the default.
 func (ps pinStore) withRequestedCopies(c *call, pin clusterapi.Pin) (clusterapi.Pin, error) {
-	low, high, err := ps.AskedCopies(c.ctx, pin.Cid)
+	low, high, err := ps.RequestedCopies(c.ctx, pin.Cid)
 	if err != nil {
 		return clusterapi.Pin{}, notPinned(pin.Cid, err)
 	}

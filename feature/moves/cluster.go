@@ -26,7 +26,7 @@ func (r *run) readCluster(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("list the peers of the IPFS Cluster: %w", err)
 	}
-	rules, err := r.o.Pinset.Policy.For(ctx, "")
+	rules, err := r.o.Pinset.Policy.RulesFor(ctx, "")
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func adoptCluster(t *testing.T, r *rig) {
 		t.Error("a shard has a pin of its own")
 	}
 	for c, want := range map[string]int{first: 0, second: 1} { // the first has the default
-		low, _, err := r.peer.Pinset().AskedCopies(operator(t), clusterapi.NewCid(cid.MustParse(c)))
+		low, _, err := r.peer.Pinset().RequestedCopies(operator(t), clusterapi.NewCid(cid.MustParse(c)))
 		if err != nil || low != want {
 			t.Errorf("%s asks for %d copies, %v; want %d", c, low, err, want)
 		}

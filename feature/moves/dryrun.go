@@ -75,7 +75,7 @@ func (r *run) predictNoSpace(ctx context.Context) error {
 	if !r.dry {
 		return nil
 	}
-	err := errors.Join(r.o.Pinset.Allocator.CheckRoom(ctx, r.record.Bytes), r.checkQuota(ctx))
+	err := errors.Join(r.o.Pinset.Allocator.CheckSpace(ctx, r.record.Bytes), r.checkQuota(ctx))
 	return r.report(ctx, "the new content", "", err)
 }
 

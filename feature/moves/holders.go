@@ -119,7 +119,7 @@ func (r *run) underReplicated(ctx context.Context, pins []clusterapi.Cid,
 			summaries, err := r.summaries(ctx, some)
 			// If the status request fails, its pins count as unsafe, and the next poll asks again.
 			if err != nil {
-				summaries = slices.Repeat([]pinstatus.Summary{{Pinned: true, Need: 1, Away: 1}}, len(some))
+				summaries = slices.Repeat([]pinstatus.Summary{{Pinned: true, AckCopies: 1, Away: 1}}, len(some))
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -151,7 +151,7 @@ func (r *run) summaries(ctx context.Context, cids []clusterapi.Cid) ([]pinstatus
 			return nil, err
 		}
 		if len(entry.Claims) > 1 {
-			found[i].Enough = entry.PinOf(consensus.OwnerOf(ctx).Name).ReplicationFactorMax
+			found[i].EnoughCopies = entry.PinOf(consensus.OwnerOf(ctx).Name).ReplicationFactorMax
 		}
 	}
 	return found, nil

@@ -25,7 +25,7 @@ const (
 // pinLocal pins content whose blocks are on this peer or on its lender. The peer with the blocks is
 // preferred as a holder.
 func (r *run) pinLocal(ctx context.Context, w pins.Write, pin clusterapi.Pin) error {
-	pin.Allocations = []peer.ID{cmp.Or(w.Lender(), r.o.ID)}
+	pin.Allocations = []peer.ID{cmp.Or(w.SpillTarget(), r.o.ID)}
 	added, err := r.pin(ctx, w, pin)
 	if err != nil || !added {
 		return err

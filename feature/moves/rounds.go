@@ -163,7 +163,7 @@ func (r *run) nextRound(ctx context.Context) error {
 	}
 	if all.current == nil {
 		d := &round{unprotect: r.o.Local.ProtectNew(), deferred: make(map[carRoot]bool)}
-		d.ctx, d.write = r.o.Pinset.BeginWrite(all.ctx, pins.WriteOptions{Borrow: true})
+		d.ctx, d.write = r.o.Pinset.BeginWrite(all.ctx, pins.WriteOptions{Spill: true})
 		all.current = d
 	}
 	d := all.current
@@ -171,7 +171,7 @@ func (r *run) nextRound(ctx context.Context) error {
 	d.outOfSpace.Store(false)
 	r.update(func(m *move) { d.bytes = m.Bytes })
 	return r.retry(ctx, func() error {
-		freeSpace, err := r.o.Pinset.Allocator.MostRoom(ctx)
+		freeSpace, err := r.o.Pinset.Allocator.MaxFreeSpace(ctx)
 		d.budget = freeSpace / roundShare
 		return err
 	})
@@ -180,7 +180,7 @@ func (r *run) nextRound(ctx context.Context) error {
 // canEnd reports whether the round's protection can end: each root that a deferred step needs must
 // be complete on this peer. That is not so while some CAR files of a split DAG are still missing.
 func (r *run) canEnd(d *round) bool {
-	if d.rootless.Load() || len(d.deferred) > 0 && d.write.Lender() != "" {
+	if d.rootless.Load() || len(d.deferred) > 0 && d.write.SpillTarget() != "" {
 		return false
 	}
 	for root := range d.deferred {

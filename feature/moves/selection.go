@@ -201,7 +201,7 @@ func (s *selection) addClaims(saved backup.Pin) error {
 			s.plain["earlier versions and parts of uploads in buckets"]++
 		case consensus.IsResource(claim.Owner):
 			// kind.Name is empty for a resource kind from a later release; kind.One is its singular noun.
-			s.plain[cmp.Or(kind.Name, kind.One)]++
+			s.plain[cmp.Or(kind.Name, kind.Singular)]++
 		}
 	}
 	return nil

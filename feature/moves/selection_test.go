@@ -90,7 +90,7 @@ type albums struct {
 	err   error
 }
 
-func (*albums) Kind() pins.Kind { return pins.Kind{Name: "albums", One: "an album"} }
+func (*albums) Kind() pins.Kind { return pins.Kind{Name: "albums", Singular: "an album"} }
 
 func (a *albums) Roots(_ context.Context, f func(pins.Root) error) error {
 	for _, root := range a.roots {

@@ -103,7 +103,7 @@ func (r *run) checkDeferredRoot(ctx context.Context, pin clusterapi.Pin) (bool, 
 // checkStrays can find those that no pin needs.
 func (r *run) readRootless(ctx context.Context, d *round, in *carfile.File, name string) error {
 	s := &r.shards
-	s.unheldOnce.Do(func() { s.unheld, s.listErr = r.o.Pinset.Unheld(ctx) })
+	s.unheldOnce.Do(func() { s.unheld, s.listErr = r.o.Pinset.UnheldPins(ctx) })
 	if s.listErr != nil {
 		return fatalError{s.listErr}
 	}

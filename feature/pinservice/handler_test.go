@@ -190,7 +190,7 @@ func TestOutcomes(t *testing.T) {
 				pinstatus.Holder{Status: s,
 					Error: map[bool]string{true: "no block"}[s == clusterapi.TrackerStatusPinError]})
 		}
-		p.Pinned, p.Need = true, 2
+		p.Pinned, p.AckCopies = true, 2
 		return p
 	}
 	away := func(p pinstatus.Summary, n int) pinstatus.Summary { p.Away = n; return p }

@@ -91,7 +91,7 @@ func (f *fakeCluster) Summaries(ctx context.Context,
 		if !ok {
 			at.Status = clusterapi.TrackerStatusPinned
 		}
-		pins[i] = pinstatus.Summary{Pinned: true, Need: 1, Holders: []pinstatus.Holder{at}}
+		pins[i] = pinstatus.Summary{Pinned: true, AckCopies: 1, Holders: []pinstatus.Holder{at}}
 	}
 	return pins, nil
 }

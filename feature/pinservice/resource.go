@@ -21,7 +21,7 @@ import (
 
 // Kind implements pins.Resource.
 func (*Service) Kind() pins.Kind {
-	return pins.Kind{Name: "requests", One: "a request of the pinning service",
+	return pins.Kind{Name: "requests", Singular: "a request of the pinning service",
 		ClaimPrefix: consensus.ForRequest}
 }
 
@@ -40,9 +40,9 @@ func (s *Service) Roots(ctx context.Context, f func(pins.Root) error) error {
 // status failed.
 func (*Service) Needs(context.Context, pinset.Claim) error { return nil }
 
-// Restoring implements restore.Keeper. It names the requests, and keeps their claims.
-func (s *Service) Restoring(context.Context, restore.Source) (restore.Rules, error) {
-	rules := restore.Describing(func(key string, data []byte) (kind, name string) {
+// RestoreRules implements restore.Keeper. It names the requests, and keeps their claims.
+func (s *Service) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
+	rules := restore.DescribeOnly(func(key string, data []byte) (kind, name string) {
 		if !strings.HasPrefix(key, recordSpace) {
 			return "", ""
 		}

@@ -26,7 +26,7 @@ func TestRequestDuringARestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	var meanwhile request
-	r.Checked = func(context.Context) (err error) {
+	r.OnChecked = func(context.Context) (err error) {
 		meanwhile, err = s.create(ctx, pin)
 		return err
 	}

@@ -76,7 +76,7 @@ func (s *Service) summaries(ctx context.Context,
 			return nil, err
 		}
 		requested := entry.Without(func(c pinset.Claim) bool { return !isRequest(c) })
-		found[i].Enough = requested.Pin.ReplicationFactorMax
+		found[i].EnoughCopies = requested.Pin.ReplicationFactorMax
 	}
 	return found, nil
 }

@@ -18,7 +18,7 @@ func withCopies(ctx context.Context, b *buckets.Bucket) (api.Bucket, error) {
 		return api.Bucket{}, err
 	}
 	shown, err := b.ToAPIWithStatus(ctx)
-	shown.Copies = copies.Shown()
+	shown.Copies = copies.ToAPI()
 	return shown, err
 }
 

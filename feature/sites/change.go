@@ -60,7 +60,7 @@ func (s *Sites) applyRequest(ctx context.Context, address string, b api.NameRequ
 		return api.Name{}, err
 	}
 	if content, err := clusterapi.DecodeCid(r.Cid); err == nil {
-		c.newContent = []pins.Gain{{Cid: content, Previous: c.target.currentCID()}}
+		c.newContent = []pins.NewContent{{Cid: content, Previous: c.target.currentCID()}}
 	}
 	c.request = r.NameRequest
 	c.onlyIfUp = onlyIfUp
@@ -150,7 +150,7 @@ func (s *Sites) Follow(ctx context.Context, id ipns.Name, to path.Path,
 	stamp := s.stamp(ctx)
 	v.At, v.By, v.Person = stamp.At, stamp.By, stamp.Person
 	if content, err := clusterapi.DecodeCid(v.Cid); err == nil && s.releasesContent(n.Site, v) {
-		c.newContent = []pins.Gain{{Cid: content, Previous: n.currentCID()}}
+		c.newContent = []pins.NewContent{{Cid: content, Previous: n.currentCID()}}
 	}
 	c.edit = func(ctx context.Context, n *keys.Site) error {
 		if to.String() == n.Target() {

@@ -27,9 +27,9 @@ type change struct {
 	target     name   // the name as it was when the caller's rights were checked
 	account    string // the owner, unless the request hands the name over
 	request    api.NameRequest
-	newKey     bool        // the key is not stored yet
-	newContent []pins.Gain // content to fetch first
-	record     []pinset.Op // operations that store the caller's own IPNS record
+	newKey     bool              // the key is not stored yet
+	newContent []pins.NewContent // content to fetch first
+	record     []pinset.Op       // operations that store the caller's own IPNS record
 	// onlyIfUp refuses the change if the name has been taken down or removed.
 	onlyIfUp    bool
 	maintenance bool // see consensus.CommitOptions
@@ -261,7 +261,7 @@ func (st *attempt) uses() (uses []records.Use) {
 	anew := st.before.Account != st.after.Account || st.before.Label != st.after.Label
 	for c := range has {
 		uploaded := st.request.Uploaded &&
-			slices.ContainsFunc(st.newContent, func(g pins.Gain) bool { return g.Cid == c })
+			slices.ContainsFunc(st.newContent, func(g pins.NewContent) bool { return g.Cid == c })
 		if !had[c] || anew || uploaded {
 			uses = append(uses, records.Use{Cid: c, Name: st.after.Label, Relabel: had[c],
 				Uploaded: uploaded, Previous: st.before.currentCID()})

@@ -29,7 +29,7 @@ func (s *Sites) storeCopies(ctx context.Context, st *attempt) error {
 	default:
 		return nil
 	}
-	ops, err := s.o.Pins.Policy.SetOwn(ctx, consensus.ForName+st.after.IPNS, st.copies)
+	ops, err := s.o.Pins.Policy.SetOwnCopies(ctx, consensus.ForName+st.after.IPNS, st.copies)
 	if err != nil {
 		return err
 	}
@@ -40,12 +40,12 @@ func (s *Sites) storeCopies(ctx context.Context, st *attempt) error {
 
 // withCopies is publicName with the name's own number of copies, and its editors.
 func (s *Sites) withCopies(ctx context.Context, n keys.Site) (api.Name, error) {
-	copies, err := s.o.Pins.Policy.Own(consensus.WithStale(ctx), consensus.ForName+n.IPNS)
+	copies, err := s.o.Pins.Policy.OwnCopies(consensus.WithStale(ctx), consensus.ForName+n.IPNS)
 	if err != nil {
 		return api.Name{}, err
 	}
 	public := s.publicName(n)
-	public.Copies = copies.Shown()
+	public.Copies = copies.ToAPI()
 	public.Editors = s.editorsOf(ctx, n)
 	return public, nil
 }

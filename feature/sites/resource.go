@@ -19,7 +19,7 @@ import (
 
 // Kind implements pins.Resource.
 func (*Sites) Kind() pins.Kind {
-	return pins.Kind{Name: "names", One: "a published name", ClaimPrefix: consensus.ForName,
+	return pins.Kind{Name: "names", Singular: "a published name", ClaimPrefix: consensus.ForName,
 		Counted: true}
 }
 

@@ -42,8 +42,9 @@ type restoreRun struct {
 	takedowns       map[string]*keys.SiteTakedown // by label, if another name gets that back
 }
 
-// Restoring implements restore.Keeper.
-func (s *Sites) Restoring(ctx context.Context, from restore.Source) (_ restore.Rules, err error) {
+// RestoreRules implements restore.Keeper.
+func (s *Sites) RestoreRules(ctx context.Context,
+	from restore.Source) (_ restore.Rules, err error) {
 	r := &restoreRun{Sites: s, retainedKeys: make(map[string]bool),
 		reusedAddresses: make(map[string]bool),
 		takedowns:       make(map[string]*keys.SiteTakedown), revertedNames: make(map[string]bool)}
@@ -51,14 +52,14 @@ func (s *Sites) Restoring(ctx context.Context, from restore.Source) (_ restore.R
 		Spaces: []string{space.Name, space.Address, space.Key, space.Self, space.NameOwner}}
 	switch {
 	case from.Only.IsZero():
-		rules.Held, err = r.holdTakenDown(ctx, from)
+		rules.HeldOwners, err = r.holdTakenDown(ctx, from)
 	case from.Only.Name != "":
 		rules.Part, err = r.selectName(ctx, from)
 	}
 	return rules, err
 }
 
-// Selection implements restore.PartKeeper.
+// Selection implements restore.PartProvider.
 func (*Sites) Selection(only api.RestorePart) restore.Selection {
 	s := restore.Selection{Parameter: "name"}
 	if only.Name != "" {
@@ -132,7 +133,7 @@ func (s *Sites) valuesOf(id string, n keys.Site) []string {
 func (r *restoreRun) decide(_ context.Context, c *restore.Change) error {
 	stays := r.retainedKeys[c.Key] && !c.Saved.Exists
 	if stays {
-		c.Stay()
+		c.KeepCurrent()
 	}
 	if address, ok := strings.CutPrefix(c.Key, r.addresses.Prefix); ok {
 		return r.decideAddress(address, c)
@@ -141,7 +142,7 @@ func (r *restoreRun) decide(_ context.Context, c *restore.Change) error {
 	if !isName {
 		return nil
 	}
-	if c.IsLate() && !stays {
+	if c.IsConcurrentAdd() && !stays {
 		if !r.revertedNames[id] {
 			return nil
 		}
@@ -161,9 +162,9 @@ func (r *restoreRun) decideAddress(address string, c *restore.Change) error {
 	case absent != nil: // or damaged
 	case r.only != "" && at.Name != r.only:
 		return addressInUse(address) // it was taken during the restore
-	case c.IsLate() && r.revertedNames[at.Name]:
+	case c.IsConcurrentAdd() && r.revertedNames[at.Name]:
 		c.Remove()
-	case c.Written != 0 && c.Saved.Exists:
+	case c.NewRevision != 0 && c.Saved.Exists:
 		r.revertedNames[at.Name] = true
 	}
 	return nil
@@ -177,7 +178,7 @@ func (r *restoreRun) purge(id string, c *restore.Change) {
 	}
 	before, _ := r.published.Codec.Decode(c.Current.Data) // an unreadable one has no addresses
 	after, _ := r.published.Codec.Decode(c.Result.Data)
-	c.Also = append(c.Also, r.purgeOp(r.changeID(id), name, before, after))
+	c.ExtraOps = append(c.ExtraOps, r.purgeOp(r.changeID(id), name, before, after))
 }
 
 // decideName keeps the takedown of a name, and the removals of its editors. stays says that the
@@ -190,14 +191,14 @@ func (r *restoreRun) decideName(c *restore.Change, stays bool) error {
 	}
 	after, err := r.published.Codec.Decode(c.Result.Data)
 	if err != nil && now.Gone != nil { // unreadable, so it cannot take the takedown
-		c.Stay()
-		c.Kept(takedownsNote, now.DisplayName())
+		c.KeepCurrent()
+		c.NoteKept(takedownsNote, now.DisplayName())
 	}
 	if err != nil {
 		return nil
 	}
 	if dropRevokedEditors(&after, now) {
-		c.Kept(revokedEditorsNote, after.DisplayName())
+		c.NoteKept(revokedEditorsNote, after.DisplayName())
 		data, err := r.published.Codec.Encode(after)
 		if err != nil {
 			return err
@@ -211,7 +212,7 @@ func (r *restoreRun) decideName(c *restore.Change, stays bool) error {
 	} else if !r.carryTakedown(&after, now) {
 		return nil
 	}
-	c.Kept(takedownsNote, after.DisplayName())
+	c.NoteKept(takedownsNote, after.DisplayName())
 	data, err := r.published.Codec.Encode(after)
 	c.Set(data)
 	return err
@@ -259,12 +260,12 @@ func (r *restoreRun) selectName(ctx context.Context, from restore.Source) (*rest
 	if err != nil && now.Revision == 0 { // a restore repairs a damaged one
 		return nil, err
 	}
-	return &restore.Part{What: "the published name " + saved.DisplayName(), Account: account,
+	return &restore.Part{Label: "the published name " + saved.DisplayName(), Account: account,
 		// Without force, no account loses a key.
 		Exists: now.Revision != 0 || owner.Revision != 0 && owner.Value != account,
 		Keys: slices.Concat(values, r.valuesOf(saved.IPNS, saved), r.valuesOf(saved.IPNS, now.Value),
 			[]string{ipns.RecordKey(id)}),
-		Claims: consensus.ForName + saved.IPNS}, nil
+		ClaimPrefix: consensus.ForName + saved.IPNS}, nil
 }
 
 // savedName returns the name of the backup at an address, or the zero name. An address takes

@@ -25,7 +25,7 @@ func TestForcedRestoreOfNames(t *testing.T) {
 	publish("reverted", "later")
 	unsaved := publish("unsaved", "first")
 	var fresh api.Name
-	r.Checked = func(context.Context) error {
+	r.OnChecked = func(context.Context) error {
 		publish("unsaved", "second")
 		fresh = publish("fresh", "first")
 		for _, v := range p.stored(space.Purge) {

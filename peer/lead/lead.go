@@ -205,7 +205,7 @@ func checkMove(t topology.Table, from peer.ID, to topology.Member) error {
 	case !found: // an election has begun
 	case leader.Links == nil:
 		return errors.New("the leader runs an older release; upgrade it first")
-	case t.CutOff(to) > t.CutOff(leader):
+	case t.CountDisconnected(to) > t.CountDisconnected(leader):
 		return errors.New("some members cannot reach it, and would lose their leader; " +
 			"\"underlay status\" names them")
 	}

@@ -36,11 +36,11 @@ func (t *Contacts) knownAddrs(self peer.AddrInfo, receiver peer.ID) []clusterapi
 }
 
 // storeAddrs adds the addresses from a greeting to the host's peerstore, so that later dials can
-// use them. They expire after greetingTTL.
+// use them. They expire after helloTTL.
 func storeAddrs(h host.Host, hello Hello) {
 	for _, a := range hello.Addrs {
 		if addr, id := peer.SplitAddr(a.Value()); addr != nil && id != "" && id != h.ID() {
-			h.Peerstore().AddAddrs(id, []ma.Multiaddr{addr}, greetingTTL)
+			h.Peerstore().AddAddrs(id, []ma.Multiaddr{addr}, helloTTL)
 		}
 	}
 }

@@ -8,10 +8,10 @@ import (
 )
 
 // Two peers with new addresses meet through the greetings of a third one.
-func TestGreetingsCarryAddresses(t *testing.T) {
+func TestHellosCarryAddresses(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
 	var none, met Contacts
-	met.storeGreeting(one.ID(), Hello{Addrs: none.knownAddrs(*host.InfoFromHost(one), "")})
+	met.storeHello(one.ID(), Hello{Addrs: none.knownAddrs(*host.InfoFromHost(one), "")})
 	storeAddrs(two, Hello{Addrs: met.knownAddrs(*host.InfoFromHost(third), "")})
 	for _, h := range []peer.ID{one.ID(), third.ID()} {
 		if err := two.Connect(t.Context(), peer.AddrInfo{ID: h}); err != nil {
@@ -21,11 +21,11 @@ func TestGreetingsCarryAddresses(t *testing.T) {
 }
 
 // A peer passes on only what it heard from the owner of an address, because others may be late.
-func TestHearsayIsNotPassedOn(t *testing.T) {
+func TestSecondHandAddrsAreNotForwarded(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
 	var none, met, last Contacts
-	met.storeGreeting(one.ID(), Hello{Addrs: none.knownAddrs(*host.InfoFromHost(one), "")})
-	last.storeGreeting(two.ID(), Hello{Addrs: met.knownAddrs(*host.InfoFromHost(two), "")})
+	met.storeHello(one.ID(), Hello{Addrs: none.knownAddrs(*host.InfoFromHost(one), "")})
+	last.storeHello(two.ID(), Hello{Addrs: met.knownAddrs(*host.InfoFromHost(two), "")})
 	for _, a := range last.knownAddrs(*host.InfoFromHost(third), "") {
 		if _, id := peer.SplitAddr(a.Value()); id == one.ID() {
 			t.Errorf("passed on %s", a)

@@ -34,7 +34,7 @@ func readName(s network.Stream, err error) string {
 
 // The streams of a member lead to one process of each identity, in both directions.
 func TestOnlyTheFirstProcessIsHeard(t *testing.T) {
-	const slow, dead = lifeTimeout / 2, time.Hour
+	const slow, dead = processInfoTimeout / 2, time.Hour
 	for name, row := range map[string]struct {
 		original, clone time.Duration // their delays
 		absent, stopped bool          // the original is not connected; it does not run

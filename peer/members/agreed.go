@@ -42,7 +42,7 @@ func (p *Membership) Agreed(ctx context.Context) (id peer.ID, revision uint64, e
 // unless it is an edge, whose node is far away and has no pins.
 func (p *Membership) Nominees(ctx context.Context) ([]peer.ID, error) {
 	if p.o.Edge {
-		return p.Stores(ctx)
+		return p.StoringMembers(ctx)
 	}
 	return []peer.ID{p.o.Host.ID()}, nil
 }

@@ -23,12 +23,13 @@ import (
 // then prepares it to join that cluster at the next Open.
 var ErrJoinsOther = errors.New("this peer leaves its empty cluster and joins another one")
 
-// split describes the peers at the discovered addresses that are in another cluster than this peer.
-type split struct {
-	// texts has a message for the operator about each peer that is in another cluster.
-	texts []string
-	// misplaced is set if this peer is its cluster's only member, and should join another cluster.
-	misplaced bool
+// clusterSplit describes the peers at the discovered addresses that are in another cluster than
+// this peer.
+type clusterSplit struct {
+	// warnings has a message for the operator about each peer that is in another cluster.
+	warnings []string
+	// wrongCluster is set if this peer is its cluster's only member, and should join another cluster.
+	wrongCluster bool
 	// refusedSince is when neighbours began to refuse this peer's secret, or zero if none does.
 	refusedSince time.Time
 }
@@ -64,9 +65,9 @@ func (s clusterSize) shouldJoin(other clusterSize) bool {
 		cmp.Compare(other.first, s.first)) < 0
 }
 
-// outsiders returns the neighbours that are in another cluster than the given members, and the
-// addresses that refuse the secret.
-func (d *discoverer) outsiders(members []peer.ID) (others []neighbour, refusing []string) {
+// foreignNeighbours returns the neighbours that are in another cluster than the given members, and
+// the addresses that refuse the secret.
+func (d *discoverer) foreignNeighbours(members []peer.ID) (others []neighbour, refusing []string) {
 	all, _ := d.neighbours()
 	for _, n := range all {
 		switch {
@@ -80,9 +81,9 @@ func (d *discoverer) outsiders(members []peer.ID) (others []neighbour, refusing 
 	return others, refusing
 }
 
-// contents returns the number of pins in the cluster. vacant is set if this peer is the only
+// countPins returns the number of pins in the cluster. vacant is set if this peer is the only
 // member, and could leave the cluster without losing data.
-func contents(ctx context.Context, c *consensus.Consensus) (pins uint64, vacant bool) {
+func countPins(ctx context.Context, c *consensus.Consensus) (pins uint64, vacant bool) {
 	// If the pins cannot be counted, their number is reported as 0.
 	pins, _ = c.Len(ctx)
 	return pins, c.CaughtUp() && c.CheckEmpty(ctx) == nil
@@ -92,24 +93,24 @@ func contents(ctx context.Context, c *consensus.Consensus) (pins uint64, vacant 
 // It returns ErrJoinsOther if this peer should leave its empty cluster and join one of them.
 func (j *Joiner) checkSplit(ctx context.Context, members []peer.ID) error {
 	if len(members) == 0 || !j.o.Consensus.CaughtUp() {
-		j.split.Store(&split{})
+		j.split.Store(&clusterSplit{})
 		return nil
 	}
-	others, refusing := j.discoverer.outsiders(members)
-	latest := split{refusedSince: j.split.Load().refusedSince}
+	others, refusing := j.discoverer.foreignNeighbours(members)
+	latest := clusterSplit{refusedSince: j.split.Load().refusedSince}
 	own := clusterSize{members: len(members), first: slices.Min(members)}
 	if len(others) > 0 {
-		own.pins, own.vacant = contents(ctx, j.o.Consensus)
+		own.pins, own.vacant = countPins(ctx, j.o.Consensus)
 	}
 	for _, other := range others {
 		shouldJoin := own.shouldJoin(sizeOf(other.hello))
-		if shouldJoin && own.vacant && other.hello.HasLeader && !j.o.Stays {
+		if shouldJoin && own.vacant && other.hello.HasLeader && !j.o.KeepEmptyCluster {
 			j.o.Logger.Info("this cluster is empty; joining another peer's cluster instead", "peer",
 				other.hello.Name, "addr", other.addr)
 			return ErrJoinsOther
 		}
-		latest.misplaced = latest.misplaced || shouldJoin && len(members) == 1
-		latest.texts = append(latest.texts, j.explainSplit(other, shouldJoin))
+		latest.wrongCluster = latest.wrongCluster || shouldJoin && len(members) == 1
+		latest.warnings = append(latest.warnings, j.explainSplit(other, shouldJoin))
 	}
 	switch {
 	case len(refusing) == 0:
@@ -117,11 +118,11 @@ func (j *Joiner) checkSplit(ctx context.Context, members []peer.ID) error {
 	case latest.refusedSince.IsZero():
 		latest.refusedSince = time.Now()
 	case time.Since(latest.refusedSince) > refusalGrace:
-		latest.texts = append(latest.texts, fmt.Sprintf("No peer with the secret of this one "+
+		latest.warnings = append(latest.warnings, fmt.Sprintf("No peer with the secret of this one "+
 			"answers at %s. Give all peers the same cluster.secret.", strings.Join(refusing, ", ")))
 	}
-	if !slices.Equal(latest.texts, j.split.Load().texts) {
-		for _, text := range latest.texts {
+	if !slices.Equal(latest.warnings, j.split.Load().warnings) {
+		for _, text := range latest.warnings {
 			j.o.Logger.Warn("a configured peer is not in this cluster", "why", text)
 		}
 	}
@@ -141,25 +142,26 @@ func (j *Joiner) explainSplit(other neighbour, shouldJoin bool) string {
 		strings.ToUpper(cmp.Or(other.hello.Name, "it")), j.o.Dir)
 }
 
-// Apart returns messages for the operator about peers that cannot be in this peer's cluster:
-// neighbours in another cluster or with another secret, rejected peers, and a twin of this peer.
-func (j *Joiner) Apart() []string {
-	texts := slices.Clip(j.split.Load().texts)
+// SplitWarnings returns messages for the operator about peers that cannot be in this peer's
+// cluster: neighbours in another cluster or with another secret, rejected peers, and a twin of this
+// peer.
+func (j *Joiner) SplitWarnings() []string {
+	texts := slices.Clip(j.split.Load().warnings)
 	for _, reason := range j.contacts.recentRejections() {
 		texts = append(texts, reason.Error()+".")
 	}
-	if twin := j.contacts.get(j.o.Host.ID()).twin.notice(); twin != nil {
+	if clone := j.contacts.get(j.o.Host.ID()).clone.notice(); clone != nil {
 		texts = append(texts, fmt.Sprintf("another peer with its identity, at %s, was "+
 			"refused. A data directory and its copy must not be used by two peers: keep the refused one "+
-			"stopped.", twin.At))
+			"stopped.", clone.At))
 	}
 	return texts
 }
 
-// Misplaced returns an error if this peer is alone and should join another cluster.
-func (j *Joiner) Misplaced() error {
-	if latest := j.split.Load(); latest.misplaced {
-		return errors.New("this peer is in a cluster of its own: " + latest.texts[0])
+// CheckWrongCluster returns an error if this peer is alone and should join another cluster.
+func (j *Joiner) CheckWrongCluster() error {
+	if latest := j.split.Load(); latest.wrongCluster {
+		return errors.New("this peer is in a cluster of its own: " + latest.warnings[0])
 	}
 	return nil
 }

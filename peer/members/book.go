@@ -41,8 +41,8 @@ type member struct {
 	// Removed is set if an operator has removed the peer, which then cannot rejoin on its own.
 	Removed bool           `json:"removed,omitempty"`
 	Addrs   []ma.Multiaddr `json:"addrs"`
-	// Translated is set if Addrs has the address of a NAT, which other machines may share.
-	Translated bool `json:"translated,omitempty"`
+	// BehindNAT is set if Addrs has the address of a NAT, which other machines may share.
+	BehindNAT bool `json:"translated,omitempty"`
 	// Tags and Copies are the peer's configured tags and number of copies. Releases before 0.4 omit
 	// them.
 	Tags   map[string]string   `json:"tags,omitempty"`
@@ -189,7 +189,7 @@ func (b *AddressBook) Announce(ctx context.Context) error {
 	}
 	self := b.self(ctx)
 	self.Addrs = b.keepObserved(book[self.ID].Addrs)
-	self.Translated = len(self.Addrs) > len(b.o.Host.Addrs())
+	self.BehindNAT = len(self.Addrs) > len(b.o.Host.Addrs())
 	self.Upgraded = book[self.ID].currentSince()
 	if book[self.ID].Secret == "" {
 		// The record is from the member that admitted this peer. One of the previous release has stored
@@ -205,10 +205,10 @@ func (b *AddressBook) Announce(ctx context.Context) error {
 	return b.setMember(ctx, self)
 }
 
-// Recorded returns an error until this peer has written its own record. Without the record, other
-// members may not know this peer's name, and they refuse to restore a backup or to change the
+// CheckOwnRecord returns an error until this peer has written its own record. Without the record,
+// other members may not know this peer's name, and they refuse to restore a backup or to change the
 // secret. It also fails until the upgrade to the previous release is recorded as finished.
-func (b *AddressBook) Recorded(ctx context.Context) error {
+func (b *AddressBook) CheckOwnRecord(ctx context.Context) error {
 	if b.recorded.Load() {
 		return nil
 	}
@@ -241,11 +241,11 @@ func (b *AddressBook) SecretsOfMembers(ctx context.Context) (all []secrets.Membe
 		m := secrets.Member{Name: id.String(), Connected: b.contacts.Alive(id)}
 		if record, ok := book[id]; ok {
 			m.Name = record.Name
-			m.Mark = record.Secret
+			m.Fingerprint = record.Secret
 		}
 		if id == b.o.Host.ID() {
 			m.Name = b.o.Name
-			m.Mark = link.Fingerprint(b.o.Secrets.Current())
+			m.Fingerprint = link.Fingerprint(b.o.Secrets.Current())
 		}
 		all = append(all, m)
 	}

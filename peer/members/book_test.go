@@ -65,15 +65,15 @@ func TestRecordFormat(t *testing.T) {
 // Removing a peer's former identity must not exclude the node that it still has.
 func TestRemovedMemberYieldsItsNode(t *testing.T) {
 	node := testkit.PeerID(t)
-	for name, row := range map[string]struct{ recorded, greeted peer.ID }{
+	for name, row := range map[string]struct{ recorded, known peer.ID }{
 		"the records name the node":    {recorded: node},
-		"only greetings do, as in 0.4": {greeted: node},
+		"only greetings do, as in 0.4": {known: node},
 	} {
 		old := member{ID: testkit.PeerID(t), Removed: true, Node: row.recorded}
 		now := member{ID: testkit.PeerID(t), Node: row.recorded}
 		p := new(Contacts)
-		p.storeGreeting(old.ID, Hello{Node: row.greeted})
-		p.storeGreeting(now.ID, Hello{Node: row.greeted})
+		p.storeHello(old.ID, Hello{Node: row.known})
+		p.storeHello(now.ID, Hello{Node: row.known})
 		if got := p.nodeOwners(map[peer.ID]member{old.ID: old})[node]; got.ID != old.ID {
 			t.Errorf("%s: the node belongs to %q, want the removed member", name, got.ID)
 		}

@@ -36,17 +36,17 @@ func (p *Membership) KnowsTime() bool {
 
 // hasMajority reports whether this peer has greetings from a majority of voters, counting itself.
 func (t *Contacts) hasMajority(self peer.ID, voters []peer.ID) bool {
-	greeted := 0
+	known := 0
 	for _, id := range voters {
 		if id == self || t.get(id).known() {
-			greeted++
+			known++
 		}
 	}
-	return greeted > len(voters)/2
+	return known > len(voters)/2
 }
 
 // clock estimates the current time on the clock of the greeting's sender.
-func (g greeting) clock(now time.Time) time.Time { return g.Time.Add(now.Sub(g.received)) }
+func (g receivedHello) clock(now time.Time) time.Time { return g.Time.Add(now.Sub(g.received)) }
 
 // median returns the middle time, or the earlier of two middle times, without a monotonic reading.
 func median(clocks []time.Time) time.Time {

@@ -8,7 +8,7 @@ import (
 )
 
 // One wrong clock has no effect, even this machine's.
-func TestClockInTheMiddle(t *testing.T) {
+func TestMedianClock(t *testing.T) {
 	right := time.Date(2030, 1, 31, 12, 0, 0, 0, time.UTC)
 	for name, c := range map[string]struct {
 		ahead []time.Duration // this machine's clock first
@@ -23,9 +23,9 @@ func TestClockInTheMiddle(t *testing.T) {
 		now := right.Add(c.ahead[0])
 		clocks := []time.Time{now}
 		for _, ahead := range c.ahead[1:] { // greeted half a minute ago
-			greeting := greeting{Hello: Hello{Time: right.Add(ahead - 30*time.Second)},
+			hello := receivedHello{Hello: Hello{Time: right.Add(ahead - 30*time.Second)},
 				received: now.Add(-30 * time.Second)}
-			clocks = append(clocks, greeting.clock(now))
+			clocks = append(clocks, hello.clock(now))
 		}
 		if got := median(clocks).Sub(right); got != c.want {
 			t.Errorf("%s: the median is %v ahead, want %v", name, got, c.want)
@@ -36,11 +36,11 @@ func TestClockInTheMiddle(t *testing.T) {
 func TestTimeNeedsAMajority(t *testing.T) {
 	var r Contacts
 	three := []peer.ID{"self", "second", "third"}
-	r.storeGreeting("stranger", Hello{})
+	r.storeHello("stranger", Hello{})
 	if !r.hasMajority("self", three[:1]) || r.hasMajority("self", three) {
 		t.Error("without a greeting by a voter only a single peer knows the time")
 	}
-	if r.storeGreeting("second", Hello{}); !r.hasMajority("self", three) {
+	if r.storeHello("second", Hello{}); !r.hasMajority("self", three) {
 		t.Error("two clocks of three are not enough")
 	}
 }

@@ -15,24 +15,24 @@ import (
 // contact is everything that this peer knows about another one, apart from its record. The zero
 // value describes an unknown peer.
 type contact struct {
-	greeting // the latest accepted greeting, whichever peer began the exchange
+	receivedHello // the latest accepted greeting, whichever peer began the exchange
 
 	// awaitedSince is when this peer sent its oldest unanswered greeting, or zero if there is none.
 	awaitedSince time.Time
-	// attempted is when this peer's latest attempt to greet the other peer ended.
-	attempted time.Time
+	// lastAttempt is when this peer's latest attempt to greet the other peer ended.
+	lastAttempt time.Time
 	// failure is the error of this peer's latest attempt to greet the other peer, or nil.
 	failure error
-	// urgent makes this peer greet at once, because founding needs the other peer's vote for the first
-	// members.
-	urgent bool
+	// helloDue makes this peer greet at once, because founding needs the other peer's vote for the
+	// first members.
+	helloDue bool
 
 	roundTrips roundTrips
 
 	// rejection is set while the other peer's latest greeting shows an incompatible release.
 	rejection rejection
-	// twin is the latest process that was refused because it has the other peer's ID.
-	twin refusedTwin
+	// clone is the latest process that was refused because it has the other peer's ID.
+	clone refusedClone
 }
 
 // Contacts has the contact for each peer ID, and alone decides whether a peer is alive. No method
@@ -75,10 +75,10 @@ func (t *Contacts) update(id peer.ID, change func(*contact)) {
 	t.byID[id] = c
 }
 
-// storeGreeting stores an accepted greeting.
-func (t *Contacts) storeGreeting(id peer.ID, hello Hello) {
+// storeHello stores an accepted greeting.
+func (t *Contacts) storeHello(id peer.ID, hello Hello) {
 	t.update(id, func(c *contact) {
-		c.greeting = greeting{Hello: hello, received: time.Now()}
+		c.receivedHello = receivedHello{Hello: hello, received: time.Now()}
 		c.awaitedSince = time.Time{}
 		c.rejection = rejection{}
 	})

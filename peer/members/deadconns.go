@@ -110,16 +110,16 @@ func (w *connWatch) compareWith(ctx context.Context, control network.Conn) error
 func (w *connWatch) closeDead(ctx context.Context, h host.Host, control network.Conn) error {
 	suspects := w.monitor.Suspects()
 	for range controlCalls {
-		calling, cancel := context.WithTimeout(ctx, lifeTimeout)
-		life, err := lifeBehind(calling, h, control)
+		calling, cancel := context.WithTimeout(ctx, processInfoTimeout)
+		info, err := processInfoOn(calling, h, control)
 		cancel()
 		if err != nil {
 			return err
 		}
 		pause := controlPause
-		if life.Process != w.contacts.get(w.id).Process {
+		if info.Process != w.contacts.get(w.id).Process {
 			// A twin may be answering. Its original gets as much time as in the check for twins.
-			pause = lifeTimeout / controlCalls
+			pause = processInfoTimeout / controlCalls
 		}
 		if !syncs.Sleep(ctx, pause) {
 			return ctx.Err()

@@ -45,7 +45,7 @@ func forgottenLink(p *watchedPair) {
 	testkit.Await(p.t, "the server calls the home on the new connection", func() bool {
 		ctx, cancel := context.WithTimeout(p.t.Context(), 2*time.Second)
 		defer cancel()
-		_, err := askLife(ctx, p.server.peer, p.home.peer.ID())
+		_, err := fetchProcessInfo(ctx, p.server.peer, p.home.peer.ID())
 		return err == nil
 	})
 }
@@ -130,14 +130,14 @@ func newWatchedPair(t *testing.T, oldServer bool) *watchedPair {
 func newHostPair(t *testing.T) hostPair {
 	closed := testkit.FreeAddr(t)
 	h := hostPair{hostWithKey(t, testkit.Key(t), closed), hostWithKey(t, testkit.Key(t), closed)}
-	listen(t, newService(h.peer, handlers{life: Life{}.report}))
+	listen(t, newService(h.peer, handlers{process: ProcessInfo{}.report}))
 	return h
 }
 
 func (h hostPair) watch(t *testing.T, other peer.AddrInfo, hello Hello) {
 	o := &Options{Host: h.peer, Logger: slog.New(slog.DiscardHandler), Secrets: testSecrets()}
 	contacts := &Contacts{host: h.peer}
-	contacts.storeGreeting(other.ID, hello)
+	contacts.storeHello(other.ID, hello)
 	w := connWatch{o: o, contacts: contacts, id: other.ID, nodeNetwork: h.node.Network(),
 		addrs: func(context.Context, peer.ID) peer.AddrInfo { return other }}
 	var running sync.WaitGroup

@@ -121,7 +121,7 @@ func (d *discoverer) awaitNextDiscovery(ctx context.Context) bool {
 }
 
 // watchAddr identifies the peer at an address, and does so again whenever the connection is lost,
-// because addresses are reused. It returns ErrTwin if the address has a twin of this peer that
+// because addresses are reused. It returns ErrClone if the address has a twin of this peer that
 // started first.
 func (d *discoverer) watchAddr(ctx context.Context, addr string) error {
 	for last := (handshake{}); ; {
@@ -129,7 +129,7 @@ func (d *discoverer) watchAddr(ctx context.Context, addr string) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		if errors.Is(err, ErrTwin) {
+		if errors.Is(err, ErrClone) {
 			return err
 		}
 		d.logHandshake(addr, last.err, err)

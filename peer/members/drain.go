@@ -20,8 +20,8 @@ import (
 // record, because the member overwrites its own record.
 type departure struct {
 	Since time.Time `json:"since"`
-	// Heir is the new ID under which the member's disk has rejoined. It is empty for a drain.
-	Heir peer.ID `json:"heir,omitempty"`
+	// NewID is the new ID under which the member's disk has rejoined. It is empty for a drain.
+	NewID peer.ID `json:"heir,omitempty"`
 }
 
 // departuresIn returns the table of departures, keyed by member ID.
@@ -62,9 +62,9 @@ func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 	return nil
 }
 
-// recordHeir records that a member's pins belong to heir, the new ID of the same disk.
-func (p *Membership) recordHeir(ctx context.Context, id, heir peer.ID) error {
-	op := departuresIn(p.o.Consensus).Put(id.String(), departure{Since: p.Now(), Heir: heir})
+// recordNewID records that a member's pins belong to heir, the new ID of the same disk.
+func (p *Membership) recordNewID(ctx context.Context, id, newID peer.ID) error {
+	op := departuresIn(p.o.Consensus).Put(id.String(), departure{Since: p.Now(), NewID: newID})
 	if err := records.Commit(ctx, p.o.Consensus, op); err != nil {
 		return fmt.Errorf("record the heir of %s: %w", id, err)
 	}
@@ -84,7 +84,7 @@ func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error
 	for _, r := range all {
 		id, err := peer.Decode(r.ID)
 		if err == nil && !p.o.Consensus.RaftConfig.IsMember(id) &&
-			(r.Value.Heir == "" || !slices.Contains(listed, id)) {
+			(r.Value.NewID == "" || !slices.Contains(listed, id)) {
 			ops = append(ops, table.Delete(r))
 		}
 	}

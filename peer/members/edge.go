@@ -8,10 +8,10 @@ import (
 
 // WithoutEdges returns ids without the edges.
 func (p *Membership) WithoutEdges(ctx context.Context, ids []peer.ID) ([]peer.ID, error) {
-	greetingLookup := p.greetingLookup(ctx)
+	helloLookup := p.helloLookup(ctx)
 	others := make([]peer.ID, 0, len(ids))
 	for _, id := range ids {
-		s, err := greetingLookup(id)
+		s, err := helloLookup(id)
 		if err != nil {
 			return nil, err
 		}
@@ -22,8 +22,8 @@ func (p *Membership) WithoutEdges(ctx context.Context, ids []peer.ID) ([]peer.ID
 	return others, nil
 }
 
-// Stores lists the members that are not edges.
-func (p *Membership) Stores(ctx context.Context) ([]peer.ID, error) {
+// StoringMembers lists the members that are not edges.
+func (p *Membership) StoringMembers(ctx context.Context) ([]peer.ID, error) {
 	ids, err := p.o.Consensus.RaftConfig.Peers(ctx)
 	if err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (p *Membership) Stores(ctx context.Context) ([]peer.ID, error) {
 func (p *Membership) offeredCapacity(ctx context.Context) Capacity {
 	c := p.o.Capacity(ctx)
 	if c.Edge {
-		c.Room = 0
+		c.FreeSpace = 0
 	}
 	return c
 }

@@ -19,14 +19,14 @@ func (h Hello) allNodeAddrs() []clusterapi.Multiaddr {
 // address filters to members too. Members without a greeting since the start of this peer do not
 // count.
 func (p *Membership) UnfilterableAddrs(ctx context.Context) (addrs []ma.Multiaddr) {
-	_, greetings := p.memberGreetings(ctx)
-	if !slices.ContainsFunc(greetings, func(g greeting) bool {
+	_, hellos := p.memberHellos(ctx)
+	if !slices.ContainsFunc(hellos, func(g receivedHello) bool {
 		return g.Node != "" && g.Capability < capability.Keepalive
 	}) {
 		return nil
 	}
-	for _, g := range greetings {
-		for _, addr := range reachable(g.allNodeAddrs()) {
+	for _, g := range hellos {
+		for _, addr := range preferPublic(g.allNodeAddrs()) {
 			addrs = append(addrs, addr.Value())
 		}
 	}

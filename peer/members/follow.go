@@ -19,11 +19,11 @@ import (
 // connects the two nodes. No other code greets. peer/members/DESIGN.md draws the states.
 
 const (
-	// greetInterval is how long the peer with the lower ID waits after the latest greeting before it
+	// helloInterval is how long the peer with the lower ID waits after the latest greeting before it
 	// greets again. It thus begins most exchanges, and keeps using one stream. The peer with the
-	// higher ID greets only if that greeting is late by greetGrace.
-	greetInterval = 2 * time.Second
-	greetGrace    = 500 * time.Millisecond
+	// higher ID greets only if that greeting is late by helloGrace.
+	helloInterval = 2 * time.Second
+	helloGrace    = 500 * time.Millisecond
 	// refreshInterval is the longest pause before this peer greets a peer, even one that keeps
 	// greeting first. This peer must send greetings of its own, because only a reply can tell it that
 	// it is a refused twin. It is also the pause between dials to a node that is connected or has long
@@ -101,11 +101,12 @@ func (p *Membership) follow(ctx context.Context, id peer.ID) error {
 	for {
 		pause := retryInterval
 		if p.Contacts.Connected(id) {
-			if err := p.greetIfDue(ctx, id); errors.Is(err, ErrTwin) {
+			if err := p.sendHelloIfDue(ctx, id); errors.Is(err, ErrClone) {
 				return err
 			}
 			c := p.Contacts.get(id)
-			pause = min(c.untilGreeting(p.Contacts.greetsFirst(id)), p.dialNodeIfDue(ctx, id, c, nodeDials))
+			pause = min(c.untilNextHello(p.Contacts.sendsHelloFirst(id)),
+				p.dialNodeIfDue(ctx, id, c, nodeDials))
 		} else {
 			peerDials.start("", retryInterval, func() { p.dialRecorded(ctx, id) })
 		}
@@ -115,52 +116,52 @@ func (p *Membership) follow(ctx context.Context, id peer.ID) error {
 	}
 }
 
-// greetsFirst reports whether this peer begins the regular exchanges with another one.
-func (t *Contacts) greetsFirst(id peer.ID) bool { return t.host.ID() < id }
+// sendsHelloFirst reports whether this peer begins the regular exchanges with another one.
+func (t *Contacts) sendsHelloFirst(id peer.ID) bool { return t.host.ID() < id }
 
-// untilGreeting returns the time until this peer must greet the contact. It is negative if the
-// greeting is overdue. first is the result of greetsFirst.
-func (c contact) untilGreeting(first bool) time.Duration {
+// untilNextHello returns the time until this peer must greet the contact. It is negative if the
+// greeting is overdue. first is the result of sendsHelloFirst.
+func (c contact) untilNextHello(first bool) time.Duration {
 	switch {
-	case c.urgent:
+	case c.helloDue:
 		return 0
 	case c.failure != nil:
-		return time.Until(c.attempted.Add(retryInterval))
+		return time.Until(c.lastAttempt.Add(retryInterval))
 	}
-	due := c.received.Add(greetInterval + greetGrace)
+	due := c.received.Add(helloInterval + helloGrace)
 	if first {
-		due = syncs.NearestTick(c.received.Add(greetInterval))
+		due = syncs.NearestTick(c.received.Add(helloInterval))
 	}
-	return min(time.Until(due), time.Until(syncs.NearestTick(c.attempted.Add(refreshInterval))))
+	return min(time.Until(due), time.Until(syncs.NearestTick(c.lastAttempt.Add(refreshInterval))))
 }
 
-// greetIfDue greets a peer if that is due, and stores the result in its contact.
-func (p *Membership) greetIfDue(ctx context.Context, id peer.ID) error {
+// sendHelloIfDue greets a peer if that is due, and stores the result in its contact.
+func (p *Membership) sendHelloIfDue(ctx context.Context, id peer.ID) error {
 	before := p.Contacts.get(id)
-	if before.untilGreeting(p.Contacts.greetsFirst(id)) > 0 {
+	if before.untilNextHello(p.Contacts.sendsHelloFirst(id)) > 0 {
 		return nil
 	}
 	p.Contacts.update(id, func(c *contact) {
-		c.urgent = false
+		c.helloDue = false
 		if c.awaitedSince.IsZero() {
 			c.awaitedSince = time.Now()
 		}
 	})
-	err := p.greet(ctx, id)
+	err := p.sendHello(ctx, id)
 	if ctx.Err() != nil {
 		return nil
 	}
-	p.Contacts.update(id, func(c *contact) { c.attempted, c.failure = time.Now(), err })
+	p.Contacts.update(id, func(c *contact) { c.lastAttempt, c.failure = time.Now(), err })
 	if err != nil && before.failure == nil {
 		p.o.Logger.Info("cannot greet peer; retrying", "peer", id, "error", err)
 	}
 	return err
 }
 
-// greetSoon makes this peer greet the given peers at once, without waiting for greetInterval.
-func (t *Contacts) greetSoon(ids []peer.ID) {
+// sendHelloSoon makes this peer greet the given peers at once, without waiting for helloInterval.
+func (t *Contacts) sendHelloSoon(ids []peer.ID) {
 	for _, id := range ids {
-		t.update(id, func(c *contact) { c.urgent = true })
+		t.update(id, func(c *contact) { c.helloDue = true })
 		t.wake(id)
 	}
 	syncs.Notify(t.newPeers)

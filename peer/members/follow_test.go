@@ -8,7 +8,7 @@ import (
 
 // One peer of a pair greets on the shared tick. The other one greets only if that greeting is late,
 // and long before it would count as silent.
-func TestGreetingIsDue(t *testing.T) {
+func TestHelloIsDue(t *testing.T) {
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
 		first            bool
@@ -20,9 +20,9 @@ func TestGreetingIsDue(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(10 * ms) // a round trip in virtual time
-			other := contact{greeting: greeting{received: time.Now()},
-				attempted: time.Now().Add(-c.attemptAge)}
-			if got := other.untilGreeting(c.first); got != c.want {
+			other := contact{receivedHello: receivedHello{received: time.Now()},
+				lastAttempt: time.Now().Add(-c.attemptAge)}
+			if got := other.untilNextHello(c.first); got != c.want {
 				t.Errorf("%s: due in %v, want %v", name, got, c.want)
 			}
 		})

@@ -65,12 +65,12 @@ func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 		return nil, refused
 	case expect == NeverFound:
 		return nil, fmt.Errorf("%w: waiting for a cluster to join, because cluster.bootstrap_expect "+
-			"is -1%s", errWaiting, noAnswer(silent))
+			"is -1%s", errWaiting, describeSilent(silent))
 	case !countIsCertain && !triedAll(self, all):
 		return nil, fmt.Errorf("%w: trying the addresses of cluster.peers", errWaiting)
 	}
 	err := fmt.Errorf("%w: waiting for %d peers, have %d%s", errWaiting, expect, len(ids),
-		noAnswer(silent))
+		describeSilent(silent))
 	if !countIsCertain {
 		err = fmt.Errorf("%w; this peer counts as one more, because it answers at no address of "+
 			"cluster.peers; if one is its own, check cluster.listen, the firewall and the forwarded port, "+
@@ -95,7 +95,7 @@ func firstMembers(ids []peer.ID, edges map[peer.ID]bool, n int) ([]peer.ID, erro
 	return slices.Sorted(slices.Values(chosen[:n])), nil
 }
 
-func noAnswer(addrs []string) string {
+func describeSilent(addrs []string) string {
 	if len(addrs) == 0 {
 		return ""
 	}

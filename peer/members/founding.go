@@ -70,7 +70,7 @@ var errStorage = errors.New("the data directory cannot be written")
 // agree makes one attempt to agree on the first members. It returns them when the cluster may be
 // founded. Until then the error gives the reason for waiting.
 func (j *Joiner) agree(ctx context.Context) (genesis.Set, error) {
-	if damaged, err := j.o.Damaged(); err != nil || len(damaged) > 0 {
+	if damaged, err := j.o.DamagedDirs(); err != nil || len(damaged) > 0 {
 		return nil, errors.Join(fmt.Errorf("%w: waiting for the cluster that this peer was in before "+
 			"its data was damaged; see %v", errWaiting, damaged), err)
 	}
@@ -89,7 +89,7 @@ func (j *Joiner) agree(ctx context.Context) (genesis.Set, error) {
 	set := j.o.Ballot.Vote()
 	// Read the vote again, because an incoming greeting may have changed it in the meantime.
 	if missing := j.o.Ballot.Missing(); len(missing) > 0 || !set.Equal(j.o.Ballot.Vote()) {
-		j.contacts.greetSoon(missing)
+		j.contacts.sendHelloSoon(missing)
 		return nil, fmt.Errorf("%w: waiting for %v to agree that the first members are %v", errWaiting,
 			missing, set)
 	}

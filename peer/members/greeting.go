@@ -14,37 +14,37 @@ import (
 	"github.com/underlay/underlay/peer/members/genesis"
 )
 
-// greetingTTL is how long the facts in a greeting are valid.
-const greetingTTL = 35 * time.Second
+// helloTTL is how long the facts in a greeting are valid.
+const helloTTL = 35 * time.Second
 
-// greeting is a Hello that this peer has accepted.
-type greeting struct {
+// receivedHello is a Hello that this peer has accepted.
+type receivedHello struct {
 	Hello
 	received time.Time
-	// promised is the size in bytes of the pins that this peer has assigned to the sender since the
-	// greeting arrived.
-	promised uint64
+	// reservedBytes is the size in bytes of the pins that this peer has assigned to the sender since
+	// the greeting arrived.
+	reservedBytes uint64
 }
 
 // known reports whether g is a received greeting, and not the zero value.
-func (g greeting) known() bool { return !g.received.IsZero() }
+func (g receivedHello) known() bool { return !g.received.IsZero() }
 
 // expiry returns when the facts in the greeting become invalid.
-func (g greeting) expiry() time.Time { return g.received.Add(greetingTTL) }
+func (g receivedHello) expiry() time.Time { return g.received.Add(helloTTL) }
 
 // ownHello describes this peer's current state.
 func (p *Membership) ownHello(ctx context.Context) Hello {
 	// Outside a cluster Peers fails, and the greeting lists no members.
 	members, _ := p.o.Consensus.RaftConfig.Peers(ctx)
-	pins, vacant := contents(ctx, p.o.Consensus)
+	pins, vacant := countPins(ctx, p.o.Consensus)
 	return Hello{
-		Name: p.o.Name, Version: p.o.Version, Process: p.life.Process, Node: p.o.Node.Identity,
+		Name: p.o.Name, Version: p.o.Version, Process: p.process.Process, Node: p.o.Node.Identity,
 		NodeAddrs: ipfs.Addrs(p.o.Node), UnannouncedAddrs: ipfs.UnannouncedAddrs(p.o.Node),
 		HasState: p.o.Consensus.HasState(), HasLeader: p.o.Consensus.HasLeader(),
 		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offeredCapacity(ctx), Time: time.Now(),
 		Pins: pins, Vacant: vacant,
 		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current,
-		Links: p.ownLinks(members), Unfit: p.unfit(),
+		Links: p.ownLinks(members), UnfitReason: p.unfitReason(),
 	}
 }
 
@@ -56,57 +56,57 @@ func (p *Membership) helloFor(ctx context.Context, receiver peer.ID) Hello {
 	return hello
 }
 
-// greet sends this peer's greeting, and accepts the one in the reply. The error is ErrTwin if the
-// other peer refuses this one as a twin.
-func (p *Membership) greet(ctx context.Context, id peer.ID) error {
+// sendHello sends this peer's greeting, and accepts the one in the reply. The error is ErrClone if
+// the other peer refuses this one as a twin.
+func (p *Membership) sendHello(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	own, c := p.helloFor(ctx, id), p.Contacts.get(id)
-	own.Twin = c.twin.notice()
+	own.Clone = c.clone.notice()
 	if c.rejection.reason != nil {
 		// Report no free space, so that the rejected peer assigns no pins to this peer.
-		own.Capacity.Room = 0
+		own.Capacity.FreeSpace = 0
 	}
 	sent := time.Now()
 	reply, err := p.service.hello.Call(ctx, id, own)
 	if err == nil {
 		p.Contacts.update(id, func(c *contact) { c.roundTrips.add(roundTrip{sent, time.Now()}) })
-		err = p.clones.checkReplyForTwins(ctx, id, reply)
+		err = p.clones.checkReplyForClones(ctx, id, reply)
 	} else if p.speaksOnlyLegacyProtocol(id) {
 		book, _ := p.Book.readLocal(ctx) // without a name, the error has the peer's ID
-		return p.checkGreeting(ctx, id, Hello{Name: book[id].Name})
+		return p.checkHello(ctx, id, Hello{Name: book[id].Name})
 	}
 	if err != nil {
 		return fmt.Errorf("greet peer %s: %w", id, err)
 	}
-	return p.acceptGreeting(ctx, id, reply)
+	return p.acceptHello(ctx, id, reply)
 }
 
 // onHello accepts another peer's greeting, and returns this peer's own.
 func (p *Membership) onHello(ctx context.Context, from peer.ID, hello Hello) (Hello, error) {
-	twin := p.clones.earlierTwin(from, hello.Process)
-	if twin == nil {
-		if err := p.acceptGreeting(ctx, from, hello); err != nil {
+	clone := p.clones.earlierClone(from, hello.Process)
+	if clone == nil {
+		if err := p.acceptHello(ctx, from, hello); err != nil {
 			return Hello{}, err
 		}
-		twin = p.Contacts.get(from).twin.notice()
+		clone = p.Contacts.get(from).clone.notice()
 	}
 	reply := p.helloFor(ctx, from)
-	reply.Twin = twin
+	reply.Clone = clone
 	return reply, nil
 }
 
-// acceptGreeting stores a greeting, and records the addresses, the node and the vote for the first
+// acceptHello stores a greeting, and records the addresses, the node and the vote for the first
 // members that it carries. It fails if the sender's release is incompatible.
-func (p *Membership) acceptGreeting(ctx context.Context, from peer.ID, hello Hello) error {
-	if err := p.checkGreeting(ctx, from, hello); err != nil {
+func (p *Membership) acceptHello(ctx context.Context, from peer.ID, hello Hello) error {
+	if err := p.checkHello(ctx, from, hello); err != nil {
 		return err
 	}
 	logging.NameMember(p.o.Logger, from.String(), hello.Name)
-	p.clones.noteOwnTwin(hello.Twin)
+	p.clones.noteOwnClone(hello.Clone)
 	p.links.noteProcess(from, hello)
 	storeAddrs(p.o.Host, hello)
-	p.Contacts.storeGreeting(from, hello)
+	p.Contacts.storeHello(from, hello)
 	// Wake the sender's follow loop. It postpones this peer's own greeting, and connects the nodes if
 	// the sender is a new process.
 	p.Contacts.wake(from)
@@ -129,18 +129,18 @@ func (p *Membership) sortedMembers(ctx context.Context) []peer.ID {
 	return members
 }
 
-// memberGreetings returns the latest greetings of the members, this peer included, sorted by ID. It
+// memberHellos returns the latest greetings of the members, this peer included, sorted by ID. It
 // omits members without a greeting.
-func (p *Membership) memberGreetings(ctx context.Context) (ids []peer.ID, greetings []greeting) {
+func (p *Membership) memberHellos(ctx context.Context) (ids []peer.ID, hellos []receivedHello) {
 	for _, id := range p.sortedMembers(ctx) {
-		g := p.Contacts.get(id).greeting
+		g := p.Contacts.get(id).receivedHello
 		if id == p.o.Host.ID() {
-			g = greeting{Hello: p.ownHello(ctx), received: time.Now()}
+			g = receivedHello{Hello: p.ownHello(ctx), received: time.Now()}
 		}
 		if g.known() {
 			ids = append(ids, id)
-			greetings = append(greetings, g)
+			hellos = append(hellos, g)
 		}
 	}
-	return ids, greetings
+	return ids, hellos
 }

@@ -30,14 +30,14 @@ var ErrRemoved = httperr.WithCode(api.CodeNotMember,
 // the peer and open it again.
 var ErrReadmitted = errors.New("this peer is a member again, and restarts")
 
-// asError converts the refusal of the peer with the given ID to ErrTwin, or to ErrRemoved with the
+// asError converts the refusal of the peer with the given ID to ErrClone, or to ErrRemoved with the
 // remedy. It returns nil for the zero Refusal.
 func (r Refusal) asError(id peer.ID) error {
 	switch {
 	case r.Refused == "":
 		return nil
-	case r.Twin:
-		return twinError(r.Refused)
+	case r.Clone:
+		return cloneError(r.Refused)
 	}
 	return fmt.Errorf("%w (%s); to let it in again, run \"underlay peers add %s\" on a member",
 		ErrRemoved, r.Refused, id)
@@ -60,14 +60,14 @@ type Joiner struct {
 	book       *AddressBook
 	service    *service
 
-	split atomic.Pointer[split]
+	split atomic.Pointer[clusterSplit]
 	// proposed is set when this peer proposes the first members. It is cleared when finishNewCluster
 	// succeeds, or when this peer asks to join an existing cluster.
 	proposed atomic.Bool
 }
 
 // stayMember asks to join whenever this peer is not a member: it is new, was away for too long, or
-// was removed. It ends with ErrTwin, ErrReadmitted or ErrJoinsOther.
+// was removed. It ends with ErrClone, ErrReadmitted or ErrJoinsOther.
 func (j *Joiner) stayMember(ctx context.Context) error {
 	var joined time.Time
 	j.recallRemoval(ctx)
@@ -84,13 +84,13 @@ func (j *Joiner) stayMember(ctx context.Context) error {
 		known := j.knownMembers()
 		via := j.clusterToJoin(known, joined)
 		if via != "" {
-			why = j.askToJoin(ctx, via)
+			why = j.requestJoin(ctx, via)
 		}
 		admitted := via != "" && why == nil
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(why, ErrTwin):
+		case errors.Is(why, ErrClone):
 			return why
 		case j.o.Exclusion.Removal() != nil:
 			// Wait until this peer has applied its readmission. Otherwise its next start would still find
@@ -129,7 +129,7 @@ func (j *Joiner) explainRemoval(known []peer.ID, refusal error) error {
 	if errors.Is(refusal, ErrRemoved) {
 		return refusal
 	}
-	if others, _ := j.discoverer.outsiders(known); len(others) > 0 {
+	if others, _ := j.discoverer.foreignNeighbours(known); len(others) > 0 {
 		return fmt.Errorf("%w, and the peer at %s is in another cluster; to join that one, stop this "+
 			"peer, rename %s and start it again", ErrRemoved, others[0].addr, j.o.Dir)
 	}
@@ -185,10 +185,10 @@ func (j *Joiner) clusterToJoin(known []peer.ID, joined time.Time) peer.ID {
 
 // largestCluster returns a peer of the largest cluster that has a leader, or "". If known lists any
 // members, the cluster must include one of them.
-func largestCluster(known []peer.ID, greetings map[peer.ID]Hello) (best peer.ID) {
-	for id, hello := range greetings {
+func largestCluster(known []peer.ID, hellos map[peer.ID]Hello) (best peer.ID) {
+	for id, hello := range hellos {
 		if hello.HasLeader && sameCluster(known, hello.Members) &&
-			(best == "" || sizeOf(greetings[best]).shouldJoin(sizeOf(hello))) {
+			(best == "" || sizeOf(hellos[best]).shouldJoin(sizeOf(hello))) {
 			best = id
 		}
 	}
@@ -203,7 +203,7 @@ func sameCluster(known, members []peer.ID) bool {
 	})
 }
 
-func (j *Joiner) askToJoin(ctx context.Context, via peer.ID) error {
+func (j *Joiner) requestJoin(ctx context.Context, via peer.ID) error {
 	// This peer joins an existing cluster, so it has not founded a new one.
 	j.proposed.Store(false)
 	self := j.book.self(ctx)

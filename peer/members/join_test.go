@@ -13,11 +13,11 @@ import (
 
 // A peer joins a cluster with a leader that lacks it. Without a leader, the greeting may only be
 // out of date.
-func TestStranger(t *testing.T) {
+func TestClusterToJoin(t *testing.T) {
 	h, connected := connectedHosts(t)
 	self, one, two := h.ID(), connected.ID(), testkit.PeerID(t)
 	of := func(leader bool, members ...peer.ID) contact {
-		return contact{greeting: greeting{received: time.Now(),
+		return contact{receivedHello: receivedHello{received: time.Now(),
 			Hello: Hello{HasState: true, HasLeader: leader, Members: members}}}
 	}
 	failing := of(true, one, two)
@@ -54,7 +54,7 @@ func TestStranger(t *testing.T) {
 }
 
 // A peer joins no cluster without members of its own one.
-func TestStrangerOfAnotherCluster(t *testing.T) {
+func TestSameCluster(t *testing.T) {
 	one, two, three := testkit.PeerID(t), testkit.PeerID(t), testkit.PeerID(t)
 	for _, c := range []struct {
 		name           string

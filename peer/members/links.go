@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
-// links connect this peer's embedded node with those of the other peers.
+// nodeLinks connect this peer's embedded node with those of the other peers.
 //
 // When a new process first greets, this peer closes its old connections to that process's node, for
 // two reasons. First, QUIC detects a dead process only after half a minute, and bitswap would send
@@ -26,7 +26,7 @@ import (
 // nodes may therefore use the cluster's own block exchange, see package exchange. The exchange uses
 // the private network between nodes that cannot reach each other. The node of a removed peer is
 // banned, because that peer still knows the secret.
-type links struct {
+type nodeLinks struct {
 	node    *core.IpfsNode
 	blocks  *exchange.Exchange
 	private host.Host // the host of the private network
@@ -43,22 +43,22 @@ type links struct {
 // less often. A node that is only starting is thus not reported.
 const unreachableAfter = 10 * time.Second
 
-// newLinks prepares this peer's node for connections to the other peers' nodes. If two nodes cannot
-// reach each other, they exchange blocks through h, the host of the private network.
-func newLinks(node *core.IpfsNode, h host.Host) (*links, error) {
+// newNodeLinks prepares this peer's node for connections to the other peers' nodes. If two nodes
+// cannot reach each other, they exchange blocks through h, the host of the private network.
+func newNodeLinks(node *core.IpfsNode, h host.Host) (*nodeLinks, error) {
 	blocks, err := ipfs.Members(node)
 	if err != nil {
 		return nil, err
 	}
 	blocks.UseFallbackHost(h)
-	return &links{node: node, blocks: blocks, private: h, processes: make(map[peer.ID]string),
+	return &nodeLinks{node: node, blocks: blocks, private: h, processes: make(map[peer.ID]string),
 		banned: make(map[peer.ID]bool), failingSince: make(map[peer.ID]time.Time)}, nil
 }
 
 // noteProcess records which process runs a peer's node. If the process is new, it closes the old
 // connections to that node. It holds the lock meanwhile, so that it cannot close a connection that
 // a concurrent call of connect opens.
-func (l *links) noteProcess(id peer.ID, other Hello) {
+func (l *nodeLinks) noteProcess(id peer.ID, other Hello) {
 	if other.Node == "" {
 		return
 	}
@@ -79,7 +79,7 @@ func (l *links) noteProcess(id peer.ID, other Hello) {
 
 // admitRecorded admits a member's node before its first greeting. The log may arrive sooner than
 // that greeting, and a restarted peer would then ask the public network for its missed pins.
-func (l *links) admitRecorded(node peer.ID, record member) {
+func (l *nodeLinks) admitRecorded(node peer.ID, record member) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.banned[node] && !l.blocks.Admitted(node) {
@@ -89,7 +89,7 @@ func (l *links) admitRecorded(node peer.ID, record member) {
 }
 
 // setBanned excludes the node of a removed peer from the block exchange, or admits it again.
-func (l *links) setBanned(id, node peer.ID, removed bool) {
+func (l *nodeLinks) setBanned(id, node peer.ID, removed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -104,7 +104,7 @@ func (l *links) setBanned(id, node peer.ID, removed bool) {
 }
 
 // connect adds another peer's node to the peering list of this peer's node, and connects the two.
-func (l *links) connect(ctx context.Context, id peer.ID, other Hello) error {
+func (l *nodeLinks) connect(ctx context.Context, id peer.ID, other Hello) error {
 	l.noteProcess(id, other)
 	info := peer.AddrInfo{ID: other.Node}
 	for _, a := range other.allNodeAddrs() {
@@ -130,7 +130,7 @@ func (l *links) connect(ctx context.Context, id peer.ID, other Hello) error {
 }
 
 // hasFailed reports whether the latest attempt to connect to a node has failed.
-func (l *links) hasFailed(node peer.ID) bool {
+func (l *nodeLinks) hasFailed(node peer.ID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !l.failingSince[node].IsZero()
@@ -138,7 +138,7 @@ func (l *links) hasFailed(node peer.ID) bool {
 
 // unreachable reports whether this peer's node has failed to connect to the node in a greeting for
 // longer than unreachableAfter.
-func (l *links) unreachable(other Hello) bool {
+func (l *nodeLinks) unreachable(other Hello) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	since, failed := l.failingSince[other.Node]
@@ -146,6 +146,6 @@ func (l *links) unreachable(other Hello) bool {
 }
 
 // connected reports whether this peer's node is connected to the node in a greeting.
-func (l *links) connected(other Hello) bool {
+func (l *nodeLinks) connected(other Hello) bool {
 	return l.node.PeerHost.Network().Connectedness(other.Node) == network.Connected
 }

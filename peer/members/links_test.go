@@ -29,7 +29,7 @@ func newNode(t testing.TB) *core.IpfsNode {
 // An old connection must not be used for a node that was killed and has restarted.
 func TestLinksAreToTheProcessThatIsThere(t *testing.T) {
 	here, there := newNode(t), newNode(t)
-	l, err := newLinks(here, newHost(t))
+	l, err := newNodeLinks(here, newHost(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func TestLinksAreToTheProcessThatIsThere(t *testing.T) {
 // A node gets blocks only while its peer is a member: after its first greeting or its record, and
 // before an operator removes it.
 func TestBlocksAreForMembers(t *testing.T) {
-	l, err := newLinks(newNode(t), newHost(t))
+	l, err := newNodeLinks(newNode(t), newHost(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +107,7 @@ func TestBlocksAreForMembers(t *testing.T) {
 // A node that stays out of reach is reported until it is connected.
 func TestNodesOutOfReach(t *testing.T) {
 	here, there := newNode(t), newNode(t)
-	l, err := newLinks(here, newHost(t))
+	l, err := newNodeLinks(here, newHost(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -40,27 +40,28 @@ type Options struct {
 	Discovery Discovery
 	// Expect is the number of first members of a new cluster. 0 means one for each discovered address.
 	Expect int
-	// Stays keeps this peer in its own empty cluster when it finds another cluster, see ErrJoinsOther.
-	Stays bool
-	// Announces says that the addresses of Host are those of cluster.announce.
-	Announces bool
+	// KeepEmptyCluster keeps this peer in its own empty cluster when it finds another cluster, see
+	// ErrJoinsOther.
+	KeepEmptyCluster bool
+	// HasAnnounceAddrs says that the addresses of Host are those of cluster.announce.
+	HasAnnounceAddrs bool
 
 	// Host is the libp2p host of the private network. Even refused twins can use its connections, so
 	// it carries only the calls of service.go, such as greetings.
 	Host host.Host
-	// Admitted wraps Host, and uses only the connections that [Membership.Admits] accepts.
-	Admitted  host.Host
-	Key       crypto.PrivKey
-	Secrets   *link.Secrets
-	Node      *core.IpfsNode
-	Consensus *consensus.Consensus
-	Dir       string // the directory of the consensus data
+	// AdmittedHost wraps Host, and uses only the connections that [Membership.Admits] accepts.
+	AdmittedHost host.Host
+	Key          crypto.PrivKey
+	Secrets      *link.Secrets
+	Node         *core.IpfsNode
+	Consensus    *consensus.Consensus
+	Dir          string // the directory of the consensus data
 
 	Ballot *genesis.Ballot // this peer's vote for the first members
 	// Record is external storage that decides the first members. If it is nil, the peers vote instead.
 	Record *genesis.Record
-	// Damaged lists the directories in which this peer has set aside unusable consensus data.
-	Damaged func() ([]string, error)
+	// DamagedDirs lists the directories in which this peer has set aside unusable consensus data.
+	DamagedDirs func() ([]string, error)
 	// FoundingReached, unless nil, is called before this peer founds a cluster.
 	FoundingReached func(context.Context) error
 	// RepairOldData must succeed before this peer finishes an upgrade.
@@ -80,32 +81,32 @@ type Membership struct {
 	Joiner   *Joiner
 
 	o          *Options
-	life       Life
+	process    ProcessInfo
 	service    *service
-	links      *links
+	links      *nodeLinks
 	clones     *cloneGuard
 	discoverer *discoverer
 }
 
 // New returns a membership that knows no peers yet.
 func New(o Options) (*Membership, error) {
-	links, err := newLinks(o.Node, o.Admitted)
+	links, err := newNodeLinks(o.Node, o.AdmittedHost)
 	if err != nil {
 		return nil, err
 	}
 	p := &Membership{
 		o: &o, links: links, Contacts: &Contacts{host: o.Host, newPeers: make(chan struct{}, 1)},
-		life: Life{Process: rand.Text(), Started: time.Now(), Capability: capability.Current},
+		process: ProcessInfo{Process: rand.Text(), Started: time.Now(), Capability: capability.Current},
 	}
 	logging.NameMember(o.Logger, o.Host.ID().String(), o.Name)
-	p.clones = &cloneGuard{o: p.o, life: p.life, contacts: p.Contacts}
+	p.clones = &cloneGuard{o: p.o, process: p.process, contacts: p.Contacts}
 	p.discoverer = &discoverer{o: p.o, contacts: p.Contacts, clones: p.clones}
 	p.Book = &AddressBook{o: p.o, contacts: p.Contacts, now: p.Now,
-		machine: machine{of: o.Machines, logger: o.Logger}}
-	p.service = newService(o.Host, handlers{p.onHello, p.life.report, p.onJoin, p.onRetire})
+		machine: machine{machines: o.Machines, logger: o.Logger}}
+	p.service = newService(o.Host, handlers{p.onHello, p.process.report, p.onJoin, p.onRetire})
 	p.Joiner = &Joiner{o: p.o, contacts: p.Contacts, discoverer: p.discoverer, book: p.Book,
 		service: p.service}
-	p.Joiner.split.Store(&split{})
+	p.Joiner.split.Store(&clusterSplit{})
 	return p, nil
 }
 

@@ -27,8 +27,8 @@ func (p *Membership) LastKnown(ctx context.Context, id peer.ID) clusterapi.PinIn
 // format of IPFS Cluster's REST API.
 func (p *Membership) MetricNames(ctx context.Context) []string {
 	var names []string
-	_, greetings := p.memberGreetings(ctx)
-	for _, s := range greetings {
+	_, hellos := p.memberHellos(ctx)
+	for _, s := range hellos {
 		for _, metric := range s.metrics("") {
 			names = append(names, metric.Name)
 		}
@@ -40,8 +40,8 @@ func (p *Membership) MetricNames(ctx context.Context) []string {
 // LatestMetrics returns the named metric of each member whose latest greeting has not expired.
 func (p *Membership) LatestMetrics(ctx context.Context, name string) []clusterapi.Metric {
 	found := []clusterapi.Metric{}
-	ids, greetings := p.memberGreetings(ctx)
-	for i, s := range greetings {
+	ids, hellos := p.memberHellos(ctx)
+	for i, s := range hellos {
 		for _, metric := range s.metrics(ids[i]) {
 			if metric.Name == name && time.Now().Before(s.expiry()) {
 				found = append(found, metric)
@@ -56,12 +56,12 @@ func (p *Membership) LatestMetrics(ctx context.Context, name string) []clusterap
 const pingMetric = "ping"
 
 // metrics converts a greeting to the metrics of IPFS Cluster.
-func (s greeting) metrics(id peer.ID) []clusterapi.Metric {
+func (s receivedHello) metrics(id peer.ID) []clusterapi.Metric {
 	c := s.Capacity
 	all := []clusterapi.Metric{
 		{Name: pingMetric, Value: s.pingValue()},
 		// Room fits into an int64, because no real disk has 2^63 bytes.
-		{Name: "freespace", Value: strconv.FormatUint(c.Room, 10), Weight: int64(c.Room)},
+		{Name: "freespace", Value: strconv.FormatUint(c.FreeSpace, 10), Weight: int64(c.FreeSpace)},
 		{Name: "pinqueue", Value: strconv.Itoa(c.Queue), Weight: -int64(c.Queue)},
 	}
 	for tag, value := range c.Tags {
@@ -76,7 +76,7 @@ func (s greeting) metrics(id peer.ID) []clusterapi.Metric {
 	return all
 }
 
-func (s greeting) pingValue() string {
+func (s receivedHello) pingValue() string {
 	value, err := json.Marshal(struct {
 		Name  string                 `json:"peer_name"`
 		Node  peer.ID                `json:"ipfs_id"`
@@ -90,12 +90,12 @@ func (s greeting) pingValue() string {
 
 // Alerts lists the members without a recent greeting, latest first.
 func (p *Membership) Alerts() []clusterapi.Alert {
-	return alertsOf(p.memberGreetings(context.Background()))
+	return alertsOf(p.memberHellos(context.Background()))
 }
 
-func alertsOf(ids []peer.ID, greetings []greeting) []clusterapi.Alert {
+func alertsOf(ids []peer.ID, hellos []receivedHello) []clusterapi.Alert {
 	alerts := []clusterapi.Alert{}
-	for i, s := range greetings {
+	for i, s := range hellos {
 		if time.Now().After(s.expiry()) {
 			alerts = append(alerts, clusterapi.Alert{Metric: s.metrics(ids[i])[0], TriggeredAt: s.expiry()})
 		}

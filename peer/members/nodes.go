@@ -19,10 +19,10 @@ func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]clusterapi.Multia
 		return nil, fmt.Errorf("list members: %w", err)
 	}
 	nodes := make(map[peer.ID][]clusterapi.Multiaddr)
-	ids, greetings := p.memberGreetings(ctx)
-	for i, s := range greetings {
+	ids, hellos := p.memberHellos(ctx)
+	for i, s := range hellos {
 		if len(s.NodeAddrs) > 0 && !s.Capacity.Edge {
-			nodes[ids[i]] = reachable(s.NodeAddrs)
+			nodes[ids[i]] = preferPublic(s.NodeAddrs)
 		}
 	}
 	return nodes, nil
@@ -61,8 +61,8 @@ func (t *Contacts) nodeOwners(book map[peer.ID]member) map[peer.ID]member {
 // UnreachableNodes returns the names of the connected members whose nodes this peer's node cannot
 // reach.
 func (p *Membership) UnreachableNodes(ctx context.Context) (names []string) {
-	ids, greetings := p.memberGreetings(ctx)
-	for i, s := range greetings {
+	ids, hellos := p.memberHellos(ctx)
+	for i, s := range hellos {
 		if p.links.unreachable(s.Hello) && p.Contacts.Alive(ids[i]) {
 			names = append(names, cmp.Or(s.Name, ids[i].String()))
 		}
@@ -71,8 +71,8 @@ func (p *Membership) UnreachableNodes(ctx context.Context) (names []string) {
 	return names
 }
 
-// reachable returns the public addresses among addrs, or all of addrs if none is public.
-func reachable(addrs []clusterapi.Multiaddr) []clusterapi.Multiaddr {
+// preferPublic returns the public addresses among addrs, or all of addrs if none is public.
+func preferPublic(addrs []clusterapi.Multiaddr) []clusterapi.Multiaddr {
 	var public []clusterapi.Multiaddr
 	for _, a := range addrs {
 		if manet.IsPublicAddr(a.Value()) {

@@ -7,7 +7,7 @@ import (
 )
 
 // If a node has public addresses, only those are returned.
-func TestReachable(t *testing.T) {
+func TestPreferPublic(t *testing.T) {
 	all := func(texts ...string) (addrs []clusterapi.Multiaddr) {
 		for _, s := range texts {
 			a, err := clusterapi.NewMultiaddr(s)
@@ -23,7 +23,7 @@ func TestReachable(t *testing.T) {
 		{all(local, public, private), all(public)}, {all(local, private), all(local, private)},
 		{nil, nil},
 	} {
-		got := reachable(c.have)
+		got := preferPublic(c.have)
 		if len(got) != len(c.want) || len(got) > 0 && got[0].String() != c.want[0].String() {
 			t.Errorf("of %v: %v, want %v", c.have, got, c.want)
 		}

@@ -82,7 +82,7 @@ func (t *Contacts) observedIPs() (ips []string, pending bool) {
 // the listen addresses and the observed ones.
 func (b *AddressBook) ownAddrs() peer.AddrInfo {
 	own := peer.AddrInfo{ID: b.o.Host.ID(), Addrs: b.o.Host.Addrs()}
-	if !b.o.Announces {
+	if !b.o.HasAnnounceAddrs {
 		ips, _ := b.contacts.observedIPs()
 		for _, ip := range ips {
 			own.Addrs = withForwarded(own.Addrs, net.ParseIP(ip))
@@ -140,9 +140,9 @@ func (p *Membership) reportedMembers() (ids []peer.ID) {
 // ErrCutOff reports that this peer cannot connect to the leader.
 var ErrCutOff = errors.New("other members have a leader")
 
-// CutOff returns ErrCutOff with the remedy if other members have a leader, while this peer has none
-// and cannot connect to some members.
-func (p *Membership) CutOff(ctx context.Context) error {
+// CheckCutOff returns ErrCutOff with the remedy if other members have a leader, while this peer has
+// none and cannot connect to some members.
+func (p *Membership) CheckCutOff(ctx context.Context) error {
 	ids := slices.DeleteFunc(p.reportedMembers(), p.Contacts.Connected)
 	if len(ids) == 0 {
 		return nil

@@ -34,7 +34,7 @@ func TestWithForwarded(t *testing.T) {
 	}
 }
 
-func TestRecordKeepsObservedAddrsUntilAGreeting(t *testing.T) {
+func TestRecordKeepsObservedAddrsUntilAHello(t *testing.T) {
 	p := &AddressBook{o: &Options{Host: newHost(t)}, contacts: new(Contacts)}
 	other := testkit.PeerID(t)
 	p.contacts.setFollowed([]peer.ID{other})
@@ -47,6 +47,6 @@ func TestRecordKeepsObservedAddrsUntilAGreeting(t *testing.T) {
 	}
 	expect("before a greeting", both, both)
 	expect("at a new address", observed, own)
-	p.contacts.storeGreeting(other, Hello{})
+	p.contacts.storeHello(other, Hello{})
 	expect("after a greeting", both, own)
 }

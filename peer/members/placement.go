@@ -17,17 +17,17 @@ import (
 // Capacity describes a member's space and load, which decide how many new pins it gets. Each
 // greeting carries it.
 type Capacity struct {
-	Room  uint64 `json:"Room"`  // bytes of blocks that the member could still store
-	Queue int    `json:"Queue"` // number of pins that wait to be fetched
+	FreeSpace uint64 `json:"Room"`  // bytes of blocks that the member could still store
+	Queue     int    `json:"Queue"` // number of pins that wait to be fetched
 	// Size is the member's space for blocks. Used is the part that is taken by its pins and by the
 	// tree of "ipfs files".
 	Size uint64 `json:"Size"`
 	Used uint64 `json:"Used"`
-	// Stuck is set if some of the member's pins do not fit on its disk.
-	Stuck bool `json:"Stuck"`
-	// Unmeasured is nonzero if Used and Room may still count content that the member has unpinned, or
-	// is about to give up. It is then roughly the age of the oldest such change.
-	Unmeasured time.Duration `json:"Unmeasured"`
+	// HasStuckPins is set if some of the member's pins do not fit on its disk.
+	HasStuckPins bool `json:"Stuck"`
+	// MeasurementAge is nonzero if Used and Room may still count content that the member has unpinned,
+	// or is about to give up. It is then roughly the age of the oldest such change.
+	MeasurementAge time.Duration `json:"Unmeasured"`
 	// Fetching is set while a new member fetches its pins.
 	Fetching bool `json:"Fetching"`
 	// Tags are the member's configured tags, such as its zone.
@@ -42,15 +42,15 @@ func (t *Contacts) Fetching(id peer.ID) bool { return t.get(id).Capacity.Fetchin
 // Cluster describes the members for the choice of holders, from their latest greetings and this
 // peer's applied state. Outside a cluster a peer knows only itself.
 func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
-	c := placement.Cluster{Band: placement.Band}
-	greetingLookup := p.greetingLookup(ctx)
+	c := placement.Cluster{Tolerance: placement.Tolerance}
+	helloLookup := p.helloLookup(ctx)
 	for _, id := range p.sortedMembers(ctx) {
-		s, err := greetingLookup(id)
+		s, err := helloLookup(id)
 		if err != nil {
 			return placement.Cluster{}, err
 		}
 		if id == p.o.Host.ID() {
-			s = greeting{Hello: Hello{Capacity: p.o.Capacity(ctx)}, received: time.Now()}
+			s = receivedHello{Hello: Hello{Capacity: p.o.Capacity(ctx)}, received: time.Now()}
 		}
 		m := s.forPlacement()
 		m.ID = id
@@ -60,13 +60,13 @@ func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 	return p.withDepartures(ctx, c)
 }
 
-// greetingLookup returns a function that looks up the latest greeting of a peer. For a peer that
+// helloLookup returns a function that looks up the latest greeting of a peer. For a peer that
 // has not greeted, it fills in Capacity.Tags and Capacity.Edge from the peer's record. For this
 // peer itself, it fills in only Capacity.Edge.
-func (p *Membership) greetingLookup(ctx context.Context) func(peer.ID) (greeting, error) {
+func (p *Membership) helloLookup(ctx context.Context) func(peer.ID) (receivedHello, error) {
 	readBook := sync.OnceValues(func() (map[peer.ID]member, error) { return p.Book.readLocal(ctx) })
-	return func(id peer.ID) (greeting, error) {
-		s := p.Contacts.get(id).greeting
+	return func(id peer.ID) (receivedHello, error) {
+		s := p.Contacts.get(id).receivedHello
 		if id == p.o.Host.ID() {
 			s.Capacity.Edge = p.o.Edge
 			return s, nil
@@ -81,13 +81,14 @@ func (p *Membership) greetingLookup(ctx context.Context) func(peer.ID) (greeting
 	}
 }
 
-func (s greeting) forPlacement() placement.Member {
+func (s receivedHello) forPlacement() placement.Member {
 	c := s.Capacity
 	return placement.Member{
 		// fmt prints a map sorted by key, so equal tags give equal text.
 		Zone: c.Tags["zone"], Tags: fmt.Sprint(c.Tags),
-		Size: c.Size, Used: c.Used, Room: c.Room, Coming: s.promised, Queue: c.Queue, Stuck: c.Stuck,
-		Edge: c.Edge, Reported: s.received, Measured: s.received.Add(-c.Unmeasured),
+		Size: c.Size, Used: c.Used, FreeSpace: c.FreeSpace, Reserved: s.reservedBytes, Queue: c.Queue,
+		HasStuckPins: c.HasStuckPins,
+		Edge:         c.Edge, ReportedAt: s.received, MeasuredAt: s.received.Add(-c.MeasurementAge),
 	}
 }
 
@@ -102,11 +103,11 @@ func (p *Membership) withDepartures(ctx context.Context,
 		if err != nil {
 			return placement.Cluster{}, fmt.Errorf("read which members are leaving: %w", err)
 		}
-		if r.Value.Heir != "" {
-			if c.Heirs == nil {
-				c.Heirs = make(map[peer.ID]peer.ID)
+		if r.Value.NewID != "" {
+			if c.NewIDs == nil {
+				c.NewIDs = make(map[peer.ID]peer.ID)
 			}
-			c.Heirs[id] = r.Value.Heir
+			c.NewIDs[id] = r.Value.NewID
 		}
 		if i := slices.IndexFunc(c.Members, func(m placement.Member) bool { return m.ID == id }); i >= 0 {
 			c.Members[i].Draining = true
@@ -115,14 +116,14 @@ func (p *Membership) withDepartures(ctx context.Context,
 	return c, nil
 }
 
-// Promise records that a new pin will use bytes on each of its holders. The choice of holders
+// ReserveSpace records that a new pin will use bytes on each of its holders. The choice of holders
 // counts those bytes as used until the holder's next greeting.
-func (t *Contacts) Promise(holders []peer.ID, bytes uint64) {
+func (t *Contacts) ReserveSpace(holders []peer.ID, bytes uint64) {
 	for _, id := range holders {
 		// Do not add the new pin's bytes for this peer itself: it reads its own capacity directly, and
 		// not from a greeting.
 		if id != t.host.ID() {
-			t.update(id, func(c *contact) { c.promised += bytes })
+			t.update(id, func(c *contact) { c.reservedBytes += bytes })
 		}
 	}
 }
@@ -130,7 +131,7 @@ func (t *Contacts) Promise(holders []peer.ID, bytes uint64) {
 // CommonSetting returns the members that are not edges, and the number of copies that they all have
 // in their settings. The number is the zero value if their settings differ, or if one is unknown.
 func (p *Membership) CommonSetting(ctx context.Context) (replication.Setting, error) {
-	ids, err := p.Stores(ctx)
+	ids, err := p.StoringMembers(ctx)
 	if err != nil {
 		return replication.Setting{}, err
 	}

@@ -34,10 +34,10 @@ func (t *Contacts) Connected(id peer.ID) bool {
 // chooses a member, or waits for one, must check Alive and not just the connection.
 func (t *Contacts) Alive(id peer.ID) bool { return t.presence(id) == placement.Alive }
 
-// ForCalls returns the host for requests to members. It refuses streams to a member that is
+// CallHost returns the host for requests to members. It refuses streams to a member that is
 // connected but has stopped greeting, so that callers fail at once instead of timing out.
-func (p *Membership) ForCalls() host.Host {
-	return callingHost{p.o.Admitted, p.Contacts, p.o.Consensus.RaftConfig}
+func (p *Membership) CallHost() host.Host {
+	return callingHost{p.o.AdmittedHost, p.Contacts, p.o.Consensus.RaftConfig}
 }
 
 type callingHost struct {
@@ -61,7 +61,7 @@ func (h callingHost) NewStream(ctx context.Context, id peer.ID,
 func (h callingHost) refuseSilent(ctx context.Context, id peer.ID) error {
 	for began := time.Now(); h.contacts.presence(id) == placement.Silent && h.config.IsMember(id); {
 		awaited := h.contacts.get(id).awaitedFor()
-		if awaited > silentAfter-greetInterval || time.Since(began) > silentAfter {
+		if awaited > silentAfter-helloInterval || time.Since(began) > silentAfter {
 			return errSilent
 		}
 		if !syncs.Sleep(ctx, alivePoll) {

@@ -17,10 +17,10 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// lifeTimeout bounds the call that asks the process on a connection to identify itself. A process
-// that does not answer in time counts as dead. After a power cut a peer's old connections are still
-// open, so its admission after the restart is delayed by this time.
-const lifeTimeout = 3 * time.Second
+// processInfoTimeout bounds the call that asks the process on a connection to identify itself. A
+// process that does not answer in time counts as dead. After a power cut a peer's old connections
+// are still open, so its admission after the restart is delayed by this time.
+const processInfoTimeout = 3 * time.Second
 
 // liveProcess is a process that has just answered on a connection.
 type liveProcess struct {
@@ -31,18 +31,18 @@ type liveProcess struct {
 	conn    network.Conn
 }
 
-// lifeBehind asks the process at the other end of a connection to identify itself.
-func lifeBehind(ctx context.Context, h host.Host, conn network.Conn) (Life, error) {
-	return askLife(ctx, link.SingleConnHost(h, conn), conn.RemotePeer())
+// processInfoOn asks the process at the other end of a connection to identify itself.
+func processInfoOn(ctx context.Context, h host.Host, conn network.Conn) (ProcessInfo, error) {
+	return fetchProcessInfo(ctx, link.SingleConnHost(h, conn), conn.RemotePeer())
 }
 
-// processBehind identifies the process at the other end of a connection, and adds its IP address.
-func processBehind(ctx context.Context, h host.Host, conn network.Conn) (liveProcess, error) {
-	life, err := lifeBehind(ctx, h, conn)
+// liveProcessOn identifies the process at the other end of a connection, and adds its IP address.
+func liveProcessOn(ctx context.Context, h host.Host, conn network.Conn) (liveProcess, error) {
+	info, err := processInfoOn(ctx, h, conn)
 	if err != nil {
 		return liveProcess{}, err
 	}
-	return liveProcess{life.Process, life.startTime(), ipOf(conn.RemoteMultiaddr()), conn}, nil
+	return liveProcess{info.Process, info.startTime(), ipOf(conn.RemoteMultiaddr()), conn}, nil
 }
 
 // processAt returns the process that answers at the addresses of a peer.
@@ -50,7 +50,7 @@ func (g *cloneGuard) processAt(ctx context.Context, at peer.AddrInfo) (liveProce
 	var process liveProcess
 	err := withNewConn(ctx, g.o.Secrets, at,
 		func(ctx context.Context, h host.Host, c network.Conn) (err error) {
-			process, err = processBehind(ctx, h, c)
+			process, err = liveProcessOn(ctx, h, c)
 			return err
 		})
 	return process, err
@@ -77,15 +77,15 @@ func withNewConn(ctx context.Context, secrets *link.Secrets, at peer.AddrInfo,
 // liveProcesses returns the process behind each connection to a peer, and the connections without
 // an answer. It takes no context, because a cancellation would make a slow process look dead.
 func (g *cloneGuard) liveProcesses(id peer.ID) (alive []liveProcess, silent []network.Conn) {
-	ctx, cancel := context.WithTimeout(context.Background(), lifeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), processInfoTimeout)
 	defer cancel()
 	conns := g.o.Host.Network().ConnsToPeer(id)
-	answers := syncs.Parallel(conns, func(conn network.Conn) liveProcess {
+	replies := syncs.Parallel(conns, func(conn network.Conn) liveProcess {
 		// After an error, process is the zero value, and the loop below lists the connection as silent.
-		process, _ := processBehind(ctx, g.o.Host, conn)
+		process, _ := liveProcessOn(ctx, g.o.Host, conn)
 		return process
 	})
-	for i, process := range answers {
+	for i, process := range replies {
 		if process.conn == nil {
 			silent = append(silent, conns[i])
 		} else {

@@ -52,8 +52,8 @@ func (p *Membership) checkRelease(ctx context.Context, name string, n capability
 	return nil
 }
 
-// checkGreeting returns errRelease for the greeting of a rejected peer, and records the rejection.
-func (p *Membership) checkGreeting(ctx context.Context, id peer.ID, hello Hello) error {
+// checkHello returns errRelease for the greeting of a rejected peer, and records the rejection.
+func (p *Membership) checkHello(ctx context.Context, id peer.ID, hello Hello) error {
 	n := hello.Capability
 	// Accept the greeting of a non-member that runs the previous release. This lets a peer whose own
 	// cluster is empty find the sender's cluster, and join it.
@@ -75,11 +75,11 @@ func (p *Membership) checkGreeting(ctx context.Context, id peer.ID, hello Hello)
 // admitsRelease reports whether the process behind a connection has a compatible release. It waits
 // briefly while that process is starting.
 func (p *Membership) admitsRelease(conn network.Conn) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), lifeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), processInfoTimeout)
 	defer cancel()
 	for {
-		if life, err := lifeBehind(ctx, p.o.Host, conn); err == nil {
-			return p.checkRelease(ctx, "", life.Capability) == nil
+		if info, err := processInfoOn(ctx, p.o.Host, conn); err == nil {
+			return p.checkRelease(ctx, "", info.Capability) == nil
 		}
 		if conn.IsClosed() || !syncs.Sleep(ctx, releasePoll) {
 			return false
@@ -91,8 +91,8 @@ func (p *Membership) admitsRelease(conn network.Conn) bool {
 type rejection struct {
 	process string
 	reason  error
-	// rejected is when the latest greeting of the rejected process arrived.
-	rejected time.Time
+	// rejectedAt is when the latest greeting of the rejected process arrived.
+	rejectedAt time.Time
 }
 
 // storeRejection records a rejected greeting, and reports whether the sending process is newly
@@ -109,7 +109,7 @@ func (t *Contacts) storeRejection(id peer.ID, process string, reason error) (fir
 func (t *Contacts) recentRejections() (reasons []error) {
 	all := t.all()
 	for _, id := range slices.Sorted(maps.Keys(all)) {
-		if r := all[id].rejection; time.Since(r.rejected) < greetingTTL {
+		if r := all[id].rejection; time.Since(r.rejectedAt) < helloTTL {
 			reasons = append(reasons, r.reason)
 		}
 	}

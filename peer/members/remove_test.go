@@ -8,7 +8,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-func TestRemainder(t *testing.T) {
+func TestRemainingMembers(t *testing.T) {
 	type other struct {
 		record   member
 		votes    bool

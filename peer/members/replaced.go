@@ -9,8 +9,8 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Replaced reports whether a new member has taken the place of a silent member, whose cluster data
-// is thus lost. The first of these rules that applies decides:
+// IsReplaced reports whether a new member has taken the place of a silent member, whose cluster
+// data is thus lost. The first of these rules that applies decides:
 //
 //   - If both members have the same node, the answer is yes.
 //   - If the machines of both members are known, they must be the same machine.
@@ -18,7 +18,7 @@ import (
 //     contains the silent member's IP address does not count.
 //
 // An address proves nothing, because clouds and Kubernetes reuse addresses.
-func Replaced(silent, fresh pinset.MemberRecord, others []pinset.MemberRecord) bool {
+func IsReplaced(silent, fresh pinset.MemberRecord, others []pinset.MemberRecord) bool {
 	old, err := decodeMember(silent)
 	if err != nil || old.Removed {
 		return false

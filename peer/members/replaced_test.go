@@ -39,7 +39,7 @@ func TestReplaced(t *testing.T) {
 			record := func(text string) pinset.MemberRecord {
 				return pinset.MemberRecord{ID: testkit.PeerID(t), Record: []byte(text)}
 			}
-			if got := Replaced(record(c.old), record(c.fresh),
+			if got := IsReplaced(record(c.old), record(c.fresh),
 				[]pinset.MemberRecord{record(others)}); got != c.want {
 				t.Errorf("got %t", got)
 			}

@@ -49,7 +49,7 @@ func (p *Membership) onRetire(ctx context.Context, caller peer.ID,
 	if err := p.o.Consensus.AddPeer(ctx, in.Successor); err != nil {
 		return Refusal{}, err
 	}
-	if err := p.recordHeir(ctx, caller, in.Successor); err != nil {
+	if err := p.recordNewID(ctx, caller, in.Successor); err != nil {
 		return Refusal{}, err
 	}
 	if err := p.o.Consensus.RmPeer(ctx, caller); err != nil {
@@ -80,7 +80,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID, removed func(erro
 		for _, addr := range addrs {
 			there, err := o.identify(ctx, h, addr)
 			// Another process runs with this identity. It is the original, and must not be replaced.
-			if errors.Is(err, ErrTwin) {
+			if errors.Is(err, ErrClone) {
 				return err
 			}
 			if err == nil {
@@ -93,7 +93,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID, removed func(erro
 			if err == nil {
 				failures.Record(nil)
 			}
-			if err == nil || errors.Is(err, ErrTwin) {
+			if err == nil || errors.Is(err, ErrClone) {
 				return err
 			}
 			if errors.Is(err, ErrRemoved) {
@@ -110,7 +110,7 @@ func Retire(ctx context.Context, o Options, successor peer.ID, removed func(erro
 	}
 }
 
-// identify returns the ID and the dial target of the peer at an address. The error is ErrTwin if
+// identify returns the ID and the dial target of the peer at an address. The error is ErrClone if
 // that peer has the same ID as the host h.
 func (o Options) identify(ctx context.Context, h host.Host, addr string) (peer.AddrInfo, error) {
 	id, err := link.Identify(ctx, addr, o.Key, o.Secrets)
@@ -118,7 +118,7 @@ func (o Options) identify(ctx context.Context, h host.Host, addr string) (peer.A
 		return peer.AddrInfo{}, err
 	}
 	if id == h.ID() {
-		return peer.AddrInfo{}, twinError(runsAlready(addr))
+		return peer.AddrInfo{}, cloneError(alreadyRunning(addr))
 	}
 	return addrInfo(id, addr)
 }

@@ -46,9 +46,9 @@ type Hello struct {
 	Addrs []clusterapi.Multiaddr `json:"Addrs"`
 	// Observed says where the sender sees the receiver.
 	Observed Observation `json:"Observed,omitzero"`
-	// Twin tells the receiver that another process has the receiver's ID. It is nil if the sender
+	// Clone tells the receiver that another process has the receiver's ID. It is nil if the sender
 	// knows of no such process.
-	Twin *Twin `json:"Twin"`
+	Clone *CloneNotice `json:"Twin"`
 	// OnlyJoins says that the sender is never among the first members.
 	OnlyJoins bool `json:"OnlyJoins"`
 	// UnannouncedAddrs are further addresses of the sender's node, for members only.
@@ -56,14 +56,14 @@ type Hello struct {
 
 	// Links has the sender's link to each of its Members, in their order. Release 0.5 sends none.
 	Links []topology.Link `json:"Links,omitempty"`
-	// Unfit is the reason why the sender should not lead now.
-	Unfit string `json:"Unfit,omitempty"`
+	// UnfitReason is the reason why the sender should not lead now.
+	UnfitReason string `json:"Unfit,omitempty"`
 
 	Capability capability.Number `json:"Capability"`
 }
 
-// Life identifies one process of a peer, and so tells twins apart.
-type Life struct {
+// ProcessInfo identifies one process of a peer, and so tells twins apart.
+type ProcessInfo struct {
 	// Process is a random name that the peer chooses at each start.
 	Process string `json:"Process"`
 	// Started is when the process started, by its own machine's clock.
@@ -74,14 +74,14 @@ type Life struct {
 }
 
 // report handles the call "life": it returns this process's Life with its current Age.
-func (l Life) report(context.Context, peer.ID, struct{}) (Life, error) {
+func (l ProcessInfo) report(context.Context, peer.ID, struct{}) (ProcessInfo, error) {
 	l.Age = time.Since(l.Started)
 	return l, nil
 }
 
 // startTime returns when the process started. It subtracts Age from this machine's clock, because
 // the two clocks may differ. Without an Age it returns Started.
-func (l Life) startTime() time.Time {
+func (l ProcessInfo) startTime() time.Time {
 	if l.Age == 0 {
 		return l.Started
 	}
@@ -106,9 +106,9 @@ type JoinRequest struct {
 type Refusal struct {
 	// Refused is the reason for the refusal, or empty if the request is accepted.
 	Refused string `json:"Refused"`
-	// Twin is set if the caller is refused as a copy of another peer. A refusal without Twin means
+	// Clone is set if the caller is refused as a copy of another peer. A refusal without Twin means
 	// that an operator has removed the caller.
-	Twin bool `json:"Twin"`
+	Clone bool `json:"Twin"`
 }
 
 // RetireRequest asks to remove the caller from the cluster, because its consensus data is damaged.
@@ -119,10 +119,10 @@ type RetireRequest struct {
 
 // handlers serve the calls of other peers. Each gets the ID of the calling peer.
 type handlers struct {
-	hello  func(context.Context, peer.ID, Hello) (Hello, error)
-	life   func(context.Context, peer.ID, struct{}) (Life, error)
-	join   func(context.Context, peer.ID, JoinRequest) (Refusal, error)
-	retire func(context.Context, peer.ID, RetireRequest) (Refusal, error)
+	hello   func(context.Context, peer.ID, Hello) (Hello, error)
+	process func(context.Context, peer.ID, struct{}) (ProcessInfo, error)
+	join    func(context.Context, peer.ID, JoinRequest) (Refusal, error)
+	retire  func(context.Context, peer.ID, RetireRequest) (Refusal, error)
 }
 
 // service makes calls to other peers through one host. It serves their calls while its endpoint
@@ -130,10 +130,10 @@ type handlers struct {
 type service struct {
 	endpoint *streamrpc.Endpoint
 
-	hello  *streamrpc.Method[Hello, Hello]
-	life   *streamrpc.Method[struct{}, Life]
-	join   *streamrpc.Method[JoinRequest, Refusal]
-	retire *streamrpc.Method[RetireRequest, Refusal]
+	hello   *streamrpc.Method[Hello, Hello]
+	process *streamrpc.Method[struct{}, ProcessInfo]
+	join    *streamrpc.Method[JoinRequest, Refusal]
+	retire  *streamrpc.Method[RetireRequest, Refusal]
 }
 
 // newService returns a service whose handlers run with the operator's rights, because every caller
@@ -143,15 +143,15 @@ func newService(h host.Host, on handlers) *service {
 	return &service{
 		endpoint: e,
 		hello:    streamrpc.NewMethod(e, "hello", streamrpc.JSON[Hello](), streamrpc.JSON[Hello](), on.hello),
-		life:     streamrpc.NewMethod(e, "life", streamrpc.Empty(), streamrpc.JSON[Life](), on.life),
+		process:  streamrpc.NewMethod(e, "life", streamrpc.Empty(), streamrpc.JSON[ProcessInfo](), on.process),
 		join:     streamrpc.NewMethod(e, "join", streamrpc.JSON[JoinRequest](), streamrpc.JSON[Refusal](), on.join),
 		retire:   streamrpc.NewMethod(e, "retire", streamrpc.JSON[RetireRequest](), streamrpc.JSON[Refusal](), on.retire),
 	}
 }
 
-// askLife asks a peer which process it is, on a new stream of h.
-func askLife(ctx context.Context, h host.Host, id peer.ID) (Life, error) {
+// fetchProcessInfo asks a peer which process it is, on a new stream of h.
+func fetchProcessInfo(ctx context.Context, h host.Host, id peer.ID) (ProcessInfo, error) {
 	s := newService(h, handlers{})
 	defer s.endpoint.Close()
-	return s.life.Call(ctx, id, struct{}{})
+	return s.process.Call(ctx, id, struct{}{})
 }

@@ -14,7 +14,7 @@ func listen(t *testing.T, s *service) (stop func()) {
 	return s.endpoint.Close
 }
 
-func TestServiceAnswersOverTheNetwork(t *testing.T) {
+func TestServiceRepliesOverTheNetwork(t *testing.T) {
 	server, caller := newHost(t), newHost(t)
 	running := make(chan struct{})
 	stop := listen(t, newService(server, handlers{
@@ -27,13 +27,13 @@ func TestServiceAnswersOverTheNetwork(t *testing.T) {
 			return Refusal{}, ctx.Err()
 		},
 	}))
-	caller.Peerstore().AddAddrs(server.ID(), server.Addrs(), greetingTTL)
+	caller.Peerstore().AddAddrs(server.ID(), server.Addrs(), helloTTL)
 	client := newService(caller, handlers{})
 	defer client.endpoint.Close()
-	greet := func() (Hello, error) {
+	sendHello := func() (Hello, error) {
 		return client.hello.Call(t.Context(), server.ID(), Hello{Name: "two", Node: caller.ID()})
 	}
-	if hello, err := greet(); err != nil || hello.Name != "one to two" ||
+	if hello, err := sendHello(); err != nil || hello.Name != "one to two" ||
 		hello.Node != caller.ID() || len(hello.Members) != 1 {
 		t.Errorf("greeted by %+v, %v", hello, err)
 	}
@@ -47,7 +47,7 @@ func TestServiceAnswersOverTheNetwork(t *testing.T) {
 	if err := <-result; err == nil {
 		t.Error("the call that the closing ended has no error")
 	}
-	if _, err := greet(); err == nil {
+	if _, err := sendHello(); err == nil {
 		t.Error("a closed service still answers")
 	}
 }

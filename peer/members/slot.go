@@ -25,10 +25,10 @@ type Machines interface {
 // errUnmonitored explains why a silent member is not removed automatically.
 var errUnmonitored = errors.New("its machine is not monitored; remove the member if that is gone")
 
-// Gone returns a function that checks the machine named in a member's record. That function returns
-// nil if the machine will never run again, and otherwise why it still might. With nil Machines it
-// always fails.
-func Gone(machines Machines) func(context.Context, pinset.MemberRecord) error {
+// MachineGoneCheck returns a function that checks the machine named in a member's record. That
+// function returns nil if the machine will never run again, and otherwise why it still might. With
+// nil Machines it always fails.
+func MachineGoneCheck(machines Machines) func(context.Context, pinset.MemberRecord) error {
 	return func(ctx context.Context, r pinset.MemberRecord) error {
 		m, err := decodeMember(r)
 		switch {
@@ -46,11 +46,11 @@ func Gone(machines Machines) func(context.Context, pinset.MemberRecord) error {
 
 // machine caches the name of this peer's machine, which never changes for a process.
 type machine struct {
-	of     Machines
-	logger *slog.Logger
+	machines Machines
+	logger   *slog.Logger
 
-	mu    sync.Mutex
-	known string
+	mu     sync.Mutex
+	cached string
 	// logged is set once a failed lookup of the machine's name has been logged.
 	logged bool
 }
@@ -59,17 +59,17 @@ type machine struct {
 func (m *machine) name(ctx context.Context) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.of == nil || m.known != "" {
-		return m.known
+	if m.machines == nil || m.cached != "" {
+		return m.cached
 	}
 	ctx, cancel := context.WithTimeout(ctx, machineTimeout)
 	defer cancel()
 	var err error
-	m.known, err = m.of.Machine(ctx)
+	m.cached, err = m.machines.Machine(ctx)
 	if err != nil && !m.logged && ctx.Err() == nil {
 		m.logged = true
 		m.logger.Warn("cannot identify this machine, so a new peer cannot replace this one "+
 			"automatically; retrying", "error", err)
 	}
-	return m.known
+	return m.cached
 }

@@ -50,7 +50,7 @@ func TestSlotsOfRecords(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			record := pinset.MemberRecord{ID: testkit.PeerID(t), Record: []byte(c.record)}
 			slot := ProfileOf(record).Slot
-			err := Gone(c.machines)(t.Context(), record)
+			err := MachineGoneCheck(c.machines)(t.Context(), record)
 			if slot != c.slot || (err == nil) != c.gone {
 				t.Errorf("slot %q, gone: %v", slot, err)
 			}
@@ -62,7 +62,7 @@ func TestSlotsOfRecords(t *testing.T) {
 func TestMachineName(t *testing.T) {
 	var log bytes.Buffer
 	cloud := &fakeMachines{fault: errors.New("no answer")}
-	m := machine{of: cloud, logger: slog.New(slog.NewTextHandler(&log, nil))}
+	m := machine{machines: cloud, logger: slog.New(slog.NewTextHandler(&log, nil))}
 	for range 3 {
 		if got := m.name(t.Context()); got != "" {
 			t.Errorf("the unknown machine is %q", got)

@@ -25,16 +25,16 @@ type roundTrips struct {
 	fastest, median time.Duration
 }
 
-type roundTrip struct{ sent, answered time.Time }
+type roundTrip struct{ sent, replied time.Time }
 
 // add records a round trip, and forgets those from before the window.
 func (r *roundTrips) add(latest roundTrip) {
 	r.samples = append(slices.DeleteFunc(r.samples, func(s roundTrip) bool {
-		return latest.answered.Sub(s.answered) > roundTripWindow
+		return latest.replied.Sub(s.replied) > roundTripWindow
 	}), latest)
 	times := make([]time.Duration, len(r.samples))
 	for i, s := range r.samples {
-		times[i] = s.answered.Sub(s.sent)
+		times[i] = s.replied.Sub(s.sent)
 	}
 	slices.Sort(times)
 	r.fastest, r.median = times[0], times[(len(times)-1)/2]
@@ -49,14 +49,14 @@ func (p *Membership) ownLinks(members []peer.ID) []topology.Link {
 		case p.Contacts.Alive(id):
 			all[i] = topology.Link{Up: true, Fastest: c.roundTrips.fastest, Median: c.roundTrips.median}
 		default:
-			all[i].Lost = min(time.Since(c.received), time.Since(p.life.Started)) > lostAfter
+			all[i].Lost = min(time.Since(c.received), time.Since(p.process.Started)) > lostAfter
 		}
 	}
 	return all
 }
 
-// unfit returns the reason why this peer should not lead now, or "".
-func (p *Membership) unfit() string {
+// unfitReason returns the reason why this peer should not lead now, or "".
+func (p *Membership) unfitReason() string {
 	if p.o.Edge {
 		return "it is an edge"
 	}
@@ -71,12 +71,12 @@ func (p *Membership) Topology(ctx context.Context) topology.Table {
 	for i, id := range members {
 		hello := p.Contacts.get(id).Hello
 		if id == p.o.Host.ID() {
-			hello = Hello{Process: p.life.Process, Members: members, Links: p.ownLinks(members),
-				Unfit: p.unfit()}
+			hello = Hello{Process: p.process.Process, Members: members, Links: p.ownLinks(members),
+				UnfitReason: p.unfitReason()}
 		}
 		table[i] = topology.Member{ID: id, Voter: slices.Contains(voters, id), Process: hello.Process}
 		if p.Contacts.Alive(id) {
-			table[i].Links, table[i].Unfit = hello.linksByID(), hello.Unfit
+			table[i].Links, table[i].UnfitReason = hello.linksByID(), hello.UnfitReason
 		}
 	}
 	return table

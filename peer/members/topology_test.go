@@ -20,7 +20,7 @@ func TestRoundTripsIgnoreOutliersAndFollowChanges(t *testing.T) {
 		{11, 120, 120, 120},
 	} {
 		for range step.times {
-			now = now.Add(greetInterval)
+			now = now.Add(helloInterval)
 			r.add(roundTrip{now.Add(-step.took), now})
 		}
 		if r.fastest != step.fastest || r.median != step.median {

@@ -24,49 +24,49 @@ import (
 // because nobody may answer there after the member has moved.
 const recordedAddrTimeout = time.Second
 
-// ErrTwin reports another process with this peer's identity, for example after a copy of its data
+// ErrClone reports another process with this peer's identity, for example after a copy of its data
 // directory.
-var ErrTwin = errors.New("a data directory and its copy must not be used by two peers; " +
+var ErrClone = errors.New("a data directory and its copy must not be used by two peers; " +
 	"a further peer needs an empty directory and a name of its own")
 
-// errLaterTwin reports that the process at the other end of a call is a twin that started later.
-var errLaterTwin = errors.New("another process with its identity started first")
+// errLaterClone reports that the process at the other end of a call is a twin that started later.
+var errLaterClone = errors.New("another process with its identity started first")
 
-// twinError returns ErrTwin, preceded by the reason why this peer must stop.
-func twinError(reason string) error { return fmt.Errorf("%s; %w", reason, ErrTwin) }
+// cloneError returns ErrClone, preceded by the reason why this peer must stop.
+func cloneError(reason string) error { return fmt.Errorf("%s; %w", reason, ErrClone) }
 
-// runsAlready returns the message that a process with this peer's ID is already running at addr.
-func runsAlready(addr string) string {
+// alreadyRunning returns the message that a process with this peer's ID is already running at addr.
+func alreadyRunning(addr string) string {
 	return "another peer with the identity of this one is running already (at " + addr + ")"
 }
 
-// Twin is a notice in a greeting: another process has the ID of the receiver.
-type Twin struct {
+// CloneNotice is a notice in a greeting: another process has the ID of the receiver.
+type CloneNotice struct {
 	At    string `json:"At"`    // the IP address of the other process
 	First bool   `json:"First"` // the other process started first, so the receiver must stop
 }
 
-// refusedTwin describes a process that was refused because it started later.
-type refusedTwin struct {
-	ip      string
-	refused time.Time
+// refusedClone describes a process that was refused because it started later.
+type refusedClone struct {
+	ip        string
+	refusedAt time.Time
 }
 
 // notice returns the value for Hello.Twin, which tells the accepted process that its twin was
-// refused. It returns nil if no twin was refused within greetingTTL.
-func (t refusedTwin) notice() *Twin {
-	if time.Since(t.refused) >= greetingTTL {
+// refused. It returns nil if no twin was refused within helloTTL.
+func (t refusedClone) notice() *CloneNotice {
+	if time.Since(t.refusedAt) >= helloTTL {
 		return nil
 	}
-	return &Twin{At: t.ip}
+	return &CloneNotice{At: t.ip}
 }
 
-// storeTwin records that a twin of a peer was refused. It returns true unless a twin of that peer
-// was already refused within greetingTTL.
-func (t *Contacts) storeTwin(id peer.ID, ip string) (first bool) {
+// storeClone records that a twin of a peer was refused. It returns true unless a twin of that peer
+// was already refused within helloTTL.
+func (t *Contacts) storeClone(id peer.ID, ip string) (first bool) {
 	t.update(id, func(c *contact) {
-		first = c.twin.notice() == nil
-		c.twin = refusedTwin{ip, time.Now()}
+		first = c.clone.notice() == nil
+		c.clone = refusedClone{ip, time.Now()}
 	})
 	return first
 }
@@ -74,21 +74,21 @@ func (t *Contacts) storeTwin(id peer.ID, ip string) (first bool) {
 // cloneGuard accepts, of all live processes with one ID, only the one that started first.
 type cloneGuard struct {
 	o        *Options
-	life     Life // identifies this process
+	process  ProcessInfo // identifies this process
 	contacts *Contacts
 }
 
-// refuseTwin records and logs that a process is refused in favour of an earlier one.
-func (g *cloneGuard) refuseTwin(id peer.ID, later, first liveProcess) {
-	if g.contacts.storeTwin(id, later.ip) {
+// refuseClone records and logs that a process is refused in favour of an earlier one.
+func (g *cloneGuard) refuseClone(id peer.ID, later, first liveProcess) {
+	if g.contacts.storeClone(id, later.ip) {
 		g.o.Logger.Error("refused a second peer with the identity of a member; a data directory must "+
 			"not be used by two peers", "peer", id, "at", later.ip, "first", first.ip)
 	}
 }
 
-// noteOwnTwin records a notice that another peer has refused a twin of this one.
-func (g *cloneGuard) noteOwnTwin(notice *Twin) {
-	if notice != nil && !notice.First && g.contacts.storeTwin(g.o.Host.ID(), notice.At) {
+// noteOwnClone records a notice that another peer has refused a twin of this one.
+func (g *cloneGuard) noteOwnClone(notice *CloneNotice) {
+	if notice != nil && !notice.First && g.contacts.storeClone(g.o.Host.ID(), notice.At) {
 		g.o.Logger.Error("another peer with the identity of this one was refused", "at", notice.At)
 	}
 }
@@ -104,7 +104,7 @@ func (p *Membership) Admits(conn network.Conn, admittedBefore bool) bool {
 	// A twin may connect while the earlier process with its ID has no connection: just after this
 	// peer's start, or while that process reconnects. In those cases, also look for the earlier
 	// process at the addresses in the address book.
-	if id := conn.RemotePeer(); !admittedBefore || p.Contacts.get(id).twin.notice() != nil {
+	if id := conn.RemotePeer(); !admittedBefore || p.Contacts.get(id).clone.notice() != nil {
 		// If the address book is unreadable, only the open connections are searched for a twin.
 		book, _ := p.Book.readLocal(context.Background())
 		record = book[id]
@@ -117,7 +117,7 @@ func (p *Membership) Admits(conn network.Conn, admittedBefore bool) bool {
 func (g *cloneGuard) startedFirst(conn network.Conn, record member) bool {
 	id, addrs := conn.RemotePeer(), record.Addrs
 	var unconnected []liveProcess
-	if len(addrs) > 0 && (record.Translated || !comesFrom(conn, addrs)) {
+	if len(addrs) > 0 && (record.BehindNAT || !comesFrom(conn, addrs)) {
 		ctx, cancel := context.WithTimeout(context.Background(), recordedAddrTimeout)
 		defer cancel()
 		if process, err := g.processAt(ctx, peer.AddrInfo{ID: id, Addrs: addrs}); err == nil {
@@ -135,16 +135,16 @@ func (g *cloneGuard) startedFirst(conn network.Conn, record member) bool {
 	}
 	first := earliest(append(unconnected, alive...))
 	if first.name != alive[i].name {
-		g.refuseTwin(id, alive[i], first)
+		g.refuseClone(id, alive[i], first)
 		return false
 	}
 	return true
 }
 
-// earlierTwin returns a notice to stop if the sender of a greeting has a twin that started earlier,
-// and otherwise nil. name is the sender's process name. It also closes the connections to the
-// peer's dead processes, and to its later twins other than the sender.
-func (g *cloneGuard) earlierTwin(id peer.ID, name string) *Twin {
+// earlierClone returns a notice to stop if the sender of a greeting has a twin that started
+// earlier, and otherwise nil. name is the sender's process name. It also closes the connections to
+// the peer's dead processes, and to its later twins other than the sender.
+func (g *cloneGuard) earlierClone(id peer.ID, name string) *CloneNotice {
 	if g.contacts.get(id).Process == name || len(g.o.Host.Network().ConnsToPeer(id)) < 2 {
 		return nil
 	}
@@ -162,7 +162,7 @@ func (g *cloneGuard) earlierTwin(id peer.ID, name string) *Twin {
 		if process.name == first.name {
 			continue
 		}
-		g.refuseTwin(id, process, first)
+		g.refuseClone(id, process, first)
 		// Keep the connection of the greeting's sender, because the reply must tell that twin to stop.
 		if process.name != name {
 			_ = process.conn.Close()
@@ -171,37 +171,37 @@ func (g *cloneGuard) earlierTwin(id peer.ID, name string) *Twin {
 	if first.name == name {
 		return nil
 	}
-	return &Twin{At: first.ip, First: true}
+	return &CloneNotice{At: first.ip, First: true}
 }
 
-// checkReplyForTwins returns errLaterTwin if the reply to a greeting is from a twin that started
-// later than its original. It returns ErrTwin if the reply tells this peer to stop. Only the other
+// checkReplyForClones returns errLaterClone if the reply to a greeting is from a twin that started
+// later than its original. It returns ErrClone if the reply tells this peer to stop. Only the other
 // peer's admitted process may demand that: if Options.Admitted reaches a different process, the
-// error is errLaterTwin.
-func (g *cloneGuard) checkReplyForTwins(ctx context.Context, id peer.ID, reply Hello) error {
-	if g.earlierTwin(id, reply.Process) != nil {
-		return errLaterTwin
+// error is errLaterClone.
+func (g *cloneGuard) checkReplyForClones(ctx context.Context, id peer.ID, reply Hello) error {
+	if g.earlierClone(id, reply.Process) != nil {
+		return errLaterClone
 	}
-	if reply.Twin == nil || !reply.Twin.First {
+	if reply.Clone == nil || !reply.Clone.First {
 		return nil
 	}
-	admitted, err := askLife(ctx, g.o.Admitted, id)
+	admitted, err := fetchProcessInfo(ctx, g.o.AdmittedHost, id)
 	if err == nil && admitted.Process != reply.Process || ctx.Err() != nil {
-		return cmp.Or(err, errLaterTwin)
+		return cmp.Or(err, errLaterClone)
 	}
-	return twinError(runsAlready(reply.Twin.At))
+	return cloneError(alreadyRunning(reply.Clone.At))
 }
 
 // checkOwnAddr checks a discovered address at which a process has this peer's ID. It returns
-// ErrTwin if that is another process, which started earlier.
+// ErrClone if that is another process, which started earlier.
 func (g *cloneGuard) checkOwnAddr(ctx context.Context, addr string, target peer.AddrInfo) error {
 	process, err := g.processAt(ctx, target)
 	switch {
 	case err != nil:
 		return fmt.Errorf("identify the process at %s: %w", addr, err)
-	case process.name == g.life.Process:
-	case process.started.Before(g.life.Started):
-		return twinError(runsAlready(addr))
+	case process.name == g.process.Process:
+	case process.started.Before(g.process.Started):
+		return cloneError(alreadyRunning(addr))
 	default:
 		g.o.Logger.Error("another peer with the identity of this one started later; it should stop by "+
 			"itself", "addr", addr)
@@ -219,7 +219,7 @@ func (g *cloneGuard) refuseIfRunning(caller peer.ID) Refusal {
 	}
 	g.o.Logger.Error("refused to replace a running member with a copy that has its identity",
 		"peer", caller, "first", alive[0].ip)
-	return Refusal{Refused: runsAlready(alive[0].ip), Twin: true}
+	return Refusal{Refused: alreadyRunning(alive[0].ip), Clone: true}
 }
 
 // refuseIfNodeIsTaken refuses a peer that asks to join while a member has the same node ID.
@@ -244,7 +244,7 @@ func (p *Membership) refuseIfNodeIsTaken(ctx context.Context, caller peer.ID,
 		}
 		p.o.Logger.Error("refused a peer whose IPFS node has the identity of a member's node",
 			"peer", caller, "first", id)
-		return Refusal{Twin: true, Refused: fmt.Sprintf("member %s has the IPFS node of this peer, "+
+		return Refusal{Clone: true, Refused: fmt.Sprintf("member %s has the IPFS node of this peer, "+
 			"and its place in the cluster; only if that member is lost for good, run "+
 			"\"underlay peers rm %[1]s\" and start this peer again", id)}
 	}

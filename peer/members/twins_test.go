@@ -16,7 +16,7 @@ import (
 
 // A busy machine or a long link makes a process slow. The later process must be refused at its
 // first greeting all the same, and the earlier one never.
-func TestSlowTwinsAreToldApart(t *testing.T) {
+func TestSlowClonesAreToldApart(t *testing.T) {
 	const slow = 1500 * time.Millisecond
 	for name, row := range map[string]struct{ original, clone time.Duration }{
 		"both quick":    {0, 0},
@@ -29,11 +29,11 @@ func TestSlowTwinsAreToldApart(t *testing.T) {
 			member, key := newWatcher(t), testkit.Key(t)
 			original := startProcess(t, key, "original", time.Minute, row.original)
 			clone := startProcess(t, key, "clone", 0, row.clone)
-			if original.greet(t, member) != nil {
+			if original.sendHello(t, member) != nil {
 				t.Fatal("the original is refused")
 			}
 			clone.connect(t, member)
-			if twin := member.earlierTwin(clone.ID(), clone.name); twin == nil || !twin.First {
+			if clone := member.earlierClone(clone.ID(), clone.name); clone == nil || !clone.First {
 				t.Error("the clone is not refused")
 			}
 		})
@@ -41,13 +41,13 @@ func TestSlowTwinsAreToldApart(t *testing.T) {
 }
 
 // The connection to a machine that has lost power stays open. The next process must get in.
-func TestRestartIsNoTwin(t *testing.T) {
+func TestRestartIsNoClone(t *testing.T) {
 	member, key := newWatcher(t), testkit.Key(t)
 	dead := startProcess(t, key, "dead", time.Minute, time.Hour)
-	dead.greet(t, member)
+	dead.sendHello(t, member)
 	next := startProcess(t, key, "next", 0, 0)
 	testkit.Await(t, "the dead connection is closed", func() bool {
-		if next.greet(t, member) != nil {
+		if next.sendHello(t, member) != nil {
 			t.Fatal("the restarted peer is refused")
 		}
 		return len(member.o.Host.Network().ConnsToPeer(next.ID())) == 1
@@ -70,8 +70,8 @@ type process struct {
 
 func startProcess(t *testing.T, key crypto.PrivKey, name string, age, delay time.Duration) process {
 	p := process{hostWithKey(t, key), name, delay, t.Context().Done()}
-	life := Life{Process: name, Started: time.Now().Add(-age)}
-	listen(t, newService(p, handlers{life: life.report}))
+	info := ProcessInfo{Process: name, Started: time.Now().Add(-age)}
+	listen(t, newService(p, handlers{process: info.report}))
 	return p
 }
 
@@ -103,13 +103,13 @@ func (p process) connect(t *testing.T, member *cloneGuard) {
 	})
 }
 
-// greet connects to the member if necessary, and returns its verdict on a greeting.
-func (p process) greet(t *testing.T, member *cloneGuard) *Twin {
+// sendHello connects to the member if necessary, and returns its verdict on a greeting.
+func (p process) sendHello(t *testing.T, member *cloneGuard) *CloneNotice {
 	t.Helper()
 	p.connect(t, member)
-	twin := member.earlierTwin(p.ID(), p.name)
-	if twin == nil {
-		member.contacts.storeGreeting(p.ID(), Hello{Process: p.name})
+	clone := member.earlierClone(p.ID(), p.name)
+	if clone == nil {
+		member.contacts.storeHello(p.ID(), Hello{Process: p.name})
 	}
-	return twin
+	return clone
 }

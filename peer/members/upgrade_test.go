@@ -38,7 +38,7 @@ func TestUpgradeProgress(t *testing.T) {
 	} {
 		var r Contacts
 		if c.hello != nil {
-			r.storeGreeting(other, *c.hello)
+			r.storeHello(other, *c.hello)
 		}
 		if c.rejected {
 			r.storeRejection(other, "process", errRelease)

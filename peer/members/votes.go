@@ -22,8 +22,8 @@ func ProfileOf(r pinset.MemberRecord) consensus.Profile {
 	return consensus.Profile{Slot: m.Slot, Zone: m.Tags["zone"], Edge: m.Edge, MaxVoters: m.Voters}
 }
 
-// Draining returns the members that give up their pins, from this peer's applied state.
-func Draining(ctx context.Context, state *consensus.Consensus) ([]peer.ID, error) {
+// DrainingMembers returns the members that give up their pins, from this peer's applied state.
+func DrainingMembers(ctx context.Context, state *consensus.Consensus) ([]peer.ID, error) {
 	all, err := departuresIn(state).All(consensus.WithStale(ctx))
 	if err != nil {
 		return nil, err

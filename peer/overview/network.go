@@ -25,7 +25,7 @@ func (o *draft) addTopology() {
 	for i := range o.Peers {
 		p := &o.Peers[i]
 		row := o.row(p.ID)
-		p.Essential = o.topology.Essential(row)
+		p.Essential = o.topology.IsEssential(row)
 		if !p.Answers() && o.topology.Disconnected(asked, row) {
 			for _, m := range o.topology.ReachedBy(row) {
 				p.ReachedBy = append(p.ReachedBy, m.ID.String())

@@ -83,7 +83,7 @@ func (p *Pinset) adoptedPin(old, pin,
 		return pin, true, nil
 	}
 	if old.MaxDepth == 0 && pin.MaxDepth != 0 {
-		return deepenedPin(old, pin, current), true, nil
+		return recursivePin(old, pin, current), true, nil
 	}
 	next, changes = completedPin(old, pin, current)
 	changes = changes && (old.ExpireAt.IsZero() || old.ExpireAt.After(p.o.Now()))
@@ -141,10 +141,10 @@ func completedPin(old, pin, current clusterapi.Pin) (next clusterapi.Pin, change
 		len(next.Origins) != len(old.Origins) || next.ReplicationFactorMin != old.ReplicationFactorMin
 }
 
-// deepenedPin returns the recursive pin that replaces an existing direct pin. The result has the
+// recursivePin returns the recursive pin that replaces an existing direct pin. The result has the
 // later expiry and the greater number of copies. A missing name or metadata comes from the direct
 // pin.
-func deepenedPin(old, pin, current clusterapi.Pin) clusterapi.Pin {
+func recursivePin(old, pin, current clusterapi.Pin) clusterapi.Pin {
 	next := pin
 	next.Name = cmp.Or(pin.Name, old.Name)
 	if len(pin.Metadata) == 0 {

@@ -19,7 +19,7 @@ import (
 func (p *Pinset) awaitHolders(pin, claim clusterapi.Pin, index uint64,
 	source peer.ID) func(context.Context) error {
 	here := source == p.o.ID && !pin.IsRemotePin(p.o.ID)
-	receipt := holdings.Receipt{Pin: pin, Index: index, Here: here}
+	committed := holdings.CommittedPin{Pin: pin, Index: index, HeldLocally: here}
 	return func(ctx context.Context) error {
 		holders, err := p.o.Holdings.Holders(ctx, pin)
 		if err != nil {
@@ -27,11 +27,11 @@ func (p *Pinset) awaitHolders(pin, claim clusterapi.Pin, index uint64,
 		}
 		need := p.Allocator.copiesToAck(pin, claim, holders)
 		if !pin.IsPinEverywhere() {
-			receipt.Substitute = func(ctx context.Context, failing []peer.ID) bool {
+			committed.Substitute = func(ctx context.Context, failing []peer.ID) bool {
 				return p.substitute(ctx, pin.Cid, need, source, failing) == nil
 			}
 		}
-		return p.o.Holdings.WaitForCopies(ctx, receipt, need)
+		return p.o.Holdings.WaitForCopies(ctx, committed, need)
 	}
 }
 

@@ -72,7 +72,7 @@ func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, made pin
 	wanted.Timestamp, wanted.Allocations = a.now(), nil
 	made.Pin, made.Copies = wanted, origin
 	next, err := a.withHolders(ctx, w, e.With(made), e.Pin, request)
-	if err != nil && asksFewerCopies(wanted, e.WithoutExpired(a.now()).PinOf(made.Owner)) {
+	if err != nil && wantsFewerCopies(wanted, e.WithoutExpired(a.now()).PinOf(made.Owner)) {
 		request.Need = 0
 		next, err = a.withHolders(ctx, w, e.With(made), e.Pin, request)
 	}
@@ -85,8 +85,8 @@ func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, made pin
 	return next, nil
 }
 
-// asksFewerCopies reports whether a claim asks for fewer copies than the one that it replaces.
-func asksFewerCopies(claim, old clusterapi.Pin) bool {
+// wantsFewerCopies reports whether a claim asks for fewer copies than the one that it replaces.
+func wantsFewerCopies(claim, old clusterapi.Pin) bool {
 	if !old.Defined() || claim.IsPinEverywhere() {
 		return false
 	}

@@ -30,18 +30,18 @@ func (tooFewPeers) HTTPStatus() int { return http.StatusServiceUnavailable }
 
 func (e tooFewPeers) Unwrap() error { return e.error }
 
-// refusalOf returns the error for a pin that cannot get enough holders. Its status is 503 if absent
-// members may return. It is 507 if enough members answer but lack room.
-func refusalOf(pin placement.Pin, c placement.Cluster, err error) error {
-	answering := 0
+// placementError returns the error for a pin that cannot get enough holders. Its status is 503 if
+// absent members may return. It is 507 if enough members answer but lack room.
+func placementError(pin placement.Pin, c placement.Cluster, err error) error {
+	alive := 0
 	for _, m := range c.Members {
 		if m.Presence == placement.Alive && !m.Edge {
-			answering++
-		} else if !m.Edge && m.Room > 0 { // an absent member with room may come back
+			alive++
+		} else if !m.Edge && m.FreeSpace > 0 { // an absent member with room may come back
 			return tooFewPeers{err}
 		}
 	}
-	if answering < pin.Write.Need {
+	if alive < pin.Write.Need {
 		return tooFewPeers{err}
 	}
 	return httperr.With(http.StatusInsufficientStorage, tooFewPeers{
@@ -78,7 +78,7 @@ func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c clus
 		if refused == nil {
 			entry, refused = change(entry)
 		}
-		return w.gathered.withLentSizes(entry.Op()), refused
+		return w.gathered.withSpilledSizes(entry.Op()), refused
 	}, w.options)
 	switch {
 	case err == nil:
@@ -103,7 +103,7 @@ func (p *Pinset) RepinAt(ctx context.Context, c clusterapi.Cid, opts clusterapi.
 	claim, ok := who.EditableClaim(entry.Claims)
 	switch {
 	case !ok:
-		return clusterapi.Pin{}, notYours(c)
+		return clusterapi.Pin{}, notOwnerError(c)
 	case claim.Owner == who.Name:
 		claim = who.ClaimOf(who.Name)
 	default: // another owner's claim must not count against the caller's quota
@@ -183,12 +183,12 @@ func (p *Pinset) inheritedPin(ctx context.Context, from pinset.Entry) (clusterap
 	if !source.Pin.Defined() && len(from.Claims) == 1 {
 		source = from.Claims[0]
 	}
-	asked, err := p.Allocator.requestedPin(ctx, source)
+	requested, err := p.Allocator.requestedPin(ctx, source)
 	if err != nil {
 		return clusterapi.Pin{}, err
 	}
-	if asked.Defined() {
-		replication.CopiesOf(asked.PinOptions).SetIn(&pin.PinOptions)
+	if requested.Defined() {
+		replication.CopiesOf(requested.PinOptions).SetIn(&pin.PinOptions)
 	}
 	return pin, nil
 }

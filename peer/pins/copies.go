@@ -17,26 +17,27 @@ import (
 // second result says whether that number is the default or was requested.
 func (a *Allocator) copiesFor(ctx context.Context, w Write, owner string,
 	o clusterapi.PinOptions) (replication.Copies, pinset.Copies, error) {
-	rules, err := a.policy.For(ctx, owner)
+	rules, err := a.policy.RulesFor(ctx, owner)
 	if err != nil {
 		return replication.Copies{}, 0, err
 	}
-	asked, usual := replication.CopiesOf(o), rules.DefaultOf(owner)
-	if asked == (replication.Copies{}) { // the default may exceed the number of members
+	requested, usual := replication.CopiesOf(o), rules.DefaultOf(owner)
+	if requested == (replication.Copies{}) { // the default may exceed the number of members
 		return usual, pinset.DefaultCopies, nil
 	}
-	copies := replication.Copies{Min: cmp.Or(asked.Min, usual.Min), Max: cmp.Or(asked.Max, usual.Max)}
+	copies := replication.Copies{Min: cmp.Or(requested.Min, usual.Min),
+		Max: cmp.Or(requested.Max, usual.Max)}
 	if err := copies.Check(); err != nil {
 		return replication.Copies{}, 0, err
 	}
-	if asked.Min > 1 && !w.restoring {
+	if requested.Min > 1 && !w.restoring {
 		members, err := a.storingMembers(ctx)
 		if err != nil {
 			return replication.Copies{}, 0, err
 		}
-		if asked.Min > len(members) {
+		if requested.Min > len(members) {
 			return replication.Copies{}, 0, badPin("the pin needs %d copies (replication-min), and the "+
-				"cluster has %d peers that store pins", asked.Min, len(members))
+				"cluster has %d peers that store pins", requested.Min, len(members))
 		}
 	}
 	return copies, pinset.OwnCopies, nil
@@ -48,20 +49,20 @@ func (a *Allocator) requestedPin(ctx context.Context, c pinset.Claim) (clusterap
 	if !c.Pin.Defined() {
 		return clusterapi.Pin{}, nil
 	}
-	rules, err := a.policy.For(ctx, c.Owner)
+	rules, err := a.policy.RulesFor(ctx, c.Owner)
 	if err != nil {
 		return clusterapi.Pin{}, err
 	}
-	if rules.Follows(c) {
+	if rules.FollowsDefault(c) {
 		replication.Copies{}.SetIn(&c.Pin.PinOptions)
 	}
 	return c.Pin, nil
 }
 
-// AskedCopies returns the requested minimum and maximum copies of the claim that RepinAt would
+// RequestedCopies returns the requested minimum and maximum copies of the claim that RepinAt would
 // edit. Both are 0 if the claim follows the default. Without such a claim it returns the pin's
 // copies.
-func (p *Pinset) AskedCopies(ctx context.Context, c clusterapi.Cid) (low, high int, err error) {
+func (p *Pinset) RequestedCopies(ctx context.Context, c clusterapi.Cid) (low, high int, err error) {
 	entry, err := p.currentEntry(ctx, c)
 	if err != nil {
 		return 0, 0, err
@@ -82,11 +83,11 @@ func (a *Allocator) mergedClaim(ctx context.Context,
 	into, other pinset.Claim) (pinset.Claim, error) {
 	origin := pinset.DefaultCopies
 	for _, c := range []pinset.Claim{into, other} {
-		asked, err := a.requestedPin(ctx, c)
+		requested, err := a.requestedPin(ctx, c)
 		if err != nil {
 			return pinset.Claim{}, err
 		}
-		if replication.CopiesOf(asked.PinOptions) != (replication.Copies{}) {
+		if replication.CopiesOf(requested.PinOptions) != (replication.Copies{}) {
 			origin = pinset.OwnCopies
 		}
 	}
@@ -127,6 +128,6 @@ func (a *Allocator) needNotHold(ctx context.Context, owner string,
 	if err != nil {
 		return false, err
 	}
-	stores := cluster.Stores()
+	stores := cluster.StoringMembers()
 	return copies.Min > 0 && copies.Min < len(stores) || !slices.Contains(stores, a.self), nil
 }

@@ -44,7 +44,7 @@ func TestHandOverKeepsOwnCopies(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, c := range cases {
-		low, _, err := r.AskedCopies(ctx, pintest.Cid(i))
+		low, _, err := r.RequestedCopies(ctx, pintest.Cid(i))
 		if err != nil || (low == 0) != c.follows {
 			t.Errorf("%+v: the claim asks for %d copies, %v", c, low, err)
 		}

@@ -24,8 +24,8 @@ const (
 	expiryPause = 500 * time.Millisecond
 )
 
-// Expiring returns the duty that removes expired claims, and pins without claims.
-func (p *Pinset) Expiring() leadertask.Task {
+// ExpiryTask returns the duty that removes expired claims, and pins without claims.
+func (p *Pinset) ExpiryTask() leadertask.Task {
 	return leadertask.Task{Name: "remove expired pins", Every: expiryInterval,
 		Do: func(ctx context.Context) (more bool, err error) {
 			removed, err := p.removeExpired(ctx, p.o.Now())

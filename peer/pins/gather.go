@@ -38,17 +38,17 @@ type gatheredPin struct {
 	pin  clusterapi.Pin
 	base clusterapi.Cid // the local pin whose blocks the fetch has skipped; may be undefined
 
-	lender peer.ID    // the member that has the blocks; empty if this peer has them
-	size   spill.Size // the content's size, as measured by the lender
-	// lentForBase is set if the lender was chosen because it has the earlier version. Otherwise it was
-	// chosen because this peer has no room.
-	lentForBase bool
+	spillTarget peer.ID    // the member that has the blocks; empty if this peer has them
+	size        spill.Size // the content's size, as measured by the lender
+	// spilledForBase is set if the lender was chosen because it has the earlier version. Otherwise it
+	// was chosen because this peer has no room.
+	spilledForBase bool
 
 	passedTrial []peer.ID // members that fetched and synced the content in a trial
 	full        []peer.ID // members that failed a trial for lack of room
 	failed      []peer.ID // members that failed a trial for another reason
 	trialErr    error     // the failure of a trial; a lack of room only if there was no other
-	promised    []peer.ID // members on which an earlier attempt to commit has reserved room
+	reservedOn  []peer.ID // members on which an earlier attempt to commit has reserved room
 }
 
 // gatheredPins are the pins of one commit.
@@ -56,26 +56,26 @@ type gatheredPins map[clusterapi.Cid]*gatheredPin
 
 // source returns the member that has the blocks of a pin.
 func (all gatheredPins) source(c clusterapi.Cid, self peer.ID) peer.ID {
-	if g := all[c]; g != nil && g.lender != "" {
-		return g.lender
+	if g := all[c]; g != nil && g.spillTarget != "" {
+		return g.spillTarget
 	}
 	return self
 }
 
-// lentSize returns the size of a pin if a lender has measured it in the same mode.
-func (all gatheredPins) lentSize(pin clusterapi.Pin) (size spill.Size, measured bool) {
+// spilledSize returns the size of a pin if a lender has measured it in the same mode.
+func (all gatheredPins) spilledSize(pin clusterapi.Pin) (size spill.Size, measured bool) {
 	g := all[pin.Cid]
-	if g == nil || g.lender == "" || (g.pin.MaxDepth == 0) != (pin.MaxDepth == 0) {
+	if g == nil || g.spillTarget == "" || (g.pin.MaxDepth == 0) != (pin.MaxDepth == 0) {
 		return spill.Size{}, false
 	}
 	return g.size, true
 }
 
-// withLentSizes adds the exact sizes that lenders have measured to the operations of a commit.
+// withSpilledSizes adds the exact sizes that lenders have measured to the operations of a commit.
 // Quotas need these sizes, and this peer lacks the blocks to measure them.
-func (all gatheredPins) withLentSizes(ops ...pinset.Op) []pinset.Op {
+func (all gatheredPins) withSpilledSizes(ops ...pinset.Op) []pinset.Op {
 	for i, op := range ops {
-		if size, measured := all.lentSize(op.Pin); measured && !size.Estimated {
+		if size, measured := all.spilledSize(op.Pin); measured && !size.Estimated {
 			ops[i] = op.WithKnownSize(size.Bytes)
 		}
 	}
@@ -84,8 +84,8 @@ func (all gatheredPins) withLentSizes(ops ...pinset.Op) []pinset.Op {
 
 // These constants name the values of commitContent's parameter "stored".
 const (
-	allStored     = true  // the write has stored every block of its pins
-	mayLackBlocks = false // the write may lack blocks, which must then be fetched
+	allStored    = true  // the write has stored every block of its pins
+	partlyStored = false // the write may lack blocks, which must then be fetched
 )
 
 // commitStep commits the claims on gathered pins, and returns once this peer has applied them. It
@@ -125,7 +125,7 @@ func (ga *gatherer) gatherAndCommit(ctx context.Context, w Write, pins []cluster
 		}
 	}
 	// Only a write with a loan can have a lender or run a trial.
-	if w.loan != nil {
+	if w.spiller != nil {
 		w.gathered = all
 	}
 	for {
@@ -139,11 +139,11 @@ func (ga *gatherer) gatherAndCommit(ctx context.Context, w Write, pins []cluster
 			return all, err
 		}
 		// This peer is needed as a holder, so it must fetch the content itself.
-		if trial.lentForBase && slices.Contains(trial.candidates, ga.self) {
+		if trial.spilledForBase && slices.Contains(trial.candidates, ga.self) {
 			trial.pin.PinUpdate = clusterapi.CidUndef
 			all[trial.pin.Cid], err = ga.gather(ctx, w, trial.pin, stored)
 		} else {
-			err = trial.run(ctx, w.loan, ga.ackTimeout())
+			err = trial.run(ctx, w.spiller, ga.ackTimeout())
 		}
 		if err != nil {
 			return nil, err
@@ -157,11 +157,11 @@ func (ga *gatherer) gather(ctx context.Context, w Write, pin clusterapi.Pin,
 	stored bool) (*gatheredPin, error) {
 	g := &gatheredPin{pin: pin}
 	var refusal error
-	if w.Lender() == "" {
+	if w.SpillTarget() == "" {
 		if !stored {
 			refusal = ga.fetchVersion(ctx, w, g)
 		}
-		if w.loan == nil || !spill.IsFull(refusal) {
+		if w.spiller == nil || !spill.IsFull(refusal) {
 			return g, refusal
 		}
 	}
@@ -170,7 +170,8 @@ func (ga *gatherer) gather(ctx context.Context, w Write, pin clusterapi.Pin,
 		return nil, err
 	}
 	likely := slices.Concat(entry.Pin.Allocations, pin.Allocations)
-	g.lender, g.size, err = w.loan.HoldAnywhere(ctx, w.options.PayerFor(ctx), pin, likely, refusal)
+	g.spillTarget, g.size, err = w.spiller.HoldAnywhere(ctx, w.options.PayerFor(ctx), pin, likely,
+		refusal)
 	return g, err
 }
 
@@ -180,7 +181,7 @@ func (ga *gatherer) withLocalPins(ctx context.Context, all gatheredPins,
 	commit func() error) (err error) {
 	var here, bases []clusterapi.Cid
 	for c, g := range all {
-		if g.lender == "" {
+		if g.spillTarget == "" {
 			here = append(here, c)
 			bases = append(bases, g.base)
 		}

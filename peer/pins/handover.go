@@ -19,7 +19,7 @@ type AccountPins struct {
 }
 
 // Kind implements Resource.
-func (*AccountPins) Kind() Kind { return Kind{Name: "pins", One: "a pin"} }
+func (*AccountPins) Kind() Kind { return Kind{Name: "pins", Singular: "a pin"} }
 
 // Needs implements Resource.
 func (*AccountPins) Needs(context.Context, pinset.Claim) error { return nil }

@@ -48,8 +48,8 @@ func start(t *testing.T) *running {
 			return status.Confirmed(ctx, pin, index)
 		}})
 	status = holdings.Open(holdings.Options{Host: h, Pinset: c, Local: follows, Logger: log,
-		Alive:   alive,
-		Stalled: func() time.Duration { return 100 * time.Millisecond }})
+		Alive:        alive,
+		StallTimeout: func() time.Duration { return 100 * time.Millisecond }})
 	t.Cleanup(func() {
 		if err := status.Close(); err != nil {
 			t.Error(err)
@@ -58,7 +58,7 @@ func start(t *testing.T) *running {
 	return &running{node: node, t: t, Pinset: New(Options{
 		ID: h.ID(), Consensus: c, Node: local, DAG: node.DAG, Reconciler: follows, Holdings: status,
 		Cluster: func(context.Context) (placement.Cluster, error) { return placement.Cluster{}, nil },
-		Alive:   alive, Promise: func([]peer.ID, uint64) {},
+		Alive:   alive, ReserveSpace: func([]peer.ID, uint64) {},
 		Policy:      replication.New(c, replication.Copies{Min: -1, Max: -1}),
 		AckReplicas: func() int { return 2 }, Now: time.Now, Logger: log,
 	})}

@@ -29,7 +29,7 @@ func (a *Allocator) holderRequestFor(e pinset.Entry, need int, withBlocks []peer
 	request := holderRequest{Write: placement.Write{Need: need}}
 	for _, id := range withBlocks {
 		if id == a.self && e.Family == "" {
-			request.Here = id
+			request.Receiver = id
 		} else {
 			request.Prefer = append(request.Prefer, id)
 		}
@@ -68,25 +68,25 @@ func (a *Allocator) withHolders(ctx context.Context, w Write, e pinset.Entry, be
 		request.Need = min(request.Need, 1)
 	}
 	if before.Defined() && before.IsPinEverywhere() {
-		e.Pin.Allocations = cluster.Stores()
+		e.Pin.Allocations = cluster.StoringMembers()
 	}
 	if request.Need > 0 && (e.Bytes == 0 || before.Defined() && before.MaxDepth != e.Pin.MaxDepth) {
-		e.Bytes, err = a.weigh(ctx, w, e.Pin)
+		e.Bytes, err = a.estimateSize(ctx, w, e.Pin)
 		if err != nil {
 			return e, err
 		}
 	}
 	gathered := w.gathered[e.Cid]
-	cluster = gathered.correctRoom(cluster, &request.Write, a.self, e.Bytes)
+	cluster = gathered.correctFreeSpace(cluster, &request.Write, a.self, e.Bytes)
 	pin := placement.PinOf(e)
 	pin.Chosen = slices.Concat(request.chosen, pin.Chosen)
 	pin.Write = &request.Write
 	if request.Need > 0 {
-		pin.Failing = slices.Concat(request.failing, a.fullAndLacking(ctx, e.Pin, cluster))
+		pin.Failing = slices.Concat(request.failing, a.fullWithoutCopy(ctx, e.Pin, cluster))
 	}
 	step := placement.Next(pin, cluster)
 	if err := placement.CheckWrite(pin, cluster, step); err != nil {
-		return e, refusalOf(pin, cluster, fmt.Errorf("choose holders of %s: %w", e.Cid, err))
+		return e, placementError(pin, cluster, fmt.Errorf("choose holders of %s: %w", e.Cid, err))
 	}
 	if err := gathered.checkNewHolders(cluster, step.Add, a.self, e.Bytes); err != nil {
 		return e, err
@@ -95,8 +95,8 @@ func (a *Allocator) withHolders(ctx context.Context, w Write, e pinset.Entry, be
 		// A holder of the earlier version has most blocks already.
 		return e.Family != "" && slices.Contains(request.Prefer, id)
 	})
-	a.reserve(gathered.unpromised(growing), e.Bytes)
-	e.Pin.Allocations = step.Done(pin.Holders)
+	a.reserve(gathered.takeUnreserved(growing), e.Bytes)
+	e.Pin.Allocations = step.Apply(pin.Holders)
 	return e, nil
 }
 
@@ -109,13 +109,13 @@ func (a *Allocator) withSubstitutes(ctx context.Context, w Write, e pinset.Entry
 	return a.withHolders(ctx, w, e, e.Pin, request)
 }
 
-// fullAndLacking lists the holders of a pin that are full and do not have its blocks.
-func (a *Allocator) fullAndLacking(ctx context.Context, pin clusterapi.Pin,
+// fullWithoutCopy lists the holders of a pin that are full and do not have its blocks.
+func (a *Allocator) fullWithoutCopy(ctx context.Context, pin clusterapi.Pin,
 	cluster placement.Cluster) (ids []peer.ID) {
 	for _, id := range pin.Allocations {
 		m, _ := cluster.Member(id)
-		if m.Presence == placement.Alive && (m.Room == 0 || m.Stuck) &&
-			a.holdings.Lacks(ctx, id, pin.Cid) {
+		if m.Presence == placement.Alive && (m.FreeSpace == 0 || m.HasStuckPins) &&
+			a.holdings.IsMissing(ctx, id, pin.Cid) {
 			ids = append(ids, id)
 		}
 	}
@@ -167,9 +167,9 @@ func (a *Allocator) checkChosen(ctx context.Context, chosen, before []peer.ID) e
 	return nil
 }
 
-// CheckRoom returns an error if the members have no room for new content of the given size, in the
+// CheckSpace returns an error if the members have no room for new content of the given size, in the
 // default number of copies. It assumes that the content can be spread over them in any way.
-func (a *Allocator) CheckRoom(ctx context.Context, bytes uint64) error {
+func (a *Allocator) CheckSpace(ctx context.Context, bytes uint64) error {
 	wanted, _, err := a.copiesFor(ctx, Write{}, "", clusterapi.PinOptions{})
 	if err != nil {
 		return err
@@ -179,50 +179,50 @@ func (a *Allocator) CheckRoom(ctx context.Context, bytes uint64) error {
 		return err
 	}
 	var stores int
-	var room uint64
+	var freeSpace uint64
 	for _, m := range cluster.Members {
 		if !m.Stores() {
 			continue
 		}
-		free := m.Room
+		free := m.FreeSpace
 		if m.Size == 0 { // a member that has not reported its disk size counts as unlimited
 			free = math.MaxUint64
 		}
 		stores++
-		room += min(free, bytes) // a member holds one copy at most
+		freeSpace += min(free, bytes) // a member holds one copy at most
 	}
 	copies := min(wanted.Min, stores)
 	if copies < 0 {
 		copies = stores
 	}
-	if needed := uint64(copies) * bytes; room < needed {
+	if needed := uint64(copies) * bytes; freeSpace < needed {
 		return fmt.Errorf("the peers lack %s of room for the copies; run \"underlay gc\", raise "+
-			"storage.max, or add peers", human.Size(needed-room))
+			"storage.max, or add peers", human.Size(needed-freeSpace))
 	}
 	return nil
 }
 
-// MostRoom returns the free bytes of the member with the most room.
-func (a *Allocator) MostRoom(ctx context.Context) (room uint64, _ error) {
+// MaxFreeSpace returns the free bytes of the member with the most room.
+func (a *Allocator) MaxFreeSpace(ctx context.Context) (freeSpace uint64, _ error) {
 	cluster, err := a.cluster(ctx)
 	if err != nil {
 		return 0, err
 	}
 	for _, m := range cluster.Members {
-		if spill.Lends(m) && m.Stores() {
-			room = max(room, m.Room)
+		if spill.CanBeTarget(m) && m.Stores() {
+			freeSpace = max(freeSpace, m.FreeSpace)
 		}
 	}
 	// The room counts as unlimited if no live member, apart from edges, has reported its disk size.
-	if !slices.ContainsFunc(cluster.Members, spill.Lends) {
+	if !slices.ContainsFunc(cluster.Members, spill.CanBeTarget) {
 		return math.MaxUint64, nil
 	}
-	return room, nil
+	return freeSpace, nil
 }
 
-// weigh estimates the size in bytes of a pin that a write is committing. 0 means unknown.
-func (a *Allocator) weigh(ctx context.Context, w Write, pin clusterapi.Pin) (uint64, error) {
-	if size, measured := w.gathered.lentSize(pin); measured {
+// estimateSize estimates the size in bytes of a pin that a write is committing. 0 means unknown.
+func (a *Allocator) estimateSize(ctx context.Context, w Write, pin clusterapi.Pin) (uint64, error) {
+	if size, measured := w.gathered.spilledSize(pin); measured {
 		return max(1, size.Bytes), nil
 	}
 	return a.node.EstimateSize(ctx, pin)

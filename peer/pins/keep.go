@@ -18,11 +18,11 @@ type Store = func(context.Context, Write, ipld.DAGService) ([]clusterapi.Cid, er
 // DecideFor is a Decide that also gets the payer of the commit, for CheckPayer.
 type DecideFor = func(context.Context, consensus.Owner) ([]records.Use, []pinset.Op, error)
 
-// Keep stores content with store, and commits a change with CommitUses. It returns when enough
-// peers hold the content. store may be nil if the change has no new content. It runs once, even if
-// decide names another payer with CheckPayer.
-func (p *Pinset) Keep(ctx context.Context, o consensus.CommitOptions, owner string, store Store,
-	decide DecideFor) error {
+// StoreAndClaim stores content with store, and commits a change with CommitUses. It returns when
+// enough peers hold the content. store may be nil if the change has no new content. It runs once,
+// even if decide names another payer with CheckPayer.
+func (p *Pinset) StoreAndClaim(ctx context.Context, o consensus.CommitOptions, owner string,
+	store Store, decide DecideFor) error {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return err
 	}
@@ -36,17 +36,17 @@ func (p *Pinset) Keep(ctx context.Context, o consensus.CommitOptions, owner stri
 func (p *Pinset) storeAndCommit(ctx context.Context, o consensus.CommitOptions, owner string,
 	store Store, decide DecideFor) (await func(context.Context) error, err error) {
 	var w Write
-	var gained []Gain
+	var gained []NewContent
 	if store != nil {
 		ctx, w = p.BeginWrite(ctx,
-			WriteOptions{Protect: true, Borrow: true, Owner: owner, Announce: true})
+			WriteOptions{Protect: true, Spill: true, Owner: owner, Announce: true})
 		defer w.End()
 		roots, err := store(ctx, w, p.o.DAG)
 		if err != nil {
 			return nil, err
 		}
 		for _, root := range roots {
-			gained = append(gained, Gain{Cid: root})
+			gained = append(gained, NewContent{Cid: root})
 		}
 	}
 	w.options = o
@@ -64,7 +64,7 @@ func (p *Pinset) storeAndCommit(ctx context.Context, o consensus.CommitOptions, 
 func (p *Pinset) Stage(ctx context.Context, store Store) (release func(), err error) {
 	// Protect the new blocks from garbage collection until their root has a hold of its own.
 	defer p.o.Node.Protect()()
-	ctx, w := p.BeginWrite(ctx, WriteOptions{Borrow: true})
+	ctx, w := p.BeginWrite(ctx, WriteOptions{Spill: true})
 	roots, err := store(ctx, w, p.o.DAG)
 	if err != nil {
 		w.End()

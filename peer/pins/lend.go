@@ -17,8 +17,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/spill"
 )
 
-// lentSpace is the lender's side of a loan: this peer's store, used by a write on another member.
-type lentSpace struct {
+// spillSpace is the lender's side of a loan: this peer's store, used by a write on another member.
+type spillSpace struct {
 	gatherer *gatherer
 	dag      ipld.DAGService
 	blocks   blockstore.Blockstore
@@ -27,14 +27,14 @@ type lentSpace struct {
 	uploaded bool // the borrower has sent blocks, which one of the releases protects
 }
 
-// Lend begins a loan to another member. The blocks of the loan are protected from garbage
+// NewSpillSpace begins a loan to another member. The blocks of the loan are protected from garbage
 // collection like those of a local upload.
-func (p *Pinset) Lend() spill.Space {
-	return &lentSpace{gatherer: p.gatherer, dag: p.o.DAG, blocks: p.o.Blocks}
+func (p *Pinset) NewSpillSpace() spill.Space {
+	return &spillSpace{gatherer: p.gatherer, dag: p.o.DAG, blocks: p.o.Blocks}
 }
 
 // Put implements spill.Space.
-func (s *lentSpace) Put(ctx context.Context, all []blocks.Block) error {
+func (s *spillSpace) Put(ctx context.Context, all []blocks.Block) error {
 	if !s.uploaded {
 		s.uploaded = true
 		s.releases = append(s.releases, s.gatherer.node.ProtectNew())
@@ -47,18 +47,18 @@ func (s *lentSpace) Put(ctx context.Context, all []blocks.Block) error {
 }
 
 // Get implements spill.Space.
-func (s *lentSpace) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+func (s *spillSpace) Get(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	return s.blocks.Get(ctx, c)
 }
 
 // Whole implements spill.Space.
-func (s *lentSpace) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
+func (s *spillSpace) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
 	return s.gatherer.hasDAG(ctx, c)
 }
 
 // Hold implements spill.Space.
-func (s *lentSpace) Hold(ctx context.Context, pin clusterapi.Pin,
-	patience time.Duration) (size spill.Size, err error) {
+func (s *spillSpace) Hold(ctx context.Context, pin clusterapi.Pin,
+	idleTimeout time.Duration) (size spill.Size, err error) {
 	// Take the hold before checking the base, so that shared blocks survive an unpin of the base.
 	release := s.gatherer.node.Hold(pin.Cid.Cid)
 	defer func() {
@@ -72,7 +72,7 @@ func (s *lentSpace) Hold(ctx context.Context, pin clusterapi.Pin,
 	}
 	err = s.gatherer.fetchMissing(ctx, consensus.OwnerOf(ctx), pin, base,
 		func(idle time.Duration) error {
-			if patience > 0 && idle > patience {
+			if idleTimeout > 0 && idle > idleTimeout {
 				return ipfs.ErrNoProgress
 			}
 			return ipfs.GiveUpWhenStalled(idle)
@@ -95,7 +95,7 @@ func (s *lentSpace) Hold(ctx context.Context, pin clusterapi.Pin,
 
 // measure checks and syncs fetched content, and returns its size. It skips the blocks shared with
 // an earlier version, unless a quota needs the exact size.
-func (s *lentSpace) measure(ctx context.Context, pin clusterapi.Pin,
+func (s *spillSpace) measure(ctx context.Context, pin clusterapi.Pin,
 	base clusterapi.Cid) (size spill.Size, err error) {
 	node, whole := s.gatherer.node, true
 	if base.Defined() && consensus.OwnerOf(ctx).MaxBytes == 0 {
@@ -123,7 +123,7 @@ func (s *lentSpace) measure(ctx context.Context, pin clusterapi.Pin,
 // End implements spill.Space. The reconciler then treats the fetched content like a local upload.
 // If this peer is not a holder, it keeps the content only until the holders confirm their copies.
 // The content is removed if no pin was committed.
-func (s *lentSpace) End(ctx context.Context, settled bool) {
+func (s *spillSpace) End(ctx context.Context, settled bool) {
 	for _, release := range s.releases {
 		defer release()
 	}
@@ -144,7 +144,8 @@ func (s *lentSpace) End(ctx context.Context, settled bool) {
 }
 
 // pinLocally adds a local pin. It never turns a recursive one into a direct one.
-func (s *lentSpace) pinLocally(ctx context.Context, pin clusterapi.Pin, base clusterapi.Cid) error {
+func (s *spillSpace) pinLocally(ctx context.Context, pin clusterapi.Pin,
+	base clusterapi.Cid) error {
 	node := s.gatherer.node
 	defer node.LockAll([]clusterapi.Cid{pin.Cid, base})()
 	status, err := node.Status(ctx, pin.Cid.Cid)

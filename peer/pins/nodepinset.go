@@ -150,13 +150,13 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, 
 	commit := func(ctx context.Context, w Write) error {
 		next, err := p.Allocator.Claim(ctx, w, entry, who.ClaimOf(who.Name), pin)
 		if err == nil && len(unpins) > 0 {
-			next, err = p.Allocator.secureSuccessor(ctx, w, next, who.Name)
+			next, err = p.Allocator.replicateSuccessor(ctx, w, next, who.Name)
 		}
 		if err != nil {
 			return err
 		}
 		result, err := p.o.Consensus.Commit(ctx, consensus.CommitOptions{Atomic: true},
-			w.gathered.withLentSizes(append(unpins, next.Op())...)...)
+			w.gathered.withSpilledSizes(append(unpins, next.Op())...)...)
 		if err == nil {
 			err = result.Err()
 		}
@@ -166,7 +166,7 @@ func (p *Pinset) commitUpdate(ctx context.Context, w Write, unpins []pinset.Op, 
 		done = committedEntry{next, result.Index}
 		return nil
 	}
-	gathered, err := p.gatherer.commitContent(ctx, w, []clusterapi.Pin{wanted}, mayLackBlocks, commit)
+	gathered, err := p.gatherer.commitContent(ctx, w, []clusterapi.Pin{wanted}, partlyStored, commit)
 	if err != nil {
 		return nil, err
 	}

@@ -88,17 +88,17 @@ type Options struct {
 
 	// MemberBlocks gets blocks from other members only.
 	MemberBlocks exchange.Fetcher
-	// EarlyHolders selects the holders that fetch an upload while it runs.
-	EarlyHolders func(holders []peer.ID) []peer.ID
+	// PrefetchHolders selects the holders that fetch an upload while it runs.
+	PrefetchHolders func(holders []peer.ID) []peer.ID
 	// SizeOn asks another member for the size of a pin; see Pinset.LocalSize.
 	SizeOn func(ctx context.Context, member peer.ID, c clusterapi.Cid) (uint64, error)
 
 	Policy  *replication.Policy
 	Cluster func(context.Context) (placement.Cluster, error)
 	Alive   func(peer.ID) bool // reports whether a member answers
-	// Promise reserves room for a pin's bytes on its new holders.
-	Promise func(holders []peer.ID, bytes uint64)
-	Now     func() time.Time // the cluster's time, from all members' clocks
+	// ReserveSpace reserves room for a pin's bytes on its new holders.
+	ReserveSpace func(holders []peer.ID, bytes uint64)
+	Now          func() time.Time // the cluster's time, from all members' clocks
 
 	AckReplicas func() int // how many holders must have a pin before it is acknowledged
 	// AckTimeout is how long a write waits for a holder that makes no progress.
@@ -123,7 +123,7 @@ type Pinset struct {
 func New(o Options) *Pinset {
 	allocator := &Allocator{self: o.ID, local: o.Consensus.Local(), node: o.Node,
 		holdings: o.Holdings, policy: o.Policy, cluster: o.Cluster, alive: o.Alive, sizeOn: o.SizeOn,
-		reserve: o.Promise, now: o.Now, ackReplicas: o.AckReplicas}
+		reserve: o.ReserveSpace, now: o.Now, ackReplicas: o.AckReplicas}
 	inDoubt := &inDoubtPins{state: o.Consensus, node: o.Node, reconciler: o.Reconciler,
 		holdings: o.Holdings}
 	accounts := &AccountPins{state: o.Consensus, allocator: allocator}

@@ -117,7 +117,7 @@ type fetches map[cid.Cid]uint64
 // runningFetches returns the progress of this peer's unfinished fetches of the given CIDs.
 func (m *sizeMeter) runningFetches(ctx context.Context, cids []clusterapi.Cid) (fetches, error) {
 	found := make(fetches)
-	err := m.reconciler.Unsettled(ctx, reconcile.Survey{Cids: cids},
+	err := m.reconciler.EachPending(ctx, reconcile.StatusQuery{Cids: cids},
 		func(pin clusterapi.PinInfo, fetched pinstatus.Progress) error {
 			found[pin.Cid.Cid] = fetched.Bytes
 			return nil

@@ -166,7 +166,7 @@ func restorable(ctx context.Context, values []pinset.Value) ([]removedPin, error
 		}
 		for _, claim := range gone[i].Claims {
 			if !who.May(consensus.Change, consensus.KindClaim, consensus.AccountOf(claim)) {
-				return nil, notYours(gone[i].Cid)
+				return nil, notOwnerError(gone[i].Cid)
 			}
 		}
 	}
@@ -247,11 +247,11 @@ func (p *Pinset) restoreClaim(ctx context.Context, c clusterapi.Cid, claim pinse
 		if e.PinOf(claim.Owner).Defined() {
 			return e, ErrPinned
 		}
-		asked, err := p.Allocator.requestedPin(ctx, claim)
+		requested, err := p.Allocator.requestedPin(ctx, claim)
 		if err != nil {
 			return e, err
 		}
-		return p.Allocator.Claim(ctx, Write{}, e, claim, clusterapi.PinWithOpts(c, asked.PinOptions))
+		return p.Allocator.Claim(ctx, Write{}, e, claim, clusterapi.PinWithOpts(c, requested.PinOptions))
 	})
 	if errors.Is(err, ErrPinned) {
 		return nil

@@ -43,8 +43,8 @@ type tally struct {
 	root     Root   // any one reference to the CID from the resource's records
 }
 
-// Repairs are the options of Pinset.Repair.
-type Repairs struct {
+// RepairOptions are the options of Pinset.Repair.
+type RepairOptions struct {
 	// HasQuota reports whether an account has a quota.
 	HasQuota func(ctx context.Context, account string) (bool, error)
 	// Prefix selects the claims to repair by a prefix of their owner's name. If empty, it selects
@@ -69,7 +69,7 @@ type RootsByOwner interface {
 
 // repair is the state of one call of Pinset.Repair.
 type repair struct {
-	Repairs
+	RepairOptions
 	state     *consensus.Consensus
 	allocator *Allocator
 	resources *Registry
@@ -86,10 +86,10 @@ type repair struct {
 // It compares checksums first, and looks at single claims only in the partitions that differ.
 // Writes may run meanwhile. A write changes a record and its claim together, so Repair skips and
 // rechecks a claim that has changed since it was compared with the records.
-func (p *Pinset) Repair(ctx context.Context, how Repairs) error {
+func (p *Pinset) Repair(ctx context.Context, how RepairOptions) error {
 	ctx = withoutQuota(ctx)
-	r := repair{Repairs: how, state: p.o.Consensus, allocator: p.Allocator, resources: p.Resources,
-		seed: maphash.MakeSeed(), limited: make(map[string]bool),
+	r := repair{RepairOptions: how, state: p.o.Consensus, allocator: p.Allocator,
+		resources: p.Resources, seed: maphash.MakeSeed(), limited: make(map[string]bool),
 		unreadableOwners: make(map[string]bool)}
 	sums, sizes := make([]uint64, repairPartitions), make([]int, repairPartitions)
 	add := func(id claimID, uses int) {

@@ -26,7 +26,7 @@ type albums struct {
 }
 
 func (*albums) Kind() Kind {
-	return Kind{Name: "albums", One: "an album", ClaimPrefix: consensus.ClaimPrefix("albums"),
+	return Kind{Name: "albums", Singular: "an album", ClaimPrefix: consensus.ClaimPrefix("albums"),
 		Counted: true}
 }
 
@@ -105,8 +105,8 @@ func (w withAlbum) claims() (described string) {
 	return described
 }
 
-func noQuota() Repairs {
-	return Repairs{HasQuota: func(context.Context, string) (bool, error) { return false, nil }}
+func noQuota() RepairOptions {
+	return RepairOptions{HasQuota: func(context.Context, string) (bool, error) { return false, nil }}
 }
 
 // afterTallies calls f once, when a repair has compared the checksums and then the single claims.
@@ -242,10 +242,10 @@ func TestRegisterRefusesFaultyKinds(t *testing.T) {
 	}
 	for want, kind := range map[string]Kind{
 		"needs both Name and One":   {Name: "songs"},
-		"use consensus.ClaimPrefix": {Name: "songs", One: "a song", ClaimPrefix: "song "},
-		"no ClaimPrefix":            {Name: "songs", One: "a song", Counted: true},
-		"or the claims of pins":     {Name: "pins", One: "a pin"},
-		"or the claims of albums": {Name: "songs", One: "a song",
+		"use consensus.ClaimPrefix": {Name: "songs", Singular: "a song", ClaimPrefix: "song "},
+		"no ClaimPrefix":            {Name: "songs", Singular: "a song", Counted: true},
+		"or the claims of pins":     {Name: "pins", Singular: "a pin"},
+		"or the claims of albums": {Name: "songs", Singular: "a song",
 			ClaimPrefix: consensus.ClaimPrefix("albums")},
 	} {
 		if err := reg.Register(kindOnly{kind: kind}); err == nil || !strings.Contains(err.Error(), want) {

@@ -46,8 +46,8 @@ type OldDataRepairer interface {
 
 // Kind describes a Resource.
 type Kind struct {
-	Name string // the plural name of the resource, such as "buckets"
-	One  string // the singular for messages, such as "a bucket"
+	Name     string // the plural name of the resource, such as "buckets"
+	Singular string // the singular for messages, such as "a bucket"
 	// ClaimPrefix begins the owner name of each of the resource's claims, see consensus.ClaimPrefix.
 	// It is empty if the resource makes no claims. Only then may the resource keep content without a
 	// claim.
@@ -77,7 +77,7 @@ type Registry struct {
 func (reg *Registry) Register(r Resource) error {
 	kind := r.Kind()
 	switch {
-	case kind.Name == "" || kind.One == "":
+	case kind.Name == "" || kind.Singular == "":
 		return fmt.Errorf("the kind of the resource %T needs both Name and One", r)
 	case kind.ClaimPrefix != "" && !consensus.IsResource(kind.ClaimPrefix):
 		return fmt.Errorf("the claims of %s would count as those of accounts; use "+
@@ -131,7 +131,7 @@ func (reg *Registry) resourceOf(c pinset.Claim) Resource {
 type unknownResource struct{ Resource }
 
 func (unknownResource) Kind() Kind {
-	return Kind{One: "a feature of a later release", Counted: true}
+	return Kind{Singular: "a feature of a later release", Counted: true}
 }
 
 func (unknownResource) Needs(_ context.Context, c pinset.Claim) error {
@@ -155,9 +155,9 @@ type Confidential interface {
 	// Confidential reports whether the record under a key is confidential. Backups encrypt such
 	// records.
 	Confidential(ctx context.Context, key string) (bool, error)
-	// Collecting is called before all members collect garbage. The returned function is called only if
+	// BeginGC is called before all members collect garbage. The returned function is called only if
 	// every collection succeeds.
-	Collecting(ctx context.Context) (done func() error, err error)
+	BeginGC(ctx context.Context) (done func() error, err error)
 }
 
 // eachConfidential calls f for each resource that implements Confidential, until f fails.
@@ -182,12 +182,12 @@ func (reg *Registry) IsConfidential(ctx context.Context, key string) (is bool, e
 	return is, err
 }
 
-// Collecting tells all resources that all members are about to collect garbage. The caller calls
+// BeginGC tells all resources that all members are about to collect garbage. The caller calls
 // done if they all succeed.
-func (reg *Registry) Collecting(ctx context.Context) (done func() error, err error) {
+func (reg *Registry) BeginGC(ctx context.Context) (done func() error, err error) {
 	var all []func() error
 	err = reg.eachConfidential(func(c Confidential) error {
-		one, err := c.Collecting(consensus.AsOperator(ctx))
+		one, err := c.BeginGC(consensus.AsOperator(ctx))
 		all = append(all, one)
 		return err
 	})
@@ -204,9 +204,9 @@ func (reg *Registry) Collecting(ctx context.Context) (done func() error, err err
 	}, nil
 }
 
-// Kept describes one root that garbage collection keeps. If Err is set, it reports a failure
+// GCRoot describes one root that garbage collection keeps. If Err is set, it reports a failure
 // instead.
-type Kept struct {
+type GCRoot struct {
 	Cid    clusterapi.Cid
 	Direct bool   // only the block of Cid is kept, and no block below it
 	Name   string // for display; never the name of a private object
@@ -216,15 +216,15 @@ type Kept struct {
 	Err error
 }
 
-// EachKept lists everything that garbage collection keeps, as of one moment. It calls f once for
+// EachGCRoot lists everything that garbage collection keeps, as of one moment. It calls f once for
 // each pin, ordered by the bytes of their CIDs, and then for the roots of resources without claims.
 // These roots may repeat a CID. Unreadable records do not end the list, see Kept.Err.
 //
 // A collection also spares the blocks of running uploads, which the list leaves out.
-func (reg *Registry) EachKept(ctx context.Context, f func(Kept) error) error {
+func (reg *Registry) EachGCRoot(ctx context.Context, f func(GCRoot) error) error {
 	return reg.state.InReadSnapshot(ctx, func(ctx context.Context) error {
 		err := eachEntry(ctx, reg.state, func(e pinset.Entry) error {
-			return f(Kept{Cid: e.Cid, Direct: e.Pin.MaxDepth == 0, Name: e.Pin.Name, Pinned: true})
+			return f(GCRoot{Cid: e.Cid, Direct: e.Pin.MaxDepth == 0, Name: e.Pin.Name, Pinned: true})
 		})
 		for _, r := range reg.registered {
 			if err == nil && r.Kind().ClaimPrefix == "" {
@@ -236,7 +236,7 @@ func (reg *Registry) EachKept(ctx context.Context, f func(Kept) error) error {
 }
 
 // eachUnclaimed calls f for the roots of one resource that keeps content without claims.
-func (reg *Registry) eachUnclaimed(ctx context.Context, r Resource, f func(Kept) error) error {
+func (reg *Registry) eachUnclaimed(ctx context.Context, r Resource, f func(GCRoot) error) error {
 	kind := r.Kind().Name
 	var stopped error
 	unread := r.Roots(ctx, func(root Root) error {
@@ -244,7 +244,7 @@ func (reg *Registry) eachUnclaimed(ctx context.Context, r Resource, f func(Kept)
 		if root.Account != "" {
 			name += " of " + reg.state.AccountName(root.Account)
 		}
-		stopped = f(Kept{Cid: root.Cid, Name: name})
+		stopped = f(GCRoot{Cid: root.Cid, Name: name})
 		return stopped
 	})
 	if stopped != nil || unread == nil {
@@ -254,5 +254,5 @@ func (reg *Registry) eachUnclaimed(ctx context.Context, r Resource, f func(Kept)
 	if _, err := reg.state.Len(ctx); err != nil || ctx.Err() != nil {
 		return fmt.Errorf("list the %s: %w", kind, cmp.Or(ctx.Err(), err))
 	}
-	return f(Kept{Name: kind, Err: unread})
+	return f(GCRoot{Name: kind, Err: unread})
 }

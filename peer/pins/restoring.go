@@ -45,11 +45,11 @@ func (p *Pinset) BeginRestore(saved backup.Holders) *Restore {
 
 // placer chooses the holders for one attempt to commit restored pins.
 type placer struct {
-	cluster placement.Cluster
-	stores  []peer.ID
-	given   map[peer.ID]uint64   // the bytes that this commit attempt assigns to each member
-	earlier map[string][]peer.ID // the holders of each family in the batches committed so far
-	holders map[string][]peer.ID // the holders that this commit attempt chooses for each family
+	cluster  placement.Cluster
+	stores   []peer.ID
+	assigned map[peer.ID]uint64   // the bytes that this commit attempt assigns to each member
+	earlier  map[string][]peer.ID // the holders of each family in the batches committed so far
+	holders  map[string][]peer.ID // the holders that this commit attempt chooses for each family
 
 	targets map[peer.ID]target
 }
@@ -69,12 +69,13 @@ func (r *Restore) newPlacer(ctx context.Context) (*placer, error) {
 	for i := range cluster.Members {
 		m := &cluster.Members[i]
 		if first := r.members[m.ID]; first.Size > 0 {
-			m.Used, m.Room, m.Coming, m.Queue = first.Used, first.Room, first.Coming, first.Queue
+			m.Used, m.FreeSpace, m.Reserved, m.Queue = first.Used, first.FreeSpace, first.Reserved,
+				first.Queue
 			continue
 		}
 		for _, s := range r.targets {
 			if s.id == m.ID {
-				m.Coming += s.load
+				m.Reserved += s.load
 			}
 		}
 	}
@@ -88,7 +89,7 @@ func (r *Restore) notePlaced(by *placer) {
 		r.members[m.ID] = m
 	}
 	maps.Copy(r.holders, by.holders)
-	for id, bytes := range by.given {
+	for id, bytes := range by.assigned {
 		r.allocator.reserve([]peer.ID{id}, bytes)
 	}
 }
@@ -110,7 +111,7 @@ func (pl *placer) release(pin backup.Pin) map[peer.ID]uint64 {
 		for i, m := range pl.cluster.Members {
 			if m.ID == s.id {
 				shares[m.ID] = s.share(pin.Bytes)
-				pl.cluster.Members[i].Coming -= min(m.Coming, shares[m.ID])
+				pl.cluster.Members[i].Reserved -= min(m.Reserved, shares[m.ID])
 			}
 		}
 	}
@@ -125,7 +126,7 @@ func (pl *placer) withTargets(pin placement.Pin) (holders, fallbacks []peer.ID) 
 	for _, id := range pin.Holders {
 		s := pl.targets[id]
 		m, _ := pl.cluster.Member(s.id)
-		if !m.Stores() || m.Room < pin.Size || slices.Contains(holders, m.ID) ||
+		if !m.Stores() || m.FreeSpace < pin.Size || slices.Contains(holders, m.ID) ||
 			len(holders) >= pin.Max {
 			continue
 		}
@@ -135,7 +136,8 @@ func (pl *placer) withTargets(pin placement.Pin) (holders, fallbacks []peer.ID) 
 			fallbacks = append(fallbacks, m.ID)
 		}
 	}
-	for len(holders) > survivors && placement.Crowded(placement.Pin{Holders: holders}, pl.cluster) {
+	for len(holders) > survivors &&
+		placement.PoorlySpread(placement.Pin{Holders: holders}, pl.cluster) {
 		last := len(holders) - 1
 		holders, fallbacks = holders[:last], append(fallbacks, holders[last])
 	}
@@ -156,12 +158,12 @@ func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
 	holders, fallbacks := pl.withTargets(pin)
 	pin.Holders = holders
 	pin.Min = max(pin.Min, min(pin.Max, len(holders)+len(fallbacks)))
-	pin.Along.Add, pin.Lacks = pl.family(pin.Key), make(map[peer.ID]uint64)
-	for _, id := range pin.Along.Add {
+	pin.SiblingStep.Add, pin.MissingBytes = pl.family(pin.Key), make(map[peer.ID]uint64)
+	for _, id := range pin.SiblingStep.Add {
 		// Assume that a version fits on its family's holders. If not, the mover finds another holder.
-		pin.Lacks[id] = 0
+		pin.MissingBytes[id] = 0
 	}
-	holders = placement.Next(pin, pl.cluster).Begun(holders)
+	holders = placement.Next(pin, pl.cluster).ApplyAdds(holders)
 	for _, id := range fallbacks {
 		if len(holders) < pin.Min && !slices.Contains(holders, id) {
 			holders = append(holders, id)
@@ -175,7 +177,7 @@ func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
 	if len(candidates) == 0 {
 		return nil, tooFewPeers{errors.New("no member stores pins; add a peer that is not an edge")}
 	}
-	left := func(m placement.Member) float64 { return float64(m.Room) - float64(m.Coming) }
+	left := func(m placement.Member) float64 { return float64(m.FreeSpace) - float64(m.Reserved) }
 	return []peer.ID{slices.MinFunc(candidates, func(a, b placement.Member) int {
 		return cmp.Or(cmp.Compare(a.Presence, b.Presence), cmp.Compare(left(b), left(a)))
 	}).ID}, nil
@@ -203,8 +205,8 @@ func (pl *placer) count(e pinset.Entry, shares map[peer.ID]uint64) {
 			bytes = e.Bytes
 		}
 		if !m.Edge && !e.Pin.IsRemotePin(m.ID) {
-			pl.cluster.Members[i].Coming += bytes
-			pl.given[m.ID] += bytes
+			pl.cluster.Members[i].Reserved += bytes
+			pl.assigned[m.ID] += bytes
 		}
 	}
 }

@@ -21,10 +21,11 @@ import (
 // withMembers makes the pinset see empty members of these sizes, which never report any use.
 func (r *running) withMembers(sizes ...uint64) (members []placement.Member) {
 	for i, size := range sizes {
-		members = append(members, placement.Member{ID: pintest.Peer(100 + i), Size: size, Room: size})
+		members = append(members, placement.Member{ID: pintest.Peer(100 + i), Size: size,
+			FreeSpace: size})
 	}
 	r.Allocator.cluster = func(context.Context) (placement.Cluster, error) {
-		return placement.Cluster{Members: slices.Clone(members), Band: placement.Band}, nil
+		return placement.Cluster{Members: slices.Clone(members), Tolerance: placement.Tolerance}, nil
 	}
 	return members
 }
@@ -69,8 +70,8 @@ func TestRestoreIntoOtherMembers(t *testing.T) {
 			given := r.bytesByHolder(ctx, t, saved)
 			for i, m := range members {
 				got, want := given[m.ID], test.want[i]
-				if got > max(m.Room, want) || math.Abs(float64(got)-float64(want)) > float64(want)/10 {
-					t.Errorf("member %d has %d of %d bytes, want about %d", i, got, m.Room, want)
+				if got > max(m.FreeSpace, want) || math.Abs(float64(got)-float64(want)) > float64(want)/10 {
+					t.Errorf("member %d has %d of %d bytes, want about %d", i, got, m.FreeSpace, want)
 				}
 			}
 		})

@@ -103,14 +103,14 @@ func backupPinOf(e pinset.Entry, counted []pinset.StoredCharge) backup.Pin {
 		s.Claims = append(s.Claims, claim)
 	}
 	for _, c := range counted {
-		s.Counted = append(s.Counted, backup.Counted{Account: c.Account, Bytes: c.Bytes})
+		s.Charges = append(s.Charges, backup.Charge{Account: c.Account, Bytes: c.Bytes})
 	}
 	return s
 }
 
-// Stays reports whether a restore keeps a current claim. revision is the revision of the claim's
-// pin. saved is true if the backup has a claim of the same owner on that pin.
-type Stays func(ctx context.Context, c pinset.Claim, revision uint64, saved bool) bool
+// KeepClaimFunc reports whether a restore keeps a current claim. revision is the revision of the
+// claim's pin. saved is true if the backup has a claim of the same owner on that pin.
+type KeepClaimFunc func(ctx context.Context, c pinset.Claim, revision uint64, saved bool) bool
 
 // Commit commits pins as stored in a backup, and removes others, in one log entry. It keeps the
 // current claims for which the callback stay returns true. A pin that has no claims in the backup
@@ -120,7 +120,7 @@ type Stays func(ctx context.Context, c pinset.Claim, revision uint64, saved bool
 // Pins that no member holds get new holders, maybe fewer than they ask for; the mover adds the
 // others when it can. Commit does not wait for blocks.
 func (r *Restore) Commit(ctx context.Context, pins []backup.Pin, remove []clusterapi.Cid,
-	stay Stays) error {
+	keep KeepClaimFunc) error {
 	ctx = withoutQuota(ctx)
 	var place *placer
 	_, err := r.state.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, err error) {
@@ -129,7 +129,7 @@ func (r *Restore) Commit(ctx context.Context, pins []backup.Pin, remove []cluste
 		}
 		ops = make([]pinset.Op, 0, len(pins)+len(remove))
 		for _, pin := range pins {
-			more, err := r.restoreOps(ctx, pin, place, stay)
+			more, err := r.restoreOps(ctx, pin, place, keep)
 			if err != nil {
 				return nil, err
 			}
@@ -140,7 +140,7 @@ func (r *Restore) Commit(ctx context.Context, pins []backup.Pin, remove []cluste
 			if err != nil {
 				return nil, err
 			}
-			rest := entry.Without(func(c pinset.Claim) bool { return !stay(ctx, c, entry.Revision, false) })
+			rest := entry.Without(func(c pinset.Claim) bool { return !keep(ctx, c, entry.Revision, false) })
 			if entry.Pin.Defined() && (len(rest.Claims) < len(entry.Claims) || !rest.Pin.Defined()) {
 				ops = append(ops, r.allocator.TrimHolders(ctx, Write{}, rest).Op())
 			}
@@ -163,7 +163,7 @@ func withoutQuota(ctx context.Context) context.Context {
 
 // restoreOps returns the operations that commit a pin of a backup.
 func (r *Restore) restoreOps(ctx context.Context, pin backup.Pin, place *placer,
-	stay Stays) ([]pinset.Op, error) {
+	keep KeepClaimFunc) ([]pinset.Op, error) {
 	entry, err := r.state.Local().Entry(ctx, pin.Cid)
 	if err != nil {
 		return nil, err
@@ -171,7 +171,7 @@ func (r *Restore) restoreOps(ctx context.Context, pin backup.Pin, place *placer,
 	current, shares := entry.Pin, place.release(pin)
 	kept := entry.Without(func(c pinset.Claim) bool {
 		saved := slices.ContainsFunc(pin.Claims, func(s backup.Claim) bool { return s.Owner == c.Owner })
-		return !stay(ctx, c, entry.Revision, saved)
+		return !keep(ctx, c, entry.Revision, saved)
 	})
 	if pin.Claims == nil {
 		entry = entry.With(pinset.Claim{Pin: pin.Pin})
@@ -222,7 +222,7 @@ func (r *Restore) chargesAfterRestore(ctx context.Context, pin backup.Pin,
 				func(c pinset.Claim) bool { return c.Account == charge.Account })
 		})
 	}
-	for _, c := range pin.Counted {
+	for _, c := range pin.Charges {
 		if !isCharged(charges, c.Account) {
 			charges = append(charges, pinset.StoredCharge{Account: c.Account, Bytes: c.Bytes})
 		}

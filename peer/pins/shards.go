@@ -19,12 +19,12 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
-// pinsPerQuestion is the number of pins that Unheld asks the members about in one request.
-const pinsPerQuestion = 4096
+// pinsPerRequest is the number of pins that Unheld asks the members about in one request.
+const pinsPerRequest = 4096
 
-// Unheld lists the recursive pins of the owner of ctx that no reachable member holds. A CAR file
-// without a root may have their missing blocks. It reads the whole pinset.
-func (p *Pinset) Unheld(ctx context.Context) (roots []cid.Cid, err error) {
+// UnheldPins lists the recursive pins of the owner of ctx that no reachable member holds. A CAR
+// file without a root may have their missing blocks. It reads the whole pinset.
+func (p *Pinset) UnheldPins(ctx context.Context) (roots []cid.Cid, err error) {
 	var notHere []clusterapi.Cid
 	_, err = p.ScanPins(ctx, pinset.Query{}, func(pin clusterapi.Pin) error {
 		held, err := p.o.Node.Has(ctx, pin)
@@ -36,7 +36,7 @@ func (p *Pinset) Unheld(ctx context.Context) (roots []cid.Cid, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the unheld pins: %w", err)
 	}
-	for some := range slices.Chunk(notHere, pinsPerQuestion) {
+	for some := range slices.Chunk(notHere, pinsPerRequest) {
 		summaries, err := p.Summaries(ctx, some)
 		if err != nil {
 			return nil, fmt.Errorf("ask for the unheld pins: %w", err)

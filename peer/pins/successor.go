@@ -24,10 +24,10 @@ func replacesContent(uses []records.Use) bool {
 	})
 }
 
-// secureSuccessor returns a *trialNeeded until as many holders have synced a successor as the
+// replicateSuccessor returns a *trialNeeded until as many holders have synced a successor as the
 // acknowledgement of the owner's claim needs. It then returns the entry, with substitutes for the
 // holders that have failed. An entry whose content the write has not gathered needs no trial.
-func (a *Allocator) secureSuccessor(ctx context.Context, w Write, e pinset.Entry,
+func (a *Allocator) replicateSuccessor(ctx context.Context, w Write, e pinset.Entry,
 	owner string) (pinset.Entry, error) {
 	g := w.gathered[e.Cid]
 	if g == nil || !e.PinOf(owner).Defined() {

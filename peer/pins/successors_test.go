@@ -141,8 +141,8 @@ func (row restoreCase) run(t *testing.T, r *running, first int, withUse bool) {
 	}
 	used := row.usage(pins)
 	for i, m := range members {
-		if got := used[m.ID.String()]; got > m.Room {
-			t.Errorf("member %d gets %d bytes, and has room for %d", i, got, m.Room)
+		if got := used[m.ID.String()]; got > m.FreeSpace {
+			t.Errorf("member %d gets %d bytes, and has room for %d", i, got, m.FreeSpace)
 		}
 	}
 }

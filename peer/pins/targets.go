@@ -34,9 +34,9 @@ func chooseTargets(saved backup.Holders, c placement.Cluster) map[peer.ID]target
 	}
 	for m.improve() {
 	}
-	var room, bytes uint64
+	var freeSpace, bytes uint64
 	for _, member := range m.members {
-		room += member.Room
+		freeSpace += member.FreeSpace
 	}
 	for _, h := range m.holders {
 		bytes += h.Bytes
@@ -45,9 +45,9 @@ func chooseTargets(saved backup.Holders, c placement.Cluster) map[peer.ID]target
 		to, load := m.members[h.member], h.Bytes
 		switch {
 		case h.Used > 0:
-			load = min(load, h.least())
-		case bytes > room: // the pins fit only if they share blocks, so assume that they do
-			load = min(load, max(h.Largest, to.Room))
+			load = min(load, h.minBytes())
+		case bytes > freeSpace: // the pins fit only if they share blocks, so assume that they do
+			load = min(load, max(h.Largest, to.FreeSpace))
 		}
 		if to.ID != h.id {
 			all[h.id] = target{to.ID, load, h.Bytes}
@@ -70,8 +70,8 @@ type savedHolder struct {
 	fixed  bool  // that member has the holder's disk
 }
 
-// least returns the space that the holder's pins are known to need.
-func (h savedHolder) least() uint64 { return max(h.Used, h.Largest) }
+// minBytes returns the space that the holder's pins are known to need.
+func (h savedHolder) minBytes() uint64 { return max(h.Used, h.Largest) }
 
 // newMatching deals the holders to the members that take pins, the fullest to the largest.
 func newMatching(saved backup.Holders, c placement.Cluster) (m matching) {
@@ -92,7 +92,7 @@ func newMatching(saved backup.Holders, c placement.Cluster) (m matching) {
 	})
 	for i, id := range fullestFirst {
 		h := savedHolder{Holder: saved[id], id: id, member: i % max(1, len(m.members))}
-		hasDisk := func(to placement.Member) bool { return to.ID == id || to.ID == c.Heirs[id] }
+		hasDisk := func(to placement.Member) bool { return to.ID == id || to.ID == c.NewIDs[id] }
 		if at := slices.IndexFunc(m.members, hasDisk); at >= 0 {
 			h.member, h.fixed = at, true
 		} else if own, member := c.Member(id); member && !own.Edge {
@@ -139,7 +139,7 @@ func (m matching) cost() []float64 {
 	var merged, overflow, sameMember, sameZone, fill float64
 	least, likely := make([]float64, len(m.members)), make([]float64, len(m.members))
 	for _, h := range m.holders {
-		least[h.member] += float64(h.least())
+		least[h.member] += float64(h.minBytes())
 		likely[h.member] += float64(cmp.Or(h.Used, h.Bytes))
 		for j, pins := range h.common {
 			if other := m.holders[j].member; other == h.member {

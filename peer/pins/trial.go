@@ -21,39 +21,39 @@ import (
 // failed trial fills the member's disk.
 const maxTrials = 2
 
-// correctRoom returns c with each member's reported room corrected: a lender or a member that
+// correctFreeSpace returns c with each member's reported room corrected: a lender or a member that
 // passed a trial has room, and a member that failed a trial is full or counts as away.
 //
-// bytes is the size of the pin. correctRoom also makes the request prefer the members that have the
-// blocks. g may be nil.
-func (g *gatheredPin) correctRoom(c placement.Cluster, request *placement.Write, self peer.ID,
+// bytes is the size of the pin. correctFreeSpace also makes the request prefer the members that
+// have the blocks. g may be nil.
+func (g *gatheredPin) correctFreeSpace(c placement.Cluster, request *placement.Write, self peer.ID,
 	bytes uint64) placement.Cluster {
 	if g == nil {
 		return c
 	}
-	if g.lender != "" && request.Here == self {
-		request.Here = g.lender
+	if g.spillTarget != "" && request.Receiver == self {
+		request.Receiver = g.spillTarget
 	}
 	request.Prefer = slices.Concat(g.passedTrial, request.Prefer)
 	c.Members = slices.Clone(c.Members)
 	for i, m := range c.Members {
-		hopeless := m.Size > 0 && m.Size < bytes || len(g.full) >= maxTrials && m.Room < bytes
+		hopeless := m.Size > 0 && m.Size < bytes || len(g.full) >= maxTrials && m.FreeSpace < bytes
 		switch {
-		case m.ID == g.lender || slices.Contains(g.passedTrial, m.ID):
-			c.Members[i].Room = max(1, m.Room)
+		case m.ID == g.spillTarget || slices.Contains(g.passedTrial, m.ID):
+			c.Members[i].FreeSpace = max(1, m.FreeSpace)
 		case slices.Contains(g.failed, m.ID):
 			c.Members[i].Presence = max(m.Presence, placement.Away)
 		// This peer has the blocks, or has room to fetch them.
-		case m.ID == self && (g.lender == "" || g.lentForBase):
+		case m.ID == self && (g.spillTarget == "" || g.spilledForBase):
 		case m.ID == self || hopeless || slices.Contains(g.full, m.ID):
-			c.Members[i].Room = 0
+			c.Members[i].FreeSpace = 0
 		}
 	}
 	return c
 }
 
-// roomMargin estimates how much room a member may have lost since it last reported its room.
-func roomMargin(m placement.Member) uint64 { return min(m.Size/10, 256<<20) }
+// spaceMargin estimates how much room a member may have lost since it last reported its room.
+func spaceMargin(m placement.Member) uint64 { return min(m.Size/10, 256<<20) }
 
 // checkNewHolders returns a *trialNeeded if a new holder may have no room for a pin of so many
 // bytes. g may be nil.
@@ -64,25 +64,25 @@ func (g *gatheredPin) checkNewHolders(c placement.Cluster, added []peer.ID, self
 	}
 	for _, id := range added {
 		m, _ := c.Member(id)
-		if id == self && g.lentForBase {
+		if id == self && g.spilledForBase {
 			return &trialNeeded{g, []peer.ID{id}}
 		}
-		hasBlocks := id == self || id == g.lender || slices.Contains(g.passedTrial, id)
-		if !hasBlocks && spill.Lends(m) && m.Room < m.Coming+bytes+roomMargin(m) {
+		hasBlocks := id == self || id == g.spillTarget || slices.Contains(g.passedTrial, id)
+		if !hasBlocks && spill.CanBeTarget(m) && m.FreeSpace < m.Reserved+bytes+spaceMargin(m) {
 			return &trialNeeded{g, []peer.ID{id}}
 		}
 	}
 	return nil
 }
 
-// unpromised returns the members on which the write has not reserved room yet, and notes them as
-// reserved. A commit is decided again after each trial. g may be nil.
-func (g *gatheredPin) unpromised(ids []peer.ID) []peer.ID {
+// takeUnreserved returns the members on which the write has not reserved room yet, and notes them
+// as reserved. A commit is decided again after each trial. g may be nil.
+func (g *gatheredPin) takeUnreserved(ids []peer.ID) []peer.ID {
 	if g == nil {
 		return ids
 	}
-	ids = slices.DeleteFunc(ids, func(id peer.ID) bool { return slices.Contains(g.promised, id) })
-	g.promised = append(g.promised, ids...)
+	ids = slices.DeleteFunc(ids, func(id peer.ID) bool { return slices.Contains(g.reservedOn, id) })
+	g.reservedOn = append(g.reservedOn, ids...)
 	return ids
 }
 
@@ -100,8 +100,9 @@ func (t *trialNeeded) Error() string {
 
 // run makes a candidate fetch the content, and records the results. timeout bounds a candidate's
 // wait for a block.
-func (t *trialNeeded) run(ctx context.Context, loan *spill.Loan, timeout time.Duration) error {
-	for _, result := range loan.Replicate(ctx, t.candidates, t.pin, timeout) {
+func (t *trialNeeded) run(ctx context.Context, spiller *spill.Spiller,
+	timeout time.Duration) error {
+	for _, result := range spiller.Replicate(ctx, t.candidates, t.pin, timeout) {
 		t.noteTrial(result.Member, result.Err)
 	}
 	return ctx.Err()

@@ -15,8 +15,9 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// notYours returns the error for an unpin or an edit of content that only other owners have pinned.
-func notYours(c clusterapi.Cid) error {
+// notOwnerError returns the error for an unpin or an edit of content that only other owners have
+// pinned.
+func notOwnerError(c clusterapi.Cid) error {
 	return httperr.With(http.StatusForbidden, fmt.Errorf(
 		"%s is pinned for somebody else; its owner or an administrator may unpin it", c))
 }
@@ -65,7 +66,7 @@ func (reg *Registry) withoutUnpinnedClaims(ctx context.Context,
 		return who.May(consensus.Change, consensus.KindClaim, account)
 	})
 	if len(rest.Claims) == len(e.Claims) {
-		return e, cmp.Or(reason, notYours(e.Cid))
+		return e, cmp.Or(reason, notOwnerError(e.Cid))
 	}
 	return rest, nil
 }

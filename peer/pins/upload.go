@@ -40,13 +40,14 @@ func (p *Pinset) Place(ctx context.Context, o clusterapi.PinOptions) ([]peer.ID,
 		return nil, err
 	}
 	if copies.Min < 0 {
-		return slices.DeleteFunc(cluster.Stores(), func(id peer.ID) bool { return !p.o.Alive(id) }), nil
+		return slices.DeleteFunc(cluster.StoringMembers(),
+			func(id peer.ID) bool { return !p.o.Alive(id) }), nil
 	}
 	pin := placement.Pin{Key: rand.Text(), Min: copies.Min, Max: copies.Max, Chosen: o.UserAllocations,
-		Write: &placement.Write{Need: copies.Min, Here: p.o.ID}}
+		Write: &placement.Write{Need: copies.Min, Receiver: p.o.ID}}
 	step := placement.Next(pin, cluster)
 	if err := placement.CheckWrite(pin, cluster, step); err != nil {
-		return nil, refusalOf(pin, cluster, err)
+		return nil, placementError(pin, cluster, err)
 	}
 	return step.Add, nil
 }
@@ -54,8 +55,8 @@ func (p *Pinset) Place(ctx context.Context, o clusterapi.PinOptions) ([]peer.ID,
 // Whole reports whether the DAG below a CID is complete where a write has stored its blocks: on
 // this peer's node, or on its lender.
 func (p *Pinset) Whole(ctx context.Context, w Write, c clusterapi.Cid) (bool, error) {
-	if w.Lender() != "" {
-		return w.loan.Whole(ctx, c)
+	if w.SpillTarget() != "" {
+		return w.spiller.Whole(ctx, c)
 	}
 	return p.gatherer.hasDAG(ctx, c)
 }
@@ -107,7 +108,7 @@ func (p *Pinset) PinChanged(ctx context.Context, w Write, c, base clusterapi.Cid
 	wanted := clusterapi.PinWithOpts(c, o)
 	wanted.PinUpdate = base
 	decide := p.withOptions(ctx, c, o)
-	return p.pinContent(ctx, w, wanted, mayLackBlocks,
+	return p.pinContent(ctx, w, wanted, partlyStored,
 		func(old clusterapi.Pin) (clusterapi.Pin, error) {
 			pin, err := decide(old)
 			if len(pin.Allocations) == 0 {

@@ -22,8 +22,9 @@ import (
 // may be called several times, as in consensus.Transact.
 type Decide = func(context.Context) ([]records.Use, []pinset.Op, error)
 
-// Gain is content whose use count a commit may raise. It is gathered before the commit is decided.
-type Gain struct {
+// NewContent is content whose use count a commit may raise. It is gathered before the commit is
+// decided.
+type NewContent struct {
 	Cid      clusterapi.Cid
 	Previous clusterapi.Cid // the content's earlier version; see records.Use
 }
@@ -37,13 +38,13 @@ type Gain struct {
 // Its errors are those of consensus.Transact. await waits for the holders that an acknowledgement
 // needs.
 func (p *Pinset) CommitUses(ctx context.Context, o consensus.CommitOptions, owner string,
-	gained []Gain, decide Decide) (await func(context.Context) error, err error) {
+	gained []NewContent, decide Decide) (await func(context.Context) error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return nil, err
 	}
 	var w Write
 	if len(gained) > 0 {
-		ctx, w = p.BeginWrite(ctx, WriteOptions{Protect: true, Borrow: true, Owner: owner})
+		ctx, w = p.BeginWrite(ctx, WriteOptions{Protect: true, Spill: true, Owner: owner})
 		defer w.End()
 	}
 	w.options = o
@@ -52,7 +53,7 @@ func (p *Pinset) CommitUses(ctx context.Context, o consensus.CommitOptions, owne
 
 // commitUses is like CommitUses, but runs as part of the given Write. If any content is gained, the
 // Write must protect its blocks.
-func (p *Pinset) commitUses(ctx context.Context, w Write, owner string, gained []Gain,
+func (p *Pinset) commitUses(ctx context.Context, w Write, owner string, gained []NewContent,
 	decide Decide) (await func(context.Context) error, err error) {
 	pins := make([]clusterapi.Pin, len(gained))
 	for i, g := range gained {
@@ -67,7 +68,7 @@ func (p *Pinset) commitUses(ctx context.Context, w Write, owner string, gained [
 		}
 		return p.awaitApplied(ctx, done.Index)
 	}
-	gathered, err := p.gatherer.commitContent(ctx, w, pins, mayLackBlocks, commit)
+	gathered, err := p.gatherer.commitContent(ctx, w, pins, partlyStored, commit)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +91,7 @@ func (p *Pinset) transactUses(ctx context.Context, w Write, owner string,
 		if err != nil {
 			return nil, err
 		}
-		return w.gathered.withLentSizes(append(ops, claimed...)...), nil
+		return w.gathered.withSpilledSizes(append(ops, claimed...)...), nil
 	}, w.options)
 	if trial != nil {
 		return consensus.Commit{}, trial
@@ -186,7 +187,7 @@ func (a *Allocator) claimUses(ctx context.Context, w Write, owner string,
 			next = a.TrimHolders(ctx, w, rest)
 		}
 		if replaces {
-			next, err = a.secureSuccessor(ctx, w, next, owner)
+			next, err = a.replicateSuccessor(ctx, w, next, owner)
 			if err != nil {
 				return nil, err
 			}
@@ -248,7 +249,7 @@ func (a *Allocator) claimUse(ctx context.Context, w Write, entry pinset.Entry, c
 		return entry, err
 	}
 	if change.copiesOf != "" {
-		own, err := a.policy.Own(ctx, change.copiesOf)
+		own, err := a.policy.OwnCopies(ctx, change.copiesOf)
 		if err != nil {
 			return entry, err
 		}

@@ -25,19 +25,19 @@ func (ga *gatherer) fetchVersion(ctx context.Context, w Write, g *gatheredPin) (
 		return err
 	}
 	payer := w.options.PayerFor(ctx)
-	if !g.base.Defined() && w.loan != nil && g.pin.PinUpdate.Defined() && len(g.pin.Origins) == 0 {
-		if lent, err := ga.askEarlierHolder(ctx, payer, w.loan, g); lent || err != nil {
+	if !g.base.Defined() && w.spiller != nil && g.pin.PinUpdate.Defined() && len(g.pin.Origins) == 0 {
+		if spilled, err := ga.spillToEarlierHolder(ctx, payer, w.spiller, g); spilled || err != nil {
 			return err
 		}
 	}
 	return ga.fetchMissing(ctx, payer, g.pin, g.base, ipfs.GiveUpWhenStalled)
 }
 
-// askEarlierHolder makes a holder of the earlier version the lender of a pin, unless this peer has
-// either version. If that holder fails, lent is false, and this peer can still fetch the content
-// itself.
-func (ga *gatherer) askEarlierHolder(ctx context.Context, payer consensus.Owner, loan *spill.Loan,
-	g *gatheredPin) (lent bool, err error) {
+// spillToEarlierHolder makes a holder of the earlier version the lender of a pin, unless this peer
+// has either version. If that holder fails, lent is false, and this peer can still fetch the
+// content itself.
+func (ga *gatherer) spillToEarlierHolder(ctx context.Context, payer consensus.Owner,
+	spiller *spill.Spiller, g *gatheredPin) (spilled bool, err error) {
 	if here, err := ga.node.Has(ctx, g.pin); here || err != nil {
 		return false, err
 	}
@@ -50,7 +50,7 @@ func (ga *gatherer) askEarlierHolder(ctx context.Context, payer consensus.Owner,
 		return false, err
 	}
 	i := slices.IndexFunc(cluster.Members, func(m placement.Member) bool {
-		return !earlier.Pin.IsRemotePin(m.ID) && spill.Lends(m) && m.Stores()
+		return !earlier.Pin.IsRemotePin(m.ID) && spill.CanBeTarget(m) && m.Stores()
 	})
 	if i < 0 {
 		return false, nil
@@ -63,10 +63,10 @@ func (ga *gatherer) askEarlierHolder(ctx context.Context, payer consensus.Owner,
 		return false, err
 	}
 	holder := cluster.Members[i].ID
-	size, err := loan.TryHold(ctx, payer, holder, g.pin)
+	size, err := spiller.TryHold(ctx, payer, holder, g.pin)
 	switch {
 	case err == nil:
-		g.lender, g.size, g.lentForBase = holder, size, true
+		g.spillTarget, g.size, g.spilledForBase = holder, size, true
 		return true, nil
 	case errors.Is(err, consensus.ErrOverBytes):
 		return false, err

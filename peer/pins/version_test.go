@@ -25,7 +25,7 @@ func (r *running) publish(version ipld.Node, previous clusterapi.Cid) error {
 	defer cancel()
 	c := clusterapi.NewCid(version.Cid())
 	_, err := r.CommitUses(ctx, consensus.CommitOptions{}, consensus.ForName+"site",
-		[]Gain{{c, previous}},
+		[]NewContent{{c, previous}},
 		func(context.Context) ([]records.Use, []pinset.Op, error) {
 			return []records.Use{{Cid: c, Previous: previous}}, nil, nil
 		})
@@ -94,7 +94,7 @@ func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 	}
 }
 
-func TestLenderMeasuresExactlyOnlyForAQuota(t *testing.T) {
+func TestSpillTargetMeasuresExactlyOnlyForAQuota(t *testing.T) {
 	r := start(t)
 	ipfstest.Check(t, r.node, r.o.Node)
 	first, shared := r.addTree("first")
@@ -115,7 +115,7 @@ func TestLenderMeasuresExactlyOnlyForAQuota(t *testing.T) {
 		"other content":        {clusterapi.CidUndef, 0, false},
 	} {
 		ctx := consensus.WithOwner(t.Context(), consensus.Owner{Name: "ann", MaxBytes: row.quota})
-		space := r.Lend()
+		space := r.NewSpillSpace()
 		size, err := space.Hold(ctx,
 			clusterapi.PinWithOpts(clusterapi.NewCid(second.Cid()),
 				clusterapi.PinOptions{PinUpdate: row.previous}), 0)
@@ -127,24 +127,24 @@ func TestLenderMeasuresExactlyOnlyForAQuota(t *testing.T) {
 }
 
 // Without these reasons the lender would wait a minute for the missing block.
-func TestLenderGivesUpEarly(t *testing.T) {
+func TestSpillTargetGivesUpEarly(t *testing.T) {
 	r := start(t)
 	root, leaf := r.addTree("incomplete")
 	if err := r.node.Blockstore.DeleteBlock(t.Context(), leaf.Cid()); err != nil {
 		t.Fatal(err)
 	}
 	for name, row := range map[string]struct {
-		quota    uint64
-		patience time.Duration
-		want     error
+		quota       uint64
+		idleTimeout time.Duration
+		want        error
 	}{
 		"over the quota":             {1, 0, consensus.ErrOverBytes},
 		"the borrower can fetch too": {0, time.Millisecond, ipfs.ErrNoProgress},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: "ann", MaxBytes: row.quota})
-		space := r.Lend()
-		_, err := space.Hold(ctx, clusterapi.PinCid(clusterapi.NewCid(root.Cid())), row.patience)
+		space := r.NewSpillSpace()
+		_, err := space.Hold(ctx, clusterapi.PinCid(clusterapi.NewCid(root.Cid())), row.idleTimeout)
 		if !errors.Is(err, row.want) {
 			t.Errorf("%s: %v, want %v", name, err, row.want)
 		}

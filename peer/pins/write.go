@@ -22,11 +22,11 @@ type WriteOptions struct {
 	// protect them, as kubo's commands do with the node's pin lock.
 	Protect bool
 
-	// Borrow sends the blocks to another member if this peer has no room for them. Owner and Pin
+	// Spill sends the blocks to another member if this peer has no room for them. Owner and Pin
 	// describe the intended claim; nothing is sent if that claim needs this peer as a holder.
-	Borrow bool
-	Owner  string
-	Pin    clusterapi.PinOptions
+	Spill bool
+	Owner string
+	Pin   clusterapi.PinOptions
 
 	// Announce lets the future holders fetch a large upload while it runs. If Placed is set, the field
 	// Holders lists them. Otherwise they are chosen as for a pin with the default options.
@@ -50,7 +50,7 @@ type Write struct {
 	Inherits bool
 
 	unprotect func()           // nil without WriteOptions.Protect
-	loan      *spill.Loan      // nil without WriteOptions.Borrow
+	spiller   *spill.Spiller   // nil without WriteOptions.Borrow
 	upload    *prefetch.Upload // nil without WriteOptions.Announce
 
 	options consensus.CommitOptions // for the commit of the claims
@@ -69,21 +69,21 @@ func (p *Pinset) BeginWrite(ctx context.Context, o WriteOptions) (context.Contex
 	if o.Protect {
 		w.unprotect = p.o.Node.Protect()
 	}
-	if o.Borrow {
-		w.loan = spill.Begin(ctx, spill.Options{ID: p.o.ID, Blocks: p.o.Blocks,
+	if o.Spill {
+		w.spiller = spill.Begin(ctx, spill.Options{ID: p.o.ID, Blocks: p.o.Blocks,
 			Transport: p.o.Transport, Cluster: p.o.Cluster, Alive: p.o.Alive,
 			OverQuota: p.o.Consensus.Quotas.OverBytes,
-			MayBorrow: func(ctx context.Context) (bool, error) {
+			MaySpill: func(ctx context.Context) (bool, error) {
 				return p.Allocator.needNotHold(ctx, o.Owner, o.Pin)
 			}})
 	}
 	if o.Announce {
 		w.upload = p.o.Prefetcher.Begin(ctx, func(ctx context.Context) ([]peer.ID, error) {
 			if o.Placed {
-				return p.o.EarlyHolders(o.Holders), nil
+				return p.o.PrefetchHolders(o.Holders), nil
 			}
 			holders, err := p.Place(ctx, clusterapi.PinOptions{})
-			return p.o.EarlyHolders(holders), err
+			return p.o.PrefetchHolders(holders), err
 		})
 	}
 	return blocks.WithWrite(ctx, w), w
@@ -106,25 +106,26 @@ func (w Write) End() {
 	if w.unprotect != nil {
 		w.unprotect()
 	}
-	if w.loan != nil {
-		w.loan.End()
+	if w.spiller != nil {
+		w.spiller.End()
 	}
 }
 
-// Lender returns the member that has the blocks of the write, or "" while they are on this peer.
-func (w Write) Lender() peer.ID {
-	if w.loan == nil {
+// SpillTarget returns the member that has the blocks of the write, or "" while they are on this
+// peer.
+func (w Write) SpillTarget() peer.ID {
+	if w.spiller == nil {
 		return ""
 	}
-	return w.loan.Lender()
+	return w.spiller.Target()
 }
 
 // Overflow implements blocks.Write.
 func (w Write) Overflow() blocks.Overflow {
-	if w.loan == nil {
+	if w.spiller == nil {
 		return nil
 	}
-	return w.loan
+	return w.spiller
 }
 
 // NoteStored implements blocks.Write.
@@ -136,7 +137,7 @@ func (w Write) NoteStored(fresh []block.Block) {
 
 // noteCommit tells the loan that a commit has ended with the result err.
 func (w Write) noteCommit(err error) {
-	if w.loan != nil {
-		w.loan.NoteCommit(errors.Is(err, consensus.ErrUnknownOutcome))
+	if w.spiller != nil {
+		w.spiller.NoteCommit(errors.Is(err, consensus.ErrUnknownOutcome))
 	}
 }

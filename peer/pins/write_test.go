@@ -44,7 +44,7 @@ func TestWriteReachesTheStoreAndTheCommit(t *testing.T) {
 			return errOf(r.PinUploaded(ctx, w, c, clusterapi.PinOptions{}, nil))
 		},
 		"a use": func(ctx context.Context, w Write, c clusterapi.Cid) error {
-			return errOf(r.commitUses(ctx, w, consensus.ForName+"site", []Gain{{Cid: c}}, useOf(c)))
+			return errOf(r.commitUses(ctx, w, consensus.ForName+"site", []NewContent{{Cid: c}}, useOf(c)))
 		},
 		"an adoption": func(ctx context.Context, w Write, c clusterapi.Cid) error {
 			return errOf(r.Adopt(ctx, w, []clusterapi.Pin{clusterapi.PinCid(c)}, false))
@@ -62,15 +62,15 @@ func TestWriteReachesTheStoreAndTheCommit(t *testing.T) {
 	}
 }
 
-func TestOnlyABorrowingWriteHasAnOverflow(t *testing.T) {
+func TestOnlyASpillingWriteHasAnOverflow(t *testing.T) {
 	r := start(t)
-	for _, borrows := range []bool{false, true} {
-		ctx, w := r.BeginWrite(t.Context(), WriteOptions{Borrow: borrows})
-		if has := blocks.WriteOf(ctx).Overflow() != nil; has != borrows {
-			t.Errorf("a write with Borrow=%t has an overflow: %t", borrows, has)
+	for _, spills := range []bool{false, true} {
+		ctx, w := r.BeginWrite(t.Context(), WriteOptions{Spill: spills})
+		if has := blocks.WriteOf(ctx).Overflow() != nil; has != spills {
+			t.Errorf("a write with Borrow=%t has an overflow: %t", spills, has)
 		}
 		if blocks.WriteOf(blocks.WithoutOverflow(ctx)).Overflow() != nil {
-			t.Errorf("a write with Borrow=%t keeps an overflow that was removed", borrows)
+			t.Errorf("a write with Borrow=%t keeps an overflow that was removed", spills)
 		}
 		w.End()
 	}
@@ -78,7 +78,7 @@ func TestOnlyABorrowingWriteHasAnOverflow(t *testing.T) {
 
 // A peer cannot measure content that is on its lender. A quota counts the lender's exact size, but
 // no estimate.
-func TestQuotaCountsTheSizeFromALender(t *testing.T) {
+func TestQuotaCountsTheSizeFromASpillTarget(t *testing.T) {
 	r := start(t)
 	for name, commit := range map[string]func(context.Context, Write, clusterapi.Cid) error{
 		"a pin": func(ctx context.Context, w Write, c clusterapi.Cid) error {
@@ -104,8 +104,9 @@ func TestQuotaCountsTheSizeFromALender(t *testing.T) {
 			{spill.Size{Bytes: 1001}, consensus.ErrOverBytes},
 			{spill.Size{Bytes: 1001, Estimated: true}, nil},
 		} {
-			lent := gatheredPins{c: {pin: clusterapi.PinCid(c), lender: testkit.PeerID(t), size: row.size}}
-			if err := commit(ctx, Write{gathered: lent}, c); !errors.Is(err, row.want) {
+			spilled := gatheredPins{c: {pin: clusterapi.PinCid(c), spillTarget: testkit.PeerID(t),
+				size: row.size}}
+			if err := commit(ctx, Write{gathered: spilled}, c); !errors.Is(err, row.want) {
 				t.Errorf("%s of %+v: got %v, want %v", name, row.size, err, row.want)
 			}
 		}

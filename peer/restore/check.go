@@ -40,14 +40,14 @@ func (j *job) check(ctx context.Context) error {
 	if _, err := j.State.Pins(ctx); err != nil {
 		return err
 	}
-	j.began = j.State.Applied()
+	j.startIndex = j.State.Applied()
 	switch {
 	case j.Only.Pin != "":
 		return j.findPin(ctx)
 	case j.Summary.Stock && j.Only.IsZero():
 		return nil
 	}
-	if err := j.findMark(ctx); err != nil {
+	if err := j.loadCheckpoint(ctx); err != nil {
 		return err
 	}
 	mustBeEmpty := !j.Force && !j.Resumed && j.Only.IsZero()
@@ -97,22 +97,22 @@ func (j *job) checkNoValues(ctx context.Context) error {
 
 // collectRules collects the rules of all keepers, including the accounts and the resources.
 func (j *job) collectRules(ctx context.Context) error {
-	keepers := append([]Keeper{j.Accounts}, j.Keepers...)
+	providers := append([]RuleProvider{j.Accounts}, j.RuleProviders...)
 	for _, r := range j.Pins.Resources.All() {
-		if k, ok := r.(Keeper); ok {
-			keepers = append(keepers, k)
+		if k, ok := r.(RuleProvider); ok {
+			providers = append(providers, k)
 		}
 	}
 	from := Source{Only: j.Only, Force: j.Force, Taken: j.Summary.Taken,
 		Values: j.savedValues, Unseal: j.unseal, Report: j.report}
-	for _, k := range keepers {
-		r, err := k.Restoring(consensus.AsOperator(ctx), from)
+	for _, k := range providers {
+		r, err := k.RestoreRules(consensus.AsOperator(ctx), from)
 		if err != nil {
 			return err
 		}
 		j.rules = append(j.rules, r)
-		for _, owner := range r.Held {
-			j.held[owner] = true
+		for _, owner := range r.HeldOwners {
+			j.heldOwners[owner] = true
 		}
 		if r.Part != nil {
 			j.part = r.Part

@@ -20,5 +20,5 @@
 // Not promised: that it is atomic, or that the peers have the blocks when it returns. Changes that
 // clients make meanwhile may stay.
 //
-// Start reading at [Keeper], the contract with the owners of values, and then at [Run].
+// Start reading at [RuleProvider], the contract with the owners of values, and then at [Run].
 package restore

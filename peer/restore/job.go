@@ -37,9 +37,9 @@ type Request struct {
 	// The field Only selects a single part or pin, which may be restored into a cluster that is in
 	// use.
 	Only api.RestorePart
-	// Checked is called once, after all checks and before the first change. It may be nil. A dry run
+	// OnChecked is called once, after all checks and before the first change. It may be nil. A dry run
 	// does not call it.
-	Checked func(context.Context) error
+	OnChecked func(context.Context) error
 	// Resumed says that an earlier attempt of this request passed its checks, and was interrupted. The
 	// cluster need not be empty then. A restore also sets Resumed itself if it finds that attempt's
 	// mark.
@@ -48,7 +48,7 @@ type Request struct {
 
 // Accounts has the methods of the accounts feature that a restore needs.
 type Accounts interface {
-	Keeper
+	RuleProvider
 	// HasQuota reports whether an account has a quota. It first waits for all acknowledged changes.
 	HasQuota(ctx context.Context, account string) (bool, error)
 	// HasAccount reports whether an account exists. It does not wait, but sees all changes that the
@@ -69,19 +69,19 @@ type Cluster struct {
 	Pins    *pins.Pinset
 	Secrets Secrets
 	Now     func() time.Time // the cluster's time, from all members' clocks
-	// Keepers lists the keepers that are not registered as a pins.Resource, such as the denylist's
-	// keeper.
-	Keepers []Keeper
-	// Revealer returns a function that decrypts a backup's confidential values. Each pass over the
+	// RuleProviders lists the keepers that are not registered as a pins.Resource, such as the
+	// denylist's keeper.
+	RuleProviders []RuleProvider
+	// NewDecrypter returns a function that decrypts a backup's confidential values. Each pass over the
 	// backup file needs a new function.
-	Revealer func(Unseal) func(backup.Value) (backup.Value, error)
+	NewDecrypter func(Unseal) func(backup.Value) (backup.Value, error)
 }
 
 // Run replaces the pinset and the replicated values with a backup, restores one part of it, or adds
 // the pins of an export from IPFS Cluster. After an error it may be repeated.
 func Run(ctx context.Context, c Cluster, r Request) (api.Restored, error) {
-	j := &job{Request: r, Cluster: c, held: make(map[string]bool), settled: make(map[string]bool),
-		inUse: make(map[string]bool)}
+	j := &job{Request: r, Cluster: c, heldOwners: make(map[string]bool),
+		skipKeys: make(map[string]bool), inUse: make(map[string]bool)}
 	if err := j.check(ctx); err != nil {
 		return api.Restored{}, err
 	}
@@ -89,15 +89,15 @@ func Run(ctx context.Context, c Cluster, r Request) (api.Restored, error) {
 		if err := j.copy(ctx); err != nil {
 			return api.Restored{}, err
 		}
-		j.done.Plan = j.plan.shown()
-		return j.done, nil
+		j.result.Plan = j.plan.toAPI()
+		return j.result, nil
 	}
 	err := j.apply(ctx)
-	if err != nil && j.done != (api.Restored{}) {
-		err = fmt.Errorf("restored %d values and %d pins; repeating is safe: %w", j.done.Values,
-			j.done.Pins, err)
+	if err != nil && j.result != (api.Restored{}) {
+		err = fmt.Errorf("restored %d values and %d pins; repeating is safe: %w", j.result.Values,
+			j.result.Pins, err)
 	}
-	return j.done, err
+	return j.result, err
 }
 
 // job is a running restore. One goroutine reads the file, and another commits.
@@ -107,16 +107,16 @@ type job struct {
 
 	// The following fields are set by job.check, before the restore changes anything.
 
-	// began is the index of the last log entry that this peer had applied before the restore.
-	began uint64
-	// reached is the last key that an interrupted attempt has committed in the spaces whose rules set
+	// startIndex is the index of the last log entry that this peer had applied before the restore.
+	startIndex uint64
+	// lastKey is the last key that an interrupted attempt has committed in the spaces whose rules set
 	// Atomic. Without force, this attempt skips their values up to that key.
-	reached string
+	lastKey string
 	unseal  Unseal
 	rules   []Rules
-	// held has the owners whose claims the keepers' rules keep until all values are restored, see
-	// Rules.Held.
-	held map[string]bool
+	// heldOwners has the owners whose claims the keepers' rules keep until all values are restored,
+	// see Rules.Held.
+	heldOwners map[string]bool
 	// part is the part that Request.Only selects. It is nil if the request selects a pin or nothing.
 	part *Part
 	// pin is the saved pin that Request.Only selects, without the claims of resources, or nil.
@@ -124,14 +124,14 @@ type job struct {
 
 	// Only the goroutine that commits uses the following fields.
 
-	// settled has the keys that the merge must skip, because a keeper's rule has already written them
+	// skipKeys has the keys that the merge must skip, because a keeper's rule has already written them
 	// together with an earlier key, see Change.Also.
-	settled map[string]bool
-	inUse   map[string]bool // the owners whose claims stay because of writes during the restore
-	// unread has the first few error messages about unreadable records, for the result's warning.
-	unread []string
-	done   api.Restored
-	plan   plan
+	skipKeys map[string]bool
+	inUse    map[string]bool // the owners whose claims stay because of writes during the restore
+	// readErrors has the first few error messages about unreadable records, for the result's warning.
+	readErrors []string
+	result     api.Restored
+	plan       plan
 
 	pinBatches *pins.Restore
 }
@@ -147,12 +147,12 @@ func (j *job) apply(ctx context.Context) error {
 	// Write the mark before telling the caller that the checks have passed (Request.Checked). If the
 	// caller later resumes the restore and no mark exists, the earlier attempt must have finished.
 	if !onlyPins {
-		if err := j.mark(ctx); err != nil {
+		if err := j.saveCheckpoint(ctx); err != nil {
 			return err
 		}
 	}
-	if j.Checked != nil {
-		if err := j.Checked(ctx); err != nil {
+	if j.OnChecked != nil {
+		if err := j.OnChecked(ctx); err != nil {
 			return err
 		}
 	}
@@ -171,17 +171,17 @@ func (j *job) apply(ctx context.Context) error {
 	if err := j.finish(ctx); err != nil {
 		return err
 	}
-	return j.unmark(ctx)
+	return j.deleteCheckpoint(ctx)
 }
 
 // finish makes the claims on pins match the restored records of their owners, and calls each
 // Rules.Finish. Claims and records can differ for the owners in Rules.Held. They can also differ in
 // a backup from before release 0.4, because its values and pins were read at different times.
 func (j *job) finish(ctx context.Context) error {
-	repairs := pins.Repairs{HasQuota: j.Accounts.HasQuota, Unreadable: j.report,
-		Drops: func(owner string) bool { return j.held[owner] || j.inUse[owner] }}
+	repairs := pins.RepairOptions{HasQuota: j.Accounts.HasQuota, Unreadable: j.report,
+		Drops: func(owner string) bool { return j.heldOwners[owner] || j.inUse[owner] }}
 	if j.part != nil {
-		repairs.Prefix = j.part.Claims
+		repairs.Prefix = j.part.ClaimPrefix
 	}
 	// Collect the errors, so that a failed repair or Rules.Finish does not prevent the later steps.
 	failures := []error{j.Pins.Repair(ctx, repairs)}
@@ -195,10 +195,10 @@ func (j *job) finish(ctx context.Context) error {
 
 // report implements Source.Report.
 func (j *job) report(err error) {
-	if len(j.unread) < maxExamples && !slices.Contains(j.unread, err.Error()) {
-		j.unread = append(j.unread, err.Error())
-		j.done.Warning = fmt.Sprintf("some records are unreadable, so their %s may be incomplete: %s",
-			strings.Join(j.parameters("s"), " or "), strings.Join(j.unread, "; "))
+	if len(j.readErrors) < maxExamples && !slices.Contains(j.readErrors, err.Error()) {
+		j.readErrors = append(j.readErrors, err.Error())
+		j.result.Warning = fmt.Sprintf("some records are unreadable, so their %s may be incomplete: %s",
+			strings.Join(j.parameters("s"), " or "), strings.Join(j.readErrors, "; "))
 	}
 }
 
@@ -240,7 +240,7 @@ func (j *job) merge(ctx context.Context, queue func(commit) error) error {
 	defer values.current.stop()
 	pins := j.mergePins(ctx, queue)
 	defer pins.current.stop()
-	visitor := backup.Visitor{Again: true, Pin: func(p backup.Pin) error {
+	visitor := backup.Visitor{Verified: true, Pin: func(p backup.Pin) error {
 		if err := values.end(); err != nil {
 			return err
 		}
@@ -252,7 +252,7 @@ func (j *job) merge(ctx context.Context, queue func(commit) error) error {
 	case j.keepsResources():
 		visitor.Value = values.add
 	default:
-		visitor.Value = j.revealing(values.add)
+		visitor.Value = j.decrypting(values.add)
 	}
 	if _, err := backup.Read(j.Open(), visitor); err != nil {
 		return err
@@ -263,12 +263,12 @@ func (j *job) merge(ctx context.Context, queue func(commit) error) error {
 	return pins.end()
 }
 
-// revealing returns a callback for one pass over the backup file. It decrypts each value, and
+// decrypting returns a callback for one pass over the backup file. It decrypts each value, and
 // passes it to f.
-func (j *job) revealing(f func(backup.Value) error) func(backup.Value) error {
-	reveal := j.Revealer(j.unseal)
+func (j *job) decrypting(f func(backup.Value) error) func(backup.Value) error {
+	decrypt := j.NewDecrypter(j.unseal)
 	return func(saved backup.Value) error {
-		v, err := reveal(saved)
+		v, err := decrypt(saved)
 		if err != nil {
 			return err
 		}
@@ -283,7 +283,7 @@ func (j *job) savedValues(spaces []string, f func(key string, data []byte) error
 	var refused error
 	_, err := backup.Read(j.Open(), backup.Visitor{
 		Pin: func(backup.Pin) error { return errStopped },
-		Value: j.revealing(func(v backup.Value) error {
+		Value: j.decrypting(func(v backup.Value) error {
 			if slices.Contains(spaces, spaceOf(v.Key)) {
 				refused = f(v.Key, v.Data)
 			}

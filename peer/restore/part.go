@@ -18,18 +18,18 @@ import (
 
 // This file has the checks for the restore of a single part or pin.
 
-// selections returns the request's Selection for each registered PartKeeper, in the order of their
-// registration.
+// selections returns the request's Selection for each registered PartProvider, in the order of
+// their registration.
 func (j *job) selections() (all []Selection) {
 	for _, r := range slices.Backward(j.Pins.Resources.All()) {
-		if k, ok := r.(PartKeeper); ok {
+		if k, ok := r.(PartProvider); ok {
 			all = append(all, k.Selection(j.Only))
 		}
 	}
 	return all
 }
 
-// parameters returns the Selection.Parameter of each PartKeeper, such as "bucket", with suffix
+// parameters returns the Selection.Parameter of each PartProvider, such as "bucket", with suffix
 // appended.
 func (j *job) parameters(suffix string) (names []string) {
 	for _, s := range j.selections() {
@@ -70,11 +70,11 @@ func (j *job) checkPart(ctx context.Context) error {
 	if j.part == nil {
 		return j.notFound()
 	}
-	j.part.Prefixes = append(j.part.Prefixes, replication.KeyOfOwner(j.part.Claims))
-	if err := j.checkAccount(ctx, j.part.What, j.part.Account); err != nil {
+	j.part.Prefixes = append(j.part.Prefixes, replication.KeyOfOwner(j.part.ClaimPrefix))
+	if err := j.checkAccount(ctx, j.part.Label, j.part.Account); err != nil {
 		return err
 	}
-	return j.checkAbsent(j.part.What, j.part.Exists)
+	return j.checkAbsent(j.part.Label, j.part.Exists)
 }
 
 func (j *job) checkAbsent(what string, exists bool) error {
@@ -128,7 +128,7 @@ func (j *job) findPin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	replaced := func(c backup.Claim) bool { return !j.stays(c.Owner) }
+	replaced := func(c backup.Claim) bool { return !j.keepsClaimsOf(c.Owner) }
 	return j.checkAbsent(what, slices.ContainsFunc(current.Claims, replaced))
 }
 
@@ -140,7 +140,7 @@ func (j *job) savedPin() (found backup.Pin, err error) {
 	if err != nil {
 		return found, refuse(http.StatusBadRequest, "%q is not a CID: %w", j.Only.Pin, err)
 	}
-	_, err = backup.Read(j.Open(), backup.Visitor{Again: true, Pin: func(p backup.Pin) error {
+	_, err = backup.Read(j.Open(), backup.Visitor{Verified: true, Pin: func(p backup.Pin) error {
 		if found = p; p.Cid.Equals(c) {
 			return errStopped
 		}

@@ -31,9 +31,9 @@ type pinBatch struct {
 	// remove has the CIDs of the cluster's pins that the backup lacks.
 	remove []clusterapi.Cid
 	// equal is the number of pins that are the same in the backup and in the cluster.
-	equal    int
-	removed  int // the number of pins that lose all claims
-	mentions []mention
+	equal       int
+	removed     int // the number of pins that lose all claims
+	planEntries []planEntry
 }
 
 func (j *job) mergePins(ctx context.Context, queue func(commit) error) *pinMerge {
@@ -47,8 +47,8 @@ func (j *job) mergePins(ctx context.Context, queue func(commit) error) *pinMerge
 	return &pinMerge{job: j, queue: queue, current: newStream(keyOf, list)}
 }
 
-// stays reports whether the restore leaves an owner's current claims unchanged.
-func (j *job) stays(owner string) bool {
+// keepsClaimsOf reports whether the restore leaves an owner's current claims unchanged.
+func (j *job) keepsClaimsOf(owner string) bool {
 	switch {
 	case j.pin != nil:
 		return !slices.ContainsFunc(claimsOf(*j.pin),
@@ -58,18 +58,18 @@ func (j *job) stays(owner string) bool {
 	case j.keepsResources():
 		return consensus.IsResource(owner)
 	}
-	return j.held[owner] || j.part != nil && !j.inPart(owner)
+	return j.heldOwners[owner] || j.part != nil && !j.inPart(owner)
 }
 
 // keepsClaim implements pins.Stays: it reports whether the restore keeps a current claim. The
 // restore may keep a record that a client writes meanwhile, so it must keep that record's claim
 // too. If the record is removed after all, job.finish drops the claim.
 func (j *job) keepsClaim(ctx context.Context, c pinset.Claim, revision uint64, saved bool) bool {
-	if j.stays(c.Owner) || saved {
-		return j.stays(c.Owner)
+	if j.keepsClaimsOf(c.Owner) || saved {
+		return j.keepsClaimsOf(c.Owner)
 	}
 	if kind := j.Pins.Resources.KindOf(c); kind.Counted && kind.ClaimPrefix != "" {
-		if revision > j.began {
+		if revision > j.startIndex {
 			j.inUse[c.Owner] = true
 		}
 		return j.inUse[c.Owner]
@@ -95,7 +95,7 @@ func claimsOf(p backup.Pin) []backup.Claim {
 // those claims' accounts.
 func withClaimsOf(p backup.Pin, selected func(owner string) bool) (_ backup.Pin, hasClaims bool) {
 	p.Claims = slices.DeleteFunc(claimsOf(p), func(c backup.Claim) bool { return !selected(c.Owner) })
-	p.Counted = slices.DeleteFunc(p.Counted, func(charge backup.Counted) bool {
+	p.Charges = slices.DeleteFunc(p.Charges, func(charge backup.Charge) bool {
 		return !slices.ContainsFunc(p.Claims, func(c backup.Claim) bool {
 			return c.Owner == charge.Account || c.Account == charge.Account
 		})
@@ -104,7 +104,7 @@ func withClaimsOf(p backup.Pin, selected func(owner string) bool) (_ backup.Pin,
 }
 
 // inPart reports whether an owner's claims belong to the selected part, which must not be nil.
-func (j *job) inPart(owner string) bool { return strings.HasPrefix(owner, j.part.Claims) }
+func (j *job) inPart(owner string) bool { return strings.HasPrefix(owner, j.part.ClaimPrefix) }
 
 // savedHolders describes the holders of the pins that the restore should keep together.
 func (j *job) savedHolders() (backup.Holders, error) {
@@ -115,7 +115,7 @@ func (j *job) savedHolders() (backup.Holders, error) {
 		return j.Summary.Holders, nil
 	}
 	holders := make(backup.Holders)
-	_, err := backup.Read(j.Open(), backup.Visitor{Again: true, Pin: func(p backup.Pin) error {
+	_, err := backup.Read(j.Open(), backup.Visitor{Verified: true, Pin: func(p backup.Pin) error {
 		if _, selected := withClaimsOf(p, j.inPart); selected {
 			holders.Add(p)
 		}
@@ -133,7 +133,7 @@ func (m *pinMerge) add(saved backup.Pin) error {
 			return nil
 		}
 	}
-	current, found, err := m.current.advance(saved.Cid.KeyString(), m.lacking)
+	current, found, err := m.current.advance(saved.Cid.KeyString(), m.notInBackup)
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func (m *pinMerge) add(saved backup.Pin) error {
 		return nil
 	}
 	if found && m.revertsClaim(current, saved) {
-		m.batch.mention(reverts, current)
+		m.batch.addToPlan(reverts, current)
 	}
 	m.batch.pins = append(m.batch.pins, saved)
 	return m.flushIfFull()
@@ -162,14 +162,16 @@ func (j *job) revertsClaim(current, saved backup.Pin) bool {
 		same := func(c backup.Claim) bool {
 			return c.Owner == now.Owner && c.Pin.PinOptions.Equals(now.Pin.PinOptions)
 		}
-		return !consensus.IsResource(now.Owner) && !j.stays(now.Owner) &&
+		return !consensus.IsResource(now.Owner) && !j.keepsClaimsOf(now.Owner) &&
 			!slices.ContainsFunc(claimsOf(saved), same)
 	})
 }
 
-// lacking handles a pin that the cluster has and the backup lacks.
-func (m *pinMerge) lacking(p backup.Pin) error {
-	lost := slices.DeleteFunc(claimsOf(p), func(c backup.Claim) bool { return m.stays(c.Owner) })
+// notInBackup handles a pin that the cluster has and the backup lacks.
+func (m *pinMerge) notInBackup(p backup.Pin) error {
+	lost := slices.DeleteFunc(claimsOf(p), func(c backup.Claim) bool {
+		return m.keepsClaimsOf(c.Owner)
+	})
 	if len(lost) == 0 {
 		return nil
 	}
@@ -181,13 +183,13 @@ func (m *pinMerge) lacking(p backup.Pin) error {
 	// entries of their own in the plan.
 	ofAccount := func(c backup.Claim) bool { return !consensus.IsResource(c.Owner) }
 	if slices.ContainsFunc(lost, ofAccount) {
-		m.batch.mention(removes, p)
+		m.batch.addToPlan(removes, p)
 	}
 	return m.flushIfFull()
 }
 
-func (b *pinBatch) mention(e effect, p backup.Pin) {
-	b.mentions = append(b.mentions, mention{e, "pins", cmp.Or(p.Name, p.Cid.String())})
+func (b *pinBatch) addToPlan(e effect, p backup.Pin) {
+	b.planEntries = append(b.planEntries, planEntry{e, "pins", cmp.Or(p.Name, p.Cid.String())})
 }
 
 func (m *pinMerge) flushIfFull() error {
@@ -200,7 +202,7 @@ func (m *pinMerge) flushIfFull() error {
 // end handles the cluster's pins that come after the last one of the backup.
 func (m *pinMerge) end() error {
 	// endOfKeys sorts after every CID, so this visits all remaining pins of the cluster.
-	if _, _, err := m.current.advance(endOfKeys, m.lacking); err != nil {
+	if _, _, err := m.current.advance(endOfKeys, m.notInBackup); err != nil {
 		return err
 	}
 	return m.flush()
@@ -218,9 +220,9 @@ func (j *job) commitPins(ctx context.Context, b pinBatch) error {
 			return err
 		}
 	}
-	j.done.Pins += len(b.pins) + b.equal
-	j.done.Removed += b.removed
-	for _, m := range b.mentions {
+	j.result.Pins += len(b.pins) + b.equal
+	j.result.Removed += b.removed
+	for _, m := range b.planEntries {
 		j.plan.add(m)
 	}
 	return nil
@@ -234,7 +236,7 @@ func (j *job) copyPin(ctx context.Context) error {
 	}
 	b := pinBatch{pins: []backup.Pin{*j.pin}}
 	if current.Defined() && j.revertsClaim(current, *j.pin) {
-		b.mention(reverts, current)
+		b.addToPlan(reverts, current)
 	}
 	return j.commitPins(ctx, b)
 }

@@ -20,14 +20,14 @@ const (
 	keeps
 )
 
-// mention is one item in a plan, with its effect.
-type mention struct {
+// planEntry is one item in a plan, with its effect.
+type planEntry struct {
 	effect     effect
 	kind, name string
 }
 
-// mentions returns the plan's entries for a change, after the rules have decided its result.
-func (c *Change) mentions() []mention {
+// planEntries returns the plan's entries for a change, after the rules have decided its result.
+func (c *Change) planEntries() []planEntry {
 	m := c.subject
 	switch {
 	case m.kind == "", !c.Current.Exists, c.Result.equals(c.Current):
@@ -45,7 +45,7 @@ func (v Value) equals(other Value) bool {
 // plan has the number and some example names of the affected items, by effect and then by kind.
 type plan [keeps + 1][]api.RestoreItems
 
-func (p *plan) add(m mention) {
+func (p *plan) add(m planEntry) {
 	i, found := slices.BinarySearchFunc(p[m.effect], m.kind,
 		func(items api.RestoreItems, kind string) int { return strings.Compare(items.Kind, kind) })
 	if !found {
@@ -58,6 +58,6 @@ func (p *plan) add(m mention) {
 	}
 }
 
-func (p *plan) shown() *api.RestorePlan {
+func (p *plan) toAPI() *api.RestorePlan {
 	return &api.RestorePlan{Removes: p[removes], Reverts: p[reverts], Keeps: p[keeps]}
 }

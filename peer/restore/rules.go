@@ -8,23 +8,23 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Keeper owns replicated values, and has rules for restoring them. A pins.Resource implements it to
-// name its records in the plan, to protect some of them, or to restore its parts alone. A value
-// without rules is set to its state in the backup.
-type Keeper interface {
-	// Restoring returns the rules for one restore or dry run, or an error that refuses the restore. It
-	// changes nothing. Restoring and the rules run with the operator's rights.
-	Restoring(ctx context.Context, from Source) (Rules, error)
+// RuleProvider owns replicated values, and has rules for restoring them. A pins.Resource implements
+// it to name its records in the plan, to protect some of them, or to restore its parts alone. A
+// value without rules is set to its state in the backup.
+type RuleProvider interface {
+	// RestoreRules returns the rules for one restore or dry run, or an error that refuses the restore.
+	// It changes nothing. Restoring and the rules run with the operator's rights.
+	RestoreRules(ctx context.Context, from Source) (Rules, error)
 }
 
-// PartKeeper is a Keeper whose parts, such as single buckets, can be restored alone.
-type PartKeeper interface {
-	Keeper
+// PartProvider is a Keeper whose parts, such as single buckets, can be restored alone.
+type PartProvider interface {
+	RuleProvider
 	// Selection reports whether Request.Only selects one of this keeper's parts.
 	Selection(only api.RestorePart) Selection
 }
 
-// Selection says whether a request selects a part of one PartKeeper.
+// Selection says whether a request selects a part of one PartProvider.
 type Selection struct {
 	// Parameter names the request parameter that selects a part, such as "bucket". Messages also use
 	// it as the word for such a part.
@@ -61,10 +61,10 @@ type Rules struct {
 	// force skips the values that the interrupted attempt has committed, so it does not bring back a
 	// value that was deleted in between.
 	Atomic bool
-	// Held lists claim owners, such as buckets, whose records may survive although the backup lacks
-	// them. The restore keeps these owners' claims until all values are restored, and then drops the
-	// claims that no record needs.
-	Held []string
+	// HeldOwners lists claim owners, such as buckets, whose records may survive although the backup
+	// lacks them. The restore keeps these owners' claims until all values are restored, and then drops
+	// the claims that no record needs.
+	HeldOwners []string
 	// Needs reports whether one of the keeper's records needs a claim that the backup lacks. It is
 	// called after all values are restored, and not for resources that count the uses of their claims
 	// (pins.Kind.Counted), such as buckets.
@@ -78,16 +78,16 @@ type Rules struct {
 
 // Part is one item in a backup that can be restored alone, such as a bucket.
 type Part struct {
-	// What names the part in messages, for example "the album holidays".
-	What string
+	// Label names the part in messages, for example "the album holidays".
+	Label string
 	// Account owns the part in the backup. It is empty for the operator.
 	Account string
 	// Exists is set if the cluster already has the part, so that the restore needs Request.Force.
 	Exists bool
 	// Keys and Prefixes select the part's values, both in the backup and in the cluster.
 	Keys, Prefixes []string
-	// Claims selects the part's claims on pins: the names of their owners begin with this prefix.
-	Claims string
+	// ClaimPrefix selects the part's claims on pins: the names of their owners begin with this prefix.
+	ClaimPrefix string
 }
 
 // Value is the state of one key.
@@ -100,60 +100,62 @@ type Value struct {
 type Change struct {
 	Key            string
 	Saved, Current Value
-	// Written is the revision of the current value if it was written during the restore, and otherwise
-	// 0.
-	Written uint64
+	// NewRevision is the revision of the current value if it was written during the restore, and
+	// otherwise 0.
+	NewRevision uint64
 	// Result is the value to store. It defaults to the backup's value, or to the cluster's value if
-	// that is late (see IsLate).
+	// that is late (see IsConcurrentAdd).
 	Result Value
-	// Also has operations to commit together with the result. Their keys must sort after Key. The rest
-	// of the restore skips those keys.
-	Also []pinset.Op
+	// ExtraOps has operations to commit together with the result. Their keys must sort after Key. The
+	// rest of the restore skips those keys.
+	ExtraOps []pinset.Op
 
 	// resultChosen is set once Stay, Set or Remove has chosen the Result.
 	resultChosen bool
-	holds        string
-	subject      mention
-	notes        []mention
+	heldOwner    string
+	subject      planEntry
+	notes        []planEntry
 }
 
 // Describe names the item that the value represents. The plan lists the item if the restore removes
 // or changes the value. The kind is a plural noun, such as "keys".
-func (c *Change) Describe(kind, name string) { c.subject = mention{kind: kind, name: name} }
+func (c *Change) Describe(kind, name string) { c.subject = planEntry{kind: kind, name: name} }
 
-// Stay makes the restore keep the cluster's current value, or keep the key absent if it has none.
-func (c *Change) Stay() { c.Result, c.resultChosen = c.Current, true }
+// KeepCurrent makes the restore keep the cluster's current value, or keep the key absent if it has
+// none.
+func (c *Change) KeepCurrent() { c.Result, c.resultChosen = c.Current, true }
 
-// IsLate reports whether the backup lacks the value, and a client has written it during the
-// restore. A late value is kept, unless a rule removes it, for example together with its bucket.
-func (c *Change) IsLate() bool { return c.Written != 0 && !c.Saved.Exists }
+// IsConcurrentAdd reports whether the backup lacks the value, and a client has written it during
+// the restore. A late value is kept, unless a rule removes it, for example together with its
+// bucket.
+func (c *Change) IsConcurrentAdd() bool { return c.NewRevision != 0 && !c.Saved.Exists }
 
 // Remove deletes the value.
 func (c *Change) Remove() { c.Result, c.resultChosen = Value{}, true }
 
-// Hold keeps an owner's claims until all values are restored. The restore then drops the claims
-// that no record needs. Hold is for resources that count the uses of their claims
+// HoldClaims keeps an owner's claims until all values are restored. The restore then drops the
+// claims that no record needs. Hold is for resources that count the uses of their claims
 // (pins.Kind.Counted), such as buckets.
-func (c *Change) Hold(owner string) { c.holds = owner }
+func (c *Change) HoldClaims(owner string) { c.heldOwner = owner }
 
 // Set makes the restore store data as the key's value.
 func (c *Change) Set(data []byte) {
 	c.Result, c.resultChosen = Value{Data: data, Exists: true}, true
 }
 
-// Kept lists an item in the plan as kept, although the backup lacks it.
-func (c *Change) Kept(kind, name string) {
-	c.notes = append(c.notes, mention{effect: keeps, kind: kind, name: name})
+// NoteKept lists an item in the plan as kept, although the backup lacks it.
+func (c *Change) NoteKept(kind, name string) {
+	c.notes = append(c.notes, planEntry{effect: keeps, kind: kind, name: name})
 }
 
-// Reverted lists an item in the plan as reverted. Rules.Finish makes the actual change.
-func (c *Change) Reverted(kind, name string) {
-	c.notes = append(c.notes, mention{effect: reverts, kind: kind, name: name})
+// NoteReverted lists an item in the plan as reverted. Rules.Finish makes the actual change.
+func (c *Change) NoteReverted(kind, name string) {
+	c.notes = append(c.notes, planEntry{effect: reverts, kind: kind, name: name})
 }
 
-// Describing returns rules that name the values of the given spaces in the plan, and do not affect
-// the restore. To leave a value out of the plan, the callback returns an empty kind.
-func Describing(describe func(key string, data []byte) (kind, name string),
+// DescribeOnly returns rules that name the values of the given spaces in the plan, and do not
+// affect the restore. To leave a value out of the plan, the callback returns an empty kind.
+func DescribeOnly(describe func(key string, data []byte) (kind, name string),
 	spaces ...string) Rules {
 	return Rules{Spaces: spaces, Decide: func(_ context.Context, c *Change) error {
 		if c.Current.Exists {

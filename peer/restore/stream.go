@@ -58,13 +58,14 @@ func newStream[T any](keyOf func(T) string, list func(func(T) error) error) *str
 
 // advance consumes the stream up to a key, and returns the item with that key, if any. It passes
 // each earlier item to the callback lacking, because the backup does not have it.
-func (s *stream[T]) advance(key string, lacking func(T) error) (match T, found bool, err error) {
+func (s *stream[T]) advance(key string,
+	notInBackup func(T) error) (match T, found bool, err error) {
 	if !s.begun {
 		s.begun = true
 		s.head, s.more = s.next()
 	}
 	for ; s.more && s.keyOf(s.head) < key; s.head, s.more = s.next() {
-		if err := lacking(s.head); err != nil {
+		if err := notInBackup(s.head); err != nil {
 			return match, false, err
 		}
 	}

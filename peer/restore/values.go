@@ -93,14 +93,14 @@ func (m *valueMerge) add(v backup.Value) error {
 	if !m.selects(v.Key) {
 		return nil
 	}
-	if _, _, err := m.current.advance(v.Key, m.lacking); err != nil {
+	if _, _, err := m.current.advance(v.Key, m.notInBackup); err != nil {
 		return err
 	}
 	return m.push(item{v.Key, Value{Data: v.Data, Exists: true}})
 }
 
-// lacking handles a key that the cluster has and the backup lacks.
-func (m *valueMerge) lacking(key string) error { return m.push(item{key: key}) }
+// notInBackup handles a key that the cluster has and the backup lacks.
+func (m *valueMerge) notInBackup(key string) error { return m.push(item{key: key}) }
 
 func (m *valueMerge) push(it item) error {
 	full := len(m.batch) >= batchItems || m.bytes >= batchBytes
@@ -123,7 +123,7 @@ func (r Rules) covers(key string) bool { return slices.Contains(r.Spaces, spaceO
 // end handles the cluster's keys that come after the last one of the backup. Further calls do
 // nothing.
 func (m *valueMerge) end() error {
-	if _, _, err := m.current.advance(endOfKeys, m.lacking); err != nil {
+	if _, _, err := m.current.advance(endOfKeys, m.notInBackup); err != nil {
 		return err
 	}
 	return m.flush()
@@ -141,10 +141,10 @@ func (m *valueMerge) flush() error {
 // decision has the operations and the plan entries that result from applying the rules to one
 // batch.
 type decision struct {
-	ops      []pinset.Op
-	mentions []mention
-	settled  map[string]bool
-	holds    []string
+	ops         []pinset.Op
+	planEntries []planEntry
+	skipKeys    map[string]bool
+	heldOwners  []string
 	// values is the number of restored values, which is added to api.Restored.Values.
 	values int
 }
@@ -154,7 +154,7 @@ type decision struct {
 func (j *job) commitValues(ctx context.Context, batch []item) error {
 	var d decision
 	done, err := j.State.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
-		d = decision{settled: make(map[string]bool)}
+		d = decision{skipKeys: make(map[string]bool)}
 		for _, it := range batch {
 			if err := j.decide(consensus.AsOperator(ctx), it, &d); err != nil {
 				return nil, fmt.Errorf("restore a value of the kind %s: %w", spaceOf(it.key), err)
@@ -163,7 +163,7 @@ func (j *job) commitValues(ctx context.Context, batch []item) error {
 		if j.DryRun {
 			return nil, nil
 		}
-		return append(d.ops, j.markAtomic(batch)...), nil
+		return append(d.ops, j.checkpointAtomic(batch)...), nil
 	}, consensus.CommitOptions{})
 	// Wait until this peer has applied the batch, because the rules for the next batch may read its
 	// values.
@@ -173,24 +173,24 @@ func (j *job) commitValues(ctx context.Context, batch []item) error {
 	if err != nil {
 		return fmt.Errorf("restore the shared values: %w", err)
 	}
-	j.done.Values += d.values
-	for _, m := range d.mentions {
+	j.result.Values += d.values
+	for _, m := range d.planEntries {
 		j.plan.add(m)
 	}
-	for _, owner := range d.holds {
+	for _, owner := range d.heldOwners {
 		j.inUse[owner] = true
 	}
-	maps.Copy(j.settled, d.settled)
+	maps.Copy(j.skipKeys, d.skipKeys)
 	for _, it := range batch {
-		delete(j.settled, it.key)
+		delete(j.skipKeys, it.key)
 	}
 	return nil
 }
 
 // decide applies the rules to one key, and adds the resulting operations and plan entries to d.
 func (j *job) decide(ctx context.Context, it item, d *decision) error {
-	repeated := !j.Force && it.key <= j.reached && j.isAtomic(it.key)
-	if repeated || j.settled[it.key] || d.settled[it.key] {
+	repeated := !j.Force && it.key <= j.lastKey && j.isAtomic(it.key)
+	if repeated || j.skipKeys[it.key] || d.skipKeys[it.key] {
 		return nil
 	}
 	now, err := j.State.Value(ctx, it.key)
@@ -202,29 +202,29 @@ func (j *job) decide(ctx context.Context, it item, d *decision) error {
 	if !c.Saved.Exists && (!c.Current.Exists || j.outlastsRestore(it.key)) {
 		return nil
 	}
-	if now.Revision > j.began {
-		c.Written = now.Revision
+	if now.Revision > j.startIndex {
+		c.NewRevision = now.Revision
 	}
-	if c.IsLate() {
-		c.Stay()
+	if c.IsConcurrentAdd() {
+		c.KeepCurrent()
 	}
 	guarded, err := j.applyRules(ctx, &c)
 	if err != nil {
 		return err
 	}
 	if j.onlyResealed(c) {
-		c.subject = mention{}
+		c.subject = planEntry{}
 	}
-	d.mentions = append(d.mentions, c.mentions()...)
-	if c.holds != "" {
-		d.holds = append(d.holds, c.holds)
+	d.planEntries = append(d.planEntries, c.planEntries()...)
+	if c.heldOwner != "" {
+		d.heldOwners = append(d.heldOwners, c.heldOwner)
 	}
 	if c.Saved.Exists && c.Result.Exists && !backup.IsPlacement(c.Key) {
 		d.values++
 	}
 	op := pinset.SetValueOp(c.Key, c.Result.Data)
 	switch {
-	case c.resultChosen && c.Result.equals(c.Current) && len(c.Also) == 0:
+	case c.resultChosen && c.Result.equals(c.Current) && len(c.ExtraOps) == 0:
 		return nil
 	case !c.Result.Exists:
 		op = pinset.DelValueOp(c.Key)
@@ -232,9 +232,9 @@ func (j *job) decide(ctx context.Context, it item, d *decision) error {
 	if guarded {
 		op = op.IfRevision(now.Revision)
 	}
-	d.ops = append(append(d.ops, op), c.Also...)
-	for _, also := range c.Also {
-		d.settled[also.Value.Key] = true
+	d.ops = append(append(d.ops, op), c.ExtraOps...)
+	for _, also := range c.ExtraOps {
+		d.skipKeys[also.Value.Key] = true
 	}
 	return nil
 }
@@ -279,6 +279,6 @@ func (j *job) outlastsRestore(key string) bool {
 	owner, _ := replication.OwnerOfKey(key)
 	// The audit log is always kept, so that a restore cannot erase the cluster's history.
 	return of.Name == space.Audit ||
-		replication.OutlastsRestore(key) || j.held[owner] ||
+		replication.OutlastsRestore(key) || j.heldOwners[owner] ||
 		!j.Force && (!of.Overwritten || j.part != nil)
 }

@@ -97,7 +97,7 @@ func (u *uploadSession) storeCAR(ctx context.Context, name string,
 	}
 	tracked := len(in.Roots) == 0 && !u.params.NoPin
 	if tracked && len(u.rootless) == 0 {
-		if u.unheld, err = u.cluster.Unheld(ctx); err != nil {
+		if u.unheld, err = u.cluster.UnheldPins(ctx); err != nil {
 			return nil, err
 		}
 	}

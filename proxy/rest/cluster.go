@@ -47,7 +47,7 @@ type Cluster interface {
 	Place(ctx context.Context, o clusterapi.PinOptions) ([]peer.ID, error)
 	BeginUpload(context.Context, pins.WriteOptions) (context.Context, pins.Write, ipld.DAGService)
 	Whole(ctx context.Context, w pins.Write, c clusterapi.Cid) (bool, error)
-	Unheld(ctx context.Context) ([]cid.Cid, error)
+	UnheldPins(ctx context.Context) ([]cid.Cid, error)
 	StoredLinks(ctx context.Context, c cid.Cid) ([]cid.Cid, error)
 	Supply(ctx context.Context, root cid.Cid, from *carfile.Orphans) (bool, error)
 	PinUploaded(ctx context.Context, w pins.Write, c clusterapi.Cid, o clusterapi.PinOptions,

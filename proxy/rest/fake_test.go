@@ -138,8 +138,8 @@ func (f *fakeCluster) Whole(_ context.Context, _ pins.Write, c clusterapi.Cid) (
 	return !f.missing[c.String()], nil
 }
 
-// Unheld implements Cluster.
-func (f *fakeCluster) Unheld(context.Context) ([]cid.Cid, error) { return nil, nil }
+// UnheldPins implements Cluster.
+func (f *fakeCluster) UnheldPins(context.Context) ([]cid.Cid, error) { return nil, nil }
 
 // Supply implements Cluster.
 func (f *fakeCluster) Supply(context.Context, cid.Cid, *carfile.Orphans) (bool, error) {

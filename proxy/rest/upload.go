@@ -82,7 +82,7 @@ func (u *uploadSession) store(ctx context.Context, form *multipart.Reader,
 		fetching = nil
 	}
 	ctx, write, to := u.cluster.BeginUpload(ctx, pins.WriteOptions{Merge: u.merge, Protect: true,
-		Borrow: true, Pin: u.params.PinOptions, Announce: true, Placed: true, Holders: fetching})
+		Spill: true, Pin: u.params.PinOptions, Announce: true, Placed: true, Holders: fetching})
 	defer write.End()
 	u.blocks = ipld.NewBatch(ctx, to)
 	u.write = write

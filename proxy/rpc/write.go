@@ -20,10 +20,10 @@ func withWrite(writes Writes, next http.Handler) http.Handler {
 		t := traitsOf(commandOf(r))
 		o := pins.WriteOptions{
 			Merge:    t.upload != "" || t.creates,
-			Borrow:   t.stores && usesFiles(r) == filesUnused,
+			Spill:    t.stores && usesFiles(r) == filesUnused,
 			Announce: pinsUpload(r),
 		}
-		if writes != nil && (o.Merge || o.Borrow || o.Announce) {
+		if writes != nil && (o.Merge || o.Spill || o.Announce) {
 			ctx, write := writes.BeginWrite(r.Context(), o)
 			defer write.End()
 			r = r.WithContext(ctx)

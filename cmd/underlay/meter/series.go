@@ -101,7 +101,7 @@ func (to sink) pins(s peer.Stats) {
 		clusterapi.TrackerStatusPinning,
 		clusterapi.TrackerStatusPinError, clusterapi.TrackerStatusUnpinning,
 		clusterapi.TrackerStatusUnpinError} {
-		to.gauge("underlay_pins_unsettled", float64(s.Pins.By[status]),
+		to.gauge("underlay_pins_unsettled", float64(s.Pins.ByStatus[status]),
 			"Unfinished pins and unpins on this peer, by state.", "state", status.String())
 	}
 }

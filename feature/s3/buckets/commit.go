@@ -80,7 +80,7 @@ func (b *Bucket) withOptions(o consensus.CommitOptions) *Bucket {
 // callback decide fills in. The callback may be called several times.
 func (b *Bucket) transact(ctx context.Context, store pins.Store,
 	decide func(context.Context, *change) error) error {
-	return b.s.o.Pins.Keep(b.asOwner(ctx), b.options, consensus.ForBucket+b.ID, store,
+	return b.s.o.Pins.StoreAndClaim(b.asOwner(ctx), b.options, consensus.ForBucket+b.ID, store,
 		func(ctx context.Context, payer consensus.Owner) ([]records.Use, []pinset.Op, error) {
 			c := &change{Bucket: b, payer: payer}
 			if err := decide(ctx, c); err != nil {

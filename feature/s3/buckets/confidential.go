@@ -76,7 +76,7 @@ func (s *Store) EachPrivatized(ctx context.Context,
 // possibly several times per bucket. It works without the cluster's secret, but then misses empty
 // buckets that once had private objects.
 func (s *Store) EachSaved(f func(id, name string)) backup.Visitor {
-	return backup.Visitor{Again: true,
+	return backup.Visitor{Verified: true,
 		Value: func(v backup.Value) error {
 			if name, ok := strings.CutPrefix(v.Key, s.buckets.Prefix); ok {
 				saved, _ := s.buckets.Codec.Decode(v.Data) // a damaged record may yield an empty ID

@@ -15,7 +15,7 @@ func (b *Bucket) claimant() string { return consensus.ForBucket + b.ID }
 
 // Copies returns the bucket's own number of copies, or the zero value if it follows the default.
 func (b *Bucket) Copies(ctx context.Context) (replication.Copies, error) {
-	return b.s.o.Pins.Policy.Own(consensus.WithStale(ctx), b.claimant())
+	return b.s.o.Pins.Policy.OwnCopies(consensus.WithStale(ctx), b.claimant())
 }
 
 // SetCopies gives the bucket and its website their own number of copies, or with the zero value the
@@ -33,7 +33,7 @@ func (b *Bucket) SetCopies(ctx context.Context, copies replication.Copies) error
 		if err != nil {
 			return nil, err
 		}
-		ops, err := b.s.o.Pins.Policy.SetOwn(ctx, b.claimant(), copies)
+		ops, err := b.s.o.Pins.Policy.SetOwnCopies(ctx, b.claimant(), copies)
 		if err != nil {
 			return nil, err
 		}

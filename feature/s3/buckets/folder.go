@@ -153,7 +153,7 @@ func (b *Bucket) Snapshot(ctx context.Context, may Permission) (root clusterapi.
 		return root, cmp.Or(err, error(ErrChanging))
 	}
 	owner := consensus.OwnerOf(ctx).Name
-	err = b.s.o.Pins.Keep(ctx, consensus.CommitOptions{}, owner, b.asFolder(&root, may, ""),
+	err = b.s.o.Pins.StoreAndClaim(ctx, consensus.CommitOptions{}, owner, b.asFolder(&root, may, ""),
 		func(ctx context.Context, _ consensus.Owner) ([]records.Use, []pinset.Op, error) {
 			pinned, err := b.s.o.State.Local().Entry(ctx, root)
 			if err != nil || pinned.PinOf(owner).Defined() {

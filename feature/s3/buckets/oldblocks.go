@@ -21,9 +21,9 @@ func (b *Bucket) markers() records.Table[struct{}] {
 	return records.NewTable[struct{}](b.s.o.State, b.keyPrefix("k/"))
 }
 
-// Collecting implements pins.Confidential. It finds the buckets that are currently marked as having
+// BeginGC implements pins.Confidential. It finds the buckets that are currently marked as having
 // unencrypted blocks. The returned function removes those marks after the garbage collection.
-func (s *Store) Collecting(ctx context.Context) (done func() error, err error) {
+func (s *Store) BeginGC(ctx context.Context) (done func() error, err error) {
 	all, err := s.List(ctx)
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ func (b *Bucket) Remove(ctx context.Context) error {
 		if err := b.takeDown(ctx); err != nil {
 			return err
 		}
-		resetCopies, err := b.s.o.Pins.Policy.SetOwn(ctx, b.claimant(), replication.Copies{})
+		resetCopies, err := b.s.o.Pins.Policy.SetOwnCopies(ctx, b.claimant(), replication.Copies{})
 		if err != nil {
 			return err
 		}

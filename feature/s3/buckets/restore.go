@@ -40,8 +40,8 @@ type restoreRun struct {
 	report   func(error)
 }
 
-// Restoring implements restore.Keeper.
-func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rules, error) {
+// RestoreRules implements restore.Keeper.
+func (s *Store) RestoreRules(ctx context.Context, from restore.Source) (restore.Rules, error) {
 	if !from.Only.IsZero() && from.Only.Bucket == "" {
 		return restore.Rules{}, nil
 	}
@@ -67,7 +67,7 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 		if r.locks[b.ID], err = b.scanLocks(ctx); err != nil {
 			return rules, fmt.Errorf("look for locked objects in %s: %w", b.Name, err)
 		}
-		rules.Held = append(rules.Held, b.claimant())
+		rules.HeldOwners = append(rules.HeldOwners, b.claimant())
 	}
 	if len(r.before) == 0 && r.only == "" {
 		return rules, nil
@@ -87,7 +87,7 @@ func (s *Store) Restoring(ctx context.Context, from restore.Source) (restore.Rul
 	return rules, cmp.Or(err, refuseKindChanges(changedKinds))
 }
 
-// Selection implements restore.PartKeeper.
+// Selection implements restore.PartProvider.
 func (*Store) Selection(only api.RestorePart) restore.Selection {
 	s := restore.Selection{Parameter: "bucket"}
 	if only.Bucket != "" {
@@ -127,12 +127,12 @@ func (r *restoreRun) part(ctx context.Context, data []byte) (*restore.Part, erro
 		return nil, fault.Errorf(http.StatusConflict, "a bucket of another account is called %s now; "+
 			"remove it first", r.only)
 	}
-	return &restore.Part{What: "the bucket " + r.only, Account: saved.Account,
+	return &restore.Part{Label: "the bucket " + r.only, Account: saved.Account,
 		Exists: now.Revision != 0,
 		Keys: []string{r.s.buckets.Prefix + r.only, siteNotes + r.only, ruleNotes + r.only,
 			kindNotes + r.only},
-		Prefixes: []string{space.Object + "/" + r.only + "~"},
-		Claims:   consensus.ForBucket + r.only + "~"}, nil
+		Prefixes:    []string{space.Object + "/" + r.only + "~"},
+		ClaimPrefix: consensus.ForBucket + r.only + "~"}, nil
 }
 
 // findKindChange checks one saved value of a backup. If the value shows that its bucket has changed
@@ -194,24 +194,24 @@ func (r *restoreRun) decide(ctx context.Context, c *restore.Change) error {
 	}
 	id, rest, _ := strings.Cut(rest, "/")
 	if r.skipped[id] {
-		c.Stay()
+		c.KeepCurrent()
 		return nil
 	}
 	b := r.before[id]
 	if b == nil {
 		return nil
 	}
-	if c.IsLate() && !r.gone[id] && !r.isReverted(c) {
-		c.Hold(b.claimant())
+	if c.IsConcurrentAdd() && !r.gone[id] && !r.isReverted(c) {
+		c.HoldClaims(b.claimant())
 		return r.locks[id].rescan(ctx, rest, c)
 	}
-	if c.IsLate() {
+	if c.IsConcurrentAdd() {
 		c.Remove()
-	} else if key, isHead := strings.CutPrefix(rest, "o/"); isHead && c.Written != 0 {
-		r.reverted[b.keyPrefix("v/"+digest(key)+"/")] = c.Written
+	} else if key, isHead := strings.CutPrefix(rest, "o/"); isHead && c.NewRevision != 0 {
+		r.reverted[b.keyPrefix("v/"+digest(key)+"/")] = c.NewRevision
 	}
 	if c.Saved.Exists && c.Current.Exists && bytes.Equal(c.Saved.Data, c.Current.Data) {
-		c.Stay() // the saved record equals the current one, so skip the write
+		c.KeepCurrent() // the saved record equals the current one, so skip the write
 	}
 	b.describeRecord(rest, c)
 	if scan := r.locks[id]; scan != nil {
@@ -223,7 +223,7 @@ func (r *restoreRun) decide(ctx context.Context, c *restore.Change) error {
 // isReverted reports whether a record is an earlier version that a client wrote during the restore,
 // together with a head that the restore has reverted.
 func (r *restoreRun) isReverted(c *restore.Change) bool {
-	return c.Written <= r.reverted[c.Key[:strings.LastIndex(c.Key, "/")+1]]
+	return c.NewRevision <= r.reverted[c.Key[:strings.LastIndex(c.Key, "/")+1]]
 }
 
 // trackBucket rereads a bucket's current record, which may have changed since the restore began. It
@@ -239,7 +239,7 @@ func (r *restoreRun) trackBucket(name string, c *restore.Change) {
 	r.before[b.ID], r.gone[b.ID] = b, after.ID != b.ID
 	if b.hasLock() && r.locks[b.ID] == nil {
 		r.locks[b.ID] = b.newLockScan()
-		c.Hold(b.claimant())
+		c.HoldClaims(b.claimant())
 	}
 }
 
@@ -256,13 +256,13 @@ func (r *restoreRun) decideBucket(name string, c *restore.Change) error {
 	saved, savedErr := codec.Decode(c.Saved.Data)
 	switch {
 	case now.hasLock() && savedErr != nil:
-		c.Stay()
-		c.Kept("buckets with object lock", name)
+		c.KeepCurrent()
+		c.NoteKept("buckets with object lock", name)
 		return nil
 	case now.hasLock() && !now.sameBucket(saved):
 		r.skipped[saved.ID] = true
-		c.Stay()
-		c.Kept("buckets with object lock, in place of the saved ones of that name", name)
+		c.KeepCurrent()
+		c.NoteKept("buckets with object lock, in place of the saved ones of that name", name)
 		return nil
 	case savedErr != nil:
 		return nil
@@ -276,12 +276,12 @@ func (r *restoreRun) decideBucket(name string, c *restore.Change) error {
 		// Locked private versions may survive the restore.
 		after.HadPrivate = after.HadPrivate || now.HadPrivate
 		if lock != saved.Documents[ObjectLock] {
-			c.Kept("settings of object lock", name)
+			c.NoteKept("settings of object lock", name)
 		}
 	}
 	if block := now.Documents[AccessBlock]; block != "" && block != saved.Documents[AccessBlock] {
 		r.s.o.Documents.KeepAccessBlock(&after, now)
-		c.Kept("public access blocks", name)
+		c.NoteKept("public access blocks", name)
 	}
 	if reflect.DeepEqual(after, saved) {
 		return nil

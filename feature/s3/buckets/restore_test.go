@@ -49,7 +49,7 @@ func TestForcedRestore(t *testing.T) {
 // restore calls meanwhile after the checks of the restore.
 func (s restoreFixture) restore(r peer.RestoreRequest, meanwhile func()) {
 	s.t.Helper()
-	r.Checked = func(context.Context) error { meanwhile(); return nil }
+	r.OnChecked = func(context.Context) error { meanwhile(); return nil }
 	_, err := s.peer.Restore(s.ctx, r)
 	testkit.Must(s.t, err)
 }

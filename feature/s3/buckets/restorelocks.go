@@ -66,7 +66,7 @@ func (b *Bucket) newLockScan() *lockScan {
 // may be nil.
 func (s *lockScan) rescan(ctx context.Context, rest string, c *restore.Change) error {
 	key, isHead := strings.CutPrefix(rest, "o/")
-	if s == nil || !isHead || !c.Current.Exists || c.Written == 0 && len(key) < stemBytes {
+	if s == nil || !isHead || !c.Current.Exists || c.NewRevision == 0 && len(key) < stemBytes {
 		return nil
 	}
 	_, err := s.scanRecord(ctx, pinset.Value{Key: c.Key, Data: c.Current.Data}, "", key)
@@ -143,7 +143,7 @@ func (s *lockScan) decide(ctx context.Context, rest string, c *restore.Change) e
 	}
 	if s.needed[c.Key] || s.needed[c.Key[:strings.LastIndex(c.Key, "/")+1]] {
 		if c.Current.Exists {
-			c.Stay()
+			c.KeepCurrent()
 		}
 		return nil
 	}
@@ -171,8 +171,8 @@ func (s *lockScan) decideInPlace(c *restore.Change) error {
 	}
 	saved, savedErr := s.objects().Codec.Decode(c.Saved.Data)
 	if savedErr != nil || saved.Stamp != now.Stamp {
-		c.Stay()
-		c.Kept(keptVersions, s.Name)
+		c.KeepCurrent()
+		c.NoteKept(keptVersions, s.Name)
 		return nil
 	}
 	if !s.strengthen(&saved, now, c) {
@@ -189,7 +189,7 @@ func (s *lockScan) strengthen(saved *Object, now Object, c *restore.Change) bool
 		return false
 	}
 	saved.Lock = lock
-	c.Kept(keptVersions, s.nameInPlan(now.Key))
+	c.NoteKept(keptVersions, s.nameInPlan(now.Key))
 	return true
 }
 
@@ -226,16 +226,16 @@ func (s *lockScan) decideHead(ctx context.Context, key string, c *restore.Change
 	head := saved
 	if top := locked[0]; top.Stamp > saved.Stamp {
 		head = top
-		c.Kept(keptVersions, s.nameInPlan(key))
+		c.NoteKept(keptVersions, s.nameInPlan(key))
 		if saved.Stamp != 0 {
-			c.Also = append(c.Also, s.objects().Put(s.earlierAt(key, saved.Stamp), saved))
+			c.ExtraOps = append(c.ExtraOps, s.objects().Put(s.earlierAt(key, saved.Stamp), saved))
 		}
 	} else if top.Latest && top.Stamp < saved.Stamp { // newer versions were deleted since the backup
-		c.Also = append(c.Also, s.objects().Put(s.earlierAt(key, top.Stamp), top))
+		c.ExtraOps = append(c.ExtraOps, s.objects().Put(s.earlierAt(key, top.Stamp), top))
 	}
 	moves := func(o Object) bool { return o.Stamp == head.Stamp && !o.Latest }
 	if i := slices.IndexFunc(locked, moves); i >= 0 {
-		c.Also = append(c.Also, pinset.DelValueOp(locked[i].storeKey))
+		c.ExtraOps = append(c.ExtraOps, pinset.DelValueOp(locked[i].storeKey))
 	}
 	if head.NullStamp = null; head.ID == "" {
 		head.NullStamp = 0

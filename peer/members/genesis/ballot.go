@@ -23,8 +23,8 @@ type Ballot struct {
 	others map[peer.ID]Set
 }
 
-// stored is the format of the file.
-type stored struct {
+// voteFile is the format of the file.
+type voteFile struct {
 	Members []string `json:"members"`
 }
 
@@ -47,14 +47,14 @@ func Open(file string, self peer.ID, write func(file string, data []byte) error)
 }
 
 func decode(raw []byte) (Set, error) {
-	var in stored
+	var in voteFile
 	if err := json.Unmarshal(raw, &in); err != nil {
 		return nil, err
 	}
 	return parse(in.Members)
 }
 
-func (s Set) encode() ([]byte, error) { return json.Marshal(stored{s.texts()}) }
+func (s Set) encode() ([]byte, error) { return json.Marshal(voteFile{s.texts()}) }
 
 // Vote returns the set that this peer has voted for, or an empty set.
 func (b *Ballot) Vote() Set {

@@ -84,7 +84,7 @@ func TestUnsavedVoteIsNotCast(t *testing.T) {
 	}
 }
 
-func TestHearing(t *testing.T) {
+func TestReceive(t *testing.T) {
 	all := ids(t, 4)
 	self := all[1]
 	low, high := NewSet(all[:3]), NewSet(all[1:])

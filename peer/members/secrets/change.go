@@ -40,9 +40,9 @@ const (
 
 // Member reports which secret a member has.
 type Member struct {
-	Name      string
-	Mark      string // see link.Mark; empty: the member has just joined
-	Connected bool
+	Name        string
+	Fingerprint string // see link.Mark; empty: the member has just joined
+	Connected   bool
 }
 
 // Members lists the members of the cluster.
@@ -52,11 +52,11 @@ type Members interface {
 	Announce(ctx context.Context) error
 }
 
-// refused marks the error of a request that cannot succeed now.
-func refused(err error) error { return httperr.With(http.StatusConflict, err) }
+// conflict marks the error of a request that cannot succeed now.
+func conflict(err error) error { return httperr.With(http.StatusConflict, err) }
 
-// errSame reports that the cluster already has the secret.
-var errSame = refused(errors.New("this is the cluster's secret already"))
+// errSameSecret reports that the cluster already has the secret.
+var errSameSecret = conflict(errors.New("this is the cluster's secret already"))
 
 // Join connects the secrets with the cluster. Serve must run afterwards.
 func (s *Secrets) Join(state records.State, members Members) {
@@ -64,8 +64,8 @@ func (s *Secrets) Join(state records.State, members Members) {
 	s.members = members
 }
 
-func (s *Secrets) table() records.Table[wrapped] {
-	return records.NewTable[wrapped](s.state, ringPrefix)
+func (s *Secrets) table() records.Table[sealedRing] {
+	return records.NewTable[sealedRing](s.state, ringPrefix)
 }
 
 // Serve follows the cluster's secrets until ctx ends.
@@ -92,9 +92,9 @@ func (s *Secrets) follow() error {
 	if err != nil || stored.Revision == 0 {
 		return err
 	}
-	mine := s.now.Load().ring
+	mine := s.active.Load().ring
 	next, err := stored.Value.open(mine.Secrets)
-	if errors.Is(err, errForeign) {
+	if errors.Is(err, errOtherSecret) {
 		s.o.Logger.Error("this peer cannot read the keys and settings of the cluster; put the current "+
 			"secret into cluster.secret", "error", err)
 		return nil
@@ -103,7 +103,7 @@ func (s *Secrets) follow() error {
 		return fmt.Errorf("read the cluster's secrets: %w", err)
 	}
 	if next.position(mine.Secrets[0]) < 0 {
-		next = next.offering(mine.Secrets[0])
+		next = next.withOffer(mine.Secrets[0])
 	}
 	if reflect.DeepEqual(next, mine) {
 		return nil
@@ -119,11 +119,11 @@ func (s *Secrets) offer(ctx context.Context) error {
 	fails := logging.Throttle{Logger: s.o.Logger, FailureMessage: "the cluster has not adopted the new " +
 		"cluster.secret of this peer yet; retrying", RecoveryMessage: "the cluster has the new secret"}
 	for syncs.Tick(ctx, offerPause) {
-		if now := s.now.Load(); now.Offered {
+		if now := s.active.Load(); now.Offered {
 			audited := consensus.WithAction(ctx, &consensus.Action{
 				What: "adopt a changed cluster.secret from the settings of a peer"})
 			err := s.change(audited, now.Secrets[0])
-			if errors.Is(err, errSame) {
+			if errors.Is(err, errSameSecret) {
 				err = s.follow()
 			}
 			if ctx.Err() == nil {
@@ -152,7 +152,7 @@ func (s *Secrets) RotateSecret(ctx context.Context,
 		late = nil
 		waits := err != nil
 		for _, m := range members {
-			if m.Mark != mark {
+			if m.Fingerprint != mark {
 				late = append(late, m.Name)
 				waits = waits || m.Connected
 			}
@@ -168,11 +168,11 @@ func (s *Secrets) change(ctx context.Context, secret []byte) error {
 	return s.replace(ctx, func(old ring) (ring, error) {
 		switch old.position(secret) {
 		case -1:
-			return old.changed(secret)
+			return old.rotated(secret)
 		case 0:
-			return old, errSame
+			return old, errSameSecret
 		}
-		return old, refused(errors.New("the cluster has had this secret before; choose a new one"))
+		return old, conflict(errors.New("the cluster has had this secret before; choose a new one"))
 	})
 }
 
@@ -187,8 +187,8 @@ func (s *Secrets) replace(ctx context.Context, edit func(ring) (ring, error)) er
 		if err != nil {
 			return nil, err
 		}
-		mine := s.now.Load().ring
-		old := mine.withdrawn()
+		mine := s.active.Load().ring
+		old := mine.withoutOffer()
 		if stored.Revision > 0 {
 			old, err = stored.Value.open(mine.Secrets)
 		}
@@ -222,7 +222,7 @@ func (s *Secrets) checkRecorded(ctx context.Context) error {
 	}
 	var unknown []string
 	for _, m := range members {
-		if m.Mark == "" {
+		if m.Fingerprint == "" {
 			unknown = append(unknown, m.Name)
 		}
 	}
@@ -230,6 +230,6 @@ func (s *Secrets) checkRecorded(ctx context.Context) error {
 		return nil
 	}
 	slices.Sort(unknown)
-	return refused(fmt.Errorf("some members have just joined: %s; retry in a moment, or remove "+
+	return conflict(fmt.Errorf("some members have just joined: %s; retry in a moment, or remove "+
 		"those that are gone for good", strings.Join(unknown, ", ")))
 }

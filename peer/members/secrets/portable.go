@@ -12,7 +12,7 @@ import (
 // SealPortable is Seal for data that leaves the cluster without its data keys. Every cluster that
 // has, or has had, the current secret can open it.
 func (s *Secrets) SealPortable(place string, plain []byte) ([]byte, error) {
-	sealer, err := derived(s.now.Load().Secrets[0], seal.Exports)
+	sealer, err := deriveSealer(s.active.Load().Secrets[0], seal.Exports)
 	if err != nil {
 		return nil, err
 	}
@@ -21,8 +21,8 @@ func (s *Secrets) SealPortable(place string, plain []byte) ([]byte, error) {
 
 // OpenPortable decrypts the result of SealPortable. The error matches seal.ErrSealed.
 func (s *Secrets) OpenPortable(place string, sealed []byte) ([]byte, error) {
-	for _, secret := range s.now.Load().Secrets {
-		sealer, err := derived(secret, seal.Exports)
+	for _, secret := range s.active.Load().Secrets {
+		sealer, err := deriveSealer(secret, seal.Exports)
 		if err != nil {
 			return nil, err
 		}
@@ -34,12 +34,14 @@ func (s *Secrets) OpenPortable(place string, sealed []byte) ([]byte, error) {
 }
 
 // Mark identifies the cluster's current secret, without revealing it.
-func (s *Secrets) Mark() string { return link.Fingerprint(s.now.Load().withdrawn().Secrets[0]) }
+func (s *Secrets) Mark() string {
+	return link.Fingerprint(s.active.Load().withoutOffer().Secrets[0])
+}
 
 // Code returns the HMAC-SHA256 of a text under the secret with a mark. It returns nil if the
 // cluster has never had that secret.
 func (s *Secrets) Code(mark string, text []byte) []byte {
-	for _, secret := range s.now.Load().Secrets {
+	for _, secret := range s.active.Load().Secrets {
 		if key, err := seal.Derive(secret, seal.SnapshotMACs); err == nil &&
 			link.Fingerprint(secret) == mark {
 			code := hmac.New(sha256.New, key)

@@ -15,8 +15,8 @@ import (
 type ring struct {
 	// Secrets are all secrets that the cluster has had, the current one first.
 	Secrets [][]byte `json:"secrets"`
-	// Late is the number of earlier secrets that members may not have replaced yet.
-	Late int `json:"late,omitempty"`
+	// OldInUse is the number of earlier secrets that members may not have replaced yet.
+	OldInUse int `json:"late,omitempty"`
 	// Keys are the data keys. The first one seals new values, and each opens older ones.
 	Keys [][]byte `json:"keys"`
 	// Offered marks a current secret from this peer's settings that the cluster lacks.
@@ -33,8 +33,8 @@ func newRing(secret []byte) (ring, error) {
 	return ring{Secrets: [][]byte{secret}, Keys: [][]byte{key}}, nil
 }
 
-// changed returns the ring with a new secret and a new data key.
-func (r ring) changed(secret []byte) (ring, error) {
+// rotated returns the ring with a new secret and a new data key.
+func (r ring) rotated(secret []byte) (ring, error) {
 	first, err := newRing(secret) // a new member seals with its key until it has the ring
 	if err != nil {
 		return ring{}, err
@@ -42,24 +42,24 @@ func (r ring) changed(secret []byte) (ring, error) {
 	key := make([]byte, seal.KeyLen)
 	_, _ = rand.Read(key) // never fails: it crashes the process instead
 	return ring{
-		Secrets: append(first.Secrets, r.Secrets...), Late: r.Late + 1,
+		Secrets: append(first.Secrets, r.Secrets...), OldInUse: r.OldInUse + 1,
 		Keys: append([][]byte{key, first.Keys[0]}, r.Keys...),
 	}, nil
 }
 
-// offering returns the ring with a new secret for this peer alone.
-func (r ring) offering(secret []byte) ring {
+// withOffer returns the ring with a new secret for this peer alone.
+func (r ring) withOffer(secret []byte) ring {
 	r.Secrets = append([][]byte{secret}, r.Secrets...)
-	r.Late++
+	r.OldInUse++
 	r.Offered = true
 	return r
 }
 
-// withdrawn returns the ring without an offered secret.
-func (r ring) withdrawn() ring {
+// withoutOffer returns the ring without an offered secret.
+func (r ring) withoutOffer() ring {
 	if r.Offered {
 		r.Secrets = r.Secrets[1:]
-		r.Late--
+		r.OldInUse--
 		r.Offered = false
 	}
 	return r
@@ -86,19 +86,19 @@ func position(all [][]byte, one []byte) int {
 	return slices.IndexFunc(all, func(b []byte) bool { return bytes.Equal(b, one) })
 }
 
-// wrapped is a ring in the replicated state and in backups: sealed with the current secret, and
+// sealedRing is a ring in the replicated state and in backups: sealed with the current secret, and
 // with the earlier ones of late members.
-type wrapped struct {
+type sealedRing struct {
 	Sealed [][]byte `json:"sealed"`
 }
 
-func (r ring) wrap() (w wrapped, err error) {
+func (r ring) wrap() (w sealedRing, err error) {
 	plain, err := json.Marshal(r)
 	if err != nil {
 		return w, fmt.Errorf("encode the data keys: %w", err)
 	}
-	for _, secret := range r.Secrets[:1+r.Late] {
-		s, err := derived(secret, seal.DataKeys)
+	for _, secret := range r.Secrets[:1+r.OldInUse] {
+		s, err := deriveSealer(secret, seal.DataKeys)
 		if err != nil {
 			return w, err
 		}
@@ -107,13 +107,13 @@ func (r ring) wrap() (w wrapped, err error) {
 	return w, nil
 }
 
-// errForeign reports a ring that none of this peer's secrets opens.
-var errForeign = errors.New("the data keys of the cluster are sealed with another secret")
+// errOtherSecret reports a ring that none of this peer's secrets opens.
+var errOtherSecret = errors.New("the data keys of the cluster are sealed with another secret")
 
 // open returns the ring, if one of the secrets opens it.
-func (w wrapped) open(secrets [][]byte) (r ring, err error) {
+func (w sealedRing) open(secrets [][]byte) (r ring, err error) {
 	for _, secret := range secrets {
-		s, err := derived(secret, seal.DataKeys)
+		s, err := deriveSealer(secret, seal.DataKeys)
 		if err != nil {
 			return r, err
 		}
@@ -124,11 +124,11 @@ func (w wrapped) open(secrets [][]byte) (r ring, err error) {
 			}
 		}
 	}
-	return r, errForeign
+	return r, errOtherSecret
 }
 
-// derived returns the sealer of a secret for one purpose.
-func derived(secret []byte, purpose string) (*seal.Sealer, error) {
+// deriveSealer returns the sealer of a secret for one purpose.
+func deriveSealer(secret []byte, purpose string) (*seal.Sealer, error) {
 	key, err := seal.Derive(secret, purpose)
 	if err != nil {
 		return nil, err

@@ -46,14 +46,14 @@ type Secrets struct {
 	state   records.State // nil before Join
 	members Members
 
-	mu  sync.Mutex // held while now is replaced
-	now atomic.Pointer[opened]
+	mu     sync.Mutex // held while now is replaced
+	active atomic.Pointer[activeRing]
 
-	settled uint64 // revision of the ring with which all values are sealed; for the leader's duty
+	resealedRevision uint64 // revision of the ring with which all values are sealed; for the leader's duty
 }
 
-// opened is a ring in use.
-type opened struct {
+// activeRing is a ring in use.
+type activeRing struct {
 	ring
 	sealers []*seal.Sealer // one for each key
 }
@@ -79,7 +79,7 @@ func Open(o Options, configured []byte) (*Secrets, error) {
 		}
 	}
 	if r.position(configured) != 0 && len(r.Secrets) > 1 { // the settings no longer offer it
-		r = r.withdrawn()
+		r = r.withoutOffer()
 	}
 	switch at := r.position(configured); {
 	case at > 0:
@@ -90,14 +90,14 @@ func Open(o Options, configured []byte) (*Secrets, error) {
 			"to the settings", "from", o.SecretFile)
 	case at < 0:
 		o.Logger.Warn("cluster.secret has changed; this peer gives the new secret to the whole cluster")
-		r = r.offering(configured)
+		r = r.withOffer(configured)
 	}
 	return s, s.use(r)
 }
 
 // use saves a ring and starts using it.
 func (s *Secrets) use(r ring) error {
-	next := &opened{ring: r}
+	next := &activeRing{ring: r}
 	for _, key := range r.Keys {
 		sealer, err := seal.New(key)
 		if err != nil {
@@ -120,37 +120,37 @@ func (s *Secrets) use(r ring) error {
 			return fmt.Errorf("save the cluster's secrets: %w", err)
 		}
 	}
-	s.now.Store(next)
-	s.Network.Use(r.Secrets[0], r.Secrets[1:1+r.Late]...)
+	s.active.Store(next)
+	s.Network.Use(r.Secrets[0], r.Secrets[1:1+r.OldInUse]...)
 	return nil
 }
 
 // First returns the oldest known secret. It identifies the cluster across changes of the secret.
 func (s *Secrets) First() []byte {
-	all := s.now.Load().Secrets
+	all := s.active.Load().Secrets
 	return all[len(all)-1]
 }
 
 // Seal encrypts a value for its key. See seal.Sealer.
 func (s *Secrets) Seal(key string, plain []byte) []byte {
-	return s.now.Load().sealers[0].Seal(key, plain)
+	return s.active.Load().sealers[0].Seal(key, plain)
 }
 
 // Open decrypts a value. The error matches seal.ErrSealed.
 func (s *Secrets) Open(key string, sealed []byte) (plain []byte, err error) {
-	before := s.now.Load()
+	before := s.active.Load()
 	plain, err = before.open(key, sealed)
 	if err == nil || s.state == nil {
 		return plain, err
 	}
 	// Another member may have sealed it with a data key that this peer is about to adopt.
-	if s.follow() != nil || s.now.Load() == before {
+	if s.follow() != nil || s.active.Load() == before {
 		return nil, err
 	}
-	return s.now.Load().open(key, sealed)
+	return s.active.Load().open(key, sealed)
 }
 
-func (o *opened) open(key string, sealed []byte) (plain []byte, err error) {
+func (o *activeRing) open(key string, sealed []byte) (plain []byte, err error) {
 	for _, sealer := range o.sealers {
 		plain, err = sealer.Open(key, sealed)
 		if err == nil {

@@ -34,7 +34,7 @@ func newFleet(t *testing.T) *fleet { return &fleet{t: t, state: lone.Open(t, t.T
 // SecretsOfMembers implements Members.
 func (f *fleet) SecretsOfMembers(context.Context) (all []Member, err error) {
 	for _, p := range f.peers {
-		all = append(all, Member{Name: "new", Mark: link.Fingerprint(p.Network.Current())})
+		all = append(all, Member{Name: "new", Fingerprint: link.Fingerprint(p.Network.Current())})
 	}
 	for _, name := range f.older {
 		all = append(all, Member{Name: name})
@@ -94,7 +94,7 @@ func (f *fleet) settle(s *Secrets) {
 	f.t.Helper()
 	for more := true; more; {
 		var err error
-		if more, err = s.settle(consensus.AsOperator(f.t.Context())); err != nil {
+		if more, err = s.finishRotation(consensus.AsOperator(f.t.Context())); err != nil {
 			f.t.Fatal(err)
 		}
 	}
@@ -124,8 +124,8 @@ func TestChange(t *testing.T) {
 		if err := p.follow(); err != nil {
 			t.Fatal(err)
 		}
-		if now := p.now.Load(); !bytes.Equal(p.Network.Current(), secret(4)) || now.Late != 0 {
-			t.Errorf("peer %d has the secret %x and %d late ones", i, p.Network.Current(), now.Late)
+		if now := p.active.Load(); !bytes.Equal(p.Network.Current(), secret(4)) || now.OldInUse != 0 {
+			t.Errorf("peer %d has the secret %x and %d late ones", i, p.Network.Current(), now.OldInUse)
 		}
 	}
 	outsider := f.open(t.TempDir(), secret(1))
@@ -167,7 +167,7 @@ func TestSettings(t *testing.T) {
 	f.stop(first)
 	again := f.open(dir, secret(2))
 	f.wantOpen("key/old", true, again)
-	if !again.now.Load().Offered {
+	if !again.active.Load().Offered {
 		t.Fatal("the new secret of the settings does not go to the cluster")
 	}
 	if err := again.change(consensus.AsOperator(t.Context()), secret(2)); err != nil {
@@ -179,7 +179,8 @@ func TestSettings(t *testing.T) {
 	f.wantOpen("key/old", true, again, other)
 	f.stop(again)
 	outdated := f.open(dir, secret(1))
-	if now := outdated.now.Load(); now.Offered || !bytes.Equal(outdated.Network.Current(), secret(2)) {
+	if now := outdated.active.Load(); now.Offered ||
+		!bytes.Equal(outdated.Network.Current(), secret(2)) {
 		t.Errorf("with outdated settings the secret is %x", outdated.Network.Current())
 	}
 	shown, err := os.ReadFile(filepath.Join(dir, "secret"))
@@ -224,7 +225,7 @@ func TestBackups(t *testing.T) {
 }
 
 // A mistyped secret is not offered to the cluster, and corrected settings withdraw an offer.
-func TestSlipsInSettings(t *testing.T) {
+func TestTyposInSettings(t *testing.T) {
 	f, dir := newFleet(t), t.TempDir()
 	mistyped := secret(1)
 	mistyped[7] = 0x10
@@ -233,9 +234,9 @@ func TestSlipsInSettings(t *testing.T) {
 		{secret(3), secret(3)}, {secret(1), secret(1)},
 	} {
 		s := f.open(dir, start.configured)
-		now, offers := s.now.Load(), !bytes.Equal(start.want, secret(1))
+		now, offers := s.active.Load(), !bytes.Equal(start.want, secret(1))
 		if !bytes.Equal(s.Network.Current(), start.want) || now.Offered != offers ||
-			len(now.Secrets) != 1+now.Late || !bytes.Equal(s.First(), secret(1)) {
+			len(now.Secrets) != 1+now.OldInUse || !bytes.Equal(s.First(), secret(1)) {
 			t.Errorf("start %d: %+v, want the secret %x", i, now.ring, start.want)
 		}
 	}

@@ -13,30 +13,30 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// settleEvery is the interval at which the leader checks the last change.
-const settleEvery = time.Second
+// rotationCheckInterval is the interval at which the leader checks the last change.
+const rotationCheckInterval = time.Second
 
-// Settling returns the duty that completes a change: it seals all values with the newest data key,
-// and locks out the earlier secrets as soon as no member needs them.
-func (s *Secrets) Settling() leadertask.Task {
-	return leadertask.Task{Name: "complete the change of the cluster's secret", Every: settleEvery,
-		Begin: func() { s.settled = 0 }, Do: s.settle}
+// RotationTask returns the duty that completes a change: it seals all values with the newest data
+// key, and locks out the earlier secrets as soon as no member needs them.
+func (s *Secrets) RotationTask() leadertask.Task {
+	return leadertask.Task{Name: "complete the change of the cluster's secret", Every: rotationCheckInterval,
+		Begin: func() { s.resealedRevision = 0 }, Do: s.finishRotation}
 }
 
-func (s *Secrets) settle(ctx context.Context) (more bool, err error) {
+func (s *Secrets) finishRotation(ctx context.Context) (more bool, err error) {
 	stored, err := s.table().Get(consensus.WithStale(ctx), ringID)
 	if err != nil || stored.Revision == 0 {
 		return false, err
 	}
-	now := s.now.Load()
-	if s.settled != stored.Revision {
+	now := s.active.Load()
+	if s.resealedRevision != stored.Revision {
 		more, err = s.reseal(ctx, now)
 		if err != nil || more {
 			return more, err
 		}
-		s.settled = stored.Revision
+		s.resealedRevision = stored.Revision
 	}
-	if now.Late == 0 || now.Offered {
+	if now.OldInUse == 0 || now.Offered {
 		return false, nil
 	}
 	members, err := s.members.SecretsOfMembers(ctx)
@@ -44,13 +44,13 @@ func (s *Secrets) settle(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	for _, m := range members {
-		if m.Mark != link.Fingerprint(now.Secrets[0]) {
+		if m.Fingerprint != link.Fingerprint(now.Secrets[0]) {
 			return true, nil
 		}
 	}
 	return false, s.replace(ctx, func(r ring) (ring, error) {
 		if r.position(now.Secrets[0]) == 0 { // not changed once more
-			r.Late = 0
+			r.OldInUse = 0
 		}
 		return r, nil
 	})
@@ -58,7 +58,7 @@ func (s *Secrets) settle(ctx context.Context) (more bool, err error) {
 
 // reseal reseals values that have an earlier data key with the newest one. It returns true if one
 // of them has changed meanwhile.
-func (s *Secrets) reseal(ctx context.Context, now *opened) (more bool, err error) {
+func (s *Secrets) reseal(ctx context.Context, now *activeRing) (more bool, err error) {
 	for _, kind := range space.All() {
 		if !kind.Sealed {
 			continue
@@ -96,11 +96,11 @@ const proofKey = "backup"
 
 // Proof returns the data that lets clusters with the same secret open a backup's values.
 func (s *Secrets) Proof() ([]byte, error) {
-	now := s.now.Load().withdrawn()
+	now := s.active.Load().withoutOffer()
 	if len(now.Keys) == 1 { // a cluster of a release before 0.3 opens it too
 		return s.Seal(proofKey, nil), nil
 	}
-	now.Late = 0
+	now.OldInUse = 0
 	w, err := now.wrap()
 	if err != nil {
 		return nil, err
@@ -110,11 +110,11 @@ func (s *Secrets) Proof() ([]byte, error) {
 
 // ringOf returns the ring in a proof, if one of this cluster's secrets opens it.
 func (s *Secrets) ringOf(proof []byte) (_ ring, ours bool) {
-	var w wrapped
+	var w sealedRing
 	if json.Unmarshal(proof, &w) != nil {
 		return ring{}, false
 	}
-	theirs, err := w.open(s.now.Load().Secrets)
+	theirs, err := w.open(s.active.Load().Secrets)
 	return theirs, err == nil
 }
 
@@ -125,7 +125,7 @@ func (s *Secrets) Opener(proof []byte) (open func(string, []byte) ([]byte, error
 		return s.Open, true
 	}
 	theirs, ours := s.ringOf(proof)
-	var all opened
+	var all activeRing
 	for _, key := range theirs.Keys {
 		sealer, err := seal.New(key)
 		if err != nil {
@@ -146,7 +146,7 @@ func (s *Secrets) Accept(ctx context.Context, proof []byte) (bool, error) {
 	if !ours {
 		return false, nil
 	}
-	lacks := func(r ring) (missing [][]byte) {
+	missingKeys := func(r ring) (missing [][]byte) {
 		for _, key := range theirs.Keys {
 			if position(r.Keys, key) < 0 {
 				missing = append(missing, key)
@@ -154,11 +154,11 @@ func (s *Secrets) Accept(ctx context.Context, proof []byte) (bool, error) {
 		}
 		return missing
 	}
-	if len(lacks(s.now.Load().ring)) == 0 {
+	if len(missingKeys(s.active.Load().ring)) == 0 {
 		return true, nil
 	}
 	return true, s.replace(ctx, func(r ring) (ring, error) {
-		r.Keys = append(r.Keys[:len(r.Keys):len(r.Keys)], lacks(r)...)
+		r.Keys = append(r.Keys[:len(r.Keys):len(r.Keys)], missingKeys(r)...)
 		return r, nil
 	})
 }

@@ -19,8 +19,8 @@ func (t Table) CheckLeader(m Member) error {
 		return errors.New("it has no vote")
 	case m.Links == nil:
 		return errors.New("it does not answer this peer, or runs an older release")
-	case m.Unfit != "":
-		return errors.New(m.Unfit)
+	case m.UnfitReason != "":
+		return errors.New(m.UnfitReason)
 	case !t.hasMajority(m.Reaches):
 		return errors.New("it does not reach a majority of the voters")
 	}
@@ -50,7 +50,7 @@ func (t Table) BetterLeaders(than peer.ID) Table {
 func (t Table) PoorSuccessors(leader peer.ID) (ids []peer.ID) {
 	for _, m := range t {
 		better := t.BetterLeaders(m.ID).count(func(other Member) bool { return other.ID != leader })
-		if m.ID != leader && (m.Unfit != "" || better > 0) {
+		if m.ID != leader && (m.UnfitReason != "" || better > 0) {
 			ids = append(ids, m.ID)
 		}
 	}

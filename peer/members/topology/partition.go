@@ -18,28 +18,28 @@ func (t Table) Disconnected(a, b Member) bool {
 	return agreed && t.isUp(a) && t.isUp(b)
 }
 
-// CutOff returns the number of members that are disconnected from m.
-func (t Table) CutOff(m Member) int {
+// CountDisconnected returns the number of members that are disconnected from m.
+func (t Table) CountDisconnected(m Member) int {
 	return t.count(func(other Member) bool { return t.Disconnected(m, other) })
 }
 
 // BetterObserver returns a member that is cut off from none, if the given one is cut off from some.
 // Otherwise it returns "".
 func (t Table) BetterObserver(than peer.ID) peer.ID {
-	if own, _ := t.Member(than); t.CutOff(own) == 0 {
+	if own, _ := t.Member(than); t.CountDisconnected(own) == 0 {
 		return ""
 	}
 	for _, m := range t {
-		if m.Links != nil && t.CutOff(m) == 0 {
+		if m.Links != nil && t.CountDisconnected(m) == 0 {
 			return m.ID
 		}
 	}
 	return ""
 }
 
-// Essential reports whether the loss of m would stop writes only because other voters are
+// IsEssential reports whether the loss of m would stop writes only because other voters are
 // disconnected: a majority would remain, but none of them could lead it.
-func (t Table) Essential(m Member) bool {
+func (t Table) IsEssential(m Member) bool {
 	remains := func(other Member) bool { return other.ID != m.ID && t.isUp(other) }
 	return t.hasMajority(remains) && t.canElect(t.isUp) && !t.canElect(remains)
 }

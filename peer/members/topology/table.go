@@ -34,8 +34,8 @@ type Member struct {
 	Process string
 	// Links is the member's own report. It is nil if the member is out of reach, or runs release 0.5.
 	Links map[peer.ID]Link
-	// Unfit is the reason why the member should not lead now, or empty.
-	Unfit string
+	// UnfitReason is the reason why the member should not lead now, or empty.
+	UnfitReason string
 }
 
 // Table has a row for every member.

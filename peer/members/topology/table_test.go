@@ -47,7 +47,7 @@ func (t Table) letters() (all string) {
 }
 
 func noReport(m *Member) { m.Links = nil }
-func stopping(m *Member) { m.Unfit = "it is stopping" }
+func stopping(m *Member) { m.UnfitReason = "it is stopping" }
 
 // homes has a server B, and the homes A and C.
 func homes() Table { return network("ABC", links{"AB": 20, "BC": 20}) }
@@ -155,7 +155,7 @@ func TestPartitions(t *testing.T) {
 	} {
 		table := row.table
 		cut := table.filter(func(m Member) bool { return table.Disconnected(table[0], m) }).letters()
-		essential := table.filter(table.Essential).letters()
+		essential := table.filter(table.IsEssential).letters()
 		if cut != row.cutFromA || essential != row.essential {
 			t.Errorf("%s: A cannot reach %q, and %q are essential", name, cut, essential)
 		}

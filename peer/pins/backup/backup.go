@@ -150,9 +150,9 @@ func Write(w io.Writer, s Source) error {
 type Visitor struct {
 	Value func(Value) error
 	Pin   func(Pin) error
-	// Again says that an earlier Read has accepted the file. Skipped items are then not decoded, and
-	// the Summary only counts them.
-	Again bool
+	// Verified says that an earlier Read has accepted the file. Skipped items are then not decoded,
+	// and the Summary only counts them.
+	Verified bool
 }
 
 // Read passes the content of a backup or a stock export to v. The content is valid only if Read
@@ -256,7 +256,7 @@ func (r *reader) finish(end footer) error {
 }
 
 func (r *reader) value(line []byte) error {
-	if r.visitor.Again && r.visitor.Value == nil {
+	if r.visitor.Verified && r.visitor.Value == nil {
 		r.summary.Values++
 		return nil
 	}
@@ -275,7 +275,7 @@ func (r *reader) value(line []byte) error {
 }
 
 func (r *reader) pin(line []byte) error {
-	if r.visitor.Again && r.visitor.Pin == nil {
+	if r.visitor.Verified && r.visitor.Pin == nil {
 		r.summary.Pins++
 		return nil
 	}

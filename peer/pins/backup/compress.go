@@ -27,18 +27,20 @@ func Compress(w io.Writer, write func(io.Writer) error) error {
 	return out.Close()
 }
 
-// unpacked reads the text of a file that may be compressed with zstd or gzip.
-type unpacked struct {
-	file watched
+// decompressingReader reads the text of a file that may be compressed with zstd or gzip.
+type decompressingReader struct {
+	file errTrackingReader
 	text io.Reader // nil before the first read
 	err  error     // ends all reads
 }
 
-func unpack(r io.Reader) io.Reader { return &unpacked{file: watched{Reader: r}} }
+func unpack(r io.Reader) io.Reader {
+	return &decompressingReader{file: errTrackingReader{Reader: r}}
+}
 
 // Read implements io.Reader. Errors of the file itself stay as they are, and all others match
 // ErrDamaged.
-func (u *unpacked) Read(p []byte) (n int, err error) {
+func (u *decompressingReader) Read(p []byte) (n int, err error) {
 	if u.err != nil {
 		return 0, u.err
 	}
@@ -79,13 +81,13 @@ func decompressor(file *bufio.Reader) (io.Reader, error) {
 	return file, nil
 }
 
-// watched remembers why a reader has failed.
-type watched struct {
+// errTrackingReader remembers why a reader has failed.
+type errTrackingReader struct {
 	io.Reader
 	err error
 }
 
-func (w *watched) Read(p []byte) (int, error) {
+func (w *errTrackingReader) Read(p []byte) (int, error) {
 	n, err := w.Reader.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
 		w.err = err

@@ -2,10 +2,11 @@ package backup
 
 import "github.com/libp2p/go-libp2p/core/peer"
 
-// maxSummed bounds the size of Holders, and thus the work of matching them with new members.
-const maxSummed = 128
+// maxSummaryHolders bounds the size of Holders, and thus the work of matching them with new
+// members.
+const maxSummaryHolders = 128
 
-// Holders describes the peers that the pins of a backup name, up to maxSummed of them.
+// Holders describes the peers that the pins of a backup name, up to maxSummaryHolders of them.
 type Holders map[peer.ID]*Holder
 
 // Holder sums up the pins of one peer.
@@ -21,9 +22,9 @@ type Holder struct {
 
 // Add counts a pin.
 func (all Holders) Add(p Pin) {
-	ids := p.Allocations[:min(maxSummed, len(p.Allocations))]
+	ids := p.Allocations[:min(maxSummaryHolders, len(p.Allocations))]
 	for _, id := range ids {
-		if all[id] == nil && len(all) < maxSummed {
+		if all[id] == nil && len(all) < maxSummaryHolders {
 			all[id] = &Holder{Common: make(map[peer.ID]int)}
 		}
 	}

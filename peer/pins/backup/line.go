@@ -12,7 +12,7 @@ import (
 type pinLine struct {
 	plainPin
 	Claims  []claimLine `json:"claims,omitempty"`
-	Counted []Counted   `json:"counted,omitempty"`
+	Charges []Charge    `json:"counted,omitempty"`
 	Bytes   uint64      `json:"bytes,omitempty"`
 	Family  []byte      `json:"family,omitempty"`
 }
@@ -59,7 +59,7 @@ func newConverter() converter {
 }
 
 func (c converter) lineOf(p Pin) *pinLine {
-	line := &pinLine{plainPin: c.plain(&p.Pin), Counted: p.Counted, Bytes: p.Bytes, Family: p.Family}
+	line := &pinLine{plainPin: c.plain(&p.Pin), Charges: p.Charges, Bytes: p.Bytes, Family: p.Family}
 	for _, claim := range p.Claims {
 		l := claimLine{Owner: claim.Owner, Account: claim.Account, Copies: claim.Copies}
 		if claim.Pin != nil {
@@ -71,7 +71,7 @@ func (c converter) lineOf(p Pin) *pinLine {
 }
 
 func (c converter) pinOf(line *pinLine) (p Pin, err error) {
-	p = Pin{Counted: line.Counted, Bytes: line.Bytes, Family: line.Family}
+	p = Pin{Charges: line.Charges, Bytes: line.Bytes, Family: line.Family}
 	if p.Pin, err = c.full(&line.plainPin); err != nil {
 		return p, err
 	}

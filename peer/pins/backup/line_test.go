@@ -19,7 +19,7 @@ func TestLineIsTheJSONOfPin(t *testing.T) {
 	plain := testPins(t)
 	pins := unowned(plain)
 	pins[0].Claims = []Claim{{}, {Owner: "<ann>", Account: "ä", Pin: &plain[1], Copies: 2}}
-	pins[0].Counted, pins[0].Bytes, pins[0].Family = []Counted{{"ann", 7}}, 9, []byte{0, 255}
+	pins[0].Charges, pins[0].Bytes, pins[0].Family = []Charge{{"ann", 7}}, 9, []byte{0, 255}
 	pins[1].Type, pins[1].Reference, pins[1].Allocations = clusterapi.MetaType, &plain[2].Cid, nil
 	for i := range plain {
 		pins[2].Claims = append(pins[2].Claims, Claim{Pin: &plain[i]})
@@ -79,10 +79,10 @@ func TestCompressedFiles(t *testing.T) {
 }
 
 // A later reading passes the same items, and still detects damage in the skipped ones.
-func TestReadAgain(t *testing.T) {
+func TestReadVerified(t *testing.T) {
 	whole := write(t, testPins(t))
 	values := 0
-	again := Visitor{Again: true, Value: func(Value) error { values++; return nil }}
+	again := Visitor{Verified: true, Value: func(Value) error { values++; return nil }}
 	if summary, err := Read(bytes.NewReader(whole), again); err != nil || summary.Pins != 5 ||
 		values != len(testValues()) {
 		t.Errorf("%d values, %+v, %v", values, summary, err)

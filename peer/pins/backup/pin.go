@@ -7,8 +7,8 @@ type Pin struct {
 	clusterapi.Pin
 	// Claims has the claim of each owner. Files of releases before 0.3 and stock exports have none.
 	Claims []Claim `json:"claims,omitempty"`
-	// Counted lists the accounts whose quotas include the pin.
-	Counted []Counted `json:"counted,omitempty"`
+	// Charges lists the accounts whose quotas include the pin.
+	Charges []Charge `json:"counted,omitempty"`
 	// Bytes and Family serve for choosing holders, see pinset.Layout.
 	Bytes  uint64 `json:"bytes,omitempty"`
 	Family []byte `json:"family,omitempty"`
@@ -23,8 +23,8 @@ type Claim struct {
 	Copies byte `json:"copies,omitempty"`
 }
 
-// Counted is an account whose quota includes a pin.
-type Counted struct {
+// Charge is an account whose quota includes a pin.
+type Charge struct {
 	Account string `json:"account"`
 	Bytes   uint64 `json:"bytes"`
 }

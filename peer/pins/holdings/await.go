@@ -24,7 +24,7 @@ const (
 	replyGrace = 3 * time.Second
 )
 
-var errNoAnswer = errors.New("no answer in time")
+var errNoReply = errors.New("no answer in time")
 
 // Await sends one await to a member, which may be this peer. The member replies as soon as it holds
 // the pin, or when r.Timeout has passed.
@@ -39,7 +39,7 @@ func (h *Holdings) Await(ctx context.Context, id peer.ID,
 	defer cancel()
 	reply, err := h.await.Call(timed, id, r)
 	if err != nil && timed.Err() != nil && ctx.Err() == nil {
-		return reply, errNoAnswer
+		return reply, errNoReply
 	}
 	return reply, err
 }
@@ -87,7 +87,7 @@ func awaitRequestCodec() streamrpc.Codec[reconcile.AwaitRequest] {
 
 // awaitFlags returns the boolean fields of a reply, from the lowest bit of its flags upwards.
 func awaitFlags(r *reconcile.AwaitReply) [6]*bool {
-	return [...]*bool{&r.Held, &r.Gone, &r.Surplus, &r.Lacks, &r.Unchecked, &r.Full}
+	return [...]*bool{&r.Held, &r.Gone, &r.Surplus, &r.Missing, &r.Unchecked, &r.Full}
 }
 
 // awaitReplyCodec sends the flags, the number of blocks and the error text.

@@ -24,19 +24,19 @@ import (
 // awaiting is a peer that serves awaits with a function.
 type awaiting struct {
 	settled
-	answer func(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, error)
+	reply func(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, error)
 }
 
 func (a awaiting) Await(ctx context.Context,
 	r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
-	return a.answer(ctx, r)
+	return a.reply(ctx, r)
 }
 
 // awaitPair connects a client with a server that answers as answer does.
-func awaitPair(t *testing.T, answer func(context.Context, reconcile.AwaitRequest) (
+func awaitPair(t *testing.T, reply func(context.Context, reconcile.AwaitRequest) (
 	reconcile.AwaitReply, error)) (client, server *Holdings, id peer.ID) {
 	t.Helper()
-	client, server = connect(t, awaiting{answer: answer}, slog.DiscardHandler)
+	client, server = connect(t, awaiting{reply: reply}, slog.DiscardHandler)
 	return client, server, server.o.Host.ID()
 }
 
@@ -46,7 +46,7 @@ func someCID(t testing.TB) clusterapi.Cid {
 	return clusterapi.NewCid(root.Cid())
 }
 
-func TestAwaitsAreAnsweredAsTheyAreKnown(t *testing.T) {
+func TestAwaitsReturnIndependently(t *testing.T) {
 	release := make(chan struct{})
 	client, _, id := awaitPair(t, func(_ context.Context, r reconcile.AwaitRequest) (
 		reconcile.AwaitReply, error) {
@@ -97,13 +97,13 @@ func TestAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T) {
 		<-ctx.Done()
 		return reconcile.AwaitReply{}, ctx.Err()
 	})
-	ask := func(index uint64) error {
+	call := func(index uint64) error {
 		_, err := client.Await(t.Context(), id, reconcile.AwaitRequest{Cid: someCID(t), Index: index,
 			Timeout: 5 * time.Second})
 		return err
 	}
 	result := make(chan error, 1)
-	go func() { result <- ask(0) }()
+	go func() { result <- call(0) }()
 	<-waits
 	for _, stream := range client.o.Host.Network().ConnsToPeer(id)[0].GetStreams() {
 		_ = stream.Reset() // as when the connection is lost
@@ -111,7 +111,7 @@ func TestAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T) {
 	if err := <-result; !errors.Is(err, streamrpc.ErrLost) {
 		t.Errorf("a wait on a lost stream ended with %v", err)
 	}
-	testkit.Await(t, "a new stream answers", func() bool { return ask(1) == nil })
+	testkit.Await(t, "a new stream answers", func() bool { return call(1) == nil })
 
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
@@ -124,14 +124,14 @@ func TestAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T) {
 	if err := <-result; !errors.Is(err, context.Canceled) {
 		t.Errorf("a cancelled wait ended with %v", err)
 	}
-	go func() { result <- ask(0) }()
+	go func() { result <- call(0) }()
 	<-waits
 	_ = server.Close() // it returns nil
 	if err := <-result; err == nil {
 		t.Error("a wait at a server that closes has no error")
 	}
 	_ = client.Close()
-	if err := ask(1); err == nil {
+	if err := call(1); err == nil {
 		t.Error("a closed client answers")
 	}
 }
@@ -147,7 +147,7 @@ func TestAwaitAtASilentPeer(t *testing.T) {
 		began := time.Now()
 		_, err := client.Await(t.Context(), called.ID(), reconcile.AwaitRequest{Cid: someCID(t),
 			Timeout: time.Millisecond})
-		if took := time.Since(began); !errors.Is(err, errNoAnswer) || took > 3*replyGrace {
+		if took := time.Since(began); !errors.Is(err, errNoReply) || took > 3*replyGrace {
 			t.Errorf("after %s: %v", took, err)
 		}
 	})

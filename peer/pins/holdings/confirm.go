@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/peer/quickest"
 )
 
-// confirmRound is how long Confirmed waits for a holder to complete its copy.
-const confirmRound = time.Second
+// confirmTimeout is how long Confirmed waits for a holder to complete its copy.
+const confirmTimeout = time.Second
 
 // Confirmed reports whether other holders have the minimum number of copies of a pin, as of a log
 // index. This peer may then remove its own copy. A failing or slow holder does not count. A pin
@@ -37,9 +37,9 @@ func (h *Holdings) Confirmed(ctx context.Context, pin clusterapi.Pin, index uint
 	if len(others) < need {
 		return false
 	}
-	question := reconcile.AwaitRequest{Cid: pin.Cid, Index: index, Timeout: confirmRound}
+	req := reconcile.AwaitRequest{Cid: pin.Cid, Index: index, Timeout: confirmTimeout}
 	holds := func(ctx context.Context, id peer.ID) error {
-		reply, err := h.Await(ctx, id, question)
+		reply, err := h.Await(ctx, id, req)
 		if err == nil && !reply.Held {
 			return errNoCopy
 		}
@@ -51,12 +51,13 @@ func (h *Holdings) Confirmed(ctx context.Context, pin clusterapi.Pin, index uint
 
 var errNoCopy = errors.New("the holder has no complete copy")
 
-// Lacks reports whether a member says that it does not hold a pin now. A member that does not
+// IsMissing reports whether a member says that it does not hold a pin now. A member that does not
 // answer may hold it.
-func (h *Holdings) Lacks(ctx context.Context, id peer.ID, c clusterapi.Cid) bool {
-	reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: c, Timeout: lookUpRound})
+func (h *Holdings) IsMissing(ctx context.Context, id peer.ID, c clusterapi.Cid) bool {
+	reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: c, Timeout: lookupTimeout})
 	return err == nil && !reply.Held && !reply.Surplus && !reply.Unchecked
 }
 
-// lookUpRound is the timeout of an await that only checks for a pin, without waiting for its fetch.
-const lookUpRound = 100 * time.Millisecond
+// lookupTimeout is the timeout of an await that only checks for a pin, without waiting for its
+// fetch.
+const lookupTimeout = 100 * time.Millisecond

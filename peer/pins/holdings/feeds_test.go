@@ -20,7 +20,7 @@ type failingPeer struct {
 	followed chan struct{} // closed when Follow returns
 }
 
-func (p failingPeer) Unsettled(_ context.Context, _ reconcile.Survey,
+func (p failingPeer) EachPending(_ context.Context, _ reconcile.StatusQuery,
 	differs func(clusterapi.PinInfo, pinstatus.Progress) error, _ func(clusterapi.Cid) error) error {
 	for _, pin := range p.pins {
 		status := clusterapi.PinInfoShort{Status: clusterapi.TrackerStatusPinError,
@@ -46,11 +46,11 @@ func (p failingPeer) Follow(ctx context.Context, f func(reconcile.Change) error)
 }
 
 func TestLongReportArrives(t *testing.T) {
-	pins := surveyedPins(t, 250) // a megabyte of errors
+	pins := queriedPins(t, 250) // a megabyte of errors
 	client, server := connect(t, failingPeer{pins: pins}, slog.DiscardHandler)
-	r := client.askSurvey(t.Context(), server.o.Host.ID(), reconcile.Survey{}, nil)
+	r := client.requestReport(t.Context(), server.o.Host.ID(), reconcile.StatusQuery{}, nil)
 	for i, pin := range pins {
-		got, _ := r.of(pin)
+		got, _ := r.statusOf(pin)
 		if got.Status != clusterapi.TrackerStatusPinError || len(got.Error) != maxError {
 			t.Fatalf("pin %d has the status %s, %v", i, got.Status, r.err)
 		}
@@ -58,7 +58,7 @@ func TestLongReportArrives(t *testing.T) {
 }
 
 func TestChangesArriveUntilTheFollowerLeaves(t *testing.T) {
-	local := failingPeer{pins: surveyedPins(t, 3), followed: make(chan struct{})}
+	local := failingPeer{pins: queriedPins(t, 3), followed: make(chan struct{})}
 	client, server := connect(t, local, slog.DiscardHandler)
 	left, enough := local.pins, errors.New("enough")
 	err := client.Follow(t.Context(), server.o.Host.ID(), func(c reconcile.Change) error {

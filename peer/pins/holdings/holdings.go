@@ -45,7 +45,7 @@ type Local interface {
 	Self() clusterapi.PinInfoShort
 	Await(ctx context.Context, r reconcile.AwaitRequest) (reconcile.AwaitReply, error)
 	Follow(ctx context.Context, f func(reconcile.Change) error) error
-	Unsettled(ctx context.Context, s reconcile.Survey,
+	EachPending(ctx context.Context, s reconcile.StatusQuery,
 		differs func(clusterapi.PinInfo, pinstatus.Progress) error,
 		passed func(clusterapi.Cid) error) error
 }
@@ -63,10 +63,10 @@ type Options struct {
 	WithoutEdges func(context.Context, []peer.ID) ([]peer.ID, error)
 	// AckReplicas is the number of copies that a write waits for.
 	AckReplicas func() int
-	// Stalled is how long a holder may make no progress before a wait for it fails.
-	Stalled func() time.Duration
-	Logger  *slog.Logger // logs the requests of other members
-	Tracer  trace.Tracer // nil disables tracing
+	// StallTimeout is how long a holder may make no progress before a wait for it fails.
+	StallTimeout func() time.Duration
+	Logger       *slog.Logger // logs the requests of other members
+	Tracer       trace.Tracer // nil disables tracing
 }
 
 // Holdings asks the members about pins, and serves their requests. Its methods may be called from
@@ -75,7 +75,7 @@ type Holdings struct {
 	o        Options
 	endpoint *streamrpc.Endpoint
 	await    *streamrpc.Method[reconcile.AwaitRequest, reconcile.AwaitReply]
-	survey   *streamrpc.Feed[surveyRequest]
+	query    *streamrpc.Feed[queryRequest]
 	changes  *streamrpc.Feed[string] // the feed of status changes; a request carries only its origin
 	ranking  quickest.Ranking
 }
@@ -86,7 +86,7 @@ func Open(o Options) *Holdings {
 	e := streamrpc.NewEndpoint(consensus.AsOperator(context.Background()), o.Host, holdingsProtocol)
 	h := &Holdings{o: o, endpoint: e}
 	h.await = streamrpc.NewMethod(e, "await", awaitRequestCodec(), awaitReplyCodec(), h.serveAwait)
-	h.survey = streamrpc.NewFeed(e, "survey", surveyCodec(), surveyTimeout, h.serveSurvey)
+	h.query = streamrpc.NewFeed(e, "survey", queryCodec(), reportTimeout, h.serveQuery)
 	h.changes = streamrpc.NewFeed(e, "changes", streamrpc.JSON[string](), 0, h.serveChanges)
 	e.Listen()
 	return h

@@ -53,11 +53,11 @@ func (h *Holdings) mayHave(ctx context.Context, id peer.ID, s pinstatus.Status) 
 		return true, nil
 	case clusterapi.TrackerStatusRemote:
 		reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: s.Cid,
-			Index: h.o.Pinset.Applied(), Timeout: awaitRound})
+			Index: h.o.Pinset.Applied(), Timeout: awaitTimeout})
 		if err == nil && reply.Error != "" {
 			err = errors.New(reply.Error)
 		}
-		return !reply.Gone && !reply.Lacks || reply.Surplus, err
+		return !reply.Gone && !reply.Missing || reply.Surplus, err
 	case clusterapi.TrackerStatusPinQueued, clusterapi.TrackerStatusPinning,
 		clusterapi.TrackerStatusUnexpectedlyUnpinned, clusterapi.TrackerStatusPinError:
 		reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: s.Cid,

@@ -19,13 +19,13 @@ func TestUnfinishedHolderMayHaveACopy(t *testing.T) {
 	}{
 		{"it checks its copy", reconcile.AwaitReply{Unchecked: true}, true},
 		{"it has just finished", reconcile.AwaitReply{Held: true}, true},
-		{"it has missed a block", reconcile.AwaitReply{Lacks: true}, false},
+		{"it has missed a block", reconcile.AwaitReply{Missing: true}, false},
 		{"an earlier release is fetching", reconcile.AwaitReply{Blocks: 1}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			here, there := connectedHosts(t)
 			log := slog.New(slog.DiscardHandler)
-			holder := Open(Options{Host: there, Local: answering{reply: c.says}, Logger: log})
+			holder := Open(Options{Host: there, Local: fixedReply{reply: c.says}, Logger: log})
 			defer holder.Close()
 			h := open(t, here, settled{}, slog.DiscardHandler)
 			for _, shown := range []clusterapi.TrackerStatus{clusterapi.TrackerStatusPinQueued,
@@ -37,8 +37,8 @@ func TestUnfinishedHolderMayHaveACopy(t *testing.T) {
 					t.Errorf("with the status %s it may have a copy: %t, %v", shown, has, err)
 				}
 			}
-			if lacks := h.Lacks(t.Context(), there.ID(), someCID(t)); lacks == c.has {
-				t.Errorf("it lacks the pin: %t", lacks)
+			if missing := h.IsMissing(t.Context(), there.ID(), someCID(t)); missing == c.has {
+				t.Errorf("it lacks the pin: %t", missing)
 			}
 		})
 	}

@@ -12,26 +12,26 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// FuzzQuestions checks that a message is refused, or reads the same after it is written again.
-func FuzzQuestions(f *testing.F) {
+// FuzzRequests checks that a message is refused, or reads the same after it is written again.
+func FuzzRequests(f *testing.F) {
 	f.Add(awaitRequestCodec().Append(nil, reconcile.AwaitRequest{Cid: someCID(f), Index: 300,
 		Timeout: time.Second, Origin: "id"}))
 	f.Add(awaitReplyCodec().Append(nil, reconcile.AwaitReply{Held: true, Blocks: 3, Error: "why"}))
-	f.Add(surveyCodec().Append(nil, surveyRequest{reconcile.Survey{Index: 300,
+	f.Add(queryCodec().Append(nil, queryRequest{reconcile.StatusQuery{Index: 300,
 		Cids: []clusterapi.Cid{someCID(f), someCID(f)}}, "id"}))
-	f.Add(surveyRecord{surveyDiffers, "key", clusterapi.PinInfoShort{Status: clusterapi.TrackerStatusPinning,
+	f.Add(reportRecord{recordDiffers, "key", clusterapi.PinInfoShort{Status: clusterapi.TrackerStatusPinning,
 		TS: time.Unix(1, 2), Error: "text"}, pinstatus.Progress{Nodes: 1, Bytes: 2}}.append(nil))
-	f.Add(surveyRecord{kind: surveyPassed, key: "key"}.append(nil))
-	f.Add(surveyRecord{kind: surveyEnd}.append(nil))
-	f.Add([]byte{surveyDiffers, 0xff, 0xff, 0xff, 0xff, 0x0f})
+	f.Add(reportRecord{kind: recordPassed, key: "key"}.append(nil))
+	f.Add(reportRecord{kind: recordEnd}.append(nil))
+	f.Add([]byte{recordDiffers, 0xff, 0xff, 0xff, 0xff, 0x0f})
 	f.Add([]byte(strings.Repeat("\xff", 40)))
 	f.Add([]byte("\x02{}"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		testkit.CheckCodecRoundTrip(t, "await", raw, awaitRequestCodec())
 		testkit.CheckCodecRoundTrip(t, "reply", raw, awaitReplyCodec())
-		testkit.CheckCodecRoundTrip(t, "survey", raw, surveyCodec())
-		testkit.CheckRoundTrip(t, "record", raw, readSurveyRecord,
-			func(s surveyRecord) []byte { return s.append(nil) })
+		testkit.CheckCodecRoundTrip(t, "survey", raw, queryCodec())
+		testkit.CheckRoundTrip(t, "record", raw, readReportRecord,
+			func(s reportRecord) []byte { return s.append(nil) })
 		testkit.CheckRoundTrip(t, "self", raw, readSelf, func(self clusterapi.PinInfoShort) []byte {
 			text, err := appendSelf(nil, self)
 			if err != nil {

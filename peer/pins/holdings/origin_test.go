@@ -52,7 +52,7 @@ func (settled) Follow(ctx context.Context, _ func(reconcile.Change) error) error
 	<-ctx.Done()
 	return ctx.Err()
 }
-func (settled) Unsettled(context.Context, reconcile.Survey,
+func (settled) EachPending(context.Context, reconcile.StatusQuery,
 	func(clusterapi.PinInfo, pinstatus.Progress) error, func(clusterapi.Cid) error) error {
 	return nil
 }
@@ -72,23 +72,23 @@ func open(t testing.TB, h host.Host, local Local, log slog.Handler) *Holdings {
 	return opened
 }
 
-// survey reads a whole answer.
-func survey(t testing.TB, from *Holdings, to host.Host, id string) {
+// query reads a whole answer.
+func query(t testing.TB, from *Holdings, to host.Host, id string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(request.WithID(t.Context(), id))
 	defer cancel()
-	answer := from.askSurvey(ctx, to.ID(), reconcile.Survey{}, nil)
-	if answer.of(clusterapi.PinCid(someCID(t))); !answer.whole || answer.self.PeerName != "settled" {
-		t.Fatalf("got %+v", answer)
+	reply := from.requestReport(ctx, to.ID(), reconcile.StatusQuery{}, nil)
+	if reply.statusOf(clusterapi.PinCid(someCID(t))); !reply.complete || reply.self.PeerName != "settled" {
+		t.Fatalf("got %+v", reply)
 	}
 }
 
 // Every question carries the ID of the request that caused it.
-func TestQuestionsCarryTheRequest(t *testing.T) {
+func TestCallsCarryTheOrigin(t *testing.T) {
 	seen := &origins{seen: make(map[string]string)}
 	a, b := connect(t, settled{}, seen)
 	there := b.o.Host
-	survey(t, a, there, "status")
+	query(t, a, there, "status")
 	if got := seen.of("status"); got != "asked for the status of pins" {
 		t.Errorf("a survey: %q", got)
 	}

@@ -17,9 +17,9 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// surveyTimeout bounds the wait for a member's next record. A member checks a thousand pins in a
+// reportTimeout bounds the wait for a member's next record. A member checks a thousand pins in a
 // few milliseconds.
-const surveyTimeout = 10 * time.Second
+const reportTimeout = 10 * time.Second
 
 // report is one member's reply to a survey. It is read in the order of the CIDs' bytes.
 type report struct {
@@ -29,21 +29,22 @@ type report struct {
 	edge bool
 	in   *bufio.Reader // the stream of the report's encoded records
 
-	latest surveyRecord // the latest record that was read
-	whole  bool         // true once the report's final record has been read
-	err    error        // why the report ended early
+	latest   reportRecord // the latest record that was read
+	complete bool         // true once the report's final record has been read
+	err      error        // why the report ended early
 }
 
-// of returns the member's status of a pin. The caller must pass pins in the order of their CIDs.
-func (r *report) of(pin clusterapi.Pin) (status clusterapi.PinInfoShort,
+// statusOf returns the member's status of a pin. The caller must pass pins in the order of their
+// CIDs.
+func (r *report) statusOf(pin clusterapi.Pin) (status clusterapi.PinInfoShort,
 	fetched pinstatus.Progress) {
 	key := pin.Cid.KeyString()
-	for r.err == nil && !r.whole && r.latest.key < key {
-		r.latest, r.err = readSurveyRecord(r.in)
-		if r.err == nil && r.latest.kind == surveyFailed {
+	for r.err == nil && !r.complete && r.latest.key < key {
+		r.latest, r.err = readReportRecord(r.in)
+		if r.err == nil && r.latest.kind == recordFailed {
 			r.err = errors.New(r.latest.Error)
 		}
-		r.whole = r.latest.kind == surveyEnd
+		r.complete = r.latest.kind == recordEnd
 	}
 	status = r.self
 	idle := reconcile.IdleStatus(pin, r.id)
@@ -57,7 +58,7 @@ func (r *report) of(pin clusterapi.Pin) (status clusterapi.PinInfoShort,
 		status.Status = clusterapi.TrackerStatusClusterError
 		status.TS = time.Now()
 		status.Error = r.err.Error()
-	case r.err == nil && r.latest.key == key && r.latest.kind == surveyDiffers:
+	case r.err == nil && r.latest.key == key && r.latest.kind == recordDiffers:
 		status.Status = r.latest.Status
 		status.TS = r.latest.TS
 		status.AttemptCount = r.latest.AttemptCount
@@ -73,12 +74,12 @@ func (r *report) of(pin clusterapi.Pin) (status clusterapi.PinInfoShort,
 	return status, fetched
 }
 
-// askSurvey returns the report of a member, which may be this peer. After reading the report, the
-// caller must cancel ctx, and then call running.Wait.
-func (h *Holdings) askSurvey(ctx context.Context, id peer.ID, s reconcile.Survey,
+// requestReport returns the report of a member, which may be this peer. After reading the report,
+// the caller must cancel ctx, and then call running.Wait.
+func (h *Holdings) requestReport(ctx context.Context, id peer.ID, s reconcile.StatusQuery,
 	running *sync.WaitGroup) *report {
 	r := &report{id: id, name: id.String()}
-	feed, err := h.openSurvey(ctx, id, s, running)
+	feed, err := h.openReport(ctx, id, s, running)
 	if err == nil {
 		r.in = bufio.NewReader(feed)
 		r.self, err = readSelf(r.in)
@@ -90,8 +91,8 @@ func (h *Holdings) askSurvey(ctx context.Context, id peer.ID, s reconcile.Survey
 	return r
 }
 
-// openSurvey returns the stream of a member's encoded report.
-func (h *Holdings) openSurvey(ctx context.Context, id peer.ID, s reconcile.Survey,
+// openReport returns the stream of a member's encoded report.
+func (h *Holdings) openReport(ctx context.Context, id peer.ID, s reconcile.StatusQuery,
 	running *sync.WaitGroup) (io.Reader, error) {
 	if id == h.o.Host.ID() {
 		here, there := io.Pipe()
@@ -99,24 +100,24 @@ func (h *Holdings) openSurvey(ctx context.Context, id peer.ID, s reconcile.Surve
 		running.Go(func() { there.CloseWithError(writeReport(ctx, there, h.o.Local, s)) })
 		return here, nil
 	}
-	feed, err := h.survey.Open(withoutDial(ctx), id, surveyRequest{s, request.Pack(ctx)})
+	feed, err := h.query.Open(withoutDial(ctx), id, queryRequest{s, request.Pack(ctx)})
 	if err != nil {
 		return nil, fmt.Errorf("open survey: %w", err)
 	}
 	return feed, nil
 }
 
-// serveSurvey writes this peer's report for another member.
-func (h *Holdings) serveSurvey(ctx context.Context, r surveyRequest, to io.Writer) error {
+// serveQuery writes this peer's report for another member.
+func (h *Holdings) serveQuery(ctx context.Context, r queryRequest, to io.Writer) error {
 	ctx, span := request.Receive(ctx, r.origin, h.o.Tracer, "survey")
 	h.o.Logger.DebugContext(ctx, "asked for the status of pins", "pins", len(r.Cids))
-	err := writeReport(ctx, to, h.o.Local, r.Survey)
+	err := writeReport(ctx, to, h.o.Local, r.StatusQuery)
 	span.Done(err)
 	return err
 }
 
 // writeReport writes this peer's whole report. It blocks while the receiver does not read.
-func writeReport(ctx context.Context, to io.Writer, local Local, s reconcile.Survey) error {
+func writeReport(ctx context.Context, to io.Writer, local Local, s reconcile.StatusQuery) error {
 	out := bufio.NewWriter(to)
 	self, err := appendSelf(nil, local.Self())
 	if err != nil {
@@ -126,22 +127,22 @@ func writeReport(ctx context.Context, to io.Writer, local Local, s reconcile.Sur
 		return err
 	}
 	var record []byte
-	write := func(next surveyRecord) error {
+	write := func(next reportRecord) error {
 		record = next.append(record[:0])
 		_, err := out.Write(record)
 		return err
 	}
-	err = local.Unsettled(ctx, s, func(info clusterapi.PinInfo, fetched pinstatus.Progress) error {
-		return write(surveyRecord{surveyDiffers, info.Cid.KeyString(), info.PinInfoShort, fetched})
+	err = local.EachPending(ctx, s, func(info clusterapi.PinInfo, fetched pinstatus.Progress) error {
+		return write(reportRecord{recordDiffers, info.Cid.KeyString(), info.PinInfoShort, fetched})
 	}, func(c clusterapi.Cid) error {
-		if err := write(surveyRecord{kind: surveyPassed, key: c.KeyString()}); err != nil {
+		if err := write(reportRecord{kind: recordPassed, key: c.KeyString()}); err != nil {
 			return err
 		}
 		return out.Flush()
 	})
-	last := surveyRecord{kind: surveyEnd}
+	last := reportRecord{kind: recordEnd}
 	if err != nil {
-		last = surveyRecord{kind: surveyFailed, PinInfoShort: clusterapi.PinInfoShort{Error: err.Error()}}
+		last = reportRecord{kind: recordFailed, PinInfoShort: clusterapi.PinInfoShort{Error: err.Error()}}
 	}
 	if err := write(last); err != nil {
 		return err

@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// surveyPage is how many pins are read from the pinset at a time, so that no view of the state
+	// statusPage is how many pins are read from the pinset at a time, so that no view of the state
 	// stays open for long.
-	surveyPage = 1024
+	statusPage = 1024
 	// summaryPage is the number of CIDs in one survey for summaries.
 	summaryPage = 4096
 	// summaryTimeout bounds the wait for a member's report in Summarize. A slower member counts as
@@ -41,13 +41,13 @@ func (h *Holdings) StatusAll(ctx context.Context, filter clusterapi.TrackerStatu
 	if err != nil {
 		return err
 	}
-	aboutAll := func(peer.ID) (_ []clusterapi.Cid, ask bool) { return nil, true }
+	aboutAll := func(peer.ID) (_ []clusterapi.Cid, call bool) { return nil, true }
 	reports, end, err := h.openReports(ctx, aboutAll)
 	if err != nil {
 		return err
 	}
 	defer end()
-	return consensus.EachPage(ctx, pins, surveyPage, consensus.AllPins,
+	return consensus.EachPage(ctx, pins, statusPage, consensus.AllPins,
 		func(page []clusterapi.Pin) error {
 			for _, pin := range page {
 				info, matches := merge(pin, reports, filter)
@@ -62,7 +62,7 @@ func (h *Holdings) StatusAll(ctx context.Context, filter clusterapi.TrackerStatu
 		})
 }
 
-// StatusOf is StatusAll for some pins of the pinset, at most maxSurveyed. It returns one item per
+// StatusOf is StatusAll for some pins of the pinset, at most maxQueryCids. It returns one item per
 // pin, nil where no member matches the filter. It asks only their holders.
 func (h *Holdings) StatusOf(ctx context.Context, pins []clusterapi.Pin,
 	filter clusterapi.TrackerStatus) ([]*pinstatus.Status, error) {
@@ -70,7 +70,7 @@ func (h *Holdings) StatusOf(ctx context.Context, pins []clusterapi.Pin,
 		return nil, nil
 	}
 	infos := make([]*pinstatus.Status, len(pins))
-	err := h.surveyOf(ctx, pins, func(i int, reports []*report) {
+	err := h.queryHolders(ctx, pins, func(i int, reports []*report) {
 		if info, matches := merge(pins[i], reports, filter); matches {
 			infos[i] = &info
 		}
@@ -113,15 +113,15 @@ func (h *Holdings) summarizePage(ctx context.Context, cids []clusterapi.Cid, nee
 	}
 	ctx, cancel := context.WithTimeout(ctx, summaryTimeout)
 	defer cancel()
-	return h.surveyOf(ctx, pins, func(i int, reports []*report) {
+	return h.queryHolders(ctx, pins, func(i int, reports []*report) {
 		status, _ := merge(pins[i], reports, clusterapi.TrackerStatusUndefined)
 		into[places[i]] = status.Summary()
-		into[places[i]].Need = need
+		into[places[i]].AckCopies = need
 	})
 }
 
-// Unpinned returns the status of a CID that is not in the pinset. It asks no other member.
-func (h *Holdings) Unpinned(ctx context.Context, c clusterapi.Cid) (pinstatus.Status, error) {
+// UnpinnedStatus returns the status of a CID that is not in the pinset. It asks no other member.
+func (h *Holdings) UnpinnedStatus(ctx context.Context, c clusterapi.Cid) (pinstatus.Status, error) {
 	info := clusterapi.GlobalPinInfo{Cid: c, Allocations: []peer.ID{},
 		PeerMap: make(map[string]clusterapi.PinInfoShort)}
 	members, err := h.o.Pinset.RaftConfig.Peers(ctx)
@@ -146,10 +146,10 @@ func (h *Holdings) describe(ctx context.Context, id peer.ID) clusterapi.PinInfoS
 	return h.o.LastKnown(ctx, id)
 }
 
-// surveyOf asks the holders of at most maxSurveyed pins. It calls f once per pin, with the pin's
-// index and the reports of all members. The calls come in the order of the CIDs' bytes, as reports
-// require.
-func (h *Holdings) surveyOf(ctx context.Context, pins []clusterapi.Pin,
+// queryHolders asks the holders of at most maxQueryCids pins. It calls f once per pin, with the
+// pin's index and the reports of all members. The calls come in the order of the CIDs' bytes, as
+// reports require.
+func (h *Holdings) queryHolders(ctx context.Context, pins []clusterapi.Pin,
 	f func(i int, reports []*report)) error {
 	order := make([]int, len(pins))
 	for i := range pins {
@@ -158,7 +158,7 @@ func (h *Holdings) surveyOf(ctx context.Context, pins []clusterapi.Pin,
 	slices.SortFunc(order, func(i, j int) int {
 		return strings.Compare(pins[i].Cid.KeyString(), pins[j].Cid.KeyString())
 	})
-	reports, end, err := h.openReports(ctx, func(id peer.ID) (held []clusterapi.Cid, ask bool) {
+	reports, end, err := h.openReports(ctx, func(id peer.ID) (held []clusterapi.Cid, call bool) {
 		for _, i := range order {
 			if reconcile.IdleStatus(pins[i], id) != clusterapi.TrackerStatusRemote {
 				held = append(held, pins[i].Cid)
@@ -180,7 +180,8 @@ func (h *Holdings) surveyOf(ctx context.Context, pins []clusterapi.Pin,
 // member, and for which CIDs; an empty list means all pins. An edge is never surveyed. The returned
 // function closes the reports.
 func (h *Holdings) openReports(ctx context.Context,
-	about func(peer.ID) (cids []clusterapi.Cid, ask bool)) (reports []*report, end func(), err error) {
+	about func(peer.ID) (cids []clusterapi.Cid, call bool)) (reports []*report, end func(),
+	err error) {
 	members, err := h.o.Pinset.RaftConfig.Peers(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -193,12 +194,12 @@ func (h *Holdings) openReports(ctx context.Context,
 	index := h.o.Pinset.Applied()
 	var running sync.WaitGroup
 	reports = syncs.Parallel(members, func(id peer.ID) *report {
-		cids, ask := about(id)
+		cids, call := about(id)
 		edge := !slices.Contains(stores, id)
-		if edge || !ask {
-			return &report{id: id, name: id.String(), self: h.describe(ctx, id), edge: edge, whole: true}
+		if edge || !call {
+			return &report{id: id, name: id.String(), self: h.describe(ctx, id), edge: edge, complete: true}
 		}
-		return h.askSurvey(ctx, id, reconcile.Survey{Index: index, Cids: cids}, &running)
+		return h.requestReport(ctx, id, reconcile.StatusQuery{Index: index, Cids: cids}, &running)
 	})
 	return reports, func() { cancel(); running.Wait() }, nil
 }
@@ -213,7 +214,7 @@ func merge(pin clusterapi.Pin, reports []*report,
 	}, Minimum: pin.ReplicationFactorMin}
 	matches := false
 	for _, r := range reports {
-		status, fetched := r.of(pin)
+		status, fetched := r.statusOf(pin)
 		failed := status.Status == clusterapi.TrackerStatusClusterError
 		if status.Status.Match(filter) {
 			matches = true

@@ -21,8 +21,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// surveyedPins returns pins in the order of a survey.
-func surveyedPins(t *testing.T, n int) []clusterapi.Pin {
+// queriedPins returns pins in the order of a survey.
+func queriedPins(t *testing.T, n int) []clusterapi.Pin {
 	t.Helper()
 	var pins []clusterapi.Pin
 	for i := range n {
@@ -42,7 +42,7 @@ func surveyedPins(t *testing.T, n int) []clusterapi.Pin {
 }
 
 // reportOf tells the records, and then fails with end.
-func reportOf(t *testing.T, end error, records ...surveyRecord) *report {
+func reportOf(t *testing.T, end error, records ...reportRecord) *report {
 	t.Helper()
 	var raw []byte
 	for _, r := range records {
@@ -53,23 +53,23 @@ func reportOf(t *testing.T, end error, records ...surveyRecord) *report {
 		in: bufio.NewReader(io.MultiReader(bytes.NewReader(raw), iotest.ErrReader(end)))}
 }
 
-func differing(pin clusterapi.Pin, status clusterapi.TrackerStatus) surveyRecord {
-	return surveyRecord{surveyDiffers, pin.Cid.KeyString(), clusterapi.PinInfoShort{Status: status,
+func differing(pin clusterapi.Pin, status clusterapi.TrackerStatus) reportRecord {
+	return reportRecord{recordDiffers, pin.Cid.KeyString(), clusterapi.PinInfoShort{Status: status,
 		TS: time.Unix(5, 6), Error: "why", AttemptCount: 2}, pinstatus.Progress{Nodes: 3, Bytes: 4}}
 }
 
 // What members tell, and what they leave out, becomes the status of each pin.
-func TestSurveyMergesReports(t *testing.T) {
-	pins := surveyedPins(t, 6)
+func TestQueryMergesReports(t *testing.T) {
+	pins := queriedPins(t, 6)
 	gone := clusterapi.PinCid(pins[3].Cid) // told of, but not in the pinset any more
-	asked := slices.Delete(slices.Clone(pins), 3, 4)
+	sent := slices.Delete(slices.Clone(pins), 3, 4)
 	whole := reportOf(t, errors.New("read too far"),
-		differing(pins[1], clusterapi.TrackerStatusPinError), surveyRecord{kind: surveyPassed,
+		differing(pins[1], clusterapi.TrackerStatusPinError), reportRecord{kind: recordPassed,
 			key: pins[2].Cid.KeyString()},
 		differing(gone, clusterapi.TrackerStatusPinning),
 		differing(pins[4], clusterapi.TrackerStatusPinQueued),
-		surveyRecord{kind: surveyEnd})
-	cut := reportOf(t, errors.New("cut off"), surveyRecord{kind: surveyPassed,
+		reportRecord{kind: recordEnd})
+	cut := reportOf(t, errors.New("cut off"), reportRecord{kind: recordPassed,
 		key: pins[1].Cid.KeyString()})
 	want := map[*report][]clusterapi.TrackerStatus{
 		whole: {clusterapi.TrackerStatusPinned, clusterapi.TrackerStatusPinError,
@@ -79,7 +79,7 @@ func TestSurveyMergesReports(t *testing.T) {
 			clusterapi.TrackerStatusClusterError, clusterapi.TrackerStatusClusterError,
 			clusterapi.TrackerStatusClusterError},
 	}
-	for i, pin := range asked {
+	for i, pin := range sent {
 		info, matches := merge(pin, []*report{whole, cut}, clusterapi.TrackerStatusUndefined)
 		if !matches || info.Cid != pin.Cid || len(info.PeerMap) != 2 {
 			t.Fatalf("pin %d: got %+v, %v", i, info, matches)
@@ -103,11 +103,11 @@ func TestSurveyMergesReports(t *testing.T) {
 
 // A filter keeps the members whose status matches; one that cannot tell is named wherever another
 // one matches.
-func TestSurveyFilters(t *testing.T) {
-	pins := surveyedPins(t, 2)
+func TestQueryFilters(t *testing.T) {
+	pins := queriedPins(t, 2)
 	told := reportOf(t, io.EOF, differing(pins[0], clusterapi.TrackerStatusPinError),
-		surveyRecord{kind: surveyEnd})
-	calm := reportOf(t, io.EOF, surveyRecord{kind: surveyEnd})
+		reportRecord{kind: recordEnd})
+	calm := reportOf(t, io.EOF, reportRecord{kind: recordEnd})
 	away := reportOf(t, errors.New("away"))
 	info, matches := merge(pins[0], []*report{told, calm, away}, clusterapi.TrackerStatusError)
 	if !matches || len(info.PeerMap) != 2 ||
@@ -120,8 +120,8 @@ func TestSurveyFilters(t *testing.T) {
 	}
 }
 
-func TestCalmFollowsAllocations(t *testing.T) {
-	pin := surveyedPins(t, 1)[0]
+func TestIdleStatusFollowsAllocations(t *testing.T) {
+	pin := queriedPins(t, 1)[0]
 	elsewhere := pin
 	elsewhere.ReplicationFactorMin, elsewhere.ReplicationFactorMax, elsewhere.Allocations = 1, 1,
 		[]peer.ID{testkit.PeerID(t)}
@@ -132,29 +132,29 @@ func TestCalmFollowsAllocations(t *testing.T) {
 		want clusterapi.TrackerStatus
 	}{{pin, clusterapi.TrackerStatusPinned}, {elsewhere, clusterapi.TrackerStatusRemote},
 		{meta, clusterapi.TrackerStatusSharded}} {
-		a := reportOf(t, io.EOF, surveyRecord{kind: surveyEnd})
-		if got, _ := a.of(c.pin); got.Status != c.want {
+		a := reportOf(t, io.EOF, reportRecord{kind: recordEnd})
+		if got, _ := a.statusOf(c.pin); got.Status != c.want {
 			t.Errorf("got %v, want %v", got.Status, c.want)
 		}
 	}
 	away := reportOf(t, errors.New("away"))
-	if got, _ := away.of(elsewhere); got.Status != clusterapi.TrackerStatusRemote || got.Error != "" {
+	if got, _ := away.statusOf(elsewhere); got.Status != clusterapi.TrackerStatusRemote || got.Error != "" {
 		t.Errorf("a pin of others is %+v on an absent member", got)
 	}
 }
 
-func TestSurveyQuestion(t *testing.T) {
-	for _, want := range []reconcile.Survey{{}, {Index: 7},
-		{Index: 1 << 40, Cids: []clusterapi.Cid{surveyedPins(t, 1)[0].Cid,
+func TestQueryCodec(t *testing.T) {
+	for _, want := range []reconcile.StatusQuery{{}, {Index: 7},
+		{Index: 1 << 40, Cids: []clusterapi.Cid{queriedPins(t, 1)[0].Cid,
 			clusterapi.NewCid(cid.MustParse("bafkqablqnfxcama"))}}} {
-		got, err := surveyCodec().Decode(surveyCodec().Append(nil, surveyRequest{Survey: want}))
-		if err != nil || !reflect.DeepEqual(got.Survey, want) {
+		got, err := queryCodec().Decode(queryCodec().Append(nil, queryRequest{StatusQuery: want}))
+		if err != nil || !reflect.DeepEqual(got.StatusQuery, want) {
 			t.Errorf("got %+v, %v, want %+v", got, err, want)
 		}
 	}
-	many := reconcile.Survey{Cids: slices.Repeat([]clusterapi.Cid{someCID(t)}, maxSurveyed+1)}
-	raw := surveyCodec().Append(nil, surveyRequest{Survey: many})
-	if _, err := surveyCodec().Decode(raw); err == nil {
+	many := reconcile.StatusQuery{Cids: slices.Repeat([]clusterapi.Cid{someCID(t)}, maxQueryCids+1)}
+	raw := queryCodec().Append(nil, queryRequest{StatusQuery: many})
+	if _, err := queryCodec().Decode(raw); err == nil {
 		t.Error("a question with too many CIDs is taken")
 	}
 }

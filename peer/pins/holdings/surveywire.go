@@ -30,41 +30,41 @@ import (
 
 // The kinds of records.
 const (
-	surveyDiffers = 1
-	surveyPassed  = 2
-	surveyEnd     = 3
-	surveyFailed  = 4
+	recordDiffers = 1
+	recordPassed  = 2
+	recordEnd     = 3
+	recordFailed  = 4
 )
 
-// maxSurveyed bounds the CIDs of one survey.
-const maxSurveyed = 1 << 14
+// maxQueryCids bounds the CIDs of one survey.
+const maxQueryCids = 1 << 14
 
-// surveyRecord is one record of a report.
-type surveyRecord struct {
+// reportRecord is one record of a report.
+type reportRecord struct {
 	kind byte
 	key  string // the pin's CID in binary form
 	clusterapi.PinInfoShort
 	fetched pinstatus.Progress
 }
 
-// surveyRequest is a survey on its way to another member.
-type surveyRequest struct {
-	reconcile.Survey
+// queryRequest is a survey on its way to another member.
+type queryRequest struct {
+	reconcile.StatusQuery
 	origin string
 }
 
-func surveyCodec() streamrpc.Codec[surveyRequest] {
-	return streamrpc.Codec[surveyRequest]{
-		Append: func(to []byte, r surveyRequest) []byte {
+func queryCodec() streamrpc.Codec[queryRequest] {
+	return streamrpc.Codec[queryRequest]{
+		Append: func(to []byte, r queryRequest) []byte {
 			to = binary.AppendUvarint(binary.AppendUvarint(to, r.Index), uint64(len(r.Cids)))
 			for _, c := range r.Cids {
 				to = streamrpc.AppendBytes(to, c.KeyString())
 			}
 			return streamrpc.AppendBytes(to, r.origin)
 		},
-		Read: func(f *streamrpc.Fields) (r surveyRequest) {
+		Read: func(f *streamrpc.Fields) (r queryRequest) {
 			r.Index = f.Number("log index")
-			for n := f.Count("list of CIDs", maxSurveyed); n > 0 && f.Err() == nil; n-- {
+			for n := f.Count("list of CIDs", maxQueryCids); n > 0 && f.Err() == nil; n-- {
 				r.Cids = append(r.Cids, readCid(f))
 			}
 			r.origin = f.Text("origin", maxOrigin)
@@ -89,43 +89,43 @@ func readSelf(r *bufio.Reader) (self clusterapi.PinInfoShort, err error) {
 	return self, f.Err()
 }
 
-func (s surveyRecord) append(to []byte) []byte {
+func (s reportRecord) append(to []byte) []byte {
 	to = append(to, s.kind)
 	switch s.kind {
-	case surveyDiffers:
+	case recordDiffers:
 		to = streamrpc.AppendBytes(to, s.key)
 		for _, n := range []uint64{uint64(s.Status), uint64(s.TS.UnixNano()), uint64(s.AttemptCount),
 			uint64(s.fetched.Nodes), s.fetched.Bytes} {
 			to = binary.AppendUvarint(to, n)
 		}
 		return appendError(to, s.Error)
-	case surveyPassed:
+	case recordPassed:
 		return streamrpc.AppendBytes(to, s.key)
-	case surveyFailed:
+	case recordFailed:
 		return appendError(to, s.Error)
 	}
 	return to
 }
 
-func readSurveyRecord(r *bufio.Reader) (s surveyRecord, err error) {
+func readReportRecord(r *bufio.Reader) (s reportRecord, err error) {
 	s.kind, err = r.ReadByte()
 	if err != nil {
 		return s, err
 	}
 	f := streamrpc.NewFields(r)
 	switch s.kind {
-	case surveyDiffers:
+	case recordDiffers:
 		s.key = f.Text("CID", maxCID)
 		s.Status = clusterapi.TrackerStatus(f.Number("status"))
 		s.TS = time.Unix(0, int64(f.Number("time")))
 		s.AttemptCount = int(f.Number("attempts"))
 		s.fetched = pinstatus.Progress{Nodes: int(f.Number("nodes")), Bytes: f.Number("bytes")}
 		s.Error = readError(f)
-	case surveyPassed:
+	case recordPassed:
 		s.key = f.Text("CID", maxCID)
-	case surveyFailed:
+	case recordFailed:
 		s.Error = readError(f)
-	case surveyEnd:
+	case recordEnd:
 	default:
 		return s, fmt.Errorf("record of unknown kind %d", s.kind)
 	}

@@ -25,20 +25,20 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// BenchmarkQuestion compares the ways in which a member could ask another one: a method and a feed
+// BenchmarkCall compares the ways in which a member could ask another one: a method and a feed
 // on a kept stream, HTTP/1 on a stream of its own, as link.Calls does, and HTTP/2 on a long stream.
 // cpu-µs/op is the processor time of both members.
-func BenchmarkQuestion(b *testing.B) {
+func BenchmarkCall(b *testing.B) {
 	for _, way := range []struct {
 		name string
 		open func(testing.TB) func(context.Context) error
 	}{
 		{"method", overMethod}, {"feed", overFeed}, {"http1", overHTTP1}, {"http2", overHTTP2},
 	} {
-		ask := way.open(b)
+		call := way.open(b)
 		b.Run(way.name+"/one", func(b *testing.B) {
 			for b.Loop() {
-				if err := ask(b.Context()); err != nil {
+				if err := call(b.Context()); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -48,7 +48,7 @@ func BenchmarkQuestion(b *testing.B) {
 			before := processorTime(b)
 			b.RunParallel(func(pb *testing.PB) {
 				for pb.Next() {
-					if err := ask(b.Context()); err != nil {
+					if err := call(b.Context()); err != nil {
 						b.Error(err)
 						return
 					}
@@ -75,13 +75,13 @@ func BenchmarkBody(b *testing.B) {
 	}
 }
 
-func question(t testing.TB) reconcile.AwaitRequest {
+func sampleRequest(t testing.TB) reconcile.AwaitRequest {
 	return reconcile.AwaitRequest{Cid: someCID(t), Index: 1000, Timeout: time.Second}
 }
 
 func overMethod(t testing.TB) func(context.Context) error {
 	here, there := membersOn(t)
-	from, q := open(t, here, settled{}, slog.DiscardHandler), question(t)
+	from, q := open(t, here, settled{}, slog.DiscardHandler), sampleRequest(t)
 	open(t, there, settled{}, slog.DiscardHandler)
 	return func(ctx context.Context) error {
 		_, err := from.Await(ctx, there.ID(), q)
@@ -96,17 +96,18 @@ func overFeed(t testing.TB) func(context.Context) error {
 	return func(ctx context.Context) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		answer := from.askSurvey(ctx, there.ID(), reconcile.Survey{Cids: []clusterapi.Cid{pin.Cid}}, nil)
-		answer.of(pin)
-		return answer.err
+		reply := from.requestReport(ctx, there.ID(),
+			reconcile.StatusQuery{Cids: []clusterapi.Cid{pin.Cid}}, nil)
+		reply.statusOf(pin)
+		return reply.err
 	}
 }
 
-func overHTTP1(t testing.TB) func(context.Context) error { return askOverHTTP(t, 1) }
-func overHTTP2(t testing.TB) func(context.Context) error { return askOverHTTP(t, 2) }
+func overHTTP1(t testing.TB) func(context.Context) error { return callOverHTTP(t, 1) }
+func overHTTP2(t testing.TB) func(context.Context) error { return callOverHTTP(t, 2) }
 
-func askOverHTTP(t testing.TB, version int) func(context.Context) error {
-	post, q := overHTTP(t, version), awaitRequestCodec().Append(nil, question(t))
+func callOverHTTP(t testing.TB, version int) func(context.Context) error {
+	post, q := overHTTP(t, version), awaitRequestCodec().Append(nil, sampleRequest(t))
 	return func(ctx context.Context) error { return post(ctx, q) }
 }
 

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// awaitRound is the timeout of one await. The holder then reports its progress.
-	awaitRound = 2 * time.Second
+	// awaitTimeout is the timeout of one await. The holder then reports its progress.
+	awaitTimeout = 2 * time.Second
 	// retryInterval is the least time between two awaits, because an await may fail at once.
 	retryInterval = 500 * time.Millisecond
 	// failingAfter is how long a live holder may report errors before the pin gets a substitute.
@@ -32,11 +32,11 @@ const (
 var ErrTooFewHolders = httperr.With(http.StatusGatewayTimeout,
 	errors.New("the pin is committed, but too few peers hold its blocks yet"))
 
-// Receipt identifies a committed pin.
-type Receipt struct {
-	Pin   clusterapi.Pin
-	Index uint64 // log index of the commit, or a later one
-	Here  bool   // this peer is a holder, and already has the blocks
+// CommittedPin identifies a committed pin.
+type CommittedPin struct {
+	Pin         clusterapi.Pin
+	Index       uint64 // log index of the commit, or a later one
+	HeldLocally bool   // this peer is a holder, and already has the blocks
 	// Substitute, unless nil, adds holders to the pin in place of the failing ones, which cannot
 	// fetch it. It reports whether it has added any.
 	Substitute func(ctx context.Context, failing []peer.ID) bool
@@ -46,16 +46,16 @@ type Receipt struct {
 // If the pin's holders change meanwhile, it waits for the new ones. It returns nil if the pin is
 // removed. The error is ErrTooFewHolders when a required holder makes no progress for too long, or
 // when ctx ends.
-func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err error) {
+func (h *Holdings) WaitForCopies(ctx context.Context, r CommittedPin, need int) (err error) {
 	ctx, span := request.Start(ctx, "wait for holders")
 	defer func() { span.Done(err) }()
 	var failing substitutes
 	for {
 		err := h.waitForHolders(ctx, r, need, &failing)
-		if !errors.Is(err, errChanged) {
+		if !errors.Is(err, errHolderChanged) {
 			return err
 		}
-		next, readErr := h.currentReceipt(ctx, r)
+		next, readErr := h.latestRevision(ctx, r)
 		switch {
 		case readErr != nil:
 			return fmt.Errorf("%w: read the holders of %s: %w", ErrTooFewHolders, r.Pin.Cid, readErr)
@@ -71,9 +71,9 @@ func (h *Holdings) WaitForCopies(ctx context.Context, r Receipt, need int) (err 
 // QuickestFirst orders holders by how recently each was among the first to confirm a copy.
 func (h *Holdings) QuickestFirst(holders []peer.ID) []peer.ID { return h.ranking.Sorted(holders) }
 
-// errChanged reports that the awaited member is no longer a holder of the pin, or has got a
+// errHolderChanged reports that the awaited member is no longer a holder of the pin, or has got a
 // substitute.
-var errChanged = errors.New("it is no longer a holder")
+var errHolderChanged = errors.New("it is no longer a holder")
 
 // substitutes lists the holders that have failed during one wait.
 type substitutes struct {
@@ -82,7 +82,7 @@ type substitutes struct {
 }
 
 // find looks for a substitute for a failing holder, once per holder, and reports success.
-func (s *substitutes) find(ctx context.Context, r Receipt, id peer.ID) bool {
+func (s *substitutes) find(ctx context.Context, r CommittedPin, id peer.ID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.Substitute == nil || slices.Contains(s.failing, id) {
@@ -92,26 +92,26 @@ func (s *substitutes) find(ctx context.Context, r Receipt, id peer.ID) bool {
 	return r.Substitute(ctx, s.failing)
 }
 
-// currentReceipt returns the receipt for the latest revision of a pin. The pin is undefined if it
+// latestRevision returns the receipt for the latest revision of a pin. The pin is undefined if it
 // was removed.
-func (h *Holdings) currentReceipt(ctx context.Context, r Receipt) (Receipt, error) {
+func (h *Holdings) latestRevision(ctx context.Context, r CommittedPin) (CommittedPin, error) {
 	pins, err := h.o.Pinset.Pins(ctx)
 	if err != nil {
-		return Receipt{}, err
+		return CommittedPin{}, err
 	}
 	entry, err := pins.Entry(ctx, r.Pin.Cid)
 	if err != nil {
-		return Receipt{}, err
+		return CommittedPin{}, err
 	}
-	r.Here = r.Here && !entry.Pin.IsRemotePin(h.o.Host.ID())
+	r.HeldLocally = r.HeldLocally && !entry.Pin.IsRemotePin(h.o.Host.ID())
 	r.Pin = entry.Pin
 	r.Index = max(entry.Revision, r.Index)
 	return r, nil
 }
 
-// waitForHolders is WaitForCopies for the holders in the receipt. The error wraps errChanged if one
-// of them is no longer a holder.
-func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int,
+// waitForHolders is WaitForCopies for the holders in the receipt. The error wraps errHolderChanged
+// if one of them is no longer a holder.
+func (h *Holdings) waitForHolders(ctx context.Context, r CommittedPin, need int,
 	failing *substitutes) error {
 	holders, err := h.Holders(ctx, r.Pin)
 	if err != nil {
@@ -122,7 +122,7 @@ func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int,
 	}
 	need = min(need, len(holders))
 	held := 0
-	if r.Here && slices.Contains(holders, h.o.Host.ID()) {
+	if r.HeldLocally && slices.Contains(holders, h.o.Host.ID()) {
 		held = 1
 		holders = slices.DeleteFunc(holders, func(id peer.ID) bool { return id == h.o.Host.ID() })
 	}
@@ -130,7 +130,7 @@ func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int,
 		Call: func(ctx context.Context, id peer.ID) error {
 			return h.wait(ctx, id, r, func() bool { return failing.find(ctx, r, id) })
 		},
-		GiveUp: func(all []error) bool { return errors.Is(all[len(all)-1], errChanged) }})
+		GiveUp: func(all []error) bool { return errors.Is(all[len(all)-1], errHolderChanged) }})
 	if held += others; held < need {
 		return fmt.Errorf("%w: %d of %d for %s: %w", ErrTooFewHolders, held, need, r.Pin.Cid,
 			failures[len(failures)-1])
@@ -139,14 +139,15 @@ func (h *Holdings) waitForHolders(ctx context.Context, r Receipt, need int,
 }
 
 // wait waits until one member holds the pin, as long as the member makes progress. If the member is
-// down, full or failing, wait calls substituted to find a substitute. The error wraps errChanged if
-// a substitute is found, or if the member is no longer a holder.
-func (h *Holdings) wait(ctx context.Context, id peer.ID, r Receipt, substituted func() bool) error {
-	req := reconcile.AwaitRequest{Cid: r.Pin.Cid, Index: r.Index, Timeout: awaitRound}
+// down, full or failing, wait calls substituted to find a substitute. The error wraps
+// errHolderChanged if a substitute is found, or if the member is no longer a holder.
+func (h *Holdings) wait(ctx context.Context, id peer.ID, r CommittedPin,
+	substituted func() bool) error {
+	req := reconcile.AwaitRequest{Cid: r.Pin.Cid, Index: r.Index, Timeout: awaitTimeout}
 	blocks := -1
 	since := time.Now()
 	for {
-		asked := time.Now()
+		sent := time.Now()
 		reply, err := h.Await(ctx, id, req)
 		failure := err
 		switch {
@@ -158,7 +159,7 @@ func (h *Holdings) wait(ctx context.Context, id peer.ID, r Receipt, substituted 
 		case reply.Held:
 			return nil
 		case reply.Gone:
-			return fmt.Errorf("peer %s: %w", id, errChanged)
+			return fmt.Errorf("peer %s: %w", id, errHolderChanged)
 		}
 		if err == nil && reply.Blocks != blocks {
 			blocks = reply.Blocks
@@ -167,17 +168,17 @@ func (h *Holdings) wait(ctx context.Context, id peer.ID, r Receipt, substituted 
 		idle := time.Since(since)
 		failing := reply.Full || failure != nil && (!h.o.Alive(id) || idle > failingAfter)
 		if failing && substituted() {
-			return fmt.Errorf("peer %s: %w", id, errChanged)
+			return fmt.Errorf("peer %s: %w", id, errHolderChanged)
 		}
 		// A member's report of a full disk may stem from an earlier fetch. It therefore ends the wait
-		// only after half an awaitRound without progress.
-		if idle > h.o.Stalled() || reply.Full && idle > awaitRound/2 {
+		// only after half an awaitTimeout without progress.
+		if idle > h.o.StallTimeout() || reply.Full && idle > awaitTimeout/2 {
 			if failure == nil {
 				return fmt.Errorf("peer %s makes no progress after %d blocks", id, reply.Blocks)
 			}
 			return fmt.Errorf("peer %s: %w", id, failure)
 		}
-		if !syncs.Sleep(ctx, retryInterval-time.Since(asked)) {
+		if !syncs.Sleep(ctx, retryInterval-time.Since(sent)) {
 			return ctx.Err()
 		}
 	}

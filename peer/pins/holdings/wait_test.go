@@ -31,11 +31,11 @@ func (fullPeer) Await(ctx context.Context, r reconcile.AwaitRequest) (reconcile.
 func TestNoWaitForAFullHolder(t *testing.T) {
 	here, _ := connectedHosts(t)
 	h := Open(Options{Host: here, Local: fullPeer{}, Logger: slog.New(slog.DiscardHandler),
-		Stalled: func() time.Duration { return time.Hour }})
+		StallTimeout: func() time.Duration { return time.Hour }})
 	defer h.Close()
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), time.Minute)
 	defer cancel()
-	err := h.wait(ctx, here.ID(), Receipt{Pin: clusterapi.PinCid(someCID(t))}, func() bool {
+	err := h.wait(ctx, here.ID(), CommittedPin{Pin: clusterapi.PinCid(someCID(t))}, func() bool {
 		return false
 	})
 	if err == nil || !strings.Contains(err.Error(), "no room") {
@@ -43,13 +43,13 @@ func TestNoWaitForAFullHolder(t *testing.T) {
 	}
 }
 
-// answering is a peer that gives the same answer about every pin.
-type answering struct {
+// fixedReply is a peer that gives the same answer about every pin.
+type fixedReply struct {
 	settled
 	reply reconcile.AwaitReply
 }
 
-func (a answering) Await(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
+func (a fixedReply) Await(context.Context, reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
 	return a.reply, nil
 }
 
@@ -80,14 +80,15 @@ func TestHolderThatSaysGone(t *testing.T) {
 			there, _ := connectedHosts(t)
 			here.Peerstore().AddAddrs(there.ID(), there.Addrs(), time.Hour)
 			log := slog.New(slog.DiscardHandler)
-			holder := Open(Options{Host: there, Local: answering{reply: c.says}, Logger: log})
+			holder := Open(Options{Host: there, Local: fixedReply{reply: c.says}, Logger: log})
 			defer holder.Close()
-			patience := time.Minute
+			timeout := time.Minute
 			if !c.acked {
-				patience = 100 * time.Millisecond
+				timeout = 100 * time.Millisecond
 			}
 			h := Open(Options{Host: here, Pinset: state, Local: settled{}, Logger: log,
-				Alive: func(peer.ID) bool { return true }, Stalled: func() time.Duration { return patience }})
+				Alive:        func(peer.ID) bool { return true },
+				StallTimeout: func() time.Duration { return timeout }})
 			defer h.Close()
 
 			pin := clusterapi.PinWithOpts(someCID(t), clusterapi.PinOptions{ReplicationFactorMin: 2,
@@ -103,7 +104,7 @@ func TestHolderThatSaysGone(t *testing.T) {
 				t.Fatal(err)
 			}
 			err = h.WaitForCopies(consensus.AsOperator(t.Context()),
-				Receipt{Pin: pin, Index: done.Index, Here: true}, 2)
+				CommittedPin{Pin: pin, Index: done.Index, HeldLocally: true}, 2)
 			if c.acked && err != nil || !c.acked && !errors.Is(err, ErrTooFewHolders) {
 				t.Errorf("got %v; want an acknowledgement: %t", err, c.acked)
 			}

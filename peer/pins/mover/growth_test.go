@@ -47,21 +47,21 @@ func TestRoomIsUsable(t *testing.T) {
 			total += size * mib
 		}
 		stored := w.fillTo(nil, total*45/100)
-		crowded := 0
+		poorlySpread := 0
 		for _, e := range w.pins {
 			clear(zones)
 			for _, id := range e.Pin.Allocations {
 				zones[w.host(id).zone]++
 			}
 			if len(zones) < 2 {
-				crowded++
+				poorlySpread++
 			}
 		}
 		t.Logf("stored %.2f, spread %.2f, crowded %d", float64(2*stored)/float64(total), w.spread(),
-			crowded)
-		if stored < total*45/100 || crowded > 0 {
+			poorlySpread)
+		if stored < total*45/100 || poorlySpread > 0 {
 			t.Errorf("seed %d: %d of %d bytes are stored twice, %d pins in one zone", seed, stored, total,
-				crowded)
+				poorlySpread)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func TestDrainIgnoresWhatNeverFitted(t *testing.T) {
 		h := w.host(id)
 		h.discard(pin.Cid)
 		h.full[pin.Cid] = true
-		h.tell(w.now)
+		h.sendReport(w.now)
 	}
 	w.host(pin.Pin.Allocations[0]).draining = true
 	m := w.newMover()
@@ -68,8 +68,8 @@ func TestRebalanceUndoesNothing(t *testing.T) {
 		w.pass(reportEvery)
 		w.pass(time.Duration(w.rand.Int64N(int64(reportEvery))))
 		m := w.newMover()
-		l := m.listen()
-		for done := false; !done; _, done = m.takeUntold(l) {
+		l := m.addListener()
+		for done := false; !done; _, done = m.takeUnsent(l) {
 			w.step(m)
 		}
 		if small.received > small.used+mib {

@@ -54,25 +54,26 @@ func newHost(id peer.ID, zone string, size uint64) *host {
 		full: make(map[clusterapi.Cid]bool)}
 }
 
-func (h *host) room() uint64 { return h.size - min(h.size, h.used) }
+func (h *host) freeSpace() uint64 { return h.size - min(h.size, h.used) }
 
 func (h *host) fill() float64 { return float64(h.used) / float64(h.size) }
 
-// tell renews the host's report.
-func (h *host) tell(now time.Time) {
+// sendReport renews the host's report.
+func (h *host) sendReport(now time.Time) {
 	if h.released > 0 && now.Sub(h.walked) >= h.walkEvery {
 		h.freed, h.released, h.walked = 0, 0, now
 	}
 	used := h.used + h.freed
 	h.report = placement.Member{ID: h.id, Zone: h.zone, Tags: h.zone, Size: h.size, Used: used,
-		Room: h.size - min(h.size, used), Stuck: len(h.full) > 0, Reported: now, Measured: now}
+		FreeSpace: h.size - min(h.size, used), HasStuckPins: len(h.full) > 0, ReportedAt: now,
+		MeasuredAt: now}
 	if h.released > 0 {
-		h.report.Measured = h.walked
+		h.report.MeasuredAt = h.walked
 	}
 }
 
-// lacks returns the bytes of some content that the host does not have.
-func (h *host) lacks(all ...content) (bytes uint64) {
+// missingBytes returns the bytes of some content that the host does not have.
+func (h *host) missingBytes(all ...content) (bytes uint64) {
 	seen := make(map[*part]bool)
 	for _, c := range all {
 		for _, p := range c {

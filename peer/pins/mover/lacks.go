@@ -16,10 +16,11 @@ import (
 // upper bound of that, because a member may have some of the blocks.
 
 const (
-	// minAsked is the size below which a pin counts in full on every member.
-	minAsked = 1 << 20
-	// askedShare is the share of a member's space from which it is asked even about a pin that fits.
-	askedShare = 0.001
+	// minQueryBytes is the size below which a pin counts in full on every member.
+	minQueryBytes = 1 << 20
+	// minQueryShare is the share of a member's space from which it is asked even about a pin that
+	// fits.
+	minQueryShare = 0.001
 )
 
 // family is the later versions of a pin. Their key is the CID of that first one.
@@ -43,111 +44,112 @@ func (all families) has(e pinset.Entry) bool {
 	return e.Family != "" || len(all[e.Cid.KeyString()].cids) > 0
 }
 
-// load is the pins that a member must have room for together.
-type load struct {
-	key   string
-	most  uint64 // bytes, if they share no blocks
-	whole bool   // it is the family of that key, and not one pin
+// pinGroup is the pins that a member must have room for together.
+type pinGroup struct {
+	key      string
+	maxBytes uint64 // bytes, if they share no blocks
+	isFamily bool   // it is the family of that key, and not one pin
 }
 
-// loadOf returns the load of a pin. A missing copy of one version is worth making in any case, but
+// groupOf returns the load of a pin. A missing copy of one version is worth making in any case, but
 // balancing frees the blocks of a family only by moving all of it.
-func (p *planner) loadOf(e pinset.Entry) load {
+func (p *planner) groupOf(e pinset.Entry) pinGroup {
 	if p.stage == stageCopies || !p.families.has(e) {
-		return load{key: e.Cid.KeyString(), most: e.Bytes}
+		return pinGroup{key: e.Cid.KeyString(), maxBytes: e.Bytes}
 	}
 	key := placement.PinOf(e).Key
-	return load{key, p.families[key].bytes + e.Bytes, true} // e stands for the first version
+	return pinGroup{key, p.families[key].bytes + e.Bytes, true} // e stands for the first version
 }
 
 // cids lists the pins of a load. The first version of a family may have been removed.
-func (p *planner) cids(l load) (cids []clusterapi.Cid) {
+func (p *planner) cids(l pinGroup) (cids []clusterapi.Cid) {
 	if first, err := clusterapi.CastCid([]byte(l.key)); err == nil {
 		cids = append(cids, first)
 	}
-	if l.whole {
+	if l.isFamily {
 		cids = append(cids, p.families[l.key].cids...)
 	}
 	return cids
 }
 
-// askLacks asks the members what they lack of the loads of some pins, where that may matter.
-func (p *planner) askLacks(ctx context.Context, page []pinset.Entry, s Situation) {
-	var open []load
+// queryMissingBytes asks the members what they lack of the loads of some pins, where that may
+// matter.
+func (p *planner) queryMissingBytes(ctx context.Context, page []pinset.Entry, s ClusterState) {
+	var open []pinGroup
 	holders := make(map[string][]peer.ID) // they need no room
 	for _, e := range page {
-		l := p.loadOf(e)
-		_, asked := p.lacks[l.key]
-		oneBlock := !l.whole && (e.Cid.Type() == cid.Raw || e.Pin.MaxDepth == 0)
-		if asked || oneBlock || l.most < minAsked || len(p.planAtBest(e, s).step.Add) == 0 {
+		l := p.groupOf(e)
+		_, queried := p.missingBytes[l.key]
+		oneBlock := !l.isFamily && (e.Cid.Type() == cid.Raw || e.Pin.MaxDepth == 0)
+		if queried || oneBlock || l.maxBytes < minQueryBytes || len(p.planAtBest(e, s).step.Add) == 0 {
 			continue
 		}
 		open = append(open, l)
-		if l.whole {
-			p.lacks[l.key] = nil // it is asked about once
+		if l.isFamily {
+			p.missingBytes[l.key] = nil // it is asked about once
 		} else {
 			holders[l.key] = e.Pin.Allocations
 		}
 	}
 	for _, m := range s.Members {
-		if !m.Stores() || m.Presence != placement.Alive || m.Room == 0 {
+		if !m.Stores() || m.Presence != placement.Alive || m.FreeSpace == 0 {
 			continue
 		}
-		p.askMember(ctx, m.ID, slices.DeleteFunc(slices.Clone(open), func(l load) bool {
-			minor := float64(l.most) < askedShare*float64(m.Size) && m.Fits(l.most)
+		p.queryMember(ctx, m.ID, slices.DeleteFunc(slices.Clone(open), func(l pinGroup) bool {
+			minor := float64(l.maxBytes) < minQueryShare*float64(m.Size) && m.Fits(l.maxBytes)
 			return minor || slices.Contains(holders[l.key], m.ID)
 		}))
 	}
 }
 
-// askMember notes the answers of one member. Without one, loads count in full.
-func (p *planner) askMember(ctx context.Context, id peer.ID, loads []load) {
-	for some := range slices.Chunk(loads, loadsPerQuestion) {
+// queryMember notes the answers of one member. Without one, loads count in full.
+func (p *planner) queryMember(ctx context.Context, id peer.ID, pinGroups []pinGroup) {
+	for some := range slices.Chunk(pinGroups, groupsPerRequest) {
 		groups := make([][]clusterapi.Cid, len(some))
 		for i, l := range some {
 			groups[i] = p.cids(l)
 		}
-		answers, err := p.world.Lacks(ctx, id, groups)
+		replies, err := p.env.MissingBytes(ctx, id, groups)
 		if err != nil {
 			return
 		}
 		for i, l := range some {
-			if answers[i] == nil {
+			if replies[i] == nil {
 				continue
 			}
-			if p.lacks[l.key] == nil {
-				p.lacks[l.key] = make(map[peer.ID]uint64)
+			if p.missingBytes[l.key] == nil {
+				p.missingBytes[l.key] = make(map[peer.ID]uint64)
 			}
-			p.lacks[l.key][id] = *answers[i]
+			p.missingBytes[l.key][id] = *replies[i]
 		}
 	}
 }
 
-// loadsPerQuestion bounds the size of a question, and the time for its answer.
-const loadsPerQuestion = 16
+// groupsPerRequest bounds the size of a question, and the time for its answer.
+const groupsPerRequest = 16
 
-// measured returns the description of a pin with the room that its load needs.
-func (p *planner) measured(e pinset.Entry, s Situation) placement.Pin {
+// withSizes returns the description of a pin with the room that its load needs.
+func (p *planner) withSizes(e pinset.Entry, s ClusterState) placement.Pin {
 	pin := placement.PinOf(e)
 	if e.Bytes == 0 {
 		return pin
 	}
-	l := p.loadOf(e)
-	pin.Size = l.most + overhead
-	answers := p.lacks[l.key]
-	if len(answers) == 0 {
+	l := p.groupOf(e)
+	pin.Size = l.maxBytes + overhead
+	replies := p.missingBytes[l.key]
+	if len(replies) == 0 {
 		return pin
 	}
 	pin.Size = e.Bytes + overhead
-	pin.Lacks = make(map[peer.ID]uint64, len(s.Members))
+	pin.MissingBytes = make(map[peer.ID]uint64, len(s.Members))
 	for _, m := range s.Members {
-		lacks, answered := answers[m.ID]
-		if answered {
-			pin.Size = max(pin.Size, lacks+overhead) // a family is larger than one version
+		missing, replied := replies[m.ID]
+		if replied {
+			pin.Size = max(pin.Size, missing+overhead) // a family is larger than one version
 		} else {
-			lacks = l.most
+			missing = l.maxBytes
 		}
-		pin.Lacks[m.ID] = lacks + overhead
+		pin.MissingBytes[m.ID] = missing + overhead
 	}
 	return pin
 }

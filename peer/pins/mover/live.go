@@ -22,16 +22,16 @@ import (
 )
 
 const (
-	// askRound is how long a member may take to complete its copy before it answers.
-	askRound = 250 * time.Millisecond
-	// weighTimeout bounds the measurement of one page of pins.
-	weighTimeout = 5 * time.Minute
+	// copyCheckTimeout is how long a member may take to complete its copy before it answers.
+	copyCheckTimeout = 250 * time.Millisecond
+	// measureTimeout bounds the measurement of one page of pins.
+	measureTimeout = 5 * time.Minute
 	// maxStuck bounds the answer about the pins that do not fit on a member.
 	maxStuck = 4096
 )
 
-// LiveOptions name the parts of a peer. All are required.
-type LiveOptions struct {
+// PeerOptions name the parts of a peer. All are required.
+type PeerOptions struct {
 	Link       link.Members
 	Consensus  *consensus.Consensus
 	Members    *members.Membership
@@ -39,40 +39,40 @@ type LiveOptions struct {
 	Holdings   *holdings.Holdings
 	Reconciler *reconcile.Reconciler
 	Node       *ipfs.LocalPins
-	Keeper     ipfs.Maintainer
+	Maintainer ipfs.Maintainer
 	LostAfter  func() time.Duration // see Situation
 }
 
-// Live is the World of a running peer. Look must not be called concurrently.
-type Live struct {
-	o     LiveOptions
-	weigh *link.Method[[]clusterapi.Cid, []uint64]
-	size  *link.Method[[]clusterapi.Cid, []uint64]
-	lacks *link.Method[[][]clusterapi.Cid, []*uint64]
-	stuck *link.Method[struct{}, []clusterapi.Cid]
+// PeerEnv is the World of a running peer. Look must not be called concurrently.
+type PeerEnv struct {
+	o            PeerOptions
+	estimate     *link.Method[[]clusterapi.Cid, []uint64]
+	size         *link.Method[[]clusterapi.Cid, []uint64]
+	missingBytes *link.Method[[][]clusterapi.Cid, []*uint64]
+	stuck        *link.Method[struct{}, []clusterapi.Cid]
 
-	known Situation // has the policy at its revision
+	cached ClusterState // has the policy at its revision
 }
 
-// NewLive returns the world of a peer, and answers the questions of other members' movers.
-func NewLive(o LiveOptions) *Live {
-	w := &Live{o: o}
-	w.weigh = link.NewMethod(o.Link, "/node/pins/weights", weighTimeout, w.each(o.Node.EstimateSize))
-	w.size = link.NewMethod(o.Link, "/node/pins/sizes", weighTimeout,
-		w.each(func(ctx context.Context, pin clusterapi.Pin) (uint64, error) {
+// NewPeerEnv returns the world of a peer, and answers the questions of other members' movers.
+func NewPeerEnv(o PeerOptions) *PeerEnv {
+	w := &PeerEnv{o: o}
+	w.estimate = link.NewMethod(o.Link, "/node/pins/weights", measureTimeout, w.sizeHandler(o.Node.EstimateSize))
+	w.size = link.NewMethod(o.Link, "/node/pins/sizes", measureTimeout,
+		w.sizeHandler(func(ctx context.Context, pin clusterapi.Pin) (uint64, error) {
 			bytes, _, err := o.Node.Size(ctx, pin, 0)
 			return bytes, err
 		}))
-	w.lacks = link.NewMethod(o.Link, "/node/pins/lacks", weighTimeout, w.answerLacks)
+	w.missingBytes = link.NewMethod(o.Link, "/node/pins/lacks", measureTimeout, w.serveMissingBytes)
 	w.stuck = link.NewMethod(o.Link, "/node/pins/stuck", link.CallTimeout,
 		func(context.Context, struct{}) ([]clusterapi.Cid, error) {
-			return o.Reconciler.Stuck(maxStuck), nil
+			return o.Reconciler.StuckPins(maxStuck), nil
 		})
 	return w
 }
 
-// each returns the answer that measures those of some pins that this peer holds.
-func (w *Live) each(measure func(context.Context,
+// sizeHandler returns the answer that measures those of some pins that this peer holds.
+func (w *PeerEnv) sizeHandler(measure func(context.Context,
 	clusterapi.Pin) (uint64, error)) func(context.Context, []clusterapi.Cid) ([]uint64, error) {
 	return func(ctx context.Context, cids []clusterapi.Cid) ([]uint64, error) {
 		sizes := make([]uint64, len(cids))
@@ -97,9 +97,10 @@ func (w *Live) each(measure func(context.Context,
 	}
 }
 
-// answerLacks measures groups of pins. It skips the pins that have been removed.
-func (w *Live) answerLacks(ctx context.Context, groups [][]clusterapi.Cid) ([]*uint64, error) {
-	answers := make([]*uint64, len(groups))
+// serveMissingBytes measures groups of pins. It skips the pins that have been removed.
+func (w *PeerEnv) serveMissingBytes(ctx context.Context,
+	groups [][]clusterapi.Cid) ([]*uint64, error) {
+	replies := make([]*uint64, len(groups))
 	for i, cids := range groups {
 		var pins []clusterapi.Pin
 		for _, c := range cids {
@@ -111,46 +112,46 @@ func (w *Live) answerLacks(ctx context.Context, groups [][]clusterapi.Cid) ([]*u
 				pins = append(pins, e.Pin)
 			}
 		}
-		bytes, known, err := w.o.Keeper.MissingBytes(ctx, pins)
+		bytes, known, err := w.o.Maintainer.MissingBytes(ctx, pins)
 		if err != nil {
 			return nil, err
 		}
 		if known && len(pins) > 0 { // otherwise this peer's pinset may lag
-			answers[i] = &bytes
+			replies[i] = &bytes
 		}
 	}
-	return answers, nil
+	return replies, nil
 }
 
 // Now implements World.
-func (w *Live) Now() time.Time { return time.Now() }
+func (w *PeerEnv) Now() time.Time { return time.Now() }
 
-// Look implements World.
-func (w *Live) Look(ctx context.Context) (Situation, error) {
+// State implements World.
+func (w *PeerEnv) State(ctx context.Context) (ClusterState, error) {
 	// Outside a cluster all holders would seem gone.
 	if _, err := w.o.Consensus.RaftConfig.Peers(ctx); err != nil {
-		return Situation{}, err
+		return ClusterState{}, err
 	}
 	if err := w.readPolicy(consensus.WithStale(ctx)); err != nil {
-		return Situation{}, err
+		return ClusterState{}, err
 	}
-	s := w.known
+	s := w.cached
 	s.LostAfter = w.o.LostAfter()
 	var err error
 	s.Cluster, err = w.o.Members.Cluster(ctx)
 	if err != nil {
-		return Situation{}, err
+		return ClusterState{}, err
 	}
 	return s, nil
 }
 
 // readPolicy reads the policy if it has changed.
-func (w *Live) readPolicy(ctx context.Context) error {
+func (w *PeerEnv) readPolicy(ctx context.Context) error {
 	past, cancel := context.WithCancel(ctx)
 	cancel() // so that NextValues does not wait
-	revision, err := w.o.Consensus.NextValues(past, space.Policy, w.known.Revision)
+	revision, err := w.o.Consensus.NextValues(past, space.Policy, w.cached.Revision)
 	unchanged := errors.Is(err, context.Canceled)
-	if unchanged && w.known.Revision > 0 {
+	if unchanged && w.cached.Revision > 0 {
 		return nil
 	}
 	if err != nil && !unchanged {
@@ -164,21 +165,21 @@ func (w *Live) readPolicy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w.known = Situation{Rules: rules, Pace: pace, Revision: revision}
+	w.cached = ClusterState{Rules: rules, Pace: pace, Revision: revision}
 	return nil
 }
 
 // Barrier implements World.
-func (w *Live) Barrier(ctx context.Context) error { return w.o.Consensus.Barrier(ctx) }
+func (w *PeerEnv) Barrier(ctx context.Context) error { return w.o.Consensus.Barrier(ctx) }
 
 // Entries implements World.
-func (w *Live) Entries(ctx context.Context, after clusterapi.Cid,
+func (w *PeerEnv) Entries(ctx context.Context, after clusterapi.Cid,
 	limit int) ([]pinset.Entry, error) {
 	return w.o.Consensus.Entries(ctx, after, limit)
 }
 
 // Commit implements World.
-func (w *Live) Commit(ctx context.Context, entries []pinset.Entry) (consensus.Commit, error) {
+func (w *PeerEnv) Commit(ctx context.Context, entries []pinset.Entry) (consensus.Commit, error) {
 	ops := make([]pinset.Op, len(entries))
 	for i, e := range entries {
 		ops[i] = e.Op()
@@ -186,65 +187,65 @@ func (w *Live) Commit(ctx context.Context, entries []pinset.Entry) (consensus.Co
 	return w.o.Consensus.Commit(ctx, consensus.CommitOptions{Maintenance: true}, ops...)
 }
 
-// Ask implements World.
-func (w *Live) Ask(ctx context.Context, questions []Question) []Answer {
+// CheckCopies implements World.
+func (w *PeerEnv) CheckCopies(ctx context.Context, requests []CopyRequest) []CopyReply {
 	began := time.Now()
-	answers := syncs.Parallel(questions, func(q Question) Answer {
+	replies := syncs.Parallel(requests, func(q CopyRequest) CopyReply {
 		reply, err := w.o.Holdings.Await(ctx, q.Member,
-			reconcile.AwaitRequest{Cid: q.Cid, Index: q.Revision, Timeout: askRound})
+			reconcile.AwaitRequest{Cid: q.Cid, Index: q.Revision, Timeout: copyCheckTimeout})
 		switch {
 		case err != nil:
-			return Answer{}
+			return CopyReply{}
 		case reply.Held:
-			return Answer{Copy: Held}
+			return CopyReply{Copy: Held}
 		case reply.Full:
-			return Answer{Copy: Full}
+			return CopyReply{Copy: Full}
 		case reply.Gone && reply.Error == "":
-			return Answer{Copy: Unlisted}
-		case !reply.Lacks:
-			return Answer{Blocks: reply.Blocks}
+			return CopyReply{Copy: Unlisted}
+		case !reply.Missing:
+			return CopyReply{Blocks: reply.Blocks}
 		}
-		return Answer{Copy: Fetching, Blocks: reply.Blocks}
+		return CopyReply{Copy: Fetching, Blocks: reply.Blocks}
 	})
-	for _, answer := range answers {
-		if answer.Copy == Unknown { // a failure may come at once, and the mover would spin
-			syncs.Sleep(ctx, askRound-time.Since(began))
+	for _, reply := range replies {
+		if reply.Copy == Unknown { // a failure may come at once, and the mover would spin
+			syncs.Sleep(ctx, copyCheckTimeout-time.Since(began))
 			break
 		}
 	}
-	return answers
+	return replies
 }
 
-// Weigh implements World.
-func (w *Live) Weigh(ctx context.Context, member peer.ID, cids []clusterapi.Cid,
+// PinSizes implements World.
+func (w *PeerEnv) PinSizes(ctx context.Context, member peer.ID, cids []clusterapi.Cid,
 	exact bool) ([]uint64, error) {
-	question := w.weigh
+	call := w.estimate
 	if exact {
-		question = w.size
+		call = w.size
 	}
-	sizes, err := question.Call(ctx, member, cids)
+	sizes, err := call.Call(ctx, member, cids)
 	if err == nil && len(sizes) != len(cids) {
 		err = fmt.Errorf("%s has sent %d sizes for %d pins", member, len(sizes), len(cids))
 	}
 	return sizes, err
 }
 
-// Lacks implements World.
-func (w *Live) Lacks(ctx context.Context, member peer.ID,
+// MissingBytes implements World.
+func (w *PeerEnv) MissingBytes(ctx context.Context, member peer.ID,
 	groups [][]clusterapi.Cid) ([]*uint64, error) {
-	answers, err := w.lacks.Call(ctx, member, groups)
-	if err == nil && len(answers) != len(groups) {
-		err = fmt.Errorf("%s has sent %d sizes for %d groups of pins", member, len(answers), len(groups))
+	replies, err := w.missingBytes.Call(ctx, member, groups)
+	if err == nil && len(replies) != len(groups) {
+		err = fmt.Errorf("%s has sent %d sizes for %d groups of pins", member, len(replies), len(groups))
 	}
-	return answers, err
+	return replies, err
 }
 
-// Stuck implements World.
-func (w *Live) Stuck(ctx context.Context, member peer.ID) ([]clusterapi.Cid, error) {
+// StuckPins implements World.
+func (w *PeerEnv) StuckPins(ctx context.Context, member peer.ID) ([]clusterapi.Cid, error) {
 	return w.stuck.Call(ctx, member, struct{}{})
 }
 
-// Tidy implements World.
-func (w *Live) Tidy(ctx context.Context, listed []peer.ID) error {
+// ForgetDeparted implements World.
+func (w *PeerEnv) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
 	return w.o.Members.ForgetDeparted(ctx, listed)
 }

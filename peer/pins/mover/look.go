@@ -13,11 +13,12 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// look returns the situation with what only the mover knows: who is lost, and the bytes in flight.
-func (m *Mover) look(ctx context.Context) (Situation, error) {
-	s, err := m.world.Look(ctx)
+// currentState returns the situation with what only the mover knows: who is lost, and the bytes in
+// flight.
+func (m *Mover) currentState(ctx context.Context) (ClusterState, error) {
+	s, err := m.env.State(ctx)
 	if err != nil {
-		return Situation{}, err
+		return ClusterState{}, err
 	}
 	s.Members = slices.Clone(s.Members)
 	m.markLost(s)
@@ -29,46 +30,46 @@ func (m *Mover) look(ctx context.Context) (Situation, error) {
 		mv.project(s.Cluster)
 	}
 	lasting := m.staysUneven(s.Cluster)
-	s.measured = s.MeasuredSince(m.changed)
+	s.measured = s.MeasuredSince(m.changedAt)
 	switch {
 	case len(m.listeners) > 0:
 		s.Pace.BalanceRate = 0
-		s.Urgent = true
+		s.IgnoreAbsent = true
 	case !s.Pace.Balance || !lasting:
-		s.Band = math.Inf(1)
+		s.Tolerance = math.Inf(1)
 	}
 	return s, nil
 }
 
-// unevenFor is how long the disks must differ before they are levelled. Uploads that pass through a
-// member, and the rewriting of its packs, raise its use for a moment.
-const unevenFor = 10 * time.Second
+// unevenGrace is how long the disks must differ before they are levelled. Uploads that pass through
+// a member, and the rewriting of its packs, raise its use for a moment.
+const unevenGrace = 10 * time.Second
 
 func (m *Mover) staysUneven(c placement.Cluster) bool {
-	now := m.world.Now()
+	now := m.env.Now()
 	switch {
 	case !c.Uneven():
-		m.uneven = time.Time{}
+		m.unevenSince = time.Time{}
 		return false
-	case m.uneven.IsZero():
-		m.uneven = now
-		if m.changed.Before(now) { // the cause may be garbage
-			m.changed = now
+	case m.unevenSince.IsZero():
+		m.unevenSince = now
+		if m.changedAt.Before(now) { // the cause may be garbage
+			m.changedAt = now
 		}
 	}
-	return now.Sub(m.uneven) > unevenFor
+	return now.Sub(m.unevenSince) > unevenGrace
 }
 
 // markLost marks the members that have not answered for too long. A new leader counts from its
 // election.
-func (m *Mover) markLost(s Situation) {
-	now := m.world.Now()
+func (m *Mover) markLost(s ClusterState) {
+	now := m.env.Now()
 	missing := make(map[peer.ID]time.Time)
 	for i, member := range s.Members {
 		if member.Presence == placement.Alive {
 			continue
 		}
-		since, known := m.missing[member.ID]
+		since, known := m.absentSince[member.ID]
 		if !known {
 			since = now
 		}
@@ -77,16 +78,16 @@ func (m *Mover) markLost(s Situation) {
 			s.Members[i].Presence = placement.Lost
 		}
 	}
-	m.missing = missing
+	m.absentSince = missing
 }
 
 // signature changes when the members or an operator's decisions do.
-func (s Situation) signature() string {
+func (s ClusterState) signature() string {
 	var b strings.Builder
-	fmt.Fprint(&b, s.Rules.Default, s.Rules.Agreed, s.Rules.Commanded, s.Pace, len(s.Heirs))
+	fmt.Fprint(&b, s.Rules.Default, s.Rules.Agreed, s.Rules.SetByOperator, s.Pace, len(s.NewIDs))
 	for _, m := range s.Members {
 		fmt.Fprint(&b, []any{string(m.ID), m.Tags, m.Presence == placement.Alive, m.Stores(),
-			m.Draining, m.Stuck, m.Room > 0})
+			m.Draining, m.HasStuckPins, m.FreeSpace > 0})
 	}
 	return b.String()
 }
@@ -96,20 +97,20 @@ const reportLag = time.Second
 
 // ledger has the finished transfers that the members' reports may lack. A member reports new blocks
 // at once, but freed ones only when it has measured them.
-type ledger []effect
+type ledger []usageChange
 
-type effect struct {
+type usageChange struct {
 	member peer.ID
 	bytes  int64 // negative if it has given them up
 	at     time.Time
 }
 
 func (l ledger) unreported(c placement.Cluster) ledger {
-	return slices.DeleteFunc(l, func(e effect) bool {
+	return slices.DeleteFunc(l, func(e usageChange) bool {
 		m, member := c.Member(e.member)
-		known := m.Reported
+		known := m.ReportedAt
 		if e.bytes < 0 {
-			known = m.Measured
+			known = m.MeasuredAt
 		}
 		return !member || known.After(e.at.Add(reportLag))
 	})
@@ -123,7 +124,7 @@ func (l ledger) with(member peer.ID, bytes int64, now time.Time) ledger {
 			return l
 		}
 	}
-	return append(l, effect{member, bytes, now})
+	return append(l, usageChange{member, bytes, now})
 }
 
 // project changes the use of a member.
@@ -134,7 +135,7 @@ func project(c placement.Cluster, id peer.ID, bytes int64) {
 	}
 	m := &c.Members[i]
 	if bytes > 0 {
-		m.Coming += uint64(bytes)
+		m.Reserved += uint64(bytes)
 	} else {
 		m.Used -= min(m.Used, uint64(-bytes))
 	}

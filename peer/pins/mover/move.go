@@ -12,47 +12,47 @@ import (
 
 // The reasons why a move fails. A later round tries again.
 var (
-	errOvertaken = errors.New("the pin has changed meanwhile")
-	errFull      = errors.New("the new holder has no room for it")
-	errAway      = errors.New("a holder does not answer")
-	errNowhere   = errors.New("no holder has all its blocks")
-	errStalled   = errors.New("its holders make no progress")
+	errPinChanged = errors.New("the pin has changed meanwhile")
+	errFull       = errors.New("the new holder has no room for it")
+	errHolderDown = errors.New("a holder does not answer")
+	errNoCopy     = errors.New("no holder has all its blocks")
+	errStalled    = errors.New("its holders make no progress")
 )
 
 // move is a step on one pin.
 type move struct {
 	// Entry has the current number of copies, and the holders before the step.
 	pinset.Entry
-	step       placement.Step
-	renumbered bool      // its number of copies differs from the stored one
-	failing    []peer.ID // holders on which it does not fit
-	gains      []uint64  // the most bytes that it adds to each new holder
-	frees      uint64    // the most bytes that it frees on a former holder
-	postponed  bool      // its step waits until the members have reported the room of other moves
+	step          placement.Step
+	copiesChanged bool      // its number of copies differs from the stored one
+	failing       []peer.ID // holders on which it does not fit
+	gains         []uint64  // the most bytes that it adds to each new holder
+	frees         uint64    // the most bytes that it frees on a former holder
+	postponed     bool      // its step waits until the members have reported the room of other moves
 
-	answers map[peer.ID]Answer // the latest ones
+	replies map[peer.ID]CopyReply // the latest ones
 	polls   int
 }
 
-func (mv *move) empty() bool { return mv.step.Why == placement.Nothing && !mv.renumbered }
+func (mv *move) empty() bool { return mv.step.Reason == placement.Nothing && !mv.copiesChanged }
 
-func (mv *move) why() placement.Reason {
-	if mv.step.Why == placement.Nothing {
+func (mv *move) reason() placement.Reason {
+	if mv.step.Reason == placement.Nothing {
 		return placement.Trim
 	}
-	return mv.step.Why
+	return mv.step.Reason
 }
 
-// copies returns the most bytes that the move copies.
-func (mv *move) copies() (bytes uint64) {
+// bytesToCopy returns the most bytes that the move copies.
+func (mv *move) bytesToCopy() (bytes uint64) {
 	for _, gain := range mv.gains {
 		bytes += gain
 	}
 	return bytes
 }
 
-// eachEffect calls f with the largest change of each member's use.
-func (mv *move) eachEffect(f func(id peer.ID, bytes int64)) {
+// eachUsageChange calls f with the largest change of each member's use.
+func (mv *move) eachUsageChange(f func(id peer.ID, bytes int64)) {
 	for i, id := range mv.step.Add {
 		f(id, int64(mv.gains[i]))
 	}
@@ -65,11 +65,11 @@ func (mv *move) eachEffect(f func(id peer.ID, bytes int64)) {
 
 // project counts the move as made.
 func (mv *move) project(c placement.Cluster) {
-	mv.eachEffect(func(id peer.ID, bytes int64) { project(c, id, bytes) })
+	mv.eachUsageChange(func(id peer.ID, bytes int64) { project(c, id, bytes) })
 }
 
 // staying returns the holders after the move.
-func (mv *move) staying() []peer.ID { return mv.step.Done(mv.Pin.Allocations) }
+func (mv *move) staying() []peer.ID { return mv.step.Apply(mv.Pin.Allocations) }
 
 // unconfirmed lists the members that must be asked. The leaving ones matter only if the others are
 // slow.
@@ -80,21 +80,21 @@ func (mv *move) unconfirmed(c placement.Cluster) []peer.ID {
 	}
 	return slices.DeleteFunc(ids, func(id peer.ID) bool {
 		m, _ := c.Member(id)
-		return m.Presence != placement.Alive || mv.answers[id].Copy == Held
+		return m.Presence != placement.Alive || mv.replies[id].Copy == Held
 	})
 }
 
-// verdict returns the holders that may be dropped now. ended is false while the move must wait.
-func (mv *move) verdict(c placement.Cluster) (drop []peer.ID, ended bool, err error) {
+// evaluate returns the holders that may be dropped now. ended is false while the move must wait.
+func (mv *move) evaluate(c placement.Cluster) (drop []peer.ID, ended bool, err error) {
 	held, fetching := 0, 0
 	for _, id := range mv.staying() {
 		m, _ := c.Member(id)
 		added := slices.Contains(mv.step.Add, id)
-		switch state := mv.answers[id].Copy; {
+		switch state := mv.replies[id].Copy; {
 		case state == Unlisted:
-			return nil, true, errOvertaken
+			return nil, true, errPinChanged
 		case m.Presence != placement.Alive && added:
-			return nil, true, errAway
+			return nil, true, errHolderDown
 		case state == Full && added:
 			return nil, true, errFull
 		case m.Presence != placement.Alive, state == Full:
@@ -105,25 +105,25 @@ func (mv *move) verdict(c placement.Cluster) (drop []peer.ID, ended bool, err er
 		}
 	}
 	arrived := !slices.ContainsFunc(mv.step.Add,
-		func(id peer.ID) bool { return mv.answers[id].Copy != Held })
+		func(id peer.ID) bool { return mv.replies[id].Copy != Held })
 	switch {
 	case arrived && (len(mv.step.Drop) == 0 || held >= max(1, mv.Pin.ReplicationFactorMin)):
 		return mv.step.Drop, true, nil
-	case mv.polls > 1 && mv.nowhere():
-		return mv.withoutCopy(c), true, errNowhere
+	case mv.polls > 1 && mv.hasNoCopy():
+		return mv.withoutCopy(c), true, errNoCopy
 	case fetching == 0:
-		return nil, true, errAway
+		return nil, true, errHolderDown
 	}
 	return nil, false, nil
 }
 
-// nowhere reports whether no holder that answers has the pin.
-func (mv *move) nowhere() bool {
+// hasNoCopy reports whether no holder that answers has the pin.
+func (mv *move) hasNoCopy() bool {
 	if mv.Pin.IsPinEverywhere() {
 		return mv.Bytes == 0
 	}
-	for _, id := range mv.step.Begun(mv.Pin.Allocations) {
-		if answer, asked := mv.answers[id]; asked && (answer.Copy == Held || answer.Copy == Unknown) {
+	for _, id := range mv.step.ApplyAdds(mv.Pin.Allocations) {
+		if reply, queried := mv.replies[id]; queried && (reply.Copy == Held || reply.Copy == Unknown) {
 			return false
 		}
 	}
@@ -133,12 +133,12 @@ func (mv *move) nowhere() bool {
 // withoutCopy lists the leaving holders that have nothing to lose. Full ones stay, so that a pin
 // that fits nowhere does not return to them.
 func (mv *move) withoutCopy(c placement.Cluster) []peer.ID {
-	if !mv.step.Why.Needed() {
+	if !mv.step.Reason.Needed() {
 		return nil // a later round drops a holder, and this move does not count as progress
 	}
 	return slices.DeleteFunc(slices.Clone(mv.step.Drop), func(id peer.ID) bool {
 		m, member := c.Member(id)
-		state := mv.answers[id].Copy
+		state := mv.replies[id].Copy
 		return member && state != Fetching && (state != Full || !m.Draining)
 	})
 }

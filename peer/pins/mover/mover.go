@@ -16,35 +16,35 @@ import (
 )
 
 const (
-	// lookInterval is the longest pause after a step.
-	lookInterval = time.Second
+	// maxStepPause is the longest pause after a step.
+	maxStepPause = time.Second
 	// reactInterval is how soon an idle leader notices a drain or a new policy.
 	reactInterval = 200 * time.Millisecond
 )
 
 // Mover changes the holders of pins. Its methods may be called from any goroutine.
 type Mover struct {
-	world  World
+	env    Env
 	logger *slog.Logger
 	status atomic.Pointer[api.Transfers]
 	totals totals
 
-	mu        sync.Mutex            // held for a whole step
-	missing   map[peer.ID]time.Time // when each member stopped answering
-	uneven    time.Time             // since when the disks differ; zero: they do not
-	changed   time.Time             // balancing needs measurements from this time or later
-	ledger    ledger
-	schedule  schedule
-	round     *round // nil between rounds
-	pending   pending
-	budget    budget
-	progress  progress
-	listeners map[*listener]bool // calls of Rebalance
+	mu          sync.Mutex            // held for a whole step
+	absentSince map[peer.ID]time.Time // when each member stopped answering
+	unevenSince time.Time             // since when the disks differ; zero: they do not
+	changedAt   time.Time             // balancing needs measurements from this time or later
+	ledger      ledger
+	schedule    schedule
+	round       *round // nil between rounds
+	pending     pendingMoves
+	budget      tokenBucket
+	progress    progress
+	listeners   map[*listener]bool // calls of Rebalance
 }
 
 // New returns a mover. It holds no resources.
-func New(w World, logger *slog.Logger) *Mover {
-	m := &Mover{world: w, logger: logger, listeners: make(map[*listener]bool)}
+func New(w Env, logger *slog.Logger) *Mover {
+	m := &Mover{env: w, logger: logger, listeners: make(map[*listener]bool)}
 	m.reset()
 	return m
 }
@@ -53,13 +53,13 @@ func New(w World, logger *slog.Logger) *Mover {
 func (m *Mover) reset() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.missing = make(map[peer.ID]time.Time)
-	m.uneven = time.Time{}
-	m.changed = m.world.Now().Add(reportLag) // an earlier leader may just have moved pins
+	m.absentSince = make(map[peer.ID]time.Time)
+	m.unevenSince = time.Time{}
+	m.changedAt = m.env.Now().Add(reportLag) // an earlier leader may just have moved pins
 	m.ledger = nil
 	m.schedule = schedule{}
 	m.round = nil
-	m.pending = pending{}
+	m.pending = pendingMoves{}
 	m.progress = progress{}
 	m.status.Store(nil)
 }
@@ -67,11 +67,11 @@ func (m *Mover) reset() {
 // LeaderTask returns the duty that runs the mover while leads returns true.
 func (m *Mover) LeaderTask(leads func() bool) leadertask.Task {
 	return leadertask.Task{Name: "change the holders of pins", Every: reactInterval, Paced: true,
-		Spaces: []string{space.Member, space.Policy}, MaxIdle: lookInterval, Begin: m.reset,
+		Spaces: []string{space.Member, space.Policy}, MaxIdle: maxStepPause, Begin: m.reset,
 		Do: func(ctx context.Context) (more bool, err error) {
 			for leads() {
 				pause, err := m.Step(ctx)
-				if err != nil || pause >= lookInterval || !syncs.Sleep(ctx, pause) {
+				if err != nil || pause >= maxStepPause || !syncs.Sleep(ctx, pause) {
 					return false, err
 				}
 			}
@@ -87,24 +87,24 @@ func (m *Mover) Step(ctx context.Context) (pause time.Duration, err error) {
 	if err := m.finishSome(ctx); err != nil {
 		return 0, err
 	}
-	s, err := m.look(ctx)
+	s, err := m.currentState(ctx)
 	if err != nil {
 		return 0, err
 	}
 	defer m.publish(s)
-	now := m.world.Now()
-	if m.schedule.notice(s.signature(), now) || m.schedule.noticePolicy(s.Revision, now,
+	now := m.env.Now()
+	if m.schedule.restartOnChange(s.signature(), now) || m.schedule.restartOnPolicy(s.Revision, now,
 		m.round == nil) {
 		m.round = nil
 	}
 	if m.round == nil {
-		m.schedule.noticeFill(s.Uneven(), now)
+		m.schedule.restartOnFill(s.Uneven(), now)
 	}
 	switch {
 	case m.round == nil && now.Before(m.schedule.due) && len(m.pending.moves) > 0:
 		return 0, nil
 	case m.round == nil && now.Before(m.schedule.due):
-		return min(lookInterval, m.schedule.due.Sub(now)), nil
+		return min(maxStepPause, m.schedule.due.Sub(now)), nil
 	case m.round == nil && m.schedule.stage != stageCopies && !s.measured:
 		return m.schedule.awaitMeasurement(now), nil
 	case m.round == nil:

@@ -17,32 +17,32 @@ const overhead = 4 << 10
 
 // planner finds the moves of one pass over the pins.
 type planner struct {
-	world World
+	env   Env
 	stage stage
 	// forecast has the use of each member when a later stage began, changed by the moves since. The
 	// reports meanwhile would show only a part of those.
 	forecast map[peer.ID]uint64
-	weighAll bool                         // otherwise only pins that may move are weighed
+	sizeAll  bool                         // otherwise only pins that may move are weighed
 	stuck    map[clusterapi.Cid][]peer.ID // the members on which a pin does not fit
 	families families                     // as of the last survey
 
-	along map[string]placement.Step     // the first step of each family in this pass
-	lacks map[string]map[peer.ID]uint64 // the members' answers, by the key of a load
+	siblingSteps map[string]placement.Step     // the first step of each family in this pass
+	missingBytes map[string]map[peer.ID]uint64 // the members' answers, by the key of a load
 }
 
-// fresh returns the planner for another pass.
-func (p planner) fresh() *planner {
-	p.along = make(map[string]placement.Step)
-	p.lacks = make(map[string]map[peer.ID]uint64)
+// newPass returns the planner for another pass.
+func (p planner) newPass() *planner {
+	p.siblingSteps = make(map[string]placement.Step)
+	p.missingBytes = make(map[string]map[peer.ID]uint64)
 	p.forecast = maps.Clone(p.forecast)
 	return &p
 }
 
 // begin sets the stage. last is the latest survey.
-func (p *planner) begin(next stage, s Situation, last survey) {
+func (p *planner) begin(next stage, s ClusterState, last planSummary) {
 	p.stage, p.families, p.forecast = next, last.families, make(map[peer.ID]uint64)
 	for _, m := range s.Members {
-		p.forecast[m.ID] = m.Used + m.Coming
+		p.forecast[m.ID] = m.Used + m.Reserved
 		if next == stageListed {
 			p.forecast[m.ID] = last.listed[m.ID]
 		}
@@ -50,38 +50,38 @@ func (p *planner) begin(next stage, s Situation, last survey) {
 }
 
 // view returns the situation as this stage sees it.
-func (p *planner) view(s Situation) Situation {
+func (p *planner) view(s ClusterState) ClusterState {
 	s.Members = slices.Clone(s.Members)
 	switch p.stage {
 	case stageCopies:
-		s.Aim = placement.Copies
+		s.Goal = placement.Copies
 		return s
 	case stageSpread:
-		s.Aim = placement.Spread
+		s.Goal = placement.Spread
 	case stageLevel:
-		s.Aim = placement.Level
+		s.Goal = placement.Level
 	case stageListed:
-		s.Aim = placement.Spread
-		s.Band = 0
+		s.Goal = placement.Spread
+		s.Tolerance = 0
 	}
 	for i := range s.Members {
 		m := &s.Members[i]
 		m.Used = p.forecast[m.ID]
-		m.Room = min(m.Room-min(m.Room, m.Coming), m.Size-min(m.Size, m.Used))
-		m.Coming = 0
+		m.FreeSpace = min(m.FreeSpace-min(m.FreeSpace, m.Reserved), m.Size-min(m.Size, m.Used))
+		m.Reserved = 0
 	}
 	return s
 }
 
 // plan returns the move of a pin. It is empty if the pin is as it should be.
-func (p *planner) plan(stored pinset.Entry, s Situation) move {
+func (p *planner) plan(stored pinset.Entry, s ClusterState) move {
 	mv, placed := p.prepare(stored, s)
-	pin := p.measured(mv.Entry, s)
+	pin := p.withSizes(mv.Entry, s)
 	if placed {
 		pin.Failing = mv.failing
-		pin.Along = p.along[pin.Key]
-		if pin.Along.Why != placement.Nothing && p.stage != stageCopies {
-			pin.Size, pin.Lacks = overhead, nil // the first step has counted the whole family
+		pin.SiblingStep = p.siblingSteps[pin.Key]
+		if pin.SiblingStep.Reason != placement.Nothing && p.stage != stageCopies {
+			pin.Size, pin.MissingBytes = overhead, nil // the first step has counted the whole family
 		}
 		mv.step = placement.Next(pin, s.Cluster)
 		if mv.postponed = gainsByWaiting(pin, mv.step, s.Cluster); mv.postponed {
@@ -89,24 +89,24 @@ func (p *planner) plan(stored pinset.Entry, s Situation) move {
 		}
 	}
 	for _, id := range mv.step.Add {
-		mv.gains = append(mv.gains, max(overhead, pin.Needs(id)))
+		mv.gains = append(mv.gains, max(overhead, pin.SpaceNeeded(id)))
 	}
 	mv.frees = max(overhead, pin.Size)
-	if len(pin.Along.Drop) > 0 && slices.Equal(pin.Along.Drop, mv.step.Drop) {
+	if len(pin.SiblingStep.Drop) > 0 && slices.Equal(pin.SiblingStep.Drop, mv.step.Drop) {
 		mv.frees = overhead
 	}
 	return mv
 }
 
 // planAtBest returns the move of a pin if every member had all its blocks. It has no sizes.
-func (p *planner) planAtBest(stored pinset.Entry, s Situation) move {
+func (p *planner) planAtBest(stored pinset.Entry, s ClusterState) move {
 	mv, placed := p.prepare(stored, s)
 	if placed {
 		pin := placement.PinOf(mv.Entry)
 		pin.Size = min(pin.Size, 1)
 		pin.Failing = mv.failing
-		pin.Along = p.along[pin.Key]
-		c, _ := reported(s.Cluster, pin)
+		pin.SiblingStep = p.siblingSteps[pin.Key]
+		c, _ := withoutReservations(s.Cluster, pin)
 		mv.step = placement.Next(pin, c)
 	}
 	return mv
@@ -114,11 +114,11 @@ func (p *planner) planAtBest(stored pinset.Entry, s Situation) move {
 
 // prepare returns a move with the pin's current number of copies. placed reports whether placement
 // chooses its step.
-func (p *planner) prepare(stored pinset.Entry, s Situation) (mv move, placed bool) {
+func (p *planner) prepare(stored pinset.Entry, s ClusterState) (mv move, placed bool) {
 	if stored.Pin.Type == clusterapi.MetaType {
 		return move{}, false
 	}
-	mv.Entry, mv.renumbered = s.Rules.Apply(stored)
+	mv.Entry, mv.copiesChanged = s.Rules.Apply(stored)
 	if mv.Pin.IsPinEverywhere() {
 		if !stored.Pin.IsPinEverywhere() {
 			mv.step = toEverywhere(stored, s)
@@ -127,7 +127,7 @@ func (p *planner) prepare(stored pinset.Entry, s Situation) (mv move, placed boo
 		return mv, false
 	}
 	if stored.Pin.IsPinEverywhere() {
-		mv.Pin.Allocations = s.Stores()
+		mv.Pin.Allocations = s.StoringMembers()
 	}
 	mv.failing = p.stuck[stored.Cid]
 	return mv, true
@@ -136,26 +136,30 @@ func (p *planner) prepare(stored pinset.Entry, s Situation) (mv move, placed boo
 // gainsByWaiting reports whether other moves keep a pin from a copy that it needs, or from a member
 // that shares its blocks. Their sizes are reserved until they have arrived, but they may need less.
 func gainsByWaiting(pin placement.Pin, step placement.Step, c placement.Cluster) bool {
-	c, changed := reported(c, pin)
+	c, changed := withoutReservations(c, pin)
 	if !changed {
 		return false
 	}
 	later := placement.Next(pin, c)
-	return later.Why.Needed() && (len(later.Add) > len(step.Add) ||
+	return later.Reason.Needed() && (len(later.Add) > len(step.Add) ||
 		slices.ContainsFunc(later.Add,
-			func(id peer.ID) bool { return pin.Shares(id) && !slices.Contains(step.Add, id) }))
+			func(id peer.ID) bool { return pin.SharesBlocks(id) && !slices.Contains(step.Add, id) }))
 }
 
-// reported returns a cluster without the reservations that leave too little room for a pin.
-func reported(c placement.Cluster, pin placement.Pin) (_ placement.Cluster, changed bool) {
-	reserved := func(m placement.Member) bool { return m.Coming > 0 && !m.Fits(pin.Needs(m.ID)) }
+// withoutReservations returns a cluster without the reservations that leave too little room for a
+// pin.
+func withoutReservations(c placement.Cluster,
+	pin placement.Pin) (_ placement.Cluster, changed bool) {
+	reserved := func(m placement.Member) bool {
+		return m.Reserved > 0 && !m.Fits(pin.SpaceNeeded(m.ID))
+	}
 	if !slices.ContainsFunc(c.Members, reserved) {
 		return c, false
 	}
 	c.Members = slices.Clone(c.Members)
 	for i, m := range c.Members {
 		if reserved(m) {
-			c.Members[i].Coming = 0
+			c.Members[i].Reserved = 0
 		}
 	}
 	return c, true
@@ -163,8 +167,8 @@ func reported(c placement.Cluster, pin placement.Pin) (_ placement.Cluster, chan
 
 // toEverywhere returns the step of a pin whose default has become every peer. All members fetch it
 // in any case; the step lets the mover wait for them.
-func toEverywhere(stored pinset.Entry, s Situation) placement.Step {
-	step := placement.Step{Why: placement.Repair}
+func toEverywhere(stored pinset.Entry, s ClusterState) placement.Step {
+	step := placement.Step{Reason: placement.Repair}
 	for _, m := range s.Members {
 		if !m.Edge && m.Presence == placement.Alive && stored.Pin.IsRemotePin(m.ID) {
 			step.Add = append(step.Add, m.ID)
@@ -174,19 +178,19 @@ func toEverywhere(stored pinset.Entry, s Situation) placement.Step {
 }
 
 // take returns the move of a pin, and counts it as made in s. The pin has been weighed.
-func (p *planner) take(stored pinset.Entry, s Situation) move {
+func (p *planner) take(stored pinset.Entry, s ClusterState) move {
 	mv := p.plan(stored, s)
-	if stored.Bytes == 0 && !mv.step.Why.Needed() {
+	if stored.Bytes == 0 && !mv.step.Reason.Needed() {
 		mv.step = placement.Step{} // nobody has it, so a transfer gains nothing
 	}
 	mv.gains = mv.gains[:len(mv.step.Add)]
 	mv.project(s.Cluster)
-	mv.eachEffect(func(id peer.ID, bytes int64) {
+	mv.eachUsageChange(func(id peer.ID, bytes int64) {
 		p.forecast[id] = uint64(max(0, int64(p.forecast[id])+bytes))
 	})
-	if mv.step.Why != placement.Nothing && p.families.has(stored) {
-		if key := placement.PinOf(stored).Key; p.along[key].Why == placement.Nothing {
-			p.along[key] = mv.step
+	if mv.step.Reason != placement.Nothing && p.families.has(stored) {
+		if key := placement.PinOf(stored).Key; p.siblingSteps[key].Reason == placement.Nothing {
+			p.siblingSteps[key] = mv.step
 		}
 	}
 	return mv
@@ -194,8 +198,8 @@ func (p *planner) take(stored pinset.Entry, s Situation) move {
 
 // page reads the pins after a CID, and measures those that may move.
 func (p *planner) page(ctx context.Context, after clusterapi.Cid,
-	s Situation) ([]pinset.Entry, error) {
-	page, err := p.world.Entries(ctx, after, pageSize)
+	s ClusterState) ([]pinset.Entry, error) {
+	page, err := p.env.Entries(ctx, after, pageSize)
 	if err != nil {
 		return nil, err
 	}
@@ -204,55 +208,56 @@ func (p *planner) page(ctx context.Context, after clusterapi.Cid,
 		e := &page[i]
 		if len(p.stuck[e.Cid]) > 0 { // its estimate may be why it was given to a full member
 			doubtful = append(doubtful, e)
-		} else if p.needsWeight(*e, s) {
+		} else if p.needsSize(*e, s) {
 			e.Bytes = 0
 			unknown = append(unknown, e)
 		}
 	}
-	p.weigh(ctx, unknown, s, false)
-	p.weigh(ctx, doubtful, s, true)
-	maps.DeleteFunc(p.lacks, func(key string, _ map[peer.ID]uint64) bool {
+	p.querySizes(ctx, unknown, s, false)
+	p.querySizes(ctx, doubtful, s, true)
+	maps.DeleteFunc(p.missingBytes, func(key string, _ map[peer.ID]uint64) bool {
 		return p.stage == stageCopies || len(p.families[key].cids) == 0 // the loads of earlier pages
 	})
-	p.askLacks(ctx, page, s)
+	p.queryMissingBytes(ctx, page, s)
 	return page, ctx.Err()
 }
 
-// needsWeight reports whether the holders must be asked for the size of a pin. Before a transfer
+// needsSize reports whether the holders must be asked for the size of a pin. Before a transfer
 // that is not needed, that also shows whether one of them has it.
-func (p *planner) needsWeight(e pinset.Entry, s Situation) bool {
+func (p *planner) needsSize(e pinset.Entry, s ClusterState) bool {
 	if e.Bytes > 0 && p.stage == stageCopies {
 		return false
 	}
-	why := p.planAtBest(e, s).step.Why
+	reason := p.planAtBest(e, s).step.Reason
 	if e.Bytes > 0 {
-		return why != placement.Nothing && !why.Needed()
+		return reason != placement.Nothing && !reason.Needed()
 	}
-	return why != placement.Nothing || p.weighAll && !e.Pin.IsPinEverywhere()
+	return reason != placement.Nothing || p.sizeAll && !e.Pin.IsPinEverywhere()
 }
 
-// weigh asks one holder after the other for the sizes of pins. A size that none knows stays as it
-// is.
-func (p *planner) weigh(ctx context.Context, open []*pinset.Entry, s Situation, exact bool) {
+// querySizes asks one holder after the other for the sizes of pins. A size that none knows stays as
+// it is.
+func (p *planner) querySizes(ctx context.Context, open []*pinset.Entry, s ClusterState,
+	exact bool) {
 	for _, m := range s.Members {
-		var asked, rest []*pinset.Entry
+		var queried, rest []*pinset.Entry
 		var cids []clusterapi.Cid
 		for _, e := range open {
 			if m.Presence != placement.Alive || m.Edge || e.Pin.IsRemotePin(m.ID) {
 				rest = append(rest, e)
 				continue
 			}
-			asked = append(asked, e)
+			queried = append(queried, e)
 			cids = append(cids, e.Cid)
 		}
-		if len(asked) == 0 {
+		if len(queried) == 0 {
 			continue
 		}
-		sizes, err := p.world.Weigh(ctx, m.ID, cids, exact)
+		sizes, err := p.env.PinSizes(ctx, m.ID, cids, exact)
 		if err != nil {
 			continue // another holder may answer
 		}
-		for i, e := range asked {
+		for i, e := range queried {
 			if sizes[i] == 0 {
 				rest = append(rest, e)
 			} else {
@@ -264,13 +269,13 @@ func (p *planner) weigh(ctx context.Context, open []*pinset.Entry, s Situation, 
 }
 
 // stuckPins asks the members for the pins that do not fit on them.
-func stuckPins(ctx context.Context, w World, s Situation) map[clusterapi.Cid][]peer.ID {
+func stuckPins(ctx context.Context, w Env, s ClusterState) map[clusterapi.Cid][]peer.ID {
 	stuck := make(map[clusterapi.Cid][]peer.ID)
 	for _, m := range s.Members {
-		if !m.Stuck || m.Presence != placement.Alive {
+		if !m.HasStuckPins || m.Presence != placement.Alive {
 			continue
 		}
-		cids, err := w.Stuck(ctx, m.ID)
+		cids, err := w.StuckPins(ctx, m.ID)
 		if err != nil {
 			continue // its pins stay where they are until a later round
 		}

@@ -14,21 +14,21 @@ import (
 )
 
 const (
-	// maxUntold bounds the transfers that a slow caller of Rebalance has not received yet.
-	maxUntold = 1 << 16
-	// tellInterval is the longest pause of Rebalance between two steps.
-	tellInterval = 100 * time.Millisecond
+	// maxUnsent bounds the transfers that a slow caller of Rebalance has not received yet.
+	maxUnsent = 1 << 16
+	// notifyInterval is the longest pause of Rebalance between two steps.
+	notifyInterval = 100 * time.Millisecond
 )
 
 var (
-	errSlowCaller = errors.New("the client reads the transfers too slowly; call again to continue")
-	errDeposed    = httperr.With(http.StatusServiceUnavailable,
+	errSlowCaller    = errors.New("the client reads the transfers too slowly; call again to continue")
+	errLeaderChanged = httperr.With(http.StatusServiceUnavailable,
 		errors.New("the leader has changed; call again to continue"))
 )
 
 // listener is a call of Rebalance.
 type listener struct {
-	untold []api.Move
+	unsent []api.Move
 	done   bool
 }
 
@@ -38,66 +38,67 @@ type listener struct {
 func (m *Mover) Rebalance(ctx context.Context, leads func() bool, dry bool,
 	each func(api.Move) error) error {
 	ctx = consensus.AsOperator(ctx)
-	s, err := m.lookOnRequest(ctx)
+	s, err := m.rebalanceState(ctx)
 	if err != nil {
 		return err
 	}
 	if dry {
 		return m.listTransfers(ctx, s, each)
 	}
-	l := m.listen()
-	defer m.ignore(l)
+	l := m.addListener()
+	defer m.removeListener(l)
 	for leads() {
 		pause, err := m.Step(ctx)
 		if err != nil {
 			return err
 		}
-		told, done := m.takeUntold(l)
-		if len(told) >= maxUntold {
+		transfers, done := m.takeUnsent(l)
+		if len(transfers) >= maxUnsent {
 			return errSlowCaller
 		}
-		for _, transfer := range told {
+		for _, transfer := range transfers {
 			if err := each(transfer); err != nil {
 				return err
 			}
 		}
-		if done || !syncs.Sleep(ctx, min(pause, tellInterval)) {
+		if done || !syncs.Sleep(ctx, min(pause, notifyInterval)) {
 			return ctx.Err()
 		}
 	}
-	return errDeposed
+	return errLeaderChanged
 }
 
-// lookOnRequest returns the situation for a rebalance, or why there can be none.
-func (m *Mover) lookOnRequest(ctx context.Context) (Situation, error) {
-	if err := m.world.Barrier(ctx); err != nil {
-		return Situation{}, err
+// rebalanceState returns the situation for a rebalance, or why there can be none.
+func (m *Mover) rebalanceState(ctx context.Context) (ClusterState, error) {
+	if err := m.env.Barrier(ctx); err != nil {
+		return ClusterState{}, err
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s, err := m.look(ctx)
+	s, err := m.currentState(ctx)
 	if err != nil {
-		return Situation{}, err
+		return ClusterState{}, err
 	}
-	s.Band = placement.Band
-	s.Urgent = true
+	s.Tolerance = placement.Tolerance
+	s.IgnoreAbsent = true
 	return s, nil
 }
 
 // listTransfers calls each with the transfers that a rebalance would begin with.
-func (m *Mover) listTransfers(ctx context.Context, s Situation, each func(api.Move) error) error {
-	p := planner{world: m.world, weighAll: true, stuck: stuckPins(ctx, m.world, s)}
-	p.begin(stageCopies, s, survey{})
-	found, err := takeSurvey(ctx, p.fresh(), s, func(move) error { return nil })
+func (m *Mover) listTransfers(ctx context.Context, s ClusterState,
+	each func(api.Move) error) error {
+	p := planner{env: m.env, sizeAll: true, stuck: stuckPins(ctx, m.env, s)}
+	p.begin(stageCopies, s, planSummary{})
+	found, err := summarizePlan(ctx, p.newPass(), s, func(move) error { return nil })
 	if err != nil {
 		return err
 	}
 	next := stageListed
-	if s.Uneven() || !found.sumsHold(s) {
+	if s.Uneven() || !found.sizesMatchUsage(s) {
 		next = stageSpread
 	}
 	p.begin(next, s, found)
-	_, err = takeSurvey(ctx, p.fresh(), s, func(mv move) error {
+	_, err = summarizePlan(ctx, p.newPass(), s, func(mv move) error {
 		for _, transfer := range mv.transfers(nil) {
 			if err := each(transfer); err != nil {
 				return err
@@ -121,39 +122,39 @@ func (mv *move) transfers(failure error) (all []api.Move) {
 	return all
 }
 
-// listen starts over with a new listener.
-func (m *Mover) listen() *listener {
+// addListener starts over with a new listener.
+func (m *Mover) addListener() *listener {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	l := new(listener)
 	m.listeners[l] = true
 	m.round = nil
-	m.schedule.restart(m.world.Now())
+	m.schedule.restart(m.env.Now())
 	return l
 }
 
-func (m *Mover) ignore(l *listener) {
+func (m *Mover) removeListener(l *listener) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.listeners, l)
 	if len(m.listeners) == 0 && m.schedule.stage != stageCopies { // it may be for the request only
 		m.round = nil
-		m.schedule.restart(m.world.Now())
+		m.schedule.restart(m.env.Now())
 	}
 }
 
-func (m *Mover) takeUntold(l *listener) (told []api.Move, done bool) {
+func (m *Mover) takeUnsent(l *listener) (transfers []api.Move, done bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	told, l.untold = l.untold, nil
-	return told, l.done
+	transfers, l.unsent = l.unsent, nil
+	return transfers, l.done
 }
 
-// tell passes an ended move to the listeners.
-func (m *Mover) tell(mv *move, failure error) {
+// notifyListeners passes an ended move to the listeners.
+func (m *Mover) notifyListeners(mv *move, failure error) {
 	for l := range m.listeners {
-		if len(l.untold) < maxUntold {
-			l.untold = append(l.untold, mv.transfers(failure)...)
+		if len(l.unsent) < maxUnsent {
+			l.unsent = append(l.unsent, mv.transfers(failure)...)
 		}
 	}
 }

@@ -18,7 +18,7 @@ const pagesPerStep = 32
 // round is one pass over all pins that makes their moves.
 type round struct {
 	*planner
-	survey
+	planSummary
 	rest    []pinset.Entry // of the current page
 	after   clusterapi.Cid // the last pin of that page
 	scanned bool           // all moves have begun
@@ -27,35 +27,35 @@ type round struct {
 
 // beginRound counts the work of the stage that is due.
 func (m *Mover) beginRound(ctx context.Context) error {
-	if err := m.world.Barrier(ctx); err != nil {
+	if err := m.env.Barrier(ctx); err != nil {
 		return err
 	}
-	s, err := m.look(ctx)
+	s, err := m.currentState(ctx)
 	if err != nil {
 		return err
 	}
-	began := m.world.Now()
-	p := planner{world: m.world, weighAll: len(m.listeners) > 0, stuck: stuckPins(ctx, m.world, s)}
+	began := m.env.Now()
+	p := planner{env: m.env, sizeAll: len(m.listeners) > 0, stuck: stuckPins(ctx, m.env, s)}
 	p.begin(m.schedule.stage, s, m.progress.last)
-	found, err := takeSurvey(ctx, p.fresh(), s, func(move) error { return nil })
+	found, err := summarizePlan(ctx, p.newPass(), s, func(move) error { return nil })
 	if err != nil {
 		return fmt.Errorf("count the pins that need other holders: %w", err)
 	}
 	p.families = found.families
 	m.schedule.began = began
-	m.schedule.took = m.world.Now().Sub(began)
-	m.round = &round{planner: p.fresh(), survey: found, scanned: found.pins == 0}
-	m.noteSurvey(found, s)
-	return m.world.Tidy(ctx, slices.Collect(maps.Keys(found.listed)))
+	m.schedule.scanTime = m.env.Now().Sub(began)
+	m.round = &round{planner: p.newPass(), planSummary: found, scanned: found.pins == 0}
+	m.noteSummary(found, s)
+	return m.env.ForgetDeparted(ctx, slices.Collect(maps.Keys(found.listed)))
 }
 
 // beginSome begins as many moves as the window and the rate allow.
-func (m *Mover) beginSome(ctx context.Context, s Situation) (pause time.Duration, err error) {
+func (m *Mover) beginSome(ctx context.Context, s ClusterState) (pause time.Duration, err error) {
 	rate := s.Pace.BalanceRate
 	if m.round.stage == stageCopies {
 		rate = s.Pace.DrainRate
 	}
-	if wait := m.budget.refill(rate, m.world.Now()); wait > 0 && len(m.pending.moves) == 0 {
+	if wait := m.budget.refill(rate, m.env.Now()); wait > 0 && len(m.pending.moves) == 0 {
 		return wait, nil
 	}
 	moves, err := m.takeMoves(ctx, m.round.view(s), rate > 0)
@@ -66,7 +66,7 @@ func (m *Mover) beginSome(ctx context.Context, s Situation) (pause time.Duration
 }
 
 // takeMoves plans the next moves of the round.
-func (m *Mover) takeMoves(ctx context.Context, s Situation, limited bool) ([]*move, error) {
+func (m *Mover) takeMoves(ctx context.Context, s ClusterState, limited bool) ([]*move, error) {
 	r := m.round
 	var moves []*move
 	window := m.pending.window()
@@ -92,13 +92,13 @@ func (m *Mover) takeMoves(ctx context.Context, s Situation, limited bool) ([]*mo
 		moves = append(moves, &mv)
 		window.add(&mv)
 		if limited {
-			m.budget.bytes -= float64(max(overhead, mv.copies()))
+			m.budget.bytes -= float64(max(overhead, mv.bytesToCopy()))
 		}
 	}
 	return moves, nil
 }
 
-func (r *round) nextPage(ctx context.Context, s Situation) error {
+func (r *round) nextPage(ctx context.Context, s ClusterState) error {
 	page, err := r.page(ctx, r.after, s)
 	if err != nil {
 		return fmt.Errorf("find the pins that need other holders: %w", err)
@@ -117,13 +117,13 @@ func (m *Mover) commitAdditions(ctx context.Context, moves []*move) error {
 	var changed []*move
 	var entries []pinset.Entry
 	for _, mv := range moves {
-		if len(mv.step.Add) == 0 && !mv.renumbered {
-			m.pending.add(mv, m.world.Now())
+		if len(mv.step.Add) == 0 && !mv.copiesChanged {
+			m.pending.add(mv, m.env.Now())
 			continue
 		}
 		e := mv.Entry
 		if !e.Pin.IsPinEverywhere() {
-			e.Pin.Allocations = mv.step.Begun(e.Pin.Allocations)
+			e.Pin.Allocations = mv.step.ApplyAdds(e.Pin.Allocations)
 		}
 		changed = append(changed, mv)
 		entries = append(entries, e)
@@ -131,50 +131,50 @@ func (m *Mover) commitAdditions(ctx context.Context, moves []*move) error {
 	if len(entries) == 0 {
 		return nil
 	}
-	done, err := m.world.Commit(ctx, entries)
+	done, err := m.env.Commit(ctx, entries)
 	if err != nil {
 		return fmt.Errorf("commit new holders of %d pins: %w", len(entries), err)
 	}
 	for i, mv := range changed {
 		if done.Errs[i] != nil {
-			m.noteEnd(mv, errOvertaken)
+			m.noteEnd(mv, errPinChanged)
 			continue
 		}
 		mv.Revision = done.Index
-		m.pending.add(mv, m.world.Now())
+		m.pending.add(mv, m.env.Now())
 	}
 	return nil
 }
 
 // endRound schedules the next round.
-func (m *Mover) endRound(s Situation) {
-	r, now := m.round, m.world.Now()
+func (m *Mover) endRound(s ClusterState) {
+	r, now := m.round, m.env.Now()
 	m.round = nil
 	next, found := r.nextStage(s, len(m.listeners) > 0)
 	switch {
 	case r.done > 0 && r.stage != stageListed:
 		m.schedule.restart(now)
 	case r.waiting > 0: // for the reports of the members
-		m.schedule.restart(now.Add(max(reportLag, share*m.schedule.took)))
+		m.schedule.restart(now.Add(max(reportLag, pauseFactor*m.schedule.scanTime)))
 	case found:
 		m.schedule.stage = next
 	default:
-		m.schedule.rest(now, r.blocked())
-		m.noteRest(s)
+		m.schedule.backOff(now, r.blocked())
+		m.noteIdle(s)
 	}
 }
 
 // nextStage returns a later stage that may find work.
-func (r *round) nextStage(s Situation, requested bool) (_ stage, found bool) {
-	if !r.movable || !s.Settled() {
+func (r *round) nextStage(s ClusterState, requested bool) (_ stage, found bool) {
+	if !r.movable || !s.CanRebalance() {
 		return 0, false
 	}
 	switch {
-	case r.stage < stageSpread && (s.Uneven() || r.crowded > 0 || r.strayed > 0):
+	case r.stage < stageSpread && (s.Uneven() || r.poorlySpread > 0 || r.offChosen > 0):
 		return stageSpread, true
 	case r.stage < stageLevel && s.Uneven():
 		return stageLevel, true
-	case r.stage < stageListed && requested && !s.Uneven() && r.sumsHold(s):
+	case r.stage < stageListed && requested && !s.Uneven() && r.sizesMatchUsage(s):
 		return stageListed, true
 	}
 	return 0, false

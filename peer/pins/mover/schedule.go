@@ -15,9 +15,9 @@ const (
 	blockedPause = 30 * time.Second
 	// interruptPause is the least time between two rounds that are cut short for a bucket or a name.
 	interruptPause = time.Minute
-	// share is the least pause after such a round, as a multiple of the time that it took to read the
-	// pins.
-	share = 10
+	// pauseFactor is the least pause after such a round, as a multiple of the time that it took to
+	// read the pins.
+	pauseFactor = 10
 )
 
 // stage is the kind of a round. A stage begins when the one before it finds nothing to do.
@@ -38,17 +38,17 @@ type schedule struct {
 	signature string        // of the situation at the last restart
 	uneven    bool          // the disks, when no round was last running
 	began     time.Time     // of the last round
-	took      time.Duration // to read all pins
+	scanTime  time.Duration // to read all pins
 	idle      int           // rounds without work in a row
 
 	policy      uint64    // its revision at the last restart for its sake
 	interrupted time.Time // when that was
 }
 
-// notice starts over if the situation has changed, and reports whether it did. A round may first
-// work for as long as its survey took, so that a flapping member cannot stop all work.
-func (s *schedule) notice(signature string, now time.Time) (restarted bool) {
-	if signature == s.signature || now.Before(s.began.Add(2*s.took)) {
+// restartOnChange starts over if the situation has changed, and reports whether it did. A round may
+// first work for as long as its survey took, so that a flapping member cannot stop all work.
+func (s *schedule) restartOnChange(signature string, now time.Time) (restarted bool) {
+	if signature == s.signature || now.Before(s.began.Add(2*s.scanTime)) {
 		return false
 	}
 	s.signature = signature
@@ -56,20 +56,21 @@ func (s *schedule) notice(signature string, now time.Time) (restarted bool) {
 	return true
 }
 
-// noticeFill starts over if the disks have become uneven or level. It is not called during a round,
-// which must move the remaining versions of a family even if the first has levelled the disks.
-func (s *schedule) noticeFill(uneven bool, now time.Time) {
-	if uneven != s.uneven && !now.Before(s.began.Add(2*s.took)) {
+// restartOnFill starts over if the disks have become uneven or level. It is not called during a
+// round, which must move the remaining versions of a family even if the first has levelled the
+// disks.
+func (s *schedule) restartOnFill(uneven bool, now time.Time) {
+	if uneven != s.uneven && !now.Before(s.began.Add(2*s.scanTime)) {
 		s.uneven = uneven
 		s.restart(now)
 	}
 }
 
-// noticePolicy is notice for the copies of buckets and names. Any owner may change them, so they
+// restartOnPolicy is notice for the copies of buckets and names. Any owner may change them, so they
 // rarely interrupt other work.
-func (s *schedule) noticePolicy(revision uint64, now time.Time,
+func (s *schedule) restartOnPolicy(revision uint64, now time.Time,
 	betweenRounds bool) (restarted bool) {
-	if revision == s.policy || now.Before(s.began.Add(share*s.took)) {
+	if revision == s.policy || now.Before(s.began.Add(pauseFactor*s.scanTime)) {
 		return false
 	}
 	resting := betweenRounds && s.stage == stageCopies
@@ -90,31 +91,31 @@ func (s *schedule) restart(due time.Time) {
 // awaitMeasurement returns the pause of a later stage that waits for the members' figures. That may
 // take long, so the first stage is repeated meanwhile.
 func (s *schedule) awaitMeasurement(now time.Time) time.Duration {
-	if now.Sub(s.began) > max(blockedPause, share*s.took) {
+	if now.Sub(s.began) > max(blockedPause, pauseFactor*s.scanTime) {
 		s.stage = stageCopies
 	}
 	return reportLag / 4
 }
 
-// rest pauses after the last stage.
-func (s *schedule) rest(now time.Time, blocked bool) {
+// backOff pauses after the last stage.
+func (s *schedule) backOff(now time.Time, blocked bool) {
 	longest := lastPause
 	if blocked {
 		longest = blockedPause
 	}
-	s.due = now.Add(max(syncs.Backoff(firstPause, longest, s.idle), share*s.took))
+	s.due = now.Add(max(syncs.Backoff(firstPause, longest, s.idle), pauseFactor*s.scanTime))
 	s.stage = stageCopies
 	s.idle++
 }
 
-// budget bounds the bytes per second. A pin larger than the budget makes it negative.
-type budget struct {
+// tokenBucket bounds the bytes per second. A pin larger than the budget makes it negative.
+type tokenBucket struct {
 	bytes float64
 	at    time.Time
 }
 
 // refill returns how long it takes until bytes may be spent. A rate of 0 is no limit.
-func (b *budget) refill(rate uint64, now time.Time) time.Duration {
+func (b *tokenBucket) refill(rate uint64, now time.Time) time.Duration {
 	perSecond := float64(rate)
 	b.bytes = min(perSecond, b.bytes+perSecond*now.Sub(b.at).Seconds())
 	b.at = now

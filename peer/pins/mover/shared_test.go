@@ -98,7 +98,8 @@ func (w *world) inflation() float64 {
 	for _, h := range w.hosts {
 		stored += h.used
 	}
-	return float64(stored) / float64(new(host).lacks(all...)) / float64(w.policy.Rules.Default.Max)
+	return float64(stored) / float64(
+		new(host).missingBytes(all...)) / float64(w.policy.Rules.Default.Max)
 }
 
 // A cluster with pins that share blocks grows, changes its number of copies, drains a host and
@@ -160,7 +161,7 @@ func liveWith(t *testing.T, s series, seed uint64) {
 }
 
 // All pins of a folder fit on a host together, but no two of them would by their sizes.
-func TestRoomForLackingBlocksIsEnough(t *testing.T) {
+func TestSpaceForMissingBlocksIsEnough(t *testing.T) {
 	for name, change := range map[string]func(*world){
 		"a loss":      func(w *world) { w.remove(w.hosts[0]) },
 		"a drain":     func(w *world) { w.hosts[0].draining = true },
@@ -191,7 +192,7 @@ func TestRoomForLackingBlocksIsEnough(t *testing.T) {
 }
 
 // Content that does not fit is reported, and fills no disk in vain.
-func TestLackOfRoomIsReported(t *testing.T) {
+func TestNoSpaceIsReported(t *testing.T) {
 	for _, s := range allSeries() {
 		w := newWorld(t, 1, 2)
 		w.join("", 900*mib)
@@ -221,8 +222,8 @@ func TestRebalanceLeavesLevelDisksAlone(t *testing.T) {
 	w.hosts[0].draining = false
 	w.pass(reportEvery)
 	m := w.newMover()
-	l := m.listen()
-	for done := false; !done && w.received() == 0; _, done = m.takeUntold(l) {
+	l := m.addListener()
+	for done := false; !done && w.received() == 0; _, done = m.takeUnsent(l) {
 		w.step(m)
 	}
 	if w.received() > 0 {

@@ -110,7 +110,7 @@ func (c *chaos) event() {
 	case 4: // other files fill its disk, or are deleted
 		h.size = max(mib, h.used+uint64(c.rand.IntN(2)*200*mib))
 		if c.rand.IntN(2) == 0 {
-			h.tell(c.now)
+			h.sendReport(c.now)
 		}
 	case 5:
 		c.deposed, c.leader = c.leader, c.newMover()
@@ -153,7 +153,7 @@ func (w *world) checkPins() {
 		case copies == 0 || e.Pin.IsPinEverywhere():
 		case copies < pin.Min || copies > pin.Max || copies != len(pin.Holders):
 			w.t.Errorf("%d of the holders %q have a pin, want %v", copies, pin.Holders, want)
-		case placement.Crowded(pin, w.cluster()):
+		case placement.PoorlySpread(pin, w.cluster()):
 			w.t.Errorf("the holders %q share a zone", pin.Holders)
 		case slices.ContainsFunc(w.hosts, func(h *host) bool { return h.draining && w.holds(h, e.Cid) }):
 			w.t.Errorf("one of the holders %q is draining", pin.Holders)

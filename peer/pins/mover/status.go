@@ -12,14 +12,14 @@ import (
 
 // progress describes the work since the mover last rested.
 type progress struct {
-	last    survey // less the moves that have ended since
-	counted bool   // there has been a survey
-	crowded int    // at the last rest
-	began   time.Time
-	moves   int
-	copied  uint64
-	failed  int
-	failure error // the latest one
+	last         planSummary // less the moves that have ended since
+	counted      bool        // there has been a survey
+	poorlySpread int         // at the last rest
+	began        time.Time
+	moves        int
+	copied       uint64
+	failed       int
+	failure      error // the latest one
 }
 
 type totals struct{ moves, failures, bytes atomic.Uint64 }
@@ -36,7 +36,7 @@ func (m *Mover) Totals() Totals {
 // this peer became the leader. It never waits.
 func (m *Mover) Status() *api.Transfers { return m.status.Load() }
 
-func (m *Mover) noteSurvey(found survey, s Situation) {
+func (m *Mover) noteSummary(found planSummary, s ClusterState) {
 	p := &m.progress
 	if found.unplaced > p.last.unplaced {
 		m.logger.Warn("too few peers have room to replace the lost holders of pins", "pins",
@@ -45,17 +45,17 @@ func (m *Mover) noteSurvey(found survey, s Situation) {
 	p.last = found
 	p.counted = true
 	if found.pins > 0 && p.began.IsZero() {
-		p.began = m.world.Now()
+		p.began = m.env.Now()
 	}
 }
 
 // noteEnd counts a move that has ended, well or not.
 func (m *Mover) noteEnd(mv *move, err error) {
-	m.tell(mv, err)
-	m.changed = m.world.Now().Add(reportLag)
+	m.notifyListeners(mv, err)
+	m.changedAt = m.env.Now().Add(reportLag)
 	p := &m.progress
 	p.last.pins = max(0, p.last.pins-1)
-	p.last.bytes -= min(p.last.bytes, mv.copies())
+	p.last.bytes -= min(p.last.bytes, mv.bytesToCopy())
 	if err != nil {
 		p.failed++
 		p.failure = err
@@ -66,9 +66,9 @@ func (m *Mover) noteEnd(mv *move, err error) {
 		m.round.done++
 	}
 	p.moves++
-	p.copied += mv.copies()
+	p.copied += mv.bytesToCopy()
 	m.totals.moves.Add(1)
-	m.totals.bytes.Add(mv.copies())
+	m.totals.bytes.Add(mv.bytesToCopy())
 	for _, id := range mv.step.Drop {
 		if d := p.last.drains[id]; d != nil {
 			d.Pins = max(0, d.Pins-1)
@@ -77,36 +77,36 @@ func (m *Mover) noteEnd(mv *move, err error) {
 	}
 }
 
-// noteRest logs the work that is over.
-func (m *Mover) noteRest(s Situation) {
+// noteIdle logs the work that is over.
+func (m *Mover) noteIdle(s ClusterState) {
 	p := m.progress
 	if p.moves > 0 {
 		m.logger.Info("changed the holders of pins", "pins", p.moves, "copied", human.Size(p.copied),
-			"took", m.world.Now().Sub(p.began).Round(time.Millisecond))
+			"took", m.env.Now().Sub(p.began).Round(time.Millisecond))
 	}
 	if p.failed > 0 {
 		m.logger.Info("could not change the holders of some pins; trying again later", "pins", p.failed,
 			"error", p.failure)
 	}
 	p.last.pins, p.last.bytes = 0, 0
-	m.progress = progress{last: p.last, counted: true, crowded: p.last.crowded}
+	m.progress = progress{last: p.last, counted: true, poorlySpread: p.last.poorlySpread}
 	for l := range m.listeners {
 		l.done = true
 	}
 }
 
 // publish stores the result of Status.
-func (m *Mover) publish(s Situation) {
+func (m *Mover) publish(s ClusterState) {
 	p := m.progress
 	if !p.counted {
 		return
 	}
 	t := &api.Transfers{Pins: p.last.pins + p.last.waiting, Bytes: p.last.bytes, Copied: p.copied,
-		Unplaced: p.last.unplaced, Crowded: min(p.crowded, p.last.crowded)}
+		Unplaced: p.last.unplaced, Crowded: min(p.poorlySpread, p.last.poorlySpread)}
 	if t.Pins > 0 {
-		t.Reason = reasonOf(p.last.why)
+		t.Reason = reasonOf(p.last.reason)
 	}
-	if took := m.world.Now().Sub(p.began).Seconds(); p.copied > 0 && took > 0 {
+	if took := m.env.Now().Sub(p.began).Seconds(); p.copied > 0 && took > 0 {
 		t.Rate = uint64(float64(p.copied) / took)
 		t.SecondsLeft = int64(float64(t.Bytes)/float64(p.copied)*took + 0.999)
 	}
@@ -125,8 +125,8 @@ func (m *Mover) publish(s Situation) {
 	m.status.Store(t)
 }
 
-func reasonOf(why placement.Reason) string {
-	switch why {
+func reasonOf(reason placement.Reason) string {
+	switch reason {
 	case placement.Drain:
 		return api.ForDrain
 	case placement.Zones:

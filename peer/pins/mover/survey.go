@@ -15,27 +15,27 @@ import (
 // pageSize is the number of pins that are read together.
 const pageSize = 512
 
-// survey is the result of planning a whole pass without committing anything.
-type survey struct {
-	pins  int    // that have a move
-	bytes uint64 // that those moves copy
-	why   placement.Reason
+// planSummary is the result of planning a whole pass without committing anything.
+type planSummary struct {
+	pins   int    // that have a move
+	bytes  uint64 // that those moves copy
+	reason placement.Reason
 
-	listed   map[peer.ID]uint64 // bytes of the pins that name a peer, with their overhead
-	families families
-	drains   map[peer.ID]*api.Drain
-	movable  bool // some pins are not on every peer
-	waiting  int  // pins whose moves are postponed
-	unplaced int  // see api.Transfers
-	crowded  int  // pins whose holders share a zone, and that this pass does not separate
-	strayed  int  // pins that a chosen member does not hold
+	listed       map[peer.ID]uint64 // bytes of the pins that name a peer, with their overhead
+	families     families
+	drains       map[peer.ID]*api.Drain
+	movable      bool // some pins are not on every peer
+	waiting      int  // pins whose moves are postponed
+	unplaced     int  // see api.Transfers
+	poorlySpread int  // pins whose holders share a zone, and that this pass does not separate
+	offChosen    int  // pins that a chosen member does not hold
 }
 
-// takeSurvey plans all moves of a pass, and calls each with them.
-func takeSurvey(ctx context.Context, p *planner, s Situation,
-	each func(move) error) (survey, error) {
+// summarizePlan plans all moves of a pass, and calls each with them.
+func summarizePlan(ctx context.Context, p *planner, s ClusterState,
+	each func(move) error) (planSummary, error) {
 	s = p.view(s)
-	found := survey{listed: make(map[peer.ID]uint64), families: make(families),
+	found := planSummary{listed: make(map[peer.ID]uint64), families: make(families),
 		drains: make(map[peer.ID]*api.Drain)}
 	for _, m := range s.Members {
 		if m.Draining {
@@ -62,12 +62,12 @@ func takeSurvey(ctx context.Context, p *planner, s Situation,
 }
 
 // count adds a pin and its move.
-func (v *survey) count(stored pinset.Entry, mv move, s Situation) {
+func (v *planSummary) count(stored pinset.Entry, mv move, s ClusterState) {
 	if !mv.empty() {
 		v.pins++
-		v.bytes += mv.copies()
-		if v.why == placement.Nothing || mv.why() < v.why {
-			v.why = mv.why()
+		v.bytes += mv.bytesToCopy()
+		if v.reason == placement.Nothing || mv.reason() < v.reason {
+			v.reason = mv.reason()
 		}
 	}
 	if stored.Pin.Type == clusterapi.MetaType || mv.Pin.IsPinEverywhere() {
@@ -79,7 +79,7 @@ func (v *survey) count(stored pinset.Entry, mv move, s Situation) {
 		v.waiting++
 	}
 	after := placement.PinOf(mv.Entry)
-	after.Holders = mv.step.Done(mv.Pin.Allocations)
+	after.Holders = mv.step.Apply(mv.Pin.Allocations)
 	for _, id := range mv.Pin.Allocations {
 		v.listed[id] += stored.Bytes + overhead
 		// A member has no copy to give away if the pin did not fit on it.
@@ -96,16 +96,16 @@ func (v *survey) count(stored pinset.Entry, mv move, s Situation) {
 	if counting < after.Min && !mv.postponed {
 		v.unplaced++
 	}
-	if placement.Crowded(after, s.Cluster) {
-		v.crowded++
+	if placement.PoorlySpread(after, s.Cluster) {
+		v.poorlySpread++
 	}
 	if slices.ContainsFunc(after.Chosen, func(id peer.ID) bool { return mv.Pin.IsRemotePin(id) }) {
-		v.strayed++
+		v.offChosen++
 	}
 }
 
 // countDrain adds a pin to the drain of one of its holders.
-func countDrain(d *api.Drain, pin placement.Pin, stays bool, s Situation) {
+func countDrain(d *api.Drain, pin placement.Pin, stays bool, s ClusterState) {
 	d.Done = false
 	d.Pins++
 	d.Bytes += pin.Size
@@ -125,20 +125,21 @@ func countDrain(d *api.Drain, pin placement.Pin, stays bool, s Situation) {
 	}
 }
 
-// sumsHold reports whether the listed bytes of the members are about their measured use. They are
-// more if pins share blocks.
-func (v survey) sumsHold(s Situation) bool {
+// sizesMatchUsage reports whether the listed bytes of the members are about their measured use.
+// They are more if pins share blocks.
+func (v planSummary) sizesMatchUsage(s ClusterState) bool {
 	return !slices.ContainsFunc(s.Members, func(m placement.Member) bool {
-		return m.Size > 0 && float64(v.listed[m.ID]) > float64(m.Used)+placement.Band/4*float64(m.Size)
+		return m.Size > 0 && float64(
+			v.listed[m.ID]) > float64(m.Used)+placement.Tolerance/4*float64(m.Size)
 	})
 }
 
 // blocked reports whether pins wait for room or for members.
-func (v survey) blocked() bool {
+func (v planSummary) blocked() bool {
 	for _, d := range v.drains {
 		if !d.Done {
 			return true
 		}
 	}
-	return v.pins > 0 || v.waiting > 0 || v.unplaced > 0 || v.crowded > 0
+	return v.pins > 0 || v.waiting > 0 || v.unplaced > 0 || v.poorlySpread > 0
 }

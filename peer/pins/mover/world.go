@@ -13,33 +13,33 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// World is all that the mover sees and does. [Live] is a real cluster.
-type World interface {
+// Env is all that the mover sees and does. [PeerEnv] is a real cluster.
+type Env interface {
 	Now() time.Time
-	// Look describes the cluster, from local knowledge.
-	Look(ctx context.Context) (Situation, error)
+	// State describes the cluster, from local knowledge.
+	State(ctx context.Context) (ClusterState, error)
 	// Barrier returns when later reads include every acknowledged change.
 	Barrier(ctx context.Context) error
 	// Entries returns the first limit pins after a CID.
 	Entries(ctx context.Context, after clusterapi.Cid, limit int) ([]pinset.Entry, error)
 	// Commit stores each entry that still has its revision.
 	Commit(ctx context.Context, entries []pinset.Entry) (consensus.Commit, error)
-	// Ask asks members whether they hold pins. It waits briefly for those that are fetching.
-	Ask(ctx context.Context, questions []Question) []Answer
-	// Weigh returns the bytes of pins on a member; 0: it lacks blocks. Unless exact is set, they are
-	// estimates.
-	Weigh(ctx context.Context, member peer.ID, cids []clusterapi.Cid, exact bool) ([]uint64, error)
-	// Lacks returns the room that a member needs for each group of pins; nil: unknown. The member may
-	// stop counting when its room is exceeded.
-	Lacks(ctx context.Context, member peer.ID, groups [][]clusterapi.Cid) ([]*uint64, error)
-	// Stuck lists some of the pins that do not fit on a member.
-	Stuck(ctx context.Context, member peer.ID) ([]clusterapi.Cid, error)
-	// Tidy forgets former members. listed are those that pins still name.
-	Tidy(ctx context.Context, listed []peer.ID) error
+	// CheckCopies asks members whether they hold pins. It waits briefly for those that are fetching.
+	CheckCopies(ctx context.Context, requests []CopyRequest) []CopyReply
+	// PinSizes returns the bytes of pins on a member; 0: it lacks blocks. Unless exact is set, they
+	// are estimates.
+	PinSizes(ctx context.Context, member peer.ID, cids []clusterapi.Cid, exact bool) ([]uint64, error)
+	// MissingBytes returns the room that a member needs for each group of pins; nil: unknown. The
+	// member may stop counting when its room is exceeded.
+	MissingBytes(ctx context.Context, member peer.ID, groups [][]clusterapi.Cid) ([]*uint64, error)
+	// StuckPins lists some of the pins that do not fit on a member.
+	StuckPins(ctx context.Context, member peer.ID) ([]clusterapi.Cid, error)
+	// ForgetDeparted forgets former members. listed are those that pins still name.
+	ForgetDeparted(ctx context.Context, listed []peer.ID) error
 }
 
-// Situation is the state of the members and of the policy.
-type Situation struct {
+// ClusterState is the state of the members and of the policy.
+type ClusterState struct {
 	placement.Cluster
 	Rules    replication.Rules
 	Pace     replication.Pace
@@ -50,27 +50,27 @@ type Situation struct {
 	measured bool // the members' figures include the mover's last changes
 }
 
-// Question asks whether a member holds a pin, as of a revision.
-type Question struct {
+// CopyRequest asks whether a member holds a pin, as of a revision.
+type CopyRequest struct {
 	Member   peer.ID
 	Cid      clusterapi.Cid
 	Revision uint64
 }
 
-// Answer answers a Question.
-type Answer struct {
-	Copy   Copy
+// CopyReply answers a Question.
+type CopyReply struct {
+	Copy   CopyState
 	Blocks int // that the member has fetched so far
 }
 
-// Copy is the state of a pin on a member.
-type Copy int
+// CopyState is the state of a pin on a member.
+type CopyState int
 
 // The states of a copy.
 const (
-	Unknown  Copy = iota // the member has not answered
-	Fetching             // it lacks blocks
-	Full                 // it lacks blocks, and has no room for them
-	Unlisted             // the pin has changed, and no longer lists it
+	Unknown  CopyState = iota // the member has not answered
+	Fetching                  // it lacks blocks
+	Full                      // it lacks blocks, and has no room for them
+	Unlisted                  // the pin has changed, and no longer lists it
 	Held
 )

@@ -41,7 +41,7 @@ type world struct {
 	pins     []pinset.Entry // sorted by CID
 	contents map[clusterapi.Cid]content
 	index    uint64
-	policy   Situation
+	policy   ClusterState
 	commits  int
 	fetching bool   // a host may lack a pin
 	meddle   func() // runs before each commit of a mover, unless nil
@@ -51,7 +51,7 @@ type world struct {
 
 func newWorld(t *testing.T, seed uint64, copies int) *world {
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(1e9, 0),
-		contents: make(map[clusterapi.Cid]content), policy: Situation{Pace: replication.DefaultPace()}}
+		contents: make(map[clusterapi.Cid]content), policy: ClusterState{Pace: replication.DefaultPace()}}
 	w.setCopies(copies, copies)
 	return w
 }
@@ -67,7 +67,7 @@ func (w *world) join(zone string, size uint64) *host {
 	w.joined++
 	h := newHost(peer.ID(fmt.Sprint("host ", w.joined)), zone, size)
 	w.hosts = append(w.hosts, h)
-	h.tell(w.now)
+	h.sendReport(w.now)
 	w.fetching = true
 	return h
 }
@@ -99,13 +99,14 @@ func (w *world) realCopies(pin clusterapi.Pin) (n int) {
 
 // upload stores a pin that shares no blocks, and reports whether it is acknowledged. told is the
 // size that the pinset gets.
-func (w *world) upload(via *host, size, told uint64) bool {
-	return w.store(via, content{{size}}, told, pinset.Entry{}).Cid.Defined()
+func (w *world) upload(via *host, size, transfers uint64) bool {
+	return w.store(via, content{{size}}, transfers, pinset.Entry{}).Cid.Defined()
 }
 
 // store stores a pin as a request through a host would. It is a version of previous, unless that is
 // the zero entry. The result is the zero entry if the request is refused.
-func (w *world) store(via *host, parts content, told uint64, previous pinset.Entry) pinset.Entry {
+func (w *world) store(via *host, parts content, transfers uint64,
+	previous pinset.Entry) pinset.Entry {
 	sum, err := multihash.Sum(fmt.Append(nil, w.rand.Uint64()), multihash.SHA2_256, -1)
 	if err != nil {
 		w.t.Fatal(err)
@@ -113,18 +114,18 @@ func (w *world) store(via *host, parts content, told uint64, previous pinset.Ent
 	c := clusterapi.NewCid(cid.NewCidV1(cid.DagProtobuf, sum))
 	claim := pinset.Claim{Pin: clusterapi.PinCid(c), Copies: pinset.DefaultCopies}
 	w.policy.Rules.Default.SetIn(&claim.Pin.PinOptions)
-	e := pinset.Entry{Cid: c, Layout: pinset.Layout{Bytes: told}}.With(claim)
-	request := placement.Write{Need: e.Pin.ReplicationFactorMin, Here: via.id}
+	e := pinset.Entry{Cid: c, Layout: pinset.Layout{Bytes: transfers}}.With(claim)
+	request := placement.Write{Need: e.Pin.ReplicationFactorMin, Receiver: via.id}
 	if previous.Cid.Defined() {
 		e.Family = placement.PinOf(previous).Key
-		request.Here, request.Prefer = "", previous.Pin.Allocations
+		request.Receiver, request.Prefer = "", previous.Pin.Allocations
 	}
 	if !e.Pin.IsPinEverywhere() && !w.choose(&e, request, parts) {
 		return pinset.Entry{}
 	}
 	var holders []*host
 	for _, h := range w.hosts {
-		if !e.Pin.IsRemotePin(h.id) && h.up && h.room() >= h.lacks(parts) {
+		if !e.Pin.IsRemotePin(h.id) && h.up && h.freeSpace() >= h.missingBytes(parts) {
 			holders = append(holders, h)
 		}
 	}
@@ -132,7 +133,7 @@ func (w *world) store(via *host, parts content, told uint64, previous pinset.Ent
 		return pinset.Entry{}
 	}
 	for _, h := range holders {
-		h.report.Coming += min(told, h.fetch(c, parts, parts.size()))
+		h.report.Reserved += min(transfers, h.fetch(c, parts, parts.size()))
 	}
 	w.contents[c] = parts
 	w.index++
@@ -152,10 +153,10 @@ func (w *world) choose(e *pinset.Entry, request placement.Write, parts content) 
 		if placement.CheckWrite(pin, w.cluster(), step) != nil {
 			return false
 		}
-		pin.Holders = step.Done(pin.Holders)
+		pin.Holders = step.Apply(pin.Holders)
 		failing := len(pin.Failing)
 		for _, id := range step.Add {
-			if h := w.host(id); h.room() < h.lacks(parts) {
+			if h := w.host(id); h.freeSpace() < h.missingBytes(parts) {
 				pin.Failing = append(pin.Failing, id)
 			}
 		}
@@ -188,8 +189,8 @@ func (w *world) pass(d time.Duration) {
 		if h.up && follow {
 			w.follow(h, uint64(d.Seconds()*fetchRate))
 		}
-		if h.up && w.now.Sub(h.report.Reported) >= reportEvery {
-			h.tell(w.now)
+		if h.up && w.now.Sub(h.report.ReportedAt) >= reportEvery {
+			h.sendReport(w.now)
 		}
 	}
 }
@@ -202,7 +203,7 @@ func (w *world) follow(h *host, budget uint64) {
 			h.discard(c)
 		case h.whole[c]:
 		case !slices.ContainsFunc(w.hosts, func(o *host) bool { return o.up && w.holds(o, c) }):
-		case h.lacks(w.contents[c]) > h.room():
+		case h.missingBytes(w.contents[c]) > h.freeSpace():
 			h.discard(c)
 			h.full[c] = true
 		default:
@@ -215,7 +216,7 @@ func (w *world) follow(h *host, budget uint64) {
 }
 
 func (w *world) cluster() placement.Cluster {
-	c := placement.Cluster{Band: placement.Band}
+	c := placement.Cluster{Tolerance: placement.Tolerance}
 	for _, h := range w.hosts {
 		m := h.report
 		m.Draining = h.draining
@@ -230,14 +231,14 @@ func (w *world) cluster() placement.Cluster {
 func (w *world) Now() time.Time                { return w.now }
 func (w *world) Barrier(context.Context) error { return nil }
 
-func (w *world) Tidy(context.Context, []peer.ID) error {
+func (w *world) ForgetDeparted(context.Context, []peer.ID) error {
 	if w.surveyed != nil {
 		w.surveyed()
 	}
 	return nil
 }
 
-func (w *world) Look(context.Context) (Situation, error) {
+func (w *world) State(context.Context) (ClusterState, error) {
 	s := w.policy
 	s.Cluster = w.cluster()
 	s.LostAfter = lostAfter
@@ -290,34 +291,34 @@ func (w *world) Commit(_ context.Context, entries []pinset.Entry) (consensus.Com
 	return done, nil
 }
 
-func (w *world) Ask(_ context.Context, questions []Question) []Answer {
-	if slices.ContainsFunc(questions, func(q Question) bool { return w.answer(q).Copy != Held }) {
-		w.pass(askRound)
+func (w *world) CheckCopies(_ context.Context, requests []CopyRequest) []CopyReply {
+	if slices.ContainsFunc(requests, func(q CopyRequest) bool { return w.reply(q).Copy != Held }) {
+		w.pass(copyCheckTimeout)
 	}
-	answers := make([]Answer, len(questions))
-	for i, q := range questions {
-		answers[i] = w.answer(q)
+	replies := make([]CopyReply, len(requests))
+	for i, q := range requests {
+		replies[i] = w.reply(q)
 	}
-	return answers
+	return replies
 }
 
-func (w *world) answer(q Question) Answer {
+func (w *world) reply(q CopyRequest) CopyReply {
 	h := w.host(q.Member)
 	switch i, found := w.find(q.Cid); {
 	case h == nil || !h.up:
-		return Answer{}
+		return CopyReply{}
 	case !found || w.pins[i].Pin.IsRemotePin(h.id):
-		return Answer{Copy: Unlisted}
+		return CopyReply{Copy: Unlisted}
 	case w.holds(h, q.Cid):
-		return Answer{Copy: Held}
+		return CopyReply{Copy: Held}
 	case h.full[q.Cid]:
-		return Answer{Copy: Full}
+		return CopyReply{Copy: Full}
 	}
 	parts := h.copies[q.Cid]
-	return Answer{Copy: Fetching, Blocks: int((parts.size() - h.lacks(parts)) >> 10)}
+	return CopyReply{Copy: Fetching, Blocks: int((parts.size() - h.missingBytes(parts)) >> 10)}
 }
 
-func (w *world) Weigh(_ context.Context, id peer.ID, cids []clusterapi.Cid,
+func (w *world) PinSizes(_ context.Context, id peer.ID, cids []clusterapi.Cid,
 	_ bool) ([]uint64, error) {
 	sizes := make([]uint64, len(cids))
 	for i, c := range cids {
@@ -328,12 +329,13 @@ func (w *world) Weigh(_ context.Context, id peer.ID, cids []clusterapi.Cid,
 	return sizes, nil
 }
 
-func (w *world) Lacks(_ context.Context, id peer.ID, groups [][]clusterapi.Cid) ([]*uint64, error) {
+func (w *world) MissingBytes(_ context.Context, id peer.ID,
+	groups [][]clusterapi.Cid) ([]*uint64, error) {
 	h := w.host(id)
 	if h.failsQueries {
 		return nil, errors.New("timeout")
 	}
-	lacks := make([]*uint64, len(groups))
+	missing := make([]*uint64, len(groups))
 	for i, cids := range groups {
 		var all []content
 		for _, c := range cids {
@@ -341,12 +343,12 @@ func (w *world) Lacks(_ context.Context, id peer.ID, groups [][]clusterapi.Cid) 
 				all = append(all, w.contents[c])
 			}
 		}
-		lacks[i] = new(h.lacks(all...))
+		missing[i] = new(h.missingBytes(all...))
 	}
-	return lacks, nil
+	return missing, nil
 }
 
-func (w *world) Stuck(_ context.Context, id peer.ID) ([]clusterapi.Cid, error) {
+func (w *world) StuckPins(_ context.Context, id peer.ID) ([]clusterapi.Cid, error) {
 	return slices.Collect(maps.Keys(w.host(id).full)), nil
 }
 
@@ -361,7 +363,7 @@ func (w *world) step(m *Mover) {
 
 // longestQuiet is how long a mover with work may commit nothing. It waits until a member is lost,
 // or until a move of lost content has stalled, and then until its next round.
-const longestQuiet = max(lostAfter, stalledAfter) + blockedPause + 10*time.Second
+const longestQuiet = max(lostAfter, stallTimeout) + blockedPause + 10*time.Second
 
 // settle runs a mover until it has committed nothing for longestQuiet.
 func (w *world) settle(m *Mover) {

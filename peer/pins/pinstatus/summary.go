@@ -32,14 +32,14 @@ type Holder struct {
 
 // Summary is the status of a pin on its holders, the peers that it is assigned to.
 type Summary struct {
-	Pinned  bool     // the pinset has the pin; otherwise the rest is empty
-	Sharded bool     // it has no holders of its own
-	Holders []Holder // the reachable ones
-	Away    int      // number of holders that are unreachable or have left the cluster
-	Minimum int      // least number of copies; below 1 if every member holds it
-	New     bool     // its holders have had little time to fetch it
-	Need    int      // copies that an acknowledgement requires; only for Safe
-	Enough  int      // if above 0, the most copies that the asking claims want; only for Safe
+	Pinned       bool     // the pinset has the pin; otherwise the rest is empty
+	Sharded      bool     // it has no holders of its own
+	Holders      []Holder // the reachable ones
+	Away         int      // number of holders that are unreachable or have left the cluster
+	Minimum      int      // least number of copies; below 1 if every member holds it
+	New          bool     // its holders have had little time to fetch it
+	AckCopies    int      // copies that an acknowledgement requires; only for Safe
+	EnoughCopies int      // if above 0, the most copies that the asking claims want; only for Safe
 }
 
 // Summarize sums up the statuses of all members, and overwrites that slice. assigned has the IDs of
@@ -73,12 +73,12 @@ func (s Status) Summary() Summary {
 		members = append(members, Holder{id, p.Status, p.Error, s.Progress[id]})
 	}
 	sum := Summarize(clusterapi.PeersToStrings(s.Allocations), s.Minimum, members)
-	sum.New = time.Since(s.Created) < newFor
+	sum.New = time.Since(s.Created) < newPinGrace
 	return sum
 }
 
-// newFor is how long a pin may take to reach its minimum without an alert.
-const newFor = 30 * time.Second
+// newPinGrace is how long a pin may take to reach its minimum without an alert.
+const newPinGrace = 30 * time.Second
 
 // State returns the most urgent state of the holders.
 func (s Summary) State() State {
@@ -118,10 +118,10 @@ func (s Summary) BelowMinimum() bool {
 // Safe reports whether the pin is stored, with enough copies for an acknowledgement. An unreachable
 // holder fetches it when it returns. Holders beyond Enough are for other claims, and do not count.
 func (s Summary) Safe() bool {
-	if s.Enough > 0 && s.Held() >= s.Enough {
+	if s.EnoughCopies > 0 && s.Held() >= s.EnoughCopies {
 		return true
 	}
-	return s.State() == Stored && s.Held() >= min(s.Need, s.Wanted())
+	return s.State() == Stored && s.Held() >= min(s.AckCopies, s.Wanted())
 }
 
 // Any reports whether the status of a reachable holder matches the filter.

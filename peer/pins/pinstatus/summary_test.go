@@ -48,7 +48,7 @@ func TestSummarize(t *testing.T) {
 		"it is not in the pinset": {summaryOf("uuu"), NotPinned, "0/0", false},
 	} {
 		s := c.summary
-		s.Need = 2
+		s.AckCopies = 2
 		if s.State() != c.state || fmt.Sprint(s.Held(), "/", s.Wanted()) != c.copies ||
 			s.Safe() != c.safe {
 			t.Errorf("%s: state %d, safe %t, %s", name, s.State(), s.Safe(), s)

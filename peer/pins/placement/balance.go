@@ -9,19 +9,19 @@ import (
 
 // improve replaces one holder of a pin that has its copies, if another member suits it better.
 func (d *draft) improve() {
-	if slices.ContainsFunc(d.kept, func(m Member) bool { return !m.measurable() }) {
+	if slices.ContainsFunc(d.staying, func(m Member) bool { return !m.measurable() }) {
 		return // that holder could not confirm its copy
 	}
-	fullestFirst := slices.SortedStableFunc(slices.Values(d.kept),
+	fullestFirst := slices.SortedStableFunc(slices.Values(d.staying),
 		func(a, b Member) int { return cmp.Compare(b.fill(0), a.fill(0)) })
 	movable := without(fullestFirst, d.Chosen)
 	switch {
-	case len(movable) > 0 && d.replace([]Member{d.worstOf(movable)}, Zones, d.chosen):
-	case d.Along.Why != Nothing: // a family makes one transfer at a time
-		d.replace(movable, max(Zones, d.Along.Why), d.follows)
-	case d.replace(without(fullestFirst, d.binding()), Zones, separates):
+	case len(movable) > 0 && d.replace([]Member{d.worstOf(movable)}, Zones, d.movesToChosen):
+	case d.SiblingStep.Reason != Nothing: // a family makes one transfer at a time
+		d.replace(movable, max(Zones, d.SiblingStep.Reason), d.followsSibling)
+	case d.replace(without(fullestFirst, d.requiredHolders()), Zones, improvesSpread):
 	default:
-		d.replace(movable, Balance, d.levels)
+		d.replace(movable, Balance, d.improvesBalance)
 	}
 }
 
@@ -30,9 +30,9 @@ func without(members []Member, ids []peer.ID) []Member {
 		func(m Member) bool { return slices.Contains(ids, m.ID) })
 }
 
-// chosen reports whether a transfer returns the pin to a holder that a user has asked for.
-func (d *draft) chosen(to, from Member, rest []Member) bool {
-	return slices.Contains(d.Chosen, to.ID) && !(d.Contested && separates(from, to, rest))
+// movesToChosen reports whether a transfer returns the pin to a holder that a user has asked for.
+func (d *draft) movesToChosen(to, from Member, rest []Member) bool {
+	return slices.Contains(d.Chosen, to.ID) && !(d.ZonesFirst && improvesSpread(from, to, rest))
 }
 
 // replace gives the copy of the first possible holder to a member that is better for it, beside the
@@ -40,8 +40,8 @@ func (d *draft) chosen(to, from Member, rest []Member) bool {
 func (d *draft) replace(holders []Member, why Reason,
 	better func(to, from Member, rest []Member) bool) bool {
 	for _, from := range holders {
-		rest := slices.DeleteFunc(slices.Clone(d.kept), func(m Member) bool { return m.ID == from.ID })
-		to, found := d.best(rest, func(m Member) bool { return d.hasRoom(m) && better(m, from, rest) })
+		rest := slices.DeleteFunc(slices.Clone(d.staying), func(m Member) bool { return m.ID == from.ID })
+		to, found := d.best(rest, func(m Member) bool { return d.hasSpace(m) && better(m, from, rest) })
 		if found {
 			d.add(to, why)
 			d.drop(from.ID, why)
@@ -51,15 +51,15 @@ func (d *draft) replace(holders []Member, why Reason,
 	return false
 }
 
-// separates reports whether a transfer puts the holders into more zones.
-func separates(to, from Member, rest []Member) bool {
-	return crowding(to, rest).less(crowding(from, rest))
+// improvesSpread reports whether a transfer puts the holders into more zones.
+func improvesSpread(to, from Member, rest []Member) bool {
+	return overlapWith(to, rest).less(overlapWith(from, rest))
 }
 
-// follows reports whether a transfer keeps the pin with others that share its blocks.
-func (d *draft) follows(to, from Member, rest []Member) bool {
-	return slices.Contains(d.Along.Drop, from.ID) && slices.Contains(d.Along.Add, to.ID) &&
-		!separates(from, to, rest)
+// followsSibling reports whether a transfer keeps the pin with others that share its blocks.
+func (d *draft) followsSibling(to, from Member, rest []Member) bool {
+	return slices.Contains(d.SiblingStep.Drop, from.ID) && slices.Contains(d.SiblingStep.Add, to.ID) &&
+		!improvesSpread(from, to, rest)
 }
 
 // overshoot is the share of a pin's size by which a transfer must not reverse the order of two
@@ -71,15 +71,16 @@ const overshoot = 0.75
 // atMean is the share of a pin's size within which a member counts as being at the mean fill.
 const atMean = 0.1
 
-// levels reports whether a transfer brings the fill of two members closer, and keeps the zones.
-func (d *draft) levels(to, from Member, rest []Member) bool {
-	if from.fill(0)-to.fill(0) <= d.cluster.Band || separates(from, to, rest) {
+// improvesBalance reports whether a transfer brings the fill of two members closer, and keeps the
+// zones.
+func (d *draft) improvesBalance(to, from Member, rest []Member) bool {
+	if from.fill(0)-to.fill(0) <= d.cluster.Tolerance || improvesSpread(from, to, rest) {
 		return false
 	}
-	gained, freed := float64(d.Needs(to.ID)), float64(d.Size) // both at most
+	gained, freed := float64(d.SpaceNeeded(to.ID)), float64(d.Size) // both at most
 	if to.fill(overshoot*gained) >= from.fill(-overshoot*freed) {
 		return false
 	}
 	mean := d.cluster.meanFill()
-	return d.cluster.Aim == Level || from.fill(-atMean*freed) > mean && to.fill(atMean*gained) < mean
+	return d.cluster.Goal == Level || from.fill(-atMean*freed) > mean && to.fill(atMean*gained) < mean
 }

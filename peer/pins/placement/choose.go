@@ -8,10 +8,10 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// crowd counts the holders that are like a member.
-type crowd struct{ zone, tags int }
+// overlap counts the holders that are like a member.
+type overlap struct{ zone, tags int }
 
-func crowding(m Member, holders []Member) (c crowd) {
+func overlapWith(m Member, holders []Member) (c overlap) {
 	for _, other := range holders {
 		if other.ID == m.ID {
 			continue
@@ -26,21 +26,21 @@ func crowding(m Member, holders []Member) (c crowd) {
 	return c
 }
 
-func (c crowd) compare(other crowd) int {
+func (c overlap) compare(other overlap) int {
 	return cmp.Or(cmp.Compare(c.zone, other.zone), cmp.Compare(c.tags, other.tags))
 }
 
-func (c crowd) less(other crowd) bool { return c.compare(other) < 0 }
+func (c overlap) less(other overlap) bool { return c.compare(other) < 0 }
 
-// hasRoom selects the members that can take the pin now.
-func (d *draft) hasRoom(m Member) bool {
+// hasSpace selects the members that can take the pin now.
+func (d *draft) hasSpace(m Member) bool {
 	if !m.Stores() || m.Presence != Alive {
 		return false
 	}
-	if w := d.Write; w != nil && (m.ID == w.Here || slices.Contains(w.Prefer, m.ID)) {
-		return m.Room > 0
+	if w := d.Write; w != nil && (m.ID == w.Receiver || slices.Contains(w.Prefer, m.ID)) {
+		return m.FreeSpace > 0
 	}
-	return m.Fits(d.Needs(m.ID))
+	return m.Fits(d.SpaceNeeded(m.ID))
 }
 
 // best returns the eligible member that suits the pin best, beside some holders.
@@ -57,16 +57,16 @@ func (d *draft) best(beside []Member, eligible func(Member) bool) (best Member, 
 	preferred := d.preferred(all, d.Max-len(beside))
 	return slices.MinFunc(all, func(a, b Member) int {
 		order := cmp.Or(
-			cmp.Compare(place(d.binding(), a.ID), place(d.binding(), b.ID)),
+			cmp.Compare(position(d.requiredHolders(), a.ID), position(d.requiredHolders(), b.ID)),
 			cmp.Compare(a.Presence, b.Presence),
-			crowding(a, beside).compare(crowding(b, beside)),
-			cmp.Compare(place(d.Chosen, a.ID), place(d.Chosen, b.ID)),
-			compareBool(d.Shares(b.ID), d.Shares(a.ID)),
-			cmp.Compare(place(preferred, a.ID), place(preferred, b.ID)))
+			overlapWith(a, beside).compare(overlapWith(b, beside)),
+			cmp.Compare(position(d.Chosen, a.ID), position(d.Chosen, b.ID)),
+			compareBool(d.SharesBlocks(b.ID), d.SharesBlocks(a.ID)),
+			cmp.Compare(position(preferred, a.ID), position(preferred, b.ID)))
 		if order != 0 {
 			return order
 		}
-		return byScore(d.Key, a.ID, b.ID, appetite(a), appetite(b))
+		return byScore(d.Key, a.ID, b.ID, weight(a), weight(b))
 	}), true
 }
 
@@ -77,25 +77,25 @@ func (d *draft) preferred(candidates []Member, missing int) []peer.ID {
 		return nil
 	}
 	ids := slices.Clip(d.Write.Prefer)
-	var room uint64
+	var freeSpace uint64
 	for _, m := range candidates {
-		room += m.Room
+		freeSpace += m.FreeSpace
 	}
 	for _, m := range candidates {
-		if missing > 1 && m.Room >= room/uint64(missing) {
+		if missing > 1 && m.FreeSpace >= freeSpace/uint64(missing) {
 			ids = append(ids, m.ID)
 		}
 	}
-	here, member := d.cluster.Member(d.Write.Here)
+	here, member := d.cluster.Member(d.Write.Receiver)
 	before := here.fill(-float64(d.Size)) // its use includes the upload
-	if !member || before > d.cluster.meanFill()+d.cluster.Band/2 {
+	if !member || before > d.cluster.meanFill()+d.cluster.Tolerance/2 {
 		return ids
 	}
 	return append(ids, here.ID)
 }
 
-// place returns the position of a peer in a list. Peers that are not in it come last.
-func place(list []peer.ID, id peer.ID) int {
+// position returns the position of a peer in a list. Peers that are not in it come last.
+func position(list []peer.ID, id peer.ID) int {
 	if i := slices.Index(list, id); i >= 0 {
 		return i
 	}
@@ -106,34 +106,35 @@ func place(list []peer.ID, id peer.ID) int {
 // burst leaves, because members learn each other's queues only periodically.
 const longQueue = 1000
 
-// appetite is a member's weight for new pins. Members with equal fill get pins in proportion to
+// weight is a member's weight for new pins. Members with equal fill get pins in proportion to
 // their size. An emptier one gets more than that, so that fill levels converge without transfers.
-func appetite(m Member) float64 {
-	room := float64(m.Room - min(m.Room, m.Coming))
+func weight(m Member) float64 {
+	freeSpace := float64(m.FreeSpace - min(m.FreeSpace, m.Reserved))
 	free := 1 - min(1, m.fill(0))
-	return max(1, room*free*free/(1+float64(m.Queue)/longQueue))
+	return max(1, freeSpace*free*free/(1+float64(m.Queue)/longQueue))
 }
 
 // worst returns the holder that the pin needs least.
-func (d *draft) worst() Member { return d.worstOf(d.kept) }
+func (d *draft) worst() Member { return d.worstOf(d.staying) }
 
 func (d *draft) worstOf(holders []Member) Member {
 	return slices.MaxFunc(holders, func(a, b Member) int {
 		return cmp.Or(
-			cmp.Compare(place(d.binding(), a.ID), place(d.binding(), b.ID)),
+			cmp.Compare(position(d.requiredHolders(), a.ID), position(d.requiredHolders(), b.ID)),
 			cmp.Compare(a.Presence, b.Presence),
 			compareBool(a.Draining, b.Draining),
-			crowding(a, holders).compare(crowding(b, holders)),
-			cmp.Compare(place(d.Chosen, a.ID), place(d.Chosen, b.ID)),
-			compareBool(slices.Contains(d.Along.Drop, a.ID), slices.Contains(d.Along.Drop, b.ID)),
-			compareFill(a, b, d.cluster.Band),
+			overlapWith(a, holders).compare(overlapWith(b, holders)),
+			cmp.Compare(position(d.Chosen, a.ID), position(d.Chosen, b.ID)),
+			compareBool(slices.Contains(d.SiblingStep.Drop, a.ID),
+				slices.Contains(d.SiblingStep.Drop, b.ID)),
+			compareFill(a, b, d.cluster.Tolerance),
 			byScore(d.Key, a.ID, b.ID, float64(max(1, a.Size)), float64(max(1, b.Size))))
 	})
 }
 
 // compareFill compares the fill of two members. Those within the band count as equal.
-func compareFill(a, b Member, band float64) int {
-	if math.Abs(a.fill(0)-b.fill(0)) <= band {
+func compareFill(a, b Member, tolerance float64) int {
+	if math.Abs(a.fill(0)-b.fill(0)) <= tolerance {
 		return 0
 	}
 	return cmp.Compare(a.fill(0), b.fill(0))

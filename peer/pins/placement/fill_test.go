@@ -22,9 +22,9 @@ func TestUploadsFillUnequalDisks(t *testing.T) {
 		{[]uint64{30, 30, 40, 100, 100}, 3, 100},
 		{[]uint64{20, 30, 50, 100, 500}, 3, 100},
 	} {
-		c := Cluster{Band: Band}
+		c := Cluster{Tolerance: Tolerance}
 		for i, size := range tc.sizes {
-			c.Members = append(c.Members, Member{ID: peer.ID(fmt.Sprint(i)), Size: size, Room: size})
+			c.Members = append(c.Members, Member{ID: peer.ID(fmt.Sprint(i)), Size: size, FreeSpace: size})
 		}
 		if stored := fillUp(c, tc.copies); stored < tc.usable*95/100 {
 			t.Errorf("disks %v with %d copies take %d of %d", tc.sizes, tc.copies, stored, tc.usable)
@@ -36,7 +36,7 @@ func TestUploadsFillUnequalDisks(t *testing.T) {
 func fillUp(c Cluster, copies int) (stored uint64) {
 	for ; ; stored++ {
 		pin := Pin{Key: fmt.Sprint(stored), Min: copies, Max: copies, Size: 1,
-			Write: &Write{Need: copies, Here: c.Members[0].ID}}
+			Write: &Write{Need: copies, Receiver: c.Members[0].ID}}
 		step := Next(pin, c)
 		if CheckWrite(pin, c, step) != nil {
 			return stored
@@ -44,7 +44,7 @@ func fillUp(c Cluster, copies int) (stored uint64) {
 		for i, m := range c.Members {
 			if slices.Contains(step.Add, m.ID) {
 				c.Members[i].Used++
-				c.Members[i].Room--
+				c.Members[i].FreeSpace--
 			}
 		}
 	}

@@ -28,13 +28,13 @@ type Member struct {
 
 	// Size is its space for blocks in bytes; 0: unknown. Used is the part that pins and files need,
 	// and Room the part that they may still take.
-	Size, Used, Room uint64
-	Coming           uint64    // the most that new pins add to Used
-	Queue            int       // pins that wait to be fetched
-	Stuck            bool      // it has pins that do not fit
-	Reported         time.Time // when it reported these figures
-	// Measured is the time since which it may have freed blocks that still count as used.
-	Measured time.Time
+	Size, Used, FreeSpace uint64
+	Reserved              uint64    // the most that new pins add to Used
+	Queue                 int       // pins that wait to be fetched
+	HasStuckPins          bool      // it has pins that do not fit
+	ReportedAt            time.Time // when it reported these figures
+	// MeasuredAt is the time since which it may have freed blocks that still count as used.
+	MeasuredAt time.Time
 }
 
 // Stores reports whether the member is meant to hold pins.
@@ -48,34 +48,36 @@ func (m Member) fill(change float64) float64 {
 	if m.Size == 0 {
 		return 0
 	}
-	return (float64(m.Used+m.Coming) + change) / float64(m.Size)
+	return (float64(m.Used+m.Reserved) + change) / float64(m.Size)
 }
 
 // measurable reports whether the member takes part in balancing.
 func (m Member) measurable() bool { return m.Stores() && m.Presence == Alive && m.Size > 0 }
 
 // Fits reports whether the member has room for so many more bytes.
-func (m Member) Fits(bytes uint64) bool { return m.Room > 0 && m.Room >= m.Coming+bytes }
+func (m Member) Fits(bytes uint64) bool {
+	return m.FreeSpace > 0 && m.FreeSpace >= m.Reserved+bytes
+}
 
 // Cluster is what placement knows about the cluster.
 type Cluster struct {
 	Members []Member
-	// Heirs maps former members to the members that have their disks under a new identity.
-	Heirs map[peer.ID]peer.ID
-	Aim   Aim
-	// Band is the largest difference between two members' fill that needs no balancing.
-	Band float64
-	// Urgent lets all aims go on among the members that answer.
-	Urgent bool
+	// NewIDs maps former members to the members that have their disks under a new identity.
+	NewIDs map[peer.ID]peer.ID
+	Goal   Goal
+	// Tolerance is the largest difference between two members' fill that needs no balancing.
+	Tolerance float64
+	// IgnoreAbsent lets all aims go on among the members that answer.
+	IgnoreAbsent bool
 }
 
-// Aim says which steps Next may take. Each aim includes those before it.
-type Aim int
+// Goal says which steps Next may take. Each aim includes those before it.
+type Goal int
 
 // The aims.
 const (
 	// Copies gives a pin its number of copies, on members that store pins.
-	Copies Aim = iota
+	Copies Goal = iota
 	// Spread also separates holders in one zone, returns a pin to its chosen holders, and transfers
 	// pins from members above the mean fill to members below it. No byte moves twice that way.
 	Spread
@@ -84,9 +86,9 @@ const (
 	Level
 )
 
-// Band is the usual value of [Cluster.Band]. Measurements lag and pins share blocks, so closer
-// levels would make pins travel back and forth.
-const Band = 0.04
+// Tolerance is the usual value of [Cluster.Tolerance]. Measurements lag and pins share blocks, so
+// closer levels would make pins travel back and forth.
+const Tolerance = 0.04
 
 // Member finds a member. A peer that is not a member is Lost.
 func (c Cluster) Member(id peer.ID) (_ Member, found bool) {
@@ -98,8 +100,8 @@ func (c Cluster) Member(id peer.ID) (_ Member, found bool) {
 	return Member{ID: id, Presence: Lost}, false
 }
 
-// Stores lists the members that hold the pins that are on every peer.
-func (c Cluster) Stores() (ids []peer.ID) {
+// StoringMembers lists the members that hold the pins that are on every peer.
+func (c Cluster) StoringMembers() (ids []peer.ID) {
 	for _, m := range c.Members {
 		if !m.Edge {
 			ids = append(ids, m.ID)
@@ -113,7 +115,7 @@ func (c Cluster) meanFill() float64 {
 	var used, size uint64
 	for _, m := range c.Members {
 		if m.measurable() {
-			used += m.Used + m.Coming
+			used += m.Used + m.Reserved
 			size += m.Size
 		}
 	}
@@ -129,25 +131,25 @@ func (c Cluster) Uneven() bool {
 			highest = max(highest, m.fill(0))
 		}
 	}
-	return highest-lowest > c.Band
+	return highest-lowest > c.Tolerance
 }
 
 // MeasuredSince reports whether the figures of all members that take part in balancing include the
 // changes before a time.
 func (c Cluster) MeasuredSince(t time.Time) bool {
 	for _, m := range c.Members {
-		if m.measurable() && m.Measured.Before(t) {
+		if m.measurable() && m.MeasuredAt.Before(t) {
 			return false
 		}
 	}
 	return true
 }
 
-// Settled reports whether all members that store pins answer. Otherwise only needed steps are
+// CanRebalance reports whether all members that store pins answer. Otherwise only needed steps are
 // taken, because a restart must not set pins in motion.
-func (c Cluster) Settled() bool {
+func (c Cluster) CanRebalance() bool {
 	for _, m := range c.Members {
-		if m.Stores() && !m.measurable() && !c.Urgent {
+		if m.Stores() && !m.measurable() && !c.IgnoreAbsent {
 			return false
 		}
 	}

@@ -13,11 +13,11 @@ func Next(pin Pin, c Cluster) Step {
 		d.forWrite()
 		return d.step
 	}
-	d.inherit()
-	d.fill()
-	d.release()
-	d.trim(len(d.kept))
-	if d.step.Why == Nothing && len(d.leaving) == 0 && c.Aim >= Spread && c.Settled() {
+	d.addRejoined()
+	d.addHolders()
+	d.dropLeaving()
+	d.trim(len(d.staying))
+	if d.step.Reason == Nothing && len(d.leaving) == 0 && c.Goal >= Spread && c.CanRebalance() {
 		d.improve()
 	}
 	return d.step
@@ -27,18 +27,18 @@ func Next(pin Pin, c Cluster) Step {
 type draft struct {
 	Pin
 	cluster Cluster
-	kept    []Member // the holders that count, with the added ones
+	staying []Member // the holders that count, with the added ones
 	leaving []Member // the other holders that are still listed
 	step    Step
 }
 
 func newDraft(pin Pin, c Cluster) *draft {
-	d := &draft{Pin: pin, cluster: c, kept: make([]Member, 0, len(pin.Holders)+1)}
+	d := &draft{Pin: pin, cluster: c, staying: make([]Member, 0, len(pin.Holders)+1)}
 	for _, id := range pin.Holders {
 		m, _ := c.Member(id)
 		stays := m.Stores() || pin.Write != nil && m.Draining // a request leaves drains to the mover
 		if stays && !slices.Contains(pin.Failing, id) {
-			d.kept = append(d.kept, m)
+			d.staying = append(d.staying, m)
 		} else {
 			d.leaving = append(d.leaving, m)
 		}
@@ -47,22 +47,22 @@ func newDraft(pin Pin, c Cluster) *draft {
 }
 
 func (d *draft) add(m Member, why Reason) {
-	d.kept = append(d.kept, m)
+	d.staying = append(d.staying, m)
 	d.step.Add = append(d.step.Add, m.ID)
-	d.because(why)
+	d.noteReason(why)
 }
 
 func (d *draft) drop(id peer.ID, why Reason) {
 	dropped := func(m Member) bool { return m.ID == id }
-	d.kept = slices.DeleteFunc(d.kept, dropped)
+	d.staying = slices.DeleteFunc(d.staying, dropped)
 	d.leaving = slices.DeleteFunc(d.leaving, dropped)
 	d.step.Drop = append(d.step.Drop, id)
-	d.because(why)
+	d.noteReason(why)
 }
 
-func (d *draft) because(why Reason) {
-	if d.step.Why == Nothing || why < d.step.Why {
-		d.step.Why = why
+func (d *draft) noteReason(why Reason) {
+	if d.step.Reason == Nothing || why < d.step.Reason {
+		d.step.Reason = why
 	}
 }
 
@@ -70,19 +70,19 @@ func (d *draft) lists(id peer.ID) bool {
 	return slices.Contains(d.Holders, id) || slices.Contains(d.step.Add, id)
 }
 
-// inherit adds the heirs of former holders. They have the blocks, so they need no room.
-func (d *draft) inherit() {
+// addRejoined adds the heirs of former holders. They have the blocks, so they need no room.
+func (d *draft) addRejoined() {
 	for _, old := range d.leaving {
-		heir, _ := d.cluster.Member(d.cluster.Heirs[old.ID])
-		if heir.Stores() && !d.lists(heir.ID) {
-			d.add(heir, Repair)
+		rejoined, _ := d.cluster.Member(d.cluster.NewIDs[old.ID])
+		if rejoined.Stores() && !d.lists(rejoined.ID) {
+			d.add(rejoined, Repair)
 		}
 	}
 }
 
-// fill adds holders. A pin below its minimum gets its maximum. Any other pin gets a holder for each
-// one that is leaving, unless that one is lost.
-func (d *draft) fill() {
+// addHolders adds holders. A pin below its minimum gets its maximum. Any other pin gets a holder
+// for each one that is leaving, unless that one is lost.
+func (d *draft) addHolders() {
 	draining, replaced := 0, 0
 	for _, m := range d.leaving {
 		if m.Presence != Lost {
@@ -92,15 +92,15 @@ func (d *draft) fill() {
 			draining++
 		}
 	}
-	want, why := min(d.Max, len(d.kept)+replaced), Drain
-	if len(d.kept)+draining < d.Min {
+	want, why := min(d.Max, len(d.staying)+replaced), Drain
+	if len(d.staying)+draining < d.Min {
 		want, why = d.Max, Repair
 	}
 	if d.Size == 0 && len(d.Failing) >= d.Max {
 		return // it may be too large for any member, and must not fill one after the other
 	}
-	for len(d.kept) < want {
-		m, found := d.best(d.kept, d.hasRoom)
+	for len(d.staying) < want {
+		m, found := d.best(d.staying, d.hasSpace)
 		if !found {
 			return
 		}
@@ -108,10 +108,10 @@ func (d *draft) fill() {
 	}
 }
 
-// release drops the leaving holders, if enough others remain. A lost member may return, so it stays
-// until it is replaced.
-func (d *draft) release() {
-	if len(d.kept) < d.Min {
+// dropLeaving drops the leaving holders, if enough others remain. A lost member may return, so it
+// stays until it is replaced.
+func (d *draft) dropLeaving() {
+	if len(d.staying) < d.Min {
 		return
 	}
 	for _, m := range slices.Clone(d.leaving) {
@@ -119,7 +119,7 @@ func (d *draft) release() {
 		switch {
 		case m.Draining:
 			d.drop(m.ID, Drain)
-		case m.Presence != Lost || !member || len(d.kept) >= d.Max || len(d.step.Add) > 0:
+		case m.Presence != Lost || !member || len(d.staying) >= d.Max || len(d.step.Add) > 0:
 			d.drop(m.ID, Trim)
 		}
 	}
@@ -132,17 +132,17 @@ func (d *draft) trim(counted int) {
 	}
 }
 
-// Crowded reports whether two holders of a pin share a zone, although a member in another zone
+// PoorlySpread reports whether two holders of a pin share a zone, although a member in another zone
 // holds no copy.
-func Crowded(pin Pin, c Cluster) bool {
+func PoorlySpread(pin Pin, c Cluster) bool {
 	d := newDraft(pin, c)
-	for i, holder := range d.kept {
-		rest := slices.Delete(slices.Clone(d.kept), i, i+1)
-		if slices.Contains(pin.binding(), holder.ID) || crowding(holder, rest) == (crowd{}) {
+	for i, holder := range d.staying {
+		rest := slices.Delete(slices.Clone(d.staying), i, i+1)
+		if slices.Contains(pin.requiredHolders(), holder.ID) || overlapWith(holder, rest) == (overlap{}) {
 			continue
 		}
 		if slices.ContainsFunc(c.Members, func(m Member) bool {
-			return m.Stores() && !d.lists(m.ID) && crowding(m, rest).less(crowding(holder, rest))
+			return m.Stores() && !d.lists(m.ID) && overlapWith(m, rest).less(overlapWith(holder, rest))
 		}) {
 			return true
 		}

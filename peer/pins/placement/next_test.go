@@ -13,9 +13,9 @@ import (
 
 // cluster parses members such as "a", "b:zone2", "c draining" or "d:zone1 used=90". Each has a size
 // of 100 bytes.
-func cluster(t *testing.T, aim Aim, members ...string) Cluster {
+func cluster(t *testing.T, aim Goal, members ...string) Cluster {
 	t.Helper()
-	c := Cluster{Aim: aim, Band: Band, Heirs: map[peer.ID]peer.ID{"old": "c"}}
+	c := Cluster{Goal: aim, Tolerance: Tolerance, NewIDs: map[peer.ID]peer.ID{"old": "c"}}
 	for _, text := range members {
 		words := strings.Fields(text)
 		id, zone, _ := strings.Cut(words[0], ":")
@@ -35,7 +35,7 @@ func cluster(t *testing.T, aim Aim, members ...string) Cluster {
 				}
 			}
 		}
-		m.Room = m.Size - m.Used
+		m.FreeSpace = m.Size - m.Used
 		c.Members = append(c.Members, m)
 	}
 	return c
@@ -69,7 +69,7 @@ type nextCase struct {
 }
 
 // check runs each case with many keys, so that no result depends on the order of the members.
-func check(t *testing.T, aim Aim, cases []nextCase) {
+func check(t *testing.T, aim Goal, cases []nextCase) {
 	t.Helper()
 	for _, test := range cases {
 		c, pin := cluster(t, aim, strings.Split(test.members, ",")...), test.pin
@@ -107,12 +107,12 @@ func TestNeededSteps(t *testing.T) {
 		{"in another zone", "a:1, b:2 lost, c:1, d:2", Pin{}, "a b", "+d -b"},
 		{"or in the same, if it must", "a:1, b:2 lost, c:1", Pin{}, "a b", "+c -b"},
 		{"room for the lacking blocks is enough", "a, b lost, c used=97",
-			Pin{Lacks: map[peer.ID]uint64{"c": 3}}, "a b", "+c -b"},
+			Pin{MissingBytes: map[peer.ID]uint64{"c": 3}}, "a b", "+c -b"},
 		{"a member with most blocks comes first", "a, b lost, c used=90, d used=0",
-			Pin{Lacks: map[peer.ID]uint64{"c": 1}}, "a b", "+c -b"},
+			Pin{MissingBytes: map[peer.ID]uint64{"c": 1}}, "a b", "+c -b"},
 		{"so does one that gets another version", "a, b lost, c used=90, d used=0",
-			Pin{Along: Step{Add: ids("c")}}, "a b", "+c -b"},
-		{"versions drop the same holder", "a, b used=90, c", Pin{Along: Step{Drop: ids("a")}}, "a b c",
+			Pin{SiblingStep: Step{Add: ids("c")}}, "a b", "+c -b"},
+		{"versions drop the same holder", "a, b used=90, c", Pin{SiblingStep: Step{Drop: ids("a")}}, "a b c",
 			"-a"},
 		{"an heir comes first", "a, b, c used=100", Pin{}, "a old", "+c -old"},
 		{"a draining holder is replaced", "a, b draining, c", Pin{}, "a b", "+c -b"},
@@ -136,8 +136,8 @@ func TestImprovements(t *testing.T) {
 		{"unless users chose them", "a:1, b:1, c:2", Pin{Chosen: ids("a b")}, "a b", ""},
 		{"a chosen holder returns", "a, b, c", Pin{Chosen: ids("a c")}, "a b", "+c -b"},
 		{"another owner's choice keeps the zones", "a:1, b:2, c:3, d:3",
-			Pin{Chosen: ids("c d"), Contested: true}, "a c", ""},
-		{"and yields to them", "a:1, c:3 used=51, d:3", Pin{Chosen: ids("d c"), Contested: true}, "c d",
+			Pin{Chosen: ids("c d"), ZonesFirst: true}, "a c", ""},
+		{"and yields to them", "a:1, c:3 used=51, d:3", Pin{Chosen: ids("d c"), ZonesFirst: true}, "c d",
 			"+a -c"},
 		{"disks are levelled", "a used=90, b, c used=10", Pin{}, "a b", "+c -a"},
 		{"not within the band", "a used=51, b, c used=48", Pin{Size: 1}, "a b", ""},
@@ -146,7 +146,7 @@ func TestImprovements(t *testing.T) {
 		{"not during a restart", "a used=90, b, c used=10, d away", Pin{}, "a b", ""},
 		{"not away from a chosen holder", "a used=90, b used=10, c used=10", Pin{Chosen: ids("a")},
 			"a b", ""},
-		{"a version follows its family", "a, b, c, d", Pin{Along: Step{ids("d"), ids("a"), Balance}},
+		{"a version follows its family", "a, b, c, d", Pin{SiblingStep: Step{ids("d"), ids("a"), Balance}},
 			"a b", "+d -a"},
 		{"above the mean it waits", "a:1 used=90, b:2 used=0, c:1 used=70", Pin{}, "a b", ""},
 	})
@@ -157,7 +157,7 @@ func TestImprovements(t *testing.T) {
 
 func TestWrites(t *testing.T) {
 	via := func(here peer.ID, prefer string) *Write {
-		return &Write{Need: 2, Here: here, Prefer: ids(prefer)}
+		return &Write{Need: 2, Receiver: here, Prefer: ids(prefer)}
 	}
 	check(t, Copies, []nextCase{
 		{"the receiver holds it", "a:1, b:1, c:2", Pin{Write: via("a", "")}, "", "+a +c"},
@@ -179,7 +179,7 @@ func TestWrites(t *testing.T) {
 			""},
 		{"a drain is left to the mover", "a draining, b, c", Pin{Write: via("b", "")}, "a b c", ""},
 		{"zones come before another owner's choice", "a:1, c:3, d:3",
-			Pin{Chosen: ids("c d"), Contested: true, Write: &Write{}}, "a c d", "-d"},
+			Pin{Chosen: ids("c d"), ZonesFirst: true, Write: &Write{}}, "a c d", "-d"},
 		{"fewer copies keep the zones", "a:1 used=70, b:1, c:2", Pin{Write: &Write{}}, "a b c", "-a"},
 	})
 }
@@ -191,7 +191,7 @@ func TestBurstSpreads(t *testing.T) {
 	for i, queue := range []int{0, 60, 5} {
 		size := uint64(i+1) * 100 * gib
 		c.Members = append(c.Members,
-			Member{ID: peer.ID(strconv.Itoa(i)), Size: size, Room: size, Queue: queue})
+			Member{ID: peer.ID(strconv.Itoa(i)), Size: size, FreeSpace: size, Queue: queue})
 	}
 	held := make(map[peer.ID]float64)
 	for i := range pins {

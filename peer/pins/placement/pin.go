@@ -17,13 +17,14 @@ type Pin struct {
 	Min, Max int    // copies
 	Holders  []peer.ID
 	Chosen   []peer.ID // holders that a user has asked for
-	// Contested is set if some owners have not asked for those holders. Zones then come first.
-	Contested bool
-	Failing   []peer.ID // holders that cannot get the pin, for example because it does not fit
-	// Lacks has the bytes that members lack of the pin. The others need room for its size.
-	Lacks map[peer.ID]uint64
-	// Along is the step that a pin with the same key has just made. This one follows it if it can.
-	Along Step
+	// ZonesFirst is set if some owners have not asked for those holders. Zones then come first.
+	ZonesFirst bool
+	Failing    []peer.ID // holders that cannot get the pin, for example because it does not fit
+	// MissingBytes has the bytes that members lack of the pin. The others need room for its size.
+	MissingBytes map[peer.ID]uint64
+	// SiblingStep is the step that a pin with the same key has just made. This one follows it if it
+	// can.
+	SiblingStep Step
 	// Write is set while a request changes the pin.
 	Write *Write
 }
@@ -33,9 +34,9 @@ type Pin struct {
 type Write struct {
 	Need   int       // holders that must be connected
 	Prefer []peer.ID // members that have some of the blocks
-	// Here is the member that has received all blocks. It saves a transfer, so it becomes a holder
+	// Receiver is the member that has received all blocks. It saves a transfer, so it becomes a holder
 	// unless it is fuller than the others.
-	Here peer.ID
+	Receiver peer.ID
 }
 
 // PinOf describes an entry of the pinset.
@@ -44,28 +45,29 @@ func PinOf(e pinset.Entry) Pin {
 		Key: cmp.Or(e.Family, e.Cid.KeyString()), Size: e.Bytes,
 		Min: e.Pin.ReplicationFactorMin, Max: e.Pin.ReplicationFactorMax,
 		Holders: e.Pin.Allocations, Chosen: e.Pin.UserAllocations,
-		Contested: slices.ContainsFunc(e.Claims, func(c pinset.Claim) bool {
+		ZonesFirst: slices.ContainsFunc(e.Claims, func(c pinset.Claim) bool {
 			return len(c.Pin.UserAllocations) < len(e.Pin.UserAllocations)
 		}),
 	}
 }
 
-// Needs returns the room that the pin needs on a member that does not hold it.
-func (p Pin) Needs(id peer.ID) uint64 {
-	if lacks, known := p.Lacks[id]; known {
-		return lacks
+// SpaceNeeded returns the room that the pin needs on a member that does not hold it.
+func (p Pin) SpaceNeeded(id peer.ID) uint64 {
+	if missing, known := p.MissingBytes[id]; known {
+		return missing
 	}
 	return p.Size
 }
 
-// Shares reports whether a member has most of the pin's blocks, or is getting a pin of its family.
-func (p Pin) Shares(id peer.ID) bool {
-	return p.Needs(id) < p.Size/2 || slices.Contains(p.Along.Add, id)
+// SharesBlocks reports whether a member has most of the pin's blocks, or is getting a pin of its
+// family.
+func (p Pin) SharesBlocks(id peer.ID) bool {
+	return p.SpaceNeeded(id) < p.Size/2 || slices.Contains(p.SiblingStep.Add, id)
 }
 
-// binding returns the chosen holders that come before zones.
-func (p Pin) binding() []peer.ID {
-	if p.Contested {
+// requiredHolders returns the chosen holders that come before zones.
+func (p Pin) requiredHolders() []peer.ID {
+	if p.ZonesFirst {
 		return nil
 	}
 	return p.Chosen
@@ -73,9 +75,9 @@ func (p Pin) binding() []peer.ID {
 
 // Step is a change of a pin's holders. The zero value changes nothing.
 type Step struct {
-	Add  []peer.ID // first these get the pin
-	Drop []peer.ID // then these may give it up
-	Why  Reason
+	Add    []peer.ID // first these get the pin
+	Drop   []peer.ID // then these may give it up
+	Reason Reason
 }
 
 // Reason is the purpose of a step.
@@ -94,13 +96,13 @@ const (
 // Needed reports whether a step belongs to the aim Copies.
 func (r Reason) Needed() bool { return r != Nothing && r < Zones }
 
-// Begun returns the holders after the additions of a step.
-func (s Step) Begun(holders []peer.ID) []peer.ID { return slices.Concat(holders, s.Add) }
+// ApplyAdds returns the holders after the additions of a step.
+func (s Step) ApplyAdds(holders []peer.ID) []peer.ID { return slices.Concat(holders, s.Add) }
 
-// Done returns the holders after a step. It never returns nil.
-func (s Step) Done(holders []peer.ID) []peer.ID {
+// Apply returns the holders after a step. It never returns nil.
+func (s Step) Apply(holders []peer.ID) []peer.ID {
 	rest := make([]peer.ID, 0, len(holders)+len(s.Add))
-	for _, id := range s.Begun(holders) {
+	for _, id := range s.ApplyAdds(holders) {
 		if !slices.Contains(s.Drop, id) && !slices.Contains(rest, id) {
 			rest = append(rest, id)
 		}

@@ -72,11 +72,11 @@ func readList(body io.Reader) (cids []cid.Cid, err error) {
 
 // fetch stores the blocks as needed data, not as cache, since a pin will soon reference them.
 func (p *Prefetcher) fetch(ctx context.Context, cids []cid.Cid) error {
-	crowded, err := p.NearlyFull()
+	nearlyFull, err := p.NearlyFull()
 	if err != nil {
 		return fmt.Errorf("fetch blocks of an upload: %w", err)
 	}
-	if crowded {
+	if nearlyFull {
 		return fmt.Errorf("fetch blocks of an upload: %w", blocks.ErrFull)
 	}
 	absent := make(chan cid.Cid, len(cids))

@@ -29,7 +29,7 @@ type transport func(*http.Request) (*http.Response, error)
 
 func (f transport) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-func answer(status int) *http.Response {
+func respond(status int) *http.Response {
 	return &http.Response{StatusCode: status, Status: http.StatusText(status), Body: http.NoBody}
 }
 
@@ -63,11 +63,11 @@ func TestLargeUploadIsAnnounced(t *testing.T) {
 				defer func() { <-lists }()
 				if r.URL.Host == peer.ID("b").String() && !refused {
 					refused = true
-					return answer(http.StatusServiceUnavailable), nil
+					return respond(http.StatusServiceUnavailable), nil
 				}
 				cids, err := readList(r.Body)
 				got[r.URL.Host] = append(got[r.URL.Host], cids...)
-				return answer(http.StatusNoContent), err
+				return respond(http.StatusNoContent), err
 			})})
 		u := a.Begin(t.Context(), holders("a", "b"))
 		all := makeBlocks(12)
@@ -97,7 +97,7 @@ func TestBlocksDuringTheChoiceAreAnnounced(t *testing.T) {
 		p := New(Options{Transport: transport(func(r *http.Request) (*http.Response, error) {
 			cids, err := readList(r.Body)
 			got = append(got, cids...)
-			return answer(http.StatusNoContent), err
+			return respond(http.StatusNoContent), err
 		})})
 		chosen := make(chan []peer.ID)
 		u := p.Begin(t.Context(), func(context.Context) ([]peer.ID, error) { return <-chosen, nil })
@@ -168,7 +168,7 @@ func TestUploadNeverWaits(t *testing.T) {
 				began := time.Now()
 				u := New(o).Begin(t.Context(), choose)
 				block := makeBlocks(1)[0]
-				for range 2 * backlog {
+				for range 2 * maxQueuedLists {
 					store(u, block)
 				}
 				synctest.Wait()
@@ -203,26 +203,26 @@ func (m *members) GetBlock(_ context.Context, c cid.Cid) (blocks.Block, error) {
 func TestAnnouncedBlocksAreFetched(t *testing.T) {
 	all := makeBlocks(3)
 	list := slices.Concat(all[0].Cid().Bytes(), all[1].Cid().Bytes(), all[2].Cid().Bytes())
-	crowded := func(yes bool, err error) func() (bool, error) {
+	nearlyFull := func(yes bool, err error) func() (bool, error) {
 		return func() (bool, error) { return yes, err }
 	}
 	for name, test := range map[string]struct {
-		list    io.Reader
-		crowded func() (bool, error)
-		status  int
-		fetched int
+		list       io.Reader
+		nearlyFull func() (bool, error)
+		status     int
+		fetched    int
 	}{
-		"those that are not here": {bytes.NewReader(list), crowded(false, nil), http.StatusNoContent, 2},
-		"no room": {bytes.NewReader(list), crowded(true, nil),
+		"those that are not here": {bytes.NewReader(list), nearlyFull(false, nil), http.StatusNoContent, 2},
+		"no room": {bytes.NewReader(list), nearlyFull(true, nil),
 			http.StatusServiceUnavailable, 0},
-		"room unknown": {bytes.NewReader(list), crowded(false, errors.New("no disk")),
+		"room unknown": {bytes.NewReader(list), nearlyFull(false, errors.New("no disk")),
 			http.StatusServiceUnavailable, 0},
-		"cut off": {bytes.NewReader(list[:len(list)-1]), crowded(false, nil),
+		"cut off": {bytes.NewReader(list[:len(list)-1]), nearlyFull(false, nil),
 			http.StatusBadRequest, 0},
-		"nonsense": {strings.NewReader("nonsense"), crowded(false, nil),
+		"nonsense": {strings.NewReader("nonsense"), nearlyFull(false, nil),
 			http.StatusBadRequest, 0},
 		"too long": {bytes.NewReader(bytes.Repeat(list, maxList/len(list)+1)),
-			crowded(false, nil), http.StatusBadRequest, 0},
+			nearlyFull(false, nil), http.StatusBadRequest, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			here := blockstore.NewBlockstore(dssync.MutexWrap(datastore.NewMapDatastore()))
@@ -231,7 +231,7 @@ func TestAnnouncedBlocksAreFetched(t *testing.T) {
 			}
 			m := &members{all: all}
 			w := httptest.NewRecorder()
-			New(Options{Blocks: here, Members: m, NearlyFull: test.crowded}).ServeHTTP(w,
+			New(Options{Blocks: here, Members: m, NearlyFull: test.nearlyFull}).ServeHTTP(w,
 				httptest.NewRequest(http.MethodPost, Path, test.list))
 			if w.Code != test.status || len(m.fetched) != test.fetched ||
 				slices.Contains(m.fetched, all[1].Cid()) {

@@ -18,12 +18,13 @@ import (
 )
 
 const (
-	// large is the upload size at which announcements begin. Smaller uploads finish too soon to gain.
-	large = 8 << 20
-	// backlog bounds the block lists queued for one peer. Excess lists are dropped.
-	backlog = 1024
-	// joinedList is the size in bytes from which no further queued lists are appended to a list.
-	joinedList = 8 << 10
+	// minAnnounceBytes is the upload size at which announcements begin. Smaller uploads finish too
+	// soon to gain.
+	minAnnounceBytes = 8 << 20
+	// maxQueuedLists bounds the block lists queued for one peer. Excess lists are dropped.
+	maxQueuedLists = 1024
+	// maxJoinedBytes is the size in bytes from which no further queued lists are appended to a list.
+	maxJoinedBytes = 8 << 10
 	// retryPause is the pause after a peer has failed or refused a list.
 	retryPause = time.Second
 	// lastBlocks is the number of small blocks that an upload remembers. Its root is among the last.
@@ -43,8 +44,8 @@ type Upload struct {
 	stored  int // bytes
 	holders map[peer.ID]chan []byte
 	// pending lists the blocks that are stored while the holders are being chosen.
-	pending []byte
-	small   []blocks.Block // the latest ones, oldest first
+	pending     []byte
+	smallBlocks []blocks.Block // the latest ones, oldest first
 }
 
 // Begin begins the announcements of an upload. Once that has proved large, chooseHolders selects
@@ -76,9 +77,10 @@ func (u *Upload) Holders() []peer.ID {
 func (u *Upload) Offer(root cid.Cid, holders []peer.ID) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if i := slices.IndexFunc(u.small, func(b blocks.Block) bool { return b.Cid() == root }); i >= 0 {
-		u.o.Offer(u.small[i], holders)
-		u.small = slices.Delete(u.small, i, i+1)
+	if i := slices.IndexFunc(u.smallBlocks,
+		func(b blocks.Block) bool { return b.Cid() == root }); i >= 0 {
+		u.o.Offer(u.smallBlocks[i], holders)
+		u.smallBlocks = slices.Delete(u.smallBlocks, i, i+1)
 	}
 }
 
@@ -94,13 +96,13 @@ func (u *Upload) NoteStored(fresh []blocks.Block) {
 	defer u.mu.Unlock()
 	for _, b := range fresh {
 		if len(b.RawData()) <= exchange.MaxOffer {
-			u.small = append(u.small[max(0, len(u.small)+1-lastBlocks):], b)
+			u.smallBlocks = append(u.smallBlocks[max(0, len(u.smallBlocks)+1-lastBlocks):], b)
 		}
 	}
-	if u.stored < large && u.stored+size >= large && u.ctx.Err() == nil {
+	if u.stored < minAnnounceBytes && u.stored+size >= minAnnounceBytes && u.ctx.Err() == nil {
 		u.start(u.choose)
 	}
-	if u.stored >= large && u.holders == nil && len(u.pending) < joinedList {
+	if u.stored >= minAnnounceBytes && u.holders == nil && len(u.pending) < maxJoinedBytes {
 		u.pending = append(u.pending, list...)
 	}
 	u.stored += size
@@ -130,7 +132,7 @@ func (u *Upload) choose() error {
 	}
 	holders := make(map[peer.ID]chan []byte, len(chosen))
 	for _, id := range chosen {
-		lists := make(chan []byte, backlog)
+		lists := make(chan []byte, maxQueuedLists)
 		holders[id] = lists
 		u.start(func() error { return u.announce(id, lists) })
 	}
@@ -150,7 +152,7 @@ func (u *Upload) announce(id peer.ID, lists <-chan []byte) error {
 		select {
 		case list := <-lists:
 			list = slices.Clip(list) // other peers get the same list
-			for len(lists) > 0 && len(list) < joinedList {
+			for len(lists) > 0 && len(list) < maxJoinedBytes {
 				list = append(list, <-lists...)
 			}
 			_, err := link.Post(u.ctx, u.o.Transport, id, Path, list)

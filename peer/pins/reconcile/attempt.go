@@ -124,7 +124,7 @@ func (a *attempt) decide(ctx context.Context) (missing clusterapi.Pin, err error
 		return clusterapi.Pin{}, err
 	}
 	if !wanted {
-		a.mark(a.cid, clusterapi.TrackerStatusUnpinning)
+		a.setStatus(a.cid, clusterapi.TrackerStatusUnpinning)
 		if a.heldElsewhere(pin) {
 			return clusterapi.Pin{}, a.keepSurplus(ctx, a.cid)
 		}
@@ -170,7 +170,7 @@ func (a *attempt) fetchRoot(ctx context.Context, pin clusterapi.Pin) (found bool
 	if here || err != nil {
 		return false, err
 	}
-	progress := a.mark(a.cid, clusterapi.TrackerStatusPinning)
+	progress := a.setStatus(a.cid, clusterapi.TrackerStatusPinning)
 	began := time.Now()
 	select {
 	case a.parked <- struct{}{}:
@@ -214,7 +214,7 @@ func (a *attempt) fetchRest(ctx context.Context, pin clusterapi.Pin) (err error)
 	if err != nil {
 		return err
 	}
-	progress := a.mark(a.cid, clusterapi.TrackerStatusPinning)
+	progress := a.setStatus(a.cid, clusterapi.TrackerStatusPinning)
 	began := time.Now()
 	err = a.pins.FetchOnto(blocks.AsCopies(ctx), pin, ipfs.FetchOptions{
 		Base: a.base, Progress: progress, OnMissing: func() { a.markIncomplete(a.cid) },

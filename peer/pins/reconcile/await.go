@@ -28,12 +28,12 @@ type AwaitReply struct {
 	// Unchecked reports that the peer may have all blocks, but cannot confirm that yet, as after a
 	// crash. It also reports a copy that has lost blocks, whose others may be nowhere else.
 	Unchecked bool
-	// Lacks reports that the peer has applied the index, does not hold the pin yet, and is not
+	// Missing reports that the peer has applied the index, does not hold the pin yet, and is not
 	// checking a copy of it.
-	Lacks  bool
-	Blocks int    // blocks that it has fetched or checked so far
-	Error  string // the error of the latest attempt
-	Full   bool   // that attempt has failed for lack of room
+	Missing bool
+	Blocks  int    // blocks that it has fetched or checked so far
+	Error   string // the error of the latest attempt
+	Full    bool   // that attempt has failed for lack of room
 }
 
 // Await waits until this node holds the pin, the pinset no longer wants it here, or the request
@@ -65,7 +65,7 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 			if ctx.Err() != nil {
 				return AwaitReply{}, ctx.Err()
 			}
-			return r.timedOut(ctx, c), nil
+			return r.timeoutReply(ctx, c), nil
 		}
 	}
 }
@@ -81,9 +81,9 @@ func (r *Reconciler) hintUnproven(ctx context.Context, c cid.Cid) {
 	}
 }
 
-// timedOut returns the progress on c, and whether this node is sure that it does not hold c. A busy
-// CID may be held already.
-func (r *Reconciler) timedOut(ctx context.Context, c cid.Cid) AwaitReply {
+// timeoutReply returns the progress on c, and whether this node is sure that it does not hold c. A
+// busy CID may be held already.
+func (r *Reconciler) timeoutReply(ctx context.Context, c cid.Cid) AwaitReply {
 	reply := r.progress(c)
 	now, err := r.lookUp(ctx, c)
 	if now.Gone {
@@ -91,7 +91,7 @@ func (r *Reconciler) timedOut(ctx context.Context, c cid.Cid) AwaitReply {
 	}
 	reply.Surplus = now.Surplus
 	reply.Unchecked = err != nil || now.Held || r.unchecked(ctx, c)
-	reply.Lacks = !reply.Unchecked
+	reply.Missing = !reply.Unchecked
 	return reply
 }
 
@@ -111,8 +111,8 @@ func (r *Reconciler) unchecked(ctx context.Context, c cid.Cid) bool {
 // lookUp reports whether the pinset wants c here, and whether this node holds it. It does not take
 // the CID's lock, because a commit that holds it may be asking.
 func (r *Reconciler) lookUp(ctx context.Context, c cid.Cid) (AwaitReply, error) {
-	r.dropping.RLock()
-	defer r.dropping.RUnlock()
+	r.dropMu.RLock()
+	defer r.dropMu.RUnlock()
 	pin, wanted, err := r.wanted(ctx, c)
 	if err != nil {
 		return AwaitReply{}, err

@@ -9,14 +9,14 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// ask awaits a pin. Without a given time-out only a hanging call times out.
-func (g *rig) ask(pin clusterapi.Pin, index uint64, timeout ...time.Duration) AwaitReply {
+// await awaits a pin. Without a given time-out only a hanging call times out.
+func (g *rig) await(pin clusterapi.Pin, index uint64, timeout ...time.Duration) AwaitReply {
 	g.t.Helper()
-	req := AwaitRequest{Cid: pin.Cid, Index: index, Timeout: patience}
+	req := AwaitRequest{Cid: pin.Cid, Index: index, Timeout: testTimeout}
 	if len(timeout) > 0 {
 		req.Timeout = timeout[0]
 	}
-	ctx, cancel := context.WithTimeout(g.t.Context(), patience+5*time.Second)
+	ctx, cancel := context.WithTimeout(g.t.Context(), testTimeout+5*time.Second)
 	defer cancel()
 	reply, err := g.Await(ctx, req)
 	if err != nil {
@@ -25,12 +25,12 @@ func (g *rig) ask(pin clusterapi.Pin, index uint64, timeout ...time.Duration) Aw
 	return reply
 }
 
-// asking awaits in the background.
-func (g *rig) asking(pin clusterapi.Pin, index uint64) <-chan AwaitReply {
+// startAwait awaits in the background.
+func (g *rig) startAwait(pin clusterapi.Pin, index uint64) <-chan AwaitReply {
 	reply := make(chan AwaitReply, 1)
 	go func() {
 		r, err := g.Await(context.Background(), AwaitRequest{Cid: pin.Cid, Index: index,
-			Timeout: patience})
+			Timeout: testTimeout})
 		if err != nil {
 			g.t.Errorf("await: %v", err)
 		}
@@ -57,7 +57,7 @@ func TestAwaitHeld(t *testing.T) {
 	tr := g.addTree("at once")
 	g.feed.set(tr.pin(0))
 	for range 2 { // at the moment of pinning, and later
-		if reply := g.ask(tr.pin(0), g.feed.index()); reply != (AwaitReply{Held: true}) {
+		if reply := g.await(tr.pin(0), g.feed.index()); reply != (AwaitReply{Held: true}) {
 			t.Errorf("reply is %+v", reply)
 		}
 	}
@@ -66,7 +66,7 @@ func TestAwaitHeld(t *testing.T) {
 	}
 
 	late := makeTree(t, "in the end")
-	reply := g.asking(g.pinWithoutLeaf(late), g.feed.index())
+	reply := g.startAwait(g.pinWithoutLeaf(late), g.feed.index())
 	g.supply(late.left)
 	if got := <-reply; !got.Held {
 		t.Errorf("reply after the last block came: %+v", got)
@@ -83,14 +83,14 @@ func TestAwaitGone(t *testing.T) {
 	unknown, remote := g.addTree("unknown"), makeTree(t, "remote")
 	g.feed.set(remote.pinOn(other))
 	for _, pin := range []clusterapi.Pin{unknown.pin(0), remote.pin(0)} {
-		if reply := g.ask(pin, g.feed.index()); reply != (AwaitReply{Gone: true}) {
+		if reply := g.await(pin, g.feed.index()); reply != (AwaitReply{Gone: true}) {
 			t.Errorf("%s: reply is %+v", pin.Name, reply)
 		}
 	}
 	bad := g.addTree("removed while somebody waits")
 	g.damage(bad.left)
 	g.failForLong(bad.pin(0))
-	reply := g.asking(bad.pin(0), g.feed.index())
+	reply := g.startAwait(bad.pin(0), g.feed.index())
 	g.eventually("somebody waits", func() bool {
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -105,7 +105,7 @@ func TestAwaitGone(t *testing.T) {
 func TestAwaitWaitsForTheIndex(t *testing.T) {
 	g := startRig(t)
 	tr := g.addTree("not applied yet")
-	reply := g.asking(tr.pin(0), g.feed.index()+1) // the state has not applied the pin yet
+	reply := g.startAwait(tr.pin(0), g.feed.index()+1) // the state has not applied the pin yet
 	g.feed.set(tr.pin(0))
 	if got := <-reply; !got.Held {
 		t.Errorf("reply is %+v", got)
@@ -115,12 +115,12 @@ func TestAwaitWaitsForTheIndex(t *testing.T) {
 func TestAwaitReportsProgressWhenItsTimeIsOver(t *testing.T) {
 	g := startRig(t)
 	pin := g.pinWithoutLeaf(makeTree(t, "stuck"))
-	stuck := AwaitReply{Lacks: true, Blocks: 2}
+	stuck := AwaitReply{Missing: true, Blocks: 2}
 	g.eventually("it has missed the leaf", func() bool {
-		return g.ask(pin, g.feed.index(), 20*time.Millisecond) == stuck
+		return g.await(pin, g.feed.index(), 20*time.Millisecond) == stuck
 	})
 	g.Hint(pin.Cid.Cid) // the progress of the running attempt stays visible
-	if reply := g.ask(pin, g.feed.index(), 20*time.Millisecond); reply != stuck {
+	if reply := g.await(pin, g.feed.index(), 20*time.Millisecond); reply != stuck {
 		t.Errorf("reply after a hint is %+v", reply)
 	}
 	if got := g.status(pin).Status; got != clusterapi.TrackerStatusPinning {
@@ -130,7 +130,7 @@ func TestAwaitReportsProgressWhenItsTimeIsOver(t *testing.T) {
 	bad := g.addTree("damaged")
 	g.damage(bad.left)
 	g.failForLong(bad.pin(0))
-	if reply := g.ask(bad.pin(0), g.feed.index(), 20*time.Millisecond); reply.Error == "" ||
+	if reply := g.await(bad.pin(0), g.feed.index(), 20*time.Millisecond); reply.Error == "" ||
 		reply.Held || reply.Gone {
 		t.Errorf("reply after a failure is %+v", reply)
 	}
@@ -143,14 +143,14 @@ func TestCopyWithoutLocalPinIsUnchecked(t *testing.T) {
 	whole, absent := g.addTree("whole").pin(0), makeTree(t, "absent").pin(0)
 	g.feed.set(whole, absent)
 	close(g.feed.ready)
-	if got := g.ask(whole, 0, time.Millisecond); got != (AwaitReply{Unchecked: true}) {
+	if got := g.await(whole, 0, time.Millisecond); got != (AwaitReply{Unchecked: true}) {
 		t.Errorf("before the check of a whole copy, the reply is %+v", got)
 	}
-	if got := g.ask(absent, 0, time.Millisecond); got != (AwaitReply{Lacks: true}) {
+	if got := g.await(absent, 0, time.Millisecond); got != (AwaitReply{Missing: true}) {
 		t.Errorf("without any block, the reply is %+v", got)
 	}
 	g.serve()
-	if got := g.ask(whole, 0); !got.Held {
+	if got := g.await(whole, 0); !got.Held {
 		t.Errorf("after the check, the reply is %+v", got)
 	}
 }
@@ -158,7 +158,7 @@ func TestCopyWithoutLocalPinIsUnchecked(t *testing.T) {
 func TestAwaitDoesNotOutlastItsTimeWhenTheIndexNeverComes(t *testing.T) {
 	g := startRig(t)
 	tr := g.addTree("never applied")
-	if reply := g.ask(tr.pin(0), g.feed.index()+100, 20*time.Millisecond); reply != (AwaitReply{}) {
+	if reply := g.await(tr.pin(0), g.feed.index()+100, 20*time.Millisecond); reply != (AwaitReply{}) {
 		t.Errorf("reply is %+v", reply)
 	}
 }
@@ -167,8 +167,8 @@ func TestAwaitEndsWithItsContext(t *testing.T) {
 	g := startRig(t)
 	stuck := g.pinWithoutLeaf(makeTree(t, "stuck"))
 	for name, req := range map[string]AwaitRequest{
-		"while the pin is fetched":     {Cid: stuck.Cid, Index: g.feed.index(), Timeout: patience},
-		"while the index is not there": {Cid: stuck.Cid, Index: g.feed.index() + 100, Timeout: patience},
+		"while the pin is fetched":     {Cid: stuck.Cid, Index: g.feed.index(), Timeout: testTimeout},
+		"while the index is not there": {Cid: stuck.Cid, Index: g.feed.index() + 100, Timeout: testTimeout},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 		reply, err := g.Await(ctx, req)

@@ -25,10 +25,10 @@ type Backlog struct {
 // Backlog returns this peer's backlog. Its cost does not depend on the size of the pinset.
 // unhandled must have been read from the feed just before the call.
 func (r *Reconciler) Backlog(ctx context.Context, unhandled pinset.Changes) (Backlog, error) {
-	if unhandled.All || !r.pins.AllChecked() || r.scansDone.Load() <= r.scansAsked.Load() {
+	if unhandled.All || !r.pins.AllChecked() || r.scansDone.Load() <= r.scansRequested.Load() {
 		return Backlog{}, nil
 	}
-	cids, few := r.inDoubt(unhandled.CIDs)
+	cids, few := r.backlogCandidates(unhandled.CIDs)
 	if !few {
 		return Backlog{}, nil
 	}
@@ -38,7 +38,7 @@ func (r *Reconciler) Backlog(ctx context.Context, unhandled pinset.Changes) (Bac
 	}
 	err := r.eachOf(ctx, cids, func(pin clusterapi.Pin) error {
 		op, _ := r.stateOf(ctx, pin)
-		status := op.shown()
+		status := op.shownStatus()
 		if status == clusterapi.TrackerStatusUnexpectedlyUnpinned { // its change has not been handled yet
 			status = clusterapi.TrackerStatusPinQueued
 		}
@@ -53,18 +53,19 @@ func (r *Reconciler) Backlog(ctx context.Context, unhandled pinset.Changes) (Bac
 	return backlog, nil
 }
 
-// inDoubt returns the changed CIDs and those with outstanding work, unless they are too many.
-func (r *Reconciler) inDoubt(changed []clusterapi.Cid) (_ []clusterapi.Cid, few bool) {
+// backlogCandidates returns the changed CIDs and those with outstanding work, unless they are too
+// many.
+func (r *Reconciler) backlogCandidates(changed []clusterapi.Cid) (_ []clusterapi.Cid, few bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(changed) > maxBacklog || len(r.unsettled.operations) > maxBacklog {
+	if len(changed) > maxBacklog || len(r.pending.operations) > maxBacklog {
 		return nil, false
 	}
 	all := make(map[clusterapi.Cid]bool)
 	for _, c := range changed {
 		all[c] = true
 	}
-	for c := range r.unsettled.operations {
+	for c := range r.pending.operations {
 		all[clusterapi.NewCid(c)] = true
 	}
 	for _, c := range r.queue.list() { // one that changed during its attempt has no operation

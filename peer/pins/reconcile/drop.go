@@ -45,7 +45,7 @@ func (r *Reconciler) dropAllUnwanted(ctx context.Context) error {
 		return r.dropUnwanted(ctx, c)
 	}
 	// These come first. An attempt may have read a pin before its removal, and not pinned it yet.
-	for _, c := range r.unsettledCids() {
+	for _, c := range r.pendingCids() {
 		if err := check(c); err != nil {
 			return err
 		}
@@ -67,9 +67,11 @@ func (r *Reconciler) awaitAttempts(ctx context.Context, cids []cid.Cid) {
 	}
 }
 
-// Awaited names the pins that belong on this peer and have no local pin yet, such as restored ones.
-// Their blocks may be here already, and nowhere else. It leaves out pins that have found no room.
-func (r *Reconciler) Awaited(ctx context.Context, keep func(cid.Cid, ipfs.Extent) error) error {
+// EachPendingPin names the pins that belong on this peer and have no local pin yet, such as
+// restored ones. Their blocks may be here already, and nowhere else. It leaves out pins that have
+// found no room.
+func (r *Reconciler) EachPendingPin(ctx context.Context,
+	keep func(cid.Cid, ipfs.Extent) error) error {
 	return r.eachPin(ctx, func(pin clusterapi.Pin) error {
 		if op, _ := r.operation(pin.Cid.Cid); !r.Wants(pin) || op.full() {
 			return nil
@@ -84,18 +86,18 @@ func (r *Reconciler) Awaited(ctx context.Context, keep func(cid.Cid, ipfs.Extent
 	})
 }
 
-// unsettledCids lists the CIDs with outstanding work.
-func (r *Reconciler) unsettledCids() []cid.Cid {
+// pendingCids lists the CIDs with outstanding work.
+func (r *Reconciler) pendingCids() []cid.Cid {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Collect(maps.Keys(r.unsettled.operations))
+	return slices.Collect(maps.Keys(r.pending.operations))
 }
 
 // dropUnwanted checks again under the locks, because a new pin exists here before its commit.
 func (r *Reconciler) dropUnwanted(ctx context.Context, c cid.Cid) error {
 	defer r.pins.Lock(c)()
-	r.dropping.Lock()
-	defer r.dropping.Unlock()
+	r.dropMu.Lock()
+	defer r.dropMu.Unlock()
 	pin, wanted, err := r.wanted(ctx, c)
 	switch {
 	case wanted || err != nil:
@@ -122,7 +124,7 @@ func (r *Reconciler) dropSurplus(ctx context.Context) error {
 			case time.Now().After(deadline):
 				return nil
 			}
-			return r.giveUp(ctx, c)
+			return r.dropIfConfirmed(ctx, c)
 		})
 	}
 	return workers.Wait()

@@ -16,9 +16,9 @@ func TestEdgeGivesUpEveryCopy(t *testing.T) {
 		with, without AwaitReply // the answers with a copy and without
 	}{
 		"on every peer": {func(tr tree) clusterapi.Pin { return tr.pin(clusterapi.PinModeRecursive) },
-			AwaitReply{Lacks: true, Surplus: true}, AwaitReply{Lacks: true}},
+			AwaitReply{Missing: true, Surplus: true}, AwaitReply{Missing: true}},
 		"on the edge": {func(tr tree) clusterapi.Pin { return tr.pinOn(self) },
-			AwaitReply{Held: true, Surplus: true}, AwaitReply{Lacks: true}},
+			AwaitReply{Held: true, Surplus: true}, AwaitReply{Missing: true}},
 		"on another peer": {func(tr tree) clusterapi.Pin { return tr.pinOn(other) },
 			AwaitReply{Gone: true, Surplus: true}, AwaitReply{Gone: true}},
 	} {
@@ -37,7 +37,7 @@ func TestEdgeGivesUpEveryCopy(t *testing.T) {
 			g.eventually("the pins are checked", func() bool { return g.Checked() == nil })
 			expect := func(want AwaitReply) {
 				t.Helper()
-				if got := g.ask(pin, 0, 10*time.Millisecond); got != want {
+				if got := g.await(pin, 0, 10*time.Millisecond); got != want {
 					t.Errorf("the edge says %+v, want %+v", got, want)
 				}
 				if got := g.status(pin).Status; got != clusterapi.TrackerStatusRemote {

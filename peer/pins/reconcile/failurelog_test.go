@@ -12,7 +12,7 @@ import (
 )
 
 // Many pins that fail for one reason cause one warning at once and then one a minute.
-func TestFailingPinsAreToldTogether(t *testing.T) {
+func TestFailingPinsAreLoggedTogether(t *testing.T) {
 	var out bytes.Buffer
 	told := failureLog{log: slog.New(slog.NewTextHandler(&out, nil))}
 	now := time.Unix(1000, 0)

@@ -18,7 +18,7 @@ func TestRetryOnFullDisk(t *testing.T) {
 	if op, _ := r.operation(full); time.Until(op.next) < 3*time.Minute {
 		t.Errorf("the fourth attempt comes in %s", time.Until(op.next))
 	}
-	r.unsettled.set(other, operation{err: syscall.EIO})
+	r.pending.set(other, operation{err: syscall.EIO})
 	if !r.progress(full).Full || r.progress(other).Full {
 		t.Errorf("the replies are %+v and %+v", r.progress(full), r.progress(other))
 	}

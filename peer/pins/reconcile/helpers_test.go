@@ -35,8 +35,8 @@ const (
 	other = peer.ID("another peer")
 )
 
-// patience bounds waits. It is long enough for a loaded machine.
-const patience = 20 * time.Second
+// testTimeout bounds waits. It is long enough for a loaded machine.
+const testTimeout = 20 * time.Second
 
 // feed is a pinset in a map. A read before it is ready fails the test.
 type feed struct {
@@ -256,7 +256,7 @@ func (g *rig) serve() {
 // eventually polls until ok holds.
 func (g *rig) eventually(what string, ok func() bool) {
 	g.t.Helper()
-	testkit.Eventually(g.t, patience, what, ok)
+	testkit.Eventually(g.t, testTimeout, what, ok)
 }
 
 func (g *rig) local(pin clusterapi.Pin) clusterapi.IPFSPinStatus {

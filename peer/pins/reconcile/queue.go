@@ -14,22 +14,22 @@ import (
 // meanwhile is queued again. The order is: CIDs with waiting requests, then new changes, then
 // results of scans.
 type queue struct {
-	mu      sync.Mutex
-	urgent  []cid.Cid
-	fresh   []cid.Cid
-	scanned []cid.Cid
-	entries map[cid.Cid]queueEntry
-	waiting int // entries without a worker
-	timers  map[cid.Cid]*time.Timer
-	wake    chan struct{}   // has a token when a CID may be available
-	room    syncs.Broadcast // when a CID is taken
-	closed  bool
+	mu       sync.Mutex
+	urgent   []cid.Cid
+	fresh    []cid.Cid
+	scanned  []cid.Cid
+	entries  map[cid.Cid]queueEntry
+	waiting  int // entries without a worker
+	timers   map[cid.Cid]*time.Timer
+	wake     chan struct{}   // has a token when a CID may be available
+	dequeued syncs.Broadcast // when a CID is taken
+	closed   bool
 }
 
 type queueEntry struct {
-	taken  bool // a worker has it
-	again  bool // added again meanwhile
-	urgent bool // is in the list of urgent CIDs
+	taken   bool // a worker has it
+	requeue bool // added again meanwhile
+	urgent  bool // is in the list of urgent CIDs
 }
 
 func newQueue() *queue {
@@ -56,7 +56,7 @@ func (q *queue) push(c cid.Cid, fresh bool) {
 		delete(q.timers, c)
 	}
 	if e, ok := q.entries[c]; ok {
-		e.again = e.taken
+		e.requeue = e.taken
 		q.entries[c] = e
 		return
 	}
@@ -72,18 +72,18 @@ func (q *queue) push(c cid.Cid, fresh bool) {
 
 func (q *queue) signal() { syncs.Notify(q.wake) }
 
-// awaitRoom waits until fewer than limit CIDs are queued.
-func (q *queue) awaitRoom(ctx context.Context, limit int) error {
+// awaitCapacity waits until fewer than limit CIDs are queued.
+func (q *queue) awaitCapacity(ctx context.Context, limit int) error {
 	for {
 		q.mu.Lock()
 		waiting := q.waiting
-		room := q.room.Next()
+		dequeued := q.dequeued.Next()
 		q.mu.Unlock()
 		if waiting < limit {
 			return nil
 		}
 		select {
-		case <-room:
+		case <-dequeued:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -139,7 +139,7 @@ func (q *queue) pop() (cid.Cid, bool) {
 			}
 			q.entries[c] = queueEntry{taken: true}
 			q.waiting--
-			q.room.Wake()
+			q.dequeued.Wake()
 			if q.waiting > 0 {
 				q.signal() // wake another worker
 			}
@@ -153,7 +153,7 @@ func (q *queue) pop() (cid.Cid, bool) {
 func (q *queue) done(c cid.Cid) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	again := q.entries[c].again
+	again := q.entries[c].requeue
 	delete(q.entries, c)
 	if again {
 		q.push(c, true)

@@ -237,7 +237,7 @@ func TestQueueWorkers(t *testing.T) {
 		})
 	}
 	producing.Wait()
-	deadline := time.After(patience)
+	deadline := time.After(testTimeout)
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for i := 0; i < cids; {

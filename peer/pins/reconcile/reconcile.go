@@ -53,9 +53,9 @@ type Options struct {
 	Workers int // number of concurrent fetches, excluding parked ones
 	// Confirmed reports whether enough other holders have a pin, as of a log index.
 	Confirmed func(ctx context.Context, pin clusterapi.Pin, index uint64) bool
-	// Released, unless nil, is called with each complete copy that this peer gives up to them.
-	Released func(root cid.Cid, bytes uint64)
-	Logger   *slog.Logger
+	// OnRelease, unless nil, is called with each complete copy that this peer gives up to them.
+	OnRelease func(root cid.Cid, bytes uint64)
+	Logger    *slog.Logger
 }
 
 // Reconciler makes the local pins follow the pinset. It is level-triggered: a hint only names a
@@ -75,24 +75,24 @@ type Reconciler struct {
 	holds     sync.Map // by CID: ends the protection of the running attempt's blocks
 	surplus   *surplus
 	confirmed func(context.Context, clusterapi.Pin, uint64) bool
-	released  func(cid.Cid, uint64) // may be nil
-	// dropping is held from the decision to remove a copy until it is removed, so that lookUp does
+	onRelease func(cid.Cid, uint64) // may be nil
+	// dropMu is held from the decision to remove a copy until it is removed, so that lookUp does
 	// not confirm that copy. An attempt needs no such lock, because its CID is busy.
-	dropping sync.RWMutex
-	log      *slog.Logger
+	dropMu sync.RWMutex
+	log    *slog.Logger
 
 	rescan   chan struct{} // has a token when any pin may have changed
 	scanning atomic.Bool
 	check    *startCheck
 	changes  changes
-	// scansAsked counts the requests for a scan after the first one. scansDone is greater once a
+	// scansRequested counts the requests for a scan after the first one. scansDone is greater once a
 	// scan that began after all of them has ended.
-	scansAsked, scansDone atomic.Uint64
+	scansRequested, scansDone atomic.Uint64
 
-	mu        sync.Mutex
-	failures  failureLog
-	unsettled unsettled
-	watchers  map[cid.Cid]map[chan struct{}]context.Context
+	mu       sync.Mutex
+	failures failureLog
+	pending  operationSet
+	watchers map[cid.Cid]map[chan struct{}]context.Context
 }
 
 // operation describes the work on a CID whose local pin differs from the pinset.
@@ -104,14 +104,14 @@ type operation struct {
 	err      error                    // its error
 	next     time.Time                // time of the next attempt, after a failure
 	progress *merkledag.ProgressTracker
-	place    *list.Element // its place among all operations, by age
+	element  *list.Element // its place among all operations, by age
 
 	incomplete bool // the running attempt has missed a block
 }
 
-// shown returns the status for users. After a failure it stays failed until an attempt succeeds,
-// even during retries.
-func (o operation) shown() clusterapi.TrackerStatus {
+// shownStatus returns the status for users. After a failure it stays failed until an attempt
+// succeeds, even during retries.
+func (o operation) shownStatus() clusterapi.TrackerStatus {
 	switch {
 	case o.failed == clusterapi.TrackerStatusPinError &&
 		(o.status == clusterapi.TrackerStatusPinQueued ||
@@ -131,10 +131,10 @@ func (o operation) full() bool { return errors.Is(o.err, syscall.ENOSPC) }
 // begin returns the operation with a new current step.
 func (o operation) begin(status clusterapi.TrackerStatus,
 	progress *merkledag.ProgressTracker) operation {
-	before := o.shown()
+	before := o.shownStatus()
 	o.status = status
 	o.progress = progress
-	if o.shown() != before {
+	if o.shownStatus() != before {
 		o.since = time.Now()
 	}
 	return o
@@ -144,14 +144,14 @@ func (o operation) begin(status clusterapi.TrackerStatus,
 func New(o Options) *Reconciler {
 	return &Reconciler{
 		id: o.ID, name: o.Name, edge: o.Edge, node: o.Node, pins: o.Pins, feed: o.Feed,
-		surplus: newSurplus(), confirmed: o.Confirmed, released: o.Released, log: o.Logger,
+		surplus: newSurplus(), confirmed: o.Confirmed, onRelease: o.OnRelease, log: o.Logger,
 		failures: failureLog{log: o.Logger}, check: newStartCheck(),
-		queue:     newQueue(),
-		slots:     make(chan struct{}, o.Workers),
-		parked:    make(chan struct{}, maxParked),
-		rescan:    make(chan struct{}, 1),
-		unsettled: newUnsettled(),
-		watchers:  make(map[cid.Cid]map[chan struct{}]context.Context),
+		queue:    newQueue(),
+		slots:    make(chan struct{}, o.Workers),
+		parked:   make(chan struct{}, maxParked),
+		rescan:   make(chan struct{}, 1),
+		pending:  newOperationSet(),
+		watchers: make(map[cid.Cid]map[chan struct{}]context.Context),
 	}
 }
 
@@ -168,7 +168,7 @@ func (r *Reconciler) Serve(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { r.dispatch(ctx, g); return nil })
 	g.Go(func() error { return r.follow(ctx) })
-	g.Go(func() error { return r.scanWhenAsked(ctx) })
+	g.Go(func() error { return r.scanOnRequest(ctx) })
 	g.Go(func() error { return r.serveSurplus(ctx) })
 	err := g.Wait()
 	if errors.Is(err, context.Canceled) {
@@ -179,7 +179,7 @@ func (r *Reconciler) Serve(ctx context.Context) error {
 
 func (r *Reconciler) follow(ctx context.Context) error {
 	for {
-		if err := r.queue.awaitRoom(ctx, maxFresh); err != nil {
+		if err := r.queue.awaitCapacity(ctx, maxFresh); err != nil {
 			return err
 		}
 		changes, err := r.feed.Next(ctx)
@@ -218,7 +218,7 @@ func (r *Reconciler) wanted(ctx context.Context,
 
 // Rescan queues a comparison of all local pins with the pinset. It never blocks.
 func (r *Reconciler) Rescan() {
-	r.scansAsked.Add(1)
+	r.scansRequested.Add(1)
 	syncs.Notify(r.rescan)
 }
 
@@ -234,19 +234,20 @@ func (r *Reconciler) enqueue(c cid.Cid, fresh bool) {
 func (r *Reconciler) markQueued(c cid.Cid) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	op := r.unsettled.at(c)
+	op := r.pending.at(c)
 	if op.status == clusterapi.TrackerStatusPinning || op.status == clusterapi.TrackerStatusUnpinning {
 		return
 	}
-	r.unsettled.set(c, op.begin(clusterapi.TrackerStatusPinQueued, nil))
+	r.pending.set(c, op.begin(clusterapi.TrackerStatusPinQueued, nil))
 }
 
-// mark sets the current step of c, and returns the counter for its blocks.
-func (r *Reconciler) mark(c cid.Cid, status clusterapi.TrackerStatus) *merkledag.ProgressTracker {
+// setStatus sets the current step of c, and returns the counter for its blocks.
+func (r *Reconciler) setStatus(c cid.Cid,
+	status clusterapi.TrackerStatus) *merkledag.ProgressTracker {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	op := r.unsettled.at(c).begin(status, new(merkledag.ProgressTracker))
-	r.unsettled.set(c, op)
+	op := r.pending.at(c).begin(status, new(merkledag.ProgressTracker))
+	r.pending.set(c, op)
 	return op.progress
 }
 
@@ -254,9 +255,9 @@ func (r *Reconciler) mark(c cid.Cid, status clusterapi.TrackerStatus) *merkledag
 func (r *Reconciler) markIncomplete(c cid.Cid) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	op := r.unsettled.at(c)
+	op := r.pending.at(c)
 	op.incomplete = true
-	r.unsettled.set(c, op)
+	r.pending.set(c, op)
 }
 
 // finishAttempt records the result of an attempt and wakes its waiters. After a failure it
@@ -268,7 +269,7 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 	for watcher := range r.watchers[c] {
 		syncs.Notify(watcher)
 	}
-	op := r.unsettled.at(c)
+	op := r.pending.at(c)
 	ended := clusterapi.TrackerStatusPinned
 	failed := clusterapi.TrackerStatusPinError
 	if op.status == clusterapi.TrackerStatusUnpinning {
@@ -277,7 +278,7 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 	}
 	now := time.Now()
 	if err == nil {
-		r.unsettled.remove(c)
+		r.pending.remove(c)
 		r.changes.add(Change{Cid: clusterapi.NewCid(c), Status: ended, At: now})
 		return
 	}
@@ -288,7 +289,7 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 	if op.failed != failed {
 		op.since = now
 	}
-	r.unsettled.set(c, operation{status: failed, since: op.since, attempts: op.attempts + 1,
+	r.pending.set(c, operation{status: failed, since: op.since, attempts: op.attempts + 1,
 		failed: failed, err: err, next: now.Add(wait)})
 	r.changes.add(Change{clusterapi.NewCid(c), failed, err.Error(), now})
 	r.failures.add(now, c, op.attempts+1, wait, err)
@@ -299,7 +300,7 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 func (r *Reconciler) RetryFull() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for c, op := range r.unsettled.operations {
+	for c, op := range r.pending.operations {
 		if op.full() {
 			r.queue.add(c, false)
 		}
@@ -309,10 +310,10 @@ func (r *Reconciler) RetryFull() {
 // retry clears the failure of c and queues it, at a user's request.
 func (r *Reconciler) retry(c cid.Cid) {
 	r.mu.Lock()
-	if op := r.unsettled.at(c); op.failed != 0 {
+	if op := r.pending.at(c); op.failed != 0 {
 		op.failed = 0
 		op.err = nil
-		r.unsettled.set(c, op)
+		r.pending.set(c, op)
 	}
 	r.mu.Unlock()
 	r.Hint(c)
@@ -321,6 +322,6 @@ func (r *Reconciler) retry(c cid.Cid) {
 func (r *Reconciler) operation(c cid.Cid) (operation, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	op, ok := r.unsettled.operations[c]
+	op, ok := r.pending.operations[c]
 	return op, ok
 }

@@ -30,13 +30,13 @@ func TestFollowsThePinset(t *testing.T) {
 	if got := g.local(top.pin(0)); got != clusterapi.IPFSPinStatusRecursive {
 		t.Errorf("the other pin is %v", got)
 	}
-	g.eventually("nothing is under way", func() bool { return g.unsettledCount() == 0 })
+	g.eventually("nothing is under way", func() bool { return g.pendingCount() == 0 })
 }
 
-func (g *rig) unsettledCount() int {
+func (g *rig) pendingCount() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return len(g.unsettled.operations)
+	return len(g.pending.operations)
 }
 
 func TestFetchesFromTheNodesOfOthers(t *testing.T) {
@@ -91,7 +91,7 @@ func TestScanChecksEveryPinOnceBeforeACollection(t *testing.T) {
 }
 
 // A long scan leaves its work in the pinset until workers are free, and finishes it.
-func TestScanWaitsForRoom(t *testing.T) {
+func TestScanWaitsForCapacity(t *testing.T) {
 	g := newRig(t)
 	var pins []clusterapi.Pin
 	for i := range maxScanned + 3*scanPage/2 {
@@ -163,7 +163,7 @@ func TestLeavesRemotePinsAlone(t *testing.T) {
 	g.feed.set(elsewhere.pinOn(other), reassigned.pinOn(other), wanted.pinOn(self))
 	g.awaitLocal(reassigned.pin(0), clusterapi.IPFSPinStatusUnpinned)
 	g.awaitLocal(wanted.pin(0), clusterapi.IPFSPinStatusRecursive)
-	g.eventually("nothing is under way", func() bool { return g.unsettledCount() == 0 })
+	g.eventually("nothing is under way", func() bool { return g.pendingCount() == 0 })
 	for name, n := range map[string]tree{"root": elsewhere} {
 		if has, err := g.node.Blockstore.Has(t.Context(), n.root.Cid()); err != nil || has {
 			t.Errorf("the %s of a remote pin is stored: %v, %v", name, has, err)
@@ -196,7 +196,7 @@ func TestFailedPinIsRetried(t *testing.T) {
 func (g *rig) failForLong(pin clusterapi.Pin) {
 	g.t.Helper()
 	g.mu.Lock()
-	g.unsettled.set(pin.Cid.Cid, operation{attempts: 15})
+	g.pending.set(pin.Cid.Cid, operation{attempts: 15})
 	g.mu.Unlock()
 	g.feed.set(pin)
 	g.eventually("the attempt fails", func() bool {

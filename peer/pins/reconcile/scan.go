@@ -32,17 +32,17 @@ const (
 	checkTimeout = 20 * time.Second
 )
 
-// scanWhenAsked compares the pinset with the local pins, at the start and whenever any pin may have
+// scanOnRequest compares the pinset with the local pins, at the start and whenever any pin may have
 // changed. Individual changes are followed meanwhile.
-func (r *Reconciler) scanWhenAsked(ctx context.Context) error {
+func (r *Reconciler) scanOnRequest(ctx context.Context) error {
 	for {
-		asked := r.scansAsked.Load()
+		requested := r.scansRequested.Load()
 		r.scanning.Store(true)
 		if err := r.scan(ctx); err != nil {
 			return err
 		}
 		r.scanning.Store(false)
-		r.scansDone.Store(asked + 1)
+		r.scansDone.Store(requested + 1)
 		r.check.scanned()
 		select {
 		case <-r.rescan:
@@ -119,7 +119,7 @@ func (r *Reconciler) differs(ctx context.Context, pin clusterapi.Pin) (bool, err
 }
 
 func (r *Reconciler) enqueueScanned(ctx context.Context, c cid.Cid) error {
-	if err := r.queue.awaitRoom(ctx, maxScanned); err != nil {
+	if err := r.queue.awaitCapacity(ctx, maxScanned); err != nil {
 		return err
 	}
 	r.check.add(c)
@@ -173,36 +173,36 @@ func (r *Reconciler) Backfilling() bool {
 
 // startCheck tracks the CIDs that the first scan finds.
 type startCheck struct {
-	mu      sync.Mutex
-	over    bool                 // the scan is complete
-	open    map[cid.Cid]struct{} // no attempt has shown yet whether the blocks are here
-	running map[cid.Cid]struct{} // no attempt has ended yet
+	mu        sync.Mutex
+	scanDone  bool                 // the scan is complete
+	unchecked map[cid.Cid]struct{} // no attempt has shown yet whether the blocks are here
+	running   map[cid.Cid]struct{} // no attempt has ended yet
 	// waiting has the attempts that wait for blocks. A change may have begun one before the scan
 	// gets to its CID.
 	waiting map[cid.Cid]struct{}
 }
 
 func newStartCheck() *startCheck {
-	return &startCheck{open: make(map[cid.Cid]struct{}), running: make(map[cid.Cid]struct{}),
+	return &startCheck{unchecked: make(map[cid.Cid]struct{}), running: make(map[cid.Cid]struct{}),
 		waiting: make(map[cid.Cid]struct{})}
 }
 
 func (s *startCheck) add(c cid.Cid) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.over {
+	if s.scanDone {
 		return
 	}
 	s.running[c] = struct{}{}
 	if _, waits := s.waiting[c]; !waits {
-		s.open[c] = struct{}{}
+		s.unchecked[c] = struct{}{}
 	}
 }
 
 func (s *startCheck) ended(c cid.Cid) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.open, c)
+	delete(s.unchecked, c)
 	delete(s.running, c)
 	delete(s.waiting, c)
 }
@@ -210,20 +210,20 @@ func (s *startCheck) ended(c cid.Cid) {
 func (s *startCheck) attempted(c cid.Cid) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.open, c)
+	delete(s.unchecked, c)
 	s.waiting[c] = struct{}{}
 }
 
 func (s *startCheck) scanned() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.over = true
+	s.scanDone = true
 }
 
 func (s *startCheck) err() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.over || len(s.open) > 0 {
+	if !s.scanDone || len(s.unchecked) > 0 {
 		return ErrUnchecked
 	}
 	return nil

@@ -69,14 +69,14 @@ func TestANewPeerFetchesRootsTogether(t *testing.T) {
 }
 
 // The members survey a new peer again and again, while nearly all its pins are missing.
-func TestCostOfASurveyOfMissingPins(t *testing.T) {
+func TestCostOfAQueryOfMissingPins(t *testing.T) {
 	const budget = 68 // allocations for each pin; listing the addresses of the node takes 26 more
 	g := newRig(t)
 	pins, _ := smallPins(200)
 	g.feed.replace(pins...)
 	close(g.feed.ready)
 	all := testing.AllocsPerRun(3, func() {
-		err := g.Unsettled(t.Context(), Survey{},
+		err := g.EachPending(t.Context(), StatusQuery{},
 			func(clusterapi.PinInfo, pinstatus.Progress) error { return nil }, nil)
 		if err != nil {
 			t.Error(err)

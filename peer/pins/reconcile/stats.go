@@ -9,8 +9,8 @@ import (
 
 // Stats counts the outstanding work on this peer.
 type Stats struct {
-	// By is the number of unsettled CIDs by their status.
-	By map[clusterapi.TrackerStatus]int
+	// ByStatus is the number of unsettled CIDs by their status.
+	ByStatus map[clusterapi.TrackerStatus]int
 	// Queued is the number of them without a worker.
 	Queued int
 	// Oldest is the age of the oldest unsettled CID; 0 if there is none.
@@ -23,6 +23,6 @@ type Stats struct {
 func (r *Reconciler) Stats() Stats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return Stats{By: maps.Clone(r.unsettled.by), Queued: r.queue.len(), Oldest: r.unsettled.oldest(),
-		Scanning: r.scanning.Load()}
+	return Stats{ByStatus: maps.Clone(r.pending.byStatus), Queued: r.queue.len(),
+		Oldest: r.pending.oldest(), Scanning: r.scanning.Load()}
 }

@@ -10,16 +10,16 @@ import (
 )
 
 // The counts match the operations. The age of an operation begins with its first attempt.
-func TestUnsettledIsCounted(t *testing.T) {
+func TestPendingIsCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u := newUnsettled()
+		u := newOperationSet()
 		old, young := merkledag.NewRawNode([]byte("old")).Cid(),
 			merkledag.NewRawNode([]byte("young")).Cid()
 		expect := func(oldest time.Duration, queued, failed int) {
 			t.Helper()
-			if u.oldest() != oldest || u.by[clusterapi.TrackerStatusPinQueued] != queued ||
-				u.by[clusterapi.TrackerStatusPinError] != failed {
-				t.Errorf("oldest %s, %v, want %s, %d and %d", u.oldest(), u.by, oldest, queued, failed)
+			if u.oldest() != oldest || u.byStatus[clusterapi.TrackerStatusPinQueued] != queued ||
+				u.byStatus[clusterapi.TrackerStatusPinError] != failed {
+				t.Errorf("oldest %s, %v, want %s, %d and %d", u.oldest(), u.byStatus, oldest, queued, failed)
 			}
 		}
 		expect(0, 0, 0)

@@ -35,8 +35,8 @@ type surplus struct {
 }
 
 type surplusCopy struct {
-	release   func() // ends the protection of its blocks
-	questions int    // so far, without a confirmation
+	release  func() // ends the protection of its blocks
+	attempts int    // so far, without a confirmation
 }
 
 func newSurplus() *surplus {
@@ -71,8 +71,8 @@ func (s *surplus) postpone(c cid.Cid) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if kept := s.copies[c]; kept != nil {
-		s.queue.addAfter(c, syncs.Backoff(retryMin, confirmMax, kept.questions))
-		kept.questions++
+		s.queue.addAfter(c, syncs.Backoff(retryMin, confirmMax, kept.attempts))
+		kept.attempts++
 	}
 }
 
@@ -88,9 +88,9 @@ func (s *surplus) list() []cid.Cid {
 	return slices.Collect(maps.Keys(s.copies))
 }
 
-// SurplusFor returns for how long this peer has had copies that it gives up once their holders
+// SurplusAge returns for how long this peer has had copies that it gives up once their holders
 // confirm. Copies that stay for more than a minute use their space like any other.
-func (r *Reconciler) SurplusFor() time.Duration {
+func (r *Reconciler) SurplusAge() time.Duration {
 	r.surplus.mu.Lock()
 	defer r.surplus.mu.Unlock()
 	if len(r.surplus.copies) == 0 {
@@ -147,7 +147,7 @@ func (r *Reconciler) serveSurplus(ctx context.Context) error {
 			return workers.Wait()
 		}
 		workers.Go(func() error {
-			if err := r.giveUp(ctx, c); err != nil && ctx.Err() == nil {
+			if err := r.dropIfConfirmed(ctx, c); err != nil && ctx.Err() == nil {
 				r.log.Warn("cannot remove a surplus copy; retrying", "cid", c, "error", err)
 			}
 			r.surplus.postpone(c)
@@ -157,27 +157,27 @@ func (r *Reconciler) serveSurplus(ctx context.Context) error {
 	}
 }
 
-// giveUp removes the surplus copy of c if enough holders confirm theirs. This is the only place
-// where a peer gives up a pin that still exists. The caller holds no lock.
+// dropIfConfirmed removes the surplus copy of c if enough holders confirm theirs. This is the only
+// place where a peer gives up a pin that still exists. The caller holds no lock.
 //
 // The confirmations are valid for one revision of the pin. A later revision may make this peer a
 // holder again, and another peer may then drop its copy because of this one.
-func (r *Reconciler) giveUp(ctx context.Context, c cid.Cid) error {
-	asked, err := r.feed.Local().Entry(ctx, clusterapi.NewCid(c))
+func (r *Reconciler) dropIfConfirmed(ctx context.Context, c cid.Cid) error {
+	before, err := r.feed.Local().Entry(ctx, clusterapi.NewCid(c))
 	if err != nil {
 		return fmt.Errorf("read pin %s: %w", c, err)
 	}
-	if !r.heldElsewhere(asked.Pin) || !r.confirmed(ctx, asked.Pin, asked.Revision) {
+	if !r.heldElsewhere(before.Pin) || !r.confirmed(ctx, before.Pin, before.Revision) {
 		return nil
 	}
 	defer r.pins.Lock(c)()
-	r.dropping.Lock()
-	defer r.dropping.Unlock()
+	r.dropMu.Lock()
+	defer r.dropMu.Unlock()
 	now, err := r.feed.Local().Entry(ctx, clusterapi.NewCid(c))
 	if err != nil {
 		return fmt.Errorf("read pin %s: %w", c, err)
 	}
-	if now.Revision != asked.Revision {
+	if now.Revision != before.Revision {
 		return nil // the change has queued c again
 	}
 	whole, err := r.isPinned(ctx, c)
@@ -187,8 +187,8 @@ func (r *Reconciler) giveUp(ctx context.Context, c cid.Cid) error {
 	if err := r.unpin(ctx, c); err != nil {
 		return err
 	}
-	if whole && r.released != nil {
-		r.released(c, now.Bytes)
+	if whole && r.onRelease != nil {
+		r.onRelease(c, now.Bytes)
 	}
 	return nil
 }

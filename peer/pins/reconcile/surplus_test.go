@@ -30,7 +30,7 @@ func (g *rig) survives(tr tree) bool {
 // longer. Its fetch may still run when the pin is removed.
 func TestBlocksOfAnAwaitedPinStay(t *testing.T) {
 	g := newRig(t)
-	g.pins.ProtectAlso(g.Awaited)
+	g.pins.ProtectAlso(g.EachPendingPin)
 	close(g.feed.ready)
 	tr := makeTree(t, "restored")
 	g.add(tr.root, tr.left)
@@ -83,7 +83,7 @@ func TestCopyStaysUntilConfirmed(t *testing.T) {
 			tr := g.addTree(name)
 			reassign(g, tr)
 			g.eventually("the pins are checked", func() bool { return g.Checked() == nil })
-			reply := g.ask(tr.pinOn(other), g.feed.index())
+			reply := g.await(tr.pinOn(other), g.feed.index())
 			if reply != (AwaitReply{Gone: true, Surplus: true}) {
 				t.Errorf("the peer says %+v", reply)
 			}
@@ -147,14 +147,14 @@ func TestFailedReadIsNoRemoval(t *testing.T) {
 	close(g.feed.ready)
 	g.feed.broken = errors.New("input/output error")
 	pin := g.addTree("unreadable").pinOn(self)
-	reply, err := g.Await(t.Context(), AwaitRequest{Cid: pin.Cid, Timeout: patience})
+	reply, err := g.Await(t.Context(), AwaitRequest{Cid: pin.Cid, Timeout: testTimeout})
 	if !errors.Is(err, g.feed.broken) || reply != (AwaitReply{}) {
 		t.Errorf("got %+v, %v, want only the error", reply, err)
 	}
 }
 
 // A commit asks the holders of its pin while it has the lock of the CID.
-func TestAnswerDoesNotWaitForACommit(t *testing.T) {
+func TestReplyDoesNotWaitForACommit(t *testing.T) {
 	g := newRig(t)
 	close(g.feed.ready)
 	pin := g.addTree("locked").pinOn(self)
@@ -162,11 +162,11 @@ func TestAnswerDoesNotWaitForACommit(t *testing.T) {
 	g.feed.set(pin)
 	defer g.pins.Lock(pin.Cid.Cid)()
 	select {
-	case reply := <-g.asking(pin, g.feed.index()):
+	case reply := <-g.startAwait(pin, g.feed.index()):
 		if !reply.Held {
 			t.Errorf("got %+v", reply)
 		}
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Error("no answer")
 	}
 }

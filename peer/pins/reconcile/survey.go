@@ -26,17 +26,17 @@ func (o operation) fetched() pinstatus.Progress {
 	return pinstatus.Progress{Nodes: stat.Nodes, Bytes: stat.Bytes}
 }
 
-// Survey selects pins: those of the given CIDs, or all if Cids is empty. The state must have
+// StatusQuery selects pins: those of the given CIDs, or all if Cids is empty. The state must have
 // applied Index.
-type Survey struct {
+type StatusQuery struct {
 	Index uint64
 	Cids  []clusterapi.Cid
 }
 
-// Unsettled calls differs with every pin of the survey whose status differs from IdleStatus. It
+// EachPending calls differs with every pin of the survey whose status differs from IdleStatus. It
 // also calls passed periodically, with the last CID that it checked. Pins come in the order of the
 // given CIDs, or in byte order if all are surveyed.
-func (r *Reconciler) Unsettled(ctx context.Context, s Survey,
+func (r *Reconciler) EachPending(ctx context.Context, s StatusQuery,
 	differs func(clusterapi.PinInfo, pinstatus.Progress) error,
 	passed func(clusterapi.Cid) error) error {
 	if err := r.feed.WaitApplied(ctx, s.Index); err != nil {
@@ -44,7 +44,7 @@ func (r *Reconciler) Unsettled(ctx context.Context, s Survey,
 	}
 	looked, self := 0, r.Self()
 	return r.eachOf(ctx, s.Cids, func(pin clusterapi.Pin) error {
-		if op, settled := r.stateOf(ctx, pin); op.shown() != IdleStatus(pin, r.id) {
+		if op, settled := r.stateOf(ctx, pin); op.shownStatus() != IdleStatus(pin, r.id) {
 			if err := differs(r.statusOf(self, pin, op, settled), op.fetched()); err != nil {
 				return err
 			}

@@ -42,7 +42,7 @@ func (r *Reconciler) pinStatus(ctx context.Context, pin clusterapi.Pin) clustera
 // statusOf is pinStatus for the results of Self, which is slow, and of stateOf.
 func (r *Reconciler) statusOf(self clusterapi.PinInfoShort, pin clusterapi.Pin, op operation,
 	settled bool) clusterapi.PinInfo {
-	info := r.info(self, pin, op.shown(), op.err)
+	info := r.info(self, pin, op.shownStatus(), op.err)
 	if !settled {
 		r.describe(&info, op)
 	}
@@ -52,8 +52,8 @@ func (r *Reconciler) statusOf(self clusterapi.PinInfoShort, pin clusterapi.Pin, 
 // stateOf returns the operation on a pin of the pinset. If there is none, settled is true and op
 // has only a status.
 func (r *Reconciler) stateOf(ctx context.Context, pin clusterapi.Pin) (op operation, settled bool) {
-	if calm := IdleStatus(pin, r.id); calm != clusterapi.TrackerStatusPinned {
-		return operation{status: calm}, true
+	if idle := IdleStatus(pin, r.id); idle != clusterapi.TrackerStatusPinned {
+		return operation{status: idle}, true
 	}
 	if r.edge {
 		return operation{status: clusterapi.TrackerStatusRemote}, true
@@ -88,7 +88,7 @@ func IdleStatus(pin clusterapi.Pin, id peer.ID) clusterapi.TrackerStatus {
 }
 
 func (r *Reconciler) describe(info *clusterapi.PinInfo, op operation) {
-	info.Status = op.shown()
+	info.Status = op.shownStatus()
 	info.TS = op.since
 	info.AttemptCount = op.attempts
 	if op.failed != 0 {
@@ -132,7 +132,7 @@ func (r *Reconciler) StatusAllLocal(ctx context.Context, filter clusterapi.Track
 	f func(clusterapi.PinInfo) error) error {
 	self := r.Self()
 	return r.eachPin(ctx, func(pin clusterapi.Pin) error {
-		if op, settled := r.stateOf(ctx, pin); filter.Match(op.shown()) {
+		if op, settled := r.stateOf(ctx, pin); filter.Match(op.shownStatus()) {
 			return f(r.statusOf(self, pin, op, settled))
 		}
 		return nil
@@ -142,7 +142,7 @@ func (r *Reconciler) StatusAllLocal(ctx context.Context, filter clusterapi.Track
 // RecoverAllLocal queues every pin in error, and calls f with its new status.
 func (r *Reconciler) RecoverAllLocal(ctx context.Context, f func(clusterapi.PinInfo) error) error {
 	return r.eachPin(ctx, func(pin clusterapi.Pin) error {
-		if op, _ := r.stateOf(ctx, pin); !recoverable(op.shown()) {
+		if op, _ := r.stateOf(ctx, pin); !recoverable(op.shownStatus()) {
 			return nil
 		}
 		r.retry(pin.Cid.Cid)

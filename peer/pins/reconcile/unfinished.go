@@ -15,7 +15,7 @@ func (r *Reconciler) Unfinished() api.PinVitals {
 	unchecked := !r.pins.AllChecked()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	by := r.unsettled.by
+	by := r.pending.byStatus
 	return api.PinVitals{
 		Queued:   by[clusterapi.TrackerStatusPinQueued],
 		Pinning:  by[clusterapi.TrackerStatusPinning],
@@ -45,8 +45,8 @@ func (r *Reconciler) UnfinishedPins(filter clusterapi.TrackerStatus, from cluste
 		slices.SortFunc(first, func(a, b cid.Cid) int { return order(a.KeyString(), b.KeyString()) })
 		first = first[:min(limit, len(first))]
 	}
-	for c, op := range r.unsettled.operations {
-		if !op.shown().Match(filter) || start != "" && order(c.KeyString(), start) <= 0 {
+	for c, op := range r.pending.operations {
+		if !op.shownStatus().Match(filter) || start != "" && order(c.KeyString(), start) <= 0 {
 			continue
 		}
 		first = append(first, c)
@@ -61,18 +61,18 @@ func (r *Reconciler) UnfinishedPins(filter clusterapi.TrackerStatus, from cluste
 	return cids, r.scanning.Load()
 }
 
-// AnyStuck reports whether a pin has found no room here.
-func (r *Reconciler) AnyStuck() bool {
+// HasStuckPins reports whether a pin has found no room here.
+func (r *Reconciler) HasStuckPins() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.unsettled.full > 0
+	return r.pending.full > 0
 }
 
-// Stuck lists up to limit of the pins that have found no room here.
-func (r *Reconciler) Stuck(limit int) (cids []clusterapi.Cid) {
+// StuckPins lists up to limit of the pins that have found no room here.
+func (r *Reconciler) StuckPins(limit int) (cids []clusterapi.Cid) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for c, op := range r.unsettled.operations {
+	for c, op := range r.pending.operations {
 		if op.full() && len(cids) < limit {
 			cids = append(cids, clusterapi.NewCid(c))
 		}

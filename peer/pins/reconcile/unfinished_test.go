@@ -18,7 +18,7 @@ func TestUnfinishedPins(t *testing.T) {
 			status = clusterapi.TrackerStatusPinError
 			want = append(want, testCid(n).KeyString())
 		}
-		r.unsettled.set(testCid(n), operation{status: status})
+		r.pending.set(testCid(n), operation{status: status})
 	}
 	slices.Sort(want)
 	for _, backward := range []bool{false, true} {

@@ -8,54 +8,54 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// unsettled holds the operations on CIDs, and their counts, because counting them may take long.
+// operationSet holds the operations on CIDs, and their counts, because counting them may take long.
 // Its owner guards it.
-type unsettled struct {
+type operationSet struct {
 	operations map[cid.Cid]operation
-	by         map[clusterapi.TrackerStatus]int // by the shown status
+	byStatus   map[clusterapi.TrackerStatus]int // by the shown status
 	full       int                              // operations that have found no room
 	// order holds the time.Time at which each CID became unsettled, oldest first.
 	order list.List
 }
 
-func newUnsettled() unsettled {
-	return unsettled{operations: make(map[cid.Cid]operation),
-		by: make(map[clusterapi.TrackerStatus]int)}
+func newOperationSet() operationSet {
+	return operationSet{operations: make(map[cid.Cid]operation),
+		byStatus: make(map[clusterapi.TrackerStatus]int)}
 }
 
 // at returns the operation on c, or the zero operation.
-func (u *unsettled) at(c cid.Cid) operation { return u.operations[c] }
+func (u *operationSet) at(c cid.Cid) operation { return u.operations[c] }
 
 // set replaces the operation on c.
-func (u *unsettled) set(c cid.Cid, op operation) {
+func (u *operationSet) set(c cid.Cid, op operation) {
 	old, known := u.operations[c]
 	if known {
 		u.count(old, -1)
-		op.place = old.place
+		op.element = old.element
 	} else {
-		op.place = u.order.PushBack(time.Now())
+		op.element = u.order.PushBack(time.Now())
 	}
 	u.count(op, 1)
 	u.operations[c] = op
 }
 
-func (u *unsettled) remove(c cid.Cid) {
+func (u *operationSet) remove(c cid.Cid) {
 	if old, known := u.operations[c]; known {
 		u.count(old, -1)
-		u.order.Remove(old.place)
+		u.order.Remove(old.element)
 		delete(u.operations, c)
 	}
 }
 
-func (u *unsettled) count(op operation, more int) {
-	u.by[op.shown()] += more
+func (u *operationSet) count(op operation, more int) {
+	u.byStatus[op.shownStatus()] += more
 	if op.full() {
 		u.full += more
 	}
 }
 
 // oldest returns the age of the oldest operation.
-func (u *unsettled) oldest() time.Duration {
+func (u *operationSet) oldest() time.Duration {
 	if first := u.order.Front(); first != nil {
 		return time.Since(first.Value.(time.Time))
 	}

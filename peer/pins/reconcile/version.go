@@ -16,19 +16,20 @@ import (
 // This file finds and keeps the base of a version, so that only their difference is fetched.
 
 const (
-	// maxBack is the number of earlier versions among which a lagging holder looks for a base.
-	maxBack = 16
+	// maxBaseDistance is the number of earlier versions among which a lagging holder looks for a base.
+	maxBaseDistance = 16
 	// successorWait is how long a removed version stays for the fetch of the next one.
 	successorWait = 10 * time.Second
 	successorPoll = 20 * time.Millisecond
-	// maxSearched bounds the search for the next version. With more work than that, none is found.
-	maxSearched = 64
+	// maxSuccessorSearch bounds the search for the next version. With more work than that, none is
+	// found.
+	maxSuccessorSearch = 64
 )
 
 // baseOf returns the latest earlier version of a pin that can be its base, or the undefined CID.
 func (r *Reconciler) baseOf(ctx context.Context, pin clusterapi.Pin) (clusterapi.Cid, error) {
 	version := pin.Cid
-	for range maxBack {
+	for range maxBaseDistance {
 		entry, err := r.feed.Local().Entry(ctx, version)
 		if err != nil {
 			return clusterapi.CidUndef, fmt.Errorf("read pin %s: %w", version, err)
@@ -51,7 +52,7 @@ func (a *attempt) findSuccessor(ctx context.Context) bool {
 	if pinned, _ := a.isPinned(ctx, a.cid); !pinned { // the removal reports a failure
 		return false
 	}
-	for _, other := range a.fewUnsettled() {
+	for _, other := range a.successorCandidates() {
 		entry, err := a.feed.Local().Entry(ctx, clusterapi.NewCid(other))
 		if err == nil && entry.Previous.Cid == a.cid && a.Wants(entry.Pin) {
 			a.next = other
@@ -74,13 +75,14 @@ func (a *attempt) awaitSuccessor(ctx context.Context) {
 	}
 }
 
-// fewUnsettled lists the CIDs with outstanding work that may have links, unless there are many.
-func (r *Reconciler) fewUnsettled() []cid.Cid {
+// successorCandidates lists the CIDs with outstanding work that may have links, unless there are
+// many.
+func (r *Reconciler) successorCandidates() []cid.Cid {
 	r.mu.Lock()
-	many := len(r.unsettled.operations) > maxSearched
+	many := len(r.pending.operations) > maxSuccessorSearch
 	r.mu.Unlock()
 	if many {
 		return nil
 	}
-	return slices.DeleteFunc(r.unsettledCids(), func(c cid.Cid) bool { return c.Type() == cid.Raw })
+	return slices.DeleteFunc(r.pendingCids(), func(c cid.Cid) bool { return c.Type() == cid.Raw })
 }

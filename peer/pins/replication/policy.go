@@ -49,8 +49,8 @@ func (c Copies) String() string {
 	return human.Copies(c.Min, c.Max)
 }
 
-// Shown returns the copies as clients see them, or nil for the zero value.
-func (c Copies) Shown() *api.CopyRange {
+// ToAPI returns the copies as clients see them, or nil for the zero value.
+func (c Copies) ToAPI() *api.CopyRange {
 	if c == (Copies{}) {
 		return nil
 	}
@@ -60,10 +60,11 @@ func (c Copies) Shown() *api.CopyRange {
 // defaults is the record of the cluster's default.
 type defaults struct {
 	Copies Copies `json:"copies"`
-	// First is the default when the record was made. Releases before 0.4 stored it in their claims.
-	First Copies `json:"first"`
-	// Commanded marks a default that the operator has chosen with Change, and not in the settings.
-	Commanded bool `json:"commanded,omitempty"`
+	// FirstDefault is the default when the record was made. Releases before 0.4 stored it in their
+	// claims.
+	FirstDefault Copies `json:"first"`
+	// SetByOperator marks a default that the operator has chosen with Change, and not in the settings.
+	SetByOperator bool `json:"commanded,omitempty"`
 }
 
 // Pace bounds the transfers between members. Rates are in bytes per second; 0: no limit.
@@ -121,14 +122,14 @@ func New(state records.State, setting Copies) *Policy {
 	}
 }
 
-// For returns the rules for the claims of one owner, from this peer's state, which may lag.
-func (p *Policy) For(ctx context.Context, owner string) (Rules, error) {
+// RulesFor returns the rules for the claims of one owner, from this peer's state, which may lag.
+func (p *Policy) RulesFor(ctx context.Context, owner string) (Rules, error) {
 	ctx = consensus.WithStale(consensus.WithoutReadSnapshot(ctx))
 	rules, err := p.cachedDefault(ctx)
 	if err != nil || !consensus.IsResource(owner) {
 		return rules, err
 	}
-	own, err := p.Own(ctx, owner)
+	own, err := p.OwnCopies(ctx, owner)
 	if err != nil {
 		return Rules{}, err
 	}
@@ -185,15 +186,15 @@ func (p *Policy) Default(ctx context.Context) (Rules, error) {
 		return Rules{}, fmt.Errorf("read the default number of copies: %w", err)
 	}
 	if r.Revision == 0 {
-		return Rules{Default: p.setting, First: p.setting}, nil
+		return Rules{Default: p.setting, FirstDefault: p.setting}, nil
 	}
-	return Rules{Default: r.Value.Copies, First: r.Value.First, Agreed: true,
-		Commanded: r.Value.Commanded}, nil
+	return Rules{Default: r.Value.Copies, FirstDefault: r.Value.FirstDefault, Agreed: true,
+		SetByOperator: r.Value.SetByOperator}, nil
 }
 
-// Own returns the copies that a resource has instead of the default, or the zero value. owner is
-// the owner of its claims.
-func (p *Policy) Own(ctx context.Context, owner string) (Copies, error) {
+// OwnCopies returns the copies that a resource has instead of the default, or the zero value. owner
+// is the owner of its claims.
+func (p *Policy) OwnCopies(ctx context.Context, owner string) (Copies, error) {
 	r, err := p.owners.Get(ctx, owner)
 	if err != nil {
 		return Copies{}, fmt.Errorf("read the number of copies of %s: %w", owner, err)
@@ -201,9 +202,9 @@ func (p *Policy) Own(ctx context.Context, owner string) (Copies, error) {
 	return r.Value, nil
 }
 
-// SetOwn returns the operations that give a resource its own copies, for a transaction. With the
-// zero value it follows the default again, which a resource must commit when it is removed.
-func (p *Policy) SetOwn(ctx context.Context, owner string, c Copies) ([]pinset.Op, error) {
+// SetOwnCopies returns the operations that give a resource its own copies, for a transaction. With
+// the zero value it follows the default again, which a resource must commit when it is removed.
+func (p *Policy) SetOwnCopies(ctx context.Context, owner string, c Copies) ([]pinset.Op, error) {
 	r, err := p.owners.Get(ctx, owner)
 	if err != nil {
 		return nil, fmt.Errorf("read the number of copies of %s: %w", owner, err)
@@ -269,9 +270,9 @@ func (p *Policy) setDefault(ctx context.Context, c Copies) (pinset.Op, error) {
 		return pinset.Op{}, err
 	}
 	if r.Revision == 0 {
-		r.Value.First = p.setting
+		r.Value.FirstDefault = p.setting
 	}
 	r.Value.Copies = c
-	r.Value.Commanded = true
+	r.Value.SetByOperator = true
 	return p.defaults.Set(r), nil
 }

@@ -79,10 +79,10 @@ func TestOwnCopies(t *testing.T) {
 	for _, step := range []struct{ set, want Copies }{
 		{Copies{2, 3}, Copies{2, 3}}, {exactly(1), exactly(1)}, {Copies{}, exactly(-1)},
 	} {
-		ops, err := p.SetOwn(ctx, album, step.set)
+		ops, err := p.SetOwnCopies(ctx, album, step.set)
 		testkit.Must(t, err)
 		testkit.Must(t, records.Commit(ctx, p.state, ops...))
-		one, err := p.For(ctx, album)
+		one, err := p.RulesFor(ctx, album)
 		testkit.Must(t, err)
 		all, err := p.All(ctx)
 		testkit.Must(t, err)
@@ -96,7 +96,7 @@ func TestOwnCopies(t *testing.T) {
 func TestImpossibleCopiesChangeNothing(t *testing.T) {
 	ctx, p := openPolicy(t)
 	for _, c := range []Copies{{0, 2}, {2, 0}, {3, 2}, {-1, 2}, {2, -1}, {-2, -2}} {
-		if _, err := p.SetOwn(ctx, consensus.ClaimPrefix("albums")+"1", c); err == nil {
+		if _, err := p.SetOwnCopies(ctx, consensus.ClaimPrefix("albums")+"1", c); err == nil {
 			t.Errorf("%d to %d copies are accepted for a resource", c.Min, c.Max)
 		}
 		if err := p.Change(ctx, c, func(pace *Pace) { pace.Balance = false }); err == nil {
@@ -128,7 +128,7 @@ func TestDefaultIsReadOncePerChange(t *testing.T) {
 		testkit.Must(t, changer.Change(ctx, exactly(copies), func(*Pace) {}))
 		testkit.Must(t, state.Barrier(ctx))
 		for range 3 {
-			rules, err := p.For(ctx, "")
+			rules, err := p.RulesFor(ctx, "")
 			testkit.Must(t, err)
 			if rules.Default != exactly(copies) || state.reads != changes+1 {
 				t.Errorf("got %v after %d reads, want %d after %d", rules.Default, state.reads, copies,

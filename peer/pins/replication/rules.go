@@ -15,11 +15,11 @@ type Rules struct {
 	// Agreed is false while Default is only this peer's setting. Existing claims then keep their
 	// number.
 	Agreed bool
-	// First is the cluster's first default. Commanded reports whether the operator has chosen one
-	// since, other than by the settings.
-	First     Copies
-	Commanded bool
-	Owners    map[string]Copies // resources with their own number, by the owner of their claims
+	// FirstDefault is the cluster's first default. Commanded reports whether the operator has chosen
+	// one since, other than by the settings.
+	FirstDefault  Copies
+	SetByOperator bool
+	Owners        map[string]Copies // resources with their own number, by the owner of their claims
 }
 
 // CopiesOf returns the copies in the options of a pin.
@@ -41,16 +41,16 @@ func (r Rules) DefaultOf(owner string) Copies {
 	return r.Default
 }
 
-// Follows reports whether a claim has no number of its own. Releases before 0.4 did not record
-// that. Their claims follow if they have the first default. Resources could never ask for a number,
-// so their claims follow as soon as the operator has chosen one.
-func (r Rules) Follows(c pinset.Claim) bool {
+// FollowsDefault reports whether a claim has no number of its own. Releases before 0.4 did not
+// record that. Their claims follow if they have the first default. Resources could never ask for a
+// number, so their claims follow as soon as the operator has chosen one.
+func (r Rules) FollowsDefault(c pinset.Claim) bool {
 	if c.Copies != pinset.UnknownCopies {
 		return c.Copies == pinset.DefaultCopies
 	}
 	_, own := r.Owners[c.Owner]
-	return CopiesOf(c.Pin.PinOptions) == r.First || own ||
-		r.Commanded && consensus.IsResource(c.Owner)
+	return CopiesOf(c.Pin.PinOptions) == r.FirstDefault || own ||
+		r.SetByOperator && consensus.IsResource(c.Owner)
 }
 
 // Apply returns an entry with the current numbers in its claims, and whether any has changed.
@@ -71,5 +71,6 @@ func (r Rules) outdated(c pinset.Claim) bool {
 	if own && c.Copies == pinset.UnknownCopies { // it must still follow when that number is gone
 		return true
 	}
-	return (r.Agreed || own) && CopiesOf(c.Pin.PinOptions) != r.DefaultOf(c.Owner) && r.Follows(c)
+	return (r.Agreed || own) && CopiesOf(c.Pin.PinOptions) != r.DefaultOf(c.Owner) &&
+		r.FollowsDefault(c)
 }

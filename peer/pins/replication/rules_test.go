@@ -19,11 +19,12 @@ func claimWith(owner string, origin pinset.Copies, n int) pinset.Claim {
 func TestRulesGiveClaimsTheirCopies(t *testing.T) {
 	const unknown, follows, own = pinset.UnknownCopies, pinset.DefaultCopies, pinset.OwnCopies
 	album := consensus.ClaimPrefix("albums") + "1"
-	unagreed := Rules{Default: exactly(2), First: exactly(2)}
-	upgraded := Rules{Default: exactly(2), First: exactly(2), Agreed: true}
-	bySettings := Rules{Default: exactly(3), First: exactly(2), Agreed: true}
-	commanded := Rules{Default: exactly(3), First: exactly(2), Agreed: true, Commanded: true}
-	withOwn := Rules{Default: exactly(2), First: exactly(2), Agreed: true,
+	unagreed := Rules{Default: exactly(2), FirstDefault: exactly(2)}
+	upgraded := Rules{Default: exactly(2), FirstDefault: exactly(2), Agreed: true}
+	bySettings := Rules{Default: exactly(3), FirstDefault: exactly(2), Agreed: true}
+	commanded := Rules{Default: exactly(3), FirstDefault: exactly(2), Agreed: true,
+		SetByOperator: true}
+	withOwn := Rules{Default: exactly(2), FirstDefault: exactly(2), Agreed: true,
 		Owners: map[string]Copies{album: exactly(4)}}
 	for name, c := range map[string]struct {
 		rules   Rules

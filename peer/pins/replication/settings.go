@@ -70,14 +70,14 @@ func (p *Policy) adoption(ctx context.Context, setting Setting) ([]pinset.Op, Ou
 	replaced := !slices.ContainsFunc(setting.Members, earlier.has)
 	switch {
 	case current.Revision == 0:
-		current.Value = defaults{Copies: setting.Copies, First: setting.Copies}
+		current.Value = defaults{Copies: setting.Copies, FirstDefault: setting.Copies}
 		return []pinset.Op{record, p.defaults.Set(current)}, Unchanged, nil
 	case earlier.Copies == setting.Copies && earlier.hasMembersOf(setting):
 		return nil, Unchanged, nil
 	case earlier.Copies == setting.Copies, current.Value.Copies == setting.Copies,
 		last.Revision == 0: // a command or a restore has come first
 		return []pinset.Op{record}, Unchanged, nil
-	case current.Value.Commanded, replaced && setting.Copies.fewerThan(current.Value.Copies):
+	case current.Value.SetByOperator, replaced && setting.Copies.fewerThan(current.Value.Copies):
 		return []pinset.Op{record}, Overruled, nil
 	}
 	current.Value.Copies = setting.Copies

@@ -10,26 +10,26 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// Lends reports whether a member can be asked for a loan: it must be alive, not be an edge, and
-// have a known storage size.
-func Lends(m placement.Member) bool {
+// CanBeTarget reports whether a member can be asked for a loan: it must be alive, not be an edge,
+// and have a known storage size.
+func CanBeTarget(m placement.Member) bool {
 	return m.Presence == placement.Alive && !m.Edge && m.Size > 0
 }
 
-// chooseLenders returns up to two members to ask for a loan of at least the given size. The first
+// chooseTargets returns up to two members to ask for a loan of at least the given size. The first
 // is a likely holder of a new pin, and the second has the most room. No others are asked, because
 // content that fits nowhere would fill one disk after the other.
-func chooseLenders(c placement.Cluster, bytes uint64, except []peer.ID) []peer.ID {
+func chooseTargets(c placement.Cluster, bytes uint64, except []peer.ID) []peer.ID {
 	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m placement.Member) bool {
-		return !Lends(m) || !m.Stores() || m.Room <= bytes || slices.Contains(except, m.ID)
+		return !CanBeTarget(m) || !m.Stores() || m.FreeSpace <= bytes || slices.Contains(except, m.ID)
 	})
 	if len(c.Members) == 0 {
 		return nil
 	}
 	pin := placement.Pin{Key: rand.Text(), Min: 1, Max: 1, Size: bytes,
 		Write: &placement.Write{Need: 1}}
-	roomiest := slices.MaxFunc(c.Members, func(a, b placement.Member) int {
-		return cmp.Compare(a.Room, b.Room)
+	emptiest := slices.MaxFunc(c.Members, func(a, b placement.Member) int {
+		return cmp.Compare(a.FreeSpace, b.FreeSpace)
 	})
-	return slices.Compact(append(placement.Next(pin, c).Add, roomiest.ID))
+	return slices.Compact(append(placement.Next(pin, c).Add, emptiest.ID))
 }

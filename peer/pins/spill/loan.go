@@ -27,16 +27,16 @@ type Options struct {
 	Transport http.RoundTripper
 	Cluster   func(context.Context) (placement.Cluster, error)
 	Alive     func(peer.ID) bool
-	// MayBorrow reports whether the content may be stored without a copy on this peer. If not, this
+	// MaySpill reports whether the content may be stored without a copy on this peer. If not, this
 	// peer refuses the content when it is full.
-	MayBorrow func(context.Context) (bool, error)
+	MaySpill func(context.Context) (bool, error)
 	// OverQuota returns the error for content whose bytes exceed an owner's quota.
 	OverQuota func(consensus.Owner, uint64) *consensus.QuotaError
 }
 
-// Loan is the space that one request borrows. It costs nothing while this peer has room. Its
+// Spiller is the space that one request borrows. It costs nothing while this peer has room. Its
 // methods may be called from any goroutine.
-type Loan struct {
+type Spiller struct {
 	o       Options
 	request context.Context // the request's context, which ends all sessions
 
@@ -56,134 +56,134 @@ type Size struct {
 
 // Begin returns the loan of a request. The loan serves as the request's blocks.Overflow. All
 // sessions with lenders end with ctx. The caller calls End after its commits.
-func Begin(ctx context.Context, o Options) *Loan { return &Loan{o: o, request: ctx} }
+func Begin(ctx context.Context, o Options) *Spiller { return &Spiller{o: o, request: ctx} }
 
-// Lender returns the member that has the blocks of the request, or "" while they are on this peer.
-func (l *Loan) Lender() peer.ID {
+// Target returns the member that has the blocks of the request, or "" while they are on this peer.
+func (l *Spiller) Target() peer.ID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.upload.lender == nil {
+	if l.upload.target == nil {
 		return ""
 	}
-	return l.upload.lender.lender
+	return l.upload.target.member
 }
 
 // Used reports whether blocks of the request have gone to another member.
-func (l *Loan) Used() bool { return l.Lender() != "" }
+func (l *Spiller) Used() bool { return l.Target() != "" }
 
 // HoldAnywhere is hold on the first member that has room. It tries the likely members first, which
 // may have the blocks already. full is the error with which this peer has refused the content, or
 // nil if the loan has a lender already.
-func (l *Loan) HoldAnywhere(ctx context.Context, payer consensus.Owner, pin clusterapi.Pin,
-	likely []peer.ID, full error) (lender peer.ID, size Size, err error) {
-	asked, err := l.candidates(ctx, likely, full)
+func (l *Spiller) HoldAnywhere(ctx context.Context, payer consensus.Owner, pin clusterapi.Pin,
+	likely []peer.ID, full error) (target peer.ID, size Size, err error) {
+	targets, err := l.candidates(ctx, likely, full)
 	if err != nil {
 		return "", Size{}, err
 	}
 	err = full
-	for _, id := range asked {
+	for _, id := range targets {
 		size, err = l.hold(ctx, payer, id, pin, 0)
-		replaceable := errors.Is(err, ErrLost) && id != l.Lender()
+		replaceable := errors.Is(err, ErrTargetLost) && id != l.Target()
 		if !IsFull(err) && !replaceable {
 			return id, size, err
 		}
 	}
 	if IsFull(err) {
-		err = noMemberHasRoom(err)
+		err = noMemberHasSpace(err)
 	}
 	return "", Size{}, err
 }
 
 // candidates returns the members that HoldAnywhere may ask. If this peer may not borrow, it returns
 // the given out-of-room error.
-func (l *Loan) candidates(ctx context.Context, likely []peer.ID, full error) ([]peer.ID, error) {
+func (l *Spiller) candidates(ctx context.Context, likely []peer.ID, full error) ([]peer.ID, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.checkMayBorrow(ctx, full); err != nil {
+	if err := l.checkMaySpill(ctx, full); err != nil {
 		return nil, err
 	}
 	cluster, err := l.o.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var asked []peer.ID
+	var targets []peer.ID
 	for _, m := range cluster.Members {
-		if m.ID != l.o.ID && Lends(m) && slices.Contains(likely, m.ID) {
-			asked = append(asked, m.ID)
+		if m.ID != l.o.ID && CanBeTarget(m) && slices.Contains(likely, m.ID) {
+			targets = append(targets, m.ID)
 		}
 	}
-	if s := l.upload.lender; s != nil && !slices.Contains(asked, s.lender) {
-		asked = append(asked, s.lender)
+	if s := l.upload.target; s != nil && !slices.Contains(targets, s.member) {
+		targets = append(targets, s.member)
 	}
-	others := chooseLenders(cluster, l.upload.bytes, append(slices.Clip(asked), l.o.ID))
-	return append(asked, others...), nil
+	others := chooseTargets(cluster, l.upload.bytes, append(slices.Clip(targets), l.o.ID))
+	return append(targets, others...), nil
 }
 
-// checkMayBorrow returns full, this peer's out-of-room error, if the upload has no lender yet and
-// Options.MayBorrow forbids borrowing.
-func (l *Loan) checkMayBorrow(ctx context.Context, full error) error {
-	if l.upload.lender != nil {
+// checkMaySpill returns full, this peer's out-of-room error, if the upload has no lender yet and
+// Options.MaySpill forbids borrowing.
+func (l *Spiller) checkMaySpill(ctx context.Context, full error) error {
+	if l.upload.target != nil {
 		return nil
 	}
-	allowed, err := l.o.MayBorrow(ctx)
+	allowed, err := l.o.MaySpill(ctx)
 	if err != nil || allowed {
 		return err
 	}
 	return full
 }
 
-func noMemberHasRoom(full error) error {
+func noMemberHasSpace(full error) error {
 	return fmt.Errorf("no member that answers has room for the content: %w", full)
 }
 
-// shortPatience is how long a lender waits for a block, if this peer could fetch it instead.
-const shortPatience = 5 * time.Second
+// shortIdleTimeout is how long a lender waits for a block, if this peer could fetch it instead.
+const shortIdleTimeout = 5 * time.Second
 
 // TryHold is like hold, for a borrower that could fetch the content itself. The lender therefore
-// waits only shortPatience for a block. TryHold fails if Options.MayBorrow forbids borrowing.
-func (l *Loan) TryHold(ctx context.Context, payer consensus.Owner, id peer.ID,
+// waits only shortIdleTimeout for a block. TryHold fails if Options.MaySpill forbids borrowing.
+func (l *Spiller) TryHold(ctx context.Context, payer consensus.Owner, id peer.ID,
 	pin clusterapi.Pin) (Size, error) {
-	allowed, err := l.o.MayBorrow(ctx)
+	allowed, err := l.o.MaySpill(ctx)
 	if err != nil {
 		return Size{}, err
 	}
 	if !allowed {
 		return Size{}, errors.New("this peer must hold the content")
 	}
-	return l.hold(ctx, payer, id, pin, shortPatience)
+	return l.hold(ctx, payer, id, pin, shortIdleTimeout)
 }
 
 // hold makes a member fetch the content of a pin, and keep it until the outcome of its commit is
 // known. The pin's PinUpdate may name an earlier version, and the payer's quota limits the fetch.
 // The caller must not hold the lock of any CID.
-func (l *Loan) hold(ctx context.Context, payer consensus.Owner, id peer.ID, pin clusterapi.Pin,
-	patience time.Duration) (Size, error) {
+func (l *Spiller) hold(ctx context.Context, payer consensus.Owner, id peer.ID, pin clusterapi.Pin,
+	idleTimeout time.Duration) (Size, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s, err := l.sessionWith(id)
 	if err != nil {
 		return Size{}, err
 	}
-	o := holdOrder(pin, patience)
+	o := holdCommand(pin, idleTimeout)
 	o.Account, o.MaxBytes = payer.Name, payer.MaxBytes
-	r, err := s.ask(ctx, o)
+	r, err := s.call(ctx, o)
 	if r.OverBytes > 0 {
 		return Size{}, l.o.OverQuota(payer, r.OverBytes)
 	}
 	return Size{r.Bytes, r.Estimated}, err
 }
 
-// holdOrder returns the order to hold the content of a pin, without a quota.
-func holdOrder(pin clusterapi.Pin, patience time.Duration) order {
-	return order{Verb: verbHold, Cids: []cid.Cid{pin.Cid.Cid}, Direct: pin.MaxDepth == 0,
-		Previous: pin.PinUpdate.Bytes(), Patience: patience}
+// holdCommand returns the order to hold the content of a pin, without a quota.
+func holdCommand(pin clusterapi.Pin, idleTimeout time.Duration) command {
+	return command{Verb: verbHold, Cids: []cid.Cid{pin.Cid.Cid}, Direct: pin.MaxDepth == 0,
+		Previous: pin.PinUpdate.Bytes(), IdleTimeout: idleTimeout}
 }
 
 var errEnded = errors.New("the request has ended")
 
 // sessionWith returns the session with a lender, and opens it if needed. The session stays open
 // until End, because other members may still fetch blocks from that lender.
-func (l *Loan) sessionWith(id peer.ID) (*session, error) {
+func (l *Spiller) sessionWith(id peer.ID) (*session, error) {
 	if l.ended {
 		return nil, errEnded
 	}
@@ -204,7 +204,7 @@ func (l *Loan) sessionWith(id peer.ID) (*session, error) {
 // NoteCommit records that a commit has ended. Blocks stored before the commit are not moved if the
 // lender changes later. If inDoubt is true, the lenders keep the commit's content until they have
 // learned the outcome from the pinset.
-func (l *Loan) NoteCommit(inDoubt bool) {
+func (l *Spiller) NoteCommit(inDoubt bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.upload.cids, l.upload.bytes, l.upload.immovable = nil, 0, false
@@ -213,14 +213,14 @@ func (l *Loan) NoteCommit(inDoubt bool) {
 
 // End ends the loan. A lender keeps committed content until enough holders have confirmed their
 // copies. End may be called twice.
-func (l *Loan) End() {
+func (l *Spiller) End() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range slices.AppendSeq(l.replicas, maps.Values(l.sessions)) {
 		if !l.inDoubt {
 			// If the lender misses this order, it keeps the held content until it learns the outcome of
 			// the request's commit.
-			_, _ = s.ask(l.request, order{Verb: verbEnd})
+			_, _ = s.call(l.request, command{Verb: verbEnd})
 		}
 		s.close()
 	}

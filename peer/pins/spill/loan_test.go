@@ -27,25 +27,25 @@ import (
 // disk is a member with room for some blocks.
 type disk struct {
 	blockstore.Blockstore
-	room   int
-	frozen atomic.Bool
-	hangs  bool      // a hold never ends
-	ended  chan bool // whether its loan was settled
+	freeSpace int
+	frozen    atomic.Bool
+	hangs     bool      // a hold never ends
+	ended     chan bool // whether its loan was settled
 }
 
-func newDisk(room int) *disk {
+func newDisk(freeSpace int) *disk {
 	store := blockstore.NewBlockstore(dssync.MutexWrap(datastore.NewMapDatastore()))
-	return &disk{Blockstore: store, room: room, ended: make(chan bool, 1)}
+	return &disk{Blockstore: store, freeSpace: freeSpace, ended: make(chan bool, 1)}
 }
 
 func (d *disk) Put(ctx context.Context, all []block.Block) error {
 	if d.frozen.Load() {
 		<-ctx.Done()
 	}
-	if len(all) > d.room {
+	if len(all) > d.freeSpace {
 		return blocks.ErrFull
 	}
-	d.room -= len(all)
+	d.freeSpace -= len(all)
 	return d.PutMany(ctx, all)
 }
 
@@ -57,22 +57,22 @@ func (d *disk) Hold(ctx context.Context, _ clusterapi.Pin, _ time.Duration) (Siz
 	case d.hangs:
 		<-ctx.Done()
 		return Size{}, ctx.Err()
-	case d.room == 0:
+	case d.freeSpace == 0:
 		return Size{}, blocks.ErrFull
 	}
 	return Size{Bytes: 1}, nil
 }
 func (d *disk) End(_ context.Context, settled bool) { d.ended <- settled }
 
-// borrower is a peer with room for two blocks. All other members claim to have plenty.
-type borrower struct {
-	*Loan
+// source is a peer with room for two blocks. All other members claim to have plenty.
+type source struct {
+	*Spiller
 	own    *disk
 	stored []cid.Cid
 }
 
-func newBorrower(t *testing.T, others ...*disk) *borrower {
-	b := &borrower{own: newDisk(2)}
+func newSource(t *testing.T, others ...*disk) *source {
+	b := &source{own: newDisk(2)}
 	var cluster placement.Cluster
 	disks, addrs := make(map[peer.ID]*disk), make(map[string]string)
 	for i, d := range others {
@@ -80,22 +80,22 @@ func newBorrower(t *testing.T, others ...*disk) *borrower {
 		server := httptest.NewServer(Handler(func() Space { return d }))
 		t.Cleanup(server.Close)
 		disks[id], addrs[id.String()] = d, server.Listener.Addr().String()
-		cluster.Members = append(cluster.Members, placement.Member{ID: id, Size: 1000, Room: 1000})
+		cluster.Members = append(cluster.Members, placement.Member{ID: id, Size: 1000, FreeSpace: 1000})
 	}
 	connect := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, addrs[strings.TrimSuffix(addr, ":80")])
 	}
-	b.Loan = Begin(t.Context(), Options{ID: "self", Blocks: b.own.Blockstore,
+	b.Spiller = Begin(t.Context(), Options{ID: "self", Blocks: b.own.Blockstore,
 		Transport: &http.Transport{DialContext: connect, DisableKeepAlives: true},
 		Cluster:   func(context.Context) (placement.Cluster, error) { return cluster, nil },
 		Alive:     func(id peer.ID) bool { return !disks[id].frozen.Load() },
-		MayBorrow: func(context.Context) (bool, error) { return true, nil }})
+		MaySpill:  func(context.Context) (bool, error) { return true, nil }})
 	t.Cleanup(b.End)
 	return b
 }
 
 // store stores some more blocks.
-func (b *borrower) store(ctx context.Context, n int) error {
+func (b *source) store(ctx context.Context, n int) error {
 	for range n {
 		next := []block.Block{block.NewBlock(fmt.Append(nil, len(b.stored)))}
 		here := func(ctx context.Context) error { return b.own.Put(ctx, next) }
@@ -107,17 +107,17 @@ func (b *borrower) store(ctx context.Context, n int) error {
 	return nil
 }
 
-func TestAllBlocksFollowToTheNextLender(t *testing.T) {
+func TestAllBlocksFollowToTheNextTarget(t *testing.T) {
 	first, second := newDisk(4), newDisk(4)
-	b := newBorrower(t, first, second)
+	b := newSource(t, first, second)
 	if err := b.store(t.Context(), 4); err != nil {
 		t.Fatal(err)
 	}
 	next := first
-	if b.Lender() == "member0" {
+	if b.Target() == "member0" {
 		next = second
 	}
-	next.room = 6
+	next.freeSpace = 6
 	if err := b.store(t.Context(), 2); err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +133,7 @@ func TestAllBlocksFollowToTheNextLender(t *testing.T) {
 
 // Repeated blocks take no room, so they must take no memory, and must not be sent again.
 func TestRepeatedBlocksCountOnce(t *testing.T) {
-	b := newBorrower(t, newDisk(4))
+	b := newSource(t, newDisk(4))
 	same := []block.Block{block.NewBlock([]byte("zeros"))}
 	for range 1000 {
 		err := b.Put(t.Context(), same, func(ctx context.Context) error {
@@ -148,28 +148,28 @@ func TestRepeatedBlocksCountOnce(t *testing.T) {
 	}
 }
 
-func TestFrozenLenderEndsTheUpload(t *testing.T) {
-	lender := newDisk(10)
-	b := newBorrower(t, lender)
+func TestFrozenTargetEndsTheUpload(t *testing.T) {
+	target := newDisk(10)
+	b := newSource(t, target)
 	if err := b.store(t.Context(), 3); err != nil {
 		t.Fatal(err)
 	}
-	lender.frozen.Store(true)
-	if err := b.store(t.Context(), 1); !errors.Is(err, ErrLost) {
-		t.Errorf("got %v, want %v", err, ErrLost)
+	target.frozen.Store(true)
+	if err := b.store(t.Context(), 1); !errors.Is(err, ErrTargetLost) {
+		t.Errorf("got %v, want %v", err, ErrTargetLost)
 	}
 }
 
-func TestLenderLearnsOfAnUnknownOutcome(t *testing.T) {
+func TestTargetLearnsOfAnUnknownOutcome(t *testing.T) {
 	for _, inDoubt := range []bool{false, true} {
-		lender := newDisk(10)
-		b := newBorrower(t, lender)
+		target := newDisk(10)
+		b := newSource(t, target)
 		if err := b.store(t.Context(), 3); err != nil {
 			t.Fatal(err)
 		}
 		b.NoteCommit(inDoubt)
 		b.End()
-		if settled := <-lender.ended; settled == inDoubt {
+		if settled := <-target.ended; settled == inDoubt {
 			t.Errorf("a commit with doubt=%v leaves a loan with settled=%v", inDoubt, settled)
 		}
 	}

@@ -25,21 +25,21 @@ type Replica struct {
 // without a new block. The results leave out the candidates that were not needed.
 //
 // The caller must not hold the lock of any CID.
-func (l *Loan) Replicate(ctx context.Context, candidates []peer.ID, pin clusterapi.Pin,
+func (l *Spiller) Replicate(ctx context.Context, candidates []peer.ID, pin clusterapi.Pin,
 	timeout time.Duration) (results []Replica) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	o := holdOrder(pin, timeout)
-	o.NoGateways = true
+	cmd := holdCommand(pin, timeout)
+	cmd.NoGateways = true
 	finished := make(chan Replica, len(candidates))
 	for next := 0; len(results) < len(candidates); {
 		var slow <-chan time.Time
 		if next < len(candidates) {
 			id := candidates[next]
 			running.Go(func() {
-				finished <- Replica{id, request.Run(ctx, func() error { return l.replicateTo(ctx, id, o) })}
+				finished <- Replica{id, request.Run(ctx, func() error { return l.replicateTo(ctx, id, cmd) })}
 			})
 			next++
 			slow = time.After(hedgeAfter)
@@ -58,12 +58,12 @@ func (l *Loan) Replicate(ctx context.Context, candidates []peer.ID, pin clustera
 
 // replicateTo sends an order in a session of its own, so that its cancellation releases no other
 // content of the loan.
-func (l *Loan) replicateTo(ctx context.Context, id peer.ID, o order) error {
+func (l *Spiller) replicateTo(ctx context.Context, id peer.ID, cmd command) error {
 	s, err := l.dial(ctx, id)
 	if err != nil {
 		return err
 	}
-	if _, err := s.ask(ctx, o); err != nil {
+	if _, err := s.call(ctx, cmd); err != nil {
 		s.close()
 		return err
 	}

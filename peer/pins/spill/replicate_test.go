@@ -13,7 +13,7 @@ import (
 func TestReplicatePassesOverBadCandidates(t *testing.T) {
 	hanging, full, good := newDisk(1), newDisk(0), newDisk(1)
 	hanging.hangs = true
-	b := newBorrower(t, hanging, full, good)
+	b := newSource(t, hanging, full, good)
 	pin := clusterapi.PinCid(clusterapi.NewCid(block.NewBlock([]byte("successor")).Cid()))
 	results := b.Replicate(t.Context(), []peer.ID{"member0", "member1", "member2"}, pin, 0)
 	results = slices.DeleteFunc(results, func(r Replica) bool {

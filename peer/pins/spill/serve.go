@@ -26,13 +26,13 @@ type Space interface {
 	// Hold fetches the missing blocks of a pin, syncs all its blocks, and returns their size. They
 	// count toward the quota of the consensus.Owner in ctx. patience, unless 0, shortens the wait for
 	// a block.
-	Hold(ctx context.Context, pin clusterapi.Pin, patience time.Duration) (Size, error)
+	Hold(ctx context.Context, pin clusterapi.Pin, idleTimeout time.Duration) (Size, error)
 	// End ends the loan. If settled is false, the borrower may still commit a pin of held content.
 	End(ctx context.Context, settled bool)
 }
 
 // Handler serves the loans of other members at Path. It calls lend at the start of each loan.
-func Handler(lend func() Space) http.Handler {
+func Handler(newSpace func() Space) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn := http.NewResponseController(w)
 		if err := conn.EnableFullDuplex(); err != nil {
@@ -46,53 +46,53 @@ func Handler(lend func() Space) http.Handler {
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
 		w.Header().Set("Content-Type", mediaType)
-		borrower, orders := newMessages(r.Body, w), make(chan order)
+		source, commands := newMessages(r.Body, w), make(chan command)
 		reading.Go(func() {
 			defer cancel() // cancels a running fetch when the borrower disconnects
-			defer close(orders)
-			readOrders(ctx, borrower, orders)
+			defer close(commands)
+			readCommands(ctx, source, commands)
 		})
 		// Write errors are ignored: the borrower is then gone, which closes the channel of orders.
 		_ = conn.Flush()
-		serve(ctx, lend(), orders, func(r reply) {
-			_ = borrower.writeReply(r)
+		serve(ctx, newSpace(), commands, func(r reply) {
+			_ = source.writeReply(r)
 			_ = conn.Flush()
 		})
 	})
 }
 
-func readOrders(ctx context.Context, from messages, to chan<- order) {
+func readCommands(ctx context.Context, from messages, to chan<- command) {
 	for {
-		o, err := from.readOrder()
-		if err != nil || syncs.Send(ctx, to, o) != nil {
+		cmd, err := from.readCommand()
+		if err != nil || syncs.Send(ctx, to, cmd) != nil {
 			return
 		}
 	}
 }
 
 // serve carries out the orders of one borrower, and ends its loan.
-func serve(ctx context.Context, space Space, orders <-chan order, send func(reply)) {
-	for o := range orders {
-		if o.Verb == verbEnd {
+func serve(ctx context.Context, space Space, commands <-chan command, send func(reply)) {
+	for cmd := range commands {
+		if cmd.Verb == verbEnd {
 			space.End(ctx, true)
 			send(reply{})
 			return
 		}
-		r, err := carryOut(ctx, space, o)
+		r, err := execute(ctx, space, cmd)
 		if err != nil {
-			r = replyTo(err)
+			r = errorReply(err)
 		}
 		send(r)
 	}
 	space.End(context.WithoutCancel(ctx), false)
 }
 
-func carryOut(ctx context.Context, space Space, o order) (reply, error) {
+func execute(ctx context.Context, space Space, cmd command) (reply, error) {
 	switch {
-	case o.Verb == verbPut && len(o.Cids) == len(o.Data):
-		return reply{}, put(ctx, space, o)
-	case o.Verb == verbGet && len(o.Cids) == 1:
-		found, err := space.Get(ctx, o.Cids[0])
+	case cmd.Verb == verbPut && len(cmd.Cids) == len(cmd.Data):
+		return reply{}, put(ctx, space, cmd)
+	case cmd.Verb == verbGet && len(cmd.Cids) == 1:
+		found, err := space.Get(ctx, cmd.Cids[0])
 		if ipld.IsNotFound(err) {
 			return reply{Missing: true}, nil
 		}
@@ -100,35 +100,35 @@ func carryOut(ctx context.Context, space Space, o order) (reply, error) {
 			return reply{}, err
 		}
 		return reply{Data: found.RawData()}, nil
-	case o.Verb == verbHas && len(o.Cids) == 1:
-		whole, err := space.Whole(ctx, clusterapi.NewCid(o.Cids[0]))
+	case cmd.Verb == verbHas && len(cmd.Cids) == 1:
+		whole, err := space.Whole(ctx, clusterapi.NewCid(cmd.Cids[0]))
 		return reply{Missing: !whole}, err
-	case o.Verb == verbHold && len(o.Cids) == 1:
-		return hold(ctx, space, o)
+	case cmd.Verb == verbHold && len(cmd.Cids) == 1:
+		return hold(ctx, space, cmd)
 	}
-	return reply{}, fmt.Errorf("invalid order %q with %d CIDs", o.Verb, len(o.Cids))
+	return reply{}, fmt.Errorf("invalid order %q with %d CIDs", cmd.Verb, len(cmd.Cids))
 }
 
-func hold(ctx context.Context, space Space, o order) (reply, error) {
+func hold(ctx context.Context, space Space, cmd command) (reply, error) {
 	var opts clusterapi.PinOptions
-	if o.Direct {
+	if cmd.Direct {
 		opts.Mode = clusterapi.PinModeDirect
 	}
 	// the CID stays undefined without an earlier version
-	opts.PinUpdate, _ = clusterapi.CastCid(o.Previous)
-	ctx = consensus.WithOwner(ctx, consensus.Owner{Name: o.Account, MaxBytes: o.MaxBytes})
-	if o.NoGateways {
+	opts.PinUpdate, _ = clusterapi.CastCid(cmd.Previous)
+	ctx = consensus.WithOwner(ctx, consensus.Owner{Name: cmd.Account, MaxBytes: cmd.MaxBytes})
+	if cmd.NoGateways {
 		ctx = exchange.WithoutGateways(ctx)
 	}
-	size, err := space.Hold(ctx, clusterapi.PinWithOpts(clusterapi.NewCid(o.Cids[0]), opts),
-		o.Patience)
+	size, err := space.Hold(ctx, clusterapi.PinWithOpts(clusterapi.NewCid(cmd.Cids[0]), opts),
+		cmd.IdleTimeout)
 	return reply{Bytes: size.Bytes, Estimated: size.Estimated}, err
 }
 
-func put(ctx context.Context, space Space, o order) (err error) {
-	all := make([]block.Block, len(o.Cids))
-	for i, c := range o.Cids {
-		all[i], err = block.NewBlockWithCid(o.Data[i], c)
+func put(ctx context.Context, space Space, cmd command) (err error) {
+	all := make([]block.Block, len(cmd.Cids))
+	for i, c := range cmd.Cids {
+		all[i], err = block.NewBlockWithCid(cmd.Data[i], c)
 		if err != nil {
 			return err
 		}

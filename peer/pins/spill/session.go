@@ -15,34 +15,34 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// watchEvery is the interval at which a session checks that its lender still answers.
-const watchEvery = time.Second
+// watchInterval is the interval at which a session checks that its lender still answers.
+const watchInterval = time.Second
 
-// ErrLost reports a lender that does not answer, or does not lend.
-var ErrLost = httperr.With(http.StatusServiceUnavailable,
+// ErrTargetLost reports a lender that does not answer, or does not lend.
+var ErrTargetLost = httperr.With(http.StatusServiceUnavailable,
 	errors.New("a member that should store the content does not answer; try again"))
 
 // session is the connection to one lender. It carries one order at a time.
 type session struct {
-	lender   peer.ID
+	member   peer.ID
 	messages messages
 	close    func()
 }
 
 // dial opens a session, unless the context "opening" ends first. The session ends with the request
 // at the latest. The caller calls its close.
-func (l *Loan) dial(opening context.Context, lender peer.ID) (*session, error) {
+func (l *Spiller) dial(opening context.Context, target peer.ID) (*session, error) {
 	ctx, cancel := context.WithCancel(l.request)
 	defer context.AfterFunc(opening, cancel)()
-	body, orders := io.Pipe()
+	body, commands := io.Pipe()
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for syncs.Sleep(ctx, watchEvery) && l.o.Alive(lender) {
+		for syncs.Sleep(ctx, watchInterval) && l.o.Alive(target) {
 		}
 		cancel()
 		_ = body.CloseWithError(ctx.Err()) // CloseWithError always returns nil
 	})
-	s := &session{lender: lender, close: func() {
+	s := &session{member: target, close: func() {
 		cancel()
 		watching.Wait()
 	}}
@@ -51,14 +51,14 @@ func (l *Loan) dial(opening context.Context, lender peer.ID) (*session, error) {
 		s.close()
 		return nil, s.lost(err)
 	}
-	s.messages = newMessages(resp.Body, orders)
+	s.messages = newMessages(resp.Body, commands)
 	return s, nil
 }
 
 // request returns the lender's response. The end of ctx closes its body.
 func (s *session) request(ctx context.Context, t http.RoundTripper,
 	body io.Reader) (*http.Response, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.lender.String()+Path,
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.member.String()+Path,
 		body)
 	if err != nil {
 		return nil, err
@@ -74,10 +74,10 @@ func (s *session) request(ctx context.Context, t http.RoundTripper,
 	return resp, nil
 }
 
-// ask sends an order and waits for its reply. The end of ctx ends the whole session.
-func (s *session) ask(ctx context.Context, o order) (r reply, err error) {
+// call sends an order and waits for its reply. The end of ctx ends the whole session.
+func (s *session) call(ctx context.Context, cmd command) (r reply, err error) {
 	defer context.AfterFunc(ctx, s.close)()
-	err = s.messages.writeOrder(o)
+	err = s.messages.writeCommand(cmd)
 	if err == nil {
 		r, err = s.messages.readReply()
 	}
@@ -87,13 +87,13 @@ func (s *session) ask(ctx context.Context, o order) (r reply, err error) {
 	case err != nil:
 		return reply{}, s.lost(err)
 	case r.Error.Unpack() != nil:
-		return r, fmt.Errorf("on peer %s: %w", s.lender, r.Error.Unpack())
+		return r, fmt.Errorf("on peer %s: %w", s.member, r.Error.Unpack())
 	}
 	return r, nil
 }
 
-// lost returns ErrLost with the text of its cause. It does not wrap the cause, because the reader
-// of an upload could mistake an io.EOF for the end of the upload.
+// lost returns ErrTargetLost with the text of its cause. It does not wrap the cause, because the
+// reader of an upload could mistake an io.EOF for the end of the upload.
 func (s *session) lost(cause error) error {
-	return fmt.Errorf("%w (peer %s: %v)", ErrLost, s.lender, cause)
+	return fmt.Errorf("%w (peer %s: %v)", ErrTargetLost, s.member, cause)
 }

@@ -26,7 +26,7 @@ const (
 // upload is the blocks that a request has stored. They are all in one place, because a full member
 // soon removes the unreferenced blocks that it has.
 type upload struct {
-	lender    *session // the member that has the blocks; nil if this peer has them
+	target    *session // the member that has the blocks; nil if this peer has them
 	cids      map[cid.Cid]struct{}
 	bytes     uint64    // the size of the blocks in cids; it stops growing once immovable is set
 	immovable bool      // true if the upload has exceeded maxMovableBlocks; cids is then nil
@@ -60,7 +60,8 @@ func sizeOf(all []block.Block) (bytes uint64) {
 }
 
 // Put implements blocks.Overflow.
-func (l *Loan) Put(ctx context.Context, all []block.Block, here func(context.Context) error) error {
+func (l *Spiller) Put(ctx context.Context, all []block.Block,
+	here func(context.Context) error) error {
 	if l.Used() {
 		return l.addToUpload(ctx, all, nil)
 	}
@@ -84,11 +85,11 @@ func (l *Loan) Put(ctx context.Context, all []block.Block, here func(context.Con
 
 // addToUpload adds blocks to the upload, and sends them to its lender if it has one. full is the
 // error with which this peer has refused them, or nil.
-func (l *Loan) addToUpload(ctx context.Context, all []block.Block, full error) error {
+func (l *Spiller) addToUpload(ctx context.Context, all []block.Block, full error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	err := full
-	if s := l.upload.lender; s != nil {
+	if s := l.upload.target; s != nil {
 		err = send(ctx, s, all)
 	}
 	if IsFull(err) {
@@ -102,11 +103,11 @@ func (l *Loan) addToUpload(ctx context.Context, all []block.Block, full error) e
 
 // move sends the whole upload and more blocks to a new lender. full is the error with which this
 // peer or the present lender has refused the blocks.
-func (l *Loan) move(ctx context.Context, more []block.Block, full error) error {
+func (l *Spiller) move(ctx context.Context, more []block.Block, full error) error {
 	if l.upload.immovable {
 		return full
 	}
-	if err := l.checkMayBorrow(ctx, full); err != nil {
+	if err := l.checkMaySpill(ctx, full); err != nil {
 		return err
 	}
 	cluster, err := l.o.Cluster(ctx)
@@ -114,25 +115,25 @@ func (l *Loan) move(ctx context.Context, more []block.Block, full error) error {
 		return err
 	}
 	u := &l.upload
-	asked := chooseLenders(cluster, u.bytes+sizeOf(more), append(slices.Clip(u.tried), l.o.ID))
-	if u.lender != nil {
-		slices.Reverse(asked) // the present lender is full, so ask the member with most room first
+	targets := chooseTargets(cluster, u.bytes+sizeOf(more), append(slices.Clip(u.tried), l.o.ID))
+	if u.target != nil {
+		slices.Reverse(targets) // the present lender is full, so ask the member with most room first
 	}
 	err = full
-	for _, id := range asked {
+	for _, id := range targets {
 		u.tried = append(u.tried, id)
 		err = l.moveTo(ctx, id, more)
-		if !IsFull(err) && !errors.Is(err, ErrLost) {
+		if !IsFull(err) && !errors.Is(err, ErrTargetLost) {
 			return err
 		}
 	}
 	if IsFull(err) {
-		return noMemberHasRoom(err)
+		return noMemberHasSpace(err)
 	}
 	return err
 }
 
-func (l *Loan) moveTo(ctx context.Context, id peer.ID, more []block.Block) error {
+func (l *Spiller) moveTo(ctx context.Context, id peer.ID, more []block.Block) error {
 	to, err := l.sessionWith(id)
 	if err != nil {
 		return err
@@ -157,38 +158,38 @@ func (l *Loan) moveTo(ctx context.Context, id peer.ID, more []block.Block) error
 	if err := send(ctx, to, append(batch, more...)); err != nil {
 		return err
 	}
-	l.upload.lender = to
+	l.upload.target = to
 	return nil
 }
 
 func send(ctx context.Context, to *session, all []block.Block) error {
-	o := order{Verb: verbPut}
+	cmd := command{Verb: verbPut}
 	for _, b := range all {
-		o.Cids = append(o.Cids, b.Cid())
-		o.Data = append(o.Data, b.RawData())
+		cmd.Cids = append(cmd.Cids, b.Cid())
+		cmd.Data = append(cmd.Data, b.RawData())
 	}
-	_, err := to.ask(ctx, o)
+	_, err := to.call(ctx, cmd)
 	return err
 }
 
 // Get implements blocks.Overflow.
-func (l *Loan) Get(ctx context.Context, c cid.Cid) (block.Block, error) {
+func (l *Spiller) Get(ctx context.Context, c cid.Cid) (block.Block, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.upload.lender == nil {
+	if l.upload.target == nil {
 		return nil, ipld.ErrNotFound{Cid: c}
 	}
 	return l.read(ctx, c)
 }
 
 // Whole reports whether the lender has all blocks below a CID. It is false without a lender.
-func (l *Loan) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
+func (l *Spiller) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.upload.lender == nil {
+	if l.upload.target == nil {
 		return false, nil
 	}
-	r, err := l.upload.lender.ask(ctx, order{Verb: verbHas, Cids: []cid.Cid{c.Cid}})
+	r, err := l.upload.target.call(ctx, command{Verb: verbHas, Cids: []cid.Cid{c.Cid}})
 	if err != nil {
 		return false, err
 	}
@@ -196,11 +197,11 @@ func (l *Loan) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
 }
 
 // read returns a block of the upload, from its lender or from this peer.
-func (l *Loan) read(ctx context.Context, c cid.Cid) (block.Block, error) {
-	if l.upload.lender == nil {
+func (l *Spiller) read(ctx context.Context, c cid.Cid) (block.Block, error) {
+	if l.upload.target == nil {
 		return l.o.Blocks.Get(blocks.WithoutOverflow(ctx), c)
 	}
-	r, err := l.upload.lender.ask(ctx, order{Verb: verbGet, Cids: []cid.Cid{c}})
+	r, err := l.upload.target.call(ctx, command{Verb: verbGet, Cids: []cid.Cid{c}})
 	if err != nil {
 		return nil, err
 	}

@@ -45,8 +45,8 @@ const (
 	verbEnd  verb = "end"  // end the loan; the borrower knows the outcome of all its commits
 )
 
-// order is one request of a borrower to its lender.
-type order struct {
+// command is one request of a borrower to its lender.
+type command struct {
 	Verb   verb      `json:"verb"`
 	Cids   []cid.Cid `json:"cids,omitempty"`
 	Data   [][]byte  `json:"-"`                // the blocks of verbPut
@@ -54,9 +54,9 @@ type order struct {
 	// Previous is the CID of an earlier version of the held content, as bytes, if there is one.
 	Previous []byte `json:"previous,omitempty"`
 	// Account pays for the held content. MaxBytes is its quota, or 0 if it has none.
-	Account  string        `json:"account,omitempty"`
-	MaxBytes uint64        `json:"max_bytes,omitempty"`
-	Patience time.Duration `json:"patience,omitempty"` // see Space.Hold
+	Account     string        `json:"account,omitempty"`
+	MaxBytes    uint64        `json:"max_bytes,omitempty"`
+	IdleTimeout time.Duration `json:"patience,omitempty"` // see Space.Hold
 	// NoGateways keeps the CIDs of the held content, which may be private, from other gateways.
 	NoGateways bool `json:"no_gateways,omitempty"`
 }
@@ -73,8 +73,8 @@ type reply struct {
 	OverBytes uint64 `json:"over_bytes,omitempty"`
 }
 
-// replyTo returns the reply that reports an error.
-func replyTo(err error) reply {
+// errorReply returns the reply that reports an error.
+func errorReply(err error) reply {
 	r := reply{Error: httperr.Pack(err)}
 	if quota, over := errors.AsType[*consensus.QuotaError](err); over {
 		r.OverBytes = quota.Bytes
@@ -96,13 +96,13 @@ func newMessages(in io.Reader, out io.Writer) messages {
 	return messages{streamrpc.NewFields(bufio.NewReader(in)), out}
 }
 
-func (m messages) writeOrder(o order) error { return m.write(o, o.Data...) }
+func (m messages) writeCommand(cmd command) error { return m.write(cmd, cmd.Data...) }
 
-func (m messages) readOrder() (order, error) {
-	var o order
-	blocks := m.read(&o)
-	o.Data = blocks
-	return o, m.in.Err()
+func (m messages) readCommand() (command, error) {
+	var cmd command
+	blocks := m.read(&cmd)
+	cmd.Data = blocks
+	return cmd, m.in.Err()
 }
 
 func (m messages) writeReply(r reply) error { return m.write(r, r.Data) }

@@ -36,47 +36,47 @@ func (s toServer) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // Blocks and the kinds of errors arrive.
-func TestOrdersOnTheWire(t *testing.T) {
-	lender := &refusingDisk{disk: newDisk(2)}
-	server := httptest.NewServer(Handler(func() Space { return lender }))
+func TestCommandsOnTheWire(t *testing.T) {
+	target := &refusingDisk{disk: newDisk(2)}
+	server := httptest.NewServer(Handler(func() Space { return target }))
 	defer server.Close()
-	loan := Begin(t.Context(), Options{Transport: toServer{server},
+	spiller := Begin(t.Context(), Options{Transport: toServer{server},
 		Alive: func(peer.ID) bool { return true }})
-	s, err := loan.dial(t.Context(), "lender")
+	s, err := spiller.dial(t.Context(), "lender")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.close()
 	checkBlocks(t, s)
-	checkErrors(t, s, lender)
+	checkErrors(t, s, target)
 }
 
 func checkBlocks(t *testing.T, s *session) {
 	empty, long := block.NewBlock(nil), block.NewBlock(bytes.Repeat([]byte("long"), 1<<18))
-	put := order{Verb: verbPut, Cids: []cid.Cid{empty.Cid(), long.Cid()},
+	put := command{Verb: verbPut, Cids: []cid.Cid{empty.Cid(), long.Cid()},
 		Data: [][]byte{empty.RawData(), long.RawData()}}
-	if _, err := s.ask(t.Context(), put); err != nil {
+	if _, err := s.call(t.Context(), put); err != nil {
 		t.Fatal(err)
 	}
 	for i, c := range put.Cids {
-		got, err := s.ask(t.Context(), order{Verb: verbGet, Cids: []cid.Cid{c}})
+		got, err := s.call(t.Context(), command{Verb: verbGet, Cids: []cid.Cid{c}})
 		if err != nil || got.Missing || !bytes.Equal(got.Data, put.Data[i]) {
 			t.Errorf("block %d came back with %d bytes, %v", i, len(got.Data), err)
 		}
 	}
-	if _, err := s.ask(t.Context(), put); !IsFull(err) {
+	if _, err := s.call(t.Context(), put); !IsFull(err) {
 		t.Errorf("blocks without room: %v", err)
 	}
 }
 
-func checkErrors(t *testing.T, s *session, lender *refusingDisk) {
-	hold := order{Verb: verbHold, Cids: []cid.Cid{block.NewBlock(nil).Cid()}}
-	lender.refusal = httperr.With(http.StatusGatewayTimeout, context.DeadlineExceeded)
-	if _, err := s.ask(t.Context(), hold); httperr.Status(err) != http.StatusGatewayTimeout {
+func checkErrors(t *testing.T, s *session, target *refusingDisk) {
+	hold := command{Verb: verbHold, Cids: []cid.Cid{block.NewBlock(nil).Cid()}}
+	target.refusal = httperr.With(http.StatusGatewayTimeout, context.DeadlineExceeded)
+	if _, err := s.call(t.Context(), hold); httperr.Status(err) != http.StatusGatewayTimeout {
 		t.Errorf("an error with a status: %+v", httperr.Pack(err))
 	}
-	lender.refusal = &consensus.QuotaError{Bytes: 7}
-	if r, err := s.ask(t.Context(), hold); r.OverBytes != 7 || err == nil || IsFull(err) {
+	target.refusal = &consensus.QuotaError{Bytes: 7}
+	if r, err := s.call(t.Context(), hold); r.OverBytes != 7 || err == nil || IsFull(err) {
 		t.Errorf("content over its quota: %+v, %v", r, err)
 	}
 }
@@ -84,13 +84,13 @@ func checkErrors(t *testing.T, s *session, lender *refusingDisk) {
 // FuzzMessages checks that a message is refused, or is written the same after it is read again.
 func FuzzMessages(f *testing.F) {
 	var seed bytes.Buffer
-	_ = newMessages(nil, &seed).writeOrder(order{Verb: verbPut, Previous: []byte{1},
+	_ = newMessages(nil, &seed).writeCommand(command{Verb: verbPut, Previous: []byte{1},
 		Cids: []cid.Cid{block.NewBlock(nil).Cid()}, Data: [][]byte{{1, 2}}})
 	f.Add(seed.Bytes())
 	f.Add([]byte("\x19{\"error\":{\"message\":\"x\"}}\x01\x01a"))
 	f.Add([]byte("\x02{}\x01\xff\xff\xff\xff\x03"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		readsAgain(t, raw, messages.readOrder, messages.writeOrder)
+		readsAgain(t, raw, messages.readCommand, messages.writeCommand)
 		readsAgain(t, raw, messages.readReply, messages.writeReply)
 	})
 }

@@ -12,15 +12,15 @@ import (
 // one.
 type RestorePolicy struct{}
 
-// Restoring implements restore.Keeper. Pending purges stay too.
-func (RestorePolicy) Restoring(context.Context, restore.Source) (restore.Rules, error) {
+// RestoreRules implements restore.Keeper. Pending purges stay too.
+func (RestorePolicy) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
 	decide := func(_ context.Context, c *restore.Change) error {
 		if c.Current.Exists {
-			c.Stay()
+			c.KeepCurrent()
 		}
 		if !c.Saved.Exists && strings.HasPrefix(c.Key, rulePrefix) {
 			r, _ := ruleTable(nil).Codec.Decode(c.Current.Data) // an unreadable rule has no name
-			c.Kept("denials", r.Rule)
+			c.NoteKept("denials", r.Rule)
 		}
 		return nil
 	}

@@ -46,8 +46,8 @@ type restoreRun struct {
 	fresh  map[ipns.Name][]byte   // the records to announce
 }
 
-// Restoring implements restore.Keeper.
-func (n *Service) Restoring(ctx context.Context, from restore.Source) (restore.Rules, error) {
+// RestoreRules implements restore.Keeper.
+func (n *Service) RestoreRules(ctx context.Context, from restore.Source) (restore.Rules, error) {
 	before, err := n.o.Keys.Readable(ctx, func(error) {}) // a restore repairs damaged keys
 	if err != nil {
 		return restore.Rules{}, err
@@ -62,7 +62,8 @@ func (n *Service) Restoring(ctx context.Context, from restore.Source) (restore.R
 func (r *restoreRun) decide(ctx context.Context, c *restore.Change) error {
 	prefix, id, _ := strings.Cut(c.Key, "/")
 	name, err := ipns.NameFromString(id)
-	if err != nil || c.IsLate() && r.before[name].Private == nil { // a new name stays as a whole
+	if err != nil || c.IsConcurrentAdd() && r.before[name].Private == nil {
+		// a new name stays as a whole
 		return nil
 	}
 	ofClient, err := r.appliedValue(ctx, storedPrefix+id)
@@ -72,7 +73,7 @@ func (r *restoreRun) decide(ctx context.Context, c *restore.Change) error {
 	c.Set(latest(c.Saved.Data, c.Current.Data, ofClient.Data))
 	newer := sequenceOf(c.Current.Data) > sequenceOf(c.Saved.Data)
 	if newer || !c.Saved.Exists {
-		c.Kept(keptSequences, id)
+		c.NoteKept(keptSequences, id)
 	}
 	if prefix == space.Record {
 		return nil
@@ -82,7 +83,7 @@ func (r *restoreRun) decide(ctx context.Context, c *restore.Change) error {
 	if key == nil || targetOf(c.Current.Data) == targetOf(c.Saved.Data) {
 		return nil
 	}
-	c.Reverted("IPNS records", id)
+	c.NoteReverted("IPNS records", id)
 	if c.Saved.Exists {
 		return nil
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/underlay/underlay/peer/restore"
 )
 
-// Restoring implements restore.Keeper. It only names the keys.
-func (*Keys) Restoring(context.Context, restore.Source) (restore.Rules, error) {
-	return restore.Describing(func(key string, _ []byte) (kind, name string) {
+// RestoreRules implements restore.Keeper. It only names the keys.
+func (*Keys) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
+	return restore.DescribeOnly(func(key string, _ []byte) (kind, name string) {
 		if strings.HasPrefix(key, ownerPrefix) {
 			return "", ""
 		}

@@ -8,9 +8,9 @@ import (
 	"github.com/underlay/underlay/peer/restore"
 )
 
-// Restoring implements restore.Keeper. It only names the settings.
-func (*Settings) Restoring(context.Context, restore.Source) (restore.Rules, error) {
-	return restore.Describing(func(key string, _ []byte) (kind, name string) {
+// RestoreRules implements restore.Keeper. It only names the settings.
+func (*Settings) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
+	return restore.DescribeOnly(func(key string, _ []byte) (kind, name string) {
 		path, err := parseKey(key)
 		if err != nil { // versionKey
 			return "", ""

@@ -35,7 +35,7 @@ func Backup(t testing.TB, p *peer.Peer) peer.RestoreRequest {
 // anyAccounts all exist, and have no quota.
 type anyAccounts struct{}
 
-func (anyAccounts) Restoring(context.Context, restore.Source) (restore.Rules, error) {
+func (anyAccounts) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
 	return restore.Rules{}, nil
 }
 
@@ -51,7 +51,7 @@ type RepairProbe struct {
 
 // Kind implements pins.Resource.
 func (*RepairProbe) Kind() pins.Kind {
-	return pins.Kind{Name: "probes", One: "a probe", ClaimPrefix: consensus.ClaimPrefix("probes"),
+	return pins.Kind{Name: "probes", Singular: "a probe", ClaimPrefix: consensus.ClaimPrefix("probes"),
 		Counted: true}
 }
 
