@@ -26,7 +26,7 @@ import (
 func (g *Gateway) sources(o Options, cfg *config.Config) (c content.Options, err error) {
 	n := o.Node
 	store := n.Blocks.Blockstore()
-	inCluster := blockservice.New(store, o.MemberExchange) // blocks from near count as cached
+	inCluster := blockservice.New(store, o.MemberExchange) // these blocks count as cached
 	all := n.Blocks
 	records := routing.ValueStore(n.Routing)
 	names := n.Namesys

@@ -37,7 +37,7 @@ func TestBrokenOffResponses(t *testing.T) {
 	}
 }
 
-// An answer whose content stops arriving is cut, even if it is one of many on its connection. The
+// A response whose content stops arriving is cut, even if it is one of many on its connection. The
 // others continue.
 func TestContentThatStopsIsCut(t *testing.T) {
 	t.Parallel()
@@ -79,7 +79,7 @@ func TestContentThatStopsIsCut(t *testing.T) {
 	}
 }
 
-// As long as nothing was sent, an answer can still report an error.
+// As long as nothing was sent, a response can still report an error.
 func TestFirstBlockThatDoesNotCome(t *testing.T) {
 	t.Parallel()
 	for name, online := range map[string]bool{"looked for": true, "known to be missing": false} {

@@ -11,7 +11,7 @@ import (
 // checkNonce matches the values of cachetag.CheckHeader. A CDN may show them to other visitors.
 var checkNonce = regexp.MustCompile(`^[0-9A-Za-z]{1,32}$`)
 
-// echoCDNCheck returns the word of "underlay cdn check", which shows that a response is fresh.
+// echoCDNCheck returns the nonce of "underlay cdn check", which shows that a response is fresh.
 func echoCDNCheck(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		nonce := r.Header[cachetag.CheckHeader]
@@ -19,7 +19,7 @@ func echoCDNCheck(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		// After a 304, a cache may serve its old copy with the old word.
+		// After a 304, a cache may serve its old copy with the old nonce.
 		r.Header.Del("If-None-Match")
 		r.Header.Del("If-Modified-Since")
 		serveWithHeaderHook(next, w, r, func(h http.Header) {

@@ -73,7 +73,8 @@ func (s *shop) hangUpAfterHeader(t *testing.T, method string, header http.Header
 	return res
 }
 
-// A visitor gets the file as it is while its copy is not ready. The work goes on without visitors.
+// A visitor gets the file as it is while its copy is not ready. The work continues without
+// visitors.
 func TestSlowCompressionHidesNoFile(t *testing.T) {
 	text := script(16_000) // two blocks
 	for name, row := range map[string]struct {

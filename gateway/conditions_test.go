@@ -68,7 +68,7 @@ var conditionRules = []struct {
 }
 
 // TestConditionsAndRanges requests content of every kind that has an Etag, with and without a
-// cached answer.
+// cached response.
 func TestConditionsAndRanges(t *testing.T) {
 	t.Parallel()
 	node := newNode(t, false, nil)
@@ -123,7 +123,7 @@ func conditionsOf(lines, tag string) (pairs []string) {
 	return pairs
 }
 
-// followsRule checks everything that the status of an answer promises.
+// followsRule checks everything that the status of a response promises.
 func followsRule(whole, got reply, status int, part string) error {
 	if got.StatusCode != status {
 		return fmt.Errorf("%s, want %d", got.Status, status)

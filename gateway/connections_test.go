@@ -17,7 +17,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// A balancer that uses HTTP/2 gets the same answers as others, from the handler and from the cache.
+// A balancer that uses HTTP/2 gets the same responses as others, from the handler and from the
+// cache.
 func TestHTTP2(t *testing.T) {
 	node := newNode(t, false, nil)
 	content := testkit.Noise(0, 3<<20)

@@ -59,7 +59,7 @@ type Options struct {
 	// Gateway.AllowCodecConversion.
 	CodecConversion bool
 	// RoutingAPI is like the node's Gateway.ExposeRoutingAPI. If either is true, /routing/v1 searches
-	// the network. If both are unset, it answers from Directory.
+	// the network. If both are unset, it responds from Directory.
 	RoutingAPI config.Flag
 	Directory  Directory
 	// ProviderURL is the URL at which other nodes may fetch blocks; empty: none. See Gateway.Provider.
@@ -67,7 +67,8 @@ type Options struct {
 	// MemberExchange fetches blocks that other members of the cluster hold, and no others. These
 	// blocks count as cached.
 	MemberExchange exchange.Interface
-	// HeldOnly serves only content of this node and Held. All other content is 404 without a search.
+	// HeldOnly serves only content of this node and MemberExchange. All other content is 404 without a
+	// search.
 	HeldOnly bool
 	// ForBlocks marks the contexts with which blocks are fetched for visitors.
 	ForBlocks func(context.Context) context.Context
@@ -114,11 +115,11 @@ type Gateway struct {
 	stopping      context.Context // ends shortly before the shutdown deadline
 	stop          context.CancelFunc
 
-	background *limits.Background // compresses files, and runs overtime
+	background *limits.Background // compresses files, and runs prefetches
 	prefetcher *limits.Prefetcher
 }
 
-// setup is the part of a gateway that Replace replaces.
+// setup holds a gateway's current options, and the handler and cache built from them.
 type setup struct {
 	Options
 	handler  http.Handler

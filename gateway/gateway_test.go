@@ -85,7 +85,7 @@ func TestConcurrentRequestsAreLimited(t *testing.T) {
 	g := start(t, Options{Node: node, Limits: Limits{MaxConcurrentRequests: 1},
 		ShutdownTimeout: 50 * time.Millisecond})
 	testkit.Await(t, "a second request is refused while the first is sent", func() bool {
-		// On a slow machine the second request may come so late that this one gives way.
+		// On a slow machine the second request may come so late that this one is preempted.
 		openDownload(t, g.url+root.String())
 		return ask(t, "HEAD", g.url+root.String()).StatusCode == 429
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/ipfs/kubo/config"
 )
 
-// Web pages of other origins can read every answer. Caches know which headers it depends on.
+// Web pages of other origins can read every response. Caches know which headers it depends on.
 func TestHeadersOfAllAnswers(t *testing.T) {
 	node := newNode(t, false, func(c *config.Config) {
 		c.Gateway.HTTPHeaders = map[string][]string{"access-control-expose-headers": {"X-Own"},
@@ -57,8 +57,8 @@ func TestHeadersOfAllAnswers(t *testing.T) {
 	}
 }
 
-// An answer in a format that only the Accept header asks for must not be cached for everybody, even
-// by caches that ignore Vary.
+// A response in a format that only the Accept header asks for must not be cached for everybody,
+// even by caches that ignore Vary.
 func TestFormatsAreNotMixedByCaches(t *testing.T) {
 	node := newNode(t, false, nil)
 	root := add(t, node, files.NewBytesFile([]byte("a picture"))).String()

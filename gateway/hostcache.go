@@ -9,10 +9,10 @@ import (
 	"github.com/underlay/underlay/gateway/content"
 )
 
-// maxCachedHosts is the number of hosts whose names a gateway remembers.
+// maxCachedHosts is the number of hosts whose names a gateway caches.
 const maxCachedHosts = 10_000
 
-// hostCache remembers the hosts that belong to names, so that their cached files need no lookup.
+// hostCache caches the hosts that belong to names, so that their cached files need no lookup.
 type hostCache struct {
 	byHost   *otter.Cache[string, hostEntry]
 	revision func() (revision uint64, usable bool)
@@ -30,7 +30,7 @@ func newHostCache(names content.Names) *hostCache {
 		MaximumSize: maxCachedHosts, Executor: func(work func()) { work() }})} // without goroutines
 }
 
-// add remembers the host of a located request, whose path was asked before. Without an address,
+// add caches the host of a located request, given its original path. Without an address,
 // the host may still be the subdomain of an IPNS key.
 func (t *hostCache) add(r *http.Request, requested string, to hostEntry) {
 	if to.address == "" {
@@ -47,7 +47,7 @@ func (t *hostCache) add(r *http.Request, requested string, to hostEntry) {
 	}
 }
 
-// translate returns the content path of a request to a remembered host. It leaves out the paths
+// translate returns the content path of a request to a cached host. It leaves out the paths
 // that other steps may claim.
 func (t *hostCache) translate(r *http.Request) (path string, origin content.Origin, known bool) {
 	if isContentPath(r.URL.Path) || isPrivate(r) || !strings.HasPrefix(r.URL.Path, "/") {

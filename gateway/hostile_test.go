@@ -57,7 +57,7 @@ func liar(t *testing.T, node *core.IpfsNode, size uint64) ipld.Node {
 	return parent(t, node, data, min(size, math.MaxInt64), merkledag.NewRawNode([]byte("honest")))
 }
 
-// try sends a request and reads at most a megabyte of the answer, however that ends.
+// try sends a request and reads at most a megabyte of the response, however that ends.
 func try(t *testing.T, url, ranges string) (status int, body []byte, err error) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), "GET", url, nil)
@@ -85,7 +85,7 @@ func heap() int {
 	return int(m.HeapAlloc >> 20)
 }
 
-// Whatever sizes a DAG claims, an answer ends, has only existing content, and does not look
+// Whatever sizes a DAG claims, a response ends, has only existing content, and does not look
 // complete if it is not.
 func TestSizesThatLie(t *testing.T) {
 	node := newNode(t, false, nil)
@@ -122,7 +122,7 @@ func TestSizesThatLie(t *testing.T) {
 }
 
 // A DAG 10^4 blocks deep is served where that is cheap, and refused otherwise. No interrupted
-// answer looks complete.
+// response looks complete.
 func TestDeepDAG(t *testing.T) {
 	node := newNode(t, false, nil)
 	g := start(t, Options{Node: node, Limits: bounded()})

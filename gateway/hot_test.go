@@ -125,7 +125,7 @@ func hotPair(t *testing.T) (cached, plain hotGateway) {
 	return startHot(t, node, 0), startHot(t, node, -1)
 }
 
-// Every answer from the cache equals that without a cache: status, headers and bytes. Each
+// Every response from the cache equals that without a cache: status, headers and bytes. Each
 // request comes three times, so that the cache gets its chance.
 func TestCachedResponsesMatchUncached(t *testing.T) {
 	t.Parallel()
@@ -223,7 +223,7 @@ func compareHot(t *testing.T, cached, plain hotGateway, what, method, target str
 	}
 }
 
-// withoutBoundary makes answers with several ranges comparable, because their boundary is random.
+// withoutBoundary makes responses with several ranges comparable, because their boundary is random.
 func withoutBoundary(r reply) reply {
 	_, params, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if boundary := params["boundary"]; boundary != "" {

@@ -173,7 +173,7 @@ func TestMetricsEqualKubos(t *testing.T) {
 	}
 }
 
-// The counts go on after a change of options, and a handler of boxo can share the registry.
+// The counts continue after a change of options, and a handler of boxo can share the registry.
 func TestMetricsAreShared(t *testing.T) {
 	c := newCounted(t)
 	shared, alone := prometheus.NewRegistry(), prometheus.NewRegistry()

@@ -51,7 +51,7 @@ type locator struct {
 	public    string // see Options.PublicHost
 }
 
-// maxCachedWebsites is the number of hosts with a DNSLink that a gateway remembers.
+// maxCachedWebsites is the number of hosts with a DNSLink that a gateway caches.
 const maxCachedWebsites = 10_000
 
 func newLocator(o Options, backend boxo.IPFSBackend, hosts hostRules, p provider,
@@ -234,8 +234,8 @@ func (l locator) isReserved(host string) bool {
 }
 
 // GetDNSLinkRecord implements boxo.IPFSBackend, whose callers take any error for "no website". A
-// host stays a website while its content is denied, and while DNS fails. A host that was none is
-// served as a gateway then, because a gateway must work without DNS.
+// host stays a website while its content is denied, and while DNS fails. Other hosts are then
+// served as a gateway, because a gateway must work without DNS.
 func (l locator) GetDNSLinkRecord(ctx context.Context, host string) (path.Path, error) {
 	_, published, err := l.published(ctx, host)
 	if err != nil {

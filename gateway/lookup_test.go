@@ -61,7 +61,7 @@ func TestUnreadableName(t *testing.T) {
 }
 
 // hangingDNS resolves the shop's name. Lookups of other names are counted, and end as those of a
-// resolver that never answers.
+// resolver that never responds.
 type hangingDNS struct {
 	*shop
 	asked atomic.Int32

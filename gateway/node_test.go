@@ -248,7 +248,7 @@ func listenLoopback(t testing.TB) net.Listener {
 	return l
 }
 
-// converse sends bytes on one connection and reads one answer for each request in them.
+// converse sends bytes on one connection and reads one response for each request in them.
 func converse(t *testing.T, address, requests string) (answers []reply) {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
@@ -266,7 +266,7 @@ func converse(t *testing.T, address, requests string) (answers []reply) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if method == http.MethodConnect { // the next answer follows
+		if method == http.MethodConnect { // the next response follows
 			answers = append(answers, reply{resp, nil})
 			continue
 		}

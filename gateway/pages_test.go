@@ -143,7 +143,7 @@ func TestOwnPagesAreSettable(t *testing.T) {
 	}
 }
 
-// With HeldOnly, the gateway gets blocks only from this node and Held.
+// With HeldOnly, the gateway gets blocks only from this node and MemberExchange.
 func TestHeldStaysInside(t *testing.T) {
 	stranger, member, server := newNode(t, true, nil), newNode(t, false, nil), newNode(t, true, nil)
 	testkit.Connect(t, stranger.PeerHost, server.PeerHost)

@@ -57,7 +57,7 @@ func under(t *testing.T, node *core.IpfsNode, p path.Path, below string) cid.Cid
 	return found.RootCid()
 }
 
-// stream sends a request and returns the received bytes, even if the answer was cut.
+// stream sends a request and returns the received bytes, even if the response was cut.
 func stream(t *testing.T, url string, header ...string) (*http.Response, []byte, error) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
@@ -169,7 +169,7 @@ func TestDeniedBlockOfFile(t *testing.T) {
 	}
 }
 
-// A running answer ends when its content is denied, and a waiting one does not begin.
+// A running response ends when its content is denied, and a waiting one does not begin.
 func TestDeniedWhileSent(t *testing.T) {
 	t.Parallel()
 	node := newNode(t, false, nil)

@@ -21,8 +21,8 @@ type provider struct {
 	addr ma.Multiaddr
 }
 
-// newProvider returns the provider at Options.ProviderURL. There is none unless strangers can fetch
-// every block of the cluster there: a node that reaches the gateway no longer uses bitswap.
+// newProvider returns the provider at Options.ProviderURL. There is none unless outside nodes can
+// fetch every block of the cluster there: a node that reaches the gateway no longer uses bitswap.
 func newProvider(o Options, gw config.Gateway, hosts hostRules) provider {
 	u, err := url.Parse(o.ProviderURL)
 	if err != nil || u.Scheme != "https" || u.User != nil || u.RawQuery != "" || len(u.Path) > 1 {
@@ -53,7 +53,7 @@ func (p provider) serves(r *http.Request) bool {
 }
 
 // isFromNode reports whether a request for a block comes from a node's bitswap. That asks all its
-// providers for every block that it wants, with HEAD, and drops those that do not answer within
+// providers for every block that it wants, with HEAD, and drops those that do not respond within
 // seconds. The gateway must not search for these blocks, or two clusters would ask each other.
 func isFromNode(r *http.Request) bool {
 	return r.Method == http.MethodHead || strings.HasPrefix(r.UserAgent(), "kubo/")

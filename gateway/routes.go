@@ -117,7 +117,7 @@ func withCleanPath(next http.Handler) http.Handler {
 }
 
 // otherPaths serves the built-in pages and /routing/v1. kubo searches the network there by default,
-// but a public listener should not let strangers use the node's routing unless its operator allows
+// but a public listener should not let the public use the node's routing unless its operator allows
 // it.
 func otherPaths(o Options, cfg *config.Config, own, local http.Handler) (http.Handler, error) {
 	mux := http.NewServeMux()

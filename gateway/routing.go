@@ -28,15 +28,15 @@ const routingPath = "/routing/v1/"
 
 // Directory knows the cluster's public content and names, without a search of the network.
 type Directory interface {
-	// Holders returns the nodes of the living members that have a public block.
+	// Holders returns the nodes of the live members that have a public block.
 	Holders(ctx context.Context, c cid.Cid) ([]peer.ID, error)
-	// Addrs returns the addresses at which strangers reach a living member's node, if there are any.
+	// Addrs returns the addresses at which outside nodes reach a live member's node, if there are any.
 	Addrs(ctx context.Context, node peer.ID) []ma.Multiaddr
 	// Record returns the record that the cluster has published for a name, or nil.
 	Record(ctx context.Context, name ipns.Name) ([]byte, error)
 }
 
-// newRouting returns the routing API that answers from Options.Directory.
+// newRouting returns the routing API that responds from Options.Directory.
 func newRouting(o Options, hosts hostRules, p provider) http.Handler {
 	own := clusterRouter{directory: o.Directory, names: o.Sites, policy: o.Policy}
 	if p.addr != nil {
@@ -71,7 +71,7 @@ func newRouting(o Options, hosts hostRules, p provider) http.Handler {
 	})
 }
 
-// cacheBriefly gives an answer the lifetime of a published name. Boxo's would let caches keep an
+// cacheBriefly gives a response the lifetime of a published name. Boxo's would let caches keep an
 // old version, or the providers of denied content, for days.
 func cacheBriefly(h http.Header) {
 	h.Set("Cache-Control", content.CacheUntilChanged)
@@ -98,7 +98,7 @@ type clusterRouter struct {
 	directory Directory
 	names     content.Names
 	policy    *policy.Policy
-	gateway   *types.PeerRecord // nil: it is no provider
+	gateway   *types.PeerRecord // nil: the gateway is not a provider
 }
 
 func peerRecord(id peer.ID, protocol string, addrs []ma.Multiaddr) *types.PeerRecord {

@@ -78,7 +78,7 @@ func routingOptions(t *testing.T, edit func(*config.Config)) (Options, directory
 		Policy: policy.Open(policy.Options{})}, d
 }
 
-// recordsIn returns the protocols and addresses in an answer, and the first ID.
+// recordsIn returns the protocols and addresses in a response, and the first ID.
 func recordsIn(t *testing.T, got reply) (text, first string) {
 	t.Helper()
 	var answer map[string][]struct {
@@ -140,7 +140,7 @@ func TestOwnRouting(t *testing.T) {
 	}
 }
 
-// Denied content and names get the answers for unknown ones. A failed lookup does not.
+// Denied content and names get the responses for unknown ones. A failed lookup does not.
 func TestOwnRoutingHides(t *testing.T) {
 	o, d := routingOptions(t, nil)
 	record, err := ipns.UnmarshalRecord(d.record)

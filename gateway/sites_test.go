@@ -133,8 +133,8 @@ func (s *shop) Resolve(ctx context.Context, p path.Path,
 	return r, err
 }
 
-// expect requests HOST/PATH twice, the second time from memory. The answer's text, with its status
-// and header, must contain each of wanted, and none of those that begin with "!".
+// expect requests HOST/PATH twice, the second time from memory. The response's text, with its
+// status and header, must contain each of wanted, and none of those that begin with "!".
 func (r *running) expect(t *testing.T, address string, wanted ...string) {
 	t.Helper()
 	r.expectWith(t, nil, address, wanted...)

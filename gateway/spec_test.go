@@ -42,7 +42,7 @@ func newSpecNode(t *testing.T, f *gatewayspec.Fixture) *core.IpfsNode {
 	return node
 }
 
-// Answers from the cache and over HTTP/2 follow the specifications like those of the handler.
+// Responses from the cache and over HTTP/2 follow the specifications like those of the handler.
 func TestSpecifications(t *testing.T) {
 	f, err := gatewayspec.New()
 	if err != nil {

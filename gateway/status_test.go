@@ -32,7 +32,7 @@ func incomplete(t *testing.T, block int) (g *running, path string) {
 	}), root.String()
 }
 
-// A balancer considers a peer broken that ends a connection without a status, so each answer
+// A balancer considers a peer broken that ends a connection without a status, so each response
 // reports missing content as long as nothing was sent, after any wait, in every format and for
 // every method.
 func TestWaitingEndsWithAStatus(t *testing.T) {

@@ -3,7 +3,7 @@
 //
 // The two APIs are in the folders rpc and rest, and access describes who may call them. They share
 // fault (errors as HTTP responses), member (requests for another peer) and upload (request bodies).
-// Nothing here stores data or runs a duty: package peer does that.
+// Nothing here stores data or runs a leader task: package peer does that.
 //
 // Start reading at [Handler], then in the folder of the API.
 package proxy

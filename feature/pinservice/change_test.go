@@ -207,7 +207,7 @@ func TestReplacementByABadSuccessor(t *testing.T) {
 				fmt.Sprintf(`{"cid":%q}`, by)), http.StatusAccepted)
 		}
 		expectOld := func(want bool) {
-			for range 3 { // one round for each note
+			for range 3 { // one round for each marker
 				if _, err := r.settle(consensus.AsOperator(t.Context())); err != nil {
 					t.Fatal(err)
 				}

@@ -29,14 +29,13 @@ func (r request) clusterPin() clusterapi.Pin {
 type cidDraft struct {
 	pinset.Entry                    // after the change
 	before           clusterapi.Pin // undefined if there was no pin
-	hadRequests      bool           // it has earlier requests, so the holders are known
+	hadRequests      bool           // the CID was requested before, so its holders are known
 	created, removed []request
 	successor        clusterapi.Cid // without other requests, the pin stays until this CID is held
-	released         bool           // it no longer waits for a successor
+	released         bool           // the pin no longer waits for a successor
 	legacy           legacyCounts   // revision 0: none
 }
 
-// forCID returns the draft for a CID.
 func (d *draft) forCID(c clusterapi.Cid) (*cidDraft, error) {
 	for _, known := range d.cids {
 		if known.Cid.Equals(c) {
@@ -92,7 +91,7 @@ func (d *draft) finishCID(cd *cidDraft) error {
 	})
 	requested := slices.ContainsFunc(rest.Claims, isRequest)
 	switch {
-	// The note keeps this pin and its predecessors until the successor is held.
+	// The marker keeps this pin and its predecessors until the successor is held.
 	case !requested && cd.successor.Defined():
 		d.ops = append(d.ops, pinset.SetValueOp(markerKey(cd.Cid), []byte(cd.successor.String())))
 	case !requested && marker.Revision != 0:

@@ -46,7 +46,7 @@ func TestRequestComesBack(t *testing.T) {
 	}
 }
 
-// The answer to an invalid body names the field, and nothing changes.
+// The response to an invalid body names the field, and nothing changes.
 func TestBadBodies(t *testing.T) {
 	r := newRig(t)
 	kept := r.post(cidOf(t, 1), "kept")
@@ -137,7 +137,7 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// While the replicated state is unavailable, the answer has a Retry-After.
+// While the replicated state is unavailable, the response has a Retry-After.
 func TestUnavailable(t *testing.T) {
 	r := newRig(t)
 	made := r.post(cidOf(t, 1), "")

@@ -125,7 +125,7 @@ func cidOf(t testing.TB, n int) clusterapi.Cid {
 	return clusterapi.NewCid(root.Cid())
 }
 
-// response is an answer of the API.
+// response is a response of the API.
 type response struct {
 	code   int
 	header http.Header
@@ -149,7 +149,7 @@ func (r *rig) ask(method, path, body string, header ...string) response {
 	return response{w.Code, w.Header(), string(raw)}
 }
 
-// want decodes a successful answer.
+// want decodes a successful response.
 func want[T any](t testing.TB, a response, code int) (v T) {
 	t.Helper()
 	if a.code != code {

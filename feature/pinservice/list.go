@@ -28,7 +28,7 @@ func (s *Service) list(ctx context.Context, q query) (PinResults, error) {
 	if err := tracker.loadAll(ctx); err != nil {
 		return PinResults{}, err
 	}
-	var newest []record // and one more, for cut
+	var newest []record // and one more, for truncatePage
 	count := 0
 	err = s.eachRecord(ctx, q, func(page []record) error {
 		found, err := tracker.filter(ctx, q, page)

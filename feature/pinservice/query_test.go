@@ -86,7 +86,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// The answer to an invalid query names the parameter.
+// The response to an invalid query names the parameter.
 func TestBadQueries(t *testing.T) {
 	const c = "bafkqabtjnzwgs3tf"
 	for query, field := range map[string]string{

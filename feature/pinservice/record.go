@@ -22,7 +22,7 @@ import (
 const (
 	recordSpace = space.PSA + "/r/" // TIME: a record
 	indexSpace  = space.PSA + "/i/" // CID/TIME: an index entry without data
-	markerSpace = space.PSA + "/w/" // CID: a note that the pin is not known to be held; see settle
+	markerSpace = space.PSA + "/w/" // CID: a marker that the pin may not be held yet; see settle
 )
 
 // Pin is the requested pin.
@@ -50,7 +50,6 @@ const requestIDLen = 16 + 2*len(requestID{}.secret)
 
 func (id requestID) String() string { return fmt.Sprintf("%016x%x", uint64(id.time), id.secret) }
 
-// parseRequestID parses an identifier.
 func parseRequestID(s string) (id requestID, ok bool) {
 	raw, err := hex.DecodeString(s)
 	if err != nil || len(s) != requestIDLen {

@@ -46,14 +46,14 @@ func (s *Service) RestoreRules(context.Context, restore.Source) (restore.Rules, 
 		if !strings.HasPrefix(key, recordSpace) {
 			return "", ""
 		}
-		r, _ := splitRecord(pinset.Value{Key: key, Data: data}) // a damaged one has no name
+		r, _ := splitRecord(pinset.Value{Key: key, Data: data}) // a damaged record has no name
 		return "pinning requests", r.pin.Name
 	}, space.PSA)
 	rules.Needs = s.hasRequest
 	return rules, nil
 }
 
-// hasRequest reports whether a claim has a request. An unreadable one counts.
+// hasRequest reports whether a claim has a request. An unreadable request counts.
 func (s *Service) hasRequest(ctx context.Context, c pinset.Claim) bool {
 	id, ok := parseRequestID(strings.TrimPrefix(c.Owner, consensus.ForRequest))
 	if !ok || !isRequest(c) {

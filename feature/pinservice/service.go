@@ -5,8 +5,7 @@
 // request needs it. An administrator can remove the claims through another API. The requests then
 // have the status failed, until the CID is requested again.
 //
-// A claim cannot replace the request's record: members running releases before 0.3 find requests
-// only by their records, and may remove a claim that has none.
+// A claim cannot replace the request's record, because a failed request outlives its claim.
 //
 // Start reading at the routes below. record.go has the stored form, change.go and claim.go create
 // and delete requests, list.go lists them, and status.go finds their status.

@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
-// SettleTask returns the duty that removes the notes of held CIDs, so that lists need not query
-// their peers.
+// SettleTask returns the leader task that removes the markers of held CIDs, so that lists need not
+// query their peers.
 func (s *Service) SettleTask() leadertask.Task {
 	return leadertask.Task{Name: "check requested pins", Every: time.Second,
 		Spaces: []string{space.PSA}, Do: func(ctx context.Context) (more bool, err error) {
@@ -24,7 +24,7 @@ func (s *Service) SettleTask() leadertask.Task {
 		}}
 }
 
-// settle checks all CIDs with a note. waiting reports whether some are left.
+// settle checks all CIDs with a marker. waiting reports whether markers are left.
 func (s *Service) settle(ctx context.Context) (waiting bool, err error) {
 	err = s.eachMarker(ctx, func(cids []clusterapi.Cid, markers []pinset.Value) error {
 		settled, err := s.settlePage(ctx, cids, markers)
@@ -34,7 +34,7 @@ func (s *Service) settle(ctx context.Context) (waiting bool, err error) {
 	return waiting || err != nil, err
 }
 
-// settlePage returns the number of removed notes.
+// settlePage returns the number of removed markers.
 func (s *Service) settlePage(ctx context.Context, cids []clusterapi.Cid,
 	markers []pinset.Value) (settled int, err error) {
 	found, err := s.summaries(ctx, cids)
@@ -59,11 +59,13 @@ func (s *Service) settlePage(ctx context.Context, cids []clusterapi.Cid,
 	if len(ops) == 0 {
 		return settled, nil
 	}
-	_, err = s.state.Commit(ctx, consensus.CommitOptions{}, ops...) // a note that has changed is kept
+	// a marker that has changed is kept
+	_, err = s.state.Commit(ctx, consensus.CommitOptions{}, ops...)
 	return settled + len(ops), err
 }
 
-// summaries returns the status of each CID's pin, judged by the copies that its requests ask for.
+// summaries returns the status of each CID's pin, evaluated against the copies that its requests
+// ask for.
 func (s *Service) summaries(ctx context.Context,
 	cids []clusterapi.Cid) ([]pinstatus.Summary, error) {
 	found, err := s.cluster.Summaries(ctx, cids)
@@ -101,9 +103,9 @@ func (s *Service) releaseReplaced(ctx context.Context, c clusterapi.Cid,
 	return err == nil, err
 }
 
-// isPending reports whether a CID has a note, or is requested but not held for any request.
+// isPending reports whether a CID has a marker, or is requested but not held for any request.
 func (s *Service) isPending(ctx context.Context, c clusterapi.Cid) (bool, error) {
-	// Read the requests first. A replacement removes one and adds the note in the same commit.
+	// Read the requests first. A replacement removes one and adds the marker in the same commit.
 	requested, err := s.isRequested(ctx, c)
 	if err != nil {
 		return false, err
@@ -123,7 +125,7 @@ func (s *Service) isPending(ctx context.Context, c clusterapi.Cid) (bool, error)
 	return !found[0].Safe(), nil
 }
 
-// eachMarker calls f with pages of notes and their CIDs.
+// eachMarker calls f with pages of markers and their CIDs.
 func (s *Service) eachMarker(ctx context.Context,
 	f func([]clusterapi.Cid, []pinset.Value) error) error {
 	return eachValue(ctx, s.state, markerSpace, markerSpace+"\x7f", func(markers []pinset.Value) error {

@@ -92,7 +92,7 @@ func outcomeOf(p pinstatus.Summary) outcome {
 type tracker struct {
 	*Service
 	pins consensus.PinReader
-	// pending has the CIDs that are not known to be held. An outcome is empty until ask sets it.
+	// pending has the CIDs that are not known to be held. An outcome is empty until fetchOutcomes.
 	pending map[clusterapi.Cid]outcome
 	// overQuota has the owners of the requests that a quota has refused. Others may hold their CIDs.
 	overQuota map[string]bool
@@ -178,7 +178,7 @@ func (t *tracker) fetchOutcomes(ctx context.Context, requests []record) error {
 	return nil
 }
 
-// outcome returns the outcome of a request, after ask.
+// outcome returns the outcome of a request, after fetchOutcomes.
 func (t *tracker) outcome(r record) outcome {
 	if len(t.overQuota) > 0 && t.overQuota[r.owner()] {
 		return outcome{statusFailed, map[string]string{"status_details": "the content exceeds the " +

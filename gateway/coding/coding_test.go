@@ -79,7 +79,7 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-// An unreadable file must not be remembered as one that does not compress.
+// An unreadable file must not be cached as one that does not compress.
 func TestCompressFails(t *testing.T) {
 	noise := make([]byte, 100_000)
 	_, _ = rand.Read(noise)

@@ -71,7 +71,7 @@ func (b resolvedBackend) GetAll(ctx context.Context,
 	return md, cr.withoutDenied(node, cr.subpath), nil
 }
 
-// withoutDenied hides the denied paths below a node, which is at the path below the root.
+// withoutDenied hides the denied paths below a node, which is at subpath.
 func (cr *contentRequest) withoutDenied(node files.Node, subpath []string) files.Node {
 	if dir, ok := node.(files.Directory); ok {
 		return allowedDir{dir, cr, subpath}

@@ -13,8 +13,8 @@ import (
 // minCompressedSize is the size of the smallest file that is sent compressed.
 const minCompressedSize = 256
 
-// offerCompression adds the compressed variants to the complete answer for a file. Only published
-// names have any: clients verify other content against its CID, and strangers could choose it.
+// offerCompression adds the compressed variants to the complete response for a file. Only published
+// names have any: clients verify other content against its CID, and anybody could choose it.
 func (cr *contentRequest) offerCompression(a *hot.Response, p resolvedPath) {
 	h := a.Header
 	if !cr.isPublished() || a.Size < minCompressedSize || a.Size > hot.LargestCompressed ||
@@ -69,7 +69,7 @@ func (cr *contentRequest) variant(a *hot.Response) (best *hot.Variant) {
 	return best
 }
 
-// compressed returns the answer in the coding that the client wants, or unchanged if that copy is
+// compressed returns the response in the coding that the client wants, or unchanged if that copy is
 // not ready in time. See send for local.
 func (cr *contentRequest) compressed(a *hot.Response, local bool) (*hot.Response, error) {
 	variant := cr.variant(a)

@@ -72,7 +72,7 @@ func (cr *contentRequest) serveListing(dir resolvedPath) error {
 		if l.Size, err = dir.Node.Links.Size(); err != nil {
 			return nil, fmt.Errorf("measure directory %s: %w", dir.cid(), err)
 		}
-		if complete := cr.statEntries(l.Entries); !complete || l.Sample { // a retry may do better
+		if complete := cr.statEntries(l.Entries); !complete || l.Sample { // a retry may be complete
 			h.Del("Etag")
 			if !cr.path.Mutable() {
 				cr.cacheControl = "public, max-age=60"
@@ -110,7 +110,7 @@ func (cr *contentRequest) firstEntries(dir resolvedPath, l *pages.Listing) error
 			last = l.Entries[limit-1].Name
 		}
 		if last != "" && len(link.Name) < 256 {
-			return nil // it takes the place of a dropped entry
+			return nil // it reuses the memory of a dropped entry
 		}
 		return cr.reserveEntry(link.Name)
 	})

@@ -35,7 +35,7 @@ func encodedForms(name string) (forms []string) {
 }
 
 // walkStored is walk, but under a published name it tries the encoded forms of a missing name. The
-// place has the names as they are stored.
+// result has the names as they are stored.
 func (cr *contentRequest) walkStored(subpath []string) (resolvedPath, error) {
 	for {
 		p, err := cr.walk(subpath)

@@ -40,7 +40,7 @@ func (cr *contentRequest) fallback(p resolvedPath, missing error) error {
 // isRoute reports whether a request for a missing path asks for a page of a single-page app.
 func (cr *contentRequest) isRoute() bool {
 	switch {
-	case slices.Contains(cr.subpath, ".well-known"): // programs take 200 for a statement there
+	case slices.Contains(cr.subpath, ".well-known"): // clients take a 200 there as support
 		return false
 	case cr.isNavigation():
 		return true

@@ -98,7 +98,7 @@ func (cr *contentRequest) checkSize(size int64) error {
 	return nil
 }
 
-// unreadable returns the error for a file that exists but lacks a block.
+// unreadable returns the error for a file that exists but is missing a block.
 func unreadable(err error) error {
 	if status := statusOf(err); status != http.StatusNotFound &&
 		status != http.StatusInternalServerError {

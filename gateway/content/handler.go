@@ -5,7 +5,7 @@
 // and block on the way is checked against the denylists. A response for a file is the same with and
 // without the cache, because one function sends both.
 //
-// Start reading at visit.serve.
+// Start reading at contentRequest.serve.
 package content
 
 import (
@@ -39,8 +39,8 @@ import (
 	"github.com/underlay/underlay/internal/webget"
 )
 
-// Options configure a handler. Only Entries and Fixed may be zero. Blocks, Backend, Near and Cache
-// must refuse the blocks and names that Policy denies.
+// Options configure a handler. Only PageSize and FixedHeaders may be zero. Blocks, both backends
+// and Cache must refuse the blocks and names that Policy denies.
 type Options struct {
 	Config         boxo.Config // must allow all formats for all hosts; see Origin.Trustless
 	Blocks         blockservice.BlockService
@@ -71,7 +71,7 @@ type Handler struct {
 	memory      *semaphore.Weighted // bytes for the entries of all running listings and ZIP files
 
 	resolutions *otter.Cache[string, *resolution] // by address
-	unmetered   *Handler                          // for the fetches that go on after their requests
+	unmetered   *Handler                          // for the fetches that continue after their requests
 }
 
 // New returns a handler. It fails if Options.Metrics has other metrics with the same names.
@@ -105,7 +105,7 @@ func (h Handler) withMeter(m *meter) *Handler {
 func (h *Handler) ServeCached(w http.ResponseWriter, r *http.Request, contentPath string,
 	origin Origin) bool {
 	if !isGetOrHead(r) || origin.Trustless || r.Header["Service-Worker"] != nil ||
-		r.Header[cachetag.CheckHeader] != nil { // its answer needs the whole response header
+		r.Header[cachetag.CheckHeader] != nil { // its response needs the whole response header
 		return false
 	}
 	cr := contentRequest{Handler: h, w: w, r: r, ctx: h.o.ForBlocks(r.Context()), origin: origin}

@@ -22,7 +22,7 @@ const (
 )
 
 // findInHistory looks for the requested file in the recently replaced versions of the name, for
-// pages that were opened before. If it finds the file, that version becomes the root of the visit.
+// pages that were opened before. If it finds the file, that version becomes the request's root.
 // A link that somebody follows gets nothing, and neither does a preview.
 func (cr *contentRequest) findInHistory() (resolvedPath, bool) {
 	if cr.name.Preview || cr.isNavigation() {

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// maxResolutions is the number of addresses whose resolution a handler remembers.
+	// maxResolutions is the number of addresses whose resolution a handler caches.
 	maxResolutions = 10_000
 	// resolutionTTL bounds the life of a resolution, because records expire without a new revision.
 	resolutionTTL = 10 * time.Second
@@ -44,8 +44,8 @@ type PastVersion struct {
 	Replaced time.Time
 }
 
-// resolution is the part of a visit that all paths below one address share. It is immutable once
-// remembered.
+// resolution is the part of a request that all paths below one address share. It is immutable once
+// cached.
 type resolution struct {
 	root         []string // the target's segments
 	name         Name     // zero unless the name is published
@@ -86,7 +86,7 @@ func (cr *contentRequest) newResolution(address string, ttl time.Duration) (*res
 	return n, nil
 }
 
-// useResolution makes the visit one of a resolved name.
+// useResolution applies a name's resolution to the request.
 func (cr *contentRequest) useResolution(n *resolution) {
 	cr.root, cr.name, cr.aliases, cr.version = n.root, n.name, n.aliases, n.version
 	cr.file, cr.cacheControl = n.file, n.cacheControl
@@ -107,7 +107,7 @@ func (cr *contentRequest) cacheResolution(n *resolution, revision uint64, ttl ti
 		!cr.o.Names.IsDirect(cr.ctx, address) {
 		return
 	}
-	if n.name.Title != "" { // its version outlives its record
+	if n.name.Title != "" { // a published version outlives its IPNS record
 		ttl = resolutionTTL
 	}
 	cached := *n
@@ -123,7 +123,7 @@ func (n *resolution) isValidAt(revision uint64) bool {
 	return n.revision == revision && time.Until(n.until) > 0
 }
 
-// cachedResolution returns the remembered resolution of the name in a content path, or nil if there
+// cachedResolution returns the cached resolution of the name in a content path, or nil if there
 // is no valid one.
 func (h *Handler) cachedResolution(contentPath string) *resolution {
 	address, _, _ := strings.Cut(strings.TrimPrefix(contentPath, "/ipns/"), "/")

@@ -32,10 +32,10 @@ type Origin struct {
 	OwnHost   string
 	Subdomain bool
 	Trustless bool // the host serves only what clients can verify
-	HeldOnly  bool // content that the cluster lacks is not found, without a search
+	HeldOnly  bool // content outside the cluster gets 404, without a search
 }
 
-// contentRequest is one request.
+// contentRequest is the state of one request for a content path.
 type contentRequest struct {
 	*Handler
 	w          http.ResponseWriter
@@ -58,7 +58,7 @@ type contentRequest struct {
 	subpath []string // the path after its CID or name
 
 	target       path.ImmutablePath // path with its name resolved
-	root         []string           // target without below
+	root         []string           // target without subpath
 	cacheControl string
 	version      string      // see resolution
 	aliases      []string    // all addresses of the name

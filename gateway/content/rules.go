@@ -21,7 +21,7 @@ func (cr *contentRequest) dialect() website.Dialect {
 	return website.IPFSSpec
 }
 
-// isAbsent reports whether an error of open means that a website does without an optional file.
+// isAbsent reports whether an error of open means that an optional file is missing or denied.
 func isAbsent(err error) bool {
 	_, denied := errors.AsType[*policy.Denied](err)
 	return denied || errors.Is(err, errNoLink)
@@ -84,7 +84,7 @@ func (cr *contentRequest) rule(hasFile bool) (website.Match, error) {
 // siteView tells the rules how the gateway would serve the client's next request.
 type siteView struct{ cr *contentRequest }
 
-// Lookup implements website.Site. It mirrors the redirects of visit.show.
+// Lookup implements website.Site. It mirrors the redirects of serveFound.
 func (l siteView) Lookup(path string) (hasFile bool, moved string) {
 	subpath := partsOf(path)
 	p, err := l.cr.find(subpath)
@@ -99,8 +99,8 @@ func (l siteView) Lookup(path string) (hasFile bool, moved string) {
 	return !l.cr.isMissingFile(p, err), moved
 }
 
-// IsSameSite implements website.Site. The gateway redirects a domain's twin with or without www to
-// it, unless the name has both.
+// IsSameSite implements website.Site. The gateway redirects between a domain and its www alias,
+// unless the name has both.
 func (l siteView) IsSameSite(host string) bool {
 	here := l.cr.path.Segments()[1]
 	host = strings.ToLower(host)

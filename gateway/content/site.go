@@ -132,7 +132,7 @@ func (cr *contentRequest) index(dir resolvedPath) (resolvedPath, error) {
 	return cr.open(append(slices.Clip(dir.subpath), "index.html")...)
 }
 
-// serveFound serves existing content.
+// serveFound serves the file, directory or structured data that a path has resolved to.
 func (cr *contentRequest) serveFound(p resolvedPath) error {
 	switch {
 	case p.Kind == hot.Other:

@@ -25,7 +25,7 @@ import (
 // errNoLink means that a path certainly does not exist. A missing block is a different error.
 var errNoLink = errors.New("no link")
 
-// resolvedPath is the end of a path.
+// resolvedPath is a path with the CIDs along it and the node at its end.
 type resolvedPath struct {
 	subpath []string
 	roots   []cid.Cid // one for each part of the path
@@ -35,7 +35,7 @@ type resolvedPath struct {
 
 func (p resolvedPath) cid() cid.Cid { return p.roots[len(p.roots)-1] }
 
-// header returns the headers common to all responses for the place.
+// header returns the headers common to all responses for the path.
 func (p resolvedPath) header() http.Header {
 	roots := make([]string, len(p.roots))
 	for i, id := range p.roots {

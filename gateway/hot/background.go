@@ -20,7 +20,7 @@ type slowFiles struct {
 	reads map[cid.Cid]int
 }
 
-// mark makes a file slow until ctx ends.
+// mark disables read-ahead in a file until ctx ends.
 func (s *slowFiles) mark(ctx context.Context, root cid.Cid) {
 	s.add(root, 1)
 	context.AfterFunc(ctx, func() { s.add(root, -1) })

@@ -42,19 +42,19 @@ func (c *Cache) Compressed(k Compression) (body []byte, known bool) {
 	return body, known || c.disabled // without a cache, each request would compress the file
 }
 
-// pendingCopy is the work on a compressed copy.
+// pendingCopy is a compression in progress.
 type pendingCopy struct {
-	deadline time.Time // no request waits beyond it
+	deadline time.Time // no request waits longer for the copy
 	done     chan struct{}
 
 	// These are set before done is closed.
 	body       []byte
-	generation uint64 // in which the work began
+	generation uint64 // of the cache when compression began
 }
 
 // Compress is Compressed, but starts the work on a missing copy. It returns nil if that fails, or
-// has taken compressWait. The work then goes on, even if all callers have gone. It uses the values
-// of ctx.
+// has taken compressWait. The work then continues, even if all callers have gone. It uses the
+// values of ctx.
 func (c *Cache) Compress(ctx context.Context, k Compression) []byte {
 	body, p := c.startCopy(ctx, k)
 	if p == nil {

@@ -49,7 +49,6 @@ type child struct {
 	end int64
 }
 
-// decode decodes a block.
 func decode(b blocks.Block) *Node {
 	raw := b.RawData()
 	other := &Node{weight: nodeOverhead}

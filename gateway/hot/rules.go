@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/gateway/website"
 )
 
-// rulesMemory is the memory for parsed rules, in addition to Options.Memory. It has room for the
+// rulesMemory is the memory for parsed rules, in addition to Options.Memory. It fits the
 // largest pair of files, so that no request has to parse one again.
 const rulesMemory = 32 << 20
 

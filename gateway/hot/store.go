@@ -61,7 +61,7 @@ type load[V any] struct {
 	done      chan struct{}
 	value     V
 	err       error
-	abandoned bool // its caller has gone, so the others try for themselves
+	abandoned bool // the loading caller was cancelled, so the waiters retry
 }
 
 // getOrLoad returns the cached value, or else produces it. Concurrent callers share that work, but

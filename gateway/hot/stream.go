@@ -66,7 +66,7 @@ func (p *part) memoryCost() int64 {
 }
 
 // open returns a stream that begins with a part. Read-ahead stops at the end of the part; reading
-// may go on. The caller must call close.
+// may continue. The caller must call close.
 func (c *Cache) open(ctx context.Context, p Part) *stream {
 	if c.background {
 		c.slow.mark(ctx, p.Root)

@@ -19,7 +19,8 @@ import (
 
 type bounds = gatewayconf.Limits
 
-// withLimits returns options with these limits, and with room for all paths of the tests.
+// withLimits returns options with these limits, and with path limits that fit all paths of the
+// tests.
 func withLimits(l bounds) *Options {
 	l.MaxPathLength, l.MaxPathDepth = 1<<10, 16
 	return &Options{Limits: l, Client: byAddress, Stop: context.Background(), OnRefusal: func(Kind) {}}
@@ -161,7 +162,7 @@ func serve(t *testing.T, h http.Handler) net.Conn {
 }
 
 // Some proxies send each GET with an empty chunked body. A body that never arrives delays neither
-// the answer nor the end of the connection.
+// the response nor the end of the connection.
 func TestBodyOfAGet(t *testing.T) {
 	for _, c := range []struct {
 		name, rest string

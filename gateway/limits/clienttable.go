@@ -11,10 +11,10 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// maxIdleClients is how many idle clients are tracked. Others start afresh.
+// maxIdleClients is how many idle clients are tracked. Others get a new rate limiter.
 const maxIdleClients = 1 << 16
 
-// maxRateDelay bounds the wait of a request for its turn. Kubo waits 10 s for a response.
+// maxRateDelay bounds a request's wait for the rate limiter. Kubo waits 10 s for a response.
 const maxRateDelay = 5 * time.Second
 
 // clientTable counts requests by client.
@@ -26,10 +26,10 @@ type clientTable struct {
 
 	mu    sync.Mutex
 	known map[netip.Addr]*clientState
-	idle  list.List // visitors without a running request, the longest idle first
+	idle  list.List // clients without a running request, the longest idle first
 }
 
-// clientState is a known client.
+// clientState has the rate limiter and the running requests of one client.
 type clientState struct {
 	key     netip.Addr
 	bucket  *rate.Limiter
@@ -43,7 +43,7 @@ func newClientTable(perSecond float64, burst, limit int) *clientTable {
 }
 
 // enter counts the start of a request. Unless the request is refused, the caller must delay it by
-// wait, and call leave. Only a patient request gets a delay.
+// wait, and call leave. The delay is 0 unless mayWait is set.
 func (t *clientTable) enter(key netip.Addr, now time.Time,
 	mayWait bool) (_ *clientState, wait time.Duration, _ *refusal) {
 	t.mu.Lock()

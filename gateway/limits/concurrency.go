@@ -24,7 +24,7 @@ const (
 )
 
 // Concurrency passes a bounded number of concurrent requests to next, and cancels those that take
-// too long. It returns 429 if all slots are taken, 503 to a request that had to give way, and 504
+// too long. It returns 429 if all slots are taken, 503 to a preempted request, and 504
 // if no content arrives. It aborts a response that has begun, so that no client considers it
 // complete.
 func (o *Options) Concurrency(next http.Handler) http.Handler {

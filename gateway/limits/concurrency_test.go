@@ -24,7 +24,7 @@ func stuck(entered chan<- struct{}) http.Handler {
 	})
 }
 
-// ask sends a request to a server and returns the answer with its body, or the error that
+// ask sends a request to a server and returns the response with its body, or the error that
 // interrupted it.
 func ask(t testing.TB, url string) (*http.Response, string, error) {
 	t.Helper()
@@ -253,7 +253,7 @@ func TestReaderWithoutProgressGivesWay(t *testing.T) {
 	}
 }
 
-// That also applies to a small answer, which is sent after its handler has returned.
+// That also applies to a small response, which is sent after its handler has returned.
 func TestReaderOfSmallAnswerGivesWay(t *testing.T) {
 	h := newLimiter(places(1), 0, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, "here")
@@ -292,7 +292,7 @@ func (u *unreadWriter) SetWriteDeadline(time.Time) error {
 	return nil
 }
 
-// An answer that its handler cuts does not look complete.
+// A response that its handler cuts does not look complete.
 func TestHandlerThatFailsInTheMiddle(t *testing.T) {
 	for name, size := range map[string]int{"nothing was sent": 100,
 		"the beginning was sent": 2 * maxBuffered} {

@@ -56,7 +56,7 @@ func Abort(ctx context.Context, status int, why error) {
 }
 
 // Pause marks a short wait that the gateway chooses. Until resume is called, the request of ctx
-// neither times out for lack of content nor gives way to another.
+// neither times out waiting for content nor is preempted.
 func Pause(ctx context.Context) (resume func()) {
 	j, ok := ctx.Value(jobKey{}).(*job)
 	if !ok {
@@ -130,7 +130,7 @@ func (j *job) Write(b []byte) (int, error) {
 	return j.send(b)
 }
 
-// begin sends the held part.
+// begin sends the buffered status and body.
 func (j *job) begin() error {
 	if j.begun.Swap(true) {
 		return nil

@@ -5,16 +5,16 @@
 // for a refusal and when to retry.
 //
 // There are two steps. Clients is the outer one. It checks the shape of requests, counts them by
-// client, and requires a minimum read rate. Work directly wraps the expensive handler, behind any
-// cache. It bounds the number of concurrent requests and their wait for content. When all slots are
-// taken, a stuck request gives way to a new one, starting with the client with the most slots.
-// Requests for unavailable content thus cannot block others.
+// client, and requires a minimum read rate. Concurrency directly wraps the expensive handler,
+// behind any cache. It bounds the number of concurrent requests and their wait for content. When
+// all slots are taken, a new request preempts a stalled one, starting with the client with the most
+// slots. Requests for unavailable content thus cannot block others.
 //
-// A bounded number of fetches go on after their requests have timed out; see Prefetch.
+// A bounded number of fetches continue after their requests have timed out; see Prefetch.
 //
 // Connections without a request are bounded by the server, not here.
 //
-// Start reading at Clients and Work.
+// Start reading at Clients and Concurrency.
 package limits
 
 import (
@@ -28,13 +28,13 @@ import (
 	"github.com/underlay/underlay/internal/gatewayconf"
 )
 
-// Options configure both steps. All fields but Waits are required.
+// Options configure both steps. All fields but MayWait are required.
 type Options struct {
 	gatewayconf.Limits // with the node's settings filled in for unset limits
 
 	// Client returns the key by which a request is counted, and whether per-client limits apply.
 	Client func(r *http.Request) (key netip.Addr, limited bool)
-	// MayWait reports whether a request above the client's rate waits for its turn, instead of a 429.
+	// MayWait reports whether a request above the client's rate is delayed, instead of getting a 429.
 	MayWait func(r *http.Request) bool
 	// SendTimeout bounds the time for sending the first bytes; 0: no limit.
 	SendTimeout time.Duration
@@ -69,7 +69,7 @@ const (
 	KindRate      Kind = "rate"     // a client sends too many requests a second
 	KindClient    Kind = "client"   // a client has too many running requests
 	KindFull      Kind = "full"     // no slot is free
-	KindPreempted Kind = "yields"   // a stuck request gave way to another
+	KindPreempted Kind = "yields"   // a stalled request lost its slot
 	KindDuration  Kind = "duration" // the response took too long
 	KindStalled   Kind = "stalled"  // no content arrived in time
 	KindSize      Kind = "size"     // the response is too large

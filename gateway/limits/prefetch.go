@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// The bounds on fetches that go on after their requests.
+// The bounds on fetches that continue after their requests.
 const (
 	maxPrefetches       = 16
 	prefetchesPerClient = 4 // of one client
@@ -22,8 +22,8 @@ const (
 	prefetchStallTimeout = 90 * time.Second
 )
 
-// Prefetcher runs the fetches that go on after their requests have timed out, so that a retry finds
-// the content on this peer. Any goroutine may use it.
+// Prefetcher runs the fetches that continue after their requests have timed out, so that a retry
+// finds the content on this peer. Any goroutine may use it.
 type Prefetcher struct {
 	background *Background
 	slots      slots
@@ -31,13 +31,14 @@ type Prefetcher struct {
 	running    map[string]bool // by key
 }
 
-// NewPrefetcher returns an Overtime whose fetches end when b is closed.
+// NewPrefetcher returns a Prefetcher whose fetches end when b is closed.
 func NewPrefetcher(b *Background) *Prefetcher {
 	return &Prefetcher{background: b, running: make(map[string]bool),
 		slots: slots{capacity: maxPrefetches, stallTimeout: prefetchStallTimeout}}
 }
 
-// Stalled reports whether Work has cancelled the request of ctx because no content arrived in time.
+// Stalled reports whether Concurrency has cancelled the request of ctx because no content arrived
+// in time.
 func Stalled(ctx context.Context) bool {
 	why, ok := errors.AsType[*refusal](context.Cause(ctx))
 	return ok && why.kind == KindStalled

@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// prefetchRig counts the running fetches of an Overtime.
+// prefetchRig counts the running fetches of a Prefetcher.
 type prefetchRig struct {
 	*Options
 	running atomic.Int64

@@ -9,20 +9,20 @@ import (
 	"time"
 )
 
-// slots are the slots for concurrent requests.
+// slots bounds concurrent requests, and preempts stalled ones when it is full.
 type slots struct {
 	capacity int // 0: any number
-	// How long a request may make no progress before it gives way to any other.
+	// How long a request may make no progress before any other may preempt it.
 	stallTimeout time.Duration
 
 	mu        sync.Mutex
 	taken     list.List                 // slots in use, the oldest first
 	clients   map[netip.Addr]*slotOwner // clients with slots
-	preempted int                       // requests that have given way but not returned yet
+	preempted int                       // preempted requests that have not returned yet
 	search    victimSearch
 }
 
-// victimSearch is the last search for a stuck request. A client with at least as many slots must
+// victimSearch is the last search for a stalled request. A client with at least as many slots must
 // wait until the next one.
 type victimSearch struct {
 	share int
@@ -30,11 +30,11 @@ type victimSearch struct {
 }
 
 const (
-	// greedyDivisor is how much sooner a request gives way if its client holds more slots than the new
-	// one.
+	// greedyDivisor is how much sooner a request is preempted if its client holds more slots than the
+	// new one.
 	greedyDivisor = 10
 	// overShareFactor is how much longer a client waits for another slot when it already has its
-	// share. Each slot that changes hands wastes a search for content, and no client would gain.
+	// share. Each slot that is preempted wastes a search for content, and no client would gain.
 	overShareFactor = 4
 )
 
@@ -42,7 +42,7 @@ const (
 	// searchPause is the delay after an unsuccessful search, which has checked all slots.
 	searchPause = 10 * time.Millisecond
 	// overSharePause is the delay after giving a slot to a client that already had its share.
-	// Otherwise many slots would change hands at the same time.
+	// Otherwise many slots would be preempted at the same time.
 	overSharePause = 10 * time.Millisecond
 )
 
@@ -56,13 +56,13 @@ func (h *slotOwner) count() int {
 	return h.slots
 }
 
-// slot is a slot in use.
+// slot is one running request's share of the concurrency limit.
 type slot struct {
 	client   netip.Addr
 	owner    *slotOwner
 	progress atomic.Int64 // time of the last write, in nanoseconds since 1970
 	cancel   context.CancelCauseFunc
-	element  *list.Element // nil after the request has given way
+	element  *list.Element // nil after the request was preempted
 }
 
 func (s *slot) touch() { s.progress.Store(time.Now().UnixNano()) }
@@ -74,9 +74,9 @@ func (s *slots) heldBy(client netip.Addr) int {
 	return s.clients[client].count()
 }
 
-// take takes a slot for a client's request. If all are in use, it cancels a stuck request with the
-// given cause. It prefers one from the client with the most slots, if that client has far more than
-// this one would. It returns nil if no request is stuck. The caller must call give.
+// take takes a slot for a client's request. If all are in use, it cancels a stalled request with
+// the given cause. It prefers one from the client with the most slots, if that client has far more
+// than this one would. It returns nil if no request is stuck. The caller must call release.
 func (s *slots) take(client netip.Addr, end context.CancelCauseFunc, cause error) *slot {
 	mine := &slot{client: client, cancel: end}
 	mine.touch()
@@ -94,7 +94,7 @@ func (s *slots) take(client netip.Addr, end context.CancelCauseFunc, cause error
 	if s.clients == nil {
 		s.clients = make(map[netip.Addr]*slotOwner)
 	}
-	// The request that gave way may have had the client's last slot.
+	// The preempted request may have had the client's last slot.
 	mine.owner = s.clients[client]
 	if mine.owner == nil {
 		mine.owner = new(slotOwner)
@@ -105,15 +105,15 @@ func (s *slots) take(client netip.Addr, end context.CancelCauseFunc, cause error
 	return mine
 }
 
-// victim returns a request that gives way to a client that would then hold share slots. Requests
-// that have given way still cost resources, so there are never more of them than slots.
+// victim returns a request to preempt for a client that would then hold share slots. Preempted
+// requests still cost resources, so there are never more of them than slots.
 func (s *slots) victim(share int) *slot {
 	now := time.Now()
 	if s.preempted >= s.capacity || share >= s.search.share && now.Before(s.search.until) {
 		return nil
 	}
 	greedy := s.longestStalled(now.Add(-s.stallTimeout/greedyDivisor), func(one *slot) int {
-		if n := one.owner.slots; n > share+share/2 { // near equals would only take turns
+		if n := one.owner.slots; n > share+share/2 { // similar clients would preempt each other
 			return n
 		}
 		return 0
@@ -154,7 +154,6 @@ func (s *slots) longestStalled(before time.Time, weigh func(*slot) int) (found *
 	return found
 }
 
-// release releases a slot.
 func (s *slots) release(one *slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

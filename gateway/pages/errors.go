@@ -112,7 +112,6 @@ func isAboutRequest(status int) bool {
 	return false
 }
 
-// writeError writes an error.
 func (p *Pages) writeError(w http.ResponseWriter, r *http.Request, held *errorInterceptor) {
 	h := w.Header()
 	status := held.status

@@ -213,7 +213,7 @@ func (p *Pages) explainTimeout(r *http.Request) problem {
 		"If it is your content, make sure that your node runs, is reachable from the internet and "+
 			"announces it.")
 	root := rootOf(r)
-	if _, err := cid.Decode(root); p.Diagnostics != "" && err == nil { // others know no labels
+	if _, err := cid.Decode(root); p.Diagnostics != "" && err == nil { // that service knows no labels
 		out.Try = append(out.Try, advice{Text: "Find out which peers have it:", Link: &link{
 			URL:  strings.TrimSuffix(p.Diagnostics, "/") + "/?cid=" + url.QueryEscape(root),
 			Name: hostOf(p.Diagnostics), Away: true,

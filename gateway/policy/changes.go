@@ -39,7 +39,7 @@ func without(lists, others []*list) []*list {
 		func(l *list) bool { return l == nil || slices.Contains(others, l) })
 }
 
-// tagsOnlyIn yields the tags of each rule of the lists that the others lack.
+// tagsOnlyIn yields the tags of each rule of the lists that the others do not have.
 func tagsOnlyIn(lists, others []*list) iter.Seq[[]string] {
 	seed := maphash.MakeSeed()
 	var known []uint64 // takes less memory than the lines

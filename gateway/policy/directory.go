@@ -30,7 +30,7 @@ type directory struct {
 	ignored  []string         // names of the files that are not lists, as of the last scan
 	files    map[string]*file // by name
 
-	onDiff func(before, after []*list) // see Policy.take
+	onDiff func(before, after []*list) // see Policy.loadSources
 
 	result atomic.Pointer[scanResult] // any goroutine may read it
 }

@@ -32,7 +32,7 @@ func (p *Policy) CheckBlock(c cid.Cid) error {
 	return nil
 }
 
-// request returns the verdict on the path of a request.
+// request returns the result for the path of a request.
 func (p *Policy) request(text string) Result {
 	r := p.rules.Load()
 	if len(r.lists) == 0 || r.paths.has(text) {
@@ -63,7 +63,7 @@ type Denied struct {
 // text, even if a wrapper has kept only the text.
 func (d *Denied) Error() string { return d.What + " is blocked and cannot be provided" }
 
-// refuse returns the error for a verdict, or nil if it denies nothing.
+// refuse returns the error for a result, or nil if it denies nothing.
 func (p *Policy) refuse(what string, v Result) error {
 	if !v.Denied {
 		return nil

@@ -57,7 +57,7 @@ func plainHash(line []byte) (d digest, ok bool) {
 	return digest(sum[2:]), ok
 }
 
-// path returns the list's verdict on a path. ok is false if the list has no rule for it.
+// path returns the list's result for a path. ok is false if the list has no rule for it.
 func (l *list) path(s *canonicalPath) (v Result, ok bool) {
 	for p := range s.prefixes(l.recursive) {
 		if v, ok := l.prefix(s, p); ok {
@@ -67,7 +67,7 @@ func (l *list) path(s *canonicalPath) (v Result, ok bool) {
 	return l.matchHashes(s)
 }
 
-// prefix returns the list's verdict on a path that a rule may name. Rules for any root come first,
+// prefix returns the list's result for a path that a rule may name. Rules for any root come first,
 // as in nopfs.
 func (l *list) prefix(s *canonicalPath, p path.Path) (v Result, ok bool) {
 	subpath := strings.Join(p.Segments()[2:], "/")
@@ -83,7 +83,7 @@ func (l *list) prefix(s *canonicalPath, p path.Path) (v Result, ok bool) {
 	return v, false
 }
 
-// block returns the list's verdict on a block.
+// block returns the list's result for a block.
 func (l *list) block(s *canonicalPath) (v Result, ok bool) {
 	if r, ok := l.indexed.find(string(s.cid.Hash()), ""); ok {
 		return l.ruleResult(r), true

@@ -124,7 +124,7 @@ func TestRules(t *testing.T) {
 				t.Fatalf("read: %v, %d faults", err, l.faults)
 			}
 			r := &rules{lists: []*list{l}, status: http.StatusGone}
-			for range 2 { // the second verdict may be cached
+			for range 2 { // the second result may be cached
 				for _, p := range test.denied {
 					if v := r.path(newPath(t, p)); !v.Denied || v.Status != test.status || v.List != "list" {
 						t.Errorf("%s: %+v, not denied with %d", p, v, test.status)

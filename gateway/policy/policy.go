@@ -91,7 +91,7 @@ func (p *Policy) Replace(o Options) {
 	p.next <- o
 }
 
-// loadSources reads the sources and puts their rules into force. differs, if set, gets the copy and
+// loadSources reads the sources and puts their rules into force. onDiff, if set, gets the copy and
 // the list of each file that differs from its copy.
 func (p *Policy) loadSources(o Options, onDiff func(before, after []*list)) {
 	o.Logger = p.log
@@ -221,11 +221,11 @@ func (p *Policy) Faults() (n int) {
 	return n
 }
 
-// Path returns the verdict on a content path: /ipfs/CID or /ipns/NAME, with or without a path
+// Path returns the result for a content path: /ipfs/CID or /ipns/NAME, with or without a path
 // below. It does no lookups, so it does not know the target of the path; see [Policy.Names].
 func (p *Policy) Path(of path.Path) Result { return p.rules.Load().path(of) }
 
-// Block returns the verdict on a block, whichever path leads to it.
+// Block returns the result for a block, whichever path leads to it.
 func (p *Policy) Block(c cid.Cid) Result { return p.rules.Load().block(c) }
 
 // Entry is a rule of the cluster's own list.

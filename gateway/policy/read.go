@@ -28,7 +28,6 @@ const (
 // errNoList: a text is not a denylist.
 var errNoList = errors.New("not a denylist")
 
-// invalidLine is an invalid line of a list.
 type invalidLine struct {
 	line int
 	why  string
@@ -41,7 +40,7 @@ type reader struct {
 	nopfsText   []byte // the rules for nopfs
 	lineNumbers []int  // their line numbers
 	pending     []byte // the lines since the last rule or separator; they may be a header
-	start       int    // number of lines before above
+	start       int    // number of lines before pending
 	isDenylist  bool   // a rule names content or a hash, so the text is a denylist
 }
 
@@ -96,7 +95,7 @@ func (r *reader) read(data []byte) {
 	r.noHeader()
 }
 
-// rule adds the rule that begins at place in the text.
+// rule adds the rule that begins at position in the text.
 func (r *reader) rule(line []byte, number, position int) {
 	if d, ok := plainHash(line); ok && !r.exempts {
 		r.hashes = append(r.hashes, d)
@@ -157,7 +156,7 @@ func (r *reader) match() error {
 	return nil
 }
 
-// noHeader reports the lines above that are neither rules nor comments.
+// noHeader reports the pending lines that are neither rules nor comments.
 func (r *reader) noHeader() {
 	number := r.start
 	for line := range bytes.SplitSeq(r.pending, []byte("\n")) {
@@ -169,7 +168,7 @@ func (r *reader) noHeader() {
 	}
 }
 
-// header parses the lines above as a header. An invalid one is parsed field by field.
+// header parses the pending lines as a header. An invalid one is parsed field by field.
 func (r *reader) header() {
 	if len(r.pending) > maxHeaderBytes {
 		r.noHeader()

@@ -15,7 +15,7 @@ type Result struct {
 	Rule   string // the rule as written in the list
 }
 
-// rules are all lists at one moment. They are immutable.
+// rules is an immutable snapshot of all denylists.
 type rules struct {
 	lists      []*list // earlier ones have precedence
 	status     int     // for lists without a status
@@ -24,7 +24,7 @@ type rules struct {
 	blocks     stringCache // allowed blocks
 }
 
-// path returns the verdict on a content path. A path with a denied root is denied.
+// path returns the result for a content path. A path with a denied root is denied.
 func (r *rules) path(p path.Path) Result {
 	if len(r.lists) == 0 {
 		return Result{}
@@ -40,7 +40,7 @@ func (r *rules) path(p path.Path) Result {
 	return r.first(&r.paths, text, func(l *list) (Result, bool) { return l.path(s) })
 }
 
-// block returns the verdict on a block, whichever path leads to it.
+// block returns the result for a block, whichever path leads to it.
 func (r *rules) block(c cid.Cid) Result {
 	if len(r.lists) == 0 || r.blocks.has(c.KeyString()) {
 		return Result{}
@@ -49,7 +49,7 @@ func (r *rules) block(c cid.Cid) Result {
 	return r.first(&r.blocks, c.KeyString(), func(l *list) (Result, bool) { return l.block(s) })
 }
 
-// first returns the verdict of the first list that has one, and caches the key of allowed content.
+// first returns the result of the first list that has one, and caches the key of allowed content.
 func (r *rules) first(allowed *stringCache, key string, match func(*list) (Result, bool)) Result {
 	for _, l := range r.lists {
 		if v, ok := match(l); ok && v.Denied {

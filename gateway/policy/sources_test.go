@@ -133,8 +133,8 @@ type server struct {
 	mu      sync.Mutex
 	answer  func(w http.ResponseWriter, list string)
 	list    string
-	sent    int // answers with content
-	renewed int // answers "not modified"
+	sent    int // responses with content
+	renewed int // responses "not modified"
 }
 
 func newServer(t *testing.T, list string) *server {
@@ -214,7 +214,7 @@ func TestSubscription(t *testing.T) {
 	})
 }
 
-// Any other answer from the URL leaves the list unchanged, also on disk.
+// Any other response from the URL leaves the list unchanged, also on disk.
 func TestBrokenSubscription(t *testing.T) {
 	a := "/ipfs/" + rawCID(t, "a").String()
 	for name, answer := range map[string]func(w http.ResponseWriter, list string){

@@ -41,7 +41,7 @@ func newSubscription(url weburl.URL, o Options) *subscription {
 		limit: maxListBytes, client: o.Client, log: o.Logger.With("url", url)}
 }
 
-// validatorsFile returns the path of the copy's tag.
+// validatorsFile returns the path of the copy's validators.
 func (s *subscription) validatorsFile() string { return string(s.file) + ".json" }
 
 // load reads the copy of the list. The next fetch repairs a broken copy.
@@ -103,7 +103,7 @@ func (s *subscription) fetch(ctx context.Context) (changed bool, err error) {
 	return true, nil
 }
 
-// save stores the list, and then its tag. A lost tag only causes one extra fetch.
+// save stores the list, and then its validators. Losing those only causes one extra fetch.
 func (s *subscription) save(data []byte) error {
 	if s.file == "" {
 		return nil

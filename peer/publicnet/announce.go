@@ -24,13 +24,13 @@ import (
 // This file announces new content: first its root, then every file and folder below it. Kubo's
 // daily round adds the remaining blocks.
 //
-// Promise: an announcement survives an outage and a restart. Large folders have their own lane, so
+// Promise: an announcement survives an outage and a restart. Large folders have their own queue, so
 // they delay no other pin. A new version announces only the parts that this node has not announced.
 
 const (
-	// smallTree is the number of new files and folders up to which a pin uses the prompt lane.
+	// smallTree is the number of new files and folders up to which a pin uses the urgent queue.
 	smallTree = 256
-	// smallUpload is the number of blocks of an unpinned upload that use the prompt lane.
+	// smallUpload is the number of blocks of an unpinned upload that use the urgent queue.
 	smallUpload = 16
 	// maxBatch bounds the blocks that a batch collects before it sends them.
 	maxBatch = 1 << 17
@@ -67,7 +67,7 @@ func (s *Service) Unpinned(ctx context.Context) context.Context {
 	})
 }
 
-// serveQueues announces the jobs of both lanes until ctx ends.
+// serveQueues announces the jobs of both queues until ctx ends.
 func (s *Service) serveQueues(ctx context.Context) {
 	report := func(err error) {
 		if err != nil && ctx.Err() == nil {
@@ -91,7 +91,7 @@ func (s *Service) pinJob(c cid.Cid, status clusterapi.IPFSPinStatus) job {
 	return job{c, block}
 }
 
-// announce announces the roots of some jobs, and then their files and folders. The prompt lane
+// announce announces the roots of some jobs, and then their files and folders. The urgent queue
 // passes large trees to the backlog.
 func (s *Service) announce(ctx context.Context, jobs []job, urgent bool) error {
 	var roots []cid.Cid

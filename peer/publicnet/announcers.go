@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// This file decides which members announce a pin or a tree of files: the first two living holders.
+// This file decides which members announce a pin or a tree of files: the first two live holders.
 // All members compute the same order without communicating.
 //
 // Promise: a restart of one member moves no existing pin to another announcer.
@@ -27,11 +27,11 @@ const (
 	shortAbsenceAfter = 20 * time.Second
 	// longAbsenceAfter is the absence after which others take over all content of a member.
 	longAbsenceAfter = 10 * time.Minute
-	// watchEvery is the interval of the looks at the members and the files.
+	// watchEvery is the polling interval for the members and the files.
 	watchEvery = time.Second
 )
 
-// absence is a grade of absence.
+// absence grades how long a member has been unreachable.
 type absence int
 
 const (
@@ -40,14 +40,14 @@ const (
 	longAbsence
 )
 
-// absences records which members do not answer. The zero value has none.
+// absences records which members do not reply. The zero value has none.
 type absences struct {
 	mu     sync.Mutex
 	since  map[peer.ID]time.Time
 	grades map[peer.ID]absence
 }
 
-// update records the silent members, and reports whether the grade of one has risen.
+// update records the unreachable members, and reports whether the grade of one has risen.
 func (a *absences) update(now time.Time, silent []peer.ID) (worse bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -81,7 +81,7 @@ func (a *absences) choose(ranked []peer.ID) []peer.ID {
 	return firstAnnouncers(ranked, isPresent)
 }
 
-// firstAnnouncers returns as many of the fitting members as content has announcers.
+// firstAnnouncers returns the first ranked members that fit, at most announcers.
 func firstAnnouncers(ranked []peer.ID, fits func(peer.ID) bool) (chosen []peer.ID) {
 	for _, id := range ranked {
 		if len(chosen) < announcers && fits(id) {

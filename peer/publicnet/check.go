@@ -29,7 +29,7 @@ const (
 	// stepTimeout bounds each step of a check.
 	stepTimeout = 20 * time.Second
 	// othersTimeout bounds the wait for other providers after one has sent the content. A former
-	// holder never answers.
+	// holder never replies.
 	othersTimeout = 6 * time.Second
 )
 

@@ -35,7 +35,7 @@ const (
 	minNodes = 4
 	// maxSavedNodes is the number of outside nodes that each member stores.
 	maxSavedNodes = 20
-	// maxDials bounds the remembered nodes of one attempt.
+	// maxDials bounds the saved nodes of one attempt.
 	maxDials = 2 * maxSavedNodes
 
 	pollEvery    = 5 * time.Second
@@ -110,8 +110,8 @@ func (s *Service) table() records.Table[[]string] {
 		Codec: records.JSON[[]string](0)}
 }
 
-// saveNodes shares some outside nodes. Its earlier ones fill the list, so that a bad moment erases
-// nothing. A full list replaces the lists of former members.
+// saveNodes shares some outside nodes. Previously saved ones fill the list, so that an outage
+// erases nothing. A full list replaces the lists of former members.
 func (s *Service) saveNodes(ctx context.Context, nodes []peer.AddrInfo) error {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout) // a cluster without a leader must still dial
 	defer cancel()
@@ -150,7 +150,7 @@ func (s *Service) distinctOutsiders(nodes []peer.AddrInfo) []peer.AddrInfo {
 	})
 }
 
-// reconnect dials the bootstrappers, and some of the known and the remembered nodes.
+// reconnect dials the bootstrappers, and some of the known and the saved nodes.
 func (s *Service) reconnect(ctx context.Context, known []peer.ID) error {
 	stored, faults := s.storedNodes(ctx)
 	nodes := s.distinctOutsiders(append(addressesOf(s.o.Node, known), stored...))

@@ -37,7 +37,7 @@ func (s *Service) behindOpenNAT() []ma.Multiaddr {
 	return local
 }
 
-// isPortOpen also asks libp2p, whose first test may precede watchInbound. Its verdict alone is not
+// isPortOpen also asks libp2p, whose first test may precede watchInbound. Its result alone is not
 // enough, because one failed test reverses it.
 func (s *Service) isPortOpen() bool {
 	h, ok := s.o.Node.PeerHost.(interface{ Reachability() network.Reachability })

@@ -1,12 +1,12 @@
 // Package publicnet keeps a cluster in the public IPFS network, makes its content known there, and
-// checks that strangers can fetch it.
+// checks that outside nodes can fetch it.
 //
-// Promise: members are not the network. Every count, remembered address and confirmation in this
-// package is about outside nodes.
+// Promise: members do not count as the public network. Every count, saved address and confirmation
+// in this package is about outside nodes.
 //
 // join.go finds outside nodes. announcers.go decides which members announce a pin. announce.go
 // announces new content, and review.go the content that was missed; kubo repeats all of it daily.
-// check.go looks for content as a stranger would, and selfcheck.go does so regularly.
+// check.go looks for content as an outside node would, and selfcheck.go does so regularly.
 package publicnet
 
 import (
@@ -39,7 +39,7 @@ type Options struct {
 	Names   Names
 	Logger  *slog.Logger
 
-	Alive  func(peer.ID) bool                       // reports whether a member answers
+	Alive  func(peer.ID) bool                       // reports whether a member is reachable
 	Stores func(context.Context) ([]peer.ID, error) // lists the members that hold the files
 	// Holders lists the members that hold a pin. It lists none if the pin is private or gone.
 	Holders func(context.Context, cid.Cid) ([]peer.ID, error)
@@ -51,9 +51,9 @@ type Options struct {
 
 // Names are the IPNS names of the cluster.
 type Names interface {
-	// Published lists them.
+	// Published lists the published names.
 	Published(context.Context) ([]ipns.Name, error)
-	// Target returns the current target of one. The revision is 0 for other names.
+	// Target returns the current target of a name. The revision is 0 for other names.
 	Target(context.Context, ipns.Name) (to path.Path, revision uint64, err error)
 }
 

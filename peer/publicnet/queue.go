@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// maxJobs bounds a lane during a long outage. A review finds the pins that did not fit.
+	// maxJobs bounds a queue during a long outage. A review finds the pins that did not fit.
 	maxJobs = 1 << 20
 	// The pause after a batch grows with its jobs. Under load they then accumulate, and share lookups.
 	pausePerJob = 100 * time.Millisecond
@@ -47,7 +47,7 @@ func newJobQueue() *jobQueue {
 	return &jobQueue{added: make(chan struct{}, 1), jobs: make(map[job]struct{})}
 }
 
-// add never waits.
+// add queues a job without blocking. A full queue drops it.
 func (l *jobQueue) add(j job) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

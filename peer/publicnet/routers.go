@@ -60,7 +60,7 @@ func nodesOfRouter(ctx context.Context, url string, self peer.ID) ([]peer.AddrIn
 	return append(closest, providers...), errors.Join(errs[:]...)
 }
 
-// readNodes returns the first nodes with public addresses in the answer of a router.
+// readNodes returns the first nodes with public addresses in the response of a router.
 func readNodes[T types.Record](found iter.ResultIter[T],
 	err error) (nodes []peer.AddrInfo, _ error) {
 	if err != nil {

@@ -32,7 +32,7 @@ const (
 	maxCandidates = 32
 )
 
-// sample is something to check.
+// sample is a pin, file or name that a self-check looks up.
 type sample struct {
 	kind    string
 	target  path.Path

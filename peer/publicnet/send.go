@@ -213,7 +213,7 @@ func (w *sweep) send(ctx context.Context, nodes []peer.ID, records []record) boo
 			return false
 		}
 	}
-	noted := sync.OnceFunc(func() { // without the note, a review repeats the announcement
+	noted := sync.OnceFunc(func() { // if this fails, a review repeats the announcement
 		_ = ipfs.NoteAnnounced(ctx, w.o.Node, blocks)
 	})
 	return slices.Contains(syncs.Parallel(nodes, func(id peer.ID) bool {

@@ -13,7 +13,7 @@ type Route struct {
 	Forwarded bool
 }
 
-// Row describes a route or command.
+// Row is an entry of the access table: the scopes and audit rules of a route or command.
 type Row struct {
 	Needs Scopes
 	On    string // the subject, for the access matrix in the manual
@@ -27,7 +27,7 @@ type Row struct {
 	Audited bool
 	// Frequent marks audited requests that come in large numbers, see consensus.Action.
 	Frequent bool
-	// Local requests need none of the cluster's state, so a peer answers them before it has joined.
+	// Local requests need none of the cluster's state, so a peer serves them before it has joined.
 	Local bool
 
 	// Adds is set by [Table.Row] for a request that adds content, which pins it.

@@ -1,10 +1,10 @@
 // Package member lets the private APIs respond for the whole cluster. It forwards requests that
-// name a peer or belong to the [Agreed] member, and reports the peers that are missing from a
+// name a peer or belong to the agreed member, and reports the peers that are missing from a
 // response.
 //
 // Members trust each other. The peer that a client connects to authorizes its requests.
 //
-// Start reading at [NewRouter]. Package link implements the questions between members.
+// Start reading at [NewRouter]. Package link implements the calls between members.
 package member
 
 import (

@@ -69,8 +69,8 @@ func (r *report) broken() error {
 	return errors.Join(r.errs...)
 }
 
-// withReport adds the responding peer and the gaps of the response to the headers and trailers of
-// next.
+// withReport adds the responding peer and the missing peers and errors to the headers and trailers
+// of next.
 func withReport(id peer.ID, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		gaps := &report{}

@@ -18,7 +18,7 @@ import (
 // own node only. In a response it names the sender.
 const Header = "X-Underlay-Peer"
 
-// Router routes a request to the peer that it names: to Alone if that is this peer, and
+// Router routes a request to the peer that it names: to Local if that is this peer, and
 // otherwise over the network. Cluster serves requests that name no peer. Create it with
 // [NewRouter].
 type Router struct {
@@ -31,7 +31,7 @@ type Router struct {
 // NamedPeer returns the peer that the header of a request names, or "".
 func NamedPeer(r *http.Request) string { return r.Header.Get(Header) }
 
-// NewRouter makes an Addressed.
+// NewRouter returns a Router that forwards requests over the transport of peers.
 func NewRouter(peers link.Members, local, cluster http.Handler, logger *slog.Logger) *Router {
 	a := &Router{Members: peers, Cluster: withReport(peers.ID(), cluster),
 		Local: withReport(peers.ID(), local)}

@@ -90,7 +90,7 @@ func TestForwardedAnswersAreUnchanged(t *testing.T) {
 	}
 }
 
-// A command may answer while it reads its input, as add does with the option progress.
+// A command may respond while it reads its input, as add does with the option progress.
 func TestForwardedRequestsStream(t *testing.T) {
 	here, _, _ := newAddressedPair(t, func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).EnableFullDuplex()
@@ -113,7 +113,7 @@ func TestForwardedRequestsStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	req.Header.Set(Header, "there")
-	go func() { _, _ = send.Write([]byte("12345678")) }() // the answer shows an error
+	go func() { _, _ = send.Write([]byte("12345678")) }() // the response shows an error
 	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(req)
 	if err != nil {
 		t.Fatal(err)

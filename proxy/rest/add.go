@@ -115,7 +115,7 @@ type trackedBody struct {
 // classify marks errors in the request body as client errors.
 func (b *trackedBody) classify(err error) error {
 	if fault.Status(err) == http.StatusBadRequest {
-		return err // it is explained already
+		return err // it is already a client error
 	}
 	if _, ok := errors.AsType[textproto.ProtocolError](err); ok {
 		return badRequest("read the upload: %w", err)

@@ -31,7 +31,7 @@ func TestRESTAddShowsFilesToADirectClient(t *testing.T) {
 	}
 }
 
-// Through a proxy, the answer comes after the upload, so an error sets the status.
+// Through a proxy, the response comes after the upload, so an error sets the status.
 func TestRESTAddThroughAProxyAnswersAtTheEnd(t *testing.T) {
 	f := newFake()
 	api := serve(t, f, nil)

@@ -189,7 +189,6 @@ func (b *bulkBatch) run(ctx context.Context, pinset Cluster) {
 	}
 }
 
-// add adds a line to the batch.
 func (b *bulkBatch) add(number int, line []byte) {
 	result := api.BulkResult{Line: number}
 	b.bytes += len(line)

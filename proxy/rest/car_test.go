@@ -14,7 +14,7 @@ import (
 	"github.com/multiformats/go-multihash"
 )
 
-// The answer lists every root of a CAR file, and each is pinned unless no-pin is set.
+// The response lists every root of a CAR file, and each is pinned unless no-pin is set.
 func TestRESTAddCARWithSeveralRoots(t *testing.T) {
 	archive, roots := testCAR(t, "one", "two", "three")
 	var version2 bytes.Buffer

@@ -53,7 +53,7 @@ func mustPeer(s string) peer.ID {
 	return p
 }
 
-// fakeCluster is a cluster of one peer that pins at once. Methods that it lacks panic.
+// fakeCluster is a cluster of one peer that pins at once. Unimplemented methods panic.
 type fakeCluster struct {
 	Cluster
 	mu      sync.Mutex
@@ -336,7 +336,7 @@ func serve(t *testing.T, f *fakeCluster, edit func(*Options)) *httptest.Server {
 	return s
 }
 
-// response is an answer whose body has been read, so its trailers are complete.
+// response is a response whose body has been read, so its trailers are complete.
 type response struct {
 	*http.Response
 	body string

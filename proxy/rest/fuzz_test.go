@@ -79,7 +79,7 @@ func checkParams(t *testing.T, raw string) {
 	}
 }
 
-// checkBulk checks that every line that is not blank gets one answer, in order. It is either
+// checkBulk checks that every line that is not blank gets one response, in order. It is either
 // accepted or refused.
 func checkBulk(t *testing.T, body string) {
 	lines := 0

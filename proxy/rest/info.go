@@ -222,6 +222,6 @@ func (a *handlers) verify(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return Stream(a.Logger, w, r, func(ctx context.Context, emit func(api.BlockCheck) error) error {
-		return a.Verify(ctx, repair, func(c api.BlockCheck) { _ = emit(c) }) // fails with ctx
+		return a.Verify(ctx, repair, func(c api.BlockCheck) { _ = emit(c) }) // fails after ctx ends
 	})
 }

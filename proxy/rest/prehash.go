@@ -21,14 +21,14 @@ import (
 // Boxo's importer hashes each leaf before it reads the next one, so it cannot use package
 // blockhash. This file therefore reads ahead, builds the leaves that the importer is expected to
 // build, and hashes them together. The importer gets such a digest only for the very same bytes, so
-// a wrong forecast costs time and never changes a CID.
+// a wrong prediction costs time and never changes a CID.
 
 // maxReadAhead bounds the bytes that one upload reads ahead.
 const maxReadAhead = 8 << 20
 
-// prehasher has the next leaves of an upload. Only the importer's goroutine uses it.
+// prehasher hashes the next leaves of an upload in advance. Only the importer's goroutine uses it.
 type prehasher struct {
-	chunkBytes int    // 0: the leaves cannot be foreseen, or that gains nothing
+	chunkBytes int    // 0: the leaves cannot be predicted, or that gains nothing
 	head, tail []byte // surround the chunk in a leaf
 
 	buffers [][]byte // one for each leaf, reused
@@ -61,7 +61,7 @@ func newPrehasher(p clusterapi.AddParams, prefix cid.Prefix) *prehasher {
 	return f
 }
 
-// readAhead replaces the forecast by the next leaves of a file. It returns their chunks, which are
+// readAhead reads and hashes the next leaves of a file. It returns their chunks, which are
 // valid until its next call, and the error that follows them, if any.
 func (f *prehasher) readAhead(file io.Reader) (chunks [][]byte, err error) {
 	f.leaves = nil
@@ -84,7 +84,7 @@ func (f *prehasher) readAhead(file io.Reader) (chunks [][]byte, err error) {
 	return chunks, err
 }
 
-// prehashedBuilder is a cid.Builder that takes digests from a forecast.
+// prehashedBuilder is a cid.Builder that takes digests from a prehasher.
 type prehashedBuilder struct {
 	cid.Prefix
 	from *prehasher
@@ -108,7 +108,7 @@ func (b prehashedBuilder) WithCodec(codec uint64) cid.Builder {
 	return prehashedBuilder{b.Prefix.WithCodec(codec).(cid.Prefix), b.from}
 }
 
-// wrap returns a node whose files are read through the forecast.
+// wrap returns a node whose files are read through the prehasher.
 func (f *prehasher) wrap(node files.Node) files.Node {
 	if f.chunkBytes == 0 {
 		return node

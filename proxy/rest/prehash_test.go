@@ -20,7 +20,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// hitCounter counts the blocks whose digest is in the forecast.
+// hitCounter counts the blocks whose digest is in the prehasher.
 type hitCounter struct {
 	prehashedBuilder
 	hits *int
@@ -37,7 +37,8 @@ func (c hitCounter) WithCodec(codec uint64) cid.Builder {
 	return hitCounter{c.prehashedBuilder.WithCodec(codec).(prehashedBuilder), c.hits}
 }
 
-// All whole leaves but the first of a file are foreseen, and the CIDs are those without a forecast.
+// All whole leaves but the first of a file are predicted, and the CIDs are those without a
+// prehasher.
 func TestForecast(t *testing.T) {
 	t.Setenv("GODEBUG", "cpu.sha=off")
 	if !blockhash.UsesLanes() {

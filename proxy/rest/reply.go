@@ -19,7 +19,7 @@ const buffer = 1024
 // Returns makes the handler of a route that returns one JSON value.
 func Returns(call fault.Call) fault.Handler { return fault.JSON(http.StatusOK, call) }
 
-// WithParam is like returns, for a route with one parameter, which read parses.
+// WithParam is like Returns, for a route with one parameter, which read parses.
 func WithParam[T any](read func(*http.Request) (T, error),
 	call func(*http.Request, T) (any, error)) fault.Handler {
 	return Returns(func(r *http.Request) (any, error) {

@@ -49,7 +49,7 @@ type Options struct {
 	Accounts peer.Accounts // for restores
 	// Consensus returns this peer's raft status.
 	Consensus func() consensus.Status
-	// IsSpare reports whether this peer lacks a vote by design.
+	// IsSpare reports whether this peer has no vote by design.
 	IsSpare func(context.Context) (bool, error)
 	// Verify checks all blocks of this peer and reports the progress. With repair it also waits until
 	// damaged blocks are replaced by copies from other peers.

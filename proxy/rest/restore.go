@@ -41,8 +41,8 @@ func (a *handlers) restore(r *http.Request) (any, error) {
 	return a.restoreBody(r, how)
 }
 
-// restorePlan is restore with dry-run=true. Earlier releases ignore that parameter, and lack this
-// route.
+// restorePlan is restore with dry-run=true. Earlier releases ignore that parameter, and have no
+// such route.
 func (a *handlers) restorePlan(r *http.Request) (any, error) {
 	how, err := RestoreParams(r)
 	if err != nil {
@@ -53,7 +53,7 @@ func (a *handlers) restorePlan(r *http.Request) (any, error) {
 }
 
 // restorePart is restore for one name, bucket or pin. Earlier releases ignore these parameters, and
-// lack this route.
+// have no such route.
 func (a *handlers) restorePart(r *http.Request) (any, error) {
 	how, err := RestoreParams(r)
 	if err != nil {

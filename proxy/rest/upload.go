@@ -45,7 +45,7 @@ type uploadSession struct {
 	names  map[clusterapi.Cid]string // of the roots
 
 	strays   carfile.Orphans // the blocks of CAR files without a root
-	unheld   []cid.Cid       // the pins that lacked blocks before the first such file
+	unheld   []cid.Cid       // the pins with missing blocks before the first such file
 	rootless []api.Added     // those files
 }
 

@@ -109,7 +109,7 @@ func (a *acks) refuseWith(ctx context.Context, status int) {
 }
 
 // errFilesNeedSpace explains why a full peer refuses a change of the files, although others have
-// room.
+// free space.
 var errFilesNeedSpace = errors.New("the files are on every peer, and need room on the leader; " +
 	"content that is only added and pinned may be on any member")
 

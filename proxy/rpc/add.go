@@ -65,7 +65,7 @@ type addStore struct {
 
 // Put implements blockstore.Blockstore.
 func (s addStore) Put(ctx context.Context, b blocks.Block) error {
-	// Kubo stores some directories with context.TODO, which lacks the request's pins.Write.
+	// Kubo stores some directories with context.TODO, which is missing the request's pins.Write.
 	if _, ofRequest := acksOf(ctx); !ofRequest {
 		ctx = s.ctx
 	}

@@ -114,7 +114,7 @@ func (b *clusterBlocks) Has(ctx context.Context, c cid.Cid) (bool, error) {
 	return err == nil, err
 }
 
-// missingOn returns the blocks of a batch that a peer lacks.
+// missingOn returns the blocks of a batch that a peer is missing.
 func (b *clusterBlocks) missingOn(ctx context.Context, id peer.ID,
 	batch []cid.Cid) (absent []cid.Cid, err error) {
 	if len(batch) == 0 {

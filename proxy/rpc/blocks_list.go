@@ -25,8 +25,8 @@ const (
 )
 
 // AllKeysChan lists the blocks of all peers without duplicates, in constant memory: from each
-// further peer it takes the blocks that the peers before it lack. It reports peers that are
-// unreachable at the start as missing. If a list is cut off later, the response fails.
+// further peer it takes the blocks that are missing on the peers before it. It reports peers that
+// are unreachable at the start as missing. If a list is cut off later, the response fails.
 func (b *clusterBlocks) AllKeysChan(ctx context.Context) (<-chan cid.Cid, error) {
 	own, err := b.GCBlockstore.AllKeysChan(ctx)
 	if err != nil {
@@ -99,8 +99,8 @@ type blockList struct {
 	cancel context.CancelFunc
 }
 
-// openList asks a peer for its blocks. If that fails, it reports the peer as missing and returns
-// nil.
+// openList requests a peer's list of blocks. If that fails, it reports the peer as missing and
+// returns nil.
 func (b *clusterBlocks) openList(ctx context.Context, id peer.ID) *blockList {
 	ctx, cancel := context.WithCancel(ctx)
 	defer time.AfterFunc(link.CallTimeout, cancel).Stop()

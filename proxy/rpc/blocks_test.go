@@ -86,7 +86,7 @@ type reader struct {
 	command string
 	arg     cid.Cid
 	options []string
-	want    string // contained in the answer
+	want    string // contained in the response
 }
 
 func TestOfflineReadsWhatAnyPeerHas(t *testing.T) {

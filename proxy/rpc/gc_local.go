@@ -73,8 +73,8 @@ func (w *batchingWriter) Flush() {
 	}
 }
 
-// removesBlocks reports whether a request is block/rm. Its look at a block must not count as a use,
-// which would keep the block.
+// removesBlocks reports whether a request is block/rm. Its lookup of a block must not count as a
+// use, which would keep the block.
 func removesBlocks(r *http.Request) bool { return commandOf(r) == "block/rm" }
 
 // removingStore is a blockstore that reports the removal of blocks.

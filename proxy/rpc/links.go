@@ -102,7 +102,7 @@ func withLinkCache(next http.Handler) http.Handler {
 	})
 }
 
-// handleLinks fails if this peer lacks the first block.
+// handleLinks fails if this peer is missing the first block.
 func (k clusterLinks) handleLinks(ctx context.Context, root blockArg) (lines []byte, err error) {
 	seen := cid.NewSet()
 	size := 0
@@ -115,7 +115,7 @@ func (k clusterLinks) handleLinks(ctx context.Context, root blockArg) (lines []b
 		if err != nil && lines == nil {
 			return nil, err
 		}
-		if err != nil { // the caller asks another peer
+		if err != nil { // the caller tries another peer
 			continue
 		}
 		size += len(node.RawData())

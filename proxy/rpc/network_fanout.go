@@ -184,7 +184,7 @@ func (f fanOut) needsNoCheck(ctx context.Context, req *cmds.Request) bool {
 }
 
 // detachFromCaller lets a command continue after the calling member has stopped waiting for it,
-// unless ending is cancelled.
+// unless stopping is cancelled.
 func detachFromCaller(stopping context.Context, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), connectTimeout)

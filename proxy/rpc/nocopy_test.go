@@ -23,7 +23,7 @@ func TestNoCopy(t *testing.T) {
 	root := filepath.Dir(r.options.Repo)
 	for _, c := range []struct {
 		path   string
-		mode   os.FileMode // 0: this machine lacks the file
+		mode   os.FileMode // 0: the file is missing
 		refers bool
 	}{
 		{root + "/shared", 0o644, true},

@@ -75,7 +75,7 @@ func withOptions(r *http.Request, change func(*callOptions)) *http.Request {
 	return r.WithContext(callopts.With(r.Context(), change))
 }
 
-// wrapper returns the implementation of a command, given its usual one.
+// wrapper returns the implementation of a command, given its original one.
 type wrapper func(original cmds.Function) cmds.Function
 
 // withWrapper makes wrap supply the implementation of a request's command.

@@ -46,7 +46,7 @@ func update(from, to ipld.Node, unpin bool) func(context.Context, pin.Pinner) er
 	}
 }
 
-// The cluster's pinner answers like boxo's.
+// The cluster's pinner behaves like boxo's.
 func TestPinnerSaysWhatBoxosSays(t *testing.T) {
 	p := newPair(t)
 	leaf, shared := merkledag.NewRawNode([]byte("leaf")), branch(t, "shared")

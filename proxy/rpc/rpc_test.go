@@ -299,7 +299,7 @@ func TestRPCAddPinsInThePinset(t *testing.T) {
 	}
 }
 
-// The answer waits until enough peers hold the pin, and reports a failure.
+// The response waits until enough peers hold the pin, and reports a failure.
 func TestRPCAnswersOnlyWhenThePinIsHeld(t *testing.T) {
 	r := newRPCRig(t)
 	root := branch(t, "root")
@@ -364,7 +364,7 @@ func TestRPCReportsAPinThatFails(t *testing.T) {
 		"no leader") {
 		t.Errorf("pin add: %d, %+v", reply.StatusCode, failure)
 	}
-	// The first line of the answer may be sent before the file is pinned.
+	// The first line of the response may be sent before the file is pinned.
 	reply = r.add("content")
 	if said := reply.Text + reply.Trailer.Get("X-Stream-Error"); !strings.Contains(said, "no leader") {
 		t.Errorf("add: %d, %s", reply.StatusCode, said)

@@ -10,7 +10,7 @@ import (
 
 // boundSessions is a DAG service whose sessions use their own context for reads that bring none.
 // dag/stat reads every block below its root with context.TODO. Those reads would otherwise outlive
-// their request, and fail on a full peer because they lack its mark.
+// their request, and fail on a full peer because they are not marked by Options.ForReads.
 type boundSessions struct{ ipld.DAGService }
 
 // Session implements merkledag.SessionMaker.

@@ -128,8 +128,8 @@ func (s settingsAPI) runOn(r *http.Request, repo string, body []byte) *recording
 	return record(s.own, withQuery(replay(), query))
 }
 
-// newSync returns the question that a peer answers when it has the newest settings. Peers that miss
-// it sync before their next read of settings.
+// newSync returns the method to which a peer replies once it has the newest settings. Peers that
+// miss it sync before their next read of settings.
 func newSync(o Options) *link.Method[struct{}, struct{}] {
 	return link.NewMethod(o.Peers, "/node/settings", settingsTimeout,
 		func(ctx context.Context, none struct{}) (struct{}, error) { return none, o.Settings.Sync(ctx) })

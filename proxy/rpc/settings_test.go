@@ -103,7 +103,7 @@ func TestChangesOfSettingsAreRepeated(t *testing.T) {
 	}
 }
 
-// The result of the commit decides, not kubo's answer for the scratch repository.
+// The result of the commit decides, not kubo's response for the scratch repository.
 func TestRefusedChangesOfSettings(t *testing.T) {
 	r := newRPCRig(t)
 	for _, c := range []struct {
@@ -130,7 +130,7 @@ func TestRefusedChangesOfSettings(t *testing.T) {
 	}
 }
 
-// The answer to a change waits for the other peers, but not long for an unreachable one.
+// The response to a change waits for the other peers, but not long for an unreachable one.
 func TestChangesOfSettingsReachTheOthers(t *testing.T) {
 	rigs := newRPCRigs(t, 3)
 	rigs[0].self.SetAddr(rigs[2].self, "")

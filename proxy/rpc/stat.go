@@ -88,7 +88,7 @@ func statCluster(k kubo, o Options, blocks *clusterBlocks) http.Handler {
 	})
 }
 
-// fetchSizes returns the combined size of some peers. It reports those that do not answer as
+// fetchSizes returns the combined size of some peers. It reports those that do not reply as
 // missing.
 func fetchSizes(ctx context.Context, size *link.Method[struct{}, corerepo.SizeStat],
 	ids []peer.ID, copies int) (corerepo.SizeStat, error) {

@@ -17,7 +17,7 @@ type traits struct {
 	dials    bool   // connects to an address in the request
 	items    bool   // reports errors for each argument; see requirePinset
 	locks    bool   // others wait for it, so its output must not wait for the client
-	flush    bool   // accepts flush=false; see flushed
+	flush    bool   // accepts flush=false; see withFlush
 	upload   string // option that pins the stored blocks, on by default
 }
 

@@ -48,7 +48,7 @@ func TestDirectClientSeesFilesWhileItSends(t *testing.T) {
 	}
 }
 
-// A proxy may stop forwarding an upload when it sees a part of the answer.
+// A proxy may stop forwarding an upload when it sees a part of the response.
 func TestNothingComesBackDuringAnUploadThroughAProxy(t *testing.T) {
 	t.Parallel()
 	for name, header := range map[string][]string{
@@ -173,7 +173,8 @@ func TestLateFailureOfTheClusterIsAStatus(t *testing.T) {
 	}
 }
 
-// After a part of the answer is sent, an error goes into the trailer, and the pin is not reported.
+// After a part of the response is sent, an error goes into the trailer, and the pin is not
+// reported.
 func TestUnacknowledgedPinIsNotAnnounced(t *testing.T) {
 	t.Parallel()
 	r := newRPCRig(t)

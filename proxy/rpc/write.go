@@ -13,7 +13,7 @@ type Writes interface {
 }
 
 // withWrite runs each command that stores or fetches content within a pins.Write. The command may
-// borrow the room of another member, unless it uses the files, which are on every peer. An upload
+// spill to another member, unless it uses the files, which are on every peer. An upload
 // is announced to its future holders if it pins all its blocks. Kubo's pin lock protects them.
 func withWrite(writes Writes, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -73,7 +73,8 @@ func (c clients) check(t *testing.T, b *Budget) {
 	}
 }
 
-// The budget has room for three large uploads. Each group begins a second after the previous one.
+// The budget has capacity for three large uploads. Each group begins a second after the previous
+// one.
 func TestBudget(t *testing.T) {
 	const large, small, fast, trickle = 8 << 20, 1000, 2 << 20, minRate / 16
 	steady := clients{count: 3, size: large, rate: 2 * minRate}

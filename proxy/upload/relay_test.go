@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// A client that sends its whole request before it reads gets the whole answer.
+// A client that sends its whole request before it reads gets the whole response.
 func TestRelayToClientThatReadsLate(t *testing.T) {
 	const size = 32 << 20 // more than the sockets buffer
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -41,7 +41,7 @@ func TestRelayToClientThatReadsLate(t *testing.T) {
 	}
 }
 
-// Only the answer to a direct client that sends a stream begins early. A proxy that buffers a
+// Only the response to a direct client that sends a stream begins early. A proxy that buffers a
 // request sends its length.
 func TestStreams(t *testing.T) {
 	for _, c := range []struct {
