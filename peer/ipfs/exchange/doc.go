@@ -15,6 +15,6 @@
 // after growing pauses, and this node's store is read again.
 //
 // Start reading at exchange.go. wire.go has the protocol, link.go one member's streams, offer.go
-// the small blocks that are sent without a request, scratch.go the reuse of buffers, reserve.go
-// the blocks of a restore, and gateways.go the other gateways.
+// the small blocks that are sent without a request, scratch.go the reuse of buffers,
+// fallbacksource.go the blocks of a restore, and gateways.go the other gateways.
 package exchange

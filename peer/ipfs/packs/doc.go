@@ -15,6 +15,6 @@
 // back and stay until the next collection.
 //
 // Start reading at store.go; put.go writes, get.go reads, recover.go recovers, loss.go counts
-// losses, census.go numbers the blocks for a walk, sweep.go removes garbage, and reclaim.go frees
+// losses, snapshot.go numbers the blocks for a walk, sweep.go removes garbage, and reclaim.go frees
 // its space.
 package packs

@@ -12,6 +12,6 @@
 // can be replaced (chroot.go).
 //
 // Start reading at files.go, then change.go (an operation) and publish.go (its commit). read.go is
-// for readers, held.go tracks the tree that a peer has, and protected.go shields it from
+// for readers, heldtree.go tracks the tree that a peer has, and gcroots.go shields it from
 // collection. fence.go frees the blocks of failed changes.
 package files

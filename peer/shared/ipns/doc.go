@@ -11,5 +11,5 @@
 //
 // Start reading at records.go (the stored values), then system.go (resolving), publish.go (kubo's
 // publisher), sign.go (the cluster's own records), deliver.go and republish.go. Commands use
-// [Service.Node], and the gateway uses [Service.PublicNode] (visitors.go, dnslinks.go).
+// [Service.Node], and the gateway uses [Service.PublicNode] (public.go, dnslinks.go).
 package ipns
