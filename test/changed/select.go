@@ -32,7 +32,7 @@ func nearest() map[string]string {
 		"gateway":            "itest/gateway* itest/deny itest/web",
 		"peer/ipfs":          "itest/blocks itest/collect itest/damage*",
 		"peer/members":       "itest/members itest/replace itest/upgrade_story",
-		"peer/pins":          "itest/copies itest/room itest/repin",
+		"peer/pins":          "itest/copies itest/freespace itest/repin",
 		"peer/restore":       "itest/backup s3test/restore*",
 		"peer/shared":        "itest/files itest/names itest/settings",
 		"proxy/rest":         "itest/openapi itest/shared",
