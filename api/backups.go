@@ -6,7 +6,7 @@ import "time"
 type Backups struct {
 	// To is the destination in the responding peer's settings; empty: it has none.
 	To string `json:"to"`
-	// Every is that peer's time between two backups, in seconds; 0: only on demand.
+	// Every is the responding peer's time between two backups, in seconds; 0: only on demand.
 	Every float64 `json:"every"`
 	// Latest is the last snapshot that this cluster has made, and Complete the last complete one.
 	Latest   *Snapshot `json:"latest,omitempty"`
@@ -30,26 +30,26 @@ type Backups struct {
 // Snapshot is one backup in a destination.
 type Snapshot struct {
 	ID    string    `json:"id"`
-	Taken time.Time `json:"taken"` // the moment of its state
+	Taken time.Time `json:"taken"` // when the state was read
 	Roots int       `json:"roots"` // pins and trees of files
 	Bytes uint64    `json:"bytes"` // of the packs that it needs; snapshots share them
 	// Written counts the bytes that this backup has added to the destination.
 	Written uint64 `json:"written"`
-	// Lacking counts the roots of which it lacks blocks.
+	// Lacking counts the roots with blocks that are missing from the snapshot.
 	Lacking int `json:"lacking"`
-	// Complete means that a restore brings all of it back at once, as far as the cluster knows. It
-	// lacks nothing, none of its files is damaged or archived, and it is neither stripped nor forged.
+	// Complete means that the whole snapshot can be restored now, as far as the cluster knows. No
+	// block is missing, no file is damaged or archived, and it is neither [Stripped] nor [Forged].
 	Complete bool `json:"complete"`
 	// Error says why the snapshot is unreadable. Only ID, Taken and Archived are set then.
 	Error string `json:"error,omitempty"`
 
-	// Damaged counts its files that are missing or known to be damaged. Archived counts its files in
-	// an archive class of storage.
+	// Damaged counts the snapshot's files that are missing or known to be damaged. Archived counts its
+	// files in an archive class of storage.
 	Damaged  int `json:"damaged,omitempty"`
 	Archived int `json:"archived,omitempty"`
 	// Authentication is one of the constants below; empty: unknown.
 	Authentication string `json:"authentication,omitempty"`
-	// SecretMark identifies the secret that opens it, without revealing that; empty: unknown.
+	// SecretMark identifies the snapshot's secret without revealing it; empty: unknown.
 	SecretMark string `json:"secret_mark,omitempty"`
 }
 
@@ -92,7 +92,7 @@ type BackupRequest struct {
 	BackupPlace
 	// TakeOver lets a backup continue in a destination with snapshots of another cluster.
 	TakeOver bool `json:"take_over,omitempty"`
-	// Purge lets a backup write all packs with unused blocks again, so that those expire.
+	// Purge makes a backup rewrite all packs with unused blocks, so that those blocks expire.
 	Purge bool `json:"purge,omitempty"`
 	// DryRun makes a prune or a restore report its changes without making them.
 	DryRun bool `json:"dry_run,omitempty"`
@@ -140,7 +140,7 @@ type BackupJob struct {
 	Pruned   *Pruned      `json:"pruned,omitempty"`
 	Check    *BackupCheck `json:"check,omitempty"`
 	Restored *Restored    `json:"restored,omitempty"`
-	// Filling is set in the response to a restore that waits, while it does.
+	// Filling is set while a restore with Wait is waiting for the holders to fetch the content.
 	Filling *Filling `json:"filling,omitempty"`
 	// Problems has the first of ProblemCount problems. GET /backups/problems has all.
 	Problems     []BackupProblem `json:"problems,omitempty"`
@@ -163,7 +163,7 @@ type BackupCheck struct {
 	Snapshots int       `json:"snapshots"`
 	Packs     int       `json:"packs"`
 	Damaged   int       `json:"damaged"` // files that are damaged or missing
-	// Lost counts the pins, trees of files and snapshots that cannot be restored because of them.
+	// Lost counts the pins, trees of files and snapshots that damaged files make unrestorable.
 	Lost int `json:"lost"`
 
 	// Incomplete counts the snapshots that are not complete. The latest one may be among them.
@@ -173,7 +173,7 @@ type BackupCheck struct {
 	Unauthenticated int `json:"unauthenticated,omitempty"`
 }
 
-// BackupProblem is a damaged file of a destination, or content that a snapshot lacks, or both.
+// BackupProblem is a damaged file of a destination, or content missing from a snapshot, or both.
 type BackupProblem struct {
 	File     string `json:"file,omitempty"` // in the destination
 	Cid      string `json:"cid,omitempty"`
@@ -187,11 +187,11 @@ type Filling struct {
 	Snapshot string    `json:"snapshot"`
 	Place    string    `json:"place"`
 	Since    time.Time `json:"since"`
-	// Waiting says which members still need it, and why.
+	// Waiting says which members still need the snapshot, and why.
 	Waiting string `json:"waiting,omitempty"`
-	// Error is set while a member cannot read it.
+	// Error is set while a member cannot read the snapshot.
 	Error string `json:"error,omitempty"`
-	// Lost counts the pins and trees of files that lack blocks because of damage. The members then
+	// Lost counts the pins and trees of files with missing blocks because of damage. The members then
 	// serve their intact blocks from the snapshot, until an operator stops that.
 	Lost int `json:"lost,omitempty"`
 }

@@ -1,6 +1,6 @@
 // Package api has the JSON types of a peer's REST API. Its handlers, the Go client, and members
-// that query each other share them. IPFS Cluster's types are in a package of the same name, so this
-// one is imported as wire.
+// that query each other share them. IPFS Cluster's types are in a package of the same name, which
+// this module imports as clusterapi.
 //
 // This package and client are the only public Go packages of the module. The names, order and
 // omission of fields must stay compatible with the clients of all releases.
@@ -16,7 +16,7 @@ type Consensus struct {
 	Applied       uint64 `json:"applied"`
 	LastIndex     uint64 `json:"last_index"`
 	LastContactMs int64  `json:"last_contact_ms"` // since the leader's last message; negative: never
-	// Spare marks a member that lacks a vote by design: the cluster has enough voters, or it is an
+	// Spare marks a member that has no vote by design: the cluster has enough voters, or it is an
 	// edge. A member that is neither voter nor spare is new.
 	Spare bool `json:"spare,omitempty"`
 	// Waiting lists, on the leader, the new members that have caught up but have no vote, with the

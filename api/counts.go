@@ -20,23 +20,24 @@ type PinCounts struct {
 // PeerCounts counts the pins of the cluster by their relation to one member.
 type PeerCounts struct {
 	ByStatus map[string]int `json:"by_status"`
-	// Assigned pins name it as a holder. Those on every peer name none.
+	// Assigned counts the pins that list the member as a holder. Pins on every peer list none.
 	Assigned int `json:"assigned"`
-	// Last pins have no reachable copy on any other member. If it is down, it may have none either.
+	// Last counts the pins with no reachable copy elsewhere. A member that is down may have none
+	// either.
 	Last int `json:"last"`
 }
 
 // Margin says how many more peers may be lost right now, whichever they are.
 type Margin struct {
 	Peers int `json:"peers"` // the smaller one of the other two; 0 if a peer is essential
-	// Voters is how many may be lost before nothing can be changed.
+	// Voters is how many voters may be lost without losing the quorum.
 	Voters int `json:"voters"`
 	// Content is the fewest reachable copies of any pin, less one. A pin that no holder has completed
 	// yet does not count.
 	Content int `json:"content"`
 }
 
-// Room is the space of the members that answer and take pins, divided by the copies.
+// Room is the space of the reachable members that take pins, divided by the number of copies.
 type Room struct {
 	Copies CopyRange `json:"copies"` // the cluster's default
 	Free   uint64    `json:"free"`   // bytes of new content that fit

@@ -37,7 +37,7 @@ type MoveRequest struct {
 	Kind string `json:"kind,omitempty"` // empty: the peer detects it
 
 	DryRun bool `json:"dry_run,omitempty"`
-	// Patience is how long to wait for missing content without progress, such as "2m".
+	// Patience is the timeout for missing content that makes no progress, such as "2m".
 	Patience string   `json:"patience,omitempty"`
 	Gateways []string `json:"gateways,omitempty"` // URLs of trustless gateways with the content
 	Nodes    []string `json:"nodes,omitempty"`    // multiaddresses of IPFS nodes with the content

@@ -20,7 +20,7 @@ type Name struct {
 	Gateway string `json:"gateway,omitempty"`
 	// URL is the name's own host, below gateway.sites_domain or a public gateway with subdomains.
 	URL string `json:"url,omitempty"`
-	// LocalURL takes its place on a gateway that only its own machine reaches. It is a host below
+	// LocalURL replaces URL on a gateway that only its own machine reaches. It is a host below
 	// localhost, which browsers resolve and many other programs do not.
 	LocalURL string `json:"local_url,omitempty"`
 	// Hosts are the custom domains of the name.

@@ -21,7 +21,7 @@ type Overview struct {
 	// MayLose is nil while the copies are not counted.
 	MayLose *Margin `json:"may_lose,omitempty"`
 	Room    *Room   `json:"room,omitempty"`
-	// Transfers is the leader's work on the holders of pins; nil: not counted yet.
+	// Transfers is the progress of the transfers of pins between members; nil: not counted yet.
 	Transfers *Transfers `json:"transfers,omitempty"`
 	// Upgrade is nil if the responding peer is in no cluster, or runs release 0.4.
 	Upgrade *Upgrade `json:"upgrade,omitempty"`
@@ -41,7 +41,7 @@ type PeerOverview struct {
 	Behind uint64 `json:"behind"`
 	// Waiting is the leader's reason why the peer has no vote although it has caught up.
 	Waiting string `json:"waiting,omitempty"`
-	// Draining reports that it gives its pins to the others; see [Overview.Drain].
+	// Draining reports that the peer's pins are moving to other members; see [Overview.Drain].
 	Draining bool `json:"draining,omitempty"`
 	// Counts is nil while the pins are not counted.
 	Counts *PeerCounts `json:"counts,omitempty"`
@@ -138,7 +138,7 @@ const (
 	AlertDisk        = "disk"        // a disk is full, or will be
 	AlertBlocks      = "blocks"      // blocks are damaged
 	AlertPublic      = "public"      // a peer is cut off from the public network
-	AlertUnfetchable = "unfetchable" // strangers cannot fetch a sample of the content
+	AlertUnfetchable = "unfetchable" // outside nodes cannot fetch a sample of the content
 	AlertNodes       = "nodes"       // the IPFS nodes of peers cannot reach each other
 	AlertSetAside    = "setaside"    // damaged data was set aside
 	AlertBehind      = "behind"      // a peer has not applied the latest changes
@@ -146,10 +146,10 @@ const (
 	AlertHTTPS       = "https"       // a host of the gateway has no certificate
 	AlertVersion     = "version"     // peers run different versions
 	AlertBuckets     = "buckets"     // a bucket has a setting that cannot be applied
-	AlertSecret      = "secret"      // a peer's settings lack the current secret
+	AlertSecret      = "secret"      // a peer's settings do not have the current secret
 	AlertRoom        = "room"        // the members together have little room for new content
 	AlertZones       = "zones"       // copies share a zone, or may, although the members have several
-	AlertUnplaced    = "unplaced"    // pins lack holders, and no member can take them
+	AlertUnplaced    = "unplaced"    // pins have too few holders, and no member can take them
 	AlertAdds        = "adds"        // adds need every peer, or more peers than answer
 	AlertDrain       = "drain"       // a drain cannot finish
 	AlertSettings    = "settings"    // the members' settings name different numbers of copies

@@ -20,7 +20,7 @@ type Claim struct {
 // Added describes an added file or folder, or the root of a CAR file.
 type Added struct {
 	clusterapi.AddedOutput
-	// Incomplete: the CAR file lacks blocks below its root. The pin waits until a peer finds them.
+	// Incomplete: blocks are missing from the CAR file. The pin waits until a peer finds them.
 	Incomplete bool `json:"incomplete,omitempty"`
 }
 

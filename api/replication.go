@@ -1,6 +1,6 @@
 package api
 
-// Replication has the cluster's decisions about the holders of pins.
+// Replication has the cluster's settings for the number of copies and for transfers of pins.
 type Replication struct {
 	// Copies is the default for pins, buckets and names that have no number of their own.
 	Copies CopyRange `json:"copies"`

@@ -2,7 +2,7 @@ package api
 
 // Restored is the response to POST /restore. A dry run reports the numbers that a restore would.
 type Restored struct {
-	Values  int `json:"values"`  // committed, besides the numbers of copies and the pace
+	Values  int `json:"values"`  // committed, besides the replication settings
 	Pins    int `json:"pins"`    // committed
 	Removed int `json:"removed"` // pins that were not in the backup
 	// Warning names some of the unreadable records that the restore has met, if any.
@@ -13,7 +13,7 @@ type Restored struct {
 
 // RestorePlan describes the effect of a restore on the things that the cluster has now.
 type RestorePlan struct {
-	Removes []RestoreItems `json:"removes,omitempty"` // the backup lacks them
+	Removes []RestoreItems `json:"removes,omitempty"` // they are not in the backup
 	Reverts []RestoreItems `json:"reverts,omitempty"` // they return to their state in the backup
 	// Keeps lists the things that no restore turns back, such as locks and denials.
 	Keeps []RestoreItems `json:"keeps,omitempty"`

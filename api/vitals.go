@@ -2,7 +2,7 @@ package api
 
 import "time"
 
-// Vitals is a peer's report on its own state. It is cheap to produce, even with many pins.
+// Vitals is a peer's report on its own health. It is cheap to produce, even with many pins.
 type Vitals struct {
 	ID      string            `json:"id"`
 	Name    string            `json:"name"`
@@ -16,7 +16,7 @@ type Vitals struct {
 	Memory    MemoryVitals    `json:"memory"`
 	Pins      PinVitals       `json:"pins"`
 
-	// CopiesSetting is the number of copies in its settings, which may not be the one in use.
+	// CopiesSetting is the number of copies in the peer's settings, which may not be in use.
 	CopiesSetting *CopyRange `json:"copies_setting,omitempty"`
 
 	// Upgrade is nil outside a cluster, and on release 0.4. An overview has it once for all peers.
@@ -64,7 +64,7 @@ type Vitals struct {
 // PurgeVitals describes the purges that the CDN has not confirmed.
 type PurgeVitals struct {
 	Waiting int `json:"waiting"`
-	// Longest is the time that the oldest one has waited for this leader, in seconds.
+	// Longest is the time that the oldest purge has waited for this leader, in seconds.
 	Longest float64 `json:"longest"`
 	// Failures has the errors of the last calls to the hook and to Cloudflare, if they failed.
 	Failures []string `json:"failures,omitempty"`
@@ -77,7 +77,7 @@ type BackupVitals struct {
 	Destination bool `json:"destination"`
 	// Every is the time between two backups, in seconds; 0: no destination, or only on request.
 	Every float64 `json:"every"`
-	// Complete is the moment that the last complete backup has saved; zero: there is none.
+	// Complete is the time of the state in the last complete backup; zero: there is none.
 	Complete time.Time `json:"complete,omitzero"`
 	// Incomplete reports that the latest snapshot is not complete, see [Snapshot].
 	Incomplete bool `json:"incomplete,omitempty"`
@@ -92,7 +92,7 @@ type BackupVitals struct {
 	OldSecret bool   `json:"old_secret,omitempty"`
 	// Filling reports that the holders are fetching the content of a restore.
 	Filling bool `json:"filling,omitempty"`
-	// Unreadable reports that a member cannot read the source of that restore.
+	// Unreadable reports that a member cannot read the source of a running restore.
 	Unreadable bool `json:"unreadable,omitempty"`
 }
 
@@ -123,7 +123,7 @@ const ForeignMark = ".foreign-"
 // PublicVitals is a node's state in the public IPFS network.
 type PublicVitals struct {
 	Known int `json:"known"` // outside nodes that it can ask for content; 0 while none is connected
-	// Waiting counts the pins, trees of files and unpinned blocks that it has yet to announce.
+	// Waiting counts the pins, trees of files and unpinned blocks that are not announced yet.
 	Waiting int `json:"waiting,omitempty"`
 	Overdue int `json:"overdue,omitempty"` // pins that it has failed to announce in time
 	// Unpublished counts the names whose current version no outside node has stored yet.
@@ -132,7 +132,7 @@ type PublicVitals struct {
 	Check *SelfCheck `json:"check,omitempty"`
 }
 
-// SelfCheck is the result of a peer's latest search for a sample of the content, as a stranger.
+// SelfCheck is the result of a peer's latest attempt to fetch sample content as an outside node.
 type SelfCheck struct {
 	At      time.Time `json:"at"`
 	Checked int       `json:"checked"`           // size of the sample
@@ -152,9 +152,9 @@ type ConsensusVitals struct {
 	// Waiting lists, on the leader, the new members that have caught up but have no vote, with the
 	// reasons.
 	Waiting map[string]string `json:"waiting,omitempty"`
-	// Chosen reports that the peer leads by an operator's command, so the lead does not move by itself.
+	// Chosen reports that the peer leads by an operator's command, which stops automatic transfers.
 	Chosen bool `json:"chosen,omitempty"`
-	// StepDowns counts how often late heartbeats have cost the peer the lead in the last ten minutes.
+	// StepDowns counts how often late heartbeats have made the peer step down in the last ten minutes.
 	StepDowns int `json:"step_downs,omitempty"`
 }
 
@@ -164,7 +164,7 @@ type DiskVitals struct {
 	Free uint64 `json:"free"`
 	// Garbage estimates the part of Used that no pin or file needs. It is freed on demand.
 	Garbage uint64 `json:"garbage,omitempty"`
-	// Cached is the part of Free that caches blocks for visitors. They are evicted on demand.
+	// Cached is the part of Free that caches blocks for the gateway. They are evicted on demand.
 	Cached uint64 `json:"cached"`
 	// Damaged is the number of damaged or lost blocks that no other peer has sent yet.
 	Damaged uint64 `json:"damaged"`

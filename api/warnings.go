@@ -31,7 +31,7 @@ type Warning struct {
 	Text string `json:"text"`
 	// Kind identifies the problem for programs. It is empty for a mistake in a rule file.
 	Kind string `json:"kind,omitempty"`
-	// Breaks says that publishing would break the website. Interactive clients ask first.
+	// Breaks says that publishing would break the website. Interactive clients prompt first.
 	Breaks bool `json:"breaks,omitempty"`
 }
 

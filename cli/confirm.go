@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Terminal returns standard input, if a person reads the output and can answer a question.
+// Terminal returns standard input, if a person reads the output and can answer a prompt.
 func (s *Session) Terminal() (in *os.File, ok bool) {
 	in, ok = s.Stdin.(*os.File)
 	return in, ok && IsTerminal(in) && IsTerminal(s.Stdout) && IsTerminal(s.Stderr) && s.HumanOutput()

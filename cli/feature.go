@@ -27,7 +27,7 @@ type Status struct {
 	// all pins are available.
 	Availability []string
 	// Protection describes how the feature guards against data loss. It is printed after the status
-	// lines about free room.
+	// lines about free space.
 	Protection StatusSection
 }
 

@@ -13,9 +13,9 @@ import (
 type PollInterval time.Duration
 
 const (
-	// FastPoll is the pace for cheap requests.
+	// FastPoll is the interval for cheap requests.
 	FastPoll = PollInterval(250 * time.Millisecond)
-	// SlowPoll is the pace for requests that are costly, or whose answer changes rarely.
+	// SlowPoll is the interval for requests that are costly, or whose result changes rarely.
 	SlowPoll = PollInterval(2 * time.Second)
 )
 
@@ -23,15 +23,15 @@ const (
 // notices the end of a quick job.
 const firstPause = 50 * time.Millisecond
 
-// Follow waits for a job that the cluster runs. It calls the callback look until the callback
-// returns done or an error. The pauses between calls grow, up to pace. If ctx ends during a pause,
-// Follow returns ctx's error, and the job continues.
-func Follow(ctx context.Context, pace PollInterval, poll func() (done bool, err error)) error {
+// Follow waits for a job that the cluster runs. It calls poll until poll
+// returns done or an error. The pauses between calls grow, up to interval. If ctx ends during a
+// pause, Follow returns ctx's error, and the job continues.
+func Follow(ctx context.Context, interval PollInterval, poll func() (done bool, err error)) error {
 	for polls := 0; ; polls++ {
 		if done, err := poll(); done || err != nil {
 			return err
 		}
-		if !syncs.Sleep(ctx, syncs.Backoff(firstPause, time.Duration(pace), polls)) {
+		if !syncs.Sleep(ctx, syncs.Backoff(firstPause, time.Duration(interval), polls)) {
 			return ctx.Err()
 		}
 	}

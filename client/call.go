@@ -98,7 +98,6 @@ func (r *request) params(query url.Values) *request {
 	return r
 }
 
-// withBody sets the body.
 func (r *request) withBody(body any) *request {
 	r.body = body
 	return r

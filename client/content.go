@@ -115,7 +115,7 @@ func (c *Client) Add(ctx context.Context, content files.Directory, options url.V
 	return stream(ctx, c, r, f)
 }
 
-// countingReader reports the size of each read.
+// countingReader reports the size of each read to a callback.
 type countingReader struct {
 	io.Reader
 	read func(int) // may be nil

@@ -6,12 +6,12 @@ import (
 	"github.com/underlay/underlay/api"
 )
 
-// Replication returns the cluster's default number of copies, and the pace of its transfers.
+// Replication returns the cluster's default number of copies, and its rate limits for transfers.
 func (c *Client) Replication(ctx context.Context) (api.Replication, error) {
 	return call[api.Replication](ctx, c, route("GET /replication"))
 }
 
-// ChangeReplication changes the default number of copies or the pace of transfers, and returns the
+// ChangeReplication changes the default number of copies or the transfer rates, and returns the
 // result. Existing content follows in the background; Overview has the progress.
 func (c *Client) ChangeReplication(ctx context.Context,
 	change api.ReplicationChange) (api.Replication, error) {

@@ -19,8 +19,8 @@ type RestoreOptions struct {
 // Cluster. A peer of a release before 0.4 refuses DryRun and Only with the status 404.
 func (c *Client) Restore(ctx context.Context, file io.Reader,
 	o RestoreOptions) (api.Restored, error) {
-	// Releases before 0.4 ignore unknown parameters and would restore everything. They lack these
-	// routes.
+	// Releases before 0.4 ignore unknown parameters and would restore everything. They do not have
+	// these routes.
 	pattern := "POST /restore"
 	switch {
 	case o.DryRun:

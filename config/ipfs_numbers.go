@@ -69,8 +69,8 @@ func checkCustomRouting(c *kubo.Config, fs *faults) {
 	}
 }
 
-// routerProblem checks a router that is part of those in above. sound has the routers that were
-// checked already.
+// routerProblem checks a router that is nested in the routers named in above. It skips those in
+// checked.
 func routerProblem(all kubo.Routers, name string, above []string, checked map[string]bool) string {
 	router, ok := all[name]
 	switch {

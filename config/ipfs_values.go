@@ -20,7 +20,7 @@ import (
 )
 
 // CheckIPFSValues returns a *[Fault] for each value that kubo accepts in its configuration, but
-// fails on or misreads when it uses the value. It asks the parsers that kubo will use.
+// fails on or misreads when it uses the value. It runs the parsers that kubo will use.
 //
 // It is separate from [MergeIPFS], because a cluster may have stored such a value. That must not
 // keep its other settings from applying.
@@ -57,14 +57,14 @@ func checkValues(c *kubo.Config) faults {
 	return fs
 }
 
-// textSetting are the values of one setting, with their parser.
+// textSetting holds the values of one setting, with their parser.
 type textSetting struct {
 	path  string
 	texts []string
 	format
 }
 
-// format is a kind of text.
+// format is the syntax of a setting's value: a description for errors, and a parser.
 type format struct {
 	want  string
 	parse func(string) error
@@ -88,7 +88,7 @@ func (f format) or(word string) format {
 	}}
 }
 
-// nonEmpty returns a text as a list, which is empty if the text is.
+// nonEmpty returns a list of one text, or nil for "".
 func nonEmpty(text string) []string {
 	if text == "" {
 		return nil

@@ -21,7 +21,8 @@ func (p *Peer) InReadSnapshot(ctx context.Context, f func(ctx context.Context) e
 
 // Backup returns a function that writes the pinset and the other replicated values as a backup
 // file. The file has the state as of the call of that function. If ctx comes from InReadSnapshot,
-// it has the state of that moment instead. Backup fails at once if this peer cannot read the state.
+// it has the state of that snapshot instead. Backup fails at once if this peer cannot read the
+// state.
 func (p *Peer) Backup(ctx context.Context) (write func(io.Writer) error, err error) {
 	if _, err := p.consensus.Pins(ctx); err != nil {
 		return nil, err

@@ -87,7 +87,8 @@ func TestBackupIsConsistent(t *testing.T) {
 	}
 }
 
-// A transaction within a moment decides on the current state. It could never succeed otherwise.
+// A transaction within a read snapshot decides on the current state. It could never succeed
+// otherwise.
 func TestTransactionWithinAReadSnapshot(t *testing.T) {
 	p := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0"))
 	p.awaitReady()

@@ -6,7 +6,7 @@ import (
 	"github.com/underlay/underlay/peer/members"
 )
 
-// capacity returns the part of this peer's greeting that decides how many pins it gets.
+// capacity returns the part of this peer's hello that decides how many pins it gets.
 func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	s := members.Capacity{Queue: p.reconciler.Queued(), HasStuckPins: p.reconciler.HasStuckPins(),
 		Fetching: p.isFetching(p.ID()), Tags: p.tags(), Edge: p.opts.Edge}
@@ -17,7 +17,7 @@ func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	garbage := p.maintainer.Garbage()
 	repo, err := p.connector.RepoStat(ctx)
 	if err != nil {
-		// Without the repository's size, this peer reports that it has no room.
+		// Without the repository's size, this peer reports that it has no free space.
 		return s
 	}
 	s.Size = max(1, repo.StorageMax)

@@ -75,7 +75,7 @@ func TestCloneIsRefused(t *testing.T) {
 	clone.awaitReady() // it was there first
 }
 
-// serveHellos serves the greetings of a host in the place of a peer that has just started.
+// serveHellos serves the hellos of a host in the place of a peer that has just started.
 func serveHellos(t *testing.T, h host.Host, reply func(members.Hello) (members.Hello, error)) {
 	e, hello := streamrpc.NewEndpoint(t.Context(), h, "/underlay/peer/2"), streamrpc.JSON[members.Hello]()
 	streamrpc.NewMethod(e, "hello", hello, hello,
@@ -89,7 +89,7 @@ func serveHellos(t *testing.T, h host.Host, reply func(members.Hello) (members.H
 }
 
 // A member may recognise a copy only long after it has connected. The copy must end at the first
-// refusal, whichever of its greetings gets it.
+// refusal, whichever of its hellos gets it.
 func TestCloneEndsAtALateRefusal(t *testing.T) {
 	checkLeaks(t)
 	dir, addrs := t.TempDir(), freePorts(t, 2)
@@ -98,7 +98,7 @@ func TestCloneEndsAtALateRefusal(t *testing.T) {
 	member.awaitReady()
 	clone.awaitReady()
 	awaitAlive(t, clone, member)
-	// The member's own service stops, as at its Close. The stand-in refuses only the first greeting.
+	// The member's own service stops, as at its Close. The stand-in refuses only the first hello.
 	service := slices.IndexFunc(member.closers, func(c closer) bool { return c.name == "peer service" })
 	if err := member.closers[service].close(); err != nil {
 		t.Fatal(err)
@@ -198,7 +198,7 @@ func awaitReplaced(t *testing.T, r *runningPeer) *runningPeer {
 	return startPeer(t, o)
 }
 
-// awaitAlive waits until a peer is ready, and the others have its greeting.
+// awaitAlive waits until a peer is ready, and the others have its hello.
 func awaitAlive(t *testing.T, p *runningPeer, others ...*runningPeer) {
 	t.Helper()
 	p.awaitReady()

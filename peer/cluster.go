@@ -48,7 +48,7 @@ func (p *Peer) openMethods(context.Context) error {
 	return nil
 }
 
-// callAll asks all members. Outside a cluster it fails.
+// callAll calls a method on all members. Outside a cluster it fails.
 func callAll[Q, A any](ctx context.Context, p *Peer, q *link.Method[Q, A],
 	in Q) ([]link.Reply[A], error) {
 	if _, err := p.consensus.RaftConfig.Peers(ctx); err != nil {
@@ -58,7 +58,7 @@ func callAll[Q, A any](ctx context.Context, p *Peer, q *link.Method[Q, A],
 }
 
 // Peers calls f with the description of each member. The description of a member that does not
-// answer has its Error field set.
+// respond has its Error field set.
 func (a API) Peers(ctx context.Context, f func(clusterapi.ID) error) error {
 	replies, err := callAll(ctx, a.peer, a.peer.methods.id, struct{}{})
 	for _, reply := range replies {

@@ -68,13 +68,13 @@ func newStaging(t *testing.T) *staging {
 	return s
 }
 
-// endServe ends the peer's greetings. Its consensus and its answers go on until stop.
+// endServe ends the peer's hellos. Its consensus and its replies go on until stop.
 func (r *runningPeer) endServe() {
 	r.cancel()
 	r.served <- <-r.served // stop reads the result
 }
 
-// elect starts some copies, and lets them elect a leader. Afterwards they greet nobody, so their
+// elect starts some copies, and lets them elect a leader. Afterwards they send no hellos, so their
 // consensus is the first to speak on a new connection.
 func (s *staging) elect(t *testing.T, which []int) (copies []*runningPeer) {
 	eventually(t, "a starting peer chooses a newer term", func() bool {
@@ -159,7 +159,7 @@ func (s *staging) meet(t *testing.T, copies []*runningPeer, reached int) {
 	}
 }
 
-// resetHelloStreams makes the peer open a new stream for its next greeting to another one.
+// resetHelloStreams makes the peer open a new stream for its next hello to another one.
 func (r *runningPeer) resetHelloStreams(to peer.ID) {
 	for _, conn := range r.host.Network().ConnsToPeer(to) {
 		for _, s := range conn.GetStreams() {
@@ -189,7 +189,7 @@ func TestCopyStopsNoOriginal(t *testing.T) {
 		hello.Process, hello.Clone = "copy", &members.CloneNotice{At: "192.0.2.1", First: true}
 		return hello, nil
 	})
-	// The original greets no more, so the member does. libp2p chooses the busiest connection.
+	// The original sends no more hellos, so the member does. libp2p chooses the busiest connection.
 	original.endServe()
 	h.Peerstore().AddAddrs(member.ID(), member.host.Addrs(), time.Hour)
 	eventually(t, "the member greets the copy twice, or ends", func() bool {

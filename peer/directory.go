@@ -23,7 +23,7 @@ import (
 func (p *Peer) AnnounceGateway(addr ma.Multiaddr) { ipfs.AnnounceGateway(p.node, addr) }
 
 // Directory answers routing queries from outside the cluster: which nodes have a block, and where
-// they are. It never asks the public network, and needs no leader.
+// they are. It never queries the public network, and needs no leader.
 type Directory struct{ p *Peer }
 
 // Directory returns the cluster's Directory, which answers routing queries.
@@ -37,8 +37,8 @@ func (d Directory) Holders(ctx context.Context, c cid.Cid) ([]peer.ID, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Ask the members even for a private block, so that the response time does not distinguish it from
-	// an unknown block.
+	// Query the members even for a private block, so that the response time does not distinguish it
+	// from an unknown block.
 	nodes, err := members.Holders(ctx, c)
 	if err != nil {
 		return nil, err

@@ -15,9 +15,9 @@
 //     host of the private network. Node and host have different identities.
 //   - A part is a component that Open opens, such as the node or the consensus.
 //   - The first members found a cluster. A storing member is any member that is not an edge.
-//   - A greeting is the periodic message in which a peer tells another one its state.
+//   - A hello is the periodic message in which a peer tells another one its state.
 //   - The address book is the replicated list of peers, with one record for each.
-//   - A duty is periodic work that only the leader does. A collection is a garbage collection.
+//   - A leader task is periodic work of the leader. A collection is a garbage collection.
 //   - A restored peer runs on a copy of a disk. It reads its data, but does not join the cluster.
 //   - The members replace a restored or damaged peer: they remove its ID, and admit its successor,
 //     which is the same disk under a new ID.

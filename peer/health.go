@@ -126,8 +126,8 @@ func (p *Peer) IsSpare(ctx context.Context) (bool, error) {
 	return slices.Contains(spares, p.ID()), nil
 }
 
-// Caution returns a warning that names the new members still lacking a vote or their pins, or "".
-// While there is a warning, no further disk may be replaced. Caution asks no other peer.
+// Caution returns a warning that names the new members still missing a vote or their pins, or "".
+// While there is a warning, no further disk may be replaced. Caution calls no other peer.
 func (p *Peer) Caution(ctx context.Context) string {
 	names, err := p.members.MemberNames(ctx)
 	if err != nil {

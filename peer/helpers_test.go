@@ -203,7 +203,7 @@ func openTestDir(t testing.TB, root string) *datadir.Dir {
 	return d
 }
 
-// serveCalls serves the questions of other members until the test ends, as the daemon does.
+// serveCalls serves the requests of other members until the test ends, as the daemon does.
 func (r *runningPeer) serveCalls() {
 	calls, handler := r.Calls()
 	server := &http.Server{Handler: handler}

@@ -19,7 +19,7 @@ import (
 
 // A peer whose consensus data is damaged may have forgotten its vote, or log entries that it has
 // acknowledged. It must not take part as the same member again: its vote could elect a leader that
-// lacks these entries. The same holds for a peer that has applied entries that the cluster has
+// is missing these entries. The same holds for a peer that has applied entries that the cluster has
 // since lost, because it cannot undo them. Both kinds of peer ask the other members to remove them,
 // and join under a new identity. Until the removal is committed they keep their data, which may be
 // the last copy.
@@ -27,8 +27,8 @@ import (
 // The other members need a majority for the removal, and have none if most disks are copies. A peer
 // whose data is intact then opens as restored: it reads its data, but does not join the cluster.
 
-// ErrReplaced ends Serve of a restored peer when the other members have replaced it. Succeed then
-// prepares it to join them at the next Open.
+// ErrReplaced ends Serve of a restored peer when the other members have replaced it. SwitchIdentity
+// then prepares it to join them at the next Open.
 var ErrReplaced = errors.New("the other members have replaced this peer with a new member")
 
 // These errors say why a peer waits for the other members to replace its ID with a new one.
@@ -73,7 +73,7 @@ func replaceIdentity(ctx context.Context, o Options, damage error) (err error) {
 
 // requestReplacement asks the other members to replace this peer's old identity with a new one, and
 // returns nil when they have. If an operator has removed this peer, it passes ErrRemoved to the
-// callback waiting, and keeps asking.
+// callback waiting, and retries.
 func requestReplacement(ctx context.Context, o Options, dir *datadir.Dir,
 	old *clusterconfig.Identity, known *secrets.Secrets, waiting func(why error)) error {
 	next, err := dir.NextIdentity(old.ID)
@@ -157,7 +157,7 @@ func (p *Peer) awaitDivergence(ctx context.Context) error {
 
 // LeaveEmptyCluster takes a closed peer out of its empty cluster, after Serve has returned
 // members.ErrJoinsOther. The peer keeps its ID and its blocks. If the cluster is no longer empty,
-// Vacate changes nothing and returns consensus.ErrNotEmpty.
+// LeaveEmptyCluster changes nothing and returns consensus.ErrNotEmpty.
 func LeaveEmptyCluster(root string, logger *slog.Logger) (err error) {
 	dir, err := datadir.Open(root)
 	if err != nil {

@@ -107,8 +107,8 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 	}
 }
 
-// A copy of a data directory may lack later votes and entries, so a peer on the copy ends while the
-// original runs, and otherwise joins as a new member.
+// A copy of a data directory may be missing later votes and entries, so a peer on the copy ends
+// while the original runs, and otherwise joins as a new member.
 func TestCopyJoinsAnew(t *testing.T) {
 	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 4)

@@ -67,7 +67,7 @@ func (p *Peer) openMembers(context.Context) error {
 	return nil
 }
 
-// listenToMembers starts serving greetings and requests to join. The parts that their handlers use
+// listenToMembers starts serving hellos and requests to join. The parts that their handlers use
 // must already be open.
 func (p *Peer) listenToMembers(context.Context) error {
 	p.onClose("peer service", p.members.Listen())
@@ -86,7 +86,7 @@ func (p *Peer) MemberNames(ctx context.Context) (map[peer.ID]string, error) {
 // Now returns the cluster's time, by which pins, credentials and names expire.
 func (p *Peer) Now() time.Time { return p.members.Now() }
 
-// Leadership returns the state that decides when the leader's duties run. Some duties remove
+// Leadership returns the state that decides when the leader tasks run. Some tasks remove
 // expired records, so a new leader waits until it knows the clocks of a majority.
 func (p *Peer) Leadership() leadertask.State { return leadership{p.consensus, p.members} }
 
@@ -137,18 +137,18 @@ func (p *Peer) Transport() http.RoundTripper { return p.calls.Transport() }
 const handoverTimeout = 3 * time.Second
 
 // YieldLeadership hands over leadership if this peer has it, so that the cluster keeps a leader
-// when this peer stops. The peer stays a member and may lead again. Yield blocks until another peer
-// leads, for a few seconds at most.
+// when this peer stops. The peer stays a member and may lead again. The call blocks until another
+// peer leads, for a few seconds at most.
 func (p *Peer) YieldLeadership(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, handoverTimeout)
 	defer cancel()
 	return p.consensus.Leadership.Handover(ctx, p.Topology(ctx).PoorSuccessors(p.ID())...)
 }
 
-// BeginStop tells the other members that this peer will close soon, and should not get the lead.
+// BeginStop tells the other members that this peer will close soon, and should not become leader.
 func (p *Peer) BeginStop() { p.consensus.Leadership.BeginStop() }
 
-// Lead returns the part that moves the lead.
+// Lead returns the selector that transfers leadership to a better placed voter.
 func (p *Peer) Lead() *lead.Selector { return p.lead }
 
 // Topology returns the links between the members. It calls no other peer.

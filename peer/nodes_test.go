@@ -25,7 +25,7 @@ func summaryOf(t *testing.T, r *runningPeer, c clusterapi.Cid) pinstatus.Summary
 	return pins[0]
 }
 
-// Every peer reports the status of a pin on all its holders, and the holders that do not answer.
+// Every peer reports the status of a pin on all its holders, and the holders that do not respond.
 func TestSummaries(t *testing.T) {
 	dir, addrs := t.TempDir(), freePorts(t, 2)
 	a := startPeer(t, testOptions(filepath.Join(dir, "a"), addrs[0], addrs...))
@@ -67,7 +67,7 @@ func TestSummaries(t *testing.T) {
 			t.Errorf("an unpinned CID has %+v", p)
 		}
 		for _, other := range []*runningPeer{a, b} {
-			// Once they have greeted each other.
+			// Once they have exchanged hellos.
 			eventually(t, r.opts.Name+" knows the node of "+other.opts.Name, func() bool {
 				nodes, err := r.API().Nodes(consensus.AsOperator(t.Context()))
 				if err != nil {

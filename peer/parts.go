@@ -48,7 +48,7 @@ func (p *Peer) Secrets() *secrets.Secrets { return p.secrets }
 // SharedKeys returns the private keys of the cluster's IPNS names.
 func (p *Peer) SharedKeys() *keys.Keys { return p.keys }
 
-// nodeIDs lists the IDs of the members' nodes. It omits members that have not greeted this peer.
+// nodeIDs lists the IDs of the members' nodes. It omits members that have sent no hello yet.
 func (p *Peer) nodeIDs(ctx context.Context) []peer.ID {
 	nodes := []peer.ID{p.node.Identity}
 	// Outside a cluster Peers fails, and only this peer's node is listed.

@@ -113,7 +113,7 @@ type closer struct {
 // keeps serving other peers until Close.
 //
 // After consensus.ErrDiverged or members.ErrReadmitted, close the peer and open it again. After
-// ErrReplaced, close it, call Succeed, and open it again.
+// ErrReplaced, close it, call SwitchIdentity, and open it again.
 func (p *Peer) Serve(ctx context.Context) error {
 	ctx = consensus.AsOperator(ctx)
 	if p.restored {
@@ -176,7 +176,7 @@ func (p *Peer) Consensus() consensus.Status { return p.consensus.Status() }
 func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 
 // Ready returns the reason why this peer is not ready, or nil. A ready peer has caught up, is in
-// contact with a leader, and has its record in the address book. Its disks answer, and it is not
+// contact with a leader, and has its record in the address book. Its disks respond, and it is not
 // alone in a cluster that it should leave.
 func (p *Peer) Ready() error {
 	if why := p.opts.State.Now().Reason; errors.Is(why, members.ErrCutOff) {

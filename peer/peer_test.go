@@ -339,7 +339,7 @@ func TestStopAtTheMomentOfReadiness(t *testing.T) {
 	}
 }
 
-// Open dials no known peer, because an address that does not answer costs seconds.
+// Open dials no known peer, because an address that does not respond costs seconds.
 func TestOpenDialsNobody(t *testing.T) {
 	silent, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {

@@ -128,7 +128,7 @@ func (p *Peer) checkRemovable(ctx context.Context, id peer.ID) error {
 	}
 	name := id.String()
 	var leaving []peer.ID
-	// Ignore the members that do not answer: an unreachable peer cannot finish a removal that it has
+	// Ignore the members that do not respond: an unreachable peer cannot finish a removal that it has
 	// begun.
 	for _, reply := range replies {
 		leaving = append(leaving, reply.Value...)

@@ -115,8 +115,8 @@ func (p *Peer) DefaultCopies(ctx context.Context) (int, error) {
 	return rules.Default.Max, err
 }
 
-// adoptCopiesTask returns the duty that updates the default number of copies from the members'
-// settings.
+// adoptCopiesTask returns the leader task that updates the default number of copies from the
+// members' settings.
 func (p *Peer) adoptCopiesTask() leadertask.Task {
 	return leadertask.Task{Name: "adopt the members' number of copies", Every: time.Second,
 		Do: func(ctx context.Context) (more bool, err error) { return false, p.adoptCopies(ctx) }}

@@ -24,12 +24,12 @@ type tcpRelay struct {
 	to string
 
 	mu      sync.Mutex
-	cut     chan struct{} // closed: what is on the road stays there
+	cut     chan struct{} // closed: bytes in transit are never delivered
 	conns   []net.Conn
 	copying sync.WaitGroup
 }
 
-// startRelay opens a road to an address until the test ends.
+// startRelay opens a relay to an address until the test ends.
 func startRelay(t testing.TB, to string) *tcpRelay {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -98,7 +98,7 @@ func (r *tcpRelay) close() {
 	r.copying.Wait()
 }
 
-// behindRelay makes a road the only way to the peer's node.
+// behindRelay makes a relay the only way to the peer's node.
 func behindRelay(t testing.TB, o *Options) *tcpRelay {
 	t.Helper()
 	listen := freePorts(t, 1)[0]

@@ -132,7 +132,7 @@ func (p *filePeer) shows(name string) bool {
 	return err == nil
 }
 
-// whole returns the root of the peer's applied tree. The error reports blocks that its node lacks.
+// whole returns the root of the peer's applied tree. The error reports missing blocks.
 func (p *filePeer) whole(ctx context.Context) (cid.Cid, error) {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()

@@ -34,7 +34,7 @@ func (p *Peer) upgrade(ctx context.Context) *api.Upgrade {
 	return &u
 }
 
-// finishUpgradeTask returns the duty that finishes an upgrade a week after all members were
+// finishUpgradeTask returns the leader task that finishes an upgrade a week after all members were
 // upgraded.
 func (p *Peer) finishUpgradeTask() leadertask.Task {
 	return leadertask.Task{Name: "finish the upgrade", First: time.Minute, Every: time.Minute,

@@ -32,7 +32,6 @@ func (d *daemon) writeRunFile() *runfile.Entry {
 	return entry
 }
 
-// runFileContent returns the content of the run file.
 func (d *daemon) runFileContent() runfile.Peer {
 	conf := *d.settings.current.Load()
 	return runfile.Peer{
@@ -43,7 +42,6 @@ func (d *daemon) runFileContent() runfile.Peer {
 	}
 }
 
-// updateRunFile updates the run file.
 func (d *daemon) updateRunFile() {
 	if d.runFile != nil {
 		_ = d.runFile.Update(d.runFileContent()) // maintainRunFile retries
@@ -78,10 +76,10 @@ func (d *daemon) clusterID() string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// bannerTimeout bounds the wait for the cluster before the greeting.
+// bannerTimeout bounds the wait for the cluster before the startup banner is printed.
 const bannerTimeout = 5 * time.Second
 
-// printBanner prints a greeting on a terminal when the peer is ready, or after bannerTimeout.
+// printBanner prints the banner on a terminal when the peer is ready, or after bannerTimeout.
 func (d *daemon) printBanner(ctx context.Context) error {
 	if !cli.IsTerminal(d.stdout) {
 		return nil

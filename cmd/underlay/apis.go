@@ -152,7 +152,7 @@ func (d *daemon) rpcOptions(ending context.Context) rpc.Options {
 	return o
 }
 
-// overviewSource adds the daemon's settings, certificates and purges to this peer's vitals.
+// overviewSource adds the daemon's settings, certificates and purges to this peer's api.Vitals.
 type overviewSource struct {
 	*peer.Peer
 	d *daemon
@@ -183,7 +183,7 @@ func (d *daemon) leadersOverview() api.Overview {
 }
 
 // webUI serves IPFS WebUI, or redirects to the console if its content is unavailable. A private
-// cluster asks only its members, so it redirects immediately.
+// cluster queries only its members, so it redirects immediately.
 func webUI(conf config.Config, p *peer.Peer) http.Handler {
 	blocks := p.Node().Blocks
 	if !conf.PublicNetwork {

@@ -137,7 +137,7 @@ func usageIfInvalid(err error) error {
 	return err
 }
 
-// signalError returns the error of a signal. A stack that does not wait is none, as in most boots.
+// signalError returns err, unless it says that the stack expects no signal, as in most boots.
 func (e environment) signalError(err error) error {
 	if errors.Is(err, aws.ErrNotAwaited) {
 		fmt.Fprintln(e.stderr, err)

@@ -13,7 +13,7 @@ import (
 )
 
 // start starts the peer. When ctx ends the peer is asked to stop, and it is killed after the
-// timeout. When it exits, it is sent to ended, which must have room.
+// timeout. When it exits, it is sent to ended, which must have capacity.
 func (p *devPeer) start(ctx context.Context, exe string, env []string, timeout time.Duration,
 	ended chan<- *devPeer) error {
 	log, err := os.OpenFile(p.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)

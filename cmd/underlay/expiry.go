@@ -19,7 +19,7 @@ const (
 )
 
 // expiryWatcher watches the certificates that the peer does not renew automatically, and the hosts
-// of the gateway that lack one.
+// of the gateway without one.
 type expiryWatcher struct {
 	files    *tlsfiles.Reloader // nil: none
 	problems func(context.Context) (late []api.Certificate, missing []string, err error)

@@ -66,7 +66,7 @@ func (d *daemon) sitesOptions() (sites.Options, error) {
 	return o, nil
 }
 
-// domainSettings describes how visitors reach the gateway.
+// domainSettings describes how clients reach the gateway.
 func (d *daemon) domainSettings() domains.Settings {
 	g := d.conf.Gateway
 	s := domains.Settings{Gateway: gatewayURL(g), Sites: g.SitesDomain, Resolver: g.DNSServer}
@@ -74,7 +74,7 @@ func (d *daemon) domainSettings() domains.Settings {
 		return slices.Collect(maps.Keys(d.settings.current.Load().Gateway.Hosts))
 	}
 	s.Subdomains = d.subdomainHosts
-	// Without a port in the gateway's URL, visitors use the standard ports, which may be forwarded.
+	// Without a port in the gateway's URL, clients use the standard ports, which may be forwarded.
 	u, err := url.Parse(s.Gateway)
 	if g.TLSListen == "" || err != nil || u.Port() == "" || u.Port() == "80" {
 		return s

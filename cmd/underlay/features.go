@@ -23,7 +23,7 @@ import (
 type features struct {
 	all []feature.Feature // in the order of opening
 
-	// Other features, or the daemon's listeners, need these.
+	// These features are used by other features, or by the daemon's listeners.
 	guard   *accounts.Guard
 	pinning *pinservice.Service
 	sites   *sites.Sites
@@ -148,7 +148,7 @@ func (fs *features) tasks() (tasks []task) {
 	return tasks
 }
 
-// duties returns the features' work on the leader.
+// leaderTasks returns the features' work on the leader.
 func (fs *features) duties() (duties []leadertask.Task) {
 	for _, f := range fs.all {
 		duties = append(duties, f.LeaderTasks...)

@@ -20,7 +20,7 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 )
 
-// This file handles the parts of a machine's set-up with which a peer would fail without a reason.
+// This file checks for machine set-ups that would make a peer fail without a clear error.
 
 // checkSwarmKey checks the key of a private IPFS network. It enforces LIBP2P_FORCE_PNET in place of
 // libp2p, which would also refuse the members' network: the cluster secret protects that one in a

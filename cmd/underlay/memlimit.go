@@ -47,7 +47,7 @@ func lowestLimit(root fs.FS, mount, group string, names ...string) int64 {
 			if err != nil {
 				continue // the root group has none
 			}
-			// Other values are "max".
+			// A file without a limit contains "max", which does not parse.
 			if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
 				least = min(least, n)
 			}

@@ -172,13 +172,13 @@ func (d *daemon) openGateway() (err error) {
 	return nil
 }
 
-// useGateways makes the node ask other gateways for the blocks that are not denied.
+// useGateways makes the node fetch blocks from other gateways, except denied blocks.
 func (d *daemon) useGateways(c config.Config) {
 	d.exchange.UseGateways(exchange.Gateways{URLs: c.Fetch.Gateways, Logger: d.log(logging.Blocks),
 		Denied: func(block cid.Cid) bool { return d.policy.Block(block).Denied }})
 }
 
-// deny applies the cluster's own list.
+// deny applies the cluster's replicated denylist to the gateway's policy.
 func (d *daemon) deny(rules []api.DenyRule) error {
 	entries := make([]policy.Entry, len(rules))
 	for i, r := range rules {

@@ -112,7 +112,7 @@ func (s *settings) refuse(err error) {
 	s.logger.Error("the new settings are invalid; keeping the old ones", "error", err)
 }
 
-// prepareReload is the preparer of a running peer.
+// prepareReload validates new settings, and returns the function that applies them.
 func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 	useAccess, err := d.prepareAccess(now)
 	if err != nil {

@@ -149,7 +149,7 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 	d.meter.WatchBackups(func() *api.BackupVitals { return d.backups.Health(ctx) }, d.peer.Now)
 }
 
-// duties lists everything that only the leader does for the cluster, apart from the membership
+// leaderTasks lists everything that only the leader does for the cluster, apart from the membership
 // management inside package consensus.
 func (d *daemon) duties() []leadertask.Task {
 	own := append(d.purger.LeaderTasks(), d.overview.RefreshTask())
@@ -181,8 +181,8 @@ func (d *daemon) tasks(ending context.Context) []task {
 	return append(tasks, d.features.tasks()...)
 }
 
-// enforceRules puts the rules into force that the peer has received while catching up. Kubo's own
-// authorizations are settings, which a peer with a new disk did not have at its start.
+// enforceRules applies the settings and denials that the peer has received while catching up.
+// Kubo's own authorizations are settings, which a peer with a new disk did not have at its start.
 func (d *daemon) enforceRules(ctx context.Context) error {
 	// This fails on a full disk, where the API must still work to free space.
 	if err := d.peer.Settings().Enforce(ctx); err != nil {

@@ -27,7 +27,7 @@ type apiServers struct {
 	api, rest, psa, s3 http.Handler
 }
 
-// refuseFunc sends the refusal of a state in the form of an API.
+// refuseFunc writes an API's error response for a request that the peer's state does not allow.
 type refuseFunc func(http.ResponseWriter, *http.Request, *peerstate.State)
 
 // startServers starts a server for each listener, except the gateway's. The caller must close them.
@@ -73,7 +73,7 @@ func (d *daemon) membersServer() *httpserver.Server {
 		d.conf.ShutdownTimeout/4, stalls, d.logger)
 }
 
-// isForwarded reports whether a member's request is a client's.
+// isForwarded reports whether a member has forwarded the request for a client.
 func isForwarded(r *http.Request) bool { return member.NamedPeer(r) != "" }
 
 // shedClients closes each connection after its response while the peer leaves the cluster. A
@@ -103,7 +103,8 @@ func (d *daemon) onceOpen(next *http.Handler, refuse refuseFunc) http.Handler {
 	})
 }
 
-// s3Listener answers health checks, and passes other requests to *next once the peer has its rules.
+// s3Listener answers health checks, and passes other requests to *next once the peer knows the
+// credentials and denials.
 func (d *daemon) s3Listener(next *http.Handler) http.Handler {
 	admitting := d.admit(peerstate.Rules, next, s3.Unavailable)
 	checked := httpserver.Health(func() error {
@@ -124,7 +125,7 @@ func (d *daemon) s3Listener(next *http.Handler) http.Handler {
 	})
 }
 
-// admit passes requests to *next if the peer's state meets their need.
+// admit passes requests to *next if the peer's state satisfies need, and refuses them otherwise.
 func (d *daemon) admit(need peerstate.Need, next *http.Handler, refuse refuseFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s := d.state.Admit(r.Context(), need); s != nil {

@@ -151,7 +151,7 @@ func inGroups(want string, groups ...string) signInCase {
 	return signInCase{oidctest.Person{Groups: groups}, want}
 }
 
-// staff returns the visitors of a recipe with two groups.
+// staff returns the sign-in cases of a recipe with two groups.
 func staff(operators, editors string, more ...signInCase) []signInCase {
 	return append(more, inGroups(operatorScopes, "everyone", operators),
 		inGroups(editorScopes, editors), inGroups(`has "<b>others".`, "<b>others"),

@@ -10,8 +10,8 @@ import (
 )
 
 // serveInStages runs all functions until ctx ends or one fails. Then it first stops the functions
-// in clients, and afterwards those in inside, which the last requests still need. Only
-// those in inside act for the operator.
+// in clients, and afterwards those in background, which the last requests still need. Only
+// those in background act for the operator.
 func serveInStages(ctx context.Context, background, clients []task) error {
 	until, stop := context.WithCancel(consensus.AsOperator(context.WithoutCancel(ctx)))
 	defer stop()
@@ -45,8 +45,8 @@ func withDelayedCancel(ctx context.Context, delay func() time.Duration,
 	}
 }
 
-// startTask starts f. The returned function waits for f, and cancels it when its own context ends.
-// If it is never called, something else must end f.
+// startTask runs f in a goroutine. The returned function waits for f, and cancels it when its own
+// context ends. If it is never called, something else must end f.
 func startTask(ctx context.Context, f task) task {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan error, 1)

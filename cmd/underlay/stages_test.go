@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// The inside functions end after the last client, also after a failure, which is returned.
+// The background tasks end after the last client, also after a failure, which is returned.
 func TestStages(t *testing.T) {
 	failure := errors.New("it has failed")
 	until := func(ctx context.Context) error { <-ctx.Done(); return nil }

@@ -57,7 +57,7 @@ func (d *Dir) CheckOriginal() error {
 // stagingDir returns the staging directory for the identity that will replace this one.
 func (d *Dir) stagingDir() *Dir { return &Dir{root: filepath.Join(d.root, "next")} }
 
-// prepareStaging makes the next directory, with the secrets of this one.
+// prepareStaging creates the staging directory, and copies the cluster's secrets into it.
 func (d *Dir) prepareStaging() (*Dir, error) {
 	next := d.stagingDir()
 	err := os.MkdirAll(next.Cluster(), 0o700)
@@ -104,7 +104,7 @@ func (d *Dir) NextIdentity(old peer.ID) (peer.ID, error) {
 	return ident.ID, nil
 }
 
-// StartOver gives the same peer an empty cluster directory. The old one is renamed to kept.
+// StartOver gives the same peer an empty cluster directory. The old one is renamed to oldDir.
 func (d *Dir) StartOver(ident *clusterconfig.Identity) (oldDir string, err error) {
 	if err := os.RemoveAll(d.stagingDir().root); err != nil {
 		return "", fmt.Errorf("leave the cluster: %w", err)
@@ -119,7 +119,7 @@ func (d *Dir) StartOver(ident *clusterconfig.Identity) (oldDir string, err error
 	return d.setAside(leftMark)
 }
 
-// SetAside renames the consensus data to kept, and replaces it with the next identity's.
+// SetAside renames the consensus data to oldDir, and replaces it with the next identity's.
 func (d *Dir) SetAside() (oldDir string, err error) {
 	if reason, err := os.ReadFile(d.copyMarkerFile()); err == nil && len(reason) > 0 {
 		return d.setAside(api.ForeignMark)
@@ -127,7 +127,7 @@ func (d *Dir) SetAside() (oldDir string, err error) {
 	return d.setAside(damagedMark)
 }
 
-// setAside renames the cluster's data to kept, and replaces it with the next identity's.
+// setAside renames the cluster's data to oldDir, and replaces it with the next identity's.
 func (d *Dir) setAside(mark string) (oldDir string, err error) {
 	oldDir = d.Cluster() + mark + time.Now().UTC().Format("20060102T150405.000Z")
 	if err := os.Rename(d.Cluster(), oldDir); err != nil {

@@ -24,8 +24,8 @@ import (
 // are replicated values. Both kinds are ordered by log position, independent of clocks.
 
 const (
-	// maxEntries is the number of stored entries to retain of frequent actions, and again of all
-	// others. The oldest are deleted once the excess passes slack.
+	// maxEntries limits the stored entries, separately for frequent actions and for all others. The
+	// oldest are deleted once the excess passes slack.
 	maxEntries = 10_000
 	slack      = 500
 )
@@ -156,13 +156,13 @@ func unpins(e pinset.Event) bool {
 	return e.Kind == pinset.OpUnpin || gone && !received
 }
 
-// TrimTask returns the duty that deletes old entries.
+// TrimTask returns the leader task that deletes old entries.
 func (l *AuditLog) TrimTask() leadertask.Task {
 	return leadertask.Task{Name: "trim the audit log", Every: time.Minute,
 		Spaces: []string{space.Audit}, Do: l.trim}
 }
 
-// trim decodes no entry, so unreadable ones age out like the others.
+// trim deletes the oldest entries. It decodes none, so unreadable ones age out too.
 func (l *AuditLog) trim(ctx context.Context) (more bool, err error) {
 	all, err := l.state.Values(consensus.WithStale(ctx), l.table.Prefix)
 	if err != nil {

@@ -69,7 +69,7 @@ func (o draft) copiesAlert() api.Alert {
 			"lack a copy."}
 }
 
-// downAlert describes a peer that does not answer. The alert also says if another member with the
+// downAlert describes a peer that does not respond. The alert also says if another member with the
 // same name answers, as after the replacement of a disk.
 func (o draft) downAlert(p api.PeerOverview) api.Alert {
 	a := api.Alert{Grave: true, Kind: api.AlertDown, Peer: p.ID, Since: p.Seen,
@@ -90,7 +90,7 @@ func (o draft) downAlert(p api.PeerOverview) api.Alert {
 	return a
 }
 
-// alertsOf lists the problems of a peer that answers.
+// alertsOf lists the problems of a peer that responds.
 func (o draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 	add := func(kind, repair, format string, args ...any) {
 		found = append(found, api.Alert{Kind: kind, Peer: p.ID, Text: fmt.Sprintf(format, args...),

@@ -9,14 +9,14 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// cautionPrefix begins every caution.
+// cautionPrefix begins every warning against replacing a disk.
 const cautionPrefix = "do not replace another disk yet: "
 
 // Caution returns the reason why no disk may be replaced now, or an empty string. It waits for
 // other peers for half a second at most.
 //
 // A peer cannot count the copies on a member that it cannot reach, and its caution would never end.
-// It then asks a member that reaches all others.
+// It then calls a member that reaches all others.
 func (c *Collector) Caution(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
@@ -28,7 +28,7 @@ func (c *Collector) Caution(ctx context.Context) string {
 	return c.ownCaution(ctx)
 }
 
-// ownCaution returns the caution according to the members that this peer reaches.
+// ownCaution is Caution, computed from only the members that this peer reaches.
 func (c *Collector) ownCaution(ctx context.Context) string {
 	caution := c.self.Caution(ctx)
 	risks := strings.Join(c.lastCopies(ctx), ", ")

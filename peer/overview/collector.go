@@ -2,16 +2,16 @@
 // leader, and all problems with their remedies.
 //
 // An overview is at most a second old. It needs no leader, and waits only a few seconds for peers
-// that do not answer. Concurrent requests share one overview. Its parts may date from slightly
+// that do not respond. Concurrent requests share one overview. Its parts may date from slightly
 // different moments. Its cost does not depend on the number of pins; counter.go has the exceptions.
 //
-// Vitals are one member's report on itself. An alert is one problem with its remedy, and the
-// verdict sums up the overview. The margin is how many more peers may fail. A caution is the reason
-// why no disk may be replaced now. A section adds a feature's state and alerts. A draft is an
-// unfinished overview. The member states say which members answer, and which are edges.
+// A member reports its health as api.Vitals. An alert is one problem with its remedy, and the
+// verdict sums up the overview in a grade. The margin is how many more peers may fail. A caution is
+// the reason why no disk may be replaced now. A section adds a feature's state and alerts. A draft
+// is an unfinished overview. The member states say which members answer, and which are edges.
 //
 // A count sums up the status of all pins. It is derived from the totals, which are the numbers of
-// pins for each set of holders, and from each member's backlog, which lists the pins that it lacks.
+// pins for each set of holders, and from each member's backlog, which lists its missing pins.
 // A recount is the slow fallback, which reads every pin on every member.
 //
 // Start reading at [Collector].
@@ -43,7 +43,7 @@ const maxAge = time.Second
 type Self interface {
 	// Vitals returns the state of the peer. It does not wait for other peers.
 	Vitals(ctx context.Context) (api.Vitals, error)
-	// Caution names the new members that still lack a vote or their pins, or returns "".
+	// Caution names the new members that are missing a vote or their pins, or returns "".
 	Caution(ctx context.Context) string
 	// Cluster returns this peer's current knowledge of the members. It sends them no request.
 	Cluster(ctx context.Context) (placement.Cluster, error)
@@ -151,7 +151,7 @@ func (c *Collector) combine(replies link.Replies[api.Vitals]) draft {
 // draft is an unfinished overview.
 type draft struct {
 	api.Overview
-	caution string        // names the new members that still lack a vote or their pins
+	caution string        // names the new members that are missing a vote or their pins
 	copies  api.CopyRange // the cluster's default number of copies
 	// ownMinimum is the highest minimum of the resources that have their own number of copies.
 	ownMinimum int
@@ -162,14 +162,14 @@ type draft struct {
 	sections []Section
 }
 
-// addRoles marks the draining members. For members that do not answer, it also fills in their role
+// addRoles marks the draining members. For members that do not respond, it also fills in their role
 // and zone from this peer's own knowledge.
 func (o *draft) addRoles(cluster placement.Cluster) {
 	for _, m := range cluster.Members {
 		id := m.ID.String()
 		i := slices.IndexFunc(o.Peers, func(p api.PeerOverview) bool { return p.ID == id })
 		if i < 0 {
-			// The member has joined after the vitals were collected, so the overview does not list it yet.
+			// The member has joined after the reports were collected, so the overview omits it.
 			continue
 		}
 		p := &o.Peers[i]
@@ -187,7 +187,7 @@ func (o *draft) addRoles(cluster placement.Cluster) {
 }
 
 // complete derives the cluster-wide fields, such as the leader and the alerts, from the members'
-// vitals.
+// health reports.
 func (o *draft) complete() {
 	slices.SortFunc(o.Peers, func(a, b api.PeerOverview) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))

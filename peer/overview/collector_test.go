@@ -134,7 +134,7 @@ func TestPeersAreAskedOnce(t *testing.T) {
 	}
 }
 
-// A removed peer is gone at once, although the answers of the members are cached.
+// A removed peer is gone at once, although the replies of the members are cached.
 func TestRemovedPeerIsNotListed(t *testing.T) {
 	p := join(t, "a", "b", "c")
 	p[0].look(t)

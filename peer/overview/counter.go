@@ -179,7 +179,7 @@ type backlogReport struct {
 }
 
 // fetchBacklog requests a member's backlog. If the request fails, the report marks the member as
-// not answering.
+// unreachable.
 func (c *counter) fetchBacklog(ctx context.Context, s memberState, index uint64) backlogReport {
 	r := backlogReport{memberState: s, name: s.id.String()}
 	if s.reachable {

@@ -9,7 +9,7 @@ import (
 )
 
 // Graph returns all connections in the format of IPFS Cluster, as seen by the queried peer. A peer
-// that does not answer appears only as a member.
+// that does not respond appears only as a member.
 func Graph(asked peer.ID, links link.Replies[api.Links]) clusterapi.ConnectGraph {
 	g := clusterapi.ConnectGraph{
 		ClusterID: asked, IDtoPeername: make(map[string]string), IPFSLinks: make(map[string][]peer.ID),

@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/test/proxytest"
 )
 
-// The graph has the format of IPFS Cluster. A peer that does not answer appears only as a member.
+// The graph has the format of IPFS Cluster. A peer that does not respond appears only as a member.
 func TestGraph(t *testing.T) {
 	n := proxytest.NewNetwork()
 	a, b, node := n.Join(t, "a").ID(), n.Join(t, "b").ID(), n.Join(t, "node").ID()

@@ -66,7 +66,7 @@ func (o draft) placesPins() bool {
 	})
 }
 
-// zoneAlerts returns alerts if the copies of a pin may end up in one zone: some peers lack a zone
+// zoneAlerts returns alerts if the copies of a pin may end up in one zone: some peers have no zone
 // tag, or only one of several zones takes pins.
 func (o draft) zoneAlerts() (found []api.Alert) {
 	if !o.placesPins() || o.copies.Max == 1 {

@@ -93,7 +93,7 @@ func (o draft) leaderlessRepair(p api.PeerOverview) string {
 	return check + "."
 }
 
-// electionAlerts warns if leaders keep losing the lead to timeouts.
+// electionAlerts warns if leaders keep stepping down after heartbeat timeouts.
 func (o draft) electionAlerts() []api.Alert {
 	stepDowns := 0
 	for _, p := range o.Peers {

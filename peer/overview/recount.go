@@ -70,7 +70,7 @@ func (c *recounter) recent(ctx context.Context, states []memberState) *count {
 	}
 }
 
-// request asks for another recount without waiting for it. It returns the last result, or nil if
+// request schedules another recount without waiting for it. It returns the last result, or nil if
 // that has expired or was counted with different member states.
 func (c *recounter) request(states []memberState) *count {
 	c.mu.Lock()
@@ -116,7 +116,7 @@ func (c *recounter) serve(ctx context.Context) {
 	}
 }
 
-// count asks the members for the status of all pins.
+// count reads the status of all pins from the members.
 func (c *recounter) count(ctx context.Context) (*count, error) {
 	found := newCount()
 	found.Pins.AsOf = time.Now()

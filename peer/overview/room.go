@@ -59,8 +59,8 @@ func usableSpace(spaces []uint64, copies int) uint64 {
 	return sum / uint64(copies)
 }
 
-// othersHaveSpace reports whether the cluster has enough room to put new content on other members
-// when one member is full.
+// othersHaveSpace reports whether the cluster has enough free space to put new content on other
+// members when one member is full.
 func (o draft) othersHaveSpace() bool {
 	return o.sharesStorage() && o.Room.Free >= minFreeSpace &&
 		float64(o.Room.Free) >= lowDisk*float64(o.Room.Size)

@@ -10,10 +10,10 @@ import (
 
 // Section is a feature's part in the overview. All fields are optional.
 type Section struct {
-	// Report adds the feature's state on this peer to the peer's vitals. It must not wait for other
+	// Report adds the feature's state on this peer to its health report. It must not wait for other
 	// peers. It leaves out anything that it cannot read, so that the peer does not look down.
 	Report func(context.Context, *api.Vitals)
-	// Summarize derives the feature's fields of an overview from the peers' vitals, and returns its
+	// Summarize derives the feature's fields of an overview from the health reports, and returns its
 	// alerts.
 	Summarize func(*api.Overview) []api.Alert
 	// Explain may add to the texts of the finished overview's alerts and verdict.

@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
-// verdict sums up the overview.
+// verdict sums up the overview in a grade.
 func (o draft) verdict() api.Verdict {
 	v := api.Verdict{Grade: api.Good, Text: o.availabilityText(), Next: o.nextFailureText()}
 	switch {

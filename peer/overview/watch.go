@@ -16,7 +16,7 @@ const (
 	warnInterval = 10 * time.Minute
 )
 
-// RefreshTask returns the duty that keeps Latest current while nobody asks for an overview.
+// RefreshTask returns the leader task that keeps Latest current while nobody requests an overview.
 func (c *Collector) RefreshTask() leadertask.Task {
 	var nextWarning time.Time
 	return leadertask.Task{Name: "count the copies of pins", First: refreshInterval, Every: refreshInterval,

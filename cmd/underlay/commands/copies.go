@@ -151,8 +151,8 @@ func showCopies(ctx context.Context, s *cli.Session, copies, wanted *api.CopyRan
 	return s.Result(copiesResult{CopyRange: *copies}, text, "Copies  "+text)
 }
 
-// warnOfAdds warns if adds with these copies cannot do without any peer. A caller who may not read
-// the overview gets no warning.
+// warnOfAdds warns if adds with this number of copies fail when any peer is down. A caller who may
+// not read the overview gets no warning.
 func warnOfAdds(ctx context.Context, s *cli.Session, copies api.CopyRange) {
 	if copies.Min < 2 {
 		return

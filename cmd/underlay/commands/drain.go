@@ -16,8 +16,8 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// drainStallTimeout is how long a drain may lack room before the command stops waiting. Members
-// need a moment to report the room that they have freed.
+// drainStallTimeout is how long a drain may find no free space before the command stops waiting.
+// Members need some time to report the space that they have freed.
 const drainStallTimeout = 15 * time.Second
 
 // errTooFewOthers means that a drain cannot finish, because too few peers remain to hold the pins.

@@ -22,7 +22,7 @@ func healthCommand(g *cli.Globals) *cobra.Command {
 	}, showHealth)
 }
 
-// health is the JSON output.
+// health is the JSON output of "underlay health".
 type health struct {
 	Healthy   bool               `json:"healthy"`
 	Reason    string             `json:"reason,omitempty"`

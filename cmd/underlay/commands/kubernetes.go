@@ -20,9 +20,9 @@ const (
 	// smallestCluster is the fewest peers that survive a failure. A StatefulSet with fewer pods counts
 	// as paused, and its peers stay members.
 	smallestCluster = 3
-	// podInterval is the pause before a stopping pod asks Kubernetes or its peer again.
+	// podInterval is the pause before a stopping pod polls Kubernetes or its peer again.
 	podInterval = 5 * time.Second
-	// maxRetries is how often a stopping pod repeats a question that fails. That outlasts an election.
+	// maxRetries is how often a stopping pod retries a failed request. That outlasts an election.
 	maxRetries = 6
 	// checkTimeout bounds one check of the peer. It is shorter than the chart's timeout for a probe.
 	checkTimeout = 10 * time.Second
@@ -172,7 +172,7 @@ func (p pod) awaitSet(ctx context.Context) (kubernetes.StatefulSet, error) {
 	}
 }
 
-// refreshSet reads the StatefulSet again. While the Kubernetes API fails, its last answer applies.
+// refreshSet reads the StatefulSet again. While the Kubernetes API fails, it returns last.
 func (p pod) refreshSet(ctx context.Context, last kubernetes.StatefulSet) kubernetes.StatefulSet {
 	set, err := p.awaitSet(ctx)
 	if err != nil {

@@ -157,7 +157,7 @@ func withOwnCount(ctx context.Context, s *cli.Session, seen api.Overview) (api.O
 	if err != nil {
 		return api.Overview{}, err
 	}
-	// The peer had not counted the pins' copies yet, so its overview lacks any alert about them.
+	// The peer had not counted the pins' copies yet, so its overview has no alert about them.
 	// Fetch the overview again.
 	if seen.Copies == nil {
 		seen, err = s.API.Overview(ctx)
@@ -266,8 +266,7 @@ func (o overview) printPeers(s *cli.Session) {
 	}
 }
 
-// downState returns the state of a peer that does not answer, given the members that still reach
-// it.
+// downState returns the state of an unresponsive peer, given the members that still reach it.
 func downState(reachedBy []string) string {
 	if len(reachedBy) > 0 {
 		return "unreachable"

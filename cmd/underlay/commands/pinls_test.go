@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// --missing-copies lists a pin that lacks a copy in every state, and no other pin.
+// --missing-copies lists a pin with a missing copy in every state, and no other pin.
 func TestPinsWithMissingCopies(t *testing.T) {
 	const both, onlyA, gone = `["a","b"]`, `["a"]`, `["x","y"]`
 	for _, test := range []struct {

@@ -156,7 +156,7 @@ func (r *pollResult) add(info client.PinStatus) {
 	}
 }
 
-// poll calls ask with growing pauses, until it finds no unfinished pin.
+// poll calls check with growing pauses, until it finds no unfinished pin.
 func poll(ctx context.Context, check func(*pollResult) error) error {
 	var lastResult pollResult // the result of the last successful poll
 	err := cli.Follow(ctx, cli.SlowPoll, func() (bool, error) {

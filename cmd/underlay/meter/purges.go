@@ -2,7 +2,7 @@ package meter
 
 import "github.com/underlay/underlay/api"
 
-// WatchPurges adds the state of the purges, while vitals returns one. It may be called once.
+// WatchPurges adds the state of the purges, unless health returns nil. It may be called once.
 func (m *Meter) WatchPurges(health func() *api.PurgeVitals) {
 	m.Registry.MustRegister(collector(func(to sink) {
 		v := health()

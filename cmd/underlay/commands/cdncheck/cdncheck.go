@@ -1,9 +1,9 @@
 // Package cdncheck finds mistakes in the rules of a cache in front of the gateway.
 //
-// Each request carries a random word that the gateway returns, so a response with another word
+// Each request carries a nonce that the gateway returns, so a response with another nonce
 // comes from a cache. This works with every CDN.
 //
-// Promise: the check leaves no wrong response under an address that visitors use. Its files are
+// Promise: the check leaves no wrong response under an address that real clients use. Its files are
 // random, and are contained in their CIDs. It requests a real page only as a browser would.
 //
 // Start reading at [Run], then checks.go.
@@ -55,7 +55,7 @@ type Options struct {
 	OnFinding   func(Finding)
 }
 
-// checker is one run.
+// checker holds the state of one check of a host.
 type checker struct {
 	Options
 	client *http.Client
@@ -134,12 +134,11 @@ func fileWith(text string) file {
 	return file{"/ipfs/" + cid.NewCidV1(cid.Raw, sum).String(), text}
 }
 
-// response is the answer to one request.
 type response struct {
 	status            int
 	contentType, body string
 	nonce             string // of the request that reached the gateway
-	fromOrigin        bool   // that was this request
+	fromOrigin        bool   // the response did not come from a cache
 	// sent and received are the Cache-Control of the gateway and of the CDN.
 	sent, received string
 }
