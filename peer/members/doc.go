@@ -30,5 +30,5 @@
 //
 // Start reading at contact.go and follow.go, which have the state and the loop for each other peer.
 // founding.go agrees on the first members, join.go admits later ones, and book.go has the address
-// book. twins.go refuses twins, release.go rejects releases, and upgrade.go finishes an upgrade.
+// book. clones.go refuses twins, release.go rejects releases, and upgrade.go finishes an upgrade.
 package members

@@ -43,7 +43,7 @@
 //   - The reconciler makes this peer's local pins follow the pinset; see package reconcile.
 //
 // Start reading at write.go, gather.go and commitClaim in commit.go; claim.go has the rules.
-// nodepinset.go serves kubo's commands, upload.go the REST API, and keep.go the features.
+// nodepinset.go serves kubo's commands, upload.go the REST API, and store.go the features.
 package pins
 
 import (

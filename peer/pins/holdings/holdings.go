@@ -15,8 +15,8 @@
 //
 // Not promised: decisions about holders. Package placement makes them.
 //
-// Start reading at [Open]; wait.go waits for the copies of a write, and survey.go merges the
-// reports. The messages in await.go, surveywire.go and changes.go travel on kept streams, and are a
+// Start reading at [Open]; wait.go waits for the copies of a write, and query.go merges the
+// reports. The messages in await.go, querywire.go and changes.go travel on kept streams, and are a
 // protocol between releases.
 package holdings
 

@@ -12,6 +12,6 @@
 // Not promised: that it finds work at once. It reads all pins when members or the policy change,
 // and otherwise at growing intervals.
 //
-// Start reading at [Mover.Step]. A round first counts its work (survey.go), then begins transfers
+// Start reading at [Mover.Step]. A round first counts its work (summary.go), then begins transfers
 // (round.go) and ends them (pending.go).
 package mover
