@@ -239,7 +239,7 @@ type logPosition struct {
 	LastIndex     uint64 `json:"last_index"`
 }
 
-// statsOf asks a member for its log position. It returns nil if there is no response.
+// statsOf requests a member's log position. It returns nil if there is no response.
 func (d *autopilotDelegate) statsOf(ctx context.Context, id raft.ServerID) *autopilot.ServerStats {
 	member, err := d.config.peerOf(id)
 	if err != nil {

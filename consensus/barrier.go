@@ -68,7 +68,7 @@ func (c *Consensus) Barrier(ctx context.Context) error {
 	return c.reads.barrier(ctx)
 }
 
-// barrier is Barrier, but asks the leader even if ctx allows stale reads or is within
+// barrier is Barrier, but calls the leader even if ctx allows stale reads or is within
 // InReadSnapshot.
 func (b *readBarriers) barrier(ctx context.Context) error {
 	if err := b.leaders.checkInCluster(); err != nil {
@@ -153,7 +153,7 @@ func (b *readBarriers) runRounds() {
 // readIndexAsLeader returns this leader's applied index, after making sure that the index covers
 // every acknowledged operation. This leader applies operations before it acknowledges them. A raft
 // barrier, once per term, applies the operations of earlier leaders. The reply also grants the
-// asking member a lease. callerTerm is that member's term after its reads began, or 0 if unknown.
+// calling member a lease. callerTerm is that member's term after its reads began, or 0 if unknown.
 func (b *readBarriers) readIndexAsLeader(_ context.Context, caller peer.ID,
 	callerTerm uint64) (readIndex, error) {
 	if !b.life.gate.Enter() {

@@ -50,7 +50,7 @@ func TestBarrierReportsMissingLeader(t *testing.T) {
 	}
 }
 
-// A leader that reaches nobody returns a read index only if it and the asking voter are a majority
+// A leader that reaches nobody returns a read index only if it and the calling voter are a majority
 // in its term.
 func TestCallingVoterConfirmsTheLeader(t *testing.T) {
 	for name, row := range map[string]struct {

@@ -48,7 +48,7 @@ func firstMembers(peers []peer.ID) raft.Configuration {
 }
 
 // storeFirst stores the configuration as the first log entry. The caller must run it within
-// guard.exclusively, so that nothing else reaches raft.
+// raftGuard.exclusively, so that nothing else reaches raft.
 //
 // Upstream: raft's BootstrapCluster refuses a peer that has a term (HasExistingState). A vote
 // request from another founding member is enough to set one. If that member died before it sent the

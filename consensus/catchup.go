@@ -23,7 +23,7 @@ func (c *Consensus) WaitApplied(ctx context.Context, index uint64) error {
 }
 
 // awaitAgreement waits until this peer's log matches the leader's log in a term. Until then its
-// state may hold foreign entries.
+// state may hold divergent entries.
 func (b *readBarriers) awaitAgreement(ctx context.Context, term uint64) error {
 	agrees := func() bool { return b.guard.agreedTerm.Load() >= term || b.raft.State() == raft.Leader }
 	if agrees() {

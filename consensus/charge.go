@@ -20,7 +20,7 @@ type chargedCall struct {
 
 	changes     map[int]pinChange // the pin operations to charge, by index in ops
 	frees       bool              // the call gives up a pin or a claim
-	interimPins int               // number of the payer's interim pins at billing time
+	interimPins int               // number of the payer's interim pins when the call was charged
 }
 
 // addBefore adds an operation that the caller's operation i needs.
@@ -44,7 +44,7 @@ func (b *chargedCall) results(errs []error) []error {
 	return own
 }
 
-// charge returns the bill for ops. If the payer has a quota, the bill charges the pins to it.
+// charge returns ops as a chargedCall. If the payer has a quota, the pins are charged to it.
 func (q *Quotas) charge(ctx context.Context, o CommitOptions,
 	ops []pinset.Op) (*chargedCall, error) {
 	b := &chargedCall{options: o, ops: slices.Clone(ops), changes: make(map[int]pinChange)}
@@ -111,7 +111,7 @@ func (o Owner) atLeast(usage pinset.Account) Owner {
 }
 
 // markUnsettled adds operations that mark a pin's charges of unknown size as provisional. It does
-// so only if the bill's operation i would make the state machine record a size of 0 for those
+// so only if the call's operation i would make the state machine record a size of 0 for those
 // charges.
 func (q *Quotas) markUnsettled(b *chargedCall, i int, change pinChange) error {
 	if !change.op.Recounts() {
@@ -127,7 +127,7 @@ func (q *Quotas) markUnsettled(b *chargedCall, i int, change pinChange) error {
 	return nil
 }
 
-// chargePin attaches the payer's charge to the pin operation at index i of a bill.
+// chargePin attaches the payer's charge to the pin operation at index i of a call.
 func (q *Quotas) chargePin(ctx context.Context, b *chargedCall, i int, change pinChange,
 	payer Owner) {
 	op := b.ops[i]

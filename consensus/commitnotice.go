@@ -12,7 +12,7 @@ import (
 
 // Upstream: followers learn of a commit only with the next append, because raft's heartbeats carry
 // no commit index. The replicate loop of an idle leader sends that append after its CommitTimeout.
-// A notice tells the followers immediately. It is an empty append, so it needs no sync.
+// A commit notice tells the followers immediately. It is an empty append, so it needs no sync.
 //
 // A notice follows the last entry that the follower has acknowledged, and commits nothing beyond
 // that entry. raft does not see it, and a lost one only costs time.
@@ -20,14 +20,14 @@ import (
 // followerTracker tracks the state of each follower, as seen from the leader's appends.
 type followerTracker struct {
 	heartbeat time.Duration // Options.Heartbeat
-	// proposing counts the proposals in progress. While there are any, no notices are sent, because
-	// the appends for those proposals carry the commit index.
+	// proposing counts the proposals in progress. While there are any, no commit notices are sent,
+	// because the appends for those proposals carry the commit index.
 	proposing atomic.Int64
 
 	mu         sync.Mutex
 	followers  map[raft.ServerID]*follower
 	early      map[raft.ServerID]*sentAppend // the early appends that raft has yet to make
-	releasedAt time.Time                     // the last call of hurry
+	releasedAt time.Time                     // the last call of releaseHeartbeats
 	released   syncs.Broadcast               // releases the heartbeats that are held back
 }
 
@@ -92,9 +92,9 @@ func (n *followerTracker) lastAcknowledged(id raft.ServerID, term uint64) uint64
 	return 0
 }
 
-// announceCommit sends a notice to each follower that has not yet learned that its entries are
-// committed. It does not wait for the responses. It cannot race with Close, because its callers are
-// raft's goroutines or have entered lifetime.gate, and Close waits for both.
+// announceCommit sends a commit notice to each follower that has not yet learned that its entries
+// are committed. It does not wait for the responses. It cannot race with Close, because its callers
+// are raft's goroutines or have entered lifetime.gate, and Close waits for both.
 func (g *raftGuard) announceCommit() {
 	n := &g.tracker
 	if n.proposing.Load() > 0 {

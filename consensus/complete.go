@@ -13,9 +13,9 @@ import (
 )
 
 // A state starts empty on a new disk, and after it was lost or damaged. Until the peer has caught
-// up, the state lacks the cluster's credentials and denials, so the cluster seems to have none. A
-// file marks such a state, because the peer may restart before it has caught up. A state without
-// the file is complete, like every state of a release before 0.4.
+// up, the state is missing the cluster's credentials and denials, so the cluster seems to have
+// none. A file marks such a state, because the peer may restart before it has caught up. A state
+// without the file is complete, like every state of a release before 0.4.
 
 // incompleteFile is the file in Options.Dir that marks the state as incomplete.
 const incompleteFile = "incomplete"
@@ -46,7 +46,8 @@ func isIncomplete(on storage, dir string) (bool, error) {
 }
 
 // Complete reports whether this peer's state has caught up with the cluster, in this run or an
-// earlier one. A complete state may be outdated. An incomplete state may lack changes of any age.
+// earlier one. A complete state may be outdated. An incomplete state may be missing changes of any
+// age.
 func (c *Consensus) Complete() bool { return !c.stores.incomplete || c.CaughtUp() }
 
 // markComplete flushes a state that has caught up, and then deletes its incompleteFile.

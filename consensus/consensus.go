@@ -77,7 +77,7 @@ type lifetime struct {
 	closing    chan struct{}
 	background syncs.Gate // tracks the background goroutines, for Close
 	// Every blocking call into raft enters gate first, so that Close can wait for it. Upstream: raft's
-	// Shutdown leaves queued futures unanswered, so their callers would never return.
+	// Shutdown leaves queued futures unresolved, so their callers would never return.
 	gate syncs.Gate
 }
 
@@ -152,7 +152,7 @@ func (c *Consensus) startRaft() error {
 	conf.HeartbeatTimeout = c.opts.Heartbeat
 	conf.ElectionTimeout = c.opts.Heartbeat
 	// After CommitTimeout, an idle raft leader sends its commit index to the followers. That matters
-	// only if a notice was lost.
+	// only if a commit notice was lost.
 	conf.CommitTimeout = c.opts.Heartbeat / 4
 	conf.MaxAppendEntries = maxAppendEntries
 	conf.BatchApplyCh = true
@@ -245,8 +245,8 @@ func (c *Consensus) awaitReady() {
 // It never closes if Close comes first.
 func (c *Consensus) Ready(context.Context) <-chan struct{} { return c.ready }
 
-// CaughtUp reports whether the Ready channel is closed. Until then, the state may lack entries from
-// this peer's own log.
+// CaughtUp reports whether the Ready channel is closed. Until then, the state may be missing
+// entries from this peer's own log.
 func (c *Consensus) CaughtUp() bool { return isClosed(c.ready) }
 
 // HasState reports whether this peer belongs to a cluster, or once did. A peer that has a raft term

@@ -13,7 +13,7 @@ const (
 	// diskInterval is the interval between disk checks.
 	diskInterval = time.Second
 	// hangBeats is how many heartbeats a log write may take before the disk counts as hung. A leader
-	// then steps down: see guard.
+	// then steps down: see raftGuard.
 	hangBeats = 5
 	// abstainBeats is for how many heartbeats a peer abstains from campaigning after a failed log
 	// write. That is long enough for the other voters to elect a leader.
@@ -77,8 +77,8 @@ func (w *diskWatch) isHung() bool {
 	return since > 0 && time.Since(w.opened)-time.Duration(since) > w.hangTimeout
 }
 
-// check reads the free space. It logs when the disk becomes full or has room again, and when it
-// starts or stops hanging.
+// check reads the free space. It logs when the disk becomes full or has free space again, and when
+// it starts or stops hanging.
 func (w *diskWatch) check() {
 	if hangs := w.isHung(); hangs != w.hung {
 		w.hung = hangs
@@ -131,7 +131,7 @@ func (l *Leadership) watchDisk() {
 	}
 }
 
-// handOverForSpace hands the leadership to a voter that has room, if there is one.
+// handOverForSpace hands the leadership to a voter that has free space, if there is one.
 func (l *Leadership) handOverForSpace() {
 	switch err := l.transfer(l.canLead); {
 	case err == nil:

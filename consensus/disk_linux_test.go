@@ -33,7 +33,7 @@ func smallDisk(t *testing.T) string {
 }
 
 // A disk fills to the last byte, in spite of the reserve, on the leader and on a follower. The
-// others keep committing, and the peer catches up when it has room again.
+// others keep committing, and the peer catches up when it has free space again.
 func TestReallyFullDisk(t *testing.T) {
 	t.Parallel()
 	small := smallDisk(t)

@@ -94,7 +94,7 @@ func TestFullLeaderReportsItToFollowers(t *testing.T) {
 		})
 		leader, followers := tc.leader()
 		host.Store(leader.opts.Dir)
-		// The followers claim to have no room either.
+		// The followers claim to have no free space either.
 		for _, m := range followers {
 			m.disk.bytesFree.Store(0)
 		}

@@ -9,10 +9,10 @@ import (
 
 // A committed entry is final. Upstream: raft's appendEntries deletes any entries of a follower that
 // differ from the leader's, even committed ones. It relies on the voters not to elect a leader that
-// lacks a committed entry, but voters whose disks were rolled back may elect one. A follower would
-// then drop such "foreign" entries from its log, and keep their effects in its state. The guard
-// therefore compares a leader's entries with this peer's committed ones before raft sees them. If
-// they differ, this peer stops with ErrDiverged, and must not return under its old ID.
+// is missing a committed entry, but voters whose disks were rolled back may elect one. A follower
+// would then drop such divergent entries from its log, and keep their effects in its state. The
+// guard therefore compares a leader's entries with this peer's committed ones before raft sees
+// them. If they differ, this peer stops with ErrDiverged, and must not return under its old ID.
 //
 // Two entries can be compared by their terms, because no term has two leaders: see termfloor.go.
 

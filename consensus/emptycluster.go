@@ -31,7 +31,7 @@ func (c *Consensus) CheckEmpty(ctx context.Context) error {
 	return checkEmpty(ctx, c.machine, c.id)
 }
 
-// CheckEmptyOffline is Vacant for the consensus in dir of a peer that is not running. It also
+// CheckEmptyOffline is CheckEmpty for the consensus in dir of a peer that is not running. It also
 // returns ErrNotEmpty if the log has operations that are not applied yet.
 func CheckEmptyOffline(dir string, id peer.ID, log *slog.Logger) error {
 	s, err := openStopped(dir, log)
@@ -88,7 +88,7 @@ func checkEmpty(ctx context.Context, m *pinset.Machine, id peer.ID) error {
 }
 
 // configuration returns the latest raft configuration in the log or the snapshot. It fails with
-// ErrNotEmpty if the log has operations that the state lacks.
+// ErrNotEmpty if the log has operations that the state is missing.
 func (s *stores) configuration() (conf raft.Configuration, err error) {
 	first, last, _, err := s.extent()
 	if err != nil {

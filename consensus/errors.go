@@ -23,8 +23,8 @@ var (
 	ErrDiskFull = httperr.WithCode(httperr.NoSpace, errors.New("disk is full"))
 	// ErrClosed: this peer's consensus is closed or closing.
 	ErrClosed = pinset.ErrClosed
-	// ErrReadSnapshotEnded: a snapshot has replaced the state during InReadSnapshot. A new call may
-	// succeed.
+	// ErrReadSnapshotEnded: a raft snapshot has replaced the state during InReadSnapshot. A new call
+	// may succeed.
 	ErrReadSnapshotEnded = pinset.ErrReadSnapshotEnded
 	// ErrInvalid: an operation cannot be represented in the log. Nothing was
 	// changed.

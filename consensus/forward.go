@@ -41,7 +41,7 @@ type methods struct {
 
 	// These methods are called on any member.
 	position *streamrpc.Method[struct{}, logPosition]
-	canLead  *streamrpc.Method[struct{}, bool]     // see Unfit
+	canLead  *streamrpc.Method[struct{}, bool]     // see UnfitReason
 	confirm  *streamrpc.Method[uint64, struct{}]   // waits until the member has applied an entry
 	expect   *streamrpc.Method[struct{}, struct{}] // announces a change of a published name
 }

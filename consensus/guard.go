@@ -19,8 +19,8 @@ var (
 )
 
 // raftGuard filters calls between the network and a follower's raft. It keeps raft from going back
-// to an older snapshot or an earlier term (see terms), from electing two leaders for a term (see
-// termfloor.go), and from overwriting committed entries (see divergence.go).
+// to an older snapshot or an earlier term (see termStore), from electing two leaders for a term
+// (see termfloor.go), and from overwriting committed entries (see divergence.go).
 //
 // Upstream: when a follower's responses are lost, the leader may underestimate how far it has
 // caught up. raft's appendEntries refuses an append whose previous entry is only in the
@@ -201,7 +201,7 @@ func (g *raftGuard) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 }
 
 // SetHeartbeatHandler implements raft.Transport. Heartbeats from any term but the current one go to
-// raft's main loop. Upstream: processHeartbeat would set the term outside that loop, see terms.
+// raft's main loop. Upstream: processHeartbeat would set the term outside that loop, see termStore.
 func (g *raftGuard) SetHeartbeatHandler(handle func(raft.RPC)) {
 	g.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		req, ok := rpc.Command.(*raft.AppendEntriesRequest)

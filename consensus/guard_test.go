@@ -50,7 +50,7 @@ type memLog struct{ *raft.InmemStore }
 func (memLog) Close() error { return nil }
 func (memLog) Arm()         {}
 
-// fixedProgress is raft at some moment.
+// fixedProgress is a raftProgress that never changes.
 type fixedProgress struct{ term, committed uint64 }
 
 func (s fixedProgress) CurrentTerm() uint64 { return s.term }
@@ -199,7 +199,7 @@ func TestForeignEntries(t *testing.T) {
 	}
 }
 
-// A peer with foreign entries reports that once, and takes part in nothing more.
+// A peer with divergent entries reports that once, and takes part in nothing more.
 func TestGuardEnds(t *testing.T) {
 	g := testGuard(t)
 	var reports []error

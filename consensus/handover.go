@@ -101,7 +101,7 @@ func (l *Leadership) UnfitReason() string {
 	return ""
 }
 
-// canLead asks a member whether it may be given the lead, see Unfit.
+// canLead asks a member whether it may be given the lead, see UnfitReason.
 func (l *Leadership) canLead(id peer.ID) bool {
 	ctx, cancel := context.WithTimeout(l.life.ctx, max(time.Second, l.opts.Heartbeat))
 	defer cancel()

@@ -96,7 +96,7 @@ func TestFailedHandoversLeaveNoTrace(t *testing.T) {
 	}
 }
 
-// A voter that could not take the lead is asked again once it has caught up.
+// A voter that could not take the lead is tried again once it has caught up.
 func TestHandoverAfterVotersCatchUp(t *testing.T) {
 	inWorld(t, 3, func(t *testing.T, w *world) {
 		old := w.leader()
@@ -110,8 +110,8 @@ func TestHandoverAfterVotersCatchUp(t *testing.T) {
 	})
 }
 
-// A full leader asks its voters for room, which takes a second for each silent one. A handover
-// before a stop does not wait for that.
+// A full leader polls its voters for free space, which takes a second for each silent one. A
+// handover before a stop does not wait for that.
 func TestHandoverPassesASearchForSpace(t *testing.T) {
 	inWorld(t, 3, func(t *testing.T, w *world) {
 		old := w.leader()
@@ -155,7 +155,7 @@ func TestHandoverPassesOverALostVoter(t *testing.T) {
 	}
 }
 
-// A removal is retried many times a second. Only a voter that was asked in vain is worth a warning.
+// A removal is retried many times a second. Only a voter that was tried in vain is worth a warning.
 func TestRetriedRemovalWarnsOnceForEachVoter(t *testing.T) {
 	inWorld(t, 3, func(t *testing.T, w *world) {
 		log, err := os.Create(filepath.Join(t.TempDir(), "log"))

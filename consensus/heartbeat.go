@@ -11,20 +11,19 @@ import (
 // reduce them: the heartbeats follow from the election timeout, and the timer of the empty appends
 // also retries failed ones.
 //
-// The leader therefore holds heartbeats back until the next *pulse*, which all followers share, and
-// answers an empty append itself if it has no news. The followers' timeouts stay the same, so they
-// notice a lost leader no later.
+// The leader therefore holds heartbeats back until the next *tick*, which all followers share, and
+// acknowledges an empty append itself if it has no news. The followers' timeouts stay the same, so
+// they notice a lost leader no later.
 
 const (
-	// ticksPerHeartbeat is the number of pulses per Heartbeat. A pulse is as long as raft's own
-	// longest pause between heartbeats. With a longer one, a shorter stall would make the leader step
-	// down.
+	// ticksPerHeartbeat is the number of ticks per Heartbeat. A tick is as long as raft's own longest
+	// pause between heartbeats. With a longer one, a shorter stall would make the leader step down.
 	ticksPerHeartbeat = 5
 	// repeatBeats is after how many Heartbeats an empty append is sent although it has no news.
 	repeatBeats = 5
 )
 
-// holdHeartbeat delays a heartbeat until the first pulse after the member's last response. It
+// holdHeartbeat delays a heartbeat until the first tick after the member's last response. It
 // returns immediately for any other append.
 func (n *followerTracker) holdHeartbeat(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	if !isHeartbeat(req) {
@@ -40,7 +39,7 @@ func (n *followerTracker) holdHeartbeat(id raft.ServerID, req *raft.AppendEntrie
 }
 
 // untilTick returns how long a heartbeat of the given term can wait. It cannot wait if the member
-// is not known to follow, or if hurry was called within the last Heartbeat.
+// is not known to follow, or if releaseHeartbeats was called within the last Heartbeat.
 func (n *followerTracker) untilTick(id raft.ServerID, term uint64) time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -64,7 +63,7 @@ func (n *followerTracker) releaseHeartbeats() {
 
 // isRedundant reports whether an append need not be sent, because the member has acknowledged the
 // same state. raft counts the append as contact with the member, so that member must have responded
-// within the last pulse. An isolated leader thus still steps down before another one is elected.
+// within the last tick. An isolated leader thus still steps down before another one is elected.
 func (n *followerTracker) isRedundant(id raft.ServerID, req *raft.AppendEntriesRequest) bool {
 	if len(req.Entries) > 0 || isHeartbeat(req) {
 		return false

@@ -37,7 +37,7 @@ func TestIdleLeaderIsQuiet(t *testing.T) {
 	})
 }
 
-// No read waits for a pulse, at whichever moment between two pulses it begins.
+// No read waits for a tick, at whichever moment between two ticks it begins.
 func TestReadsReleaseHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, _ := idleCluster(t)

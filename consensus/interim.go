@@ -99,8 +99,8 @@ func (o Owner) withMorePins(more uint64) Owner {
 	return o
 }
 
-// dependsOnInterim reports whether interim pins can affect a bill: the account would exceed MaxPins
-// if they counted, or the bill changes a pin that may be interim. Most calls thus skip the search
+// dependsOnInterim reports whether interim pins can affect a call: the account would exceed MaxPins
+// if they counted, or the call changes a pin that may be interim. Most calls thus skip the search
 // for interim pins.
 func (b *chargedCall) dependsOnInterim(payer Owner, all pinset.Account) bool {
 	if payer.MaxPins == 0 {
@@ -117,7 +117,7 @@ func (b *chargedCall) dependsOnInterim(payer Owner, all pinset.Account) bool {
 // mayFitNow reports whether a call refused with ErrOverPins might succeed if it is charged again
 // with the latest usage.
 func (b *chargedCall) mayFitNow(payer Owner, usage accountUsage) bool {
-	// The bill has charged no pin, so charging the call again would change nothing.
+	// The call has no charged pin, so charging it again would change nothing.
 	if len(b.changes) == 0 {
 		return false
 	}

@@ -59,7 +59,7 @@ func (c *Consensus) confirmEntry(ctx context.Context, index uint64) error {
 // leaseCluster implements lease.Cluster.
 type leaseCluster struct{ *Consensus }
 
-// Barrier asks the leader even if ctx allows stale reads, because only the leader can grant a
+// Barrier calls the leader even if ctx allows stale reads, because only the leader can grant a
 // lease.
 func (c leaseCluster) Barrier(ctx context.Context) error { return c.reads.barrier(ctx) }
 

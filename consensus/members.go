@@ -11,7 +11,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// memberChange asks the leader to add or remove a member. Its JSON is a protocol between releases.
+// memberChange is a request to the leader to add or remove a member. Its JSON is a protocol between
+// releases.
 type memberChange struct {
 	ID     string `json:"id"`
 	Remove bool   `json:"remove,omitempty"`

@@ -110,7 +110,7 @@ type Options struct {
 	freeBytes func(dir string) (int64, error)
 }
 
-// errCannotTell is the default result of Options.Gone.
+// errCannotTell is the default result of Options.CheckGone.
 var errCannotTell = errors.New("cannot tell whether its machine is gone")
 
 const (

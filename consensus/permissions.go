@@ -7,10 +7,10 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// Permission is an action that an account performs on a resource.
+// Permission is the right to see or to change a resource.
 type Permission int
 
-// The values of Act.
+// The values of Permission.
 const (
 	See    Permission = iota // read a resource, and find it in lists
 	Change                   // replace, rename, hand over or remove a resource
@@ -31,16 +31,16 @@ const (
 
 // Anybody is the pseudo-account that owns the shared file tree. It also owns the pinning service
 // requests that a release before 0.3 stored without an account. All accounts except tenants
-// (Owner.Apart) may see and change its resources.
+// (Owner.Tenant) may see and change its resources.
 const Anybody = "anybody"
 
-// May is the single authorization rule, used by all APIs. It reports whether o may perform an act
-// on a resource. The parameter owner is the resource's account, and is empty for the operator, who
+// May is the single authorization rule, used by all APIs. It reports whether o has a permission for
+// a resource. The parameter owner is the resource's account, and is empty for the operator, who
 // owns everything that no other account does.
 //
 // Accounts may see and change their own resources. Owners that are not Confined also act for the
 // operator, and may see and change everything. Confined owners may see everybody's pins, keys and
-// events, unless Apart is set. A context without an owner has no rights.
+// events, unless Tenant is set. A context without an owner has no rights.
 func (o Owner) May(do Permission, what ResourceKind, owner string) bool {
 	switch {
 	case o.Name == nobody:

@@ -28,7 +28,7 @@ const (
 	RefusedKeys = space.Quota + "/refused/"
 )
 
-// ProvisionalCharge is a charge that may lack the size of its pin.
+// ProvisionalCharge is a charge that may be missing the size of its pin.
 type ProvisionalCharge struct {
 	Cid     clusterapi.Cid
 	Account string
@@ -36,7 +36,7 @@ type ProvisionalCharge struct {
 }
 
 // ClearOp returns the operation that removes the charge's provisional mark. The operation fails if
-// the mark was set again since Provisionals read it.
+// the mark was set again since ProvisionalCharges read it.
 func (p ProvisionalCharge) ClearOp() pinset.Op {
 	return pinset.DelValueOp(p.marker.Key).IfRevision(p.marker.Revision)
 }

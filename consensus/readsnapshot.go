@@ -9,11 +9,11 @@ import (
 
 // InReadSnapshot calls f with a context under which all reads of pins, claims, charges and values
 // see one state. That state has every change that was acknowledged before the call. A nested call
-// uses the outer moment. The context must not be used for reads after f has returned.
+// uses the outer read snapshot. The context must not be used for reads after f has returned.
 //
 // f may take minutes, and blocks nothing. Its reads fail with ErrReadSnapshotEnded when this peer
-// installs a snapshot, and with ErrClosed. Commits, transactions, Usage and Sums ignore the moment,
-// and use the current state.
+// installs a raft snapshot, and with ErrClosed. Commits, transactions, Usage and Sums ignore the
+// read snapshot, and use the current state.
 func (c *Consensus) InReadSnapshot(ctx context.Context, f func(context.Context) error) error {
 	if c.machine.HasReadSnapshot(ctx) {
 		return f(ctx)

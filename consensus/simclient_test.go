@@ -209,7 +209,7 @@ func (c *simClient) get(l *life, limit time.Duration, group, slot int) bool {
 	return true
 }
 
-// scan reads all pins of one moment.
+// scan reads all pins from one consistent view.
 func (c *simClient) scan(l *life, limit time.Duration) bool {
 	begin := c.w.hist.clock.Add(1)
 	pins := c.pins(l, limit)

@@ -75,7 +75,7 @@ func simulateRestore(t *testing.T, seed uint64,
 }
 
 // restoreSim is a world whose disks go back in time. Each slot has one running peer. Like package
-// peer, it replaces a peer that holds foreign entries by a new one.
+// peer, it replaces a peer that holds divergent entries by a new one.
 type restoreSim struct {
 	*world
 	rng   *rand.Rand
@@ -270,7 +270,7 @@ func (r *restoreSim) pin(ctx context.Context, l *life, n int) bool {
 	return true
 }
 
-// replace lets the other peers replace one that holds foreign entries.
+// replace lets the other peers replace one that holds divergent entries.
 func (r *restoreSim) replace(p *simPeer) {
 	r.mu.Lock()
 	i := slices.Index(r.slots, p)

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// A follower whose answer to a snapshot is lost gets the snapshot again. It must not restore it
+// A follower whose reply to a snapshot is lost gets the snapshot again. It must not restore it
 // again and drop later entries.
 func TestLostRepliesAfterSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

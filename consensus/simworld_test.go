@@ -37,7 +37,7 @@ type world struct {
 	net   *sim.Network
 	peers []*simPeer
 	hist  *history
-	// foreign is called for a peer that holds foreign entries. nil: that is a fault.
+	// foreign is called for a peer that holds divergent entries. nil: that is a fault.
 	foreign func(*simPeer, error)
 
 	background sync.WaitGroup // lives that are ending, faults, clients

@@ -18,7 +18,7 @@ import (
 // the member votes.
 const sparePrefix = space.Member + "/spare/"
 
-// Spares returns the members that lack a vote by design: the edges, and those beyond the limit of
+// Spares returns the members that have no vote by design: the edges, and those beyond the limit of
 // voters. Other members without a vote are new. It reads this peer's applied state.
 func (c *RaftConfig) Spares(ctx context.Context) ([]peer.ID, error) {
 	without := c.nonVoters()

@@ -13,7 +13,8 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// passTimeout bounds the reads, commits and calls to Options.Gone in one pass of the autopilot.
+// passTimeout bounds the reads, commits and calls to Options.CheckGone in one pass of the
+// autopilot.
 const passTimeout = 5 * time.Second
 
 // succession lets a new member replace a dead one that is gone for good. It is raft-autopilot's
@@ -39,14 +40,14 @@ type succession struct {
 	autopilot.StablePromoter
 	d *autopilotDelegate
 
-	// goneResults caches the results of Options.Gone. Only autopilot's goroutine uses it.
+	// goneResults caches the results of Options.CheckGone. Only autopilot's goroutine uses it.
 	goneResults map[peer.ID]goneResult
 
 	mu      sync.Mutex
 	waiting map[peer.ID]string // why each new member is still waiting for its slot's vote
 }
 
-// goneResult is the cached result of Options.Gone for a member's record.
+// goneResult is the cached result of Options.CheckGone for a member's record.
 type goneResult struct {
 	record string
 	at     time.Time
@@ -151,7 +152,7 @@ func (s *succession) FilterFailedServerRemovals(conf *autopilot.Config, state *a
 }
 
 // checkGone returns nil if the silent member old can never come back, and otherwise an error that
-// explains the doubt. It stores any result of Options.Gone in answers.
+// explains the doubt. It stores any result of Options.CheckGone in goneResults.
 func (s *succession) checkGone(ctx context.Context, all []candidate, old candidate,
 	heirs []candidate, goneResults map[peer.ID]goneResult) error {
 	if slices.ContainsFunc(heirs, func(m candidate) bool { return s.replaced(all, old, m) }) {
@@ -161,8 +162,8 @@ func (s *succession) checkGone(ctx context.Context, all []candidate, old candida
 	return goneResults[old.id].err
 }
 
-// checkGoneCached returns the result of Options.Gone for a silent member. While the member's record
-// is unchanged, it caches a nil result indefinitely, and an error for the duration of
+// checkGoneCached returns the result of Options.CheckGone for a silent member. While the member's
+// record is unchanged, it caches a nil result indefinitely, and an error for the duration of
 // Options.Stabilization.
 func (s *succession) checkGoneCached(ctx context.Context, m candidate) goneResult {
 	last, cached := s.goneResults[m.id]

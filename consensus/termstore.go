@@ -25,8 +25,8 @@ const (
 //
 // A vote is never half stored. Upstream: raft's persistVote stores the term and then the candidate.
 // If the peer dies in between, the previous candidate gets a vote that requestVote mistakes for a
-// repeat, without checking the candidate's log. terms stores the candidate first, so a crash leaves
-// an old term instead.
+// repeat, without checking the candidate's log. termStore stores the candidate first, so a crash
+// leaves an old term instead.
 type termStore struct {
 	raft.StableStore
 	changing chan struct{} // a lock, held while the term rises or a heartbeat is handled

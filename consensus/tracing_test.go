@@ -45,7 +45,7 @@ func (w *recorder) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// watch sends a peer's log to the witness. Requests of the peer itself are traced with request.
+// watch sends a peer's log to the recorder. Requests of the peer itself are traced with request.
 func (w *recorder) watch(o *Options) {
 	o.Logger = slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug})).With(
 		"peer", o.Host.ID())

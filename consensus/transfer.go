@@ -17,13 +17,13 @@ import (
 // request to the goroutine that replicates to that voter. Their channel, triggerDeferErrorCh, holds
 // one request, which stays there when the transfer times out. A second transfer then blocks, for
 // good if the leader steps down. raft never ends that transfer, and refuses all writes whenever
-// this peer leads again. Every transfer therefore goes through this file, which does not ask a
-// failed voter again until it has caught up.
+// this peer leads again. Every transfer therefore goes through this file, which does not retry a
+// failed voter until it has caught up.
 
 var errNoSuccessor = errors.New("no other voter is connected and able to take the lead")
 
 // Leadership transfers the lead to other voters. One transfer runs at a time, and a voter that has
-// failed one is not asked again in that term until it has caught up. Any goroutine may use it.
+// failed one is not tried again in that term until it has caught up. Any goroutine may use it.
 type Leadership struct {
 	id      peer.ID
 	opts    *Options
@@ -74,11 +74,11 @@ type failedTransfers struct {
 
 func anyVoter(peer.ID) bool { return true }
 
-// transfer makes one attempt to pass the lead to a voter for which suits returns true. raft's
+// transfer makes one attempt to pass the lead to a voter for which eligible returns true. raft's
 // election timeout bounds it. Success means only that this peer has stepped down. It can still win
 // the next election.
 //
-// suits may make network calls, because it runs without a lock.
+// eligible may make network calls, because it runs without a lock.
 func (l *Leadership) transfer(eligible func(peer.ID) bool) error {
 	candidates := l.successors(l.raft.CurrentTerm())
 	i := slices.IndexFunc(candidates, eligible)
@@ -112,7 +112,7 @@ func (l *Leadership) transferTo(id peer.ID) error {
 	return nil
 }
 
-// voterFailed reports whether an error of transfer means that a voter was asked and did not take
+// voterFailed reports whether an error of transfer means that a voter was tried and did not take
 // the lead. All other errors occur immediately, so a warning about them would repeat at every
 // retry.
 func voterFailed(err error) bool {

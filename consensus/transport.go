@@ -27,11 +27,11 @@ const raftProtocol protocol.ID = "/underlay/raft/1"
 const dialWait = 15 * time.Second
 
 // streamLayer carries raft's calls over libp2p streams. It implements raft.StreamLayer. Unlike
-// raft's own transport it can wait for the handlers of incoming streams: see cut.
+// raft's own transport it can wait for the handlers of incoming streams: see disconnect.
 type streamLayer struct {
 	host     host.Host
 	incoming chan net.Conn
-	// ctx is the context of outgoing dials. The method cut cancels it.
+	// ctx is the context of outgoing dials. disconnect cancels it.
 	ctx      context.Context
 	cancel   context.CancelFunc
 	closed   chan struct{} // closed by Close, to unblock Accept
@@ -85,8 +85,8 @@ func (s *streamLayer) handle(st network.Stream) {
 	}
 }
 
-// wrap registers a stream. After the method cut has shut the transport down, it resets the stream
-// and returns nil.
+// wrap registers a stream. After disconnect has shut the transport down, it resets the stream and
+// returns nil.
 func (s *streamLayer) wrap(st network.Stream, incoming bool) *conn {
 	c := &conn{Stream: st, layer: s, incoming: incoming}
 	s.mu.Lock()
@@ -102,7 +102,7 @@ func (s *streamLayer) wrap(st network.Stream, incoming bool) *conn {
 	return c
 }
 
-// Accept implements net.Listener. After the method cut has reset all streams, Accept blocks until
+// Accept implements net.Listener. After disconnect has reset all streams, Accept blocks until
 // Close.
 func (s *streamLayer) Accept() (net.Conn, error) {
 	select {
@@ -181,7 +181,7 @@ func (s *streamLayer) awaitPeer(id peer.ID, connected <-chan struct{}, hold <-ch
 
 // disconnect resets every stream, refuses new ones and waits until raft has closed the incoming
 // ones. Closing its stream is a handler's last act, so afterwards no remote call can reach raft or
-// its stores. cut may be called twice.
+// its stores. It may be called twice.
 func (s *streamLayer) disconnect(ctx context.Context) error {
 	s.host.RemoveStreamHandler(raftProtocol)
 	s.host.Network().StopNotify(s.notifiee)

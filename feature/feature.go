@@ -25,8 +25,8 @@ type Feature struct {
 	// Gateway serves links on the public gateway, by their paths below gatewayconf.PrivatePath. The
 	// handlers authorize their requests. The gateway limits them, and keeps them out of caches.
 	Gateway map[string]http.Handler
-	// Serve runs on every member until its context ends, which is after the last client's request.
-	// It acts for the operator, as do the Duties. A request acts for its caller.
+	// Serve runs on every member until its context ends, which is after the last client's request. It
+	// acts for the operator, as do the LeaderTasks. A request acts for its caller.
 	Serve func(context.Context) error
 	// LeaderTasks run on the leader.
 	LeaderTasks []leadertask.Task

@@ -10,7 +10,7 @@
 package capability
 
 // Number says which messages and stored values a member understands. Each number includes the lower
-// ones. It travels in the member's greeting and in its record.
+// ones. It travels in the member's hello and in its record.
 type Number int
 
 // The list of numbers. Add one for each change that other members must know about, and raise
@@ -21,7 +21,7 @@ const (
 	// Finishing (release 0.5) added this number, the record of a finished upgrade, and requirements in
 	// log entries (see pinset.RequireOp).
 	Finishing Number = 2
-	// Keepalive (release 0.6) added pings on quiet connections, and exempts members from the node's
+	// Keepalive (release 0.6) added pings on idle connections, and exempts members from the node's
 	// address filters. It needs no guard values to detect concurrent changes.
 	Keepalive Number = 3
 )

@@ -22,7 +22,7 @@ func finishes(s records.State) records.Table[finish] {
 }
 
 // Finished reports whether the cluster has finished its upgrade to a number. It reads one value of
-// this peer's applied state, and asks no other peer. It returns false if that read fails.
+// this peer's applied state, and calls no other peer. It returns false if that read fails.
 func Finished(ctx context.Context, s records.State, n Number) bool {
 	r, err := finishes(s).Get(consensus.WithStale(ctx), "")
 	return err == nil && r.Revision > 0 && r.Value.Capability >= n

@@ -9,8 +9,8 @@ import (
 	"sync"
 )
 
-// Problems is the file with all problems of an attempt, as JSON lines. The record of a job has room
-// only for the first few. Any goroutine may use it.
+// Problems is the file with all problems of an attempt, as JSON lines. The record of a job holds
+// only the first few. Any goroutine may use it.
 type Problems struct {
 	mu     sync.Mutex
 	file   *os.File

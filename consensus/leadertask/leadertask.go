@@ -1,7 +1,7 @@
 // Package leadertask runs the leader's cluster-wide jobs, such as removing expired pins. A [Task]
 // runs on every member, but does its work only on the leader.
 //
-// Promise: the next leader resumes the duties of a lost one. Not promised: that two members never
+// Promise: the next leader resumes the tasks of a lost one. Not promised: that two members never
 // overlap briefly. Writes must therefore be conditional on a revision.
 package leadertask
 
@@ -25,24 +25,24 @@ const (
 	maxRetry   = time.Minute
 	// warnAfter is the retry pause above which failures log warnings. Shorter outages are transient.
 	warnAfter = 10 * time.Second
-	// pauseFactor bounds a duty's share of time: a pause lasts this many times as long as the
+	// pauseFactor bounds a task's share of time: a pause lasts this many times as long as the
 	// preceding run.
 	pauseFactor = 10
 )
 
-// Task is one kind of work. Do and Every are required.
+// Task is periodic work that only the leader does. Do and Every are required.
 type Task struct {
-	Name string // for the log
+	Name string // names the task in the log
 	// Every is the pause between two runs. It is rounded, see [syncs.UntilTick].
 	Every time.Duration
 	// First is the pause before the first run of a new leader.
 	First time.Duration
-	// Paced duties bound their own load, so a long run does not lengthen the pause after it.
+	// Paced tasks bound their own load, so a long run does not lengthen the pause after it.
 	Paced bool
-	// Spaces, if set, name the values that the duty works on. When nothing is left to do, the duty
-	// rests until one of them changes.
+	// Spaces, if set, name the values that the task works on. When nothing is left to do, the task
+	// sleeps until one of them changes.
 	Spaces []string
-	// MaxIdle, if set, ends a rest even without a change in Spaces.
+	// MaxIdle, if set, ends that sleep even without a change in Spaces.
 	MaxIdle time.Duration
 	// Begin is called when this member becomes the leader; may be nil.
 	Begin func()
@@ -50,7 +50,7 @@ type Task struct {
 	Do func(context.Context) (more bool, err error)
 }
 
-// State is the part of the consensus that duties need.
+// State is the part of the consensus that tasks need.
 type State interface {
 	// Elected reports whether this member is the leader. changed closes when that may have changed.
 	Elected() (leads bool, changed <-chan struct{})
@@ -59,7 +59,7 @@ type State interface {
 	NextValuesIn(ctx context.Context, spaces []string, seen uint64) (uint64, error)
 }
 
-// Serve runs duties until ctx ends. They act for the operator.
+// Serve runs tasks until ctx ends. They act for the operator.
 func Serve(ctx context.Context, s State, logger *slog.Logger, tasks ...Task) error {
 	g, ctx := errgroup.WithContext(consensus.AsOperator(ctx))
 	for _, d := range tasks {
@@ -68,7 +68,7 @@ func Serve(ctx context.Context, s State, logger *slog.Logger, tasks ...Task) err
 	return g.Wait()
 }
 
-// runner is a duty on one member.
+// runner is a task on one member.
 type runner struct {
 	Task
 	state  State
@@ -151,7 +151,7 @@ func (r *runner) run(ctx context.Context, changed uint64) (time.Duration, error)
 	began := time.Now()
 	more, err := r.Do(ctx)
 	if err != nil {
-		r.seen = 0 // so that no rest delays the retry
+		r.seen = 0 // so that the retry waits for no change
 		retry := syncs.Backoff(firstRetry, maxRetry, r.failures)
 		r.failures++
 		level := slog.LevelDebug

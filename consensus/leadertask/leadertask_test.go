@@ -55,7 +55,7 @@ func (o *fakeState) NextValuesIn(ctx context.Context, _ []string, seen uint64) (
 	return o.last.Load(), nil
 }
 
-// run serves one duty in virtual time, until the function ends.
+// run serves one task in virtual time, until the function ends.
 func run(t *testing.T, d Task, f func(o *fakeState)) {
 	synctest.Test(t, func(t *testing.T) {
 		o := &fakeState{}
@@ -134,7 +134,7 @@ func TestFailuresAreRepeated(t *testing.T) {
 	})
 }
 
-// A duty on values rests until one of them changes, unless work is left.
+// A task on values sleeps until one of them changes, unless work is left.
 func TestTaskWaitsForChanges(t *testing.T) {
 	var runs atomic.Int64
 	var finished atomic.Bool
@@ -184,7 +184,7 @@ func TestIdleTasksSleep(t *testing.T) {
 	})
 }
 
-// Each reason for work ends a rest within a second.
+// Each reason for work ends that sleep within a second.
 func TestRestEnds(t *testing.T) {
 	for name, cause := range map[string]func(*fakeState){
 		"a change":                          func(o *fakeState) { o.change(2) },

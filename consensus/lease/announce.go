@@ -10,18 +10,18 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// Peers apply a new version of a website at slightly different times. A visitor behind a balancer
+// Peers apply a new version of a website at slightly different times. A browser behind a balancer
 // could get its page from one peer, and then miss its script on another. The members therefore
-// learn of such a change in advance, and ask the leader for each request until they have it.
+// learn of such a change in advance, and call the leader for each request until they have it.
 //
-// This is best effort: it misses a member that does not answer in time, and concurrent changes.
+// This is best effort: it misses a member that does not reply in time, and concurrent changes.
 
 // announceTimeout bounds the delay that a connected, silent member causes.
 const announceTimeout = 250 * time.Millisecond
 
 // announcement is an announced change.
 type announcement struct {
-	revision uint64 // before the change
+	revision uint64 // LastLeased before the change
 	since    time.Time
 }
 
@@ -43,7 +43,8 @@ func (l *Lease) Announce(ctx context.Context, ops []pinset.Op) {
 	calls.Wait()
 }
 
-// Expect makes Recent ask the leader until a leased value changes, for one Duration at most.
+// Expect makes EnsureUnlessLeaderless call the leader until a leased value changes, for one
+// Duration at most.
 func (l *Lease) Expect() { l.expected.Store(&announcement{l.cluster.LastLeased(), l.now()}) }
 
 // expects reports whether an announced change is still missing at a revision.

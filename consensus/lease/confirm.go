@@ -68,7 +68,7 @@ func (l *Lease) remaining(ctx context.Context, members []peer.ID) []time.Duratio
 	return times
 }
 
-// Confirm returns nil once this peer has applied an entry, and updated the derived values.
+// Confirm returns nil once this peer has applied an entry, and updated the caches.
 func (l *Lease) Confirm(ctx context.Context, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, expiry)
 	defer cancel()
@@ -112,7 +112,8 @@ func (g *Grants) Remaining(term uint64, members []peer.ID) []time.Duration {
 	return times
 }
 
-// startTerm starts afresh in a new term, because any member may have a lease from another leader.
+// startTerm forgets the recorded barriers in a new term, because any member may have a lease from
+// another leader.
 func (g *Grants) startTerm(term uint64) {
 	if term > g.term || g.lastBarrier == nil {
 		g.term, g.began, g.lastBarrier = term, time.Now(), make(map[peer.ID]time.Time)

@@ -1,14 +1,15 @@
 // Package lease lets a peer read some replicated values without a round trip to the leader.
 // Package space marks these values as leased: credentials, names, denials and bucket settings.
 //
-// A peer asks the leader, applies all earlier changes, and then trusts its state for [Duration]. A
+// A peer calls the leader, applies all earlier changes, and then trusts its state for [Duration]. A
 // change of a leased value is acknowledged once every member with a lease has applied it, or its
 // lease has expired. Only requests renew a lease, so an absent member delays no change.
 //
 // Promise: while a peer holds its lease, it has every acknowledged change of a leased value.
 //
 // Not promised: anything about a peer without a lease. [Lease.Ensure] refuses then, while
-// [Lease.Await] and [Lease.Recent] let a peer without a leader use its last known state.
+// [Lease.Await] and [Lease.EnsureUnlessLeaderless] let a peer without a leader use its last known
+// state.
 //
 // Start reading at [Lease.Renew] and [Lease.AwaitMembers].
 package lease
@@ -27,16 +28,16 @@ import (
 )
 
 const (
-	// Duration is the length of a lease. It starts just before the peer asks the leader. Members of
+	// Duration is the length of a lease. It starts just before the peer calls the leader. Members of
 	// the previous release use the same length, so it must not change.
 	Duration = 2 * time.Second
 	// expiry is Duration with a margin for peers with slower clocks.
 	expiry = Duration + Duration/10
-	// barrierTimeout bounds a question to the leader.
+	// barrierTimeout bounds a call to the leader.
 	barrierTimeout = 5 * time.Second
 	// overdueAfter is how long a renewal may take before it is overdue. It covers a usual election.
 	overdueAfter = 1500 * time.Millisecond
-	// retryPause is the pause between two attempts of a renewal, and the unit in which patience is
+	// retryPause is the pause between two attempts of a renewal, and the unit in which overdueAfter is
 	// counted.
 	retryPause = 100 * time.Millisecond
 )
@@ -68,20 +69,20 @@ type Lease struct {
 	cluster Cluster
 	now     func() time.Time
 
-	mu     sync.Mutex // held while derived values are updated, and while held is replaced
+	mu     sync.Mutex // held while caches are updated, and while held is replaced
 	caches []func(context.Context) error
 	held   atomic.Pointer[grant]
 
-	expected atomic.Pointer[announcement] // see announce.go
+	expected atomic.Pointer[announcement] // the latest announced change of a name
 
 	renewNow chan struct{} // signals Serve to renew the lease
-	overdue  atomic.Bool   // the running renewal has outlasted patience, or cannot succeed
+	overdue  atomic.Bool   // the running renewal has outlasted overdueAfter, or cannot succeed
 	changed  syncs.Broadcast
 }
 
 // grant is the result of one renewal.
 type grant struct {
-	since time.Time // zero: there was none
+	since time.Time // start of the lease; zero before the first renewal
 }
 
 // New returns a lease that is not held yet. now is this machine's clock. The caller runs Serve.
@@ -91,16 +92,16 @@ func New(c Cluster, now func() time.Time) *Lease {
 	return l
 }
 
-// AddCache extends the promise to a value in memory, such as compiled rules. update must bring it
-// up to date with this peer's applied state, and be cheap if nothing has changed.
+// AddCache registers a cache of leased values, such as compiled rules. update must bring it up to
+// date with this peer's applied state, and be cheap if nothing has changed.
 func (l *Lease) AddCache(update func(context.Context) error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.caches = append(l.caches, update)
 }
 
-// updateCaches brings the derived values up to date. A caller's context may show an earlier state,
-// so it is not used.
+// updateCaches brings the caches up to date. A caller's context may show an earlier state, so it is
+// not used.
 func (l *Lease) updateCaches() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -112,8 +113,8 @@ func (l *Lease) updateCaches() error {
 	return nil
 }
 
-// Renew asks the leader, and starts a new lease. This peer then has every change that was
-// acknowledged before the call. The errors are those of Barrier and of the derived values.
+// Renew calls the leader, and starts a new lease. This peer then has every change that was
+// acknowledged before the call. The errors are those of Barrier and of the caches.
 func (l *Lease) Renew(ctx context.Context) error {
 	next := &grant{since: l.now()}
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
@@ -178,11 +179,11 @@ func (l *Lease) Await(ctx context.Context) {
 	}
 }
 
-// Revision returns a number that changes with the leased values. usable reports that Recent would
-// return nil without a wait.
+// Revision returns a number that changes with the leased values. usable reports that
+// EnsureUnlessLeaderless would return nil without a wait.
 func (l *Lease) Revision() (revision uint64, usable bool) {
 	held := l.isHeld()
-	revision = l.cluster.LastLeased() // second, because a renewal may raise it
+	revision = l.cluster.LastLeased() // read after isHeld, because a renewal may raise it
 	return revision, held && !l.expects(revision) || l.overdue.Load() && !l.cluster.HasLeader()
 }
 
@@ -197,7 +198,7 @@ func (l *Lease) EnsureUnlessLeaderless(ctx context.Context) error {
 	defer watching.Wait()
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
-	watching.Go(func() { // the leader may go meanwhile
+	watching.Go(func() { // stop waiting if the leader is lost meanwhile
 		for syncs.Sleep(ctx, retryPause) && !l.usable() {
 		}
 		cancel()
@@ -240,7 +241,7 @@ func (l *Lease) renewWithRetries(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	counting.Go(func() {
-		// Steps are counted instead of time, so that a suspended process is still patient afterwards.
+		// Count pauses instead of time, so that a suspension of the process causes no timeout.
 		for range overdueAfter / retryPause {
 			if !syncs.Sleep(ctx, retryPause) {
 				return

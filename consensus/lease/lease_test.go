@@ -141,7 +141,7 @@ func TestNewLeaderAssumesLeases(t *testing.T) {
 	})
 }
 
-// Steady requests never wait, and cost one question a second. An idle peer asks nothing.
+// Steady requests never wait, and cost one call a second. An idle peer makes none.
 func TestRenewal(t *testing.T) {
 	withCluster(t, func(t *testing.T, w *fakeCluster, l *Lease) {
 		var updates atomic.Int64
@@ -187,7 +187,7 @@ func TestWithoutALease(t *testing.T) {
 	})
 }
 
-// Each request asks the leader while a new version is on its way, or until it is overdue.
+// Each request calls the leader while a new version is on its way, or until it is overdue.
 func TestAnnouncedChange(t *testing.T) {
 	withCluster(t, func(t *testing.T, w *fakeCluster, l *Lease) {
 		w.connected.Store(true)

@@ -13,9 +13,9 @@ type AccountChange struct {
 	Gone    bool   // the account has no claim any more
 }
 
-// accountChanges returns a Share for each account whose claims an operation changes. The parameter
-// stored is the encoded pin before the operation, or nil. The parameter by names the acting
-// account, whose claims always count as changed.
+// accountChanges returns an AccountChange for each account whose claims an operation changes. The
+// parameter stored is the encoded pin before the operation, or nil. The parameter by names the
+// acting account, whose claims always count as changed.
 func accountChanges(stored []byte, op *Op, by string) (shares []AccountChange, err error) {
 	var before []Claim
 	if stored != nil {

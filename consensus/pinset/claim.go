@@ -33,7 +33,7 @@ type Entry struct {
 	Revision uint64  // revision of the stored pin; 0: the CID is not pinned
 	Layout
 
-	recount bool // storing the entry updates the pin's charges, see application.recount
+	recount bool // storing the entry updates the pin's charges, see batchApplier.recount
 	// impliedCopies keeps the Copies value of a pin that is stored without claims, until
 	// withImpliedClaim creates the pin's only claim.
 	impliedCopies Copies

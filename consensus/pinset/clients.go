@@ -163,7 +163,7 @@ func (t *clientTable) has(id ClientID, seq, index uint64) bool {
 	case t.clients[id] != nil || len(t.clients) < maxClients:
 		return false
 	}
-	// The table is full and lacks the client. The client can have been evicted only if every
+	// The table is full and is missing the client. The client can have been evicted only if every
 	// remaining client has a log entry at or after index.
 	for _, c := range t.clients {
 		if c.last < index {

@@ -22,7 +22,7 @@
 //     requirement is an operation that compares values and changes nothing.
 //   - A claim is one owner's reason to keep a pin. The type [Entry] is a pin with its claims.
 //   - A charge counts a pin toward an account's quota. It is settled once the pin's size is known.
-//   - A moment is a view of the state that later log entries do not change.
+//   - A read snapshot is a view of the state that later log entries do not change.
 //   - A space is the values whose keys are equal up to the first slash.
 //   - A batch is the log entries that are applied together. A slot is the batch's in-memory copy of
 //     one key of the store, which is a Pebble database.

@@ -35,7 +35,7 @@ func (s *Store) Entries(ctx context.Context, after clusterapi.Cid, limit int) ([
 	return page, err
 }
 
-// ChargedEntries is Entries, and also returns the result of Counted for each entry.
+// ChargedEntries is Entries, and also returns the result of Charges for each entry.
 func (s *Store) ChargedEntries(ctx context.Context, after clusterapi.Cid,
 	limit int) (page []Entry, counted [][]StoredCharge, err error) {
 	bounds := keysOf(keyPin)

@@ -17,8 +17,9 @@ import (
 //
 //	'h', index and count of the position (8 bytes each, big endian)
 //
-// The value holds kind, time, CID, name and account. Source and shares follow, unless a release
-// before 0.3 wrote it. Events are not in snapshots: a peer that received one has only later events.
+// The value holds kind, time, CID, name and account. Source and account changes follow, unless a
+// release before 0.3 wrote it. Events are not in snapshots: a peer that received one has only later
+// events.
 const (
 	// minEvents is the minimum number of events kept. Once there are more than minEvents+eventSlack,
 	// the oldest are removed in one step.
@@ -33,8 +34,8 @@ const (
 // Event.Detail, in that order. The stored value has no effect afterwards.
 const ByKey = "by"
 
-// detailMark is the last byte of a stored Event.Detail. The detail is encoded like a Share of the
-// account ByKey, which never exists, so that releases before 0.4 still decode the event.
+// detailMark is the last byte of a stored Event.Detail. The detail is encoded like an AccountChange
+// of the account ByKey, which never exists, so that releases before 0.4 still decode the event.
 const detailMark = 2
 
 func eventKey(p Position) []byte {

@@ -10,8 +10,8 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// maxRemoved is the most events that Removed reads. Reading more would be no faster than a scan of
-// the pinset.
+// maxRemoved is the most events that UnpinnedSince reads. Reading more would be no faster than a
+// scan of the pinset.
 const maxRemoved = 1 << 16
 
 // ErrCompacted reports that events after the given position are no longer kept. The caller must
@@ -50,7 +50,7 @@ func (m *Machine) HasEventsSince(p Position) bool {
 
 // RecentEvents returns up to limit of the latest pinset changes, oldest first.
 func (m *Machine) RecentEvents(limit int) (found []Event) {
-	// After an error, such as ErrClosed, Recent returns the events that it has read so far.
+	// After an error, such as ErrClosed, RecentEvents returns the events that it has read so far.
 	_ = m.EventsBefore(context.Background(), time.Time{}, func(e Event) bool {
 		found = append(found, e)
 		return len(found) < limit

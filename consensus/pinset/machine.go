@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// Options configure Open. All but FS, CacheBytes and Work are required.
+// Options configure Open. All but FS, CacheBytes and IOCounters are required.
 type Options struct {
 	// FS holds Dir and Scratch; nil: the operating system's file system.
 	FS vfs.FS

@@ -42,7 +42,7 @@ const (
 	// flagCharged is the flag of a pin charged to an account.
 	flagCharged = 0x40
 	// flagRecount is the flag of a pin operation that brings the pin's charges in line with its
-	// claims, see application.recount. A peer of release 0.1 halts at a log entry with this flag.
+	// claims, see batchApplier.recount. A peer of release 0.1 halts at a log entry with this flag.
 	flagRecount = 0x20
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 )
 
-// OwnerView is the pinset as an owner sees it: see Entry.As.
+// OwnerView is the pinset as an owner sees it: see Entry.SeenBy.
 type OwnerView struct {
 	*Store
 	Owner string

@@ -17,7 +17,7 @@ import (
 // The keys are
 //
 //	'a', account  usage and limits of the account: an Account
-//	'c', CID      the accounts that the pin is charged to: one Counted or more
+//	'c', CID      the accounts that the pin is charged to: one StoredCharge or more
 //	'u', CID      no value; the size of the pin is not known yet
 
 // Charge names the account that a new pin is charged to. It adds no account to an existing pin,
@@ -106,8 +106,8 @@ func decodeAccount(b []byte) (a Account, err error) {
 	return a, nil
 }
 
-// checkLimits returns resultOK if the account has room for the given additional pins and bytes, and
-// otherwise the result code of the exceeded limit.
+// checkLimits returns resultOK if the account's quota allows the given additional pins and bytes,
+// and otherwise the result code of the exceeded limit.
 func (a Account) checkLimits(pins, bytes uint64, known bool) byte {
 	switch {
 	case pins > 0 && a.MaxPins > 0 && a.Pins >= a.MaxPins:

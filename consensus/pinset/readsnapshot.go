@@ -10,12 +10,12 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// ErrReadSnapshotEnded fails a read of a moment that is no longer available, see
+// ErrReadSnapshotEnded fails a read from a read snapshot that is no longer available, see
 // [Store.OpenReadSnapshot].
 var ErrReadSnapshotEnded = errors.New("the state that was being read is gone, because this peer has " +
 	"received a newer one from the leader; try again")
 
-// source is the current state, or a moment of it.
+// source is the current state, or a read snapshot of it.
 type source interface {
 	Get(key []byte) ([]byte, io.Closer, error)
 	NewIter(*pebble.IterOptions) (*pebble.Iterator, error)
@@ -27,14 +27,14 @@ type readSnapshot struct {
 
 	mu       sync.RWMutex
 	snapshot *pebble.Snapshot
-	ended    error // the error for reads once the moment has ended; nil before
+	ended    error // the error for reads once the snapshot has ended; nil before
 }
 
 type readSnapshotKey struct{}
 
 // OpenReadSnapshot returns a context under which all reads of this store see the state as of this
-// call, until release is called. It blocks nothing. When a snapshot replaces the state, those reads
-// fail with ErrReadSnapshotEnded. Methods without a context always read the current state.
+// call, until release is called. It blocks nothing. When a raft snapshot replaces the state, those
+// reads fail with ErrReadSnapshotEnded. Methods without a context always read the current state.
 func (s *Store) OpenReadSnapshot(ctx context.Context) (_ context.Context, release func(),
 	err error) {
 	if err := s.enter(); err != nil {
@@ -49,14 +49,14 @@ func (s *Store) OpenReadSnapshot(ctx context.Context) (_ context.Context, releas
 	return context.WithValue(ctx, readSnapshotKey{}, m), release, nil
 }
 
-// HasReadSnapshot reports whether ctx comes from this store's Freeze.
+// HasReadSnapshot reports whether ctx comes from this store's OpenReadSnapshot.
 func (s *Store) HasReadSnapshot(ctx context.Context) bool {
 	_, frozen := s.sourceFor(ctx).(*readSnapshot)
 	return frozen
 }
 
 // WithoutReadSnapshot returns a context for reads of the current state, even if ctx comes from
-// Freeze.
+// OpenReadSnapshot.
 func WithoutReadSnapshot(ctx context.Context) context.Context {
 	if ctx.Value(readSnapshotKey{}) == nil {
 		return ctx
@@ -72,7 +72,7 @@ func (s *Store) sourceFor(ctx context.Context) source {
 	return s.db
 }
 
-// endReadSnapshots makes all later reads of the open moments fail.
+// endReadSnapshots makes all later reads of the open read snapshots fail.
 func (s *Store) endReadSnapshots(why error) {
 	for m := range s.readSnapshots.Range {
 		m.(*readSnapshot).end(why)

@@ -29,7 +29,7 @@ func readAll(ctx context.Context, m *Machine) (results string, errs []error) {
 	return results, errs
 }
 
-// A moment sees no later change. It ends with an error, and never with another state.
+// A read snapshot sees no later change. It ends with an error, and never with another state.
 func TestReadSnapshot(t *testing.T) {
 	for name, test := range map[string]struct {
 		end  func(m *Machine, release func()) error

@@ -87,7 +87,7 @@ func (m *Machine) makeDurable(e entryID) error {
 		return nil
 	}
 	// The file committedName could not be written, probably because the disk is full. Flush the state
-	// instead: Pebble retries a flush until there is room.
+	// instead: Pebble retries a flush until there is free space.
 	_, err := m.db.AsyncFlush()
 	return err
 }

@@ -47,7 +47,7 @@ func (m *Machine) restore(source io.Reader) (changed bool, err error) {
 	}
 	m.restoreMu.Lock()
 	defer m.restoreMu.Unlock()
-	// End the open moments, because their Pebble snapshots do not survive IngestAndExcise.
+	// End the open read snapshots, because their Pebble snapshots do not survive IngestAndExcise.
 	m.endReadSnapshots(ErrReadSnapshotEnded)
 	// This span covers every key space, so nothing of the old state remains.
 	span := pebble.KeyRange{Start: []byte{0}, End: []byte{0xff}}

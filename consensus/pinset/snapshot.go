@@ -52,7 +52,7 @@ func (s *Store) view() (*view, error) {
 	return v, nil
 }
 
-// view is the state at one moment.
+// view is a point-in-time view of the state, from which a raft snapshot is written.
 type view struct {
 	store   *Store
 	it      *pebble.Iterator

@@ -313,8 +313,9 @@ func TestStateBehindItsSnapshotIsRestored(t *testing.T) {
 	}
 }
 
-// A snapshot that lacks an entry of this state comes from another history, and changes nothing. It
-// cannot lack an entry of a client that it has evicted, or whose outcomes it has forgotten.
+// A snapshot that is missing an entry of this state comes from another history, and changes
+// nothing. It cannot be missing an entry of a client that it has evicted, or whose outcomes it has
+// forgotten.
 func TestForeignSnapshot(t *testing.T) {
 	for name, c := range map[string]struct {
 		clients int

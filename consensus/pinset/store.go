@@ -59,9 +59,9 @@ type Store struct {
 
 	mu     sync.RWMutex // held by readers, so that close can wait for them
 	closed bool
-	// restoreMu is held by a restore until it has rebuilt the sums (sums.go), which snapshots lack.
+	// restoreMu is held by a restore until it has rebuilt the sums (sums.go), which snapshots omit.
 	restoreMu     sync.RWMutex
-	readSnapshots sync.Map // the set of open moments, as *moment keys
+	readSnapshots sync.Map // the set of open read snapshots, as *readSnapshot keys
 }
 
 // openStore opens the state in o.Dir, or creates an empty one.

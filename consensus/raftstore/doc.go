@@ -5,7 +5,8 @@
 //   - Damaged bytes cause an error that names the file. They are never mistaken for other data.
 //   - A failed write is reported to Options.Fatal and never retried, because the disk's content is
 //     then unknown.
-//   - A full disk does not count as such a failure: the log refuses entries until there is room.
+//   - A full disk does not count as such a failure: the log refuses entries until there is free
+//     space.
 //
 // There is one exception. A damaged end of the log is dropped if it looks like an append torn by a
 // power cut. The caller must therefore compare the log with the state before using it.

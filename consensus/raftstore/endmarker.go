@@ -15,7 +15,7 @@ const (
 
 // endMarker is a file with the index of the log's last entry. Upstream: raft-wal's recoverTail
 // silently drops a damaged end of the log, because a power cut may have torn an append that was
-// never acknowledged. The mark distinguishes that from the loss of acknowledged entries.
+// never acknowledged. The marker distinguishes that from the loss of acknowledged entries.
 //
 // It is written after each append without a sync. After a power cut it may be behind the log, but
 // never ahead.
@@ -24,7 +24,7 @@ type endMarker struct {
 	at   atomic.Uint64 // 0: unknown, or the log is empty
 }
 
-// openEndMarker reads the mark. A missing or damaged one counts as unknown.
+// openEndMarker reads the marker. A missing or damaged one counts as unknown.
 func openEndMarker(path string) (*endMarker, error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -51,7 +51,7 @@ func (m *endMarker) set(last uint64) error {
 	return nil
 }
 
-// clear makes the mark unknown, before the end of the log is deleted.
+// clear makes the marker unknown, before the end of the log is deleted.
 func (m *endMarker) clear() error {
 	if err := m.set(0); err != nil {
 		return err

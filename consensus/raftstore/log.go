@@ -22,7 +22,7 @@ import (
 // ErrCorrupt: stored bytes fail their checks.
 var ErrCorrupt = disk.ErrCorrupt
 
-// Options configure OpenLog. All but Work are required.
+// Options configure OpenLog. All but IOCounters are required.
 type Options struct {
 	// Dir holds the files of the log. OpenLog creates it if needed.
 	Dir string
@@ -33,13 +33,13 @@ type Options struct {
 	// Fatal is called, after Arm, when a write has failed or a stored entry is damaged. It should exit
 	// the process, because the log refuses all writes afterwards.
 	Fatal func(error)
-	// HasSpace reports whether the disk has space. After a write that failed for lack of space, the
-	// log is repaired only when there is room.
+	// HasSpace reports whether the disk has space. After a write that failed on a full disk, the log
+	// is repaired only when there is free space.
 	HasSpace func() bool
 	// IOCounters counts the syncs of entries.
 	IOCounters *disk.IOCounters
 
-	vfs types.VFS // of the log's files, nil: the real one
+	vfs types.VFS // the file system of the log; nil: the real one
 }
 
 // Log is raft's log and stable store. Every entry carries a checksum.
@@ -48,7 +48,7 @@ type Log struct {
 	meta        *meta
 	mark        *endMarker
 	last        atomic.Uint64 // last entry whose write was reported as successful
-	needsRepair atomic.Bool   // a write failed for lack of space
+	needsRepair atomic.Bool   // a write failed on a full disk
 	armed       atomic.Bool
 
 	writeMu sync.Mutex // serializes writes, so that last is right
@@ -230,7 +230,7 @@ func (l *Log) DeleteRange(first, last uint64) error {
 	})
 }
 
-// write changes the log. If an earlier write failed for lack of space, it first repairs the log.
+// write changes the log. If an earlier write failed on a full disk, it first repairs the log.
 func (l *Log) write(action string, f func(*wal.WAL) error) error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
@@ -267,9 +267,9 @@ func (l *Log) write(action string, f func(*wal.WAL) error) error {
 	}
 }
 
-// repair reopens the log after a write that failed half-way for lack of space, and drops the
-// remains of that write. Readers use the old log until then. Upstream: raft-wal never retries a
-// failed rotation, and its Open may recover entries whose append has returned an error.
+// repair reopens the log after a write that failed half-way on a full disk, and drops the remains
+// of that write. Readers use the old log until then. Upstream: raft-wal never retries a failed
+// rotation, and its Open may recover entries whose append has returned an error.
 func (l *Log) repair() error {
 	if !l.opts.HasSpace() {
 		return fmt.Errorf("write raft log in %s: %w", l.opts.Dir, syscall.ENOSPC)
@@ -332,7 +332,7 @@ func (l *Log) failure() error {
 	return l.failed
 }
 
-// isFull reports whether an error means lack of space.
+// isFull reports whether an error means that the disk is full.
 func isFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

@@ -27,7 +27,7 @@ import (
 const (
 	metaName  = "meta"
 	spareName = "meta.spare"
-	walSuffix = ".wal" // of raft-wal's files
+	walSuffix = ".wal" // the suffix of raft-wal's files
 	metaMagic = "ULRM"
 	metaBytes = 64 << 10
 )

@@ -32,7 +32,7 @@ func (l *Log) unsealTail() error {
 	files := l.files()
 	from, err := files.RecoverTail(tail)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // raft-wal creates it
+		return nil // raft-wal creates the missing file
 	}
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func (l *Log) unsealTail() error {
 	}
 	tail.ID = state.NextSegmentID
 	tail.BaseIndex = tail.MinIndex
-	indexBytes := 4 * len(entries) // a torn seal may lack them
+	indexBytes := 4 * len(entries) // a torn seal may be missing its index
 	tail.SizeLimit = uint32(stat.Size()) + uint32(indexBytes) + copySlack
 	if err := writeSegment(files, tail, entries); err != nil {
 		return fmt.Errorf("write %s: %w", segment.FileName(tail), err)
@@ -61,7 +61,7 @@ func (l *Log) unsealTail() error {
 	return l.meta.CommitState(state) // raft-wal deletes the old file, which is no longer listed
 }
 
-// deleteRange removes entries. If removing the newest ones fails for lack of space, it restores the
+// deleteRange removes entries. If removing the newest ones fails on a full disk, it restores the
 // list of files in the meta store. Upstream: raft-wal's mutateStateLocked commits the shorter list
 // before it creates the new last file, and does not roll back. raft sees the error, and still
 // relies on the longer log.
@@ -102,7 +102,7 @@ func readEntries(from types.SegmentWriter, first uint64) ([]types.LogEntry, erro
 
 // writeSegment creates a file of the log with its entries, and syncs it.
 func writeSegment(files *segment.Filer, info types.SegmentInfo, entries []types.LogEntry) error {
-	// An earlier attempt may have left a part of it.
+	// An earlier attempt may have left a partial file.
 	if err := files.Delete(info.BaseIndex, info.ID); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

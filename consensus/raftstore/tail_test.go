@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// sealTail appends until the last file is sealed and the disk has no room for the next one. It
-// returns the list of files from before the seal, and the last stored entry.
+// sealTail appends until the last file is sealed and the disk has no free space for the next one.
+// It returns the list of files from before the seal, and the last stored entry.
 func sealTail(t *testing.T, l *Log, d *testDisk) (before types.PersistentState, stored uint64) {
 	t.Helper()
 	if err := appendEntries(l, 1, 100); err != nil {
@@ -81,7 +81,8 @@ func tearEnd(t *testing.T, path string) {
 	}
 }
 
-// Removing the last entries needs a new file. If the disk has no room for it, the log is as before.
+// Removing the last entries needs a new file. If the disk has no free space for it, the log is as
+// before.
 func TestTruncationOnAFullDisk(t *testing.T) {
 	dir, d := t.TempDir(), newDisk()
 	l, fatal := testLog(t, dir, d)

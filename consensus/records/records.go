@@ -49,7 +49,7 @@ type Sealer interface {
 // Table holds the records of one type under a key prefix. Any goroutine may use it.
 type Table[T any] struct {
 	State  State
-	Prefix string // of the keys, followed by the ID of a record
+	Prefix string // a record's key is this prefix and its ID
 	Codec  Codec[T]
 	Sealer Sealer // nil: the values are not sealed
 }

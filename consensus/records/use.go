@@ -9,7 +9,7 @@ import (
 // Use adds or removes one reference from an owner's records to content.
 type Use struct {
 	Cid     clusterapi.Cid
-	Name    string // of the pin
+	Name    string // the name of the pin
 	Release bool   // removes the reference
 	// Relabel adds no reference. It gives the claim this name, and charges it to the current payer.
 	Relabel bool

@@ -16,7 +16,7 @@ type Space struct {
 	// Replayed values restrict access or keep websites up, so a peer needs them before it has a
 	// leader. After a crash it replays its own log up to their last change. Each change costs a sync.
 	Replayed bool
-	// Leased values are read without asking the leader, so their changes wait; see package lease.
+	// Leased values are read without a call to the leader, so their changes wait; see package lease.
 	// [IsLeased] also covers leased values in other spaces.
 	Leased bool
 	// Overwritten values are replaced by a restore even without force, because every cluster in use
@@ -29,7 +29,7 @@ type Space struct {
 	NoBackup bool
 	// Sealed values are encrypted again when the data key changes. Their table needs a Sealer.
 	Sealed bool
-	// Urgent values take content down, or make room. They can be changed on a full disk.
+	// Urgent values take content down, or free space. They can be changed on a full disk.
 	Urgent bool
 	// Summed values have running sums on each peer, see [Sum].
 	Summed bool
@@ -59,7 +59,7 @@ const (
 	PSA       = "psa"        // requests of the pinning service
 	Public    = "public"     // public network nodes that members have seen
 	Purge     = "purge"      // changed names that the CDN may still have cached
-	Quota     = "quota"      // charges that lack a size, refused requests, guards of interim pins
+	Quota     = "quota"      // charges without a size, refused requests, guards of interim pins
 	Record    = "record"     // IPNS records that clients have stored
 	Removed   = "removed"    // pins whose removal can be undone
 	Restore   = "restore"    // restores that have not ended

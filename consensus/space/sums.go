@@ -10,9 +10,9 @@ const summedParts = 3
 
 // Sum counts values that refer to content.
 type Sum struct {
-	Values     int64 // with a field "cid"
+	Values     int64 // the number of values with a field "cid"
 	Bytes      int64 // the sum of their fields "size"
-	Unreadable int64 // values that are no such JSON objects, and may be missing from the others
+	Unreadable int64 // the number of values whose JSON cannot be decoded
 }
 
 // Plus returns the sum of two sums.

@@ -22,9 +22,9 @@ type Health int
 // The conditions of a member, from best to worst.
 const (
 	Stable     Health = iota // has kept up with the log for a while
-	Responsive               // but is new, has just returned, or lags
-	Silent                   // for no longer than a restart takes
-	Lost                     // silent for longer
+	Responsive               // responds, but is new, has just returned, or lags
+	Silent                   // unresponsive for no longer than a restart takes
+	Lost                     // unresponsive for longer than a restart takes
 )
 
 // Member describes one member of the cluster.
@@ -35,7 +35,7 @@ type Member struct {
 	Voter      bool
 	Leader     bool
 	Draining   bool
-	Ineligible bool // it must not vote
+	Ineligible bool // the member must not vote
 }
 
 func (m Member) responds() bool { return m.Health <= Responsive }
@@ -48,11 +48,11 @@ type Step struct {
 	Successors []peer.ID
 }
 
-// Next returns the next step towards at most limit voters. With a limit of 0, all members vote
-// that are not barred.
+// Next returns the next step towards at most limit voters. With a limit of 0, all members vote that
+// are eligible.
 //
 // A silent voter loses its vote before its replacement gets one, so a majority never needs more
-// peers than before. A voter that answers loses it afterwards, so as many may fail as before.
+// peers than before. A voter that responds loses it afterwards, so as many may fail as before.
 func Next(members []Member, limit int) Step {
 	if limit == 0 {
 		limit = len(members)
@@ -70,7 +70,8 @@ func Next(members []Member, limit int) Step {
 	if vacant > 0 && len(p.missing) > 0 {
 		return Step{Promote: ids(p.missing[:min(vacant, len(p.missing))])}
 	}
-	// A vote moves between members that answer only in calm times, or away from a barred one.
+	// A vote moves between responsive members only while the voters are stable, or away from an
+	// ineligible one.
 	movable := slices.DeleteFunc(slices.Clone(p.surplus), func(m Member) bool {
 		return !m.Ineligible && !p.isStable()
 	})
@@ -90,9 +91,9 @@ func Next(members []Member, limit int) Step {
 
 // plan compares the current voters with the chosen ones.
 type plan struct {
-	kept    []Member // vote, and are chosen
-	missing []Member // are chosen, and have no vote yet
-	surplus []Member // vote, and are not chosen; the least suitable comes first
+	kept    []Member // voters that keep their vote
+	missing []Member // chosen members that have no vote yet
+	surplus []Member // voters that are not chosen; the least suitable comes first
 }
 
 func newPlan(members []Member, limit int) plan {
@@ -161,7 +162,7 @@ func (p plan) isStable() bool {
 }
 
 // canDemote reports whether a voter can lose its vote now: it does not lead, and a majority of the
-// others answers.
+// others responds.
 func (p plan) canDemote(voter Member) bool {
 	others, responding := 0, 0
 	for _, m := range slices.Concat(p.kept, p.surplus) {

@@ -26,7 +26,7 @@ const (
 
 var errRetired = errors.New("the stream is no longer used")
 
-// client is the calling end of a kept stream.
+// client is the calling end of a persistent stream.
 type client struct {
 	out *outbox
 	// callSlots is a semaphore with one token for each open call.

@@ -50,8 +50,8 @@ type Endpoint struct {
 	clients map[route]*client // the streams that take new calls
 }
 
-// route is the key that selects a call's kept stream: the other peer, and whether the request is
-// large.
+// route is the key that selects a call's persistent stream: the other peer, and whether the request
+// is large.
 type route struct {
 	to peer.ID
 	// large is set for requests above largeRequest, which have a stream of their own.
@@ -121,9 +121,9 @@ func (e *Endpoint) begin(ctx context.Context, to peer.ID, body []byte) (*call, e
 	return c.begin(ctx, body)
 }
 
-// clientFor returns the client of a route's kept stream, reserved for one call. If the route has no
-// usable stream, the argument opened becomes its kept stream, and used is true. The client is nil
-// if there is neither a usable nor an opened stream, or if the endpoint is closed.
+// clientFor returns the client of a route's persistent stream, reserved for one call. If the route
+// has no usable stream, the argument opened becomes its persistent stream, and used is true. The
+// client is nil if there is neither a usable nor an opened stream, or if the endpoint is closed.
 func (e *Endpoint) clientFor(r route, opened network.Stream) (_ *client, used bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

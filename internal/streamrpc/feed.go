@@ -20,8 +20,7 @@ type Feed[Q any] struct {
 }
 
 // NewFeed adds a feed to an endpoint that does not listen yet. The handler's writes block while the
-// caller does not read. A read fails if no bytes arrive for the duration patience; 0 means no
-// limit.
+// caller does not read. A read fails if no bytes arrive for idleTimeout; 0 means no limit.
 func NewFeed[Q any](e *Endpoint, name string, request Codec[Q], idleTimeout time.Duration,
 	handle func(ctx context.Context, in Q, reply io.Writer) error) *Feed[Q] {
 	f := &Feed[Q]{endpoint: e, name: name, request: request, idleTimeout: idleTimeout, handle: handle}

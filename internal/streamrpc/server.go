@@ -21,7 +21,7 @@ const maxHandlers = 2 * maxCalls
 // handler decodes a request, serves it, and returns the frame that ends the call.
 type handler func(c *servedCall, request []byte) (kind uint64, body []byte)
 
-// server is the serving end of a kept stream.
+// server is the serving end of a persistent stream.
 type server struct {
 	endpoint *Endpoint
 	from     peer.ID

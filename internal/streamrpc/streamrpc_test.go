@@ -292,7 +292,7 @@ func TestCallAfterARestart(t *testing.T) {
 	})
 }
 
-// The host decides about a peer that has stopped answering, although its stream is still open.
+// The host decides about a peer that has stopped responding, although its stream is still open.
 func TestFrozenPeerIsLeftToTheHost(t *testing.T) {
 	for name, answered := range map[string]bool{"it has answered": true, "it never has": false} {
 		t.Run(name, func(t *testing.T) {

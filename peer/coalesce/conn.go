@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// bufferSize bounds the bytes that wait while as many are being sent.
+	// bufferSize bounds the bytes that are buffered during a write to the socket.
 	bufferSize = 128 << 10
-	// flushTimeout is the time that accepted bytes get to leave, after Close or a new deadline.
+	// flushTimeout bounds the sending of buffered bytes, after Close or a new deadline.
 	flushTimeout = time.Second
 )
 
@@ -31,9 +31,9 @@ type conn struct {
 
 	mu      sync.Mutex
 	taken   sync.Cond // signalled when the sender has taken pending, or err is set
-	pending []byte    // nil: nothing waits
-	sending bool      // the sender runs
-	err     error     // why no more is accepted
+	pending []byte    // the buffered bytes; nil if there are none
+	sending bool      // the sending goroutine is running
+	err     error     // the error of all further writes
 }
 
 // Writes returns c with coalesced writes. A failed write closes it, even after a timeout.
@@ -68,14 +68,14 @@ func (c *conn) Write(p []byte) (n int, err error) {
 	return n, c.err
 }
 
-// send writes until nothing waits.
+// send writes until the buffer is empty.
 func (c *conn) send() {
 	for next := c.take(); next != nil; next = c.take() {
 		_, err := c.Conn.Write(next)
 		pool.Put(next)
 		if err != nil {
 			c.refuse(err)
-			_ = c.Conn.Close() // so that a reader does not wait for an answer to the lost bytes
+			_ = c.Conn.Close() // so that a reader does not wait for a reply to the lost bytes
 			return
 		}
 	}

@@ -4,7 +4,7 @@
 // once in three minutes, unless a restart has undone the move. An operator's choice holds until the
 // next election. Not promised: any influence on elections after a failure.
 //
-// Package topology decides which gain is clear. Start reading at [Selector.Duty].
+// Package topology decides which gain is clear. Start reading at [Selector.LeaderTask].
 package lead
 
 import (
@@ -96,7 +96,7 @@ type Selector struct {
 	logger    *slog.Logger
 }
 
-// New returns the selector of one peer. The caller runs its Duty.
+// New returns the selector of one peer. The caller runs its LeaderTask.
 func New(c Consensus, moveLead MoveFunc, members Members, logger *slog.Logger) *Selector {
 	const prefix = space.Member + "/lead/"
 	return &Selector{self: c.Status().ID, consensus: c, moveLead: moveLead, members: members,
@@ -176,7 +176,7 @@ func (s *Selector) Choose(ctx context.Context, id peer.ID) error {
 }
 
 // awaitMovable returns nil as soon as the lead may move to a member. It refuses only after new
-// reports have arrived, because those of a member that has just started lack links.
+// reports have arrived, because those of a member that has just started have no links.
 func (s *Selector) awaitMovable(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, checkInterval)
 	defer cancel()

@@ -78,7 +78,7 @@ func (c *cluster) selector() *Selector {
 // never is the time after which expectAttemptAfter gives up.
 const never = 10 * time.Minute
 
-// expectAttemptAfter runs the duty of a new leader until it tries to move the lead. It calls each
+// expectAttemptAfter runs the task of a new leader until it tries to move the lead. It calls each
 // function before every check.
 func (c *cluster) expectAttemptAfter(want time.Duration, each ...func(elapsed time.Duration)) {
 	c.t.Helper()

@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// accountHeader carries the account of a forwarded request. Only requests for the operator lack it.
+// accountHeader carries the account of a forwarded request. Only requests for the operator omit it.
 // A request whose context has no account is sent for the special account "nobody".
 const accountHeader = "X-Underlay-Account"
 

@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// tripper answers a request with what a handler makes of it.
+// tripper serves a request with a handler, without a network.
 type tripper struct{ http.Handler }
 
 func (t tripper) RoundTrip(req *http.Request) (*http.Response, error) {

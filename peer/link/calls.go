@@ -27,7 +27,7 @@ const callDialTimeout = 5 * time.Second
 
 const (
 	// idleTimeout is how long a stream takes another request after its latest response. It is short,
-	// because the member of an idle stream may have stopped answering since.
+	// because the member of an idle stream may have stopped responding since.
 	idleTimeout = time.Second
 	// maxIdleStreams bounds the idle streams to one member.
 	maxIdleStreams = 8
@@ -46,7 +46,7 @@ type Calls struct {
 
 	incoming  chan net.Conn
 	transport *http.Transport
-	// clusterRPC counts the bytes of the questions that replace IPFS Cluster's RPC calls, see
+	// clusterRPC counts the bytes of the methods that replace IPFS Cluster's RPC calls, see
 	// ForClusterRPC.
 	clusterRPC *metrics.BandwidthCounter
 

@@ -77,8 +77,7 @@ func (r *callRig) request(ctx context.Context, t *testing.T, body io.Reader) *ht
 	return req
 }
 
-// A handler that answers line by line what comes line by line shows that neither direction is held
-// back.
+// A handler that echoes its request line by line shows that neither direction is held back.
 func TestCallsStreamBothWaysAndCarryTrailers(t *testing.T) {
 	r := newCallRig(t, true, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := http.NewResponseController(w).EnableFullDuplex(); err != nil {

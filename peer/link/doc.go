@@ -4,9 +4,9 @@
 // Its nouns:
 //
 //   - A *call* is an HTTP request to a member, on a libp2p stream of its own.
-//   - A *question* is a call with a typed request and a typed *answer*. Members use questions for
+//   - A [Method] is a kind of call with a typed request and a typed reply. Members use methods for
 //     all rare messages; the frequent ones use the streams of package streamrpc.
-//   - A *survey* is a question to all members whose answers are cached.
+//   - A *survey* is a call to all members whose replies are cached.
 //   - A connection is *admitted* once the process behind it may act as its peer. A *clone*
 //     is a second process with a peer's ID, for example on a copied disk.
 //   - An *earlier secret* is one that the cluster used before its secret was changed.
@@ -17,7 +17,7 @@
 //
 // Not promised: retries. A member that is not connected counts as down.
 //
-// Start reading at [Calls], which carries the typed questions of method.go and the surveys of
+// Start reading at [Calls], which carries the typed calls of method.go and the surveys of
 // survey.go. handshake.go identifies the peer at an address, and admission.go refuses clones of a
 // peer.
 package link

@@ -65,9 +65,9 @@ func Identify(ctx context.Context, hostport string, key crypto.PrivKey,
 // anything. It is the length-prefixed name of multistream, the protocol that negotiates all others.
 const multistreamHeader = "\x13/multistream/1.0.0\n"
 
-// headerCheckConn fails with ErrSecretDiffers unless a connection starts with the constant
-// greeting. With another pre-shared key, the first bytes decrypt to random data. A parser could
-// take those for the length of a huge message, and wait for it.
+// headerCheckConn fails with ErrSecretDiffers unless a connection starts with the
+// multistreamHeader. With another pre-shared key, the first bytes decrypt to random data. A parser
+// could take those for the length of a huge message, and wait for it.
 type headerCheckConn struct {
 	replayConn
 	checked bool

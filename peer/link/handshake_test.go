@@ -17,7 +17,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// listen calls answer with every connection, and closes the connection afterwards.
+// listen calls reply with every connection, and closes the connection afterwards.
 func listen(t testing.TB, reply func(net.Conn)) (hostport string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -63,7 +63,7 @@ func TestIdentify(t *testing.T) {
 	}
 }
 
-// The test repeats the handshake, because another secret makes random data of the answer.
+// The test repeats the handshake, because another secret makes random data of the reply.
 func TestIdentifyWithAnotherSecret(t *testing.T) {
 	addr := hostport(t, newHost(t))
 	key := testkit.Key(t)
@@ -126,7 +126,7 @@ func TestIdentifyNeedsAProperSecret(t *testing.T) {
 	}
 }
 
-// FuzzGreeting checks that a wrong greeting is refused.
+// FuzzGreeting checks that a wrong multistream header is refused.
 func FuzzGreeting(f *testing.F) {
 	f.Add([]byte(multistreamHeader + "\x07/noise\n"))
 	f.Add([]byte("HTTP/1.1 400 Bad Request"))

@@ -85,7 +85,7 @@ func OpenDialOnlyHost(identity libp2p.Option, secrets *Secrets) (host.Host, erro
 }
 
 // listenAddrs converts host:port to multiaddrs for listening. An empty host and [::] mean all
-// addresses of IPv4 and IPv6. IPv6 comes last, because the machine may lack it.
+// addresses of IPv4 and IPv6. IPv6 comes last, because the machine may not support it.
 func listenAddrs(hostport string) ([]ma.Multiaddr, error) {
 	tcpAddr, err := net.ResolveTCPAddr("tcp", hostport)
 	if err != nil {

@@ -19,20 +19,20 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// This file lets members ask each other typed questions, over HTTP on the private network.
+// This file lets members call each other's typed methods, over HTTP on the private network.
 //
-// Promise: a member that is down, slow or failing delays a question for its timeout at most, and
-// does not hide the answers of the others. The request's account and trace travel with it.
-// The error of an answer keeps its status and its code, whichever member has answered.
+// Promise: a member that is down, slow or failing delays a call for its timeout at most, and does
+// not hide the replies of the others. The request's account and trace travel with it. A handler's
+// error keeps its status and its code, whichever member has replied.
 //
 // Not promised: retries, or authorization. Members trust each other.
 //
-// The paths and JSON of questions are a protocol between releases: add fields, but change none.
+// The paths and JSON of methods are a protocol between releases: add fields, but change none.
 
-// CallTimeout is the usual time limit for a short answer.
+// CallTimeout is the usual time limit for a short reply.
 const CallTimeout = 5 * time.Second
 
-// maxRequestBytes bounds the size of a question in bytes.
+// maxRequestBytes bounds the size of a method's request in bytes.
 const maxRequestBytes = 1 << 20
 
 // Members gives access to the members of the cluster.
@@ -48,12 +48,12 @@ type Members interface {
 	Handle(pattern string, h http.Handler)
 }
 
-// Method sends a request of type Q to members, which return an answer of type A. It is safe for
+// Method sends a request of type Q to members, which return a reply of type A. It is safe for
 // concurrent use.
 //
 // Both are sent as JSON, with three exceptions. A []byte is sent unchanged. A request that is a
-// struct becomes the URL's query parameters, so its fields must be strings in JSON. An answer of
-// type struct{} is sent as the status 204.
+// struct becomes the URL's query parameters, so its fields must be strings in JSON. A reply of type
+// struct{} is sent as the status 204.
 type Method[Q, A any] struct {
 	members Members
 	path    string
@@ -61,9 +61,9 @@ type Method[Q, A any] struct {
 	handle  func(context.Context, Q) (A, error)
 }
 
-// NewMethod returns the question with the given URL path, and registers the function answer as
-// this peer's handler for it. If the function is nil, the caller must serve the path itself, and
-// the path may include query parameters. A timeout of 0 means none.
+// NewMethod returns the method with the given URL path, and registers handle as this peer's handler
+// for it. If the function is nil, the caller must serve the path itself, and the path may include
+// query parameters. A timeout of 0 means none.
 func NewMethod[Q, A any](m Members, path string, timeout time.Duration,
 	handle func(context.Context, Q) (A, error)) *Method[Q, A] {
 	q := &Method[Q, A]{members: m, path: path, timeout: timeout, handle: handle}
@@ -73,7 +73,7 @@ func NewMethod[Q, A any](m Members, path string, timeout time.Duration,
 	return q
 }
 
-// Call returns the answer of one member, which may be this peer.
+// Call returns the reply of one member, which may be this peer.
 func (q *Method[Q, A]) Call(ctx context.Context, id peer.ID, in Q) (out A, err error) {
 	if q.timeout > 0 {
 		var cancel context.CancelFunc
@@ -102,7 +102,7 @@ func (q *Method[Q, A]) Call(ctx context.Context, id peer.ID, in Q) (out A, err e
 	return out, nil
 }
 
-// Reply is the answer of one member, or the error that prevented it.
+// Reply is the reply of one member, or the error that prevented it.
 type Reply[A any] struct {
 	ID    peer.ID
 	Name  string
@@ -113,13 +113,13 @@ type Reply[A any] struct {
 // Label returns the member's name, or its ID if it has no name.
 func (a Reply[A]) Label() string { return cmp.Or(a.Name, a.ID.String()) }
 
-// CallAll asks all members concurrently, and sorts their answers by name. It fails only if this
+// CallAll calls all members concurrently, and sorts their replies by name. It fails only if this
 // peer cannot list the members.
 func (q *Method[Q, A]) CallAll(ctx context.Context, in Q) ([]Reply[A], error) {
 	return q.callAllBut(ctx, "", in)
 }
 
-// CallOthers asks all members except this peer, in the same way as All.
+// CallOthers calls all members except this peer, in the same way as CallAll.
 func (q *Method[Q, A]) CallOthers(ctx context.Context, in Q) ([]Reply[A], error) {
 	return q.callAllBut(ctx, q.members.ID(), in)
 }
@@ -139,7 +139,7 @@ func (q *Method[Q, A]) callAllBut(ctx context.Context, skip peer.ID, in Q) ([]Re
 	}), nil
 }
 
-// serve answers another member.
+// serve handles another member's call.
 func (q *Method[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
 	var in Q
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxRequestBytes))
@@ -163,7 +163,7 @@ func (q *Method[Q, A]) serve(w http.ResponseWriter, r *http.Request) {
 	case isEmpty[A]():
 		w.WriteHeader(http.StatusNoContent)
 	default:
-		// If the answer cannot be written, the asking member has disconnected, so nobody can be told.
+		// If the reply cannot be written, the calling member has disconnected, so nobody can be told.
 		_, _ = w.Write(body)
 	}
 }

@@ -66,7 +66,7 @@ type page struct {
 	Limit int    `json:"limit,string"`
 }
 
-// No member hides the answers of the others, whatever is wrong with it.
+// No member hides the replies of the others, whatever is wrong with it.
 func TestCallToAllMembers(t *testing.T) {
 	var question *link.Method[page, string]
 	for _, m := range members("slow", "old", "fine", "fails", "down", "self") {
@@ -104,7 +104,7 @@ func TestCallToAllMembers(t *testing.T) {
 	}
 }
 
-// An error has the same text, status and code, whichever member has answered.
+// An error has the same text, status and code, whichever member has replied.
 func TestMethodKeepsTheKindOfAnError(t *testing.T) {
 	kinds := []error{consensus.ErrNoLeader, consensus.ErrUnknownOutcome, syscall.ENOSPC}
 	for _, cause := range append(kinds, errors.New("plain"), &consensus.QuotaError{},

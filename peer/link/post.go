@@ -15,10 +15,10 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// ErrUnreachable means that a member returned no answer, or only a part of it.
+// ErrUnreachable means that a member returned no reply, or only a part of it.
 var ErrUnreachable = errors.New("it cannot be reached")
 
-// Post sends a request to a member and returns the body of its answer. target is a path with
+// Post sends a request to a member and returns the body of its reply. target is a path with
 // parameters.
 func Post(ctx context.Context, t http.RoundTripper, id peer.ID, target string,
 	body []byte) ([]byte, error) {
@@ -61,8 +61,8 @@ func PostStream(ctx context.Context, t http.RoundTripper, id peer.ID, target str
 	return nil, fmt.Errorf("ask peer %s: %w", id, &RemoteError{resp.StatusCode, failure})
 }
 
-// WriteError answers a member's request with an error. [Post] returns that error to the member with
-// its text, its status and its code.
+// WriteError responds to a member's request with an error. [Post] returns that error to the member
+// with its text, its status and its code.
 func WriteError(w http.ResponseWriter, err error) {
 	w.Header().Set("Content-Type", "application/json")
 	// The response's status is always 500, and the error's own status is in the body. Post would take

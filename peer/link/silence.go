@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// maxSilence is how long a request waits for a member that does not answer.
+	// maxSilence is how long a request waits for a member that does not reply.
 	maxSilence = 15 * time.Second
 	// silencePoll is how often UntilSilent checks whether the member is alive.
 	silencePoll = time.Second

@@ -20,7 +20,7 @@ type respondent struct {
 	hangs  atomic.Bool
 }
 
-// respondents starts a member for each name; each answers surveys with its name.
+// respondents starts a member for each name; each replies to surveys with its name.
 func respondents(t *testing.T, fresh time.Duration, names ...string) (all []*respondent) {
 	t.Helper()
 	n := proxytest.NewNetwork()
@@ -43,7 +43,7 @@ func respondents(t *testing.T, fresh time.Duration, names ...string) (all []*res
 	return all
 }
 
-// A member that does not answer is listed with its error.
+// A member that does not reply is listed with its error.
 func TestSurvey(t *testing.T) {
 	all := respondents(t, 0, "c", "a", "b", "d")
 	all[2].fails.Store(true)
@@ -70,7 +70,7 @@ func TestSurvey(t *testing.T) {
 	}
 }
 
-// Cached answers do not depend on the context of the first caller.
+// Cached replies do not depend on the context of the first caller.
 func TestSurveyCallsOnce(t *testing.T) {
 	all := respondents(t, time.Hour, "a", "b")
 	gone, leave := context.WithCancel(t.Context())

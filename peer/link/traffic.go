@@ -9,9 +9,8 @@ import (
 )
 
 // MoveClusterTraffic adjusts a host's traffic statistics in place. It moves the bytes of the
-// questions that replace IPFS Cluster's RPC calls (see ForClusterRPC) from the entry of
-// callProtocol to the entry of the given protocol. The latter entry is created even if there was no
-// traffic.
+// methods that replace IPFS Cluster's RPC calls (see ForClusterRPC) from the entry of callProtocol
+// to the entry of the given protocol. The latter entry is created even if there was no traffic.
 func (c *Calls) MoveClusterTraffic(all map[protocol.ID]metrics.Stats, to protocol.ID) {
 	share := c.clusterRPC.GetBandwidthTotals()
 	sum := all[to]
@@ -27,12 +26,12 @@ func (c *Calls) MoveClusterTraffic(all map[protocol.ID]metrics.Stats, to protoco
 	}
 }
 
-// ForClusterRPC wraps m for the questions that replace the RPC calls of IPFS Cluster. The wrapper
-// counts the bytes of their URLs and bodies for MoveClusterTraffic, on both the asking and the
-// answering member.
+// ForClusterRPC wraps m for the methods that replace the RPC calls of IPFS Cluster. The wrapper
+// counts the bytes of their URLs and bodies for MoveClusterTraffic, on both the calling and the
+// serving member.
 func (c *Calls) ForClusterRPC(m Members) Members { return countedMembers{m, c.clusterRPC} }
 
-// countedMembers counts the bytes of the questions that it sends and serves.
+// countedMembers counts the bytes of the calls that it sends and serves.
 type countedMembers struct {
 	Members
 	counter *metrics.BandwidthCounter
@@ -64,7 +63,7 @@ func requestBytes(r *http.Request) int64 {
 	return int64(len(r.URL.RequestURI())) + max(r.ContentLength, 0)
 }
 
-// countedBody counts the bytes of an answer on the member that has asked.
+// countedBody counts the bytes of a reply on the calling member.
 type countedBody struct {
 	io.ReadCloser
 	counter *metrics.BandwidthCounter
@@ -77,7 +76,7 @@ func (b countedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// countedWriter counts the bytes of an answer on the member that answers.
+// countedWriter counts the bytes of a reply on the serving member.
 type countedWriter struct {
 	http.ResponseWriter
 	counter *metrics.BandwidthCounter

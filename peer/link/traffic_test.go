@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// rigMember implements Members for questions to one member.
+// rigMember implements Members for calls to one member.
 type rigMember struct {
 	*Calls
 	*http.ServeMux
@@ -22,7 +22,7 @@ func (m rigMember) ID() peer.ID { return m.host.ID() }
 
 func (rigMember) MemberNames(context.Context) (map[peer.ID]string, error) { return nil, nil }
 
-// Both members list the questions of IPFS Cluster's API apart, and no byte counts twice.
+// Both members list the calls of IPFS Cluster's API separately, and no byte counts twice.
 func TestClusterTrafficIsListedSeparately(t *testing.T) {
 	t.Parallel() // the counters are updated once a second
 	const size, total, cluster = 10_000, 1_000_000, "/cluster"

@@ -1,8 +1,8 @@
-// Package liveness finds the libp2p connections on which nothing arrives. It pings only quiet
-// connections, and takes any received byte for an answer.
+// Package liveness finds the libp2p connections on which nothing arrives. It pings only idle
+// connections, and takes any received byte for a reply.
 //
-// Promise: a connection that delivers 160 kbit/s is never suspect, however long its queue is.
-// Every libp2p host answers the pings.
+// Promise: a connection that delivers 160 kbit/s is never suspect, however long its queue is. Every
+// libp2p host replies to the pings.
 //
 // Not promised: that a suspect connection is dead. Its link may be congested, or the other process
 // paused. Package members decides that.
@@ -20,7 +20,7 @@ import (
 
 const (
 	// IdleAfter is how long a connection may be unused before it is pinged. It is longer than the
-	// interval between two greetings.
+	// interval between two hellos.
 	IdleAfter = 2500 * time.Millisecond
 	// suspectAfter is how long a ping may stay unanswered before its connection is suspect.
 	suspectAfter = 900 * time.Millisecond
@@ -41,8 +41,8 @@ type connState struct {
 	cancel context.CancelFunc
 }
 
-// PingIdle pings those of the connections that are quiet in either direction. It does not block,
-// and must be called about once a second. The pings end with ctx.
+// PingIdle pings those of the connections that are idle in either direction. It does not block, and
+// must be called about once a second. The pings end with ctx.
 //
 // A side that only receives must ping too. The sender's own ping waits behind its data, so the
 // sender has no other sign that the connection works.
@@ -95,7 +95,7 @@ func ping(ctx context.Context, conn network.Conn) {
 	defer reset()
 	defer context.AfterFunc(ctx, reset)()
 	if s.CloseWrite() == nil {
-		_, _ = s.Read(make([]byte, 1)) // a reset is an answer too
+		_, _ = s.Read(make([]byte, 1)) // a reset is a reply too
 	}
 }
 

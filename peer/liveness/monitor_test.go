@@ -29,7 +29,7 @@ func connect(t *testing.T, listen string) network.Conn {
 	return here.Network().Conns()[0]
 }
 
-// The other side must answer at once, and not when its wait for a protocol's name times out.
+// The other side must reply at once, and not when its wait for a protocol's name times out.
 func TestEveryTransportAnswersPings(t *testing.T) {
 	var conns []network.Conn
 	for _, transport := range []string{"tcp/0", "tcp/0/ws", "udp/0/quic-v1",

@@ -10,7 +10,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 )
 
-// slowWriteTimeout is about how long half of a send buffer of 4 MiB takes at an eighth of 1 Mbit/s.
+// slowWriteTimeout extends the write deadline of a watched connection. It is about how long half of
+// a send buffer of 4 MiB takes at an eighth of 1 Mbit/s.
 const slowWriteTimeout = 2 * time.Minute
 
 // RecordActivity is a libp2p option that lets a Monitor see the traffic of a host's TCP

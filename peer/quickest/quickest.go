@@ -1,5 +1,5 @@
 // Package quickest sends a request to no more members than it needs, such as one of two holders
-// that may confirm a copy. It prefers the members that have answered first before.
+// that may confirm a copy. It prefers the members that have replied first to earlier requests.
 //
 // Promise: a member that fails or hangs delays a request by at most 25 ms.
 //
@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// hedgeDelay is how long a request waits for the quickest members before it asks all.
+	// hedgeDelay is how long a request waits for the quickest members before it calls all.
 	hedgeDelay = 25 * time.Millisecond
-	// rerankEvery is the number of requests after which one asks all members at once, to find out
+	// rerankEvery is the number of requests after which one calls all members at once, to find out
 	// which of them are the quickest now.
 	rerankEvery = 32
 )
@@ -44,11 +44,12 @@ type Request struct {
 type Ranking struct {
 	mu          sync.Mutex
 	requests    int             // the number of requests so far
-	lastSuccess map[peer.ID]int // for each member, that number at its latest success
+	lastSuccess map[peer.ID]int // for each member, the value of requests at its latest success
 }
 
-// Send asks members until enough have succeeded. It first asks only as many as are needed, and the
-// others when one of those fails or is slow. It returns after all calls of Ask have returned.
+// Send calls members until enough have succeeded. It first calls only as many as are needed, and
+// the others when one of those fails or is slow. It returns after all calls of Request.Call have
+// returned.
 func (r *Ranking) Send(ctx context.Context, q Request) (succeeded int, failures []error) {
 	if q.Need <= 0 {
 		return 0, nil
@@ -88,13 +89,13 @@ func (r *Ranking) Send(ctx context.Context, q Request) (succeeded int, failures 
 	return succeeded, failures
 }
 
-// outcome is the result of asking one member.
+// outcome is the result of calling one member.
 type outcome struct {
 	member peer.ID
 	err    error
 }
 
-// choose returns the members that a new request asks at once, and the others.
+// choose returns the members that a new request calls at once, and the others.
 func (r *Ranking) choose(q Request) (first, others []peer.ID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

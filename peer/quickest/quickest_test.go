@@ -15,7 +15,7 @@ import (
 
 var errDown = errors.New("the member is down")
 
-// A request asks no more members than it needs. When the preferred one gets slow, fails or hangs,
+// A request calls no more members than it needs. When the preferred one gets slow, fails or hangs,
 // the requests soon prefer the other one. The times are virtual.
 func TestRequestsPreferTheQuickestMember(t *testing.T) {
 	const quick, usual = time.Millisecond, 2 * time.Millisecond
