@@ -109,7 +109,7 @@ func (pg *addPages) add(c *call) error {
 		func(o clusterapi.AddedOutput) { d.addStored(c, o) })
 	// A failed upload may have pinned some of its content. List only those pins.
 	if c.err != nil {
-		// Read local state, because the upload may have failed for lack of a leader.
+		// Read local state, because the upload may have failed without a leader.
 		c.ctx = consensus.WithStale(c.ctx)
 		d.More = 0
 		d.Roots = slices.DeleteFunc(d.Roots, func(root row) bool {

@@ -56,8 +56,9 @@ type call struct {
 	upload  *upload    // the form's files, set by withUpload
 	err     error      // the error that the page shows
 	// logged is set if the guard logs this request's error. The console then does not log it again.
-	logged      bool
-	objectScans map[*objectScan]objectScanResult // the result of each census, cached for this request
+	logged bool
+	// the result of each object scan, cached for this request
+	objectScans map[*objectScan]objectScanResult
 	// the active menu entry; if empty, the request path decides
 	section string
 	// status is the HTTP status of the page; the status of c.failed overrides it.

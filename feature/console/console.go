@@ -89,7 +89,7 @@ type Sites interface {
 	Remove(ctx context.Context, address string) error
 }
 
-// Survey asks all members for a value of type T, and returns their answers.
+// Survey requests a value of type T from all members, and returns their replies.
 type Survey[T any] func(context.Context) (link.Replies[T], error)
 
 // Console serves the pages. It is safe for concurrent use.

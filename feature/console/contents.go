@@ -41,7 +41,7 @@ type contentIndex struct {
 	cache    *lru.Cache[clusterapi.Cid, ContentInfo]
 }
 
-// newContentIndex returns an index with an empty cache. The index also answers other members'
+// newContentIndex returns an index with an empty cache. The index also serves other members'
 // requests for descriptions.
 func newContentIndex(describe describer, peers link.Members) *contentIndex {
 	s := &contentIndex{describe: describe, peers: peers}
@@ -70,11 +70,11 @@ func (s *contentIndex) Describe(ctx context.Context,
 	return found
 }
 
-// callMembers asks the other members to describe the missing CIDs, and adds their answers to the
+// callMembers requests descriptions of the missing CIDs from other members, and adds them to the
 // map found. It stops waiting as soon as all CIDs are described.
 func (s *contentIndex) callMembers(ctx context.Context, missing []clusterapi.Cid,
 	found map[clusterapi.Cid]ContentInfo) {
-	// If listing the members fails, nobody is asked and the CIDs stay unknown.
+	// If listing the members fails, none is called and the CIDs stay unknown.
 	members, _ := s.peers.MemberNames(ctx)
 	delete(members, s.peers.ID())
 	ctx, cancel := context.WithCancel(ctx)
@@ -83,7 +83,7 @@ func (s *contentIndex) callMembers(ctx context.Context, missing []clusterapi.Cid
 	var calls sync.WaitGroup
 	for id := range members {
 		calls.Go(func() {
-			// A failed request counts as an empty answer.
+			// A failed request counts as an empty reply.
 			reply, _ := s.method.Call(ctx, id, missing)
 			mu.Lock()
 			defer mu.Unlock()

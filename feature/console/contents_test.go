@@ -29,7 +29,7 @@ func (r *roots) describe(_ context.Context,
 	return bytes, "file", known
 }
 
-// Describe asks other members only for content without a local root block, and caches their
+// Describe calls other members only for content without a local root block, and caches their
 // answers.
 func TestContentIndexAsksOtherMembers(t *testing.T) {
 	var cids []clusterapi.Cid
@@ -76,7 +76,7 @@ func TestContentsRefuses(t *testing.T) {
 	}
 }
 
-// The keys of an answer are CIDs as text, as members of earlier releases expect them.
+// The keys of a reply are CIDs as text, as members of earlier releases expect them.
 func TestContentsAnswerKeepsItsForm(t *testing.T) {
 	for _, c := range []cid.Cid{merkledag.NewRawNode(nil).Cid(), merkledag.NodeWithData(nil).Cid()} {
 		h, w := proxytest.NewNetwork().Join(t, "alone"), httptest.NewRecorder()

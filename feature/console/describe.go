@@ -12,7 +12,7 @@ import (
 
 // Describe returns the size and the kind of the content below a CID. The kind is "file", "folder",
 // "website" (a folder with an index.html) or "data". Describe reads only the root block; known is
-// false if this peer lacks that block.
+// false if that block is missing on this peer.
 func (s nodeBlocks) Describe(ctx context.Context,
 	c clusterapi.Cid) (bytes uint64, kind string, known bool) {
 	block, err := s.node.Blockstore.Get(ctx, c.Cid)

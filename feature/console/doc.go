@@ -10,16 +10,16 @@
 // The package uses these terms:
 //
 //   - An area is a group of pages with its own routes and dependencies, such as adminPages.
-//   - The frame is the part that all areas share. It renders pages and calls this peer's APIs.
+//   - All areas share a baseHandler, which renders pages and calls this peer's APIs.
 //   - The guard is [accounts.Guard], which authorizes each request before the console gets it.
 //   - A call is one request. A page handler renders a template; an action handler changes
 //     something, and usually redirects to a page with a notice of the result.
 //   - A prompt asks the user to confirm or choose before an action continues.
 //   - A name is a published name of package sites. An object is a file in an S3 bucket.
-//   - A place is a tree of files that the user can browse: a name, a pin, or `ipfs files`.
+//   - A file tree is content that the user can browse: a name, a pin, or `ipfs files`.
 //   - An audience says who may see an upload. It decides whether the upload becomes a name, a
 //     private object or a pin.
-//   - A census records the runs of consecutive objects in an index of the pinset, so that the
+//   - An object scan records the runs of consecutive objects in an index of the pinset, so that the
 //     content list can skip them.
 //   - The content list is the page that lists and searches names and pins.
 //   - The overview is a [api.Overview], the cluster's status as this peer sees it. The page

@@ -19,12 +19,12 @@ const filesRoot = Root + "files"
 // fileTree is a tree of files that the user can browse: a published name, a pin, or the tree of
 // `ipfs files`.
 type fileTree struct {
-	Title, Base string    // Base is the path of the place's page, and the prefix of its action routes
-	name        *api.Name // nil unless the place is a published name
+	Title, Base string    // Base is the path of the tree's page, and the prefix of its action routes
+	name        *api.Name // nil unless the file tree is a published name
 	treeBackend
 }
 
-// treeFinder builds the places of names and pins, with the trees that read and change them.
+// treeFinder builds the file trees of names and pins, with the backends that read and change them.
 type treeFinder struct {
 	sites     Sites
 	pins      pinStore
@@ -39,13 +39,13 @@ func (pf *treeFinder) nameTree(c *call, n api.Name) fileTree {
 	return fileTree{n.Called(), namePath(n.IPNS), &n, versionBackend{c, pf, n.Current(), n}}
 }
 
-// rootOfPin returns the root entry of a pin's content, as a read-only place.
+// rootOfPin returns the root entry of a pin's content, as a read-only file tree.
 func (pf *treeFinder) rootOfPin(c *call, title string, cid clusterapi.Cid) treeEntry {
 	content := versionBackend{c: c, trees: pf, version: api.Version{Cid: cid.String()}}
 	return treeEntry{entry{Hash: cid.String()}, fileTree{title, pinPath(cid), nil, content}, "/"}
 }
 
-// withTree passes a place to a handler: the published name in the request path if there is one,
+// withTree passes a file tree to a handler: the published name in the request path if there is one,
 // and otherwise the tree of `ipfs files`.
 func (pf *treeFinder) withTree(handle func(*call, fileTree) error) handler {
 	return func(c *call) error {

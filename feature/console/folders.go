@@ -71,7 +71,7 @@ func (cr *contentReader) list(ctx context.Context, cid string) ([]entry, error) 
 	return entries, nil
 }
 
-// treeEntry is a file or folder, together with its place and its path in that place.
+// treeEntry is a file or folder, together with its file tree and its path in that tree.
 type treeEntry struct {
 	entry
 	tree fileTree

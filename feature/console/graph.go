@@ -39,7 +39,7 @@ type graphPeer struct {
 
 type point struct{ X, Y int }
 
-// graphLink is a line in the graph. It shows a connection, or the lack of one.
+// graphLink is a line in the graph. It shows an existing or missing connection.
 type graphLink struct {
 	Kind     string // betweenPeers, betweenNodes or ownNode
 	State    string // "good" if connected, "warn" if only one side reports it, "bad" if missing

@@ -31,7 +31,7 @@ func (pg *healthPages) routes() []route {
 type healthData struct {
 	Graph   graphData
 	Figures []chart
-	Absent  string // names of the peers that do not answer
+	Absent  string // names of the peers that do not reply
 }
 
 // healthPage shows the connections between the peers, and their metrics in the last hour.
@@ -104,7 +104,7 @@ const lineStyles = 5
 type hourCharts struct {
 	Times   []int64  `json:"times"`
 	Figures []chart  `json:"figures"`
-	Absent  []string `json:"-"` // peers that do not answer
+	Absent  []string `json:"-"` // peers that do not reply
 }
 
 // newHourCharts builds the charts of the last hour from the metric samples of all peers. It rounds
@@ -146,7 +146,7 @@ func newHourCharts(replies link.Replies[metrics.Hour]) hourCharts {
 }
 
 // column returns the index of a metric in a peer's samples, and sets the unit of its chart. It
-// returns -1 if the peer runs a version that lacks this metric.
+// returns -1 if the peer runs a version without this metric.
 func column(h metrics.Hour, f *chart) int {
 	i := slices.IndexFunc(h.Lines, func(l metrics.Line) bool { return l.Name == f.Name })
 	if i >= 0 {

@@ -38,7 +38,7 @@ func lines(page, state string) int {
 		`"`).FindAllString(page, -1))
 }
 
-// The graph has room for any number of peers, each in its own place.
+// The graph has space for any number of peers, each in its own place.
 func TestGraph(t *testing.T) {
 	for _, n := range []int{1, 2, 3, 15} {
 		page := get(newConsole(t, &fake{links: connected(n)}), "/ui/health").Body.String()

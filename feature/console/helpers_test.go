@@ -67,7 +67,7 @@ func (f *fake) Entries(context.Context, api.AuditQuery) ([]api.AuditEntry, error
 	return slices.Clone(f.audit), nil
 }
 
-// answers returns fixed answers of the members.
+// answers returns fixed replies of the members.
 func answers[T any](all link.Replies[T], err error) console.Survey[T] {
 	return func(context.Context) (link.Replies[T], error) { return all, err }
 }

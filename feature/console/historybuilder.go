@@ -46,7 +46,7 @@ type historyBuilder struct {
 
 	lines    []*historyLine
 	latest   map[string]*historyLine // the open history line, by event type, user and bucket
-	nameless map[string][]*namedPin  // the pins in history lines that still lack a name, by CID
+	nameless map[string][]*namedPin  // the pins in history lines that still have no name, by CID
 	seen     int
 	oldest   time.Time
 	more     bool // earlier events remain for another page
@@ -120,7 +120,7 @@ func (s *historyBuilder) newLine(e api.Event) *historyLine {
 	return line
 }
 
-// addPin adds the pin of an event to a history line. An unpin event lacks the pin's name; the name
+// addPin adds the pin of an event to a history line. An unpin event omits the pin's name; the name
 // is filled in later, from the older event that created the pin.
 func (s *historyBuilder) addPin(line *historyLine, e api.Event) {
 	if e.Name != "" {
@@ -147,7 +147,7 @@ func (s *historyBuilder) addPin(line *historyLine, e api.Event) {
 }
 
 // removePin removes a temporary pin or an object from the history lines that already list it.
-// Events are read newest first, and an unpin event lacks the pin's name. Such a pin is therefore
+// Events are read newest first, and an unpin event omits the pin's name. Such a pin is therefore
 // only recognized later, at the event that created it.
 func (s *historyBuilder) removePin(e api.Event) {
 	for _, line := range s.lines {

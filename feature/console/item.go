@@ -23,7 +23,7 @@ const (
 	previewText = 1500
 )
 
-// treePages is the area that browses and changes places: published names, and the tree of `ipfs
+// treePages has the pages that browse and change file trees: published names, and the tree of `ipfs
 // files`.
 type treePages struct {
 	trees         *treeFinder
@@ -58,7 +58,7 @@ func (pg *treePages) routes() []route {
 	return all
 }
 
-// itemData is the input of the template for a file or folder of a place.
+// itemData is the input of the template for a file or folder of a file tree.
 type itemData struct {
 	row
 	Base, Path string

@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// redirectAfterChange redirects to the page of a path in a place, after a change there.
+// redirectAfterChange redirects to the page of a path in a file tree, after a change there.
 func redirectAfterChange(c *call, pl fileTree, p string) error {
 	if pl.name != nil {
 		return redirectToName(c, pl.page(p))
@@ -21,11 +21,11 @@ func redirectAfterChange(c *call, pl fileTree, p string) error {
 // redirectToName redirects to a page of a name, which then offers to undo the latest change.
 func redirectToName(c *call, page string) error { return c.redirectDone(withOmitted(c, page), "1") }
 
-// itemChange applies a submitted form to the file or folder at the path p of a place. next is the
-// path to show afterwards.
+// itemChange applies a submitted form to the file or folder at the path p of a file tree. next is
+// the path to show afterwards.
 type itemChange func(c *call, pl fileTree, p string) (next string, err error)
 
-// changeItem returns a handler that applies a change to the place and path of the request.
+// changeItem returns a handler that applies a change to the file tree and path of the request.
 func (pf *treeFinder) changeItem(do itemChange) handler {
 	return pf.withTree(func(c *call, pl fileTree) error {
 		p, err := c.path("")

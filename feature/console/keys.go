@@ -19,7 +19,7 @@ const (
 	keysRoute = "/access/s3keys"
 )
 
-// keyPages is the area that lists, creates and revokes S3 keys.
+// keyPages has the pages that list, create and revoke S3 keys.
 type keyPages struct{ buckets *buckets.Store }
 
 func (pg *keyPages) routes() []route {

@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 )
 
-// checkPage checks that a page has some parts, and lacks those that begin with an exclamation mark.
+// checkPage checks that a page has some parts, and not those that begin with an exclamation mark.
 func checkPage(t *testing.T, what, page string, parts ...string) {
 	t.Helper()
 	for _, part := range parts {

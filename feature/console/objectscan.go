@@ -14,12 +14,11 @@ import (
 )
 
 const (
-	// objectScanBudget is how long one request works on a census. The next request continues it.
+	// objectScanBudget limits one request's work on an object scan. The next one continues it.
 	objectScanBudget = 400 * time.Millisecond
-	// objectScanCacheFactor is how long a census stays cached, as a multiple of the duration of its
-	// scan.
+	// objectScanCacheFactor is how long an object scan is cached, as a multiple of its duration.
 	objectScanCacheFactor = 20
-	// minObjectRun is the minimum number of consecutive objects that a census records as a run.
+	// minObjectRun is the minimum number of consecutive objects that a scan records as a run.
 	minObjectRun = 64
 )
 
@@ -28,13 +27,13 @@ const (
 // objects, so a page costs the same with a million objects as with none.
 //
 // In the index by date, new pins follow all runs, so the list shows them at once. A pin that sorts
-// into a run appears after the next census.
+// into a run appears after the next scan.
 type objectScan struct {
-	mu      sync.Mutex       // held while a request continues the census
-	last    objectScanResult // the result of the last complete census
-	expires time.Time        // when the result of the last complete census expires
+	mu      sync.Mutex       // held while a request continues the scan
+	last    objectScanResult // the result of the last complete scan
+	expires time.Time        // when the result of the last complete scan expires
 
-	partial objectScanResult // the partial result of the census in progress
+	partial objectScanResult // the partial result of the scan in progress
 	cursor  string
 	openRun objectRun // the run of objects that the scan is currently in
 	elapsed time.Duration
@@ -44,7 +43,7 @@ type objectScan struct {
 // objects.
 type objectScanResult struct {
 	hasObjects bool
-	otherPins  uint64      // pins that are not objects; 0 until the first census is complete
+	otherPins  uint64      // pins that are not objects; 0 until the first scan is complete
 	runs       []objectRun // the runs of objects, in descending order of their keys
 }
 
@@ -82,7 +81,7 @@ func (t objectScanResult) endOfRun(q pinset.Query, p clusterapi.Pin) (cursor str
 	return base64.RawURLEncoding.EncodeToString([]byte(end)), true
 }
 
-// scanObjects returns the latest result of a census. Each request advances the census at most once.
+// scanObjects returns the latest result of an object scan. Each request advances it at most once.
 // A failed read only makes the list slower, and the next request retries it.
 func (pf *pinFinder) scanObjects(c *call, s *objectScan, index pinset.Query) objectScanResult {
 	t, ok := c.objectScans[s]
@@ -111,8 +110,8 @@ func (ps pinStore) hasObjects(c *call) (found bool) {
 	return found
 }
 
-// advance continues the census unless its cached result is still valid. It returns the last
-// complete result, or the partial one during the first census.
+// advance continues the scan unless its cached result is still valid. It returns the last
+// complete result, or the partial one during the first scan.
 func (s *objectScan) advance(c *call, pins pinStore, index pinset.Query) objectScanResult {
 	const chunk = 1000
 	s.mu.Lock()
@@ -146,7 +145,7 @@ func (s *objectScan) advance(c *call, pins pinStore, index pinset.Query) objectS
 	return s.last
 }
 
-// count adds one pin to the census in progress. Pins must arrive in descending order of their keys.
+// count adds one pin to the scan in progress. Pins must arrive in descending order of their keys.
 func (s *objectScan) count(key string, isObject bool) {
 	if isObject {
 		s.openRun = objectRun{low: key, high: cmp.Or(s.openRun.high, key), length: s.openRun.length + 1}
@@ -159,7 +158,7 @@ func (s *objectScan) count(key string, isObject bool) {
 	s.openRun = objectRun{}
 }
 
-// withOpenRun returns the runs that the current census has found, including the unfinished one. It
+// withOpenRun returns the runs that the current scan has found, including the unfinished one. It
 // does not modify slices that it has returned before.
 func (s *objectScan) withOpenRun() []objectRun {
 	if s.openRun.length < minObjectRun {

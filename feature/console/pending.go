@@ -41,7 +41,7 @@ type PendingList struct {
 	Cids        []clusterapi.Cid
 	More        bool     // there is another page
 	Scanning    bool     // a peer is still searching for its unfinished pins
-	Unreachable []string // the names of peers that did not answer
+	Unreachable []string // the names of peers that did not reply
 }
 
 // pendingRequest is a PendingQuery as it is sent to a member.
@@ -65,7 +65,7 @@ type pendingLister struct {
 	method *link.Method[pendingRequest, pendingReply]
 }
 
-// newPendingLister returns a pendingLister, which also answers other members' requests for this
+// newPendingLister returns a pendingLister, which also serves other members' requests for this
 // peer's unfinished pins.
 func newPendingLister(self pendingSource, peers link.Members) *pendingLister {
 	handle := func(_ context.Context, q pendingRequest) (a pendingReply, err error) {

@@ -57,7 +57,7 @@ func some(from, to int) (cids []clusterapi.Cid) {
 	return cids
 }
 
-// The list merges those of all members that answer, in both directions, and names the others.
+// The list merges those of all members that reply, in both directions, and names the others.
 func TestPendingPinsOfAllMembers(t *testing.T) {
 	network := proxytest.NewNetwork()
 	lists := []fakePending{{cids: some(0, 60)}, {cids: some(40, 100)}, {}}

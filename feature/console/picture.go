@@ -25,7 +25,7 @@ const (
 	samples = 4
 )
 
-// picturePages is the area that serves scaled-down images.
+// picturePages has the pages that serve scaled-down images.
 type picturePages struct {
 	reader     *contentReader
 	thumbnails *lru.Cache[string, []byte] // the cached small pictures as JPEG, by CID

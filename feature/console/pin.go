@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// pinPages is the area that shows, changes and repairs one pin.
+// pinPages has the pages that show, change and repair one pin.
 type pinPages struct {
 	pins      pinStore
 	reader    *contentReader

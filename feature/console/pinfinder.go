@@ -16,7 +16,7 @@ import (
 type pinFinder struct {
 	pins           pinStore
 	unfinished     UnfinishedFunc
-	byDate, byName objectScan // a census of each index that the content list reads
+	byDate, byName objectScan // an object scan of each index that the content list reads
 }
 
 // scannerFor returns a scanner of the unfinished pins whose status matches filter, and makes q use

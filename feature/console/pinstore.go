@@ -110,7 +110,7 @@ func (ps pinStore) withRequestedCopies(c *call, pin clusterapi.Pin) (clusterapi.
 	return pin, nil
 }
 
-// withStates returns a row with the status of each pin. Peers that do not answer within
+// withStates returns a row with the status of each pin. Peers that do not reply within
 // statusTimeout count as unreachable.
 func (ps pinStore) withStates(ctx context.Context, pins []clusterapi.Pin) ([]*pinRow, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)

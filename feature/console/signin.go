@@ -8,7 +8,7 @@ import (
 	"github.com/underlay/underlay/feature/accounts"
 )
 
-// signInPages is the area that begins and ends sessions, and shows the user's own account.
+// signInPages has the pages that begin and end sessions, and show the user's own account.
 type signInPages struct{ sessions *accounts.Guard }
 
 func (pg *signInPages) routes() []route {

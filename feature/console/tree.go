@@ -1,6 +1,6 @@
 package console
 
-// treeBackend reads and changes the files of a place. Paths start with a slash.
+// treeBackend reads and changes the entries of a file tree. Paths start with a slash.
 type treeBackend interface {
 	// stat returns the entry at a path. Its error has the status 404 if nothing is there.
 	stat(p string) (entry, error)

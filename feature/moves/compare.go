@@ -16,10 +16,10 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/kuborepo"
 )
 
-// errAbsent is the usual reason why the cluster lacks an item of a repository.
+// errAbsent is the usual reason why an item of a repository is missing from the cluster.
 var errAbsent = errors.New("it is not in the cluster; adopt the repository again to get it")
 
-// compare returns the pins, keys and files of the repository that the cluster lacks. It collects
+// compare returns the repository's pins, keys and files that the cluster is missing. It collects
 // the repository's other pins in r.seen, so that reportUnheld checks their holders.
 func (r *run) compare(ctx context.Context) ([]problem, error) {
 	state, err := r.repo.State()
@@ -81,8 +81,8 @@ func (r *run) absentKeys(ctx context.Context, state *kuborepo.State) (absent []p
 	return absent
 }
 
-// isKeyMissing reports whether the cluster lacks a key of the repository. It ignores the node's own
-// key "self" if no IPNS name was published with it.
+// isKeyMissing reports whether the cluster is missing a key of the repository. It ignores the
+// node's own key "self" if no IPNS name was published with it.
 func (r *run) isKeyMissing(ctx context.Context, state *kuborepo.State, k kuborepo.Key) bool {
 	if id, err := peer.IDFromPrivateKey(k.Key); err == nil && k.Name == "self" {
 		if record, err := state.Record(ctx, id); err == nil && record == nil {

@@ -39,8 +39,7 @@ func decodeLinks(b blocks.Block) ([]cid.Cid, error) {
 	return links, nil
 }
 
-// predictMissing, in a dry run, reports a pin as a problem if the members together lack any of its
-// blocks.
+// predictMissing, in a dry run, reports a pin as a problem if no member has one of its blocks.
 func (r *run) predictMissing(ctx context.Context, pin clusterapi.Pin) error {
 	if !r.dry {
 		return nil

@@ -219,7 +219,7 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin clusterapi.Pin,
 // tree. One missing file must not keep the rest of the tree out of the export.
 func (r *run) savePartial(ctx context.Context, to folder.Folder, file *exportedFile,
 	root cid.Cid) error {
-	// Entries without a claim come last, so the last entry shows whether any lacks a claim.
+	// Entries without a claim come last, so the last entry shows whether there are any.
 	last := file.entries[len(file.entries)-1]
 	if r.dry || last.CAR != "" || last.KeptBy.Claim != "" {
 		return nil

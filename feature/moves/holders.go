@@ -22,8 +22,9 @@ const (
 	statusWorkers   = 2    // the maximum number of concurrent status requests
 )
 
-// awaitHolders waits until the holders have all pending pins. After r.patience without progress, it
-// reports the remaining pins as incomplete. They stay pinned, so the holders keep trying.
+// awaitHolders waits until the holders have all pending pins. After r.stallTimeout without
+// progress, it reports the remaining pins as incomplete. They stay pinned, so the holders keep
+// trying.
 func (r *run) awaitHolders(ctx context.Context) (err error) {
 	if r.dry || len(r.pending) == 0 {
 		return ctx.Err()
@@ -65,7 +66,7 @@ func (r *run) watchHolders() *holderWatch {
 	return &holderWatch{r, make(map[clusterapi.Cid]uint64), make(map[clusterapi.Cid]bool), time.Now()}
 }
 
-// poll returns the pins that still lack holders.
+// poll returns the pins that are still under-replicated.
 func (w *holderWatch) poll(ctx context.Context, pins []clusterapi.Cid) ([]clusterapi.Cid, error) {
 	left, err := w.r.underReplicated(ctx, pins, func(c clusterapi.Cid, s pinstatus.Summary) error {
 		// Retry a failed pin once right away, because its holders' backoff may be long.
@@ -117,7 +118,7 @@ func (r *run) underReplicated(ctx context.Context, pins []clusterapi.Cid,
 	for some := range slices.Chunk(pins, statusBatchSize) {
 		requests.Go(func() error {
 			summaries, err := r.summaries(ctx, some)
-			// If the status request fails, its pins count as unsafe, and the next poll asks again.
+			// If the status request fails, its pins count as under-replicated until the next poll.
 			if err != nil {
 				summaries = slices.Repeat([]pinstatus.Summary{{Pinned: true, AckCopies: 1, Away: 1}}, len(some))
 			}
@@ -157,7 +158,7 @@ func (r *run) summaries(ctx context.Context, cids []clusterapi.Cid) ([]pinstatus
 	return found, nil
 }
 
-// reportUnderReplicated reports the pins in r.pending that still lack holders.
+// reportUnderReplicated reports the pins in r.pending that are still under-replicated.
 func (r *run) reportUnderReplicated(ctx context.Context) error {
 	return r.eachUnderReplicated(ctx, func(c clusterapi.Cid, s pinstatus.Summary) error {
 		// The pin is read only for its name. After an error, the problem is reported without a name.

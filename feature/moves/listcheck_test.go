@@ -54,7 +54,7 @@ func noteWhatListsLose(t *testing.T, r *rig) {
 	}
 }
 
-// A repetition adds what a pin lacks. It replaces nothing, and shortens nothing.
+// A repetition adds a pin's missing options. It replaces nothing, and shortens nothing.
 func completePins(t *testing.T, r *rig) {
 	bare, named := r.addText(t, "only a CID"), r.addText(t, "has its options")
 	exported := r.addText(t, "named after its file")

@@ -3,22 +3,21 @@
 //
 // An adoption is a move into the cluster, and an export is a move out of it. Each move is a job of
 // package jobs, and a run is one attempt at it. A problem is an item that the move has skipped. The
-// patience of a move is how long it waits for a failing source or for missing blocks.
+// stall timeout of a move is how long it waits for a failing source or for missing blocks.
 //
 // Other terms:
-//   - An item is one thing that a move handles, such as a pin, a CAR file or a key. To take an item
-//     is to adopt it.
+//   - An item is one thing that a move handles, such as a pin, a CAR file or a key.
 //   - A list is a file that names pins or CAR files, and an entry is one item of it. An export
 //     writes a list beside its CAR files. Its selection is the content that it exports.
 //   - A repository is the data directory of a kubo node. A release copies the blocks out of an
 //     adopted repository, so that it can be deleted.
 //   - A dry run predicts the problems of a move, and stores and commits nothing.
 //   - A note is a remark for the user in the move's record.
-//   - A pin is unsafe while too few peers hold it, and pending while the move waits for them.
+//   - A pin is pending while the move waits for enough peers to hold it.
 //   - To protect blocks is to keep garbage collection from removing them.
 //   - A round is a group of consecutive items whose blocks an adoption protects together, until
 //     their pins are committed and held.
-//   - A lender is a member that stores blocks for this peer when this peer lacks space.
+//   - A spill target is a member that stores blocks for this peer when this peer's disk is full.
 //   - A split DAG is spread over several CAR files. A rootless CAR file names no root CID.
 //   - A deferred step runs after the whole source is read, for example to pin a split DAG.
 //   - A file tree is a tree of `ipfs files`. The cluster keeps it without a claim.
@@ -108,7 +107,7 @@ type dependencies struct {
 type Moves struct {
 	o     dependencies
 	table records.Table[move]
-	// cleanupMu keeps tidy from removing a list whose record is not committed yet.
+	// cleanupMu keeps cleanUp from removing a list whose record is not committed yet.
 	cleanupMu sync.Mutex
 
 	logMu      sync.Mutex

@@ -22,8 +22,8 @@ const (
 	pinBytes   = 70 << 10
 )
 
-// pinLocal pins content whose blocks are on this peer or on its lender. The peer with the blocks is
-// preferred as a holder.
+// pinLocal pins content whose blocks are on this peer or on its spill target. The peer with the
+// blocks is preferred as a holder.
 func (r *run) pinLocal(ctx context.Context, w pins.Write, pin clusterapi.Pin) error {
 	pin.Allocations = []peer.ID{cmp.Or(w.SpillTarget(), r.o.ID)}
 	added, err := r.pin(ctx, w, pin)
@@ -137,7 +137,7 @@ func encodedSize(pin clusterapi.Pin) (int, error) {
 }
 
 // skips reports whether a pin is a duplicate or has expired. It counts the expired pins. The caller
-// must hold the mutex r.pinning.
+// must hold the mutex r.pinMu.
 func (r *run) skips(pin clusterapi.Pin) bool {
 	if !pin.ExpireAt.IsZero() && pin.ExpireAt.Before(r.o.Now()) {
 		r.expired++
@@ -178,7 +178,7 @@ func (r *run) pin(ctx context.Context, w pins.Write, pin clusterapi.Pin) (added 
 }
 
 // addPending makes the move wait for the holders of a pin. The caller must hold the mutex
-// r.pinning, unless all workers have ended.
+// r.pinMu, unless all workers have ended.
 func (r *run) addPending(c clusterapi.Cid) {
 	if !r.awaited[c] {
 		r.awaited[c] = true
@@ -187,7 +187,7 @@ func (r *run) addPending(c clusterapi.Cid) {
 }
 
 // flush commits the pins that were collected since the last commit. The caller must hold the mutex
-// r.pinning, unless all workers have ended.
+// r.pinMu, unless all workers have ended.
 func (r *run) flush(ctx context.Context, w pins.Write) error {
 	if len(r.batch) == 0 {
 		return nil

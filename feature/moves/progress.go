@@ -44,7 +44,7 @@ func (r *run) note(format string, args ...any) {
 	})
 }
 
-// missingError is the error for content that lacks blocks.
+// missingError is the error for content with missing blocks.
 type missingError struct{ error }
 
 var errUnheld = errors.New("no reachable peer has all its blocks")

@@ -64,7 +64,7 @@ func (r *run) release(ctx context.Context, adopted bool) error {
 }
 
 // copyBlocks copies the repository's blocks into this peer's store. It collects the pins that still
-// lack blocks in r.seen, so that reportUnheld checks their holders.
+// miss blocks in r.seen, so that reportUnheld checks their holders.
 func (r *run) copyBlocks(ctx context.Context) error {
 	if r.dry {
 		return r.repo.Each(ctx, func(hash multihash.Multihash) error {
@@ -87,7 +87,7 @@ func (r *run) copyBlocks(ctx context.Context) error {
 	return r.o.Local.FindDamaged(ctx, func(c cid.Cid) { r.seen[clusterapi.NewCid(c)] = true })
 }
 
-// reportAbsent reports a problem for each item of the repository that the cluster lacks. If an
+// reportAbsent reports a problem for each item of the repository that the cluster is missing. If an
 // earlier move has adopted the whole repository, it adds only notes, because the user must have
 // changed those items since.
 func (r *run) reportAbsent(ctx context.Context, absent []problem) error {
@@ -124,7 +124,7 @@ func (r *run) isFullAdoption(old records.Record[move]) bool {
 }
 
 // reportUnheld reports a problem for each pin that no member holds completely. It checks only the
-// pins that the release has collected in r.seen: those of the repository, and those that lack
+// pins that the release has collected in r.seen: those of the repository, and those that miss
 // blocks on this peer.
 func (r *run) reportUnheld(ctx context.Context) error {
 	r.pending = slices.Collect(maps.Keys(r.seen))

@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// retry repeats f while the cluster or a server is unavailable, for at most r.patience.
+// retry repeats f while the cluster or a server is unavailable, for at most r.stallTimeout.
 func (r *run) retry(ctx context.Context, f func() error) error {
 	var first time.Time
 	for failures := 0; ; failures++ {

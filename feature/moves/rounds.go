@@ -40,16 +40,17 @@ type rounds struct {
 	running  sync.WaitGroup // counts the current round's unfinished items
 	current  *round         // nil before the first item
 	items    uint64         // the number of items so far, in all rounds
-	waiting  []protection   // protects the pins of earlier rounds that still lack holders
+	waiting  []protection   // protects the pins of earlier rounds that are still under-replicated
 	deferred []func()       // functions that unprotect the roots that deferred steps need
 }
 
-// round is a part of an adoption whose blocks are protected together, here or on a lender.
+// round is a part of an adoption whose blocks are protected together, here or on a spill target.
 type round struct {
-	// ctx must be used to store and read the round's blocks, because they may be on a lender.
+	// ctx must be used to store and read the round's blocks, because they may be on a spill target.
 	ctx context.Context
-	// write lets the round store blocks on a lender. The protection of this peer's own blocks ends
-	// separately, with unprotect, because the lender may have to keep its blocks for longer.
+	// write lets the round store blocks on a spill target. The protection of this peer's own blocks
+	// ends separately, with unprotect, because the spill target may have to keep its blocks for
+	// longer.
 	write        pins.Write
 	unprotect    func()
 	budget       uint64      // the bytes that the round may store
@@ -82,7 +83,7 @@ func (d *round) noteDeferred(pin clusterapi.Pin) {
 	d.deferred[rootOf(pin)] = true
 }
 
-// roundStep is work that stores or reads the blocks of a round, with the context that it gets.
+// roundStep stores or reads the blocks of a round. It must use the context passed to it.
 type roundStep = func(context.Context, *round) error
 
 // inRound runs a function that stores the blocks of one item, as part of the current round. The
@@ -192,7 +193,7 @@ func (r *run) canEnd(d *round) bool {
 }
 
 // endRound commits the pins of a round and waits for their holders. It then stops protecting the
-// round's blocks from garbage collection, except for unsafe pins and roots that are not pinned yet.
+// round's blocks from garbage collection, except for under-replicated or unpinned roots.
 func (r *run) endRound(ctx context.Context, d *round) error {
 	r.pinMu.Lock()
 	err := r.flush(d.ctx, d.write)
@@ -231,7 +232,7 @@ func (r *run) endRound(ctx context.Context, d *round) error {
 }
 
 // protect keeps the blocks of the given pins after their round has ended, on this peer and on the
-// round's lender.
+// round's spill target.
 func (r *run) protect(d *round, roots []clusterapi.Cid) protection {
 	ends := []func(){d.write.End}
 	for _, c := range roots {
@@ -245,7 +246,7 @@ func (r *run) protect(d *round, roots []clusterapi.Cid) protection {
 }
 
 // awaitRound waits while the holders of the given pins make progress. It returns the pins that are
-// still unsafe.
+// still under-replicated.
 func (r *run) awaitRound(ctx context.Context,
 	left []clusterapi.Cid) (_ []clusterapi.Cid, err error) {
 	watch := r.watchHolders()

@@ -76,7 +76,7 @@ func newRun(m *Moves, of move) *run {
 	r := &run{Moves: m, id: of.ID, request: of.Request, dry: of.DryRun, dialAnywhere: of.DialAnywhere,
 		record: of, resumed: resumed, lastFlush: time.Now(), seen: make(map[clusterapi.Cid]bool),
 		awaited: make(map[clusterapi.Cid]bool), downloading: make(map[clusterapi.Cid]bool)}
-	// Parsing cannot fail, because Start has validated the patience.
+	// Parsing cannot fail, because Start has validated the stall timeout.
 	r.stallTimeout, _ = parseStallTimeout(of.Request.StallTimeout)
 	r.web = r.newClient()
 	return r
@@ -158,7 +158,7 @@ func (r *run) readSource(ctx context.Context, source func(context.Context) error
 	if len(r.deferred) == 0 && r.rounds != nil && r.rounds.current == nil {
 		return nil
 	}
-	// The deferred steps run in a round, because their blocks may be on the round's lender.
+	// The deferred steps run in a round, because their blocks may be on the round's spill target.
 	return r.inRound(ctx, func(ctx context.Context, d *round) error {
 		for _, step := range r.deferred {
 			if err := step(ctx, d); err != nil {
@@ -174,7 +174,7 @@ func (r *run) catchUp(ctx context.Context) error {
 	return r.retry(ctx, func() error { return r.o.State.Barrier(ctx) })
 }
 
-// withWorkers calls f, and waits for the work that it has started in r.work.
+// withWorkers calls f, and waits for the work that it has started in r.group.
 func (r *run) withWorkers(ctx context.Context, f func(context.Context) error) error {
 	r.group, ctx = errgroup.WithContext(ctx)
 	r.group.SetLimit(workers + 1)

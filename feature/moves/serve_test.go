@@ -72,7 +72,7 @@ func TestRestart(t *testing.T) {
 	})
 }
 
-// Tidying deletes the oldest ended moves with their files, and never one that has not ended.
+// The cleanup deletes the oldest ended moves with their files, and never one that has not ended.
 func TestTidy(t *testing.T) {
 	t.Parallel()
 	r := newIdleRig(t)

@@ -37,7 +37,7 @@ type serviceRequest struct {
 	} `json:"Pin"`
 }
 
-// serviceTime is a time that may lack its time zone.
+// serviceTime is a time that may have no time zone.
 type serviceTime struct{ time.Time }
 
 // UnmarshalJSON implements json.Unmarshaler.

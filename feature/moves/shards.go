@@ -83,7 +83,7 @@ func (r *run) adoptWhenComplete(ctx context.Context, d *round, c cid.Cid, e pinl
 }
 
 // checkDeferredRoot reports whether a deferred root may be pinned. An invalid root is reported as a
-// problem, once. A root that only lacks blocks may be pinned, because other nodes may have them.
+// problem, once. A root that is only incomplete may be pinned, because other nodes may have them.
 func (r *run) checkDeferredRoot(ctx context.Context, pin clusterapi.Pin) (bool, error) {
 	if r.shards.checkResults == nil {
 		r.shards.checkResults = make(map[carRoot]error)
@@ -153,7 +153,7 @@ func (r *run) checkStrays(ctx context.Context) error {
 	return nil
 }
 
-// completeEarlierPins supplies blocks from rootless CAR files to existing pins that lack them, and
+// completeEarlierPins supplies blocks from rootless CAR files to existing pins that need them, and
 // makes the move wait for the holders of those pins.
 func (r *run) completeEarlierPins(ctx context.Context) error {
 	for _, c := range r.shards.unheld {

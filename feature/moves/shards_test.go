@@ -32,7 +32,7 @@ import (
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
-// countingStore counts the questions about blocks.
+// countingStore counts the lookups of blocks.
 type countingStore struct {
 	blockstore.GCBlockstore
 	asked *atomic.Int64

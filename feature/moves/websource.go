@@ -30,7 +30,7 @@ type webSource struct {
 // download is resumed.
 const maxRetries = 2
 
-// retry repeats f while the server's errors are temporary, for at most the move's patience.
+// retry repeats f while the server's errors are temporary, for at most the move's stall timeout.
 func (s *webSource) retry(ctx context.Context, f func() error) error {
 	var notBefore time.Time
 	return s.run.retry(ctx, func() error {

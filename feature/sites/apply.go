@@ -64,7 +64,7 @@ func (r request) rollbackVersion(n keys.Site) (keys.SiteVersion, error) {
 	return v, nil
 }
 
-// apply makes the request's changes. v is the result of version.
+// apply makes the request's changes. v is the new version that r.version returned.
 func (r request) apply(n *keys.Site, v keys.SiteVersion) {
 	if r.Return == api.ReturnPrevious {
 		n.Versions[slices.Index(n.Versions, n.Current())].Undone = true

@@ -15,7 +15,7 @@ import (
 func (s *Sites) TLS() *tls.Config { return s.o.Certs.TLS() }
 
 // CertificateProblems returns the gateway's certificates whose renewal has failed or is overdue,
-// and the hosts that lack one.
+// and the hosts without one.
 func (s *Sites) CertificateProblems(ctx context.Context) (late []api.Certificate,
 	missing []string, err error) {
 	if s.o.Certs == nil {

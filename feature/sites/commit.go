@@ -44,9 +44,9 @@ type attempt struct {
 	before        name
 	after         keys.Site
 	ops           []pinset.Op
-	signedRecord  []byte             // the IPNS record that the step has made
-	copies        replication.Copies // the name's own number of copies after the step
-	copiesChanged bool               // the step changes the number of copies
+	signedRecord  []byte             // the IPNS record that the attempt has made
+	copies        replication.Copies // the name's own number of copies after the attempt
+	copiesChanged bool               // the attempt changes the number of copies
 }
 
 func (st *attempt) add(ops ...pinset.Op) { st.ops = append(st.ops, ops...) }
@@ -250,7 +250,7 @@ func (s *Sites) updateRecord(ctx context.Context, st *attempt) error {
 	return nil
 }
 
-// unchanged reports whether the step leaves the name as it is.
+// unchanged reports whether the attempt leaves the name as it is.
 func (st *attempt) unchanged() bool {
 	return !st.copiesChanged && reflect.DeepEqual(st.before.Site, st.after)
 }

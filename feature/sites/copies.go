@@ -20,7 +20,7 @@ func (s *Sites) checkCopies(ctx context.Context, r request) error {
 	return s.o.CheckCopies(ctx, replication.Copies(*r.Copies))
 }
 
-// storeCopies stores the number of a request, or deletes the number along with the name.
+// storeCopies stores the requested number of copies, or deletes it along with the name.
 func (s *Sites) storeCopies(ctx context.Context, st *attempt) error {
 	switch {
 	case len(st.after.Versions) == 0:
@@ -38,7 +38,7 @@ func (s *Sites) storeCopies(ctx context.Context, st *attempt) error {
 	return nil
 }
 
-// withCopies is publicName with the name's own number of copies, and its editors.
+// withCopies converts a name to the API type, with its own number of copies, and its editors.
 func (s *Sites) withCopies(ctx context.Context, n keys.Site) (api.Name, error) {
 	copies, err := s.o.Pins.Policy.OwnCopies(consensus.WithStale(ctx), consensus.ForName+n.IPNS)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-// describe returns the history entry for the main effect of a step. Did is empty if the step has
-// none; the expiry of old versions does not count. The entry has an undo only if that request
+// describe returns the history entry for the main effect of an attempt. Did is empty if the attempt
+// has none; the expiry of old versions does not count. The entry has an undo only if that request
 // restores the earlier state.
 func (st *attempt) describe() historyEntry {
 	was, is := st.before.Site, st.after
@@ -46,7 +46,7 @@ func hasDenied(n keys.Site) bool {
 	return slices.ContainsFunc(n.Versions, func(v keys.SiteVersion) bool { return v.Denied })
 }
 
-// describeVersion describes a step that has changed the current version.
+// describeVersion describes an attempt that has changed the current version.
 func (st *attempt) describeVersion(e *historyEntry) {
 	was, is := st.before.Site, st.after
 	from, to := was.Current(), is.Current()
@@ -72,7 +72,7 @@ func (st *attempt) describeVersion(e *historyEntry) {
 	}
 }
 
-// describeSettings describes a step that shows visitors the same content as before.
+// describeSettings describes an attempt that shows visitors the same content as before.
 func (st *attempt) describeSettings(e *historyEntry) {
 	was, is := st.before.Site, st.after
 	switch {

@@ -23,7 +23,7 @@ import (
 // This file finds the files in which two versions differ, for the history. It reads the content, so
 // the result is the same for every client.
 
-// A comparison delays its publish. It gives up at any of these limits.
+// Comparing two versions delays publishing, so it stops at any of these limits.
 const (
 	compareTimeout     = time.Second
 	maxComparedEntries = 10_000
@@ -81,7 +81,7 @@ func (d difference) kind() string {
 // comparison collects differences in the order of their paths.
 type comparison struct {
 	dag     ipld.DAGService
-	entries int // read so far
+	entries int // the number of folder entries read so far
 	found   []difference
 }
 

@@ -73,7 +73,7 @@ func (s *Sites) findEditor(ctx context.Context, n keys.Site, r *request) error {
 	return nil
 }
 
-// findNewEditor is findEditor for Share.
+// findNewEditor replaces the account in r.Share by its ID, if the name may be shared with it.
 func (s *Sites) findNewEditor(ctx context.Context, n keys.Site, r *request) error {
 	tenants, err := accounts.HasTenants(ctx, s.o.State)
 	if err != nil {

@@ -11,19 +11,19 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 )
 
-// maxScanned bounds the files and folders that a survey looks at.
+// maxScanned bounds the files and folders that a scan looks at.
 const maxScanned = 2000
 
 var errStopScan = errors.New("the survey has seen enough")
 
-// folderScan is the outline of a folder.
+// folderScan has the home page and the file paths of a folder.
 type folderScan struct {
 	home     homePage           // zero if there is none
 	files    map[string]cid.Cid // by path; those near the root come first if not all fit
 	complete bool
 }
 
-// scanFolder lists a folder, as far as time and maxScanned allow. A brief survey ends as soon as it
+// scanFolder lists a folder, as far as time and maxScanned allow. A brief scan ends as soon as it
 // can tell that the folder is neither empty nor a single-page app.
 func (s *Sites) scanFolder(ctx context.Context, root unixfs.Directory, brief bool) folderScan {
 	found := folderScan{home: s.homeOf(ctx, root), files: make(map[string]cid.Cid)}

@@ -19,7 +19,7 @@ func (s *Sites) At(ctx context.Context, address string) (gateway.Name, bool, err
 		return gateway.Name{}, false, err
 	}
 	files := make(map[string]string)
-	for _, v := range append(slices.Clip(n.Versions), n.Current()) { // the current one wins
+	for _, v := range append(slices.Clip(n.Versions), n.Current()) { // the current version wins
 		files[v.Cid] = v.File
 	}
 	return gateway.Name{Title: n.DisplayName(), Files: files, Preview: n.Current().Label != "",

@@ -29,7 +29,7 @@ type historyEntry struct {
 	Credential string      `json:"credential,omitempty"`
 	Person     string      `json:"person,omitempty"` // the user or token that acted for By
 	Editor     string      `json:"editor,omitempty"` // the account that was added or removed
-	Files      *fileChange `json:"files,omitempty"`  // that a new version has changed
+	Files      *fileChange `json:"files,omitempty"`  // the files that a new version changed
 }
 
 // undo is the stored form of the request that reverts a change.
@@ -100,7 +100,7 @@ func (s *Sites) logChange(ctx context.Context, st *attempt) error {
 	if c := st.describe(); c.Did != "" {
 		stamp := s.stamp(ctx)
 		c.At, c.By, c.Person = stamp.At, stamp.By, stamp.Person
-		if c.Did == api.DidReplace && !st.before.Plain { // the cluster may lack a plain name's content
+		if c.Did == api.DidReplace && !st.before.Plain { // the cluster may not have a plain name's content
 			c.Files = s.changedFiles(ctx, st.before.Current(), st.after.Current())
 		}
 		if a := consensus.ActionOf(ctx); a != nil && consensus.OwnerOf(ctx).Publishes != "" {

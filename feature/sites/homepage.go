@@ -77,7 +77,7 @@ func (p *homePage) addText(within, text string) {
 	switch within {
 	case "script", "style", "noscript":
 	case "title":
-		if p.title == "" { // later ones belong to pictures
+		if p.title == "" { // later title elements belong to SVG images
 			p.title = text
 		}
 	default:

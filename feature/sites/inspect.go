@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// inspectTimeout bounds the wait for blocks that this peer lacks.
+	// inspectTimeout bounds the wait for blocks that are missing on this peer.
 	inspectTimeout = 3 * time.Second
 	// maxWarnings bounds the warnings for each file.
 	maxWarnings = 20

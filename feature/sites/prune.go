@@ -15,7 +15,7 @@ import (
 // deleteBatch bounds the values that one log entry deletes.
 const deleteBatch = 500
 
-// LeaderTasks returns the leader's work for names.
+// LeaderTasks returns the leader task that prunes old versions and history.
 func (s *Sites) LeaderTasks() []leadertask.Task {
 	return []leadertask.Task{{Name: "end old versions of names", Every: time.Minute, Do: s.prune}}
 }
@@ -34,7 +34,7 @@ func (s *Sites) prune(ctx context.Context) (more bool, err error) {
 	return false, errors.Join(failures...)
 }
 
-// pruneName makes the record of a name match the name.
+// pruneName drops a name's expired versions, and updates or deletes its stored record.
 func (s *Sites) pruneName(ctx context.Context, n name) error {
 	if n.stored.Revision == 0 {
 		return nil

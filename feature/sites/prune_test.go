@@ -84,7 +84,7 @@ func TestTidyKeepsTheLatestHistory(t *testing.T) {
 // purge is the body of a call of the CDN's hook.
 type purge struct{ Paths, Hosts []string }
 
-// purged runs the leader's duty, and returns its call of the hook, if any.
+// purged runs the leader task, and returns its call of the hook, if any.
 func (p publisher) purged() purge {
 	p.t.Helper()
 	var got purge

@@ -12,7 +12,7 @@ import (
 )
 
 // queuePurge returns the operation that makes the CDN drop all addresses of a name, as they are
-// before and after a step.
+// before and after an attempt.
 func (s *Sites) queuePurge(id string, st *attempt) pinset.Op {
 	return s.purgeOp(id, st.target.key.Name, st.before.Site, st.after)
 }

@@ -17,13 +17,13 @@ import (
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-// name is a name as this peer has applied it.
+// name is a published name with its key and records, read from this peer's state.
 type name struct {
 	// Site has no versions if nothing is published with the key.
 	keys.Site
 	// key.Private is nil if the key was removed.
 	key keys.Key
-	// stored lacks versions published by members of a release before 0.3, which write only IPNS
+	// stored omits versions published by members of a release before 0.3, which write only IPNS
 	// records.
 	stored records.Record[keys.Site]
 	// owner is the record from which Account was read.

@@ -22,22 +22,22 @@ import (
 )
 
 // This file implements restore.Keeper. A name that was taken down stays down, even if the backup
-// lacks it. Package ipns makes the IPNS records follow the restored names.
+// does not have it. Package ipns makes the IPNS records follow the restored names.
 
 const (
 	takedownsNote      = "names that were taken down"
 	revokedEditorsNote = "removals of editors"
 )
 
-// restoreRun is one restore.
+// restoreRun holds the state of one restore of published names from a backup.
 type restoreRun struct {
 	*Sites
 	only string // the IPNS name of the only name to restore, if any
 	// revertedNames has the IPNS names that the restore turns back as a whole, whatever is written
 	// meanwhile: those with a key or a record before it, and those that lose an address.
 	revertedNames map[string]bool
-	// The names that were taken down, and that the backup lacks:
-	retainedKeys    map[string]bool               // the keys of their values
+	// The names that were taken down, and are missing from the backup:
+	retainedKeys    map[string]bool               // the state keys of their records
 	reusedAddresses map[string]bool               // their addresses that other names get back
 	takedowns       map[string]*keys.SiteTakedown // by label, if another name gets that back
 }
@@ -69,8 +69,8 @@ func (*Sites) Selection(only api.RestorePart) restore.Selection {
 	return s
 }
 
-// holdTakenDown finds the names that were taken down, and that the backup lacks. It returns the
-// owners of the claims of those that stay.
+// holdTakenDown finds the names that were taken down, and are missing from the backup. It returns
+// the owners of the claims of those that stay.
 func (r *restoreRun) holdTakenDown(ctx context.Context,
 	from restore.Source) (held []string, _ error) {
 	all, err := r.published.Readable(ctx, func(records.UnreadableRecord) {}) // a restore repairs those
@@ -159,9 +159,9 @@ func (r *restoreRun) decide(_ context.Context, c *restore.Change) error {
 func (r *restoreRun) decideAddress(address string, c *restore.Change) error {
 	at, absent := r.addresses.Codec.Decode(c.Current.Data)
 	switch {
-	case absent != nil: // or damaged
+	case absent != nil: // the address record is missing or damaged
 	case r.only != "" && at.Name != r.only:
-		return addressInUse(address) // it was taken during the restore
+		return addressInUse(address) // another name took the address during the restore
 	case c.IsConcurrentAdd() && r.revertedNames[at.Name]:
 		c.Remove()
 	case c.NewRevision != 0 && c.Saved.Exists:
@@ -176,21 +176,21 @@ func (r *restoreRun) purge(id string, c *restore.Change) {
 	if err != nil || !r.o.HasCDN || bytes.Equal(c.Result.Data, c.Current.Data) {
 		return
 	}
-	before, _ := r.published.Codec.Decode(c.Current.Data) // an unreadable one has no addresses
+	before, _ := r.published.Codec.Decode(c.Current.Data) // a bad record has no addresses
 	after, _ := r.published.Codec.Decode(c.Result.Data)
 	c.ExtraOps = append(c.ExtraOps, r.purgeOp(r.changeID(id), name, before, after))
 }
 
-// decideName keeps the takedown of a name, and the removals of its editors. stays says that the
-// backup lacks the name.
+// decideName keeps the takedown of a name, and the removals of its editors. stays says that the name
+// is missing from the backup.
 func (r *restoreRun) decideName(c *restore.Change, stays bool) error {
-	now, _ := r.published.Codec.Decode(c.Current.Data) // a restore repairs a damaged one
+	now, _ := r.published.Codec.Decode(c.Current.Data) // a restore repairs a damaged record
 	c.Describe("names", now.DisplayName())
 	if !c.Result.Exists {
 		return nil
 	}
 	after, err := r.published.Codec.Decode(c.Result.Data)
-	if err != nil && now.Gone != nil { // unreadable, so it cannot take the takedown
+	if err != nil && now.Gone != nil { // unreadable, so the takedown cannot be added to it
 		c.KeepCurrent()
 		c.NoteKept(takedownsNote, now.DisplayName())
 	}
@@ -234,7 +234,7 @@ func (r *restoreRun) carryTakedown(saved *keys.Site, now keys.Site) (changed boo
 	return changed
 }
 
-// selectName returns the name to restore alone, or nil if the backup lacks it.
+// selectName returns the name to restore alone, or nil if the backup does not have it.
 func (r *restoreRun) selectName(ctx context.Context, from restore.Source) (*restore.Part, error) {
 	saved, err := r.savedName(from)
 	if err != nil || saved.IPNS == "" {
@@ -257,7 +257,7 @@ func (r *restoreRun) selectName(ctx context.Context, from restore.Source) (*rest
 		return nil, err
 	}
 	now, err := r.published.Get(ctx, saved.IPNS)
-	if err != nil && now.Revision == 0 { // a restore repairs a damaged one
+	if err != nil && now.Revision == 0 { // a restore repairs a damaged record
 		return nil, err
 	}
 	return &restore.Part{Label: "the published name " + saved.DisplayName(), Account: account,

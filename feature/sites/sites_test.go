@@ -257,7 +257,7 @@ func TestNameCountsForItsOwner(t *testing.T) {
 	p.counts("alice", 0)
 	p.counts("bob", 2)
 	p.refuses(p.alice, 403, "site", api.NameRequest{Gone: new(true)})
-	p.change(p.bob, "site", api.NameRequest{Cid: p.content("5")}) // the oldest version makes room
+	p.change(p.bob, "site", api.NameRequest{Cid: p.content("5")}) // the oldest version frees a slot
 	p.change(p.bob, "site", api.NameRequest{KeepFor: new("100ms")})
 	testkit.Eventually(t, time.Minute, "the earlier version ends", func() bool {
 		_, err := p.sites.LeaderTasks()[0].Do(p.admin)

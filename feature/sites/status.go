@@ -5,7 +5,7 @@ import (
 	"github.com/underlay/underlay/peer/overview"
 )
 
-// certificateAlerts returns one alert for all hosts of the gateway that lack a certificate.
+// certificateAlerts returns one alert for all hosts of the gateway without a certificate.
 func certificateAlerts(o *api.Overview) []api.Alert {
 	hosts := overview.Names(o, func(p api.PeerOverview) []string { return p.Uncertified })
 	if hosts == "" {

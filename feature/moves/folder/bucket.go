@@ -21,7 +21,7 @@ import (
 
 // Bucket is a folder in an S3 bucket.
 type Bucket struct {
-	s3             atomic.Pointer[s3.Client] // for the bucket's region
+	s3             atomic.Pointer[s3.Client] // the client for the bucket's region
 	name           *string
 	prefix         string // empty, or ends with a slash
 	ownCredentials bool   // the requests have the peer's own credentials
@@ -106,7 +106,7 @@ func (b *Bucket) List(ctx context.Context, dir string) (map[string]File, error) 
 	}
 }
 
-// isArchived reports whether a class is unreadable without a request to restore it. GLACIER_IR and
+// isArchived reports whether a storage class needs a restore request before reads. GLACIER_IR and
 // Google's ARCHIVE are readable. Listings do not show the archive tiers of INTELLIGENT_TIERING.
 func isArchived(class types.ObjectStorageClass) bool {
 	return class == types.ObjectStorageClassGlacier || class == types.ObjectStorageClassDeepArchive

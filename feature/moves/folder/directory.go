@@ -54,7 +54,7 @@ func (d directory) List(ctx context.Context, dir string) (map[string]File, error
 		if err == nil {
 			sizes[name] = File{Size: info.Size()}
 		} else if !errors.Is(err, fs.ErrNotExist) || e.Type() == fs.ModeSymlink {
-			sizes[name] = File{} // opening it reports the error
+			sizes[name] = File{} // opening the file reports the error
 		}
 		return ctx.Err()
 	})
@@ -197,7 +197,7 @@ func (d directory) Remove(_ context.Context, name string) error {
 // even record the failure.
 const minFreeSpace = 96 << 20
 
-// minFreeWriter refuses writes that would leave less than keep bytes on the disk of dir.
+// minFreeWriter refuses writes that would leave less than minFree bytes on the disk of dir.
 type minFreeWriter struct {
 	io.Writer
 	dir     string

@@ -59,10 +59,10 @@ type download struct {
 	offset, end int64 // end is 0 for the rest of the object
 	etag        *string
 	body        io.ReadCloser
-	failures    int // since the last byte
+	failures    int // failed reads since the last received byte
 }
 
-// request asks for the bytes from the offset on.
+// request sends a GET for the object's bytes from d.offset on.
 func (d *download) request() error {
 	in := &s3.GetObjectInput{Bucket: d.from.name, Key: d.from.key(d.name), IfMatch: d.etag}
 	if d.end > 0 {
@@ -101,7 +101,7 @@ func (d *download) Read(p []byte) (int, error) {
 		if d.failures++; d.failures >= maxAttempts || !syncs.Sleep(d.ctx, backoff(d.failures)) {
 			return 0, fmt.Errorf("read %s at byte %d: %w", d.name, d.offset, readError(d.ctx, err))
 		}
-		_ = d.body.Close() // it has failed already
+		_ = d.body.Close() // the body has already failed
 		if err := d.request(); err != nil {
 			return 0, fmt.Errorf("read %s again from byte %d: %w", d.name, d.offset, err)
 		}

@@ -44,15 +44,15 @@ type Folder interface {
 // File describes a file in a listing.
 type File struct {
 	Size int64
-	// Archived is set for an object in a class of storage that must be thawed before each use.
+	// Archived is set for an object in a class of storage that must be restored before each use.
 	Archived bool
 }
 
 // Errors that callers handle.
 var (
-	// ErrArchived refuses to read an intact object. It is readable again once it is thawed.
+	// ErrArchived refuses to read an intact object. It is readable again once it is restored.
 	ErrArchived = errors.New("it is in an archive class of storage")
-	// ErrFull refuses a write for which the disk, the bucket or a quota has no room.
+	// ErrFull refuses a write for which the disk, the bucket or a quota has no free space.
 	ErrFull = errors.New("there is no room left")
 	// ErrKeyRefused reports an unknown key, a wrong secret, or an expired session.
 	ErrKeyRefused = errors.New("the bucket refuses the key")

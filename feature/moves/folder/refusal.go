@@ -11,9 +11,9 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 )
 
-// This file interprets the refusals of the providers. test/testkit/storetest names their documents.
+// This file interprets the errors of S3 providers. test/testkit/storetest cites their manuals.
 
-// explain adds the meaning of a refusal, and its remedy.
+// explain adds the cause and the remedy to an S3 error.
 func (b *Bucket) explain(err error) error {
 	if isFull(err) {
 		return fmt.Errorf("%w in bucket %s; free space there, or raise its quota: %w", ErrFull,
@@ -44,7 +44,7 @@ func (b *Bucket) explain(err error) error {
 	return err
 }
 
-// isFull reports whether a bucket has refused a write for lack of room.
+// isFull reports whether a bucket has refused a write because it has no free space.
 func isFull(err error) bool {
 	switch codeOf(err) {
 	case "QuotaExceeded", "StorageQuotaExceeded", "XMinioStorageFull",
@@ -66,7 +66,7 @@ func isThrottled(err error) bool {
 		(coded || status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable)
 }
 
-// responseOf returns the response with a refusal, or an empty one.
+// responseOf returns the HTTP response in an S3 error, or an empty one.
 func responseOf(err error) *http.Response {
 	if refusal, ok := errors.AsType[*awshttp.ResponseError](err); ok && refusal.Response != nil &&
 		refusal.Response.Response != nil {

@@ -28,7 +28,7 @@ const (
 	maxAttempts = 5
 	// throttleTimeout is how long a request is repeated while the bucket asks to slow down.
 	throttleTimeout = 5 * time.Minute
-	maxBackoff      = 30 * time.Second // unless Retry-After asks for more
+	maxBackoff      = 30 * time.Second // a longer Retry-After overrides this
 )
 
 // backoff returns the delay after a failed attempt. It doubles with each attempt.
@@ -37,7 +37,7 @@ func backoff(attempt int) time.Duration {
 	return least + rand.N(least)
 }
 
-// newRetryer retries the failures for which [Bucket.do] does not wait.
+// newRetryer retries transient failures, except throttling, which [Bucket.do] handles.
 func newRetryer() aws.Retryer {
 	return retry.NewStandard(func(r *retry.StandardOptions) {
 		r.MaxAttempts, r.RateLimiter = maxAttempts, ratelimit.None

@@ -66,7 +66,7 @@ func (b *Bucket) put(ctx context.Context, name string, content func() io.Reader)
 }
 
 // Upload stores a local file of up to 5 GB as the object s3://BUCKET/KEY, for a command that has
-// its own AWS settings. It needs only s3:PutObject. waiting is as in [Options].
+// its own AWS settings. It needs only s3:PutObject. onThrottle is as in [Options].
 func Upload(ctx context.Context, account *cloud.Cloud, file, object string,
 	onThrottle func(why error)) error {
 	bucket, key, _ := strings.Cut(strings.TrimPrefix(object, "s3://"), "/")

@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/internal/human"
 )
 
-// The messages continue a sentence that begins with the refused text.
+// These error messages continue a sentence that begins with the refused text.
 var (
 	errNoTime    = errors.New("is not a time such as 2030-12-31 or 2030-12-31T23:00:00Z")
 	errDateOrder = errors.New("may begin with the day or the month; write it like 2030-12-31")

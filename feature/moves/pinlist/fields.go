@@ -10,9 +10,9 @@ import (
 	"unicode"
 )
 
-// fieldRule is one thing that a field of an object, or a column of a table, may say about a pin.
+// fieldRule maps a JSON field or a table column to one property of a pin.
 type fieldRule struct {
-	// names are in the form of normal. If an item has several, the first one with a value counts.
+	// names are normalized field names. If an item has several, the first with a value counts.
 	names string
 	set   func(*item, field) error
 }
@@ -121,7 +121,7 @@ func (f field) isObject() bool { return f.isRaw && f.text[0] == '{' }
 // word returns the text of a field for comparison with keywords.
 func (f field) word() string { return strings.ToLower(strings.TrimSpace(f.text)) }
 
-// integerText is word without the decimal place that spreadsheets add to a whole number.
+// integerText returns a field's text without the ".0" that spreadsheets add to a whole number.
 func (f field) integerText() string { return strings.TrimSuffix(f.word(), ".0") }
 
 func (f field) textTo(to *string) error {
@@ -146,15 +146,15 @@ func (f field) decode(to any) error {
 	return nil
 }
 
-// errDropped is the result of a meaning that does not fit the value of a field.
+// errDropped is the result of a fieldRule that does not fit the value of a field.
 var errDropped = errors.New("the field is dropped")
 
-// fields finds the meaning of a name.
+// fields maps each normalized field name to its rule.
 type fields map[string]rankedRule
 
 type rankedRule struct {
 	fieldRule
-	row, rank int // of the meaning in the table, and of the name among all names
+	row, rank int // the index of the rule in fieldRules, and of the name among all names
 }
 
 func newFields() fields {

@@ -161,7 +161,7 @@ func unquoted(raw []byte) string {
 		return string(raw[1 : len(raw)-1])
 	}
 	var text string
-	_ = json.Unmarshal(raw, &text) // it is valid
+	_ = json.Unmarshal(raw, &text) // the caller has validated the JSON
 	return text
 }
 

@@ -15,7 +15,7 @@ const (
 	skipShard    = "of the type shard, which their roots cover"
 )
 
-// The notes about formats that lack a part of their pins.
+// The notes about formats that omit some options of their pins.
 const (
 	noteStatus = "a list of statuses has no modes, copies or expiry; the output of " +
 		"\"pin ls\" in JSON has them"
@@ -38,7 +38,7 @@ type notes struct {
 
 // tally counts the items that one note is about.
 type tally struct {
-	format string // with a verb for their number
+	format string // has a %s for the number of items
 	items  int
 	first  string
 }

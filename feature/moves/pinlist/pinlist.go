@@ -67,7 +67,7 @@ func (e Entry) Root() (cid.Cid, error) {
 	}
 	c, err := parse.CID(e.Cid)
 	switch {
-	case errors.Is(err, parse.ErrNoContent): // its advice includes paths
+	case errors.Is(err, parse.ErrNoContent): // that error suggests paths, which lists refuse
 		return cid.Undef, notCID(e.Cid)
 	case err != nil && isContent(e.Cid):
 		return cid.Undef, fmt.Errorf("%w; list the CID alone to pin all of it, or use "+
@@ -108,16 +108,16 @@ type list struct {
 	fields   fields
 	notes    notes
 	last     int // the number of the latest item
-	items    int // skipped ones included
-	total    int // according to the list itself
+	items    int // the number of items read, skipped ones included
+	total    int // the number of items that the list declares
 }
 
 // item is an entry that is being read.
 type item struct {
 	Entry
 	notes   *notes
-	skip    string // why it is not a pin
-	warning string // why its content may be missing
+	skip    string // why the item is not a pin
+	warning string // why the item's content may be missing
 }
 
 // newItem begins the item on a line, or the next item of an array if the line is 0.
@@ -152,7 +152,7 @@ var address = regexp.MustCompile(`://(?:[^/\s]*@)?([^?\s]*)(?:\?\S*)?`)
 // withoutCredentials removes the user and the query from each URL in a text, because errors quote
 // it. A gateway may have its token there.
 func withoutCredentials(text string) string {
-	if !strings.ContainsAny(text, "@?") { // the pattern is slow
+	if !strings.ContainsAny(text, "@?") { // skip the slow regular expression
 		return text
 	}
 	return address.ReplaceAllString(text, "://$1")
@@ -170,7 +170,7 @@ func checkCID(text string) error {
 	switch {
 	case errors.Is(err, parse.ErrTooLong):
 		return err
-	case err != nil: // Root reports it
+	case err != nil: // Entry.Root reports this error
 	case c.Type() == cid.Libp2pKey:
 		return fmt.Errorf("%s is a peer ID or an IPNS name; list the CID of the content", c)
 	case c.Type() == carCodec:

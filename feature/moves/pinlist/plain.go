@@ -76,7 +76,7 @@ func (t *textReader) programFields(it *item, line string) []field {
 	}
 	if m := kuboPin.FindStringSubmatch(rest); m != nil {
 		if m[1] == "indirect" {
-			m[2] = "" // it names the root
+			m[2] = "" // this column has the root's CID, not a name
 		}
 		return []field{cell("cid", first), cell("type", m[1]), cell("name", m[2])}
 	}
@@ -151,7 +151,7 @@ func (it *item) readHandwritten(line string) error {
 	case slices.ContainsFunc(words, isCID):
 		return errNoHeader
 	default:
-		it.Cid = line // it is not valid
+		it.Cid = line // validation refuses this CID later
 	}
 	return nil
 }
@@ -187,7 +187,7 @@ func (it *item) readName(rest string) error {
 var comment = regexp.MustCompile(`\s#(?:\s|$)|(?:\t|\s\s)#\D|^(\S+)\s+#\D`)
 
 func withoutComment(line string) string {
-	if !strings.Contains(line, "#") { // the pattern is slow
+	if !strings.Contains(line, "#") { // skip the slow regular expression
 		return line
 	}
 	switch at := comment.FindStringSubmatchIndex(line); {

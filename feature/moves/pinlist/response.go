@@ -19,8 +19,8 @@ type response struct {
 	found   []field // members with pins, at any level; their labels are paths
 	total   int
 	more    string // the label of a member that announces another page
-	isBlank bool   // it has an empty list
-	isOther bool   // it has content that is unknown
+	isBlank bool   // the object has an empty list
+	isOther bool   // the object has unrecognized content
 }
 
 // readResponse reads the one member of an object that has pins.

@@ -17,7 +17,7 @@ const valueBytes = 512 << 20
 type scanner struct {
 	in   *bufio.Reader
 	line int
-	err  error // of reading, unless it is the end
+	err  error // the read error, other than io.EOF
 }
 
 // atJSON skips comments and separators. It reports whether an object or an array follows, and
@@ -26,11 +26,11 @@ func (s *scanner) atJSON() bool {
 	for n := 1; ; n++ {
 		start, err := s.in.Peek(n)
 		if err != nil {
-			return false // the reader of lines gets it again
+			return false // the line reader gets the same error again
 		}
 		switch last := start[n-1]; {
 		case (last == '{' || last == '[') && len(bytes.Trim(start[:n-1], " \t,\ufeff")) == 0:
-			_, _ = s.in.Discard(n - 1) // they are buffered
+			_, _ = s.in.Discard(n - 1) // cannot fail: the bytes are buffered
 			return true
 		case last != '\n' && last != '\r':
 		case !isComment(string(start)):
@@ -96,7 +96,7 @@ func (s *scanner) value() (raw []byte) {
 		if c == '\n' {
 			first := s.line - 1
 			raw = bytes.TrimRight(raw, " \t")
-			// In JSON, one of any two neighboring tokens is such a mark.
+			// In JSON, one of any two neighboring tokens is punctuation.
 			if !isOneOf(s.peek(), "}],:") && !isOneOf(raw[len(raw)-1], "{[,:") {
 				return raw
 			}

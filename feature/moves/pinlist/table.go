@@ -18,7 +18,7 @@ const (
 // table has the separator and the columns of a table.
 type table struct {
 	separator rune
-	columns   []field // without texts
+	columns   []field // only the labels and names are set
 	cid       int
 	starts    []int // with spaces: where the columns after the first begin, in characters
 }
@@ -74,13 +74,13 @@ func (t *table) cells(line string) ([]string, error) {
 	r.Comma, r.TrimLeadingSpace = t.separator, t.separator != '\t'
 	cells, err := r.Read()
 	if parse, ok := errors.AsType[*csv.ParseError](err); ok {
-		return nil, parse.Err // its line number is always 1
+		return nil, parse.Err // drop the error's line number, which is always 1
 	}
 	return cells, err
 }
 
 func cellsBetweenPipes(line string) []string {
-	const escaped = "\x00" // no line has it
+	const escaped = "\x00" // lines never contain NUL
 	line = strings.ReplaceAll(strings.TrimSpace(line), `\|`, escaped)
 	cells := strings.Split(strings.TrimSuffix(strings.TrimPrefix(line, "|"), "|"), "|")
 	for i := range cells {

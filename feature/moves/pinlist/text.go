@@ -25,7 +25,7 @@ const (
 // lineReader reads a text with one line of lookahead.
 type lineReader struct {
 	scanner *bufio.Scanner
-	number  int // of the latest line that take has returned
+	number  int // the number of the line that next returned last
 	more    bool
 }
 
@@ -54,7 +54,7 @@ type numberedLine struct {
 type textReader struct {
 	*list
 	in     *lineReader
-	table  *table         // nil before its header
+	table  *table         // nil until a table's header is read
 	titles []numberedLine // lines without content, while a header may still follow
 }
 
@@ -133,7 +133,7 @@ func (t *textReader) beginTable() error {
 func (t *textReader) refuseTitles() error {
 	for _, title := range t.titles {
 		it := t.newItem(title.number)
-		it.Cid = withoutComment(title.text) // it is not valid
+		it.Cid = withoutComment(title.text) // validation refuses this CID later
 		if err := t.emit(it); err != nil {
 			return err
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/underlay/underlay/internal/parse"
 )
 
-// This file has the functions in the table of field names. None gets an empty field.
+// This file has the setters that fieldRules lists. They never get an empty field.
 
 func setCID(it *item, f field) error {
 	switch text := strings.TrimSpace(f.text); {
@@ -107,7 +107,7 @@ func setMode(it *item, f field) error {
 	switch word := f.word(); {
 	case inWords(word, "recursive direct indirect"):
 		return setType(it, f)
-	case len(word) >= len("644") && strings.Trim(word, "01234567") == "": // a file's, in `ipfs add`
+	case len(word) >= len("644") && strings.Trim(word, "01234567") == "": // a file mode, in `ipfs add`
 		return errDropped
 	}
 	return fmt.Errorf("the mode %.40q is neither recursive nor direct", f.text)
@@ -205,7 +205,7 @@ func (e *Entry) AddMetadata(more map[string]json.RawMessage) {
 		var text string
 		if raw[0] != '"' || json.Unmarshal(raw, &text) != nil {
 			var compact bytes.Buffer
-			_ = json.Compact(&compact, raw) // it came from JSON
+			_ = json.Compact(&compact, raw) // raw is valid JSON
 			text = compact.String()
 		}
 		e.Metadata[key] = text

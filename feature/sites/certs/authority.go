@@ -102,7 +102,7 @@ func (a *authority) order(ctx context.Context, host, oldPEM string, replaces boo
 	keys := certmagic.StorageKeys
 	key, chain := keys.SitePrivateKey(a.name, host), keys.SiteCert(a.name, host)
 	var err error
-	// Despite their names, these calls block. The "Sync" ones would ask questions on the terminal.
+	// Despite their names, these calls block. The "Sync" ones would prompt on the terminal.
 	if replaces {
 		files[chain], files[key] = chainOf(oldPEM), nil // a renewal makes a new key
 		files[keys.SiteMeta(a.name, host)] = fmt.Appendf(nil, `{"issuer_data": {"ca": %q}}`, a.Directory)

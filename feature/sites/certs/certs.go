@@ -81,7 +81,7 @@ type Certs struct {
 	parsed    sync.Map // by host
 	unsaved   sync.Map // by host: a *tls.Certificate that is issued, but not stored yet
 
-	startMu sync.Mutex    // held while a duty starts jobs
+	startMu sync.Mutex    // held while a leader task starts jobs
 	slots   chan struct{} // one element for each job
 	busy    sync.Map      // the hosts of the jobs
 	jobs    sync.WaitGroup
@@ -90,8 +90,8 @@ type Certs struct {
 	unreadable logging.Throttle
 }
 
-// Open returns the certificates. It makes no connections. The caller runs Duties, and calls Close
-// after they have ended.
+// Open returns the certificates. It makes no connections. The caller runs LeaderTasks, and calls
+// Close after they have ended.
 func Open(o Options) *Certs {
 	return &Certs{o: o, started: o.Now(), slots: make(chan struct{}, maxJobs),
 		authority: newAuthority(o.Settings, newStorage(o)),
@@ -101,7 +101,7 @@ func Open(o Options) *Certs {
 			FailureMessage: "some certificates are unreadable; each is ordered again at its host's next visit"}}
 }
 
-// Close waits for running orders, which stop when the duties' context is cancelled.
+// Close waits for running orders, which stop when the leader tasks' context is cancelled.
 func (c *Certs) Close() error {
 	c.jobs.Wait()
 	c.authority.close()

@@ -26,8 +26,7 @@ const (
 // hostRecord is a record with its host and revision.
 type hostRecord = records.Record[record]
 
-// LeaderTasks returns the leader's work: one duty reacts to new requests, the other runs on a
-// timer.
+// LeaderTasks returns two leader tasks: one reacts to new requests, the other runs on a timer.
 func (c *Certs) LeaderTasks() []leadertask.Task {
 	return []leadertask.Task{
 		{Name: "order certificates", Every: pollEvery,
@@ -36,7 +35,7 @@ func (c *Certs) LeaderTasks() []leadertask.Task {
 	}
 }
 
-// startDue starts the work that is due. It does not wait, so that a slow order delays no other.
+// startDue starts the due orders and ARI requests in the background, so none delays another.
 func (c *Certs) startDue(ctx context.Context) (more bool, err error) {
 	c.startMu.Lock()
 	defer c.startMu.Unlock()
@@ -180,7 +179,7 @@ func (c *Certs) order(ctx context.Context, r hostRecord) {
 func (c *Certs) fetchRenewalInfo(ctx context.Context, r hostRecord) {
 	cert, err := parsePEM(r.Value.PEM)
 	if err != nil {
-		return // chooseAuthority and order store only readable ones
+		return // chooseAuthority and order store only readable certificates
 	}
 	info, err := c.authority.renewalInfo(ctx, cert)
 	var change func(*record)

@@ -30,8 +30,8 @@ const (
 	authFailureBurst     = 5
 	authFailureRefill    = 12 * time.Minute
 	authFailuresPerOrder = 2
-	// It issues five certificates for a host, and one more every 34 hours. Renewals on demand leave
-	// enough of them for the first order and a regular renewal.
+	// Let's Encrypt issues five certificates for a host, and one more every 34 hours. Renewals on
+	// demand leave enough of them for the first order and a regular renewal.
 	forceBurst  = 3
 	forceRefill = 48 * time.Hour
 
@@ -53,14 +53,14 @@ type record struct {
 	IssuerAssumed bool        `json:"assumed,omitempty"` // Issuer is a guess
 	RenewalInfo   renewalInfo `json:"advice,omitzero"`
 
-	// Authority gets the orders. The fields below apply to it.
+	// Authority is the ACME server for new orders. The fields below apply to it.
 	Authority string `json:"authority,omitempty"`
 	// ChosenAt is the start of the process whose settings named Authority.
 	ChosenAt    time.Time `json:"chosen,omitzero"`
 	LastOrder   time.Time `json:"tried,omitzero"`     // the start of the last order
-	Running     bool      `json:"running,omitempty"`  // that order has no result yet
+	Running     bool      `json:"running,omitempty"`  // the last order has no result yet
 	Forced      bool      `json:"demanded,omitempty"` // an administrator has asked for a renewal
-	PausedUntil time.Time `json:"hold,omitzero"`      // from Retry-After
+	PausedUntil time.Time `json:"hold,omitzero"`      // set by Retry-After
 	PausesAll   bool      `json:"holds_all,omitempty"`
 	// AuthFailures and Demands are token buckets, each stored as the time when it is full again.
 	AuthFailures   time.Time `json:"refusals,omitzero"`
@@ -83,7 +83,7 @@ func (r record) isValid(now time.Time) bool { return r.PEM != "" && !now.After(r
 // isForeign reports whether the certificate comes from another authority than the current one.
 func (r record) isForeign() bool { return r.PEM != "" && r.Issuer != r.Authority }
 
-// regularRenewal returns the time for a renewal without advice, as Let's Encrypt recommends it.
+// regularRenewal returns the time for a renewal without ARI, as Let's Encrypt recommends it.
 func (r record) regularRenewal() time.Time {
 	life := r.End.Sub(r.Begin)
 	if life < 10*24*time.Hour {

@@ -147,7 +147,7 @@ func (c *Certs) Order(ctx context.Context, host string) error {
 	return c.request(ctx, host, checkedRetry)
 }
 
-// request is Order for a host without a certificate. It shortens the pause after a failed order to
+// request records that a host needs a certificate. It shortens the pause after a failed order to
 // longest, as far as the authority's limits allow.
 func (c *Certs) request(ctx context.Context, host string, longest time.Duration) error {
 	r, err := c.hosts.Get(consensus.WithStale(ctx), host)

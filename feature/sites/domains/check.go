@@ -23,7 +23,7 @@ const (
 	maxProbes    = 4 // addresses probed per domain
 )
 
-// check is one check of a domain.
+// check holds the state of one DNS, HTTP and certificate check of a custom domain.
 type check struct {
 	*Domains
 	result api.Domain
@@ -156,7 +156,7 @@ func (c *check) checkForeignRoute(ctx context.Context, seen route) {
 				"the place of the gateway. Turn the proxy off (\"DNS only\"), or let it pass on all "+
 				"requests with their Host header.", host, ip, got.status)
 			return
-		case got.status != 0 || ip.Is4() || c.result.State == "": // this peer may lack IPv6
+		case got.status != 0 || ip.Is4() || c.result.State == "": // this peer may have no IPv6
 			wrong(typeOf(ip), ip)
 			return
 		}

@@ -71,14 +71,14 @@ func recordsOfType[T dns.RR](records []dns.RR) (found []T) {
 
 func normalize(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
 
-// route is where a host name leads.
+// route is the result of resolving a host name in DNS.
 type route struct {
 	aliases []string // targets of CNAME records
 	addrs   []netip.Addr
 	ttl     time.Duration
 }
 
-// routeOf asks a server where a host name or an IP address leads.
+// routeOf resolves a host name or an IP address at a DNS server.
 func (d *Domains) routeOf(ctx context.Context, server, host string) (r route, err error) {
 	if inDomain(host, "localhost") { // as in browsers
 		host = "127.0.0.1"
@@ -129,7 +129,7 @@ func (d *Domains) zoneOf(ctx context.Context, host string) (zone, server string,
 	return "", "", nil
 }
 
-// authoritativeRoute asks the name server of a host's zone where it leads. On failure the route is
+// authoritativeRoute resolves a host at its zone's name server. On failure the route is
 // empty.
 func (d *Domains) authoritativeRoute(ctx context.Context, server, host string) (r route) {
 	if server == "" {

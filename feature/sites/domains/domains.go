@@ -31,7 +31,7 @@ import (
 // Settings describe how visitors reach the gateway.
 type Settings struct {
 	Gateway string // its URL
-	// Hosts returns its other host names, which may begin with "*.". It may be nil.
+	// Hosts returns the gateway's other host names, which may begin with "*.". It may be nil.
 	Hosts    func() []string
 	Sites    string // domain whose subdomains are labels; empty: there is none
 	Resolver string // host:port; empty: the system's

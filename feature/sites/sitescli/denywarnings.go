@@ -18,7 +18,7 @@ const warningTimeout = 5 * time.Second
 // resolvedRule is the result of resolving a rule's path in the cluster, without searching the
 // network.
 type resolvedRule struct {
-	// paths are paths to the same content: the rule's own path, and for each CID resolved on the way,
+	// paths all lead to the same content: the rule's own path, and for each CID resolved on the way,
 	// that CID followed by the rest of the path.
 	paths []string
 	// missing is true if the path certainly does not exist, and false if it exists or that is unknown.
@@ -62,7 +62,7 @@ func splitRule(rule string) (root string, below []string) {
 	return strings.Join(parts[:end], "/"), parts[end:]
 }
 
-// isDeniedBy reports whether a rule covers any of the equivalent paths in t.forms. A rule that has
+// isDeniedBy reports whether a rule covers any of the equivalent paths in t.paths. A rule that has
 // only the hash of a path never matches.
 func (t resolvedRule) isDeniedBy(r api.DenyRule) bool {
 	rule := withoutCodec(r.Rule)

@@ -40,8 +40,9 @@ func (f *changeFile) Close() error {
 // identifies a block by the indexes of the links that lead to it from the root.
 type linksFunc func(positions []string) (api.NameBlocks, error)
 
-// findChanges returns the blocks of a site that the name's current version lacks. top has the links
-// of that version's root. The error is errNoBase if the site or the version changes meanwhile.
+// findChanges returns the blocks of a site that the name's current version is missing. top has the
+// links of that version's root. The error is errNoBase if the site or the version changes
+// meanwhile.
 //
 // It builds the DAG locally with the same code as the peer, so the CID equals that of a full upload
 // with these options. File content is not kept in memory, so changed files are read twice.
@@ -192,7 +193,7 @@ func (o *outline) walk(root cid.Cid, visit func(blocks.Block, cid.Cid) error) er
 	})
 }
 
-// writeNew writes the blocks that the name's current version lacks, as a CAR file.
+// writeNew writes the blocks that the name's current version is missing, as a CAR file.
 func (o *outline) writeNew(ctx context.Context, w io.Writer, site *siteFiles,
 	params clusterapi.AddParams) error {
 	out, err := storage.NewWritable(w, []cid.Cid{o.root}, car.WriteAsCarV1(true),

@@ -18,7 +18,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// linksAt answers for a version as a peer does.
+// linksAt replies for a version as a peer does.
 func (o *outline) linksAt(positions []string) api.NameBlocks {
 	reply := api.NameBlocks{Base: o.root.String()}
 	for _, position := range positions {
@@ -36,7 +36,7 @@ func (o *outline) linksAt(positions []string) api.NameBlocks {
 	return reply
 }
 
-// The upload has all new blocks. It and the questions grow with the change, not with the folder.
+// The upload has all new blocks. It and the requests grow with the change, not with the folder.
 func TestChangesAreFoundFromTheTop(t *testing.T) {
 	large := func(i int) string { return fmt.Sprintf("many/%0240d", i) } // so the folder is sharded
 	files := map[string]string{"a/b/video": strings.Repeat("video", 100_000), "c/page": "page"}

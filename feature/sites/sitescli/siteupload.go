@@ -79,7 +79,7 @@ func openPipe(path string) (files.Directory, error) {
 	return files.NewSliceDirectory([]files.DirEntry{entry}), nil
 }
 
-// sendChanges uploads the blocks that the name's current version lacks.
+// sendChanges uploads the blocks that the name's current version is missing.
 func sendChanges(ctx context.Context, s *cli.Session, site *siteFiles, name string) (string,
 	error) {
 	top, err := s.API.NameLinks(ctx, name, []string{api.RootPosition})
