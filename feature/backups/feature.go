@@ -29,7 +29,7 @@
 // Not promised: that a directory is safe. It may be on the same disk as the peer's data.
 //
 // Start reading at record.go. start.go starts jobs, run.go runs them, chain.go knows the
-// cluster's own snapshots, and reserve.go serves the blocks of a restore.
+// cluster's own snapshots, and fallback.go serves the blocks of a restore.
 package backups
 
 import (

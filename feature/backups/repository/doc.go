@@ -10,7 +10,7 @@
 //
 // Not promised: that two writers can work at once. The caller ensures that, see [JobHooks].
 //
-// Start reading at save.go, and at complete.go, which judges snapshots. catalog.go is the local
+// Start reading at save.go, and at assess.go, which judges snapshots. catalog.go is the local
 // index of the packs' lists, which has all links, so that walks read no content. prune.go removes,
 // check.go verifies, and reader.go serves blocks.
 package repository
