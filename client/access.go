@@ -88,3 +88,9 @@ func (c *Client) AuditLog(ctx context.Context, q api.AuditQuery) ([]api.AuditEnt
 	})
 	return all, err
 }
+
+// Directory lists the IDs and names of the accounts that the caller may know. It needs only the
+// scope read.
+func (c *Client) Directory(ctx context.Context) ([]api.AccountName, error) {
+	return call[[]api.AccountName](ctx, c, route("GET /access/directory"))
+}

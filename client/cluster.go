@@ -91,3 +91,21 @@ func (c *Client) Diagnosis(ctx context.Context, cpu time.Duration) (io.ReadClose
 func (c *Client) Backup(ctx context.Context) (io.ReadCloser, error) {
 	return c.open(ctx, route("GET /backup"))
 }
+
+// ChooseLeader makes a voter the leader, and returns when it leads. Leadership then does not move
+// automatically until the next election, or until ReleaseLeader.
+func (c *Client) ChooseLeader(ctx context.Context, id string) error {
+	return c.do(ctx, route("POST /leader/{}", id))
+}
+
+// ReleaseLeader lets leadership move to a better placed voter again.
+func (c *Client) ReleaseLeader(ctx context.Context) error {
+	return c.do(ctx, route("DELETE /leader"))
+}
+
+// FinishUpgrade ends the period in which a rollback to the previous release works. It is
+// idempotent, and fails with the status 409 while a member is not upgraded. Overview has the
+// progress.
+func (c *Client) FinishUpgrade(ctx context.Context) (api.Upgrade, error) {
+	return call[api.Upgrade](ctx, c, route("POST /upgrade/finish"))
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/secrets"
@@ -137,4 +138,24 @@ func (a API) Status(ctx context.Context, c clusterapi.Cid) (pinstatus.Status, er
 		return pinstatus.Status{}, err
 	}
 	return *found[0], nil
+}
+
+// Totals returns the number of pins for each set of holders, from this peer's copy of the pinset.
+// counted is false while the pins are being counted: after the start, or after a snapshot's
+// restore.
+func (a API) Totals() (_ pinset.Totals, counted bool) { return a.peer.consensus.Totals() }
+
+// AppliedEntry returns a pin from this peer's copy of the pinset, whichever account owns it.
+func (a API) AppliedEntry(ctx context.Context, c clusterapi.Cid) (pinset.Entry, error) {
+	return a.peer.consensus.Local().Entry(ctx, c)
+}
+
+// BacklogAt waits until this peer has applied the log up to the given index, and returns the pins
+// that are assigned to this peer but not stored yet.
+func (a API) BacklogAt(ctx context.Context, index uint64) (reconcile.Backlog, error) {
+	p := a.peer
+	if err := p.consensus.WaitApplied(ctx, index); err != nil {
+		return reconcile.Backlog{}, fmt.Errorf("wait for log entry %d: %w", index, err)
+	}
+	return p.reconciler.Backlog(ctx, p.consensus.UnhandledChanges())
 }

@@ -3,16 +3,21 @@ package commands
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/reach"
 )
 
 func peersCommand(g *cli.Globals) *cobra.Command {
@@ -177,5 +182,75 @@ func peersRemoveCommand(g *cli.Globals) *cobra.Command {
 				human.Plural(n, "member"))
 		}
 		return s.Result(cli.Removal{ID: id, Removed: true}, "", "removed "+id)
+	})
+}
+
+// leaderChoice is the output of "underlay peers lead".
+type leaderChoice struct {
+	Chosen string `json:"chosen"` // the leader's ID; empty after --auto
+}
+
+func peersLeadCommand(g *cli.Globals) *cobra.Command {
+	var auto bool
+	cmd := &cobra.Command{
+		Use:   "lead [NAME|ID]",
+		Short: "Make a voter the leader",
+		Long: "Make a voter the leader. It stays the leader until the next election, as after its " +
+			"restart. Without this command, the lead moves by itself to a voter that reaches more " +
+			"members, or is much closer to a majority.",
+		ValidArgsFunction: cli.FirstArgOnly(g.Completion(completePeers)),
+	}
+	cmd.Flags().BoolVar(&auto, "auto", false, "let the lead move by itself again")
+	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		if auto == (len(args) > 0) {
+			return cli.Usagef("name a voter, or give --auto")
+		}
+		if auto {
+			if err := s.API.ReleaseLeader(ctx); err != nil {
+				return err
+			}
+			return s.Result(leaderChoice{}, "", "the lead may move by itself")
+		}
+		id, err := findPeer(ctx, s, args[0])
+		if err != nil {
+			return err
+		}
+		if err := s.API.ChooseLeader(ctx, id); err != nil {
+			return err
+		}
+		return s.Result(leaderChoice{id}, "", args[0]+" leads until the next election")
+	})
+}
+
+func peersBootstrapCommand(g *cli.Globals) *cobra.Command {
+	return g.ReadCommand(&cobra.Command{
+		Use:   "bootstrap",
+		Short: "Print the setting with which others join the IPFS network through this cluster",
+		Long: "Print the public addresses of the members' IPFS nodes, as the line for ipfs.Bootstrap " +
+			"in the settings of another cluster. With --quiet, print them for \"ipfs bootstrap add\".",
+	}, func(ctx context.Context, s *cli.Session, _ []string) error {
+		ids, err := members(ctx, s)
+		if err != nil {
+			return err
+		}
+		var all []string
+		for _, id := range ids {
+			var addrs []ma.Multiaddr
+			for _, a := range id.IPFS.Addresses {
+				addrs = append(addrs, a.Value())
+			}
+			for _, a := range slices.DeleteFunc(reach.Direct(addrs), reach.HasCertificate) {
+				all = append(all, a.String())
+			}
+		}
+		if len(all) == 0 {
+			return errors.New("no member has a public address; open the port of their IPFS nodes, and " +
+				"name the address in ipfs.Addresses.AppendAnnounce")
+		}
+		list, err := json.Marshal(all)
+		if err != nil {
+			return err
+		}
+		return s.Result(all, strings.Join(all, "\n"), "Bootstrap: "+string(list))
 	})
 }
