@@ -37,8 +37,7 @@ func (e UsageError) Unwrap() error { return e.Err }
 
 // Usagef returns a [UsageError] with a formatted message.
 func Usagef(format string, args ...any) error {
-	return UsageError{Err: fmt.Errorf(format,
-		args...)}
+	return UsageError{Err: fmt.Errorf(format, args...)}
 }
 
 // Interruption reports that the user has interrupted a command.

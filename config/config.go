@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"time"
@@ -204,8 +205,5 @@ type Storage struct {
 
 // DenylistDir returns the directory of the operator's denylists.
 func (c Config) DenylistDir() string {
-	if c.Gateway.DenylistDir != "" {
-		return c.Gateway.DenylistDir
-	}
-	return filepath.Join(c.DataDir, "denylists")
+	return cmp.Or(c.Gateway.DenylistDir, filepath.Join(c.DataDir, "denylists"))
 }

@@ -94,13 +94,9 @@ func (c *devCluster) prepare() error {
 	if err := c.applyCopies(settings); err != nil {
 		return err
 	}
-	scheme := "http://"
-	if conf.API.TLSCert != "" {
-		scheme = "https://"
-	}
 	var members []string
 	for n := range c.size {
-		p := newDevPeer(c.dir, n, c.basePort, scheme)
+		p := newDevPeer(c.dir, n, c.basePort, apiScheme(conf))
 		c.peers = append(c.peers, p)
 		members = append(members, loopback(p.cluster))
 	}

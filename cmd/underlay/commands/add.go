@@ -75,12 +75,17 @@ func (o *addOptions) add(ctx context.Context, s *cli.Session, args []string) err
 	}
 	last, err := os.Stat(args[len(args)-1])
 	dir := o.wrap || err == nil && last.IsDir()
+	content, total, err := o.open(args, s.Stdin)
+	if err != nil {
+		return err
+	}
 	// Buffer the output: the peer reports each file immediately, but may refuse to pin it later.
 	var lines bytes.Buffer
 	heldBack := s.WithOutput(&lines)
-	roots, err := o.upload(ctx, s, args, query, func(added clusterapi.AddedOutput, root bool) error {
+	show := func(added clusterapi.AddedOutput, root bool) error {
 		return showAdded(heldBack, added, root)
-	})
+	}
+	roots, err := s.Upload(ctx, content, total, query, show)
 	switch {
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
 		return interruptedAddError(ctx, s, roots)
@@ -108,18 +113,6 @@ func (o *addOptions) add(ctx context.Context, s *cli.Session, args []string) err
 		cids[i] = root.Cid.String()
 	}
 	return awaitHolders(ctx, s, cids)
-}
-
-// upload adds files, and calls the given function for every added object. It returns the roots even
-// with an error.
-func (o *addOptions) upload(ctx context.Context, s *cli.Session, paths []string, query url.Values,
-	each func(added clusterapi.AddedOutput, root bool) error) (roots []clusterapi.AddedOutput,
-	err error) {
-	content, total, err := o.open(paths, s.Stdin)
-	if err != nil {
-		return nil, err
-	}
-	return s.Upload(ctx, content, total, query, each)
 }
 
 const (

@@ -106,14 +106,10 @@ func pinRows(s *cli.Session, limit int) func(clusterapi.Pin) error {
 	now := time.Now()
 	return cli.ShowUpTo(s, limit, func(pin clusterapi.Pin) {
 		cid := pin.Cid.String()
-		s.Row(pin, cid, cid, cmp.Or(pin.Name, "-"), pin.Mode.String(), copies(pin),
+		copies := human.Copies(pin.ReplicationFactorMin, pin.ReplicationFactorMax)
+		s.Row(pin, cid, cid, cmp.Or(pin.Name, "-"), pin.Mode.String(), copies,
 			human.Ago(pin.Timestamp, now), human.Until(pin.ExpireAt, now))
 	})
-}
-
-// copies returns the requested number of copies.
-func copies(pin clusterapi.Pin) string {
-	return human.Copies(pin.ReplicationFactorMin, pin.ReplicationFactorMax)
 }
 
 func listStatuses(ctx context.Context, s *cli.Session, selection client.Selection,
