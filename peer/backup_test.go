@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/pins/backup"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -75,9 +76,7 @@ func TestBackupIsConsistent(t *testing.T) {
 		return err
 	}
 	add(1100) // several pages
-	if err := check(ctx, albums); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, check(ctx, albums))
 	if err := p.InReadSnapshot(ctx, func(ctx context.Context) error {
 		then := albums
 		add(5)

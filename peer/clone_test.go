@@ -31,9 +31,7 @@ func refused(t *testing.T, o Options) {
 	if errors.Is(err, members.ErrClone) {
 		return
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if err := p.Serve(ctx); !errors.Is(err, members.ErrClone) {
 		t.Errorf("serve: %v", err)
 	}
@@ -53,9 +51,7 @@ func TestCloneIsRefused(t *testing.T) {
 	member.awaitReady()
 	original.awaitReady()
 	copied := testOptions(filepath.Join(dir, "copy"), addrs[2], addrs[0])
-	if err := copyIdentity(one.Dir, copied.Dir); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, copyIdentity(one.Dir, copied.Dir))
 	startPeer(t, copied).expectEnd(members.ErrClone)
 	eventually(t, "the original says so", func() bool {
 		v, err := original.Vitals(consensus.AsOperator(t.Context()))
@@ -100,9 +96,7 @@ func TestCloneEndsAtALateRefusal(t *testing.T) {
 	awaitAlive(t, clone, member)
 	// The member's own service stops, as at its Close. The stand-in refuses only the first hello.
 	service := slices.IndexFunc(member.closers, func(c closer) bool { return c.name == "peer service" })
-	if err := member.closers[service].close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, member.closers[service].close())
 	var gotHello atomic.Bool
 	serveHellos(t, member.host, func(hello members.Hello) (members.Hello, error) {
 		if gotHello.Swap(true) {
@@ -134,9 +128,7 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 			original.awaitReady()
 			original.stop()
 			copied := testOptions(filepath.Join(dir, "copy"), addrs[3], addrs[1:3]...)
-			if err := os.CopyFS(copied.Dir, os.DirFS(one.Dir)); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, os.CopyFS(copied.Dir, os.DirFS(one.Dir)))
 			spoil(t, copied.Dir)
 			original = startPeer(t, one)
 			awaitAlive(t, original, member, third)
@@ -163,9 +155,7 @@ func TestCloneDisplacesNoRunningPeer(t *testing.T) {
 
 			// The copy is lost for good, and the operator follows the advice.
 			operator := consensus.AsOperator(t.Context())
-			if err := member.members.RemoveMember(operator, clone.ID()); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, member.members.RemoveMember(operator, clone.ID()))
 			original = startPeer(t, one)
 			eventually(t, "the original is a member again", func() bool {
 				return member.consensus.RaftConfig.IsMember(original.ID())
@@ -192,9 +182,7 @@ func awaitReplaced(t *testing.T, r *runningPeer) *runningPeer {
 		return r
 	}
 	r.expectEnd(ErrReplaced)
-	if err := SwitchIdentity(o.Dir, o.Logger); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, SwitchIdentity(o.Dir, o.Logger))
 	return startPeer(t, o)
 }
 

@@ -15,15 +15,14 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A peer serves requests before its first scan of the pins has ended. A collection waits for it.
 func TestCollectionWaitsForTheFirstScan(t *testing.T) {
 	t.Parallel()
 	p, err := Open(t.Context(), testOptions(t.TempDir(), "127.0.0.1:0"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	ignore := func(cid.Cid) error { return nil }
 	collected := make(chan error, 1)
 	go func() { collected <- p.Collect(t.Context(), ignore) }()

@@ -20,6 +20,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // staging is a running cluster, and older copies of its disks that cannot reach it by themselves.
@@ -60,9 +61,7 @@ func newStaging(t *testing.T) *staging {
 	for i, p := range start(addrs[:3]) {
 		p.stop()
 		s.copies = append(s.copies, in("copy", i, addrs[3:6]))
-		if err := os.CopyFS(s.copies[i].Dir, os.DirFS(p.opts.Dir)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.CopyFS(s.copies[i].Dir, os.DirFS(p.opts.Dir)))
 	}
 	s.originals = start(addrs[6:])
 	return s
@@ -144,9 +143,7 @@ func (s *staging) meet(t *testing.T, copies []*runningPeer, reached int) {
 	for _, c := range copies {
 		at := peer.AddrInfo{ID: original.ID(), Addrs: original.host.Addrs()}
 		c.host.Network().(*swarm.Swarm).Backoff().Clear(at.ID)
-		if err := c.host.Connect(t.Context(), at); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, c.host.Connect(t.Context(), at))
 	}
 	eventually(t, "the copies speak", func() bool {
 		return disturbed() || s.refusals[reached].seen.Load()
@@ -179,9 +176,7 @@ func TestCopyStopsNoOriginal(t *testing.T) {
 	awaitAlive(t, original, member)
 	h, err := link.OpenDialOnlyHost(libp2p.Identity(original.identity.PrivateKey),
 		original.secrets.Network)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer h.Close()
 	var hellos atomic.Int32
 	serveHellos(t, h, func(hello members.Hello) (members.Hello, error) {

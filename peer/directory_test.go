@@ -43,9 +43,7 @@ func TestDirectory(t *testing.T) {
 	})
 
 	object := merkledag.NewRawNode([]byte("ciphertext"))
-	if err := a.Node().DAG.Add(ctx, object); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, a.Node().DAG.Add(ctx, object))
 	if _, err := a.API().Pin(ctx, clusterapi.NewCid(object.Cid()),
 		clusterapi.PinOptions{Name: consensus.PrivatePin + "s3://vault"}); err != nil {
 		t.Fatal(err)

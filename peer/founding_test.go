@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/consensus/raftstore"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/genesis"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // listDiscovery are addresses that change.
@@ -206,12 +207,8 @@ func hearOfTerm(t *testing.T, o Options, term uint64) {
 		Logger: hclog.NewNullLogger(),
 		Fatal:  func(err error) { t.Error(err) }, HasSpace: func() bool { return true },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(log.SetUint64([]byte("CurrentTerm"), term), log.Close()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, errors.Join(log.SetUint64([]byte("CurrentTerm"), term), log.Close()))
 }
 
 // memoryCell keeps a value in memory.
@@ -293,13 +290,9 @@ func TestCopiedPeerEnds(t *testing.T) {
 	r := startPeer(t, one)
 	r.awaitReady()
 	copied := testOptions(filepath.Join(dir, "copy"), addrs[1], addrs...)
-	if err := copyIdentity(one.Dir, copied.Dir); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, copyIdentity(one.Dir, copied.Dir))
 	clone, err := Open(consensus.AsOperator(t.Context()), copied)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), waitTimeout)
 	defer cancel()
 	if err := clone.Serve(ctx); !errors.Is(err, members.ErrClone) ||

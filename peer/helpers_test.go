@@ -52,9 +52,7 @@ func newHost(t testing.TB, secret []byte) (h host.Host, hostport string) {
 		}
 	})
 	addr, err := manet.ToNetAddr(h.Addrs()[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return h, addr.String()
 }
 
@@ -175,9 +173,7 @@ func (r *runningPeer) awaitReady() {
 func tree(t testing.TB, name string) (root, leaf *merkledag.ProtoNode) {
 	t.Helper()
 	root, leaf = merkledag.NodeWithData([]byte(name)), merkledag.NodeWithData([]byte(name+" leaf"))
-	if err := root.AddNodeLink("leaf", leaf); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, root.AddNodeLink("leaf", leaf))
 	return root, leaf
 }
 
@@ -213,4 +209,18 @@ func (r *runningPeer) serveCalls() {
 		_ = server.Close()
 		serving.Wait()
 	})
+}
+
+// startThree starts a cluster of three peers below dir, and waits until they are ready.
+func startThree(t *testing.T, dir string, addrs []string) ([]Options, []*runningPeer) {
+	t.Helper()
+	var options []Options
+	for i, name := range []string{"one", "two", "three"} {
+		options = append(options, testOptions(filepath.Join(dir, name), addrs[i], addrs...))
+	}
+	peers := startPeers(t, options)
+	for _, p := range peers {
+		p.awaitReady()
+	}
+	return options, peers
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/underlay/underlay/peer/datadir"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // damageLog changes a byte in the raft log of a stopped peer.
@@ -30,13 +31,9 @@ func damageLog(t *testing.T, dir string) {
 		t.Fatalf("log files: %v, %v", files, err)
 	}
 	raw, err := os.ReadFile(files[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	raw[100] ^= 4
-	if err := os.WriteFile(files[0], raw, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(files[0], raw, 0o600))
 }
 
 // replaceOnly lets the others replace a damaged peer, which ends before it learns that.
@@ -52,25 +49,14 @@ func replaceOnly(t *testing.T, o Options) (next peer.ID) {
 			members.Options{Discovery: o.Discovery, Key: ident.PrivateKey,
 				Secrets: link.NewSecrets(o.Secret), Logger: o.Logger}, next, nil)
 	}
-	if err := errors.Join(err, d.Close()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(err, d.Close()))
 	return next
 }
 
 // A member with a damaged log comes back as a new one, with its blocks and pins.
 func TestDamagedMemberJoinsAnew(t *testing.T) {
 	t.Parallel()
-	dir, addrs := t.TempDir(), freePorts(t, 3)
-	options := make([]Options, 3)
-	peers := make([]*runningPeer, 3)
-	for i, name := range []string{"one", "two", "three"} {
-		options[i] = testOptions(filepath.Join(dir, name), addrs[i], addrs...)
-		peers[i] = startPeer(t, options[i])
-	}
-	for _, p := range peers {
-		p.awaitReady()
-	}
+	options, peers := startThree(t, t.TempDir(), freePorts(t, 3))
 	old := peers[2].ID()
 	root, _ := peers[2].addTree("only on three")
 	pin := clusterapi.PinWithOpts(clusterapi.NewCid(root.Cid()),
@@ -112,24 +98,12 @@ func TestDamagedMemberJoinsAnew(t *testing.T) {
 func TestCopyJoinsAnew(t *testing.T) {
 	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 4)
-	options := make([]Options, 3)
-	peers := make([]*runningPeer, 3)
-	for i, name := range []string{"one", "two", "three"} {
-		options[i] = testOptions(filepath.Join(dir, name), addrs[i], addrs[:3]...)
-		peers[i] = startPeer(t, options[i])
-	}
-	for _, p := range peers {
-		p.awaitReady()
-	}
+	options, peers := startThree(t, dir, addrs[:3])
 	old := peers[2].ID()
 	peers[2].stop()
 	copied := testOptions(filepath.Join(dir, "copy"), addrs[3], addrs...)
-	if err := os.CopyFS(copied.Dir, os.DirFS(options[2].Dir)); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(copied.Dir, "cluster", "copied"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.CopyFS(copied.Dir, os.DirFS(options[2].Dir)))
+	testkit.Must(t, os.WriteFile(filepath.Join(copied.Dir, "cluster", "copied"), nil, 0o600))
 	original := startPeer(t, options[2])
 	original.awaitReady()
 	refused(t, copied)

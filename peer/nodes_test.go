@@ -13,15 +13,14 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // summaryOf returns the status of a pin on its holders, as r reports it.
 func summaryOf(t *testing.T, r *runningPeer, c clusterapi.Cid) pinstatus.Summary {
 	t.Helper()
 	pins, err := r.API().Summaries(consensus.AsOperator(t.Context()), []clusterapi.Cid{c})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return pins[0]
 }
 
@@ -70,9 +69,7 @@ func TestSummaries(t *testing.T) {
 			// Once they have exchanged hellos.
 			eventually(t, r.opts.Name+" knows the node of "+other.opts.Name, func() bool {
 				nodes, err := r.API().Nodes(consensus.AsOperator(t.Context()))
-				if err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, err)
 				addrs := nodes[other.ID()]
 				return len(addrs) > 0 && strings.HasSuffix(addrs[0].String(),
 					"/p2p/"+other.Node().Identity.String())
@@ -97,9 +94,7 @@ func TestLeaderRecordsNodeIDs(t *testing.T) {
 	if err == nil {
 		err = p.Node().Namesys.Publish(ctx, self, path.FromCid(root.Cid()))
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	key := space.Node + "/" + ipns.NameFromPeer(p.Node().Identity).String()
 	eventually(t, "the ID of the node is recorded", func() bool {
 		_, err := p.Replicated().Value(ctx, key)

@@ -145,9 +145,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 			Name: "old", Metadata: map[string]string{"k": "v"}, ExpireAt: time.Now().Add(time.Hour),
 			ReplicationFactorMin: -1, ReplicationFactorMax: -1,
 		})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	r.pinned(from.Cid(), clusterapi.PinModeRecursive, "new", false)
 	pin, err := r.committed(from.Cid())
 	if err != nil || pin.Name != "new" || pin.Metadata["k"] != "v" || !pin.ExpireAt.IsZero() {
@@ -156,9 +154,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 
 	await, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
 		true)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if err := await(consensus.AsOperator(t.Context())); err != nil {
 		t.Errorf("await: %v", err)
 	}
@@ -177,9 +173,7 @@ func TestPinKeepsOptionsOfTheOldPin(t *testing.T) {
 	}
 	expired := clusterapi.PinWithOpts(clusterapi.NewCid(from.Cid()),
 		clusterapi.PinOptions{ExpireAt: time.Now().Add(-time.Second)})
-	if err := r.restorePin(expired, clusterapi.NewCid(to.Cid())); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.restorePin(expired, clusterapi.NewCid(to.Cid())))
 	if _, err := r.API().ForNode().Update(consensus.AsOperator(t.Context()), from.Cid(), to.Cid(),
 		true); !errors.Is(err,
 		state.ErrNotFound) {
@@ -234,9 +228,7 @@ func TestPinOfUnknownOutcomeKeepsItsBlocks(t *testing.T) {
 		lock.Unlock(ctx)
 		cancel()
 		a.awaitLocal(root.Cid(), clusterapi.IPFSPinStatusUnpinned)
-		if err := a.Collect(t.Context(), func(cid.Cid) error { return nil }); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, a.Collect(t.Context(), func(cid.Cid) error { return nil }))
 		b = startPeer(t, testOptions(b.opts.Dir, b.opts.Listen, addrs...))
 		a.awaitReady()
 		b.awaitReady()
@@ -307,9 +299,7 @@ func TestServeRefusesAWrongSecret(t *testing.T) {
 	_, addr := newHost(t, testSecret(1))
 	p, err := Open(consensus.AsOperator(t.Context()),
 		testOptions(filepath.Join(t.TempDir(), "one"), "127.0.0.1:0", addr))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), waitTimeout)
 	defer cancel()
 	if err := p.Serve(ctx); !errors.Is(err, link.ErrSecretDiffers) ||
@@ -342,9 +332,7 @@ func TestStopAtTheMomentOfReadiness(t *testing.T) {
 // Open dials no known peer, because an address that does not respond costs seconds.
 func TestOpenDialsNobody(t *testing.T) {
 	silent, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer silent.Close()
 	o := testOptions(filepath.Join(t.TempDir(), "one"), "127.0.0.1:0")
 	startPeer(t, o).stop()
@@ -355,9 +343,7 @@ func TestOpenDialsNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	startPeer(t, o)
-	if err := silent.SetDeadline(time.Now().Add(100 * time.Millisecond)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, silent.SetDeadline(time.Now().Add(100*time.Millisecond)))
 	if conn, err := silent.Accept(); err == nil {
 		conn.Close()
 		t.Error("Open has dialled the address of another peer")

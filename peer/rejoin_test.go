@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-func startTrio(t *testing.T, options []Options) (peers []*runningPeer) {
+func startPeers(t *testing.T, options []Options) (peers []*runningPeer) {
 	t.Helper()
 	for _, o := range options {
 		peers = append(peers, startPeer(t, o))
@@ -26,7 +26,7 @@ func startTrio(t *testing.T, options []Options) (peers []*runningPeer) {
 func TestAllPeersMove(t *testing.T) {
 	t.Parallel()
 	options, list := trio(t)
-	peers := startTrio(t, options)
+	peers := startPeers(t, options)
 	oneCluster(t, peers...)
 	moved := freePorts(t, len(peers))
 	for i, p := range peers {
@@ -34,7 +34,7 @@ func TestAllPeersMove(t *testing.T) {
 		options[i].Listen = moved[i]
 	}
 	lookups := list.lookupCount()
-	peers = startTrio(t, options)
+	peers = startPeers(t, options)
 	eventually(t, "the peers have the old addresses", func() bool {
 		return list.lookupCount() >= lookups+len(peers)
 	})
@@ -57,16 +57,14 @@ func TestRemovedPeerWaits(t *testing.T) {
 		"running": {},
 		"stopped": {stopped: true},
 		"on a copied disk": {true, func(t *testing.T, dir string) {
-			if err := os.WriteFile(filepath.Join(dir, "cluster", "copied"), nil, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, os.WriteFile(filepath.Join(dir, "cluster", "copied"), nil, 0o600))
 		}},
 		"with a damaged log": {true, damageLog},
 	} {
 		t.Run(name, func(t *testing.T) {
 			operator := consensus.AsOperator(t.Context())
 			options, _ := trio(t)
-			peers := startTrio(t, options)
+			peers := startPeers(t, options)
 			oneCluster(t, peers...)
 			member, leaving, id := peers[0], peers[2], peers[2].ID()
 			if row.stopped {
@@ -103,9 +101,7 @@ func TestRemovedPeerWaits(t *testing.T) {
 			}
 			err := errors.Join(member.members.Book.ClearRemoval(operator, id),
 				member.consensus.AddPeer(operator, id))
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			if leaving == nil {
 				leaving = <-started
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // One undo restores all pins of a removal, with their options and owners. Pins that were made again
@@ -40,13 +41,9 @@ func TestRemovalsAreUndone(t *testing.T) {
 		t.Fatalf("claims %+v, %v", before, err)
 	}
 	id, err := a.BeginRemoval(ctx, pins.Removal{Title: "project p", Pins: 7})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for _, c := range append(cids, cids[0]) { // the second removal ends her claim
-		if err := a.Remove(ctx, id, c, 0); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, a.Remove(ctx, id, c, 0))
 	}
 	if _, err := a.PinGet(ctx, cids[0]); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("after the removal: %v", err)

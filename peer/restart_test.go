@@ -14,6 +14,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // tcpRelay is a proxy, the only way to a node. After a cut its connections stay open but carry
@@ -33,9 +34,7 @@ type tcpRelay struct {
 func startRelay(t testing.TB, to string) *tcpRelay {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	r := &tcpRelay{t: t, l: l, to: to, cut: make(chan struct{})}
 	r.copying.Go(r.serve)
 	t.Cleanup(r.close)
@@ -141,9 +140,7 @@ func (r *runningPeer) keepStreams(other *runningPeer) {
 func (r *runningPeer) fetches(name string, from *runningPeer) {
 	r.t.Helper()
 	root := merkledag.NodeWithData([]byte(name))
-	if err := from.Node().DAG.Add(r.t.Context(), root); err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, from.Node().DAG.Add(r.t.Context(), root))
 	ctx, cancel := context.WithTimeout(consensus.AsOperator(r.t.Context()), waitTimeout)
 	defer cancel()
 	if _, err := r.Node().DAG.Get(ctx, root.Cid()); err != nil {

@@ -51,9 +51,7 @@ func (r *runningPeer) fillForRestore(ctx context.Context, from, to, step int) {
 			pinset.SetValueOp(fmt.Sprint("access/token/", n), nil),
 			pinset.SetValueOp(fmt.Sprint("album/", n), fmt.Append(nil, from)))
 	}
-	if err := records.Commit(ctx, r.consensus, ops...); err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, records.Commit(ctx, r.consensus, ops...))
 }
 
 // saved returns a backup, and a description of its albums and pins.
@@ -74,9 +72,7 @@ func (r *runningPeer) saved(ctx context.Context) (file []byte, summary backup.Su
 			},
 			Pin: func(p backup.Pin) error { fmt.Fprintln(&text, p.Cid); return nil }})
 	}
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, err)
 	return out.Bytes(), summary, text.String()
 }
 
@@ -139,9 +135,7 @@ func TestPlanComparesKeysUnsealed(t *testing.T) {
 	p.awaitReady()
 	set := func(content string) {
 		op := pinset.SetValueOp(place, p.secrets.Seal(place, []byte(content)))
-		if err := records.Commit(ctx, p.consensus, op); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, records.Commit(ctx, p.consensus, op))
 	}
 	set("saved")
 	file, summary, _ := p.saved(ctx)

@@ -8,6 +8,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A change with a revision fails if the pin has changed since.
@@ -28,9 +29,7 @@ func TestConditionalChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	pin, old, err := a.PinRevision(ctx, c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	o := pin.PinOptions
 	o.Name = "second"
 	if pin, err := a.RepinAt(ctx, c, o, old); err != nil || pin.Name != "second" ||

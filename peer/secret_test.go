@@ -2,7 +2,6 @@ package peer
 
 import (
 	"bytes"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -10,26 +9,16 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The cluster takes a new secret while it runs, by a request or by the settings of one peer. A
 // member that was away comes back with its old settings, and all keep the cluster's keys.
 func TestClusterSecretChanges(t *testing.T) {
 	t.Parallel()
-	dir, addrs := t.TempDir(), freePorts(t, 3)
-	options := make([]Options, 3)
-	peers := make([]*runningPeer, 3)
-	for i, name := range []string{"one", "two", "three"} {
-		options[i] = testOptions(filepath.Join(dir, name), addrs[i], addrs...)
-		peers[i] = startPeer(t, options[i])
-	}
-	for _, p := range peers {
-		p.awaitReady()
-	}
+	options, peers := startThree(t, t.TempDir(), freePorts(t, 3))
 	_, self, err := peers[0].Keys(consensus.AsOperator(t.Context()), false)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	peers[2].stop()
 	var made []byte
 	eventually(t, "the first peer has applied the records of all members", func() bool {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/shared/files"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // filePeer is a peer that serves its files to the others, and can end at a step of a change.
@@ -193,9 +194,7 @@ func TestLeaderDiesInTheMiddleOfAChange(t *testing.T) {
 			ctx, cancel := context.WithCancel(consensus.AsOperator(t.Context()))
 			defer cancel()
 			for _, name := range []string{"acknowledged", "acknowledged too"} {
-				if err := leader.put(ctx, name); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, leader.put(ctx, name))
 			}
 			leader.deadly.Store(int32(c.step) + 1)
 			answered := make(chan error, 1)
@@ -218,9 +217,7 @@ func TestLeaderDiesInTheMiddleOfAChange(t *testing.T) {
 					t.Errorf("the change under way is there: %v", !c.present)
 				}
 			}
-			if err := next.put(ctx, "afterwards"); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, next.put(ctx, "afterwards"))
 			leader.deadly.Store(0)
 			leader.start(t)
 			leader.awaitReady()
@@ -239,9 +236,7 @@ func TestLeaderDiesAfterItsAnswer(t *testing.T) {
 	for n := range 2 {
 		leader, others := leads(t, peers)
 		name := fmt.Sprintf("file %d", n)
-		if err := leader.put(consensus.AsOperator(t.Context()), name); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, leader.put(consensus.AsOperator(t.Context()), name))
 		leader.stop()
 		leads(t, others)
 		expectSame(t, others...)
@@ -292,16 +287,12 @@ func TestMissingRootIsAnError(t *testing.T) {
 	t.Parallel()
 	p := newFilePeer(t, t.TempDir(), freePorts(t, 1)[0], nil)
 	p.awaitReady()
-	if err := p.put(consensus.AsOperator(t.Context()), "file"); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, p.put(consensus.AsOperator(t.Context()), "file"))
 	root, err := p.Files().Root()
 	if err == nil {
 		err = p.Node().Blockstore.DeleteBlock(t.Context(), root)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	_, release, err := p.Files().Read(consensus.AsOperator(t.Context()), false)
 	if err == nil {
 		release()

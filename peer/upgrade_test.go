@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/members"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A new cluster begins finished. An upgraded one finishes a week after its last member's upgrade.
@@ -23,9 +24,7 @@ func TestUpgradeFinishesAfterAWeek(t *testing.T) {
 	p, ctx := startPeer(t, testOptions(t.TempDir(), "127.0.0.1:0")), consensus.AsOperator(t.Context())
 	must := func(err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 	}
 	finished := func() bool { return capability.Finished(ctx, p.consensus, capability.Current) }
 	eventually(t, "the new cluster is finished", finished)

@@ -30,33 +30,23 @@ const testAdminToken = "0123456789abcdef0123456789abcdef"
 func writeCertificate(t *testing.T, cert, key string, serial int64) *http.Client {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(serial), NotBefore: time.Now().Add(-time.Hour),
 		NotAfter:    time.Now().Add(time.Hour),
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true,
 	}
 	public, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	der, err := x509.MarshalPKCS8PrivateKey(private)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for name, block := range map[string]*pem.Block{
 		cert: {Type: "CERTIFICATE", Bytes: public}, key: {Type: "PRIVATE KEY", Bytes: der},
 	} {
-		if err := os.WriteFile(name, pem.EncodeToMemory(block), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(name, pem.EncodeToMemory(block), 0o600))
 	}
 	parsed, err := x509.ParseCertificate(public)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	roots := x509.NewCertPool()
 	roots.AddCert(parsed)
 	return &http.Client{Transport: &http.Transport{ForceAttemptHTTP2: true,
@@ -78,22 +68,16 @@ func TestPrivateListenersWithTLS(t *testing.T) {
 	})
 	for _, addr := range []string{conf.API.Listen, conf.API.RESTListen} {
 		req, err := http.NewRequest(http.MethodGet, "https://"+addr+"/id", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		req.SetBasicAuth("anybody", testAdminToken)
 		resp, err := client.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		resp.Body.Close()
 		if resp.StatusCode != http.StatusOK || resp.ProtoMajor != 2 {
 			t.Errorf("%s: %s, %s", addr, resp.Status, resp.Proto)
 		}
 		clear, err := http.Get("http://" + addr + "/health")
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		clear.Body.Close()
 		if clear.StatusCode != http.StatusBadRequest {
 			t.Errorf("%s in the clear: %s", addr, clear.Status)
@@ -108,9 +92,7 @@ func TestPrivateListenersWithTLS(t *testing.T) {
 		"https://" + conf.S3.Listen + "/no-bucket":   http.StatusNotFound,
 	} {
 		resp, err := client.Get(url)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if resp.Body.Close(); resp.StatusCode != want {
 			t.Errorf("%s: %s, want %d", url, resp.Status, want)
 		}
@@ -170,16 +152,12 @@ func TestExposedListeners(t *testing.T) {
 			for credential, want := range answers {
 				req, err := http.NewRequest(http.MethodPost, rest+"/access/users",
 					strings.NewReader(`{"name": "u`+port+`", "password": "correct horse", "scopes": ["admin"]}`))
-				if err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, err)
 				if credential != "" {
 					req.Header.Set("Authorization", "Bearer "+credential)
 				}
 				resp, err := http.DefaultClient.Do(req)
-				if err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, err)
 				resp.Body.Close()
 				if resp.StatusCode != want {
 					t.Errorf("credential %q: %s, want %d", credential, resp.Status, want)

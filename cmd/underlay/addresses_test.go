@@ -9,6 +9,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestNodeSettingsNameTheListeners(t *testing.T) {
@@ -33,9 +34,7 @@ func TestNodeSettingsNameTheListeners(t *testing.T) {
 		change(&conf)
 		var node kuboconfig.Config
 		for range 2 { // it is applied again to its own result
-			if err := nodeSettings(conf, netip.Addr{}, &node); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, nodeSettings(conf, netip.Addr{}, &node))
 		}
 		all := append(node.Addresses.API, node.Addresses.Gateway...)
 		if got := strings.Join(all, " "); got != want {
@@ -71,9 +70,7 @@ func TestNodeAnnouncesThePublicAddress(t *testing.T) {
 		for n := 0; n < 2 && err == nil; n++ { // it is applied again to its own result
 			err = nodeSettings(conf, netip.MustParseAddr("203.0.113.7"), node)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if got := strings.Join(node.Addresses.AppendAnnounce, " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // auditException lists routes and commands that store no audit entry, although they need more than
@@ -63,9 +64,7 @@ If it commits nothing, or only pins, add it to auditExceptions with the reason.`
 func TestChangesAreAudited(t *testing.T) {
 	d := openDaemon(t)
 	table, err := access.NewTable(d.routes())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	unused := make(map[string]auditException)
 	for _, exception := range auditExceptions() {
 		for name := range strings.SplitSeq(exception.names, ",") {

@@ -74,9 +74,7 @@ func openAccount(t *testing.T) *account {
 
 func (a *account) file(content string) string {
 	file := filepath.Join(a.t.TempDir(), "own.yaml")
-	if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
-		a.t.Fatal(err)
-	}
+	testkit.Must(a.t, os.WriteFile(file, []byte(content), 0o644))
 	return file
 }
 
@@ -115,9 +113,7 @@ ipfs: {Pubsub.Enabled: true}
 	file := a.file(stackSettings)
 	a.expect(0, "", "apply-settings", "prod", "1", file, t.TempDir())
 	c, err := config.Load(config.LoadOptions{File: file})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	g := c.Gateway
 	token, _ := os.ReadFile(g.PurgeTokenFile)
 	got := []any{c.Name, c.Log.Level, g.TrustedProxies, len(g.Hosts),

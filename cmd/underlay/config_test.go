@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // "underlay config" reports the faults that would stop a peer, and never prints a secret.
@@ -18,9 +19,7 @@ func TestConfigChecksFiles(t *testing.T) {
 	dir, secret := t.TempDir(), newSecret()
 	for name, text := range map[string]string{"empty": "", "short": "abc", "good": secret,
 		"latin1": "caf\xe9"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 	lookup := func(name string) (string, bool) {
 		return map[string]string{"HOME": dir}[name], name == "HOME"

@@ -25,13 +25,9 @@ func TestDevKeepsTexts(t *testing.T) {
 	}
 	env := environment{lookup: func(name string) (string, bool) { return dir, name == "HOME" }}
 	settings, err := (&devCluster{config: file, env: env}).givenSettings()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	p := newDevPeer(dir, 0, 0, "http://")
-	if err := p.writeSettings(settings); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, p.writeSettings(settings))
 	got, err := config.Load(config.LoadOptions{File: p.configFile(), Getenv: env.lookup})
 	if err != nil || got.Cluster.Slot != "010" || got.Cluster.Tags["zone"] != "1.10" ||
 		got.Cluster.PinWorkers != 3 {
@@ -70,14 +66,10 @@ func TestDevStorageMax(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		file := filepath.Join(dir, "user.yaml")
-		if err := os.WriteFile(file, []byte(given), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(file, []byte(given), 0o600))
 		env := environment{lookup: func(name string) (string, bool) { return dir, name == "HOME" }}
 		c := &devCluster{env: env, dir: dir, config: file, size: 1, basePort: itest.FreePorts(t)}
-		if err := c.prepare(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, c.prepare())
 		got, err := config.Load(config.LoadOptions{File: c.peers[0].configFile(), Getenv: env.lookup})
 		if err != nil || got.Storage.Max != want {
 			t.Errorf("with %q: storage.max is %q, want %q; %v", given, got.Storage.Max, want, err)
@@ -90,20 +82,14 @@ func TestDevCopiesAndZones(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "user.yaml")
 	given := "cluster: {replication_min: 1, replication_max: 1, tags: {zone: x, rack: r}}\n"
-	if err := os.WriteFile(file, []byte(given), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(file, []byte(given), 0o600))
 	env := environment{lookup: func(name string) (string, bool) { return dir, name == "HOME" }}
 	c := &devCluster{env: env, dir: dir, config: file, size: 5, copies: "2-3", zones: 3,
 		basePort: itest.FreePorts(t)}
-	if err := c.prepare(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, c.prepare())
 	for n, zone := range []string{"zone1", "zone2", "zone3", "zone1", "zone2"} {
 		conf, err := config.Load(config.LoadOptions{File: c.peers[n].configFile(), Getenv: env.lookup})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		got := fmt.Sprint(conf.Cluster.ReplicationMin, conf.Cluster.ReplicationMax, conf.Cluster.Tags)
 		if want := "2 3 map[rack:r zone:" + zone + "]"; got != want {
 			t.Errorf("%s: got copies and tags %s, want %s", conf.Name, got, want)
@@ -137,9 +123,7 @@ func TestDevAppliesTheSecret(t *testing.T) {
 		if err != nil || string(conf.Cluster.Secret) != secret {
 			t.Errorf("%s: the peer has another secret, %v", name, err)
 		}
-		if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(newSecret()), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(filepath.Join(dir, "secret"), []byte(newSecret()), 0o600))
 		if err := again.prepare(); err == nil || !strings.Contains(err.Error(), "another secret") {
 			t.Errorf("%s, in the directory of another cluster: %v", name, err)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestExpiringCertificatesAreLogged(t *testing.T) {
@@ -20,9 +21,7 @@ func TestExpiringCertificatesAreLogged(t *testing.T) {
 		return []api.Certificate{{Name: "past", End: in(-1)}, {Name: "tomorrow", End: in(1)},
 			{Name: "later", End: in(15)}}, nil, nil
 	}
-	if err := e.Serve(ctx); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, e.Serve(ctx))
 	lines := strings.Split(strings.TrimSpace(log.String()), "\n")
 	if len(lines) != 2 || !strings.Contains(lines[0], "has expired") ||
 		!strings.Contains(lines[1], "name=tomorrow") || len(e.expiringSoon()) != 2 || len(e.all()) != 3 {

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The default address is on loopback for new data directories, and public for those of earlier
@@ -40,9 +42,7 @@ func TestDefaultGatewayAddress(t *testing.T) {
 			dir := t.TempDir()
 			data, file := filepath.Join(dir, "data"), filepath.Join(dir, "underlay.yaml")
 			createFiles(t, data, c.before...)
-			if err := os.WriteFile(file, []byte(c.file), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, os.WriteFile(file, []byte(c.file), 0o600))
 			for start := range 2 {
 				cmd := &cobra.Command{}
 				load := withConfig(cmd, environment{})
@@ -50,17 +50,11 @@ func TestDefaultGatewayAddress(t *testing.T) {
 				if c.flag != "" {
 					args = append(args, "--gateway-listen", c.flag)
 				}
-				if err := cmd.ParseFlags(args); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, cmd.ParseFlags(args))
 				conf, err := load()
-				if err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, err)
 				var log bytes.Buffer
-				if err := recordGatewayDefault(conf, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, recordGatewayDefault(conf, slog.New(slog.NewTextHandler(&log, nil))))
 				if conf.Gateway.Listen != c.want || strings.Contains(log.String(), "is open") != c.warns {
 					t.Errorf("start %d: the gateway is on %s, want %s; log: %s", start, conf.Gateway.Listen,
 						c.want, &log)
@@ -75,11 +69,7 @@ func TestDefaultGatewayAddress(t *testing.T) {
 func createFiles(t *testing.T, dir string, paths ...string) {
 	for _, path := range paths {
 		path = filepath.Join(dir, path)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		testkit.Must(t, os.WriteFile(path, nil, 0o600))
 	}
 }

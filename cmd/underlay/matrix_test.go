@@ -40,9 +40,7 @@ func newMatrix(t *testing.T, routes []access.Route) *matrix {
 	t.Helper()
 	guard := accountstest.NewGuard(t, proxytest.NewNetwork().Join(t, "one"),
 		accounts.Options{Settings: accounts.Settings{AdminToken: matrixAdmin}})
-	if err := guard.UseRoutes(routes); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, guard.UseRoutes(routes))
 	m := &matrix{t: t, guard: guard}
 	m.handler = guard.Wrap(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		m.passed++

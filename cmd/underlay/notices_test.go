@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/internal/aws"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // fakeMachine is a machine that gets notices over time.
@@ -69,9 +70,7 @@ func TestWatchActsOnCloudNotices(t *testing.T) {
 				defer cancel()
 				var did []string
 				yield := func(context.Context) error { did = append(did, "yield"); return nil }
-				if err := w.Serve(ctx, func() { did = append(did, "stop") }, yield); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, w.Serve(ctx, func() { did = append(did, "stop") }, yield))
 				if m.completed != 0 {
 					t.Error("the hook was completed before the peer stopped")
 				}
@@ -101,9 +100,7 @@ func TestWatchWithFailures(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		var stopped time.Duration
-		if err := w.Serve(ctx, func() { stopped = time.Since(m.began) }, nil); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, w.Serve(ctx, func() { stopped = time.Since(m.began) }, nil))
 		w.Stopped(ctx)
 		if stopped != 50*time.Second {
 			t.Errorf("stopped after %s", stopped)
@@ -125,9 +122,7 @@ func TestWatchCompletesUntilTheGroupAccepts(t *testing.T) {
 		w := newNoticeWatcher(m, slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithTimeout(t.Context(), 27*time.Second)
 		defer cancel()
-		if err := w.Serve(ctx, func() {}, nil); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, w.Serve(ctx, func() {}, nil))
 		w.Stopped(ctx)
 		if took := time.Since(m.began); took < m.accepts || took > m.accepts+noticeInterval {
 			t.Errorf("the peer ended after %s, the group accepts after %s", took, m.accepts)

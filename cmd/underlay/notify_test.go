@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // manager returns the socket of a service manager.
@@ -19,9 +21,7 @@ func manager(t *testing.T) *net.UnixConn {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "notify")
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { conn.Close() })
 	t.Setenv("NOTIFY_SOCKET", path)
 	return conn
@@ -32,9 +32,7 @@ func expectMessage(t *testing.T, conn *net.UnixConn, want string) {
 	t.Helper()
 	var others []string
 	buf := make([]byte, 4096)
-	if err := conn.SetReadDeadline(time.Now().Add(20 * time.Second)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, conn.SetReadDeadline(time.Now().Add(20*time.Second)))
 	for {
 		n, err := conn.Read(buf)
 		if err != nil {
@@ -81,9 +79,7 @@ func TestNotifier(t *testing.T) {
 	expectMessage(t, conn, "STATUS=not answering")
 
 	buf := make([]byte, 4096)
-	if err := conn.SetReadDeadline(time.Now().Add(500 * time.Millisecond)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, conn.SetReadDeadline(time.Now().Add(500*time.Millisecond)))
 	for {
 		got, err := conn.Read(buf)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A peer that requires a token creates one at its first start, in a private file.
@@ -18,12 +19,8 @@ func TestOwnToken(t *testing.T) {
 	var first config.Secret
 	for range 2 {
 		files, err := readTokens(conf)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := files.createAdmin(conf); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
+		testkit.Must(t, files.createAdmin(conf))
 		if len(files.admin) != 64 || first != "" && files.admin != first {
 			t.Errorf("the token is %q, and was %q", files.admin, first)
 		}
@@ -57,21 +54,13 @@ func TestWarnOfOpenSecrets(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			// The test's own directories are closed to others.
 			dir, err := os.MkdirTemp("/tmp", "underlay-test-")
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			t.Cleanup(func() { os.RemoveAll(dir) })
 			write := func(path, text string, mode os.FileMode) {
-				if err := os.WriteFile(filepath.Join(dir, path), []byte(text), mode); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, os.WriteFile(filepath.Join(dir, path), []byte(text), mode))
 			}
-			if err := os.Chmod(dir, 0o755); err != nil {
-				t.Fatal(err)
-			}
-			if err := os.Mkdir(filepath.Join(dir, "folder"), 0o700); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, os.Chmod(dir, 0o755))
+			testkit.Must(t, os.Mkdir(filepath.Join(dir, "folder"), 0o700))
 			for path, mode := range map[string]os.FileMode{"open": 0o644, "open2": 0o644, "open3": 0o604,
 				"closed": 0o600, "folder/open": 0o644} {
 				write(path, "x", mode)
@@ -79,9 +68,7 @@ func TestWarnOfOpenSecrets(t *testing.T) {
 			write("underlay.yaml", strings.ReplaceAll(c.settings, "DIR", dir), c.mode)
 			conf, err := config.Load(config.LoadOptions{File: filepath.Join(dir, "underlay.yaml"),
 				Getenv: func(name string) (string, bool) { return dir, name == "HOME" }})
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			var log bytes.Buffer
 			warnOfOpenSecrets(conf, slog.New(slog.NewTextHandler(&log, nil)))
 			for _, path := range []string{"underlay.yaml", "open", "open2", "open3", "closed",

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A clean stop succeeds with a warning if the collector of traces is unreachable.
@@ -54,9 +56,7 @@ func TestStopWithoutTraceCollector(t *testing.T) {
 func stuckCollector(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { l.Close() })
 	return l.Addr().String()
 }

@@ -6,21 +6,19 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Every kind of resource has a test that runs the contract suite.
 func TestResourcesHaveContracts(t *testing.T) {
 	files, err := filepath.Glob("../../feature/*/contract_test.go")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var tested []string
 	subject := regexp.MustCompile(`contract\.Subject\{\s*Kind:\s*"([^"]+)"`)
 	for _, file := range append(files, "../../test/contract/contract_test.go") {
 		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		for _, match := range subject.FindAllSubmatch(text, -1) {
 			tested = append(tested, string(match[1]))
 		}

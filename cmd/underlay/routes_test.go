@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/rest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // handled returns the patterns of the routes that have a handler.
@@ -35,9 +36,7 @@ func restPatterns(d *daemon) (patterns []string) {
 // docs/reference/openapi.yaml describes exactly the routes that IPFS Cluster does not have.
 func TestRoutesAreDescribed(t *testing.T) {
 	doc, err := openapi3.NewLoader().LoadFromFile("../../docs/reference/openapi.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	stock := []string{
 		"GET /id", "GET /version", "GET /peers", "POST /peers", "DELETE /peers/{peer}", "POST /add",
 		"GET /allocations/{hash}", "POST /pins/{hash}/recover", "POST /pins/recover", "GET /pins/{hash}",

@@ -79,9 +79,7 @@ func TestServeFailsCleanly(t *testing.T) {
 	defer goleak.VerifyNone(t, leftovers()...)
 	conf := threeConfigs(t)[0]
 	taken, err := net.Listen("tcp", conf.API.RESTListen)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer taken.Close()
 	err = serve(context.Background(), conf, slog.New(slog.DiscardHandler),
 		environment{fatal: failAt(t)})
@@ -99,9 +97,7 @@ func TestServeFailsCleanly(t *testing.T) {
 func TestServeFailsCleanlyAfterTheNodeHasStarted(t *testing.T) {
 	conf := threeConfigs(t)[0]
 	taken, err := net.Listen("tcp", conf.Cluster.Listen)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer taken.Close()
 	err = serve(context.Background(), conf, slog.New(slog.DiscardHandler),
 		environment{fatal: failAt(t)})
@@ -159,16 +155,12 @@ func addFile(t *testing.T, api, content string) string {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
 	part, err := form.CreateFormFile("file", "hello")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	fmt.Fprint(part, content)
 	form.Close()
 	resp, err := http.Post(api+"/api/v0/add?quieter=true&cid-version=1",
 		form.FormDataContentType(), &body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != http.StatusOK {

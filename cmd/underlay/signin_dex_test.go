@@ -24,9 +24,7 @@ func TestSignInAtDex(t *testing.T) {
 	}
 	const password = "the password of all"
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.DefaultCost)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	type object = map[string]any
 	var users []object
 	people := staff("operators", "editors")
@@ -52,15 +50,11 @@ func TestSignInAtDex(t *testing.T) {
 func startDex(t *testing.T, issuer string, settings map[string]any) {
 	t.Helper()
 	text, err := json.Marshal(settings) // JSON is YAML
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	dir := testkit.TempTree(t, map[string][]byte{"dex.yaml": text})
 	dex := exec.CommandContext(t.Context(), "dex", "serve", filepath.Join(dir, "dex.yaml"))
 	dex.Stderr = t.Output()
-	if err := dex.Start(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, dex.Start())
 	t.Cleanup(func() { _ = dex.Wait() }) // the context has killed it
 	testkit.Eventually(t, time.Minute, "Dex serves its keys", func() bool {
 		resp, err := http.Get(issuer + "/keys")

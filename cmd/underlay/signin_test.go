@@ -33,9 +33,7 @@ import (
 func recipes(t *testing.T) map[string]config.OIDC {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "operate", "sign-in.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	all := make(map[string]config.OIDC)
 	example := regexp.MustCompile(`(?m)^ +access:\n(?: .*\n)+`).FindString(string(page))
 	_, table, _ := strings.Cut(string(page), "|---|\n")
@@ -69,21 +67,15 @@ func serveSignIn(t *testing.T, conf config.OIDC, issuer string) string {
 func serveSignInWith(t *testing.T, conf config.OIDC, issuer string, logger *slog.Logger) string {
 	t.Helper()
 	conf.Issuer, conf.ClientSecretFile = issuer, filepath.Join(t.TempDir(), "secret")
-	if err := os.WriteFile(conf.ClientSecretFile, []byte(oidctest.Secret), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(conf.ClientSecretFile, []byte(oidctest.Secret), 0o600))
 	provider, err := oidcOptions(conf)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	guard := accountstest.NewGuard(t, proxytest.NewNetwork().Join(t, "one"),
 		accounts.Options{Settings: accounts.Settings{AdminToken: matrixAdmin}, OIDC: provider})
 	pages := console.New(console.Sources{Options: console.Options{Sessions: guard,
 		Logger:   logger,
 		Overview: func(context.Context) (api.Overview, error) { return api.Overview{}, nil }}})
-	if err := guard.UseRoutes(append(guard.Feature().Routes, pages.Feature().Routes...)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, guard.UseRoutes(append(guard.Feature().Routes, pages.Feature().Routes...)))
 	server := httptest.NewServer(guard.Wrap(pages, accounts.Private))
 	t.Cleanup(server.Close)
 	return server.URL
@@ -102,14 +94,10 @@ func signIn(t *testing.T, base string, form url.Values) string {
 		return nil
 	}}
 	read := func(resp *http.Response, err error) (*http.Response, []byte) {
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer resp.Body.Close()
 		body, err := io.ReadAll(resp.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return resp, body
 	}
 	resp, page := read(browser.Get(base + accounts.SignInPath + "/provider?next=" + wanted))

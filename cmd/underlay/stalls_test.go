@@ -39,9 +39,7 @@ func newStallRig(t *testing.T, timeout time.Duration) *stallRig {
 	issuer := httptest.NewTLSServer(nil) // for its certificate and its client
 	t.Cleanup(issuer.Close)
 	key, err := x509.MarshalPKCS8PrivateKey(issuer.TLS.Certificates[0].PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	dir := testkit.TempTree(t, map[string][]byte{
 		"key":  pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}),
 		"cert": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: issuer.Certificate().Raw})})
@@ -86,9 +84,7 @@ func (r *stallRig) add(options string) (cid string) {
 	var added struct{ Hash string }
 	output := r.run("add?cid-version=1&chunker=size-64&"+options,
 		stallForm(testkit.RandomBytes(32<<10)))
-	if err := json.Unmarshal(output, &added); err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, json.Unmarshal(output, &added))
 	return added.Hash
 }
 
@@ -246,9 +242,7 @@ func (r *stallRig) subscribe() (publish func()) {
 	r.run("files/ls", nil) // waits until the peer is ready
 	_, await := r.stall("POST /api/v0/pubsub/sub"+topic, nil)
 	resp, err := r.client.Post("https://"+r.conf.API.Listen+"/api/v0/pubsub/sub"+topic, "", nil)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, err)
 	return func() {
 		defer resp.Body.Close()
 		r.run("pubsub/pub"+topic, stallForm([]byte("news")))

@@ -83,9 +83,7 @@ func join(t *testing.T, names ...string) (nodes []node) {
 func (p node) look(t *testing.T) api.Overview {
 	t.Helper()
 	o, err := p.collector.Overview(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return o
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/test/proxytest"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -178,13 +179,9 @@ func TestTotalsEqualRecount(t *testing.T) {
 		m.randomize(rand.New(rand.NewPCG(seed, 3))) // repeatable on purpose
 		c.last = derivedCount{}
 		got, err := c.fromTotals(t.Context(), m.states)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		want, err := c.recount.count(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		want.Pins.AsOf = time.Time{}
 		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("seed %d: %+v, want %+v", seed, got, want)

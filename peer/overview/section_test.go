@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // lonePeer reports only its name.
@@ -28,9 +29,7 @@ func TestSections(t *testing.T) {
 		Explain: func(o *api.Overview) { o.Verdict.Text += " Explained." },
 	})
 	v, err := c.ownReport(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	o := unfinished(3, 0, 5, &api.Copies{})
 	o.sections = c.sections
 	o.Peers[0].Gateway, o.Peers[1].Gateway, o.Peers[2].Gateway = v.Gateway, "other own", "last"

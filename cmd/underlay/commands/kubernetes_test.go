@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/kubernetes"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // This file has the decisions of a pod. Package test/kubetest runs them with real peers.
@@ -50,9 +51,7 @@ func fourthPod(t *testing.T, peer podPeer,
 	}))
 	t.Cleanup(server.Close)
 	api, err := client.New(client.Options{URL: server.URL})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return pod{Session: cli.NewSession(cli.Environment{Stdout: io.Discard, Stderr: io.Discard}, api),
 		number: 3, revision: "old", interval: time.Millisecond,
 		readSet: func(context.Context) (kubernetes.StatefulSet, error) { return readSet(changes()) },

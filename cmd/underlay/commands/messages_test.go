@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Messages show the name of an account, or its ID if the caller may not list accounts.
@@ -89,9 +90,7 @@ func TestWarningsOfNewCredentials(t *testing.T) {
 		"/access/users": `{"name":"kim","account":"user kim"}`,
 	}
 	password := filepath.Join(t.TempDir(), "password")
-	if err := os.WriteFile(password, []byte("correct horse"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(password, []byte("correct horse"), 0o600))
 	for args, want := range map[string]string{
 		"s3 key create --bucket later":                         "later does not exist",
 		"s3 key create --bucket photos --for kim":              "only if a policy",

@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The peer reports problems by line, so empty lines are sent too.
@@ -47,9 +48,7 @@ func pinMany(t *testing.T, list io.Reader, arrived func()) string {
 	}))
 	defer peer.Close()
 	api, err := client.New(client.Options{URL: peer.URL})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var said strings.Builder
 	s := cli.NewSession(cli.Environment{Stdin: list, Stdout: io.Discard, Stderr: &said}, api)
 	err = changeMany(t.Context(), s, "pin", nil, false)

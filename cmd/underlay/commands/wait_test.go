@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The progress of a wait has the number of holders and the fetched bytes.
@@ -27,15 +28,11 @@ func TestWaitShowsProgress(t *testing.T) {
 	}))
 	defer peer.Close()
 	api, err := client.New(client.Options{URL: peer.URL})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var shown bytes.Buffer
 	s := cli.NewSession(cli.Environment{Stdout: &shown}, api)
 	s.Progress = cli.NewProgress(&shown)
-	if err := awaitHolders(t.Context(), s, []string{"c"}); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, awaitHolders(t.Context(), s, []string{"c"}))
 	if want := "1 of 3 peers, fetched 2.0 KiB, 10"; !strings.Contains(shown.String(), want) {
 		t.Errorf("shown %q, want %q", shown.String(), want)
 	}
