@@ -17,15 +17,15 @@ func (s *Session) Terminal() (in *os.File, ok bool) {
 // ReadYes reads a line, and returns an error unless it is "y" or "yes". If ctx ends first, ReadYes
 // returns, but its goroutine keeps waiting for the line.
 func ReadYes(ctx context.Context, in io.Reader) error {
-	answer := make(chan string, 1)
+	response := make(chan string, 1)
 	go func() {
 		line, _ := bufio.NewReader(in).ReadString('\n') // on a read error, use the text read so far
-		answer <- strings.ToLower(strings.TrimSpace(line))
+		response <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case line := <-answer:
+	case line := <-response:
 		if line != "y" && line != "yes" {
 			return Usagef("not confirmed; nothing was changed")
 		}

@@ -63,8 +63,8 @@ func ExitCode(err error) int {
 	if client.CodeOf(err) == api.CodeRenewalLimit {
 		return ExitFailed
 	}
-	if answer, ok := errors.AsType[*client.Error](err); ok {
-		return exitOfStatus(answer.Status)
+	if response, ok := errors.AsType[*client.Error](err); ok {
+		return exitOfStatus(response.Status)
 	}
 	switch {
 	case errors.As(err, new(Interruption)):
@@ -211,8 +211,8 @@ func closestCommand(cmd *cobra.Command, name string) *cobra.Command {
 
 // IsStatus reports whether err is a response with this status.
 func IsStatus(err error, status int) bool {
-	answer, ok := errors.AsType[*client.Error](err)
-	return ok && answer.Status == status
+	response, ok := errors.AsType[*client.Error](err)
+	return ok && response.Status == status
 }
 
 // PrefixError prefixes an error with the name of the thing it concerns, unless the message already

@@ -52,8 +52,8 @@ func (s *Session) gatewayURL(ctx context.Context) string {
 	defer cancel()
 	// If the request fails, its result lists no peers, and the gateway's URL stays unknown.
 	seen, _ := s.API.Overview(ctx)
-	asked, _ := seen.Peer(seen.Asked)
-	return s.linkTo(asked.Gateway)
+	queried, _ := seen.Peer(seen.Asked)
+	return s.linkTo(queried.Gateway)
 }
 
 // gatewayOf returns the URL of the gateway for links to a name.

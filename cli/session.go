@@ -86,8 +86,8 @@ const (
 // hasMessage reports whether an error response has the given message of net/http.
 //
 // Foreign text of net/http: the error responses of net/http itself have no error code to compare.
-func hasMessage(answer *client.Error, message string) bool {
-	return answer != nil && answer.Message == message
+func hasMessage(response *client.Error, message string) bool {
+	return response != nil && response.Message == message
 }
 
 // noLeaderHelp is the message for a peer that cannot check a credential because the cluster has no
@@ -102,7 +102,7 @@ Until then, these work:
 
 // explain rewrites common errors, so that they tell the user what to do.
 func (s *Session) explain(err error) error {
-	answer, _ := errors.AsType[*client.Error](err)
+	response, _ := errors.AsType[*client.Error](err)
 	switch {
 	case err == nil:
 		return nil
@@ -110,10 +110,10 @@ func (s *Session) explain(err error) error {
 		return Interruption("interrupted")
 	case errors.Is(err, context.DeadlineExceeded) && s.timeout > 0:
 		return fmt.Errorf("timed out after %s: %w", s.timeout, err)
-	case hasMessage(answer, notFoundMessage):
+	case hasMessage(response, notFoundMessage):
 		return fmt.Errorf("%s is not the API of a peer, whose port is 9095 by default (address from %s)",
 			s.API.URL(), s.source)
-	case hasMessage(answer, needsTLSMessage):
+	case hasMessage(response, needsTLSMessage):
 		return Usagef("%s needs TLS; begin its address with https:// (address from %s)", s.API.URL(),
 			s.source)
 	case errors.Is(err, client.ErrUnreachable) && s.guessed:
@@ -125,13 +125,13 @@ func (s *Session) explain(err error) error {
 		return fmt.Errorf("%s does not support this command; it may run another version, or not be a "+
 			"peer: unknown API route", s.API.URL())
 	case client.CodeOf(err) == api.CodeCredentialUnchecked:
-		return &client.Error{Status: answer.Status, Code: answer.Code,
+		return &client.Error{Status: response.Status, Code: response.Code,
 			Message: fmt.Sprintf(noLeaderHelp, s.API.URL())}
-	case answer != nil && answer.Status == http.StatusConflict:
+	case response != nil && response.Status == http.StatusConflict:
 		// The peer's error text may advise API parameters. Replace them with the matching flags.
 		flags := strings.NewReplacer("force=true", "--force", "pins-only=true", "--pins-only")
 		return errors.New(flags.Replace(err.Error()))
-	case answer != nil && answer.Status == http.StatusUnauthorized && s.client.Token == "" &&
+	case response != nil && response.Status == http.StatusUnauthorized && s.client.Token == "" &&
 		s.client.User == "":
 		return fmt.Errorf("%w\nThe API needs credentials. Set %s or %s, or use --token or --auth", err,
 			envToken, envAuth)

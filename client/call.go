@@ -27,8 +27,8 @@ type Error struct {
 
 // CodeOf returns the code of the [*Error] in the chain of err, or "" if there is none.
 func CodeOf(err error) api.ErrorCode {
-	if answer, ok := errors.AsType[*Error](err); ok {
-		return answer.Code
+	if response, ok := errors.AsType[*Error](err); ok {
+		return response.Code
 	}
 	return ""
 }

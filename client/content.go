@@ -43,13 +43,13 @@ func (c *Client) ResolveOffline(ctx context.Context, path string) (string, error
 }
 
 func (c *Client) resolve(ctx context.Context, r *request) (string, error) {
-	answer, err := call[struct {
+	response, err := call[struct {
 		Path string `json:"Path"`
 	}](ctx, c, r)
 	if err != nil {
 		return "", err
 	}
-	return answer.Path, nil
+	return response.Path, nil
 }
 
 // List returns the entries of a directory. The path is a CID, /ipfs/CID/... or /ipns/NAME/...
@@ -64,12 +64,12 @@ func (c *Client) List(ctx context.Context, path string) ([]Entry, error) {
 			} `json:"Links"`
 		} `json:"Objects"`
 	}
-	answer, err := call[listing](ctx, c, rpc("ls", path))
+	response, err := call[listing](ctx, c, rpc("ls", path))
 	if err != nil {
 		return nil, err
 	}
 	var entries []Entry
-	for _, object := range answer.Objects {
+	for _, object := range response.Objects {
 		for _, l := range object.Links {
 			entries = append(entries, Entry{Name: l.Name, CID: l.Hash, Size: l.Size,
 				Dir: l.Type == unixfsDirectory || l.Type == unixfsShard})

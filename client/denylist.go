@@ -26,6 +26,6 @@ func (c *Client) Allow(ctx context.Context, rule string) error {
 
 // DenyRuleFor returns the rule that Deny would make of a text, such as a web address.
 func (c *Client) DenyRuleFor(ctx context.Context, text string) (string, error) {
-	answer, err := call[api.DenyRequest](ctx, c, route("GET /deny/rule").param("rule", text))
-	return answer.Rule, err
+	response, err := call[api.DenyRequest](ctx, c, route("GET /deny/rule").param("rule", text))
+	return response.Rule, err
 }

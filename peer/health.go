@@ -35,11 +35,11 @@ func (p *Peer) Vitals(ctx context.Context) (api.Vitals, error) {
 		Upgrade:   p.upgrade(ctx),
 		Apart:     p.members.Joiner.SplitWarnings(),
 		Unmet:     p.members.UnreachableNodes(ctx),
-		Public:    p.publicVitals(),
+		Public:    p.publicHealth(),
 	}
 	v.CopiesSetting = new(api.CopyRange(p.opts.copies()))
 	var err error
-	v.Consensus, err = p.consensusVitals(ctx)
+	v.Consensus, err = p.consensusHealth(ctx)
 	if err != nil {
 		return v, err
 	}
@@ -68,7 +68,7 @@ func (p *Peer) Vitals(ctx context.Context) (api.Vitals, error) {
 	return v, nil
 }
 
-func (p *Peer) consensusVitals(ctx context.Context) (v api.ConsensusVitals, err error) {
+func (p *Peer) consensusHealth(ctx context.Context) (v api.ConsensusVitals, err error) {
 	status := p.consensus.Status()
 	v = api.ConsensusVitals{Term: status.Term, Voter: status.Voter, Applied: status.Applied,
 		LastContactMs: status.LastContact.Milliseconds(), StepDowns: p.consensus.Leadership.StepDowns()}
@@ -237,7 +237,7 @@ func (p *Peer) Stats() Stats {
 		Collections: CollectionCount{p.collections.runs.Load(), p.collections.freed.Load(),
 			time.Duration(p.collections.nanoseconds.Load())},
 		Received: traffic.TotalIn, Sent: traffic.TotalOut,
-		Messages: p.bandwidth.Messages(), IO: p.ioCounters.Counts(), Public: p.publicVitals(),
+		Messages: p.bandwidth.Messages(), IO: p.ioCounters.Counts(), Public: p.publicHealth(),
 	}
 	if volume, _ := disk.Measure(p.opts.Dir); !volume.Unsized {
 		s.Disk = volume

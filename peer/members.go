@@ -176,16 +176,16 @@ func (p *Peer) watchOutages(ctx context.Context) error {
 			// Outside a cluster there are no members whose absence could be recorded.
 			continue
 		}
-		var away []string
+		var absent []string
 		for _, id := range members {
 			if !p.members.Contacts.Alive(id) {
-				away = append(away, id.String())
+				absent = append(absent, id.String())
 			}
 		}
 		if !p.consensus.HasLeader() {
-			away = append(away, "")
+			absent = append(absent, "")
 		}
-		unsaved.Record(p.outages.Note(time.Now(), away))
+		unsaved.Record(p.outages.Note(time.Now(), absent))
 	}
 	return nil
 }

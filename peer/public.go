@@ -72,9 +72,9 @@ func (p *Peer) selectAnnounced(ctx context.Context) error {
 	return nil
 }
 
-// publicVitals describes the node in the public IPFS network. It returns nil if the node does not
+// publicHealth describes the node in the public IPFS network. It returns nil if the node does not
 // join that network.
-func (p *Peer) publicVitals() *api.PublicVitals {
+func (p *Peer) publicHealth() *api.PublicVitals {
 	if !p.opts.Public {
 		return nil
 	}

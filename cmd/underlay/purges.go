@@ -24,8 +24,8 @@ func (d *daemon) listsChanged() func(tags []string) {
 	return d.lists.Changed
 }
 
-// purgeVitals returns the state of the purges if this peer leads and has a CDN, and otherwise nil.
-func (d *daemon) purgeVitals() *api.PurgeVitals {
+// purgeHealth returns the state of the purges if this peer leads and has a CDN, and otherwise nil.
+func (d *daemon) purgeHealth() *api.PurgeVitals {
 	if !d.conf.Gateway.HasCDN() || !d.peer.Replicated().Leads() {
 		return nil
 	}

@@ -145,7 +145,7 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 	d.meter.WatchCluster(d.leadersOverview, d.peer.TransferTotals)
 	d.meter.WatchCertificates(d.expiry.all, d.expiry.uncertified)
 	d.meter.WatchBuckets(func() ([]string, error) { return d.s3.Buckets().Faulty(ctx) })
-	d.meter.WatchPurges(d.purgeVitals)
+	d.meter.WatchPurges(d.purgeHealth)
 	d.meter.WatchBackups(func() *api.BackupVitals { return d.backups.Health(ctx) }, d.peer.Now)
 }
 

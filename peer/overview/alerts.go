@@ -136,10 +136,10 @@ func (o draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 	if p.Behind > maxLogLag {
 		add(api.AlertBehind, "", "%s is %d log entries behind.", p.Label(), p.Behind)
 	}
-	if asked, ok := o.Peer(o.Asked); ok && asked.Answers() && p.Version != asked.Version {
+	if queried, ok := o.Peer(o.Asked); ok && queried.Answers() && p.Version != queried.Version {
 		add(api.AlertVersion, "Install the same version on all peers.",
-			"%s runs version %s, but %s runs version %s.", p.Label(), p.Version, asked.Label(),
-			asked.Version)
+			"%s runs version %s, but %s runs version %s.", p.Label(), p.Version, queried.Label(),
+			queried.Version)
 	}
 	return found
 }

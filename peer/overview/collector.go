@@ -69,7 +69,7 @@ type Collector struct {
 }
 
 type lastReport struct {
-	vitals api.Vitals
+	health api.Vitals
 	at     time.Time
 }
 
@@ -115,8 +115,8 @@ func (c *Collector) Overview(ctx context.Context) (api.Overview, error) {
 	}
 	o.caution = c.self.Caution(ctx)
 	o.count = c.counter.count(ctx, statesOf(cluster, func(m placement.Member) bool {
-		p, asked := o.Peer(m.ID.String())
-		return p.Answers() && (asked || m.Presence == placement.Alive)
+		p, queried := o.Peer(m.ID.String())
+		return p.Answers() && (queried || m.Presence == placement.Alive)
 	}))
 	o.complete()
 	c.latest.Store(&o.Overview)
@@ -136,9 +136,9 @@ func (c *Collector) combine(replies link.Replies[api.Vitals]) draft {
 		if a.Err != nil {
 			p.Error = a.Err.Error()
 			last = c.lastReports[a.ID]
-			last.vitals.Name = cmp.Or(a.Name, last.vitals.Name)
+			last.health.Name = cmp.Or(a.Name, last.health.Name)
 		}
-		p.Vitals = last.vitals
+		p.Vitals = last.health
 		p.Seen = last.at
 		p.ID = a.ID.String()
 		o.Peers = append(o.Peers, p)
@@ -209,8 +209,8 @@ func (o *draft) complete() {
 	if leader.Answers() {
 		o.Transfers = o.withoutRemovedDrains(leader.Transfers)
 	}
-	asked, _ := o.Peer(o.Asked)
-	o.Upgrade = asked.Upgrade
+	queried, _ := o.Peer(o.Asked)
+	o.Upgrade = queried.Upgrade
 	for i := range o.Peers {
 		p := &o.Peers[i]
 		p.Transfers, p.Upgrade = nil, nil
@@ -222,7 +222,7 @@ func (o *draft) complete() {
 	o.Room = o.room()
 	ofSections := o.summarizeSections()
 	o.Alerts = o.alerts(ofSections)
-	o.Verdict = o.verdict()
+	o.Verdict = o.summary()
 	o.explainSections()
 }
 

@@ -20,7 +20,7 @@ import (
 
 // self is a peer with a fixed state.
 type self struct {
-	vitals api.Vitals
+	health api.Vitals
 	calls  atomic.Int64
 	hangs  atomic.Bool
 }
@@ -52,7 +52,7 @@ func (b *self) Vitals(ctx context.Context) (api.Vitals, error) {
 		<-ctx.Done()
 		return api.Vitals{}, ctx.Err()
 	}
-	return b.vitals, nil
+	return b.health, nil
 }
 
 // node is a member of a network, with its state.
@@ -68,14 +68,14 @@ func join(t *testing.T, names ...string) (nodes []node) {
 	network := proxytest.NewNetwork()
 	for _, name := range names {
 		m := network.Join(t, name)
-		b := &self{vitals: api.Vitals{ID: m.ID().String(), Name: name, Version: "1",
+		b := &self{health: api.Vitals{ID: m.ID().String(), Name: name, Version: "1",
 			Consensus: api.ConsensusVitals{Voter: true, Term: 3, Applied: 100}}}
 		c := overview.New(b, m, noPins{}, slog.New(slog.DiscardHandler))
 		network.SetAddr(m, proxytest.Serve(t, proxytest.Listen(t), m, time.Second).Addr)
 		nodes = append(nodes, node{b, m, c})
 	}
 	for _, p := range nodes {
-		p.vitals.Consensus.Leader = nodes[0].member.ID().String()
+		p.health.Consensus.Leader = nodes[0].member.ID().String()
 	}
 	return nodes
 }
@@ -92,15 +92,15 @@ func find(t *testing.T, o api.Overview, p node) api.PeerOverview {
 	t.Helper()
 	found, ok := o.Peer(p.member.ID().String())
 	if !ok {
-		t.Fatalf("%s is not in the overview: %+v", p.vitals.Name, o)
+		t.Fatalf("%s is not in the overview: %+v", p.health.Name, o)
 	}
 	return found
 }
 
 func TestOverview(t *testing.T) {
 	p := join(t, "a", "b", "c")
-	p[1].vitals.Consensus.Applied = 90
-	p[2].vitals.Pins = api.PinVitals{Total: 5, Queued: 1, Failed: 2}
+	p[1].health.Consensus.Applied = 90
+	p[2].health.Pins = api.PinVitals{Total: 5, Queued: 1, Failed: 2}
 	o := p[2].look(t)
 	if o.Leader != p[0].member.ID().String() || o.Term != 3 || o.Asked != p[2].member.ID().String() ||
 		o.Pins != 5 || o.Answering() != 3 {
@@ -108,7 +108,7 @@ func TestOverview(t *testing.T) {
 	}
 	for i, behind := range []uint64{0, 10, 0} {
 		if seen := find(t, o, p[i]); seen.Behind != behind || !seen.Answers() ||
-			seen.Name != p[i].vitals.Name || o.Peers[i].ID != seen.ID {
+			seen.Name != p[i].health.Name || o.Peers[i].ID != seen.ID {
 			t.Errorf("peer %d: %+v", i, seen)
 		}
 	}
@@ -127,8 +127,8 @@ func TestPeersAreAskedOnce(t *testing.T) {
 	for range 20 {
 		p[0].look(t)
 	}
-	if asked := p[1].calls.Load(); asked > 2 { // two if the machine is very slow
-		t.Errorf("asked %d times", asked)
+	if queried := p[1].calls.Load(); queried > 2 { // two if the machine is very slow
+		t.Errorf("asked %d times", queried)
 	}
 }
 
@@ -145,7 +145,7 @@ func TestRemovedPeerIsNotListed(t *testing.T) {
 // Peers that are down or hang appear soon with their last known state.
 func TestPeersThatDoNotAnswer(t *testing.T) {
 	p := join(t, "a", "gone", "hangs")
-	p[1].vitals.Version, p[2].vitals.Version = "0.9", "0.9"
+	p[1].health.Version, p[2].health.Version = "0.9", "0.9"
 	p[0].look(t)
 	p[0].member.SetAddr(p[1].member, "")
 	p[2].hangs.Store(true)
@@ -156,7 +156,7 @@ func TestPeersThatDoNotAnswer(t *testing.T) {
 	for _, other := range p[1:] {
 		seen := find(t, o, other)
 		if seen.Answers() || seen.Version != "0.9" || seen.Seen.IsZero() {
-			t.Errorf("%s: %+v", other.vitals.Name, seen)
+			t.Errorf("%s: %+v", other.health.Name, seen)
 		}
 	}
 	if len(o.Alerts) != 2 || !o.Alerts[0].Grave || o.Alerts[0].Text != "gone does not answer." ||
@@ -168,16 +168,16 @@ func TestPeersThatDoNotAnswer(t *testing.T) {
 // An isolated peer may report a former leader. The latest term decides.
 func TestLatestTermDecides(t *testing.T) {
 	p := join(t, "a", "b", "c")
-	p[0].vitals.Consensus = api.ConsensusVitals{Leader: p[0].member.ID().String(), Term: 3,
+	p[0].health.Consensus = api.ConsensusVitals{Leader: p[0].member.ID().String(), Term: 3,
 		Voter: true}
-	p[1].vitals.Consensus = api.ConsensusVitals{Leader: p[2].member.ID().String(), Term: 4,
+	p[1].health.Consensus = api.ConsensusVitals{Leader: p[2].member.ID().String(), Term: 4,
 		Voter: true}
-	p[2].vitals.Consensus = api.ConsensusVitals{Term: 4, Voter: true}
+	p[2].health.Consensus = api.ConsensusVitals{Term: 4, Voter: true}
 	if o := p[0].look(t); o.Leader != p[2].member.ID().String() || o.Term != 4 {
 		t.Errorf("leader %s of term %d", o.Leader, o.Term)
 	}
 	for _, one := range p {
-		one.vitals.Consensus = api.ConsensusVitals{Term: 5, Voter: true}
+		one.health.Consensus = api.ConsensusVitals{Term: 5, Voter: true}
 	}
 	testkit.Eventually(t, proxytest.Timeout, "there is no leader", func() bool {
 		return p[0].look(t).Leader == ""
@@ -191,8 +191,8 @@ func TestLatestTermDecides(t *testing.T) {
 // Alerts name other versions, other secrets, and a member that a new one replaces.
 func TestAlertsAboutDifferences(t *testing.T) {
 	p := join(t, "a", "b", "b", "c")
-	p[1].vitals.Version = "2"
-	p[0].vitals.SecretDiffers, p[3].vitals.SecretDiffers = true, true
+	p[1].health.Version = "2"
+	p[0].health.SecretDiffers, p[3].health.SecretDiffers = true, true
 	p[0].look(t)
 	p[0].member.SetAddr(p[2].member, "")
 	testkit.Eventually(t, proxytest.Timeout, "the old peer counts as down", func() bool {

@@ -10,9 +10,9 @@ import (
 
 // Graph returns all connections in the format of IPFS Cluster, as seen by the queried peer. A peer
 // that does not respond appears only as a member.
-func Graph(asked peer.ID, links link.Replies[api.Links]) clusterapi.ConnectGraph {
+func Graph(queried peer.ID, links link.Replies[api.Links]) clusterapi.ConnectGraph {
 	g := clusterapi.ConnectGraph{
-		ClusterID: asked, IDtoPeername: make(map[string]string), IPFSLinks: make(map[string][]peer.ID),
+		ClusterID: queried, IDtoPeername: make(map[string]string), IPFSLinks: make(map[string][]peer.ID),
 		ClusterLinks:      make(map[string][]peer.ID),
 		ClusterTrustLinks: make(map[string]bool), ClustertoIPFS: make(map[string]peer.ID),
 	}

@@ -21,12 +21,12 @@ const linkRepair = "One member of each pair must be able to dial the other. Open
 
 // addTopology marks a member if only other peers reach it, or if writes depend on it.
 func (o *draft) addTopology() {
-	asked := o.row(o.Asked)
+	queried := o.row(o.Asked)
 	for i := range o.Peers {
 		p := &o.Peers[i]
 		row := o.row(p.ID)
 		p.Essential = o.topology.IsEssential(row)
-		if !p.Answers() && o.topology.Disconnected(asked, row) {
+		if !p.Answers() && o.topology.Disconnected(queried, row) {
 			for _, m := range o.topology.ReachedBy(row) {
 				p.ReachedBy = append(p.ReachedBy, m.ID.String())
 			}

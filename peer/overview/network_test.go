@@ -13,11 +13,11 @@ import (
 )
 
 // serverAndHomes returns the overview of the server peer1 and two homes. The arguments are indexes.
-func serverAndHomes(asked, leader int) draft {
+func serverAndHomes(queried, leader int) draft {
 	ids := []peer.ID{"a", "b", "c"}
 	connected := func(a, b int) bool { return a == b || a == 0 || b == 0 }
 	o := unfinished(3, 0, 5, &api.Copies{})
-	o.Asked = ids[asked].String()
+	o.Asked = ids[queried].String()
 	for i, id := range ids {
 		p := &o.Peers[i]
 		p.ID, p.Consensus.Leader = id.String(), ""
@@ -28,7 +28,7 @@ func serverAndHomes(asked, leader int) draft {
 		for j, other := range ids {
 			links[other] = topology.Link{Up: i != j && connected(i, j), Lost: !connected(i, j)}
 		}
-		if !connected(i, asked) {
+		if !connected(i, queried) {
 			p.Error, links = "no route", nil
 		}
 		o.topology = append(o.topology, topology.Member{ID: id, Voter: true, Links: links})

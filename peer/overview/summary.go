@@ -9,8 +9,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
-// verdict sums up the overview in a grade.
-func (o draft) verdict() api.Verdict {
+// summary sums up the overview in a grade.
+func (o draft) summary() api.Verdict {
 	v := api.Verdict{Grade: api.Good, Text: o.availabilityText(), Next: o.nextFailureText()}
 	switch {
 	case o.Leader == "" || o.Copies != nil && o.Copies.Away > 0:

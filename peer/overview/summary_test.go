@@ -70,7 +70,7 @@ func TestUncheckedOnlyCopyLeavesNoMargin(t *testing.T) {
 	}
 }
 
-func TestVerdict(t *testing.T) {
+func TestSummary(t *testing.T) {
 	for name, test := range map[string]struct {
 		of         draft
 		grade      string

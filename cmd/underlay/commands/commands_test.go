@@ -79,21 +79,21 @@ func TestTruncatedList(t *testing.T) {
 
 // After a broken connection, events resume after the last one. Each is printed once.
 func TestEventsResume(t *testing.T) {
-	var asked []string
+	var queried []string
 	stdout, stderr, code := command(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/events" {
 			http.NotFound(w, r)
 			return
 		}
-		asked = append(asked, r.URL.Query().Get("since"))
-		n := len(asked)
+		queried = append(queried, r.URL.Query().Get("since"))
+		n := len(queried)
 		fmt.Fprintf(w, ": still here\n\nid: %[1]d\nevent: start\ndata: "+
 			"{\"id\":\"%[1]d\",\"type\":\"start\"}\n\n", n)
 		fmt.Fprintf(w, "id: %[1]d-1\nevent: pinned\ndata: "+
 			"{\"id\":\"%[1]d-1\",\"type\":\"pinned\",\ndata: \"cid\":\"cid%[1]d\"}\n\n", n)
 		fmt.Fprintf(w, "event: status\ndata: {\"type\":\"status\",\"cid\":\"cid%d\"}\n\n", n)
 	}, "events", "--json", "--count=3")
-	if got := strings.Join(asked, " "); got != " 1-1" {
+	if got := strings.Join(queried, " "); got != " 1-1" {
 		t.Errorf("asked since %q", got)
 	}
 	want := `{"id":"1","type":"start"}` + "\n" + `{"id":"1-1","type":"pinned","cid":"cid1"}` + "\n" +

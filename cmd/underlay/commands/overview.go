@@ -204,16 +204,16 @@ func (o overview) availability() string {
 
 func (o overview) print(s *cli.Session) {
 	leader := "none (no quorum)"
-	asked := o.Asked
+	queried := o.Asked
 	for _, p := range o.Peers {
 		if p.Leader {
 			leader = cli.Printable(p.Name)
 		}
 		if p.ID == o.Asked {
-			asked = cli.Printable(p.Name)
+			queried = cli.Printable(p.Name)
 		}
 	}
-	s.Printf("Peer    %s at %s", asked, o.API)
+	s.Printf("Peer    %s at %s", queried, o.API)
 	s.Printf("Leader  %s", leader)
 	o.printFeatures(s, "", func(f cli.Status) []string { return f.Content.Lines })
 	counts := fmt.Sprintf("%d held, %d in progress, %d failing", o.Pins.Held, o.Pins.InProgress,

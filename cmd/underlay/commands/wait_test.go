@@ -21,10 +21,10 @@ func TestWaitShowsProgress(t *testing.T) {
 		`{"cid":"c","peer_map":{"1":{"status":"pinned"},"2":{"status":"pinned"},` +
 			`"3":{"status":"pinned"}}}`,
 	}
-	asked := 0
+	queried := 0
 	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = w.Write([]byte(answers[asked] + "\n"))
-		asked++
+		_, _ = w.Write([]byte(answers[queried] + "\n"))
+		queried++
 	}))
 	defer peer.Close()
 	api, err := client.New(client.Options{URL: peer.URL})
