@@ -18,7 +18,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// trustedPins returns the pins of a node whose keeper has checked its new store.
+// trustedPins returns the pins of a node whose maintainer has checked its new store.
 func trustedPins(t *testing.T, node *core.IpfsNode) *LocalPins {
 	t.Helper()
 	pins := newPins(t, node)

@@ -17,7 +17,8 @@ import (
 
 // This file looks up the blocks of pins after a loss. That needs neither a leader nor other nodes.
 
-// checkCopies leaves no copy unchecked, and then unlocks the cache. See Upkeep for checkFiles.
+// checkCopies leaves no copy unchecked, and then unlocks the cache. See MaintenanceHooks for
+// checkFiles.
 func (k *packMaintainer) checkCopies(ctx context.Context,
 	checkFiles func(context.Context) error) error {
 	losses := k.store.Losses()
@@ -60,8 +61,8 @@ func (p *LocalPins) checkAll(ctx context.Context, losses packs.Losses) error {
 // OnDamage before any other use.
 func (p *LocalPins) OnDamage(refetch func()) { p.refetch = refetch }
 
-// FindDamaged calls found for each local pin that lacks a block. Has returns false for it until it
-// is pinned again. It stays in the table, so that collections keep its other blocks.
+// FindDamaged calls found for each local pin with a missing block. Has returns false for it until
+// it is pinned again. It stays in the table, so that collections keep its other blocks.
 func (p *LocalPins) FindDamaged(ctx context.Context, found func(cid.Cid)) error {
 	return p.findPartial(ctx, func() bool { return false }, found)
 }
@@ -115,7 +116,7 @@ func (p *LocalPins) HasTree(ctx context.Context, root cid.Cid) bool {
 // of a complete pin.
 func (p *LocalPins) checkStored(ctx context.Context, root cid.Cid, direct bool,
 	whole *dags.Visits) error {
-	ctx = blocks.CacheOnly(ctx) // so that a lookup is no use
+	ctx = blocks.CacheOnly(ctx) // so that a lookup does not mark the block as used
 	seen := p.newVisits()
 	defer seen.Close()
 	var missed error

@@ -18,7 +18,7 @@ import (
 )
 
 // collector is the part of garbage collection that all stores share. It marks the needed blocks in
-// memory, and the Keeper then sweeps its store. Requests go on meanwhile, see protection.
+// memory, and the Maintainer then sweeps its store. Requests go on meanwhile, see protectedStore.
 type collector struct {
 	node      *core.IpfsNode
 	pins      *LocalPins
@@ -162,7 +162,7 @@ func (k *packMaintainer) recordWalk(found foundGarbage, recent int64) {
 }
 
 // removeReleasedThen removes the released copies, and then calls sweep with the other garbage. It
-// waits for no request, because one may be waiting for room.
+// waits for no request, because one may be waiting for space.
 func (k *packMaintainer) removeReleasedThen(ctx context.Context,
 	sweep func(packs.Garbage) error) error {
 	return k.runExclusive(ctx, func() error {

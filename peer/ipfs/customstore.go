@@ -45,7 +45,7 @@ func (*customStore) newMaintainer(c collector, _ *slog.Logger) Maintainer {
 }
 func (*customStore) Close() error { return nil }
 
-// customMaintainer is the Keeper of a customStore. It only collects garbage, on request.
+// customMaintainer is the Maintainer of a customStore. It only collects garbage, on request.
 type customMaintainer struct{ collector }
 
 // Collect waits longer for earlier requests than with packs, because it must refuse while they run.

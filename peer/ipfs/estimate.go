@@ -11,13 +11,13 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// maxTrustedLinkSize is the largest size in a link that Weigh does not check. It includes every
-// leaf.
+// maxTrustedLinkSize is the largest size in a link that EstimateSize does not check. It includes
+// every leaf.
 const maxTrustedLinkSize = 2 << 20
 
 // EstimateSize estimates the bytes of a pin's distinct blocks; 0: unknown, because blocks are not
-// local. Unlike Size it reads no leaves, and believes the links to small parts. Those may be wrong,
-// so the result serves for choosing holders, but not for quotas.
+// local. Unlike Size it reads no leaves, and trusts the sizes in links to small subtrees. Those may
+// be wrong, so the result serves for choosing holders, but not for quotas.
 func (p *LocalPins) EstimateSize(ctx context.Context,
 	pin clusterapi.Pin) (bytes uint64, err error) {
 	ctx = blocks.CacheOnly(ctx) // a cached block stays cached

@@ -53,7 +53,7 @@ func UnannouncedAddrs(node *core.IpfsNode) (hidden []clusterapi.Multiaddr) {
 	}
 	var all []ma.Multiaddr
 	if len(conf.Announce) == 0 {
-		all, _ = node.PeerHost.Network().InterfaceListenAddresses() // the next greeting tries again
+		all, _ = node.PeerHost.Network().InterfaceListenAddresses() // the next hello tries again
 	}
 	for _, text := range slices.Concat(conf.Announce, conf.AppendAnnounce) {
 		all = append(all, ma.StringCast(text)) // the node has started with it
@@ -67,7 +67,7 @@ func UnannouncedAddrs(node *core.IpfsNode) (hidden []clusterapi.Multiaddr) {
 	return hidden
 }
 
-// The lowest limits of the resource manager that leave room for the connections between members.
+// The lowest limits of the resource manager that still allow the connections between members.
 const (
 	minSwarmMemory = 32_000_000
 	minSwarmFiles  = 64

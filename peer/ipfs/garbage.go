@@ -19,7 +19,7 @@ import (
 
 const (
 	// A walk is due when the released copies, or the growth of the store, reach these shares of the
-	// space. Both are below the band within which members count as level.
+	// space. Both are below the band within which members count as balanced.
 	releasedShare = 0.005
 	growthShare   = 0.03
 	// maxReleased and maxReleasedAge bound the number and the age of released copies.
@@ -35,7 +35,7 @@ const (
 	generationPause = 100 * time.Millisecond
 )
 
-// garbageTracker has the result of the last walk, and knows when that is outdated.
+// garbageTracker has the last measurement of unreferenced blocks, and knows when it is outdated.
 type garbageTracker struct {
 	table *pinTable
 
@@ -44,16 +44,16 @@ type garbageTracker struct {
 	atLastWalk    pinCounts // at the beginning of the last walk
 	atCurrentWalk pinCounts // at the beginning of the current one
 	space         float64   // bytes, at the last check
-	shared        bool      // see Upkeep
+	shared        bool      // see MaintenanceHooks
 
-	released      []releasedCopy // since then, oldest first
-	releasedBytes int64          // bytes that those free, if they share no blocks
+	released      []releasedCopy // since the last walk, oldest first
+	releasedBytes int64          // what their removal frees, if they share no blocks
 	// recentBytes is the bytes released since the generation that a release began at renewed.
 	recentBytes int64
 	renewed     time.Time
 
 	kept atomic.Int64 // bytes after the last walk, without the blocks of running uploads
-	next time.Time    // the earliest time of the next walk; only tidy uses it
+	next time.Time    // the earliest time of the next walk; only updateGarbage uses it
 }
 
 // foundGarbage is the garbage that a walk has left.
@@ -115,8 +115,8 @@ func (k *packMaintainer) Garbage() uint64 {
 	return uint64(g.found.bytes)
 }
 
-// UnmeasuredAge returns the age of the oldest change that Garbage may lack. It is 0 if all such
-// changes are too small to matter. Otherwise a walk is due.
+// UnmeasuredAge returns the age of the oldest change that Garbage may not include. It is 0 if all
+// such changes are too small to matter. Otherwise a walk is due.
 func (k *packMaintainer) UnmeasuredAge() time.Duration {
 	since, outdated := k.garbage.outdated(k.store.Stats().Kept)
 	if !outdated {

@@ -59,7 +59,7 @@ func (g *gatewayAddr) host(id peer.ID, known peerstore.Peerstore,
 }
 
 // replaceDiscovery hides the gateway's address from the node's own searches for providers. Bitswap
-// would ask the cluster's gateway for blocks that the members lack, and replace all addresses of a
+// would ask the cluster's gateway for blocks that no member has, and replace all addresses of a
 // member's node with that one.
 func replaceDiscovery(inner routing.ContentDiscovery, own nodeRepo) routing.ContentDiscovery {
 	return withoutGateway{inner, own.gateway}

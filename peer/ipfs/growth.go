@@ -36,7 +36,8 @@ func (g *growth) note(now time.Time, bytes int64) {
 		func(s sizeSample) bool { return now.Sub(s.at) > growthWindow })
 }
 
-// fullIn estimates the time until the room runs out at the recorded rate; 0: unknown, or no growth.
+// fullIn estimates the time until the free space runs out at the recorded rate; 0: unknown, or no
+// growth.
 func (g *growth) fullIn(now time.Time, bytes, free int64) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()

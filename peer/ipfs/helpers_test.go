@@ -27,7 +27,8 @@ func onLoopback(conf *kuboconfig.Config) error {
 	return nil
 }
 
-// arranged returns an Options.Arrange that keeps the node on loopback, and makes further changes.
+// arranged returns an Options.BuildConfig that keeps the node on loopback, and makes further
+// changes.
 func arranged(changes ...func(*kuboconfig.Config) error) func(*kuboconfig.Config) (
 	map[string]any, error) {
 	return func(conf *kuboconfig.Config) (map[string]any, error) {

@@ -37,8 +37,8 @@ type Maintainer interface {
 	Reachable() error
 }
 
-// packMaintainer is the Keeper of a packStore. It frees space before it runs out, fetches damaged
-// blocks again from other nodes, and periodically verifies all blocks.
+// packMaintainer is the Maintainer of a packStore. It frees space before it runs out, fetches
+// damaged blocks again from other nodes, and periodically verifies all blocks.
 type packMaintainer struct {
 	collector
 	store *blocks.Store
@@ -53,7 +53,7 @@ type packMaintainer struct {
 	growth      growth
 }
 
-// NewMaintainer returns the keeper of a node that Open has opened.
+// NewMaintainer returns the maintainer of a node that Open has opened.
 func NewMaintainer(node *core.IpfsNode, pins *LocalPins, log *slog.Logger) Maintainer {
 	return pins.store.newMaintainer(collector{node, pins, make(chan struct{}, 1)}, log)
 }
@@ -68,7 +68,7 @@ type Space struct {
 	Missing  int64 // damaged or lost blocks
 	Damaged  int64 // damaged blocks found since the start
 	Repaired int64 // blocks repaired since the start
-	// FullIn is the time until the room runs out at the recent rate; 0: unknown, or never.
+	// FullIn is the time until the free space runs out at the recent rate; 0: unknown, or never.
 	FullIn time.Duration
 }
 
@@ -106,7 +106,7 @@ const (
 	generationEvery = 15 * time.Minute
 )
 
-// MaintenanceHooks connects a Keeper with its peer. All fields are required.
+// MaintenanceHooks connects a Maintainer with its peer. All fields are required.
 type MaintenanceHooks struct {
 	// DropUnwanted removes local pins that the pinset no longer wants.
 	DropUnwanted func(context.Context) error
@@ -120,7 +120,8 @@ type MaintenanceHooks struct {
 
 // Serve maintains the blocks until ctx ends.
 func (k *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
-	// Kubo has only cached it, so a full store would drop it. Without it, nothing is lost.
+	// Kubo has only cached the root of its files, so a full store would drop it. A failure is
+	// harmless.
 	_ = k.kuboRoots(ctx, func(root cid.Cid, _ Extent) error { return k.keepOrMarkMissing(root) })
 	relief := &k.store.Waiters
 	full := relief.Open()

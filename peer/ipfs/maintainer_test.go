@@ -80,7 +80,8 @@ func TestFreeSparesWhatIsNeeded(t *testing.T) {
 	expect(t, node, uploaded, false, "given up")
 }
 
-// While there is room, content that was just added without a pin stays. A client may pin it next.
+// While there is free space, content that was just added without a pin stays. A client may pin it
+// next.
 func TestRecentContentStaysWhileSpaceIsFree(t *testing.T) {
 	node := newNode(t)
 	k, _ := newMaintainer(t, node)
@@ -99,7 +100,7 @@ func TestRecentContentStaysWhileSpaceIsFree(t *testing.T) {
 	expect(t, node, added, false, "recent, without room")
 }
 
-// After a refused write its blocks go, although they are recent and have left a little room.
+// After a refused write its blocks go, although they are recent and have left a little free space.
 func TestRefusedContentGoes(t *testing.T) {
 	node := newNode(t)
 	k, _ := newMaintainer(t, node)
@@ -165,7 +166,7 @@ func TestAddFreesSpace(t *testing.T) {
 	}
 }
 
-// Content that only visitors have read is removed for space. Content that was pinned later stays.
+// Content that only the gateway has read is removed for space. Content that was pinned later stays.
 func TestGatewayContentIsCached(t *testing.T) {
 	has, reads := newNode(t), newNode(t)
 	testkit.Connect(t, has.PeerHost, reads.PeerHost)

@@ -9,11 +9,11 @@ import (
 )
 
 // markedBlocks is the set of blocks that a walk has met, whatever their codec. It takes one bit for
-// a block of its census.
+// a block of its snapshot.
 type markedBlocks struct {
 	snapshot *packs.IndexSnapshot
-	bits     []uint64  // by the numbers of the census
-	others   *blockSet // the blocks that the census lacks
+	bits     []uint64  // by the numbers of the snapshot
+	others   *blockSet // the blocks that are not in the snapshot
 }
 
 func newMarkedBlocks(snapshot *packs.IndexSnapshot) *markedBlocks {

@@ -19,11 +19,11 @@ import (
 // errNoMemberHasBlock ends a walk at a block that no member sends.
 var errNoMemberHasBlock = errors.New("no member has the block")
 
-// MissingBytes estimates the room that some pins need here together. Blocks that count as Garbage
-// are lacking too, because their space counts as room. Like Weigh it believes the links to small
-// parts. It reads absent blocks with links from the members, and stores none.
+// MissingBytes estimates the space that some pins need here together. Blocks that count as Garbage
+// count as missing, because their space counts as free. Like EstimateSize it trusts the sizes in
+// links to small subtrees. It reads absent blocks with links from the members, and stores none.
 //
-// It stops counting when the room is exceeded. known is false if no member sends a block.
+// It stops counting when the free space is exceeded. known is false if no member sends a block.
 func (k *packMaintainer) MissingBytes(ctx context.Context,
 	pins []clusterapi.Pin) (bytes uint64, known bool, err error) {
 	members, err := Members(k.node)
@@ -40,7 +40,7 @@ func (k *packMaintainer) MissingBytes(ctx context.Context,
 	k.garbage.mu.Unlock()
 	defer w.seen.Close()
 	w.seen.AnyVersion = true
-	ctx = blocks.CacheOnly(ctx) // so that reading a block is no use
+	ctx = blocks.CacheOnly(ctx) // so that a read does not mark the block as used
 	for _, pin := range pins {
 		err := w.pin(ctx, pin)
 		if errors.Is(err, errNoMemberHasBlock) {
@@ -53,7 +53,7 @@ func (k *packMaintainer) MissingBytes(ctx context.Context,
 	return w.bytes, true, nil
 }
 
-// missingWalk adds up the lacking blocks of pins.
+// missingWalk adds up the missing blocks of pins.
 type missingWalk struct {
 	*packMaintainer
 	source      *exchange.Source

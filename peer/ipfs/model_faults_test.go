@@ -106,7 +106,7 @@ func (m *model) pinCachedAndCrash() {
 	m.crash()
 }
 
-// fillCache lets a visitor evict as many cached blocks as possible.
+// fillCache lets a gateway request evict as many cached blocks as possible.
 func (m *model) fillCache() {
 	m.maintainer.Limit(blocks.Limits{Cache: 1})
 	defer m.maintainer.Limit(blocks.Limits{})

@@ -28,7 +28,8 @@ import (
 
 // Uploads, fetches, unpins, transfers, collections and crashes follow each other in any order, and
 // also happen inside a collection. No needed block is ever absent, and in the end no other is left.
-// Visitors fill the cache, and disks lose blocks. No pin counts as a copy while it lacks one.
+// Gateway reads fill the cache, and disks lose blocks. No pin counts as a copy while one is
+// missing.
 func TestCollectorModel(t *testing.T) {
 	t.Parallel()
 	first, count := testkit.Seeds(t, 4, 200)

@@ -17,7 +17,7 @@ import (
 // This file is the read-only half of kubo's pinner over any source of pins. With it the cluster's
 // pinset and a node's local pins return the same results.
 
-// PinSnapshot are the recursive and direct pins at one moment.
+// PinSnapshot is a snapshot of the recursive and direct pins.
 type PinSnapshot interface {
 	// Get returns the pin of c itself. Its mode is NotPinned if there is none.
 	Get(ctx context.Context, c cid.Cid) (pin.Pinned, error)

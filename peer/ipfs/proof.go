@@ -40,7 +40,7 @@ func newProofs() *proofs {
 	return &proofs{single: make(map[cid.Cid]packs.Losses), partial: make(map[cid.Cid]bool)}
 }
 
-// state returns the state of a local pin after some losses.
+// state returns the state of a local pin as of the given loss counts.
 func (p *proofs) state(c cid.Cid, losses packs.Losses) CopyState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -53,7 +53,8 @@ func (p *proofs) state(c cid.Cid, losses packs.Losses) CopyState {
 	return UncheckedCopy
 }
 
-// setProven records that a pin was whole after some losses. The caller holds the CID's lock.
+// setProven records that a pin was whole as of the given loss counts. The caller holds the CID's
+// lock.
 func (p *proofs) setProven(c cid.Cid, losses packs.Losses) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -77,7 +78,7 @@ func (p *proofs) forget(c cid.Cid) {
 	delete(p.single, c)
 }
 
-// setAll records that all pins were looked up after some losses.
+// setAll records that all pins were looked up as of the given loss counts.
 func (p *proofs) setAll(losses packs.Losses) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

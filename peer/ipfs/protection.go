@@ -20,7 +20,7 @@ import (
 // HoldAll).
 //
 // So a request must store or use each block that it is going to need, and look for it with a
-// context that is not a visitor's. It may skip the blocks below a root that is pinned or held: a
+// context that is not CacheOnly. It may skip the blocks below a root that is pinned or held: a
 // collection reads the pins and the holds at one instant, after it has begun its generation.
 
 // protectedStore is the node's blockstore. Its pin lock holds a generation.
@@ -36,7 +36,7 @@ type protectedStore struct {
 	mu    sync.Mutex
 	held  map[uint32]int // the number of requests, by the generation in which they began
 	ended syncs.Broadcast
-	// timedOutGeneration is the generation of the last round that has waited in vain.
+	// timedOutGeneration is the generation of the last round whose wait timed out.
 	timedOutGeneration atomic.Uint32
 }
 
@@ -90,11 +90,11 @@ type unlocker func()
 // Unlock implements blockstore.Unlocker.
 func (f unlocker) Unlock(context.Context) { f() }
 
-// gcRound is the beginning of a removal of blocks.
+// gcRound has the generations that decide which blocks one collection may remove.
 type gcRound struct {
-	generation uint32 // began with it
-	// before is the generation of the oldest request that still runs, and generation at most. No
-	// request relies on a block for its use before that.
+	generation uint32 // began with the round
+	// before is the generation of the oldest request that still runs, and generation at most. Earlier
+	// uses of a block protect nothing.
 	before uint32
 }
 

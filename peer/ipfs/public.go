@@ -36,7 +36,8 @@ func bootstrappers() []string {
 	}
 }
 
-// IsMember reports whether a node is this one, or belongs to another member that has greeted it.
+// IsMember reports whether a node is this one, or belongs to another member that has sent it a
+// hello.
 func IsMember(node *core.IpfsNode, id peer.ID) bool {
 	members, err := Members(node)
 	return id == node.Identity || err == nil && members.Admitted(id)

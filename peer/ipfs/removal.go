@@ -19,7 +19,7 @@ import (
 // custom Datastore.Spec, of a filestore, and of format 1. They have no generations, so their uses
 // are noted in memory while a removal runs.
 
-// removalSlot has the running removal of a node.
+// removalSlot holds the block removal that is running on a node, if any.
 type removalSlot struct {
 	mu      sync.Mutex // held during a removal
 	running atomic.Pointer[removal]
@@ -28,7 +28,7 @@ type removalSlot struct {
 // removal deletes blocks unless a request may rely on them.
 type removal struct {
 	mu   sync.Mutex
-	used *blockSet // since it began
+	used *blockSet // the blocks used since the removal began
 	gcRound
 	ended chan struct{}
 }

@@ -26,7 +26,7 @@ const (
 // repairBatch bounds the number of blocks that are listed for a repair at a time.
 const repairBatch = 4096
 
-// retrySchedule delays a task of the keeper after each failure, by up to an hour.
+// retrySchedule delays a task of the maintainer after each failure, by up to an hour.
 type retrySchedule struct {
 	failures int // in a row
 	next     time.Time

@@ -108,7 +108,7 @@ func TestPrivateNodeKnowsNobody(t *testing.T) {
 	}
 }
 
-// A public node contacts only named nodes. It announces no content that only a visitor has read.
+// A public node contacts only named nodes. It announces no content that only the gateway has read.
 func TestPublicNode(t *testing.T) {
 	conf, err := nodeConfig(kuboconfig.Identity{PeerID: "x", PrivKey: "y"}, true)
 	if err != nil {

@@ -25,8 +25,8 @@ type emptySearch struct {
 const (
 	minSearchPause = 10 * time.Second
 	maxSearchPause = time.Hour
-	// minGarbageAge is the minimum lifetime of unreferenced blocks, unless there is no room at all. A
-	// client may add content first and pin it afterwards.
+	// minGarbageAge is the minimum lifetime of unreferenced blocks, unless there is no free space at
+	// all. A client may add content first and pin it afterwards.
 	minGarbageAge = time.Hour
 )
 
@@ -57,7 +57,7 @@ func (k *packMaintainer) makeSpace(ctx context.Context,
 	if err != nil {
 		return err
 	}
-	if k.store.Waiters.Any() { // one write may need more than the room that counts as enough
+	if k.store.Waiters.Any() { // one write may need more than the free space that counts as enough
 		shortage.Least = max(shortage.Least, 1)
 		shortage.Most = max(shortage.Most, 1)
 	}

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// freeSpaceEvery is the interval between checks for more room.
+	// freeSpaceEvery is the interval between checks for more free space.
 	freeSpaceEvery = 10 * time.Second
-	// minGain is the smallest increase that counts. Room fluctuates with other files on the disk.
+	// minGain is the smallest increase that counts. Free space varies with other files on the disk.
 	minGain = 16 << 20
 )
 
@@ -18,12 +18,13 @@ const (
 type freeSpaceWatch struct {
 	removed uint64 // the number of removed pins at the last gain
 	free    int64  // at the last gain
-	space   int64  // the lowest sum of room and kept blocks since the last gain
+	space   int64  // the lowest sum of free space and kept blocks since the last gain
 }
 
-// note reports a gain: pins were removed, the space has grown, or there is more room than at the
-// last gain. The last covers blocks that are freed some time after the removal of their pins.
-// Freeing the blocks of a pin that did not fit only restores the room, which is not a gain.
+// note reports a gain: pins were removed, the capacity has grown, or there is more free space than
+// at the last gain. The last covers blocks that are freed some time after the removal of their
+// pins. Freeing the blocks of a pin that did not fit only restores the free space, which is not a
+// gain.
 func (w *freeSpaceWatch) note(removed uint64, free, kept int64) bool {
 	w.space = min(w.space, free+kept)
 	if removed == w.removed && free+kept <= w.space+minGain && free <= w.free+minGain {

@@ -22,7 +22,7 @@ func removeSpareFiles(repo string) {
 	}
 }
 
-// createSpareFiles creates as many of the spare files as there is room for.
+// createSpareFiles creates as many of the spare files as fit on the disk.
 func createSpareFiles(repo string) {
 	for i := range spareFiles {
 		if f, err := os.Create(spareFile(repo, i)); err == nil {

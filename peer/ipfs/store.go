@@ -26,7 +26,8 @@ type blockStore interface {
 	Close() error
 }
 
-// blockIndex saves reads. After packs.ErrNotFound the node's blockstore may still have the block.
+// blockIndex describes blocks without reading them. After packs.ErrNotFound the node's blockstore
+// may still have the block.
 type blockIndex interface {
 	Stored(multihash.Multihash) (size int, err error)
 	Keep(multihash.Multihash) (leaf bool, err error)

@@ -29,10 +29,10 @@ const (
 // of them once. That does not count as a use of them.
 type walk struct {
 	local  blockstore.Blockstore
-	marked *markedBlocks // nil: the walk only calls each
+	marked *markedBlocks // nil: the walk only calls onBlock
 	// onAbsent is called for a block that may have links and is not stored, from any goroutine. It
-	// returns the block, or nil to go on without it. If absent is nil, the roots need not be whole:
-	// the walk goes on without such a block, and takes one that it cannot decode for a leaf.
+	// returns the block, or nil to go on without it. If onAbsent is nil, the roots need not be whole:
+	// the walk goes on without such a block, and treats an undecodable one as a leaf.
 	onAbsent func(context.Context, cid.Cid) (block.Block, error)
 	// onBlock is called for every block, maybe more than once. It may be nil.
 	onBlock func(cid.Cid) error

@@ -38,7 +38,7 @@ type location struct {
 	length uint32
 }
 
-// entry is a small block's content or a large block's place.
+// entry is a small block's content or a large block's location.
 type entry struct {
 	content []byte
 	at      location

@@ -3,7 +3,7 @@
 // Large blocks are in a few long files, small ones in Pebble, which also knows where the large ones
 // are. Builds before 0.1 stored blocks in flatfs.
 //
-// Promise: a block that cannot be read counts as absent. Files that lack their index are left
+// Promise: a block that cannot be read counts as absent. Files without their index are left
 // alone.
 //
 // Start reading at [Migrate]. store.go reads the blocks, and index.go has their format.

@@ -234,7 +234,8 @@ func readFromAny[T any](a *AdoptedRepos, hash multihash.Multihash,
 		if _, bad := a.damaged.Load(repoBlock{dir, string(hash)}); bad || repo == nil {
 			continue
 		}
-		if _, away := a.vanished.Load(dir); away && !a.present(dir) { // its open files may still answer
+		if _, away := a.vanished.Load(dir); away && !a.present(dir) {
+			// its open files may still be readable
 			continue
 		}
 		v, err := read(repo, hash)

@@ -20,7 +20,7 @@ type batch struct {
 }
 
 type change struct {
-	ctx   context.Context // marks visitors, see CacheOnly
+	ctx   context.Context // may be CacheOnly
 	key   datastore.Key
 	block packs.Block // without a hash: the key is deleted
 }

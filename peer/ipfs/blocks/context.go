@@ -27,7 +27,7 @@ type callOptions struct {
 
 func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }
 
-// CacheOnly marks reads and writes for clients that only read, such as the gateway's visitors and
+// CacheOnly marks reads and writes for clients that only read, such as gateway clients and
 // other nodes. Blocks that are stored for them are only cached.
 func CacheOnly(ctx context.Context) context.Context {
 	return callopts.With(ctx, func(o *callOptions) { o.cacheOnly = true })
@@ -42,13 +42,13 @@ func ForReader(ctx context.Context) context.Context {
 	return callopts.With(ctx, func(o *callOptions) { o.reader = true })
 }
 
-// WithoutWaiting marks writes that fail immediately on a full store, instead of waiting for room.
+// WithoutWaiting marks writes that fail immediately on a full store, instead of waiting for space.
 func WithoutWaiting(ctx context.Context) context.Context {
 	return callopts.With(ctx, func(o *callOptions) { o.noWait = true })
 }
 
 // WithOvershoot marks small writes that are needed to remove content. They may exceed the limits a
-// little, and do not wait for room.
+// little, and do not wait for space.
 func WithOvershoot(ctx context.Context) context.Context {
 	return callopts.With(ctx, func(o *callOptions) { o.overshoot, o.noWait = true, true })
 }

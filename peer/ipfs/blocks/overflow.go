@@ -21,7 +21,7 @@ type Overflow interface {
 	Get(ctx context.Context, c cid.Cid) (block.Block, error)
 }
 
-// overflowOf returns the overflow of the write of ctx, or nil. Visitors and readers need none.
+// overflowOf returns the overflow of the write of ctx, or nil. CacheOnly and ForReader have none.
 func overflowOf(ctx context.Context) Overflow {
 	o := optionsOf(ctx)
 	if o.write == nil || o.cacheOnly || o.reader {
@@ -48,7 +48,7 @@ func (s *Store) putOrOverflow(ctx context.Context, class packs.Class,
 	return overflow.Put(ctx, named, here)
 }
 
-// fromOverflow returns a block that this store lacks, or datastore.ErrNotFound.
+// fromOverflow returns a block that is missing here, or datastore.ErrNotFound.
 func fromOverflow(ctx context.Context, hash multihash.Multihash) ([]byte, error) {
 	overflow := overflowOf(ctx)
 	if overflow == nil {

@@ -51,7 +51,7 @@ type fullError struct{}
 func (fullError) Error() string        { return "there is no room for more blocks" }
 func (fullError) Is(target error) bool { return target == syscall.ENOSPC }
 
-// spaceLimiter decides whether blocks may be stored, and removes cached ones to make room.
+// spaceLimiter decides whether blocks may be stored, and removes cached ones to free space.
 type spaceLimiter struct {
 	dir   string
 	store *packs.Store
@@ -60,10 +60,10 @@ type spaceLimiter struct {
 	mu            sync.Mutex // held while measuring and freeing space
 	stats         packs.Stats
 	admittedBytes int64 // bytes admitted since the measurement
-	// ceiling is the size at which the overdraft is used up; 0: it has not begun.
+	// ceiling is the size up to which WithOvershoot may fill the store; 0: no such write yet.
 	ceiling int64
 
-	refused atomic.Bool // kept blocks were refused, and room has been short ever since
+	refused atomic.Bool // kept blocks were refused, and free space has been low ever since
 }
 
 func newSpaceLimiter(o Options) *spaceLimiter {
@@ -84,11 +84,11 @@ const (
 
 // Shortage is the number of bytes of kept blocks that should be removed.
 type Shortage struct {
-	Least, Most int64 // Least is 0 or less if there is enough room
-	Full        bool  // there is no room at all, or a write found none
+	Least, Most int64 // Least is 0 or less if there is enough free space
+	Full        bool  // there is no free space at all, or a write found none
 }
 
-// Shortage measures the shortage of room.
+// Shortage returns how many bytes should be freed.
 func (s *Store) Shortage() (Shortage, error) {
 	free, total, err := s.space.free()
 	if err != nil {
@@ -124,7 +124,7 @@ func (s *spaceLimiter) free() (free, total int64, err error) {
 	return s.stats.Cached - missing, total, nil
 }
 
-// admit returns nil if there is room for blocks of a class, ErrFull if not.
+// admit returns nil if there is free space for blocks of a class, ErrFull if not.
 func (s *spaceLimiter) admit(class packs.Class, bytes int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -166,7 +166,7 @@ func (s *spaceLimiter) mayEvictLater(missing int64) bool {
 	return err == nil && missing <= s.stats.Cached && volume.Free-s.admittedBytes > minFree/4
 }
 
-// mayOvershoot reports whether the overdraft of a full store has room left.
+// mayOvershoot reports whether a full store is still within maxOvershoot.
 func (s *spaceLimiter) mayOvershoot() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -175,7 +175,7 @@ func (s *spaceLimiter) mayOvershoot() bool {
 	return used < s.ceiling
 }
 
-// remedy names the limit that leaves no room for more bytes, and how to get room.
+// remedy names the limit that leaves no space for more bytes, and how to get more.
 func (s *spaceLimiter) remedy(bytes int64) string {
 	volume, _ := disk.Measure(s.dir) // the caller has just measured it
 	switch l := s.limit.Load(); {

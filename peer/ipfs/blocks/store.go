@@ -175,7 +175,7 @@ func (s *Store) Has(ctx context.Context, key datastore.Key) (bool, error) {
 	return err == nil, err
 }
 
-// Put stores a block, unless an intact copy exists. The block of a visitor or a reader is silently
+// Put stores a block, unless an intact copy exists. With CacheOnly or ForReader it is silently
 // dropped when the store is full.
 func (s *Store) Put(ctx context.Context, key datastore.Key, value []byte) error {
 	hash, err := hashOf(key)

@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// spaceTimeout bounds how long a writer waits for room.
+// spaceTimeout bounds how long a writer waits for free space.
 const spaceTimeout = 30 * time.Second
 
 // SpaceWaiters lets writers on a full store wait for the goroutine that frees space. The zero value

@@ -19,12 +19,12 @@ type Links func(context.Context, cid.Cid) ([]cid.Cid, error)
 
 // Orphans tracks the blocks of files without a root. Such a file is either a shard of a DAG whose
 // root is named elsewhere, or its content is lost at the next garbage collection. Add all blocks,
-// call Reach for each root that is kept, and then Left. The zero value is ready, and any goroutine
-// may use it.
+// call MarkReachable for each root that is kept, and then Remaining. The zero value is ready, and
+// any goroutine may use it.
 type Orphans struct {
 	mu      sync.Mutex
 	blocks  map[string]orphan // by hash, as in the store
-	visited map[cid.Cid]bool  // by all calls of Reach
+	visited map[cid.Cid]bool  // by all calls of MarkReachable
 }
 
 type orphan struct {
@@ -73,7 +73,7 @@ func (s *Orphans) Forget(c cid.Cid) {
 }
 
 // MarkReachable forgets the blocks at and below a root, and reports whether there were any. It
-// skips missing blocks. All calls together read each block at most once, and none when no stray is
+// skips missing blocks. All calls together read each block at most once, and none when no orphan is
 // left.
 func (s *Orphans) MarkReachable(ctx context.Context, root cid.Cid, links Links) (bool, error) {
 	s.mu.Lock()
@@ -83,13 +83,13 @@ func (s *Orphans) MarkReachable(ctx context.Context, root cid.Cid, links Links) 
 	err := dags.Walk(ctx, root, wanted, func(c cid.Cid) ([]cid.Cid, error) {
 		s.visited[c] = true
 		delete(s.blocks, string(c.Hash()))
-		below, _ := links(ctx, c) // the blocks below an unreadable one stay strays
+		below, _ := links(ctx, c) // the blocks below an unreadable one stay orphans
 		return below, nil
 	})
 	return len(s.blocks) < before, err
 }
 
-// Remaining returns an error for each file that still has strays, sorted by name.
+// Remaining returns an error for each file that still has orphans, sorted by name.
 func (s *Orphans) Remaining(ctx context.Context, links Links) []OrphanError {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -30,7 +30,7 @@ const (
 type Exchange struct {
 	*members
 	bitswap        exchange.Interface
-	membersOnly    bool          // wider has no blocks
+	membersOnly    bool          // bitswap is an emptyNetwork
 	sessionLimiter *rate.Limiter // limits new sessions in the wider network
 	blocks         blockstore.Blockstore
 	server         *server

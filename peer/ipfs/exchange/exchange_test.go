@@ -94,7 +94,7 @@ func TestStrangersAreNotServed(t *testing.T) {
 	}
 }
 
-// A member with a wrong answer is ignored, and skipped for a while.
+// A member with a wrong reply is ignored, and skipped for a while.
 func TestWrongReplies(t *testing.T) {
 	answers := map[string][]byte{
 		"other content":    append([]byte{replyBlock, 0, 0, 0, 5}, "wrong"...),
@@ -223,7 +223,7 @@ func TestBounds(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*idleTimeout)
 	defer cancel()
 	sent := 0
-	for ; len(replies) == 0; sent++ { // the member never answers, so a reply is a failure
+	for ; len(replies) == 0; sent++ { // the member never replies, so a reply is a failure
 		l.call(ctx, request{kindGet, makeBlocks(1, 10)[0].Cid()}, replies)
 	}
 	if most := int(maxInflightBytes / l.size.Load()); sent-1 != most || len(asked) > most {
@@ -240,7 +240,7 @@ func TestBounds(t *testing.T) {
 		}
 		defer s.Reset() // an unfinished stream
 		w := bufio.NewWriter(s)
-		// An error appears in the answer.
+		// An error appears in the reply.
 		_ = errors.Join(writeRequest(w, request{kindHas, makeBlocks(1, 10)[0].Cid()}), w.Flush())
 		_, err = readReply(bufio.NewReader(s), kindHas, false)
 		if (err == nil) != (i < maxStreams) {
@@ -278,7 +278,7 @@ func TestMemberThatHangsBesideAHealthyOne(t *testing.T) {
 		healthy.put(t, list...)
 		began := time.Now()
 		for _, want := range list {
-			for _, m := range n.members.known { // as after an answer to another request
+			for _, m := range n.members.known { // as after a reply to another request
 				m.each((*link).clearFailures)
 			}
 			if _, err := n.GetBlock(Bulk(t.Context()), want.Cid()); err != nil {

@@ -12,7 +12,7 @@ import (
 // FallbackSource has blocks that no member may have yet, such as those of a backup that is being
 // restored. Any goroutine may call its method.
 type FallbackSource interface {
-	// Get returns the checked data of a block, or nil if it lacks the block. After an error it may
+	// Get returns the checked data of a block, or nil if the block is missing. After an error it may
 	// still have it.
 	Get(ctx context.Context, c cid.Cid) ([]byte, error)
 }
@@ -20,7 +20,7 @@ type FallbackSource interface {
 // UseFallbackSource makes the exchange ask r after the members, and before the wider network.
 func (x *Exchange) UseFallbackSource(r FallbackSource) { x.fallbackSource.Store(&r) }
 
-// fromFallbackSource returns nil if there is no reserve, or it lacks the block.
+// fromFallbackSource returns nil if the source is unset or does not have the block.
 func (m *members) fromFallbackSource(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	r := m.fallbackSource.Load()
 	if r == nil {
@@ -37,11 +37,11 @@ func (m *members) fromFallbackSource(ctx context.Context, c cid.Cid) (blocks.Blo
 	return store.BackupBlock{Block: b}, nil
 }
 
-// fromCluster returns the block if a member or the reserve has it, or nil.
+// fromCluster returns the block if a member or the fallback source has it, or nil.
 func (s *session) fromCluster(ctx context.Context, c cid.Cid) blocks.Block {
 	block := s.fromMembers(ctx, c)
 	if block == nil {
-		block, _ = s.fromFallbackSource(ctx, c) // the reserve reports its failures, and is asked again
+		block, _ = s.fromFallbackSource(ctx, c) // the source reports its failures, and is asked again
 	}
 	return block
 }

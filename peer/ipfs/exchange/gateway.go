@@ -48,11 +48,12 @@ type gateway struct {
 
 	mu        sync.Mutex
 	flights   map[flightKey]*flight
-	notBefore time.Time // the end of its rest
+	notBefore time.Time // the end of its cooldown
 }
 
 // lane is a kind of request with its own slots. A request for content that does not exist holds its
-// slot for long. It must not keep a download waiting, and visitors must not keep pins waiting.
+// slot for long. It must not keep a download waiting, and gateway requests must not keep pins
+// waiting.
 type lane struct {
 	bulk   bool
 	likely bool // the gateway has sent the previous block, and has not failed for this one
@@ -103,7 +104,7 @@ func (g *gateway) get(ctx context.Context, c cid.Cid, likely bool,
 		switch {
 		case err == nil || ctx.Err() != nil:
 			return block
-		case isBusy(err): // the next request waits for the end of the rest
+		case isBusy(err): // the next request waits for the end of the cooldown
 		case !bulk && !isTransient(err),
 			!syncs.Sleep(ctx, syncs.Backoff(firstPause, maxRetryPause, failures)):
 			return nil
@@ -206,7 +207,7 @@ func (g *gateway) request(ctx context.Context, c cid.Cid,
 		g.coolDown(min(max(refusal.Wait, minCooldown), maxCooldown))
 	}
 	if err != nil && ctx.Err() == nil && refusal.Status != http.StatusNotFound &&
-		refusal.Status != http.StatusGatewayTimeout { // these say only that it lacks the block
+		refusal.Status != http.StatusGatewayTimeout { // these say only that the block is missing
 		g.warning.Do(func() {
 			g.log.Warn("a gateway of fetch.gateways failed; remove it if this continues",
 				"gateway", g.url, "error", err)

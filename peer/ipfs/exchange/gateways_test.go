@@ -25,7 +25,7 @@ import (
 	"github.com/underlay/underlay/internal/weburl"
 )
 
-// fakeGateway answers in virtual time, without a connection.
+// fakeGateway responds in virtual time, without a connection.
 type fakeGateway struct {
 	serve    http.HandlerFunc
 	requests atomic.Int64
@@ -90,7 +90,7 @@ func answering(status int, body string, header ...string) http.HandlerFunc {
 
 func hanging(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 
-// once answers the first request with one handler, and the others with another.
+// once serves the first request with one handler, and the others with another.
 func once(first, later http.HandlerFunc) http.HandlerFunc {
 	var asked atomic.Bool
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -117,7 +117,7 @@ func timed(ctx context.Context, fetch func(context.Context, exchange.Fetcher, ci
 const never = time.Duration(-1)
 
 // A faulty gateway delays no other source. If it is the only one, a pin asks it again after a
-// bounded time, and a visitor only if that makes sense.
+// bounded time, and a gateway request only if that makes sense.
 func TestFaultyGateways(t *testing.T) {
 	block := makeBlocks(1, 100)[0]
 	for name, c := range map[string]struct {
@@ -189,7 +189,7 @@ func TestWhatGatewaysAreNotAskedFor(t *testing.T) {
 }
 
 // Many blocks come side by side, from one gateway. They do so without bitswap too, and while
-// visitors and other pins ask for content that does not exist.
+// gateway requests and other pins ask for content that does not exist.
 func TestManyBlocksFromGateways(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		list, n := makeBlocks(1+2*window+2*gatewayRequests, 100), lonely(t)

@@ -132,7 +132,7 @@ func newClusterOn(t testing.TB, size int, newHost func(testing.TB) host.Host) []
 	return nodes
 }
 
-// newFake makes a node with a member whose streams the handler answers.
+// newFake makes a node with a member whose streams the handler serves.
 func newFake(t testing.TB, handler func(network.Stream)) *node {
 	t.Helper()
 	n, h := newNode(t), newHost(t)
@@ -186,5 +186,5 @@ func (n *node) get(t testing.TB, c cid.Cid) (blocks.Block, time.Duration, error)
 	return block, time.Since(began), err
 }
 
-// hang reads requests and never answers.
+// hang reads requests and never replies.
 func hang(s network.Stream) { _, _ = io.Copy(io.Discard, s) }

@@ -38,7 +38,7 @@ func TestLargeBlocks(t *testing.T) {
 	}
 }
 
-// oneBlock is a reserve with the same answer for every CID.
+// oneBlock is a fallback source with the same reply for every CID.
 type oneBlock []byte
 
 func (b oneBlock) Get(context.Context, cid.Cid) ([]byte, error) { return b, nil }

@@ -20,7 +20,7 @@ const (
 	// their expected total size, and minRequestCost is the minimum cost of one.
 	maxInflightBytes = 8 << 20
 	minRequestCost   = 16 << 10
-	// stallTimeout bounds the wait for the next answer of a member.
+	// stallTimeout bounds the wait for the next reply of a member.
 	stallTimeout = 10 * time.Second
 	// cooldownTime is how long a member is skipped after a failure.
 	cooldownTime = 5 * time.Second
@@ -34,14 +34,14 @@ var (
 	errTimeout  = errors.New("the member did not respond in time")
 )
 
-// callResult is the answer to one question, or its error.
+// callResult is the reply to one call, or its error.
 type callResult struct {
 	reply
 	from *link
 	err  error
 }
 
-// pendingCall is an open request. Its channel has room for the reply.
+// pendingCall is an open request. Its channel has capacity for the reply.
 type pendingCall struct {
 	request
 	cost   int64
@@ -86,7 +86,7 @@ func newLink(h host.Host, member peer.ID, idleTimeout time.Duration, proto proto
 	return l
 }
 
-// usable reports whether requests are likely to be answered now. It never waits.
+// usable reports whether requests are likely to get a reply now. It never waits.
 func (l *link) usable() bool {
 	return !l.isSlow() && !l.inCooldown() && l.connected()
 }
@@ -102,9 +102,9 @@ func (l *link) inCooldown() bool {
 
 func (l *link) coolDown(conn network.Conn) { l.failed.Store(&failure{time.Now(), conn}) }
 
-// noteGap records a wait between two parts of an answer, which shows how slow the line is. A lost
+// noteGap records a wait between two parts of a reply, which shows how slow the line is. A lost
 // packet stalls a congested line for many such gaps, so the timeouts of bulk fetches grow with
-// them. Otherwise the line would fill with answers to requests that were given up and repeated.
+// them. Otherwise the line would fill with replies to requests that were given up and repeated.
 func (l *link) noteGap(gap time.Duration) {
 	if l.idleTimeout == bulkIdleTimeout {
 		l.slack.Store(max(int64(min(16*gap, maxSlack)), l.slack.Load()/16*15))
@@ -128,7 +128,7 @@ func (l *link) markSlow(received int64) {
 }
 
 // call sends a request when the limit on open requests allows it. Like await, it gives up on a
-// silent member. The channel gets one reply, which may be an error, and must have room for it.
+// silent member. The channel gets one reply, which may be an error, and must have capacity for it.
 func (l *link) call(ctx context.Context, r request, to chan<- callResult) {
 	q := pendingCall{request: r, cost: minRequestCost, pooled: optionsOf(ctx).scratch != nil,
 		result: to}
@@ -189,7 +189,7 @@ func (l *link) await(ctx context.Context, replies <-chan callResult,
 	}
 }
 
-// complete delivers the reply to a question.
+// complete delivers the reply to a call.
 func (l *link) complete(q pendingCall, a reply, err error) {
 	l.inflight.Release(q.cost)
 	if a.kind == replyBlock {
@@ -210,7 +210,7 @@ func (l *link) fail(p *pipe, err error) {
 	p.end(err)
 }
 
-// failStream closes a member's stream after a wrong answer.
+// failStream closes a member's stream after a wrong reply.
 func (l *link) failStream(err error) {
 	if p := l.current(); p != nil {
 		l.fail(p, err)

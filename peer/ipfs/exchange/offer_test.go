@@ -66,7 +66,7 @@ func TestWrongOfferEndsTheStream(t *testing.T) {
 	}
 }
 
-// A member that refuses the stream of offers still answers requests.
+// A member that refuses the stream of offers still serves requests.
 func TestRefusedOffersLeaveRequestsAlone(t *testing.T) {
 	nodes := newCluster(t, 2)
 	nodes[1].host.RemoveStreamHandler(offerProtocol)

@@ -14,18 +14,18 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// pipe is a stream with its open questions.
+// pipe is a stream with its open calls.
 type pipe struct {
 	link   *link
 	stream network.Stream
 	wake   chan struct{} // has a token while there is something to send
 	ended  chan struct{}
-	// inReply is set after the first byte of an answer. Only the reading goroutine uses it.
+	// inReply is set after the first byte of a reply. Only the reading goroutine uses it.
 	inReply bool
 
 	mu     sync.Mutex
 	unsent []pendingCall // not sent yet
-	sent   []pendingCall // without an answer, oldest first
+	sent   []pendingCall // without a reply, oldest first
 	offers []block.Block // not sent yet
 	err    error         // why the stream has ended
 }
@@ -43,7 +43,7 @@ func (p *pipe) send(q pendingCall) error {
 
 func (p *pipe) signal() { syncs.Notify(p.wake) }
 
-// end closes the stream and fails all questions with the error. It may be called more than once.
+// end closes the stream and fails all calls with the error. It may be called more than once.
 func (p *pipe) end(err error) {
 	p.mu.Lock()
 	if p.err != nil {
@@ -62,7 +62,7 @@ func (p *pipe) end(err error) {
 	}
 }
 
-// write sends questions and offers. Those that arrive together share a write.
+// write sends calls and offers. Those that arrive together share a write.
 func (p *pipe) write() {
 	out := bufio.NewWriterSize(p.stream, bufferSize)
 	for {
@@ -79,7 +79,7 @@ func (p *pipe) write() {
 	}
 }
 
-// writePending sends the offers and questions that are waiting.
+// writePending sends the offers and calls that are waiting.
 func (p *pipe) writePending(out *bufio.Writer) error {
 	batch, offers, err := p.take()
 	if err != nil {
@@ -98,7 +98,7 @@ func (p *pipe) writePending(out *bufio.Writer) error {
 	return out.Flush()
 }
 
-// take returns the next questions and offers. It marks the questions as sent.
+// take returns the next calls and offers. It marks the calls as sent.
 func (p *pipe) take() (batch []pendingCall, offers []block.Block, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -115,7 +115,7 @@ func (p *pipe) take() (batch []pendingCall, offers []block.Block, err error) {
 	return batch, offers, err
 }
 
-// read delivers answers. Each must arrive within stallTimeout of the previous one.
+// read delivers replies. Each must arrive within stallTimeout of the previous one.
 func (p *pipe) read() {
 	in := bufio.NewReaderSize(p, bufferSize)
 	for {
@@ -144,7 +144,7 @@ func (p *pipe) Read(b []byte) (int, error) {
 // 210 kbit/s, so four members can share a line of 1 Mbit/s.
 const stallBytes = 256 << 10
 
-// allowForSize extends the deadline if the next answer is a large block, so that it needs no faster
+// allowForSize extends the deadline if the next reply is a large block, so that it needs no faster
 // connection than the others.
 func (p *pipe) allowForSize(in *bufio.Reader) error {
 	size := min(peekSize(in), blocks.MaxSize)
@@ -177,7 +177,7 @@ func (p *pipe) readOne(in *bufio.Reader) error {
 	}
 	due := time.Time{}
 	p.mu.Lock()
-	if p.err != nil { // end has failed all questions
+	if p.err != nil { // end has failed all calls
 		p.mu.Unlock()
 		return p.err
 	}

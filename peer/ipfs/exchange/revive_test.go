@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// A session of bitswap drops a peer that lacks many blocks in a row. If that was its only one, it
-// sends no want for a further block.
+// A session of bitswap drops a peer that is missing many blocks in a row. If that was its only one,
+// it sends no want for a further block.
 func TestSessionWithoutPeersIsRevived(t *testing.T) {
 	t.Parallel()
 	for way, fetch := range fetchers() {

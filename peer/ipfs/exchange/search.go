@@ -23,8 +23,8 @@ const (
 	lastPause  = 30 * time.Second
 )
 
-// A session of the wider network is revived after it has got no block for stalled, and one attempt
-// lasts for revival.
+// A session of the wider network is revived after it has got no block for sessionStallTime, and one
+// attempt lasts for reviveTimeout.
 const (
 	sessionStallTime = 5 * time.Second
 	reviveTimeout    = 20 * time.Second
@@ -123,8 +123,8 @@ func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- bloc
 }
 
 // revive asks for a block in a new session of the wider network, if this one has stalled. A session
-// of bitswap drops a peer after 16 negative or late answers in a row, and without peers it sends no
-// further wants. It sees the answers to the new session too, and so gets the block and its peer.
+// of bitswap drops a peer after 16 negative or late replies in a row, and without peers it sends no
+// further wants. It sees the replies to the new session too, and so gets the block and its peer.
 func (s *session) revive(ctx context.Context, c cid.Cid) {
 	last := s.lastExternal.Load()
 	if last == nil || time.Since(last.at) < sessionStallTime || s.reviving.Swap(true) {
@@ -139,7 +139,7 @@ func (s *session) revive(ctx context.Context, c cid.Cid) {
 }
 
 // retryCluster is fromCluster, but reads this node's store first. The wider network reports only
-// the blocks that are stored after its search has begun. retryCluster has the patience of a bulk
+// the blocks that are stored after its search has begun. retryCluster has the timeout of a bulk
 // fetch, because a busy member may need long to read a large block.
 func (s *session) retryCluster(ctx context.Context, c cid.Cid) blocks.Block {
 	if block, err := s.blocks.Get(ctx, c); err == nil {
@@ -148,8 +148,8 @@ func (s *session) retryCluster(ctx context.Context, c cid.Cid) blocks.Block {
 	return s.fromCluster(Bulk(ctx), c)
 }
 
-// fromMembers returns the block if a member has it, or nil. Without a wider network that answer is
-// final, so it waits for a member that has just become slow, with the patience of a bulk fetch.
+// fromMembers returns the block if a member has it, or nil. Without a wider network that result is
+// final, so it waits for a member that has just become slow, with the timeout of a bulk fetch.
 func (s *session) fromMembers(ctx context.Context, c cid.Cid) blocks.Block {
 	if !s.membersOnly {
 		return s.queryMembers(ctx, c)

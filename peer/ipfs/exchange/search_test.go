@@ -97,7 +97,7 @@ func TestOwnStoreIsReadAgain(t *testing.T) {
 	}
 }
 
-// Reading a large block can take longer than patience each time, and only members can send it.
+// Reading a large block can take longer than idleTimeout each time, and only members can send it.
 func TestSlowHolderIsAwaitedLater(t *testing.T) {
 	for name, fetch := range fetchers() {
 		for _, inside := range []bool{false, true} {
@@ -121,7 +121,7 @@ func TestSlowHolderIsAwaitedLater(t *testing.T) {
 	}
 }
 
-// sendsSlowly answers each request with a block, long after patience has passed.
+// sendsSlowly replies to each request with a block, long after idleTimeout has passed.
 func sendsSlowly(t *testing.T, block blocks.Block) func(network.Stream) {
 	return func(s network.Stream) {
 		for in, out := bufio.NewReader(s), bufio.NewWriter(s); ; {

@@ -27,11 +27,11 @@ const (
 	// writeTimeout bounds a blocked write. Then the stream is reset.
 	writeTimeout = time.Minute
 	bufferSize   = 64 << 10
-	// readBufferSize has room for a leaf of a file, in any of its usual forms.
+	// readBufferSize is enough for a leaf of a file, in any of its usual forms.
 	readBufferSize = 512 << 10
 )
 
-// server answers members from the node's own blocks, one request at a time on each stream. A block
+// server serves members from the node's own blocks, one request at a time on each stream. A block
 // is thus in memory only while it is sent, and a slow member slows only itself.
 type server struct {
 	blocks      blockstore.Blockstore
@@ -63,7 +63,7 @@ func (s *server) listen(h host.Host) {
 func (s *server) handle(stream network.Stream) {
 	from := stream.Conn().RemotePeer()
 	if !s.enter(from, stream) {
-		_ = stream.Reset() // a stranger gets no answer
+		_ = stream.Reset() // a non-member gets no reply
 		return
 	}
 	defer s.leave(from, stream)
@@ -105,8 +105,8 @@ func (s *server) drop(node peer.ID) {
 	}
 }
 
-// serve answers requests until the stream ends. The error is io.EOF if the other side has closed
-// it. It flushes answers and stores offered blocks when no further request is waiting.
+// serve handles requests until the stream ends. The error is io.EOF if the other side has closed
+// it. It flushes replies and stores offered blocks when no further request is waiting.
 func (s *server) serve(stream network.Stream) error {
 	in, out := bufio.NewReaderSize(stream, bufferSize), bufio.NewWriterSize(stream, bufferSize)
 	var offered []block.Block

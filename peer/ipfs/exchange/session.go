@@ -152,7 +152,7 @@ func (s *session) fetch(ctx context.Context, cids []cid.Cid,
 
 // queryMembers returns the block if a member has it, or nil. If no member is likely to have it, one
 // is asked for the block and the others whether they have it. If the first sends nothing for
-// patience, the block comes from any other member that has it.
+// idleTimeout, the block comes from any other member that has it.
 func (s *session) queryMembers(ctx context.Context, c cid.Cid) blocks.Block {
 	if !isRequestable(c) {
 		return nil
@@ -227,7 +227,7 @@ func longestTimeout(silent map[*link]int64) (longest time.Duration) {
 	return longest
 }
 
-// dropSlow removes the links that have sent nothing since the last check, and marks them as late.
+// dropSlow removes the links that have sent nothing since the last check, and marks them as slow.
 func dropSlow(silent map[*link]int64) {
 	for l, before := range silent {
 		received := l.received.Load()
@@ -248,7 +248,8 @@ func (s *session) broadcastHas(ctx context.Context, c cid.Cid, links []*link) <-
 	return replies
 }
 
-// get asks one member for the block. It returns nil if the member lacks it, fails or is too slow.
+// get asks one member for the block. It returns nil if the member does not have it, fails or is too
+// slow.
 func (s *session) get(ctx context.Context, c cid.Cid, l *link) blocks.Block {
 	replies := make(chan callResult, 1)
 	l.call(ctx, request{kindGet, c}, replies)

@@ -8,14 +8,15 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// Source fetches related blocks from members and the reserve only. It stores none of them.
+// Source fetches related blocks from members and the fallback source only. It stores none of them.
 type Source struct{ session *session }
 
 // NewSource returns a Source. Its method may be called from any goroutine.
 func (x *Exchange) NewSource() *Source { return &Source{&session{Exchange: x}} }
 
 // Get returns the block, or nil if no member sends it. Then absent is the number of members that
-// lack it, without edges. The others could not be asked. Errors come from ctx or the reserve.
+// report it missing, without edges. The others could not be asked. Errors come from ctx or the
+// fallback source.
 func (s *Source) Get(ctx context.Context, c cid.Cid) (block blocks.Block, absent int, err error) {
 	if block, absent, err = s.fromMembers(ctx, c); block == nil && err == nil {
 		block, err = s.session.fromFallbackSource(ctx, c)

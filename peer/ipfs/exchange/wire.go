@@ -13,24 +13,24 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
-// Protocol is a stream with requests in one direction and their answers, in order, in the other.
+// Protocol is a stream with requests in one direction and their replies, in order, in the other.
 //
 //	request: kind (1 byte), length of the CID (1 byte), CID
-//	answer:  kind (1 byte); for a block its length (4 bytes, big endian) and its content
+//	reply:   kind (1 byte); for a block its length (4 bytes, big endian) and its content
 const Protocol protocol.ID = "/underlay/blocks/3"
 
 // offerProtocol is Protocol with offers. An offer is a request that is followed by its block, in
-// the form of an answer.
+// the form of a reply.
 const offerProtocol protocol.ID = "/underlay/blocks/2"
 
 // Kinds of requests.
 const (
-	kindGet   = 1 // answered by replyAbsent, replyBlock or replyTooLarge
-	kindHas   = 2 // answered by replyAbsent or replyPresent
-	kindOffer = 3 // not answered
+	kindGet   = 1 // reply: replyAbsent, replyBlock or replyTooLarge
+	kindHas   = 2 // reply: replyAbsent or replyPresent
+	kindOffer = 3 // no reply
 )
 
-// Kinds of answers.
+// Kinds of replies.
 const (
 	replyAbsent   = 0
 	replyPresent  = 1
@@ -83,7 +83,7 @@ func readRequest(r *bufio.Reader) (request, error) {
 	return request{kind, c}, nil
 }
 
-// reply is the answer to a request.
+// reply is a member's response to one request.
 type reply struct {
 	kind byte
 	data []byte // only for replyBlock
@@ -106,7 +106,7 @@ func writeReply(w *bufio.Writer, a reply) error {
 	return err
 }
 
-// readReply reads the answer to a request of the given kind. pooled is passed to newBuffer.
+// readReply reads the reply to a request of the given kind. pooled is passed to newBuffer.
 func readReply(r *bufio.Reader, to byte, pooled bool) (reply, error) {
 	kind, err := r.ReadByte()
 	if err != nil {
@@ -135,7 +135,7 @@ func readReply(r *bufio.Reader, to byte, pooled bool) (reply, error) {
 	return reply{kind: replyBlock, data: data}, nil
 }
 
-// peekSize returns the size of the block in the next answer, or 0. readReply reports any error.
+// peekSize returns the size of the block in the next reply, or 0. readReply reports any error.
 func peekSize(r *bufio.Reader) uint32 {
 	if kind, err := r.Peek(1); err != nil || kind[0] != replyBlock {
 		return 0

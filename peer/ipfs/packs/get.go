@@ -185,7 +185,7 @@ func (s *Store) markDamaged(hash multihash.Multihash, at location,
 }
 
 // Untrusted reports whether the index was rebuilt since the last call of MarkTrusted. A rebuilt
-// index lacks the blocks of lost packs.
+// index is missing the blocks of lost packs.
 func (s *Store) Untrusted() (untrusted bool, err error) {
 	err = s.read(func(db *database.DB) error {
 		untrusted, err = hasFlag(db, keyUntrusted)

@@ -9,7 +9,7 @@ import (
 
 // Keys of the index. The first byte selects the key space.
 const (
-	keyBlock      = 'b' // then the multihash: a place
+	keyBlock      = 'b' // then the multihash: a location
 	keyBad        = 'd' // then the multihash, for each entry that is marked as damaged
 	keyPack       = 'p' // then the pack's number, 4 bytes: a packRecord
 	keyNext       = 'n' // the number of the next pack, 4 bytes
@@ -27,7 +27,7 @@ type Class uint8
 const (
 	// Kept blocks belong to a pin, a file or an upload. They stay until Delete or Sweep.
 	Kept Class = iota
-	// Cached blocks were read by a visitor. They are removed when space is needed.
+	// Cached blocks were only read, as by the gateway. They are removed when space is needed.
 	Cached
 )
 
@@ -89,7 +89,7 @@ func decodeLocation(b []byte) (p location, err error) {
 // end returns the offset after the data.
 func (p location) end() int64 { return int64(p.offset) + int64(p.length) }
 
-// sameCopy reports whether both places are the same stored copy.
+// sameCopy reports whether both locations are the same stored copy.
 func (p location) sameCopy(q location) bool { return p.pack == q.pack && p.offset == q.offset }
 
 // packedSize estimates the bytes that a block takes in its pack.
@@ -100,7 +100,7 @@ func packedSize(hash multihash.Multihash, length uint32) int64 {
 // packRecord is the index's record of a pack.
 type packRecord struct {
 	end    int64 // the blocks before this offset are in the index
-	live   int64 // weight of the blocks whose current copy is in the pack
+	live   int64 // packed size of the blocks whose current copy is in the pack
 	synced int64 // the length known to have been synced
 }
 

@@ -65,8 +65,8 @@ func (s *Store) Losses() Losses {
 // NoteLoss records that unknown blocks may be lost.
 func (s *Store) NoteLoss() { s.losses.unlisted.Add(1) }
 
-// markIndexSuspect records that the index may lack kept blocks, or have them as cached. The caller
-// holds mu.
+// markIndexSuspect records that the index may be missing kept blocks, or have them as cached. The
+// caller holds mu.
 func (s *Store) markIndexSuspect() {
 	loss := s.losses.unlisted.Add(1)
 	for _, p := range s.packs {
@@ -81,8 +81,9 @@ func (s *Store) CacheLocked() bool {
 	return s.losses.checked.Load() < s.losses.cacheLockedUntil.Load()
 }
 
-// MarkChecked records that Keep was called for all pinned blocks after some losses, which unlocks
-// the cache. If the pins are whole and Close follows without a loss, the next start needs no check.
+// MarkChecked records that Keep was called for all pinned blocks as of the given loss counts, which
+// unlocks the cache. If the pins are whole and Close follows without a loss, the next start needs
+// no check.
 func (s *Store) MarkChecked(after Losses, whole bool) {
 	s.losses.checked.Store(after.Unlisted)
 	if whole {
@@ -106,8 +107,8 @@ func (s *Store) Reachable() error {
 }
 
 // Keep returns nil if the index has a block as kept, and ErrNotFound if it is absent or damaged. It
-// copies a cached block to a pack of kept blocks. leaf is as in IsLeaf. A lookup is no use of the
-// block.
+// copies a cached block to a pack of kept blocks. leaf is as in IsLeaf. It does not mark the block
+// as used.
 func (s *Store) Keep(hash multihash.Multihash) (leaf bool, err error) {
 	if err := s.Reachable(); err != nil {
 		return false, err

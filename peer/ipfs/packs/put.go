@@ -29,7 +29,7 @@ func (s *Store) Put(class Class, blocks ...Block) error {
 	return s.put(s.opts.Admit, class, blocks)
 }
 
-// PutUnchecked is like Put, but does not check for room.
+// PutUnchecked is like Put, but does not check for free space.
 func (s *Store) PutUnchecked(class Class, blocks ...Block) error {
 	return s.put(nil, class, blocks)
 }
@@ -68,7 +68,7 @@ func (s *Store) put(admit func(Class, int64) error, class Class, blocks []Block)
 	return s.syncEarly()
 }
 
-// hasAll reports whether all blocks are stored already, so that putting them needs no room.
+// hasAll reports whether all blocks are stored already, so that putting them needs no free space.
 func (s *Store) hasAll(class Class, blocks []Block) bool {
 	for _, b := range blocks {
 		at, err := s.find(b.Hash)
@@ -79,7 +79,8 @@ func (s *Store) hasAll(class Class, blocks []Block) bool {
 	return true
 }
 
-// putAbsent stores the blocks that the index does not have, and returns the places of the others.
+// putAbsent stores the blocks that the index does not have, and returns the locations of the
+// others.
 func (s *Store) putAbsent(class Class, blocks []Block,
 	sums []uint32) (here map[int]location, err error) {
 	err = s.edit(func(b batch) error {
@@ -132,7 +133,7 @@ func (s *Store) putExisting(class Class, block Block, sum uint32, at location) e
 			}
 			return b.Set(blockKey(block.Hash), now.encode(), nil)
 		default:
-			class = min(class, now.class) // a visitor may have repaired a kept block
+			class = min(class, now.class) // a put as Cached may have repaired a kept block
 			if now.damaged {
 				s.counts.repaired.Add(1)
 			}
@@ -173,7 +174,7 @@ func (s *Store) edit(f func(batch) error) error {
 	})
 }
 
-// append writes a block to the pack of its class, and its place into the batch. The index has no
+// append writes a block to the pack of its class, and its location into the batch. The index has no
 // entry for it: the caller has called forget for an old one.
 func (b batch) append(class Class, block Block, sum uint32) error {
 	return b.appendUsed(class, block, sum, b.store.generation.Load())

@@ -15,7 +15,7 @@ import (
 // them. A walk over all pins asks it about every block. The index itself would read a page for
 // each.
 //
-// A block takes nine bytes: the census keeps seeded digests of 63 bits instead of multihashes. It
+// A block takes nine bytes: the snapshot keeps seeded digests of 63 bits instead of multihashes. It
 // compares a digest only with those of the neighbours in the index, so it mistakes fewer than one
 // block in 10^17 for another, however large the store is.
 type IndexSnapshot struct {
@@ -69,7 +69,7 @@ func sortKey(hash multihash.Multihash) uint64 {
 func (c *IndexSnapshot) Len() int { return c.length }
 
 // Find returns the number of a block, or -1 if the index did not have it. leaf is true if the block
-// is known to have no links as dag-pb. The zero Census has no blocks.
+// is known to have no links as dag-pb. The zero IndexSnapshot has no blocks.
 func (c *IndexSnapshot) Find(hash multihash.Multihash) (number int, leaf bool) {
 	key := sortKey(hash)
 	next, _ := slices.BinarySearch(c.starts, key)

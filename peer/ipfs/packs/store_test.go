@@ -307,7 +307,7 @@ func TestPutMendsSilentDamage(t *testing.T) {
 	want(t, s, all, 2, "after storing them again")
 }
 
-// A visitor's read of a damaged block of a pin fetches it again. The block must stay a kept one.
+// A gateway read of a damaged block of a pin fetches it again. The block must stay a kept one.
 func TestCachedPutRepairsKeptBlock(t *testing.T) {
 	s := openStore(t, t.TempDir())
 	all := blocks(t, 1, 50_000)

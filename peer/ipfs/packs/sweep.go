@@ -42,7 +42,7 @@ func (s *Store) NextGeneration() (uint32, error) {
 // Generation returns the current generation.
 func (s *Store) Generation() uint32 { return s.generation.Load() }
 
-// Garbage selects the blocks that may go: those that Spared does not name, and that are cached or
+// Garbage selects the removable blocks: those that Spared does not name, and that are cached or
 // were last needed before a generation.
 type Garbage struct {
 	Before uint32
@@ -72,7 +72,7 @@ func (s *Store) Sweep(ctx context.Context, g Garbage, removed func(SweptBlock) e
 	return s.sweep(ctx, g, func(location) bool { return true }, removed)
 }
 
-// sweep is Sweep for the garbage in some places.
+// sweep is Sweep for the garbage in some locations.
 func (s *Store) sweep(ctx context.Context, g Garbage, within func(location) bool,
 	removed func(SweptBlock) error) error {
 	goes := func(at location) bool { return !at.damaged && at.unusedSince(g.Before) && within(at) }

@@ -15,7 +15,7 @@ func before(generation uint32) Garbage {
 }
 
 // A sweep removes no blocks that are spared, or were needed since its generation began, even after
-// it has listed them. Visitors' reads do not count.
+// it has listed them. Reads as Cached do not count.
 func TestSweepSparesWhatIsNeeded(t *testing.T) {
 	for name, sweep := range map[string]func(*Store, Garbage) error{
 		"sweep": func(s *Store, g Garbage) error { return s.Sweep(t.Context(), g, nil) },

@@ -107,7 +107,7 @@ func (r *rig) expect(want ...string) {
 	}
 }
 
-// leader returns the duty of a new leader.
+// leader returns the task of a new leader.
 func (r *rig) leader() leadertask.Task {
 	o := Options{State: r.state, Hook: r.hook, Logger: slog.New(slog.DiscardHandler)}
 	return New(o).LeaderTasks()[0]
@@ -119,7 +119,7 @@ func (r *rig) store(key, data string) {
 	}
 }
 
-// drain runs a duty until it has no work left, and checks how many entries stay.
+// drain runs a leader task until it has no work left, and checks how many entries stay.
 func (r *rig) drain(d leadertask.Task, want int) {
 	r.t.Helper()
 	testkit.Eventually(r.t, time.Minute, "the duty has no work left", func() bool {

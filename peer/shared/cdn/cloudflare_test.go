@@ -147,7 +147,7 @@ func TestHookAndCloudflare(t *testing.T) {
 		Logger: slog.New(slog.DiscardHandler)})
 	run := func() {
 		for _, d := range slices.Concat(p.LeaderTasks(), p.LeaderTasks()) {
-			_, _ = d.Do(r.ctx) // Vitals has the failures
+			_, _ = d.Do(r.ctx) // Health has the failures
 		}
 	}
 	run()

@@ -19,7 +19,7 @@ import (
 
 // DenylistPurges queues the purges for changes of this peer's denylists. Each peer reads its lists
 // at its own time, and the CDN may fetch the content again until the last one has. Each therefore
-// queues its own purge. Any goroutine may use Lists.
+// queues its own purge. Any goroutine may use it.
 type DenylistPurges struct {
 	State  records.State
 	Logger *slog.Logger

@@ -61,7 +61,7 @@ func New(o Options) *Purger {
 	return p
 }
 
-// LeaderTasks returns the leader's duties, one for each target. An entry is deleted only after all
+// LeaderTasks returns the leader tasks, one for each target. An entry is deleted only after all
 // have confirmed it, so a new leader may repeat a call.
 func (p *Purger) LeaderTasks() (all []leadertask.Task) {
 	for name := range p.targets {
@@ -160,7 +160,7 @@ func (p *Purger) note(name string, confirmed []*pendingPurge, failed error) (del
 	return deletes, len(p.queue) > len(deletes)
 }
 
-// Health returns the state of the queue as the duties last saw it. It is outdated unless this peer
+// Health returns the state of the queue as the tasks last saw it. It is outdated unless this peer
 // leads.
 func (p *Purger) Health() *api.PurgeVitals {
 	p.mu.Lock()

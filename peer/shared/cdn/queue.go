@@ -23,8 +23,8 @@ const (
 )
 
 // ruleDelay is the time between a rule's commit and its purge. A peer that applies the rule later
-// purges again, see Lists.Applied. Names need no delay, because each peer asks the leader before it
-// resolves one.
+// purges again, see DenylistPurges.Applied. Names need no delay, because each peer asks the leader
+// before it resolves one.
 const ruleDelay = time.Second
 
 // entry is the stored record of one pending purge.

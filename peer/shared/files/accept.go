@@ -19,7 +19,7 @@ import (
 	"github.com/underlay/underlay/internal/blockhash"
 )
 
-// maxListBytes bounds a list. A larger change has several.
+// maxListBytes bounds one list of blocks. A larger change sends several.
 const maxListBytes = 64 << 20
 
 // ServeHTTP stores the blocks of a list that a member sends to HoldPath. It reports success once

@@ -29,7 +29,7 @@ type writer struct {
 	failed    error   // set once it can no longer commit
 	failedSeq uint64  // the seq of the failed commit
 
-	root       *mfs.Root          // opened on next, or nil; set by the holder of the turn
+	root       *mfs.Root          // opened on next, or nil; set by the holder of opLock
 	uploads    int                // uploads that add to root
 	hasUploads bool               // root may have nodes of uploads, which hold no pin lock
 	cancel     context.CancelFunc // cancels the context of root
@@ -52,7 +52,7 @@ type commit struct {
 	ended chan struct{}
 }
 
-// closeRoot closes the writer's root. The caller has the turn, or all operations have ended.
+// closeRoot closes the writer's root. The caller holds opLock, or all operations have ended.
 func (s *fileSystem) closeRoot(w *writer) {
 	s.mu.Lock()
 	root := w.root
@@ -88,7 +88,7 @@ func (f *Files) Begin(ctx context.Context) (
 	lock := s.opts.Node.Blockstore.PinLock(ctx)
 	w.stored.Store(new(dags.RecentCIDs))
 	stop := context.AfterFunc(ctx, w.cancel)
-	before := w.next // only the holder of the turn changes it
+	before := w.next // only the holder of opLock changes it
 	return w.root, func() func(context.Context) error {
 		defer s.unlockOp()
 		defer lock.Unlock(ctx)
@@ -113,7 +113,7 @@ func (s *fileSystem) lockOp(ctx context.Context) error {
 
 func (s *fileSystem) unlockOp() { <-s.opLock }
 
-// openWriter prepares the writer for an operation. The caller has the turn.
+// openWriter prepares the writer for an operation. The caller holds opLock.
 func (s *fileSystem) openWriter(ctx context.Context) (*writer, error) {
 	w, err := s.currentWriter(ctx)
 	if err != nil {
@@ -143,7 +143,7 @@ func (s *fileSystem) openWriter(ctx context.Context) (*writer, error) {
 	return w, nil
 }
 
-// currentWriter returns the writer, or a new one if it is obsolete. The caller has the turn.
+// currentWriter returns the writer, or a new one if it is obsolete. The caller holds opLock.
 func (s *fileSystem) currentWriter(ctx context.Context) (*writer, error) {
 	now, err := s.appliedTree()
 	if err != nil {
@@ -183,7 +183,7 @@ func (s *fileSystem) discard(w *writer, err error) (commit func(context.Context)
 	return func(context.Context) error { return err }
 }
 
-// finish ends a complete operation. The caller has the turn and the pin lock. The operation
+// finish ends a complete operation. The caller holds opLock and the pin lock. The operation
 // is audited if the root differs from the one before it.
 func (s *fileSystem) finish(ctx context.Context, w *writer,
 	before cid.Cid) (commit func(context.Context) error) {
@@ -202,7 +202,7 @@ func (s *fileSystem) finish(ctx context.Context, w *writer,
 
 // storeRoot stores the changed directories of the writer's root, and returns the top one. Unless an
 // upload uses the root, it then forgets them, because closing the root would encode them all again.
-// The caller has the turn.
+// The caller holds opLock.
 func (s *fileSystem) storeRoot(ctx context.Context, w *writer) (ipld.Node, error) {
 	s.mu.Lock()
 	used := w.uploads > 0
@@ -215,7 +215,7 @@ func (s *fileSystem) storeRoot(ctx context.Context, w *writer) (ipld.Node, error
 	return w.root.GetDirectory().GetNode()
 }
 
-// advance makes next the writer's root. The caller has the turn and the pin lock.
+// advance makes next the writer's root. The caller holds opLock and the pin lock.
 func (s *fileSystem) advance(ctx context.Context, w *writer,
 	before, next cid.Cid) (commit func(context.Context) error) {
 	s.mu.Lock()

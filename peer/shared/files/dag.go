@@ -47,7 +47,7 @@ func (d detachedDAG) report(err error) error {
 	return err
 }
 
-// timeoutDAG fails a read with errBlockTimeout when no block arrives within its patience.
+// timeoutDAG fails a read with errBlockTimeout when no block arrives within its timeout.
 type timeoutDAG struct {
 	detachedDAG
 	timeout time.Duration

@@ -17,7 +17,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// An operation may take longer than the patience. Only the wait for a block fails it.
+// An operation may take longer than the timeout. Only the wait for a block fails it.
 func TestOperationFailsOnlyWithoutProgress(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	r.timeout = 50 * time.Millisecond

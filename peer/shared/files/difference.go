@@ -21,10 +21,10 @@ const (
 // the block.
 type linksOf func(context.Context, cid.Cid) ([]cid.Cid, error)
 
-// dagDiff finds the blocks of a new DAG that an old DAG lacks. It reads both from the top, level
-// by level, and skips common parts, so the cost depends on the difference, not on the size. It also
-// recognises moved content, except after a very large removal; the result may then have extra
-// blocks.
+// dagDiff finds the blocks of a new DAG that are not in an old DAG. It reads both from the top,
+// level by level, and skips common parts, so the cost depends on the difference, not on the size.
+// It also recognises moved content, except after a very large removal; the result may then have
+// extra blocks.
 type dagDiff struct {
 	old, new linksOf
 

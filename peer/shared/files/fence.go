@@ -32,7 +32,7 @@ func (f *Files) FenceFailed(ctx context.Context) {
 	}
 }
 
-// fence ends a revision, if this peer has a list for it.
+// fence commits base's root again, if this peer has a pending list for its revision.
 func (s *fileSystem) fence(ctx context.Context, base tree) error {
 	stored := s.held.lastListTime(base.Revision)
 	now, err := base, error(nil)

@@ -39,7 +39,7 @@ type Options struct {
 	// Transport sends requests to the member whose ID is the host of the URL. Each member serves
 	// Files there, see ServeHTTP.
 	Transport http.RoundTripper
-	Alive     func(peer.ID) bool                       // reports whether a member answers
+	Alive     func(peer.ID) bool                       // reports whether a member is reachable
 	Stores    func(context.Context) ([]peer.ID, error) // lists the members that are no edges
 	Logger    *slog.Logger
 
@@ -162,14 +162,14 @@ func (f *Files) Close() error {
 }
 
 const (
-	// leaderTimeout bounds the wait for a leader that answers.
+	// leaderTimeout bounds the wait for a reachable leader.
 	leaderTimeout = 10 * time.Second
 	leaderPoll    = 10 * time.Millisecond
 )
 
-// Place returns the peer that makes changes, which is the leader. If no leader answers in time, or
-// outside a cluster, it returns this peer. That is safe, because only the commit decides whether a
-// change takes effect.
+// Place returns the peer that makes changes, which is the leader. If no leader is reachable in
+// time, or outside a cluster, it returns this peer. That is safe, because only the commit decides
+// whether a change takes effect.
 func (f *Files) Place(ctx context.Context) peer.ID {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()

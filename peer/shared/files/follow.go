@@ -109,8 +109,8 @@ func (s *fileSystem) follow(ctx context.Context, now tree) error {
 	return s.held.set(ctx, now, d.gaps...)
 }
 
-// findPartial protects the local blocks of a tree that does not fit, so that a collection can make
-// room. It reads the missing directories from the members, and stores nothing.
+// findPartial protects the local blocks of a tree that does not fit, so that a collection can free
+// space. It reads the missing directories from the members, and stores nothing.
 func (s *fileSystem) findPartial(ctx context.Context, before, now tree) error {
 	ctx = blocks.CacheOnly(ctx)
 	source := s.blocks.members.NewSource()

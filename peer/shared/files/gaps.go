@@ -23,7 +23,7 @@ import (
 const (
 	// maxGaps bounds the gaps of a tree that a peer polls. A walk finds the others.
 	maxGaps = 256
-	// gapWorkers is the number of gaps that Whole asks for concurrently.
+	// gapWorkers is the number of gaps that IsComplete asks for concurrently.
 	gapWorkers = 64
 	// The pause between two polls grows from firstPoll to lastPoll.
 	firstPoll = time.Second
@@ -98,7 +98,7 @@ func (s *fileSystem) mayFillGap(ctx context.Context) bool {
 	})
 }
 
-// noMemberHasGaps reports whether all live members have answered that they lack all gaps.
+// noMemberHasGaps reports whether all live members have reported every missing block as absent.
 func (s *fileSystem) noMemberHasGaps(ctx context.Context) bool {
 	_, gaps, _ := s.held.withGaps()
 	if len(gaps) == 0 {

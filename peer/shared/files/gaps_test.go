@@ -147,7 +147,7 @@ func TestLostBlocksAreGaps(t *testing.T) {
 	}
 }
 
-// A tree with a gap is whole only if every live member has answered that it lacks the block.
+// A tree with a gap is whole only if every live member has reported the block missing.
 func TestGapNeedsTheRepliesOfLiveMembers(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())
 	follower := r.another()

@@ -50,8 +50,8 @@ type partialTree struct {
 	cids     []cid.Cid
 }
 
-// pendingList lists the blocks of a tree that may replace the tree at revision base. Time proves
-// nothing about such a change. Only a later revision decides it, see fence.go.
+// pendingList lists the blocks of a tree that may replace the tree at revision base. The list never
+// times out. Only a later revision releases it, see fence.go.
 type pendingList struct {
 	base   uint64
 	cids   []cid.Cid
@@ -254,7 +254,7 @@ func (h *heldTree) protected() (root cid.Cid, single []cid.Cid) {
 	return h.tree.Root, append(single, h.partial.cids...)
 }
 
-// isPartial reports whether this peer lacks blocks because it has no room for them.
+// isPartial reports whether this peer is missing blocks because it has no free space for them.
 func (h *heldTree) isPartial() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// maxFences bounds the fences that one commit passes.
+// maxFences bounds how often a commit is retried because of a fence.
 const maxFences = 5
 
 // publish commits next as the cluster's tree in place of base, and returns it. First it copies the

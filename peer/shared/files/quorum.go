@@ -17,8 +17,8 @@ func otherVoters(self peer.ID, voters []peer.ID) (others []peer.ID, need int) {
 	return others, len(voters)/2 + 1 - own
 }
 
-// absenceQuorum returns how many members must lack a block to prove that no change has stored it.
-// This peer is one of them. Edges prove nothing, and hold a change only while they vote.
+// absenceQuorum returns how many members must be missing a block to prove that no change has stored
+// it. This peer is one of them. Edges prove nothing, and hold a change only while they vote.
 func (s *fileSystem) absenceQuorum(ctx context.Context) int {
 	holders, err := s.opts.Stores(ctx)
 	if err != nil {

@@ -45,7 +45,7 @@ type remotePin struct {
 	failed time.Time // of the last attempt, if it failed
 }
 
-// RemotePinTask returns the leader's duty. root returns the root of the files.
+// RemotePinTask returns the leader task. root returns the root of the files.
 func RemotePinTask(node *core.IpfsNode, keys *keys.Keys, root func() (cid.Cid, error),
 	logger *slog.Logger) leadertask.Task {
 	p := &remotePinner{node, keys, root, make(map[kuboconfig.RemotePinningService]remotePin)}

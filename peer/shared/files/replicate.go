@@ -73,7 +73,7 @@ func (s *fileSystem) syncBlocks(ctx context.Context) error {
 	return s.onStep(ctx, Synced)
 }
 
-// newBlocks lists the blocks of one DAG that another one lacks, and fetches them from other
+// newBlocks lists the blocks of one DAG that are not in another one, and fetches them from other
 // members. An unresponsive member may have more.
 func (s *fileSystem) newBlocks(ctx context.Context, base, next cid.Cid) ([]cid.Cid, error) {
 	found, err := s.fetchingDiff(ctx).find(ctx, base, next)
@@ -115,7 +115,7 @@ func (s *fileSystem) lists(ctx context.Context, cids []cid.Cid, size int) (full 
 }
 
 // sendLists sends lists to a peer, which stores and protects the blocks. That may take any time
-// while the peer answers, because its own fetch gives up on a missing block.
+// while the peer is reachable, because its own fetch gives up on a missing block.
 func (s *fileSystem) sendLists(ctx context.Context, id peer.ID, base uint64, lists [][]byte) error {
 	ctx, stop := link.UntilSilent(ctx, id, s.opts.Alive)
 	defer stop()
@@ -128,7 +128,7 @@ func (s *fileSystem) sendLists(ctx context.Context, id peer.ID, base uint64, lis
 }
 
 // sendHold sends one list. It retries while the peer may be restarting. A full one has already
-// tried to make room.
+// tried to free space.
 func (s *fileSystem) sendHold(ctx context.Context, id peer.ID, base uint64, list []byte) error {
 	target := HoldPath + "?base=" + url.QueryEscape(strconv.FormatUint(base, 10)+s.id)
 	for giveUp := time.Now().Add(sendTimeout); ; {

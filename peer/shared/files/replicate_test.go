@@ -53,7 +53,7 @@ func (h *toHandler) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-// All other changes wait for a change, even those that would make room. So it asks a full member
+// All other changes wait for a change, even those that would free space. So it asks a full member
 // once. An upload that fails with it names the cause.
 func TestFullMemberIsAskedOnce(t *testing.T) {
 	r, ctx := newRig(t), consensus.AsOperator(t.Context())

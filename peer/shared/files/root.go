@@ -51,7 +51,7 @@ func (f *Files) openRoot(ctx context.Context, c cid.Cid, publish mfs.PubFunc,
 const lostRootRemedy = "if it is lost, adopt an export that has it, or replace all files with " +
 	"POST /api/v0/files/chroot?confirm=true&arg=CID (without arg: an empty directory)"
 
-// findRoot is directory with a time limit.
+// findRoot reads a root directory within rootTimeout.
 func (f *Files) findRoot(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	search, cancel := context.WithTimeout(ctx, rootTimeout)
 	defer cancel()

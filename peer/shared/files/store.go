@@ -69,7 +69,7 @@ func forStoring(ctx context.Context, all ...blocks.Block) context.Context {
 }
 
 // fetch gets a block from the members. The error satisfies ipld.IsNotFound when quorum members,
-// this one included, lack the block. It is errInconclusive when another peer may have it.
+// this one included, are missing the block. It is errInconclusive when another peer may have it.
 func fetch(ctx context.Context, source *exchange.Source, quorum int,
 	c cid.Cid) (blocks.Block, error) {
 	block, absent, err := source.Get(ctx, c)

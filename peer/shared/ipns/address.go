@@ -32,7 +32,7 @@ func Addresses(s records.State) records.Table[Address] {
 
 // SiteAt returns the published name at a label, a host name or an IPNS name, from this peer's
 // applied state. At a preview's label, the preview is the current version. It does not find plain
-// names, which visitors see as in kubo. The caller must not change the slices of the result.
+// names, which gateway clients see as in kubo. The caller must not change the slices of the result.
 func (n *Service) SiteAt(ctx context.Context, address string) (_ keys.Site, found bool, err error) {
 	name, known, err := n.lookUp(consensus.WithStale(ctx), address)
 	if err != nil {
@@ -87,8 +87,8 @@ func (n *Service) lookUp(ctx context.Context,
 	return name, err == nil, err
 }
 
-// publicSite returns a published name as visitors of one of its addresses see it, from this peer's
-// applied state. preview reports whether the address belongs to a preview.
+// publicSite returns a published name as gateway clients of one of its addresses see it, from this
+// peer's applied state. preview reports whether the address belongs to a preview.
 func (n *Service) publicSite(ctx context.Context, name ipns.Name,
 	address string) (shown keys.Site, preview bool, err error) {
 	all, id := keys.Sites(n.o.Values), name.String()

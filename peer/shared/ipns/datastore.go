@@ -78,7 +78,7 @@ func (s *store) Put(ctx context.Context, key datastore.Key, value []byte) error 
 	return s.service.put(ctx, name, rec.GetValue())
 }
 
-// dataOf converts the result of Service.applied to a datastore result.
+// dataOf converts the result of Service.appliedValue to a datastore result.
 func dataOf(value pinset.Value, err error) ([]byte, error) {
 	if err == nil && value.Data == nil {
 		err = datastore.ErrNotFound

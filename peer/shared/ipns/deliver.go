@@ -64,8 +64,8 @@ func (all *deliveries) forget() {
 	all.byName, all.seen = nil, 0
 }
 
-// DeliveryTask returns the duty that sends each record to the network until a node outside the
-// cluster has stored it. It commits nothing, and sends nothing while it knows no such node.
+// DeliveryTask returns the leader task that sends each record to the network until a node outside
+// the cluster has stored it. It commits nothing, and sends nothing while it knows no such node.
 func (n *Service) DeliveryTask() leadertask.Task {
 	return leadertask.Task{Name: "deliver names", Every: time.Second, Begin: n.deliveries.forget,
 		Do: func(ctx context.Context) (bool, error) { return false, n.deliver(ctx) }}
@@ -123,7 +123,7 @@ func (n *Service) followRecords(ctx context.Context) error {
 	all := &n.deliveries
 	var last uint64
 	for _, changing := range []string{space.IPNS, space.Record} {
-		at, err := records.LastChange(n.o.Values, changing, all.seen) // only the duty writes seen
+		at, err := records.LastChange(n.o.Values, changing, all.seen) // only the leader task writes seen
 		if err != nil {
 			return err
 		}

@@ -21,7 +21,7 @@ import (
 const (
 	// lookupTimeout bounds the search for the nodes that are responsible for a name.
 	lookupTimeout = 30 * time.Second
-	// replyTimeout bounds the wait for their answers.
+	// replyTimeout bounds the wait for their replies.
 	replyTimeout = 10 * time.Second
 )
 
@@ -43,7 +43,7 @@ func (n *Service) externalNodes(ctx context.Context, nodes []peer.ID) []peer.ID 
 	if len(nodes) == 0 {
 		return nil
 	}
-	known := n.o.Nodes(ctx) // a member is admitted only after its greeting
+	known := n.o.Nodes(ctx) // a member is admitted only after its hello
 	return slices.DeleteFunc(nodes, func(id peer.ID) bool { return slices.Contains(known, id) })
 }
 
@@ -78,7 +78,7 @@ func (n *Service) storeExternally(ctx context.Context, name ipns.Name, raw []byt
 	return n.queryRecord(ctx, d, nodes, name, raw)
 }
 
-// queryRecord asks nodes for the record of a name. It returns the first answer that is raw or
+// queryRecord asks nodes for the record of a name. It returns the first reply that is raw or
 // better, or nil.
 func (n *Service) queryRecord(ctx context.Context, d *dht.IpfsDHT, nodes []peer.ID, name ipns.Name,
 	raw []byte) []byte {

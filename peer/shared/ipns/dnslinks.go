@@ -14,9 +14,9 @@ import (
 	"github.com/ipfs/boxo/path"
 )
 
-// This file keeps a failing DNS resolver from delaying visitors, in the manner of RFC 8767. Each
-// request still asks for a domain's DNSLink. If the answer is late or the lookup fails, the request
-// gets the previous result. Only a domain's first requests wait until their own timeout.
+// This file keeps a failing DNS resolver from delaying gateway clients, in the manner of RFC 8767.
+// Each request still asks for a domain's DNSLink. If the answer is late or the lookup fails, the
+// request gets the previous result. Only a domain's first requests wait until their own timeout.
 
 const (
 	// dnsWait is how long after the start of a lookup requests wait for it. dnsWaitAfterFailure

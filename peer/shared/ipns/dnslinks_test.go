@@ -34,7 +34,7 @@ func hangs(ctx context.Context) ([]string, error) {
 	return nil, ctx.Err()
 }
 
-// Visitors get the last result for a domain while DNS fails or hangs, and share one lookup.
+// Gateway clients get the last result for a domain while DNS fails or hangs, and share one lookup.
 func TestDNSLinksWhileDNSFails(t *testing.T) {
 	s := newState(t)
 	var ahead atomic.Int64

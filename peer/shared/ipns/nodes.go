@@ -51,7 +51,7 @@ func (n *Service) MeansSelf(ctx context.Context, key string) bool {
 	return err == nil && all[name].Private == nil
 }
 
-// RecordNodesTask returns the duty that stores the IDs of the members' nodes once self is
+// RecordNodesTask returns the leader task that stores the IDs of the members' nodes once self is
 // published. Links with these IDs then outlive their machines.
 func (n *Service) RecordNodesTask() leadertask.Task {
 	return leadertask.Task{Name: "record the IDs of the nodes", Every: 5 * time.Second, Do: n.recordNodes}

@@ -26,7 +26,7 @@ func (n *Service) leasedContext(ctx context.Context) (context.Context, error) {
 }
 
 // OwnRecord returns the valid record that the cluster has published for a name, or nil. It is for
-// visitors, and never asks the network.
+// gateway clients, and never asks the network.
 func (n *Service) OwnRecord(ctx context.Context, name ipns.Name) ([]byte, error) {
 	rec, ours, err := n.publicRouter().find(ctx, name)
 	if !ours {

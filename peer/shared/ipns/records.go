@@ -194,7 +194,7 @@ func (n *Service) put(ctx context.Context, name ipns.Name, rec []byte) error {
 	return n.replace(ctx, storedPrefix, name, rec)
 }
 
-// replace stores a record under the prefix place. Like the DHT it refuses invalid records, and
+// replace stores a record under a key prefix. Like the DHT it refuses invalid records, and
 // records older than the stored one.
 func (n *Service) replace(ctx context.Context, prefix string, name ipns.Name, rec []byte) error {
 	if err := n.validate(name, rec); err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-// RepublishTask returns the duty that republishes the cluster's records once per period. Period and
-// lifetime are kubo's settings. Records expire without it.
+// RepublishTask returns the leader task that republishes the cluster's records once per period.
+// Period and lifetime are kubo's settings. Records expire without it.
 func (n *Service) RepublishTask() leadertask.Task {
 	return leadertask.Task{Name: "republish names", Every: n.period,
 		First: min(n.period, republisher.InitialRebroadcastDelay),

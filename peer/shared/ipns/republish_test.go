@@ -32,12 +32,12 @@ func (o office) Leads() bool { return o.leads() }
 func (office) Elected() (bool, <-chan struct{}) { return true, nil }
 
 func (office) NextValuesIn(context.Context, []string, uint64) (uint64, error) {
-	return 0, errors.ErrUnsupported // these duties have no spaces
+	return 0, errors.ErrUnsupported // these tasks have no spaces
 }
 
 func always() bool { return true }
 
-// serve runs the duty of a peer until the test ends.
+// serve runs the leader task of a peer until the test ends.
 func serve(t testing.TB, s shared, n *Service, leads func() bool) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))

@@ -36,13 +36,13 @@ const (
 // RecordKey returns the key of the value with the cluster's record for a name.
 func RecordKey(name ipns.Name) string { return publishedPrefix + name.String() }
 
-// restoreRun is one restore.
+// restoreRun is the state of one restore of IPNS records.
 type restoreRun struct {
 	*Service
 	taken  time.Time
 	report func(error)
 	before map[ipns.Name]keys.Key // the keys before the restore
-	saved  map[ipns.Name][]byte   // the records in the backup; nil for names that it lacks
+	saved  map[ipns.Name][]byte   // the records in the backup; nil for names missing from it
 	fresh  map[ipns.Name][]byte   // the records to announce
 }
 

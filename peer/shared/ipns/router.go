@@ -17,7 +17,7 @@ import (
 type router struct {
 	irouting.ProvideManyRouter
 	service *Service
-	public  bool // for visitors, whose new records go only to the network
+	public  bool // for gateway clients, whose new records go only to the network
 }
 
 func (n *Service) publicRouter() *router { return &router{n.o.Node.Routing, n, true} }

@@ -65,7 +65,7 @@ type Service struct {
 	background syncs.Gate
 }
 
-// New opens the names. Records expire unless the Republishing duty runs. The caller must call Close
+// New opens the names. Records expire unless RepublishTask runs. The caller must call Close
 // before the node closes.
 func New(o Options) (*Service, error) {
 	conf, err := o.Node.Repo.Config()
@@ -122,8 +122,8 @@ func (n *Service) Close() error {
 // cluster. It shares everything else with the node.
 func (n *Service) Node() *core.IpfsNode { return n.node }
 
-// PublicNode is Node for visitors. It resolves names as Over does. Records that visitors store with
-// its routing go only to the network.
+// PublicNode is Node for gateway clients. It resolves names as PublicNameSystem does. Records that
+// gateway clients store with its routing go only to the network.
 func (n *Service) PublicNode() *core.IpfsNode {
 	public := ipfs.CopyNode(n.node)
 	public.Routing = n.publicRouter()
@@ -131,9 +131,9 @@ func (n *Service) PublicNode() *core.IpfsNode {
 	return public
 }
 
-// PublicNameSystem returns a name system for visitors. It resolves the cluster's names under the
-// lease, and without a leader as this peer last knew them. It resolves other names with wider, and
-// DNSLinks as this peer last knew them while DNS fails.
+// PublicNameSystem returns a name system for gateway clients. It resolves the cluster's names under
+// the lease, and without a leader as this peer last knew them. It resolves other names with
+// upstream, and DNSLinks as this peer last knew them while DNS fails.
 func (n *Service) PublicNameSystem(upstream namesys.NameSystem) namesys.NameSystem {
 	return &nameSystem{Service: n, upstream: upstream, public: true}
 }

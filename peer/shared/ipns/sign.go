@@ -97,8 +97,8 @@ func sign(key crypto.PrivKey, to path.Path, sequence uint64, end time.Time,
 	return raw, nil
 }
 
-// Announce sends a committed record to the IPFS network once, in the background. Retries are the
-// leader's duty, see Delivering.
+// Announce sends a committed record to the IPFS network once, in the background. The leader
+// retries, see DeliveryTask.
 func (n *Service) Announce(name ipns.Name, raw []byte) {
 	n.background.Go(func() { n.send(n.ctx, name, raw) })
 }

@@ -15,11 +15,11 @@ import (
 )
 
 // nameSystem resolves the cluster's names from its records, and publishes them. It resolves other
-// names with wider, one step at a time, because they may lead to a name of the cluster.
+// names with upstream, one step at a time, because they may lead to a name of the cluster.
 type nameSystem struct {
 	*Service
 	upstream namesys.NameSystem
-	public   bool // for visitors
+	public   bool // for gateway clients
 }
 
 var _ namesys.NameSystem = (*nameSystem)(nil)

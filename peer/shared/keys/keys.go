@@ -27,7 +27,8 @@ type Keys struct {
 	values records.State
 	byPath records.Table[Key]    // by the full key of their value
 	owners records.Table[string] // by the ID of a key
-	// pathCache has the places at which keys were read last. ByID checks them before it trusts them.
+	// pathCache has the storage paths at which keys were read last. ByID checks them before it trusts
+	// them.
 	pathCache *lru.Cache[ipns.Name, string]
 }
 
@@ -74,7 +75,7 @@ func (k *Keys) Open(ctx context.Context) (Keyring, error) {
 	return Keyring{Keystore: view{ctx, k}, Self: self}, nil
 }
 
-// self returns the self key stored at place. The first call generates it.
+// self returns the self key stored at path. The first call generates it.
 func (k *Keys) self(ctx context.Context, path string) (crypto.PrivKey, error) {
 	for {
 		r, err := k.get(ctx, path)
@@ -96,7 +97,7 @@ func (k *Keys) self(ctx context.Context, path string) (crypto.PrivKey, error) {
 	}
 }
 
-// get returns the record at place, from this peer's applied state.
+// get returns the record at path, from this peer's applied state.
 func (k *Keys) get(ctx context.Context, path string) (records.Record[Key], error) {
 	r, err := k.byPath.Get(consensus.WithStale(ctx), path)
 	if err == nil && r.Revision != 0 {
@@ -105,7 +106,7 @@ func (k *Keys) get(ctx context.Context, path string) (records.Record[Key], error
 	return r, err
 }
 
-// create returns the operation that stores a key at place, if that is unused.
+// create returns the operation that stores a key at path, if that is unused.
 func (k *Keys) create(path string, key Key) pinset.Op {
 	return k.byPath.Put(path, key).IfRevision(0)
 }

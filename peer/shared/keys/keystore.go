@@ -42,7 +42,8 @@ func (v view) Get(name string) (crypto.PrivKey, error) {
 	return r.Value.Private, err
 }
 
-// find returns the record of a name. With keystore.ErrNoSuchKey it returns the place for a new key.
+// find returns the record of a name. With keystore.ErrNoSuchKey it returns the storage path for a
+// new key.
 func (v view) find(name string) (records.Record[Key], error) {
 	if name == "" {
 		return records.Record[Key]{}, errNoName

@@ -34,7 +34,7 @@ func (k Key) Values() []string {
 func ownerPath(name ipns.Name) string { return ownerPrefix + name.Peer().String() }
 
 // InBackup returns the owner of a name in a backup, and the keys of the values that bring its
-// key and owner back. It refuses a key whose place has another key by now.
+// key and owner back. It refuses a key whose storage path has another key by now.
 func (k *Keys) InBackup(ctx context.Context, from restore.Source,
 	name ipns.Name) (account string, values []string, err error) {
 	found := Key{Name: name}

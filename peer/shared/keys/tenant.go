@@ -24,8 +24,8 @@ func prefixOf(account string) string {
 	return strings.NewReplacer("%", "%25", "/", "%2F").Replace(account) + "/"
 }
 
-// path returns the place of the key with a name, or the place for a new one. Accounts keep their
-// keys when tenants are switched on or off.
+// path returns the storage path of the key with a name, or the storage path for a new one. Accounts
+// keep their keys when tenants are switched on or off.
 func (v view) path(name string) (string, error) {
 	who := consensus.OwnerOf(v.ctx)
 	own, shared := keyPrefix+prefixOf(who.Name)+name, keyPrefix+name
@@ -35,8 +35,8 @@ func (v view) path(name string) (string, error) {
 	return v.choose(own, shared)
 }
 
-// choose returns the first of an account's own place and the shared one that has a key it may see.
-// If neither has, a tenant gets its own, and others the shared one.
+// choose returns the first of an account's own storage path and the shared one that has a key it
+// may see. If neither has, a tenant gets its own, and others the shared one.
 func (v view) choose(own, shared string) (string, error) {
 	for _, path := range []string{own, shared} {
 		if seen, err := v.visibleAt(path); err != nil || seen {
@@ -49,7 +49,7 @@ func (v view) choose(own, shared string) (string, error) {
 	return shared, nil
 }
 
-// visibleAt reports whether a place has a key that the owner of the request may see.
+// visibleAt reports whether a storage path has a key that the owner of the request may see.
 func (v view) visibleAt(path string) (bool, error) {
 	r, err := v.keys.get(v.ctx, path)
 	if err != nil {

@@ -40,7 +40,7 @@ type Settings struct {
 	revision atomic.Uint64
 }
 
-// New returns the settings of a peer whose node has started with the result of Local.Arrange.
+// New returns the settings of a peer whose node has started with the result of Local.BuildConfig.
 func New(o Options) *Settings {
 	s := &Settings{o: o, local: o.Local, lock: semaphore.NewWeighted(1)}
 	s.revision.Store(o.Local.overlay.revision)
