@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/proxy/access"
 )
 
-// The answer to an invalid request names the fault, and nothing changes.
+// The response to an invalid request names the fault, and nothing changes.
 func TestBadRequests(t *testing.T) {
 	r := newRigs(t, 1, withAdmin)[0]
 	const user = `"name": "alice", "password": "correct horse"`

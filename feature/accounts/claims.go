@@ -43,7 +43,7 @@ func lookUp(object map[string]any, path string) any {
 }
 
 // needsUserInfo reports whether the UserInfo endpoint must be queried. That is so if the ID token
-// lacks the named groups claim, or if that claim is "email" and the token lacks email_verified.
+// omits the named groups claim, or if that claim is "email" and the token omits email_verified.
 // Okta's ID tokens have neither groups nor email_verified.
 func (c claims) needsUserInfo(name string) bool {
 	if c.get(name) == nil {

@@ -78,7 +78,7 @@ func (c *credential) expired(now time.Time) bool {
 	return !c.Expires.IsZero() && !now.Before(c.Expires)
 }
 
-// snapshot holds all credentials of the cluster at one moment. It is immutable.
+// snapshot is an immutable copy of all credentials and accounts of the cluster.
 type snapshot struct {
 	byKey    map[string]*credential
 	accounts map[string]*account // keyed by account ID
@@ -189,7 +189,6 @@ const (
 	idBytes = 8
 )
 
-// newToken returns a new token.
 func newToken() string { return tokenPrefix + randomHex(tokenBytes) }
 
 // randomHex returns n random bytes in hexadecimal.

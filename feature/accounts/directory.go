@@ -48,7 +48,7 @@ func (b *snapshot) personFor(who Identity) string {
 	return c.Name
 }
 
-// IncarnationOf returns an account's tenure from this peer's applied state. The tenure is a random
+// IncarnationOf returns an account's incarnation from this peer's applied state. That is a random
 // ID that changes when a new user inherits the account from an earlier user of the same name.
 // Rights that others have granted to the account must end then, because the user may be another
 // person.

@@ -5,7 +5,7 @@
 // A credential is a token, a user with a password, a person who signs in with OpenID Connect, or an
 // S3 key. It belongs to an account, which owns resources and has a quota. Tenants are accounts that
 // cannot see each other's resources. The registry is a peer's cache of all these records, and a
-// snapshot is its content at one moment. The guard checks each request against it.
+// snapshot is an immutable copy of them. The guard checks each request against it.
 //
 // An issued token is a short-lived token that acts for a parent credential. A refusal is an error
 // with an HTTP status, and a dialect writes it in the format of one API. In the code for OpenID
@@ -19,7 +19,7 @@
 //   - An edit is the set of changes to credentials and accounts that one commit makes.
 //   - Tenancy is the mode in which accounts are tenants. The tenancy record says who turned it on.
 //   - A kubo authorization, or kubo user, is an entry of kubo's setting API.Authorizations.
-//   - A stale read uses this peer's own state, and does not ask the leader.
+//   - A stale read uses this peer's own state, and does not query the leader.
 //
 // Promise: once a credential exists, every request needs one with the right scope. Once a
 // revocation is acknowledged, all peers refuse the credential and soon cancel its running requests.

@@ -45,7 +45,7 @@ type Settings struct {
 	Open bool
 }
 
-// hashedSettings is the internal form of Terms, with hashes in place of the tokens.
+// hashedSettings is the internal form of Settings, with hashes in place of the tokens.
 type hashedSettings struct {
 	admin   []byte // hash of the admin token; nil: none
 	metrics []byte // hash of the metrics token; nil: none
@@ -128,8 +128,8 @@ func (g *Guard) hasCredentials() bool {
 	return len(g.kuboUsers()) > 0 || g.registry.hasCredentials()
 }
 
-// LocksOut reports whether these terms would lock out everybody: a credential is needed, but this
-// peer knows of none.
+// LocksOut reports whether these settings would lock out everybody: a credential is needed, but
+// this peer knows of none.
 func (g *Guard) LocksOut(t Settings) bool {
 	return !t.Open && t.AdminToken == "" && !g.hasCredentials()
 }
@@ -228,7 +228,6 @@ func (g *Guard) allowHosts(r *http.Request) *http.Request {
 	return access.AllowAnyHost(r)
 }
 
-// withoutCredential returns the request without its credential.
 func withoutCredential(r *http.Request) *http.Request {
 	if r.Header.Get("Authorization") != "" || r.Header.Get("Cookie") != "" {
 		zones := r.CookiesNamed(ZoneCookie)

@@ -17,7 +17,7 @@ const adminToken = "0123456789abcdef0123456789abcdef"
 
 func withAdmin(o *Options) { o.AdminToken = adminToken }
 
-// Without any credential, the terms decide about all routes except health.
+// Without any credential, the settings decide about all routes except health.
 func TestWithoutCredentials(t *testing.T) {
 	for _, open := range []bool{true, false} {
 		r := newRigs(t, 1, func(o *Options) { o.Open = open })[0]
@@ -34,7 +34,7 @@ func TestWithoutCredentials(t *testing.T) {
 	}
 }
 
-// New terms replace the admin token at once, and keep the credentials of the cluster.
+// New settings replace the admin token at once, and keep the credentials of the cluster.
 func TestSettingsAreReplaced(t *testing.T) {
 	r := newRigs(t, 1, withAdmin)[0]
 	_, token := r.token(adminToken, `"read"`)
@@ -91,7 +91,7 @@ func TestWaysToSendACredential(t *testing.T) {
 	}
 }
 
-// Refusals have the form of their API and name the missing scope. No answer or log has a secret.
+// Refusals have the form of their API and name the missing scope. No response or log has a secret.
 func TestRefusalsAreInTheFormOfTheirAPI(t *testing.T) {
 	r := newRigs(t, 1, withAdmin)[0]
 	_, token := r.token(adminToken, `"read"`)
@@ -174,7 +174,7 @@ func TestKuboAuthorizations(t *testing.T) {
 	}
 }
 
-// Wrong credentials are limited by address and name. Correct tokens, remembered passwords and other
+// Wrong credentials are limited by address and name. Correct tokens, cached passwords and other
 // users from there still work. Each burst is logged once.
 func TestAttemptsAreLimited(t *testing.T) {
 	r := newRigs(t, 1, withAdmin)[0]

@@ -27,7 +27,7 @@ import (
 	"github.com/underlay/underlay/test/testkit/sharedlog"
 )
 
-// rig is one peer, whose guard protects a handler that always answers 299.
+// rig is one peer, whose guard protects a handler that always returns 299.
 type rig struct {
 	t           testing.TB
 	id          peer.ID
@@ -159,7 +159,7 @@ func (r *rig) request(method, target, credential, body string) *http.Request {
 	return req
 }
 
-// want checks the status of the answer and returns its body.
+// want checks the status of the response and returns its body.
 func (r *rig) want(status int, method, target, credential, body string) string {
 	r.t.Helper()
 	w := r.send(method, target, credential, body)

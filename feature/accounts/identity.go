@@ -20,7 +20,7 @@ type Identity struct {
 	Scopes access.Scopes
 
 	Session bool // the caller has signed in through the console, and can sign out
-	Stale   bool // the caller was checked against cached credentials, for lack of a leader
+	Stale   bool // the caller was checked against cached credentials, without a leader
 
 	credential *credential // the caller's stored credential, or nil
 	kubo       *kuboUser   // the matching kubo authorization; nil unless Kind is KindKubo

@@ -82,7 +82,7 @@ func TestRunningRequestsEndWithTheirCredential(t *testing.T) {
 	}
 }
 
-// A credential that revokes itself still gets an answer.
+// A credential that revokes itself still gets a response.
 func TestRevokingOneself(t *testing.T) {
 	r := newRigs(t, 1, withAdmin)[0]
 	id, token := r.token(adminToken, `"admin"`)

@@ -18,8 +18,7 @@ const (
 	// issuedLifetime is the lifetime of a token that POST /token issues.
 	issuedLifetime = time.Hour
 	// maxIssued is the maximum number of unexpired issued tokens per parent credential.
-	maxIssued = 100
-	// maxCredentials is the largest number of credentials.
+	maxIssued      = 100
 	maxCredentials = 10_000
 	// expiredRetention is how long expired credentials stay listed. It allows for clock skew.
 	expiredRetention = 24 * time.Hour

@@ -21,12 +21,10 @@ const (
 	passwordCost = 11
 	// minPassword and maxPassword are the limits in bytes. bcrypt ignores any further bytes.
 	minPassword, maxPassword = 12, 72
-	// passwordCacheTTL is how long a correct password is cached.
-	passwordCacheTTL = 5 * time.Minute
+	passwordCacheTTL         = 5 * time.Minute
 	// unknownHash is a dummy bcrypt hash, with a format verb for the cost. Checking an unknown user
 	// against it takes as long as checking a real user. No password is known to match it.
-	unknownHash = "$2a$%02d$HdvXNe7stP/F3.iVYG3wCOg7nmQ5FrwAWs6CQ6k/DuVIhWkfkAZAi"
-	// maxCachedPasswords is the largest number of remembered passwords.
+	unknownHash        = "$2a$%02d$HdvXNe7stP/F3.iVYG3wCOg7nmQ5FrwAWs6CQ6k/DuVIhWkfkAZAi"
 	maxCachedPasswords = 1024
 )
 
@@ -54,7 +52,7 @@ type passwords struct {
 	checks    singleflight.Group
 	// slots is a semaphore that limits concurrent bcrypt comparisons.
 	slots chan struct{}
-	// verified caches when each correct password was verified. Its keys come from the method mark.
+	// verified caches when each correct password was verified. Its keys come from cacheKey.
 	verified *lru.Cache[string, time.Time]
 }
 

@@ -117,7 +117,7 @@ func (b *snapshot) withoutIssuer() []*account {
 
 var errAllHaveIssuer = errors.New("all accounts have an issuer")
 
-// assignIssuer stores this peer's OpenID Connect issuer in accounts of people that lack one, one
+// assignIssuer stores this peer's OpenID Connect issuer in accounts of people that have none, one
 // batch per call. It does not wait for those people to sign in, because the configured provider may
 // change before they do.
 func (r *Registry) assignIssuer(ctx context.Context) error {

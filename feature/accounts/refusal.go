@@ -17,7 +17,7 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// refusal is an error with a status.
+// refusal is an error with an HTTP status.
 type refusal struct {
 	status  int
 	code    api.ErrorCode // the API's error code; empty: derived from the status

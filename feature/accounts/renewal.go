@@ -8,8 +8,8 @@ import (
 
 // accountOf returns the account for a credential. The parameter named is the account name or ID
 // from the request. If the request names no account, a new token or user takes over the account of
-// an earlier one with the same name, see abandoned. A new user does not take over the account
-// "user NAME" if that was renamed.
+// an earlier one with the same name, see reusableAccounts. A new user does not take over the
+// account "user NAME" if that was renamed.
 func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*account, error) {
 	if named != "" {
 		return b.accountNamed(named)
@@ -32,7 +32,7 @@ func (b *snapshot) accountOf(c *credential, named string, now time.Time) (*accou
 
 // reusableAccounts returns the accounts that a new credential could take over. They have the
 // credential's name, an ID that begins with kind, and no valid credential. If no such account
-// exists, abandoned also returns accounts with valid credentials, provided that none serves the
+// exists, it also returns accounts with valid credentials, provided that none serves the
 // same purpose as c; see samePurpose.
 func (b *snapshot) reusableAccounts(c *credential, kind string, now time.Time) []*account {
 	namesakesBut := func(taken map[string]bool) []*account {
@@ -47,8 +47,8 @@ func (b *snapshot) reusableAccounts(c *credential, kind string, now time.Time) [
 }
 
 // samePurpose reports whether the other credential serves the same purpose as c, so that c must not
-// take over its account. An S3 key is never a rival. A credential with the scope publish:NAME is a
-// rival if c has such a scope too, or has the same name. Any other credential is always a rival.
+// take over its account. An S3 key never does. A credential with the scope publish:NAME does if c
+// has such a scope too, or has the same name. Any other credential always does.
 func (c *credential) samePurpose(other *credential) bool {
 	switch {
 	case other.isS3():

@@ -29,7 +29,7 @@ func (t s3Options) version() int {
 	return version
 }
 
-// String describes the terms for the audit log. It is empty or begins with a comma.
+// String describes the S3 options for the audit log. It is empty or begins with a comma.
 func (t s3Options) String() (text string) {
 	if t.Kind != "" {
 		text += ", new buckets " + t.Kind
@@ -63,7 +63,7 @@ func hasS3Options(w api.GrantRequest) bool {
 	return w.Kind != "" || w.ObjectsOnly != nil || w.NoDelete != nil
 }
 
-// applyS3Options copies the terms that a request sets. The scopes must be set first.
+// applyS3Options copies the S3 options that a request sets. The scopes must be set first.
 func (c *credential) applyS3Options(w api.GrantRequest) error {
 	if !hasS3Options(w) {
 		return nil

@@ -131,7 +131,7 @@ func (r *rig) signOut(q *http.Request) {
 	}
 }
 
-// Only browsers that open a page are sent to the form. Programs keep their answers.
+// Only browsers that open a page are sent to the form. Programs keep their responses.
 func TestWhoIsSentToSignIn(t *testing.T) {
 	rigs, _ := withAnn(t)
 	for name, c := range map[string]struct {

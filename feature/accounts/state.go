@@ -118,7 +118,8 @@ func (g *Guard) serveAnonymous(next http.Handler, w http.ResponseWriter, r *http
 	}
 	ctx, end := g.registry.track(r.Context(), &inFlight{anonymous: true})
 	defer func() {
-		// exist reloads the credentials. That cancels this request if the cluster now has a credential.
+		// hasCredentials reloads the credentials. That cancels this request if the cluster now has a
+		// credential.
 		g.registry.hasCredentials()
 		if end() {
 			panic(http.ErrAbortHandler)

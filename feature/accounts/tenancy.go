@@ -20,7 +20,7 @@ import (
 )
 
 // tenancyKey is the key of the tenancy record. It is in the same key space as the credentials, so
-// the registry loads both together. It lacks the credentials' prefix, because releases before 0.3
+// the registry loads both together. It omits the credentials' prefix, because releases before 0.3
 // treat every value under that prefix as a credential.
 const tenancyKey = space.Access
 

@@ -260,8 +260,8 @@ func (r *run) check(ctx context.Context, repo *repository.Repository, how reposi
 	}
 	return r.save(ctx, func(now *backupState) {
 		now.Check, now.LastCheckedPack = &result, last
-		// Unnoted lists the damaged files that could not be marked in the destination. Drop only the
-		// entries from before this attempt, and keep those added since.
+		// UnrecordedDamage lists the damaged files that could not be marked in the destination. Drop only
+		// the entries from before this attempt, and keep those added since.
 		now.UnrecordedDamage = slices.DeleteFunc(now.UnrecordedDamage,
 			func(name string) bool { return slices.Contains(r.before.UnrecordedDamage, name) })
 		now.addUnrecorded(repo.UnrecordedDamage())

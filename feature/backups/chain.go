@@ -16,7 +16,7 @@ import (
 // the latest snapshot. Otherwise a new cluster could supersede the snapshots that it should be
 // restored from, and a cloned cluster could mix its snapshots with the original's.
 
-// maxUnrecorded bounds ledger.Unnoted, the damaged files that could not be marked in the
+// maxUnrecorded bounds ledger.UnrecordedDamage, the damaged files that could not be marked in the
 // destination.
 const maxUnrecorded = 1000
 
@@ -34,7 +34,7 @@ func (l *ledger) knows(place string, s repository.Snapshot) bool {
 		return true
 	case s.Error == "" && s.Cluster != l.Cluster:
 		return false
-	// Heads is empty if a member of release 0.4 has written the ledger.
+	// LatestRanks is empty if a member of release 0.4 has written the ledger.
 	case len(l.LatestRanks) == 0:
 		return l.Latest != nil && s.Rank() < l.Latest.ID || l.Job.mayHaveMade(s) ||
 			l.Previous.mayHaveMade(s)

@@ -22,10 +22,11 @@ import (
 // sourcePrefix begins the names of the directories with the catalogs of sources.
 const sourcePrefix = "restore-"
 
-// fallbackSource has a supply for each source in the applied state. It implements exchange.Reserve.
+// fallbackSource has a source reader for each source in the applied state. It implements
+// exchange.Reserve.
 type fallbackSource struct {
 	b      *Backups
-	ctx    context.Context // the parent of the supplies' contexts
+	ctx    context.Context // the parent of the readers' contexts
 	cancel context.CancelFunc
 	gate   syncs.Gate
 
@@ -45,8 +46,9 @@ func (r *fallbackSource) close() error {
 	return nil
 }
 
-// current returns a supply for each source. It rereads the applied state on every call. Otherwise
-// it could miss a new source, and a file tree restored from that source would count as lost.
+// current returns a source reader for each source. It rereads the applied state on every call.
+// Otherwise it could miss a new source, and a file tree restored from that source would count as
+// lost.
 func (r *fallbackSource) current() ([]*sourceReader, error) {
 	ctx := consensus.WithStale(r.ctx)
 	value, err := r.b.state.Value(ctx, r.b.sources.Prefix+sourcesID)
@@ -91,14 +93,14 @@ func readerByID(all []*sourceReader, id string) *sourceReader {
 	return nil
 }
 
-// follow opens a supply for each new source, and closes those of ended sources.
+// follow opens a source reader for each new source, and closes those of ended sources.
 func (r *fallbackSource) follow(context.Context) error {
 	_, err := r.current()
 	return err
 }
 
 // removeCatalogs removes the catalogs of the sources that were open when the peer stopped. Each
-// supply rebuilds its catalog.
+// source reader rebuilds its catalog.
 func (b *Backups) removeCatalogs() error {
 	dirs, err := os.ReadDir(b.dir)
 	if errors.Is(err, fs.ErrNotExist) {

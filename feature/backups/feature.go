@@ -7,14 +7,14 @@
 //     that has the snapshots. The chain is the snapshots there that this cluster has written.
 //   - A job is a backup, check, prune or restore, see package jobs. A run is one attempt at it.
 //   - The ledger is the replicated record with the latest jobs and their results.
-//   - A source is a snapshot from which the members read blocks after a restore. The reserve serves
-//     those blocks, through one supply (a reader) for each source. The holders are filling until
-//     they have them all.
+//   - A source is a snapshot from which the members read blocks after a restore. The block exchange
+//     uses it as a fallback source, through a sourceReader. The holders are filling until they have
+//     them all.
 //   - A snapshot's rank is a string that sorts it after the earlier snapshots of its destination.
-//   - A witness is a member that has reported whether it can reach a destination. Its report is a
-//     sighting. A location is a destination's address with its S3 access key.
-//   - A folder is an opened destination, see package folder. A vault reads and writes the snapshots
-//     in a folder. Its catalog is a local index of the blocks in the destination's packs.
+//   - A probe asks a member whether it can reach a destination, and for the latest snapshot there.
+//     A location is a destination's address with its S3 access key.
+//   - A folder is an opened destination, see package folder. A repository reads and writes the
+//     snapshots in a folder. Its catalog is a local index of the blocks in the destination's packs.
 //   - A root is a pin or a file tree in a snapshot. A problem is a damaged file or missing content.
 //     A snapshot is complete if all its content can be restored at once.
 //   - An archived file is in an S3 archive storage class, and is unreadable until it is thawed.

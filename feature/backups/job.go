@@ -115,7 +115,6 @@ func (j *job) finish(state string, now time.Time) {
 	j.Where.S3 = folder.Access{}
 }
 
-// toAPI returns the job as the API describes it.
 func (j *job) toAPI() api.BackupJob {
 	shown := api.BackupJob{ID: j.ID, Kind: j.Kind, Scheduled: j.Scheduled, Place: j.Place,
 		Peer: j.Peer, PeerName: j.PeerName, State: j.State, Started: j.Started, Updated: j.Updated,

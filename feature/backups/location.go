@@ -75,7 +75,7 @@ func (at location) advice(place string) string {
 	return "; check the settings backup.to and backup.s3_*"
 }
 
-// repositoryIn returns the vault in a folder. The vault keeps its catalog in the given subdirectory
+// repositoryIn returns the repository in a folder. It keeps its catalog in the given subdirectory
 // of b.dir.
 func (b *Backups) repositoryIn(f folder.Folder, place, dir string,
 	l ledger) *repository.Repository {
@@ -85,7 +85,7 @@ func (b *Backups) repositoryIn(f folder.Folder, place, dir string,
 }
 
 // openWithSnapshot opens a folder that has the requested snapshot. It reads through other members
-// if this peer lacks the snapshot.
+// if this peer does not have it.
 func (b *Backups) openWithSnapshot(ctx context.Context,
 	q snapshotQuery) (folder.Folder, probeResult, error) {
 	readers, err := b.chooseReaders(ctx, q)

@@ -21,7 +21,7 @@ import (
 // read or write them.
 
 const (
-	// probeTimeout is the timeout for asking a member about a destination. listTimeout is that
+	// probeTimeout is the timeout for a probe of a member's destination. listTimeout is that
 	// member's own timeout for listing the destination.
 	probeTimeout, listTimeout = 20 * time.Second, 18 * time.Second
 	// maxProbes bounds the concurrent listings of destinations, and thus the threads that a hanging
@@ -54,7 +54,7 @@ type probeResult struct {
 }
 
 // serveProbe lists a destination in reply to a member's query. The listing runs in a goroutine that
-// sight abandons on timeout, because calls to a hanging mount cannot be cancelled.
+// is abandoned on timeout, because calls to a hanging mount cannot be cancelled.
 func (b *Backups) serveProbe(ctx context.Context, q *snapshotQuery) (probeResult, error) {
 	if b.activeProbes.Add(1) > maxProbes {
 		b.activeProbes.Add(-1)
@@ -167,7 +167,7 @@ func (b *Backups) probeMembers(ctx context.Context,
 	return usable, unreachable, nil
 }
 
-// missingRank is a sort key: 1 if the member lacks the directory, and otherwise 0.
+// missingRank is a sort key: 1 if the directory is missing on the member, and otherwise 0.
 func (s probeResult) missingRank() int {
 	if s.Missing {
 		return 1

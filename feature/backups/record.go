@@ -29,8 +29,8 @@ type ledger struct {
 	Cluster   string `json:"cluster,omitempty"`
 	Continues string `json:"continues,omitempty"`
 	// LatestRanks maps each destination to the rank of the last snapshot that this cluster has begun
-	// to write there. Proven is the rank of the first snapshot that this cluster has authenticated. A
-	// member of release 0.4 drops both fields.
+	// to write there. AuthenticatedFrom is the rank of the first snapshot that this cluster has
+	// authenticated. A member of release 0.4 drops both fields.
 	LatestRanks       map[string]string `json:"heads,omitempty"`
 	AuthenticatedFrom string            `json:"proven,omitempty"`
 
@@ -39,7 +39,7 @@ type ledger struct {
 	Writer           string              `json:"writer,omitempty"`   // the ID of the member that made Latest
 	Place            string              `json:"place,omitempty"`    // the destination of Latest
 	OwnDisk          string              `json:"own_disk,omitempty"` // see api.Backups
-	UnrecordedDamage []string            `json:"unnoted,omitempty"`  // see repository.Vault.Unnoted
+	UnrecordedDamage []string            `json:"unnoted,omitempty"`  // see package repository
 
 	// Secret is the fingerprint (mark) of the cluster's secret at the last backup or restore. Release
 	// 0.4 leaves it empty.
@@ -120,7 +120,7 @@ func (r *backupState) sourceByID(id string) *restoreSource {
 	return nil
 }
 
-// read returns the ledger and the sources as of one moment, including all acknowledged changes
+// read returns a consistent view of the ledger and the sources, including all acknowledged changes
 // unless ctx allows stale reads.
 func (b *Backups) read(ctx context.Context) (backupState, error) {
 	l, err := b.ledger.Get(ctx, ledgerID)
@@ -213,7 +213,7 @@ func (b *Backups) Status(ctx context.Context) (api.Backups, error) {
 }
 
 // apiSnapshot converts a stored summary for the API. It recomputes whether the snapshot is
-// complete, because release 0.4 judges that less strictly.
+// complete, because release 0.4 evaluates that less strictly.
 func apiSnapshot(s *repository.Summary) *api.Snapshot {
 	if s == nil {
 		return nil

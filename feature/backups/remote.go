@@ -48,7 +48,7 @@ type fileRequest struct {
 // fileListing has the sizes of files by their names. The size of an archived file is negative.
 type fileListing map[string]int64
 
-// callAny asks one member after the other, until one answers.
+// callAny calls one member after the other, until one replies.
 func callAny[A any](ctx context.Context, r remoteFolder, q *link.Method[*fileRequest, A],
 	in fileRequest) (out A, err error) {
 	in.Where, in.Archives = r.where, true

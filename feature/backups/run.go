@@ -23,7 +23,7 @@ const (
 	problemsFile = "problems.ndjson"
 )
 
-// run is one attempt at a job on this peer. It implements jobs.Attempt and repository.Work.
+// run is one attempt at a job on this peer. It implements jobs.Attempt and repository.JobHooks.
 type run struct {
 	*Backups
 	before   ledger         // the ledger at the start of the attempt
@@ -168,13 +168,13 @@ func (r *run) warn(format string, args ...any) {
 	r.edit(func(j *job) { j.warn(fmt.Sprintf(format, args...)) })
 }
 
-// CheckExclusive implements repository.Work.
+// CheckExclusive implements repository.JobHooks.
 func (r *run) CheckExclusive(ctx context.Context) error { return r.Save(ctx) }
 
-// Step implements repository.Work.
+// Step implements repository.JobHooks.
 func (r *run) Step(text string) { r.edit(func(j *job) { j.Step = text }) }
 
-// CountBytes implements repository.Work.
+// CountBytes implements repository.JobHooks.
 func (r *run) CountBytes(read, written int) {
 	r.edit(func(j *job) {
 		j.Read += uint64(read)
@@ -182,7 +182,7 @@ func (r *run) CountBytes(read, written int) {
 	})
 }
 
-// Report implements repository.Work.
+// Report implements repository.JobHooks.
 func (r *run) Report(p repository.Problem) {
 	r.edit(func(j *job) {
 		r.problems.Add(p)

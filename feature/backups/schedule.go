@@ -32,7 +32,8 @@ var (
 )
 
 // scheduler starts backups when they are due, and reassigns stalled jobs. It runs on every member,
-// because the leader may lack the destination. Conditional commits keep the members from clashing.
+// because the leader may not reach the destination. Conditional commits keep the members from
+// clashing.
 type scheduler struct {
 	*Backups
 	revision uint64    // the last seen revision of the ledger
@@ -96,8 +97,8 @@ func (b *Backups) due(ctx context.Context, l ledger) bool {
 }
 
 // startDue starts a scheduled backup. A new cluster without content makes no backup, because it may
-// be about to be restored. If patient is set, throttling by the destination is not recorded as a
-// failed backup.
+// be about to be restored. With tolerateThrottling, throttling by the destination is not recorded
+// as a failed backup.
 func (b *Backups) startDue(ctx context.Context, l ledger, tolerateThrottling bool) error {
 	if l.Latest == nil {
 		err := b.peer.Pinset().Resources.EachGCRoot(ctx, func(pins.GCRoot) error { return errFound })

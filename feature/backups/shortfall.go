@@ -43,8 +43,8 @@ func (r *backupState) setShortfall(id string, s shortfall) {
 	}
 }
 
-// pollMembers asks the members whether they still need a source. If none does, unplaced describes a
-// restored pin with too few holders, if there is one.
+// pollMembers asks the members whether they still need a restore source. If none does,
+// underReplicated describes a restored pin with too few holders, if there is one.
 func (b *Backups) pollMembers(ctx context.Context, id string) (replies []link.Reply[sourceNeed],
 	underReplicated string, err error) {
 	replies, err = b.needRPC.CallAll(ctx, &id)
@@ -54,7 +54,7 @@ func (b *Backups) pollMembers(ctx context.Context, id string) (replies []link.Re
 	if underReplicated, err = b.underReplicatedPin(ctx, id); err != nil {
 		return nil, "", err
 	}
-	// Ask again, because the mover may have added a holder since the first answers.
+	// Poll again, because the mover may have added a holder since the first replies.
 	replies, err = b.needRPC.CallAll(ctx, &id)
 	return replies, underReplicated, err
 }
@@ -100,10 +100,11 @@ func (b *Backups) underReplicatedPin(ctx context.Context, id string) (text strin
 	return text, err
 }
 
-// stalls has the time since which a source has lacked copies that no member is fetching, by its ID.
+// stalls maps a restore source's ID to the time since which no member has fetched its missing
+// copies.
 type stalls map[string]time.Time
 
-// note records the members' answers about a source, and reports whether it is stalled. missing
+// note records the members' replies about a source, and reports whether it is stalled. missing
 // describes its missing copies, if any.
 func (s stalls) note(id, missing string, replies []link.Reply[sourceNeed]) bool {
 	busy := slices.ContainsFunc(replies, func(a link.Reply[sourceNeed]) bool {
@@ -117,7 +118,8 @@ func (s stalls) note(id, missing string, replies []link.Reply[sourceNeed]) bool 
 	return true
 }
 
-// moverExhausted reports whether a stall that began at a time has outlasted the mover's last try.
+// moverExhausted reports whether the mover has found no pin to move, stallTimeout after a stall
+// began.
 func (b *Backups) moverExhausted(since time.Time) bool {
 	return !since.IsZero() && time.Since(since) > stallTimeout &&
 		b.peer.MoverExhausted(since.Add(stallTimeout))

@@ -20,11 +20,12 @@ import (
 )
 
 const (
-	// reopenAfter is the pause before a supply retries to open its snapshot, or reassesses damage.
+	// reopenAfter is the pause before a source reader retries to open its snapshot, or reassesses
+	// damage.
 	reopenAfter = 2 * time.Second
-	// recheckEvery is the interval at which a supply retries missing or unreadable packs.
+	// recheckEvery is the interval at which a source reader retries missing or unreadable packs.
 	recheckEvery = 3 * time.Second
-	// maxProblems bounds the problems that a supply remembers.
+	// maxProblems bounds the problems that a source reader remembers.
 	maxProblems = 100_000
 )
 
@@ -38,7 +39,7 @@ type sourceReader struct {
 	committed chan struct{}
 	commit    func()        // closes the channel s.committed; may be called repeatedly
 	openTried chan struct{} // closed after the first attempt to open the snapshot
-	relocated chan struct{} // signalled when the supply gets a new location
+	relocated chan struct{} // signalled when the source reader gets a new location
 	reads     syncs.Gate    // tracks the running reads, so that closing waits for them
 
 	mu    sync.Mutex
@@ -46,7 +47,7 @@ type sourceReader struct {
 	where location // the source's location, with the latest S3 access key
 }
 
-// readerState is a copy of a supply's state at one moment.
+// readerState is a copy of a sourceReader's state.
 type readerState struct {
 	reader *repository.Reader // nil until the snapshot is open
 	// the error from opening the source, or from the last failed block read
@@ -77,8 +78,8 @@ func (s *sourceReader) fail(err error, stuck cid.Cid) {
 	s.state.failure, s.state.failedBlock = err, stuck
 }
 
-// setLocation gives the supply a new location, and thus a new S3 access key, for reopening the
-// destination.
+// setLocation gives the source reader a new location, and thus a new S3 access key, for reopening
+// the destination.
 func (s *sourceReader) setLocation(at location) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,7 +103,7 @@ func (s *sourceReader) connect() (folder.Folder, error) {
 	return f, err
 }
 
-// serve keeps the supply open until it is cancelled.
+// serve keeps the source reader open until it is cancelled.
 func (s *sourceReader) serve() {
 	tried := sync.OnceFunc(func() { close(s.openTried) })
 	defer tried()
@@ -125,7 +126,8 @@ func (s *sourceReader) serve() {
 	}
 }
 
-// open reads the snapshot's block lists, calls ready, and serves until the supply is cancelled.
+// open reads the snapshot's block lists, calls ready, and serves until the source reader is
+// cancelled.
 func (s *sourceReader) open(ready func()) (err error) {
 	first, err := s.connect()
 	if err != nil {
@@ -151,8 +153,8 @@ func (s *sourceReader) open(ready func()) (err error) {
 	for s.ctx.Err() == nil {
 		s.retryPins()
 		s.awaitChange(reader, f)
-		// Pause before reassessing the damage with admit, so that one call covers all damage that reads
-		// find meanwhile.
+		// Pause before reassessing the damage with serveRoots, so that one call covers all damage that
+		// reads find meanwhile.
 		for syncs.Sleep(s.ctx, reopenAfter) && s.serveRoots(reader) != nil {
 			s.fail(errors.New("cannot find the content of a damaged pack"), cid.Undef)
 		}
@@ -165,7 +167,8 @@ func (s *sourceReader) retryPins() {
 	_ = s.b.peer.API().RecoverAllLocal(s.ctx, func(clusterapi.PinInfo) error { return nil })
 }
 
-// awaitChange returns when damage is found, a missing pack is back, or the supply is cancelled.
+// awaitChange returns when damage is found, a missing pack is back, or the source reader is
+// cancelled.
 func (s *sourceReader) awaitChange(reader *repository.Reader, f *swappableFolder) {
 	for {
 		select {
@@ -250,7 +253,7 @@ func (s *sourceReader) isRestored(r repository.Root) (bool, error) {
 	return !held, err
 }
 
-// withReader calls f with the open reader. It does nothing once the supply has ended.
+// withReader calls f with the open reader. It does nothing once the source reader has ended.
 func (s *sourceReader) withReader(ctx context.Context,
 	f func(context.Context, readerState) error) error {
 	select {

@@ -28,15 +28,16 @@ const (
 	manyUnfinished = 1 << 15
 )
 
-// sourceNeed says whether a member still needs a source, and which problems it has found there.
+// sourceNeed says whether a member still needs a restore source, and which problems it has found
+// there.
 type sourceNeed struct {
 	Why              string               `json:"why,omitempty"` // the reason; empty: the member needs no more
 	Error            string               `json:"error,omitempty"`
 	Problems         []repository.Problem `json:"problems,omitempty"` // a few of the Count problems
 	Count            int                  `json:"count,omitempty"`
-	Lost             int                  `json:"lost,omitempty"`    // see source.Lost
-	UnrecordedDamage []string             `json:"unnoted,omitempty"` // see ledger.Unnoted
-	// Full is set if the member lacks only pins that do not fit on its disk.
+	Lost             int                  `json:"lost,omitempty"`    // see restoreSource.Lost
+	UnrecordedDamage []string             `json:"unnoted,omitempty"` // see ledger.UnrecordedDamage
+	// Full is set if the member is missing only pins that do not fit on its disk.
 	Full bool `json:"full,omitempty"`
 }
 
@@ -65,11 +66,11 @@ func (b *Backups) endSources(ctx context.Context) error {
 	}
 }
 
-// reviewSource asks the members whether they still need a source, and commits any change of its
-// status. restore is the source's job, or nil if the ledger no longer has it.
+// reviewSource asks the members whether they still need a restore source, and commits any change of
+// its status. restore is the source's job, or nil if the ledger no longer has it.
 func (b *Backups) reviewSource(ctx context.Context, before restoreSource, restore *job,
 	stalled stalls) error {
-	// Ask the mover first, so that the answers include all its work.
+	// Check the mover first, so that the replies include all its work.
 	exhausted := b.moverExhausted(stalled[before.ID])
 	replies, underReplicated, err := b.pollMembers(ctx, before.ID)
 	if err != nil {
@@ -126,8 +127,8 @@ func (b *Backups) recordDamage(ctx context.Context, replies []link.Reply[sourceN
 	return err
 }
 
-// mergeNeeds merges the members' answers about a source. It returns a text that names the members
-// that still need the source, the first reported error, and the answer with the most damage.
+// mergeNeeds merges the members' replies about a source. It returns a text that names the members
+// that still need the source, the first reported error, and the reply with the most damage.
 func mergeNeeds(replies []link.Reply[sourceNeed]) (waiting, failure string, worst sourceNeed) {
 	var reasons []string
 	for _, a := range replies {
@@ -147,7 +148,7 @@ func mergeNeeds(replies []link.Reply[sourceNeed]) (waiting, failure string, wors
 	return strings.Join(reasons, ", "), failure, worst
 }
 
-// serveNeed says whether this peer lacks content that a source has.
+// serveNeed says whether this peer is missing content that a source has.
 func (b *Backups) serveNeed(ctx context.Context, id *string) (n sourceNeed, err error) {
 	if err := b.state.Barrier(ctx); err != nil {
 		return n, err
@@ -177,7 +178,7 @@ func (b *Backups) serveNeed(ctx context.Context, id *string) (n sourceNeed, err 
 	return n, err
 }
 
-// reasonNoSpace is the reason of a member whose missing pins have all failed for lack of space.
+// reasonNoSpace is the reason of a member whose missing pins have all failed on a full disk.
 const reasonNoSpace = "has no room for some pins"
 
 // whyNeeded returns the reason why this peer still needs the blocks of a source, or "".

@@ -20,7 +20,6 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// errBusy reports that another job is running.
 var errBusy = errors.New("another job is running")
 
 // checkRequest refuses a request with a field that the requested kind of job does not use.

@@ -25,7 +25,8 @@ func rootOf(name, content string) rawXML {
 	return rawXML{xml.Name{Space: namespace, Local: name}, content}
 }
 
-// absentSetting returns the controller for a read of such a setting; nil for other operations.
+// absentSetting returns the controller for a read of an unsupported bucket setting; nil for other
+// operations.
 func (c *call) absentSetting() controllers.Controller {
 	const complete = "<IsTruncated>false</IsTruncated>"
 	shows := func(action auth.Action, root, content string) controllers.Controller {

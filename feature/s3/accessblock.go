@@ -22,7 +22,7 @@ type accessBlock struct {
 	RestrictPublicBuckets bool `xml:"RestrictPublicBuckets"`
 }
 
-// accessBlockOf returns the block of a bucket. An unreadable one blocks everything.
+// accessBlockOf returns the public access block of a bucket. An unreadable one blocks everything.
 func accessBlockOf(s buckets.Settings) (block accessBlock) {
 	stored := s.Documents[docAccessBlock]
 	if stored != "" && xml.Unmarshal([]byte(stored), &block) != nil {
@@ -68,8 +68,8 @@ func (c *call) accessBlock() customSetting {
 	}
 }
 
-// putAccessBlock stores a block. Everybody can read a bucket on IPFS, so RestrictPublicBuckets also
-// makes it private.
+// putAccessBlock stores a public access block. Everybody can read a bucket on IPFS, so
+// RestrictPublicBuckets also makes it private.
 func (c *call) putAccessBlock(b *buckets.Bucket, document []byte) error {
 	known := schema{"": "BlockPublicAcls IgnorePublicAcls BlockPublicPolicy RestrictPublicBuckets"}
 	if err := known.check(document); err != nil {
@@ -106,7 +106,7 @@ func errBlocked(what, setting string) error {
 
 func isPublicGrant(g auth.Grantee) bool { return g.Access == "all-users" }
 
-// checkBlockedACL refuses the new ACL of a bucket if its block forbids that.
+// checkBlockedACL refuses the new ACL of a bucket if its public access block forbids that.
 func checkBlockedACL(s buckets.Settings, acl []byte) error {
 	parsed, err := auth.ParseACL(acl)
 	if err != nil {
@@ -126,13 +126,14 @@ func (c *call) checkBlockedObjectACL(b *buckets.Bucket) error {
 	return nil
 }
 
-// isRestricted reports whether the block leaves a bucket to its owner, in spite of its policy.
+// isRestricted reports whether a public access block limits a bucket to its owner, despite its
+// policy.
 func isRestricted(b *buckets.Bucket) bool {
 	return b.Restricted && b.Documents[docPolicy] != "" && isPublicPolicy(b.Documents[docPolicy])
 }
 
 // isPublicPolicy reports whether a policy allows something to everybody, under any conditions. An
-// unreadable one may.
+// unreadable policy counts as public.
 func isPublicPolicy(policy string) bool {
 	parsed, err := auth.ParsePolicyDocument([]byte(policy))
 	return err != nil || slices.ContainsFunc(parsed.Statement, func(s auth.BucketPolicyItem) bool {

@@ -62,7 +62,7 @@ func (a iam) DeriveSigningKey(id, sessionToken, date, region, service string) ([
 		mac.Write([]byte(part))
 		key = mac.Sum(nil)
 	}
-	// The library's strings may point into buffers that it reuses.
+	// versitygw's strings may point into buffers that it reuses.
 	a.signingKeys.Add(signingScope{account.Secret, strings.Clone(date), strings.Clone(region),
 		strings.Clone(service)}, key)
 	return key, account, nil
@@ -95,7 +95,7 @@ func (a iam) ResolveAccounts(principals []string) ([]string, error) {
 		return p == principal(p) && a.guard.HasAccount(p) || a.guard.HasAccount(importedPrefix+p)
 	})
 	if slices.ContainsFunc(unknown, func(p string) bool { return strings.Contains(p, "=") }) {
-		return nil, errGrantee() // see withBareGrantees; the library would log an internal error
+		return nil, errGrantee() // see withBareGrantees; versitygw would log an internal error
 	}
 	return unknown, nil
 }

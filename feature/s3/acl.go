@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-// grantsOf returns the stored form of an ACL. It lacks the first grant, which is the owner's, so
+// grantsOf returns the stored form of an ACL. It omits the first grant, which is the owner's, so
 // that an earlier owner keeps no rights.
 func grantsOf(acl []byte) (string, error) {
 	parsed, err := auth.ParseACL(acl)

@@ -13,7 +13,7 @@ import (
 	"github.com/versity/versitygw/s3log"
 )
 
-// resultRecorder records the library's result for a request.
+// resultRecorder records versitygw's result for a request.
 type resultRecorder struct{ s3log.AuditLogger }
 
 // Log implements s3log.AuditLogger.
@@ -22,7 +22,7 @@ func (resultRecorder) Log(ctx fiber.Ctx, err error, _ []byte, meta s3log.LogMeta
 	c.action, c.routeErr = meta.Action, err
 }
 
-// routeAndAmend runs the library's route of a request, and then amends its response.
+// routeAndAmend runs versitygw's route of a request, and then amends its response.
 func routeAndAmend(ctx fiber.Ctx) error {
 	c := callOf(ctx.RequestCtx())
 	c.fiberCtx = ctx
@@ -38,10 +38,11 @@ func routeAndAmend(ctx fiber.Ctx) error {
 	return controllers.ProcessController(ctx, amend, c.action, &controllers.Services{})
 }
 
-// maxDrainBytes is more than the size of the parts that SDKs send by default.
+// maxDrainBytes bounds the bytes drained from a refused upload. It exceeds the SDKs' default part
+// size.
 const maxDrainBytes = 16 << 20
 
-// dropBody keeps the library from reading the whole body of a refused upload. It drains small
+// dropBody keeps versitygw from reading the whole body of a refused upload. It drains small
 // signed uploads, because boto3 misreads the next response on a connection after a refusal without
 // 100 Continue, and balancers keep that connection open.
 func (c *call) dropBody() {
@@ -52,8 +53,8 @@ func (c *call) dropBody() {
 	c.body.from = http.NoBody
 }
 
-// amendment returns the controller that replaces the library's response, or nil. In all these cases
-// the library has checked the signature.
+// amendment returns the controller that replaces versitygw's response, or nil. In all these cases
+// versitygw has checked the signature.
 func (c *call) amendment() controllers.Controller {
 	failedWith := func(code s3err.ErrorCode) bool {
 		return errors.Is(c.routeErr, s3err.GetAPIError(code))

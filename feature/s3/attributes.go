@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-// attributes is the library's document with the number of parts.
+// attributes is versitygw's document with the number of parts.
 type attributes struct {
 	XMLName xml.Name `xml:"GetObjectAttributesResponse"`
 	s3response.GetObjectAttributesResponse
@@ -27,7 +27,7 @@ type countedParts struct {
 	PartsCount int `xml:"PartsCount"`
 }
 
-// GetObjectAttributes returns nothing to the library, because its own document replaces that.
+// GetObjectAttributes returns nothing to versitygw, because its own document replaces that.
 func (store) GetObjectAttributes(ctx context.Context, in *s3.GetObjectAttributesInput) (
 	none s3response.GetObjectAttributesResponse, err error) {
 	err = mayUseVersion(ctx, *in.Bucket, *in.Key, auth.GetObjectVersionAttributesAction)

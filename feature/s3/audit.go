@@ -16,7 +16,7 @@ import (
 const settingNames = "acl cors encryption legal-hold lifecycle object-lock ownershipControls " +
 	"policy publicAccessBlock retention tagging versioning website"
 
-// auditContext returns a context whose changes are logged as the deeds of an account. Package
+// auditContext returns a context whose changes are logged as the actions of an account. Package
 // buckets describes them further.
 func (c *call) auditContext(account, credential string) context.Context {
 	if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {

@@ -13,10 +13,10 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-// The library authorizes some requests for another key or action than theirs. The checks in this
+// versitygw authorizes some requests for another key or action than theirs. The checks in this
 // file repeat its decision with the right ones.
 
-// fixedPolicy makes the library evaluate a given policy.
+// fixedPolicy makes versitygw evaluate a given policy.
 type fixedPolicy struct {
 	backend.BackendUnsupported
 	policy []byte
@@ -39,7 +39,7 @@ func (c *call) authorize(b *buckets.Bucket, key string, action auth.Action,
 		return auth.VerifyAccess(c.fiberCtx, store{}, auth.AccessOptions{Acl: acl, Acc: c.account(),
 			AclPermission: by, Bucket: b.Name, Object: key, Actions: []auth.Action{action}})
 	}
-	// The library needs a list, even an empty one.
+	// versitygw needs a list, even an empty one.
 	statements := append([]any{}, statementsFor(b, "")...)
 	if acl.IsPublic(by) {
 		statements = append(statements, allActionsStatement("Allow", "*", b.Name))
@@ -51,14 +51,14 @@ func (c *call) authorize(b *buckets.Bucket, key string, action auth.Action,
 	return auth.VerifyPublicAccess(c.fiberCtx, fixedPolicy{policy: policy}, action, by, b.Name, key)
 }
 
-// mayUseVersion authorizes a request with the parameter versionId, for the action on a version. The
-// library has checked an anonymous request only for the latest version. It has checked a signed one
-// only for a version, although an empty parameter means the latest.
+// mayUseVersion authorizes a request with the parameter versionId, for the action on a version.
+// versitygw has checked an anonymous request only for the latest version. It has checked a signed
+// one only for a version, although an empty parameter means the latest.
 func mayUseVersion(ctx context.Context, name, key string, action auth.Action) error {
 	return onBucket(ctx, name, func(c *call, b *buckets.Bucket) error {
 		named := c.query("versionId") != ""
 		if !c.fast.QueryArgs().Has("versionId") || named != c.isAnonymous() {
-			return nil // the library has checked the right action
+			return nil // versitygw has checked the right action
 		}
 		if !named {
 			action = auth.Action(strings.Replace(string(action), "Version", "", 1))
@@ -70,8 +70,8 @@ func mayUseVersion(ctx context.Context, name, key string, action auth.Action) er
 	})
 }
 
-// mayOnVersion is may for a version that the URL does not name. Conditions on s3:VersionId read it
-// from there.
+// mayOnVersion is authorize for a version that the URL does not name. Conditions on s3:VersionId
+// read it from there.
 func (c *call) mayOnVersion(b *buckets.Bucket, key, version string, action auth.Action,
 	by auth.Permission) error {
 	c.fast.QueryArgs().Set("versionId", version)
@@ -79,8 +79,8 @@ func (c *call) mayOnVersion(b *buckets.Bucket, key, version string, action auth.
 	return c.authorize(b, key, action, by)
 }
 
-// checkConditionKeys refuses a request with a value that its operation does not use, but that the
-// library would offer to the conditions of a policy.
+// checkConditionKeys refuses a request with a value that its operation does not use, but that
+// versitygw would offer to the conditions of a policy.
 func (c *call) checkConditionKeys() error {
 	reads := c.r.Method == http.MethodGet || c.r.Method == http.MethodHead
 	if c.r.Header.Get(aclHeader) != "" && (reads || c.r.Method == http.MethodDelete) {
@@ -101,7 +101,7 @@ func (c *call) checkConditionKeys() error {
 	return nil
 }
 
-// mayConfigure authorizes an action on a setting that the library does not implement.
+// mayConfigure authorizes an action on a setting that versitygw does not implement.
 func (c *call) mayConfigure(action auth.Action) error {
 	name := c.firstBucket.Name
 	return c.translate(auth.VerifyAccess(c.fiberCtx, store{}, auth.AccessOptions{Acl: c.acl(),
@@ -124,7 +124,7 @@ func (c *call) mayGiveACL(b *buckets.Bucket, key string) error {
 		Acc: c.account(), Bucket: b.Name, Object: key, Actions: []auth.Action{auth.PutObjectAclAction}})
 }
 
-// mayUpload authorizes an upload. The library has not checked the key of a form, or the tags and
+// mayUpload authorizes an upload. versitygw has not checked the key of a form, or the tags and
 // the lock of a form or an anonymous upload.
 func (c *call) mayUpload(b *buckets.Bucket, o buckets.Object) error {
 	c.knowsFormKey = c.formFields() != nil

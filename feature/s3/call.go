@@ -22,31 +22,31 @@ import (
 // finds its request in the context.
 type store struct{ backend.BackendUnsupported }
 
-// call is one request.
+// call is the state of one S3 request.
 type call struct {
 	*Handler
 	ctx      context.Context
 	w        http.ResponseWriter
 	r        *http.Request
-	header   http.Header // of the response; the library's headers replace these
+	header   http.Header // of the response; versitygw's headers replace these
 	body     body
 	share    *upload.Share // nil: the request stores no content
 	fast     fasthttp.RequestCtx
-	fiberCtx fiber.Ctx // valid while the library serves the request
+	fiberCtx fiber.Ctx // valid while versitygw serves the request
 
 	// These are known before the signature is checked.
 	region, claimedKey string
 	form               map[string]string // the fields of a form upload
 
 	key         accounts.S3Key  // zero: the request is anonymous
-	firstBucket *buckets.Bucket // later lookups of it cost nothing
-	reply       any             // replaces the library's document in a successful response
-	action      string          // the operation, once the library has responded
-	routeErr    error           // the error of that response
+	firstBucket *buckets.Bucket // caches the request's first bucket lookup
+	reply       any             // replaces versitygw's document in a successful response
+	action      string          // the operation, once versitygw has responded
+	routeErr    error           // the error in versitygw's response
 
-	retentions map[versionID]buckets.Lock // those that the library has read
+	retentions map[versionID]buckets.Lock // the retentions that versitygw has read
 
-	knowsFormKey bool // the library has passed a form on, after checking it without its key
+	knowsFormKey bool // versitygw has passed a form on, after checking it without its key
 }
 
 type callKey struct{}
@@ -55,15 +55,15 @@ func callOf(ctx context.Context) *call { return ctx.Value(callKey{}).(*call) }
 
 func (c *call) query(name string) string { return string(c.fast.QueryArgs().Peek(name)) }
 
-// account returns the signer of the request. The library stops a request with a wrong signature
+// account returns the signer of the request. versitygw stops a request with a wrong signature
 // before it calls store again.
 func (c *call) account() auth.Account {
 	a, _ := c.fast.UserValue(string(utils.ContextKeyAccount)).(auth.Account)
 	return a
 }
 
-// asAnonymous returns the context of a request until admit knows its key. A visitor owns nothing,
-// and may do only what a bucket's policy or grants allow to everybody.
+// asAnonymous returns the context of a request until admit knows its key. An anonymous caller owns
+// nothing, and may do only what a bucket's policy or grants allow to everybody.
 func asAnonymous(ctx context.Context) context.Context {
 	return consensus.WithOwner(ctx, consensus.Owner{Name: "anonymous", Confined: true, Tenant: true})
 }
@@ -82,7 +82,7 @@ func (c *call) admit(bucket string) (err error) {
 		c.ctx = c.auditContext(c.key.Owner.Name, accounts.KindS3+" "+id)
 		c.ctx = consensus.WithOwner(c.ctx, c.key.Owner)
 		request.SetAccount(c.ctx, principal(c.key.Owner.Name))
-		if c.firstBucket != nil { // the library has looked for its CORS rules
+		if c.firstBucket != nil { // versitygw has looked for its CORS rules
 			c.logKeyUnlessPrivate(c.firstBucket)
 		}
 	}
@@ -126,7 +126,7 @@ func (c *call) bucket(name string) (*buckets.Bucket, error) {
 }
 
 // isSimpleWrite reports whether the request stores or deletes the latest version of one key, and
-// reads no other record of an object. The library checks no object lock for such a request, because
+// reads no other record of an object. versitygw checks no object lock for such a request, because
 // buckets with locks have versioning.
 func (c *call) isSimpleWrite() bool {
 	if c.r.Method != http.MethodPut && c.r.Method != http.MethodDelete || c.fiberCtx == nil {
@@ -155,7 +155,7 @@ func onBucket(ctx context.Context, name string, f func(*call, *buckets.Bucket) e
 	return err
 }
 
-// checkSupported refuses requests that the library would mistake for others, or serve without the
+// checkSupported refuses requests that versitygw would mistake for others, or serve without the
 // encryption that they ask for.
 func (c *call) checkSupported() s3err.S3Error {
 	for _, name := range []string{"X-Amz-Write-Offset-Bytes",
@@ -184,7 +184,7 @@ func text(s *string) string { return backend.GetStringFromPtr(s) }
 // optional returns nil for the empty string.
 func optional(s string) *string { return backend.GetPtrFromString(s) }
 
-// acl returns the ACL of the request's bucket. It is zero until the library has checked the
+// acl returns the ACL of the request's bucket. It is zero until versitygw has checked the
 // signature.
 func (c *call) acl() auth.ACL {
 	acl, _ := c.fast.UserValue(string(utils.ContextKeyParsedAcl)).(auth.ACL)

@@ -80,9 +80,9 @@ func checksummedBody(in any, content io.Reader) (checksumReader, error) {
 	return checksumReader{r, want.Algorithm, r.Sum}, nil
 }
 
-// computeChecksum returns content with a checksum that nobody has sent.
+// computeChecksum returns content with a checksum that the peer computes, and does not verify.
 func computeChecksum(content io.Reader, algorithm string) (checksumReader, error) {
-	if algorithm == defaultChecksum { // the library's takes half as long as the MD5 of the ETag
+	if algorithm == defaultChecksum { // versitygw's CRC is slow: half the time of the ETag's MD5
 		hash := crc64nvme.New()
 		sum := func() string { return utils.Base64SumString(hash.Sum(nil)) }
 		return checksumReader{io.TeeReader(content, hash), algorithm, sum}, nil

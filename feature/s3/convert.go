@@ -21,7 +21,7 @@ import (
 	"github.com/underlay/underlay/proxy/upload"
 )
 
-// convert builds the library's request.
+// convert builds versitygw's request.
 func (c *call) convert() s3err.S3Error {
 	c.fast.Init2(c.o.Proxies.connOf(c.r), nil, true)
 	c.fast.Response.Header.SetNoDefaultContentType(true)
@@ -43,14 +43,14 @@ func (c *call) convert() s3err.S3Error {
 	if length != 0 || c.r.Method == http.MethodPut {
 		c.fast.Request.SetBodyStream(&c.body, int(length))
 	}
-	if c.r.ContentLength < 0 && c.r.Method == http.MethodPut { // the library insists on a length
+	if c.r.ContentLength < 0 && c.r.Method == http.MethodPut { // versitygw insists on a length
 		c.fast.Request.Header.Set("Content-Length", "0")
 	}
 	return c.checkSupported()
 }
 
-// convertHead replaces the library's request with the head of c.r. It parses the headers again,
-// because the library reads metadata from their raw text.
+// convertHead replaces versitygw's request with the head of c.r. It parses the headers again,
+// because versitygw reads metadata from their raw text.
 func (c *call) convertHead() s3err.S3Error {
 	r, head := c.r, bytes.NewBuffer(make([]byte, 0, 1024))
 	c.fast.Request.Reset()
@@ -68,7 +68,7 @@ func (c *call) convertHead() s3err.S3Error {
 }
 
 // targetOf returns the path and the query of a request in a form that has no host. If "://" appears
-// anywhere, the library takes a leading //NAME for the host, and so for the bucket. The signature
+// anywhere, versitygw takes a leading //NAME for the host, and so for the bucket. The signature
 // covers only the header Host.
 func targetOf(r *http.Request) string {
 	target := r.RequestURI
@@ -78,7 +78,7 @@ func targetOf(r *http.Request) string {
 	return strings.ReplaceAll(target, "://", "%3A//")
 }
 
-// runUnrouted runs steps of the library on the request, outside of its router.
+// runUnrouted runs steps of versitygw on the request, outside of its router.
 func (c *call) runUnrouted(steps ...fiber.Handler) s3err.S3Error {
 	ctx := c.app.AcquireCtx(&c.fast)
 	defer c.app.ReleaseCtx(ctx)
@@ -90,7 +90,7 @@ func (c *call) runUnrouted(steps ...fiber.Handler) s3err.S3Error {
 	return nil
 }
 
-// asS3Error converts an error of the library about a malformed request.
+// asS3Error converts an error of versitygw about a malformed request.
 func asS3Error(err error) s3err.S3Error {
 	if known, ok := errors.AsType[s3err.S3Error](err); ok {
 		return known
@@ -129,7 +129,7 @@ type tlsClientConn struct{ net.Conn }
 func (tlsClientConn) Handshake() error                     { return nil }
 func (tlsClientConn) ConnectionState() tls.ConnectionState { return tls.ConnectionState{} }
 
-// body is the body of a request. It returns S3 errors, because the library would mistake
+// body is the body of a request. It returns S3 errors, because versitygw would mistake
 // io.ErrUnexpectedEOF for the end.
 type body struct {
 	from io.Reader

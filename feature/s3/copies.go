@@ -36,7 +36,7 @@ func setCopies(r *http.Request, b *buckets.Bucket) (any, error) {
 		if err := fault.ReadJSON(r, maxRequestBytes, &body); err != nil {
 			return nil, err
 		}
-		if err := replication.Copies(body).Check(); err != nil { // it refuses an empty body too
+		if err := replication.Copies(body).Check(); err != nil { // also refuses an empty body
 			return nil, err
 		}
 	}

@@ -23,7 +23,7 @@ func (c *call) copySource(source, owner *string,
 	when backend.PreConditions) (b *buckets.Bucket, o buckets.Object, err error) {
 	// Split before decoding, because a decoded key may contain the separator.
 	path, version, versioned := strings.Cut(text(source), versionQuery)
-	if versioned && version == "" { // the library has authorized another key
+	if versioned && version == "" { // versitygw has authorized another key
 		return nil, o, buckets.ErrBadID
 	}
 	path, err = url.QueryUnescape(path)
@@ -35,7 +35,7 @@ func (c *call) copySource(source, owner *string,
 	if err != nil {
 		return nil, o, err
 	}
-	if version != "" { // the library has taken the version for a part of the key
+	if version != "" { // versitygw has taken the version for a part of the key
 		err := c.mayOnVersion(b, key, version, auth.GetObjectVersionAction, auth.PermissionRead)
 		if err != nil {
 			return nil, o, err
@@ -105,7 +105,7 @@ func (store) CopyObject(ctx context.Context, in s3response.CopyObjectInput) (
 		if in.TaggingDirective != types.TaggingDirectiveReplace {
 			o.Tags = was.Tags
 		}
-		if !was.IsPrivate() && o.Meta[buckets.CidMeta] == was.Root() { // the client has sent it back
+		if !was.IsPrivate() && o.Meta[buckets.CidMeta] == was.Root() { // a client echoed the CID
 			delete(o.Meta, buckets.CidMeta)
 		}
 		o.StaysPrivate = o.StaysPrivate || home == b && was.StaysPrivate // a rename publishes nothing

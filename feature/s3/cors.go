@@ -27,7 +27,7 @@ func (store) PutBucketCors(ctx context.Context, name string, rules []byte) error
 	return putDocument(ctx, name, docCORS, string(rules))
 }
 
-// GetBucketCors returns the rules that the library applies. A bucket without any has the cluster's.
+// GetBucketCors returns the rules that versitygw applies. A bucket without any has the cluster's.
 // Faulty ones allow no origin.
 func (store) GetBucketCors(ctx context.Context, name string) ([]byte, error) {
 	return withBucket(ctx, name, func(c *call, b *buckets.Bucket) ([]byte, error) {
@@ -42,7 +42,7 @@ func (store) GetBucketCors(ctx context.Context, name string) ([]byte, error) {
 	})
 }
 
-// rulesFor returns CORS rules that allow all requests from some origins. The library also exposes
+// rulesFor returns CORS rules that allow all requests from some origins. versitygw also exposes
 // the ETag and the metadata.
 func rulesFor(origins []string) ([]byte, error) {
 	rule := auth.CORSRule{AllowedHeaders: []auth.CORSHeader{"*"}, MaxAgeSeconds: new(int32(600)),
@@ -63,7 +63,7 @@ func (c *call) allowOrigin() {
 		name, _, _ = strings.Cut(strings.TrimPrefix(c.r.URL.Path, "/"), "/")
 	}
 	bucket := func(fiber.Ctx) (string, error) { return name, nil }
-	_ = c.runUnrouted(middlewares.ApplyBucketCORS(store{}, bucket, "")) // the refusal says more
+	_ = c.runUnrouted(middlewares.ApplyBucketCORS(store{}, bucket, "")) // the first error wins
 }
 
 func (store) DeleteBucketCors(ctx context.Context, name string) error {

@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-// customSetting is a setting of buckets for which the library checks only the signature.
+// customSetting is a setting of buckets for which versitygw checks only the signature.
 type customSetting struct {
 	readAction, writeAction auth.Action
 	get                     func(*buckets.Bucket) (document string, err error)

@@ -19,7 +19,7 @@ import (
 
 // Documents implements buckets.Documents. It works also while the S3 API is off.
 type Documents struct {
-	app     *fiber.App // the library reads the conditions of a request from one of its contexts
+	app     *fiber.App // versitygw reads the conditions of a request from one of its contexts
 	proxies Proxies
 }
 
@@ -42,7 +42,7 @@ func (Documents) Check(kind, document string) error {
 	if err == nil {
 		return nil
 	}
-	if refused, ok := errors.AsType[s3err.S3Error](err); ok { // its own text is XML
+	if refused, ok := errors.AsType[s3err.S3Error](err); ok { // its Error method returns XML
 		err = errors.New(strings.TrimSuffix(refused.BaseError().Description, "."))
 	}
 	return fmt.Errorf("%s (%w)", effect, err)

@@ -45,7 +45,8 @@ func (c *call) wantsEncryption() (bool, error) {
 	return cmp.Or(wanted...) != "", nil
 }
 
-// checkEncryptionOf refuses a later request of an upload if it asks for encryption in vain.
+// checkEncryptionOf refuses a later request of an upload if it asks for encryption that the upload
+// does not have.
 func (c *call) checkEncryptionOf(b *buckets.Bucket, u buckets.Upload) error {
 	wanted, err := c.wantsEncryption()
 	if wanted && !b.IsPrivate() && !u.Object.StaysPrivate {

@@ -26,7 +26,7 @@ type Exporter struct{ Buckets *buckets.Store }
 
 // ExportedObject is an object in an export.
 type ExportedObject struct {
-	Account string // of its bucket; an adoption ignores it
+	Account string // the bucket's owner; an adoption ignores it
 	Claim   string // the owner of its bucket's claims; empty in the exports of release 0.3
 	Cid     string
 	Options clusterapi.PinOptions
@@ -56,7 +56,7 @@ func eachObjectOf(ctx context.Context, b *buckets.Bucket,
 	f func(ExportedObject, error) error) error {
 	of := ExportedObject{Account: b.Account, Claim: consensus.ForBucket + b.ID}
 	changing, err := b.KindProgress(ctx)
-	unsettled := changing != nil || err != nil // unknown matters only in a private bucket
+	unsettled := changing != nil || err != nil // an error matters only for a private bucket
 	for o, err := range b.Current(ctx) {
 		object := of
 		if err != nil {
@@ -154,7 +154,7 @@ func objectOf(b *buckets.Bucket, key string, headers map[string]string) (buckets
 // Presence says whether a bucket had an object before its adoption.
 type Presence int
 
-// The values of Found.
+// The values of Presence.
 const (
 	Absent  Presence = iota
 	Current          // as the latest version of its key

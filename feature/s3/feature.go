@@ -17,11 +17,11 @@ import (
 type Options struct {
 	Accounts *accounts.Guard
 	Sites    *sites.Sites // for buckets that are websites
-	// Listens is false on a peer without an S3 listener, which still does its duties for buckets.
+	// Listens is false on a peer without an S3 listener, which still runs the leader tasks.
 	Listens bool
-	Region  string         // the only one that clients may sign for; empty: any
+	Region  string         // the only region that clients may sign for; empty: any
 	Domain  string         // its subdomains are buckets
-	Origins []string       // of the websites that may use buckets without CORS rules
+	Origins []string       // the websites that may use buckets without CORS rules
 	Proxies Proxies        // whose headers name the client for the conditions of policies
 	Uploads *upload.Budget // nil: no limit
 	Logger  *slog.Logger

@@ -35,7 +35,7 @@ func (c *call) readForm() (length int64, _ s3err.S3Error) {
 		return length, nil
 	}
 	kind, params, _ := mime.ParseMediaType(c.r.Header.Get("Content-Type"))
-	if length <= 0 || kind != "multipart/form-data" { // the library refuses it
+	if length <= 0 || kind != "multipart/form-data" { // versitygw refuses it
 		return length, nil
 	}
 	head, grown, refused := c.expandForm(params["boundary"])
@@ -43,7 +43,7 @@ func (c *call) readForm() (length int64, _ s3err.S3Error) {
 		return 0, refused
 	}
 	length += grown
-	// The library checks the form's policy against the result of its own parser.
+	// versitygw checks the form's policy against the result of its own parser.
 	parser, err := utils.NewMultipartParser(bytes.NewReader(head), params["boundary"], length)
 	if err != nil {
 		return 0, asS3Error(err)
@@ -64,7 +64,7 @@ func (c *call) readForm() (length int64, _ s3err.S3Error) {
 }
 
 // expandForm reads a form into the beginning of its file, and replaces nameVariable in the fields.
-// The library then checks the policy against the result, as S3 does.
+// versitygw then checks the policy against the result, as S3 does.
 func (c *call) expandForm(boundary string) (head []byte, grown int64, _ s3err.S3Error) {
 	var read bytes.Buffer
 	form := multipart.NewReader(io.TeeReader(io.LimitReader(&c.body, maxFields), &read), boundary)
@@ -89,7 +89,7 @@ func (c *call) expandForm(boundary string) (head []byte, grown int64, _ s3err.S3
 	return head, int64(len(head) - read.Len()), nil
 }
 
-// redate gives a form the current date. The library refuses a form an hour after its date, although
+// redate gives a form the current date. versitygw refuses a form an hour after its date, although
 // its policy says how long it is valid. The signature covers only that policy.
 func redate(head []byte, fields map[string]string) []byte {
 	date, uses := fields["x-amz-date"], 0
@@ -104,16 +104,16 @@ func redate(head []byte, fields map[string]string) []byte {
 }
 
 // formFields returns the fields of a form upload by their lowercase names; nil for other requests,
-// and until the library has checked the form's signature.
+// and until versitygw has checked the form's signature.
 func (c *call) formFields() map[string]string {
 	form, _ := utils.ContextKeyObjectPostResult.Get(c.fiberCtx).(middlewares.PostObjectResult)
 	return form.Fields
 }
 
-// formStore is store with the steps that the library leaves out for forms.
+// formStore is store with the steps that versitygw leaves out for forms.
 type formStore struct{ store }
 
-// GetBucketAcl undoes redate. The library calls it after it has checked a form's signature, and
+// GetBucketAcl undoes redate. versitygw calls it after it has checked a form's signature, and
 // before it checks the fields against the form's policy.
 func (s formStore) GetBucketAcl(ctx context.Context, in *s3.GetBucketAclInput) ([]byte, error) {
 	c := callOf(ctx)
@@ -124,7 +124,7 @@ func (s formStore) GetBucketAcl(ctx context.Context, in *s3.GetBucketAclInput) (
 	return s.store.GetBucketAcl(ctx, in)
 }
 
-// PutObject adds the fields that the library drops from a form.
+// PutObject adds the fields that versitygw drops from a form.
 func (s formStore) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 	out s3response.PutObjectOutput, err error) {
 	c := callOf(ctx)

@@ -41,13 +41,13 @@ func (c *call) object(b *buckets.Bucket, key, version string) (buckets.Object, e
 
 // checkRead checks the conditions of a read. Clients see times only in whole seconds.
 func checkRead(o buckets.Object, when backend.PreConditions) error {
-	if matches(text(when.IfMatch), o) { // the library does not support lists
+	if matches(text(when.IfMatch), o) { // versitygw does not support lists
 		when.IfMatch = &o.ETag
 	}
 	if matchesWeakly(text(when.IfNoneMatch), o) {
 		when.IfNoneMatch = &o.ETag
 	}
-	if when.IfUnmodeSince != nil { // the library counts the same second as modified
+	if when.IfUnmodeSince != nil { // versitygw counts the same second as modified
 		when.IfUnmodeSince = new(when.IfUnmodeSince.Add(time.Nanosecond))
 	}
 	return backend.EvaluatePreconditions(o.ETag, o.Modified().Truncate(time.Second), when)
@@ -135,7 +135,7 @@ func (store) GetObject(ctx context.Context, in *s3.GetObjectInput) (*s3.GetObjec
 		c.setHeader("ETag", *etag(o.Content))
 		err = checkRead(o, backend.PreConditions{IfMatch: in.IfMatch, IfNoneMatch: in.IfNoneMatch,
 			IfModSince: in.IfModifiedSince, IfUnmodeSince: in.IfUnmodifiedSince})
-		if errors.Is(err, s3err.GetAPIError(s3err.ErrNotModified)) { // caches renew these
+		if errors.Is(err, s3err.GetAPIError(s3err.ErrNotModified)) { // caches refresh these headers
 			c.setHeader("Cache-Control", o.Headers["cache-control"])
 			c.setHeader("Expires", o.Headers["expires"])
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/versity/versitygw/s3err"
 )
 
-// The library reads a grant header as a list of bare account IDs, and reports an unknown account
+// versitygw reads a grant header as a list of bare account IDs, and reports an unknown account
 // as an internal error. S3's clients send id="ACCOUNT".
 
 const grantHeaders = "full-control read read-acp write write-acp"
@@ -20,7 +20,7 @@ func errGrantee() s3err.APIError {
 		`ID; in a grant header as id="ID". To open a bucket to everybody, use the ACL public-read.`)
 }
 
-// isAboutGrantee reports whether the library has failed because it does not know a grantee. That
+// isAboutGrantee reports whether versitygw has failed because it does not know a grantee. That
 // happens only after it has authorized the request.
 //
 // Foreign text of versitygw: its own error for this has no type.
@@ -29,8 +29,8 @@ func isAboutGrantee(err error) bool {
 		err != nil && strings.HasPrefix(err.Error(), "accounts does not exist")
 }
 
-// withBareGrantees returns a controller that runs another with the grant headers in the library's
-// form. The library has checked the signature.
+// withBareGrantees returns a controller that runs another with the grant headers in versitygw's
+// form. versitygw has checked the signature.
 func (c *call) withBareGrantees(run controllers.Controller) controllers.Controller {
 	for permission := range strings.FieldsSeq(grantHeaders) {
 		name := grantPrefix + permission

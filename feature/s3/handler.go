@@ -27,7 +27,7 @@ import (
 const (
 	maxRequests    = 4096    // concurrent; further ones get SlowDown
 	maxHeaderBytes = 8 << 10 // as in S3
-	// maxDocument bounds XML and JSON bodies, which the library reads into memory.
+	// maxDocument bounds XML and JSON bodies, which versitygw reads into memory.
 	maxDocument = 4 << 20
 	maxContent  = 5 << 30 // of a single-part object, and of a part
 	// maxGathered is the size of the largest content that shares a write with its headers.
@@ -38,9 +38,9 @@ const (
 type HandlerOptions struct {
 	Buckets  *buckets.Store
 	Accounts *accounts.Guard
-	Region   string   // the only one that clients may sign for; empty: any
+	Region   string   // the only region that clients may sign for; empty: any
 	Domain   string   // its subdomains are buckets
-	Origins  []string // of the websites that may use buckets without CORS rules
+	Origins  []string // the websites that may use buckets without CORS rules
 	Proxies  Proxies
 	Uploads  *upload.Budget
 	Logger   *slog.Logger
@@ -50,9 +50,9 @@ type HandlerOptions struct {
 type Handler struct {
 	o             HandlerOptions
 	defaultRegion string                     // the region of requests that name none
-	router                                   // of that region
-	routers       *lru.Cache[string, router] // of other regions
-	buildMu       sync.Mutex                 // held while one of those is built
+	router                                   // the router of the default region
+	routers       *lru.Cache[string, router] // the routers of other regions
+	buildMu       sync.Mutex                 // held while a router is built
 	signingKeys   *lru.Cache[signingScope, []byte]
 	limiter       fiber.Handler
 	noRoot        middlewares.RootUserConfig // credentials that nobody knows
@@ -60,7 +60,7 @@ type Handler struct {
 
 // NewHandler returns the handler.
 func NewHandler(o HandlerOptions) (h *Handler, err error) {
-	o.Domain = strings.ToLower(o.Domain) // the library compares it with a host in lower case
+	o.Domain = strings.ToLower(o.Domain) // versitygw compares it with a host in lower case
 	h = &Handler{o: o, defaultRegion: cmp.Or(o.Region, DefaultRegion),
 		limiter: middlewares.RateLimiter(maxRequests, nil, nil),
 		noRoot:  middlewares.RootUserConfig{Access: rand.Text(), Secret: rand.Text()}}
@@ -75,7 +75,7 @@ func NewHandler(o HandlerOptions) (h *Handler, err error) {
 func (h *Handler) iam() iam { return iam{guard: h.o.Accounts, signingKeys: h.signingKeys} }
 
 // hostBucket returns the bucket in the host name of a request, if it has one. It ignores case, as
-// the library does when it routes the request.
+// versitygw does when it routes the request.
 func (h *Handler) hostBucket(r *http.Request) (name string, ok bool) {
 	name, _, ok = strings.Cut(strings.ToLower(r.Host), "."+strings.ToLower(h.o.Domain))
 	return name, ok && h.o.Domain != ""

@@ -42,7 +42,7 @@ func startLaggingPair(t *testing.T) *laggingPair {
 	return p
 }
 
-// lagRace is a change through the leader, and then a request to a member that lacks the change.
+// lagRace is a change through the leader, and then a request to a member that has not applied it.
 type lagRace struct {
 	name string
 	// before prepares the bucket, which has the object "a". It returns the sender of the request, and

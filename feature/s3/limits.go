@@ -16,7 +16,7 @@ import (
 const bypassHeader = "x-amz-bypass-governance-retention"
 
 // checkObjectsOnly applies the limits of a key for objects only. It lists the allowed changes, so
-// that an operation of a later library is refused.
+// that an operation of a later versitygw is refused.
 func (c *call) checkObjectsOnly(bucket string) error {
 	if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {
 		return nil
@@ -31,7 +31,7 @@ func (c *call) checkObjectsOnly(bucket string) error {
 	case "PUT object", "POST bucket", // the latter is a form
 		"POST object?uploads", "PUT object?uploadId", "POST object?uploadId", "DELETE object?uploadId",
 		"PUT object?tagging", "DELETE object?tagging",
-		"PUT object?retention": // without the bypass, the library only extends it
+		"PUT object?retention": // without the bypass, versitygw only extends it
 		return nil
 	case "PUT object?legal-hold":
 		var hold types.ObjectLockLegalHold
@@ -59,7 +59,7 @@ func errLimit(text string) error {
 }
 
 // operation returns the request in the form "PUT object?tagging", with all parameters that might
-// select an operation. The library's route decides between bucket and object, so that the two
+// select an operation. versitygw's route decides between bucket and object, so that the two
 // cannot read an odd path differently.
 func (c *call) operation() string {
 	operation := c.r.Method + " bucket"

@@ -56,7 +56,7 @@ func objectOperations() []operation {
 		{deleting, "DELETE /b", "", ""},
 		{deleting, "DELETE /b?versionId=null", "", ""},
 		{deleting, "DELETE /b?partNumber=1", "", ""},
-		{managing, "DELETE /b?uploads", "", ""}, // the library would delete the object
+		{managing, "DELETE /b?uploads", "", ""}, // versitygw would delete the object
 	}
 	var simple []operation
 	for _, line := range []string{"GET //", "HEAD", "GET", "GET ?list-type=2", "GET ?location",
@@ -137,7 +137,7 @@ func tryOperations(owner caller, key api.S3Key, right int,
 		got := send(owner.as(key), fill(o.line), fill(o.body), headers...)
 		limited := got.status == http.StatusForbidden && strings.Contains(got.body, "This key")
 		switch {
-		case o.needs > right && !limited && got.texts("Code") != "400", // the library refuses odd keys
+		case o.needs > right && !limited && got.texts("Code") != "400", // versitygw refuses odd keys
 			o.needs <= right && limited,
 			o.needs <= right && right < managing && got.status >= 300:
 			owner.t.Errorf("a key with right %d: %s needs %d, and got %d: %s", right, got.request,
@@ -159,7 +159,7 @@ func (c caller) manage(line, body string) response {
 	return response{c.t, line + " " + body, w.Code, w.Header(), w.Body.String()}
 }
 
-// Terms are applied or refused. An earlier release cannot read a key that it would misjudge.
+// Options are applied or refused. An earlier release cannot read a key that it would misinterpret.
 func testKeyOptions(c caller) {
 	for _, body := range []string{`{"kind": "secret"}`, `{"kind": "private", "scopes": ["read"]}`,
 		`{"kind": "private", "no_delete": true}`, `{"no_delete": true, "objects_only": false}`} {

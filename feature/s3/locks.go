@@ -19,7 +19,7 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-// PutObjectLockConfiguration stores no time with the default retention. If it did, the library
+// PutObjectLockConfiguration stores no time with the default retention. If it did, versitygw
 // would count from the settings change instead of from each version's write.
 func (store) PutObjectLockConfiguration(ctx context.Context, name string, document []byte) error {
 	known := schema{"": "ObjectLockEnabled Rule", "Rule": "DefaultRetention",
@@ -74,8 +74,8 @@ type versionID struct {
 	stamp int64
 }
 
-// checkRetentionSeen refuses to change or delete a version whose retention the library has not
-// judged. It does so before the commit, and a concurrent request may come in between.
+// checkRetentionSeen refuses to change or delete a version whose retention versitygw has not
+// checked. That check comes before the commit, and a concurrent request may come in between.
 func (c *call) checkRetentionSeen(o buckets.Object) error {
 	seen := c.retentions[versionID{o.Key, o.Stamp}]
 	if o.Lock.Mode == "" || seen.Mode == o.Lock.Mode && seen.Until.Equal(o.Lock.Until) {
@@ -85,7 +85,7 @@ func (c *call) checkRetentionSeen(o buckets.Object) error {
 		"The retention of the object has changed during the request. Try again.")
 }
 
-// liftsRetention reports whether the library has refused an empty retention for its missing date.
+// liftsRetention reports whether versitygw has refused an empty retention for its missing date.
 func (c *call) liftsRetention() bool {
 	if _, invalid := errors.AsType[s3err.InvalidArgumentError](c.routeErr); !invalid {
 		return false
@@ -126,7 +126,7 @@ func (store) GetObjectRetention(ctx context.Context, name, key, version string) 
 		RetainUntilDate: &o.Lock.Until})
 }
 
-// renameRetention returns the controller that gives the library's document S3's root element.
+// renameRetention returns the controller that gives versitygw's document S3's root element.
 func (c *call) renameRetention() controllers.Controller {
 	var document rawXML
 	err := xml.Unmarshal(c.fast.Response.Body(), &document)

@@ -35,7 +35,7 @@ func (c *call) extensionOfMinIO() s3err.S3Error {
 	switch {
 	case strings.HasPrefix(c.r.URL.Path, "/minio/") && strings.Contains(c.r.UserAgent(), "madmin-go/"):
 		return instead("MinIO's admin API", "Use the command underlay.")
-	case c.probeOfMinIO(c.r) != "": // the listener answers the others
+	case c.probeOfMinIO(c.r) != "": // the listener serves the other health checks
 		return instead("The check for maintenance", "Use underlay status.")
 	case c.fast.QueryArgs().Has("events"):
 		return instead("Watching for events", "List the bucket instead.")

@@ -159,7 +159,7 @@ func (store) ListParts(ctx context.Context,
 			Initiator: d.Initiator, StorageClass: d.StorageClass, MaxParts: int(*in.MaxParts),
 			ChecksumAlgorithm: cmp.Or(d.ChecksumAlgorithm, "null"),
 			ChecksumType:      cmp.Or(d.ChecksumType, "null")}
-		out.PartNumberMarker, _ = strconv.Atoi(*in.PartNumberMarker) // the library has checked it
+		out.PartNumberMarker, _ = strconv.Atoi(*in.PartNumberMarker) // versitygw has checked it
 		parts, err := b.Parts(c.ctx, u)
 		if err != nil {
 			return err
@@ -189,7 +189,7 @@ func (store) ListMultipartUploads(ctx context.Context, in *s3.ListMultipartUploa
 		if err != nil {
 			return out, err
 		}
-		// The library looks for the upload of the marker only under the key after the marker.
+		// versitygw looks for the upload of the marker only under the key after the marker.
 		key, id := *in.KeyMarker, *in.UploadIdMarker
 		seen := slices.IndexFunc(all, func(u buckets.Upload) bool { return u.ID == id })
 		resumed := key != "" && uuid.Validate(id) == nil &&

@@ -16,7 +16,7 @@ import (
 )
 
 // Clients send x-amz-* values as headers, as parameters of the URL, or as fields of a form. This
-// file turns the other two into headers before the library routes the request. The library and the
+// file turns the other two into headers before versitygw routes the request. versitygw and the
 // rest of this package read only headers.
 
 const (
@@ -52,7 +52,7 @@ func addOnce(header http.Header, name, value string) s3err.S3Error {
 }
 
 // splitQuery returns the x-amz-* parameters as headers, and the others without those of the
-// signature. It uses the library's view of the query, because that is the signed one.
+// signature. It uses versitygw's view of the query, because that is the signed one.
 func (c *call) splitQuery() (amz http.Header, rest url.Values, _ s3err.S3Error) {
 	amz, rest = make(http.Header), make(url.Values)
 	for name, value := range c.fast.QueryArgs().All() {
@@ -134,7 +134,7 @@ func (c *call) verifySignature() s3err.S3Error {
 	}
 	err := c.runUnrouted(steps...)
 	if err != nil {
-		c.fast.ResetUserValues() // the library notes the account before it checks the signature
+		c.fast.ResetUserValues() // versitygw notes the account before it checks the signature
 		c.fast.SetUserValue(callKey{}, c)
 	}
 	return err

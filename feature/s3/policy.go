@@ -79,14 +79,14 @@ func widestDenial(faulty json.RawMessage, bucket string) (_ statement, denies bo
 	return denial, true
 }
 
-// ownersPolicy returns the policy for the owner's requests. The library denies everything that a
+// ownersPolicy returns the policy for the owner's requests. versitygw denies everything that a
 // policy does not allow, so the owner gets a statement that allows everything.
 func ownersPolicy(b *buckets.Bucket) ([]byte, error) {
 	owner := principal(b.Account)
 	return policyOf(append(statementsFor(b, owner), allActionsStatement("Allow", owner, b.Name))...)
 }
 
-// GetBucketPolicy returns the policy that the library evaluates. No stored statement applies to the
+// GetBucketPolicy returns the policy that versitygw evaluates. No stored statement applies to the
 // owner's requests for the policy itself.
 func (store) GetBucketPolicy(ctx context.Context, name string) ([]byte, error) {
 	return withBucket(ctx, name, func(c *call, b *buckets.Bucket) ([]byte, error) {

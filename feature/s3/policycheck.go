@@ -13,10 +13,10 @@ import (
 	"github.com/versity/versitygw/auth"
 )
 
-// The library skips the parts of a policy that it does not know. This file finds those parts.
+// versitygw skips the parts of a policy that it does not know. This file finds those parts.
 
-// jsonObject are the members of a JSON object, in order and with duplicates. Names match in any
-// case, as they do in the library.
+// jsonObject lists the members of a JSON object, in order and with duplicates. Names match in any
+// case, as they do in versitygw.
 type jsonObject []jsonMember
 
 type jsonMember struct {
@@ -56,7 +56,7 @@ func (all jsonObject) get(name string) json.RawMessage {
 	return nil
 }
 
-// checkUnique refuses duplicate names. The library would use only the last one.
+// checkUnique refuses duplicate names. versitygw would use only the last one.
 func (all jsonObject) checkUnique() error {
 	seen := make(map[string]bool)
 	for _, m := range all {
@@ -124,7 +124,7 @@ func eachStatement(policy []byte, check func(json.RawMessage) error) error {
 	return nil
 }
 
-// checkPolicy returns the first part of a policy that the library would not apply as written.
+// checkPolicy returns the first part of a policy that versitygw would not apply as written.
 func checkPolicy(policy []byte) error {
 	if err := eachStatement(policy, checkStatement); err != nil {
 		return err
@@ -247,7 +247,7 @@ func checkCondition(operator string, key jsonMember) error {
 	return checkLiterals(key.value)
 }
 
-// isOperand reports whether the library can read a value for a family of operators. It checks
+// isOperand reports whether versitygw can read a value for a family of operators. It checks
 // addresses itself.
 func isOperand(family, value string) bool {
 	_, notNumber := strconv.ParseFloat(value, 64)

@@ -11,8 +11,8 @@ import (
 	"github.com/versity/versitygw/s3api/controllers"
 )
 
-// The library refuses some usual forms of a policy. The stored policy says the same in a form that
-// the library evaluates, because members of 0.3 pass it on unchanged.
+// versitygw refuses some usual forms of a policy. The stored policy says the same in a form that
+// versitygw evaluates, because members of 0.3 pass it on unchanged.
 
 // docPolicyText is the policy as its author wrote it, if the stored one differs.
 const docPolicyText = "policy-text"
@@ -62,7 +62,7 @@ func expandWildcard(element, value string) []string {
 }
 
 // forValidation replaces a resource whose wildcards match the name of a bucket with the kinds of
-// resource that it covers there. The library evaluates such wildcards, but does not accept them.
+// resource that it covers there. versitygw evaluates such wildcards, but does not accept them.
 func forValidation(bucket string) rewriter {
 	return func(element, value string) []string {
 		pattern, isARN := strings.CutPrefix(value, auth.ResourceArnPrefix)
@@ -80,8 +80,8 @@ func forValidation(bucket string) rewriter {
 	}
 }
 
-// retryPutPolicy amends the library's refusal of a policy, or returns nil. It names an
-// unsupported element, and stores a policy that the library refuses only for its form. The library
+// retryPutPolicy amends versitygw's refusal of a policy, or returns nil. It names an
+// unsupported element, and stores a policy that versitygw refuses only for its form. versitygw
 // has authorized the request.
 func (c *call) retryPutPolicy() controllers.Controller {
 	text, name := c.fast.Request.Body(), c.firstBucket.Name

@@ -45,7 +45,7 @@ func testPolicyForms(c caller) {
 				c.t.Errorf("%s: got %s, want %s", policy, got, row.want)
 			}
 			other.as(c.bob).do("GET /open/a").denied()
-			// Members of earlier releases pass the stored policy to the library unchanged.
+			// Members of earlier releases pass the stored policy to versitygw unchanged.
 			if _, err := auth.ParsePolicyDocument([]byte(c.stored().Documents[docPolicy])); err != nil {
 				c.t.Errorf("%s: the library cannot read the stored form: %v", policy, err)
 			}

@@ -36,7 +36,7 @@ func versionWith(ctx context.Context, name, key, version string,
 		o, err := b.Get(c.ctx, key, version)
 		deletes := c.r.Method != http.MethodGet && c.r.Method != http.MethodPut
 		if errors.Is(err, buckets.ErrNoVersion) && deletes {
-			return o, buckets.ErrNoKey // so that the library lets a repeated deletion succeed
+			return o, buckets.ErrNoKey // so that versitygw lets a repeated deletion succeed
 		}
 		if err != nil {
 			return o, err

@@ -144,7 +144,7 @@ func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 			in.ContentDisposition, in.ContentLanguage, in.CacheControl, in.Expires,
 			in.WebsiteRedirectLocation, in.Tagging, in.Metadata, in.ObjectLockMode,
 			in.ObjectLockRetainUntilDate, in.ObjectLockLegalHoldStatus})
-		if denied := c.mayUpload(b, o); denied != nil { // first, to tell strangers nothing
+		if denied := c.mayUpload(b, o); denied != nil { // first, so that other errors leak nothing
 			return denied
 		}
 		if err != nil {

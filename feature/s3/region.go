@@ -16,17 +16,17 @@ import (
 	"github.com/versity/versitygw/s3response"
 )
 
-// A router of the library accepts signatures for one region. Unless the operator has chosen that,
+// A router of versitygw accepts signatures for one region. Unless the operator has chosen that,
 // each request gets the router of the region in its signature, where all buckets appear to be.
 
 const (
 	// DefaultRegion is the region of requests that name none, and the suggestion for new keys.
 	DefaultRegion = "us-east-1"
-	maxRegions    = 32 // whose routers are cached
+	maxRegions    = 32 // the number of regions whose routers are cached
 	maxRegionName = 64
 )
 
-// router is the library's API for one region.
+// router is versitygw's API for one region.
 type router struct {
 	app         *fiber.App
 	serve       fasthttp.RequestHandler
@@ -41,7 +41,7 @@ func (h *Handler) newRouter(region string) (router, error) {
 	if err != nil {
 		return router{}, fmt.Errorf("set up the S3 API: %w", err)
 	}
-	// The library serves only on sockets of its own, and has no accessor for its router. A proxy to
+	// versitygw serves only on sockets of its own, and has no accessor for its router. A proxy to
 	// such a socket would copy every byte, and lose the context and the address of the client.
 	field := reflect.ValueOf(server).Elem().FieldByName("app")
 	if !field.IsValid() || field.Type() != reflect.TypeFor[*fiber.App]() {
@@ -51,7 +51,7 @@ func (h *Handler) newRouter(region string) (router, error) {
 	return router{app, app.Handler(), server.Router.Ctrl}, nil
 }
 
-// route lets the library serve the request.
+// route lets versitygw serve the request.
 func (c *call) route() s3err.S3Error {
 	r, err := c.routerOfRegion()
 	if err != nil {
@@ -89,7 +89,7 @@ func (c *call) routerOfRegion() (router, s3err.S3Error) {
 }
 
 // adoptRegion moves the request to the region of a credential, KEY/DATE/REGION/s3/aws4_request,
-// unless the operator has chosen one. The library refuses a malformed credential.
+// unless the operator has chosen one. versitygw refuses a malformed credential.
 func (c *call) adoptRegion(credential string) {
 	parts := strings.SplitN(credential, "/", 4)
 	if c.o.Region == "" && len(parts) == 4 && len(parts[2]) <= maxRegionName {
@@ -98,7 +98,7 @@ func (c *call) adoptRegion(credential string) {
 }
 
 // dropLocation removes the region from the body of CreateBucket, unless the operator has chosen
-// one. The library has checked the signature.
+// one. versitygw has checked the signature.
 func (c *call) dropLocation() {
 	var asked s3response.CreateBucketConfiguration
 	if c.o.Region != "" || xml.Unmarshal(c.fast.Request.Body(), &asked) != nil {

@@ -49,7 +49,7 @@ func getDocument(ctx context.Context, name, kind string, absent s3err.ErrorCode)
 	})
 }
 
-// checkVersioning refuses the parts of a request that the library drops.
+// checkVersioning refuses the parts of a request that versitygw drops.
 func checkVersioning(document []byte) error {
 	if err := (schema{"": "Status MfaDelete MFADelete"}).check(document); err != nil {
 		return err
@@ -103,7 +103,7 @@ func (store) PutBucketOwnershipControls(ctx context.Context, name string,
 	})
 }
 
-// GetBucketOwnershipControls also decides whether the library accepts an ACL. Until the owner
+// GetBucketOwnershipControls also decides whether versitygw accepts an ACL. Until the owner
 // chooses, ACLs are off, and setting one turns them on.
 func (store) GetBucketOwnershipControls(ctx context.Context,
 	name string) (types.ObjectOwnership, error) {

@@ -23,7 +23,7 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// The library supports only version 4 signatures. Older clients use version 2, and boto3 presigns
+// versitygw supports only version 4 signatures. Older clients use version 2, and boto3 presigns
 // URLs with it by default. The peer verifies that signature and re-signs the request.
 
 const (
@@ -37,7 +37,7 @@ const (
 	maxSkew = 15 * time.Minute
 )
 
-// upgradeSignature replaces a valid version 2 signature with a version 4 one. The library refuses
+// upgradeSignature replaces a valid version 2 signature with a version 4 one. versitygw refuses
 // any version 2 signature that remains.
 func (c *call) upgradeSignature() s3err.S3Error {
 	credential, inHeader := strings.CutPrefix(c.r.Header.Get("Authorization"), "AWS ")
@@ -81,7 +81,7 @@ func (c *call) upgradeSignature() s3err.S3Error {
 	return c.signV4(r, key)
 }
 
-// signV4 gives a request a version 4 signature, and makes it the call's.
+// signV4 gives a request a version 4 signature, and stores it in c.r.
 func (c *call) signV4(r *http.Request, key accounts.S3Key) s3err.S3Error {
 	payload := r.Header.Get(payloadHeader)
 	if len(payload) != 2*sha256.Size {
@@ -92,7 +92,7 @@ func (c *call) signV4(r *http.Request, key accounts.S3Key) s3err.S3Error {
 	}
 	r.URL.RawPath = escape(r.URL.Path)
 	r.Header.Set(payloadHeader, payload)
-	// Only these need a signature. The library rewrites some other headers, such as Cookie.
+	// Only these need a signature. versitygw rewrites some other headers, such as Cookie.
 	signed := &http.Request{Method: r.Method, URL: r.URL, Host: r.Host, Header: r.Header.Clone()}
 	maps.DeleteFunc(signed.Header,
 		func(name string, _ []string) bool { return !strings.HasPrefix(name, amzPrefix) })

@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/feature/s3/buckets"
 )
 
-// replyTags sorts the tags of the response. The library's order is random.
+// replyTags sorts the tags of the response. versitygw's order is random.
 func (c *call) replyTags(tags map[string]string) map[string]string {
 	var sorted s3response.Tagging
 	for _, key := range slices.Sorted(maps.Keys(tags)) {

@@ -10,14 +10,15 @@ import (
 )
 
 // Evaluated is the only place that decides whether a snapshot is complete: a restore brings all of
-// it back, at once and from its own files, as far as anybody knows. It returns s with that verdict.
+// it back, at once and from its own files, as far as anybody knows. It returns s with Complete
+// updated.
 func (s Summary) Evaluated() Summary {
 	s.Complete = s.Complete && s.Lacking == 0 && s.Damaged == 0 && s.Archived == 0 &&
 		s.Error == "" && !s.Suspect()
 	return s
 }
 
-// Assess judges snapshots by the destination's listings, and by the notes of damage. It reads no
+// Assess evaluates snapshots by the destination's listings, and by the notes of damage. It reads no
 // content, and needs no catalog.
 func (repo *Repository) Assess(ctx context.Context, all []Snapshot) error {
 	in, err := repo.takeInventory(ctx)
@@ -38,7 +39,7 @@ func (repo *Repository) Assess(ctx context.Context, all []Snapshot) error {
 	return g.Wait()
 }
 
-// AssessAll returns all snapshots with their verdicts, the oldest first.
+// AssessAll returns all snapshots as Assess evaluates them, the oldest first.
 func (repo *Repository) AssessAll(ctx context.Context) ([]Snapshot, error) {
 	all, err := repo.Snapshots(ctx)
 	if err != nil || len(all) == 0 {
@@ -67,7 +68,7 @@ func (repo *Repository) assess(ctx context.Context, s *Snapshot, in inventory,
 	return nil
 }
 
-// count adds one of a snapshot's files to its findings.
+// count counts one of a snapshot's files if it is damaged or archived.
 func (s *Summary) count(f folder.File, damaged bool) {
 	if damaged {
 		s.Damaged++
@@ -76,7 +77,7 @@ func (s *Summary) count(f folder.File, damaged bool) {
 	}
 }
 
-// inventory describes the packs by their listings.
+// inventory lists the destination's pack files, and the recorded damage.
 type inventory struct {
 	packs map[string]folder.File
 	noted map[string]bool // the names of damaged packs and snapshots
@@ -97,7 +98,7 @@ func (repo *Repository) takeInventory(ctx context.Context) (in inventory, err er
 	return in, err
 }
 
-// evaluate adds the findings about a snapshot's packs, and returns it with its verdict.
+// evaluate counts a snapshot's damaged and archived packs, and updates Complete.
 func (in inventory) evaluate(s Summary, used packUsage) Summary {
 	var bytes uint64
 	for name := range used {

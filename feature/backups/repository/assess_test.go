@@ -13,7 +13,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// After each harm a listing shows the snapshot as incomplete, and the next backup is complete.
+// After each kind of damage a listing shows the snapshot as incomplete, and the next backup is
+// complete.
 func TestDamageEndsCompleteness(t *testing.T) {
 	restore := func(w *world, s Snapshot) {
 		w.read(s, func(r *Reader) {
@@ -67,7 +68,7 @@ func TestDamageEndsCompleteness(t *testing.T) {
 	}
 }
 
-// editList returns a harm that changes a list, with a valid checksum. A check follows.
+// editList returns a fault that changes a list, with a valid checksum. A check follows.
 func editList(change func(*packList)) func(*world, Snapshot, string) error {
 	return func(w *world, _ Snapshot, _ string) error {
 		file := w.files(listsDir)[0]

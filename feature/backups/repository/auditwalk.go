@@ -8,7 +8,7 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// maxCauses bounds the packs that are named for one root.
+// maxCauses bounds the damaged packs that are reported for one root.
 const maxCauses = 16
 
 // auditWalk is a walk through the catalog that finds out which roots are whole. It reads no
@@ -24,7 +24,7 @@ type auditWalk struct {
 
 func newWalkID() uint64 { return rand.Uint64() | 1 }
 
-// directWalkID returns a walk's number for blocks that it has visited without those below them.
+// directWalkID returns the ID with which a walk marks a block that it visits without its children.
 func directWalkID(walk uint64) uint64 { return walk + 1 }
 
 func (c *catalog) newAuditWalk() *auditWalk {
@@ -34,7 +34,7 @@ func (c *catalog) newAuditWalk() *auditWalk {
 // walkFrame is a block whose links are being followed.
 type walkFrame struct {
 	cid       cid.Cid
-	links     []cid.Cid // those that are left
+	links     []cid.Cid // the links still to follow
 	causes    []packID
 	needsMark bool
 }
@@ -95,8 +95,8 @@ func (s *auditWalk) enter(c cid.Cid) (v walkFrame, err error) {
 	return walkFrame{c, links, causes, s.markAll || len(links) > 0}, err
 }
 
-// directCauses is causes for one block. Its mark must not look like the result for the blocks below
-// it.
+// directCauses is lossCauses for a direct pin. Its mark must not look like the result for the
+// blocks below it.
 func (s *auditWalk) directCauses(c cid.Cid) ([]packID, error) {
 	if _, inline := inlineLinks(c); inline {
 		return nil, nil
@@ -111,7 +111,7 @@ func (s *auditWalk) directCauses(c cid.Cid) ([]packID, error) {
 	return causes, s.catalog.setMark(c, walkMark{directWalkID(s.walk), causes})
 }
 
-// count looks one block up.
+// count adds a block's size to the usage of its pack, or returns the pack that has lost it.
 func (s *auditWalk) count(c cid.Cid) (causes []packID, err error) {
 	at, ok, err := s.catalog.find(c)
 	if err != nil || !ok {

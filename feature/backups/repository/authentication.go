@@ -10,17 +10,19 @@ import (
 	"github.com/underlay/underlay/api"
 )
 
-// The code in a snapshot's file is a keyed hash of that file with an empty code. Blocks need none,
+// The MAC in a snapshot's file is computed over that file with an empty MAC. Blocks need none,
 // because the authenticated roots name them by their hashes.
 
-// errRotated reports that the state of a draft needs a secret that is no longer current.
+// errRotated reports that an unpublished snapshot is sealed with a secret that is no longer
+// current.
 var errRotated = errors.New("the cluster's secret has changed during the backup")
 
 // Secrets are the cluster's secrets, see package secrets.
 type Secrets interface {
-	// Mark identifies the current secret.
+	// Mark returns the fingerprint of the current secret.
 	Mark() string
-	// Code returns the code of a text under the secret with a mark, or nil for an unknown one.
+	// Code returns the MAC of a text under the secret with the fingerprint mark, or nil if it is
+	// unknown.
 	Code(mark string, text []byte) []byte
 }
 
@@ -28,7 +30,7 @@ type Secrets interface {
 // from the rank From on, and knows their secrets up to the rank To.
 type AuthenticatedRange struct {
 	Cluster, From, To string
-	ID                string // of one that it has authenticated, whatever the file says now
+	ID                string // a snapshot that the cluster has authenticated, whatever its file says
 }
 
 func (p AuthenticatedRange) hadMAC(s Snapshot) bool {
@@ -40,7 +42,7 @@ func (p AuthenticatedRange) hadKnownSecret(s Snapshot) bool {
 	return s.ID == p.ID || p.hadMAC(s) && s.Rank() <= p.To
 }
 
-// encode returns the file of a snapshot, with its code.
+// encode returns the file of a snapshot, with its MAC.
 func (repo *Repository) encode(s Snapshot) ([]byte, error) {
 	s.MAC = ""
 	text, err := json.MarshalIndent(s, "", "  ")
@@ -56,7 +58,7 @@ func (repo *Repository) encode(s Snapshot) ([]byte, error) {
 	return append(text, '\n'), err
 }
 
-// authenticate compares a file with its code.
+// authenticate compares a snapshot's file with its MAC.
 func (repo *Repository) authenticate(s Snapshot, file []byte) string {
 	if s.MAC == "" {
 		if s.SecretMark+s.SortsAs != "" || len(s.Sizes)+len(s.Privatized) > 0 || repo.o.Authenticated.hadMAC(s) {
@@ -74,7 +76,7 @@ func (repo *Repository) authenticate(s Snapshot, file []byte) string {
 	return api.Authentic
 }
 
-// findStripped marks the snapshots without a code that follow one with a code.
+// findStripped marks the snapshots without a MAC that follow one with a MAC.
 func findStripped(all []Snapshot) {
 	coded := false
 	for i, s := range all {

@@ -95,7 +95,7 @@ func TestALaterSecretIsNoForgery(t *testing.T) {
 	}
 }
 
-// The state needs the secret of its moment, so a snapshot must not name a later one.
+// The state needs the secret that sealed it, so a snapshot must not name a later one.
 func TestARotationDuringABackupStartsItAgain(t *testing.T) {
 	w := newWorld(t)
 	w.save()

@@ -21,29 +21,29 @@ import (
 
 // The first bytes of the catalog's keys.
 const (
-	keyLocations = 'b' // and a CID: the places of the block. Merging appends one.
+	keyLocations = 'b' // and a CID: the block's locations. Merging appends one.
 	keyLinks     = 'l' // and a CID: its links, if it has any
 	keyMark      = 'm' // and a CID: the last walk that has visited it, and that walk's result
 	keyPack      = 'p' // and a name: the size and the blocks of a pack whose list was read
-	keyStale     = 's' // the number of places in packs that are gone
+	keyStale     = 's' // the number of block locations in packs that are gone
 )
 
 const (
 	locationBytes = 16
 	catalogCache  = 32 << 20
-	marksPerCheck = 1 << 14 // of the free space
+	marksPerCheck = 1 << 14 // walk marks between two checks of free space
 	catalogTable  = 8 << 20
 )
 
-// catalog is a local index of the lists in a destination. It is only a cache: sync decides from the
-// destination's files which packs count, so a crash may lose any recent part of it.
+// catalog is a local index of the blocks in a destination's packs. It is only a cache: sync decides
+// from the destination's files which packs are usable, so a crash may lose any recent part of it.
 type catalog struct {
 	dir string
 	log *slog.Logger
 	db  *pebble.DB
-	// tryDamaged is set if the caller checks each block, see wholePack.
+	// tryDamaged also uses packs with damage at an unknown offset. The caller must verify each block.
 	tryDamaged bool
-	marks      int // set so far, by the one goroutine that walks
+	marks      int // the number of walk marks set; only one goroutine walks
 
 	mu    sync.RWMutex
 	packs map[packID]*pack
@@ -52,7 +52,7 @@ type catalog struct {
 // pack is the state of a pack in the destination.
 type pack struct {
 	name       string
-	size       int64           // of its file; 0: it is missing
+	size       int64           // the size of the pack's file; 0: it is missing
 	listedSize int64           // the size in its list; 0: unknown
 	damaged    map[uint32]bool // the offsets of damaged blocks, or wholePack
 	archived   bool
@@ -70,13 +70,13 @@ func (p *pack) isBetter(other *pack) bool {
 // Restores try them all.
 const wholePack = 0
 
-// blockLocation is a copy of a block.
+// blockLocation is the position of one copy of a block in a pack.
 type blockLocation struct {
 	pack           packID
 	offset, length uint32
 }
 
-// decodeLocation decodes the first of a block's places.
+// decodeLocation decodes the first of a block's locations.
 func decodeLocation(value []byte) blockLocation {
 	return blockLocation{packID(binary.BigEndian.Uint64(value)), binary.BigEndian.Uint32(value[8:]),
 		binary.BigEndian.Uint32(value[12:])}
@@ -149,7 +149,7 @@ func (c *catalog) read(key []byte, f func(value []byte)) error {
 	return closer.Close()
 }
 
-// add enters the list of a pack.
+// add indexes the blocks in a pack's list.
 func (c *catalog) add(name string, l packList) error {
 	if err := checkFreeSpace(c.dir); err != nil {
 		return err
@@ -174,7 +174,7 @@ func (c *catalog) add(name string, l packList) error {
 	return nil
 }
 
-// activate makes the blocks of a pack count.
+// activate makes lookups find the blocks of a pack.
 func (c *catalog) activate(p *pack) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -182,7 +182,7 @@ func (c *catalog) activate(p *pack) {
 }
 
 // find returns the intact copy of a block in the best pack. If there is none, ok is false, and
-// the place belongs to a lost copy, or is in noPack.
+// the location belongs to a lost copy, or is in noPack.
 func (c *catalog) find(block cid.Cid) (best blockLocation, ok bool, err error) {
 	err = c.read(key(keyLocations, block), func(value []byte) {
 		c.mu.RLock()
@@ -216,14 +216,14 @@ func (c *catalog) links(block cid.Cid) (links []cid.Cid, err error) {
 	return links, errors.Join(err, in.Err)
 }
 
-// nameOf returns the name of a pack that counts.
+// nameOf returns the name of an active pack.
 func (c *catalog) nameOf(id packID) string {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.packs[id].name
 }
 
-// markDamaged stops the use of a copy.
+// markDamaged excludes one copy of a block from lookups.
 func (c *catalog) markDamaged(at blockLocation) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -247,7 +247,7 @@ func (c *catalog) setDamage(id packID, offsets []uint32) (before []uint32) {
 	return before
 }
 
-// markMissing stops the use of a pack.
+// markMissing excludes a pack from lookups.
 func (c *catalog) markMissing(id packID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

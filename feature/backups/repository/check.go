@@ -19,10 +19,10 @@ import (
 // parallelChecks is the number of packs that a check has in memory.
 const parallelChecks = 3
 
-// Check describes a check.
+// Check has the options of a verification of the backups.
 type Check struct {
 	// Share limits the check to the latest snapshot, and to reading this share of its packs, or one
-	// at least. They follow the pack After. 0: the check reads everything.
+	// a lower bound. They follow the pack After. 0: the check reads everything.
 	Share float64
 	After string
 	// RecordDamage writes the damage into the destination, so that the next backup replaces those
@@ -33,7 +33,6 @@ type Check struct {
 	Rate     uint64 // bytes a second; 0: no limit
 }
 
-// checkRun is a running check.
 type checkRun struct {
 	*Repository
 	Check
@@ -117,7 +116,7 @@ func (c *checkRun) countIncomplete(ctx context.Context, all []Snapshot) error {
 	return nil
 }
 
-// choose returns the packs to read, of sorted ones.
+// choose selects the packs that this check reads from the sorted names.
 func (c Check) choose(names []string) []string {
 	if c.Share == 0 {
 		return names
@@ -150,7 +149,7 @@ func (c *checkRun) checkSnapshots(ctx context.Context, all []Snapshot,
 			file, err = c.checkParts(ctx, s, needed)
 		}
 		switch {
-		case s.Archived > 0, errors.Is(err, folder.ErrArchived): // judge counts it
+		case s.Archived > 0, errors.Is(err, folder.ErrArchived): // countIncomplete counts it
 		case err != nil && !isLost(err):
 			return nil, err
 		case s.Suspect():
@@ -169,7 +168,7 @@ func (c *checkRun) checkSnapshots(ctx context.Context, all []Snapshot,
 	return intact, nil
 }
 
-// record keeps the findings about a pack or a snapshot, and notes them if they have changed.
+// record remembers the damage of a pack or snapshot, and updates its damage note after a change.
 func (c *checkRun) record(ctx context.Context, name string, changed bool, offsets []uint32) {
 	switch noted := len(c.notes[name]) > 0; {
 	case !c.RecordDamage:
@@ -243,8 +242,8 @@ func (c *checkRun) checkPack(ctx context.Context, name string, buffer []byte) ([
 		c.catalog.markMissing(id)
 		return buffer, nil
 	case errors.Is(err, folder.ErrArchived) && c.catalog.packs[id].archived:
-		return buffer, nil // judge counts it
-	case errors.Is(err, folder.ErrArchived): // in a tier that listings do not show
+		return buffer, nil // countIncomplete counts it
+	case errors.Is(err, folder.ErrArchived): // listings do not show this archive tier
 		c.catalog.setDamage(id, nil)
 		c.record(ctx, name, false, []uint32{wholePack})
 		return buffer, nil
@@ -258,7 +257,7 @@ func (c *checkRun) checkPack(ctx context.Context, name string, buffer []byte) ([
 	return data, c.limiter.wait(ctx, len(data))
 }
 
-// reportLostRoots reports the roots that lack blocks because of damage, each with its latest
+// reportLostRoots reports the roots with missing blocks because of damage, each with its latest
 // snapshot.
 func (c *checkRun) reportLostRoots(ctx context.Context, all []Snapshot) error {
 	c.hooks.Step("finding the affected content")

@@ -18,19 +18,19 @@ const (
 	packBuffers = 3
 )
 
-// copier writes the blocks that the destination lacks into new packs.
+// copier writes the blocks missing from the destination into new packs.
 type copier struct {
 	*backupRun
 	walk    uint64
 	uploads *errgroup.Group
-	buffers chan []byte // free ones
+	buffers chan []byte // the unused pack buffers
 
-	stack  []pendingBlock // a stack
-	batch  []pendingBlock // the next batch
+	stack  []pendingBlock // the blocks still to visit
+	batch  []pendingBlock // the blocks to fetch next
 	pack   openPack
-	inPack map[string][]cid.Cid // the links of its blocks, by their keys
+	inPack map[string][]cid.Cid // the links of the open pack's blocks, by their keys
 
-	// memberUnreachable is set if a block was missing while some member could not be asked.
+	// memberUnreachable is set if a block was missing while some member was unreachable.
 	memberUnreachable bool
 }
 
@@ -68,7 +68,7 @@ func (s *backupRun) copyBlocks(ctx context.Context,
 	return c.memberUnreachable, err
 }
 
-// advance empties the stack. Some blocks may still be wanted afterwards.
+// advance visits all blocks on the stack. It may leave a partial batch unfetched.
 func (c *copier) advance(ctx context.Context) error {
 	for len(c.stack) > 0 && ctx.Err() == nil {
 		s := c.stack[len(c.stack)-1]
@@ -120,7 +120,7 @@ func (c *copier) follow(s pendingBlock, links []cid.Cid) error {
 	return c.catalog.setMark(s.cid, walkMark{walk: c.walk})
 }
 
-// fetch copies the wanted blocks.
+// fetch reads the current batch of blocks from the cluster, and adds them to packs.
 func (c *copier) fetch(ctx context.Context) error {
 	type result struct {
 		data []byte
@@ -152,7 +152,7 @@ func (c *copier) fetch(ctx context.Context) error {
 			return err
 		}
 	}
-	for i, s := range slices.Backward(wanted) { // the first one's links end up on top
+	for i, s := range slices.Backward(wanted) { // so the first block's links are visited first
 		if err := c.follow(s, below[i]); err != nil {
 			return err
 		}
@@ -160,7 +160,8 @@ func (c *copier) fetch(ctx context.Context) error {
 	return nil
 }
 
-// skipBlock goes on without a block of the cluster. The catalog may know its links.
+// skipBlock skips a block that the cluster cannot supply. It returns the links that the catalog
+// knows.
 func (c *copier) skipBlock(ctx context.Context, block cid.Cid, why error) ([]cid.Cid, error) {
 	_, saved, err := c.catalog.find(block)
 	if err != nil {
@@ -217,7 +218,7 @@ func (c *copier) closePack(ctx context.Context) error {
 	c.catalog.activate(&pack{name: name, size: l.size, listedSize: l.size})
 	clear(c.inPack)
 	buffer := <-c.buffers
-	if buffer == nil { // this is no small backup
+	if buffer == nil { // the backup needs several packs, so allocate a full buffer
 		buffer = make([]byte, 0, c.packSize+partBuffer)
 	}
 	c.pack = newPack(buffer)

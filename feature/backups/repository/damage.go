@@ -39,8 +39,8 @@ func (repo *Repository) verify(ctx context.Context, name string, buffer []byte,
 	return data, damaged, nil
 }
 
-// compare returns the offsets of a pack's damaged blocks. A list has no key, so somebody may also
-// have taken blocks or links out of it. It is not truthful then.
+// compare returns the offsets of a pack's damaged blocks. A list is not authenticated, so somebody
+// may also have taken blocks or links out of it. listMatches is false then.
 func (l packList) compare(data []byte) (damaged []uint32, listMatches bool) {
 	end := len(carHeader)
 	var present []blockhash.Block // of the first entries; the pack may be truncated
@@ -78,7 +78,7 @@ func verifyWithoutList(data []byte) (damaged []uint32) {
 	return []uint32{wholePack}
 }
 
-// reportPacks reports those of some packs that are known to be damaged or missing, and whether
+// reportPacks reports the named packs that are known to be damaged or missing, and whether
 // there are any.
 func (repo *Repository) reportPacks(names []string, report func(Problem)) (damaged bool) {
 	for _, name := range names {
@@ -117,8 +117,8 @@ func (c *catalog) wantedSize(id packID) int64 {
 	return 0
 }
 
-// isDamage reports whether a root lacks blocks that its snapshot may have had. The backup has
-// reported the others.
+// isDamage reports whether a root's missing blocks may have been lost after the backup, which has
+// reported those missing before.
 func (c *catalog) isDamage(s Snapshot, causes []packID) bool {
 	return len(causes) > 0 &&
 		(s.Lacking == 0 || !slices.Equal(causes, []packID{noPack}) || c.anyUnknown())

@@ -1,6 +1,6 @@
 // Package repository is the format of a destination for backups, and the work on it. A snapshot is
-// the replicated state of one moment, and the blocks below its roots. Snapshots share packs of
-// blocks. docs/reference/formats.md describes the files.
+// a consistent copy of the replicated state, and the blocks below its roots. Snapshots share packs
+// of blocks. docs/reference/formats.md describes the files.
 //
 // Promise: a file is written once, after all files that it refers to. A snapshot is therefore
 // visible only when it is whole, and any work may be killed and repeated. A block is returned only
@@ -10,7 +10,7 @@
 //
 // Not promised: that two writers can work at once. The caller ensures that, see [JobHooks].
 //
-// Start reading at save.go, and at assess.go, which judges snapshots. catalog.go is the local
+// Start reading at save.go, and at assess.go, which evaluates snapshots. catalog.go is the local
 // index of the packs' lists, which has all links, so that walks read no content. prune.go removes,
 // check.go verifies, and reader.go serves blocks.
 package repository

@@ -45,7 +45,7 @@ type world struct {
 
 	blocks        map[cid.Cid][]byte
 	roots         []Root
-	unreachable   map[cid.Cid]bool // blocks of a member that does not answer
+	unreachable   map[cid.Cid]bool // blocks of a member that does not reply
 	reads         atomic.Int64
 	privatized    PrivatizedBuckets
 	secrets       secrets
@@ -165,7 +165,7 @@ func (w *world) Report(p Problem) {
 	w.problems = append(w.problems, p)
 }
 
-// with calls f with a vault, as one job has it.
+// with calls f with a repository, as one job has it.
 func (w *world) with(dir string, f func(*Repository)) {
 	w.t.Helper()
 	w.problems = nil

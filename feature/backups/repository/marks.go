@@ -9,10 +9,11 @@ import (
 	"github.com/ipfs/go-cid"
 )
 
-// walkMark is a walk's note on a block. Marks are on the disk, so that memory stays flat.
+// walkMark records that a DAG walk has visited a block. Marks are on the disk, so that memory stays
+// flat.
 type walkMark struct {
 	walk   uint64   // 0: no walk has visited the block
-	causes []packID // see survey
+	causes []packID // see auditWalk.lossCauses
 }
 
 func (c *catalog) markOf(block cid.Cid) (m walkMark, err error) {
@@ -38,7 +39,7 @@ func (c *catalog) setMark(block cid.Cid, m walkMark) error {
 	return c.db.Set(key(keyMark, block), value, pebble.NoSync)
 }
 
-// packsWithUnvisited returns the packs with a block that a survey with markAll has not visited.
+// packsWithUnvisited returns the packs with a block that an auditWalk with markAll has not visited.
 func (c *catalog) packsWithUnvisited(ctx context.Context, walk uint64) (map[packID]bool, error) {
 	it, err := c.db.NewIter(
 		&pebble.IterOptions{LowerBound: []byte{keyLocations}, UpperBound: []byte{keyLocations + 1}})

@@ -10,13 +10,13 @@ import (
 	"strings"
 )
 
-// A note in the folder damaged tells later work about a damaged pack or snapshot. Backups then
-// write the blocks of that pack again, and nothing that relies on it is complete.
+// A damage note is a file in damagedDir that tells later jobs about a damaged pack or snapshot.
+// Backups then write the blocks of that pack again, and nothing that relies on it is complete.
 
-// maxNote bounds the file of a note, in bytes.
+// maxNote bounds the file of a damage note, in bytes.
 const maxNote = 1 << 20
 
-// listNotes returns the files of the notes, by the names of their packs and snapshots.
+// listNotes returns the files of the damage notes, by the names of their packs and snapshots.
 func (repo *Repository) listNotes(ctx context.Context) (map[string][]string, error) {
 	files, err := repo.listing(ctx, damagedDir)
 	notes := make(map[string][]string)
@@ -28,7 +28,7 @@ func (repo *Repository) listNotes(ctx context.Context) (map[string][]string, err
 	return notes, err
 }
 
-// loadDamageNotes applies the notes to the catalog.
+// loadDamageNotes marks the destination's recorded damage in the catalog.
 func (repo *Repository) loadDamageNotes(ctx context.Context) error {
 	notes, err := repo.listNotes(ctx)
 	if err != nil {
@@ -56,7 +56,7 @@ func (repo *Repository) loadDamageNotes(ctx context.Context) error {
 	return nil
 }
 
-// readNote returns the offsets in a note. An unreadable one may be about any block.
+// readNote returns the block offsets in a damage note. An unreadable note covers the whole pack.
 func (repo *Repository) readNote(ctx context.Context, file string) (offsets []uint32, err error) {
 	data, err := repo.readFile(ctx, file, maxNote, nil)
 	if err != nil && !isUnreadable(err) {
@@ -68,7 +68,7 @@ func (repo *Repository) readNote(ctx context.Context, file string) (offsets []ui
 	return offsets, nil
 }
 
-// writeNote writes a note. If that fails, the name is among the unnoted ones.
+// writeNote records damage in the destination. If that fails, UnrecordedDamage lists the name.
 func (repo *Repository) writeNote(ctx context.Context, name string, offsets ...uint32) error {
 	text, _ := json.Marshal(offsets) // numbers never fail
 	file := fmt.Sprintf("%s/%s.%s.json", damagedDir, name, newName(repo.o.Now()))
@@ -80,7 +80,7 @@ func (repo *Repository) writeNote(ctx context.Context, name string, offsets ...u
 	return nil
 }
 
-// replaceNotes replaces the notes about a name with the result of reading all of it.
+// replaceNotes replaces the damage notes of a pack or snapshot with the result of a full check.
 func (repo *Repository) replaceNotes(ctx context.Context, name string, old []string,
 	offsets []uint32) error {
 	if len(offsets) == 0 {
@@ -105,7 +105,7 @@ func (repo *Repository) setUnrecorded(name string, is bool) {
 	}
 }
 
-// UnrecordedDamage returns the damaged packs and snapshots that have no note, because the
+// UnrecordedDamage returns the damaged packs and snapshots that have no damage note, because the
 // destination was full or read-only. The caller keeps them for later work. Any goroutine may call
 // it.
 func (repo *Repository) UnrecordedDamage() []string {

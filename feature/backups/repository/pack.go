@@ -15,9 +15,9 @@ const (
 	// A pack is closed at packBytes or packBlocks. Both bound the memory of a backup.
 	packBytes  = 16 << 20
 	packBlocks = 16 << 10
-	// maxPack bounds the size that a list may give its pack. It leaves room for one oversized block.
+	// maxPack bounds the pack size that a block list may state. It allows for one oversized block.
 	maxPack = 1 << 30
-	// maxUnlisted bounds a list, and a pack whose list is lost.
+	// maxUnlisted bounds the bytes of a pack's block list, and of a pack whose list is lost.
 	maxUnlisted = 4 * packBytes
 )
 

@@ -30,7 +30,7 @@ const (
 )
 
 const (
-	partWindow = 4 << 20 // of the compression
+	partWindow = 4 << 20 // zstd's window size
 	partBuffer = 64 << 10
 	maxRoot    = 16 << 20 // bytes of a root's record
 )
@@ -79,7 +79,7 @@ func (repo *Repository) storePart(write func(io.Writer) error) (*Part, error) {
 	return p, nil
 }
 
-// compress is store for bytes that are not compressed yet.
+// compress is storePart for bytes that are not compressed yet.
 func (repo *Repository) compress(write func(io.Writer) error) (*Part, error) {
 	return repo.storePart(func(w io.Writer) error {
 		out, err := zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest),
@@ -92,7 +92,7 @@ func (repo *Repository) compress(write func(io.Writer) error) (*Part, error) {
 	})
 }
 
-// State downloads the state of a snapshot, and checks it. With note, it notes any damage.
+// State downloads the state of a snapshot, and checks it. If note is set, it records damage.
 func (repo *Repository) State(ctx context.Context, s Snapshot, note bool) (*Part, error) {
 	if note {
 		return repo.downloadOrNote(ctx, s, statePart)
@@ -111,13 +111,13 @@ func (repo *Repository) CheckRoots(ctx context.Context, id string) error {
 	return err
 }
 
-// downloadOrNote is download for a restore. It notes a damaged part, unless that has a note.
+// downloadOrNote is download for a restore. It writes a damage note for a damaged part, once.
 func (repo *Repository) downloadOrNote(ctx context.Context, s Snapshot,
 	part string) (*Part, error) {
 	p, err := repo.download(ctx, s, part)
-	if isLost(err) && !errors.Is(err, fs.ErrNotExist) { // listings show a missing one
+	if isLost(err) && !errors.Is(err, fs.ErrNotExist) { // listings already show a missing part
 		if notes, err := repo.listNotes(ctx); err == nil && len(notes[s.ID]) == 0 {
-			_ = repo.writeNote(ctx, s.ID, wholePack) // Unnoted has it otherwise
+			_ = repo.writeNote(ctx, s.ID, wholePack) // see UnrecordedDamage
 		}
 	}
 	return p, err
@@ -149,7 +149,7 @@ type Root struct {
 	Cid    cid.Cid
 	Direct bool   // only this block
 	Tree   bool   // a tree of files, and not a pin
-	Name   string // for people
+	Name   string // for display
 }
 
 // The flags of a root's record.
@@ -197,7 +197,7 @@ func (p *Part) eachRoot(f func(Root) error) error {
 	}
 }
 
-// packUsage has about how many bytes a snapshot needs of each pack, by the pack's name.
+// packUsage maps a pack's name to the approximate bytes that a snapshot needs from it.
 type packUsage map[string]int64
 
 func (u packUsage) write(w io.Writer) error {

@@ -11,7 +11,7 @@ import (
 // of their IDs, because the names of private buckets are confidential.
 type PrivatizedBuckets map[string]Privatization
 
-// Privatization is the change of one bucket.
+// Privatization is one bucket's change from IPFS to private.
 type Privatization struct {
 	Since time.Time `json:"since"`
 	Done  bool      `json:"done,omitempty"` // all its objects are encrypted
@@ -37,7 +37,7 @@ func (c PrivatizedBuckets) finished() PrivatizedBuckets {
 	return done
 }
 
-// covers reports whether c has all the finished changes of a later list.
+// covers reports whether c has all the finished privatizations of a later list.
 func (c PrivatizedBuckets) covers(later PrivatizedBuckets) bool {
 	for key, change := range later.finished() {
 		if !c[key].Done || !c[key].Since.Equal(change.Since) {

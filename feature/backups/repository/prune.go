@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/feature/moves/folder"
 )
 
-// removeBatch is the number of files that are removed after one confirmation.
+// removeBatch is the number of files that are removed after one call of CheckExclusive.
 const removeBatch = 256
 
 // Prune removes the snapshots that are not kept, and the files that the others do not need. That
@@ -21,7 +21,7 @@ func (repo *Repository) Prune(ctx context.Context, keep Retention, dry bool,
 	return repo.prune(ctx, keep, nil, dry, w)
 }
 
-// prune is Prune, which leaves some more packs.
+// prune is like Prune, but also keeps the packs in spared.
 func (repo *Repository) prune(ctx context.Context, keep Retention, spared packUsage, dry bool,
 	w JobHooks) (PruneResult, error) {
 	w.Step("pruning")
@@ -64,8 +64,8 @@ func (repo *Repository) prune(ctx context.Context, keep Retention, spared packUs
 	return done, nil
 }
 
-// neededBy returns the packs of the kept snapshots. For an unreadable one that is unknown, so all
-// packs that are older than it count.
+// neededBy returns the packs of the kept snapshots. An unreadable snapshot counts as needing all
+// older packs.
 func (repo *Repository) neededBy(ctx context.Context, all []Snapshot,
 	kept map[string]bool) (map[string]bool, error) {
 	needed := make(map[string]bool)
@@ -107,8 +107,9 @@ func countRemoved(done *PruneResult, files map[string]folder.File) {
 	}
 }
 
-// remove removes files. A confirmation before the packs shows that no backup has begun while they
-// still had their lists, so a prune that is paused afterwards removes nothing that is in use.
+// remove removes files. A call of CheckExclusive before the packs shows that no backup has begun
+// while they still had their lists, so a prune that is paused afterwards removes nothing that is in
+// use.
 func (repo *Repository) remove(ctx context.Context, files []string, w JobHooks) error {
 	for batch := range slices.Chunk(files, removeBatch) {
 		if err := w.CheckExclusive(ctx); err != nil {

@@ -43,7 +43,7 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-// While a pin is missing for good, no snapshot is complete. One that lacks more must not win.
+// While a pin is missing for good, no snapshot is complete. One that misses more must not win.
 func TestRetentionPrefersTheFewestMissingRoots(t *testing.T) {
 	var all []Snapshot
 	for i, missing := range []int{1, 1, 50, 50} {

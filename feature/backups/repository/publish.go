@@ -9,12 +9,12 @@ import (
 	"github.com/underlay/underlay/api"
 )
 
-// publish writes the parts of a draft, and then the file that makes it a snapshot.
+// publish writes the parts of a new snapshot, and then the file that makes it visible.
 func (s *backupRun) publish(ctx context.Context, d *draft) (Snapshot, error) {
 	s.hooks.Step("writing the snapshot")
 	made := Snapshot{Format: format, Summary: d.Evaluated(), Cluster: s.Cluster,
 		Privatized: d.privatized, Purged: d.purged}
-	made.Lacking += len(d.rootErrors) // at least
+	made.Lacking += len(d.rootErrors) // a lower bound
 	now := s.o.Now()
 	if made.ID = nameAfter(s.last, now); timeOf(made.ID).Sub(now) > maxSkew {
 		made.ID, made.SortsAs = newName(now), made.ID
@@ -46,7 +46,7 @@ func (s *backupRun) publish(ctx context.Context, d *draft) (Snapshot, error) {
 	return made, s.reportMissing(ctx, d)
 }
 
-// checkUnchanged refuses a draft if the destination has changed under it. Another cluster may
+// checkUnchanged fails if the destination has changed during the backup. Another cluster may
 // have written and pruned there, or another disk may be mounted.
 func (s *backupRun) checkUnchanged(ctx context.Context, d *draft) (inventory, error) {
 	in, err := s.takeInventory(ctx)
@@ -68,7 +68,7 @@ func (s *backupRun) checkUnchanged(ctx context.Context, d *draft) (inventory, er
 	return in, err
 }
 
-// uploadParts writes the parts of a draft, and enters them in its snapshot.
+// uploadParts writes the parts of a new snapshot, and records their hashes and sizes in it.
 func (s *backupRun) uploadParts(ctx context.Context, d *draft, made *Snapshot) error {
 	packs, err := s.compress(d.used.write)
 	if err != nil {

@@ -27,7 +27,7 @@ const (
 )
 
 // Reader serves the blocks of a snapshot's roots, and no others. Packs also have removed content,
-// which must stay unavailable. Any goroutine may use a Reader, but only one may call Admit.
+// which must stay unavailable. Any goroutine may use a Reader, but only one may call ServeRoots.
 type Reader struct {
 	repo     *Repository
 	snapshot Snapshot
@@ -40,21 +40,21 @@ type Reader struct {
 	noted       sync.Map // has the packID of each pack with a new note
 }
 
-// window is a piece of a pack.
+// window is a cached byte range of a pack.
 type window struct {
 	mu   sync.Mutex // held while it is read
 	data []byte     // nil: not read yet
 }
 
-// Read returns a reader of the snapshot with an ID, which serves nothing before Admit. It must be
-// closed before the vault, which has no other use meanwhile.
+// Read returns a reader of the snapshot with an ID, which serves nothing before ServeRoots. It must
+// be closed before the repository, which has no other use meanwhile.
 func (repo *Repository) Read(ctx context.Context, id string) (*Reader, error) {
 	s, err := repo.readSnapshot(ctx, id)
 	if err != nil {
 		return nil, err
 	}
 	used, err := repo.usageOf(ctx, s)
-	if err != nil && !isLost(err) { // it only serves to name missing packs
+	if err != nil && !isLost(err) { // the pack usage only serves to name missing packs
 		return nil, err
 	}
 	repo.catalog.tryDamaged = true
@@ -81,7 +81,7 @@ func (r *Reader) recheckDamaged(ctx context.Context) error {
 	c := r.repo.catalog
 	for _, name := range r.packs {
 		if p := c.packs[idOf(name)]; len(p.damaged) == 0 || p.damaged[wholePack] {
-			c.setDamage(idOf(name), nil) // Get finds it
+			c.setDamage(idOf(name), nil) // Get rediscovers the damage
 			continue
 		}
 		_, damaged, err := r.repo.verify(ctx, name, nil, func(Problem) {})
@@ -119,7 +119,7 @@ func (r *Reader) ServeRoots(ctx context.Context, wanted func(Root) (bool, error)
 	return lost, errors.Join(err, c.flush())
 }
 
-// Recheck reports whether a missing or truncated pack is back. Admit must follow then.
+// Recheck reports whether a missing or truncated pack is back. ServeRoots must follow then.
 func (r *Reader) Recheck(ctx context.Context) (found bool) {
 	c := r.repo.catalog
 	for _, name := range r.packs {
@@ -141,7 +141,7 @@ func (r *Reader) Recheck(ctx context.Context) (found bool) {
 // DamageCount counts the damage that Get has found.
 func (r *Reader) DamageCount() int64 { return r.damageCount.Load() }
 
-// HasAllBlocks reports whether the last Admit has found all blocks of a root.
+// HasAllBlocks reports whether the last ServeRoots has found all blocks of a root.
 func (r *Reader) HasAllBlocks(root cid.Cid) (bool, error) {
 	m, err := r.repo.catalog.markOf(root)
 	return m.walk != 0 && len(m.causes) == 0, err
@@ -165,7 +165,7 @@ func (r *Reader) Get(ctx context.Context, block cid.Cid) ([]byte, error) {
 		if err != nil && !isLost(err) {
 			return nil, err
 		}
-		// A disk that is gone for a moment must not make its packs count as lost.
+		// A disk that is briefly unmounted must not make its packs count as lost.
 		if _, err := r.repo.readSnapshot(ctx, r.snapshot.ID); err != nil {
 			return nil, fmt.Errorf("snapshot %s is gone too; mount the destination again, or give it up "+
 				"with \"underlay backup stop\": %w", r.snapshot.ID, err)
@@ -185,14 +185,14 @@ func (r *Reader) Get(ctx context.Context, block cid.Cid) ([]byte, error) {
 // the note distrusts them all.
 func (r *Reader) noteOnce(ctx context.Context, id packID) {
 	if _, noted := r.noted.LoadOrStore(id, true); !noted {
-		_ = r.repo.writeNote(ctx, r.repo.catalog.nameOf(id), wholePack) // Unnoted has it otherwise
+		_ = r.repo.writeNote(ctx, r.repo.catalog.nameOf(id), wholePack) // see UnrecordedDamage
 	}
 }
 
-// UnrecordedDamage is [Vault.UnrecordedDamage].
+// UnrecordedDamage is [Repository.UnrecordedDamage].
 func (r *Reader) UnrecordedDamage() []string { return r.repo.UnrecordedDamage() }
 
-// read returns the bytes at a place. They are fewer if the pack ends early.
+// read returns the bytes of a block. They are fewer if the pack ends early.
 func (r *Reader) read(ctx context.Context, at blockLocation) ([]byte, error) {
 	if !r.repo.o.HighLatency && at.length > smallBlock {
 		return r.repo.readRange(ctx, at)

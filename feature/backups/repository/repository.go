@@ -19,20 +19,21 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 )
 
-// Options configure a Vault.
+// Options configure a Repository.
 type Options struct {
 	Folder folder.Folder
 	// HighLatency says that a request to the folder costs more than sending a megabyte.
 	HighLatency bool
-	// Dir is a local directory for the catalog and for temporary files. One Vault at a time uses it.
+	// Dir is a local directory for the catalog and for temporary files. One Repository at a time uses
+	// it.
 	Dir     string
 	Secrets Secrets
 	Now     func() time.Time
 	Logger  *slog.Logger
 
-	// The caller may know these from earlier work.
+	// These fields carry the results of earlier jobs.
 	Authenticated    AuthenticatedRange
-	UnrecordedDamage []string // see Vault.Unnoted
+	UnrecordedDamage []string // see Repository.UnrecordedDamage
 }
 
 // Repository is an open destination. One goroutine at a time may use it.
@@ -45,7 +46,7 @@ type Repository struct {
 	unrecorded map[string]bool
 }
 
-// New returns a vault, without reading anything yet. Close must be called.
+// New returns a repository, without reading anything yet. Close must be called.
 func New(o Options) *Repository {
 	repo := &Repository{o: o, packSize: packBytes, unrecorded: make(map[string]bool),
 		catalog: &catalog{dir: filepath.Join(o.Dir, "catalog"), log: o.Logger}}
@@ -61,13 +62,13 @@ func (repo *Repository) Close() error { return repo.catalog.close() }
 // JobHooks connects a backup, a check or a prune with its caller. Any goroutine may call its
 // methods.
 type JobHooks interface {
-	// CheckExclusive returns nil if no other work on the destination has begun since this one.
+	// CheckExclusive returns nil if no other job on the destination has begun since this one.
 	CheckExclusive(ctx context.Context) error
 	// Step names the current step.
 	Step(text string)
 	// CountBytes counts bytes of content that were read, and bytes that were written.
 	CountBytes(read, written int)
-	// Report receives a problem that does not end the work.
+	// Report receives a problem that does not end the job.
 	Report(Problem)
 }
 
@@ -136,10 +137,9 @@ type freeSpaceGuard struct{ dir string }
 // Write implements io.Writer.
 func (w freeSpaceGuard) Write(p []byte) (int, error) { return len(p), checkFreeSpace(w.dir) }
 
-// byteLimiter limits bytes per second.
 type byteLimiter struct{ limiter *rate.Limiter }
 
-// newByteLimiter returns a limit; 0: none.
+// newByteLimiter returns a rate limiter. 0 means no limit.
 func newByteLimiter(bytesPerSecond uint64) byteLimiter {
 	if bytesPerSecond == 0 {
 		return byteLimiter{}

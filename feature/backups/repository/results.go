@@ -42,7 +42,7 @@ type CheckResult struct {
 	Unauthenticated  int  `json:"unauthenticated,omitempty"`
 }
 
-// Problem is a damaged file or lacking content, see api.BackupProblem.
+// Problem is a damaged file or missing content, see api.BackupProblem.
 type Problem struct {
 	File     string `json:"file,omitempty"`
 	Cid      string `json:"cid,omitempty"`

@@ -46,9 +46,9 @@ func (c *catalog) sparsePacks(previous Snapshot, used packUsage) map[packID]bool
 
 func (p *pack) isSparse(used int64) bool { return 2*(used+int64(len(carHeader))) < p.size }
 
-// purge writes the packs again that may have content from before it was concealed. Those are all
-// with any block that the draft does not need, because the old blocks of a bucket are unknown. The
-// packs of a previous snapshot that has been purged are clean.
+// purge rewrites the packs that may have plaintext of a bucket that is now private. Those are all
+// with any block that the new snapshot does not need, because the old blocks of a bucket are
+// unknown. The packs of a previous snapshot that has been purged are clean.
 func (s *backupRun) purge(ctx context.Context, d *draft) error {
 	if len(d.privatized.finished()) == 0 && !s.Purge {
 		return nil
@@ -96,7 +96,7 @@ func (s *backupRun) salvage(ctx context.Context, block cid.Cid) (data []byte, ok
 // bucket that has become private.
 func (s Snapshot) MayKeepPlaintext() bool { return !s.Purged && len(s.Privatized.finished()) > 0 }
 
-// packsWithUnused returns those of some packs that have a block below none of the roots.
+// packsWithUnused returns the packs in among that have a block that no root references.
 func (s *backupRun) packsWithUnused(ctx context.Context, roots *Part,
 	among packUsage) (map[packID]bool, error) {
 	walk := s.catalog.newAuditWalk()
@@ -116,7 +116,7 @@ func (s *backupRun) packsWithUnused(ctx context.Context, roots *Part,
 	return dirty, err
 }
 
-// ArchivedPacks counts the packs that the last work has found in an archive class.
+// ArchivedPacks counts the packs that the last job has found in an archive class.
 func (repo *Repository) ArchivedPacks() (packs int) {
 	for _, p := range repo.catalog.packs {
 		if p.archived {

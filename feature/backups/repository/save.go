@@ -13,14 +13,14 @@ import (
 	"github.com/underlay/underlay/feature/moves/folder"
 )
 
-// maxRounds bounds the states that one backup takes. Clients may remove content between the state
-// and the copy. The next round then has a state without it, and little left to copy.
+// maxRounds bounds how often one backup captures the state. Clients may remove content between the
+// state and the copy. The next round then has a state without it, and little left to copy.
 const maxRounds = 3
 
 // maxAttempts bounds the fresh starts of one backup, after a rotation or in a full destination.
 const maxAttempts = 3
 
-// ErrBlockMissing reports a block that all members lack.
+// ErrBlockMissing reports a block that no member has.
 var ErrBlockMissing = errors.New("no member has the block")
 
 // Backup describes a new snapshot.
@@ -28,12 +28,13 @@ type Backup struct {
 	Cluster string // see Snapshot
 	// CheckChain may refuse the destination's snapshots, before anything is written.
 	CheckChain func(all []Snapshot) error
-	// Capture calls f once, with the cluster at one moment.
+	// Capture calls f once, with a consistent view of the cluster's state.
 	Capture func(ctx context.Context, f func(ClusterState) error) error
 	// Block returns a block of the cluster. After any error other than ErrBlockMissing itself, the
 	// block counts as unavailable and not as lost. It is called concurrently.
 	Block func(ctx context.Context, c cid.Cid) ([]byte, error)
-	// Announce is Work.Confirm for the last write, which makes a snapshot with this rank visible.
+	// Announce is JobHooks.CheckExclusive for the last write, which makes a snapshot with this rank
+	// visible.
 	Announce func(ctx context.Context, rank string) error
 	// Purge gives up all packs with unused blocks, as if a bucket had just become private.
 	Purge bool
@@ -41,7 +42,7 @@ type Backup struct {
 	Rate  uint64    // bytes a second; 0: no limit
 }
 
-// ClusterState is the cluster at one moment.
+// ClusterState is a consistent view of the cluster: its replicated state, and the roots to save.
 type ClusterState struct {
 	State func(io.Writer) error
 	// Roots calls f for each root, or with the reason why one is unknown.
@@ -58,32 +59,32 @@ type backupRun struct {
 
 	// These describe the destination at the start of an attempt.
 	earlier      []Snapshot
-	previous     Snapshot  // the latest of them
-	previousUsed packUsage // nil if that is unknown
+	previous     Snapshot  // the latest earlier snapshot
+	previousUsed packUsage // the packs of previous; nil if unknown
 
 	rewrite map[packID]bool // packs whose blocks are written again
-	purging map[packID]bool // those of them that a purge gives up
+	purging map[packID]bool // the packs in rewrite that a purge gives up
 	last    string          // the greatest name of a pack, or rank of a snapshot
 }
 
-// countingHooks is work that remembers its written bytes.
+// countingHooks wraps JobHooks, and adds up the written bytes.
 type countingHooks struct {
 	JobHooks
 	written atomic.Uint64
 }
 
-// CountBytes implements Work.
+// CountBytes implements JobHooks.
 func (c *countingHooks) CountBytes(read, written int) {
 	c.written.Add(uint64(written))
 	c.JobHooks.CountBytes(read, written)
 }
 
-// draft is a snapshot whose blocks are in the destination.
+// draft is an unpublished snapshot whose blocks are in the destination.
 type draft struct {
 	Summary
 	state, roots      *Part
 	privatized        PrivatizedBuckets
-	lastOldPack       string  // packs with greater names are from after the changes in concealed
+	lastOldPack       string  // later packs were written after the changes in privatized
 	rootErrors        []error // why roots are not in the list
 	memberUnreachable bool    // see copier
 	purged            bool
@@ -97,8 +98,8 @@ func (d *draft) reset() {
 	*d = draft{}
 }
 
-// Save makes a snapshot, and returns it with its verdict. It writes only the blocks that the
-// destination lacks, so it also resumes an interrupted backup. Content that it cannot read is
+// Save makes a snapshot, and evaluates whether it is complete. It writes only the blocks missing
+// from the destination, so it also resumes an interrupted backup. Content that it cannot read is
 // reported, and the rest is saved.
 func (repo *Repository) Save(ctx context.Context, b Backup, w JobHooks) (Snapshot, error) {
 	s := &backupRun{Repository: repo, Backup: b, hooks: &countingHooks{JobHooks: w},
@@ -162,7 +163,7 @@ func (s *backupRun) begin(ctx context.Context) (err error) {
 		s.previous = s.earlier[len(s.earlier)-1]
 	}
 	if len(s.previous.Parts) > 0 && !s.previous.Suspect() {
-		s.previousUsed, _ = s.usageOf(ctx, s.previous) // without it some packs only stay longer
+		s.previousUsed, _ = s.usageOf(ctx, s.previous) // an error only delays a rewrite
 	}
 	s.rewrite, s.purging = s.catalog.unusablePacks(), nil
 	maps.Copy(s.rewrite, s.catalog.sparsePacks(s.previous, s.previousUsed))
@@ -173,7 +174,7 @@ func (s *backupRun) begin(ctx context.Context) (err error) {
 	return nil
 }
 
-// pruneForSpace prunes a full destination. It leaves the packs with which the draft would resume.
+// pruneForSpace prunes a full destination. It leaves the packs with which the backup would resume.
 func (s *backupRun) pruneForSpace(ctx context.Context, d *draft) (freed bool, err error) {
 	if err := s.sync(ctx, nil); err != nil { // the catalog has packs whose upload has failed
 		return false, err
@@ -210,7 +211,8 @@ func (s *backupRun) copyAndConfirm(ctx context.Context, d *draft) (err error) {
 	return s.findUsedPacks(ctx, d)
 }
 
-// findUsedPacks finds the packs that a draft needs, and counts the roots that lack blocks.
+// findUsedPacks finds the packs that the new snapshot needs, and counts the roots with missing
+// blocks.
 func (s *backupRun) findUsedPacks(ctx context.Context, d *draft) error {
 	d.Lacking, d.Bytes = 0, 0
 	walk := s.catalog.newAuditWalk()
@@ -227,7 +229,7 @@ func (s *backupRun) findUsedPacks(ctx context.Context, d *draft) error {
 		d.used[p.name] = bytes
 		d.Bytes += uint64(p.listedSize)
 	}
-	d.Complete = len(d.rootErrors) == 0 // as far as the roots go; Judged has the rest
+	d.Complete = len(d.rootErrors) == 0 // Summary.Evaluated checks the other conditions
 	return err
 }
 
@@ -252,7 +254,7 @@ func (s *backupRun) capture(m ClusterState, d *draft) (err error) {
 	return err
 }
 
-// reportMissing names the content that a draft lacks.
+// reportMissing reports each root that is incomplete in the new snapshot.
 func (s *backupRun) reportMissing(ctx context.Context, d *draft) error {
 	for _, err := range d.rootErrors {
 		s.hooks.Report(Problem{Reason: err.Error()})

@@ -36,7 +36,7 @@ type Snapshot struct {
 	Parts      map[string]string `json:"parts"`
 	Sizes      map[string]int64  `json:"sizes,omitempty"`
 	Privatized PrivatizedBuckets `json:"concealed,omitempty"`
-	// Purged means that none of its packs has the old blocks of a finished change in Concealed.
+	// Purged means that no pack of the snapshot has plaintext of a bucket that is done in Privatized.
 	Purged bool `json:"purged,omitempty"`
 	// MAC authenticates the file, and through Parts the whole snapshot.
 	MAC string `json:"code"`
@@ -52,7 +52,7 @@ func (repo *Repository) IDs(ctx context.Context) ([]string, error) {
 }
 
 // Snapshots returns all snapshots as their own files describe them, the oldest first. Unreadable
-// ones have an Error. Only [Vault.Assess] knows whether they are still complete.
+// ones have an Error. Only [Repository.Assess] knows whether they are still complete.
 func (repo *Repository) Snapshots(ctx context.Context) ([]Snapshot, error) {
 	return repo.readSnapshots(ctx, isUnreadable)
 }
@@ -132,7 +132,7 @@ func (repo *Repository) decodeSnapshot(id string, data []byte) (s Snapshot, err 
 	if err != nil || s.Format != format || s.ID != id || len(s.Parts) == 0 || !isName(s.Rank()) {
 		return s, fmt.Errorf("%s: %w", file, errDamaged)
 	}
-	// These are findings about a file, so it cannot state them itself.
+	// The reader determines these fields, so the values in the file are ignored.
 	s.Error, s.Damaged, s.Archived, s.Authentication = "", 0, 0, repo.authenticate(s, data)
 	return s, nil
 }

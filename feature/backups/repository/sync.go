@@ -18,13 +18,13 @@ import (
 	"github.com/underlay/underlay/internal/varint"
 )
 
-// parallelLists is the number of lists that are read at once.
+// parallelLists is the number of files that are read or removed at once.
 const parallelLists = 8
 
-// packStats is a pack whose list the catalog has.
+// packStats has the size and the block count of an indexed pack.
 type packStats struct{ size, blocks uint32 }
 
-// sync makes the catalog match the destination. A pack counts if it has a list, or if a snapshot
+// sync makes the catalog match the destination. A pack is active if it has a list, or if a snapshot
 // needs it. A prune removes the list first, so no later backup relies on that pack.
 func (repo *Repository) sync(ctx context.Context, needed map[string]bool) error {
 	lists, err := repo.files(ctx, listsDir, listFile)
@@ -58,7 +58,7 @@ func (repo *Repository) sync(ctx context.Context, needed map[string]bool) error 
 			err := repo.indexPack(gctx, p)
 			if errors.Is(err, folder.ErrArchived) && !(repo.catalog.tryDamaged && needed[name]) {
 				p.archived = true
-				return nil // only a restore must wait for it
+				return nil // only a restore must wait for an archived pack
 			}
 			return err
 		})
@@ -116,8 +116,8 @@ func isLost(err error) bool {
 // isUnreadable is isLost, or true for a file that must be thawed first.
 func isUnreadable(err error) bool { return isLost(err) || errors.Is(err, folder.ErrArchived) }
 
-// keepOnly forgets the other packs, and returns those that are known. It starts anew when most
-// entries belong to forgotten packs.
+// keepOnly forgets all but the named packs, and returns the indexed ones. It empties the catalog
+// when most entries belong to forgotten packs.
 func (c *catalog) keepOnly(names map[string]bool) (map[string]packStats, error) {
 	if err := checkFreeSpace(filepath.Dir(c.dir)); err != nil {
 		return nil, err

@@ -120,7 +120,7 @@ func (k contentKey) streamAt(first []byte, offset int64) cipher.Stream {
 	return stream
 }
 
-// take moves the first bytes of the portion to a buffer, decrypted, and returns their number.
+// take moves the first bytes of the leaf range to a buffer, decrypted, and returns their number.
 func (p *leafRange) take(to []byte) int {
 	n := min(len(to), len(p.data))
 	if p.stream == nil {
@@ -132,7 +132,7 @@ func (p *leafRange) take(to []byte) int {
 	return n
 }
 
-// writeTo writes all bytes of the portion.
+// writeTo writes all bytes of the leaf range.
 func (p *leafRange) writeTo(w io.Writer) (int, error) {
 	if p.stream == nil {
 		return w.Write(p.data)

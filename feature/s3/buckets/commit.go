@@ -25,7 +25,7 @@ type change struct {
 	ops   []pinset.Op
 	err   error // set if a record has a damaged CID
 
-	notesKind bool // true if the commit renews the bucket's kind note
+	notesKind bool // true if the commit renews the bucket's rewrite note
 	endsParts bool // true if the commit may release the parts of an upload
 }
 

@@ -7,14 +7,14 @@
 //   - A bucket's kind is private or on IPFS. A pass is one round of the leader over all keys, which
 //     rewrites the versions of the other kind. A replacement is their rewritten content.
 //   - A note is an empty record that tells the leader of pending work for a bucket.
-//     A kind note asks for a pass. To renew a note is to write it again, with a new revision.
+//     A rewrite note asks for a pass. To renew a note is to write it again, with a new revision.
 //   - A use is one reference from a record to content. The bucket's claim counts the uses. To
 //     release content is to remove one use.
 //   - A store step (pins.Store) is a callback that stores the blocks for a commit.
 //   - A leaf is a block with the bytes of a file. A part is one piece of a multipart upload.
 //   - A link is a record that leads to the rest of a long key. A stem is the part before it.
 //   - A bucket's website is a published name (package sites) that shows the objects as a UnixFS
-//     folder. A draft is the folder that the leader last built for it.
+//     folder. A build is the folder that the leader last built for it.
 //   - A document is a setting that only package s3 interprets, such as the policy. The error
 //     document is unrelated: it is the object that a website shows for missing paths.
 //   - In a restore, "saved" means in the backup, and "current" means in the cluster.

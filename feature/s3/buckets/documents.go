@@ -55,12 +55,12 @@ type AccessRequest struct {
 	List   Query  // the query of a ListBucket action
 }
 
-// Permission returns an error with status 403 if the bucket's policy denies an act.
+// Permission returns an error with status 403 if the bucket's policy denies a request.
 type Permission func(AccessRequest) error
 
-// Permission returns a function that checks acts against the bucket's policy, for a request to an
-// API other than S3. Callers get the bucket from [Store.OwnBucket], and call the function before
-// each act.
+// Permission returns a function that checks actions against the bucket's policy, for a request to
+// an API other than S3. Callers get the bucket from [Store.OwnBucket], and call the function before
+// each action.
 func (b *Bucket) Permission(r *http.Request) (Permission, error) {
 	return b.s.o.Documents.Permission(r, b)
 }

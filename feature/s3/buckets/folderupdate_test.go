@@ -30,7 +30,7 @@ func (d *countingDAG) Add(ctx context.Context, n ipld.Node) error {
 	return d.DAGService.Add(ctx, n)
 }
 
-// siteModel compares a draft with the folder of all objects, and the totals with a listing.
+// siteModel compares a build with the folder of all objects, and the totals with a listing.
 type siteModel struct {
 	*Bucket
 	t        *testing.T
@@ -48,7 +48,7 @@ func newSiteModel(t *testing.T, with Settings) *siteModel {
 	return m
 }
 
-// revise updates the draft, and returns the number of blocks that this has stored.
+// revise updates the build, and returns the number of blocks that this has stored.
 func (m *siteModel) revise() int64 {
 	m.dag.stored.Store(0)
 	_, err := m.update(&m.draft, m.draft.root.String(), m.errorKey)(m.ctx, pins.Write{}, m.dag)

@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// Parts are bounded, and those that no quota has counted make no room for objects.
+// Parts are bounded, and those that no quota has counted free no quota for objects.
 func TestPartsBesideMaxPins(t *testing.T) {
 	t.Parallel()
 	owner := consensus.Owner{Name: "ann"}

@@ -127,7 +127,8 @@ func (b *Bucket) checkVersions(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// A restored bucket may lack HadPrivate, if its record was saved before its first private object.
+		// A restored bucket may have HadPrivate unset, if its record was saved before its first private
+		// object.
 		if o.IsPrivate() {
 			if err := b.allowPrivate(ctx); err != nil {
 				return err
@@ -141,8 +142,8 @@ func (b *Bucket) checkVersions(ctx context.Context) error {
 }
 
 // applyKind refuses changed settings that conflict with the bucket's kind, and updates
-// Settings.HadPrivate and Settings.Turned. If the kind has changed, it returns the operation that
-// asks the leader for a pass.
+// Settings.HadPrivate and Settings.KindChanged. If the kind has changed, it returns the operation
+// that schedules a rewrite pass.
 func (b *Bucket) applyKind(ctx context.Context, before Settings) ([]pinset.Op, error) {
 	switch {
 	case b.Restricted && !b.IsPrivate():
@@ -170,7 +171,7 @@ func (b *Bucket) isBlank(ctx context.Context) (bool, error) {
 	return len(some) == 0, err
 }
 
-// endIfEmpty deletes the bucket's kind note if the bucket has nothing to rewrite. The note must
+// endIfEmpty deletes the bucket's rewrite note if the bucket has nothing to rewrite. The note must
 // still have the given revision. A leftover note would make the change of kind look unfinished once
 // objects arrive.
 func (b *Bucket) endIfEmpty(ctx context.Context, note uint64) error {
@@ -179,7 +180,7 @@ func (b *Bucket) endIfEmpty(ctx context.Context, note uint64) error {
 	}
 	end := pinset.DelValueOp(kindNotes + b.Name).IfRevision(note)
 	err := b.s.commitOne(consensus.AsSideEffect(ctx), end)
-	if errors.Is(err, consensus.ErrConflict) { // a writer has renewed the kind note, so it stays
+	if errors.Is(err, consensus.ErrConflict) { // a writer has renewed the rewrite note, so it stays
 		return nil
 	}
 	return err
@@ -227,8 +228,8 @@ func (c *change) checkNotExposed(content Content) error {
 	return nil
 }
 
-// scheduleRewrite renews the bucket's kind note if this change adds or moves a version that needs
-// rewriting. The leader's pass may already be past the version's new record.
+// scheduleRewrite renews the bucket's rewrite note if this change adds or moves a version that
+// needs rewriting. The leader's pass may already be past the version's new record.
 func (c *change) scheduleRewrite(o Object) {
 	if c.needsRewrite(o) && !c.notesKind {
 		c.notesKind = true

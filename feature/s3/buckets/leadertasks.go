@@ -54,8 +54,8 @@ func (s *Store) LeaderTasks() []leadertask.Task {
 	}
 }
 
-// onNotes returns the duty that calls work for each due note whose key has the prefix kind, and
-// then deletes the note.
+// onNotes returns the leader task that calls work for each due note whose key has the prefix kind,
+// and then deletes the note.
 func (s *Store) onNotes(name, kind string,
 	work func(*Bucket, context.Context) error) leadertask.Task {
 	w := &noteWorker{s: s, kind: kind, work: work}

@@ -49,7 +49,7 @@ func (s *Store) BeginGC(ctx context.Context) (done func() error, err error) {
 	}, nil
 }
 
-// ToAPIWithStatus is like Shown, but adds the progress of a change of kind, and who can read the
+// ToAPIWithStatus is like ToAPI, but adds the progress of a change of kind, and who can read the
 // objects.
 func (b *Bucket) ToAPIWithStatus(ctx context.Context) (shown api.Bucket, err error) {
 	shown = b.ToAPI()

@@ -26,15 +26,16 @@ type PortableObject struct {
 	ContentKey []byte `json:"content_key"`
 }
 
-// portableSealLabel is the label under which a Portable is sealed.
+// portableSealLabel is the label under which a PortableObject is sealed.
 const portableSealLabel = "exported object"
 
-// ErrOtherSecret reports a Portable that this cluster cannot open.
+// ErrOtherSecret reports a PortableObject that this cluster cannot open.
 var ErrOtherSecret = errors.New("it is a private object, and was exported by a cluster with " +
 	"another secret; adopt it in a cluster with that secret, or copy it with an S3 client")
 
-// SealPortable returns a private object as a sealed Portable. With that and the object's blocks, a
-// cluster with the same secret can adopt the object. Its lock and version ID are left out.
+// SealPortable returns a private object as a sealed PortableObject. With that and the object's
+// blocks, a cluster with the same secret can adopt the object. Its lock and version ID are left
+// out.
 func (b *Bucket) SealPortable(o Object) (_ []byte, err error) {
 	p := PortableObject{Bucket: b.Name, Kind: b.Kind, Key: o.Key, Object: Object{Content: o.Content,
 		Type: o.Type, Headers: o.Headers, Meta: o.Meta, Tags: o.Tags, StaysPrivate: o.StaysPrivate}}

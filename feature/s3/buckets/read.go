@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// readAhead is the number of leaves that are fetched together, after the first leaf that this
-	// peer lacks.
+	// readAhead is the number of leaves that are fetched together, after the first leaf that is
+	// missing locally.
 	readAhead = 8
 	// fetchTimeout bounds the wait for one batch of up to readAhead leaves.
 	fetchTimeout = time.Minute
@@ -64,8 +64,8 @@ func (b *Bucket) newReader(ctx context.Context, from, length int64,
 }
 
 // Open returns a reader for a range of content. It fetches the first bytes, so that most failures
-// come before the response begins. Fetched blocks are only cached, so even a peer without room can
-// serve them.
+// come before the response begins. Fetched blocks are only cached, so even a peer with a full disk
+// can serve them.
 func (b *Bucket) Open(ctx context.Context, c Content, from, length int64) (io.ReadCloser, error) {
 	r, err := b.newReader(blocks.CacheOnly(ctx), from, length, c)
 	if err != nil {

@@ -23,7 +23,7 @@ type cachedBucket struct {
 	lastLeased uint64
 }
 
-// errUnconfirmed makes Consensus.Transact ask the leader, and decide again.
+// errUnconfirmed makes Consensus.Transact query the leader, and decide again.
 var errUnconfirmed = errors.New("this peer may lack the latest version of the object")
 
 // ForRequest is like Bucket, but cheaper. It must be the first read of a request, because the
@@ -37,8 +37,8 @@ func (s *Store) ForRequest(ctx context.Context, name string) (*Bucket, error) {
 
 // ForWrite is like ForRequest, for a request that makes one call of Put, or of Delete with one
 // deletion, and reads no object otherwise. The settings have every acknowledged change, but this
-// peer's objects may be outdated. The commit compares the object's revision. Put and Delete ask the
-// leader only before they report a result without a commit, such as a refusal.
+// peer's objects may be outdated. The commit compares the object's revision. Put and Delete query
+// the leader only before they report a result without a commit, such as a refusal.
 func (s *Store) ForWrite(ctx context.Context, name string) (*Bucket, error) {
 	if err := s.o.State.Lease().Ensure(ctx); err != nil {
 		return nil, fmt.Errorf("open bucket %.63s: %w", name, err)

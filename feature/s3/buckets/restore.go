@@ -26,7 +26,6 @@ import (
 // the settings of object lock, and public access blocks. restorelocks.go has the rules for
 // versions.
 
-// restoreRun is the state of one running restore.
 type restoreRun struct {
 	s       *Store
 	only    string               // the name of the only bucket to restore, if any
@@ -99,7 +98,7 @@ func (*Store) Selection(only api.RestorePart) restore.Selection {
 
 func (r *restoreRun) selects(name string) bool { return r.only == "" || r.only == name }
 
-// hasLock reports whether object lock is on, so that a version may be locked at any moment.
+// hasLock reports whether object lock is on, so that a version may be locked at any time.
 func (s Settings) hasLock() bool { return s.Documents[ObjectLock] != "" }
 
 // sameBucket reports whether s and the settings from a backup have the same bucket ID and account.
@@ -158,7 +157,7 @@ func (s *Store) findKindChange(ctx context.Context, key string, data []byte,
 	}
 	if isNote {
 		if _, err := s.o.State.Value(ctx, key); !errors.Is(err, state.ErrNotFound) {
-			return err // err is nil if the kind note exists, so the change of kind is still running
+			return err // err is nil if the rewrite note exists, so the change of kind is still running
 		}
 	} else if saved, _ := s.buckets.Codec.Decode(data); saved.IsPrivate() == now.IsPrivate() {
 		return nil
@@ -190,7 +189,7 @@ func (r *restoreRun) decide(ctx context.Context, c *restore.Change) error {
 	}
 	rest, isObject := strings.CutPrefix(c.Key, space.Object+"/")
 	if !isObject {
-		return nil // the record is a note; restoring.finish recreates those still needed
+		return nil // the record is a note; restoreRun.finish recreates those still needed
 	}
 	id, rest, _ := strings.Cut(rest, "/")
 	if r.skipped[id] {

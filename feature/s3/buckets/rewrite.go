@@ -44,20 +44,20 @@ type rewritePass struct {
 	// Problem is the text of one of the errors in this pass, if any.
 	Problem string    `json:"problem,omitempty"`
 	Began   time.Time `json:"began"`
-	// Retry is when the next pass starts if this one had a Problem. A renewed kind note starts it
+	// Retry is when the next pass starts if this one had a Problem. A renewed rewrite note starts it
 	// earlier.
 	Retry time.Time `json:"retry,omitzero"`
 }
 
-// passID is the ID of a bucket's single record of type pass.
+// passID is the ID of a bucket's single record of type rewritePass.
 const passID = "pass"
 
 func (b *Bucket) passes() records.Table[rewritePass] {
 	return records.NewTable[rewritePass](b.s.o.State, b.keyPrefix("k/"))
 }
 
-// currentPass returns the progress of rewriting the bucket, and the revision of its kind note. The
-// revision is 0 if there is nothing to rewrite.
+// currentPass returns the progress of rewriting the bucket, and the revision of its rewrite note.
+// The revision is 0 if there is nothing to rewrite.
 func (b *Bucket) currentPass(ctx context.Context) (_ records.Record[rewritePass], note uint64,
 	_ error) {
 	ctx = consensus.WithStale(ctx)
@@ -107,7 +107,7 @@ func (b *Bucket) KindProgress(ctx context.Context) (*api.KindChange, error) {
 	return shown, nil
 }
 
-// rewriteSome continues the pass for a limited time. It returns nil when nothing is left to
+// rewriteSome continues the rewrite pass for a limited time. It returns nil when nothing is left to
 // rewrite.
 func (b *Bucket) rewriteSome(ctx context.Context) error {
 	b = b.withOptions(consensus.CommitOptions{Maintenance: true})

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/peer/pins"
 )
 
-// maxCachedBuilds bounds the number of websites for which a peer keeps a draft.
+// maxCachedBuilds bounds the number of websites for which a peer caches the last build.
 const maxCachedBuilds = 4096
 
 // siteBuild is the folder that this peer last built for a website, with the changes since. It is
@@ -25,14 +25,14 @@ type siteBuild struct {
 	errorKey string // the key of the error document when the folder was built
 }
 
-// buildCache keeps the drafts between publications, by the ID of their bucket.
+// buildCache keeps the website builds between publications, by the ID of their bucket.
 type buildCache struct {
 	mu       sync.Mutex
 	byBucket map[string]*siteBuild
 }
 
-// take removes and returns a bucket's draft, or returns an empty draft. The caller must pass the
-// result to keep, or discard it.
+// take removes and returns a bucket's website build, or an empty one. The caller must pass the
+// result to put, or discard it.
 func (all *buildCache) take(bucket string) *siteBuild {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -44,7 +44,7 @@ func (all *buildCache) take(bucket string) *siteBuild {
 	return d
 }
 
-// put stores a draft. If there are too many, it discards some other one.
+// put caches a website build. If there are too many, it discards some other one.
 func (all *buildCache) put(bucket string, d *siteBuild) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -70,9 +70,9 @@ func (d *siteBuild) discard() {
 	}
 }
 
-// update returns the store step that brings a draft up to date. shown is the CID that the website
-// shows. Only that folder is certain to be stored, so a draft with another root is rebuilt from
-// scratch.
+// update returns the store step that brings a website's build up to date. shown is the CID that the
+// website shows. Only that folder is certain to be stored, so a build with another root is rebuilt
+// from scratch.
 func (b *Bucket) update(d *siteBuild, shown, errorKey string) pins.Store {
 	return func(ctx context.Context, w pins.Write, to ipld.DAGService) ([]clusterapi.Cid, error) {
 		keys, known := b.changedKeys(d)
@@ -91,8 +91,8 @@ func (b *Bucket) update(d *siteBuild, shown, errorKey string) pins.Store {
 	}
 }
 
-// changedKeys returns and forgets the object keys that may have changed since a draft was built.
-// known is false if the list is incomplete.
+// changedKeys returns and forgets the object keys that may have changed since the website's last
+// build. known is false if the list is incomplete.
 func (b *Bucket) changedKeys(d *siteBuild) (keys []string, known bool) {
 	if d.changes == nil {
 		return nil, false

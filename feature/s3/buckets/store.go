@@ -56,7 +56,7 @@ type Store struct {
 	// to other buckets.
 	rewriteSlice time.Duration
 	extraPins    uint64             // the constant maxExtraPins; tests lower it
-	preparing    singleflight.Group // merges concurrent calls of prepare for the same replacement
+	preparing    singleflight.Group // merges concurrent calls of prepareReplacement
 	lastDecoded  atomic.Pointer[decodedBucket]
 }
 
@@ -108,7 +108,7 @@ type DefaultRetention struct {
 }
 
 // Bucket is a bucket as it was looked up for one request. Its reads see every change that was
-// acknowledged before the lookup, and do not ask the leader again. [Store.ForWrite] is the
+// acknowledged before the lookup, and do not query the leader again. [Store.ForWrite] is the
 // exception.
 type Bucket struct {
 	Settings
@@ -116,8 +116,9 @@ type Bucket struct {
 
 	s        *Store
 	revision uint64
-	mayLag   bool                    // true if the lookup has not asked the leader; see Store.ForWrite
-	options  consensus.CommitOptions // see Bucket.with; reload keeps them
+	// true if the lookup has not queried the leader; see Store.ForWrite
+	mayLag  bool
+	options consensus.CommitOptions // see Bucket.withOptions; reload keeps them
 }
 
 func (s *Store) bucketOf(r records.Record[Settings]) *Bucket {
@@ -243,7 +244,7 @@ func (b *Bucket) reload(ctx context.Context) (*Bucket, error) {
 }
 
 // Change changes the settings. edit may be called several times. After a change of the kind the
-// leader rewrites the objects, see [Bucket.Changing].
+// leader rewrites the objects, see [Bucket.KindProgress].
 func (b *Bucket) Change(ctx context.Context, edit func(*Settings) error) error {
 	var now *Bucket
 	var kindChanged bool

@@ -152,7 +152,7 @@ func awaitKind(ctx context.Context, s *cli.Session, b api.Bucket) (api.Bucket, e
 }
 
 // removeOldBlocks collects garbage on all peers, to delete a bucket's unencrypted blocks. It only
-// warns if skip is set, or if the caller lacks the permission.
+// warns if skip is set, or if the caller has no permission.
 func removeOldBlocks(ctx context.Context, s *cli.Session, skip bool) error {
 	const until = "all objects are encrypted, but " + oldBlocksWarning
 	if skip {

@@ -31,7 +31,7 @@ const sandbox = "default-src 'none'; img-src 'self'; media-src 'self'; " +
 	"style-src 'unsafe-inline'; sandbox allow-same-origin"
 
 // ServeHTTP serves the links below Path on the gateway. Its errors name no bucket, object or block,
-// because visitors and the gateway's log see them.
+// because clients and the gateway's log see them.
 func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")

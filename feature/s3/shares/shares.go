@@ -2,8 +2,8 @@
 //
 // Promise: a link shows one version of one object. It ends when it expires or is revoked, when that
 // version is no longer the latest, and when the bucket is removed, changes its owner or goes on
-// IPFS. Each request asks the leader, so it sees every acknowledged change, or fails. Not promised:
-// that a download which has begun is cut off.
+// IPFS. Each request queries the leader, so it sees every acknowledged change, or fails. Not
+// promised: that a download which has begun is cut off.
 //
 // Start reading at [Store.Create] and [Store.ServeHTTP].
 package shares
@@ -42,7 +42,7 @@ const (
 	groupDigits, idDigits = 12, 24
 )
 
-// errEnded is the same for all reasons, so that it tells a stranger nothing.
+// errEnded is the error for every invalid share link, so that it does not reveal the reason.
 var errEnded = errors.New("this link has expired, was revoked, or is incomplete")
 
 // Store manages the links of a cluster. It is safe for concurrent use.
@@ -206,7 +206,7 @@ func (s *Store) target(ctx context.Context, link record) (*buckets.Bucket, bucke
 	return b, o, err
 }
 
-// objectIn is the only judge of whether a stored link is valid.
+// objectIn returns a share link's object, or errEnded. It alone decides whether a link is valid.
 func (s *Store) objectIn(ctx context.Context, b *buckets.Bucket,
 	link record) (buckets.Object, error) {
 	if b.ID != link.BucketID || b.Account != link.Account || !s.now().Before(link.Expires) {

@@ -20,7 +20,7 @@ func (s *Store) LeaderTask() leadertask.Task {
 		Spaces: []string{space.Share}, Do: s.sweep}
 }
 
-// sweep removes the ended links. It keeps those that it cannot judge, and reports them.
+// sweep removes the ended links. It keeps those that it cannot check, and reports them.
 func (s *Store) sweep(ctx context.Context) (more bool, err error) {
 	var failure error
 	for from := s.links.Prefix; ; {
