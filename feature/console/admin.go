@@ -217,3 +217,42 @@ func (pg *adminPages) collect(c *call) error {
 	})
 	return pg.showAdmin(c, d)
 }
+
+// auditShown is how many entries the audit log page shows.
+const auditShown = 500
+
+// auditPage shows the audit log, with the latest entry first.
+func (pg *adminPages) auditPage(c *call) error {
+	q := api.AuditQuery{Limit: auditShown, NoPins: !c.r.URL.Query().Has("pins")}
+	// Unlike c.ctx, the request's own context never allows a stale read.
+	entries, err := pg.audit.Entries(c.r.Context(), q)
+	if err != nil {
+		return err
+	}
+	slices.Reverse(entries)
+	return c.show("audit", "Audit log", entries)
+}
+
+// Setting is an effective setting of this peer.
+type Setting struct {
+	Path, Value, Source, Doc string
+	Default                  bool
+}
+
+// settingsPage shows the settings of this peer, the changed ones first.
+func (pg *adminPages) settingsPage(c *call) error {
+	all, err := pg.settings()
+	if err != nil {
+		return err
+	}
+	var d struct{ Own, Others []Setting }
+	for _, s := range all {
+		s.Value = strings.TrimSpace(s.Value)
+		if s.Default {
+			d.Others = append(d.Others, s)
+		} else {
+			d.Own = append(d.Own, s)
+		}
+	}
+	return c.show("settings", "Settings", d)
+}

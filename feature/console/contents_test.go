@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/test/proxytest"
+	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
 // roots has the root blocks on a peer, with the sizes of their content.
@@ -86,5 +87,19 @@ func TestContentsAnswerKeepsItsForm(t *testing.T) {
 		if want := fmt.Sprintf(`{%q:{"bytes":7,"kind":"file"}}`, c); w.Body.String() != want {
 			t.Errorf("got %s, want %s", w.Body, want)
 		}
+	}
+}
+
+func TestDescribeReadsOnlyThisNode(t *testing.T) {
+	p := peertest.Start(t, nil)
+	node := nodeBlocks{node: p.Node(), pins: p.LocalPins(), pinset: p.Pinset()}
+	root, leaf := peertest.AddTree(t, p, "here")
+	size, kind, known := node.Describe(t.Context(), clusterapi.NewCid(root.Cid()))
+	if !known || kind != "data" || size <= uint64(len(leaf.RawData())) {
+		t.Errorf("it is a %s of %d bytes, %t", kind, size, known)
+	}
+	absent := merkledag.NodeWithData([]byte("nowhere"))
+	if _, _, known := node.Describe(t.Context(), clusterapi.NewCid(absent.Cid())); known {
+		t.Error("the size of absent content is known")
 	}
 }

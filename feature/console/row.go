@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"net/netip"
 	"net/url"
 	"path"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 )
 
@@ -148,4 +150,24 @@ func sizeOf(about ContentInfo) string {
 func hasPicture(name string, about ContentInfo) bool {
 	return about.Kind == "file" && about.Bytes <= maxImage &&
 		slices.Contains([]string{".jpg", ".jpeg", ".png", ".gif"}, strings.ToLower(path.Ext(name)))
+}
+
+// addressOf returns the link to a name for the user's browser.
+func (c *call) addressOf(n api.Name) string {
+	return cmp.Or(c.ifLocal(n.LocalURL), n.Address(c.Gateway()))
+}
+
+// AddressOfVersion returns the link to one version of a name for the user's browser.
+func (c *call) AddressOfVersion(v api.Version) string {
+	return cmp.Or(c.ifLocal(v.LocalURL), v.Address(c.Gateway()))
+}
+
+// ifLocal returns its argument, a localhost URL, if the browser has reached the console through
+// localhost or a loopback address. Otherwise it returns "".
+func (c *call) ifLocal(local string) string {
+	host := (&url.URL{Host: c.r.Host}).Hostname()
+	if addr, _ := netip.ParseAddr(host); host != "localhost" && !addr.IsLoopback() {
+		return ""
+	}
+	return local
 }

@@ -7,9 +7,12 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"path/filepath"
 	"syscall"
 	"time"
 
+	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/syncs"
@@ -83,4 +86,106 @@ func isBroken(err error) bool {
 func isCutOff(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
 		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+}
+
+// newClient returns a client that connects only to the addresses that the move may use.
+func (r *run) newClient() *http.Client {
+	rule := &r.o.Dials
+	if r.dialAnywhere {
+		rule = nil
+	}
+	return webget.NewClientWithTimeout(rule, max(r.stallTimeout, connectTimeout))
+}
+
+// openFolder opens a directory, or a bucket with the S3 credentials of the move's request.
+func (r *run) openFolder(ctx context.Context, place string) (folder.Folder, error) {
+	return folder.Open(ctx, place, folder.Options{S3: api.S3Access(r.request.S3), Client: r.web,
+		Data:       filepath.Dir(r.o.Dir),
+		OnThrottle: func(error) { r.note("the bucket has asked to slow down, so the move takes longer") }})
+}
+
+// getCAR returns the CAR file at a URL. It retries until the body begins, and resumes a body that
+// is cut off.
+func (s *webSource) getCAR(ctx context.Context, url, accept string) (io.ReadCloser, error) {
+	body, err := s.get(ctx, url, accept)
+	if err != nil {
+		return nil, err
+	}
+	return s.resumable(ctx, body, url, accept), nil
+}
+
+func (s *webSource) get(ctx context.Context, url, accept string) (body io.ReadCloser, err error) {
+	err = s.retry(ctx, func() (err error) {
+		body, err = s.run.getOnce(ctx, url, "", accept)
+		return err
+	})
+	return body, err
+}
+
+// readAPI sends a request to the API of the source, and passes the response body to a callback. It
+// repeats the request and the callback if the connection breaks.
+func (s *webSource) readAPI(ctx context.Context, path, query string,
+	read func(io.Reader) error) error {
+	url := webget.JoinURL(s.run.request.From, "/pins", path, query)
+	return s.retry(ctx, func() error {
+		body, err := s.run.getOnce(ctx, url, s.run.request.Token, "application/json")
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		return read(body)
+	})
+}
+
+func (r *run) getOnce(ctx context.Context, url, token, accept string) (io.ReadCloser, error) {
+	header := http.Header{"Accept": {accept}}
+	if token != "" {
+		header.Set("Authorization", "Bearer "+token)
+	}
+	return webget.Get(ctx, r.web, url, header)
+}
+
+// resumingBody reads a CAR file from the web. If the connection breaks, it requests the file again
+// and skips the bytes already read. A file that changed meanwhile is detected, because its blocks
+// no longer match their CIDs.
+type resumingBody struct {
+	io.ReadCloser
+	reopen  func() (io.ReadCloser, error)
+	read    int64
+	resumes int
+}
+
+// resumable wraps the unread body of a response in a resumingBody.
+func (s *webSource) resumable(ctx context.Context, body io.ReadCloser,
+	url, accept string) io.ReadCloser {
+	return &resumingBody{ReadCloser: body,
+		reopen: func() (io.ReadCloser, error) { return s.get(ctx, url, accept) }}
+}
+
+func (b *resumingBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.read += int64(n)
+	for err != io.EOF && isCutOff(err) && b.resumes < maxRetries {
+		b.resumes++
+		err = b.resume()
+	}
+	return n, err
+}
+
+func (b *resumingBody) resume() error {
+	body, err := b.reopen()
+	if err != nil {
+		return err
+	}
+	if _, err := io.CopyN(io.Discard, body, b.read); err != nil {
+		_ = body.Close() // the read error matters more than an error of Close
+		// A shorter second response must not look like the regular end of the file.
+		if err == io.EOF {
+			return io.ErrUnexpectedEOF
+		}
+		return err
+	}
+	_ = b.Close() // the old connection is already broken, so an error of Close does not matter
+	b.ReadCloser = body
+	return nil
 }
