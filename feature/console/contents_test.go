@@ -92,7 +92,7 @@ func TestContentsAnswerKeepsItsForm(t *testing.T) {
 
 func TestDescribeReadsOnlyThisNode(t *testing.T) {
 	p := peertest.Start(t, nil)
-	node := nodeBlocks{node: p.Node(), pins: p.LocalPins(), pinset: p.Pinset()}
+	node := nodeBlocks{node: p.Node(), pinset: p.Pinset()}
 	root, leaf := peertest.AddTree(t, p, "here")
 	size, kind, known := node.Describe(t.Context(), clusterapi.NewCid(root.Cid()))
 	if !known || kind != "data" || size <= uint64(len(leaf.RawData())) {

@@ -17,7 +17,7 @@ type peerPins struct {
 
 // Open returns the console of a peer.
 func Open(p *peer.Peer, o Options) (*Console, error) {
-	node := nodeBlocks{node: p.Node(), pins: p.LocalPins(), pinset: p.Pinset()}
+	node := nodeBlocks{node: p.Node(), pinset: p.Pinset()}
 	return New(Sources{
 		Options:    o,
 		Pins:       peerPins{p.API(), node},

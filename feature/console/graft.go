@@ -13,14 +13,12 @@ import (
 	"github.com/ipfs/kubo/core"
 	"github.com/multiformats/go-multihash"
 
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins"
 )
 
 // nodeBlocks reads and builds content on this peer's node.
 type nodeBlocks struct {
 	node   *core.IpfsNode
-	pins   *ipfs.LocalPins
 	pinset *pins.Pinset
 }
 

@@ -113,7 +113,7 @@ func (s *Sites) logChange(ctx context.Context, st *attempt) error {
 		st.add(s.history.Put(id, c))
 	}
 	if s.o.HasCDN {
-		st.add(s.queuePurge(id, st))
+		st.add(s.purgeOp(id, st.target.key.Name, st.before.Site, st.after))
 	}
 	return nil
 }

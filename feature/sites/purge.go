@@ -11,13 +11,8 @@ import (
 	"github.com/underlay/underlay/peer/shared/keys"
 )
 
-// queuePurge returns the operation that makes the CDN drop all addresses of a name, as they are
-// before and after an attempt.
-func (s *Sites) queuePurge(id string, st *attempt) pinset.Op {
-	return s.purgeOp(id, st.target.key.Name, st.before.Site, st.after)
-}
-
-// purgeOp is queuePurge for the two states of a name.
+// purgeOp returns the operation that makes the CDN drop all addresses that a name has before and
+// after a change.
 func (s *Sites) purgeOp(id string, name ipns.Name, before, after keys.Site) pinset.Op {
 	paths := []string{"/ipns/" + name.String(), "/ipns/" + name.Peer().String()}
 	var hosts []string
