@@ -19,6 +19,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // adder records the files that it receives, parsed like in the real adder. All files get the same
@@ -37,9 +38,7 @@ const exampleCID = "bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy"
 func examplePin(t *testing.T) clusterapi.Pin {
 	t.Helper()
 	c, err := clusterapi.DecodeCid(exampleCID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return clusterapi.PinCid(c)
 }
 

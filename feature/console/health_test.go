@@ -70,16 +70,11 @@ func TestGraphWithFaults(t *testing.T) {
 		warn != 4 || bad != 4 {
 		t.Errorf("%d are good, %d half, %d bad", good, warn, bad)
 	}
-	for _, want := range []string{
+	wantParts(t, page,
 		"7 of 12 connections are missing, or reported by one side only: peer1 and peer2; ",
 		"2 of 3; missing: peer2", "2 of 3; missing: &lt;b&gt;peer4; 1 outside the cluster",
 		"does not answer",
-		"&lt;b&gt;peer4 ✕",
-	} {
-		if !strings.Contains(page, want) {
-			t.Errorf("the page does not say %q:\n%s", want, page)
-		}
-	}
+		"&lt;b&gt;peer4 ✕")
 	if strings.Contains(page, "<b>peer4") {
 		t.Error("a name has become markup")
 	}
@@ -111,17 +106,9 @@ func TestHour(t *testing.T) {
 	c := newConsole(t, f)
 	page := get(c, "/ui/health").Body.String()
 	row := regexp.MustCompile(`(?s)id="title-commit">.*?</figure>`).FindString(page)
-	for _, want := range []string{"<small>ms</small>", ">4.5<", ">2<", ">1<", "hue-0 dash-0",
-		"hue-1 dash-1", `data-label="Max">–<`} {
-		if !strings.Contains(row, want) {
-			t.Errorf("the figure does not have %q: %s", want, row)
-		}
-	}
-	for _, want := range []string{"Memory<small>MiB</small>", ">3<", "No data from c: no answer."} {
-		if !strings.Contains(page, want) {
-			t.Errorf("the page does not say %q", want)
-		}
-	}
+	wantParts(t, row, "<small>ms</small>", ">4.5<", ">2<", ">1<", "hue-0 dash-0",
+		"hue-1 dash-1", `data-label="Max">–<`)
+	wantParts(t, page, "Memory<small>MiB</small>", ">3<", "No data from c: no answer.")
 	w := get(c, "/ui/health/hour")
 	var hour struct {
 		Times   []int64

@@ -112,3 +112,13 @@ func get(h http.Handler, path string, header ...string) *httptest.ResponseRecord
 	h.ServeHTTP(w, r)
 	return w
 }
+
+// wantParts checks that a page contains all parts.
+func wantParts(t *testing.T, page string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(page, part) {
+			t.Errorf("the page does not say %q:\n%s", part, page)
+		}
+	}
+}

@@ -80,11 +80,7 @@ func TestHistory(t *testing.T) {
 // Times are in the time zone of the browser.
 func TestHistoryInATimeZone(t *testing.T) {
 	page := text(get(newConsole(t, past()), "/ui/history", "Cookie", "zone=-210").Body.String())
-	for _, want := range []string{"All times are UTC-03:30.", "17 more 07:30"} {
-		if !strings.Contains(page, want) {
-			t.Errorf("the page does not say %q: %s", want, page)
-		}
-	}
+	wantParts(t, page, "All times are UTC-03:30.", "17 more 07:30")
 }
 
 // A long history has several pages, and no event is lost between them.

@@ -17,6 +17,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The search finds pins by any part of their names, labels and CIDs.
@@ -149,9 +150,7 @@ func TestPictures(t *testing.T) {
 		}
 	}
 	var file bytes.Buffer
-	if err := png.Encode(&file, wide); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, png.Encode(&file, wide))
 	for what, c := range map[string]struct {
 		content, query string
 		width          int
@@ -183,9 +182,7 @@ func TestPictures(t *testing.T) {
 // A slow image does not delay the thumbnails that are cached already.
 func TestCachedPicturesDoNotWait(t *testing.T) {
 	var file bytes.Buffer
-	if err := png.Encode(&file, image.NewRGBA(image.Rect(0, 0, 8, 8))); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, png.Encode(&file, image.NewRGBA(image.Rect(0, 0, 8, 8))))
 	f := &fake{pins: somePins(2), commands: commands{content: file.String()}}
 	c := newConsole(t, f)
 	thumbnail := func(i int) int {
@@ -219,9 +216,7 @@ func TestPhotosStandUpright(t *testing.T) {
 		}
 	}
 	var file bytes.Buffer
-	if err := jpeg.Encode(&file, scene, nil); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, jpeg.Encode(&file, scene, nil))
 	for orientation, red := range map[byte]image.Point{1: {4, 16}, 2: {60, 16}, 3: {60, 16},
 		4: {4, 16},
 		5: {16, 4}, 6: {16, 4}, 7: {16, 60}, 8: {16, 60}} {

@@ -55,11 +55,7 @@ func TestOverviewOfTransfers(t *testing.T) {
 	if strings.Contains(page, "Disk space used 7.0 TiB") {
 		t.Errorf("the disk of an edge counts as used space: %s", page)
 	}
-	for _, want := range []string{"draining: 3 pins and 2.0 KiB left, about 2s at 1.0 KiB/s",
+	wantParts(t, page, "draining: 3 pins and 2.0 KiB left, about 2s at 1.0 KiB/s",
 		"It is draining, 4 pins and 3.0 KiB left; no other peer that answers has room for 1 pin.",
-		"peer2 spare", "peer3 edge", "not known yet"} {
-		if !strings.Contains(page, want) {
-			t.Errorf("the page lacks %q: %s", want, page)
-		}
-	}
+		"peer2 spare", "peer3 edge", "not known yet")
 }

@@ -151,10 +151,6 @@ func TestNameDetails(t *testing.T) {
 		Account: "user ada", Former: []string{"old-prices"}, Versions: []api.Version{
 			{Cid: exampleCID, At: noon(), By: "user bob", File: "may.txt"}, {Path: "/ipns/other"}}}}}})
 	page := text(get(c, "/ui/names/k").Body.String())
-	for _, want := range []string{"11 Mar 2026, 12:00 current bob &middot; may.txt &middot; 5.0 MiB",
-		"Date unknown the operator", "Owner ada", "Earlier links old-prices"} {
-		if !strings.Contains(page, want) {
-			t.Errorf("the page does not say %q: %s", want, page)
-		}
-	}
+	wantParts(t, page, "11 Mar 2026, 12:00 current bob &middot; may.txt &middot; 5.0 MiB",
+		"Date unknown the operator", "Owner ada", "Earlier links old-prices")
 }

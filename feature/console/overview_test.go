@@ -48,14 +48,9 @@ func TestOverviewWithoutLeader(t *testing.T) {
 	if w.Code != http.StatusOK {
 		t.Fatalf("%d %s", w.Code, w.Body)
 	}
-	for _, want := range []string{
+	wantParts(t, w.Body.String(),
 		"1 of 2 peers answer. There is no leader.",
 		"<strong>Peer away does not answer.</strong> Last answer: 1m ago.", "1.0 GiB of 4.0 GiB",
 		"64.0 MiB of 1.0 GiB", "1\u202f234\u202f567", `<span class="badge bad">does not answer</span>`,
-		"Full in 12 days at the current rate", `<rect width="25"`, "Nothing can be changed.",
-	} {
-		if !strings.Contains(w.Body.String(), want) {
-			t.Errorf("the page does not say %q:\n%s", want, w.Body)
-		}
-	}
+		"Full in 12 days at the current rate", `<rect width="25"`, "Nothing can be changed.")
 }

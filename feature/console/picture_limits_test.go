@@ -8,6 +8,8 @@ import (
 	"image/jpeg"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // pngHeader returns the beginning of a PNG with colours and transparency.
@@ -21,9 +23,7 @@ func pngHeader(width, height uint32, bits, interlace byte) []byte {
 // jpegHeader returns a small JPEG whose frame header claims another kind, size and sampling.
 func jpegHeader(t testing.TB, marker byte, width, height uint16, sampling byte) []byte {
 	var made bytes.Buffer
-	if err := jpeg.Encode(&made, image.NewRGBA(image.Rect(0, 0, 1, 1)), nil); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, jpeg.Encode(&made, image.NewRGBA(image.Rect(0, 0, 1, 1)), nil))
 	file := made.Bytes()
 	frame := file[bytes.Index(file, []byte{0xff, 0xc0}):]
 	frame[1], frame[11] = marker, sampling

@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Names and metadata of pins are escaped.
@@ -163,9 +164,7 @@ func TestPinsWithoutLeader(t *testing.T) {
 func TestPinDetails(t *testing.T) {
 	f := somePins(2)
 	source, err := clusterapi.NewMultiaddr("/ip4/192.0.2.7/tcp/4001/p2p/" + peerID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	p := &f.all[0]
 	p.Timestamp, p.ExpireAt = noon().Add(-time.Hour), noon().Add(2*time.Hour)
 	p.Origins, p.PinUpdate = []clusterapi.Multiaddr{source}, f.all[1].Cid
@@ -174,13 +173,9 @@ func TestPinDetails(t *testing.T) {
 	p.UserAllocations, f.status[p.Cid] = p.Allocations, clusterapi.TrackerStatusPinning
 	c := newConsole(t, &fake{pins: f, overview: api.Overview{At: noon()}})
 	page := get(c, "/ui/pins/"+p.Cid.String()).Body.String()
-	for _, want := range []string{"kept until 2026-03-11 14:00:00 UTC (in 2h)", "0 blocks, 0 B of 5.0",
+	wantParts(t, page, "kept until 2026-03-11 14:00:00 UTC (in 2h)", "0 blocks, 0 B of 5.0",
 		"1h ago, at 2026-03-11 11:00:00 UTC", source.String(), f.all[1].Cid.String(), "1 to 2 peers: ",
-		`value="1-2" selected`, `value="2026-03-11T14:00:00"`, peerID + `" checked`, "recursive"} {
-		if !strings.Contains(page, want) {
-			t.Errorf("the page does not say %q:\n%s", want, page)
-		}
-	}
+		`value="1-2" selected`, `value="2026-03-11T14:00:00"`, peerID+`" checked`, "recursive")
 	f.fetched.Bytes = 1
 	page = get(c, "/ui/pins/"+p.Cid.String()).Body.String()
 	if !strings.Contains(page, `<svg class="bar"`) {

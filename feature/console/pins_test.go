@@ -12,6 +12,8 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 var links = map[string]*regexp.Regexp{
@@ -98,18 +100,14 @@ func TestPagesAreBounded(t *testing.T) {
 func TestFindByCID(t *testing.T) {
 	f := somePins(2)
 	node, err := merkledag.NewRawNode([]byte("x")).Cid().Prefix().Sum([]byte("x"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	v0 := cid.NewCidV0(node.Hash())
 	f.all = append(f.all, clusterapi.PinCid(clusterapi.NewCid(v0)))
 	raw := f.all[0].Cid.String()
 	c := newConsole(t, &fake{pins: f})
 	v1 := cid.NewCidV1(cid.DagProtobuf, node.Hash())
 	base58, err := f.all[0].Cid.StringOfBase('z')
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for text, found := range map[string]string{
 		raw: raw, base58: raw, " " + raw + "\n": raw, "/ipfs/" + raw: raw, "/ipfs/" + raw + "/a/b": raw,
 		"ipfs://" + raw + "/x":                         raw,

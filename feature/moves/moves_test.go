@@ -9,6 +9,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 
@@ -19,17 +20,11 @@ func TestTidyKeepsFilesOfUnreadableMoves(t *testing.T) {
 	m := newMoves(dependencies{State: state, Dir: t.TempDir(),
 		Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	later := pinset.SetValueOp(m.table.Prefix+"later", []byte(`{"version":99}`))
-	if err := records.Commit(consensus.AsOperator(t.Context()), state, later); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, records.Commit(consensus.AsOperator(t.Context()), state, later))
 	for _, id := range []string{"later", "gone"} {
-		if err := os.WriteFile(m.file(id, "list"), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(m.file(id, "list"), nil, 0o600))
 	}
-	if err := m.cleanUp(consensus.AsOperator(t.Context())); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, m.cleanUp(consensus.AsOperator(t.Context())))
 	left, err := os.ReadDir(m.o.Dir)
 	if err != nil || len(left) != 1 || left[0].Name() != "later.list" {
 		t.Errorf("left are %v, %v, want only the list of the unreadable move", left, err)

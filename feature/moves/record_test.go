@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The parts of a record with every field, as earlier releases store it.
@@ -36,9 +37,7 @@ func TestRecordKeepsItsBytes(t *testing.T) {
 	codec := newMoves(dependencies{}).table.Codec
 	for _, stored := range []string{storedFull, storedEnded} {
 		record, err := codec.Decode([]byte(stored))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		again, err := codec.Encode(record)
 		if err != nil || string(again) != stored {
 			t.Errorf("stored\n%s, %v, want\n%s", again, err, stored)
@@ -49,9 +48,7 @@ func TestRecordKeepsItsBytes(t *testing.T) {
 // A new field of the API fails here until the record has it too.
 func TestRecordHasAllPublicFields(t *testing.T) {
 	record, err := newMoves(dependencies{}).table.Codec.Decode([]byte(storedFull))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var status api.MoveStatus
 	decodeAllFields(t, "{"+storedStatus+"}", &status, "PeerDown")
 	if got := record.status(); !reflect.DeepEqual(got, status) {
@@ -67,9 +64,7 @@ func TestRecordHasAllPublicFields(t *testing.T) {
 // decodeAllFields decodes JSON that must set all fields of a struct except one.
 func decodeAllFields(t *testing.T, text string, into any, except string) {
 	t.Helper()
-	if err := json.Unmarshal([]byte(text), into); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, json.Unmarshal([]byte(text), into))
 	for field, value := range reflect.ValueOf(into).Elem().Fields() {
 		if value.IsZero() && field.Name != except {
 			t.Errorf("the record lacks the field %s of %T", field.Name, into)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 func (p publisher) get(address string) api.Name {
@@ -86,7 +87,7 @@ func TestPreviews(t *testing.T) {
 		t.Errorf("the preview %+v has a wrong URL, or gets another label when it is repeated", v)
 	}
 	_, err := p.Node().Namesys.Resolve(p.admin, p.path("/ipns/site"))
-	if statusOf(err) != 404 {
+	if httperr.Status(err) != 404 {
 		t.Errorf("a name with only a preview resolves with %v, want status 404", err)
 	}
 	p.change(p.admin, "site", api.NameRequest{Cid: live, Over: api.OverNothing})

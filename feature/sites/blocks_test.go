@@ -12,6 +12,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // countingDAG counts the blocks that are read.
@@ -28,26 +29,21 @@ func (d countingDAG) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 // One changed file in a large folder costs a few reads.
 func TestLargeFolderIsReadByItsChange(t *testing.T) {
 	ctx, store, reads := t.Context(), mdtest.Mock(), 0
-	must := func(err error) {
-		if t.Helper(); err != nil {
-			t.Fatal(err)
-		}
-	}
 	folder, err := hamt.NewShard(store, 256)
-	must(err)
+	testkit.Must(t, err)
 	for i := range maxComparedEntries {
-		must(folder.SetLink(ctx, fmt.Sprint("page", i), &ipld.Link{Cid: merkledag.NewRawNode(nil).Cid()}))
+		testkit.Must(t, folder.SetLink(ctx, fmt.Sprint("page", i), &ipld.Link{Cid: merkledag.NewRawNode(nil).Cid()}))
 	}
 	var roots []cid.Cid
 	for _, text := range []string{"old", "new"} {
-		must(folder.Set(ctx, "page7", merkledag.NewRawNode([]byte(text))))
+		testkit.Must(t, folder.Set(ctx, "page7", merkledag.NewRawNode([]byte(text))))
 		node, err := folder.Node()
-		must(err)
+		testkit.Must(t, err)
 		roots = append(roots, node.Cid())
 	}
 	root := roots[1]
 	c := comparison{dag: countingDAG{store, &reads}}
-	must(c.walk(ctx, difference{before: roots[0], after: root}))
+	testkit.Must(t, c.walk(ctx, difference{before: roots[0], after: root}))
 	if got := summarize(c.found); reads > 8 || got == nil ||
 		*got != (fileChange{Did: api.FileReplaced, Path: "page7"}) {
 		t.Errorf("the history has %+v after %d reads, want page7 after at most 8", got, reads)

@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/gateway/website"
+	"github.com/underlay/underlay/internal/httperr"
 )
 
 // siteFiles has the text of files, by path. A path that ends with a slash is an empty folder.
@@ -168,7 +169,7 @@ func TestCheckRefusesLikeAChange(t *testing.T) {
 			[]int{http.StatusConflict}},
 	} {
 		_, err := p.sites.Check(consensus.WithOwner(t.Context(), c.who), "site", c.request)
-		if !slices.Contains(c.want, statusOf(err)) {
+		if !slices.Contains(c.want, httperr.Status(err)) {
 			t.Errorf("%s, %+v: %v, want status %v", c.who.Name, c.request, err, c.want)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/shared/keys"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
 
@@ -23,9 +24,7 @@ func TestVersionsDuringHandOver(t *testing.T) {
 	t.Parallel()
 	p := peertest.Start(t, nil)
 	s, err := Open(p, Options{Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for label, race := range map[string]struct{ byKubo, decided bool }{
 		"begun": {}, "decided": {decided: true},
 		"kubo-begun": {byKubo: true}, "kubo-decided": {byKubo: true, decided: true},

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ipfs/boxo/ipld/unixfs"
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/api"
@@ -16,21 +15,12 @@ import (
 
 // tree stores a folder. Its description has words such as "docs/a.txt=text".
 func (p publisher) tree(description string) ipld.Node {
-	root, below := unixfs.EmptyDirNode(), make(map[string]string)
+	files := make(siteFiles)
 	for word := range strings.FieldsSeq(description) {
-		if folder, rest, ok := strings.Cut(word, "/"); ok {
-			below[folder] += " " + rest
-			continue
-		}
-		name, text, _ := strings.Cut(word, "=")
-		p.check(p.Node().DAG.Add(p.admin, file(text)))
-		p.check(root.AddNodeLink(name, file(text)))
+		path, text, _ := strings.Cut(word, "=")
+		files[path] = text
 	}
-	for name, description := range below {
-		p.check(root.AddNodeLink(name, p.tree(description)))
-	}
-	p.check(p.Node().DAG.Add(p.admin, root))
-	return root
+	return p.site(files)
 }
 
 func TestHistoryNamesTheFile(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
@@ -35,7 +36,7 @@ func TestWhoMayChangeASharedName(t *testing.T) {
 		{request{SPA: new(false)}, [4]int{ok, ok, no, no}},
 	} {
 		for i, caller := range callers {
-			if _, err := o.sites.Change(caller, "shop", c.request); statusOf(err) != c.want[i] ||
+			if _, err := o.sites.Change(caller, "shop", c.request); httperr.Status(err) != c.want[i] ||
 				err != nil && c.want[i] == ok {
 				t.Errorf("caller %d, %+v: %v, want %d", i, c.request, err, c.want[i])
 			}
@@ -58,7 +59,7 @@ func TestWhoMayChangeASharedName(t *testing.T) {
 	for what, err := range map[string]error{"names rm": o.sites.Remove(ben, "shop"),
 		"key rm":       keys.Delete("shop"),
 		"name publish": o.Node().Namesys.Publish(ben, key.Private, o.path("/ipfs/"+first))} {
-		if statusOf(err) != no {
+		if httperr.Status(err) != no {
 			t.Errorf("an editor's %s: %v", what, err)
 		}
 	}
@@ -165,7 +166,8 @@ func TestWhatEndsAShare(t *testing.T) {
 			event.happen(s)
 			_, err := s.sites.Change(s.edits, s.label, api.NameRequest{Cid: s.content("next")})
 			listed := slices.Contains(s.get(s.label).Editors, consensus.OwnerOf(s.edits).Name)
-			if (err == nil) != event.stays || listed != event.stays || err != nil && statusOf(err) != 403 {
+			if (err == nil) != event.stays || listed != event.stays || err != nil &&
+				httperr.Status(err) != 403 {
 				t.Errorf("a publish returns %v, and the account is listed: %t", err, listed)
 			}
 		})

@@ -10,6 +10,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer/shared/keys"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Two forms of one CID.
@@ -56,14 +57,10 @@ func TestInvalidRequests(t *testing.T) {
 func TestRequestIsMadeCanonical(t *testing.T) {
 	r, err := parseRequest(api.NameRequest{Cid: " /ipfs/" + cidV1, Title: " Prices ",
 		KeepFor: new("90d"), Hosts: &[]string{"shop.test", "Bücher.test", "https://Shop.test/"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	var n keys.Site
 	v, err := r.version(n)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	r.apply(&n, v)
 	if n.Current().Cid != cidV1 || n.Title != "Prices" || n.KeepFor != 90*24*time.Hour ||
 		!slices.Equal(n.Hosts, []string{"shop.test", "xn--bcher-kva.test"}) {

@@ -19,19 +19,11 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/feature/sites/domains"
+	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/peertest"
 )
-
-// statusOf returns the HTTP status of an error, 0 without one.
-func statusOf(err error) int {
-	var with interface{ HTTPStatus() int }
-	if errors.As(err, &with) {
-		return with.HTTPStatus()
-	}
-	return 0
-}
 
 // publisher is a peer with two accounts, who may have three pins and two.
 type publisher struct {
@@ -59,9 +51,7 @@ func startPublisher(t *testing.T) publisher {
 	}
 	p := peertest.Start(t, func(o *peer.Options) { o.SitesDomain = "sites.test" })
 	names, err := sites.Open(p, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return publisher{p, t, names, consensus.AsOperator(t.Context()),
 		consensus.WithOwner(t.Context(), accounts["alice"]),
 		consensus.WithOwner(t.Context(), accounts["bob"])}
@@ -97,7 +87,7 @@ func (p publisher) change(ctx context.Context, name string, r api.NameRequest) a
 
 func (p publisher) refuses(ctx context.Context, status int, name string, r api.NameRequest) {
 	p.t.Helper()
-	if _, err := p.sites.Change(ctx, name, r); statusOf(err) != status {
+	if _, err := p.sites.Change(ctx, name, r); httperr.Status(err) != status {
 		p.t.Errorf("%s %+v: %v, want status %d", name, r, err, status)
 	}
 }
@@ -113,7 +103,7 @@ func (p publisher) leads(to string, addresses ...string) {
 	p.t.Helper()
 	for _, address := range addresses {
 		got, err := p.Node().Namesys.Resolve(p.admin, p.path("/ipns/"+address))
-		if to == "" && statusOf(err) != 410 ||
+		if to == "" && httperr.Status(err) != 410 ||
 			to != "" && (err != nil || got.Path.String() != "/ipfs/"+to) {
 			p.t.Errorf("%s leads to %v, %v, want %q", address, got.Path, err, to)
 		}
@@ -152,7 +142,7 @@ func TestNameChangesAndTheirUndo(t *testing.T) {
 	p.undo("alice replaced Price list")
 	p.leads(first, all...)
 	kept, _ := clusterapi.DecodeCid(second)
-	if _, err := p.API().Unpin(p.admin, kept); statusOf(err) != 409 {
+	if _, err := p.API().Unpin(p.admin, kept); httperr.Status(err) != 409 {
 		t.Errorf("unpin a version: %v", err)
 	}
 
@@ -212,7 +202,7 @@ func TestNameRefusals(t *testing.T) {
 		t.Errorf("a tenant sees %+v and %+v", list, changes)
 	}
 	keys, _, err := p.Keys(p.alice, false)
-	if p.check(err); statusOf(keys.Delete("site")) != 409 {
+	if p.check(err); httperr.Status(keys.Delete("site")) != 409 {
 		t.Error("the key of a name can be removed")
 	}
 }
@@ -229,7 +219,7 @@ func TestNameHasOneOfConcurrentPublishers(t *testing.T) {
 			all.Go(func() {
 				if _, err := p.sites.Change(p.admin, "site", r); err == nil {
 					won <- r.Cid
-				} else if statusOf(err) != 409 {
+				} else if httperr.Status(err) != 409 {
 					t.Error(err)
 				}
 			})

@@ -6,15 +6,14 @@ import (
 
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/feature/sites/domains"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // reencode checks that a stored value is encoded again as it was, and returns it.
 func reencode[T any](t *testing.T, codec records.Codec[T], stored string) T {
 	t.Helper()
 	value, err := codec.Decode([]byte(stored))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	again, err := codec.Encode(value)
 	if err != nil || string(again) != stored {
 		t.Errorf("encoded as\n%s, %v, want\n%s", again, err, stored)

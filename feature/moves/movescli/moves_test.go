@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/internal/runfile"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestEndpointForBuckets(t *testing.T) {
@@ -44,9 +45,7 @@ func TestStopNeedsAChosenCluster(t *testing.T) {
 	for _, n := range []string{"1", "2"} {
 		entry, err := runfile.Announce(runfile.Dirs(lookup)[0],
 			runfile.Peer{Name: "peer" + n, DataDir: "/" + n, API: "http://127.0.0.1:" + n, Cluster: n})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer entry.Close()
 	}
 	root := &cobra.Command{Use: "underlay", SilenceErrors: true, SilenceUsage: true}

@@ -33,6 +33,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/test/dnstest"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sharedlog"
 )
 
@@ -152,9 +153,7 @@ func (c *cluster) after(d time.Duration) {
 
 func (c *cluster) record() record {
 	r, err := c.hosts.Get(c.ctx, c.host)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, err)
 	return r.Value
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestOwnHostNeedsNoVisitor(t *testing.T) {
@@ -72,9 +73,7 @@ func (c *cluster) rewriteAsOld() {
 	if _, bad := parsePEM(r.Value.PEM); err != nil || bad != nil || r.Value.Due.Before(c.now()) {
 		c.t.Fatalf("an earlier release finds no certificate, or orders one: %v, %v", err, bad)
 	}
-	if err := records.Commit(c.ctx, c, old.Set(r)); err != nil {
-		c.t.Fatal(err)
-	}
+	testkit.Must(c.t, records.Commit(c.ctx, c, old.Set(r)))
 }
 
 func TestRecordsOfEarlierReleases(t *testing.T) {

@@ -47,13 +47,9 @@ func TestChangesAreFoundFromTheTop(t *testing.T) {
 	read := func() (*siteFiles, *outline) {
 		site, err := scanSite(dir, false)
 		params, _ := clusterapi.AddParamsFromQuery(options)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		dag, err := outlineOf(t.Context(), site, params)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return site, dag
 	}
 	_, old := read()
@@ -74,9 +70,7 @@ func TestChangesAreFoundFromTheTop(t *testing.T) {
 				asked += len(positions)
 				return old.linksAt(positions), nil
 			})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		sent := blocksOf(t, changes)
 		missing := 0
 		_ = dags.Walk(t.Context(), next.root, cid.NewSet().Visit, func(c cid.Cid) ([]cid.Cid, error) {
@@ -99,9 +93,7 @@ func TestChangesAreFoundFromTheTop(t *testing.T) {
 func blocksOf(t *testing.T, file io.ReadCloser) map[cid.Cid]bool {
 	defer file.Close()
 	in, err := car.NewBlockReader(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	all := make(map[cid.Cid]bool)
 	for block, err := in.Next(); err == nil; block, err = in.Next() {
 		all[block.Cid()] = true

@@ -28,9 +28,7 @@ func textsOf(t *testing.T, site *siteFiles) map[string]string {
 		texts[filepath.ToSlash(path)] = string(text)
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return texts
 }
 
@@ -45,14 +43,10 @@ func TestScanSite(t *testing.T) {
 		"site/indirect": "env", "site/config": ".git/config", "site/out": "../private.txt",
 		"site/parent": "..", "site/.alias": "index.html",
 	} {
-		if err := os.Symlink(target, filepath.Join(dir, link)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.Symlink(target, filepath.Join(dir, link)))
 	}
 	site, err := scanSite(filepath.Join(dir, "current"), false)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	want := map[string]string{"index.html": "home", "home.html": "home", "back": "home",
 		"v2/a.txt": "a", "latest/a.txt": "a", "absolute": "a", ".well-known/security.txt": "contact"}
 	if got := textsOf(t, site); !maps.Equal(got, want) || site.size != 22 {
@@ -73,9 +67,7 @@ func TestScanSite(t *testing.T) {
 	}
 
 	all, err := scanSite(filepath.Join(dir, "site"), true)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if got := textsOf(t, all); got[".env"] != "key" || got["env"] != "key" || got["out"] != "" {
 		t.Errorf("with hidden files: %q", got)
 	}
