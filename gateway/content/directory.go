@@ -27,7 +27,8 @@ const listingTimeout = 3 * time.Second
 func (cr *contentRequest) pageLocation(p resolvedPath) pages.Location {
 	return pages.Location{Path: cr.path.String(), Root: cr.address(nil), Below: p.subpath,
 		CID:  p.cid(),
-		Host: cr.origin.OwnHost, Website: cr.origin.OwnHost != "" && !cr.origin.Subdomain, Title: cr.name.Title}
+		Host: cr.origin.OwnHost, Website: cr.origin.OwnHost != "" && !cr.origin.Subdomain,
+		Title: cr.name.Title}
 }
 
 // servePage sends one of the gateway's own pages about content. build may change its header.

@@ -83,8 +83,8 @@ func (cr *contentRequest) filename() string { return pages.Filename(cr.query.Get
 // key returns the response's cache key.
 func (cr *contentRequest) key() hot.Key {
 	return hot.Key{Path: cr.r.URL.Path, Version: cr.version, Filename: cr.filename(),
-		Download: cr.query.Get("download"), OwnHost: cr.origin.OwnHost != "", Subdomain: cr.origin.Subdomain,
-		Rules: cr.hasRules(), SPA: cr.name.SPA}
+		Download: cr.query.Get("download"), OwnHost: cr.origin.OwnHost != "",
+		Subdomain: cr.origin.Subdomain, Rules: cr.hasRules(), SPA: cr.name.SPA}
 }
 
 // address returns the decoded path by which the client reaches a path below the root.

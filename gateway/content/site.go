@@ -143,7 +143,8 @@ func (cr *contentRequest) serveFound(p resolvedPath) error {
 		return cr.serveFile(p, p.header())
 	case cr.wantsZIP():
 		return cr.zip(p)
-	case !cr.hasSlash() && cr.query.Get("go-get") != "1" && decodedPath(p.subpath) == decodedPath(cr.subpath):
+	case !cr.hasSlash() && cr.query.Get("go-get") != "1" &&
+		decodedPath(p.subpath) == decodedPath(cr.subpath):
 		return cr.addSlash()
 	}
 	index, err := cr.index(p)

@@ -70,7 +70,8 @@ func (c *Cause) HTTPStatus() int { return c.status }
 
 // Missing explains that the directory at the path above has no entry with the given name.
 func Missing(err error, name, above string) error {
-	out := newProblem("There is no “"+name+"” here", above+"/ exists, but has no entry with this name.",
+	out := newProblem("There is no “"+name+"” here",
+		above+"/ exists, but has no entry with this name.",
 		"Check the spelling. Upper and lower case are different.")
 	out.Try = append(out.Try, advice{Text: "Open",
 		Link: &link{URL: Escape(above + "/"), Name: "the existing part of the path"}})
@@ -249,4 +250,13 @@ func hostOf(rawURL string) string {
 		return rawURL
 	}
 	return u.Host
+}
+
+// NotReady explains that this peer's state does not allow a request. Visitors see the text of why,
+// so it must have no details about the cluster.
+func NotReady(why error) *Cause {
+	out := newProblem("Not available at the moment", "The gateway cannot answer this request now.",
+		"Try again in a second.")
+	out.Detail = why.Error()
+	return &Cause{why, http.StatusServiceUnavailable, out}
 }

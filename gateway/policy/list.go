@@ -3,11 +3,16 @@ package policy
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strings"
 
 	"github.com/ipfs-shipyard/nopfs"
 	"github.com/ipfs/boxo/path"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/cachetag"
 )
 
 // list is a parsed denylist. It is immutable.
@@ -125,4 +130,29 @@ func (l *list) matchHashes(s *canonicalPath) (v Result, ok bool) {
 		}
 	}
 	return v, false
+}
+
+// digest is the SHA-256 of a rule's target.
+type digest [sha256.Size]byte
+
+// hashes are sorted digests.
+type hashes []digest
+
+func compare(a, b digest) int { return bytes.Compare(a[:], b[:]) }
+
+func (h *hashes) sort() {
+	slices.SortFunc(*h, compare)
+	*h = slices.Clip(slices.Compact(*h))
+}
+
+func (h hashes) has(d digest) bool {
+	_, found := slices.BinarySearchFunc(h, d, compare)
+	return found
+}
+
+// digestsOf returns the two double hashes of a path below a CID, or below a domain if c is
+// undefined.
+func digestsOf(c cid.Cid, domain, subpath string) []digest {
+	older, newer := cachetag.DoubleHashes(c, domain, subpath)
+	return []digest{older, newer}
 }

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -72,4 +73,31 @@ type Cluster interface {
 	Rebalance(ctx context.Context, dry bool, each func(api.Move) error) error
 	RepoGC(ctx context.Context) (clusterapi.GlobalRepoGC, error)
 	RepoGCLocal(ctx context.Context) (clusterapi.RepoGC, error)
+}
+
+// LeaderSelector lets an operator choose the leader. lead.Selector implements it.
+type LeaderSelector interface {
+	Choose(ctx context.Context, id peer.ID) error
+	Release(ctx context.Context) error
+}
+
+func (a *handlers) chooseLeader(r *http.Request) error {
+	id, err := peerInPath(r)
+	if err != nil {
+		return err
+	}
+	return a.LeaderSelector.Choose(r.Context(), id)
+}
+
+func (a *handlers) releaseLeader(r *http.Request) error {
+	return a.LeaderSelector.Release(r.Context())
+}
+
+// Upgrader finishes the cluster's upgrade. peer.Peer implements it.
+type Upgrader interface {
+	FinishUpgrade(ctx context.Context) (api.Upgrade, error)
+}
+
+func (a *handlers) finishUpgrade(r *http.Request) (any, error) {
+	return a.Upgrader.FinishUpgrade(r.Context())
 }

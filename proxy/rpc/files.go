@@ -2,7 +2,12 @@ package rpc
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
+	"os"
+	"path"
+	"strings"
 
 	"github.com/ipfs/boxo/mfs"
 	"github.com/ipfs/go-cid"
@@ -137,4 +142,55 @@ func routeFiles(files Files, next *member.Router) http.Handler {
 		r.URL.RawPath = ""
 		next.Send(leader, w, r)
 	})
+}
+
+// join runs an add with the option to-files. Its changes to the files are committed before the
+// response ends, even if the add fails halfway.
+func (a *filesAPI) join(w http.ResponseWriter, r *http.Request) {
+	a.kubo.onNodeOf(func(r *http.Request) (*core.IpfsNode, error) {
+		root, commit, err := a.files.Join(r.Context())
+		if err != nil {
+			return nil, NoteFailure(r.Context(), err)
+		}
+		node := a.nodeWithRoot(r, root)
+		// Nothing else protects an unpinned file before it is in a committed directory.
+		lock := node.Blockstore.PinLock(r.Context())
+		committed := false
+		once := func(ctx context.Context) error {
+			defer lock.Unlock(ctx)
+			if committed {
+				return nil
+			}
+			committed = true
+			return commit(ctx)
+		}
+		awaitLater(r.Context(), once)
+		// If the command failed, the client has its error already.
+		atEnd(r.Context(), func() { _ = once(r.Context()) })
+		return node, nil
+	}).ServeHTTP(w, r)
+}
+
+// checkMove refuses to move a folder into itself. Kubo would copy the folder to its target, and
+// then delete it together with the copy. It leaves a missing source to kubo.
+func checkMove(r *http.Request, root *mfs.Root) error {
+	args := r.URL.Query()["arg"]
+	if commandOf(r) != "files/mv" || len(args) != 2 {
+		return nil
+	}
+	from, to := path.Clean(args[0]), path.Clean(args[1])
+	if strings.HasSuffix(args[1], "/") || to == "/" { // the source keeps its name
+		to = path.Join(to, path.Base(from))
+	}
+	if !path.IsAbs(from) || !strings.HasPrefix(to+"/", from+"/") {
+		return nil
+	}
+	node, err := mfs.Lookup(root, from)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil || !mfs.IsDir(node) {
+		return err
+	}
+	return fmt.Errorf("cannot move the folder %s into itself; choose a target outside it", from)
 }

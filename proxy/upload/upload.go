@@ -9,6 +9,10 @@ package upload
 import (
 	"errors"
 	"io"
+	"net"
+	"net/http"
+
+	"github.com/underlay/underlay/proxy/access"
 )
 
 // drainLimit is the limit for Drain, in bytes.
@@ -18,4 +22,31 @@ const drainLimit = 64 << 10
 func Drain(body io.Reader) bool {
 	n, err := io.CopyN(io.Discard, body, drainLimit)
 	return n < drainLimit && errors.Is(err, io.EOF)
+}
+
+// CanStream reports whether the response may start during the upload. Some proxies, such as nginx,
+// stop forwarding a request when its response starts. The upload would then stall, and hold the pin
+// lock of the node. An early response therefore goes only to direct clients with a body of unknown
+// length, like kubo's own. A proxy that adds no header buffers the body first and sends its length.
+func CanStream(r *http.Request) bool {
+	if r.ContentLength == 0 {
+		return true
+	}
+	return r.ContentLength < 0 && isDirect(r)
+}
+
+// isDirect reports whether the client seems to be connected without a proxy.
+func isDirect(r *http.Request) bool {
+	if access.ThroughProxy(r) {
+		return false
+	}
+	local, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	if !ok || !r.ProtoAtLeast(1, 1) {
+		return false
+	}
+	host, port, err := net.SplitHostPort(r.Host)
+	if _, localPort, _ := net.SplitHostPort(local.String()); err != nil || port != localPort {
+		return false
+	}
+	return local.IP.Equal(net.ParseIP(host)) || host == "localhost" && local.IP.IsLoopback()
 }
