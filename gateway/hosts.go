@@ -145,8 +145,7 @@ func (l locator) hasNoDNSLink(host string) bool {
 func (h hostRules) origin(ctx context.Context) (o content.Origin, served bool) {
 	host, known := ctx.Value(boxo.GatewayHostnameKey).(string)
 	o.Subdomain = ctx.Value(boxo.SubdomainHostnameKey) != nil
-	if o.Subdomain ||
-		ctx.Value(boxo.DNSLinkHostnameKey) != nil {
+	if o.Subdomain || ctx.Value(boxo.DNSLinkHostnameKey) != nil {
 		o.OwnHost = host
 	}
 	o.Trustless = h.servesOthers && !h.deserialise

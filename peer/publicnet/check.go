@@ -51,12 +51,10 @@ func (s *Service) Check(ctx context.Context, target string) (api.Check, error) {
 // check runs some steps of a check with a new node.
 func (s *Service) check(ctx context.Context, target path.Path,
 	steps func(*probe, context.Context)) (api.Check, error) {
-	select {
-	case s.checks <- struct{}{}:
-		defer func() { <-s.checks }()
-	case <-ctx.Done():
-		return api.Check{}, ctx.Err()
+	if err := syncs.Send(ctx, s.checks, struct{}{}); err != nil {
+		return api.Check{}, err
 	}
+	defer func() { <-s.checks }()
 	h, err := newHost()
 	if err != nil {
 		return api.Check{}, err

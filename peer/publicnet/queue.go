@@ -2,6 +2,8 @@ package publicnet
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -48,56 +50,54 @@ func newJobQueue() *jobQueue {
 }
 
 // add queues a job without blocking. A full queue drops it.
-func (l *jobQueue) add(j job) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.jobs) < maxJobs {
-		l.jobs[j] = struct{}{}
-		syncs.Notify(l.added)
+func (q *jobQueue) add(j job) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.jobs) < maxJobs {
+		q.jobs[j] = struct{}{}
+		syncs.Notify(q.added)
 	}
 }
 
 // len returns the number of unfinished jobs.
-func (l *jobQueue) len() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.jobs) + l.running
+func (q *jobQueue) len() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.jobs) + q.running
 }
 
 // serve passes the jobs to do in batches, some at a time, until ctx ends.
-func (l *jobQueue) serve(ctx context.Context, batches int, do func([]job)) {
+func (q *jobQueue) serve(ctx context.Context, batches int, do func([]job)) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	slots := make(chan struct{}, batches)
 	for syncs.Send(ctx, slots, struct{}{}) == nil {
 		select {
-		case <-l.added:
+		case <-q.added:
 		case <-ctx.Done():
 			return
 		}
-		batch := l.take()
+		batch := q.take()
 		running.Go(func() {
 			do(batch)
-			l.finish(len(batch))
+			q.finish(len(batch))
 			<-slots
 		})
 		syncs.Sleep(ctx, min(time.Duration(len(batch))*pausePerJob, maxPause))
 	}
 }
 
-func (l *jobQueue) take() (batch []job) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for j := range l.jobs {
-		batch = append(batch, j)
-	}
-	l.jobs = make(map[job]struct{})
-	l.running += len(batch)
+func (q *jobQueue) take() []job {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	batch := slices.Collect(maps.Keys(q.jobs))
+	q.jobs = make(map[job]struct{})
+	q.running += len(batch)
 	return batch
 }
 
-func (l *jobQueue) finish(jobs int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.running -= jobs
+func (q *jobQueue) finish(jobs int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.running -= jobs
 }

@@ -76,10 +76,10 @@ func New(o Options) http.Handler {
 			method, path, _ := strings.Cut(route.Pattern, " ")
 			handle := a.selectPeer(path, route.Handle)
 			router.MatcherFunc(matchPrefix(method, path)).Path(path).
-				Handler(withPathValues(a.withErrors(handle)))
+				Handler(withPathValues(withErrors(a.Logger, handle)))
 		}
 	}
-	router.NotFoundHandler = a.withErrors(unrouted(router))
+	router.NotFoundHandler = withErrors(a.Logger, unrouted(router))
 	return access.WithCORS(o.HTTPHeaders, cors.Options{
 		ExposedHeaders: []string{"Content-Type", "X-Stream-Output", "X-Chunked-Output",
 			"X-Content-Length"},
@@ -109,10 +109,6 @@ func withPathValues(next http.Handler) http.Handler {
 }
 
 // withErrors adapts handle to http.Handler. It logs each error and sends it with its status.
-func (a *handlers) withErrors(handle fault.Handler) http.Handler {
-	return withErrors(a.Logger, handle)
-}
-
 func withErrors(logger *slog.Logger, handle fault.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := handle(w, r); err != nil {
@@ -209,7 +205,7 @@ func unrouted(router *mux.Router) fault.Handler {
 // check refuses pages of other sites, ambiguous URLs and unknown parameters. CORS would only hide
 // the response to a write from such a page.
 func (a *handlers) check(next http.Handler) http.Handler {
-	return a.withErrors(func(w http.ResponseWriter, r *http.Request) error {
+	return withErrors(a.Logger, func(w http.ResponseWriter, r *http.Request) error {
 		if err := access.CheckOrigin(r); err != nil {
 			return fault.With(http.StatusForbidden, err)
 		}

@@ -170,12 +170,10 @@ func callOthers[T any](ctx context.Context, b *clusterBlocks, absent error,
 	if err != nil {
 		return none, err
 	}
-	select {
-	case b.requestSlots <- struct{}{}:
-		defer func() { <-b.requestSlots }()
-	case <-ctx.Done():
-		return none, ctx.Err()
+	if err := syncs.Send(ctx, b.requestSlots, struct{}{}); err != nil {
+		return none, err
 	}
+	defer func() { <-b.requestSlots }()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	found := make(chan T, len(others))
