@@ -13,11 +13,12 @@ import (
 	"github.com/ipfs/boxo/files"
 	"go.uber.org/goleak"
 
+	"github.com/underlay/underlay/test/proxytest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestMissingNodeIsRefused(t *testing.T) {
-	l := listenLoopback(t)
+	l := proxytest.Listen(t)
 	g := New(l, complete(Options{}))
 	if err := g.Open(Options{}); err == nil {
 		t.Error("no node: no error")
@@ -98,7 +99,7 @@ func TestStopLeavesNothing(t *testing.T) {
 	node := newNode(t, false, nil)
 	root := add(t, node, files.NewBytesFile([]byte("short")))
 	before := goleak.IgnoreCurrent()
-	g := open(t, listenLoopback(t), Options{Node: node})
+	g := open(t, proxytest.Listen(t), Options{Node: node})
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- g.Serve(ctx) }()
@@ -140,7 +141,7 @@ func TestCloseStopsServeAndFreesThePort(t *testing.T) {
 }
 
 func TestCloseBeforeServe(t *testing.T) {
-	g := open(t, listenLoopback(t), Options{Node: newNode(t, false, nil)})
+	g := open(t, proxytest.Listen(t), Options{Node: newNode(t, false, nil)})
 	if err := g.Close(); err != nil {
 		t.Errorf("Close: %v", err)
 	}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"math"
 	"net/http"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -79,10 +78,8 @@ func try(t *testing.T, url, ranges string) (status int, body []byte, err error) 
 }
 
 func heap() int {
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int(m.HeapAlloc >> 20)
+	size, _ := testkit.LiveHeap()
+	return int(size >> 20)
 }
 
 // Whatever sizes a DAG claims, a response ends, has only existing content, and does not look
@@ -202,7 +199,7 @@ func TestForwardedHost(t *testing.T) {
 	root := add(t, node, files.NewBytesFile([]byte("content")))
 	strict := start(t, Options{Node: node})
 	behind := start(t,
-		Options{Node: node, Trust: forwarded.Options{Proxies: prefixes(t, "127.0.0.0/8"),
+		Options{Node: node, Trust: forwarded.Options{Proxies: prefixes("127.0.0.0/8"),
 			Headers: []string{forwarded.For, forwarded.Host, forwarded.Proto}}})
 	headers := []string{"X-Forwarded-Host", "localhost", "X-Forwarded-Proto", "https"}
 	if got := ask(t, "GET", strict.url+root.String(), headers...); got.StatusCode != 200 {
@@ -222,8 +219,8 @@ func TestClientsAreLimited(t *testing.T) {
 	root := add(t, node, files.NewBytesFile([]byte("content")))
 	l := bounded()
 	l.ClientRate, l.ClientBurst = 1, 5
-	g := start(t, Options{Node: node, Limits: l, Unlimited: prefixes(t, "127.0.0.1/32"),
-		Trust: forwarded.Options{Proxies: prefixes(t, "127.0.0.0/8"), Headers: []string{forwarded.For}}})
+	g := start(t, Options{Node: node, Limits: l, Unlimited: prefixes("127.0.0.1/32"),
+		Trust: forwarded.Options{Proxies: prefixes("127.0.0.0/8"), Headers: []string{forwarded.For}}})
 	count := func(path, client string) map[int]int {
 		seen := make(map[int]int)
 		for range 50 {

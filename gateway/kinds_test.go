@@ -138,7 +138,7 @@ func TestRedirectsBehindTLS(t *testing.T) {
 	}
 	g := start(t, Options{
 		Node: newSpecNode(t, f), Hosts: map[string]Host{"own.test": noSite(gatewayconf.Subdomain)},
-		Trust: Trust{Proxies: prefixes(t, "127.0.0.0/8"), Headers: []string{"X-Forwarded-For",
+		Trust: Trust{Proxies: prefixes("127.0.0.0/8"), Headers: []string{"X-Forwarded-For",
 			"X-Forwarded-Host", "X-Forwarded-Proto"}},
 	})
 	root, inlined := f.Site(), strings.NewReplacer("-", "--", ".", "-").Replace(f.Website())

@@ -30,6 +30,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/underlay/underlay/gateway/policy"
+	"github.com/underlay/underlay/test/proxytest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -144,7 +145,7 @@ func open(t *testing.T, l net.Listener, o Options) *Gateway {
 
 func start(t *testing.T, o Options) *running {
 	t.Helper()
-	g := open(t, listenLoopback(t), o)
+	g := open(t, proxytest.Listen(t), o)
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &running{Gateway: g, url: "http://" + g.Addr().String(), cancel: cancel,
 		done: make(chan error, 1)}
@@ -239,15 +240,6 @@ func site() (files.Node, map[string][]byte) {
 	}), content
 }
 
-func listenLoopback(t testing.TB) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
-}
-
 // converse sends bytes on one connection and reads one response for each request in them.
 func converse(t *testing.T, address, requests string) (answers []reply) {
 	t.Helper()
@@ -281,14 +273,4 @@ func converse(t *testing.T, address, requests string) (answers []reply) {
 }
 
 // prefixes parses prefixes.
-func prefixes(t *testing.T, list ...string) (found []netip.Prefix) {
-	t.Helper()
-	for _, text := range list {
-		p, err := netip.ParsePrefix(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		found = append(found, p)
-	}
-	return found
-}
+func prefixes(text string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(text)} }

@@ -11,6 +11,7 @@ import (
 	"github.com/ipfs/boxo/files"
 
 	"github.com/underlay/underlay/internal/peerstate"
+	"github.com/underlay/underlay/test/proxytest"
 )
 
 // A gateway is alive from the start and ready once it has its content. While it drains it still
@@ -18,7 +19,7 @@ import (
 func TestReadiness(t *testing.T) {
 	node := newNode(t, false, nil)
 	root := add(t, node, files.NewBytesFile([]byte("still here")))
-	g := New(listenLoopback(t), complete(Options{}))
+	g := New(proxytest.Listen(t), complete(Options{}))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- g.Serve(ctx) }()

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // fillMany stores requests for held CIDs.
@@ -19,11 +19,8 @@ func (r *rig) fillMany(total int) {
 	for first := 0; first < total; first += batch {
 		err := r.change(consensus.AsOperator(r.t.Context()), func(d *draft) error {
 			for n := first; n < min(first+batch, total); n++ {
-				hash, err := multihash.Sum(fmt.Append(nil, n), multihash.SHA2_256, -1)
-				if err != nil {
-					return err
-				}
-				pin := Pin{Cid: clusterapi.NewCid(cid.NewCidV1(cid.Raw, hash)), Name: fmt.Sprintf("request %d", n),
+				c := testkit.RawBlock(multihash.SHA2_256, fmt.Append(nil, n)).Cid()
+				pin := Pin{Cid: clusterapi.NewCid(c), Name: fmt.Sprintf("request %d", n),
 					Meta: map[string]string{"app": "bench"}}
 				made := request{id: newRequestID(at(1_800_000_000, int64(n)*1000)), pin: pin}
 				if err := d.add(made); err != nil {

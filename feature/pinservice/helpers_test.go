@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -142,11 +141,7 @@ func (r *rig) ask(method, path, body string, header ...string) response {
 	}
 	w := httptest.NewRecorder()
 	r.handler.ServeHTTP(w, req)
-	raw, err := io.ReadAll(w.Result().Body)
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	return response{w.Code, w.Header(), string(raw)}
+	return response{w.Code, w.Header(), w.Body.String()}
 }
 
 // want decodes a successful response.

@@ -18,7 +18,7 @@ import (
 )
 
 func TestTagsOfAChange(t *testing.T) {
-	a, b := "/ipfs/"+rawCID(t, "a").String(), "/ipns/example.org/page"
+	a, b := "/ipfs/"+rawCID("a").String(), "/ipns/example.org/page"
 	hash := "//" + strings.Repeat("1f", 32)
 	var many strings.Builder
 	for i := range cachetag.MaxPerChange {
@@ -51,7 +51,7 @@ func TestTagsOfAChange(t *testing.T) {
 // The lists at the start report nothing. Later changes are in force when they are reported.
 func TestChangesAreReported(t *testing.T) {
 	dir := t.TempDir()
-	a, b := "/ipfs/"+rawCID(t, "a").String(), "/ipfs/"+rawCID(t, "b").String()
+	a, b := "/ipfs/"+rawCID("a").String(), "/ipfs/"+rawCID("b").String()
 	write(t, filepath.Join(dir, "one.deny"), a)
 	reports := make(chan []string, 9)
 	p := serve(t, Options{Dirs: []string{dir}, Changed: func(tags []string) { reports <- tags }})
@@ -69,7 +69,7 @@ func TestChangesAreReported(t *testing.T) {
 // those of a list that it could not fetch at once. A new peer reports no others.
 func TestChangesAtTheStart(t *testing.T) {
 	dir, copies := t.TempDir(), filepath.Join(t.TempDir(), "copies")
-	rule := func(name string) string { return "/ipfs/" + rawCID(t, name).String() }
+	rule := func(name string) string { return "/ipfs/" + rawCID(name).String() }
 	first, second := newServer(t, rule("c")+"\n"), newServer(t, rule("d")+"\n")
 	urls := []weburl.URL{weburl.URL(first.URL), weburl.URL(second.URL)}
 	run := func(what string, urls []weburl.URL, inForce string, want ...string) {

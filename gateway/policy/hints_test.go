@@ -8,7 +8,7 @@ import (
 
 // No word of a line is ignored: it belongs to the path, is a hint or a comment, or is a fault.
 func TestWordsOfALine(t *testing.T) {
-	c := rawCID(t, "denied")
+	c := rawCID("denied")
 	spell := strings.NewReplacer("ROOT", "/ipfs/"+c.String(),
 		"HASH", "//"+hexHash(c.Hash().B58String())).Replace
 	for _, row := range []struct {
@@ -55,7 +55,7 @@ func TestWordsOfALine(t *testing.T) {
 
 // The cluster's own entries are not lines, so each has only one reading.
 func TestEntriesAreLiteral(t *testing.T) {
-	root := "/ipfs/" + rawCID(t, "denied").String() + "/"
+	root := "/ipfs/" + rawCID("denied").String() + "/"
 	names := []string{"a", "a b", "a+b", "a%20b", "a b=c", "a #b"}
 	for _, name := range names {
 		l, err := readEntries([]Entry{{Rule: root + name, Status: legal}})

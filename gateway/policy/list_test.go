@@ -14,6 +14,8 @@ import (
 	"github.com/ipfs/boxo/path"
 	"github.com/ipfs/go-cid"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func newPath(t testing.TB, text string) path.Path {
@@ -26,27 +28,15 @@ func newPath(t testing.TB, text string) path.Path {
 }
 
 // rawCID returns the CID of a raw block.
-func rawCID(t testing.TB, content string) cid.Cid {
-	t.Helper()
-	sum, err := multihash.Sum([]byte(content), multihash.SHA2_256, -1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return cid.NewCidV1(cid.Raw, sum)
-}
+func rawCID(content string) cid.Cid { return cid.MustParse(testkit.BlockCID(content)) }
 
 func hexHash(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:])
 }
 
-func base58Hash(t testing.TB, text string) string {
-	t.Helper()
-	sum, err := multihash.Sum([]byte(text), multihash.SHA2_256, -1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return sum.B58String()
+func base58Hash(text string) string {
+	return testkit.RawBlock(multihash.SHA2_256, []byte(text)).Cid().Hash().B58String()
 }
 
 const (
@@ -56,10 +46,10 @@ const (
 
 // Each rule is in its own list. It denies its content with the right status, and nothing else.
 func TestRules(t *testing.T) {
-	c := rawCID(t, "denied")
+	c := rawCID("denied")
 	v0 := cid.NewCidV0(c.Hash())
 	dag := cid.NewCidV1(cid.DagProtobuf, c.Hash())
-	other := rawCID(t, "another")
+	other := rawCID("another")
 	key, err := ipns.NameFromString(keyName)
 	if err != nil {
 		t.Fatal(err)
@@ -95,7 +85,7 @@ func TestRules(t *testing.T) {
 			[]string{"/ipns/www.example.org"}},
 		"hash of a multihash": {"//" + hexHash(c.Hash().B58String()), 410,
 			[]string{here, here + "/a", "/ipfs/" + v0.String()}, []string{"/ipfs/" + other.String()}},
-		"hash in base58": {"//" + base58Hash(t, c.Hash().B58String()), 410,
+		"hash in base58": {"//" + base58Hash(c.Hash().B58String()), 410,
 			[]string{here, here + "/a"}, []string{"/ipfs/" + other.String()}},
 		"hash of a path": {"//" + hexHash(c.Hash().B58String()+"/a"), 410, []string{here + "/a"},
 			[]string{here, here + "/b"}},
@@ -115,7 +105,7 @@ func TestRules(t *testing.T) {
 			[]string{here}, nil},
 		"hash taken back": {"//" + hexHash(c.Hash().B58String()) + "\n+//" +
 			hexHash(c.Hash().B58String()), 410, nil, []string{here}},
-		"hash by SHA-512": {"//" + sha512Hash(t, c.Hash().B58String()), 410,
+		"hash by SHA-512": {"//" + sha512Hash(c.Hash().B58String()), 410,
 			[]string{here, here + "/a"}, []string{"/ipfs/" + other.String()}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -140,18 +130,13 @@ func TestRules(t *testing.T) {
 	}
 }
 
-func sha512Hash(t testing.TB, text string) string {
-	t.Helper()
-	sum, err := multihash.Sum([]byte(text), multihash.SHA2_512, -1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return sum.B58String()
+func sha512Hash(text string) string {
+	return testkit.RawBlock(multihash.SHA2_512, []byte(text)).Cid().Hash().B58String()
 }
 
 // A rule for a CID denies its block, whatever the codec. A rule for a path below it does not.
 func TestBlocks(t *testing.T) {
-	c := rawCID(t, "denied")
+	c := rawCID("denied")
 	dag := cid.NewCidV1(cid.DagProtobuf, c.Hash())
 	for rule, denied := range map[string]bool{
 		"/ipfs/" + c.String():                true,
@@ -176,7 +161,7 @@ func TestBlocks(t *testing.T) {
 
 // The first list with a rule for the content decides.
 func TestOrderOfLists(t *testing.T) {
-	here := "/ipfs/" + rawCID(t, "denied").String()
+	here := "/ipfs/" + rawCID("denied").String()
 	read := func(text string) *list {
 		l, err := readList("list", []byte(text+"\n"))
 		if err != nil {
@@ -195,7 +180,7 @@ func TestOrderOfLists(t *testing.T) {
 
 // A text that is not a denylist is refused as a whole. Single faulty lines are not.
 func TestFaultsOfLists(t *testing.T) {
-	rule := "/ipfs/" + rawCID(t, "denied").String() + "\n"
+	rule := "/ipfs/" + rawCID("denied").String() + "\n"
 	for name, test := range map[string]struct {
 		list   string
 		size   int
@@ -241,18 +226,13 @@ func manyHashes(n int) []byte {
 func TestHashesAreSmall(t *testing.T) {
 	const n = 200_000
 	data := manyHashes(n)
-	heap := func() uint64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return m.HeapAlloc
-	}
-	before := heap()
+	before, _ := testkit.LiveHeap()
 	l, err := readList("list", data)
 	if err != nil || l.size != n {
 		t.Fatalf("read: %v, %d rules", err, l.size)
 	}
-	if each := float64(heap()-before) / n; each > 40 {
+	after, _ := testkit.LiveHeap()
+	if each := float64(after-before) / n; each > 40 {
 		t.Errorf("each of %d hashes takes %.0f bytes", n, each)
 	}
 	runtime.KeepAlive(data)
@@ -267,19 +247,19 @@ func BenchmarkPath(b *testing.B) {
 	}
 	r := &rules{lists: []*list{l}}
 	b.Run("remembered", func(b *testing.B) {
-		p := newPath(b, "/ipfs/"+rawCID(b, "free").String()+"/a/b")
+		p := newPath(b, "/ipfs/"+rawCID("free").String()+"/a/b")
 		for b.Loop() {
 			r.path(p)
 		}
 	})
 	b.Run("new", func(b *testing.B) {
-		p := newPath(b, "/ipfs/"+rawCID(b, "free").String()+"/"+strings.Repeat("a", maxCachedLength))
+		p := newPath(b, "/ipfs/"+rawCID("free").String()+"/"+strings.Repeat("a", maxCachedLength))
 		for b.Loop() {
 			r.path(p)
 		}
 	})
 	b.Run("block", func(b *testing.B) {
-		c := rawCID(b, "free")
+		c := rawCID("free")
 		for b.Loop() {
 			r.block(c)
 		}

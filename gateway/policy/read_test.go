@@ -15,7 +15,7 @@ import (
 // The rules of a list are in force, whatever comes before them. Each fault is reported with its
 // line.
 func TestRulesAfterAnyText(t *testing.T) {
-	a, b := rawCID(t, "a"), rawCID(t, "b")
+	a, b := rawCID("a"), rawCID("b")
 	listed := "/ipfs/" + a.String() + "\n//" + hexHash(b.Hash().B58String()) + "\n"
 	for name, test := range map[string]struct {
 		above  string
@@ -38,8 +38,8 @@ func TestRulesAfterAnyText(t *testing.T) {
 		"Windows":                 {"version: 1\r\nname: ours\r\n---\r\n", nil},
 		"byte-order mark":         {"\ufeff", nil},
 		"byte-order mark, header": {"\ufeffversion: 1\n---\n", nil},
-		"mark where lists join":   {"/ipfs/" + rawCID(t, "c").String() + "\n\ufeff", nil},
-		"lists joined": {"/ipfs/" + rawCID(t, "c").String() + "\nversion: 1\nname: " +
+		"mark where lists join":   {"/ipfs/" + rawCID("c").String() + "\n\ufeff", nil},
+		"lists joined": {"/ipfs/" + rawCID("c").String() + "\nversion: 1\nname: " +
 			"ours\nauthor: us\n---\n", nil},
 		"a very long line": {"/ipfs/" + strings.Repeat("x", 3<<20) + "\n", []int{1}},
 		"a very long header": {"name: ours\nauthor: " + strings.Repeat("x", 2<<20) + "\n---\n",
@@ -69,7 +69,7 @@ func TestRulesAfterAnyText(t *testing.T) {
 
 // A faulty field of a header does not invalidate the hints.
 func TestHintsOfFaultyHeader(t *testing.T) {
-	c := rawCID(t, "a")
+	c := rawCID("a")
 	l, err := readList("list", []byte("description: a: b\nhints:\n  gateway_status: 451\n---\n/ipfs/"+
 		c.String()+"\n"))
 	if err != nil {
@@ -82,7 +82,7 @@ func TestHintsOfFaultyHeader(t *testing.T) {
 
 // Programs on Windows write UTF-16.
 func TestListInUTF16(t *testing.T) {
-	c := rawCID(t, "a")
+	c := rawCID("a")
 	little, big := []byte{0xff, 0xfe}, []byte{0xfe, 0xff}
 	for _, unit := range utf16.Encode([]rune("version: 1\r\n---\r\n/ipfs/" + c.String() + "\r\n")) {
 		little = append(little, byte(unit), byte(unit>>8))
@@ -102,7 +102,7 @@ func FuzzReadList(f *testing.F) {
 		"/*", "\xff\xfe"} {
 		f.Add([]byte(above))
 	}
-	c := rawCID(f, "denied")
+	c := rawCID("denied")
 	f.Fuzz(func(t *testing.T, above []byte) {
 		if bytes.HasPrefix(above, []byte{0xff, 0xfe}) || bytes.HasPrefix(above, []byte{0xfe, 0xff}) {
 			return // the whole list is then UTF-16
@@ -120,7 +120,7 @@ func FuzzReadList(f *testing.F) {
 // A fault is logged with its file and line.
 func TestFaultsAreLogged(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "ours.deny")
-	write(t, file, "name: ours\nauthor: @abuse\n---\n/ipfs/"+rawCID(t, "a").String()+"\nnonsense\n")
+	write(t, file, "name: ours\nauthor: @abuse\n---\n/ipfs/"+rawCID("a").String()+"\nnonsense\n")
 	var log bytes.Buffer
 	p := Open(Options{Dirs: []string{filepath.Dir(file)},
 		Logger: slog.New(slog.NewTextHandler(&log, nil))})
@@ -136,7 +136,7 @@ func TestFaultsAreLogged(t *testing.T) {
 
 // A list stays in force when its next version cannot be read, also after a restart.
 func TestBrokenFileAfterStart(t *testing.T) {
-	a := "/ipfs/" + rawCID(t, "a").String()
+	a := "/ipfs/" + rawCID("a").String()
 	for name, breakIt := range map[string]func(file string) error{
 		"page": func(file string) error {
 			return os.WriteFile(file, []byte("<html>\n<p>Not found\n"), 0o600)

@@ -83,7 +83,7 @@ func mustCanonicalPath(t *testing.T, text string) *canonicalPath {
 
 // If a list has a few CIDs among very many hashes, the text of the hashes is not kept.
 func TestNamedKeepsLittleOfOtherText(t *testing.T) {
-	c := rawCID(t, "a")
+	c := rawCID("a")
 	l, err := readList("list", append(manyHashes(1000), "/ipfs/"+c.String()+"\n"...))
 	if err != nil || len(l.indexed.text) > 100 {
 		t.Errorf("%v, %d bytes", err, len(l.indexed.text))

@@ -60,7 +60,7 @@ func write(t *testing.T, file, content string) {
 func TestDirectory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "denylists") // created later
-		a, b := "/ipfs/"+rawCID(t, "a").String(), "/ipfs/"+rawCID(t, "b").String()
+		a, b := "/ipfs/"+rawCID("a").String(), "/ipfs/"+rawCID("b").String()
 		p := serve(t, Options{Dirs: []string{dir}})
 		if p.denies(t, a) {
 			t.Fatal("denied without a list")
@@ -78,9 +78,9 @@ func TestDirectory(t *testing.T) {
 		write(t, filepath.Join(dir, "one.deny"), a+"\n"+b)
 		testkit.Await(t, "the changed file is in force", func() bool { return p.denies(t, b) })
 		write(t, filepath.Join(dir, "one.deny"), "<html>\n")
-		write(t, filepath.Join(dir, "two.deny"), "/ipfs/"+rawCID(t, "c").String()+"\n")
+		write(t, filepath.Join(dir, "two.deny"), "/ipfs/"+rawCID("c").String()+"\n")
 		testkit.Await(t, "the third file is in force", func() bool {
-			return p.denies(t, "/ipfs/"+rawCID(t, "c").String())
+			return p.denies(t, "/ipfs/"+rawCID("c").String())
 		})
 		if !p.denies(t, a) {
 			t.Error("a broken file replaced a valid one")
@@ -97,8 +97,8 @@ func TestDirectory(t *testing.T) {
 // New sources replace the old ones, which are no longer read.
 func TestSourcesAreReplaced(t *testing.T) {
 	first, second := t.TempDir(), t.TempDir()
-	a, b, c := "/ipfs/"+rawCID(t, "a").String(), "/ipfs/"+rawCID(t, "b").String(),
-		"/ipfs/"+rawCID(t, "c").String()
+	a, b, c := "/ipfs/"+rawCID("a").String(), "/ipfs/"+rawCID("b").String(),
+		"/ipfs/"+rawCID("c").String()
 	write(t, filepath.Join(first, "one.deny"), a+"\n")
 	write(t, filepath.Join(second, "one.deny"), b+"\n")
 	list := newServer(t, "")
@@ -175,7 +175,7 @@ func (s *server) counts() (sent, renewed int) {
 
 // A list is fetched only when it has changed. Its copy serves a start without a network.
 func TestSubscription(t *testing.T) {
-	a, b := "/ipfs/"+rawCID(t, "a").String(), "/ipfs/"+rawCID(t, "b").String()
+	a, b := "/ipfs/"+rawCID("a").String(), "/ipfs/"+rawCID("b").String()
 	s := newServer(t, a+"\n")
 	o := Options{URLs: []weburl.URL{weburl.URL(s.URL)}, Interval: 10 * time.Millisecond,
 		CopyDir: filepath.Join(t.TempDir(), "kept"), Client: s.Client()}
@@ -216,7 +216,7 @@ func TestSubscription(t *testing.T) {
 
 // Any other response from the URL leaves the list unchanged, also on disk.
 func TestBrokenSubscription(t *testing.T) {
-	a := "/ipfs/" + rawCID(t, "a").String()
+	a := "/ipfs/" + rawCID("a").String()
 	for name, answer := range map[string]func(w http.ResponseWriter, list string){
 		"error": func(w http.ResponseWriter, _ string) {
 			http.Error(w, "down", http.StatusInternalServerError)
@@ -229,10 +229,10 @@ func TestBrokenSubscription(t *testing.T) {
 		"a part":  func(w http.ResponseWriter, _ string) { w.WriteHeader(http.StatusPartialContent) },
 		"cut off": func(w http.ResponseWriter, _ string) {
 			w.Header().Set("Content-Length", "1000")
-			io.WriteString(w, "/ipfs/"+rawCID(t, "b").String()+"\n")
+			io.WriteString(w, "/ipfs/"+rawCID("b").String()+"\n")
 		},
 		"cut off in a line": func(w http.ResponseWriter, _ string) {
-			io.WriteString(w, "/ipfs/"+rawCID(t, "b").String()+"\n/ipfs/"+rawCID(t, "c").String())
+			io.WriteString(w, "/ipfs/"+rawCID("b").String()+"\n/ipfs/"+rawCID("c").String())
 		},
 		"too large": func(w http.ResponseWriter, _ string) {
 			io.WriteString(w, strings.Repeat("/ipfs/bafkqaaa\n", 100))
@@ -266,7 +266,7 @@ func TestBrokenSubscription(t *testing.T) {
 // If the copy on disk is damaged, the list is fetched again, even if the server's version is the
 // same.
 func TestKeptListDamaged(t *testing.T) {
-	a := "/ipfs/" + rawCID(t, "a").String()
+	a := "/ipfs/" + rawCID("a").String()
 	s := newServer(t, a+"\n")
 	o := Options{URLs: []weburl.URL{weburl.URL(s.URL)}, CopyDir: t.TempDir(), Client: s.Client()}
 	sub := Open(o).subscriptions[0]
@@ -288,7 +288,7 @@ func TestKeptListDamaged(t *testing.T) {
 
 // A client never follows a redirect from https to http.
 func TestNoWayBackToHTTP(t *testing.T) {
-	plain := newServer(t, "/ipfs/"+rawCID(t, "a").String()+"\n")
+	plain := newServer(t, "/ipfs/"+rawCID("a").String()+"\n")
 	tls := httptest.NewTLSServer(http.RedirectHandler(plain.URL, http.StatusFound))
 	t.Cleanup(tls.Close)
 	client := newClient()
@@ -303,7 +303,7 @@ func TestNoWayBackToHTTP(t *testing.T) {
 // characters.
 func TestEntries(t *testing.T) {
 	dir := t.TempDir()
-	root := "/ipfs/" + rawCID(t, "a").String()
+	root := "/ipfs/" + rawCID("a").String()
 	write(t, filepath.Join(dir, "exempt.deny"), "+"+root+"/dir/good\n")
 	p := Open(Options{Dirs: []string{dir}, Status: legal})
 	if err := p.SetEntries([]Entry{{Rule: root + "/dir"}, {Rule: root + "/a b*c+d%20", Status: 410},

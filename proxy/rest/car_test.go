@@ -10,13 +10,14 @@ import (
 
 	"github.com/ipfs/go-cid"
 	"github.com/ipld/go-car/v2"
-	"github.com/ipld/go-car/v2/storage"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The response lists every root of a CAR file, and each is pinned unless no-pin is set.
 func TestRESTAddCARWithSeveralRoots(t *testing.T) {
-	archive, roots := testCAR(t, "one", "two", "three")
+	archive, roots := testCAR("one", "two", "three")
 	var version2 bytes.Buffer
 	if err := car.WrapV1(bytes.NewReader(archive), &version2); err != nil {
 		t.Fatal(err)
@@ -59,43 +60,21 @@ func TestRESTAddCARWithSeveralRoots(t *testing.T) {
 }
 
 // testCAR returns a CAR file whose roots are raw blocks with these texts.
-func testCAR(t *testing.T, texts ...string) ([]byte, []cid.Cid) {
-	t.Helper()
+func testCAR(texts ...string) ([]byte, []cid.Cid) {
 	var roots []cid.Cid
 	for _, text := range texts {
-		hash, err := multihash.Sum([]byte(text), multihash.SHA2_256, -1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		roots = append(roots, cid.NewCidV1(cid.Raw, hash))
+		roots = append(roots, cid.MustParse(testkit.BlockCID(text)))
 	}
-	var out bytes.Buffer
-	archive, err := storage.NewWritable(&out, roots, car.WriteAsCarV1(true))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, text := range texts {
-		if err := archive.Put(t.Context(), roots[i].KeyString(), []byte(text)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return out.Bytes(), roots
+	return testkit.TextCAR(texts...), roots
 }
 
 // A CAR file whose only root is an inline CID has no blocks, and is refused.
 func TestRESTAddCARWithoutBlocks(t *testing.T) {
-	inline, err := multihash.Sum([]byte("inline"), multihash.IDENTITY, -1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var archive bytes.Buffer
-	if _, err := storage.NewWritable(&archive, []cid.Cid{cid.NewCidV1(cid.Raw, inline)},
-		car.WriteAsCarV1(true)); err != nil {
-		t.Fatal(err)
-	}
+	inline := testkit.RawBlock(multihash.IDENTITY, []byte("inline"))
+	archive := testkit.CAR([]cid.Cid{inline.Cid()}, nil)
 	for _, query := range []string{"format=car", "format=car&stream-channels=false",
 		"format=car&no-pin=true"} {
-		body, contentType := testForm(t, map[string]string{"inline.car": archive.String()})
+		body, contentType := testForm(t, map[string]string{"inline.car": string(archive)})
 		f := newFake()
 		got := ask(t, "POST", serve(t, f, nil).URL+"/add?"+query, body, "Content-Type", contentType)
 		if got.StatusCode != http.StatusBadRequest ||
@@ -107,7 +86,7 @@ func TestRESTAddCARWithoutBlocks(t *testing.T) {
 
 // A damaged CAR file is the client's fault, and nothing is pinned.
 func TestRESTAddDamagedCAR(t *testing.T) {
-	archive, _ := testCAR(t, "one", "two")
+	archive, _ := testCAR("one", "two")
 	const lastBlock = 36 + len("two") // its CID and its data
 	for name, c := range map[string]struct {
 		archive []byte

@@ -15,11 +15,11 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/member"
 	"github.com/underlay/underlay/test/proxytest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // refsLocal lists blocks through a peer, and fails on duplicates.
@@ -279,12 +279,7 @@ func TestAListEndsWithItsReader(t *testing.T) {
 	r, _ := newPeerBeside(t, func(w http.ResponseWriter, r *http.Request) {
 		defer close(ended)
 		for i := 0; r.Context().Err() == nil; i++ {
-			sum, err := cid.V1Builder{Codec: cid.Raw, MhType: multihash.SHA2_256}.Sum(fmt.Append(nil, i))
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			fmt.Fprintln(w, sum)
+			fmt.Fprintln(w, testkit.BlockCID(fmt.Sprint(i)))
 		}
 	})
 	ctx, cancel := context.WithCancel(t.Context())

@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -20,6 +19,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/proxy/member"
 	"github.com/underlay/underlay/test/proxytest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // memoryKeys are the keys of a cluster in memory.
@@ -39,11 +39,7 @@ func (*memoryKeys) UncachedNames() (namesys.NameSystem, error) { return nil, err
 
 func newMemoryKeys(t testing.TB) *memoryKeys {
 	t.Helper()
-	self, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &memoryKeys{self: self, store: keystore.NewMemKeystore()}
+	return &memoryKeys{self: testkit.Key(t), store: keystore.NewMemKeystore()}
 }
 
 func (k *memoryKeys) Keys(_ context.Context,
