@@ -84,7 +84,7 @@ type rawClient struct {
 	buffer  []byte
 }
 
-// roundTrip sends one request and checks the answer.
+// roundTrip sends one request and checks the response.
 func (c *rawClient) roundTrip(f fetchSpec) error {
 	c.request = fmt.Appendf(c.request[:0], "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: bench\r\n%s",
 		f.path, f.host, f.header)

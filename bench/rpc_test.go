@@ -189,7 +189,7 @@ func (s *side) add(url string, content io.Reader, query string) (string, error) 
 	return added.Hash, err
 }
 
-// upload posts a file to a command of the RPC API, without a timeout, and returns the answer.
+// upload posts a file to a command of the RPC API, without a timeout, and returns the response.
 func (s *side) upload(url string, content io.Reader) ([]byte, error) {
 	body, form := io.Pipe()
 	parts := multipart.NewWriter(form)

@@ -69,7 +69,7 @@ func awaitEach(b *testing.B, s *side, want string, cids []string) {
 	}
 }
 
-// unsettled returns the batches of CIDs that lack the status want on some host.
+// unsettled returns the batches of CIDs that do not have the status want on some host.
 func unsettled(s *side, want string, cids []string) []string {
 	found := make([][]string, len(s.hosts))
 	var g errgroup.Group

@@ -56,7 +56,7 @@ func newClient() *http.Client {
 
 var errStatus = errors.New("unexpected status")
 
-// request sends a request and returns the body of a successful answer.
+// request sends a request and returns the body of a successful response.
 func (s *side) request(method, url string) ([]byte, error) {
 	req, err := http.NewRequest(method, url, nil)
 	if err != nil {

@@ -128,7 +128,7 @@ func (c *Cloud) describeStack(ctx context.Context, stack string) (got describedS
 }
 
 // SaveBootFailure stores why this machine does not come up, as a new version of the parameter
-// /underlay/STACK/boot-failure. A signal has no room for a reason, and the parameter outlives a
+// /underlay/STACK/boot-failure. A signal has no field for a reason, and the parameter outlives a
 // rollback. It needs ssm:PutParameter.
 func (c *Cloud) SaveBootFailure(ctx context.Context, stack, reason string) error {
 	me, err := c.Metadata(ctx, "instance-id")

@@ -10,7 +10,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// stackState is a state of a stack, and its answer to a signal for Formed.
+// stackState is a state of a stack, and its response to a signal for Formed.
 type stackState struct {
 	stack, formed string // statuses; formed is empty before the stack has reached it
 	describing    string // the code with which a description is refused; empty: it is not

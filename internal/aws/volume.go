@@ -55,7 +55,7 @@ func (c *Cloud) Origin(ctx context.Context, volume string) (string, error) {
 }
 
 // Attach attaches a volume to this machine. If another machine has it, Attach waits until EC2 has
-// released it, which happens when that machine is gone. It never detaches a volume. It calls say
+// released it, which happens when that machine is gone. It never detaches a volume. It calls report
 // once for each reason to wait. It needs ec2:DescribeVolumes and ec2:AttachVolume, and gives up
 // when ctx ends.
 func (c *Cloud) Attach(ctx context.Context, volume string, report func(string)) error {

@@ -24,7 +24,7 @@ const (
 	All = "underlay"
 	// Overflow is on responses that depend on more content than their tags name, such as archives.
 	Overflow = "underlay-more"
-	// Named is on responses below /ipns/. They lack the tags for hashed rules.
+	// Named is on responses below /ipns/. They have none of the tags for hashed rules.
 	Named = "underlay-named"
 )
 

@@ -39,7 +39,7 @@ func NewSet(h http.Header) *Set {
 	return &Set{header: h, tags: []string{All}, cache: h[Header], surrogate: h[SurrogateHeader]}
 }
 
-// Add adds a tag. Once the set is full, More stands for all further ones.
+// Add adds a tag. Once the set is full, Overflow stands for all further ones.
 func (s *Set) Add(tag string) {
 	if s.isFull() {
 		tag = Overflow

@@ -14,7 +14,7 @@ type DB struct {
 	counters *disk.IOCounters
 }
 
-// Open opens a database. work may be nil.
+// Open opens a database. counters may be nil.
 func Open(dir string, o *pebble.Options, counters *disk.IOCounters) (*DB, error) {
 	db, err := pebble.Open(dir, o)
 	if err != nil {

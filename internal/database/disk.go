@@ -47,8 +47,8 @@ func newQueueingFS(below vfs.FS, log logger) *queueingFS {
 		closing: make(chan struct{})}
 }
 
-// do makes a change, now or when there is room. Before a change is queued, do calls keep, which
-// copies any data that the caller may reuse.
+// do makes a change, now or when there is space. Before a change is queued, do calls copyData,
+// which copies any data that the caller may reuse.
 func (d *queueingFS) do(change func() error, copyData func()) error {
 	d.mu.RLock()
 	if len(d.queued) == 0 {

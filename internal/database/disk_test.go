@@ -117,7 +117,7 @@ type volumeFile struct {
 	on *volume
 }
 
-// Write stores half of what finds no room, as a disk may do.
+// Write stores half of the data that does not fit, as a disk may do.
 func (f *volumeFile) Write(b []byte) (int, error) {
 	if err := f.on.free(); err != nil && len(b) > 1 {
 		n, _ := f.File.Write(b[:len(b)/2])

@@ -14,10 +14,10 @@ import (
 	"github.com/underlay/underlay/internal/disk"
 )
 
-// Guard sets up a database's options so that it survives a full disk; see disk. name is for log
-// lines. fatal is called when the database cannot continue, and should exit the process; if it is
-// nil, the process exits immediately. o.FS, which may be nil, becomes the underlying file system.
-// work, which may be nil, counts the syncs.
+// Guard sets up a database's options so that it survives a full disk; see queueingFS. name is for
+// log lines. fatal is called when the database cannot continue, and should exit the process; if it
+// is nil, the process exits immediately. o.FS, which may be nil, becomes the underlying file
+// system. counters, which may be nil, counts the syncs.
 func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error),
 	counters *disk.IOCounters) {
 	if o.FS == nil {

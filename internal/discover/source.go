@@ -48,7 +48,7 @@ type Places struct {
 type place struct {
 	text string
 	find lookupFunc
-	last []string // the result of the last successful search
+	last []string // the result of the last successful lookup
 }
 
 // Parse parses places: dns:NAME:PORT, srv:NAME, file:PATH, ec2:TAG=VALUE,...:PORT, or addresses,

@@ -13,13 +13,13 @@ import (
 // not mean that the content is damaged.
 
 var (
-	// Err: stored or received bytes fail their checks.
+	// ErrCorrupt: stored or received bytes fail their checks.
 	ErrCorrupt = errors.New("damaged data")
 	// ErrVersion: the bytes are valid, but in a format that this program does not know.
 	ErrVersion = errors.New("written by another version of this program")
 )
 
-// CorruptionOf wraps a file open or read error in Err if it indicates damage.
+// CorruptionOf wraps a file open or read error in ErrCorrupt if it indicates damage.
 func CorruptionOf(err error) error {
 	var refused syscall.Errno
 	switch {

@@ -3,7 +3,7 @@ package disk
 import "sync/atomic"
 
 // IOCounters counts the costly operations of a peer's stores. Any goroutine may call its methods. A
-// nil Work counts nothing.
+// nil pointer counts nothing.
 type IOCounters struct{ reads, writes, syncs atomic.Uint64 }
 
 // IOCounts is a snapshot of a [IOCounters].

@@ -1,4 +1,4 @@
-// Package disk measures file systems, counts the work of stores, writes private files atomically,
+// Package disk measures file systems, counts the I/O of stores, writes private files atomically,
 // and tells damaged data from data that cannot be read at the moment.
 package disk
 
@@ -13,7 +13,7 @@ import (
 
 // Space is the capacity of a file system.
 type Space struct {
-	Size, Free         int64  // bytes; Free excludes the reserve for root
+	Size, Free         int64  // bytes; Free excludes the blocks reserved for root
 	Inodes, FreeInodes uint64 // both 0 if the file system has no fixed number
 	// Unsized means that the file system reports no size, as ramfs and some FUSE mounts do. Size and
 	// Free are then so large that no check of free space fails.

@@ -19,7 +19,7 @@ func WritePrivate(path string, data []byte) error {
 	})
 }
 
-// CreatePrivate is Write for content that a function writes.
+// CreatePrivate is WritePrivate for content that a function writes.
 func CreatePrivate(path string, write func(io.Writer) error) error {
 	return createPrivate(path, write, SyncDir)
 }

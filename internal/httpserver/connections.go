@@ -34,8 +34,8 @@ func (c *connections) setState(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// closeIdle closes the connections that have been idle for linger, counted from began at the
-// earliest. It returns the number of open connections, including the ones just closed.
+// closeIdle closes the connections that have been idle for drainIdleTimeout, counted from began at
+// the earliest. It returns the number of open connections, including the ones just closed.
 func (c *connections) closeIdle(began time.Time) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// A client that reads the answer only after it has sent everything gets the refusal. One that reads
-// earlier gets the whole answer at once.
+// A client that reads the response only after it has sent everything gets the refusal. One that
+// reads earlier gets the whole response at once.
 func TestRefusalOfLargeRequest(t *testing.T) {
 	const size = 32 << 20
 	refuse := func(w http.ResponseWriter, r *http.Request) {
@@ -48,7 +48,7 @@ func TestRefusalOfLargeRequest(t *testing.T) {
 			if err == nil {
 				_, err = io.ReadAll(resp.Body)
 			}
-			if err == nil { // the server still reads, so the answer has not waited for discardIdleTimeout
+			if err == nil { // the server still reads, so the response has not waited for discardIdleTimeout
 				_, err = conn.Write(make([]byte, size-1<<20))
 			}
 			if err != nil {

@@ -38,7 +38,7 @@ func TestDrainAnswersTheNextRequestOnAnIdleConnection(t *testing.T) {
 	}
 }
 
-// The kernel has established these connections, so their clients expect an answer.
+// The kernel has established these connections, so their clients expect a response.
 func TestDrainAnswersConnectionsThatWaitToBeAccepted(t *testing.T) {
 	l := watch(t)
 	accept := make(chan struct{})
@@ -106,7 +106,7 @@ func requestUntilRefused(addr string, asked chan<- error) {
 		conn, err := net.Dial("tcp", addr)
 		if err == nil {
 			_, err = (&client{conn, bufio.NewReader(conn)}).request()
-			_ = conn.Close() // the whole answer has been read
+			_ = conn.Close() // the whole response has been read
 		}
 		asked <- err
 		if errors.Is(err, syscall.ECONNREFUSED) {
@@ -186,7 +186,7 @@ func TestDrainTakesNoLongerThanItsConnections(t *testing.T) {
 	}
 }
 
-// The answer to a request from before the drain could not announce the end of its connection.
+// The response to a request from before the drain could not announce the end of its connection.
 func TestDrainLingersAfterALongRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, g := newPipes(), newGate()
@@ -221,7 +221,7 @@ func TestDrainLingersAfterALongRequest(t *testing.T) {
 }
 
 // A request that outlasts the grace period is cut. Later output of its handler does not make the
-// answer look complete.
+// response look complete.
 func TestDrainIsBoundedByTheGrace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, entered := newPipes(), make(chan struct{})

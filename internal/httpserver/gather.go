@@ -79,13 +79,13 @@ type conn struct {
 	slot    *connSlot  // nil: not counted
 	buffers *sync.Pool // of *[gatherLimit]byte
 
-	stallTimeout time.Duration // see Stalls
+	stallTimeout time.Duration // see StallOptions
 	hasDeadline  atomic.Bool   // SetWriteDeadline has set one
 	received     atomic.Bool   // a body has made progress since send last looked
 
 	mu        sync.Mutex
 	gathering bool
-	buffer    *[gatherLimit]byte // nil: nothing is held
+	buffer    *[gatherLimit]byte // nil: nothing is buffered
 	buffered  int                // bytes in buffer
 	fields    []byte             // to insert after the next status line
 }
@@ -98,14 +98,14 @@ func (c *conn) Close() error {
 	return c.tcpConn.Close()
 }
 
-// flush sends the held bytes.
+// flush sends the buffered bytes.
 func (c *conn) flush() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.flushLocked(nil)
 }
 
-// flushLocked sends the held bytes, if there are any, and the rest in the same system call.
+// flushLocked sends the buffered bytes, if there are any, and the rest in the same system call.
 func (c *conn) flushLocked(rest []byte) (err error) {
 	c.gathering = false
 	c.fields = c.fields[:0]
@@ -196,8 +196,8 @@ func (c *conn) SetWriteDeadline(t time.Time) error {
 	return c.tcpConn.SetWriteDeadline(t)
 }
 
-// CloseWrite sends the held bytes, closes the sending side and reads the rest of the request. The
-// server calls it before it closes a connection with an unfinished request.
+// CloseWrite sends the buffered bytes, closes the sending side and reads the rest of the request.
+// The server calls it before it closes a connection with an unfinished request.
 func (c *conn) CloseWrite() error {
 	if err := errors.Join(c.flush(), c.tcpConn.CloseWrite()); err != nil {
 		return err

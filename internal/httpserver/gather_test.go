@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// counting is a handler that counts the writes of its answers.
+// counting is a handler that counts the writes of its responses.
 type counting struct {
 	size   int
 	before func(*http.Request)
@@ -22,7 +22,7 @@ func (c counting) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(bytes.Repeat([]byte("x"), c.size))
 }
 
-// pieces sends a request and returns the number of reads for the answer. On loopback each read
+// pieces sends a request and returns the number of reads for the response. On loopback each read
 // returns one write, if the reader waits for it.
 func pieces(t *testing.T, h http.Handler) (n int, answer string) {
 	t.Helper()
@@ -72,7 +72,7 @@ func (n *noting) Write(p []byte) (int, error) {
 
 func (*noting) SetWriteDeadline(time.Time) error { return nil }
 
-// A deadline before an answer does not split it. One after it sends it.
+// A deadline before a response does not split it. One after it sends it.
 func TestGatheredResponseWithADeadline(t *testing.T) {
 	n := &noting{}
 	c := &conn{tcpConn: n, buffers: &newLimiter(nil, ConnLimits{}, 0).buffers, gathering: true}
@@ -99,7 +99,7 @@ func TestGatheredResponseWithADeadline(t *testing.T) {
 	}
 }
 
-// An answer larger than announced is still sent in order, and so is the next one.
+// A response larger than announced is still sent in order, and so is the next one.
 func TestGatheredResponseOfAnySize(t *testing.T) {
 	for _, size := range []int{0, 1, 4 << 10, gatherLimit - 300, gatherLimit, 1 << 20} {
 		body := bytes.Repeat([]byte("0123456789abcdef"), size/16+1)[:size]

@@ -117,7 +117,7 @@ func (t *hijackedConns) sendGoAway() {
 	defer t.mu.Unlock()
 	for server, http2 := range t.servers {
 		if http2 {
-			_ = server.Shutdown(cancelled) // returns the error of over
+			_ = server.Shutdown(cancelled) // returns the context's error
 		}
 	}
 }

@@ -15,12 +15,12 @@ type ConnLimits struct {
 	Total      int
 	PerAddress int // connections per address; further ones are closed
 
-	// Key returns the address under which a connection counts toward Each, whether Each applies, and
-	// whether it is counted at all. If Key is nil, all connections count by their own address.
+	// Key returns the address under which a connection counts toward PerAddress, whether that applies,
+	// and whether it is counted at all. If Key is nil, all connections count by their own address.
 	Key func(netip.Addr) (key netip.Addr, each, total bool)
 }
 
-// limiter is a listener that enforces Bounds.
+// limiter is a listener that enforces ConnLimits.
 type limiter struct {
 	net.Listener
 	ConnLimits
@@ -30,7 +30,7 @@ type limiter struct {
 	mu         sync.Mutex
 	open       int
 	openByAddr map[netip.Addr]int
-	waiting    list.List // seats without a running handler, longest waiting first
+	waiting    list.List // slots without a running handler, longest waiting first
 }
 
 // connSlot is one connection's slot in the limiter. The limiter's mutex guards it.
@@ -74,7 +74,7 @@ func (l *limiter) Accept() (net.Conn, error) {
 	}
 }
 
-// admit gives a connection its seat. If there are too many, it returns the one to close, which may
+// admit gives a connection its slot. If there are too many, it returns the one to close, which may
 // be c itself.
 func (l *limiter) admit(c *conn) (surplus *conn) {
 	remote, _ := c.RemoteAddr().(*net.TCPAddr)
@@ -112,7 +112,7 @@ func (s *connSlot) stopWaiting() {
 	}
 }
 
-// release frees the seat. It may be called more than once.
+// release frees the slot. It may be called more than once.
 func (s *connSlot) release() {
 	s.limiter.mu.Lock()
 	defer s.limiter.mu.Unlock()

@@ -62,7 +62,7 @@ type Server struct {
 	conns    *connections
 	hijacked *hijackedConns
 	running  atomic.Int64  // handlers; http.Server.Close does not wait for them
-	idle     chan struct{} // gets a token when the last handler ends after cut
+	idle     chan struct{} // gets a token when the last handler ends after cancelRequests
 	draining atomic.Bool
 	grace    time.Duration
 	log      *slog.Logger
@@ -128,7 +128,7 @@ func (s *Server) count(next http.Handler) http.Handler {
 }
 
 // onConnState records a connection's state, as http.Server.ConnState. At the end of a response it
-// sends the held bytes.
+// sends the buffered bytes.
 func (s *Server) onConnState(c net.Conn, state http.ConnState) {
 	if held, ok := c.(*conn); ok && state == http.StateIdle {
 		_ = held.flush() // the next read fails too

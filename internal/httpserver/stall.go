@@ -32,8 +32,8 @@ type StallOptions struct {
 	MayPause func(*http.Request) bool
 }
 
-// AllowPausedReader exempts a response from Stalls.Timeout. It is for authorized downloads, which
-// hold nothing that others wait for.
+// AllowPausedReader exempts a response from StallOptions.Timeout. It is for authorized downloads,
+// which hold nothing that others wait for.
 func AllowPausedReader(w http.ResponseWriter) {
 	const never = 100 * 365 * 24 * time.Hour
 	// If this fails, the connection is closed or has no timeout.

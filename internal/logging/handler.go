@@ -20,7 +20,7 @@ type handler struct {
 	name       string
 	level      zapcore.LevelEnabler // level of the name
 	decorators []func(slog.Handler) slog.Handler
-	out        slog.Handler // the stream's handler with the name and all of with
+	out        slog.Handler // the stream's handler with the name and all decorators
 }
 
 func newHandler(s *Stream, name string) *handler {

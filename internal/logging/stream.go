@@ -62,7 +62,7 @@ func (s *Stream) Recent() []byte { return s.recent.bytes() }
 // Named returns a logger with a name. If it writes to a Stream, the levels of that name apply.
 func Named(l *slog.Logger, name string) *slog.Logger { return l.With(slog.String(Name, name)) }
 
-// recentLines keeps the latest lines, up to most bytes. It drops any line longer than that.
+// recentLines keeps the latest lines, up to maxBytes. It drops any line longer than that.
 type recentLines struct {
 	maxBytes int
 

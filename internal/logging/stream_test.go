@@ -226,7 +226,7 @@ func TestFollowers(t *testing.T) {
 			read++
 		}
 		if read == 10 {
-			s.Logger(logging.Peer).Debug("after") // now there is room
+			s.Logger(logging.Peer).Debug("after") // now there is space
 		}
 		if got.Msg == "after" {
 			break

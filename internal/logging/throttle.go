@@ -16,8 +16,8 @@ const interval = time.Minute
 // Throttle tracks one operation that may fail. Only one goroutine at a time may use it.
 type Throttle struct {
 	Logger          *slog.Logger
-	FailureMessage  string // message when it fails
-	RecoveryMessage string // message when it works again
+	FailureMessage  string // logged when the operation fails
+	RecoveryMessage string // logged when the operation works again
 
 	cause  string // cause of the last failure; empty: it works
 	logged time.Time

@@ -45,7 +45,7 @@ func TestRequestsAreCounted(t *testing.T) {
 			resp.Body.Close()
 		}
 	}
-	server.Close() // waits for the counting after the answers
+	server.Close() // waits for the counting after the responses
 	q.Panics("api")()
 	got := text(t, registry)
 	for _, line := range []string{

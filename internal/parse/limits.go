@@ -12,7 +12,7 @@ const (
 	// MaxDepth is how deep lists and objects may be nested in settings and in lists of pins.
 	MaxDepth = 64
 	// MaxSettingName is the maximum length of a setting's full name, including its sections, in bytes.
-	// It leaves room for a prefix in the key of a replicated value.
+	// It leaves space for a prefix in the key of a replicated value.
 	MaxSettingName = 500
 )
 

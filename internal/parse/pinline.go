@@ -18,8 +18,9 @@ func CheckPinLine(line []byte) error {
 	return checkJSONWords(json.NewDecoder(bytes.NewReader(bytes.TrimLeft(line, byteOrderMark))))
 }
 
-// checkJSONWords applies Words to the strings in the decoder's next value. It reads tokens, because
-// escapes hide a word in the raw text, and a map would hide all but the last of repeated fields.
+// checkJSONWords applies CheckWords to the strings in the decoder's next value. It reads tokens,
+// because escapes hide a word in the raw text, and a map would hide all but the last of repeated
+// fields.
 func checkJSONWords(d *json.Decoder) error {
 	token, err := d.Token()
 	if err != nil {

@@ -34,7 +34,7 @@ const (
 	Ready
 )
 
-// Need is the knowledge that a request needs for a correct answer.
+// Need is the knowledge that a request needs for a correct response.
 type Need int
 
 // The needs.
@@ -102,7 +102,7 @@ type Tracker struct {
 	current atomic.Pointer[State]
 	changed syncs.Broadcast
 
-	withdrawnUntil atomic.Pointer[time.Time] // until then
+	withdrawnUntil atomic.Pointer[time.Time] // health checks fail before this time
 }
 
 // New returns a tracker in the given phase.

@@ -12,8 +12,8 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// A panic causes a 500, or interrupts an answer that has begun. It is logged and counted once, with
-// the stack of its cause, also in a goroutine of the request.
+// A panic causes a 500, or interrupts a response that has begun. It is logged and counted once,
+// with the stack of its cause, also in a goroutine of the request.
 func TestPanics(t *testing.T) {
 	var nothing *http.Request
 	elsewhere := func(ctx context.Context, f func() error) error {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// DefaultIdleTimeout is the usual limit for the silence of a connection.
+	// DefaultIdleTimeout is how long a connection may usually be silent.
 	DefaultIdleTimeout = time.Minute
 	connectTimeout     = 10 * time.Second
 	idleConnections    = 64 // for each host
@@ -28,7 +28,7 @@ func NewClient(rule reach.Rule) *http.Client {
 	return NewClientWithTimeout(&rule, DefaultIdleTimeout)
 }
 
-// NewClientWithTimeout is [NewClient] with another limit for silence. A nil rule allows any
+// NewClientWithTimeout is [NewClient] with another idle timeout. A nil rule allows any
 // address.
 func NewClientWithTimeout(rule *reach.Rule, idleTimeout time.Duration) *http.Client {
 	// net/http would read the variables only once in a process.

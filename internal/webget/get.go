@@ -1,5 +1,5 @@
 // Package webget is the HTTP client for content from other servers: gateways, pinning services and
-// buckets. Silence of a server is bounded, and errors show no credentials.
+// buckets. Connections have an idle timeout, and errors show no credentials.
 //
 // Start reading at [Get].
 package webget

@@ -61,9 +61,9 @@ func (v Variables) Capture(captures []Capture, body string) Response {
 	return missed
 }
 
-// PlayAll plays a case on all targets at the same time, and returns their answers. The first target
-// is the model. A failed target, or a capture without a match in the model's answers, ends the
-// test.
+// PlayAll plays a case on all targets at the same time, and returns their responses. The first
+// target is the model. A failed target, or a capture without a match in the model's responses, ends
+// the test.
 func PlayAll(t testing.TB, targets, labels []string,
 	play func(target int) ([]Response, error)) [][]Response {
 	t.Helper()

@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// Response has the comparable fields of the answer to one step of a test. Each suite chooses the
+// Response has the comparable fields of the response to one step of a test. Each suite chooses the
 // names of the fields, except Body.
 type Response map[string]string
 
 // Body is the field that Compare looks into if both sides have JSON.
 const Body = "body"
 
-// Mismatch is a field of an answer that differs from the model's.
+// Mismatch is a field of a response that differs from the model's.
 type Mismatch struct {
 	Target, Test, Step string
 	Field              string // with the path inside a JSON body, such as "body.Keys.Qm...Type"
@@ -29,10 +29,10 @@ func (m Mismatch) String() string {
 		shorten(m.Model), shorten(m.Ours))
 }
 
-// Absent stands for a field that an answer does not have.
+// Absent stands for a field that a response does not have.
 const Absent = "(absent)"
 
-// Compare returns the differences between a target's answers to the steps of a test and the
+// Compare returns the differences between a target's responses to the steps of a test and the
 // model's. Labels are the names of the steps.
 func Compare(target, test string, labels []string, model, ours []Response) []Mismatch {
 	var all []Mismatch

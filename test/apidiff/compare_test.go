@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
-// TestCompareAndEvaluate checks that Compare returns exactly the part that differs, and that Judge
-// accepts it with a matching entry only.
+// TestCompareAndEvaluate checks that Compare returns exactly the part that differs, and that
+// Evaluate accepts it with a matching entry only.
 func TestCompareAndEvaluate(t *testing.T) {
 	const target, other = "one", "another"
 	base := Response{"status": "200", "body": `{"A":{"B":1},"C":[1,2]}`, "header X": "x"}

@@ -1,5 +1,6 @@
-// Package apidiff compares the answers that two programs give to the same requests, field by field.
-// test/rpcdiff uses it to compare our API with kubo's, and test/restdiff with that of IPFS Cluster.
+// Package apidiff compares the responses that two programs give to the same requests, field by
+// field. test/rpcdiff uses it to compare our API with kubo's, and test/restdiff with that of IPFS
+// Cluster.
 //
 // [PlayAll] plays a case on all targets and returns an [Response] for each of its steps, with named
 // fields. [Compare] returns the fields that differ, also inside JSON bodies. [Report] checks them

@@ -43,7 +43,7 @@ func backends() map[string]string {
 }
 
 // balancer replaces the two load balancers on AWS. HAProxy checks and chooses the machines. The
-// listeners in front of it add the other habits of those balancers (listener_test.go).
+// listeners in front of it add the other quirks of those balancers (listener_test.go).
 type balancer struct {
 	t      *testing.T
 	socket string
@@ -160,7 +160,7 @@ func (b *balancer) up(slot string) error {
 	return nil
 }
 
-// tell sends a command to HAProxy and returns the answer.
+// tell sends a command to HAProxy and returns the response.
 func (b *balancer) tell(line string) (string, error) {
 	conn, err := net.Dial("unix", b.socket)
 	if err != nil {

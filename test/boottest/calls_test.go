@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// fault is the answer to a refused request.
+// fault is the response to a refused request.
 type fault struct {
 	status        int
 	code, message string

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// load sends requests at a steady rate, without waiting for answers.
+// load sends requests at a steady rate, without waiting for responses.
 type load struct {
 	t     *testing.T
 	name  string

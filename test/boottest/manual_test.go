@@ -283,7 +283,7 @@ func (m *manual) restore(p *docs.Page) {
 	cid := strings.TrimSpace(h.sh("echo saved | sudo underlay add -q -"))
 	h.sh(p.Take("underlay backup ls"))
 	m.loseAll()
-	m.hosts[1].sh(p.Take("underlay restore")) // that host lacks the directory
+	m.hosts[1].sh(p.Take("underlay restore")) // the directory is missing on that host
 	m.hosts[2].await("curl -s http://127.0.0.1:8080/ipfs/"+cid, "saved")
 	h.await("! sudo underlay backup stop", "no job is running") // the first try may end the restore
 	m.loseAll()

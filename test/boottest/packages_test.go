@@ -15,7 +15,7 @@ import (
 const root = "../.."
 
 // preparePackages returns the package from `make package`, and that of the previous release.
-// previous is empty if no release or commit is named, or this clone lacks it.
+// previous is empty if no release or commit is named, or it is missing from this clone.
 func preparePackages(ctx context.Context) (current, previous string, err error) {
 	if current, err = releases.LatestPackage(root, runtime.GOARCH+".deb"); err != nil {
 		return "", "", err

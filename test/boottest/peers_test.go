@@ -18,7 +18,7 @@ func (i *instance) api(path string) string { return "http://" + i.addr + ":9095"
 
 func (i *instance) gateway(path string) string { return "http://" + i.addr + ":8080" + path }
 
-// statusError is an answer with the status of an error.
+// statusError is a response with the status of an error.
 type statusError struct {
 	status int
 	body   string
@@ -34,7 +34,7 @@ func statusOf(err error) int {
 	return 0
 }
 
-// get returns the body of a successful answer.
+// get returns the body of a successful response.
 func (c *cluster) get(url string) ([]byte, error) { return c.do(http.MethodGet, url, "", nil) }
 
 func (c *cluster) do(method, url, contentType string, body io.Reader) ([]byte, error) {
@@ -129,7 +129,7 @@ func (c *cluster) self(i *instance) (me member, err error) {
 
 // replicated returns nil if an instance holds all acknowledged pins.
 func (c *cluster) replicated(i *instance) error {
-	want := c.acknowledged() // before the request, because later pins may be missing in its answer
+	want := c.acknowledged() // before the request, because later pins may be missing in its response
 	raw, err := c.get(i.api("/pins?local=true"))
 	if err != nil {
 		return err

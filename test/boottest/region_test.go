@@ -50,7 +50,7 @@ type region struct {
 	asked     map[string]int     // see nth
 	addrs     int                // the number of used addresses
 	refused   map[string]int     // refused requests to attach a volume, by instance
-	onWrite   func(by *instance) // called after the write of the first members, before its answer
+	onWrite   func(by *instance) // called after the write of the first members, before its response
 }
 
 // openRegion serves an empty region until the test ends.

@@ -8,7 +8,7 @@ import (
 )
 
 // TestRestoreVolumeFromSnapshot replaces a lost volume with its last snapshot. The peer must join
-// as a new member, because the snapshot lacks its latest votes.
+// as a new member, because the snapshot is missing its latest votes.
 func TestRestoreVolumeFromSnapshot(t *testing.T) {
 	c := formCluster(t)
 	c.fill(50, 64<<10)

@@ -37,7 +37,7 @@ func (c *cluster) saveSettings(text string) (output string, err error) {
 }
 
 // TestOwnSettings follows a setting and a secret from the operator to a replaced machine. A machine
-// that lacks its secret must tell the stack, say why, and start after the repair.
+// that is missing its secret must tell the stack, say why, and start after the repair.
 func TestOwnSettings(t *testing.T) {
 	c := newCluster(t)
 	purged := c.servePurges()

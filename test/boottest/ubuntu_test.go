@@ -59,7 +59,7 @@ func layerOf(t *testing.T, files map[string]string) string {
 	return dir
 }
 
-// ubuntuLayer returns a layer for the image, with the habits of Ubuntu at its first boot.
+// ubuntuLayer returns a layer for the image, with the quirks of Ubuntu at its first boot.
 func ubuntuLayer(t *testing.T) string {
 	t.Helper()
 	return layerOf(t, map[string]string{"usr/bin/snap": busySnap, "usr/local/bin/apt-get": busyApt,

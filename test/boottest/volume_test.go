@@ -30,7 +30,7 @@ type volume struct {
 
 	// Guarded by the region's lock.
 	holder *instance // nil if available
-	stale  int       // the number of coming descriptions that lack the holder
+	stale  int       // the number of coming descriptions that omit the holder
 }
 
 // newVolume returns a volume of zeros, or a copy of from.
@@ -76,7 +76,7 @@ func (v *volume) scramble(offset, length int64) {
 	v.check(errors.Join(err, v.device.Sync()))
 }
 
-// scrambleEnds scrambles only the ends of a volume, because the tests have no room for more.
+// scrambleEnds scrambles only the ends of a volume, because the tests have no space for more.
 func (v *volume) scrambleEnds() {
 	v.t.Helper()
 	const length = 8 << 20

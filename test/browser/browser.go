@@ -49,7 +49,7 @@ type record struct {
 	bytes     float64             // received over the network, headers and compression included
 	clicks    int                 // not guarded: only the test's goroutine clicks
 	signIn    string              // the form to sign in with; not guarded either
-	noScripts bool                // nor is this
+	noScripts bool                // not guarded either
 }
 
 // Open starts a browser, which runs until the test ends. If Chromium is not installed, it skips the

@@ -52,7 +52,8 @@ func TestClickWhileElementMoves(t *testing.T) {
 	}
 }
 
-// The page has all files of a folder when Choose returns, although the browser lists them later.
+// The page has all files of a folder when ChooseFiles returns, although the browser lists them
+// later.
 func TestChooseFolder(t *testing.T) {
 	tree := make(map[string][]byte)
 	for i := range 1000 {

@@ -13,7 +13,7 @@ import (
 const modulePrefix = "github.com/underlay/underlay/"
 
 // nearest returns the test files below test that run the program, for the folders that they
-// exercise most. A pattern lacks the ending _test.go. The row of "" is for any change of the
+// exercise most. A pattern omits the ending _test.go. The row of "" is for any change of the
 // program.
 func nearest() map[string]string {
 	return map[string]string{

@@ -9,7 +9,7 @@ import (
 	"github.com/underlay/underlay/client"
 )
 
-// This file has the duties towards accounts, their pins and their quotas.
+// This file has the requirements for accounts, their pins and their quotas.
 
 // checkRegistration: the core knows the kind of resource.
 func checkRegistration(t *fixture) {

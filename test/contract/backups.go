@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/backup"
 )
 
-// This file has the duties towards exports, backups and restores.
+// This file has the requirements for exports, backups and restores.
 
 // checkExport: an export has the content of every resource of the selected accounts.
 func checkExport(t *fixture) {
@@ -196,7 +196,7 @@ func checkRepair(t *fixture) {
 	t.deleteAndVerify(t.ann, it)
 }
 
-// withoutPin returns a valid backup that lacks the pin of a CID.
+// withoutPin returns a valid backup that is missing the pin of a CID.
 func (t *fixture) withoutPin(file []byte, cid string) []byte {
 	t.Helper()
 	read := func(v backup.Visitor) error {

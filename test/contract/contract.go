@@ -1,4 +1,4 @@
-// Package contract checks that a kind of resource fulfils every duty that it has towards the core.
+// Package contract checks that a kind of resource meets every requirement of the core.
 // It runs real peers, and uses only the APIs that clients use.
 //
 // Each pins.Resource has a file contract_test.go with a test that calls [Run]; make lint fails
@@ -6,8 +6,7 @@
 //
 //	go test -count 1 -run TestContract ./feature/sites
 //
-// Start reading at basics and duties below. Each duty says what a resource that fails it probably
-// lacks.
+// Start reading at basics and requirements below. Each has a hint for a resource that fails it.
 package contract
 
 import (
@@ -44,7 +43,7 @@ type requirement struct {
 	hint  string // for the author of a resource that fails
 }
 
-// basics are the duties that all others build on.
+// basics are the requirements that all others build on.
 func basics() []requirement {
 	return []requirement{
 		{"registration", checkRegistration, "implement pins.Resource with this Kind, and set it as " +
@@ -89,7 +88,7 @@ const restoreHint = "if the resource is missing, its records must be replicated 
 	"backups include, without a copy in memory. If its content stays too long, Resource.Roots must " +
 	"list each use with the owner of its claim"
 
-// Run starts a cluster with tenants, and checks each duty in a subtest.
+// Run starts a cluster with tenants, and checks each requirement in a subtest.
 func Run(t *testing.T, s Subject) {
 	if s.Kind == "" || s.Create == nil || s.List == nil || s.Delete == nil {
 		t.Fatal("the subject needs Kind, Create, List and Delete")
@@ -97,7 +96,7 @@ func Run(t *testing.T, s Subject) {
 	var failed []requirement
 	t.Cleanup(func() { // after the logs of the peers
 		for _, d := range failed {
-			t.Logf("%s fail the duty %q: %s", s.Kind, d.name, d.hint)
+			t.Logf("%s fail the requirement %q: %s", s.Kind, d.name, d.hint)
 		}
 	})
 	shared := startCluster(t, t.TempDir(), 3)

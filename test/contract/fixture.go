@@ -21,7 +21,7 @@ const waitTimeout = 30 * time.Second
 // contentBytes is the size of the content of each resource.
 const contentBytes = 10_000
 
-// fixture is the check of one duty, with two new tenants.
+// fixture has the state for checking one requirement, with two new tenants.
 type fixture struct {
 	*testing.T
 	*cluster
@@ -29,7 +29,7 @@ type fixture struct {
 	ann, bob account
 }
 
-// item is a resource that a trial has created.
+// item is a resource that a check has created.
 type item struct {
 	name    string
 	content []byte
@@ -43,7 +43,7 @@ func newFixture(t *testing.T, c *cluster, s Subject) *fixture {
 	return tr
 }
 
-// unique returns a name that begins with prefix, and that no other trial has.
+// unique returns a name that begins with prefix, and that no other check has.
 func unique(prefix string) string { return prefix + "-" + strings.ToLower(rand.Text()[:8]) }
 
 func (t *fixture) newAccount(prefix string) account {
@@ -58,7 +58,7 @@ func (t *fixture) newAccount(prefix string) account {
 	return account{name: name, id: grant.Account, token: grant.Token, key: key}
 }
 
-// must ends the trial if a step has failed.
+// must ends the check if a step has failed.
 func (t *fixture) must(step string, err error) {
 	t.Helper()
 	if err != nil {
@@ -100,7 +100,7 @@ func (t *fixture) createItem(a account, it item) item {
 	return it
 }
 
-// createWithContent is create for a duty that concerns only content.
+// createWithContent is create for a requirement that concerns only content.
 func (t *fixture) createWithContent(a account, prefix string) item {
 	t.Helper()
 	if t.NoContent {

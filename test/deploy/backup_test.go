@@ -69,7 +69,7 @@ func TestBackupToIsAPlainPrefix(t *testing.T) {
 }
 
 // TestManualDescribesTheStack checks that the manual has the descriptions that the template has no
-// room for.
+// space for.
 func TestManualDescribesTheStack(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root, "docs/operate/aws.md"))
 	if err != nil {

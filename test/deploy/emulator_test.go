@@ -23,7 +23,7 @@ type emulator struct {
 
 func startEmulator(t *testing.T) emulator { return emulator{t, testkit.EmulateAWS(t)} }
 
-// send sends a request to a service and returns the body of the answer.
+// send sends a request to a service and returns the body of the response.
 func (e emulator) send(service, contentType, target, path, body string) []byte {
 	e.t.Helper()
 	req, err := http.NewRequestWithContext(e.t.Context(), http.MethodPost, e.url+path,
@@ -48,8 +48,8 @@ func (e emulator) send(service, contentType, target, path, body string) []byte {
 	return answer
 }
 
-// call sends a request to a service with XML answers, and decodes the answer. Parameters are pairs
-// of name and value.
+// call sends a request to a service with XML answers, and decodes the response. Parameters are
+// pairs of name and value.
 func (e emulator) call(service, version, action string, into any, params ...string) {
 	e.t.Helper()
 	form := url.Values{"Action": {action}, "Version": {version}}

@@ -91,7 +91,7 @@ func (g *guardedS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	g.mu.Unlock()
 	if !allowed {
-		_, _ = io.Copy(io.Discard, r.Body) // the answer matters
+		_, _ = io.Copy(io.Discard, r.Body) // the response matters
 		http.Error(w, "<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>",
 			http.StatusForbidden)
 		return

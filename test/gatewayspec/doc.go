@@ -1,5 +1,5 @@
 // Package gatewayspec has the requirements of the IPFS gateway specifications as a table. Each
-// [Rule] is a request and the expected answer. Tests run the rules against a handler in their own
+// [Rule] is a request and the expected response. Tests run the rules against a handler in their own
 // process, and against a cluster behind a balancer.
 //
 // A test calls [New] for the content of the rules, and stores it in the gateway under test. The

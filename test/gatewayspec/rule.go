@@ -57,17 +57,18 @@ func (r request) with(lines ...string) request {
 	return r
 }
 
-// response is the answer to a rule's request.
+// response is the HTTP response to a rule's request.
 type response struct {
 	*http.Response
 	body   []byte
 	resend func(lines ...string) (*response, error) // repeats the request with more header lines
 }
 
-// expect returns an error if the answer is wrong.
+// expect returns an error if the response is wrong.
 type expect func(*response) error
 
-// Run sends the requests of all rules to the server at address (host:port), and checks the answers.
+// Run sends the requests of all rules to the server at address (host:port), and checks the
+// responses.
 func Run(t *testing.T, address string, groups []Group) {
 	t.Helper()
 	run(t, &http.Transport{DisableCompression: true}, address, groups)
@@ -197,7 +198,7 @@ func omits(unwanted string) expect {
 	}
 }
 
-// notModifiedAgain repeats the request with the answer's Etag and expects 304.
+// notModifiedAgain repeats the request with the response's Etag and expects 304.
 func notModifiedAgain(a *response) error {
 	etag := a.Header.Get("Etag")
 	if !strings.HasSuffix(etag, `"`) {
@@ -224,7 +225,7 @@ func notModifiedAgain(a *response) error {
 // immutable expects the cache lifetime of content that never changes.
 var immutable = header("Cache-Control", "public, max-age=29030400, immutable")
 
-// mutable expects an answer that caches do not keep forever.
+// mutable expects a response that caches do not keep forever.
 func mutable(a *response) error {
 	if got := a.Header.Get("Cache-Control"); strings.Contains(got, "immutable") {
 		return fmt.Errorf("got Cache-Control %q, want it without immutable", got)

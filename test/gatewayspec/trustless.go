@@ -165,7 +165,7 @@ func (f *Fixture) recordRules() []Rule {
 	)
 }
 
-// trustlessRules are the rules for a gateway that serves only verifiable answers. They hold for
+// trustlessRules are the rules for a gateway that serves only verifiable responses. They hold for
 // every spelling of its host.
 func (f *Fixture) trustlessRules() []Rule {
 	site, name := ipfs(f.site.Cid()), "/ipns/"+f.name.String()

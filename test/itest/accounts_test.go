@@ -123,7 +123,7 @@ func expectOwnThings(t *testing.T, c *Cluster, ann, bob *tenant) {
 	}
 }
 
-// readEverything returns the answers of all routes and commands that the scope read allows.
+// readEverything returns the responses of all routes and commands that the scope read allows.
 func (n *tenant) readEverything(t *testing.T, common string) map[string]string {
 	matrix, err := os.ReadFile("../../cmd/underlay/testdata/access-matrix.md")
 	if err != nil {

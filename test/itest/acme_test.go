@@ -38,7 +38,7 @@ type pebble struct {
 func startPebble(t *testing.T, lifetime time.Duration) *pebble {
 	exe := testkit.Program(t, "pebble", "pebble")
 	a := &pebble{dns: dnstest.Start(t), roots: x509.NewCertPool()}
-	model := httptest.NewTLSServer(nil) // lends its certificate for 127.0.0.1
+	model := httptest.NewTLSServer(nil) // provides its certificate for 127.0.0.1
 	defer model.Close()
 	key, err := x509.MarshalPKCS8PrivateKey(model.TLS.Certificates[0].PrivateKey)
 	if err != nil {

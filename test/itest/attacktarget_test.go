@@ -271,7 +271,7 @@ func pause(ctx context.Context, d time.Duration) {
 }
 
 // fetch requests a URL, reads at most the given number of bytes, and returns the status. 0 means no
-// answer.
+// response.
 func (a *attacker) fetch(ctx context.Context, url string, most int64) int {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -286,14 +286,14 @@ func (a *attacker) fetch(ctx context.Context, url string, most int64) int {
 	return res.StatusCode
 }
 
-// statusCounts counts the statuses of answers.
+// statusCounts counts the statuses of responses.
 type statusCounts struct {
 	mu   sync.Mutex
 	seen map[int]int
 	n    int
 }
 
-// add counts a status, and returns the number of answers so far.
+// add counts a status, and returns the number of responses so far.
 func (c *statusCounts) add(status int) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -101,7 +101,7 @@ func (p *Peer) state(t *testing.T) string {
 	return all.String()
 }
 
-// expectRefusal sends an invalid request, and checks status, message and format of the answer.
+// expectRefusal sends an invalid request, and checks status, message and format of the response.
 func (p *Peer) expectRefusal(t *testing.T, r badRequest) {
 	t.Helper()
 	url := p.base(r.url) + r.url

@@ -84,7 +84,7 @@ type checkedBalancer struct {
 	URL string
 
 	t       testing.TB
-	dir     string // of nginx
+	dir     string // nginx's directory
 	lines   string // for balancerConfig
 	pid     int
 	servers []string // URLs

@@ -39,7 +39,7 @@ func (p *Peer) blocks() (map[string]bool, error) {
 	return found, addRefs(answer, found)
 }
 
-// addRefs adds the hashes in the answer of a refs command to seen.
+// addRefs adds the hashes in the response of a refs command to seen.
 func addRefs(answer string, seen map[string]bool) error {
 	for lines := json.NewDecoder(strings.NewReader(answer)); ; {
 		var line struct{ Ref, Err string }

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// bulkResult is a line of the answer to POST /pins.
+// bulkResult is a line of the response to POST /pins.
 type bulkResult struct {
 	Line   int
 	Cid    string
@@ -19,7 +19,7 @@ type bulkResult struct {
 	Error  string
 }
 
-// bulk sends lines to POST /pins, and returns the answers.
+// bulk sends lines to POST /pins, and returns the responses.
 func (p *Peer) bulk(lines io.Reader) ([]bulkResult, error) {
 	resp, err := p.http.Post(p.REST+"/pins", "application/x-ndjson", lines)
 	if err != nil {
@@ -105,7 +105,7 @@ func testBulk(t *testing.T, c *Cluster) {
 	}
 }
 
-// A client of POST /pins can wait for each answer before it sends the next line.
+// A client of POST /pins can wait for each response before it sends the next line.
 func testBulkAnswersAtOnce(t *testing.T, c *Cluster) {
 	body, lines := io.Pipe()
 	answered := make(chan *http.Response, 1)

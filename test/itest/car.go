@@ -97,7 +97,7 @@ func (d dagShape) mustCAR(t testing.TB) []byte {
 }
 
 // importDAG imports the DAG through a peer, and returns the CIDs of its roots. It fails if the
-// answer reports an error for any root. query may have `pin-roots=false`.
+// response reports an error for any root. query may have `pin-roots=false`.
 func (p *Peer) importDAG(d dagShape, query string) ([]string, error) {
 	car, cids, err := d.car()
 	if err != nil {

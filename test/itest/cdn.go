@@ -15,8 +15,8 @@ import (
 	"testing"
 )
 
-// CDN is an nginx that caches the answers of gateways, as a content delivery network does. It also
-// caches answers without caching headers.
+// CDN is an nginx that caches the responses of gateways, as a content delivery network does. It
+// also caches responses without caching headers.
 type CDN struct {
 	URL string // http://host:port
 
@@ -84,7 +84,7 @@ server {
 	d.URL = "http://" + listen
 }
 
-// Get requests a path from the CDN. cached reports whether the answer came from its cache.
+// Get requests a path from the CDN. cached reports whether the response came from its cache.
 func (d *CDN) Get(path string) (status int, body string, cached bool, err error) {
 	resp, err := http.Get(d.URL + path)
 	if err != nil {

@@ -128,7 +128,7 @@ func (p *Peer) putDAG(query, node string) (string, error) {
 	return put.Cid["/"], err
 }
 
-// Upload sends one file to a command of the RPC API, as `curl -F` does, and returns the answer.
+// Upload sends one file to a command of the RPC API, as `curl -F` does, and returns the response.
 func (p *Peer) Upload(command string, content []byte) ([]byte, error) {
 	body, contentType := FileForm(content)
 	return p.send(http.MethodPost, p.API+"/api/v0/"+command, body, contentType)
@@ -151,8 +151,8 @@ func FileForm(content []byte) (body *bytes.Buffer, contentType string) {
 	return body, form.FormDataContentType()
 }
 
-// RPC calls a command of the RPC API without a body, and returns its answer. args are arguments or
-// options of the form name=value.
+// RPC calls a command of the RPC API without a body, and returns its response. args are arguments
+// or options of the form name=value.
 func (p *Peer) RPC(command string, args ...string) (string, error) {
 	body, _, err := p.callNode("", command, args...)
 	return body, err
@@ -193,10 +193,10 @@ func (p *Peer) callNode(node, command string, args ...string) (body, answeredBy 
 	return string(answer), resp.Header.Get(peerHeader), err
 }
 
-// Fetch returns the answer of the peer's gateway for a path.
+// Fetch returns the response of the peer's gateway for a path.
 func (p *Peer) Fetch(path string) ([]byte, error) { return p.Do(http.MethodGet, p.Gateway+path) }
 
-// Do sends a request to the REST API, or to any other URL of the peer, and returns the answer.
+// Do sends a request to the REST API, or to any other URL of the peer, and returns the response.
 func (p *Peer) Do(method, url string) ([]byte, error) { return p.send(method, url, nil, "") }
 
 // post sends a JSON body to the REST API, or to any other URL of the peer.
@@ -204,7 +204,7 @@ func (p *Peer) post(url, body string) ([]byte, error) {
 	return p.send(http.MethodPost, url, strings.NewReader(body), "application/json")
 }
 
-// postFor is post for a test that cannot go on without the object in the answer.
+// postFor is post for a test that cannot go on without the object in the response.
 func (p *Peer) postFor(t testing.TB, url, body string, object any) {
 	t.Helper()
 	answer, err := p.post(url, body)
@@ -243,7 +243,7 @@ func (p *Peer) send(method, url string, body io.Reader, contentType string) ([]b
 	return ReadResponse(resp)
 }
 
-// StatusError is an answer with an error status.
+// StatusError is a response with an error status.
 type StatusError struct {
 	Code int
 	Body string
@@ -261,14 +261,14 @@ func asStatus(err error) (int, bool) {
 	return status.Code, true
 }
 
-// isStatus reports whether err is an answer with this error status.
+// isStatus reports whether err is a response with this error status.
 func isStatus(err error, code int) bool {
 	status, ok := asStatus(err)
 	return ok && status == code
 }
 
-// ReadResponse returns the body of a successful answer. Kubo reports an error after the first byte
-// in the trailer, which counts as a failure.
+// ReadResponse returns the body of a successful response. Kubo reports an error after the first
+// byte in the trailer, which counts as a failure.
 func ReadResponse(resp *http.Response) ([]byte, error) {
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)

@@ -29,7 +29,8 @@ func startTwoCopies(t *testing.T, repinAfter string) *Cluster {
 	return c
 }
 
-// knowsFreeSpace returns nil if the peer knows so many members with room, and so many without.
+// knowsFreeSpace returns nil if the peer knows so many members with free space, and so many
+// without.
 func (p *Peer) knowsFreeSpace(with, without int) error {
 	var metrics []clusterapi.Metric
 	if err := p.get("/monitor/metrics/freespace", &metrics); err != nil {
@@ -78,7 +79,8 @@ func limitStorage(t *testing.T, size string, peers ...*Peer) {
 	}
 }
 
-// awaitCopiesAlert waits until the overview has the alert about too few copies, or lacks it.
+// awaitCopiesAlert waits until the overview has the alert about too few copies, or no longer has
+// it.
 func (c *Cluster) awaitCopiesAlert(want bool) {
 	c.t.Helper()
 	Eventually(c.t, 2*time.Minute, func() error {
@@ -128,7 +130,7 @@ func TestFullHoldersKeepTheirPins(t *testing.T) {
 }
 
 // Both holders of a pin stay away until it has two others, which then become full. Their copies
-// survive their return, a collection and a drain, until the others have room.
+// survive their return, a collection and a drain, until the others have space.
 func TestOnlyCopiesStayUntilOthersHaveThem(t *testing.T) {
 	t.Parallel()
 	c := startTwoCopies(t, "2s")

@@ -62,7 +62,7 @@ type costReading struct {
 	cost
 	at      time.Time
 	scrapes int     // readings so far
-	hellos  float64 // and negotiations of streams, which greetings need too; not in cost
+	hellos  float64 // and negotiations of streams, which hellos need too; not in cost
 	busy    bool    // a peer has entries to apply or pins to fetch
 }
 
@@ -187,7 +187,7 @@ func (m *costMeter) measureScrape() {
 const idleWindow = 3 * time.Second
 
 // watch returns the cost per second of all peers while they have nothing to do. It has the
-// greetings separately.
+// hellos separately.
 func (m *costMeter) watch() (perSecond cost, hellos float64) {
 	from := m.settle()
 	<-time.After(idleWindow)

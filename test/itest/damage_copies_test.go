@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// lostCopy is a cluster of two holders. One has lost blocks, and has no room to fetch them again.
+// lostCopy is a cluster of two holders. One has lost blocks, and has no space to fetch them again.
 type lostCopy struct {
 	*Cluster
 	whole, victim *Peer
@@ -132,7 +132,7 @@ func (c lostCopy) checkRemoval() error {
 	return nil
 }
 
-// repairAndRemove gives the victim room, and removes the other peer as soon as that is allowed.
+// repairAndRemove gives the victim space, and removes the other peer as soon as that is allowed.
 func (c lostCopy) repairAndRemove(t *testing.T) {
 	limitStorage(t, "1GB", c.victim)
 	Eventually(t, 2*time.Minute, func() error {

@@ -39,8 +39,8 @@ func startBehind(t *testing.T, third uplink, transport string) *netCluster {
 
 const overTCP, overQUIC = "tcp/4001", "udp/4001/quic-v1"
 
-// awaitNodePings waits until each node gets an answer from each other one. The command pauses for a
-// second after the answer.
+// awaitNodePings waits until each node gets a response from each other one. The command pauses for
+// a second after the response.
 func (c *Cluster) awaitNodePings() {
 	c.t.Helper()
 	var pairs [][2]*Peer

@@ -25,7 +25,7 @@ func (c *Cluster) awaitGateways(path string, want int) {
 	})
 }
 
-// status returns the status of the gateway's answer, or 0 without an answer.
+// status returns the status of the gateway's answer, or 0 without a response.
 func (p *Peer) status(path string) int {
 	_, err := p.Fetch(path)
 	if status, ok := asStatus(err); ok {

@@ -52,7 +52,7 @@ func TestDevTellsAndStops(t *testing.T) {
 	}
 }
 
-// contains returns an error if a command's output lacks a text.
+// contains returns an error if a command's output is missing a text.
 func contains(s, text string) error {
 	if !strings.Contains(s, text) {
 		return fmt.Errorf("the output does not contain %q:\n%s", text, s)

@@ -26,7 +26,7 @@ type inventory struct {
 	keys    map[string]api.S3Key // likewise
 	large   string               // the CID of a file with many blocks
 	uploads []unfinishedUpload
-	// queries have the answers that a restore must bring back, besides the lists that every
+	// queries have the results that a restore must bring back, besides the lists that every
 	// cluster has.
 	queries []query
 }

@@ -129,7 +129,7 @@ func (d *destination) files(dir string) map[string]int64 {
 	return sizes
 }
 
-// added returns the sorted files in a folder that an earlier listing lacks.
+// added returns the sorted files in a folder that are not in an earlier listing.
 func (d *destination) added(dir string, before map[string]int64) []string {
 	d.t.Helper()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.files(dir))),

@@ -14,7 +14,7 @@ import (
 // query is a request of an account, in the form "API path".
 type query struct{ account, request string }
 
-// queryResults has the answer to each question.
+// queryResults has the result of each query.
 type queryResults map[query]string
 
 func (e *inventory) addQueries(account string, requests ...string) {
@@ -23,11 +23,11 @@ func (e *inventory) addQueries(account string, requests ...string) {
 	}
 }
 
-// localParts matches the parts of answers that depend on the machines, or on the request.
+// localParts matches the parts of responses that depend on the machines, or on the request.
 var localParts = regexp.MustCompile(`127\.0\.0\.1:\d+|"(allocations|delegates)":(\[.*?\]|null)|` +
 	`,"info":\{.*?\}|"(last_used|local_url)":"[^"]*",?|<(RequestId|HostId)>.*?</\w+>`)
 
-// runQuery returns a peer's answer, in a form that is the same for all peers of all clusters.
+// runQuery returns a peer's response, in a form that is the same for all peers of all clusters.
 func (e *inventory) runQuery(p *Peer, q query) (string, error) {
 	api, path, _ := strings.Cut(q.request, " ")
 	var a storedResponse
@@ -61,7 +61,7 @@ func (e *inventory) runQuery(p *Peer, q query) (string, error) {
 	return text, err
 }
 
-// record returns the answers of the cluster. It adds questions about the claims and all bytes of
+// record returns the responses of the cluster. It adds queries about the claims and all bytes of
 // each pin.
 func (e *inventory) record() queryResults {
 	e.t.Helper()
@@ -95,7 +95,7 @@ func (e *inventory) record() queryResults {
 	return all
 }
 
-// expect asks each question in want once. The peers take turns, beginning at index first.
+// expect runs each query in want once. The peers take turns, beginning at index first.
 func (e *inventory) expect(when string, want queryResults, first int) {
 	e.t.Helper()
 	peers := e.running()

@@ -28,7 +28,7 @@ func newSite(t *testing.T, machines int) *site {
 	s := &site{Cluster: newCluster(t), t: t}
 	for i := range machines {
 		p := s.prepare(fmt.Sprint("peer", i+1))
-		address := strings.TrimSuffix(s.clusterAddr(i), "96") + "98" // see free
+		address := strings.TrimSuffix(s.clusterAddr(i), "96") + "98" // see arePortsFree
 		p.S3 = "http://" + address
 		changeSettings(t, p, func(all map[string]any) { set(all, "s3", "listen", address) })
 	}
@@ -185,7 +185,7 @@ func (s *site) job(p *Peer, r api.BackupRequest) api.BackupJob {
 	return j
 }
 
-// backUp makes a snapshot that lacks nothing.
+// backUp makes a complete snapshot.
 func (s *site) backUp(p *Peer) api.BackupJob {
 	s.t.Helper()
 	j := s.job(p, api.BackupRequest{Kind: api.JobBackup})

@@ -77,7 +77,7 @@ func (row disaster) run(t *testing.T) {
 	s.awaitBackups(s.Peers[0], "the unreadable pack", func(b api.Backups) bool {
 		return len(b.Filling) == 1 && strings.Contains(b.Filling[0].Error, pack)
 	})
-	s.backUp(s.Peers[0]) // the new cluster continues the backups, and they lack nothing
+	s.backUp(s.Peers[0]) // the new cluster continues the backups, and they are complete
 
 	release()
 	if out := restore(); out.code != 0 {

@@ -57,7 +57,7 @@ func (c edgeCluster) routes() []edgeRoute {
 	}
 }
 
-// textField returns a field of the JSON object in an answer, or the error of its request.
+// textField returns a field of the JSON object in a response, or the error of its request.
 func textField(answer []byte, name string, err error) (string, error) {
 	if err != nil {
 		return "", err
@@ -77,7 +77,7 @@ func restRoute(query string) func(*Peer, []byte) (string, error) {
 	}
 }
 
-// staged returns the door that uploads content without a pin, and then calls keep.
+// staged returns the route that uploads content without a pin, and then calls keep.
 func staged(keep func(p *Peer, root string) error) func(*Peer, []byte) (string, error) {
 	return func(p *Peer, content []byte) (string, error) {
 		root, err := p.Add(content, "pin=false")

@@ -25,7 +25,7 @@ type edgeCluster struct {
 	everywhere, file string
 }
 
-// The life of an edge: a storing member becomes one, serves every door, stores again, and leaves.
+// The life of an edge: a storing member becomes one, serves every route, stores again, and leaves.
 func TestEdge(t *testing.T) {
 	t.Parallel()
 	// No pin has that many holders, so an acknowledgement needs all of them.

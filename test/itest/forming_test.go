@@ -112,7 +112,7 @@ func (p *Peer) apiRequests() (all []apiRequest) {
 	return all
 }
 
-// sendRequest sends a question and returns the answer.
+// sendRequest sends a request and returns the response.
 func (p *Peer) sendRequest(q apiRequest) (*http.Response, []byte, error) {
 	// Less than the timeout of requests that wait for a leader.
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)

@@ -25,8 +25,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// spillRig brings content into a cluster through a peer that has no room for it. Each door returns
-// the CID that it has pinned.
+// spillRig brings content into a cluster through a peer that has no space for it. Each route
+// returns the CID that it has pinned.
 type spillRig struct {
 	t               *testing.T
 	c               *Cluster
@@ -173,7 +173,7 @@ func (d spillRig) requestPin(content []byte) (string, error) {
 	return cid, err
 }
 
-// objectCID returns the CID of the door's object, unless its upload has failed.
+// objectCID returns the CID of the route's object, unless its upload has failed.
 func (d spillRig) objectCID(failed error) (string, error) {
 	if failed != nil {
 		return "", failed

@@ -25,7 +25,8 @@ func startSharing(t *testing.T, peers int) *Cluster {
 	return c
 }
 
-// awaitSizes waits until all peers know that no member has more room than it is given, in bytes.
+// awaitSizes waits until all peers know that no member has more free space than it is given, in
+// bytes.
 func (c *Cluster) awaitSizes(t *testing.T, sizes map[*Peer]int) {
 	t.Helper()
 	for p, size := range sizes {
@@ -44,7 +45,7 @@ func (c *Cluster) awaitSizes(t *testing.T, sizes map[*Peer]int) {
 	}
 }
 
-// freeSpace returns the room of each member by its ID, as far as the peer knows.
+// freeSpace returns the free space of each member by its ID, as far as the peer knows.
 func (p *Peer) freeSpace() (map[string]int, error) {
 	var metrics []struct {
 		Peer  string
@@ -61,7 +62,7 @@ func (p *Peer) freeSpace() (map[string]int, error) {
 }
 
 // Every API takes content through a peer that is full, or whose whole disk is smaller than the
-// content. Only the files, which are on every peer, need room on the leader.
+// content. Only the files, which are on every peer, need space on the leader.
 func TestAnyPeerTakesUploads(t *testing.T) {
 	t.Parallel()
 	c := startSharing(t, 3)
@@ -89,7 +90,7 @@ func TestAnyPeerTakesUploads(t *testing.T) {
 	t.Run("files", func(t *testing.T) { c.checkFilesThrough(t, d.tight, leader) })
 }
 
-// check pins content through a door, and reads it through the same peer.
+// check pins content through a route, and reads it through the same peer.
 func (d spillRig) check(route spillRoute, content []byte) {
 	cid, err := route.pin(d, content)
 	if err != nil {
@@ -117,7 +118,7 @@ func (c *Cluster) checkQuotaThrough(t *testing.T, full *Peer) {
 	}
 }
 
-// checkFilesThrough changes the files through a full peer, first with a leader that has room.
+// checkFilesThrough changes the files through a full peer, first with a leader that has space.
 func (c *Cluster) checkFilesThrough(t *testing.T, full, leader *Peer) {
 	content := testkit.Noise(4690, 600<<10)
 	copied := leader.mustAdd(t, testkit.Noise(4691, 600<<10), "")

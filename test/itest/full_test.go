@@ -52,7 +52,7 @@ func TestFullPeer(t *testing.T) {
 	}
 	last := order[len(order)-1]
 	c.readsThrough(t, small, last, files[last])
-	// The peer has no room for this change, and must still free the blocks of removed pins.
+	// The peer has no space for this change, and must still free the blocks of removed pins.
 	c.must(c.Peers[0].RPC("files/cp", "/ipfs/"+last, "/last"))
 	if got, err := small.ReadFile("/last"); err != nil || got != string(files[last]) {
 		t.Errorf("files/read on the full peer: %d bytes of %d, %v", len(got), len(files[last]), err)

@@ -153,7 +153,7 @@ func TestLimitsOfInputs(t *testing.T) {
 	}
 }
 
-// refusalLimit has room for a busy machine. An idle one refuses within a second.
+// refusalLimit allows for a busy machine. An idle one refuses within a second.
 const refusalLimit = 5 * time.Second
 
 type limitCheck struct {

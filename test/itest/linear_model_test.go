@@ -26,14 +26,14 @@ type linearInput struct {
 	cid, name string
 }
 
-// linearOutput is its answer.
+// linearOutput is its response.
 type linearOutput struct {
 	outcome outcome
 	name    string // of the pin that was read
 }
 
-// linearModel describes the correct answers about one CID's pin. The state is the pin's name, or ""
-// without a pin.
+// linearModel describes the correct responses about one CID's pin. The state is the pin's name, or
+// "" without a pin.
 //
 // A write with an unknown outcome may take effect at any time after its call, or never, so it
 // returns at the end of time, and is legal in every state.

@@ -33,7 +33,7 @@ func TestWithoutMajority(t *testing.T) {
 			defer c.expectWithin(what+" without a quorum", time.Now(), 18*time.Second)
 			_, err := request()
 			_, hasStatus := asStatus(err)
-			inTrailer := strings.Contains(what, "progress") && !hasStatus // the answer has begun
+			inTrailer := strings.Contains(what, "progress") && !hasStatus // the response has begun
 			if !isStatus(err, http.StatusServiceUnavailable) && !inTrailer ||
 				!strings.Contains(fmt.Sprint(err), says) {
 				t.Errorf("%s without a quorum: %v, want status 503 and %q", what, err, says)
@@ -67,7 +67,7 @@ func TestWithoutMajority(t *testing.T) {
 		}
 	})
 	d := dagShape{seed: 5, roots: 2, branches: 1, leaves: 2, size: 1000}
-	// The answer is a refusal or, just after the loss of the leader, an error for each root.
+	// The response is a refusal or, just after the loss of the leader, an error for each root.
 	if _, err := alone.importDAG(d, ""); !isStatus(err, http.StatusServiceUnavailable) &&
 		strings.Count(fmt.Sprint(err), "no leader") != d.roots {
 		t.Errorf("dag import without a leader: %v, want 503 or an error for each of %d roots", err,

@@ -98,7 +98,7 @@ func (c *Cluster) expectMetricOnLeader(line string) {
 	c.t.Helper()
 	Eventually(c.t, time.Minute, func() error {
 		leader := c.Leader()
-		if _, err := leader.Do(http.MethodGet, "/overview"); err != nil { // sooner than its duty
+		if _, err := leader.Do(http.MethodGet, "/overview"); err != nil { // sooner than its leader task
 			return err
 		}
 		page, err := leader.Do(http.MethodGet, leader.API+"/metrics")

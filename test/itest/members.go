@@ -15,7 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// StorageMax is the storage.max of peers that need room. With the daemon's default a test would
+// StorageMax is the storage.max of peers that need space. With the daemon's default a test would
 // fail on a machine whose disk is more than 90% full.
 const StorageMax = "99%"
 
@@ -129,7 +129,7 @@ func (c *Cluster) clusterAddr(n int) string {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return net.JoinHostPort(host, strconv.Itoa(number+1)) // see free
+	return net.JoinHostPort(host, strconv.Itoa(number+1)) // see arePortsFree
 }
 
 // running returns the running peers.
@@ -146,7 +146,7 @@ func (c *Cluster) Others(p *Peer) []*Peer {
 	return others
 }
 
-// consensusStatus is the answer of GET /health/consensus.
+// consensusStatus is the response of GET /health/consensus.
 type consensusStatus struct {
 	ID      string
 	Leader  string
@@ -193,7 +193,8 @@ func awaitNoLeader(t testing.TB, p *Peer) {
 	})
 }
 
-// reaches returns nil if the cluster has n members and the peer reaches all of them. It counts too.
+// reaches returns nil if the cluster has n members and the peer reaches all of them. n includes the
+// peer.
 func (p *Peer) reaches(n int) error {
 	body, err := p.Do(http.MethodGet, "/peers")
 	if err != nil {

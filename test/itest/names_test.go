@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// keyResponse is the answer of the key and name commands.
+// keyResponse is the response of the key and name commands.
 type keyResponse struct{ Name, Id, Value, Path string } // kubo's spelling
 
 // keyCommand calls a command that answers with a keyResponse.

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// unreachableHeader lists the unreachable peers in an answer about the whole cluster.
+// unreachableHeader lists the unreachable peers in a response about the whole cluster.
 const unreachableHeader = "X-Underlay-Unreachable"
 
 // nodeID returns the ID of the IPFS node that answers, and the ID of its peer.

@@ -11,7 +11,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// A member that is never asked cannot delay the answer, whatever its state.
+// A member that is never asked cannot delay the response, whatever its state.
 func TestOnePinConcernsOnlyItsHolders(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "cluster: {replication_min: 1, replication_max: 1}\n"+

@@ -23,7 +23,7 @@ type example struct {
 	status    int
 }
 
-// The answers of a real cluster match docs/reference/openapi.yaml, for every operation in it.
+// The responses of a real cluster match docs/reference/openapi.yaml, for every operation in it.
 func TestOpenAPI(t *testing.T) {
 	t.Parallel()
 	doc, err := openapi3.NewLoader().LoadFromFile("../../docs/reference/openapi.yaml")
@@ -272,7 +272,7 @@ func operationOf(doc *openapi3.T, id string) (string, *openapi3.Operation) {
 	return "", nil
 }
 
-// matches sends the request, and compares the answer with the description.
+// matches sends the request, and compares the response with the description.
 func (p *Peer) matches(e example, operation *openapi3.Operation) error {
 	req, err := http.NewRequest(e.method, p.REST+e.url, strings.NewReader(e.body))
 	if err != nil {
@@ -315,7 +315,7 @@ func (p *Peer) matches(e example, operation *openapi3.Operation) error {
 	return nil
 }
 
-// firstLines returns the JSON objects of an answer. A stream of events does not end, so only its
+// firstLines returns the JSON objects of a response. A stream of events does not end, so only its
 // first event is returned.
 func firstLines(body io.Reader, kind string) ([][]byte, error) {
 	if kind != "text/event-stream" {

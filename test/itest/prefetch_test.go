@@ -102,8 +102,8 @@ func (p *Peer) stores(bytes int) error {
 
 const slowSize = 64 << 20
 
-// startWithStorageMax starts peers whose room is a size. By default it is a share of the machine's
-// disk, and on a nearly full one they would fetch nothing before it is pinned.
+// startWithStorageMax starts peers whose storage.max is a size. By default it is a share of the
+// machine's disk, and on a nearly full one they would fetch nothing before it is pinned.
 func startWithStorageMax(t *testing.T, settings string) *Cluster {
 	t.Helper()
 	return Start(t, "--config", settingsFile(t, "storage: {max: 1GiB}\n"+settings))
@@ -125,7 +125,7 @@ func (c *Cluster) awaitHelper(t *testing.T) (helper, other *Peer) {
 	return helper, other
 }
 
-// While a large add is still running, the peers for which the answer waits fetch most of its
+// While a large add is still running, the peers for which the response waits fetch most of its
 // blocks.
 func TestPeersFetchDuringAnAdd(t *testing.T) {
 	t.Parallel()

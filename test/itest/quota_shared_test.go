@@ -18,7 +18,7 @@ type claimedContent struct {
 }
 
 // secondClaims checks that content counts for an account, however many claims it has got while its
-// size was unknown. The account loses its claims if it has no room, and others keep theirs.
+// size was unknown. The account loses its claims if it has no space, and others keep theirs.
 func (c *Cluster) secondClaims(t *testing.T) { c.settleClaims(t, c.claimMissing(t)) }
 
 // claimMissing claims content that no peer has, in many ways, through the second peer.
@@ -96,7 +96,7 @@ func (p *Peer) changeClaim(does, cid string) (err error) {
 	return err
 }
 
-// checkClaimed returns nil if eve pays for the content, or has lost it for lack of room.
+// checkClaimed returns nil if eve pays for the content, or has lost it for lack of space.
 func (c *Cluster) checkClaimed(p *Peer, one claimedContent) error {
 	fits, want := len(one.content) <= sharedQuota, usage{}
 	if fits {

@@ -45,7 +45,7 @@ func (p *Peer) expectUsage(t *testing.T, want usage) {
 // wayToPin is a way to pin new content.
 type wayToPin struct {
 	name   string
-	status int // of a refusal for quota; 0: kubo reports it in a successful answer
+	status int // of a refusal for quota; 0: kubo reports it in a successful response
 	pin    func(p *Peer, content []byte) error
 }
 
@@ -209,7 +209,7 @@ func (c *Cluster) filesOfLimited(t *testing.T) {
 	}
 }
 
-// updateOfLimited checks that a pin/update that replaces a pin needs room only for the difference.
+// updateOfLimited checks that a pin/update that replaces a pin needs space only for the difference.
 func (c *Cluster) updateOfLimited(t *testing.T, add wayToPin) {
 	t.Helper()
 	p := c.Peers[2]
@@ -243,7 +243,7 @@ func TestQuotaOfWhatIsFetched(t *testing.T) {
 	_, token := c.Peers[0].makeLimited(t, `"max_bytes": 1500`)
 	c.As(token)
 	for _, cid := range []string{small, large} {
-		if _, err := c.Peers[1].Do(http.MethodPost, "/pins/"+cid); err != nil { // lacks the block
+		if _, err := c.Peers[1].Do(http.MethodPost, "/pins/"+cid); err != nil { // does not have the block
 			t.Fatal(err)
 		}
 		Eventually(t, 30*time.Second, func() error {

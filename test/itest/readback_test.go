@@ -25,7 +25,7 @@ type roundTrip struct {
 
 var errStale = errors.New("the reader does not see the acknowledged write")
 
-// reads calls a command, and returns an error if the answer lacks a text.
+// reads calls a command, and returns an error if the response is missing a text.
 func (p *Peer) reads(text, command string, args ...string) error {
 	got, err := p.RPC(command, args...)
 	if err == nil && !strings.Contains(got, text) {

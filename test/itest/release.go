@@ -26,7 +26,7 @@ func commitOf(t testing.TB, release string) string {
 }
 
 // releaseProgram returns the program of a past release. It builds it once from the Git history, and
-// keeps it in the user's cache directory. It skips the test if the history lacks the release.
+// keeps it in the user's cache directory. It skips the test if the history is missing the release.
 // A build takes minutes, so releases before the previous one run only in fault mode.
 func releaseProgram(t testing.TB, release string) string {
 	t.Helper()

@@ -185,7 +185,7 @@ func (p storedPeer) visit(page string) (string, error) {
 	return answer.summary(page), nil
 }
 
-// storedResponse is an answer with any status.
+// storedResponse is a response with any status.
 type storedResponse struct {
 	status int
 	header http.Header

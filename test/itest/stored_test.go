@@ -20,7 +20,7 @@ import (
 )
 
 // TestStoredBefore starts peers with the data of each past release, and restores their backups.
-// Every peer must give the answers of that release.
+// Every peer must give the responses of that release.
 func TestStoredBefore(t *testing.T) {
 	t.Parallel()
 	for release, ports := range map[string]int{"0.1": 46000, "0.2": 14000, "0.3": 0} {
@@ -64,7 +64,7 @@ func TestStoredBefore(t *testing.T) {
 	}
 }
 
-// expectAnswers waits until each peer gives the answers in the cluster's directory.
+// expectAnswers waits until each peer gives the responses in the cluster's directory.
 func (c *Cluster) expectAnswers(t *testing.T) {
 	t.Helper()
 	want := readAnswers(t, filepath.Join(c.Dir, "answers.txt"))
@@ -222,7 +222,7 @@ func (p *Peer) basicChecks(keys []string) map[string]sectionCheck {
 	}
 }
 
-// answerHolds is holds for the answer to a GET request.
+// answerHolds is holds for the response to a GET request.
 func (p *Peer) answerHolds(url, within string, want []string) error {
 	answer, err := p.Do("GET", url)
 	if err != nil {
@@ -231,9 +231,9 @@ func (p *Peer) answerHolds(url, within string, want []string) error {
 	return holds(answer, within, want)
 }
 
-// holds checks the objects in an answer, which is a list or lines of JSON. There must be as many as
-// wanted, each with the wanted fields. Wanted lines that are no objects are values in the answer.
-// within is the field with the list of objects, if any.
+// holds checks the objects in a response, which is a list or lines of JSON. There must be as many
+// as wanted, each with the wanted fields. Wanted lines that are no objects are values in the
+// response. within is the field with the list of objects, if any.
 func holds(answer []byte, within string, want []string) error {
 	var wanted []string
 	for _, line := range want {

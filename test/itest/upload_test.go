@@ -34,8 +34,8 @@ func cutRequest(t testing.TB, url string) {
 	}
 }
 
-// A client can add many files through a balancer that streams in both directions. The answer to the
-// first file does not end the upload of the others.
+// A client can add many files through a balancer that streams in both directions. The response to
+// the first file does not end the upload of the others.
 func testAddOfManyFilesThroughBalancer(t *testing.T, c *Cluster) {
 	b, repeats := c.Balance(), testkit.Scaled(4000, 10_000)
 	for _, query := range []string{"", "progress=true", "wrap-with-directory=true&progress=true",
@@ -67,7 +67,7 @@ func testAddOfManyFilesThroughBalancer(t *testing.T, c *Cluster) {
 		}
 		t.Logf("add?%s took %s", query, time.Since(began).Round(time.Millisecond))
 	}
-	// The stock client reads the answer while it sends.
+	// The stock client reads the response while it sends.
 	for _, api := range []string{b.API, c.Peers[0].API} {
 		out := IPFS(t, "--api", Multiaddr(api), "add", "-r", "--progress", root()+"/peer")
 		if !strings.Contains(out, "added") || !strings.Contains(out, "peer/peer.go") {

@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// A peer lets a holder fetch a new version. If it must become a holder itself, it needs the room.
+// A peer lets a holder fetch a new version. If it must become a holder itself, it needs the space.
 func TestVersionThroughAPeerThatMustHoldIt(t *testing.T) {
 	t.Parallel()
 	c := startSharing(t, 3)

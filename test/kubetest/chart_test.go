@@ -168,7 +168,7 @@ func (r *release) cancelScaleDown() {
 	r.run(underlay + "balance --drain-rate 0")
 }
 
-// backUpAndRestore runs without the writer, because a backup lacks later writes.
+// backUpAndRestore runs without the writer, because a backup is missing later writes.
 func (r *release) backUpAndRestore() {
 	store := testkit.StartMinIOAt(r.t, os.Getenv("KUBETEST_ADDRESS")+":9000")
 	store.CreateLockedBucket(r.t, "backups")
@@ -184,7 +184,7 @@ func (r *release) backUpAndRestore() {
 	r.run(underlay + "cat large | cmp ~/large")
 }
 
-// loseMajority runs without the writer, because the survivor may lack the latest changes.
+// loseMajority runs without the writer, because the survivor may be missing the latest changes.
 func (r *release) loseMajority() {
 	r.run(underlay + "copies all")
 	r.await(r.overview(".may_lose.content"), "2")

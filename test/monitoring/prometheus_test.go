@@ -56,7 +56,7 @@ func startPrometheus(t *testing.T, peers []*itest.Peer, tokenFile string) *prome
 	return p
 }
 
-// get requests a path and decodes the answer into data, unless data is nil.
+// get requests a path and decodes the response into data, unless data is nil.
 func (p *prometheus) get(path string, data any) error {
 	resp, err := http.Get(p.url + path)
 	if err != nil {

@@ -13,13 +13,13 @@ import (
 	"time"
 )
 
-// Upload is an upload whose client writes the form while it reads the answer.
+// Upload is an upload whose client writes the form while it reads the response.
 type Upload struct {
 	t        testing.TB
 	Form     *multipart.Writer
 	Pipe     *io.PipeWriter // the request body
-	Response chan Reply     // the whole answer; closed without one if the request fails
-	Lines    chan string    // the lines of the answer so far
+	Response chan Reply     // the whole response; closed without one if the request fails
+	Lines    chan string    // the lines of the response so far
 }
 
 // StartUpload starts an upload, whose files the test then writes. Like stock clients it sends no
@@ -58,7 +58,7 @@ func (s *Upload) receive(req *http.Request) {
 	s.Response <- Reply{res, all.String()}
 }
 
-// Line returns the next line of the answer.
+// Line returns the next line of the response.
 func (s *Upload) Line() string {
 	s.t.Helper()
 	select {
@@ -82,7 +82,7 @@ func (s *Upload) File(name, content string) {
 	}
 }
 
-// End completes the upload and returns the answer.
+// End completes the upload and returns the response.
 func (s *Upload) End() Reply {
 	s.t.Helper()
 	if err := errors.Join(s.Form.Close(), s.Pipe.Close()); err != nil {

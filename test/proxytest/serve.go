@@ -94,7 +94,7 @@ func Do(t testing.TB, method, target string, body io.Reader, header ...string) R
 	return Reply{res, string(data)}
 }
 
-// Decode decodes the answer from JSON.
+// Decode decodes the response from JSON.
 func (r Reply) Decode(t testing.TB, into any) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(r.Text), into); err != nil {

@@ -23,7 +23,7 @@ type action interface {
 	uses() []string
 }
 
-// step is an action, with rules for reading its answer. Build it with rest, method or ctl and the
+// step is an action, with rules for reading its response. Build it with rest, method or ctl and the
 // methods below. A variable, written $name, stands for its value in requests. Later answers have
 // $name in place of a captured value.
 type step struct {
@@ -31,7 +31,7 @@ type step struct {
 	action   action
 	captures []apidiff.Capture
 	masks    []string      // regular expressions for text that changes from run to run
-	omitted  []string      // fields of the answer to ignore, such as "header Content-Length"
+	omitted  []string      // fields of the response to ignore, such as "header Content-Length"
 	anyOrder bool          // the order of lines does not matter
 	repeats  bool          // repeated entries count once
 	part     string        // text of the list entries to compare; empty: all
@@ -64,7 +64,7 @@ const settleLimit = 30 * time.Second
 
 type variables = apidiff.Variables
 
-// group is a list of steps with the same rules for reading their answers.
+// group is a list of steps with the same rules for reading their responses.
 type group []step
 
 func (g group) mask(patterns ...string) group {

@@ -51,8 +51,8 @@ func (c command) uses() []string {
 	return used
 }
 
-// do runs the program. The fields of the answer are "exit", "stderr" and "body". The body is a list
-// if the output is JSON.
+// do runs the program. The fields of the response are "exit", "stderr" and "body". The body is a
+// list if the output is JSON.
 func (c command) do(ctx context.Context, t *target, vars variables) (apidiff.Response, error) {
 	args := append([]string{"--host", itest.Multiaddr(t.rest), "--encoding", c.encoding},
 		strings.Fields(c.name)...)

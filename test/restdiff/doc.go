@@ -5,7 +5,7 @@
 // ipfs-cluster-ctl. The package has tests only.
 //
 // A case ([testCase]) is data: a name and steps. Each step has the values to capture from its
-// answer and the parts that may vary. Each family has its own table of cases.
+// response and the parts that may vary. Each family has its own table of cases.
 //
 // differences_test.go lists all remaining differences with their reasons; an entry that no longer
 // applies fails the test. So does a route, parameter, method or command without a case

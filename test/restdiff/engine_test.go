@@ -13,8 +13,8 @@ import (
 // responseTimeout is the timeout of an action.
 const responseTimeout = 60 * time.Second
 
-// play runs the steps of a case against a target. An error means that a step got no answer, or not
-// the awaited one.
+// play runs the steps of a case against a target. An error means that a step got no response, or
+// not the awaited one.
 func play(ctx context.Context, t *target, c testCase) ([]apidiff.Response, error) {
 	vars := maps.Clone(t.given)
 	var answers []apidiff.Response

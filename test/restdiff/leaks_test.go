@@ -8,7 +8,7 @@ import (
 )
 
 // leakDifferences concern options of earlier pins that the stock cluster gives to later ones. It
-// decodes all log entries into the same value, so a field that an entry lacks keeps its last value.
+// decodes all log entries into the same value, so a field that an entry omits keeps its last value.
 // Only cases that do not set a field may have it leaked.
 func leakDifferences() []apidiff.Difference {
 	const why = "the stock cluster gives a pin the options of earlier pins"

@@ -34,7 +34,7 @@ func method(kind, name string,
 
 func (m call) uses() []string { return []string{m.client + "." + m.method} }
 
-// do calls the method. The fields of the answer are "body", which is the result in JSON, and
+// do calls the method. The fields of the response are "body", which is the result in JSON, and
 // "error".
 func (m call) do(ctx context.Context, t *target, vars variables) (apidiff.Response, error) {
 	c, err := t.client(m.client)

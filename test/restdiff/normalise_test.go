@@ -12,8 +12,9 @@ import (
 	"github.com/underlay/underlay/test/apidiff"
 )
 
-// normalise captures variables and makes an answer comparable. Names replace the values that belong
-// to the target, such as its identities, those that earlier steps have captured, and masked text.
+// normalise captures variables and makes a response comparable. Names replace the values that
+// belong to the target, such as its identities, those that earlier steps have captured, and masked
+// text.
 func (t *target) normalise(s step, got apidiff.Response, vars variables) apidiff.Response {
 	got = withoutCodes(got)
 	known := maps.Clone(vars)

@@ -55,8 +55,8 @@ func (r request) uses() []string {
 	return used
 }
 
-// do sends the request. The fields of the answer are "status", "header X", "trailer X", "body" and
-// "form"; see readBody.
+// do sends the request. The fields of the response are "status", "header X", "trailer X", "body"
+// and "form"; see readBody.
 func (r request) do(ctx context.Context, t *target, vars variables) (apidiff.Response, error) {
 	req, err := r.build(ctx, t.rest, vars)
 	if err != nil {

@@ -12,7 +12,7 @@ func carOf(texts ...string) string { return string(testkit.TextCAR(texts...)) }
 
 const absentRoot = "not in the archive"
 
-// partialCar returns a CAR that lacks the block of its root.
+// partialCar returns a CAR that is missing the block of its root.
 func partialCar() string {
 	root := testkit.RawBlock(multihash.SHA2_256, []byte(absentRoot)).Cid()
 	other := testkit.RawBlock(multihash.SHA2_256, []byte("in the archive"))

@@ -15,7 +15,7 @@ type testCase struct {
 	steps []step
 }
 
-// step is a request, with rules for reading its answer. Build it with rpc and the methods below.
+// step is a request, with rules for reading its response. Build it with rpc and the methods below.
 // A variable, written $name, stands for its value in parameters, headers and bodies. Later answers
 // have $name in place of a captured value.
 type step struct {
@@ -28,7 +28,7 @@ type step struct {
 	captures []apidiff.Capture
 	// Regular expressions for text that changes from run to run, in the body and in trailers.
 	masks    []string
-	omitted  []string      // fields of the answer to ignore, such as "header Content-Length"
+	omitted  []string      // fields of the response to ignore, such as "header Content-Length"
 	filter   string        // a regular expression for the lines to compare; empty: all
 	anyOrder bool          // the order of lines does not matter
 	repeats  bool          // repeated lines count once

@@ -4,7 +4,8 @@
 // comparison itself is in test/apidiff.
 //
 // A case ([testCase]) is data: a name and steps. A step is a request, with the values to capture
-// from its answer and the parts that may vary. Each family of commands has its own table of cases.
+// from its response and the parts that may vary. Each family of commands has its own table of
+// cases.
 //
 // differences_test.go lists all remaining differences with their reasons; an entry that no longer
 // applies fails the test. So does a command without a case, and an unused option of the commands

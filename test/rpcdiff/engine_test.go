@@ -16,9 +16,9 @@ import (
 // responseTimeout is the timeout of a request.
 const responseTimeout = 60 * time.Second
 
-// play runs the steps of a case against a target. The fields of an answer are "status", "header X",
-// "trailer X", "body", "framing", "cut" if the body had not ended in time, and "aborted" if the
-// server broke it off. An error means that a step got no answer.
+// play runs the steps of a case against a target. The fields of a response are "status", "header
+// X", "trailer X", "body", "framing", "cut" if the body had not ended in time, and "aborted" if the
+// server broke it off. An error means that a step got no response.
 func play(ctx context.Context, t *target, c testCase) ([]apidiff.Response, error) {
 	t.front.begin()
 	vars := make(variables)
@@ -33,7 +33,7 @@ func play(ctx context.Context, t *target, c testCase) ([]apidiff.Response, error
 	return answers, nil
 }
 
-// reply is an unprocessed answer.
+// reply is an unprocessed response.
 type reply struct {
 	*http.Response
 	body    string
@@ -41,7 +41,7 @@ type reply struct {
 	aborted bool // the connection ended before the body
 }
 
-// send sends the request of a step and reads the answer.
+// send sends the request of a step and reads the response.
 func (t *target) send(ctx context.Context, s step, vars variables) (reply, error) {
 	limit := responseTimeout
 	if s.cut > 0 {

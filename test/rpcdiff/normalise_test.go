@@ -11,8 +11,9 @@ import (
 	"github.com/underlay/underlay/test/apidiff"
 )
 
-// normalise captures variables and makes an answer comparable. Names replace the values that belong
-// to the target, such as its identity, those that earlier steps have captured, and masked text.
+// normalise captures variables and makes a response comparable. Names replace the values that
+// belong to the target, such as its identity, those that earlier steps have captured, and masked
+// text.
 func (t *target) normalise(s step, r reply, vars variables) apidiff.Response {
 	known := maps.Clone(vars)
 	a := vars.Capture(s.captures, r.body)
@@ -53,7 +54,7 @@ func (t *target) normalise(s step, r reply, vars variables) apidiff.Response {
 	return a
 }
 
-// framing returns how the answer marks the end of its body, and whether it closes the connection.
+// framing returns how the response marks the end of its body, and whether it closes the connection.
 // After a request with a body the latter is ignored, because kubo closes the connection if it
 // answers before it has read the whole request.
 func framing(s step, r *http.Response) string {

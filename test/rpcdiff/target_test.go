@@ -27,7 +27,7 @@ type target struct {
 type front interface {
 	begin()          // starts a case
 	next() string    // returns the base URL for the next request
-	hides() []string // returns the fields of answers that do not reach the client
+	hides() []string // returns the fields of responses that do not reach the client
 	client() *http.Client
 }
 
@@ -63,7 +63,7 @@ func (nginxFront) hides() []string {
 // lateError is the field with an error after the first byte.
 const lateError = "trailer X-Stream-Error"
 
-// visible removes the fields that the front of the target hides. An answer whose late error is
+// visible removes the fields that the front of the target hides. A response whose late error is
 // hidden must be aborted instead.
 func (tg *target) visible(answers []apidiff.Response) []apidiff.Response {
 	var seen []apidiff.Response

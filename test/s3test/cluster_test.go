@@ -66,7 +66,7 @@ func (c *cluster) balance(t testing.TB, hideCID bool) string {
 		if n == down.Load() {
 			n = (n + 1) % int64(len(c.Peers))
 		}
-		// Else the server closes the body when the answer begins, which makes the transport hang up.
+		// Else the server closes the body when the response begins, which makes the transport hang up.
 		_ = http.NewResponseController(w).EnableFullDuplex()
 		(&httputil.ReverseProxy{Transport: transport,
 			Rewrite: func(r *httputil.ProxyRequest) {

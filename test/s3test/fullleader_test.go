@@ -8,7 +8,7 @@ import (
 	"github.com/underlay/underlay/test/itest"
 )
 
-// A website whose new version did not fit on the leader gets it when there is room again.
+// A website whose new version did not fit on the leader gets it when there is space again.
 func TestWebsiteCatchesUpAfterAFullDisk(t *testing.T) {
 	t.Parallel()
 	c := start(t, "", "--peers", "1")

@@ -71,7 +71,7 @@ func (c *cluster) request(t *testing.T, u user, line, body string, headers ...st
 	return exchange(t, r)
 }
 
-// status checks the beginning of an answer: "2" is any success.
+// status checks the beginning of a response: "2" is any success.
 func status(t *testing.T, what, got, want string) {
 	t.Helper()
 	if !strings.HasPrefix(got, want) {

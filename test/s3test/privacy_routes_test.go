@@ -99,7 +99,7 @@ func storeMarked(t *testing.T, c *cluster, u user) (kept, all []markedObject) {
 	return kept, append([]markedObject{open, gone}, kept...)
 }
 
-// outsider tries the doors of a cluster. It has no S3 key, and the APIs are open to it.
+// outsider tries the access routes of a cluster. It has no S3 key, and the APIs are open to it.
 type outsider struct {
 	*cluster
 	t       *testing.T
@@ -230,7 +230,7 @@ func unpacked(text string) string {
 	return text
 }
 
-// No door shows a private object. Each shows a public one, so the test would see it.
+// No route shows a private object. Each shows a public one, so the test would see it.
 func accessRoutes(t *testing.T, c *cluster, u user, private []markedObject) {
 	public := newMarked(*u.makeBucket(t, "open"), "public-68d1f5ab", 1)
 	public.put(t, u, "")

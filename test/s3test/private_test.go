@@ -8,7 +8,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
-// uploadsWith tries every way to give an object a canned ACL. It returns the answers by way.
+// uploadsWith tries every way to give an object a canned ACL. It returns the responses by way.
 func uploadsWith(t *testing.T, c *cluster, u user, bucket, key, acl string) map[string]string {
 	at, header := "/"+bucket+"/"+key, "X-Amz-Acl: "+acl
 	signer := s3.NewPresignClient(u.Client)

@@ -53,7 +53,7 @@ func (m *machine) rpc(command string) ([]byte, error) {
 	return m.request(http.MethodPost, "/api/v0/"+command, nil)
 }
 
-// post returns one field of each object in the answer to a request, which must succeed.
+// post returns one field of each object in the response to a request, which must succeed.
 func (m *machine) post(path string, files map[string]string, field string) []string {
 	m.t.Helper()
 	answer, err := m.request(http.MethodPost, path, files)

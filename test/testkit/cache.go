@@ -8,8 +8,8 @@ import (
 )
 
 // Cached returns the path of a file or directory in the user's cache, below underlay-tests. If the
-// cache lacks it, create makes it at the given path. name must change with the content. Tests
-// take turns, also across processes, so only the first one creates it.
+// cache does not have it, create makes it at the given path. name must change with the content.
+// Tests take turns, also across processes, so only the first one creates it.
 func Cached(name string, create func(path string) error) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {

@@ -25,7 +25,7 @@ func CheckRoundTrip[T any](t testing.TB, what string, raw []byte,
 	}
 }
 
-// CheckCodecRoundTrip is CheckRoundTrip for a message on a kept stream.
+// CheckCodecRoundTrip is CheckRoundTrip for a message on a persistent stream.
 func CheckCodecRoundTrip[T any](t testing.TB, what string, raw []byte, codec streamrpc.Codec[T]) {
 	t.Helper()
 	CheckRoundTrip(t, what, raw, func(in *bufio.Reader) (T, error) {

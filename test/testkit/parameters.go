@@ -72,7 +72,7 @@ func (s *ParameterStore) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
 		response = map[string]string{"__type": code}
 	}
-	_ = json.NewEncoder(w).Encode(response) // the client reports a broken answer
+	_ = json.NewEncoder(w).Encode(response) // the client reports a broken response
 }
 
 func (s *ParameterStore) dispatch(target string, body io.Reader) (response any, code string) {

@@ -21,7 +21,7 @@ func (o consoleUser) drops(who string, paths ...string) {
 	o.Click("dialog .go button")
 }
 
-// answersPrompt waits for a question, and answers it.
+// answersPrompt waits for a prompt, and answers it.
 func (o consoleUser) answersPrompt(prompt, answer string) {
 	o.T.Helper()
 	o.sees(".question", prompt)
@@ -65,7 +65,7 @@ func (o consoleUser) addsAgain() {
 	o.visitorsGet("/ipns/menu/day.txt", 200, "salad")
 }
 
-// isWarned replaces a website by a folder without a home page. It goes live only after a question.
+// isWarned replaces a website by a folder without a home page. It goes live only after a prompt.
 func (o consoleUser) isWarned() {
 	const site = "/ipns/harbour-festival/"
 	broken := filepath.Join(testkit.TempTree(o.T, map[string][]byte{"src/main.js": []byte("source"),

@@ -20,7 +20,7 @@ func (o consoleUser) sends(to, name, content string) int {
 	})()`)
 }
 
-// replacesOnlyWhatWasShown changes a file while the question about it is open.
+// replacesOnlyWhatWasShown changes a file while the prompt about it is open.
 func (o consoleUser) replacesOnlyWhatWasShown() {
 	o.Goto(o.ui+"buckets", wide, "light")
 	o.Type("#bucket", "notes")

@@ -110,7 +110,7 @@ func (o consoleUser) picture(name, want string) {
 	pageCheck{name, url, want}.check(o.Tab)
 }
 
-// visitorsGet checks the answer of every gateway at a path, at HOST/PATH or at a URL.
+// visitorsGet checks the response of every gateway at a path, at HOST/PATH or at a URL.
 func (o consoleUser) visitorsGet(address string, status int, text string) {
 	o.T.Helper()
 	host, path, _ := strings.Cut(strings.TrimPrefix(address, "http://"), "/")

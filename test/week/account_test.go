@@ -96,7 +96,7 @@ func (a *account) counted() map[string]bool {
 // tight reports whether the account has a quota that it may reach.
 func (a *account) tight() bool { return a.maxPins != plenty }
 
-// full reports whether the account's quota has no room for another pin.
+// full reports whether the account's quota has no capacity for another pin.
 func (a *account) full() bool { return len(a.counted()) >= a.maxPins }
 
 // exceedsQuota reports whether a claim on some content would exceed the account's quota.

@@ -20,7 +20,7 @@ func (f *accounts) steps() []step {
 		{2, func() { f.account.check(5) }}}
 }
 
-// toggleQuota leaves the account room for one more pin, or lifts that limit.
+// toggleQuota leaves the account capacity for one more pin, or lifts that limit.
 func (f *accounts) toggleQuota() {
 	if f.tight() {
 		f.limit(plenty)

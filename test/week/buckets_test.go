@@ -140,7 +140,7 @@ func (f *buckets) completeUpload(b *bucket, key string) {
 		}})
 }
 
-// abortOthers aborts the uploads that the model lacks, such as those of repeated requests.
+// abortOthers aborts the uploads that are not in the model, such as those of repeated requests.
 func (f *buckets) abortOthers(b *bucket) {
 	out, _ := query(f.caller, "the uploads of "+b.name,
 		func(p peer) (*s3.ListMultipartUploadsOutput, error) {

@@ -19,7 +19,7 @@ import (
 	"github.com/underlay/underlay/test/itest"
 )
 
-// waitTimeout ends every wait. It is far longer than any fault, and than any recovery.
+// waitTimeout bounds every wait. It is far longer than any fault, and than any recovery.
 const waitTimeout = 5 * time.Minute
 
 // peer has the clients of one peer with one credential, for one attempt. None of them retries.
@@ -142,7 +142,7 @@ func (w *worker) until(what string, f func() error) {
 	}
 }
 
-// query repeats a read until a peer gives an answer, which must be a success.
+// query repeats a read until a peer gives a response, which must be a success.
 func query[T any](c caller, what string, read func(peer) (T, error)) (answer T, through string) {
 	c.until(what, func() (err error) {
 		through, err = c.try(func(p peer) (err error) {

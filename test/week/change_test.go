@@ -16,7 +16,7 @@ type change[S any] struct {
 	// unanswered, unless nil, checks the state that an attempt with an unknown outcome has caused.
 	// It runs before the next attempt, which would hide a loss by sending the content again.
 	unanswered func(S)
-	// overQuota says that the change needs room in a quota that has none, so it may be refused.
+	// overQuota says that the change needs capacity in a quota that has none, so it may be refused.
 	overQuota bool
 }
 
@@ -27,8 +27,9 @@ func becomes[S any](after S) func(S) S { return func(S) S { return after } }
 // returns the new state, and whether the change took effect.
 //
 // An attempt with an unknown outcome may take effect at any time until a later one is acknowledged.
-// Even if it shows, a first version may still lack copies. The change is thus repeated until it
-// has a definite answer, as the manual tells clients to do. Each attempt may take effect once.
+// Even if it shows, a first version may still have too few copies. The change is thus repeated
+// until it has a definite answer, as the manual tells clients to do. Each attempt may take effect
+// once.
 func perform[S any](c caller, ch change[S]) (after S, done bool) {
 	b := clientView[S]{state: ch.before, apply: ch.apply}
 	c.until(ch.what, func() error {

@@ -128,7 +128,7 @@ func (c caller) dagSize(cid string) uint64 {
 	return stat.TotalSize
 }
 
-// rpc calls a command of the RPC API, and decodes its answer.
+// rpc calls a command of the RPC API, and decodes its response.
 func rpc[T any](p peer, command string, args ...string) (answer T, err error) {
 	body, err := p.RPC(command, args...)
 	if err != nil {

@@ -111,7 +111,7 @@ func losePacks(r *run) {
 }
 
 const (
-	// cacheDisk has room for one whole pack of cached blocks, because only whole packs are evicted.
+	// cacheDisk has space for one whole pack of cached blocks, because only whole packs are evicted.
 	cacheDisk = 100 << 20
 	// measureTime is the time in which a peer measures a grown store. That syncs its local pins, but
 	// not its index.

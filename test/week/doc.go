@@ -10,7 +10,7 @@
 //   - a change with an unknown outcome happens wholly or not at all;
 //   - acknowledged content reads back, and gets all its copies again after a fault;
 //   - after the loss of a disk or its packs, the last acknowledged version or a later one reads
-//     back, and a peer reports no copy that it lacks;
+//     back, and a peer reports no copy that it does not have;
 //   - each account's lists, claims and usage equal the model, and all peers give the same lists;
 //   - nothing is left after everything has been removed and collected;
 //   - pins that share blocks then drain within the necessary bytes, and peers report their fill.

@@ -87,8 +87,8 @@ const (
 	ampleSpace = 5 << 30
 )
 
-// shrinkDisks leaves both holders of a new pin less room than the pin needs, until they have handed
-// it over. It also pins it again, which must not cost a copy.
+// shrinkDisks leaves both holders of a new pin less space than the pin needs, until they have
+// handed it over. It also pins it again, which must not cost a copy.
 func shrinkDisks(r *run) {
 	o := r.operator
 	probe := o.newFile(r.noise(o.choices.Uint64(), smallDisk+1))
@@ -146,7 +146,8 @@ func (r *run) holders(cid string) (peers []*itest.Peer) {
 	return peers
 }
 
-// awaitFreeSpace waits until peers report that they have more room than a small disk, or less.
+// awaitFreeSpace waits until peers report that they have more free space than a small disk, or
+// less.
 func (r *run) awaitFreeSpace(peers []*itest.Peer, large bool) {
 	for _, p := range peers {
 		r.operator.until("the size of the disk of "+p.Name, func() error {

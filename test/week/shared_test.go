@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// A disk has room for both shared files, but not for two versions by their sizes.
+	// A disk has space for both shared files, but not for two versions by their sizes.
 	versionFile  = 5 << 20
 	snapshotFile = 2 << 20
 	sharedDisk   = 8 << 20

@@ -1,5 +1,5 @@
 // Command goodclient requests a URL again and again on one connection, and prints the 99th
-// percentile of the latency. It fails unless every answer is a 200.
+// percentile of the latency. It fails unless every response is a 200.
 //
 //	goodclient URL COUNT
 package main

@@ -48,7 +48,7 @@ func Open(t testing.TB, dir string, configure ...func(*kuboconfig.Config) error)
 	return node
 }
 
-// Check does the first check of a new node's blocks, which its keeper does after some seconds.
+// Check does the first check of a new node's blocks, which its maintainer does after some seconds.
 func Check(t testing.TB, node *core.IpfsNode, pins *ipfs.LocalPins) {
 	t.Helper()
 	maintainer := ipfs.NewMaintainer(node, pins, slog.New(slog.DiscardHandler))

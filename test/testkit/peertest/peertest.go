@@ -16,7 +16,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// Start returns a ready peer, which ends with the test. It runs no duties. edit, unless nil,
+// Start returns a ready peer, which ends with the test. It runs no leader tasks. edit, unless nil,
 // changes its options.
 func Start(t testing.TB, edit func(*peer.Options)) *peer.Peer {
 	t.Helper()

@@ -42,8 +42,8 @@ func (anyAccounts) RestoreRules(context.Context, restore.Source) (restore.Rules,
 func (anyAccounts) HasQuota(context.Context, string) (bool, error) { return false, nil }
 func (anyAccounts) HasAccount(string) bool                         { return true }
 
-// RepairProbe is a resource that calls Seen each time a restore is about to repair the claims. The
-// state is then as a kill would leave it.
+// RepairProbe is a resource that calls OnRepair each time a restore is about to repair the claims.
+// The state is then as a kill would leave it.
 type RepairProbe struct {
 	pins.Resource
 	OnRepair func()

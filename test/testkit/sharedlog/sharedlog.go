@@ -44,7 +44,7 @@ type Member struct {
 	cut         bool
 	id          peer.ID
 	lease       *lease.Lease
-	clockOffset atomic.Int64 // of the lease's clock
+	clockOffset atomic.Int64 // added to the lease's clock
 }
 
 // Join adds a member, until the test ends.

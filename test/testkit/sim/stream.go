@@ -25,7 +25,7 @@ type Stream struct {
 	broken   bool          // reset
 	ended    bool          // nothing more may be written
 	closed   bool          // nothing more may be read
-	deadline time.Time     // of reads
+	deadline time.Time     // for reads
 }
 
 // segment is the data of one write. A segment without data ends the stream.

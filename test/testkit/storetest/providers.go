@@ -28,8 +28,8 @@ const (
 	Refused // with Provider.Unsupported
 )
 
-// Provider lists the habits of a provider. The zero value of a habit is that of AWS. Where a
-// provider has improved over the years, its row has the worse habit.
+// Provider lists the quirks of a provider. The zero value of a field is that of AWS. Where a
+// provider has improved over the years, its row has the worse behavior.
 type Provider struct {
 	Name string
 	// Class is the class of storage of new objects. It is readable at once.
@@ -47,10 +47,10 @@ type Provider struct {
 	RewritesEncoding bool
 	// RefusesOperationName refuses the parameter x-id, which AWS's SDK adds to its URLs.
 	RefusesOperationName bool
-	// KeepsVersions keeps deleted and replaced objects, so they still take room.
+	// KeepsVersions keeps deleted and replaced objects, so they still take space.
 	KeepsVersions bool
 
-	// The refusals of too many requests, of a write without room, and of an unknown key.
+	// The refusals of too many requests, of a write without space, and of an unknown key.
 	Busy, Full, UnknownKey Refusal
 }
 

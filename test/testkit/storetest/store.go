@@ -1,4 +1,4 @@
-// Package storetest is a stand-in for the providers of S3: one bucket in memory, with the habits of
+// Package storetest is a stand-in for the providers of S3: one bucket in memory, with the quirks of
 // a [Provider] and with faults that a test switches. It checks signatures and checksums. Any
 // goroutine may call the methods of a [Store], also while requests run.
 //

@@ -23,7 +23,7 @@ const crcHeader = "X-Amz-Checksum-Crc32"
 // upload is an unfinished multipart upload.
 type upload struct {
 	key    string
-	header http.Header // of its first request
+	header http.Header // from the request that began the upload
 	parts  map[int]part
 }
 
