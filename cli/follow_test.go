@@ -19,7 +19,8 @@ func TestWaitEndsEarly(t *testing.T) {
 		{context.Canceled, "interrupted while waiting; the peers continue: 1 of 3", ExitInterrupted},
 		{context.DeadlineExceeded, "timed out after 1s: 1 of 3", ExitFailed},
 	} {
-		if err := s.explain(WaitError(c.cause, "1 of 3")); err.Error() != c.want || ExitCode(err) != c.code {
+		if err := s.explain(WaitError(c.cause, "1 of 3")); err.Error() != c.want ||
+			ExitCode(err) != c.code {
 			t.Errorf("%v: %q with exit code %d", c.cause, err, ExitCode(err))
 		}
 	}

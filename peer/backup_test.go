@@ -120,7 +120,8 @@ func TestEachKept(t *testing.T) {
 	p.awaitReady()
 	ctx := consensus.AsOperator(t.Context())
 	p.consensus.SetAccountNamer(func(id string) string { return strings.TrimPrefix(id, "user ") })
-	direct := clusterapi.PinWithOpts(pintest.Cid(1), clusterapi.PinOptions{Name: "one", Mode: clusterapi.PinModeDirect})
+	direct := clusterapi.PinWithOpts(pintest.Cid(1),
+		clusterapi.PinOptions{Name: "one", Mode: clusterapi.PinModeDirect})
 	shared := clusterapi.PinWithOpts(pintest.Cid(2), clusterapi.PinOptions{Name: "two"})
 	entry := pinset.Entry{Cid: shared.Cid}.With(pinset.Claim{Owner: "user ann", Pin: shared}).
 		With(pinset.Claim{Owner: "user bob", Pin: shared})

@@ -11,7 +11,7 @@ func (p *Peer) capacity(ctx context.Context) members.Capacity {
 	s := members.Capacity{Queue: p.reconciler.Queued(), HasStuckPins: p.reconciler.HasStuckPins(),
 		Fetching: p.isFetching(p.ID()), Tags: p.tags(), Edge: p.opts.Edge}
 	// A block that this peer gives up is first pinned until its new holders confirm (SurplusAge), then
-	// unpinned but not yet counted as garbage (Unmeasured), and finally counted (Garbage). Call the
+	// unpinned but not yet counted as garbage (UnmeasuredAge), and finally counted (Garbage). Call the
 	// three methods in that order, so that a block that advances meanwhile is not missed.
 	s.MeasurementAge = max(p.reconciler.SurplusAge(), p.maintainer.UnmeasuredAge())
 	garbage := p.maintainer.Garbage()

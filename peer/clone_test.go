@@ -73,7 +73,8 @@ func TestCloneIsRefused(t *testing.T) {
 
 // serveHellos serves the hellos of a host in the place of a peer that has just started.
 func serveHellos(t *testing.T, h host.Host, reply func(members.Hello) (members.Hello, error)) {
-	e, hello := streamrpc.NewEndpoint(t.Context(), h, "/underlay/peer/2"), streamrpc.JSON[members.Hello]()
+	e, hello := streamrpc.NewEndpoint(t.Context(), h, "/underlay/peer/2"),
+		streamrpc.JSON[members.Hello]()
 	streamrpc.NewMethod(e, "hello", hello, hello,
 		func(_ context.Context, _ peer.ID, in members.Hello) (members.Hello, error) { return reply(in) })
 	streamrpc.NewMethod(e, "life", streamrpc.Empty(), streamrpc.JSON[members.ProcessInfo](),
@@ -191,6 +192,6 @@ func awaitAlive(t *testing.T, p *runningPeer, others ...*runningPeer) {
 	t.Helper()
 	p.awaitReady()
 	for _, other := range others {
-		eventually(t, "the peer is greeted", func() bool { return other.members.Contacts.Alive(p.ID()) })
+		eventually(t, "the hello arrives", func() bool { return other.members.Contacts.Alive(p.ID()) })
 	}
 }

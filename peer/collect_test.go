@@ -46,7 +46,8 @@ func TestCollectionWhileContentIsStored(t *testing.T) {
 	r.awaitReady()
 	for name, run := range map[string]func(pins.Store) error{
 		"keep": func(store pins.Store) error {
-			return r.API().StoreAndClaim(consensus.AsOperator(t.Context()), consensus.CommitOptions{}, "bucket a",
+			return r.API().StoreAndClaim(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
+				"bucket a",
 				store,
 				func(context.Context, consensus.Owner) ([]records.Use, []pinset.Op, error) {
 					return nil, nil, nil

@@ -187,7 +187,7 @@ func TestCopyStopsNoOriginal(t *testing.T) {
 	// The original sends no more hellos, so the member does. libp2p chooses the busiest connection.
 	original.endServe()
 	h.Peerstore().AddAddrs(member.ID(), member.host.Addrs(), time.Hour)
-	eventually(t, "the member greets the copy twice, or ends", func() bool {
+	eventually(t, "the member sends the copy two hellos, or ends", func() bool {
 		conn, err := h.Network().DialPeer(t.Context(), member.ID())
 		for err == nil && len(conn.GetStreams()) < 32 {
 			_, err = conn.NewStream(t.Context())

@@ -141,7 +141,8 @@ func (p *Peer) checkRemovable(ctx context.Context, id peer.ID) error {
 	}
 	last, err := p.holdings.LastCopies(ctx, id, leaving)
 	if err != nil {
-		return refuseRemoval("cannot tell whether %s has the last copy of a pin: %w; try again", name, err)
+		return refuseRemoval("cannot tell whether %s has the last copy of a pin: %w; try again",
+			name, err)
 	}
 	if last.Count > 0 {
 		return refuseRemoval("no other peer has confirmed a copy of %s on %s, such as %s; wait until "+

@@ -56,8 +56,8 @@ func (t fileTrees) Roots(ctx context.Context, f func(pins.Root) error) error {
 	})
 }
 
-// RestoreRules implements restore.Keeper. The returned rules do not affect the restore. They only
-// make the report of a dry run count the file trees.
+// RestoreRules implements restore.RuleProvider. The returned rules do not affect the restore. They
+// only make the report of a dry run count the file trees.
 func (fileTrees) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
 	return restore.DescribeOnly(func(string, []byte) (kind, name string) { return "file trees", "" },
 		space.Files), nil

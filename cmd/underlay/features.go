@@ -149,9 +149,9 @@ func (fs *features) tasks() (tasks []task) {
 }
 
 // leaderTasks returns the features' work on the leader.
-func (fs *features) duties() (duties []leadertask.Task) {
+func (fs *features) leaderTasks() (tasks []leadertask.Task) {
 	for _, f := range fs.all {
-		duties = append(duties, f.LeaderTasks...)
+		tasks = append(tasks, f.LeaderTasks...)
 	}
-	return duties
+	return tasks
 }

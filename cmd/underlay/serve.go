@@ -151,9 +151,9 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 
 // leaderTasks lists everything that only the leader does for the cluster, apart from the membership
 // management inside package consensus.
-func (d *daemon) duties() []leadertask.Task {
+func (d *daemon) leaderTasks() []leadertask.Task {
 	own := append(d.purger.LeaderTasks(), d.overview.RefreshTask())
-	return slices.Concat(d.peer.LeaderTasks(), own, d.features.duties())
+	return slices.Concat(d.peer.LeaderTasks(), own, d.features.leaderTasks())
 }
 
 // tasks returns everything that runs alongside the client-facing servers.
@@ -168,7 +168,7 @@ func (d *daemon) tasks(ending context.Context) []task {
 		d.expiry.Serve, d.overview.Serve, d.printBanner, d.maintainRunFile,
 		func(ctx context.Context) error { return p.FollowState(ctx, d.enforceRules) },
 		func(ctx context.Context) error {
-			return leadertask.Serve(ctx, p.Leadership(), d.logger, d.duties()...)
+			return leadertask.Serve(ctx, p.Leadership(), d.logger, d.leaderTasks()...)
 		},
 		d.membersServer().Serve,
 		func(ctx context.Context) error { return manager.Serve(ctx, ending) },

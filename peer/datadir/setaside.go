@@ -51,7 +51,8 @@ func (d *Dir) CheckOriginal() error {
 	case len(reason) > 0:
 		return fmt.Errorf("%w: %s", ErrDamaged, reason)
 	}
-	return fmt.Errorf("%w: %s says that it is a copy, which may be outdated", ErrDamaged, d.copyMarkerFile())
+	return fmt.Errorf("%w: %s says that it is a copy, which may be outdated", ErrDamaged,
+		d.copyMarkerFile())
 }
 
 // stagingDir returns the staging directory for the identity that will replace this one.

@@ -92,8 +92,10 @@ func (m *model) StatusAll(_ context.Context, _ clusterapi.TrackerStatus,
 // pin adds a pin with a letter for its state on each member: held, fetching, queued, error, down,
 // remote or sharded. A further letter is a holder that has left. Its minimum is 0 for every peer.
 func (m *model) pin(letters string, minimum int, age time.Duration) {
-	names := map[rune]clusterapi.TrackerStatus{'h': clusterapi.TrackerStatusPinned, 'f': clusterapi.TrackerStatusPinning,
-		'q': clusterapi.TrackerStatusPinQueued, 'e': clusterapi.TrackerStatusPinError, 'r': clusterapi.TrackerStatusRemote,
+	names := map[rune]clusterapi.TrackerStatus{'h': clusterapi.TrackerStatusPinned,
+		'f': clusterapi.TrackerStatusPinning,
+		'q': clusterapi.TrackerStatusPinQueued, 'e': clusterapi.TrackerStatusPinError,
+		'r': clusterapi.TrackerStatusRemote,
 		'd': clusterapi.TrackerStatusClusterError, 's': clusterapi.TrackerStatusSharded}
 	p := pintest.Plain(len(m.pins))
 	p.Timestamp = time.Now().Add(-age)

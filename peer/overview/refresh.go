@@ -19,7 +19,8 @@ const (
 // RefreshTask returns the leader task that keeps Latest current while nobody requests an overview.
 func (c *Collector) RefreshTask() leadertask.Task {
 	var nextWarning time.Time
-	return leadertask.Task{Name: "count the copies of pins", First: refreshInterval, Every: refreshInterval,
+	return leadertask.Task{Name: "count the copies of pins",
+		First: refreshInterval, Every: refreshInterval,
 		// Log no warning in the leader's first minute, because other peers may still be starting.
 		Begin: func() { nextWarning = time.Now().Add(time.Minute) },
 		Do: func(ctx context.Context) (more bool, err error) {

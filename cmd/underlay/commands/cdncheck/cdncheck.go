@@ -168,7 +168,8 @@ func (c *checker) get(ctx context.Context, path, accept string) (r response, err
 		resp.StatusCode == http.StatusTooManyRequests {
 		return r, fmt.Errorf("%w: %s returned %s", ErrUnreachable, req.URL, resp.Status)
 	}
-	r = response{status: resp.StatusCode, contentType: resp.Header.Get("Content-Type"), body: string(body),
+	r = response{status: resp.StatusCode, contentType: resp.Header.Get("Content-Type"),
+		body:     string(body),
 		received: strings.Join(resp.Header["Cache-Control"], ", ")}
 	r.nonce, r.sent, _ = strings.Cut(resp.Header.Get(cachetag.CheckHeader), " ")
 	r.fromOrigin = r.nonce == nonce
