@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -219,4 +220,77 @@ func WithStale(ctx context.Context) context.Context {
 func IsStale(ctx context.Context) bool {
 	stale, _ := ctx.Value(staleKey{}).(bool)
 	return stale
+}
+
+// InReadSnapshot calls f with a context under which all reads of pins, claims, charges and values
+// see one state. That state has every change that was acknowledged before the call. A nested call
+// uses the outer read snapshot. The context must not be used for reads after f has returned.
+//
+// f may take minutes, and blocks nothing. Its reads fail with ErrReadSnapshotEnded when this peer
+// installs a raft snapshot, and with ErrClosed. Commits, transactions, Usage and Sums ignore the
+// read snapshot, and use the current state.
+func (c *Consensus) InReadSnapshot(ctx context.Context, f func(context.Context) error) error {
+	if c.machine.HasReadSnapshot(ctx) {
+		return f(ctx)
+	}
+	if err := c.Barrier(ctx); err != nil {
+		return fmt.Errorf("read the current state: %w", err)
+	}
+	ctx, release, err := c.machine.OpenReadSnapshot(ctx)
+	if err != nil {
+		return fmt.Errorf("read the current state: %w", err)
+	}
+	defer release()
+	return f(ctx)
+}
+
+// WithoutReadSnapshot returns a context for reads of the current state, even within InReadSnapshot.
+func WithoutReadSnapshot(ctx context.Context) context.Context {
+	return pinset.WithoutReadSnapshot(ctx)
+}
+
+// errLeaderLost is a timeout and not ErrNoLeader, because the caller may have committed a change.
+var errLeaderLost = fmt.Errorf("this peer has lost contact with the leader%.0w",
+	context.DeadlineExceeded)
+
+// WaitApplied waits until this peer has applied the log up to an index. It fails with ErrClosed or
+// ctx's error, and times out if this peer has no leader.
+func (c *Consensus) WaitApplied(ctx context.Context, index uint64) error {
+	if c.machine.Applied() >= index {
+		return nil
+	}
+	return c.leaders.whileLeaderIsKnown(ctx,
+		func(ctx context.Context) error { return c.machine.WaitApplied(ctx, index) })
+}
+
+// awaitAgreement waits until this peer's log matches the leader's log in a term. Until then its
+// state may hold divergent entries.
+func (b *readBarriers) awaitAgreement(ctx context.Context, term uint64) error {
+	agrees := func() bool { return b.guard.agreedTerm.Load() >= term || b.raft.State() == raft.Leader }
+	if agrees() {
+		return nil
+	}
+	return b.leaders.whileLeaderIsKnown(ctx, func(ctx context.Context) (err error) {
+		for err == nil && !agrees() {
+			err = b.leaders.pause(ctx, nil)
+		}
+		return err
+	})
+}
+
+// whileLeaderIsKnown calls wait for CommitTimeout at a time, and gives up if no leader is known
+// afterwards. Catching up may take long, but a peer that is removed or cut off would wait forever.
+func (w *leaderWatch) whileLeaderIsKnown(ctx context.Context,
+	wait func(context.Context) error) error {
+	for {
+		limited, cancel := context.WithTimeout(ctx, w.opts.CommitTimeout)
+		err := wait(limited)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+			return err
+		}
+		if leader, _ := w.refresh(); leader == "" {
+			return errLeaderLost
+		}
+	}
 }

@@ -42,7 +42,7 @@
 // A comment with "Upstream:" names a behaviour of hashicorp/raft 1.7.3 that the code corrects.
 // Check each one when you update that module.
 //
-// Start with consensus.go (Open, Close and their parts), then pins.go for reads and batch.go for
+// Start with consensus.go (Open, Close and their parts), then read.go for reads and batch.go for
 // the path of a write. Package pinset is the state machine, package raftstore raft's storage.
 // consensus/DESIGN.md has the invariants and the state after a crash at each point.
 package consensus

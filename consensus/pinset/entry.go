@@ -300,3 +300,9 @@ func (op *Op) describe() string {
 		return op.Member.ID.String()
 	}
 }
+
+func newReader(b []byte) varint.Reader { return varint.Reader{Rest: b, Corrupt: ErrCorrupt} }
+
+func appendBytes(b, v []byte) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(v))), v...)
+}
