@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -173,27 +174,20 @@ func (o Options) defaults() Options {
 		o.Now = time.Now
 	}
 	o.Observe = o.Observe.withDefaults()
-	setDefault(&o.Heartbeat, time.Second)
-	setDefault(&o.CommitTimeout, 20*time.Second)
-	setDefault(&o.Stabilization, 10*time.Second)
-	setDefault(&o.SnapshotInterval, 2*time.Minute)
-	setDefault(&o.BatchOps, 512)
-	setDefault(&o.InFlight, 2)
-	setDefault(&o.QueueOps, 32768)
-	setDefault(&o.SnapshotEntries, 16384)
-	setDefault(&o.TrailingEntries, 8192)
-	setDefault(&o.SegmentBytes, 64<<20)
-	setDefault(&o.CacheBytes, 32<<20)
-	setDefault(&o.MinFree, 64<<20)
+	o.Heartbeat = cmp.Or(o.Heartbeat, time.Second)
+	o.CommitTimeout = cmp.Or(o.CommitTimeout, 20*time.Second)
+	o.Stabilization = cmp.Or(o.Stabilization, 10*time.Second)
+	o.SnapshotInterval = cmp.Or(o.SnapshotInterval, 2*time.Minute)
+	o.BatchOps = cmp.Or(o.BatchOps, 512)
+	o.InFlight = cmp.Or(o.InFlight, 2)
+	o.QueueOps = cmp.Or(o.QueueOps, 32768)
+	o.SnapshotEntries = cmp.Or(o.SnapshotEntries, 16384)
+	o.TrailingEntries = cmp.Or(o.TrailingEntries, 8192)
+	o.SegmentBytes = cmp.Or(o.SegmentBytes, 64<<20)
+	o.CacheBytes = cmp.Or(o.CacheBytes, 32<<20)
+	o.MinFree = cmp.Or(o.MinFree, 64<<20)
 	if o.freeBytes == nil {
 		o.freeBytes = freeBytes
 	}
 	return o
-}
-
-func setDefault[T comparable](v *T, d T) {
-	var zero T
-	if *v == zero {
-		*v = d
-	}
 }

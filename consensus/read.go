@@ -97,11 +97,8 @@ func (c *Consensus) Pins(ctx context.Context) (PinReader, error) {
 // VisiblePins is like Pins, but has only the pins that ctx's owner may see. Pins on which the owner
 // has a claim have the options of that claim.
 func (c *Consensus) VisiblePins(ctx context.Context) (PinReader, error) {
-	if err := CheckOwner(ctx); err != nil {
-		return nil, fmt.Errorf("read pinset: %w", err)
-	}
-	if err := c.Barrier(ctx); err != nil {
-		return nil, fmt.Errorf("read pinset: %w", err)
+	if _, err := c.Pins(ctx); err != nil {
+		return nil, err
 	}
 	owner := OwnerOf(ctx)
 	return pinset.OwnerView{Store: c.machine.Store, Owner: owner.Name, Sees: owner.Sees,

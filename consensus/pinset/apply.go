@@ -2,6 +2,7 @@ package pinset
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -132,8 +133,8 @@ func (a *batchApplier) applyCall(call entryCall) ([]byte, error) {
 	if !call.atomic || !failed {
 		return codes, nil
 	}
-	for i := len(a.undo) - 1; i >= 0; i-- {
-		a.undo[i].slot.version = a.undo[i].before
+	for _, u := range slices.Backward(a.undo) {
+		u.slot.version = u.before
 	}
 	a.events = a.events[:before]
 	for i, code := range codes {
