@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // The first change of a request stores its entry in the audit log, in the same step. A refused
@@ -36,7 +38,7 @@ func TestActionIsStoredWithItsChange(t *testing.T) {
 	}
 	for range 2 {
 		done, err := c.Commit(ctx, CommitOptions{Atomic: true}, pinset.SetValueOp("deny/x", nil),
-			pinset.PinOp(plainPin(1)))
+			pinset.PinOp(pintest.Plain(1)))
 		if err != nil || len(done.Errs) != 2 || done.Err() != nil {
 			t.Fatalf("a change: %v, %v", done.Errs, err)
 		}
@@ -46,9 +48,7 @@ func TestActionIsStoredWithItsChange(t *testing.T) {
 		t.Fatalf("%d entries, want 1", len(all))
 	}
 	var e AuditRecord
-	if err := json.Unmarshal(all[0].Data, &e); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, json.Unmarshal(all[0].Data, &e))
 	if e.Account != "user ann" || e.Credential != "token 1" || e.From != "10.0.0.7" ||
 		e.What != "POST /deny" || e.Detail != "deny x" || e.Via != c.id.String() || e.At.IsZero() {
 		t.Errorf("the entry is %+v", e)
@@ -79,7 +79,7 @@ func TestWhereActionsAreLogged(t *testing.T) {
 		ctx = test.as(WithOwner(ctx, Owner{Name: "user ann"}))
 		first := value
 		if test.pins {
-			first = pinset.PinOp(plainPin(i))
+			first = pinset.PinOp(pintest.Plain(i))
 		}
 		for _, op := range []pinset.Op{first, value} {
 			if done, err := c.Commit(ctx, CommitOptions{Atomic: true},
@@ -116,9 +116,7 @@ func entriesOf(t *testing.T, c *Consensus, account string, source Source) (n int
 	}
 	for _, v := range all {
 		var r AuditRecord
-		if err := json.Unmarshal(v.Data, &r); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, json.Unmarshal(v.Data, &r))
 		if r.Account == account && r.Credential == source.Credential {
 			n++
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -18,22 +19,18 @@ func TestNewMemberVotesOnceCaughtUp(t *testing.T) {
 	t.Parallel()
 	tc := openPeers(t, 4, func(o *Options) { o.Stabilization = 500 * time.Millisecond })
 	founders := tc.ids()[:3]
-	if err := tc.peers[0].Bootstrap(founders); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, tc.peers[0].Bootstrap(founders))
 	for n := range 200 {
-		mustCommit(t, tc.peers[n%3], pinset.PinOp(plainPin(n)))
+		mustCommit(t, tc.peers[n%3], pinset.PinOp(pintest.Plain(n)))
 	}
 	joiner := tc.peers[3]
-	if err := tc.peers[1].AddPeer(limit(t), joiner.id); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, tc.peers[1].AddPeer(limit(t), joiner.id))
 	if joiner.Status().Voter {
 		t.Error("the new member votes before it has caught up")
 	}
 	<-joiner.Ready(t.Context())
 	eventually(t, func() bool { return joiner.Status().Voter })
-	if n := len(listPins(t, joiner.Local())); n != 200 {
+	if n := len(pintest.List(t, joiner.Local())); n != 200 {
 		t.Errorf("the new voter has %d pins, want 200", n)
 	}
 	tc.check()
@@ -64,7 +61,7 @@ func TestDeadMemberIsRemoved(t *testing.T) {
 		}
 
 		second.stop() // now two of three are up: the third may come back
-		mustCommit(t, tc.up()[0], pinset.PinOp(plainPin(1)))
+		mustCommit(t, tc.up()[0], pinset.PinOp(pintest.Plain(1)))
 		deadline := time.After(2 * grace)
 		tick := time.NewTicker(100 * time.Millisecond)
 		defer tick.Stop()
@@ -92,15 +89,11 @@ func TestNewMemberVotesAfterOnlyASnapshot(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		joiner := &simPeer{w: w, id: testPeer(2), disk: disk, turn: make(chan struct{}, 1)}
+		joiner := &simPeer{w: w, id: pintest.Peer(2), disk: disk, turn: make(chan struct{}, 1)}
 		leader := w.leader()
-		if err := leader.up().AddPeer(limit(t), joiner.id); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, leader.up().AddPeer(limit(t), joiner.id))
 		w.commitSome(t, leader, int(w.opts.TrailingEntries)+1)
-		if err := leader.up().raft.Snapshot().Error(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, leader.up().raft.Snapshot().Error())
 		w.peers = append(w.peers, joiner)
 		w.calmNetwork()
 		w.startAgain(joiner)

@@ -13,6 +13,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -70,15 +72,13 @@ func TestCallingVoterConfirmsTheLeader(t *testing.T) {
 			inWorld(t, row.voters, func(t *testing.T, w *world) {
 				leader := w.peers[0]
 				w.elect(t, leader)
-				if err := leader.up().Barrier(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, leader.up().Barrier(t.Context()))
 				for _, p := range w.peers[1:] {
 					defer w.net.SetLink(leader.id, p.id, w.net.GetLink(leader.id, p.id))
 					w.net.SetLink(leader.id, p.id, sim.Link{Blocked: true})
 				}
 				asking := map[string]peer.ID{"leader": leader.id, "follower": w.peers[1].id,
-					"stranger": testPeer(99)}[row.asking]
+					"stranger": pintest.Peer(99)}[row.asking]
 				term := uint64(int64(leader.up().raft.CurrentTerm()) + int64(row.termAhead))
 				if _, err := leader.up().reads.readIndexAsLeader(t.Context(), asking, term); err != row.want {
 					t.Errorf("got %v, want %v", err, row.want)

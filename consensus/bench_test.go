@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // BenchmarkCommit commits on three peers in this process, ops pins in each call.
@@ -25,7 +26,7 @@ func BenchmarkCommit(b *testing.B) {
 					first := int(n.Add(int64(ops)))
 					call := make([]pinset.Op, ops)
 					for i := range call {
-						call[i] = pinset.PinOp(plainPin(first + i))
+						call[i] = pinset.PinOp(pintest.Plain(first + i))
 					}
 					if _, err := tc.peers[first%3].Commit(limit(b), CommitOptions{}, call...); err != nil {
 						b.Error(err)
@@ -60,7 +61,7 @@ func BenchmarkForward(b *testing.B) {
 						ctx, _ = traced.Start(ctx, "request")
 					}
 					if _, err := followers[i%2].Commit(ctx, CommitOptions{OnLeader: true},
-						pinset.PinOp(plainPin(i))); err != nil {
+						pinset.PinOp(pintest.Plain(i))); err != nil {
 						b.Error(err)
 					}
 				}
@@ -74,7 +75,7 @@ func BenchmarkRead(b *testing.B) {
 	tc := startCluster(b, 3, nil)
 	_, followers := tc.leader()
 	follower := followers[0]
-	pin := plainPin(1)
+	pin := pintest.Plain(1)
 	if _, err := follower.Commit(limit(b), CommitOptions{}, pinset.PinOp(pin)); err != nil {
 		b.Fatal(err)
 	}

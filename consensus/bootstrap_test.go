@@ -9,6 +9,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // founder is a peer that has founded the cluster and reaches the others, but none of them gets an
@@ -26,7 +28,7 @@ func asFounder(t *testing.T, m *member) founder {
 	t.Helper()
 	m.stop()
 	return founder{t, m.id, newRaftTransport(newStreamLayer(m.opts.Host),
-		newRaftLogger(testLogger(t))), m, termOf(time.Now(), 0)}
+		newRaftLogger(pintest.Logger())), m, termOf(time.Now(), 0)}
 }
 
 // die ends the founder for good.
@@ -104,7 +106,7 @@ func TestFounderDiesBeforeItReplicates(t *testing.T) {
 				}
 			}
 			tc.awaitReady()
-			mustCommit(t, b, pinset.PinOp(plainPin(1)))
+			mustCommit(t, b, pinset.PinOp(pintest.Plain(1)))
 			if s := a.Status(); s.Term <= f.first+2 {
 				t.Errorf("the term is %d, and the founder's was %d", s.Term, f.first+2)
 			}
@@ -121,9 +123,7 @@ func TestBootstrapKeepsTermAndVote(t *testing.T) {
 	term := f.first + 7
 	f.die()
 	tc.peers[2].stop() // no voter is left to elect the peer
-	if err := m.Bootstrap(tc.ids()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, m.Bootstrap(tc.ids()))
 	for range 2 {
 		vote, err := m.stores.terms.GetUint64([]byte(keyVoteTerm))
 		if err != nil || vote != term {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -59,9 +60,7 @@ func testHosts(t testing.TB, n int) []host.Host {
 			}
 		})
 		for _, o := range hosts {
-			if err := h.Connect(t.Context(), peer.AddrInfo{ID: o.ID(), Addrs: o.Addrs()}); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, h.Connect(t.Context(), peer.AddrInfo{ID: o.ID(), Addrs: o.Addrs()}))
 		}
 		hosts = append(hosts, h)
 	}
@@ -90,7 +89,7 @@ func openPeersOn(t testing.TB, hosts []host.Host, tune func(*Options)) *testClus
 	tc := &testCluster{t: t}
 	for _, h := range hosts {
 		o := Options{
-			Dir: t.TempDir(), Host: h, Logger: testLogger(t).With("peer", h.ID().ShortString()),
+			Dir: t.TempDir(), Host: h, Logger: pintest.Logger().With("peer", h.ID().ShortString()),
 			Heartbeat: 300 * time.Millisecond, CacheBytes: 1 << 20,
 			Fatal: func(err error) { t.Errorf("fatal: %v", err) },
 		}
@@ -119,9 +118,7 @@ func startCluster(t testing.TB, n int, tune func(*Options)) *testCluster {
 func startClusterOn(t testing.TB, hosts []host.Host, tune func(*Options)) *testCluster {
 	t.Helper()
 	tc := openPeersOn(t, hosts, tune)
-	if err := tc.peers[0].Bootstrap(tc.ids()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, tc.peers[0].Bootstrap(tc.ids()))
 	tc.awaitReady()
 	t.Cleanup(tc.check)
 	return tc

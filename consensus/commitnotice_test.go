@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // Followers apply a lone commit long before raft's timer would tell them, and the log gets no entry
@@ -15,14 +17,12 @@ func TestCommitsAreAnnouncedWithoutEntries(t *testing.T) {
 		const heartbeat, commits = 20 * time.Second, 10
 		tc := startClusterOn(t, simulatedHosts(t, 3), func(o *Options) { o.Heartbeat = heartbeat })
 		leader, followers := tc.leader()
-		mustCommit(t, leader, pinset.PinOp(plainPin(commits)))
+		mustCommit(t, leader, pinset.PinOp(pintest.Plain(commits)))
 		first, began := leader.raft.LastIndex(), time.Now()
 		for i := range commits {
-			done := mustCommit(t, tc.up()[i%3], pinset.PinOp(plainPin(i)))
+			done := mustCommit(t, tc.up()[i%3], pinset.PinOp(pintest.Plain(i)))
 			for _, f := range followers {
-				if err := f.WaitApplied(limit(t), done.Index); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, f.WaitApplied(limit(t), done.Index))
 			}
 		}
 		if took := time.Since(began); took >= heartbeat/4 {

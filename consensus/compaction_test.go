@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // compacted waits until the logs of all given peers begin after the entry.
@@ -32,9 +34,7 @@ func TestCompactionUnderLoad(t *testing.T) {
 		o.SegmentBytes = 8192 // the log serves deleted entries until their file is gone
 		o.Stabilization = 200 * time.Millisecond
 	})
-	if err := tc.peers[0].Bootstrap(tc.ids()[:3]); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, tc.peers[0].Bootstrap(tc.ids()[:3]))
 	for _, m := range tc.peers[:3] {
 		<-m.Ready(limit(t))
 	}
@@ -52,9 +52,7 @@ func TestCompactionUnderLoad(t *testing.T) {
 	late.stop()
 	gone := leader.Applied()
 	compacted(t, gone+100, leader)
-	if err := leader.AddPeer(limit(t), empty.id); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, leader.AddPeer(limit(t), empty.id))
 	<-empty.Ready(limit(t))
 	late.start()
 	<-late.Ready(limit(t))
@@ -64,7 +62,7 @@ func TestCompactionUnderLoad(t *testing.T) {
 	total := acked()
 	tc.check()
 	for _, m := range tc.peers {
-		if n := int64(len(listPins(t, m.Local()))); n != total {
+		if n := int64(len(pintest.List(t, m.Local()))); n != total {
 			t.Errorf("peer %s has %d pins, acknowledged were %d", m.id, n, total)
 		}
 	}
@@ -81,7 +79,7 @@ func writeUntil(t *testing.T, m *member) (stop func() int64) {
 		clients.Go(func() {
 			for ctx.Err() == nil {
 				done, err := m.Commit(context.WithoutCancel(ctx), CommitOptions{},
-					pinset.PinOp(plainPin(int(next.Add(1)))))
+					pinset.PinOp(pintest.Plain(int(next.Add(1)))))
 				if err = errors.Join(err, errors.Join(done.Errs...)); err != nil {
 					t.Errorf("a write under compaction: %v", err)
 					return

@@ -14,6 +14,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -24,15 +25,13 @@ func TestFollowerWriteIsSeenEverywhere(t *testing.T) {
 	_, followers := tc.leader()
 	begin := time.Now()
 	for i := range 100 {
-		p := plainPin(i)
+		p := pintest.Plain(i)
 		done := mustCommit(t, followers[i%2], pinset.PinOp(p))
 		if has, err := followers[i%2].Local().Has(t.Context(), p.Cid); !has || err != nil {
 			t.Fatalf("pin %d is not visible where it was committed: %v", i, err)
 		}
 		other := followers[1-i%2]
-		if err := other.Barrier(limit(t)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, other.Barrier(limit(t)))
 		if has, err := other.Local().Has(t.Context(), p.Cid); !has || err != nil {
 			t.Fatalf("pin %d is not visible on the other follower: %v", i, err)
 		}
@@ -46,7 +45,7 @@ func TestFollowerWriteIsSeenEverywhere(t *testing.T) {
 func TestStateReadsAreLinearizable(t *testing.T) {
 	tc := startCluster(t, 3, nil)
 	for i := range 30 {
-		p := plainPin(i)
+		p := pintest.Plain(i)
 		mustCommit(t, tc.peers[i%3], pinset.PinOp(p))
 		st, err := tc.peers[(i+1)%3].Pins(limit(t))
 		if err != nil {
@@ -56,9 +55,7 @@ func TestStateReadsAreLinearizable(t *testing.T) {
 			t.Fatalf("pin %d: %v", i, err)
 		}
 		mustCommit(t, tc.peers[(i+2)%3], pinset.UnpinOp(p.Cid))
-		if err := tc.peers[i%3].Barrier(limit(t)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, tc.peers[i%3].Barrier(limit(t)))
 		if _, err := st.Get(AsOperator(t.Context()), p.Cid); err != nil && !errors.Is(err,
 			state.ErrNotFound) {
 			t.Fatal(err)
@@ -82,9 +79,9 @@ func TestConcurrentCallsShareEntries(t *testing.T) {
 			for j := range calls {
 				n := i*calls + j
 				done, err := m.Commit(limit(t), CommitOptions{}, pinset.UnpinOp(pintest.Cid(n)),
-					pinset.PinOp(plainPin(n)),
+					pinset.PinOp(pintest.Plain(n)),
 					pinset.UnpinOp(pintest.Cid(n)),
-					pinset.PinOp(plainPin(n)))
+					pinset.PinOp(pintest.Plain(n)))
 				if err != nil {
 					t.Errorf("call %d: %v", n, err)
 					return
@@ -101,7 +98,7 @@ func TestConcurrentCallsShareEntries(t *testing.T) {
 	}
 	wg.Wait()
 	tc.check()
-	if n := len(listPins(t, tc.peers[1].Local())); n != callers*calls {
+	if n := len(pintest.List(t, tc.peers[1].Local())); n != callers*calls {
 		t.Errorf("%d pins, want %d", n, callers*calls)
 	}
 	entries := tc.peers[0].Status().LastIndex - before
@@ -111,7 +108,7 @@ func TestConcurrentCallsShareEntries(t *testing.T) {
 func TestConcurrentUnpinsSucceedOnce(t *testing.T) {
 	tc := startCluster(t, 3, nil)
 	for round := range 20 {
-		p := plainPin(round)
+		p := pintest.Plain(round)
 		mustCommit(t, tc.peers[0], pinset.PinOp(p))
 		errs := make([]error, 6)
 		var wg sync.WaitGroup
@@ -168,33 +165,31 @@ func TestPinsStayExactThroughRestartsAndSnapshots(t *testing.T) {
 		m.start()
 		tc.awaitReady()
 	}
-	named, expiring, direct := plainPin(1), plainPin(2), plainPin(3)
+	named, expiring, direct := pintest.Plain(1), pintest.Plain(2), pintest.Plain(3)
 	named.Name, named.Metadata = "first", map[string]string{"a": "1"}
 	expiring.ExpireAt = time.Unix(2_000_000_000, 0).UTC()
 	direct.Mode, direct.MaxDepth = clusterapi.PinModeDirect, 0
-	commit(tc.peers[0], named, plainPin(10), expiring, plainPin(11), direct, plainPin(12), fullPin(t),
-		plainPin(13))
+	commit(tc.peers[0], named, pintest.Plain(10), expiring, pintest.Plain(11), direct,
+		pintest.Plain(12), pintest.Full(t), pintest.Plain(13))
 	commit(tc.peers[1], named)
-	commit(tc.peers[2], plainPin(14))
+	commit(tc.peers[2], pintest.Plain(14))
 	verify("at first")
 	for i, m := range tc.peers {
 		restart(m)
-		commit(tc.peers[(i+1)%3], expiring, plainPin(20+i))
-		commit(m, direct, plainPin(30+i))
+		commit(tc.peers[(i+1)%3], expiring, pintest.Plain(20+i))
+		commit(m, direct, pintest.Plain(30+i))
 		verify(fmt.Sprintf("after restart %d", i))
 	}
 	late := tc.peers[2]
 	late.stop()
-	commit(tc.peers[0], fullPin(t))
-	commit(tc.peers[1], plainPin(40))
+	commit(tc.peers[0], pintest.Full(t))
+	commit(tc.peers[1], pintest.Plain(40))
 	for _, m := range tc.up() {
-		if err := m.raft.Snapshot().Error(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, m.raft.Snapshot().Error())
 	}
 	late.start()
 	tc.awaitReady()
-	commit(late, plainPin(41))
+	commit(late, pintest.Plain(41))
 	verify("after a snapshot")
 }
 
@@ -206,7 +201,7 @@ func statePins(t *testing.T, m *member) map[clusterapi.Cid]clusterapi.Pin {
 		t.Fatal(err)
 	}
 	pins := make(map[clusterapi.Cid]clusterapi.Pin)
-	for _, p := range listPins(t, st) {
+	for _, p := range pintest.List(t, st) {
 		pins[p.Cid] = p
 	}
 	return pins
@@ -215,7 +210,7 @@ func statePins(t *testing.T, m *member) map[clusterapi.Cid]clusterapi.Pin {
 func TestRestartOfAllKeepsEverything(t *testing.T) {
 	tc := startCluster(t, 3, nil)
 	for i := range 50 {
-		mustCommit(t, tc.peers[i%3], pinset.PinOp(plainPin(i)))
+		mustCommit(t, tc.peers[i%3], pinset.PinOp(pintest.Plain(i)))
 	}
 	for _, m := range tc.peers {
 		m.stop()
@@ -228,11 +223,11 @@ func TestRestartOfAllKeepsEverything(t *testing.T) {
 	}
 	tc.awaitReady()
 	for i, m := range tc.peers {
-		if n := len(listPins(t, m.Local())); n != 50 {
+		if n := len(pintest.List(t, m.Local())); n != 50 {
 			t.Errorf("peer %d: %d pins, want 50", i, n)
 		}
 	}
-	mustCommit(t, tc.peers[1], pinset.PinOp(plainPin(50)))
+	mustCommit(t, tc.peers[1], pinset.PinOp(pintest.Plain(50)))
 }
 
 func TestDistantFollowerGetsASnapshot(t *testing.T) {
@@ -243,10 +238,10 @@ func TestDistantFollowerGetsASnapshot(t *testing.T) {
 	})
 	_, followers := tc.leader()
 	late := followers[0]
-	mustCommit(t, late, pinset.PinOp(plainPin(0)))
+	mustCommit(t, late, pinset.PinOp(pintest.Plain(0)))
 	late.stop()
 	for i := 1; i < 200; i++ {
-		mustCommit(t, followers[1], pinset.PinOp(plainPin(i)))
+		mustCommit(t, followers[1], pinset.PinOp(pintest.Plain(i)))
 	}
 	eventually(t, func() bool {
 		leader, _ := tc.leader()
@@ -265,7 +260,7 @@ func TestDistantFollowerGetsASnapshot(t *testing.T) {
 		}
 	}
 	tc.awaitReady()
-	if n := len(listPins(t, late.Local())); n != 200 {
+	if n := len(pintest.List(t, late.Local())); n != 200 {
 		t.Errorf("%d pins, want 200", n)
 	}
 	mustCommit(t, late, pinset.UnpinOp(pintest.Cid(3)))
@@ -276,26 +271,22 @@ func TestLostStateIsRebuilt(t *testing.T) {
 	tc := startCluster(t, 1, func(o *Options) { o.TrailingEntries = 1 })
 	m := tc.peers[0]
 	for i := range 10 {
-		mustCommit(t, m, pinset.PinOp(plainPin(i)))
+		mustCommit(t, m, pinset.PinOp(pintest.Plain(i)))
 	}
-	if err := m.raft.Snapshot().Error(); err != nil {
-		t.Fatal(err)
-	}
-	mustCommit(t, m, pinset.PinOp(plainPin(10)))
+	testkit.Must(t, m.raft.Snapshot().Error())
+	mustCommit(t, m, pinset.PinOp(pintest.Plain(10)))
 	m.stop()
-	if err := os.RemoveAll(m.opts.Dir + "/" + stateDir); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.RemoveAll(m.opts.Dir+"/"+stateDir))
 	m.start()
 	tc.awaitReady()
-	if n := len(listPins(t, m.Local())); n != 11 {
+	if n := len(pintest.List(t, m.Local())); n != 11 {
 		t.Errorf("%d pins, want 11", n)
 	}
 }
 
 func TestNext(t *testing.T) {
 	tc := startCluster(t, 3, nil)
-	mustCommit(t, tc.peers[0], pinset.PinOp(plainPin(1)), pinset.PinOp(plainPin(2)))
+	mustCommit(t, tc.peers[0], pinset.PinOp(pintest.Plain(1)), pinset.PinOp(pintest.Plain(2)))
 	for i, m := range tc.peers {
 		seen := make(map[clusterapi.Cid]bool)
 		for len(seen) < 2 {

@@ -11,6 +11,8 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // smallDisk mounts a file system of 128 MiB until the test ends, and returns its directory.
@@ -67,7 +69,7 @@ func TestReallyFullDisk(t *testing.T) {
 		for i := range 150 {
 			var ops []pinset.Op
 			for j := range 40 {
-				p := plainPin(round*100_000 + i*100 + j)
+				p := pintest.Plain(round*100_000 + i*100 + j)
 				p.Name = "some name that takes space"
 				ops = append(ops, pinset.PinOp(p))
 			}
@@ -84,10 +86,8 @@ func TestReallyFullDisk(t *testing.T) {
 		} else if _, err := pins.Len(AsOperator(t.Context())); err != nil {
 			t.Error(err)
 		}
-		if err := os.Remove(ballast); err != nil {
-			t.Fatal(err)
-		}
-		mustCommit(t, first, pinset.PinOp(plainPin(900_000+round)))
+		testkit.Must(t, os.Remove(ballast))
+		mustCommit(t, first, pinset.PinOp(pintest.Plain(900_000+round)))
 		for c := range acked {
 			if has, err := first.Local().Has(t.Context(), c); !has || err != nil {
 				t.Fatalf("an acknowledged pin is missing: %v", err)

@@ -24,8 +24,8 @@ func TestFullDisk(t *testing.T) {
 			o.freeBytes = func(string) (int64, error) { return n.Load(), nil }
 		})
 		leader, followers := tc.leader()
-		mustCommit(t, leader, pinset.PinOp(plainPin(1)), pinset.PinOp(plainPin(2)),
-			pinset.PinOp(plainPin(3)))
+		mustCommit(t, leader, pinset.PinOp(pintest.Plain(1)), pinset.PinOp(pintest.Plain(2)),
+			pinset.PinOp(pintest.Plain(3)))
 		set := func(m *member, n int64) {
 			t.Helper()
 			free[m.opts.Dir].Store(n)
@@ -35,28 +35,28 @@ func TestFullDisk(t *testing.T) {
 		// A full follower refuses. The others still accept.
 		set(followers[0], 600)
 		if _, err := followers[0].Commit(limit(t), CommitOptions{},
-			pinset.PinOp(plainPin(9))); !errors.Is(err,
+			pinset.PinOp(pintest.Plain(9))); !errors.Is(err,
 			ErrDiskFull) {
 			t.Errorf("pin on a full follower: %v", err)
 		}
 		mustCommit(t, followers[0], pinset.UnpinOp(pintest.Cid(1)))
 		set(followers[0], 0)
 		mustCommit(t, followers[0], pinset.SetValueOp(space.Deny+"/a", []byte("taken down")))
-		mustCommit(t, leader, pinset.PinOp(plainPin(4)))
+		mustCommit(t, leader, pinset.PinOp(pintest.Plain(4)))
 
 		// A full leader hands over to the follower with space.
 		set(leader, 400)
 		eventually(t, func() bool { return followers[1].Status().State == "Leader" })
-		mustCommit(t, followers[1], pinset.PinOp(plainPin(5)))
+		mustCommit(t, followers[1], pinset.PinOp(pintest.Plain(5)))
 
 		// When all are full, only removals and reads work.
 		set(followers[1], 600)
 		if _, err := followers[1].Commit(limit(t), CommitOptions{},
-			pinset.PinOp(plainPin(9))); !errors.Is(err,
+			pinset.PinOp(pintest.Plain(9))); !errors.Is(err,
 			ErrDiskFull) {
 			t.Errorf("pin on a full leader: %v", err)
 		}
-		mustCommit(t, followers[0], pinset.PinOp(plainPin(7)), pinset.UnpinOp(pintest.Cid(2)),
+		mustCommit(t, followers[0], pinset.PinOp(pintest.Plain(7)), pinset.UnpinOp(pintest.Cid(2)),
 			pinset.SetValueOp(space.Removed+"/a", []byte("for undo")))
 		set(leader, 1<<40)
 		eventually(t, func() bool { return leader.Status().State == "Leader" })
@@ -74,7 +74,7 @@ func TestFullDisk(t *testing.T) {
 		for _, m := range tc.peers {
 			set(m, 1<<40)
 		}
-		mustCommit(t, leader, pinset.PinOp(plainPin(6)))
+		mustCommit(t, leader, pinset.PinOp(pintest.Plain(6)))
 	})
 }
 
@@ -107,6 +107,6 @@ func TestFullLeaderReportsItToFollowers(t *testing.T) {
 		for _, m := range tc.peers {
 			eventually(t, m.disk.hasSpace)
 		}
-		mustCommit(t, followers[0], pinset.PinOp(plainPin(1)))
+		mustCommit(t, followers[0], pinset.PinOp(pintest.Plain(1)))
 	})
 }

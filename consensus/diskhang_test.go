@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // While the disk of one peer hangs, the others elect a leader if that was one, and go on. The peer
@@ -23,7 +24,7 @@ func TestHangingDisk(t *testing.T) {
 				for _, p := range w.others(stuck) {
 					began := time.Now()
 					ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 10*time.Second)
-					_, err := p.up().Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(0)))
+					_, err := p.up().Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(0)))
 					if err = errors.Join(err, p.up().Barrier(ctx)); err != nil {
 						t.Errorf("a healthy peer after %s: %v", time.Since(began), err)
 					}

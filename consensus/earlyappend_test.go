@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // A commit waits for the leader's sync and for one follower's, but not for both in series. The
@@ -49,7 +51,7 @@ func TestEntryThatOnlyTheFollowersHave(t *testing.T) {
 		defer cancel()
 		// A second application of this operation would fail with a conflict.
 		done, err := w.others(leader)[0].up().Commit(ctx, CommitOptions{},
-			pinset.PinOp(plainPin(1)).IfRevision(0))
+			pinset.PinOp(pintest.Plain(1)).IfRevision(0))
 		if err != nil || done.Err() != nil {
 			t.Fatalf("commit: %v, %v", err, done.Errs)
 		}
@@ -65,9 +67,7 @@ func TestRemovedMemberGetsNoEarlyAppend(t *testing.T) {
 		leader := w.leader()
 		w.elect(t, leader)
 		removed := w.others(leader)[0]
-		if err := leader.up().RmPeer(limit(t), removed.up().id); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, leader.up().RmPeer(limit(t), removed.up().id))
 		time.Sleep(time.Second)
 		removal := leader.disk.End().Index
 		w.commitSome(t, leader, 1)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // TestElectionTimes measures how long a cluster with the default timeouts has no leader: after its
@@ -19,12 +20,10 @@ func TestElectionTimes(t *testing.T) {
 	for range rounds {
 		tc := openPeers(t, 3, func(o *Options) { o.Heartbeat = 0 })
 		begin := time.Now()
-		if err := tc.peers[0].Bootstrap(tc.ids()); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, tc.peers[0].Bootstrap(tc.ids()))
 		tc.leader()
 		founded = append(founded, time.Since(begin))
-		mustCommit(t, tc.peers[1], pinset.PinOp(plainPin(1)))
+		mustCommit(t, tc.peers[1], pinset.PinOp(pintest.Plain(1)))
 		for _, m := range tc.peers {
 			m.stop()
 		}
@@ -38,7 +37,7 @@ func TestElectionTimes(t *testing.T) {
 		leader, followers := tc.leader()
 		leader.kill()
 		begin = time.Now()
-		mustCommit(t, followers[0], pinset.PinOp(plainPin(2)))
+		mustCommit(t, followers[0], pinset.PinOp(pintest.Plain(2)))
 		killed = append(killed, time.Since(begin))
 		for _, m := range tc.peers {
 			m.stop()
@@ -61,12 +60,10 @@ func TestReturningPeersDoNotDisturbTheLeader(t *testing.T) {
 		followers[0].stop()
 		followers[0].start()
 		tc.awaitReady()
-		if err := followers[1].host.Network().ClosePeer(leader.id); err != nil {
-			t.Fatal(err)
-		}
-		mustCommit(t, followers[0], pinset.PinOp(plainPin(1)))
+		testkit.Must(t, followers[1].host.Network().ClosePeer(leader.id))
+		mustCommit(t, followers[0], pinset.PinOp(pintest.Plain(1)))
 		// The leader must reach this one again, or the next stop costs it its majority.
-		mustCommit(t, followers[1], pinset.PinOp(plainPin(2)))
+		mustCommit(t, followers[1], pinset.PinOp(pintest.Plain(2)))
 	}
 	if s := leader.Status(); s.State != "Leader" || s.Term != term {
 		t.Errorf("the leader of term %d is now %+v", term, s)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // A cluster is vacant only without other members, pins and unknown values. CheckEmptyOffline gives
@@ -28,30 +29,26 @@ func TestVacant(t *testing.T) {
 			}
 		}, true},
 		"a pin": {func(t *testing.T, tc *testCluster) {
-			mustCommit(t, tc.peers[0], pinset.PinOp(plainPin(1)))
+			mustCommit(t, tc.peers[0], pinset.PinOp(pintest.Plain(1)))
 		}, false},
 		"a pin that is gone": {func(t *testing.T, tc *testCluster) {
-			mustCommit(t, tc.peers[0], pinset.PinOp(plainPin(1)))
-			mustCommit(t, tc.peers[0], pinset.UnpinOp(plainPin(1).Cid))
+			mustCommit(t, tc.peers[0], pinset.PinOp(pintest.Plain(1)))
+			mustCommit(t, tc.peers[0], pinset.UnpinOp(pintest.Plain(1).Cid))
 		}, true},
 		"a value": {func(t *testing.T, tc *testCluster) {
 			mustCommit(t, tc.peers[0], pinset.SetValueOp("key/ann", []byte("x")))
 		}, false},
 		"a record of another peer": {func(t *testing.T, tc *testCluster) {
-			mustCommit(t, tc.peers[0], pinset.SetMemberOp(testPeer(7), []byte("{}")))
+			mustCommit(t, tc.peers[0], pinset.SetMemberOp(pintest.Peer(7), []byte("{}")))
 		}, false},
 		"another member": {func(t *testing.T, tc *testCluster) {
-			if err := tc.peers[0].AddPeer(limit(t), tc.peers[1].id); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, tc.peers[0].AddPeer(limit(t), tc.peers[1].id))
 		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tc := openPeers(t, 2, nil)
 			peer := tc.peers[0]
-			if err := peer.Bootstrap(tc.ids()[:1]); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, peer.Bootstrap(tc.ids()[:1]))
 			<-peer.Ready(t.Context())
 			test.use(t, tc)
 			check := func(when string, err error) {
@@ -64,7 +61,7 @@ func TestVacant(t *testing.T) {
 			for _, m := range tc.peers {
 				m.stop()
 			}
-			check("closed", CheckEmptyOffline(peer.opts.Dir, peer.id, testLogger(t)))
+			check("closed", CheckEmptyOffline(peer.opts.Dir, peer.id, pintest.Logger()))
 		})
 	}
 }
@@ -73,7 +70,7 @@ func TestVacant(t *testing.T) {
 func TestVacantAfterACrash(t *testing.T) {
 	tc := startCluster(t, 1, nil)
 	peer := tc.peers[0]
-	mustCommit(t, peer, pinset.PinOp(plainPin(1)))
+	mustCommit(t, peer, pinset.PinOp(pintest.Plain(1)))
 	var left string // the files of a dead process
 	testkit.Eventually(t, time.Minute, "a copy of the files", func() bool {
 		left = t.TempDir()
@@ -83,7 +80,7 @@ func TestVacantAfterACrash(t *testing.T) {
 		}
 		return err == nil
 	})
-	if err := CheckEmptyOffline(left, peer.id, testLogger(t)); !errors.Is(err, ErrNotEmpty) {
+	if err := CheckEmptyOffline(left, peer.id, pintest.Logger()); !errors.Is(err, ErrNotEmpty) {
 		t.Errorf("a pin was acknowledged: %v", err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -51,7 +52,7 @@ func TestLeaderDies(t *testing.T) {
 	close(stop)
 	wg.Wait()
 	tc.check()
-	if n := len(listPins(t, leader.Local())); int64(n) != written.Load() {
+	if n := len(pintest.List(t, leader.Local())); int64(n) != written.Load() {
 		t.Errorf("%d pins, want %d", n, written.Load())
 	}
 }
@@ -59,8 +60,8 @@ func TestLeaderDies(t *testing.T) {
 // mustPinAndUnpin pins two CIDs and unpins one. The result of the unpin shows whether an entry was
 // applied twice.
 func mustPinAndUnpin(t testing.TB, m *member, n int) {
-	for _, op := range []pinset.Op{pinset.PinOp(plainPin(n)), pinset.UnpinOp(pintest.Cid(n)),
-		pinset.PinOp(plainPin(n))} {
+	for _, op := range []pinset.Op{pinset.PinOp(pintest.Plain(n)), pinset.UnpinOp(pintest.Cid(n)),
+		pinset.PinOp(pintest.Plain(n))} {
 		done, err := m.Commit(limit(t), CommitOptions{}, op)
 		if err == nil {
 			err = done.Errs[0]
@@ -107,7 +108,7 @@ func TestConnectionsBreak(t *testing.T) {
 	close(stop)
 	wg.Wait()
 	tc.check()
-	if n := len(listPins(t, tc.peers[0].Local())); n != 90 {
+	if n := len(pintest.List(t, tc.peers[0].Local())); n != 90 {
 		t.Errorf("%d pins, want 90", n)
 	}
 }
@@ -123,7 +124,7 @@ func TestLostMajority(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(AsOperator(t.Context()), time.Second)
 	defer cancel()
-	_, err := leader.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(1)))
+	_, err := leader.Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(1)))
 	withdrawn := []int{2}
 	switch {
 	case errors.Is(err, ErrUnknownOutcome):
@@ -135,7 +136,7 @@ func TestLostMajority(t *testing.T) {
 	eventually(t, func() bool { return leader.Status().Leader == "" })
 	ctx, cancel = context.WithTimeout(AsOperator(t.Context()), 50*time.Millisecond)
 	defer cancel()
-	if _, err := leader.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(2))); !errors.Is(err,
+	if _, err := leader.Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(2))); !errors.Is(err,
 		context.DeadlineExceeded) ||
 		errors.Is(err, ErrUnknownOutcome) {
 		t.Errorf("a call that never left: got error %v", err)
@@ -146,7 +147,7 @@ func TestLostMajority(t *testing.T) {
 	for _, m := range followers {
 		m.start()
 	}
-	mustCommit(t, followers[0], pinset.PinOp(plainPin(3)))
+	mustCommit(t, followers[0], pinset.PinOp(pintest.Plain(3)))
 	for _, n := range withdrawn {
 		if has, err := followers[0].Local().Has(t.Context(), pintest.Cid(n)); has || err != nil {
 			t.Errorf("the withdrawn operation %d was applied: %v", n, err)
@@ -163,21 +164,19 @@ func TestOutside(t *testing.T) {
 	})
 	m := tc.peers[0]
 	ctx := AsOperator(t.Context())
-	_, commitErr := m.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(1)))
+	_, commitErr := m.Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(1)))
 	_, peersErr := m.RaftConfig.Peers(t.Context())
 	for what, err := range map[string]error{
-		"commit": commitErr, "barrier": m.Barrier(ctx), "add peer": m.AddPeer(ctx, testPeer(1)),
+		"commit": commitErr, "barrier": m.Barrier(ctx), "add peer": m.AddPeer(ctx, pintest.Peer(1)),
 		"peers": peersErr,
 	} {
 		if !errors.Is(err, ErrNotMember) || !errors.Is(err, reason) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	if err := m.Bootstrap([]peer.ID{m.id}); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, m.Bootstrap([]peer.ID{m.id}))
 	<-m.Ready(t.Context())
-	mustCommit(t, m, pinset.PinOp(plainPin(1)))
+	mustCommit(t, m, pinset.PinOp(pintest.Plain(1)))
 }
 
 func TestWithoutLeader(t *testing.T) {
@@ -187,14 +186,14 @@ func TestWithoutLeader(t *testing.T) {
 		t.Error("a fresh peer claims to have state")
 	}
 	if _, err := m.Commit(AsOperator(t.Context()), CommitOptions{},
-		pinset.PinOp(plainPin(1))); !errors.Is(err,
+		pinset.PinOp(pintest.Plain(1))); !errors.Is(err,
 		ErrNoLeader) {
 		t.Errorf("commit: %v", err)
 	}
 	if err := m.Barrier(t.Context()); !errors.Is(err, ErrNoLeader) {
 		t.Errorf("barrier: %v", err)
 	}
-	if err := m.AddPeer(AsOperator(t.Context()), testPeer(1)); !errors.Is(err, ErrNoLeader) {
+	if err := m.AddPeer(AsOperator(t.Context()), pintest.Peer(1)); !errors.Is(err, ErrNoLeader) {
 		t.Errorf("add peer: %v", err)
 	}
 	if ids, err := m.RaftConfig.Peers(t.Context()); !errors.Is(err, ErrNotMember) {
@@ -215,7 +214,8 @@ func TestOverload(t *testing.T) {
 	m := tc.peers[0]
 	waiting := make(chan error, 10)
 	commit := func(ctx context.Context, n int) {
-		_, err := m.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(n)), pinset.PinOp(plainPin(n+1)))
+		_, err := m.Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(n)),
+			pinset.PinOp(pintest.Plain(n+1)))
 		waiting <- err
 	}
 	queued := func(ops int) func() bool {
@@ -231,7 +231,7 @@ func TestOverload(t *testing.T) {
 	go commit(limit(t), 10)
 	eventually(t, queued(4))
 	if _, err := m.Commit(AsOperator(t.Context()), CommitOptions{},
-		pinset.PinOp(plainPin(20))); !errors.Is(err,
+		pinset.PinOp(pintest.Plain(20))); !errors.Is(err,
 		ErrOverloaded) {
 		t.Errorf("full queue: %v", err)
 	}
@@ -241,13 +241,11 @@ func TestOverload(t *testing.T) {
 		t.Errorf("cancelled: %v", err)
 	}
 	eventually(t, queued(2))
-	if err := m.Bootstrap(tc.ids()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, m.Bootstrap(tc.ids()))
 	if err := <-waiting; err != nil {
 		t.Errorf("after the overload: %v", err)
 	}
-	if n := len(listPins(t, m.Local())); n != 2 {
+	if n := len(pintest.List(t, m.Local())); n != 2 {
 		t.Errorf("%d pins, want 2", n)
 	}
 }
@@ -259,10 +257,8 @@ func TestHandover(t *testing.T) {
 		t.Errorf("on a follower: %v", err)
 	}
 	begin := time.Now()
-	if err := leader.Leadership.Handover(limit(t)); err != nil {
-		t.Fatal(err)
-	}
-	mustCommit(t, leader, pinset.PinOp(plainPin(1)))
+	testkit.Must(t, leader.Leadership.Handover(limit(t)))
+	mustCommit(t, leader, pinset.PinOp(pintest.Plain(1)))
 	t.Logf("handover and a commit through the next leader took %v", time.Since(begin))
 	if next, _ := tc.leader(); next == leader {
 		t.Error("the leader is still the same")
@@ -283,42 +279,36 @@ func TestMembers(t *testing.T) {
 	if _, err := joiner.RaftConfig.Peers(t.Context()); !errors.Is(err, ErrNotMember) {
 		t.Errorf("peers of a stranger: %v", err)
 	}
-	mustCommit(t, tc.peers[1], pinset.PinOp(plainPin(1)))
+	mustCommit(t, tc.peers[1], pinset.PinOp(pintest.Plain(1)))
 	if tc.peers[0].RaftConfig.IsMember(joiner.id) {
 		t.Error("a stranger is trusted")
 	}
 	for range 2 {
-		if err := tc.peers[1].AddPeer(limit(t), joiner.id); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, tc.peers[1].AddPeer(limit(t), joiner.id))
 	}
 	tc.awaitReady()
 	ids, err := joiner.RaftConfig.Peers(t.Context())
 	if err != nil || !sameIDs(ids, tc.ids()) {
 		t.Errorf("peers %v, %v, want %v", ids, err, tc.ids())
 	}
-	if !joiner.RaftConfig.IsMember(tc.peers[0].id) || len(listPins(t, joiner.Local())) != 1 {
+	if !joiner.RaftConfig.IsMember(tc.peers[0].id) || len(pintest.List(t, joiner.Local())) != 1 {
 		t.Error("the new member has not caught up")
 	}
 	tc.check()
 
 	// The leader removes itself, and a follower removes another member.
 	leader, followers := tc.leader()
-	if err := leader.RmPeer(limit(t), leader.id); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, leader.RmPeer(limit(t), leader.id))
 	eventually(t, func() bool {
 		ids, err := followers[0].RaftConfig.Peers(t.Context())
 		return err == nil && len(ids) == 3 && !slices.Contains(ids, leader.id)
 	})
 	leader.stop()
 	for range 2 {
-		if err := followers[0].RmPeer(limit(t), followers[1].id); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, followers[0].RmPeer(limit(t), followers[1].id))
 	}
 	followers[1].stop()
-	mustCommit(t, followers[2], pinset.PinOp(plainPin(2)))
+	mustCommit(t, followers[2], pinset.PinOp(pintest.Plain(2)))
 	tc.check()
 	if err := followers[0].RmPeer(limit(t), "no peer ID"); !errors.Is(err, ErrInvalid) && err != nil {
 		t.Errorf("removing nonsense: %v", err)
@@ -338,7 +328,7 @@ func TestOnlyMemberCannotBeRemoved(t *testing.T) {
 	if err := m.RmPeer(limit(t), m.id); !errors.Is(err, ErrInvalid) {
 		t.Errorf("got %v, want ErrInvalid", err)
 	}
-	mustCommit(t, m, pinset.PinOp(plainPin(1)))
+	mustCommit(t, m, pinset.PinOp(pintest.Plain(1)))
 	if err := m.Leadership.Handover(limit(t)); err != nil {
 		t.Errorf("handover: %v", err)
 	}
@@ -349,7 +339,7 @@ func TestClose(t *testing.T) {
 	// The host's own stream handlers come and go; ours must all end.
 	ignore := goleak.IgnoreCurrent()
 	o := Options{Dir: filepath.Join(t.TempDir(), "made", "on", "demand"), Host: hosts[0],
-		Logger: testLogger(t), Heartbeat: 100 * time.Millisecond}
+		Logger: pintest.Logger(), Heartbeat: 100 * time.Millisecond}
 	c, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
@@ -357,10 +347,8 @@ func TestClose(t *testing.T) {
 	if _, err := Open(o); err == nil {
 		t.Error("a directory in use was opened again")
 	}
-	if err := c.Bootstrap([]peer.ID{hosts[0].ID()}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Commit(limit(t), CommitOptions{}, pinset.PinOp(plainPin(1))); err != nil {
+	testkit.Must(t, c.Bootstrap([]peer.ID{hosts[0].ID()}))
+	if _, err := c.Commit(limit(t), CommitOptions{}, pinset.PinOp(pintest.Plain(1))); err != nil {
 		t.Fatal(err)
 	}
 	next := make(chan error, 1)
@@ -373,9 +361,7 @@ func TestClose(t *testing.T) {
 		}
 	}()
 	for range 2 {
-		if err := c.Close(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, c.Close())
 	}
 	if err := <-next; !errors.Is(err, ErrClosed) {
 		t.Errorf("next: %v", err)
@@ -390,12 +376,12 @@ func TestClose(t *testing.T) {
 // checkClosed calls methods that must fail after Close.
 func checkClosed(t *testing.T, c *Consensus) {
 	t.Helper()
-	_, commitErr := c.Commit(AsOperator(t.Context()), CommitOptions{}, pinset.PinOp(plainPin(2)))
+	_, commitErr := c.Commit(AsOperator(t.Context()), CommitOptions{}, pinset.PinOp(pintest.Plain(2)))
 	_, getErr := c.Local().Get(t.Context(), pintest.Cid(1))
 	for what, err := range map[string]error{
 		"commit": commitErr, "get": getErr, "barrier": c.Barrier(t.Context()),
-		"add peer":     c.AddPeer(AsOperator(t.Context()), testPeer(1)),
-		"bootstrap":    c.Bootstrap([]peer.ID{testPeer(1)}),
+		"add peer":     c.AddPeer(AsOperator(t.Context()), pintest.Peer(1)),
+		"bootstrap":    c.Bootstrap([]peer.ID{pintest.Peer(1)}),
 		"wait applied": c.WaitApplied(t.Context(), 1<<40),
 	} {
 		if !errors.Is(err, ErrClosed) {
@@ -411,11 +397,9 @@ func checkClosed(t *testing.T, c *Consensus) {
 func TestForeignStateIsRefused(t *testing.T) {
 	tc := startCluster(t, 1, nil)
 	m := tc.peers[0]
-	mustCommit(t, m, pinset.PinOp(plainPin(1)))
+	mustCommit(t, m, pinset.PinOp(pintest.Plain(1)))
 	m.stop()
-	if err := os.RemoveAll(filepath.Join(m.opts.Dir, logDir)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.RemoveAll(filepath.Join(m.opts.Dir, logDir)))
 	if _, err := Open(m.opts); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("got %v, want ErrCorrupt", err)
 	}

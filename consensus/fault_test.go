@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // A peer with one damaged byte in its files opens with exactly its old state, or not at all. The
@@ -24,9 +26,7 @@ func TestDamagedFilesAreDetected(t *testing.T) {
 		for _, at := range faultOffsets(t, filepath.Join(pristine, name)) {
 			for _, cut := range []bool{false, true} {
 				opts.Dir = filepath.Join(t.TempDir(), "peer")
-				if err := os.CopyFS(opts.Dir, os.DirFS(pristine)); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, os.CopyFS(opts.Dir, os.DirFS(pristine)))
 				damageFile(t, filepath.Join(opts.Dir, name), at, cut)
 				faults++
 				got, err := readDamaged(t, opts)
@@ -43,9 +43,7 @@ func TestDamagedFilesAreDetected(t *testing.T) {
 				default:
 					refused++
 				}
-				if err := os.RemoveAll(opts.Dir); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, os.RemoveAll(opts.Dir))
 			}
 		}
 	}
@@ -59,13 +57,11 @@ func damagedPeer(t *testing.T) (dir string, o Options, want string) {
 	tc := startCluster(t, 1, func(o *Options) { o.SegmentBytes, o.TrailingEntries = 8192, 20 })
 	m := tc.peers[0]
 	for i := range 60 {
-		p := plainPin(i)
+		p := pintest.Plain(i)
 		p.Name = "name"
-		mustCommit(t, m, pinset.PinOp(p), pinset.SetMemberOp(testPeer(i%3), []byte{byte(i)}))
+		mustCommit(t, m, pinset.PinOp(p), pinset.SetMemberOp(pintest.Peer(i%3), []byte{byte(i)}))
 		if i == 40 {
-			if err := m.raft.Snapshot().Error(); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, m.raft.Snapshot().Error())
 			m.stop()
 			m.start()
 			tc.awaitReady()
@@ -123,9 +119,7 @@ func damageFile(t *testing.T, path string, at int, cut bool) {
 	} else {
 		b[at] ^= 1 << (at % 8)
 	}
-	if err := os.WriteFile(path, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(path, b, 0o600))
 }
 
 // readDamaged opens a peer and reads its whole state.

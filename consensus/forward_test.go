@@ -8,6 +8,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // A caller on another member must tell the refusals apart.
@@ -17,11 +18,11 @@ func TestRefusalsKeepTheirKind(t *testing.T) {
 	ctx, from, other := limit(t), followers[0], followers[1].id
 	entry := func(seq uint64) forwardedEntry {
 		return forwardedEntry{Entry: pinset.EncodeEntry(pinset.ClientID{1}, seq,
-			encodeCall(t, pinset.PinOp(plainPin(1))))}
+			encodeCall(t, pinset.PinOp(pintest.Plain(1))))}
 	}
 	_, proposing := from.methods.propose.Call(ctx, other, entry(1))
 	_, reading := from.methods.readIndex.Call(ctx, other, from.raft.CurrentTerm())
-	_, adding := from.methods.changeMember.Call(ctx, other, memberChange{ID: testPeer(1).String()})
+	_, adding := from.methods.changeMember.Call(ctx, other, memberChange{ID: pintest.Peer(1).String()})
 	for i, err := range []error{proposing, reading, adding} {
 		if httperr.CodeOf(err) != httperr.NoLeader {
 			t.Errorf("call %d to a follower: %+v", i, httperr.Pack(err))
@@ -45,8 +46,8 @@ func TestRefusalsKeepTheirKind(t *testing.T) {
 		t.Errorf("a follower has no room: %v", err)
 	}
 	for _, remove := range []bool{false, true} {
-		err := from.changeMember(ctx, memberChange{ID: testPeer(1).String(), Remove: remove})
-		if err != nil || leader.RaftConfig.IsMember(testPeer(1)) == remove {
+		err := from.changeMember(ctx, memberChange{ID: pintest.Peer(1).String(), Remove: remove})
+		if err != nil || leader.RaftConfig.IsMember(pintest.Peer(1)) == remove {
 			t.Errorf("a change of the members with remove=%t had no effect: %v", remove, err)
 		}
 	}

@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // noLayer is a stream layer without a network.
@@ -32,7 +35,7 @@ func (noLayer) Dial(raft.ServerAddress,
 
 func testTransport(t *testing.T) *raft.NetworkTransport {
 	t.Helper()
-	return newRaftTransport(noLayer{make(chan struct{})}, newRaftLogger(testLogger(t)))
+	return newRaftTransport(noLayer{make(chan struct{})}, newRaftLogger(pintest.Logger()))
 }
 
 func TestNoPipelining(t *testing.T) {
@@ -68,19 +71,15 @@ func testGuard(t *testing.T) *raftGuard {
 		t.Fatal(err)
 	}
 	for i := uint64(11); i <= 14; i++ {
-		if err := log.StoreLog(&raft.Log{Index: i, Term: 3}); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, log.StoreLog(&raft.Log{Index: i, Term: 3}))
 	}
 	sink, err := snapshots.Create(raft.SnapshotVersionMax, 10, 2, raft.Configuration{}, 1, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := sink.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, sink.Close())
 	g := newGuard(testTransport(t), &stores{terms: terms, log: memLog{log}, snapshots: snapshots},
-		Options{Logger: testLogger(t), Fatal: func(err error) { t.Error(err) }})
+		Options{Logger: pintest.Logger(), Fatal: func(err error) { t.Error(err) }})
 	g.raft, g.applied = fixedProgress{5, 12}, func() uint64 { return 12 }
 	t.Cleanup(func() {
 		if err := g.Close(); err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -56,9 +57,7 @@ func loseSuccessor(t *testing.T) {
 		t.Fatal("no successor campaigns")
 	}
 	w.peers[i].crash(rand.New(rand.NewPCG(1, 1)))
-	if err := errors.Join(<-done, ctx.Err()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(<-done, ctx.Err()))
 	eventually(t, func() bool { return w.leader() != nil })
 	if w.leader() == old {
 		t.Error("the peer that handed over leads again")

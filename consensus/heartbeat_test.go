@@ -8,6 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // idleCluster returns three peers in virtual time, with a Heartbeat of one second.
@@ -15,7 +17,7 @@ func idleCluster(t *testing.T) (leader *member, followers []*member) {
 	t.Helper()
 	tc := startClusterOn(t, simulatedHosts(t, 3), func(o *Options) { o.Heartbeat = time.Second })
 	leader, followers = tc.leader()
-	mustCommit(t, leader, pinset.PinOp(plainPin(1)))
+	mustCommit(t, leader, pinset.PinOp(pintest.Plain(1)))
 	time.Sleep(2 * time.Second)
 	return leader, followers
 }
@@ -44,9 +46,7 @@ func TestReadsReleaseHeartbeats(t *testing.T) {
 		for range 25 {
 			time.Sleep(2*time.Second + 10*time.Millisecond)
 			began := time.Now()
-			if err := leader.Barrier(limit(t)); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, leader.Barrier(limit(t)))
 			if took := time.Since(began); took > 10*time.Millisecond {
 				t.Errorf("a read took %s", took)
 			}

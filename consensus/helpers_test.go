@@ -3,14 +3,12 @@ package consensus
 import (
 	"bytes"
 	"errors"
-	"log/slog"
 	"testing"
 
-	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
-	"github.com/libp2p/go-libp2p/core/peer"
 	"go.uber.org/goleak"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -21,23 +19,11 @@ func TestMain(m *testing.M) {
 			"github.com/cockroachdb/pebble/v2/vfs.(*diskHealthCheckingFS).startTickerLocked.func1"))
 }
 
-func testPeer(n int) peer.ID { return pintest.Peer(n) }
-
-func fullPin(t testing.TB) clusterapi.Pin { return pintest.Full(t) }
-
-func plainPin(n int) clusterapi.Pin { return pintest.Plain(n) }
-
-func listPins(t testing.TB, s pintest.Lister) []clusterapi.Pin { return pintest.List(t, s) }
-
-func testLogger(testing.TB) *slog.Logger { return pintest.Logger() }
-
 // dump returns the whole state.
 func dump(t testing.TB, c *Consensus) string {
 	t.Helper()
 	var b bytes.Buffer
-	if err := c.machine.Backup(&b); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, c.machine.Backup(&b))
 	return b.String()
 }
 

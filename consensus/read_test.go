@@ -9,6 +9,7 @@ import (
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -16,9 +17,9 @@ import (
 // from the same pin, one succeeds.
 func TestUpdatesAreAtomic(t *testing.T) {
 	tc := startCluster(t, 3, nil)
-	mustCommit(t, tc.peers[0], pinset.PinOp(plainPin(0)))
+	mustCommit(t, tc.peers[0], pinset.PinOp(pintest.Plain(0)))
 	for round := range 15 {
-		from := plainPin(round * 10)
+		from := pintest.Plain(round * 10)
 		pins, err := tc.peers[round%3].Pins(limit(t))
 		if err != nil {
 			t.Fatal(err)
@@ -33,7 +34,7 @@ func TestUpdatesAreAtomic(t *testing.T) {
 		for i, m := range tc.peers {
 			wg.Go(func() {
 				// All updates lead to the same pin, so that the next round finds it.
-				to := plainPin((round + 1) * 10)
+				to := pintest.Plain((round + 1) * 10)
 				to.Name = string(rune('a' + i))
 				done, err := m.Commit(limit(t), CommitOptions{Atomic: true}, pinset.PinOp(to),
 					pinset.UnpinOp(from.Cid).IfRevision(revision))
@@ -64,16 +65,14 @@ func TestUpdatesAreAtomic(t *testing.T) {
 
 func TestMemberRecordsReachEveryPeer(t *testing.T) {
 	tc := startCluster(t, 3, nil)
-	mustCommit(t, tc.peers[1], pinset.SetMemberOp(testPeer(1), []byte("one")),
-		pinset.SetMemberOp(testPeer(2), []byte("two")))
-	done := mustCommit(t, tc.peers[2], pinset.DelMemberOp(testPeer(2)),
-		pinset.DelMemberOp(testPeer(3)))
+	mustCommit(t, tc.peers[1], pinset.SetMemberOp(pintest.Peer(1), []byte("one")),
+		pinset.SetMemberOp(pintest.Peer(2), []byte("two")))
+	done := mustCommit(t, tc.peers[2], pinset.DelMemberOp(pintest.Peer(2)),
+		pinset.DelMemberOp(pintest.Peer(3)))
 	for i, m := range tc.peers {
-		if err := m.WaitApplied(limit(t), done.Index); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, m.WaitApplied(limit(t), done.Index))
 		records, err := m.Members(t.Context())
-		if err != nil || len(records) != 1 || records[0].ID != testPeer(1) ||
+		if err != nil || len(records) != 1 || records[0].ID != pintest.Peer(1) ||
 			string(records[0].Record) != "one" {
 			t.Errorf("peer %d: got %v, %v", i, records, err)
 		}
@@ -82,11 +81,9 @@ func TestMemberRecordsReachEveryPeer(t *testing.T) {
 
 func TestStaleReadsNeedNoLeader(t *testing.T) {
 	tc := startCluster(t, 3, nil)
-	done := mustCommit(t, tc.peers[0], pinset.PinOp(plainPin(1)))
+	done := mustCommit(t, tc.peers[0], pinset.PinOp(pintest.Plain(1)))
 	leader, followers := tc.leader()
-	if err := followers[0].WaitApplied(limit(t), done.Index); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, followers[0].WaitApplied(limit(t), done.Index))
 	leader.stop()
 	followers[1].stop()
 	m := followers[0]

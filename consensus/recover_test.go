@@ -8,6 +8,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // A majority is lost for good. The recovered survivor continues alone with everything acknowledged,
@@ -25,37 +27,29 @@ func TestRecover(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tc := openPeers(t, 4, tt.tune)
-			if err := tc.peers[0].Bootstrap(tc.ids()[:3]); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, tc.peers[0].Bootstrap(tc.ids()[:3]))
 			for n := range 300 {
-				mustCommit(t, tc.peers[n%3], pinset.PinOp(plainPin(n)))
+				mustCommit(t, tc.peers[n%3], pinset.PinOp(pintest.Plain(n)))
 			}
 			survivor, newcomer := tc.peers[1], tc.peers[3]
-			if err := survivor.Barrier(limit(t)); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, survivor.Barrier(limit(t)))
 			for _, m := range tc.peers[:3] {
 				m.stop()
 			}
-			if err := Recover(survivor.opts.Dir, survivor.opts.Host.ID(), testLogger(t)); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, Recover(survivor.opts.Dir, survivor.opts.Host.ID(), pintest.Logger()))
 			survivor.start()
 			<-survivor.Ready(t.Context())
-			if n := len(listPins(t, survivor.Local())); n != 300 {
+			if n := len(pintest.List(t, survivor.Local())); n != 300 {
 				t.Errorf("%d pins after the recovery, want 300", n)
 			}
-			mustCommit(t, survivor, pinset.PinOp(plainPin(1000)))
+			mustCommit(t, survivor, pinset.PinOp(pintest.Plain(1000)))
 			ids, err := survivor.RaftConfig.Peers(t.Context())
 			if err != nil || !sameIDs(ids, []peer.ID{survivor.id}) {
 				t.Errorf("members %v, %v", ids, err)
 			}
-			if err := survivor.AddPeer(limit(t), newcomer.id); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, survivor.AddPeer(limit(t), newcomer.id))
 			<-newcomer.Ready(t.Context())
-			if n := len(listPins(t, newcomer.Local())); n != 301 {
+			if n := len(pintest.List(t, newcomer.Local())); n != 301 {
 				t.Errorf("the new member has %d pins, want 301", n)
 			}
 		})
@@ -63,7 +57,7 @@ func TestRecover(t *testing.T) {
 }
 
 func TestRecoverNeedsState(t *testing.T) {
-	if err := Recover(t.TempDir(), testPeer(1), testLogger(t)); !errors.Is(err, ErrNoState) {
+	if err := Recover(t.TempDir(), pintest.Peer(1), pintest.Logger()); !errors.Is(err, ErrNoState) {
 		t.Errorf("got %v, want ErrNoState", err)
 	}
 }

@@ -87,7 +87,7 @@ func (c *simClient) op(group int, s simSub) pinset.Op {
 	n := group*simSlots + s.slot
 	op := pinset.UnpinOp(pintest.Cid(n))
 	if !s.unpin {
-		p := plainPin(n)
+		p := pintest.Plain(n)
 		p.Name, p.Metadata = s.name, map[string]string{"name": s.name}
 		op = pinset.PinOp(p)
 	}

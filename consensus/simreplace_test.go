@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit/pintest"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -104,7 +105,7 @@ func newReplacement(seed uint64, n int) (*replacement, error) {
 		return nil, err
 	}
 	r.old = r.peers[n-1]
-	r.new = &simPeer{w: r.world, id: testPeer(n), disk: disk, turn: make(chan struct{}, 1)}
+	r.new = &simPeer{w: r.world, id: pintest.Peer(n), disk: disk, turn: make(chan struct{}, 1)}
 	r.peers = append(r.peers, r.new)
 	r.calmNetwork()
 	var records []pinset.Op

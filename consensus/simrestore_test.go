@@ -113,7 +113,7 @@ func newRestoreSim(seed uint64) (*restoreSim, error) {
 		if err != nil {
 			return nil, err
 		}
-		r.spares = append(r.spares, &simPeer{w: r.world, id: testPeer(r.size + i), disk: disk,
+		r.spares = append(r.spares, &simPeer{w: r.world, id: pintest.Peer(r.size + i), disk: disk,
 			turn: make(chan struct{}, 1)})
 	}
 	r.peers = slices.Concat(r.slots, r.spares)
@@ -258,7 +258,7 @@ func (r *restoreSim) pin(ctx context.Context, l *life, n int) bool {
 	r.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	done, err := l.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(n)))
+	done, err := l.Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(n)))
 	if err != nil || l.crashed.Load() {
 		return false
 	}

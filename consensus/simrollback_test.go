@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit/pintest"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -50,7 +51,7 @@ func (r *restoreSim) outvoteTheThird() {
 			return false
 		}
 		_, err := leader.up().Commit(AsOperator(context.Background()), CommitOptions{},
-			pinset.PinOp(plainPin(0)))
+			pinset.PinOp(pintest.Plain(0)))
 		return err == nil && leader.up().raft.Snapshot().Error() == nil
 	})
 	r.calmNetwork()

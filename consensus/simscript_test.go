@@ -12,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // A follower whose reply to a snapshot is lost gets the snapshot again. It must not restore it
@@ -53,9 +55,7 @@ func TestLostRepliesAfterSnapshot(t *testing.T) {
 		broken := answers
 		broken.Loss = 1
 		w.net.SetLink(follower.id, leader.id, broken)
-		if err := follower.start(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, follower.start())
 		eventually(t, func() bool { return w.restores() == 1 })
 		w.commitSome(t, leader, 3)
 		time.Sleep(3 * time.Second) // virtual time, in which the leader retries
@@ -75,7 +75,7 @@ func (w *world) commitSome(t *testing.T, p *simPeer, n int) {
 	t.Helper()
 	for range n {
 		ctx, cancel := context.WithTimeout(AsOperator(t.Context()), 10*time.Second)
-		_, err := p.up().Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(0)))
+		_, err := p.up().Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(0)))
 		cancel()
 		if err != nil {
 			t.Fatal(err)
@@ -109,9 +109,7 @@ func (w *world) handOverTo(t *testing.T, p *simPeer) {
 	if leader := w.leader(); leader != p {
 		id := p.id.String()
 		transfer := leader.up().raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(id))
-		if err := transfer.Error(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, transfer.Error())
 	}
 	w.commitSome(t, p, 1)
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 const (
@@ -102,14 +103,10 @@ func TestSimulationNotices(t *testing.T) {
 		"lost changes":             {lostChanges: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			const seeds = 60
-			for seed := range uint64(seeds) {
-				if _, err := simulate(t, seed, broke); err != nil {
-					t.Logf("caught by seed %d: %.300s", seed, err)
-					return
-				}
-			}
-			t.Errorf("not caught by %d seeds", seeds)
+			mustCatch(t, func(seed uint64) error {
+				_, err := simulate(t, seed, broke)
+				return err
+			})
 		})
 	}
 }
@@ -266,7 +263,7 @@ func (w *world) checkEqual() {
 // applyExtra makes one peer's state differ from its log.
 func (w *world) applyExtra() {
 	l := w.peers[0].up()
-	body, err := pinset.EncodeCall(false, pinset.PinOp(plainPin(0)))
+	body, err := pinset.EncodeCall(false, pinset.PinOp(pintest.Plain(0)))
 	if err != nil {
 		w.fault("encode: %w", err)
 	}

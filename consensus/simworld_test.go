@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/test/testkit/pintest"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -154,7 +155,7 @@ func newPeers(seed uint64, n int, broke simSabotage, tune func(*Options)) (*worl
 		if err != nil {
 			return nil, err
 		}
-		w.peers = append(w.peers, &simPeer{w: w, id: testPeer(i), disk: disk,
+		w.peers = append(w.peers, &simPeer{w: w, id: pintest.Peer(i), disk: disk,
 			turn: make(chan struct{}, 1)})
 	}
 	w.calmNetwork()

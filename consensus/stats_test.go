@@ -36,7 +36,7 @@ func TestStats(t *testing.T) {
 	leader, followers := tc.leader()
 	writes := o.writes.Load()
 	for i := range 20 {
-		mustCommit(t, followers[0], pinset.PinOp(plainPin(i)), pinset.PinOp(plainPin(100+i)))
+		mustCommit(t, followers[0], pinset.PinOp(pintest.Plain(i)), pinset.PinOp(pintest.Plain(100+i)))
 	}
 	if done, err := followers[0].Commit(limit(t), CommitOptions{},
 		pinset.UnpinOp(pintest.Cid(99))); err != nil ||

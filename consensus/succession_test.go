@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // replace runs a story about a cluster of three with one silent peer, and a fourth peer that joins
@@ -68,7 +69,7 @@ func TestSuccession(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		if err := errors.Join(r.awaitVoters(r.peers[:3]...),
-			r.commit(pinset.PinOp(plainPin(1)))); err != nil {
+			r.commit(pinset.PinOp(pintest.Plain(1)))); err != nil {
 			return err
 		}
 		r.cloud.set(func(c *simCloud) { c.gone[oldMachine] = true })
@@ -205,7 +206,7 @@ func TestSuccessionOfAWipedDisk(t *testing.T) {
 				err = errors.Join(err, r.joinAs(AsOperator(t.Context()), record),
 					r.awaitVoters(r.peers[0], r.peers[1], r.new), r.awaitNoRecord())
 				r.kill(r.peers[1], rand.New(rand.NewPCG(1, 1)))
-				if err = errors.Join(err, r.commit(pinset.PinOp(plainPin(1)))); err != nil {
+				if err = errors.Join(err, r.commit(pinset.PinOp(pintest.Plain(1)))); err != nil {
 					t.Error(err)
 				}
 				r.bury()

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 func testTerms(t *testing.T, store raft.StableStore, term uint64) *termStore {
 	t.Helper()
-	if err := store.SetUint64([]byte(keyCurrentTerm), term); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, store.SetUint64([]byte(keyCurrentTerm), term))
 	terms, err := newTermStore(store)
 	if err != nil {
 		t.Fatal(err)
@@ -51,9 +52,7 @@ func TestTermRisesAfterTheHeartbeat(t *testing.T) {
 		case <-time.After(20 * time.Millisecond):
 		}
 	})
-	if err := <-risen; err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, <-risen)
 	if terms.whileCurrent(3, func() {}) {
 		t.Error("a heartbeat of the term before was handled beside the main loop")
 	}
@@ -99,9 +98,7 @@ func TestVoteIsStoredWhole(t *testing.T) {
 	for writes := range 3 {
 		store := &failingStore{InmemStore: raft.NewInmemStore(), left: 100}
 		terms := testTerms(t, store, 4)
-		if err := vote(terms, 3, "a"); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, vote(terms, 3, "a"))
 		store.left = writes
 		if err := vote(terms, 4, "b"); (err == nil) != (writes == 2) {
 			t.Fatalf("after %d writes: %v", writes, err)
@@ -163,7 +160,7 @@ func (o other) serve() {
 func tcpTransport(t *testing.T) *raft.NetworkTransport {
 	t.Helper()
 	transport, err := raft.NewTCPTransportWithLogger("127.0.0.1:0", nil, 1, time.Second,
-		newRaftLogger(testLogger(t)))
+		newRaftLogger(pintest.Logger()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +178,7 @@ func TestHeartbeatMeetsElection(t *testing.T) {
 		}
 	}()
 	conf := raft.DefaultConfig()
-	conf.LocalID, conf.Logger = "here", newRaftLogger(testLogger(t))
+	conf.LocalID, conf.Logger = "here", newRaftLogger(pintest.Logger())
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = 50*time.Millisecond,
 		50*time.Millisecond, 50*time.Millisecond
 	store := &lateStore{InmemStore: raft.NewInmemStore(), held: make(chan struct{}, 1),

@@ -20,6 +20,8 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/request"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // recorder collects the logs and traces of a test's peers.
@@ -107,9 +109,10 @@ func TestLeaderReceivesRequests(t *testing.T) {
 	one, first := w.request(t, "one")
 	two, second := w.request(t, "two")
 	calls := []*call{
-		newCall(one, 1, encodeCall(t, pinset.PinOp(plainPin(1)))),
-		newCall(AsOperator(t.Context()), 1, encodeCall(t, pinset.PinOp(plainPin(2)))), // for no request
-		newCall(two, 1, encodeCall(t, pinset.PinOp(plainPin(3)))),
+		newCall(one, 1, encodeCall(t, pinset.PinOp(pintest.Plain(1)))),
+		// for no request
+		newCall(AsOperator(t.Context()), 1, encodeCall(t, pinset.PinOp(pintest.Plain(2)))),
+		newCall(two, 1, encodeCall(t, pinset.PinOp(pintest.Plain(3)))),
 	}
 	follower.proposer.send(calls, len(calls))
 	var index uint64
@@ -137,9 +140,7 @@ func TestLeaderReceivesRequests(t *testing.T) {
 		}
 	}
 	var entry raft.Log
-	if err := leader.stores.log.GetLog(index, &entry); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, leader.stores.log.GetLog(index, &entry))
 	plain := pinset.EncodeEntry(follower.proposer.client, 1, calls[0].body, calls[1].body,
 		calls[2].body)
 	if len(entry.Data) != len(plain) || bytes.Contains(entry.Data, []byte("one")) {
@@ -152,7 +153,7 @@ func TestRequestOnTheLeader(t *testing.T) {
 	w := newRecorder()
 	tc := startCluster(t, 1, w.watch)
 	ctx, root := w.request(t, "here")
-	if _, err := tc.peers[0].Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(1))); err != nil {
+	if _, err := tc.peers[0].Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(1))); err != nil {
 		t.Fatal(err)
 	}
 	above := root.SpanContext()
@@ -185,15 +186,13 @@ func TestLateAndLostEntries(t *testing.T) {
 				}
 			}
 		})
-		if err := tc.peers[0].Bootstrap(tc.ids()); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, tc.peers[0].Bootstrap(tc.ids()))
 		tc.awaitReady()
 		leader, followers := tc.leader()
 		slow.Store(true)
 		ctx, _ := w.request(t, "late")
 		if _, err := followers[0].Commit(ctx, CommitOptions{OnLeader: true},
-			pinset.PinOp(plainPin(1))); err != nil {
+			pinset.PinOp(pintest.Plain(1))); err != nil {
 			t.Fatal(err)
 		}
 		slow.Store(false)
@@ -207,7 +206,7 @@ func TestLateAndLostEntries(t *testing.T) {
 		ctx, cancel := context.WithCancel(request.WithID(limit(t), "lost"))
 		failed := make(chan error, 1)
 		go func() {
-			_, err := leader.Commit(ctx, CommitOptions{}, pinset.PinOp(plainPin(2)))
+			_, err := leader.Commit(ctx, CommitOptions{}, pinset.PinOp(pintest.Plain(2)))
 			failed <- err
 		}()
 		eventually(t, func() bool {
@@ -230,7 +229,7 @@ func TestForwardedEntryWithoutRequests(t *testing.T) {
 		return followers[0].methods.propose.Call(limit(t), leader.id, forwardedEntry{Entry: entry})
 	}
 	out, err := propose(pinset.EncodeEntry(pinset.ClientID{1}, 1,
-		encodeCall(t, pinset.PinOp(plainPin(1)))))
+		encodeCall(t, pinset.PinOp(pintest.Plain(1)))))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -257,7 +256,7 @@ func TestInvalidRequestsAreIgnored(t *testing.T) {
 	tc := startCluster(t, 3, w.watch)
 	leader, followers := tc.leader()
 	in := forwardedEntry{
-		Entry: pinset.EncodeEntry(pinset.ClientID{1}, 1, encodeCall(t, pinset.PinOp(plainPin(1)))),
+		Entry: pinset.EncodeEntry(pinset.ClientID{1}, 1, encodeCall(t, pinset.PinOp(pintest.Plain(1)))),
 		Requests: []string{"", " ", "a\nb", "ok 00-0-0-0", strings.Repeat("x", 1<<16), "more",
 			"than", "calls"},
 	}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // increment returns a decision that increases a counter, or fails when the counter has reached
@@ -54,9 +55,7 @@ func TestTransact(t *testing.T) {
 			})
 		}
 	}
-	if err := g.Wait(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, g.Wait())
 	for _, m := range tc.peers {
 		v, err := m.Value(ctx, "space/counter")
 		if err != nil || string(v.Data) != strconv.Itoa(total) {

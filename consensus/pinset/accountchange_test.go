@@ -11,7 +11,7 @@ import (
 func TestShares(t *testing.T) {
 	m, e := testMachine(t, t.TempDir()), Entry{Cid: pintest.Cid(1)}
 	claim := func(owner, account, name string) Claim {
-		pin := plainPin(1)
+		pin := pintest.Plain(1)
 		pin.Name = name
 		return Claim{Owner: owner, Account: account, Pin: pin}
 	}

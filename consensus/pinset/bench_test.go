@@ -4,6 +4,9 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // BenchmarkApply applies one entry of 512 pins in each round, without raft.
@@ -13,7 +16,7 @@ func BenchmarkApply(b *testing.B) {
 	for i := range b.N {
 		ops := make([]Op, 512)
 		for j := range ops {
-			ops[j] = PinOp(plainPin(i*512 + j))
+			ops[j] = PinOp(pintest.Plain(i*512 + j))
 		}
 		logs = append(logs, command(b, uint64(i+1), 1, uint64(i+1), ops...))
 	}
@@ -30,16 +33,14 @@ func BenchmarkRestore(b *testing.B) {
 	for i := range pins / 500 {
 		ops := make([]Op, 500)
 		for j := range ops {
-			ops[j] = PinOp(plainPin(i*500 + j))
+			ops[j] = PinOp(pintest.Plain(i*500 + j))
 		}
 		source.Apply(command(b, uint64(i+2), 2, uint64(i+1), ops...))
 	}
 	snap := takeSnapshot(b, source)
 	m := testMachine(b, b.TempDir())
 	for b.Loop() {
-		if err := restoreBytes(m, snap); err != nil {
-			b.Fatal(err)
-		}
+		testkit.Must(b, restoreBytes(m, snap))
 	}
 	b.ReportMetric(float64(pins*b.N)/b.Elapsed().Seconds(), "pins/s")
 }

@@ -13,6 +13,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -71,11 +72,13 @@ func (b *quotaRig) unsettled(want ...clusterapi.Cid) {
 }
 
 func ofSize(name string, n, size, maxPins, maxBytes uint64) Op {
-	return PinOp(plainPin(int(n))).WithCharge(Charge{name, maxPins, maxBytes, size, true}) // small
+	// small
+	return PinOp(pintest.Plain(int(n))).WithCharge(Charge{name, maxPins, maxBytes, size, true})
 }
 
 func ofUnknownSize(name string, n int, maxPins, maxBytes uint64) Op {
-	return PinOp(plainPin(n)).WithCharge(Charge{Account: name, MaxPins: maxPins, MaxBytes: maxBytes})
+	return PinOp(pintest.Plain(n)).WithCharge(Charge{Account: name, MaxPins: maxPins,
+		MaxBytes: maxBytes})
 }
 
 // Pins within the quota are stored. Others change nothing. An unpin by any account frees quota.
@@ -104,17 +107,17 @@ func TestPinsCountForAnAccount(t *testing.T) {
 // A changed pin counts for the same accounts as before, unless it was direct and becomes recursive.
 func TestChangedPinsCountAsBefore(t *testing.T) {
 	b := newQuotaRig(t)
-	b.gives(nil, PinOp(plainPin(1)))
+	b.gives(nil, PinOp(pintest.Plain(1)))
 	b.gives(nil, ofSize("a", 1, 10, 1, 10)) // another account's already
 	b.has("a", 0, 0)
 	b.gives(nil, ofSize("a", 2, 10, 1, 10))
 	b.gives(nil, ofSize("a", 2, 10, 1, 10)) // counted already
 	b.gives(nil, ofSize("b", 2, 10, 1, 10))
-	b.gives(nil, PinOp(plainPin(2)))
+	b.gives(nil, PinOp(pintest.Plain(2)))
 	b.has("a", 1, 10)
 	b.has("b", 0, 0)
 
-	direct := plainPin(3)
+	direct := pintest.Plain(3)
 	direct.Mode, direct.MaxDepth = clusterapi.PinModeDirect, 0
 	b.gives(nil, PinOp(direct).WithCharge(Charge{"c", 1, 100, 5, true}))
 	b.gives(ErrOverBytes, ofSize("d", 3, 60, 1, 50))
@@ -157,7 +160,7 @@ func TestPinsOfUnknownSize(t *testing.T) {
 	b.gives(nil, UnpinOp(pintest.Cid(5)))
 	b.unsettled()
 	b.gives(state.ErrNotFound, SettleOp(pintest.Cid(5), 1))
-	b.gives(nil, PinOp(plainPin(6)))
+	b.gives(nil, PinOp(pintest.Plain(6)))
 	b.gives(state.ErrNotFound, SettleOp(pintest.Cid(6), 1))
 }
 
@@ -198,7 +201,7 @@ func TestAccountsAddUp(t *testing.T) {
 		case 3:
 			op = UnpinOp(pintest.Cid(n))
 		default:
-			op = PinOp(plainPin(n))
+			op = PinOp(pintest.Plain(n))
 		}
 		b.do(random.IntN(2) == 0, op)
 		for _, name := range names {
@@ -209,7 +212,7 @@ func TestAccountsAddUp(t *testing.T) {
 		}
 	}
 	sums := make(map[string]Account)
-	for _, pin := range listPins(t, b.machine) {
+	for _, pin := range pintest.List(t, b.machine) {
 		counted, err := b.machine.Charges(t.Context(), pin.Cid)
 		if err != nil {
 			t.Fatal(err)
@@ -224,13 +227,9 @@ func TestAccountsAddUp(t *testing.T) {
 		b.has(name, sums[name].Pins, sums[name].Bytes)
 	}
 	var snapshot bytes.Buffer
-	if err := b.machine.Backup(&snapshot); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, b.machine.Backup(&snapshot))
 	other := testMachine(t, t.TempDir())
-	if err := other.Restore(io.NopCloser(&snapshot)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, other.Restore(io.NopCloser(&snapshot)))
 	if got, want := dump(t, other.Store), dump(t, b.machine.Store); len(got) != len(want) {
 		t.Errorf("%d keys after a restore, want %d", len(got), len(want))
 	}
@@ -245,9 +244,7 @@ func TestSnapshotWithWrongAccountsIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	var snapshot bytes.Buffer
-	if err := b.machine.Backup(&snapshot); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, b.machine.Backup(&snapshot))
 	if err := testMachine(t, t.TempDir()).Restore(io.NopCloser(&snapshot)); !errors.Is(err,
 		ErrCorrupt) {
 		t.Errorf("restored with %v", err)
@@ -301,7 +298,7 @@ func BenchmarkPinAndUnpin(b *testing.B) {
 			var bodies [2][]byte
 			var ops [2][]Op
 			for n := range pins {
-				pin := PinOp(plainPin(n))
+				pin := PinOp(pintest.Plain(n))
 				if charge != nil {
 					pin = pin.WithCharge(*charge)
 				}

@@ -19,7 +19,7 @@ import (
 )
 
 func TestPinKeepsEveryField(t *testing.T) {
-	full := fullPin(t)
+	full := pintest.Full(t)
 	with := func(f func(*clusterapi.Pin)) clusterapi.Pin {
 		p := full
 		f(&p)
@@ -47,7 +47,7 @@ func TestPinKeepsEveryField(t *testing.T) {
 		"no metadata":         with(func(p *clusterapi.Pin) { p.Metadata = nil }),
 		"no origins":          with(func(p *clusterapi.Pin) { p.Origins = []clusterapi.Multiaddr{} }),
 		"no name":             with(func(p *clusterapi.Pin) { p.Name = "" }),
-		"plain":               plainPin(1),
+		"plain":               pintest.Plain(1),
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, err := encodePin(PinOp(p))
@@ -70,23 +70,23 @@ func TestPinKeepsEveryField(t *testing.T) {
 
 func TestUnstorableOpsAreRefused(t *testing.T) {
 	with := func(f func(*clusterapi.Pin)) Op {
-		p := plainPin(1)
+		p := pintest.Plain(1)
 		f(&p)
 		return PinOp(p)
 	}
 	for name, op := range map[string]Op{
 		"no CID":                   with(func(p *clusterapi.Pin) { p.Cid = clusterapi.CidUndef }),
 		"unpin without CID":        UnpinOp(clusterapi.CidUndef),
-		"no kind":                  {Pin: plainPin(1)},
+		"no kind":                  {Pin: pintest.Plain(1)},
 		"member without ID":        SetMemberOp("", nil),
 		"garbage member ID":        DelMemberOp("garbage"),
-		"large member record":      SetMemberOp(testPeer(1), make([]byte, MaxRecordBytes+1)),
-		"condition on a member":    DelMemberOp(testPeer(1)).IfRevision(1),
+		"large member record":      SetMemberOp(pintest.Peer(1), make([]byte, MaxRecordBytes+1)),
+		"condition on a member":    DelMemberOp(pintest.Peer(1)).IfRevision(1),
 		"value without a key":      SetValueOp("", nil),
 		"key that is not UTF-8":    DelValueOp("\xff"),
 		"long key":                 DelValueOp(strings.Repeat("k", MaxKeyBytes+1)),
 		"large value":              SetValueOp("key", make([]byte, MaxValueBytes+1)),
-		"unknown kind":             {Kind: 9, Pin: plainPin(1)},
+		"unknown kind":             {Kind: 9, Pin: pintest.Plain(1)},
 		"empty allocation":         with(func(p *clusterapi.Pin) { p.Allocations = []peer.ID{""} }),
 		"empty user allocation":    with(func(p *clusterapi.Pin) { p.UserAllocations = []peer.ID{""} }),
 		"garbage user allocation":  with(func(p *clusterapi.Pin) { p.UserAllocations = []peer.ID{"garbage"} }),
@@ -97,7 +97,7 @@ func TestUnstorableOpsAreRefused(t *testing.T) {
 		"too large":                with(func(p *clusterapi.Pin) { p.Name = strings.Repeat("x", MaxCallBytes) }),
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, err := EncodeCall(false, PinOp(plainPin(2)), op); !errors.Is(err, ErrInvalid) {
+			if _, err := EncodeCall(false, PinOp(pintest.Plain(2)), op); !errors.Is(err, ErrInvalid) {
 				t.Errorf("got error %v, want ErrInvalid", err)
 			}
 		})
@@ -139,13 +139,14 @@ func TestValueEntryGolden(t *testing.T) {
 // goldenEntry is an entry with operations of each kind on pins and members, in two calls.
 func goldenEntry(t testing.TB) []byte {
 	t.Helper()
-	one, err := EncodeCall(false, PinOp(fullPin(t)), UnpinOp(pintest.Cid(5)), PinOp(plainPin(6)))
+	one, err := EncodeCall(false, PinOp(pintest.Full(t)), UnpinOp(pintest.Cid(5)),
+		PinOp(pintest.Plain(6)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	two, err := EncodeCall(true, PinOp(plainPin(7)).IfRevision(0),
+	two, err := EncodeCall(true, PinOp(pintest.Plain(7)).IfRevision(0),
 		UnpinOp(pintest.Cid(8)).IfRevision(300),
-		SetMemberOp(testPeer(1), []byte("record")), DelMemberOp(testPeer(2)))
+		SetMemberOp(pintest.Peer(1), []byte("record")), DelMemberOp(pintest.Peer(2)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +167,7 @@ func TestEntryGolden(t *testing.T) {
 		!e.calls[1].atomic {
 		t.Fatalf("got %+v", e)
 	}
-	if p := e.calls[0].ops[0].Pin; !reflect.DeepEqual(p, fullPin(t)) {
+	if p := e.calls[0].ops[0].Pin; !reflect.DeepEqual(p, pintest.Full(t)) {
 		t.Errorf("got %+v", p)
 	}
 	if ops := e.calls[0].ops; ops[1].Kind != OpUnpin || ops[1].Pin.Cid != pintest.Cid(5) ||
@@ -178,8 +179,8 @@ func TestEntryGolden(t *testing.T) {
 		ops[1].revision != 300 || ops[1].Kind != OpUnpin {
 		t.Errorf("got %+v", ops)
 	}
-	if m := ops[2].Member; m.ID != testPeer(1) || string(m.Record) != "record" ||
-		ops[3].Member.ID != testPeer(2) || ops[3].Kind != OpDelMember {
+	if m := ops[2].Member; m.ID != pintest.Peer(1) || string(m.Record) != "record" ||
+		ops[3].Member.ID != pintest.Peer(2) || ops[3].Kind != OpDelMember {
 		t.Errorf("got %+v", ops)
 	}
 }

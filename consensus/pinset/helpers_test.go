@@ -2,27 +2,17 @@ package pinset
 
 import (
 	"context"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
-	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 func TestMain(m *testing.M) { pintest.VerifyNoLeaks(m) }
-
-func testPeer(n int) peer.ID { return pintest.Peer(n) }
-
-func fullPin(t testing.TB) clusterapi.Pin { return pintest.Full(t) }
-
-func plainPin(n int) clusterapi.Pin { return pintest.Plain(n) }
-
-func listPins(t testing.TB, s pintest.Lister) []clusterapi.Pin { return pintest.List(t, s) }
 
 // testMachine opens a machine in dir. Its failures fail the test.
 func testMachine(t testing.TB, dir string) *Machine {
@@ -35,7 +25,7 @@ func testMachineFatal(t testing.TB, dir string, fatal func(error)) *Machine {
 	t.Helper()
 	m, err := Open(Options{
 		Dir: filepath.Join(dir, "state"), Scratch: filepath.Join(dir, "restore"), CacheBytes: 1 << 20,
-		Logger: testLogger(t), Fatal: fatal,
+		Logger: pintest.Logger(), Fatal: fatal,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -53,8 +43,6 @@ func testMachineFatal(t testing.TB, dir string, fatal func(error)) *Machine {
 	return m
 }
 
-func testLogger(testing.TB) *slog.Logger { return pintest.Logger() }
-
 // dump returns the whole state, without the events, which are not in snapshots.
 func dump(t testing.TB, s *Store) map[string]string {
 	t.Helper()
@@ -69,9 +57,7 @@ func dump(t testing.TB, s *Store) map[string]string {
 			all[string(key)] = string(it.Value())
 		}
 	}
-	if err := it.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, it.Close())
 	return all
 }
 
@@ -81,9 +67,7 @@ func golden(t testing.TB, name string, got []byte) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if os.Getenv("UPDATE_GOLDEN") != "" {
-		if err := os.WriteFile(path, got, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(path, got, 0o600))
 	}
 	want, err := os.ReadFile(path)
 	if err != nil {

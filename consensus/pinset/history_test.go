@@ -10,6 +10,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -28,7 +29,7 @@ func told(t *testing.T, m *Machine, after Position) []string {
 }
 
 func namedPin(n int, name string) Op {
-	p := plainPin(n)
+	p := pintest.Plain(n)
 	p.Name = name
 	return PinOp(p)
 }
@@ -76,7 +77,7 @@ func TestHistoryForgets(t *testing.T) {
 	for i := range entries {
 		ops := make([]Op, batch)
 		for j := range ops {
-			ops[j] = PinOp(plainPin(j))
+			ops[j] = PinOp(pintest.Plain(j))
 		}
 		m.Apply(command(t, uint64(i+1), 1, uint64(i+1), ops...))
 	}
@@ -96,9 +97,7 @@ func TestHistoryForgets(t *testing.T) {
 		}
 	}
 	source := filledMachine(t, t.TempDir(), entries+5)
-	if err := restoreBytes(m, takeSnapshot(t, source)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, restoreBytes(m, takeSnapshot(t, source)))
 	if _, err := m.Events(t.Context(), EndOf(uint64(entries)), 1); !errors.Is(err, ErrCompacted) {
 		t.Errorf("after a restore: got %v", err)
 	}
@@ -126,19 +125,17 @@ func TestRemoved(t *testing.T) {
 		}
 		seen = now
 	}
-	apply(PinOp(plainPin(1)), PinOp(plainPin(2)), SetValueOp("a", nil))
+	apply(PinOp(pintest.Plain(1)), PinOp(pintest.Plain(2)), SetValueOp("a", nil))
 	expect("nothing", true)
 	apply(UnpinOp(pintest.Cid(1)), UnpinOp(pintest.Cid(9)), DelValueOp("a"))
-	apply(UnpinOp(pintest.Cid(2)), PinOp(plainPin(2)))
+	apply(UnpinOp(pintest.Cid(2)), PinOp(pintest.Plain(2)))
 	expect("one, and one that was pinned again", true, pintest.Cid(1), pintest.Cid(2))
 	apply(UnpinOp(pintest.Cid(2)))
 	expect("another", true, pintest.Cid(2))
 	expect("nothing more", true)
 
 	source := filledMachine(t, t.TempDir(), 40)
-	if err := restoreBytes(m, takeSnapshot(t, source)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, restoreBytes(m, takeSnapshot(t, source)))
 	index = m.Applied()
 	expect("another state", false)
 	expect("nothing since", true)
@@ -147,7 +144,7 @@ func TestRemoved(t *testing.T) {
 	for first := 0; first < maxRemoved; first += 1000 {
 		pins, unpins := make([]Op, 1000), make([]Op, 1000)
 		for i := range pins {
-			pins[i], unpins[i] = PinOp(plainPin(100_000+first+i)), UnpinOp(pintest.Cid(100_000+first+i))
+			pins[i], unpins[i] = PinOp(pintest.Plain(100_000+first+i)), UnpinOp(pintest.Cid(100_000+first+i))
 		}
 		apply(pins...)
 		apply(unpins...)

@@ -15,7 +15,7 @@ import (
 func entryWith(layout Layout, origins ...Copies) Entry {
 	e := Entry{Cid: pintest.Cid(1), Layout: layout}
 	for i, origin := range origins {
-		e = e.With(Claim{Owner: []string{"", "ann", "bob"}[i], Pin: plainPin(1), Copies: origin})
+		e = e.With(Claim{Owner: []string{"", "ann", "bob"}[i], Pin: pintest.Plain(1), Copies: origin})
 	}
 	return e
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // Pins are ordered by date, even if an earlier build without this index has written the state.
@@ -16,7 +18,7 @@ func TestScanByDate(t *testing.T) {
 	m := testMachine(t, dir)
 	want := []string{"1980", "1999", "2020", "2021"}
 	for i, year := range []int{2021, 1980, 2020, 1999} {
-		p := plainPin(i)
+		p := pintest.Plain(i)
 		p.Name, p.Timestamp = fmt.Sprint(year), time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)
 		index := uint64(i + 1)
 		m.Apply(command(t, index, 1, index, PinOp(p)))

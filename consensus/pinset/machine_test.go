@@ -11,6 +11,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -59,11 +60,12 @@ func TestApplySeesItsOwnWrites(t *testing.T) {
 			m := testMachine(t, t.TempDir())
 			a, b := pintest.Cid(1), pintest.Cid(2)
 			logs := []*raft.Log{
-				command(t, 1, 1, 1, UnpinOp(a), PinOp(plainPin(1)), UnpinOp(a), UnpinOp(a), PinOp(plainPin(1))),
+				command(t, 1, 1, 1, UnpinOp(a), PinOp(pintest.Plain(1)), UnpinOp(a), UnpinOp(a),
+					PinOp(pintest.Plain(1))),
 				{Index: 2, Type: raft.LogCommand},
 				{Index: 3, Type: raft.LogConfiguration, Data: []byte("not ours")},
-				command(t, 4, 1, 2, PinOp(plainPin(2)), UnpinOp(b)),
-				command(t, 5, 2, 1, UnpinOp(b), UnpinOp(a), PinOp(plainPin(2))),
+				command(t, 4, 1, 2, PinOp(pintest.Plain(2)), UnpinOp(b)),
+				command(t, 5, 2, 1, UnpinOp(b), UnpinOp(a), PinOp(pintest.Plain(2))),
 			}
 			var replies []any
 			if split {
@@ -80,7 +82,7 @@ func TestApplySeesItsOwnWrites(t *testing.T) {
 					t.Errorf("entry %d: not found %v, want %v", i, got, want)
 				}
 			}
-			if got := listPins(t, m); len(got) != 1 || got[0].Cid != b {
+			if got := pintest.List(t, m); len(got) != 1 || got[0].Cid != b {
 				t.Errorf("got pins %v", got)
 			}
 			if got := m.Applied(); got != 5 {
@@ -92,7 +94,7 @@ func TestApplySeesItsOwnWrites(t *testing.T) {
 
 func TestEmptyEntriesDoNotCountAsApplied(t *testing.T) {
 	m := testMachine(t, t.TempDir())
-	m.Apply(command(t, 1, 1, 1, PinOp(plainPin(1))))
+	m.Apply(command(t, 1, 1, 1, PinOp(pintest.Plain(1))))
 	before := dump(t, m.Store)
 	m.ApplyBatch([]*raft.Log{{Index: 2, Type: raft.LogCommand},
 		{Index: 3, Type: raft.LogConfiguration}})
@@ -106,22 +108,22 @@ func TestEmptyEntriesDoNotCountAsApplied(t *testing.T) {
 func TestFieldsDoNotLeakBetweenPins(t *testing.T) {
 	dir := t.TempDir()
 	m := testMachine(t, dir)
-	full, again := fullPin(t), plainPin(1000) // the same CID
-	want := map[clusterapi.Cid]clusterapi.Pin{full.Cid: again, pintest.Cid(1): plainPin(1),
-		pintest.Cid(2): plainPin(2),
-		pintest.Cid(3): plainPin(3)}
+	full, again := pintest.Full(t), pintest.Plain(1000) // the same CID
+	want := map[clusterapi.Cid]clusterapi.Pin{full.Cid: again, pintest.Cid(1): pintest.Plain(1),
+		pintest.Cid(2): pintest.Plain(2),
+		pintest.Cid(3): pintest.Plain(3)}
 	m.ApplyBatch([]*raft.Log{
-		command(t, 1, 1, 1, PinOp(full), PinOp(plainPin(1))),
-		command(t, 2, 1, 2, PinOp(plainPin(2))),
+		command(t, 1, 1, 1, PinOp(full), PinOp(pintest.Plain(1))),
+		command(t, 2, 1, 2, PinOp(pintest.Plain(2))),
 	})
-	m.Apply(command(t, 3, 1, 3, PinOp(plainPin(3))))
+	m.Apply(command(t, 3, 1, 3, PinOp(pintest.Plain(3))))
 	if p, err := m.Get(t.Context(), full.Cid); err != nil || !reflect.DeepEqual(p, full) {
 		t.Errorf("got %+v, %v, want %+v", p, err, full)
 	}
 	m.Apply(command(t, 4, 1, 4, PinOp(again)))
 	check := func(m *Machine) {
 		t.Helper()
-		for _, p := range listPins(t, m) {
+		for _, p := range pintest.List(t, m) {
 			w := want[p.Cid]
 			w.Origins = []clusterapi.Multiaddr{}
 			if !reflect.DeepEqual(p, w) {
@@ -130,19 +132,17 @@ func TestFieldsDoNotLeakBetweenPins(t *testing.T) {
 		}
 	}
 	check(m)
-	if err := m.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, m.Close())
 	check(testMachine(t, dir))
 }
 
 func TestRepeatedEntryIsAppliedOnce(t *testing.T) {
 	dir := t.TempDir()
 	m := testMachine(t, dir)
-	m.Apply(command(t, 1, 1, 1, PinOp(plainPin(1))))
+	m.Apply(command(t, 1, 1, 1, PinOp(pintest.Plain(1))))
 	unpin := command(t, 2, 1, 2, UnpinOp(pintest.Cid(1)), UnpinOp(pintest.Cid(9)))
 	first := m.Apply(unpin)
-	m.Apply(command(t, 3, 2, 1, PinOp(plainPin(1))))
+	m.Apply(command(t, 3, 2, 1, PinOp(pintest.Plain(1))))
 	again := *unpin
 	again.Index = 4
 	same := *unpin
@@ -160,9 +160,7 @@ func TestRepeatedEntryIsAppliedOnce(t *testing.T) {
 		t.Errorf("applied %d, want 5", m.Applied())
 	}
 	// Outcomes and the applied index survive a restart.
-	if err := m.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, m.Close())
 	m = testMachine(t, dir)
 	if r := m.Apply(&same); r != nil {
 		t.Errorf("an entry below the applied index gave %+v", r)
@@ -178,7 +176,7 @@ func TestEntryOlderThanTheWindowIsForgotten(t *testing.T) {
 	index := uint64(0)
 	apply := func(seq uint64) Reply {
 		index++
-		return m.Apply(command(t, index, 1, seq, PinOp(plainPin(int(seq))))).(Reply)
+		return m.Apply(command(t, index, 1, seq, PinOp(pintest.Plain(int(seq))))).(Reply)
 	}
 	for seq := uint64(2); seq <= ClientWindow; seq++ {
 		if r := apply(seq); r.Index != index {
@@ -209,7 +207,7 @@ func TestClientTableIsBoundedAndDeterministic(t *testing.T) {
 	index := uint64(0)
 	apply := func(n int, seq uint64) {
 		index++
-		l := command(t, index, 0, seq, PinOp(plainPin(n)))
+		l := command(t, index, 0, seq, PinOp(pintest.Plain(n)))
 		id := client(n)
 		copy(l.Data[1:], id[:])
 		steady.Apply(l)
@@ -219,9 +217,7 @@ func TestClientTableIsBoundedAndDeterministic(t *testing.T) {
 		apply(n, 1)
 	}
 	apply(0, 2) // no longer the least recent
-	if err := restarted.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, restarted.Close())
 	restarted = testMachine(t, dirs[1])
 	for n := range 5 {
 		apply(maxClients+n, 1)
@@ -242,12 +238,12 @@ func TestClientTableIsBoundedAndDeterministic(t *testing.T) {
 func TestUnreadableEntryStopsTheMachine(t *testing.T) {
 	var fatal []error
 	m := testMachineFatal(t, t.TempDir(), func(err error) { fatal = append(fatal, err) })
-	m.Apply(command(t, 1, 1, 1, PinOp(plainPin(1))))
+	m.Apply(command(t, 1, 1, 1, PinOp(pintest.Plain(1))))
 	before := dump(t, m.Store)
 	got := m.ApplyBatch([]*raft.Log{
-		command(t, 2, 1, 2, PinOp(plainPin(2))),
+		command(t, 2, 1, 2, PinOp(pintest.Plain(2))),
 		{Index: 3, Type: raft.LogCommand, Data: []byte("no entry")},
-		command(t, 4, 1, 3, PinOp(plainPin(4))),
+		command(t, 4, 1, 3, PinOp(pintest.Plain(4))),
 	})
 	if len(fatal) != 1 || !errors.Is(fatal[0], ErrCorrupt) {
 		t.Errorf("fatal errors %v, want one ErrCorrupt", fatal)
@@ -260,7 +256,7 @@ func TestUnreadableEntryStopsTheMachine(t *testing.T) {
 	if !maps.Equal(before, dump(t, m.Store)) || m.Applied() != 1 {
 		t.Error("part of the batch was applied")
 	}
-	if r := m.Apply(command(t, 5, 1, 4, PinOp(plainPin(5)))).(Reply); r.Err == nil {
+	if r := m.Apply(command(t, 5, 1, 4, PinOp(pintest.Plain(5)))).(Reply); r.Err == nil {
 		t.Error("the machine went on")
 	}
 	if _, err := m.Snapshot(); err == nil {
@@ -271,7 +267,7 @@ func TestUnreadableEntryStopsTheMachine(t *testing.T) {
 func TestReads(t *testing.T) {
 	m := testMachine(t, t.TempDir())
 	for n := range 20 {
-		m.Apply(command(t, uint64(n+1), 1, uint64(n+1), PinOp(plainPin(n))))
+		m.Apply(command(t, uint64(n+1), 1, uint64(n+1), PinOp(pintest.Plain(n))))
 	}
 	// Callers compare it by identity.
 	if _, err := m.Get(t.Context(), pintest.Cid(99)); err != state.ErrNotFound {
@@ -280,7 +276,7 @@ func TestReads(t *testing.T) {
 	if has, err := m.Has(t.Context(), pintest.Cid(99)); has || err != nil {
 		t.Errorf("Has of an absent pin: %v, %v", has, err)
 	}
-	pins := listPins(t, m)
+	pins := pintest.List(t, m)
 	for i := 1; i < len(pins); i++ {
 		if pins[i-1].Cid.KeyString() >= pins[i].Cid.KeyString() {
 			t.Errorf("pins %d and %d are out of order", i-1, i)
@@ -329,15 +325,16 @@ func TestChanges(t *testing.T) {
 		}
 		return set
 	}
-	m.Apply(command(t, 1, 1, 1, PinOp(plainPin(1)), UnpinOp(pintest.Cid(7)), PinOp(plainPin(2))))
+	m.Apply(command(t, 1, 1, 1, PinOp(pintest.Plain(1)), UnpinOp(pintest.Cid(7)),
+		PinOp(pintest.Plain(2))))
 	m.Apply(command(t, 2, 1, 2, UnpinOp(pintest.Cid(1))))
 	if got, want := next(), (map[clusterapi.Cid]bool{pintest.Cid(1): true,
 		pintest.Cid(2): true}); !maps.Equal(
 		got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	m.Apply(command(t, 3, 1, 1, PinOp(plainPin(1)))) // repeated: no change
-	m.Apply(command(t, 4, 1, 3, PinOp(plainPin(3))))
+	m.Apply(command(t, 3, 1, 1, PinOp(pintest.Plain(1)))) // repeated: no change
+	m.Apply(command(t, 4, 1, 3, PinOp(pintest.Plain(3))))
 	if got, want := next(), (map[clusterapi.Cid]bool{pintest.Cid(3): true}); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -16,6 +16,9 @@ import (
 	"github.com/hashicorp/raft"
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
+
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // verify recomputes the indexes and the counter from the pins.
@@ -124,7 +127,7 @@ func (m *model) applyValue(index uint64, op Op) error {
 
 func (m *model) randomOp(r *rand.Rand) Op {
 	n := r.IntN(12)
-	p := plainPin(n)
+	p := pintest.Plain(n)
 	if r.IntN(2) == 0 {
 		p.Name = []string{"a", "ab", "b", "a\x00", "a\x00b", strings.Repeat("a", 600), "ä"}[r.IntN(7)]
 	}
@@ -134,7 +137,7 @@ func (m *model) randomOp(r *rand.Rand) Op {
 	}
 	op := []Op{
 		PinOp(p), PinOp(p), UnpinOp(p.Cid),
-		SetMemberOp(testPeer(n%3), []byte(strings.Repeat("r", r.IntN(3)))), DelMemberOp(testPeer(n % 3)),
+		SetMemberOp(pintest.Peer(n%3), []byte(strings.Repeat("r", r.IntN(3)))), DelMemberOp(pintest.Peer(n % 3)),
 		SetValueOp(fmt.Sprint("space", n%2, "/key", n%3), []byte(strings.Repeat("v", r.IntN(3)))),
 		DelValueOp(fmt.Sprint("space", n%2, "/key", n%3)),
 	}[r.IntN(7)]
@@ -152,7 +155,7 @@ func (m *model) randomOp(r *rand.Rand) Op {
 func (m *model) compare(t *testing.T, got *Machine) {
 	t.Helper()
 	pins := map[clusterapi.Cid]clusterapi.Pin{}
-	for _, p := range listPins(t, got) {
+	for _, p := range pintest.List(t, got) {
 		pins[p.Cid] = p
 		if e, err := got.Entry(t.Context(), p.Cid); err != nil || e.Revision != m.revisions[p.Cid] {
 			t.Errorf("pin %s: revision %d, %v, want %d", p.Cid, e.Revision, err, m.revisions[p.Cid])
@@ -240,14 +243,10 @@ func TestMachineMatchesModel(t *testing.T) {
 				}
 				switch r.IntN(12) {
 				case 0:
-					if err := m.Close(); err != nil {
-						t.Fatal(err)
-					}
+					testkit.Must(t, m.Close())
 					m = testMachine(t, dir)
 				case 1:
-					if err := restoreBytes(m, takeSnapshot(t, m)); err != nil {
-						t.Fatal(err)
-					}
+					testkit.Must(t, restoreBytes(m, takeSnapshot(t, m)))
 				}
 			}
 			want.compare(t, m)
@@ -258,9 +257,9 @@ func TestMachineMatchesModel(t *testing.T) {
 // A snapshot whose indexes or counter disagree with its pins is refused.
 func TestInconsistentSnapshotsAreRefused(t *testing.T) {
 	m := testMachine(t, t.TempDir())
-	named := plainPin(1)
+	named := pintest.Plain(1)
 	named.Name = "name"
-	m.Apply(command(t, 1, 1, 1, PinOp(named), PinOp(plainPin(2))))
+	m.Apply(command(t, 1, 1, 1, PinOp(named), PinOp(pintest.Plain(2))))
 	all := dump(t, m.Store)
 	nameKey := string(indexKeys(named)[0])
 	for what, change := range map[string]func(map[string]string){
@@ -281,13 +280,9 @@ func TestInconsistentSnapshotsAreRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, k := range slices.Sorted(maps.Keys(records)) {
-			if err := w.record([]byte(k), []byte(records[k])); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, w.record([]byte(k), []byte(records[k])))
 		}
-		if err := w.finish(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, w.finish())
 		if err := restoreBytes(m, b.Bytes()); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("%s: got error %v, want ErrCorrupt", what, err)
 		}

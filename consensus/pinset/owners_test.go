@@ -64,7 +64,7 @@ func newOwnersSim(t *testing.T, seed uint64) *ownersSim {
 
 func (s *ownersSim) open() *Machine {
 	m, err := Open(Options{
-		FS: vfs.NewMem(), Dir: "state", Scratch: "restore", CacheBytes: 1 << 20, Logger: testLogger(s),
+		FS: vfs.NewMem(), Dir: "state", Scratch: "restore", CacheBytes: 1 << 20, Logger: pintest.Logger(),
 		Fatal: func(err error) { s.Errorf("fatal: %v", err) },
 	})
 	if err != nil {
@@ -163,7 +163,7 @@ func (s *ownersSim) pin(owner string, p, n int) {
 			claim.Pin = Strictest(claim.Pin, e.PinOf(owner))
 		}
 		next := e.With(claim)
-		next.Pin.Allocations = []peer.ID{testPeer(s.random.IntN(3))}
+		next.Pin.Allocations = []peer.ID{pintest.Peer(s.random.IntN(3))}
 		return next, charge
 	})
 	held := s.promised[n][owner]
@@ -263,7 +263,7 @@ func (s *ownersSim) expire() {
 
 // leave transfers the pins of one member to another.
 func (s *ownersSim) leave() {
-	gone, other := testPeer(s.random.IntN(3)), testPeer(s.random.IntN(3))
+	gone, other := pintest.Peer(s.random.IntN(3)), pintest.Peer(s.random.IntN(3))
 	for n := range ownedCids {
 		e, err := s.peers[0].Entry(s.Context(), pintest.Cid(n))
 		if err != nil {

@@ -31,7 +31,7 @@ func TestScanFindsOwnNames(t *testing.T) {
 		if random.IntN(4) == 0 {
 			e = e.Without(func(c Claim) bool { return c.Owner == owner })
 		} else {
-			p := plainPin(n)
+			p := pintest.Plain(n)
 			p.Name = []string{"", "a", "a\x00", "ab", "b", "c"}[random.IntN(6)]
 			p.Metadata = map[string]string{"k": fmt.Sprint(random.IntN(3))}
 			p.Timestamp = time.Unix(random.Int64N(5), 0)

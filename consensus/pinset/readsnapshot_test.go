@@ -8,6 +8,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -50,7 +51,7 @@ func TestReadSnapshot(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer release()
-			b.do(true, UnpinOp(pintest.Cid(1)), PinOp(plainPin(2)), PinOp(plainPin(3)),
+			b.do(true, UnpinOp(pintest.Cid(1)), PinOp(pintest.Plain(2)), PinOp(pintest.Plain(3)),
 				SetValueOp("key/a", []byte("new")))
 			if got, errs := readAll(ctx, b.machine); got != before || errors.Join(errs...) != nil {
 				t.Errorf("the moment has\n%s\nwant\n%s\n%v", got, before, errs)
@@ -58,9 +59,7 @@ func TestReadSnapshot(t *testing.T) {
 			if got, _ := readAll(WithoutReadSnapshot(ctx), b.machine); got == before {
 				t.Error("a thawed context still reads the moment")
 			}
-			if err := test.end(b.machine, release); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, test.end(b.machine, release))
 			_, errs := readAll(ctx, b.machine)
 			for i, err := range errs {
 				if !errors.Is(err, test.want) {

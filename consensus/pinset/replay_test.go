@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // crashable is a machine with a log, on a disk that loses all unsynced data in a power cut.
@@ -32,7 +33,7 @@ func newCrashable(t *testing.T) *crashable {
 func (c *crashable) open(fs vfs.FS) {
 	c.t.Helper()
 	m, err := Open(Options{FS: fs, Dir: "state", Scratch: "restore", CacheBytes: 1 << 20,
-		Logger: testLogger(c.t), Fatal: func(err error) { c.t.Errorf("fatal: %v", err) }})
+		Logger: pintest.Logger(), Fatal: func(err error) { c.t.Errorf("fatal: %v", err) }})
 	c.must(err)
 	c.t.Cleanup(func() { c.must(m.Close()) })
 	c.Machine = m
@@ -96,7 +97,7 @@ func TestReplayedSpacesSurviveAPowerCut(t *testing.T) {
 			} {
 				before := c.db.Metrics().Flush.Count
 				for n := range replayEntries {
-					c.Apply(c.propose(PinOp(plainPin(n))))
+					c.Apply(c.propose(PinOp(pintest.Plain(n))))
 				}
 				c.Apply(c.propose(step.op))
 				if flushes := c.db.Metrics().Flush.Count - before; flushes != 0 {
@@ -129,10 +130,10 @@ func TestReplayNeedsTheRecordedEntry(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCrashable(t)
-			c.Apply(c.propose(PinOp(plainPin(1))))
+			c.Apply(c.propose(PinOp(pintest.Plain(1))))
 			e := c.propose(SetValueOp("deny/one", nil))
 			c.Apply(e)
-			c.propose(PinOp(plainPin(2)))
+			c.propose(PinOp(pintest.Plain(2)))
 			change(c, e)
 			if applied := c.afterPowerCut().Applied(); applied != 0 {
 				t.Errorf("the log was replayed up to entry %d, want no replay", applied)

@@ -16,6 +16,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -54,7 +55,7 @@ func grow(b *testing.B, end int, named bool) {
 		for first := n; n < goal; {
 			ops := make([]Op, 0, perEntry)
 			for range min(perEntry, goal-n) {
-				p := plainPin(n)
+				p := pintest.Plain(n)
 				if named {
 					p.Name, p.Metadata = fmt.Sprintf("file %d", n),
 						map[string]string{"owner": fmt.Sprint(n % 1000)}
@@ -90,9 +91,7 @@ func grow(b *testing.B, end int, named bool) {
 		residentMiB(b))
 	begin = time.Now()
 	w := countingWriter{}
-	if err := m.Backup(&w); err != nil {
-		b.Fatal(err)
-	}
+	testkit.Must(b, m.Backup(&w))
 	b.Logf("snapshot: %d bytes/pin in %v, resident %d MiB", w.n/n, time.Since(begin), residentMiB(b))
 }
 
@@ -122,9 +121,7 @@ func readSome(b *testing.B, m *Machine, n int) time.Duration {
 // cpuTime returns the processor time of all threads of this process.
 func cpuTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
+	testkit.Must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 

@@ -10,6 +10,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -43,7 +44,7 @@ func scanned(t *testing.T) *Machine {
 	long := strings.Repeat("l", maxTermBytes)
 	for i, name := range []string{"", "b", "a", "ab", "a\x00", "b/1", "b/2", "b/10", long + "1",
 		long + "2", "ÿ", ""} {
-		p := plainPin(i)
+		p := pintest.Plain(i)
 		p.Name = name
 		p.Metadata = map[string]string{"odd": fmt.Sprint(i % 2), "n": fmt.Sprintf("%02d", i),
 			long + "k": long + "v" + name}
@@ -105,7 +106,7 @@ func TestCursorsSurviveChanges(t *testing.T) {
 		"by metadata": {MetaKey: "k", MetaValue: "v"}} {
 		m := testMachine(t, t.TempDir())
 		pin := func(n int) Op {
-			p := plainPin(n)
+			p := pintest.Plain(n)
 			p.Name, p.Metadata = fmt.Sprintf("n%04d", n), map[string]string{"k": "v"}
 			return PinOp(p)
 		}
@@ -131,9 +132,7 @@ func TestCursorsSurviveChanges(t *testing.T) {
 			}
 			// The last pin goes, new ones come, and the state moves to other files.
 			m.Apply(command(t, index, 1, index, UnpinOp(last), pin(1000+int(index))))
-			if err := restoreBytes(m, takeSnapshot(t, m)); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, restoreBytes(m, takeSnapshot(t, m)))
 		}
 		for n := range 100 {
 			if seen[pintest.Cid(n)] != 1 {

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -39,9 +40,7 @@ func takeSnapshot(t testing.TB, m *Machine) []byte {
 	}
 	defer snap.Release()
 	var sink memorySink
-	if err := snap.Persist(&sink); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, snap.Persist(&sink))
 	return sink.Bytes()
 }
 
@@ -51,9 +50,9 @@ func restoreBytes(m *Machine, b []byte) error { return m.Restore(io.NopCloser(by
 func filledMachine(t testing.TB, dir string, n int) *Machine {
 	t.Helper()
 	m := testMachine(t, dir)
-	m.Apply(command(t, 1, 1, 1, PinOp(fullPin(t)), UnpinOp(pintest.Cid(1))))
+	m.Apply(command(t, 1, 1, 1, PinOp(pintest.Full(t)), UnpinOp(pintest.Cid(1))))
 	for i := 2; i <= n; i++ {
-		m.Apply(command(t, uint64(i), 1, uint64(i), PinOp(plainPin(i))))
+		m.Apply(command(t, uint64(i), 1, uint64(i), PinOp(pintest.Plain(i))))
 	}
 	return m
 }
@@ -65,21 +64,18 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	m := testMachine(t, dir)
 	// The restore must remove the whole old state, in memory and on disk.
 	for i := 1; i <= 50; i++ {
-		m.Apply(command(t, uint64(i), 7, uint64(i), PinOp(plainPin(5000+i))))
+		m.Apply(command(t, uint64(i), 7, uint64(i), PinOp(pintest.Plain(5000+i))))
 	}
-	if err := m.db.Flush(); err != nil {
-		t.Fatal(err)
-	}
-	m.Apply(command(t, 51, 1, 51, PinOp(plainPin(6000)))) // the source forgot that client 1 had it
+	testkit.Must(t, m.db.Flush())
+	// the source forgot that client 1 had it
+	m.Apply(command(t, 51, 1, 51, PinOp(pintest.Plain(6000))))
 	m.dirty.take()
 	// A read that is in progress during the restore sees the old state.
 	old, err := m.db.NewIter(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := restoreBytes(m, snap); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, restoreBytes(m, snap))
 	n := 0
 	for old.First(); old.Valid(); old.Next() {
 		n++
@@ -94,13 +90,11 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	if ch, ok := m.dirty.take(); !ok || !ch.All {
 		t.Errorf("got changes %+v", ch)
 	}
-	if r := m.Apply(command(t, 1001, 1, 1000, PinOp(plainPin(1000)))).(Reply); r.Index != 1000 {
+	if r := m.Apply(command(t, 1001, 1, 1000, PinOp(pintest.Plain(1000)))).(Reply); r.Index != 1000 {
 		t.Errorf("the client table was not restored: %+v", r)
 	}
-	source.Apply(command(t, 1001, 1, 1000, PinOp(plainPin(1000))))
-	if err := m.Close(); err != nil {
-		t.Fatal(err)
-	}
+	source.Apply(command(t, 1001, 1, 1000, PinOp(pintest.Plain(1000))))
+	testkit.Must(t, m.Close())
 	if m = testMachine(t, dir); !maps.Equal(dump(t, m.Store), dump(t, source.Store)) {
 		t.Error("the restored state differs after reopening")
 	}
@@ -121,10 +115,8 @@ func TestSnapshotGolden(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := testMachine(t, t.TempDir())
-	if err := restoreBytes(m, data); err != nil {
-		t.Fatal(err)
-	}
-	if pins := listPins(t, m); len(pins) != 3 || m.Applied() != 3 {
+	testkit.Must(t, restoreBytes(m, data))
+	if pins := pintest.List(t, m); len(pins) != 3 || m.Applied() != 3 {
 		t.Errorf("got %d pins, applied %d", len(pins), m.Applied())
 	}
 }
@@ -187,13 +179,9 @@ func TestImpossibleSnapshotsAreRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, r := range records {
-				if err := w.record([]byte(r[0]), []byte(r[1])); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, w.record([]byte(r[0]), []byte(r[1])))
 			}
-			if err := w.finish(); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, w.finish())
 			var fatal []error
 			m := testMachineFatal(t, t.TempDir(), func(err error) { fatal = append(fatal, err) })
 			if err := restoreBytes(m, b.Bytes()); !errors.Is(err, ErrCorrupt) {
@@ -214,15 +202,11 @@ func TestSnapshotIsConsistent(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer snap.Release()
-	m.Apply(command(t, 11, 1, 11, PinOp(plainPin(11)), UnpinOp(pintest.Cid(2))))
+	m.Apply(command(t, 11, 1, 11, PinOp(pintest.Plain(11)), UnpinOp(pintest.Cid(2))))
 	var sink memorySink
-	if err := snap.Persist(&sink); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, snap.Persist(&sink))
 	other := testMachine(t, t.TempDir())
-	if err := restoreBytes(other, sink.Bytes()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, restoreBytes(other, sink.Bytes()))
 	if !maps.Equal(dump(t, other.Store), want) || other.Applied() != 10 {
 		t.Error("the snapshot is not the state at its moment")
 	}
@@ -293,21 +277,15 @@ func TestStateBehindItsSnapshotIsRestored(t *testing.T) {
 	if _, err := sink.Write(takeSnapshot(t, source)); err != nil {
 		t.Fatal(err)
 	}
-	if err := sink.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, sink.Close())
 	m := filledMachine(t, dir, 5)
-	if err := m.RestoreIfBehind(snaps); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, m.RestoreIfBehind(snaps))
 	if !maps.Equal(dump(t, m.Store), dump(t, source.Store)) {
 		t.Error("the state was not restored")
 	}
 	// A state newer than the snapshot stays as it is.
-	m.Apply(command(t, 26, 1, 26, PinOp(plainPin(26))))
-	if err := m.RestoreIfBehind(snaps); err != nil {
-		t.Fatal(err)
-	}
+	m.Apply(command(t, 26, 1, 26, PinOp(pintest.Plain(26))))
+	testkit.Must(t, m.RestoreIfBehind(snaps))
 	if m.Applied() != 26 {
 		t.Errorf("applied %d, want 26", m.Applied())
 	}
@@ -327,7 +305,7 @@ func TestForeignSnapshot(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			source := testMachine(t, t.TempDir())
 			for i := range c.clients {
-				call, err := EncodeCall(false, PinOp(plainPin(i)))
+				call, err := EncodeCall(false, PinOp(pintest.Plain(i)))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -336,7 +314,7 @@ func TestForeignSnapshot(t *testing.T) {
 			}
 			var fatal error
 			m := testMachineFatal(t, t.TempDir(), func(err error) { fatal = err })
-			m.Apply(command(t, 50, 255, 2, PinOp(plainPin(5000))))
+			m.Apply(command(t, 50, 255, 2, PinOp(pintest.Plain(5000))))
 			before := dump(t, m.Store)
 			err := restoreBytes(m, takeSnapshot(t, source))
 			if errors.Is(err, ErrDiverged) != c.foreign || errors.Is(fatal, ErrDiverged) != c.foreign {

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // Only changes of its own space and restores wake a caller of NextValues.
@@ -26,7 +29,7 @@ func TestNextValues(t *testing.T) {
 	if n := <-files; n != 1 {
 		t.Errorf("files changed at %d, want 1", n)
 	}
-	m.Apply(command(t, 2, 1, 2, PinOp(plainPin(1)), SetValueOp("key/one", nil)))
+	m.Apply(command(t, 2, 1, 2, PinOp(pintest.Plain(1)), SetValueOp("key/one", nil)))
 	if n := <-keys; n != 2 {
 		t.Errorf("keys changed at %d, want 2", n)
 	}
@@ -38,9 +41,7 @@ func TestNextValues(t *testing.T) {
 	default:
 	}
 	source := filledMachine(t, t.TempDir(), 9)
-	if err := restoreBytes(m, takeSnapshot(t, source)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, restoreBytes(m, takeSnapshot(t, source)))
 	if n := <-files; n != 9 {
 		t.Errorf("after a restore files changed at %d, want 9", n)
 	}

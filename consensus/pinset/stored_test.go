@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // FuzzDecode checks the decoders of log and state: accepted bytes have one meaning and encode to
@@ -18,7 +20,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(good[:len(good)-1])
 	f.Add(EncodeEntry(ClientID{}, 0))
 	f.Add([]byte{entryVersion})
-	pin, err := PinOp(fullPin(f)).payload()
+	pin, err := PinOp(pintest.Full(f)).payload()
 	if err != nil {
 		f.Fatal(err)
 	}

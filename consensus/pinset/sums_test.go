@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func content(size int) []byte { return fmt.Appendf(nil, `{"cid":"x","size":%d}`, size) }
@@ -59,9 +60,7 @@ func TestSumsFollowTheValues(t *testing.T) {
 	}
 	other := testMachine(t, t.TempDir())
 	other.Apply(command(t, 1, 1, 1, SetValueOp("object/gone/o/a", content(1))))
-	if err := errors.Join(restoreBytes(other, takeSnapshot(t, m)), m.Close()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(restoreBytes(other, takeSnapshot(t, m)), m.Close()))
 	expectSums(t, other, "after a snapshot", want)
 	expectSums(t, testMachine(t, dir), "after a restart", want)
 }
@@ -107,9 +106,7 @@ func TestWatch(t *testing.T) {
 	expect(busy, false)
 	expect(quiet, true, "a/b/new/", "a/b/old")
 	expect(quiet, true)
-	if err := restoreBytes(m, takeSnapshot(t, m)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, restoreBytes(m, takeSnapshot(t, m)))
 	expect(quiet, false)
 	if m.watches.keys != 0 || len(m.watches.byPrefix) != 0 {
 		t.Errorf("%d keys and %d watches are left", m.watches.keys, len(m.watches.byPrefix))

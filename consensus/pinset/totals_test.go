@@ -30,9 +30,9 @@ func keepTotals(t *testing.T, m *Machine) (stop func()) {
 }
 
 func randomPlacement(r *rand.Rand) Op {
-	p := plainPin(r.IntN(60))
+	p := pintest.Plain(r.IntN(60))
 	for _, n := range r.Perm(4)[:r.IntN(4)] {
-		p.Allocations = append(p.Allocations, testPeer(n))
+		p.Allocations = append(p.Allocations, pintest.Peer(n))
 		p.ReplicationFactorMin = 1 + r.IntN(2)
 		p.ReplicationFactorMax = 3
 	}
@@ -54,7 +54,7 @@ func compareTotals(t *testing.T, m *Machine, totals Totals) {
 	for _, g := range totals.Groups {
 		got[groupName(g.Template)] = g.Pins
 	}
-	for _, p := range listPins(t, m) {
+	for _, p := range pintest.List(t, m) {
 		want[groupName(p)]++
 	}
 	if !maps.Equal(got, want) || totals.Index != m.Applied() {
@@ -84,18 +84,14 @@ func TestTotalsMatchRecount(t *testing.T) {
 			switch r.IntN(30) {
 			case 0:
 				stop()
-				if err := m.Close(); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, m.Close())
 				m = testMachine(t, dir)
 				if _, counted := m.Totals(); counted {
 					t.Fatal("the totals are known before a count")
 				}
 				stop = keepTotals(t, m)
 			case 1:
-				if err := restoreBytes(m, takeSnapshot(t, m)); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, restoreBytes(m, takeSnapshot(t, m)))
 			}
 		}
 		compareTotals(t, m, awaitTotals(t, m))
@@ -116,10 +112,8 @@ func TestTotalsAfterRestore(t *testing.T) {
 	leader, behind := testMachine(t, t.TempDir()), testMachine(t, t.TempDir())
 	defer keepTotals(t, behind)()
 	awaitTotals(t, behind)
-	leader.Apply(command(t, 1, 1, 1, PinOp(plainPin(1)), PinOp(fullPin(t))))
-	if err := restoreBytes(behind, takeSnapshot(t, leader)); err != nil {
-		t.Fatal(err)
-	}
+	leader.Apply(command(t, 1, 1, 1, PinOp(pintest.Plain(1)), PinOp(pintest.Full(t))))
+	testkit.Must(t, restoreBytes(behind, takeSnapshot(t, leader)))
 	compareTotals(t, behind, awaitTotals(t, behind))
 }
 
@@ -128,7 +122,7 @@ func TestUnhandledChanges(t *testing.T) {
 	m := testMachine(t, t.TempDir())
 	for n := range 2 {
 		index := uint64(n + 1)
-		m.Apply(command(t, index, 1, index, PinOp(plainPin(n))))
+		m.Apply(command(t, index, 1, index, PinOp(pintest.Plain(n))))
 		if got := m.UnhandledChanges().CIDs; !slices.Contains(got, pintest.Cid(n)) {
 			t.Errorf("before Next: %v", got)
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
 // Values between two keys are in order and limited. All pages together have every value.
@@ -13,7 +15,7 @@ func TestValuesBetween(t *testing.T) {
 	for _, key := range []string{"a/1", "a/2", "a/20", "a/3", "b/1", "b/2"} {
 		ops = append(ops, SetValueOp(key, []byte("data of "+key)))
 	}
-	m.Apply(command(t, 1, 1, 1, append(ops, PinOp(plainPin(1)))...))
+	m.Apply(command(t, 1, 1, 1, append(ops, PinOp(pintest.Plain(1)))...))
 	for what, c := range map[string]struct {
 		from, to string
 		limit    int

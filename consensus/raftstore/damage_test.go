@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // offsets returns where to damage a file of some size: everywhere with FAULT_ALL, otherwise a
@@ -32,9 +34,7 @@ func offsets(size int) []int {
 func damage(t testing.TB, path string, at int, cut bool) {
 	t.Helper()
 	if cut {
-		if err := os.Truncate(path, int64(at)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.Truncate(path, int64(at)))
 		return
 	}
 	b, err := os.ReadFile(path)
@@ -42,9 +42,7 @@ func damage(t testing.TB, path string, at int, cut bool) {
 		t.Fatal(err)
 	}
 	b[at] ^= 1 << (at % 8)
-	if err := os.WriteFile(path, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(path, b, 0o600))
 }
 
 // content returns the size of a file without the zeros at its end. All formats here ignore them.
@@ -132,9 +130,7 @@ func writeSnapshot(t testing.TB, s *Snapshots, index uint64, data []byte) string
 	if _, err := sink.Write(data); err != nil {
 		t.Fatal(err)
 	}
-	if err := sink.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, sink.Close())
 	return sink.ID()
 }
 
@@ -201,14 +197,10 @@ func TestDamagedSnapshotIsDetected(t *testing.T) {
 		_, err = io.Copy(io.Discard, r)
 		return err
 	}
-	if err := read(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, read())
 	for _, at := range offsets(len(good)) {
 		for _, cut := range []bool{false, true} {
-			if err := os.WriteFile(path, good, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, os.WriteFile(path, good, 0o600))
 			damage(t, path, at, cut)
 			if err := read(); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), path) {
 				t.Errorf("byte %d, cut %v: got error %v, want one that names the file", at, cut, err)

@@ -14,6 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 	walfs "github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // testDisk is the real file system with injected faults.
@@ -140,9 +142,7 @@ var errSilent = errors.New("silent damage")
 // copyDir copies the files of a directory.
 func copyDir(t testing.TB, from, to string) {
 	t.Helper()
-	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.CopyFS(to, os.DirFS(from)))
 }
 
 func names(t testing.TB, dir string) []string {

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestLogKeepsEntriesAndVotes(t *testing.T) {
@@ -28,18 +30,14 @@ func TestLogKeepsEntriesAndVotes(t *testing.T) {
 		last, lastErr := l.LastIndex()
 		term, termErr := l.GetUint64([]byte("term"))
 		vote, voteErr := l.Get([]byte("vote"))
-		if err := errors.Join(firstErr, lastErr, termErr, voteErr, readAll(l, 51, 195)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, errors.Join(firstErr, lastErr, termErr, voteErr, readAll(l, 51, 195)))
 		if first != 51 || last != 195 || term != 7 || string(vote) != "peer" {
 			t.Errorf("entries %d to %d, term %d, vote %q", first, last, term, vote)
 		}
 		if err := l.GetLog(196, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
 			t.Errorf("an absent entry: %v", err)
 		}
-		if err := l.Close(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, l.Close())
 		l, fatal = testLog(t, dir, nil)
 	}
 	if len(*fatal) > 0 {
@@ -57,9 +55,7 @@ func TestFailedWritesAreFatal(t *testing.T) {
 	} {
 		dir, d := t.TempDir(), newDisk()
 		l, fatal := testLog(t, dir, d)
-		if err := appendEntries(l, 1, 5); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, appendEntries(l, 1, 5))
 		order(d)
 		if err := appendEntries(l, 6, 6); !errors.Is(err, syscall.EIO) {
 			t.Errorf("%s: got error %v", what, err)
@@ -85,18 +81,14 @@ func TestFailedVoteIsFatal(t *testing.T) {
 	dir := t.TempDir()
 	l, fatal := testLog(t, dir, nil)
 	spare := filepath.Join(dir, spareName)
-	if err := errors.Join(os.Remove(spare), os.Mkdir(spare, 0o700)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(os.Remove(spare), os.Mkdir(spare, 0o700)))
 	if err := l.SetUint64([]byte("term"), 1); err == nil {
 		t.Error("a vote that could not be written was accepted")
 	}
 	if len(*fatal) != 1 || !strings.Contains((*fatal)[0].Error(), filepath.Join(dir, metaName)) {
 		t.Errorf("fatal errors %v, want one that names the file", *fatal)
 	}
-	if err := os.Remove(spare); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Remove(spare))
 }
 
 // A full disk refuses entries. When there is space again, the log accepts them. No stored entry is
@@ -113,9 +105,7 @@ func TestFullDiskIsNotFatal(t *testing.T) {
 			l, fatal := testLog(t, dir, d)
 			hasSpace := true
 			l.opts.HasSpace = func() bool { return hasSpace }
-			if err := appendEntries(l, 1, 100); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, appendEntries(l, 1, 100))
 			p(d).Store(&full)
 			hasSpace = false
 			// Creating a file fails only when the next one is due, writes fail at once.
@@ -142,12 +132,8 @@ func TestFullDiskIsNotFatal(t *testing.T) {
 				t.Fatal("an entry was stored without space")
 			}
 			p(d).Store(nil)
-			if err := appendEntries(l, stored+1, stored+50); err != nil {
-				t.Fatal(err)
-			}
-			if err := l.Close(); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, appendEntries(l, stored+1, stored+50))
+			testkit.Must(t, l.Close())
 			l, _ = testLog(t, dir, nil)
 			last, err := l.LastIndex()
 			if err := errors.Join(err, readAll(l, 1, stored+50)); err != nil || last != stored+50 {

@@ -10,15 +10,15 @@ import (
 
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // sealTail appends until the last file is sealed and the disk has no free space for the next one.
 // It returns the list of files from before the seal, and the last stored entry.
 func sealTail(t *testing.T, l *Log, d *testDisk) (before types.PersistentState, stored uint64) {
 	t.Helper()
-	if err := appendEntries(l, 1, 100); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, appendEntries(l, 1, 100))
 	full := error(syscall.ENOSPC)
 	d.create.Store(&full)
 	for stored = 100; appendEntries(l, stored+1, stored+1) == nil; stored++ {
@@ -47,17 +47,11 @@ func TestSealedTailTakesAppends(t *testing.T) {
 				stored--
 				tearEnd(t, filepath.Join(dir, segment.FileName(before.Segments[len(before.Segments)-1])))
 			}
-			if err := errors.Join(l.meta.CommitState(before), l.mark.clear(), l.Close()); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, errors.Join(l.meta.CommitState(before), l.mark.clear(), l.Close()))
 
 			l, fatal := testLog(t, dir, nil)
-			if err := appendEntries(l, stored+1, stored+200); err != nil {
-				t.Fatal(err)
-			}
-			if err := l.Close(); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, appendEntries(l, stored+1, stored+200))
+			testkit.Must(t, l.Close())
 			l, _ = testLog(t, dir, nil)
 			if err := readAll(l, 1, stored+200); err != nil || len(*fatal) > 0 {
 				t.Errorf("read the log: %v; fatal: %v", err, *fatal)
@@ -76,9 +70,7 @@ func tearEnd(t *testing.T, path string) {
 	const frame = 8 // frames are aligned to this size
 	end := len(bytes.TrimRight(data, "\x00"))
 	clear(data[(end-1)/frame*frame:])
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(path, data, 0o600))
 }
 
 // Removing the last entries needs a new file. If the disk has no free space for it, the log is as
@@ -86,9 +78,7 @@ func tearEnd(t *testing.T, path string) {
 func TestTruncationOnAFullDisk(t *testing.T) {
 	dir, d := t.TempDir(), newDisk()
 	l, fatal := testLog(t, dir, d)
-	if err := appendEntries(l, 1, 100); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, appendEntries(l, 1, 100))
 	for _, first := range []uint64{100, 20} { // within the last file, and before it
 		full := error(syscall.ENOSPC)
 		d.create.Store(&full)

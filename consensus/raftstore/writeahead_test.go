@@ -8,6 +8,8 @@ import (
 
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/types"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // writeCounter counts the writes to a file.
@@ -41,13 +43,9 @@ func TestZerosStayAheadOfTheEntries(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := f.Sync(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, f.Sync())
 		extra += counter.writes - entries/2
-		if err := f.Close(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, f.Close())
 		opened, err = files.OpenWriter(dir, "log")
 	}
 	defer opened.Close()

@@ -44,23 +44,17 @@ func TestTable(t *testing.T) {
 				t.Fatalf("an absent record: %+v, %v", none, err)
 			}
 			none.Value = fruit{"red"}
-			if err := set(none); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, set(none))
 			if err := set(none); !errors.Is(err, consensus.ErrConflict) {
 				t.Errorf("stored over a newer record: %v", err)
 			}
-			if err := set(records.Record[fruit]{ID: "pear"}); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, set(records.Record[fruit]{ID: "pear"}))
 			value, err := state.Value(ctx, table.Prefix+"apple")
 			if visible := bytes.Contains(value.Data, []byte("red")); err != nil || visible != (name == "open") {
 				t.Errorf("the stored form is %q, %v", value.Data, err)
 			}
 			later := pinset.SetValueOp(table.Prefix+"later", []byte(`{"version":4}`))
-			if err := records.Commit(ctx, state, later); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, records.Commit(ctx, state, later))
 			if all, err := table.All(ctx); err == nil || all != nil {
 				t.Errorf("all, with an unreadable record: %+v, %v", all, err)
 			}
@@ -72,9 +66,7 @@ func TestTable(t *testing.T) {
 				all[0].Value.Colour != "red" {
 				t.Fatalf("readable: %+v, without %v, %v", all, skipped, err)
 			}
-			if err := records.Commit(ctx, state, table.Delete(all[0])); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, records.Commit(ctx, state, table.Delete(all[0])))
 			if gone, err := table.Get(ctx, "apple"); err != nil || gone.Revision != 0 {
 				t.Errorf("a deleted record: %+v, %v", gone, err)
 			}
@@ -124,9 +116,7 @@ func TestFollow(t *testing.T) {
 			})
 	}()
 	for i, id := range []string{"a", "b"} {
-		if err := records.Commit(ctx, state, table.Put(id, fruit{})); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, records.Commit(ctx, state, table.Put(id, fruit{})))
 		want := []string{"a", "b"}[:i+1]
 		testkit.Eventually(t, 20*time.Second, "the change is seen", func() bool {
 			select {

@@ -115,9 +115,7 @@ func TestCallsStreamBothWaysAndCarryTrailers(t *testing.T) {
 			t.Fatalf("got %q, %v; want %q", got, err, want)
 		}
 	}
-	if err := send.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, send.Close())
 	if rest, err := io.ReadAll(resp.Body); err != nil || len(rest) > 0 {
 		t.Errorf("then %q, %v", rest, err)
 	}

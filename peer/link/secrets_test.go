@@ -34,9 +34,7 @@ func TestSecretChangesWhileTheHostRuns(t *testing.T) {
 	h := hostWith(t, secrets)
 	to := peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}
 	before := hostWith(t, NewSecrets(secretOf(1)))
-	if err := before.Connect(t.Context(), to); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, before.Connect(t.Context(), to))
 	secrets.Use(secretOf(2), secretOf(1))
 	member := hostWith(t, NewSecrets(secretOf(1)))
 	connects := func(from host.Host) bool {

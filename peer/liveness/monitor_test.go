@@ -23,9 +23,7 @@ func connect(t *testing.T, listen string) network.Conn {
 		return h
 	}
 	here, there := open(libp2p.DefaultMuxers, RecordActivity), open()
-	if err := here.Connect(t.Context(), *host.InfoFromHost(there)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, here.Connect(t.Context(), *host.InfoFromHost(there)))
 	return here.Network().Conns()[0]
 }
 
