@@ -10,10 +10,11 @@ import (
 )
 
 // A member receives the address book from the leader. If both the member and the leader have new
-// addresses, they find each other through the addresses in a third member's greetings.
+// addresses, they find each other through the addresses in a third member's hellos.
 
-// knownAddrs returns this peer's addresses, and the addresses of the peers that have greeted it
-// recently. Each address ends with its peer's ID. It omits the peers that the receiver reaches.
+// knownAddrs returns this peer's addresses, and the addresses of the peers that have sent it a
+// hello recently. Each address ends with its peer's ID. It omits the peers that the receiver
+// reaches.
 func (t *Contacts) knownAddrs(self peer.AddrInfo, receiver peer.ID) []clusterapi.Multiaddr {
 	// The conversion fails only for an empty peer ID, and a host always has an ID.
 	all, _ := peer.AddrInfoToP2pAddrs(&self)
@@ -35,8 +36,8 @@ func (t *Contacts) knownAddrs(self peer.AddrInfo, receiver peer.ID) []clusterapi
 	return addrs
 }
 
-// storeAddrs adds the addresses from a greeting to the host's peerstore, so that later dials can
-// use them. They expire after helloTTL.
+// storeAddrs adds the addresses from a hello to the host's peerstore, so that later dials can use
+// them. They expire after helloTTL.
 func storeAddrs(h host.Host, hello Hello) {
 	for _, a := range hello.Addrs {
 		if addr, id := peer.SplitAddr(a.Value()); addr != nil && id != "" && id != h.ID() {

@@ -7,7 +7,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Two peers with new addresses meet through the greetings of a third one.
+// Two peers with new addresses meet through the hellos of a third one.
 func TestHellosCarryAddresses(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
 	var none, met Contacts
@@ -20,7 +20,7 @@ func TestHellosCarryAddresses(t *testing.T) {
 	}
 }
 
-// A peer passes on only what it heard from the owner of an address, because others may be late.
+// A peer forwards only addresses that it got from their owner, because others may be outdated.
 func TestSecondHandAddrsAreNotForwarded(t *testing.T) {
 	one, two, third := newHost(t), newHost(t), newHost(t)
 	var none, met, last Contacts

@@ -87,7 +87,7 @@ type AddressBook struct {
 	contacts *Contacts
 	now      func() time.Time // returns the cluster's time
 	machine  machine
-	recorded atomic.Bool // Recorded has found this peer's record
+	recorded atomic.Bool // CheckOwnRecord has found this peer's record
 }
 
 // readLocal returns the records of all peers, this one included, from this peer's applied state.

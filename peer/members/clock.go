@@ -12,9 +12,9 @@ import (
 // clocks, or the earlier clock if there are only two. One wrong clock therefore expires nothing
 // early.
 //
-// A member's clock is the time in its latest greeting plus the time that has passed here since.
-// That interval is measured on the monotonic clock, so even an old greeting stays usable. A peer
-// that is alone, or has not been greeted since its start, has only its own clock.
+// A member's clock is the time in its latest hello plus the time that has passed here since. That
+// interval is measured on the monotonic clock, so even an old hello stays usable. A peer that is
+// alone, or has received no hello since its start, has only its own clock.
 func (p *Membership) Now() time.Time {
 	now := time.Now()
 	clocks := []time.Time{now}
@@ -29,12 +29,12 @@ func (p *Membership) Now() time.Time {
 }
 
 // KnowsTime reports whether Now is based on a majority of the voters. A peer may be elected before
-// it has received any greeting.
+// it has received any hello.
 func (p *Membership) KnowsTime() bool {
 	return p.Contacts.hasMajority(p.o.Host.ID(), p.o.Consensus.RaftConfig.Voters())
 }
 
-// hasMajority reports whether this peer has greetings from a majority of voters, counting itself.
+// hasMajority reports whether this peer has hellos from a majority of voters, counting itself.
 func (t *Contacts) hasMajority(self peer.ID, voters []peer.ID) bool {
 	known := 0
 	for _, id := range voters {
@@ -45,7 +45,7 @@ func (t *Contacts) hasMajority(self peer.ID, voters []peer.ID) bool {
 	return known > len(voters)/2
 }
 
-// clock estimates the current time on the clock of the greeting's sender.
+// clock estimates the current time on the clock of the hello's sender.
 func (g receivedHello) clock(now time.Time) time.Time { return g.Time.Add(now.Sub(g.received)) }
 
 // median returns the middle time, or the earlier of two middle times, without a monotonic reading.

@@ -22,7 +22,7 @@ func TestMedianClock(t *testing.T) {
 	} {
 		now := right.Add(c.ahead[0])
 		clocks := []time.Time{now}
-		for _, ahead := range c.ahead[1:] { // greeted half a minute ago
+		for _, ahead := range c.ahead[1:] { // hellos from half a minute ago
 			hello := receivedHello{Hello: Hello{Time: right.Add(ahead - 30*time.Second)},
 				received: now.Add(-30 * time.Second)}
 			clocks = append(clocks, hello.clock(now))

@@ -12,16 +12,16 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// This file has all rules about twins. A twin has the ID of a running peer, and would vote in that
-// peer's name. Of several live processes with one ID, members accept only the one that started
+// This file has all rules about clones. A clone has the ID of a running peer, and would vote in
+// that peer's name. Of several live processes with one ID, members accept only the one that started
 // first. That process wins even if it runs on the copy of the directory, because it has voted since
 // the copy was made.
 //
-// A process counts as live only if it answers on its own connection, so a restart is never taken
-// for a twin. The process that started later is told to stop in the reply to its greeting.
+// A process counts as live only if it replies on its own connection, so a restart is never taken
+// for a clone. The process that started later is told to stop in the reply to its hello.
 
-// recordedAddrTimeout bounds the search for a twin at a member's recorded address. It is short,
-// because nobody may answer there after the member has moved.
+// recordedAddrTimeout bounds the search for a clone at a member's recorded address. It is short,
+// because nobody may reply there after the member has moved.
 const recordedAddrTimeout = time.Second
 
 // ErrClone reports another process with this peer's identity, for example after a copy of its data
@@ -29,7 +29,7 @@ const recordedAddrTimeout = time.Second
 var ErrClone = errors.New("a data directory and its copy must not be used by two peers; " +
 	"a further peer needs an empty directory and a name of its own")
 
-// errLaterClone reports that the process at the other end of a call is a twin that started later.
+// errLaterClone reports that the process at the other end of a call is a clone that started later.
 var errLaterClone = errors.New("another process with its identity started first")
 
 // cloneError returns ErrClone, preceded by the reason why this peer must stop.
@@ -40,7 +40,7 @@ func alreadyRunning(addr string) string {
 	return "another peer with the identity of this one is running already (at " + addr + ")"
 }
 
-// CloneNotice is a notice in a greeting: another process has the ID of the receiver.
+// CloneNotice is a notice in a hello: another process has the ID of the receiver.
 type CloneNotice struct {
 	At    string `json:"At"`    // the IP address of the other process
 	First bool   `json:"First"` // the other process started first, so the receiver must stop
@@ -52,8 +52,8 @@ type refusedClone struct {
 	refusedAt time.Time
 }
 
-// notice returns the value for Hello.Twin, which tells the accepted process that its twin was
-// refused. It returns nil if no twin was refused within helloTTL.
+// notice returns the value for Hello.Clone, which tells the accepted process that its clone was
+// refused. It returns nil if no clone was refused within helloTTL.
 func (t refusedClone) notice() *CloneNotice {
 	if time.Since(t.refusedAt) >= helloTTL {
 		return nil
@@ -61,8 +61,8 @@ func (t refusedClone) notice() *CloneNotice {
 	return &CloneNotice{At: t.ip}
 }
 
-// storeClone records that a twin of a peer was refused. It returns true unless a twin of that peer
-// was already refused within helloTTL.
+// storeClone records that a clone of a peer was refused. It returns true unless a clone of that
+// peer was already refused within helloTTL.
 func (t *Contacts) storeClone(id peer.ID, ip string) (first bool) {
 	t.update(id, func(c *contact) {
 		first = c.clone.notice() == nil
@@ -86,34 +86,34 @@ func (g *cloneGuard) refuseClone(id peer.ID, later, first liveProcess) {
 	}
 }
 
-// noteOwnClone records a notice that another peer has refused a twin of this one.
+// noteOwnClone records a notice that another peer has refused a clone of this one.
 func (g *cloneGuard) noteOwnClone(notice *CloneNotice) {
 	if notice != nil && !notice.First && g.contacts.storeClone(g.o.Host.ID(), notice.At) {
 		g.o.Logger.Error("another peer with the identity of this one was refused", "at", notice.At)
 	}
 }
 
-// Admits is the [link.Check] for raft and all other streams except greetings. It refuses a process
-// that has an incompatible release, or that started later than its twin. Raft must not receive even
-// one message from such a twin: copied peers may have elected their own leader, whose term and log
-// would displace those of the cluster.
+// Admits is the [link.Check] for raft and all other streams except hellos. It refuses a process
+// that has an incompatible release, or that started later than its clone. Raft must not receive
+// even one message from such a clone: copied peers may have elected their own leader, whose term
+// and log would displace those of the cluster.
 //
-// The connection of a refused twin stays open, because a greeting must tell the twin to stop.
+// The connection of a refused clone stays open, because a hello must tell the clone to stop.
 func (p *Membership) Admits(conn network.Conn, admittedBefore bool) bool {
 	var record member
-	// A twin may connect while the earlier process with its ID has no connection: just after this
+	// A clone may connect while the earlier process with its ID has no connection: just after this
 	// peer's start, or while that process reconnects. In those cases, also look for the earlier
 	// process at the addresses in the address book.
 	if id := conn.RemotePeer(); !admittedBefore || p.Contacts.get(id).clone.notice() != nil {
-		// If the address book is unreadable, only the open connections are searched for a twin.
+		// If the address book is unreadable, only the open connections are searched for a clone.
 		book, _ := p.Book.readLocal(context.Background())
 		record = book[id]
 	}
 	return p.clones.startedFirst(conn, record) && p.admitsRelease(conn)
 }
 
-// startedFirst reports whether the process behind a connection has no earlier twin. It looks for
-// twins on all connections, and at the addresses in the record.
+// startedFirst reports whether the process behind a connection has no earlier clone. It looks for
+// clones on all connections, and at the addresses in the record.
 func (g *cloneGuard) startedFirst(conn network.Conn, record member) bool {
 	id, addrs := conn.RemotePeer(), record.Addrs
 	var unconnected []liveProcess
@@ -141,20 +141,20 @@ func (g *cloneGuard) startedFirst(conn network.Conn, record member) bool {
 	return true
 }
 
-// earlierClone returns a notice to stop if the sender of a greeting has a twin that started
-// earlier, and otherwise nil. name is the sender's process name. It also closes the connections to
-// the peer's dead processes, and to its later twins other than the sender.
+// earlierClone returns a notice to stop if the sender of a hello has a clone that started earlier,
+// and otherwise nil. name is the sender's process name. It also closes the connections to the
+// peer's dead processes, and to its later clones other than the sender.
 func (g *cloneGuard) earlierClone(id peer.ID, name string) *CloneNotice {
 	if g.contacts.get(id).Process == name || len(g.o.Host.Network().ConnsToPeer(id)) < 2 {
 		return nil
 	}
 	alive, silent := g.liveProcesses(id)
 	if !slices.ContainsFunc(alive, func(process liveProcess) bool { return process.name == name }) {
-		// The greeting's sender has not identified itself in time. Its next greeting is checked again.
+		// The hello's sender has not identified itself in time. Its next hello is checked again.
 		return nil
 	}
 	for _, conn := range silent {
-		// Close a connection that does not answer, so that no request is sent on it.
+		// Close a connection that does not reply, so that no request is sent on it.
 		_ = conn.Close()
 	}
 	first := earliest(alive)
@@ -163,7 +163,7 @@ func (g *cloneGuard) earlierClone(id peer.ID, name string) *CloneNotice {
 			continue
 		}
 		g.refuseClone(id, process, first)
-		// Keep the connection of the greeting's sender, because the reply must tell that twin to stop.
+		// Keep the connection of the hello's sender, because the reply must tell that clone to stop.
 		if process.name != name {
 			_ = process.conn.Close()
 		}
@@ -174,9 +174,9 @@ func (g *cloneGuard) earlierClone(id peer.ID, name string) *CloneNotice {
 	return &CloneNotice{At: first.ip, First: true}
 }
 
-// checkReplyForClones returns errLaterClone if the reply to a greeting is from a twin that started
+// checkReplyForClones returns errLaterClone if the reply to a hello is from a clone that started
 // later than its original. It returns ErrClone if the reply tells this peer to stop. Only the other
-// peer's admitted process may demand that: if Options.Admitted reaches a different process, the
+// peer's admitted process may demand that: if Options.AdmittedHost reaches a different process, the
 // error is errLaterClone.
 func (g *cloneGuard) checkReplyForClones(ctx context.Context, id peer.ID, reply Hello) error {
 	if g.earlierClone(id, reply.Process) != nil {

@@ -15,7 +15,7 @@ import (
 )
 
 // A busy machine or a long link makes a process slow. The later process must be refused at its
-// first greeting all the same, and the earlier one never.
+// first hello all the same, and the earlier one never.
 func TestSlowClonesAreToldApart(t *testing.T) {
 	const slow = 1500 * time.Millisecond
 	for name, row := range map[string]struct{ original, clone time.Duration }{
@@ -60,7 +60,7 @@ func newWatcher(t *testing.T) *cloneGuard {
 		o: &Options{Host: newHost(t), Logger: slog.New(slog.DiscardHandler), Secrets: testSecrets()}}
 }
 
-// process is a peer's process that answers each call after a delay.
+// process is a peer's process that replies to each call after a delay.
 type process struct {
 	host.Host
 	name  string
@@ -103,7 +103,7 @@ func (p process) connect(t *testing.T, member *cloneGuard) {
 	})
 }
 
-// sendHello connects to the member if necessary, and returns its verdict on a greeting.
+// sendHello connects to the member if necessary, and returns the result of its clone check.
 func (p process) sendHello(t *testing.T, member *cloneGuard) *CloneNotice {
 	t.Helper()
 	p.connect(t, member)

@@ -15,21 +15,21 @@ import (
 // contact is everything that this peer knows about another one, apart from its record. The zero
 // value describes an unknown peer.
 type contact struct {
-	receivedHello // the latest accepted greeting, whichever peer began the exchange
+	receivedHello // the latest accepted hello, whichever peer began the exchange
 
-	// awaitedSince is when this peer sent its oldest unanswered greeting, or zero if there is none.
+	// awaitedSince is when this peer sent its oldest pending hello, or zero if there is none.
 	awaitedSince time.Time
-	// lastAttempt is when this peer's latest attempt to greet the other peer ended.
+	// lastAttempt is when this peer's latest attempt to send a hello to the other peer ended.
 	lastAttempt time.Time
-	// failure is the error of this peer's latest attempt to greet the other peer, or nil.
+	// failure is the error of this peer's latest attempt to send a hello to the other peer, or nil.
 	failure error
-	// helloDue makes this peer greet at once, because founding needs the other peer's vote for the
-	// first members.
+	// helloDue makes this peer send a hello at once, because founding needs the other peer's vote for
+	// the first members.
 	helloDue bool
 
 	roundTrips roundTrips
 
-	// rejection is set while the other peer's latest greeting shows an incompatible release.
+	// rejection is set while the other peer's latest hello shows an incompatible release.
 	rejection rejection
 	// clone is the latest process that was refused because it has the other peer's ID.
 	clone refusedClone
@@ -75,7 +75,6 @@ func (t *Contacts) update(id peer.ID, change func(*contact)) {
 	t.byID[id] = c
 }
 
-// storeHello stores an accepted greeting.
 func (t *Contacts) storeHello(id peer.ID, hello Hello) {
 	t.update(id, func(c *contact) {
 		c.receivedHello = receivedHello{Hello: hello, received: time.Now()}
@@ -112,5 +111,5 @@ func (t *Contacts) wakeups(id peer.ID) chan struct{} {
 	return t.followed[id]
 }
 
-// wake makes a peer's Membership.follow loop check its connection and greeting now, if a loop runs.
+// wake makes a peer's Membership.follow loop check its connection and hello now, if a loop runs.
 func (t *Contacts) wake(id peer.ID) { syncs.Notify(t.wakeups(id)) }

@@ -15,9 +15,9 @@ import (
 	"github.com/underlay/underlay/peer/liveness"
 )
 
-// This file closes dead connections, for example after a firewall forgets them. No timeout can
-// tell them from slow ones. A connection is therefore dead only if it stays silent while its peer
-// answers several calls on another connection, the control. Congestion, or a pause of either
+// This file closes dead connections, for example after a firewall forgets them. No timeout can tell
+// them from slow ones. A connection is therefore dead only if it stays silent while its peer
+// replies to several calls on another connection, the control. Congestion, or a pause of either
 // process, delays the control as well.
 
 const (
@@ -57,7 +57,7 @@ func (w *connWatch) run(ctx context.Context) {
 }
 
 // connsInUse lists the connections to watch. Two peers that dial each other at once have a spare
-// connection without streams, which is left out while greetings arrive.
+// connection without streams, which is left out while hellos arrive.
 func (w *connWatch) connsInUse() []network.Conn {
 	c, conns := w.contacts.get(w.id), w.o.Host.Network().ConnsToPeer(w.id)
 	if c.known() && c.Capability < capability.Keepalive {
@@ -88,7 +88,7 @@ func (w *connWatch) controls() []network.Conn {
 }
 
 // compareWith compares the suspects with a control until ctx ends. It retries after any failure,
-// which only means that the peer does not answer there either.
+// which only means that the peer does not reply there either.
 func (w *connWatch) compareWith(ctx context.Context, control network.Conn) error {
 	for {
 		var err error
@@ -118,7 +118,7 @@ func (w *connWatch) closeDead(ctx context.Context, h host.Host, control network.
 		}
 		pause := controlPause
 		if info.Process != w.contacts.get(w.id).Process {
-			// A twin may be answering. Its original gets as much time as in the check for twins.
+			// The reply may be from a clone. Its original gets as much time as in the check for clones.
 			pause = processInfoTimeout / controlCalls
 		}
 		if !syncs.Sleep(ctx, pause) {

@@ -63,7 +63,7 @@ func forgottenNodes(p *watchedPair) {
 	p.expectOpen(p.linkConn)
 }
 
-// A paused process looks the same: its kernel accepts connections, and nothing answers.
+// A paused process looks the same: its kernel accepts connections, and nothing replies.
 func unreachableServer(p *watchedPair) {
 	p.link.forget(math.MaxInt64)
 	p.nodes.forget(math.MaxInt64)
@@ -73,7 +73,7 @@ func unreachableServer(p *watchedPair) {
 	p.expectOpen(p.nodeConn)
 }
 
-// The sender's ping waits behind its data for eight seconds, while the control answers at once.
+// The sender's ping waits behind its data for eight seconds, while the control replies at once.
 func slowUpload(p *watchedPair) {
 	const size = 120 << 10 // too little to make the receiver update its window
 	p.nodes.up.bandwidth.SetLimit(size / 8)

@@ -19,7 +19,8 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// This file finds out which peer is at each address. The loops of follow.go then greet these peers.
+// This file finds out which peer is at each address. The loops of follow.go then send hellos to
+// these peers.
 
 // Discovery runs often while this peer looks for its cluster, and less often otherwise.
 const (
@@ -37,7 +38,7 @@ type Discovery interface {
 
 // handshake is the result of the latest attempt to identify the peer at an address.
 type handshake struct {
-	// id is the peer that last answered at the address. It is empty until a handshake has succeeded.
+	// id is the peer that last replied at the address. It is empty until a handshake has succeeded.
 	id  peer.ID
 	err error
 }
@@ -121,7 +122,7 @@ func (d *discoverer) awaitNextDiscovery(ctx context.Context) bool {
 }
 
 // watchAddr identifies the peer at an address, and does so again whenever the connection is lost,
-// because addresses are reused. It returns ErrClone if the address has a twin of this peer that
+// because addresses are reused. It returns ErrClone if the address has a clone of this peer that
 // started first.
 func (d *discoverer) watchAddr(ctx context.Context, addr string) error {
 	for last := (handshake{}); ; {
@@ -207,9 +208,9 @@ type neighbour struct {
 	addr string
 	// id is the peer at the address. It is empty until a handshake has succeeded.
 	id peer.ID
-	// hello is the neighbour's latest greeting, or the zero value if it has sent none.
+	// hello is the neighbour's latest hello, or the zero value if it has sent none.
 	hello Hello
-	// err is why the neighbour cannot be reached or greeted, or nil.
+	// err is why the dial or the hello to the neighbour has failed, or nil.
 	err error
 }
 
@@ -235,8 +236,8 @@ func (d *discoverer) neighbours() (all []neighbour, complete bool) {
 	return all, handshakes != nil || d.o.Discovery == nil
 }
 
-// whyUnreachable returns the error of this peer's latest greeting to another peer, or
-// errNotConnected if there is no connection. Otherwise it returns nil.
+// whyUnreachable returns the error of this peer's latest hello to another peer, or errNotConnected
+// if there is no connection. Otherwise it returns nil.
 func (t *Contacts) whyUnreachable(id peer.ID, c contact) error {
 	if c.failure == nil && !t.Connected(id) {
 		return errNotConnected
@@ -244,8 +245,7 @@ func (t *Contacts) whyUnreachable(id peer.ID, c contact) error {
 	return c.failure
 }
 
-// triedAll reports whether every neighbour has sent a greeting, has an error, or is this peer
-// itself.
+// triedAll reports whether every neighbour has sent a hello, has an error, or is this peer itself.
 func triedAll(self peer.ID, all []neighbour) bool {
 	return !slices.ContainsFunc(all, func(n neighbour) bool {
 		return n.id != self && n.err == nil && n.hello.Node == ""

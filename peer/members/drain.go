@@ -62,7 +62,7 @@ func (p *Membership) SetDraining(ctx context.Context, id peer.ID, draining bool)
 	return nil
 }
 
-// recordNewID records that a member's pins belong to heir, the new ID of the same disk.
+// recordNewID records that a member's pins belong to newID, under which its disk has rejoined.
 func (p *Membership) recordNewID(ctx context.Context, id, newID peer.ID) error {
 	op := departuresIn(p.o.Consensus).Put(id.String(), departure{Since: p.Now(), NewID: newID})
 	if err := records.Commit(ctx, p.o.Consensus, op); err != nil {

@@ -31,7 +31,7 @@ func (p *Membership) StoringMembers(ctx context.Context) ([]peer.ID, error) {
 	return p.WithoutEdges(ctx, ids)
 }
 
-// offeredCapacity returns the capacity for this peer's greeting. An edge offers no room.
+// offeredCapacity returns the capacity for this peer's hello. An edge offers no space.
 func (p *Membership) offeredCapacity(ctx context.Context) Capacity {
 	c := p.o.Capacity(ctx)
 	if c.Edge {

@@ -16,7 +16,7 @@ func (h Hello) allNodeAddrs() []clusterapi.Multiaddr {
 }
 
 // UnfilterableAddrs returns the addresses of the members' nodes if one of those nodes applies its
-// address filters to members too. Members without a greeting since the start of this peer do not
+// address filters to members too. Members without a hello since the start of this peer do not
 // count.
 func (p *Membership) UnfilterableAddrs(ctx context.Context) (addrs []ma.Multiaddr) {
 	_, hellos := p.memberHellos(ctx)

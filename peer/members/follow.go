@@ -15,23 +15,23 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// This file runs one loop for each other peer. The loop connects to the peer, greets it, and
-// connects the two nodes. No other code greets. peer/members/DESIGN.md draws the states.
+// This file runs one loop for each other peer. The loop connects to the peer, sends it hellos, and
+// connects the two nodes. No other code sends hellos. peer/members/DESIGN.md draws the states.
 
 const (
-	// helloInterval is how long the peer with the lower ID waits after the latest greeting before it
-	// greets again. It thus begins most exchanges, and keeps using one stream. The peer with the
-	// higher ID greets only if that greeting is late by helloGrace.
+	// helloInterval is how long the peer with the lower ID waits after the latest hello before it
+	// sends the next. It thus begins most exchanges, and keeps using one stream. The peer with the
+	// higher ID sends a hello only if that hello is late by helloGrace.
 	helloInterval = 2 * time.Second
 	helloGrace    = 500 * time.Millisecond
-	// refreshInterval is the longest pause before this peer greets a peer, even one that keeps
-	// greeting first. This peer must send greetings of its own, because only a reply can tell it that
-	// it is a refused twin. It is also the pause between dials to a node that is connected or has long
-	// been unreachable.
+	// refreshInterval is the longest pause before this peer sends a hello to a peer, even one that
+	// always sends first. This peer must send hellos of its own, because only a reply can tell it that
+	// it is a refused clone. It is also the pause between dials to a node that is connected or has
+	// long been unreachable.
 	refreshInterval = 15 * time.Second
-	// retryInterval is the pause after a failed dial, handshake or greeting.
+	// retryInterval is the pause after a failed dial, handshake or hello.
 	retryInterval = 500 * time.Millisecond
-	// attemptTimeout bounds one dial or greeting.
+	// attemptTimeout bounds one dial or hello.
 	attemptTimeout = 5 * time.Second
 	// bookInterval is how often the address book is checked for new and removed peers.
 	bookInterval = time.Second
@@ -86,7 +86,7 @@ func (p *Membership) peersToFollow(ctx context.Context, book map[peer.ID]member)
 }
 
 // follow is the loop for one other peer. It runs until ctx ends, or until that peer refuses this
-// one as a twin.
+// one as a clone.
 func (p *Membership) follow(ctx context.Context, id peer.ID) error {
 	peerDials, nodeDials := newDialer(), newDialer()
 	defer peerDials.wait()
@@ -119,8 +119,8 @@ func (p *Membership) follow(ctx context.Context, id peer.ID) error {
 // sendsHelloFirst reports whether this peer begins the regular exchanges with another one.
 func (t *Contacts) sendsHelloFirst(id peer.ID) bool { return t.host.ID() < id }
 
-// untilNextHello returns the time until this peer must greet the contact. It is negative if the
-// greeting is overdue. first is the result of sendsHelloFirst.
+// untilNextHello returns the time until this peer must send a hello to the contact. It is negative
+// if the hello is overdue. first is the result of sendsHelloFirst.
 func (c contact) untilNextHello(first bool) time.Duration {
 	switch {
 	case c.helloDue:
@@ -135,7 +135,7 @@ func (c contact) untilNextHello(first bool) time.Duration {
 	return min(time.Until(due), time.Until(syncs.NearestTick(c.lastAttempt.Add(refreshInterval))))
 }
 
-// sendHelloIfDue greets a peer if that is due, and stores the result in its contact.
+// sendHelloIfDue sends a hello to a peer if that is due, and stores the result in its contact.
 func (p *Membership) sendHelloIfDue(ctx context.Context, id peer.ID) error {
 	before := p.Contacts.get(id)
 	if before.untilNextHello(p.Contacts.sendsHelloFirst(id)) > 0 {
@@ -158,7 +158,8 @@ func (p *Membership) sendHelloIfDue(ctx context.Context, id peer.ID) error {
 	return err
 }
 
-// sendHelloSoon makes this peer greet the given peers at once, without waiting for helloInterval.
+// sendHelloSoon makes this peer send a hello to the given peers at once, without waiting for
+// helloInterval.
 func (t *Contacts) sendHelloSoon(ids []peer.ID) {
 	for _, id := range ids {
 		t.update(id, func(c *contact) { c.helloDue = true })
@@ -167,8 +168,8 @@ func (t *Contacts) sendHelloSoon(ids []peer.ID) {
 	syncs.Notify(t.newPeers)
 }
 
-// dialRecorded dials a peer at the addresses from its record and from greetings. It ignores a
-// failure, because follow calls it again as long as there is no connection.
+// dialRecorded dials a peer at the addresses from its record and from hellos. It ignores a failure,
+// because follow calls it again as long as there is no connection.
 func (p *Membership) dialRecorded(ctx context.Context, id peer.ID) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -177,7 +178,7 @@ func (p *Membership) dialRecorded(ctx context.Context, id peer.ID) {
 
 // recordedAddrs returns the addresses in a peer's record.
 func (b *AddressBook) recordedAddrs(ctx context.Context, id peer.ID) peer.AddrInfo {
-	// If the address book is unreadable, only addresses from greetings are dialled. The error can be
+	// If the address book is unreadable, only addresses from hellos are dialled. The error can be
 	// ignored here, because followAll reads the book too and returns it.
 	book, _ := b.readLocal(ctx)
 	return peer.AddrInfo{ID: id, Addrs: book[id].Addrs}
@@ -205,7 +206,7 @@ func (p *Membership) dialNodeIfDue(ctx context.Context, id peer.ID, c contact,
 }
 
 // dialer runs one dial at a time in the background. A dial to a dead address takes seconds, which
-// must not delay a greeting.
+// must not delay a hello.
 type dialer struct {
 	running errgroup.Group
 	// target identifies the destination of the latest dial.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// One peer of a pair greets on the shared tick. The other one greets only if that greeting is late,
-// and long before it would count as silent.
+// One peer of a pair sends a hello on the shared tick. The other one sends a hello only if that
+// hello is late, and long before it would count as silent.
 func TestHelloIsDue(t *testing.T) {
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {

@@ -18,8 +18,8 @@ import (
 var errWaiting = httperr.WithCode(api.CodeNotMember, fmt.Errorf("%w yet", consensus.ErrNotMember))
 
 // founders returns the sorted first members of a new cluster, chosen among this peer and its
-// neighbours. While too few neighbours have greeted, or one has cluster data, the error says why
-// this peer waits. The error is link.ErrSecretDiffers if no neighbour accepts the secret.
+// neighbours. While too few neighbours have sent a hello, or one has cluster data, the error says
+// why this peer waits. The error is link.ErrSecretDiffers if no neighbour accepts the secret.
 func (o Options) founders(all []neighbour) ([]peer.ID, error) {
 	self := o.Host.ID()
 	ids := []peer.ID{self}

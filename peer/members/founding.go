@@ -87,7 +87,7 @@ func (j *Joiner) agree(ctx context.Context) (genesis.Set, error) {
 		}
 	}
 	set := j.o.Ballot.Vote()
-	// Read the vote again, because an incoming greeting may have changed it in the meantime.
+	// Read the vote again, because an incoming hello may have changed it in the meantime.
 	if missing := j.o.Ballot.Missing(); len(missing) > 0 || !set.Equal(j.o.Ballot.Vote()) {
 		j.contacts.sendHelloSoon(missing)
 		return nil, fmt.Errorf("%w: waiting for %v to agree that the first members are %v", errWaiting,

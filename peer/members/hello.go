@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/peer/members/genesis"
 )
 
-// helloTTL is how long the facts in a greeting are valid.
+// helloTTL is how long the facts in a hello are valid.
 const helloTTL = 35 * time.Second
 
 // receivedHello is a Hello that this peer has accepted.
@@ -22,19 +22,19 @@ type receivedHello struct {
 	Hello
 	received time.Time
 	// reservedBytes is the size in bytes of the pins that this peer has assigned to the sender since
-	// the greeting arrived.
+	// the hello arrived.
 	reservedBytes uint64
 }
 
-// known reports whether g is a received greeting, and not the zero value.
+// known reports whether g is a received hello, and not the zero value.
 func (g receivedHello) known() bool { return !g.received.IsZero() }
 
-// expiry returns when the facts in the greeting become invalid.
+// expiry returns when the facts in the hello become invalid.
 func (g receivedHello) expiry() time.Time { return g.received.Add(helloTTL) }
 
 // ownHello describes this peer's current state.
 func (p *Membership) ownHello(ctx context.Context) Hello {
-	// Outside a cluster Peers fails, and the greeting lists no members.
+	// Outside a cluster Peers fails, and the hello lists no members.
 	members, _ := p.o.Consensus.RaftConfig.Peers(ctx)
 	pins, vacant := countPins(ctx, p.o.Consensus)
 	return Hello{
@@ -48,7 +48,7 @@ func (p *Membership) ownHello(ctx context.Context) Hello {
 	}
 }
 
-// helloFor returns this peer's greeting, with the addresses that its receiver needs.
+// helloFor returns this peer's hello, with the addresses that its receiver needs.
 func (p *Membership) helloFor(ctx context.Context, receiver peer.ID) Hello {
 	hello := p.ownHello(ctx)
 	hello.Addrs = p.Contacts.knownAddrs(p.Book.ownAddrs(), receiver)
@@ -56,8 +56,8 @@ func (p *Membership) helloFor(ctx context.Context, receiver peer.ID) Hello {
 	return hello
 }
 
-// sendHello sends this peer's greeting, and accepts the one in the reply. The error is ErrClone if
-// the other peer refuses this one as a twin.
+// sendHello sends this peer's hello, and accepts the one in the reply. The error is ErrClone if the
+// other peer refuses this one as a clone.
 func (p *Membership) sendHello(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
@@ -82,7 +82,7 @@ func (p *Membership) sendHello(ctx context.Context, id peer.ID) error {
 	return p.acceptHello(ctx, id, reply)
 }
 
-// onHello accepts another peer's greeting, and returns this peer's own.
+// onHello accepts another peer's hello, and returns this peer's own.
 func (p *Membership) onHello(ctx context.Context, from peer.ID, hello Hello) (Hello, error) {
 	clone := p.clones.earlierClone(from, hello.Process)
 	if clone == nil {
@@ -96,7 +96,7 @@ func (p *Membership) onHello(ctx context.Context, from peer.ID, hello Hello) (He
 	return reply, nil
 }
 
-// acceptHello stores a greeting, and records the addresses, the node and the vote for the first
+// acceptHello stores a hello, and records the addresses, the node and the vote for the first
 // members that it carries. It fails if the sender's release is incompatible.
 func (p *Membership) acceptHello(ctx context.Context, from peer.ID, hello Hello) error {
 	if err := p.checkHello(ctx, from, hello); err != nil {
@@ -107,8 +107,8 @@ func (p *Membership) acceptHello(ctx context.Context, from peer.ID, hello Hello)
 	p.links.noteProcess(from, hello)
 	storeAddrs(p.o.Host, hello)
 	p.Contacts.storeHello(from, hello)
-	// Wake the sender's follow loop. It postpones this peer's own greeting, and connects the nodes if
-	// the sender is a new process.
+	// Wake the sender's follow loop. It postpones this peer's own hello, and connects the nodes if the
+	// sender is a new process.
 	p.Contacts.wake(from)
 	if p.o.Consensus.HasState() {
 		return nil
@@ -129,8 +129,8 @@ func (p *Membership) sortedMembers(ctx context.Context) []peer.ID {
 	return members
 }
 
-// memberHellos returns the latest greetings of the members, this peer included, sorted by ID. It
-// omits members without a greeting.
+// memberHellos returns the latest hellos of the members, this peer included, sorted by ID. It omits
+// members without a hello.
 func (p *Membership) memberHellos(ctx context.Context) (ids []peer.ID, hellos []receivedHello) {
 	for _, id := range p.sortedMembers(ctx) {
 		g := p.Contacts.get(id).receivedHello

@@ -161,7 +161,7 @@ func (j *Joiner) setExclusion(why error) {
 
 // clusterToJoin returns the peer that this peer should ask for admission, or "". The parameter
 // known has the members of this peer's last cluster. The parameter joined is when this peer was
-// last admitted; older greetings are ignored.
+// last admitted; older hellos are ignored.
 func (j *Joiner) clusterToJoin(known []peer.ID, joined time.Time) peer.ID {
 	self := j.o.Host.ID()
 	if len(known) == 0 {

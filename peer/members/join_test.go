@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// A peer joins a cluster with a leader that lacks it. Without a leader, the greeting may only be
-// out of date.
+// A peer joins a cluster that has a leader and does not list the peer. Without a leader, the hello
+// may only be out of date.
 func TestClusterToJoin(t *testing.T) {
 	h, connected := connectedHosts(t)
 	self, one, two := h.ID(), connected.ID(), testkit.PeerID(t)

@@ -46,8 +46,8 @@ type Options struct {
 	// HasAnnounceAddrs says that the addresses of Host are those of cluster.announce.
 	HasAnnounceAddrs bool
 
-	// Host is the libp2p host of the private network. Even refused twins can use its connections, so
-	// it carries only the calls of service.go, such as greetings.
+	// Host is the libp2p host of the private network. Even refused clones can use its connections, so
+	// it carries only the calls of service.go, such as hellos.
 	Host host.Host
 	// AdmittedHost wraps Host, and uses only the connections that [Membership.Admits] accepts.
 	AdmittedHost host.Host

@@ -11,7 +11,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// LastKnown describes a member from its latest greeting. If the member has not greeted since this
+// LastKnown describes a member from its latest hello. If the member has sent no hello since this
 // peer started, only the name is set.
 func (p *Membership) LastKnown(ctx context.Context, id peer.ID) clusterapi.PinInfoShort {
 	c := p.Contacts.get(id)
@@ -23,7 +23,7 @@ func (p *Membership) LastKnown(ctx context.Context, id peer.ID) clusterapi.PinIn
 	return clusterapi.PinInfoShort{PeerName: c.Name, IPFS: c.Node, IPFSAddresses: c.NodeAddrs}
 }
 
-// MetricNames lists the names of the members' metrics. A metric is a fact from a greeting, in the
+// MetricNames lists the names of the members' metrics. A metric is a fact from a hello, in the
 // format of IPFS Cluster's REST API.
 func (p *Membership) MetricNames(ctx context.Context) []string {
 	var names []string
@@ -37,7 +37,7 @@ func (p *Membership) MetricNames(ctx context.Context) []string {
 	return slices.Compact(names)
 }
 
-// LatestMetrics returns the named metric of each member whose latest greeting has not expired.
+// LatestMetrics returns the named metric of each member whose latest hello has not expired.
 func (p *Membership) LatestMetrics(ctx context.Context, name string) []clusterapi.Metric {
 	found := []clusterapi.Metric{}
 	ids, hellos := p.memberHellos(ctx)
@@ -55,12 +55,12 @@ func (p *Membership) LatestMetrics(ctx context.Context, name string) []clusterap
 // member's IPFS node.
 const pingMetric = "ping"
 
-// metrics converts a greeting to the metrics of IPFS Cluster.
+// metrics converts a hello to the metrics of IPFS Cluster.
 func (s receivedHello) metrics(id peer.ID) []clusterapi.Metric {
 	c := s.Capacity
 	all := []clusterapi.Metric{
 		{Name: pingMetric, Value: s.pingValue()},
-		// Room fits into an int64, because no real disk has 2^63 bytes.
+		// FreeSpace fits into an int64, because no real disk has 2^63 bytes.
 		{Name: "freespace", Value: strconv.FormatUint(c.FreeSpace, 10), Weight: int64(c.FreeSpace)},
 		{Name: "pinqueue", Value: strconv.Itoa(c.Queue), Weight: -int64(c.Queue)},
 	}
@@ -88,7 +88,7 @@ func (s receivedHello) pingValue() string {
 	return string(value)
 }
 
-// Alerts lists the members without a recent greeting, latest first.
+// Alerts lists the members without a recent hello, latest first.
 func (p *Membership) Alerts() []clusterapi.Alert {
 	return alertsOf(p.memberHellos(context.Background()))
 }

@@ -16,9 +16,9 @@ import (
 )
 
 // A peer behind a NAT, such as Docker's bridge, does not know its public address, and often cannot
-// dial it. Each greeting therefore says where its sender sees the receiver.
+// dial it. Each hello therefore says where its sender sees the receiver.
 
-// Observation says where the sender of a greeting sees its receiver. Release 0.5 sends none.
+// Observation says where the sender of a hello sees its receiver. Release 0.5 sends none.
 type Observation struct {
 	// IP is the receiver's end of their connection. It is empty on loopback.
 	IP string `json:"IP,omitempty"`
@@ -27,7 +27,7 @@ type Observation struct {
 	Listed []string `json:"Listed,omitempty"`
 }
 
-// observe returns the observation for a greeting to a peer.
+// observe returns the observation for a hello to a peer.
 func (d *discoverer) observe(id peer.ID) (seen Observation) {
 	if ip := remoteIP(d.o.Host, id); ip != nil {
 		seen.IP = ip.String()
@@ -64,7 +64,7 @@ func (t *Contacts) foundSelfAt(addr string) bool {
 }
 
 // observedIPs returns the IP addresses at which the followed peers last saw this one. pending is
-// set if one of them has not greeted yet.
+// set if one of them has sent no hello yet.
 func (t *Contacts) observedIPs() (ips []string, pending bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -92,7 +92,7 @@ func (b *AddressBook) ownAddrs() peer.AddrInfo {
 }
 
 // keepObserved returns the addresses for this peer's record. After a restart the record keeps its
-// observed addresses until all peers have greeted, because only some may be outside the NAT.
+// observed addresses until all peers have sent a hello, because only some may be outside the NAT.
 func (b *AddressBook) keepObserved(recorded []ma.Multiaddr) []ma.Multiaddr {
 	_, pending := b.contacts.observedIPs()
 	own := b.ownAddrs().Addrs

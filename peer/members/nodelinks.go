@@ -16,16 +16,16 @@ import (
 
 // nodeLinks connect this peer's embedded node with those of the other peers.
 //
-// When a new process first greets, this peer closes its old connections to that process's node, for
-// two reasons. First, QUIC detects a dead process only after half a minute, and bitswap would send
-// its only reply over the dead connection. Second, bitswap asks only selected nodes for rare
-// blocks, such as those in its peering list, and ignores a node that connected before it was
+// When a new process first sends a hello, this peer closes its old connections to that process's
+// node, for two reasons. First, QUIC detects a dead process only after half a minute, and bitswap
+// would send its only reply over the dead connection. Second, bitswap asks only selected nodes for
+// rare blocks, such as those in its peering list, and ignores a node that connected before it was
 // listed.
 //
-// Only peers with the cluster secret can greet or write a record, and both name their node. These
-// nodes may therefore use the cluster's own block exchange, see package exchange. The exchange uses
-// the private network between nodes that cannot reach each other. The node of a removed peer is
-// banned, because that peer still knows the secret.
+// Only peers with the cluster secret can send a hello or write a record, and both name their node.
+// These nodes may therefore use the cluster's own block exchange, see package exchange. The
+// exchange uses the private network between nodes that cannot reach each other. The node of a
+// removed peer is banned, because that peer still knows the secret.
 type nodeLinks struct {
 	node    *core.IpfsNode
 	blocks  *exchange.Exchange
@@ -77,8 +77,8 @@ func (l *nodeLinks) noteProcess(id peer.ID, other Hello) {
 	_ = l.node.PeerHost.Network().ClosePeer(other.Node)
 }
 
-// admitRecorded admits a member's node before its first greeting. The log may arrive sooner than
-// that greeting, and a restarted peer would then ask the public network for its missed pins.
+// admitRecorded admits a member's node before its first hello. The log may arrive sooner than that
+// hello, and a restarted peer would then ask the public network for its missed pins.
 func (l *nodeLinks) admitRecorded(node peer.ID, record member) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -136,7 +136,7 @@ func (l *nodeLinks) hasFailed(node peer.ID) bool {
 	return !l.failingSince[node].IsZero()
 }
 
-// unreachable reports whether this peer's node has failed to connect to the node in a greeting for
+// unreachable reports whether this peer's node has failed to connect to the node in a hello for
 // longer than unreachableAfter.
 func (l *nodeLinks) unreachable(other Hello) bool {
 	l.mu.Lock()
@@ -145,7 +145,7 @@ func (l *nodeLinks) unreachable(other Hello) bool {
 	return failed && time.Since(since) > unreachableAfter && !l.connected(other)
 }
 
-// connected reports whether this peer's node is connected to the node in a greeting.
+// connected reports whether this peer's node is connected to the node in a hello.
 func (l *nodeLinks) connected(other Hello) bool {
 	return l.node.PeerHost.Network().Connectedness(other.Node) == network.Connected
 }

@@ -74,7 +74,7 @@ func TestLinksAreToTheProcessThatIsThere(t *testing.T) {
 	}
 }
 
-// A node gets blocks only while its peer is a member: after its first greeting or its record, and
+// A node gets blocks only while its peer is a member: after its first hello or its record, and
 // before an operator removes it.
 func TestBlocksAreForMembers(t *testing.T) {
 	l, err := newNodeLinks(newNode(t), newHost(t))

@@ -12,8 +12,8 @@ import (
 )
 
 // Nodes returns the addresses of the storing members' IPFS nodes, by member. Each ends with the
-// node's identity. If a node has public addresses, only those are returned. Members without a
-// greeting since the start of this peer are missing.
+// node's identity. If a node has public addresses, only those are returned. Members without a hello
+// since the start of this peer are missing.
 func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]clusterapi.Multiaddr, error) {
 	if _, err := p.o.Consensus.RaftConfig.Peers(ctx); err != nil {
 		return nil, fmt.Errorf("list members: %w", err)
@@ -28,8 +28,8 @@ func (p *Membership) Nodes(ctx context.Context) (map[peer.ID][]clusterapi.Multia
 	return nodes, nil
 }
 
-// nodeOf returns the ID of a peer's node, or "" if it is unknown. A peer greets before it writes
-// its record, and records of releases before 0.5 name no node.
+// nodeOf returns the ID of a peer's node, or "" if it is unknown. A peer sends a hello before it
+// writes its record, and records of releases before 0.5 name no node.
 func (t *Contacts) nodeOf(id peer.ID, book map[peer.ID]member) peer.ID {
 	return cmp.Or(book[id].Node, t.get(id).Node)
 }

@@ -128,7 +128,7 @@ func (l *OutageLog) Note(now time.Time, away []string) error {
 	return os.Chtimes(l.path, now, now)
 }
 
-// hasOpenOutage reports whether a member has an ongoing outage. The ID "" stands for the lack of a
+// hasOpenOutage reports whether a member has an ongoing outage. The ID "" means that there is no
 // leader.
 func (l *OutageLog) hasOpenOutage(who string) bool {
 	return slices.ContainsFunc(l.all, func(o outage) bool {

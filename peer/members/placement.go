@@ -14,8 +14,8 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// Capacity describes a member's space and load, which decide how many new pins it gets. Each
-// greeting carries it.
+// Capacity describes a member's space and load, which decide how many new pins it gets. Each hello
+// carries it.
 type Capacity struct {
 	FreeSpace uint64 `json:"Room"`  // bytes of blocks that the member could still store
 	Queue     int    `json:"Queue"` // number of pins that wait to be fetched
@@ -25,8 +25,8 @@ type Capacity struct {
 	Used uint64 `json:"Used"`
 	// HasStuckPins is set if some of the member's pins do not fit on its disk.
 	HasStuckPins bool `json:"Stuck"`
-	// MeasurementAge is nonzero if Used and Room may still count content that the member has unpinned,
-	// or is about to give up. It is then roughly the age of the oldest such change.
+	// MeasurementAge is nonzero if Used and FreeSpace may still count content that the member has
+	// unpinned, or is about to give up. It is then roughly the age of the oldest such change.
 	MeasurementAge time.Duration `json:"Unmeasured"`
 	// Fetching is set while a new member fetches its pins.
 	Fetching bool `json:"Fetching"`
@@ -39,8 +39,8 @@ type Capacity struct {
 // Fetching reports whether a new member is still fetching its pins.
 func (t *Contacts) Fetching(id peer.ID) bool { return t.get(id).Capacity.Fetching }
 
-// Cluster describes the members for the choice of holders, from their latest greetings and this
-// peer's applied state. Outside a cluster a peer knows only itself.
+// Cluster describes the members for the choice of holders, from their latest hellos and this peer's
+// applied state. Outside a cluster a peer knows only itself.
 func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 	c := placement.Cluster{Tolerance: placement.Tolerance}
 	helloLookup := p.helloLookup(ctx)
@@ -60,9 +60,9 @@ func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 	return p.withDepartures(ctx, c)
 }
 
-// helloLookup returns a function that looks up the latest greeting of a peer. For a peer that
-// has not greeted, it fills in Capacity.Tags and Capacity.Edge from the peer's record. For this
-// peer itself, it fills in only Capacity.Edge.
+// helloLookup returns a function that looks up the latest hello of a peer. For a peer that has sent
+// no hello, it fills in Capacity.Tags and Capacity.Edge from the peer's record. For this peer
+// itself, it fills in only Capacity.Edge.
 func (p *Membership) helloLookup(ctx context.Context) func(peer.ID) (receivedHello, error) {
 	readBook := sync.OnceValues(func() (map[peer.ID]member, error) { return p.Book.readLocal(ctx) })
 	return func(id peer.ID) (receivedHello, error) {
@@ -117,11 +117,11 @@ func (p *Membership) withDepartures(ctx context.Context,
 }
 
 // ReserveSpace records that a new pin will use bytes on each of its holders. The choice of holders
-// counts those bytes as used until the holder's next greeting.
+// counts those bytes as used until the holder's next hello.
 func (t *Contacts) ReserveSpace(holders []peer.ID, bytes uint64) {
 	for _, id := range holders {
 		// Do not add the new pin's bytes for this peer itself: it reads its own capacity directly, and
-		// not from a greeting.
+		// not from a hello.
 		if id != t.host.ID() {
 			t.update(id, func(c *contact) { c.reservedBytes += bytes })
 		}

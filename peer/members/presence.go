@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	// silentAfter is how long a connected member may send no greeting before it counts as silent.
+	// silentAfter is how long a connected member may send no hello before it counts as silent.
 	// Connections to a machine that has frozen or lost power stay open much longer.
 	silentAfter = 5 * time.Second
-	// alivePoll is how often refuseSilent checks for a greeting while it waits.
+	// alivePoll is how often refuseSilent checks for a hello while it waits.
 	alivePoll = 10 * time.Millisecond
 )
 
@@ -30,12 +30,12 @@ func (t *Contacts) Connected(id peer.ID) bool {
 	return id == t.host.ID() || t.host.Network().Connectedness(id) == network.Connected
 }
 
-// Alive reports whether a member is connected and has greeted recently, or is this peer. Code that
-// chooses a member, or waits for one, must check Alive and not just the connection.
+// Alive reports whether a member is connected and has sent a hello recently, or is this peer. Code
+// that chooses a member, or waits for one, must check Alive and not just the connection.
 func (t *Contacts) Alive(id peer.ID) bool { return t.presence(id) == placement.Alive }
 
 // CallHost returns the host for requests to members. It refuses streams to a member that is
-// connected but has stopped greeting, so that callers fail at once instead of timing out.
+// connected but has stopped sending hellos, so that callers fail at once instead of timing out.
 func (p *Membership) CallHost() host.Host {
 	return callingHost{p.o.AdmittedHost, p.Contacts, p.o.Consensus.RaftConfig}
 }
@@ -55,9 +55,9 @@ func (h callingHost) NewStream(ctx context.Context, id peer.ID,
 	return h.Host.NewStream(ctx, id, protocols...)
 }
 
-// refuseSilent returns an error if a member is connected but has stopped greeting. It first waits
-// for a greeting if the member has had no time to send one: the member has just connected, or this
-// peer's own process was suspended.
+// refuseSilent returns an error if a member is connected but has stopped sending hellos. It first
+// waits for a hello if the member has had no time to send one: the member has just connected, or
+// this peer's own process was suspended.
 func (h callingHost) refuseSilent(ctx context.Context, id peer.ID) error {
 	for began := time.Now(); h.contacts.presence(id) == placement.Silent && h.config.IsMember(id); {
 		awaited := h.contacts.get(id).awaitedFor()
@@ -71,7 +71,7 @@ func (h callingHost) refuseSilent(ctx context.Context, id peer.ID) error {
 	return nil
 }
 
-// awaitedFor returns how long this peer has been waiting for the contact's next greeting.
+// awaitedFor returns how long this peer has been waiting for the contact's next hello.
 func (c contact) awaitedFor() time.Duration {
 	if c.awaitedSince.IsZero() {
 		return 0
@@ -79,8 +79,8 @@ func (c contact) awaitedFor() time.Duration {
 	return time.Since(c.awaitedSince)
 }
 
-// presence returns the state of a peer: away without a connection, silent without a recent
-// greeting, and otherwise alive.
+// presence returns the state of a peer: away without a connection, silent without a recent hello,
+// and otherwise alive.
 func (t *Contacts) presence(id peer.ID) placement.Presence {
 	if id == t.host.ID() {
 		return placement.Alive

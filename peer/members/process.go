@@ -18,11 +18,11 @@ import (
 )
 
 // processInfoTimeout bounds the call that asks the process on a connection to identify itself. A
-// process that does not answer in time counts as dead. After a power cut a peer's old connections
+// process that does not reply in time counts as dead. After a power cut a peer's old connections
 // are still open, so its admission after the restart is delayed by this time.
 const processInfoTimeout = 3 * time.Second
 
-// liveProcess is a process that has just answered on a connection.
+// liveProcess is a process that has just replied on a connection.
 type liveProcess struct {
 	name string
 	// started is when the process started, converted to this machine's clock.
@@ -45,7 +45,7 @@ func liveProcessOn(ctx context.Context, h host.Host, conn network.Conn) (livePro
 	return liveProcess{info.Process, info.startTime(), ipOf(conn.RemoteMultiaddr()), conn}, nil
 }
 
-// processAt returns the process that answers at the addresses of a peer.
+// processAt returns the process that replies at the addresses of a peer.
 func (g *cloneGuard) processAt(ctx context.Context, at peer.AddrInfo) (liveProcess, error) {
 	var process liveProcess
 	err := withNewConn(ctx, g.o.Secrets, at,
@@ -74,8 +74,8 @@ func withNewConn(ctx context.Context, secrets *link.Secrets, at peer.AddrInfo,
 	return use(ctx, caller, conn)
 }
 
-// liveProcesses returns the process behind each connection to a peer, and the connections without
-// an answer. It takes no context, because a cancellation would make a slow process look dead.
+// liveProcesses returns the process behind each connection to a peer, and the connections without a
+// reply. It takes no context, because a cancellation would make a slow process look dead.
 func (g *cloneGuard) liveProcesses(id peer.ID) (alive []liveProcess, silent []network.Conn) {
 	ctx, cancel := context.WithTimeout(context.Background(), processInfoTimeout)
 	defer cancel()

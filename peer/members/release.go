@@ -17,7 +17,7 @@ import (
 )
 
 // A peer is rejected if its release is older than the previous one, or if the cluster has finished
-// its upgrade to a newer release. Its greetings and its requests to join fail, and it can open no
+// its upgrade to a newer release. Its hellos and its requests to join fail, and it can open no
 // other stream. Both sides keep running, so the rejected peer takes part again as soon as it is
 // upgraded.
 
@@ -52,10 +52,10 @@ func (p *Membership) checkRelease(ctx context.Context, name string, n capability
 	return nil
 }
 
-// checkHello returns errRelease for the greeting of a rejected peer, and records the rejection.
+// checkHello returns errRelease for the hello of a rejected peer, and records the rejection.
 func (p *Membership) checkHello(ctx context.Context, id peer.ID, hello Hello) error {
 	n := hello.Capability
-	// Accept the greeting of a non-member that runs the previous release. This lets a peer whose own
+	// Accept the hello of a non-member that runs the previous release. This lets a peer whose own
 	// cluster is empty find the sender's cluster, and join it.
 	if n >= capability.Current || n >= capability.Previous && !p.o.Consensus.RaftConfig.IsMember(id) {
 		return nil
@@ -91,11 +91,11 @@ func (p *Membership) admitsRelease(conn network.Conn) bool {
 type rejection struct {
 	process string
 	reason  error
-	// rejectedAt is when the latest greeting of the rejected process arrived.
+	// rejectedAt is when the latest hello of the rejected process arrived.
 	rejectedAt time.Time
 }
 
-// storeRejection records a rejected greeting, and reports whether the sending process is newly
+// storeRejection records a rejected hello, and reports whether the sending process is newly
 // rejected.
 func (t *Contacts) storeRejection(id peer.ID, process string, reason error) (first bool) {
 	t.update(id, func(c *contact) {

@@ -78,10 +78,10 @@ func (p *Membership) AwaitOtherVoters(ctx context.Context, id peer.ID) error {
 
 // remainingMembers counts the members that stay after a removal.
 type remainingMembers struct {
-	// voters is the number of remaining voters, and alive the number of them that answer.
+	// voters is the number of remaining voters, and alive the number of them that reply.
 	voters, alive   int
 	hasLastingVoter bool // at least one voter is neither an edge nor about to be removed
-	mayImprove      bool // a connected member may yet get a vote, or answer again
+	mayImprove      bool // a connected member may yet get a vote, or reply again
 }
 
 func (r *remainingMembers) add(m member, votes bool, presence placement.Presence) {

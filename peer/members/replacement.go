@@ -12,7 +12,7 @@ import (
 // IsReplaced reports whether a new member has taken the place of a silent member, whose cluster
 // data is thus lost. The first of these rules that applies decides:
 //
-//   - If both members have the same node, the answer is yes.
+//   - If both members have the same node, the result is true.
 //   - If the machines of both members are known, they must be the same machine.
 //   - Both members must have the same name, and no other member may have it. A name that
 //     contains the silent member's IP address does not count.

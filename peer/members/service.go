@@ -21,7 +21,8 @@ import (
 
 const serviceProtocol = "/underlay/peer/2"
 
-// Hello is a greeting. Peers exchange it when they connect, and every two seconds.
+// Hello tells another peer the sender's state. Peers exchange it when they connect, and every two
+// seconds.
 type Hello struct {
 	Name    string `json:"Name"`
 	Version string `json:"Version"`
@@ -37,7 +38,7 @@ type Hello struct {
 	Genesis []peer.ID `json:"Genesis"`
 
 	Capacity Capacity `json:"Capacity"`
-	// Time is when the greeting was made, by the sender's clock.
+	// Time is when the hello was made, by the sender's clock.
 	Time   time.Time `json:"Time"`
 	Pins   uint64    `json:"Pins"`   // the number of pins in the sender's cluster
 	Vacant bool      `json:"Vacant"` // the sender's cluster is empty, and has no other member
@@ -62,18 +63,18 @@ type Hello struct {
 	Capability capability.Number `json:"Capability"`
 }
 
-// ProcessInfo identifies one process of a peer, and so tells twins apart.
+// ProcessInfo identifies one process of a peer, and so tells clones apart.
 type ProcessInfo struct {
 	// Process is a random name that the peer chooses at each start.
 	Process string `json:"Process"`
 	// Started is when the process started, by its own machine's clock.
 	Started time.Time     `json:"Started"`
-	Age     time.Duration `json:"Age"` // how long the process had run when it answered
+	Age     time.Duration `json:"Age"` // how long the process had run when it replied
 	// Capability identifies the release of the process.
 	Capability capability.Number `json:"Capability"`
 }
 
-// report handles the call "life": it returns this process's Life with its current Age.
+// report handles the call "life": it returns this process's ProcessInfo with its current Age.
 func (l ProcessInfo) report(context.Context, peer.ID, struct{}) (ProcessInfo, error) {
 	l.Age = time.Since(l.Started)
 	return l, nil
@@ -106,7 +107,7 @@ type JoinRequest struct {
 type Refusal struct {
 	// Refused is the reason for the refusal, or empty if the request is accepted.
 	Refused string `json:"Refused"`
-	// Clone is set if the caller is refused as a copy of another peer. A refusal without Twin means
+	// Clone is set if the caller is refused as a copy of another peer. A refusal without Clone means
 	// that an operator has removed the caller.
 	Clone bool `json:"Twin"`
 }
@@ -142,10 +143,14 @@ func newService(h host.Host, on handlers) *service {
 	e := streamrpc.NewEndpoint(consensus.AsOperator(context.Background()), h, serviceProtocol)
 	return &service{
 		endpoint: e,
-		hello:    streamrpc.NewMethod(e, "hello", streamrpc.JSON[Hello](), streamrpc.JSON[Hello](), on.hello),
-		process:  streamrpc.NewMethod(e, "life", streamrpc.Empty(), streamrpc.JSON[ProcessInfo](), on.process),
-		join:     streamrpc.NewMethod(e, "join", streamrpc.JSON[JoinRequest](), streamrpc.JSON[Refusal](), on.join),
-		retire:   streamrpc.NewMethod(e, "retire", streamrpc.JSON[RetireRequest](), streamrpc.JSON[Refusal](), on.retire),
+		hello: streamrpc.NewMethod(e, "hello", streamrpc.JSON[Hello](), streamrpc.JSON[Hello](),
+			on.hello),
+		process: streamrpc.NewMethod(e, "life", streamrpc.Empty(), streamrpc.JSON[ProcessInfo](),
+			on.process),
+		join: streamrpc.NewMethod(e, "join", streamrpc.JSON[JoinRequest](), streamrpc.JSON[Refusal](),
+			on.join),
+		retire: streamrpc.NewMethod(e, "retire", streamrpc.JSON[RetireRequest](),
+			streamrpc.JSON[Refusal](), on.retire),
 	}
 }
 

@@ -89,8 +89,9 @@ func countPins(ctx context.Context, c *consensus.Consensus) (pins uint64, vacant
 	return pins, c.CaughtUp() && c.CheckEmpty(ctx) == nil
 }
 
-// checkSplit looks for neighbours in other clusters, and stores the result for Apart and Misplaced.
-// It returns ErrJoinsOther if this peer should leave its empty cluster and join one of them.
+// checkSplit looks for neighbours in other clusters, and stores the result for SplitWarnings and
+// CheckWrongCluster. It returns ErrJoinsOther if this peer should leave its empty cluster and join
+// one of them.
 func (j *Joiner) checkSplit(ctx context.Context, members []peer.ID) error {
 	if len(members) == 0 || !j.o.Consensus.CaughtUp() {
 		j.split.Store(&clusterSplit{})
@@ -143,8 +144,8 @@ func (j *Joiner) explainSplit(other neighbour, shouldJoin bool) string {
 }
 
 // SplitWarnings returns messages for the operator about peers that cannot be in this peer's
-// cluster: neighbours in another cluster or with another secret, rejected peers, and a twin of this
-// peer.
+// cluster: neighbours in another cluster or with another secret, rejected peers, and a clone of
+// this peer.
 func (j *Joiner) SplitWarnings() []string {
 	texts := slices.Clip(j.split.Load().warnings)
 	for _, reason := range j.contacts.recentRejections() {

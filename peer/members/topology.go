@@ -19,7 +19,7 @@ const (
 	lostAfter = 10 * time.Second
 )
 
-// roundTrips summarizes how long this peer's recent greetings to another one took.
+// roundTrips summarizes how long this peer's recent hellos to another one took.
 type roundTrips struct {
 	samples         []roundTrip // the oldest first; use them only under the lock of Contacts
 	fastest, median time.Duration
@@ -63,7 +63,7 @@ func (p *Membership) unfitReason() string {
 	return p.o.Consensus.Leadership.UnfitReason()
 }
 
-// Topology returns the links between the members, from the latest greetings. It calls no other peer
+// Topology returns the links between the members, from the latest hellos. It calls no other peer
 // and reads no record.
 func (p *Membership) Topology(ctx context.Context) topology.Table {
 	members, voters := p.sortedMembers(ctx), p.o.Consensus.RaftConfig.Voters()
@@ -82,7 +82,7 @@ func (p *Membership) Topology(ctx context.Context) topology.Table {
 	return table
 }
 
-// linksByID returns the links that a greeting reports, or nil if it has no such report.
+// linksByID returns the links that a hello reports, or nil if it has no such report.
 func (h Hello) linksByID() map[peer.ID]topology.Link {
 	if len(h.Links) == 0 || len(h.Links) != len(h.Members) {
 		return nil

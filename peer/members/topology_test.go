@@ -12,7 +12,7 @@ func TestRoundTripsIgnoreOutliersAndFollowChanges(t *testing.T) {
 		times                 int
 		took, fastest, median time.Duration
 	}{
-		{1, 900, 900, 900}, // the first greeting also opens its stream
+		{1, 900, 900, 900}, // the first hello also opens its stream
 		{1, 2, 2, 2},
 		{5, 4, 2, 4},
 		{2, 700, 2, 4},

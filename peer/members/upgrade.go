@@ -87,7 +87,7 @@ func (t *Contacts) upgradeProgress(self peer.ID, ids []peer.ID,
 	return nil, last
 }
 
-// lowestCapability returns the capability of another peer. If its greeting and its record differ,
+// lowestCapability returns the capability of another peer. If its hello and its record differ,
 // either may be stale, so the lower number counts.
 func (c contact) lowestCapability(record member) capability.Number {
 	recorded := record.Capability
@@ -96,7 +96,7 @@ func (c contact) lowestCapability(record member) capability.Number {
 		return capability.Unknown
 	case !c.known():
 		return recorded
-	// The peer has not written its record yet, so only its greeting shows its capability.
+	// The peer has not written its record yet, so only its hello shows its capability.
 	case recorded == capability.Unknown:
 		return c.Capability
 	}

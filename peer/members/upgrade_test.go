@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/consensus/capability"
 )
 
-// A member is upgraded if its greeting or its record says so, and neither contradicts.
+// A member is upgraded if its hello or its record says so, and neither contradicts.
 func TestUpgradeProgress(t *testing.T) {
 	const self, other = peer.ID("a"), peer.ID("b")
 	first, later := time.Unix(1000, 0), time.Unix(2000, 0)

@@ -22,8 +22,8 @@ var ErrPinned = errors.New("pinned already")
 //
 // refused has one result for each pin. A pin replaces an existing claim only if it makes the claim
 // recursive or extends its lifetime. Otherwise its result matches ErrPinned, and the claim only
-// gets the name and the options that it lacks, see ErrCompleted and ErrKeepsMore. A pin with any
-// other error is not committed.
+// gets its missing name and options, see ErrCompleted and ErrKeepsMore. A pin with any other error
+// is not committed.
 func (p *Pinset) Adopt(ctx context.Context, w Write, pins []clusterapi.Pin,
 	dry bool) (refused []error, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
@@ -109,10 +109,10 @@ func expiresLater(pin, old clusterapi.Pin) bool {
 
 // Adopt reports these errors for single pins. Both wrap ErrPinned.
 var (
-	// ErrCompleted reports an existing pin that gets a name or options that it lacked.
+	// ErrCompleted reports an existing pin that gets a name or options that it was missing.
 	ErrCompleted = fmt.Errorf("%w, and completed", ErrPinned)
 	// ErrKeepsMore reports an existing pin that stays recursive or permanent, unlike the adopted one.
-	// The existing pin may also have got a name or options that it lacked.
+	// The existing pin may also have got a name or options that it was missing.
 	ErrKeepsMore = fmt.Errorf("%w, and keeps more", ErrPinned)
 )
 

@@ -113,7 +113,7 @@ func backupPinOf(e pinset.Entry, counted []pinset.StoredCharge) backup.Pin {
 type KeepClaimFunc func(ctx context.Context, c pinset.Claim, revision uint64, saved bool) bool
 
 // Commit commits pins as stored in a backup, and removes others, in one log entry. It keeps the
-// current claims for which the callback stay returns true. A pin that has no claims in the backup
+// current claims for which the callback keep returns true. A pin that has no claims in the backup
 // gets a claim of the operator, and keeps its other current claims. Removing a missing pin is not
 // an error.
 //

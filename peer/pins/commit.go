@@ -31,13 +31,13 @@ func (tooFewPeers) HTTPStatus() int { return http.StatusServiceUnavailable }
 func (e tooFewPeers) Unwrap() error { return e.error }
 
 // placementError returns the error for a pin that cannot get enough holders. Its status is 503 if
-// absent members may return. It is 507 if enough members answer but lack room.
+// absent members may return. It is 507 if enough members reply but are full.
 func placementError(pin placement.Pin, c placement.Cluster, err error) error {
 	alive := 0
 	for _, m := range c.Members {
 		if m.Presence == placement.Alive && !m.Edge {
 			alive++
-		} else if !m.Edge && m.FreeSpace > 0 { // an absent member with room may come back
+		} else if !m.Edge && m.FreeSpace > 0 { // an absent member with space may come back
 			return tooFewPeers{err}
 		}
 	}

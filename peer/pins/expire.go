@@ -24,7 +24,7 @@ const (
 	expiryPause = 500 * time.Millisecond
 )
 
-// ExpiryTask returns the duty that removes expired claims, and pins without claims.
+// ExpiryTask returns the leader task that removes expired claims, and pins without claims.
 func (p *Pinset) ExpiryTask() leadertask.Task {
 	return leadertask.Task{Name: "remove expired pins", Every: expiryInterval,
 		Do: func(ctx context.Context) (more bool, err error) {

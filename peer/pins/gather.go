@@ -33,22 +33,23 @@ type gatherer struct {
 	ackTimeout func() time.Duration
 }
 
-// gatheredPin is a pin that a write is about to commit. This peer or a lender has all its blocks.
+// gatheredPin is a pin that a write is about to commit. This peer or a spill target has all its
+// blocks.
 type gatheredPin struct {
 	pin  clusterapi.Pin
 	base clusterapi.Cid // the local pin whose blocks the fetch has skipped; may be undefined
 
 	spillTarget peer.ID    // the member that has the blocks; empty if this peer has them
-	size        spill.Size // the content's size, as measured by the lender
-	// spilledForBase is set if the lender was chosen because it has the earlier version. Otherwise it
-	// was chosen because this peer has no room.
+	size        spill.Size // the content's size, as measured by the spill target
+	// spilledForBase is set if the spill target was chosen because it has the earlier version.
+	// Otherwise it was chosen because this peer has no space.
 	spilledForBase bool
 
 	passedTrial []peer.ID // members that fetched and synced the content in a trial
-	full        []peer.ID // members that failed a trial for lack of room
+	full        []peer.ID // members that failed a trial for lack of space
 	failed      []peer.ID // members that failed a trial for another reason
-	trialErr    error     // the failure of a trial; a lack of room only if there was no other
-	reservedOn  []peer.ID // members on which an earlier attempt to commit has reserved room
+	trialErr    error     // a trial's error; "no space" only if there was no other
+	reservedOn  []peer.ID // members on which an earlier attempt to commit has reserved space
 }
 
 // gatheredPins are the pins of one commit.
@@ -62,7 +63,7 @@ func (all gatheredPins) source(c clusterapi.Cid, self peer.ID) peer.ID {
 	return self
 }
 
-// spilledSize returns the size of a pin if a lender has measured it in the same mode.
+// spilledSize returns the size of a pin if a spill target has measured it in the same mode.
 func (all gatheredPins) spilledSize(pin clusterapi.Pin) (size spill.Size, measured bool) {
 	g := all[pin.Cid]
 	if g == nil || g.spillTarget == "" || (g.pin.MaxDepth == 0) != (pin.MaxDepth == 0) {
@@ -71,8 +72,8 @@ func (all gatheredPins) spilledSize(pin clusterapi.Pin) (size spill.Size, measur
 	return g.size, true
 }
 
-// withSpilledSizes adds the exact sizes that lenders have measured to the operations of a commit.
-// Quotas need these sizes, and this peer lacks the blocks to measure them.
+// withSpilledSizes adds the exact sizes that spill targets have measured to the operations of a
+// commit. Quotas need these sizes, and this peer cannot measure them without the blocks.
 func (all gatheredPins) withSpilledSizes(ops ...pinset.Op) []pinset.Op {
 	for i, op := range ops {
 		if size, measured := all.spilledSize(op.Pin); measured && !size.Estimated {
@@ -85,7 +86,7 @@ func (all gatheredPins) withSpilledSizes(ops ...pinset.Op) []pinset.Op {
 // These constants name the values of commitContent's parameter "stored".
 const (
 	allStored    = true  // the write has stored every block of its pins
-	partlyStored = false // the write may lack blocks, which must then be fetched
+	partlyStored = false // the write may be missing blocks, which must then be fetched
 )
 
 // commitStep commits the claims on gathered pins, and returns once this peer has applied them. It
@@ -101,7 +102,8 @@ func (ga *gatherer) commitContent(ctx context.Context, w Write, pins []clusterap
 	if len(pins) == 0 {
 		return nil, commit(ctx, w)
 	}
-	// Never divert fetched blocks to a lender, because a local pin needs its blocks on this peer.
+	// Never divert fetched blocks to a spill target, because a local pin needs its blocks on this
+	// peer.
 	ctx = blocks.WithoutOverflow(ctx)
 	for _, pin := range pins {
 		defer ga.node.Hold(pin.Cid.Cid)()
@@ -124,7 +126,7 @@ func (ga *gatherer) gatherAndCommit(ctx context.Context, w Write, pins []cluster
 			return nil, err
 		}
 	}
-	// Only a write with a loan can have a lender or run a trial.
+	// Only a write with a spiller can have a spill target or run a trial.
 	if w.spiller != nil {
 		w.gathered = all
 	}
@@ -151,8 +153,8 @@ func (ga *gatherer) gatherAndCommit(ctx context.Context, w Write, pins []cluster
 	}
 }
 
-// gather makes one member have all blocks of a pin: this peer, or a lender if this peer has no room
-// or lacks the earlier version.
+// gather makes one member have all blocks of a pin: this peer, or a spill target if this peer has
+// no space or is missing the earlier version.
 func (ga *gatherer) gather(ctx context.Context, w Write, pin clusterapi.Pin,
 	stored bool) (*gatheredPin, error) {
 	g := &gatheredPin{pin: pin}

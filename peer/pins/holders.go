@@ -167,8 +167,8 @@ func (a *Allocator) checkChosen(ctx context.Context, chosen, before []peer.ID) e
 	return nil
 }
 
-// CheckSpace returns an error if the members have no room for new content of the given size, in the
-// default number of copies. It assumes that the content can be spread over them in any way.
+// CheckSpace returns an error if the members have no space for new content of the given size, in
+// the default number of copies. It assumes that the content can be spread over them in any way.
 func (a *Allocator) CheckSpace(ctx context.Context, bytes uint64) error {
 	wanted, _, err := a.copiesFor(ctx, Write{}, "", clusterapi.PinOptions{})
 	if err != nil {
@@ -202,7 +202,7 @@ func (a *Allocator) CheckSpace(ctx context.Context, bytes uint64) error {
 	return nil
 }
 
-// MaxFreeSpace returns the free bytes of the member with the most room.
+// MaxFreeSpace returns the free bytes of the member with the most free space.
 func (a *Allocator) MaxFreeSpace(ctx context.Context) (freeSpace uint64, _ error) {
 	cluster, err := a.cluster(ctx)
 	if err != nil {
@@ -213,7 +213,8 @@ func (a *Allocator) MaxFreeSpace(ctx context.Context) (freeSpace uint64, _ error
 			freeSpace = max(freeSpace, m.FreeSpace)
 		}
 	}
-	// The room counts as unlimited if no live member, apart from edges, has reported its disk size.
+	// The free space counts as unlimited if no live member, apart from edges, has reported its disk
+	// size.
 	if !slices.ContainsFunc(cluster.Members, spill.CanBeTarget) {
 		return math.MaxUint64, nil
 	}

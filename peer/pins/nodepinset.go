@@ -43,8 +43,8 @@ func (p NodePinset) ClaimsRecursively(ctx context.Context, c cid.Cid) (bool, err
 // PinAndCommit pins a CID on this peer's node and commits the pin to the cluster. First it fetches
 // missing blocks, unless stored says that the caller has just stored all of them. An existing pin
 // keeps its options except name, mode and expiry. await waits for the holders that an
-// acknowledgement needs, see awaitHolders. If the write of ctx may borrow, a lender stores the
-// content when this peer has no room.
+// acknowledgement needs, see awaitHolders. If the write of ctx may spill, a spill target stores the
+// content when this peer has no space.
 //
 // The caller protects the blocks that it has stored until PinAndCommit returns, with the node's pin
 // lock. When the commit fails or is cancelled, PinAndCommit removes the local pin.

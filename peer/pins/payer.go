@@ -12,7 +12,8 @@ type wrongPayer struct{ want consensus.Owner }
 func (wrongPayer) Error() string { return "the resource has just been handed over; try again" }
 
 // CheckPayer returns an error unless the payer of a commit is the owner of a resource. A decision
-// returns that error to FollowPayer or Keep. Its commit must depend on the record of the owner.
+// returns that error to FollowPayer or StoreAndClaim. Its commit must depend on the record of the
+// owner.
 func CheckPayer(payer, owner consensus.Owner) error {
 	if payer.Name != owner.Name {
 		return wrongPayer{owner}

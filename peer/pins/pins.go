@@ -19,8 +19,8 @@
 //   - A holder is a member that must store the content of a pin.
 //   - A write is one request that stores or fetches content, and commits claims on it; see [Write].
 //   - To gather a pin is to bring all its blocks onto one member before the commit.
-//   - A lender is another member that stores the blocks of a write, within the write's loan; see
-//     package spill.
+//   - A spill target is another member that stores the blocks of a write, within the write's spill;
+//     see package spill.
 //   - A successor is content that replaces other content in one commit, as in an overwrite.
 //   - In a trial, a holder fetches content before the commit: a successor, or content for which the
 //     holder seems too small.
@@ -95,8 +95,8 @@ type Options struct {
 
 	Policy  *replication.Policy
 	Cluster func(context.Context) (placement.Cluster, error)
-	Alive   func(peer.ID) bool // reports whether a member answers
-	// ReserveSpace reserves room for a pin's bytes on its new holders.
+	Alive   func(peer.ID) bool // reports whether a member replies
+	// ReserveSpace reserves space for a pin's bytes on its new holders.
 	ReserveSpace func(holders []peer.ID, bytes uint64)
 	Now          func() time.Time // the cluster's time, from all members' clocks
 

@@ -17,14 +17,14 @@ import (
 )
 
 // Restore commits the pins of one backup, in batches that must not run concurrently. The pins of
-// earlier batches reduce the members' room for later batches.
+// earlier batches reduce the members' free space for later batches.
 type Restore struct {
 	state     *consensus.Consensus
 	allocator *Allocator
 	saved     backup.Holders
 	// targets is chosen for the first batch, by the IDs of the saved holders.
 	targets map[peer.ID]target
-	// members has the capacity that each member first reported. The field Coming includes the bytes
+	// members has the capacity that each member first reported. The field Reserved includes the bytes
 	// that the restore has assigned to the member or reserved on it. Later reports are ignored,
 	// because they omit the blocks in transit.
 	members map[peer.ID]placement.Member
@@ -145,9 +145,9 @@ func (pl *placer) withTargets(pin placement.Pin) (holders, fallbacks []peer.ID) 
 }
 
 // choose returns the holders for an entry. It replaces listed holders that are not storing members
-// with their targets, or else with members that have room. If the pin fits nowhere, the member
-// with the most room gets it anyway. That member then reports the failure, whereas nobody would try
-// to fetch a pin without a holder.
+// with their targets, or else with members that have space. If the pin fits nowhere, the member
+// with the most free space gets it anyway. That member then reports the failure, whereas nobody
+// would try to fetch a pin without a holder.
 func (pl *placer) choose(e pinset.Entry) ([]peer.ID, error) {
 	if e.Pin.IsPinEverywhere() {
 		return []peer.ID{}, nil // clients expect an empty list, not null
@@ -191,7 +191,7 @@ func (pl *placer) family(key string) []peer.ID {
 	return pl.holders[key]
 }
 
-// count counts a new pin against the room of its holders: on a target with its share of the
+// count counts a new pin against the free space of its holders: on a target with its share of the
 // reserved space, and elsewhere with its size, but only once for the versions of a family.
 func (pl *placer) count(e pinset.Entry, shares map[peer.ID]uint64) {
 	key := placement.PinOf(e).Key

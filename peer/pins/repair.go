@@ -163,8 +163,8 @@ func (r repair) compareClaims(ctx context.Context,
 	return tallies, err
 }
 
-// eachUse visits the counted claims whose owners begin with Repairs.Prefix, and then the roots of
-// their resources.
+// eachUse visits the counted claims whose owners begin with RepairOptions.Prefix, and then the
+// roots of their resources.
 func (r repair) eachUse(ctx context.Context, claim func(id claimID, uses int, revision uint64),
 	root func(Root)) error {
 	err := eachEntry(ctx, r.state, func(e pinset.Entry) error {
@@ -191,7 +191,7 @@ func (r repair) eachUse(ctx context.Context, claim func(id claimID, uses int, re
 	return nil
 }
 
-// eachRoot lists those roots of a resource whose owners begin with Repairs.Prefix.
+// eachRoot lists those roots of a resource whose owners begin with RepairOptions.Prefix.
 func (r repair) eachRoot(ctx context.Context, resource Resource, f func(Root)) error {
 	if byOwner, ok := resource.(RootsByOwner); ok {
 		return byOwner.RootsOf(ctx, r.Prefix, f, func(prefix string, err error) {
@@ -299,7 +299,7 @@ func (r repair) asAccountPin(ctx context.Context, e pinset.Entry, owner string,
 	charges []pinset.StoredCharge) (pinset.Entry, error) {
 	ofResource := func(c pinset.Claim) bool { return c.Owner == owner }
 	old := e.Claims[slices.IndexFunc(e.Claims, ofResource)]
-	old.Pin.Metadata = nil // the metadata has the use count, which an account's claim lacks
+	old.Pin.Metadata = nil // the metadata has the use count, which an account's claim never has
 	account := consensus.AccountOf(old)
 	claim := pinset.Claim{Owner: account, Pin: e.PinOf(account), Copies: e.ClaimOf(account).Copies}
 	claim, err := r.allocator.mergedClaim(ctx, claim, old)

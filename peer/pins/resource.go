@@ -20,8 +20,8 @@ import (
 // test/contract checks each implementation.
 //
 // A resource's records are replicated values, which backups include. If a restore must not revert
-// some of them, such as locks, the resource implements restore.Keeper too. Its methods act for the
-// operator. HandOver must refuse a context without an owner, see consensus.CheckOwner.
+// some of them, such as locks, the resource implements restore.RuleProvider too. Its methods act
+// for the operator. HandOver must refuse a context without an owner, see consensus.CheckOwner.
 type Resource interface {
 	Kind() Kind
 	// Roots calls f for each reference from a record to content, in all accounts. It includes every
@@ -52,8 +52,8 @@ type Kind struct {
 	// It is empty if the resource makes no claims. Only then may the resource keep content without a
 	// claim.
 	ClaimPrefix string
-	// Counted means that the resource's claims are made with CommitUses or Keep, and have one use for
-	// each root. An exceeded quota never removes such a claim, and a restore repairs it.
+	// Counted means that the resource's claims are made with CommitUses or StoreAndClaim, and have one
+	// use for each root. An exceeded quota never removes such a claim, and a restore repairs it.
 	Counted bool
 }
 
@@ -211,14 +211,15 @@ type GCRoot struct {
 	Direct bool   // only the block of Cid is kept, and no block below it
 	Name   string // for display; never the name of a private object
 	Pinned bool   // the content is kept by a pin, and not by a resource without claims
-	// Err reports unreadable records of a resource, so the list may lack their content. Name is then
-	// the kind of that resource, and Cid is undefined.
+	// Err reports unreadable records of a resource, so the list may be missing their content. Name is
+	// then the kind of that resource, and Cid is undefined.
 	Err error
 }
 
-// EachGCRoot lists everything that garbage collection keeps, as of one moment. It calls f once for
-// each pin, ordered by the bytes of their CIDs, and then for the roots of resources without claims.
-// These roots may repeat a CID. Unreadable records do not end the list, see Kept.Err.
+// EachGCRoot lists everything that garbage collection keeps, from one read snapshot. It calls f
+// once for each pin, ordered by the bytes of their CIDs, and then for the roots of resources
+// without claims. These roots may repeat a CID. Unreadable records do not end the list, see
+// GCRoot.Err.
 //
 // A collection also spares the blocks of running uploads, which the list leaves out.
 func (reg *Registry) EachGCRoot(ctx context.Context, f func(GCRoot) error) error {

@@ -17,18 +17,18 @@ import (
 	"github.com/underlay/underlay/peer/pins/spill"
 )
 
-// spillSpace is the lender's side of a loan: this peer's store, used by a write on another member.
+// spillSpace is the target's side of a spill: this peer's store, used by a write on another member.
 type spillSpace struct {
 	gatherer *gatherer
 	dag      ipld.DAGService
 	blocks   blockstore.Blockstore
 	held     []gatheredPin
 	releases []func()
-	uploaded bool // the borrower has sent blocks, which one of the releases protects
+	uploaded bool // blocks have arrived, and are protected until End
 }
 
-// NewSpillSpace begins a loan to another member. The blocks of the loan are protected from garbage
-// collection like those of a local upload.
+// NewSpillSpace returns a store for the blocks that another member spills to this peer. They are
+// protected from garbage collection like those of a local upload.
 func (p *Pinset) NewSpillSpace() spill.Space {
 	return &spillSpace{gatherer: p.gatherer, dag: p.o.DAG, blocks: p.o.Blocks}
 }
@@ -84,7 +84,7 @@ func (s *spillSpace) Hold(ctx context.Context, pin clusterapi.Pin,
 	if err != nil {
 		return spill.Size{}, err
 	}
-	// A borrower that has left commits nothing on this copy, so the copy is not in doubt.
+	// A source that has left commits nothing on this copy, so the copy is not in doubt.
 	if err := ctx.Err(); err != nil {
 		return spill.Size{}, err
 	}

@@ -67,7 +67,7 @@ type savedHolder struct {
 	id     peer.ID
 	common []int // Holder.Common for the holders before this one
 	member int   // an index into matching.members
-	fixed  bool  // that member has the holder's disk
+	fixed  bool  // the matched member has the holder's disk
 }
 
 // minBytes returns the space that the holder's pins are known to need.

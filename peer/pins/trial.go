@@ -21,8 +21,8 @@ import (
 // failed trial fills the member's disk.
 const maxTrials = 2
 
-// correctFreeSpace returns c with each member's reported room corrected: a lender or a member that
-// passed a trial has room, and a member that failed a trial is full or counts as away.
+// correctFreeSpace returns c with each member's reported free space corrected: a spill target or a
+// member that passed a trial has space, and a member that failed a trial is full or counts as away.
 //
 // bytes is the size of the pin. correctFreeSpace also makes the request prefer the members that
 // have the blocks. g may be nil.
@@ -43,7 +43,7 @@ func (g *gatheredPin) correctFreeSpace(c placement.Cluster, request *placement.W
 			c.Members[i].FreeSpace = max(1, m.FreeSpace)
 		case slices.Contains(g.failed, m.ID):
 			c.Members[i].Presence = max(m.Presence, placement.Away)
-		// This peer has the blocks, or has room to fetch them.
+		// This peer has the blocks, or has space to fetch them.
 		case m.ID == self && (g.spillTarget == "" || g.spilledForBase):
 		case m.ID == self || hopeless || slices.Contains(g.full, m.ID):
 			c.Members[i].FreeSpace = 0
@@ -52,10 +52,10 @@ func (g *gatheredPin) correctFreeSpace(c placement.Cluster, request *placement.W
 	return c
 }
 
-// spaceMargin estimates how much room a member may have lost since it last reported its room.
+// spaceMargin estimates how much free space a member may have lost since its last report.
 func spaceMargin(m placement.Member) uint64 { return min(m.Size/10, 256<<20) }
 
-// checkNewHolders returns a *trialNeeded if a new holder may have no room for a pin of so many
+// checkNewHolders returns a *trialNeeded if a new holder may have no space for a pin of so many
 // bytes. g may be nil.
 func (g *gatheredPin) checkNewHolders(c placement.Cluster, added []peer.ID, self peer.ID,
 	bytes uint64) error {
@@ -75,7 +75,7 @@ func (g *gatheredPin) checkNewHolders(c placement.Cluster, added []peer.ID, self
 	return nil
 }
 
-// takeUnreserved returns the members on which the write has not reserved room yet, and notes them
+// takeUnreserved returns the members on which the write has not reserved space yet, and notes them
 // as reserved. A commit is decided again after each trial. g may be nil.
 func (g *gatheredPin) takeUnreserved(ids []peer.ID) []peer.ID {
 	if g == nil {

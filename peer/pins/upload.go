@@ -53,7 +53,7 @@ func (p *Pinset) Place(ctx context.Context, o clusterapi.PinOptions) ([]peer.ID,
 }
 
 // Whole reports whether the DAG below a CID is complete where a write has stored its blocks: on
-// this peer's node, or on its lender.
+// this peer's node, or on its spill target.
 func (p *Pinset) Whole(ctx context.Context, w Write, c clusterapi.Cid) (bool, error) {
 	if w.SpillTarget() != "" {
 		return w.spiller.Whole(ctx, c)

@@ -32,7 +32,7 @@ type NewContent struct {
 // CommitUses commits the operations that decide returns, together with an owner's claims on the
 // content whose use count changes, atomically. The owner has one claim on a CID, whatever the
 // count. CommitUses first fetches and pins the gained content on this peer, or on another member if
-// this peer has no room. If the commit replaces content, the holders that an acknowledgement needs
+// this peer has no space. If the commit replaces content, the holders that an acknowledgement needs
 // fetch the gained content first too.
 //
 // Its errors are those of consensus.Transact. await waits for the holders that an acknowledgement

@@ -17,8 +17,8 @@ import (
 // The field PinUpdate names that version.
 
 // fetchVersion fetches the missing blocks of a pin. If only other members hold the earlier version,
-// one of them fetches the blocks instead, and becomes the lender. A pin with origins is always
-// fetched here, because a lender would not dial them.
+// one of them fetches the blocks instead, and becomes the spill target. A pin with origins is
+// always fetched here, because a spill target would not dial them.
 func (ga *gatherer) fetchVersion(ctx context.Context, w Write, g *gatheredPin) (err error) {
 	g.base, err = ga.baseOf(ctx, g.pin)
 	if err != nil {
@@ -33,9 +33,9 @@ func (ga *gatherer) fetchVersion(ctx context.Context, w Write, g *gatheredPin) (
 	return ga.fetchMissing(ctx, payer, g.pin, g.base, ipfs.GiveUpWhenStalled)
 }
 
-// spillToEarlierHolder makes a holder of the earlier version the lender of a pin, unless this peer
-// has either version. If that holder fails, lent is false, and this peer can still fetch the
-// content itself.
+// spillToEarlierHolder makes a holder of the earlier version the spill target of a pin, unless this
+// peer has either version. If that holder fails, spilled is false, and this peer can still fetch
+// the content itself.
 func (ga *gatherer) spillToEarlierHolder(ctx context.Context, payer consensus.Owner,
 	spiller *spill.Spiller, g *gatheredPin) (spilled bool, err error) {
 	if here, err := ga.node.Has(ctx, g.pin); here || err != nil {

@@ -126,7 +126,7 @@ func TestSpillTargetMeasuresExactlyOnlyForAQuota(t *testing.T) {
 	}
 }
 
-// Without these reasons the lender would wait a minute for the missing block.
+// Without these reasons the spill target would wait a minute for the missing block.
 func TestSpillTargetGivesUpEarly(t *testing.T) {
 	r := start(t)
 	root, leaf := r.addTree("incomplete")

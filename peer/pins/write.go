@@ -22,7 +22,7 @@ type WriteOptions struct {
 	// protect them, as kubo's commands do with the node's pin lock.
 	Protect bool
 
-	// Spill sends the blocks to another member if this peer has no room for them. Owner and Pin
+	// Spill sends the blocks to another member if this peer has no space for them. Owner and Pin
 	// describe the intended claim; nothing is sent if that claim needs this peer as a holder.
 	Spill bool
 	Owner string
@@ -50,12 +50,12 @@ type Write struct {
 	Inherits bool
 
 	unprotect func()           // nil without WriteOptions.Protect
-	spiller   *spill.Spiller   // nil without WriteOptions.Borrow
+	spiller   *spill.Spiller   // nil without WriteOptions.Spill
 	upload    *prefetch.Upload // nil without WriteOptions.Announce
 
 	options consensus.CommitOptions // for the commit of the claims
 	// gathered has the pins that are being committed. It is set only in the copy that commitContent
-	// passes to its callback, and only if the write has a loan.
+	// passes to its callback, and only if the write has a spiller.
 	gathered gatheredPins
 	// restoring makes the write accept fewer holders than a claim asks for. Package mover adds the
 	// missing holders later.
@@ -97,8 +97,8 @@ func writeOf(ctx context.Context) Write {
 }
 
 // End stops announcing blocks to future holders, stops protecting the blocks from garbage
-// collection, and ends the loan. Committed content stays, on this peer or on its lender, until
-// enough holders have it. End may be called twice.
+// collection, and ends the spill. Committed content stays, on this peer or on its spill target,
+// until enough holders have it. End may be called twice.
 func (w Write) End() {
 	if w.upload != nil {
 		w.upload.End()
@@ -135,7 +135,7 @@ func (w Write) NoteStored(fresh []block.Block) {
 	}
 }
 
-// noteCommit tells the loan that a commit has ended with the result err.
+// noteCommit tells the spiller that a commit has ended with the result err.
 func (w Write) noteCommit(err error) {
 	if w.spiller != nil {
 		w.spiller.NoteCommit(errors.Is(err, consensus.ErrUnknownOutcome))

@@ -76,8 +76,8 @@ func TestOnlyASpillingWriteHasAnOverflow(t *testing.T) {
 	}
 }
 
-// A peer cannot measure content that is on its lender. A quota counts the lender's exact size, but
-// no estimate.
+// A peer cannot measure content that is on its spill target. A quota counts the spill target's
+// exact size, but no estimate.
 func TestQuotaCountsTheSizeFromASpillTarget(t *testing.T) {
 	r := start(t)
 	for name, commit := range map[string]func(context.Context, Write, clusterapi.Cid) error{

@@ -29,8 +29,8 @@ func refuse(status int, format string, args ...any) error {
 	return httperr.With(status, fmt.Errorf(format, args...))
 }
 
-// check returns an error if the restore cannot or must not run, and collects the keepers' rules. It
-// changes nothing in the cluster.
+// check returns an error if the restore cannot or must not run, and collects the providers' rules.
+// It changes nothing in the cluster.
 func (j *job) check(ctx context.Context) error {
 	if err := j.checkRequest(); err != nil {
 		return err
@@ -95,7 +95,7 @@ func (j *job) checkNoValues(ctx context.Context) error {
 	})
 }
 
-// collectRules collects the rules of all keepers, including the accounts and the resources.
+// collectRules collects the rules of all providers, including the accounts and the resources.
 func (j *job) collectRules(ctx context.Context) error {
 	providers := append([]RuleProvider{j.Accounts}, j.RuleProviders...)
 	for _, r := range j.Pins.Resources.All() {

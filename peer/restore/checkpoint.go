@@ -13,15 +13,15 @@ import (
 	"github.com/underlay/underlay/consensus/space"
 )
 
-// A running restore leaves a mark in the cluster. After an interruption, the mark lets the same
-// request overwrite its own earlier changes without force.
+// A running restore leaves a checkpoint in the cluster. After an interruption, the checkpoint lets
+// the same request overwrite its own earlier changes without force.
 
 // checkpointLifetime is how long an interrupted restore may be repeated without force. It is
 // bounded because clients may use a half-restored cluster.
 const checkpointLifetime = 24 * time.Hour
 
-// allKeysDone is a value for mark.Reached that sorts after every key, and so means that all keys
-// are restored. Unlike endOfKeys it is valid UTF-8, so JSON can store it.
+// allKeysDone is a value for checkpoint.LastKey that sorts after every key, and so means that all
+// keys are restored. Unlike endOfKeys it is valid UTF-8, so JSON can store it.
 const allKeysDone = "\x7f"
 
 // checkpoint is the record of an unfinished restore.
@@ -36,24 +36,24 @@ func (j *job) checkpoints() records.Table[checkpoint] {
 	return records.NewTable[checkpoint](j.State, space.Restore+"/")
 }
 
-// checkpointID returns the ID of this restore's mark: a hash of the backup's identity and of the
-// request's selection from it.
+// checkpointID returns the ID of this restore's checkpoint: a hash of the backup's identity and of
+// the request's selection from it.
 func (j *job) checkpointID() string {
 	request := fmt.Sprintf("%d %d %d %t %q", j.Summary.Taken.UnixNano(), j.Summary.Values,
 		j.Summary.Pins, j.PinsOnly, j.Only)
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(request)))
 }
 
-// loadCheckpoint reads the mark of an earlier attempt of this request, and copies that attempt's
-// progress (mark.Reached) to j.reached. It sets j.Resumed if the mark is younger than
-// checkpointLifetime.
+// loadCheckpoint reads the checkpoint of an earlier attempt of this request, and copies that
+// attempt's progress (checkpoint.LastKey) to j.lastKey. It sets j.Resumed if the checkpoint is
+// younger than checkpointLifetime.
 func (j *job) loadCheckpoint(ctx context.Context) error {
 	found, err := j.checkpoints().Get(consensus.WithStale(ctx), j.checkpointID())
 	if err != nil {
 		return fmt.Errorf("look for an interrupted restore: %w", err)
 	}
 	j.lastKey = found.Value.LastKey
-	// If a resumed restore finds no mark, the earlier attempt has finished and removed it.
+	// If a resumed restore finds no checkpoint, the earlier attempt has finished and removed it.
 	if j.Resumed && found.Revision == 0 {
 		j.lastKey = allKeysDone
 	}
@@ -73,7 +73,7 @@ func (j *job) checkpointOp(lastKey string) pinset.Op {
 	return j.checkpoints().Put(j.checkpointID(), checkpoint{Began: j.Now().UTC(), LastKey: lastKey})
 }
 
-// checkpointAtomic returns the operation that records a batch's progress in mark.Reached. It
+// checkpointAtomic returns the operation that records a batch's progress in checkpoint.LastKey. It
 // returns nil if no key of the batch is in a space with Rules.Atomic.
 func (j *job) checkpointAtomic(batch []item) []pinset.Op {
 	for _, it := range slices.Backward(batch) {
@@ -84,8 +84,8 @@ func (j *job) checkpointAtomic(batch []item) []pinset.Op {
 	return nil
 }
 
-// deleteCheckpoint removes the mark of this restore. Unless Request.Only selects a part, it removes
-// the marks of all other restores too.
+// deleteCheckpoint removes the checkpoint of this restore. Unless Request.Only selects a part, it
+// removes the checkpoints of all other restores too.
 func (j *job) deleteCheckpoint(ctx context.Context) error {
 	prefix := j.checkpoints().Prefix
 	if !j.Only.IsZero() {

@@ -1,10 +1,9 @@
 // Package restore brings the state in a backup back into a cluster, completely or in part.
 //
-// A space is a family of replicated values with a common key prefix. A keeper, usually a feature,
-// owns some spaces and has the rules for restoring them. A part is one item, such as a bucket, that
-// is restored alone. A plan lists the effects of a restore for a dry run. A mark is the record of a
-// restore that has not ended. A late value is one that the backup lacks, and that a client has
-// written during the restore.
+// A space is a family of replicated values with a common key prefix. A rule provider, usually a
+// feature, owns some spaces and has the rules for restoring them. A part is one item, such as a
+// bucket, that is restored alone. A plan lists the effects of a restore for a dry run. A checkpoint
+// is the record of a restore that has not ended.
 //
 // "The file" is the backup file, which has the values and then the pins. A saved value or pin is
 // the backup's, and a current one is the cluster's. The merge walks both in key order and commits

@@ -42,7 +42,7 @@ type Request struct {
 	OnChecked func(context.Context) error
 	// Resumed says that an earlier attempt of this request passed its checks, and was interrupted. The
 	// cluster need not be empty then. A restore also sets Resumed itself if it finds that attempt's
-	// mark.
+	// checkpoint.
 	Resumed bool
 }
 
@@ -69,8 +69,7 @@ type Cluster struct {
 	Pins    *pins.Pinset
 	Secrets Secrets
 	Now     func() time.Time // the cluster's time, from all members' clocks
-	// RuleProviders lists the keepers that are not registered as a pins.Resource, such as the
-	// denylist's keeper.
+	// RuleProviders lists the providers that are not a pins.Resource, such as the denylist.
 	RuleProviders []RuleProvider
 	// NewDecrypter returns a function that decrypts a backup's confidential values. Each pass over the
 	// backup file needs a new function.
@@ -114,8 +113,8 @@ type job struct {
 	lastKey string
 	unseal  Unseal
 	rules   []Rules
-	// heldOwners has the owners whose claims the keepers' rules keep until all values are restored,
-	// see Rules.Held.
+	// heldOwners has the owners whose claims the providers' rules keep until all values are restored,
+	// see Rules.HeldOwners.
 	heldOwners map[string]bool
 	// part is the part that Request.Only selects. It is nil if the request selects a pin or nothing.
 	part *Part
@@ -124,8 +123,8 @@ type job struct {
 
 	// Only the goroutine that commits uses the following fields.
 
-	// skipKeys has the keys that the merge must skip, because a keeper's rule has already written them
-	// together with an earlier key, see Change.Also.
+	// skipKeys has the keys that the merge must skip, because a provider's rule has already written
+	// them together with an earlier key, see Change.ExtraOps.
 	skipKeys map[string]bool
 	inUse    map[string]bool // the owners whose claims stay because of writes during the restore
 	// readErrors has the first few error messages about unreadable records, for the result's warning.
@@ -144,8 +143,9 @@ func (j *job) keepsResources() bool {
 // apply makes all changes.
 func (j *job) apply(ctx context.Context) error {
 	onlyPins := j.Summary.Stock || j.pin != nil
-	// Write the mark before telling the caller that the checks have passed (Request.Checked). If the
-	// caller later resumes the restore and no mark exists, the earlier attempt must have finished.
+	// Write the checkpoint before telling the caller that the checks have passed (Request.OnChecked).
+	// If the caller later resumes the restore and no checkpoint exists, the earlier attempt must have
+	// finished.
 	if !onlyPins {
 		if err := j.saveCheckpoint(ctx); err != nil {
 			return err
@@ -175,8 +175,9 @@ func (j *job) apply(ctx context.Context) error {
 }
 
 // finish makes the claims on pins match the restored records of their owners, and calls each
-// Rules.Finish. Claims and records can differ for the owners in Rules.Held. They can also differ in
-// a backup from before release 0.4, because its values and pins were read at different times.
+// Rules.Finish. Claims and records can differ for the owners in Rules.HeldOwners. They can also
+// differ in a backup from before release 0.4, because its values and pins were read at different
+// times.
 func (j *job) finish(ctx context.Context) error {
 	repairs := pins.RepairOptions{HasQuota: j.Accounts.HasQuota, Unreadable: j.report,
 		Drops: func(owner string) bool { return j.heldOwners[owner] || j.inUse[owner] }}

@@ -51,7 +51,7 @@ func (j *job) checkOneSelection() error {
 		strings.Join(append(j.parameters(""), "pin"), ", "))
 }
 
-// notFound returns the error for a selected part that no keeper has found in the backup.
+// notFound returns the error for a selected part that no provider has found in the backup.
 func (j *job) notFound() error {
 	for _, s := range j.selections() {
 		if s.NotFound != nil {
@@ -61,8 +61,9 @@ func (j *job) notFound() error {
 	return refuse(http.StatusNotFound, "this peer has no feature that restores the selected thing")
 }
 
-// checkPart fails if the backup lacks the selected part, or the cluster lacks the part's account.
-// It also fails if the part already exists, unless the restore is forced or resumed.
+// checkPart fails if the backup does not have the selected part, or the cluster is missing the
+// part's account. It also fails if the part already exists, unless the restore is forced or
+// resumed.
 func (j *job) checkPart(ctx context.Context) error {
 	if j.Only.IsZero() {
 		return nil
@@ -85,7 +86,7 @@ func (j *job) checkAbsent(what string, exists bool) error {
 		fmt.Errorf("%s exists; use force=true to replace it with the one in the backup", what))
 }
 
-// checkAccount fails if the cluster lacks the account that owns a selected part or pin.
+// checkAccount fails if the cluster is missing the account that owns a selected part or pin.
 func (j *job) checkAccount(ctx context.Context, what, account string) error {
 	if account == "" {
 		return nil

@@ -28,7 +28,7 @@ type pinMerge struct {
 // pinBatch is one commit of pins.
 type pinBatch struct {
 	pins []backup.Pin
-	// remove has the CIDs of the cluster's pins that the backup lacks.
+	// remove has the CIDs of the cluster's pins that are missing from the backup.
 	remove []clusterapi.Cid
 	// equal is the number of pins that are the same in the backup and in the cluster.
 	equal       int
@@ -61,8 +61,8 @@ func (j *job) keepsClaimsOf(owner string) bool {
 	return j.heldOwners[owner] || j.part != nil && !j.inPart(owner)
 }
 
-// keepsClaim implements pins.Stays: it reports whether the restore keeps a current claim. The
-// restore may keep a record that a client writes meanwhile, so it must keep that record's claim
+// keepsClaim implements pins.KeepClaimFunc: it reports whether the restore keeps a current claim.
+// The restore may keep a record that a client writes meanwhile, so it must keep that record's claim
 // too. If the record is removed after all, job.finish drops the claim.
 func (j *job) keepsClaim(ctx context.Context, c pinset.Claim, revision uint64, saved bool) bool {
 	if j.keepsClaimsOf(c.Owner) || saved {
@@ -167,7 +167,7 @@ func (j *job) revertsClaim(current, saved backup.Pin) bool {
 	})
 }
 
-// notInBackup handles a pin that the cluster has and the backup lacks.
+// notInBackup handles a pin of the cluster that is missing from the backup.
 func (m *pinMerge) notInBackup(p backup.Pin) error {
 	lost := slices.DeleteFunc(claimsOf(p), func(c backup.Claim) bool {
 		return m.keepsClaimsOf(c.Owner)

@@ -13,14 +13,14 @@ import (
 // value without rules is set to its state in the backup.
 type RuleProvider interface {
 	// RestoreRules returns the rules for one restore or dry run, or an error that refuses the restore.
-	// It changes nothing. Restoring and the rules run with the operator's rights.
+	// It changes nothing. RestoreRules and the rules run with the operator's rights.
 	RestoreRules(ctx context.Context, from Source) (Rules, error)
 }
 
-// PartProvider is a Keeper whose parts, such as single buckets, can be restored alone.
+// PartProvider is a RuleProvider whose parts, such as single buckets, can be restored alone.
 type PartProvider interface {
 	RuleProvider
-	// Selection reports whether Request.Only selects one of this keeper's parts.
+	// Selection reports whether Request.Only selects one of this provider's parts.
 	Selection(only api.RestorePart) Selection
 }
 
@@ -29,12 +29,12 @@ type Selection struct {
 	// Parameter names the request parameter that selects a part, such as "bucket". Messages also use
 	// it as the word for such a part.
 	Parameter string
-	// NotFound is nil if the request selects no part of this keeper. Otherwise it is the error to
-	// return if the backup lacks the selected part.
+	// NotFound is nil if the request selects no part of this provider. Otherwise it is the error to
+	// return if the backup does not have the selected part.
 	NotFound error
 }
 
-// Source describes a restore to a Keeper.
+// Source describes a restore to a RuleProvider.
 type Source struct {
 	Only  api.RestorePart
 	Force bool
@@ -50,7 +50,7 @@ type Source struct {
 // Unseal decrypts a sealed value of the backup.
 type Unseal = func(key string, sealed []byte) ([]byte, error)
 
-// Rules tell a restore how to treat one Keeper's values. All fields are optional.
+// Rules tell a restore how to treat one RuleProvider's values. All fields are optional.
 type Rules struct {
 	// Spaces lists the spaces that these rules cover. Decide is called in key order for each of their
 	// keys that the backup or the cluster has, and may change Change.Result. Decide reads this peer's
@@ -62,15 +62,15 @@ type Rules struct {
 	// value that was deleted in between.
 	Atomic bool
 	// HeldOwners lists claim owners, such as buckets, whose records may survive although the backup
-	// lacks them. The restore keeps these owners' claims until all values are restored, and then drops
-	// the claims that no record needs.
+	// does not have them. The restore keeps these owners' claims until all values are restored, and
+	// then drops the claims that no record needs.
 	HeldOwners []string
-	// Needs reports whether one of the keeper's records needs a claim that the backup lacks. It is
+	// Needs reports whether one of the provider's records needs a claim missing from the backup. It is
 	// called after all values are restored, and not for resources that count the uses of their claims
 	// (pins.Kind.Counted), such as buckets.
 	Needs func(context.Context, pinset.Claim) bool
-	// Part is the part that the request selects (Source.Only). Only the Keeper that has found it in
-	// the backup sets it.
+	// Part is the part that the request selects (Source.Only). Only the RuleProvider that has found it
+	// in the backup sets it.
 	Part *Part
 	// Finish is called when all values and pins are restored.
 	Finish func(context.Context) error
@@ -104,13 +104,13 @@ type Change struct {
 	// otherwise 0.
 	NewRevision uint64
 	// Result is the value to store. It defaults to the backup's value, or to the cluster's value if
-	// that is late (see IsConcurrentAdd).
+	// IsConcurrentAdd is true.
 	Result Value
 	// ExtraOps has operations to commit together with the result. Their keys must sort after Key. The
 	// rest of the restore skips those keys.
 	ExtraOps []pinset.Op
 
-	// resultChosen is set once Stay, Set or Remove has chosen the Result.
+	// resultChosen is set once KeepCurrent, Set or Remove has chosen the Result.
 	resultChosen bool
 	heldOwner    string
 	subject      planEntry
@@ -125,16 +125,15 @@ func (c *Change) Describe(kind, name string) { c.subject = planEntry{kind: kind,
 // none.
 func (c *Change) KeepCurrent() { c.Result, c.resultChosen = c.Current, true }
 
-// IsConcurrentAdd reports whether the backup lacks the value, and a client has written it during
-// the restore. A late value is kept, unless a rule removes it, for example together with its
-// bucket.
+// IsConcurrentAdd reports whether a client has written the value during the restore, and the backup
+// has none. Such a value is kept, unless a rule removes it, for example together with its bucket.
 func (c *Change) IsConcurrentAdd() bool { return c.NewRevision != 0 && !c.Saved.Exists }
 
 // Remove deletes the value.
 func (c *Change) Remove() { c.Result, c.resultChosen = Value{}, true }
 
 // HoldClaims keeps an owner's claims until all values are restored. The restore then drops the
-// claims that no record needs. Hold is for resources that count the uses of their claims
+// claims that no record needs. HoldClaims is for resources that count the uses of their claims
 // (pins.Kind.Counted), such as buckets.
 func (c *Change) HoldClaims(owner string) { c.heldOwner = owner }
 
@@ -143,7 +142,7 @@ func (c *Change) Set(data []byte) {
 	c.Result, c.resultChosen = Value{Data: data, Exists: true}, true
 }
 
-// NoteKept lists an item in the plan as kept, although the backup lacks it.
+// NoteKept lists an item in the plan as kept, although the backup does not have it.
 func (c *Change) NoteKept(kind, name string) {
 	c.notes = append(c.notes, planEntry{effect: keeps, kind: kind, name: name})
 }

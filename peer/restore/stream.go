@@ -57,7 +57,7 @@ func newStream[T any](keyOf func(T) string, list func(func(T) error) error) *str
 }
 
 // advance consumes the stream up to a key, and returns the item with that key, if any. It passes
-// each earlier item to the callback lacking, because the backup does not have it.
+// each earlier item to the callback notInBackup, because the backup does not have it.
 func (s *stream[T]) advance(key string,
 	notInBackup func(T) error) (match T, found bool, err error) {
 	if !s.begun {

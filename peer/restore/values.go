@@ -99,7 +99,7 @@ func (m *valueMerge) add(v backup.Value) error {
 	return m.push(item{v.Key, Value{Data: v.Data, Exists: true}})
 }
 
-// notInBackup handles a key that the cluster has and the backup lacks.
+// notInBackup handles a key of the cluster that is missing from the backup.
 func (m *valueMerge) notInBackup(key string) error { return m.push(item{key: key}) }
 
 func (m *valueMerge) push(it item) error {
@@ -253,7 +253,7 @@ func (j *job) onlyResealed(c Change) bool {
 	return err == nil && bytes.Equal(current, restored)
 }
 
-// applyRules passes a change to the keepers of its space, and reports whether there are any.
+// applyRules passes a change to the providers of its space, and reports whether there are any.
 func (j *job) applyRules(ctx context.Context, c *Change) (guarded bool, err error) {
 	for _, r := range j.rules {
 		if !r.covers(c.Key) {
@@ -272,8 +272,8 @@ func (j *job) applyRules(ctx context.Context, c *Change) (guarded bool, err erro
 	return guarded, nil
 }
 
-// outlastsRestore reports whether the cluster keeps a key although the backup lacks it. No keeper's
-// rules are asked about such a key.
+// outlastsRestore reports whether the cluster keeps a key although the backup does not have it. No
+// provider's rules are asked about such a key.
 func (j *job) outlastsRestore(key string) bool {
 	of := space.Of(key)
 	owner, _ := replication.OwnerOfKey(key)

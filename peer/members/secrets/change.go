@@ -76,7 +76,7 @@ func (s *Secrets) Serve(ctx context.Context) error {
 			if err := s.follow(); err != nil {
 				return err
 			}
-			_ = s.members.Announce(ctx) // it is retried
+			_ = s.members.Announce(ctx) // Membership repeats the announcement
 			return nil
 		})
 	})
@@ -158,7 +158,7 @@ func (s *Secrets) RotateSecret(ctx context.Context,
 			}
 		}
 		if !waits || time.Now().After(end) || !syncs.Sleep(ctx, 100*time.Millisecond) {
-			return secret, late, nil // committed, even if some members lack it
+			return secret, late, nil // committed, even if some members still have the old secret
 		}
 	}
 }
@@ -206,7 +206,7 @@ func (s *Secrets) replace(ctx context.Context, edit func(ring) (ring, error)) er
 		return []pinset.Op{s.table().Set(stored)}, nil
 	}, consensus.CommitOptions{})
 	if err == nil {
-		err = s.state.Barrier(ctx) // so that this peer has applied it
+		err = s.state.Barrier(ctx) // so that this peer has applied the new ring
 	}
 	if err != nil {
 		return fmt.Errorf("change the cluster's secret: %w", err)

@@ -13,14 +13,15 @@ import (
 	"github.com/underlay/underlay/peer/link"
 )
 
-// rotationCheckInterval is the interval at which the leader checks the last change.
+// rotationCheckInterval is the interval at which the leader checks for an unfinished secret
+// rotation.
 const rotationCheckInterval = time.Second
 
-// RotationTask returns the duty that completes a change: it seals all values with the newest data
-// key, and locks out the earlier secrets as soon as no member needs them.
+// RotationTask returns the leader task that completes a secret rotation: it seals all values with
+// the newest data key, and locks out the earlier secrets as soon as no member needs them.
 func (s *Secrets) RotationTask() leadertask.Task {
-	return leadertask.Task{Name: "complete the change of the cluster's secret", Every: rotationCheckInterval,
-		Begin: func() { s.resealedRevision = 0 }, Do: s.finishRotation}
+	return leadertask.Task{Name: "complete the change of the cluster's secret",
+		Every: rotationCheckInterval, Begin: func() { s.resealedRevision = 0 }, Do: s.finishRotation}
 }
 
 func (s *Secrets) finishRotation(ctx context.Context) (more bool, err error) {
@@ -49,7 +50,7 @@ func (s *Secrets) finishRotation(ctx context.Context) (more bool, err error) {
 		}
 	}
 	return false, s.replace(ctx, func(r ring) (ring, error) {
-		if r.position(now.Secrets[0]) == 0 { // not changed once more
+		if r.position(now.Secrets[0]) == 0 { // the secret has not changed again
 			r.OldInUse = 0
 		}
 		return r, nil
@@ -72,7 +73,7 @@ func (s *Secrets) reseal(ctx context.Context, now *activeRing) (more bool, err e
 			if _, err := now.sealers[0].Open(v.Key, v.Data); err == nil {
 				continue
 			}
-			if plain, err := now.open(v.Key, v.Data); err == nil { // others are not sealed, or foreign
+			if plain, err := now.open(v.Key, v.Data); err == nil { // else unsealed, or an unknown key
 				ops = append(ops, pinset.SetValueOp(v.Key, now.sealers[0].Seal(v.Key, plain)).
 					IfRevision(v.Revision))
 			}

@@ -19,7 +19,7 @@ type ring struct {
 	OldInUse int `json:"late,omitempty"`
 	// Keys are the data keys. The first one seals new values, and each opens older ones.
 	Keys [][]byte `json:"keys"`
-	// Offered marks a current secret from this peer's settings that the cluster lacks.
+	// Offered marks a current secret from this peer's settings that the cluster has not adopted.
 	Offered bool `json:"offered,omitempty"`
 }
 
@@ -87,7 +87,7 @@ func position(all [][]byte, one []byte) int {
 }
 
 // sealedRing is a ring in the replicated state and in backups: sealed with the current secret, and
-// with the earlier ones of late members.
+// with the earlier secrets that members may still use.
 type sealedRing struct {
 	Sealed [][]byte `json:"sealed"`
 }

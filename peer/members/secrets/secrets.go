@@ -39,20 +39,20 @@ type Options struct {
 // Secrets are the secrets of a cluster on one peer. They seal and open replicated values. Any
 // goroutine may use them.
 type Secrets struct {
-	// Network lets other peers in.
+	// Network has the secrets that admit peers to the private network.
 	Network *link.Secrets
 
 	o       Options
 	state   records.State // nil before Join
 	members Members
 
-	mu     sync.Mutex // held while now is replaced
+	mu     sync.Mutex // held while active is replaced
 	active atomic.Pointer[activeRing]
 
-	resealedRevision uint64 // revision of the ring with which all values are sealed; for the leader's duty
+	resealedRevision uint64 // the ring revision with which the leader has resealed all values
 }
 
-// activeRing is a ring in use.
+// activeRing is the key ring in use, with a sealer for each data key.
 type activeRing struct {
 	ring
 	sealers []*seal.Sealer // one for each key

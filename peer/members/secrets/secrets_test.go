@@ -59,7 +59,7 @@ func (f *fleet) open(dir string, configured []byte) *Secrets {
 	return s
 }
 
-// stop removes a peer from the members that answer.
+// stop removes a peer from the members that reply.
 func (f *fleet) stop(s *Secrets) {
 	f.peers = slices.DeleteFunc(f.peers, func(p *Secrets) bool { return p == s })
 }
@@ -89,7 +89,7 @@ func (f *fleet) wantOpen(key string, want bool, peers ...*Secrets) {
 	}
 }
 
-// settle runs the leader's duty until nothing is left to do.
+// settle runs the leader task until nothing is left to do.
 func (f *fleet) settle(s *Secrets) {
 	f.t.Helper()
 	for more := true; more; {

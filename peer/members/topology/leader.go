@@ -61,7 +61,7 @@ func (t Table) PoorSuccessors(leader peer.ID) (ids []peer.ID) {
 func (t Table) Reach(m Member) int { return t.count(m.Reaches) }
 
 // isCloser reports whether m reaches a majority much sooner than the leader, and would cut off no
-// further member. Busy machines answer late at random, so the median of m must beat the leader's
+// further member. Busy machines reply late at random, so the median of m must beat the leader's
 // fastest time.
 func (t Table) isCloser(m, leader Member) bool {
 	if t.count(func(other Member) bool { return leader.Reaches(other) && !m.Reaches(other) }) > 0 {
@@ -71,8 +71,8 @@ func (t Table) isCloser(m, leader Member) bool {
 	return own > 0 && 2*own < present && present-own >= minGain
 }
 
-// toMajority returns the time in which a majority of the voters answer the voter m. It returns 0 if
-// that is unknown.
+// toMajority returns the time in which a majority of the voters reply to the voter m. It returns 0
+// if that is unknown.
 func (t Table) toMajority(m Member, figure func(Link) time.Duration) time.Duration {
 	times := make([]time.Duration, 0, len(t))
 	for _, other := range t {

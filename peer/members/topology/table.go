@@ -15,8 +15,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Link is one member's view of its connection to another one. Greetings carry it. The zero value
-// means that the connection is down, but not for long yet.
+// Link is one member's view of its connection to another one. Hellos carry it. The zero value means
+// that the connection is down, but not for long yet.
 type Link struct {
 	Up bool `json:"up,omitempty"`
 	// Lost is set if the connection has been down for longer than a new dial takes.

@@ -318,7 +318,7 @@ func (r *reader) decodePin(line []byte) (p Pin, err error) {
 	return r.convert.pinOf(&plain)
 }
 
-// checkComplete refuses a pin that lacks a required field.
+// checkComplete refuses a pin that is missing a required field.
 func checkComplete(p clusterapi.Pin) error {
 	low, high := p.ReplicationFactorMin, p.ReplicationFactorMax
 	switch p.Type {

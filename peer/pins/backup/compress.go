@@ -81,7 +81,6 @@ func decompressor(file *bufio.Reader) (io.Reader, error) {
 	return file, nil
 }
 
-// errTrackingReader remembers why a reader has failed.
 type errTrackingReader struct {
 	io.Reader
 	err error

@@ -11,8 +11,8 @@ type Holders map[peer.ID]*Holder
 
 // Holder sums up the pins of one peer.
 type Holder struct {
-	// Bytes is the sum of their sizes, which counts shared blocks repeatedly. Largest is the size of
-	// the largest one.
+	// Bytes is the sum of the pins' sizes, which counts shared blocks repeatedly. Largest is the size
+	// of the largest one.
 	Bytes, Largest uint64
 	// Used is the peer's measured use, or 0 if the backup does not record it.
 	Used uint64

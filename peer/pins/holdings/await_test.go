@@ -32,7 +32,7 @@ func (a awaiting) Await(ctx context.Context,
 	return a.reply(ctx, r)
 }
 
-// awaitPair connects a client with a server that answers as answer does.
+// awaitPair connects a client with a server that handles awaits with the function reply.
 func awaitPair(t *testing.T, reply func(context.Context, reconcile.AwaitRequest) (
 	reconcile.AwaitReply, error)) (client, server *Holdings, id peer.ID) {
 	t.Helper()
@@ -50,7 +50,7 @@ func TestAwaitsReturnIndependently(t *testing.T) {
 	release := make(chan struct{})
 	client, _, id := awaitPair(t, func(_ context.Context, r reconcile.AwaitRequest) (
 		reconcile.AwaitReply, error) {
-		if r.Index == 0 { // the first one is answered last
+		if r.Index == 0 { // the first call returns last
 			<-release
 			return reconcile.AwaitReply{Blocks: 7}, errors.New("a failure")
 		}
@@ -136,7 +136,7 @@ func TestAwaitsEndWithTheStreamAndGoOnWithTheNext(t *testing.T) {
 	}
 }
 
-// A peer that takes questions and never answers is given up after the question's time.
+// A call to a peer that never replies fails after the request's timeout.
 func TestAwaitAtASilentPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := sim.NewTestNetwork(t)

@@ -52,7 +52,7 @@ func (h *Holdings) Confirmed(ctx context.Context, pin clusterapi.Pin, index uint
 var errNoCopy = errors.New("the holder has no complete copy")
 
 // IsMissing reports whether a member says that it does not hold a pin now. A member that does not
-// answer may hold it.
+// reply may hold it.
 func (h *Holdings) IsMissing(ctx context.Context, id peer.ID, c clusterapi.Cid) bool {
 	reply, err := h.Await(ctx, id, reconcile.AwaitRequest{Cid: c, Timeout: lookupTimeout})
 	return err == nil && !reply.Held && !reply.Surplus && !reply.Unchecked

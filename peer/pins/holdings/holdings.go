@@ -1,23 +1,23 @@
 // Package holdings asks the members for the status of pins. Its nouns:
 //
 //   - An *await* asks one member whether it holds a pin, and waits for that up to a timeout.
-//   - A *survey* asks one member for the status of many pins. The member's reply is its *report*.
+//   - A *query* asks one member for the status of many pins. The member's reply is its *report*.
 //   - A *change* is the status of a pin on a member after an attempt to fetch it.
 //   - The *origin* of these three identifies the client's request in logs and traces.
 //   - A *substitute* is a further holder that a pin gets because one of its holders is failing.
-//   - A *receipt* is a committed pin with its log index, for a wait for that pin's copies.
 //   - A member's *description* is the part of a status that is the same for all pins, such as the
 //     member's name.
-//   - A *kept stream* is a libp2p stream that stays open for many calls, see package streamrpc.
+//   - A *persistent stream* is a libp2p stream that stays open for many calls, see package
+//     streamrpc.
 //
-// Promise: a member that fails, is slow or has left never blocks an answer about the others; its
-// part of the answer is an error. Memory does not grow with the number of pins.
+// Promise: a member that fails, is slow or has left never blocks the results of the others; its own
+// result is an error. Memory does not grow with the number of pins.
 //
 // Not promised: decisions about holders. Package placement makes them.
 //
 // Start reading at [Open]; wait.go waits for the copies of a write, and query.go merges the
-// reports. The messages in await.go, querywire.go and changes.go travel on kept streams, and are a
-// protocol between releases.
+// reports. The messages in await.go, querywire.go and changes.go travel on persistent streams, and
+// are a protocol between releases.
 package holdings
 
 import (
@@ -57,7 +57,7 @@ type Options struct {
 	Local  Local
 	// LastKnown returns the last known description of a member, without sending it a request.
 	LastKnown func(context.Context, peer.ID) clusterapi.PinInfoShort
-	// Alive reports whether a member answers.
+	// Alive reports whether a member replies.
 	Alive func(peer.ID) bool
 	// WithoutEdges removes the edges from a list of peers. If it is nil, there are no edges.
 	WithoutEdges func(context.Context, []peer.ID) ([]peer.ID, error)

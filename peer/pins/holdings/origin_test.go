@@ -17,7 +17,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// origins is a log handler that keeps the request IDs of questions.
+// origins is a log handler that records the request IDs of incoming calls.
 type origins struct {
 	mu   sync.Mutex
 	seen map[string]string
@@ -72,7 +72,7 @@ func open(t testing.TB, h host.Host, local Local, log slog.Handler) *Holdings {
 	return opened
 }
 
-// query reads a whole answer.
+// query reads a whole reply.
 func query(t testing.TB, from *Holdings, to host.Host, id string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(request.WithID(t.Context(), id))
@@ -83,7 +83,7 @@ func query(t testing.TB, from *Holdings, to host.Host, id string) {
 	}
 }
 
-// Every question carries the ID of the request that caused it.
+// Every call carries the ID of the client request that caused it.
 func TestCallsCarryTheOrigin(t *testing.T) {
 	seen := &origins{seen: make(map[string]string)}
 	a, b := connect(t, settled{}, seen)

@@ -23,7 +23,7 @@ const (
 	// statusPage is how many pins are read from the pinset at a time, so that no view of the state
 	// stays open for long.
 	statusPage = 1024
-	// summaryPage is the number of CIDs in one survey for summaries.
+	// summaryPage is the number of CIDs in one query for summaries.
 	summaryPage = 4096
 	// summaryTimeout bounds the wait for a member's report in Summarize. A slower member counts as
 	// unreachable.
@@ -176,9 +176,9 @@ func (h *Holdings) queryHolders(ctx context.Context, pins []clusterapi.Pin,
 	return nil
 }
 
-// openReports returns a report for every member. The callback about says whether to survey a
-// member, and for which CIDs; an empty list means all pins. An edge is never surveyed. The returned
-// function closes the reports.
+// openReports returns a report for every member. The callback about says whether to query a member,
+// and for which CIDs; an empty list means all pins. An edge is never queried. The returned function
+// closes the reports.
 func (h *Holdings) openReports(ctx context.Context,
 	about func(peer.ID) (cids []clusterapi.Cid, call bool)) (reports []*report, end func(),
 	err error) {

@@ -21,7 +21,7 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// queriedPins returns pins in the order of a survey.
+// queriedPins returns pins in the order of a query.
 func queriedPins(t *testing.T, n int) []clusterapi.Pin {
 	t.Helper()
 	var pins []clusterapi.Pin

@@ -17,7 +17,7 @@ import (
 // A report lists the status of pins on one peer, in the order of the CIDs' bytes. It omits the pins
 // whose status matches the pinset, which most do.
 //
-//	survey:   least log index of the state, number of CIDs (0: all pins), CIDs, origin
+//	query:    least log index of the state, number of CIDs (0: all pins), CIDs, origin
 //	report:   description of the peer (JSON), records
 //	record:   kind (1 byte), then for each kind
 //	  1 differs: CID, status, time in Unix nanoseconds, attempts, nodes and bytes fetched, error
@@ -36,7 +36,7 @@ const (
 	recordFailed  = 4
 )
 
-// maxQueryCids bounds the CIDs of one survey.
+// maxQueryCids bounds the CIDs of one query.
 const maxQueryCids = 1 << 14
 
 // reportRecord is one record of a report.
@@ -47,7 +47,7 @@ type reportRecord struct {
 	fetched pinstatus.Progress
 }
 
-// queryRequest is a survey on its way to another member.
+// queryRequest is the wire form of a status query to another member.
 type queryRequest struct {
 	reconcile.StatusQuery
 	origin string

@@ -21,7 +21,7 @@ import (
 // few milliseconds.
 const reportTimeout = 10 * time.Second
 
-// report is one member's reply to a survey. It is read in the order of the CIDs' bytes.
+// report is one member's reply to a query. It is read in the order of the CIDs' bytes.
 type report struct {
 	id   peer.ID
 	name string                  // the member's peer ID as text

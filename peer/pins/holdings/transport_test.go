@@ -25,9 +25,9 @@ import (
 	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
-// BenchmarkCall compares the ways in which a member could ask another one: a method and a feed
-// on a kept stream, HTTP/1 on a stream of its own, as link.Calls does, and HTTP/2 on a long stream.
-// cpu-µs/op is the processor time of both members.
+// BenchmarkCall compares the ways in which a member could ask another one: a method and a feed on a
+// persistent stream, HTTP/1 on a stream of its own, as link.Calls does, and HTTP/2 on a long
+// stream. cpu-µs/op is the processor time of both members.
 func BenchmarkCall(b *testing.B) {
 	for _, way := range []struct {
 		name string

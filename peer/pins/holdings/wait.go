@@ -92,8 +92,8 @@ func (s *substitutes) find(ctx context.Context, r CommittedPin, id peer.ID) bool
 	return r.Substitute(ctx, s.failing)
 }
 
-// latestRevision returns the receipt for the latest revision of a pin. The pin is undefined if it
-// was removed.
+// latestRevision rereads a committed pin from the current pinset. The pin is undefined if it was
+// removed.
 func (h *Holdings) latestRevision(ctx context.Context, r CommittedPin) (CommittedPin, error) {
 	pins, err := h.o.Pinset.Pins(ctx)
 	if err != nil {
@@ -109,7 +109,7 @@ func (h *Holdings) latestRevision(ctx context.Context, r CommittedPin) (Committe
 	return r, nil
 }
 
-// waitForHolders is WaitForCopies for the holders in the receipt. The error wraps errHolderChanged
+// waitForHolders is WaitForCopies for the holders of one revision. The error wraps errHolderChanged
 // if one of them is no longer a holder.
 func (h *Holdings) waitForHolders(ctx context.Context, r CommittedPin, need int,
 	failing *substitutes) error {

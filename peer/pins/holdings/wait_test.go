@@ -20,7 +20,7 @@ import (
 	"github.com/underlay/underlay/test/testkit/lone"
 )
 
-// fullPeer is a peer whose attempts at all pins have found no room.
+// fullPeer is a peer whose attempts at all pins have found no space.
 type fullPeer struct{ settled }
 
 func (fullPeer) Await(ctx context.Context, r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
@@ -43,7 +43,7 @@ func TestNoWaitForAFullHolder(t *testing.T) {
 	}
 }
 
-// fixedReply is a peer that gives the same answer about every pin.
+// fixedReply is a peer that gives the same reply about every pin.
 type fixedReply struct {
 	settled
 	reply reconcile.AwaitReply

@@ -1,6 +1,6 @@
-// Package mover is the leader's duty that brings the holders of all pins to what placement.Next
-// says. It replaces lost holders, drains members, applies new numbers of copies, separates zones
-// and levels the disks.
+// Package mover is the leader task that gives all pins the holders that placement.Next chooses. It
+// replaces lost holders, drains members, applies new numbers of copies, separates zones and levels
+// the disks.
 //
 // Promise: it drops a holder that has a pin only after the minimum number of others have confirmed
 // theirs, and only if the pin has not changed since. Its only lasting state is the pinset, so a new

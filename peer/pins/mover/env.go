@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/replication"
 )
 
-// Env is all that the mover sees and does. [PeerEnv] is a real cluster.
+// Env is the mover's interface to the cluster. [PeerEnv] is a real cluster.
 type Env interface {
 	Now() time.Time
 	// State describes the cluster, from local knowledge.
@@ -22,19 +22,19 @@ type Env interface {
 	Barrier(ctx context.Context) error
 	// Entries returns the first limit pins after a CID.
 	Entries(ctx context.Context, after clusterapi.Cid, limit int) ([]pinset.Entry, error)
-	// Commit stores each entry that still has its revision.
+	// Commit stores the entries, each by compare-and-swap on its revision.
 	Commit(ctx context.Context, entries []pinset.Entry) (consensus.Commit, error)
 	// CheckCopies asks members whether they hold pins. It waits briefly for those that are fetching.
 	CheckCopies(ctx context.Context, requests []CopyRequest) []CopyReply
-	// PinSizes returns the bytes of pins on a member; 0: it lacks blocks. Unless exact is set, they
-	// are estimates.
+	// PinSizes returns the bytes of pins on a member, or 0 for an incomplete pin. Unless exact is set,
+	// they are estimates.
 	PinSizes(ctx context.Context, member peer.ID, cids []clusterapi.Cid, exact bool) ([]uint64, error)
-	// MissingBytes returns the room that a member needs for each group of pins; nil: unknown. The
-	// member may stop counting when its room is exceeded.
+	// MissingBytes returns the free space that a member needs for each group of pins; nil: unknown.
+	// The member may stop counting when its free space is exceeded.
 	MissingBytes(ctx context.Context, member peer.ID, groups [][]clusterapi.Cid) ([]*uint64, error)
 	// StuckPins lists some of the pins that do not fit on a member.
 	StuckPins(ctx context.Context, member peer.ID) ([]clusterapi.Cid, error)
-	// ForgetDeparted forgets former members. listed are those that pins still name.
+	// ForgetDeparted forgets former members. listed has the peers that pins still name as holders.
 	ForgetDeparted(ctx context.Context, listed []peer.ID) error
 }
 
@@ -47,7 +47,7 @@ type ClusterState struct {
 	// LostAfter is how long a member may be away before its pins get other holders; 0: forever.
 	LostAfter time.Duration
 
-	measured bool // the members' figures include the mover's last changes
+	measured bool // the members' disk figures include the mover's last moves
 }
 
 // CopyRequest asks whether a member holds a pin, as of a revision.
@@ -57,10 +57,10 @@ type CopyRequest struct {
 	Revision uint64
 }
 
-// CopyReply answers a Question.
+// CopyReply is a member's reply to a CopyRequest.
 type CopyReply struct {
 	Copy   CopyState
-	Blocks int // that the member has fetched so far
+	Blocks int // number of blocks that the member has fetched so far
 }
 
 // CopyState is the state of a pin on a member.
@@ -68,9 +68,9 @@ type CopyState int
 
 // The states of a copy.
 const (
-	Unknown  CopyState = iota // the member has not answered
-	Fetching                  // it lacks blocks
-	Full                      // it lacks blocks, and has no room for them
-	Unlisted                  // the pin has changed, and no longer lists it
+	Unknown  CopyState = iota // the member has not replied
+	Fetching                  // the member is missing blocks
+	Full                      // the member has no space for its missing blocks
+	Unlisted                  // the pin has changed, and no longer lists the member
 	Held
 )

@@ -43,7 +43,7 @@ type world struct {
 	index    uint64
 	policy   ClusterState
 	commits  int
-	fetching bool   // a host may lack a pin
+	fetching bool   // a host may be missing a pin
 	meddle   func() // runs before each commit of a mover, unless nil
 	surveyed func() // runs when a round begins, unless nil
 	failing  bool   // some commits fail, or hide their outcome

@@ -72,7 +72,7 @@ func TestGrowAndShrink(t *testing.T) {
 	for seed := range uint64(4) {
 		w := newWorld(t, seed, 2)
 		m, all := w.newMover(), sizes(w)
-		all[3] = min(all[3], 900) // otherwise its zone has more than half of the room at the end
+		all[3] = min(all[3], 900) // otherwise its zone has more than half of the free space at the end
 		for i := range 3 {
 			w.join(zoneOf(i), 1000*mib)
 		}

@@ -12,21 +12,21 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// This file finds out how much room pins need on the members that may get them. A size is only an
-// upper bound of that, because a member may have some of the blocks.
+// This file finds out how much free space pins need on the members that may get them. A size is
+// only an upper bound of that, because a member may have some of the blocks.
 
 const (
-	// minQueryBytes is the size below which a pin counts in full on every member.
+	// minQueryBytes is the pin size below which no member is asked how many bytes it is missing.
 	minQueryBytes = 1 << 20
 	// minQueryShare is the share of a member's space from which it is asked even about a pin that
 	// fits.
 	minQueryShare = 0.001
 )
 
-// family is the later versions of a pin. Their key is the CID of that first one.
+// family is the later versions of a pin. The family's key is the CID of the first version.
 type family struct {
 	cids  []clusterapi.Cid
-	bytes uint64 // the sum of their sizes
+	bytes uint64 // total size of the versions
 }
 
 // families has the families of the pinset, by their keys.
@@ -39,20 +39,20 @@ func (all families) add(e pinset.Entry) {
 	}
 }
 
-// has reports whether a pin is a version.
+// has reports whether a pin belongs to a family of versions.
 func (all families) has(e pinset.Entry) bool {
 	return e.Family != "" || len(all[e.Cid.KeyString()].cids) > 0
 }
 
-// pinGroup is the pins that a member must have room for together.
+// pinGroup is a set of pins that must fit on a member together.
 type pinGroup struct {
 	key      string
-	maxBytes uint64 // bytes, if they share no blocks
-	isFamily bool   // it is the family of that key, and not one pin
+	maxBytes uint64 // total size if the pins share no blocks
+	isFamily bool   // the group is all versions with this key, and not a single pin
 }
 
-// groupOf returns the load of a pin. A missing copy of one version is worth making in any case, but
-// balancing frees the blocks of a family only by moving all of it.
+// groupOf returns the pin group of a pin. A missing copy of one version is worth making in any
+// case, but balancing frees the blocks of a family only by moving all of it.
 func (p *planner) groupOf(e pinset.Entry) pinGroup {
 	if p.stage == stageCopies || !p.families.has(e) {
 		return pinGroup{key: e.Cid.KeyString(), maxBytes: e.Bytes}
@@ -61,7 +61,7 @@ func (p *planner) groupOf(e pinset.Entry) pinGroup {
 	return pinGroup{key, p.families[key].bytes + e.Bytes, true} // e stands for the first version
 }
 
-// cids lists the pins of a load. The first version of a family may have been removed.
+// cids lists the pins of a pin group. The first version of a family may have been removed.
 func (p *planner) cids(l pinGroup) (cids []clusterapi.Cid) {
 	if first, err := clusterapi.CastCid([]byte(l.key)); err == nil {
 		cids = append(cids, first)
@@ -72,11 +72,11 @@ func (p *planner) cids(l pinGroup) (cids []clusterapi.Cid) {
 	return cids
 }
 
-// queryMissingBytes asks the members what they lack of the loads of some pins, where that may
-// matter.
+// queryMissingBytes asks the possible new holders how many bytes of each large pin they are
+// missing.
 func (p *planner) queryMissingBytes(ctx context.Context, page []pinset.Entry, s ClusterState) {
 	var open []pinGroup
-	holders := make(map[string][]peer.ID) // they need no room
+	holders := make(map[string][]peer.ID) // current holders need no space
 	for _, e := range page {
 		l := p.groupOf(e)
 		_, queried := p.missingBytes[l.key]
@@ -86,7 +86,7 @@ func (p *planner) queryMissingBytes(ctx context.Context, page []pinset.Entry, s 
 		}
 		open = append(open, l)
 		if l.isFamily {
-			p.missingBytes[l.key] = nil // it is asked about once
+			p.missingBytes[l.key] = nil // query each family only once
 		} else {
 			holders[l.key] = e.Pin.Allocations
 		}
@@ -102,7 +102,7 @@ func (p *planner) queryMissingBytes(ctx context.Context, page []pinset.Entry, s 
 	}
 }
 
-// queryMember notes the answers of one member. Without one, loads count in full.
+// queryMember stores a member's missing bytes. Without a reply, a group's whole size counts.
 func (p *planner) queryMember(ctx context.Context, id peer.ID, pinGroups []pinGroup) {
 	for some := range slices.Chunk(pinGroups, groupsPerRequest) {
 		groups := make([][]clusterapi.Cid, len(some))
@@ -125,10 +125,10 @@ func (p *planner) queryMember(ctx context.Context, id peer.ID, pinGroups []pinGr
 	}
 }
 
-// groupsPerRequest bounds the size of a question, and the time for its answer.
+// groupsPerRequest bounds the size of a request, and the time for its reply.
 const groupsPerRequest = 16
 
-// withSizes returns the description of a pin with the room that its load needs.
+// withSizes describes a pin for placement, with the space that its group needs on each member.
 func (p *planner) withSizes(e pinset.Entry, s ClusterState) placement.Pin {
 	pin := placement.PinOf(e)
 	if e.Bytes == 0 {

@@ -19,18 +19,18 @@ var (
 	errStalled    = errors.New("its holders make no progress")
 )
 
-// move is a step on one pin.
+// move is a planned change of one pin's holders.
 type move struct {
 	// Entry has the current number of copies, and the holders before the step.
 	pinset.Entry
 	step          placement.Step
-	copiesChanged bool      // its number of copies differs from the stored one
-	failing       []peer.ID // holders on which it does not fit
-	gains         []uint64  // the most bytes that it adds to each new holder
-	frees         uint64    // the most bytes that it frees on a former holder
-	postponed     bool      // its step waits until the members have reported the room of other moves
+	copiesChanged bool      // the pin's number of copies differs from the stored one
+	failing       []peer.ID // holders on which the pin does not fit
+	gains         []uint64  // upper bound of the bytes added to each new holder
+	frees         uint64    // upper bound of the bytes freed on a former holder
+	postponed     bool      // the move waits until the members' disk reports include other moves
 
-	replies map[peer.ID]CopyReply // the latest ones
+	replies map[peer.ID]CopyReply // each holder's latest reply
 	polls   int
 }
 
@@ -63,7 +63,7 @@ func (mv *move) eachUsageChange(f func(id peer.ID, bytes int64)) {
 	}
 }
 
-// project counts the move as made.
+// project applies the move's expected effect to the members' disk use.
 func (mv *move) project(c placement.Cluster) {
 	mv.eachUsageChange(func(id peer.ID, bytes int64) { project(c, id, bytes) })
 }
@@ -71,8 +71,8 @@ func (mv *move) project(c placement.Cluster) {
 // staying returns the holders after the move.
 func (mv *move) staying() []peer.ID { return mv.step.Apply(mv.Pin.Allocations) }
 
-// unconfirmed lists the members that must be asked. The leaving ones matter only if the others are
-// slow.
+// unconfirmed lists the live holders that have not confirmed their copy. Leaving holders are
+// included only after the first poll.
 func (mv *move) unconfirmed(c placement.Cluster) []peer.ID {
 	ids := mv.staying()
 	if mv.polls > 0 {
@@ -117,7 +117,7 @@ func (mv *move) evaluate(c placement.Cluster) (drop []peer.ID, ended bool, err e
 	return nil, false, nil
 }
 
-// hasNoCopy reports whether no holder that answers has the pin.
+// hasNoCopy reports whether no holder that replies has the pin.
 func (mv *move) hasNoCopy() bool {
 	if mv.Pin.IsPinEverywhere() {
 		return mv.Bytes == 0
@@ -130,7 +130,7 @@ func (mv *move) hasNoCopy() bool {
 	return true
 }
 
-// withoutCopy lists the leaving holders that have nothing to lose. Full ones stay, so that a pin
+// withoutCopy lists the leaving holders without a complete copy. Full holders stay, so that a pin
 // that fits nowhere does not return to them.
 func (mv *move) withoutCopy(c placement.Cluster) []peer.ID {
 	if !mv.step.Reason.Needed() {

@@ -30,8 +30,8 @@ type Mover struct {
 	totals totals
 
 	mu          sync.Mutex            // held for a whole step
-	absentSince map[peer.ID]time.Time // when each member stopped answering
-	unevenSince time.Time             // since when the disks differ; zero: they do not
+	absentSince map[peer.ID]time.Time // when each member stopped replying
+	unevenSince time.Time             // when the disks became uneven; zero while they are level
 	changedAt   time.Time             // balancing needs measurements from this time or later
 	ledger      ledger
 	schedule    schedule
@@ -64,7 +64,7 @@ func (m *Mover) reset() {
 	m.status.Store(nil)
 }
 
-// LeaderTask returns the duty that runs the mover while leads returns true.
+// LeaderTask returns the leader task that runs the mover while leads returns true.
 func (m *Mover) LeaderTask(leads func() bool) leadertask.Task {
 	return leadertask.Task{Name: "change the holders of pins", Every: reactInterval, Paced: true,
 		Spaces: []string{space.Member, space.Policy}, MaxIdle: maxStepPause, Begin: m.reset,

@@ -22,11 +22,11 @@ import (
 )
 
 const (
-	// copyCheckTimeout is how long a member may take to complete its copy before it answers.
+	// copyCheckTimeout is how long a member may take to complete its copy before it replies.
 	copyCheckTimeout = 250 * time.Millisecond
 	// measureTimeout bounds the measurement of one page of pins.
 	measureTimeout = 5 * time.Minute
-	// maxStuck bounds the answer about the pins that do not fit on a member.
+	// maxStuck bounds the reply about the pins that do not fit on a member.
 	maxStuck = 4096
 )
 
@@ -40,10 +40,10 @@ type PeerOptions struct {
 	Reconciler *reconcile.Reconciler
 	Node       *ipfs.LocalPins
 	Maintainer ipfs.Maintainer
-	LostAfter  func() time.Duration // see Situation
+	LostAfter  func() time.Duration // see ClusterState
 }
 
-// PeerEnv is the World of a running peer. Look must not be called concurrently.
+// PeerEnv is the Env of a running peer. State must not be called concurrently.
 type PeerEnv struct {
 	o            PeerOptions
 	estimate     *link.Method[[]clusterapi.Cid, []uint64]
@@ -51,13 +51,14 @@ type PeerEnv struct {
 	missingBytes *link.Method[[][]clusterapi.Cid, []*uint64]
 	stuck        *link.Method[struct{}, []clusterapi.Cid]
 
-	cached ClusterState // has the policy at its revision
+	cached ClusterState // the replication policy as last read, with its revision
 }
 
-// NewPeerEnv returns the world of a peer, and answers the questions of other members' movers.
+// NewPeerEnv returns the Env of a peer, and serves the requests of other members' movers.
 func NewPeerEnv(o PeerOptions) *PeerEnv {
 	w := &PeerEnv{o: o}
-	w.estimate = link.NewMethod(o.Link, "/node/pins/weights", measureTimeout, w.sizeHandler(o.Node.EstimateSize))
+	w.estimate = link.NewMethod(o.Link, "/node/pins/weights", measureTimeout,
+		w.sizeHandler(o.Node.EstimateSize))
 	w.size = link.NewMethod(o.Link, "/node/pins/sizes", measureTimeout,
 		w.sizeHandler(func(ctx context.Context, pin clusterapi.Pin) (uint64, error) {
 			bytes, _, err := o.Node.Size(ctx, pin, 0)
@@ -71,7 +72,7 @@ func NewPeerEnv(o PeerOptions) *PeerEnv {
 	return w
 }
 
-// sizeHandler returns the answer that measures those of some pins that this peer holds.
+// sizeHandler returns a handler that measures the requested pins, if this peer holds them.
 func (w *PeerEnv) sizeHandler(measure func(context.Context,
 	clusterapi.Pin) (uint64, error)) func(context.Context, []clusterapi.Cid) ([]uint64, error) {
 	return func(ctx context.Context, cids []clusterapi.Cid) ([]uint64, error) {
@@ -123,10 +124,10 @@ func (w *PeerEnv) serveMissingBytes(ctx context.Context,
 	return replies, nil
 }
 
-// Now implements World.
+// Now implements Env.
 func (w *PeerEnv) Now() time.Time { return time.Now() }
 
-// State implements World.
+// State implements Env.
 func (w *PeerEnv) State(ctx context.Context) (ClusterState, error) {
 	// Outside a cluster all holders would seem gone.
 	if _, err := w.o.Consensus.RaftConfig.Peers(ctx); err != nil {
@@ -169,16 +170,16 @@ func (w *PeerEnv) readPolicy(ctx context.Context) error {
 	return nil
 }
 
-// Barrier implements World.
+// Barrier implements Env.
 func (w *PeerEnv) Barrier(ctx context.Context) error { return w.o.Consensus.Barrier(ctx) }
 
-// Entries implements World.
+// Entries implements Env.
 func (w *PeerEnv) Entries(ctx context.Context, after clusterapi.Cid,
 	limit int) ([]pinset.Entry, error) {
 	return w.o.Consensus.Entries(ctx, after, limit)
 }
 
-// Commit implements World.
+// Commit implements Env.
 func (w *PeerEnv) Commit(ctx context.Context, entries []pinset.Entry) (consensus.Commit, error) {
 	ops := make([]pinset.Op, len(entries))
 	for i, e := range entries {
@@ -187,7 +188,7 @@ func (w *PeerEnv) Commit(ctx context.Context, entries []pinset.Entry) (consensus
 	return w.o.Consensus.Commit(ctx, consensus.CommitOptions{Maintenance: true}, ops...)
 }
 
-// CheckCopies implements World.
+// CheckCopies implements Env.
 func (w *PeerEnv) CheckCopies(ctx context.Context, requests []CopyRequest) []CopyReply {
 	began := time.Now()
 	replies := syncs.Parallel(requests, func(q CopyRequest) CopyReply {
@@ -216,7 +217,7 @@ func (w *PeerEnv) CheckCopies(ctx context.Context, requests []CopyRequest) []Cop
 	return replies
 }
 
-// PinSizes implements World.
+// PinSizes implements Env.
 func (w *PeerEnv) PinSizes(ctx context.Context, member peer.ID, cids []clusterapi.Cid,
 	exact bool) ([]uint64, error) {
 	call := w.estimate
@@ -230,7 +231,7 @@ func (w *PeerEnv) PinSizes(ctx context.Context, member peer.ID, cids []clusterap
 	return sizes, err
 }
 
-// MissingBytes implements World.
+// MissingBytes implements Env.
 func (w *PeerEnv) MissingBytes(ctx context.Context, member peer.ID,
 	groups [][]clusterapi.Cid) ([]*uint64, error) {
 	replies, err := w.missingBytes.Call(ctx, member, groups)
@@ -240,12 +241,12 @@ func (w *PeerEnv) MissingBytes(ctx context.Context, member peer.ID,
 	return replies, err
 }
 
-// StuckPins implements World.
+// StuckPins implements Env.
 func (w *PeerEnv) StuckPins(ctx context.Context, member peer.ID) ([]clusterapi.Cid, error) {
 	return w.stuck.Call(ctx, member, struct{}{})
 }
 
-// ForgetDeparted implements World.
+// ForgetDeparted implements Env.
 func (w *PeerEnv) ForgetDeparted(ctx context.Context, listed []peer.ID) error {
 	return w.o.Members.ForgetDeparted(ctx, listed)
 }

@@ -28,7 +28,7 @@ const (
 type pendingMoves struct {
 	moves        []*move
 	cids         map[clusterapi.Cid]bool
-	lastProgress time.Time // when one of them last got a block
+	lastProgress time.Time // when a pending move last fetched a block
 }
 
 func (p *pendingMoves) add(mv *move, now time.Time) {
@@ -43,7 +43,7 @@ func (p *pendingMoves) add(mv *move, now time.Time) {
 
 func (p *pendingMoves) has(c clusterapi.Cid) bool { return p.cids[c] }
 
-// window is the sum of some moves.
+// window counts the pins and bytes of the moves in flight.
 type window struct {
 	pins  int
 	bytes uint64
@@ -65,7 +65,7 @@ func (w *window) open() bool {
 	return w.pins < windowMinPins || w.pins < windowPins && w.bytes < windowBytes
 }
 
-// poll asks the holders of all pending moves for their copies.
+// poll asks the holders of all pending moves whether their copies are complete.
 func (p *pendingMoves) poll(ctx context.Context, w Env, c placement.Cluster) {
 	var requests []CopyRequest
 	var about []*move
@@ -109,7 +109,7 @@ func (p *pendingMoves) takeEnded(c placement.Cluster, now time.Time) (ended []en
 	return ended
 }
 
-// finishSome ends the pending moves whose holders have answered.
+// finishSome ends the pending moves whose holders have replied.
 func (m *Mover) finishSome(ctx context.Context) error {
 	if len(m.pending.moves) == 0 {
 		return nil
@@ -134,7 +134,7 @@ func (m *Mover) finishSome(ctx context.Context) error {
 	return err
 }
 
-// commitDrops commits the second half of moves, and sets the error of those that it fails for. The
+// commitDrops commits the removal of old holders, and sets the error of each move that fails. The
 // confirmations hold for one revision, so each commit depends on that.
 func (m *Mover) commitDrops(ctx context.Context, ended []endedMove) error {
 	var dropping []*endedMove

@@ -20,17 +20,16 @@ type planner struct {
 	env   Env
 	stage stage
 	// forecast has the use of each member when a later stage began, changed by the moves since. The
-	// reports meanwhile would show only a part of those.
+	// members' reports would show only some of those moves.
 	forecast map[peer.ID]uint64
-	sizeAll  bool                         // otherwise only pins that may move are weighed
+	sizeAll  bool                         // otherwise only pins that may move are measured
 	stuck    map[clusterapi.Cid][]peer.ID // the members on which a pin does not fit
-	families families                     // as of the last survey
+	families families                     // as found by the last planning pass
 
 	siblingSteps map[string]placement.Step     // the first step of each family in this pass
-	missingBytes map[string]map[peer.ID]uint64 // the members' answers, by the key of a load
+	missingBytes map[string]map[peer.ID]uint64 // bytes missing on each member, by pinGroup.key
 }
 
-// newPass returns the planner for another pass.
 func (p planner) newPass() *planner {
 	p.siblingSteps = make(map[string]placement.Step)
 	p.missingBytes = make(map[string]map[peer.ID]uint64)
@@ -38,7 +37,7 @@ func (p planner) newPass() *planner {
 	return &p
 }
 
-// begin sets the stage. last is the latest survey.
+// begin sets the stage. last is the latest plan summary.
 func (p *planner) begin(next stage, s ClusterState, last planSummary) {
 	p.stage, p.families, p.forecast = next, last.families, make(map[peer.ID]uint64)
 	for _, m := range s.Members {
@@ -49,7 +48,7 @@ func (p *planner) begin(next stage, s ClusterState, last planSummary) {
 	}
 }
 
-// view returns the situation as this stage sees it.
+// view returns the cluster state as this stage sees it.
 func (p *planner) view(s ClusterState) ClusterState {
 	s.Members = slices.Clone(s.Members)
 	switch p.stage {
@@ -146,7 +145,7 @@ func gainsByWaiting(pin placement.Pin, step placement.Step, c placement.Cluster)
 			func(id peer.ID) bool { return pin.SharesBlocks(id) && !slices.Contains(step.Add, id) }))
 }
 
-// withoutReservations returns a cluster without the reservations that leave too little room for a
+// withoutReservations returns a cluster without the reservations that leave too little space for a
 // pin.
 func withoutReservations(c placement.Cluster,
 	pin placement.Pin) (_ placement.Cluster, changed bool) {
@@ -177,11 +176,11 @@ func toEverywhere(stored pinset.Entry, s ClusterState) placement.Step {
 	return step
 }
 
-// take returns the move of a pin, and counts it as made in s. The pin has been weighed.
+// take returns the move of a pin, and counts it as made in s. The pin has been measured.
 func (p *planner) take(stored pinset.Entry, s ClusterState) move {
 	mv := p.plan(stored, s)
 	if stored.Bytes == 0 && !mv.step.Reason.Needed() {
-		mv.step = placement.Step{} // nobody has it, so a transfer gains nothing
+		mv.step = placement.Step{} // no holder has the content, so a transfer is useless
 	}
 	mv.gains = mv.gains[:len(mv.step.Add)]
 	mv.project(s.Cluster)
@@ -206,7 +205,7 @@ func (p *planner) page(ctx context.Context, after clusterapi.Cid,
 	var unknown, doubtful []*pinset.Entry
 	for i := range page {
 		e := &page[i]
-		if len(p.stuck[e.Cid]) > 0 { // its estimate may be why it was given to a full member
+		if len(p.stuck[e.Cid]) > 0 { // a low size estimate may have put the pin on a full member
 			doubtful = append(doubtful, e)
 		} else if p.needsSize(*e, s) {
 			e.Bytes = 0
@@ -216,7 +215,7 @@ func (p *planner) page(ctx context.Context, after clusterapi.Cid,
 	p.querySizes(ctx, unknown, s, false)
 	p.querySizes(ctx, doubtful, s, true)
 	maps.DeleteFunc(p.missingBytes, func(key string, _ map[peer.ID]uint64) bool {
-		return p.stage == stageCopies || len(p.families[key].cids) == 0 // the loads of earlier pages
+		return p.stage == stageCopies || len(p.families[key].cids) == 0 // the pin groups of earlier pages
 	})
 	p.queryMissingBytes(ctx, page, s)
 	return page, ctx.Err()
@@ -255,7 +254,7 @@ func (p *planner) querySizes(ctx context.Context, open []*pinset.Entry, s Cluste
 		}
 		sizes, err := p.env.PinSizes(ctx, m.ID, cids, exact)
 		if err != nil {
-			continue // another holder may answer
+			continue // another holder may reply
 		}
 		for i, e := range queried {
 			if sizes[i] == 0 {
@@ -277,7 +276,7 @@ func stuckPins(ctx context.Context, w Env, s ClusterState) map[clusterapi.Cid][]
 		}
 		cids, err := w.StuckPins(ctx, m.ID)
 		if err != nil {
-			continue // its pins stay where they are until a later round
+			continue // this member's pins are not moved until a later round
 		}
 		for _, c := range cids {
 			stuck[c] = append(stuck[c], m.ID)

@@ -33,8 +33,9 @@ type listener struct {
 }
 
 // Rebalance levels the disks now, without a limit on the rate and even if balancing is off. If they
-// are within the band already, it levels the bytes that the pinset lists. It calls each after every
-// transfer, even a failed one. With dry it only lists the transfers. It ends when leads is false.
+// are within the tolerance already, it levels the bytes that the pinset lists. It calls each after
+// every transfer, even a failed one. With dry it only lists the transfers. It ends when leads is
+// false.
 func (m *Mover) Rebalance(ctx context.Context, leads func() bool, dry bool,
 	each func(api.Move) error) error {
 	ctx = consensus.AsOperator(ctx)
@@ -68,7 +69,7 @@ func (m *Mover) Rebalance(ctx context.Context, leads func() bool, dry bool,
 	return errLeaderChanged
 }
 
-// rebalanceState returns the situation for a rebalance, or why there can be none.
+// rebalanceState returns the cluster state for a rebalance, or why there can be none.
 func (m *Mover) rebalanceState(ctx context.Context) (ClusterState, error) {
 	if err := m.env.Barrier(ctx); err != nil {
 		return ClusterState{}, err
@@ -122,7 +123,7 @@ func (mv *move) transfers(failure error) (all []api.Move) {
 	return all
 }
 
-// addListener starts over with a new listener.
+// addListener registers a call of Rebalance, and restarts the rounds.
 func (m *Mover) addListener() *listener {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -137,7 +138,7 @@ func (m *Mover) removeListener(l *listener) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.listeners, l)
-	if len(m.listeners) == 0 && m.schedule.stage != stageCopies { // it may be for the request only
+	if len(m.listeners) == 0 && m.schedule.stage != stageCopies { // the stage may be request-only
 		m.round = nil
 		m.schedule.restart(m.env.Now())
 	}
@@ -150,7 +151,6 @@ func (m *Mover) takeUnsent(l *listener) (transfers []api.Move, done bool) {
 	return transfers, l.done
 }
 
-// notifyListeners passes an ended move to the listeners.
 func (m *Mover) notifyListeners(mv *move, failure error) {
 	for l := range m.listeners {
 		if len(l.unsent) < maxUnsent {

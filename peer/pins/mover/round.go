@@ -15,14 +15,14 @@ import (
 // pagesPerStep bounds the pins that one step reads, so that it soon looks at the members again.
 const pagesPerStep = 32
 
-// round is one pass over all pins that makes their moves.
+// round is one pass over all pins that carries out their planned moves.
 type round struct {
 	*planner
 	planSummary
-	rest    []pinset.Entry // of the current page
-	after   clusterapi.Cid // the last pin of that page
+	rest    []pinset.Entry // unprocessed pins of the current page
+	after   clusterapi.Cid // the last pin of the current page
 	scanned bool           // all moves have begun
-	done    int            // moves
+	done    int            // number of successful moves
 }
 
 // beginRound counts the work of the stage that is due.
@@ -111,7 +111,7 @@ func (r *round) nextPage(ctx context.Context, s ClusterState) error {
 	return nil
 }
 
-// commitAdditions commits the first half of moves. A pin that has changed meanwhile waits for the
+// commitAdditions commits the new holders of moves. A pin that has changed meanwhile waits for the
 // next round.
 func (m *Mover) commitAdditions(ctx context.Context, moves []*move) error {
 	var changed []*move
@@ -154,7 +154,7 @@ func (m *Mover) endRound(s ClusterState) {
 	switch {
 	case r.done > 0 && r.stage != stageListed:
 		m.schedule.restart(now)
-	case r.waiting > 0: // for the reports of the members
+	case r.waiting > 0: // postponed moves wait for the members' disk reports
 		m.schedule.restart(now.Add(max(reportLag, pauseFactor*m.schedule.scanTime)))
 	case found:
 		m.schedule.stage = next

@@ -11,12 +11,12 @@ const (
 	// were decided before a change of the members, and committed after it.
 	firstPause = 2 * time.Second
 	lastPause  = time.Hour
-	// blockedPause replaces lastPause while pins wait for room.
+	// blockedPause replaces lastPause while pins wait for space.
 	blockedPause = 30 * time.Second
 	// interruptPause is the least time between two rounds that are cut short for a bucket or a name.
 	interruptPause = time.Minute
-	// pauseFactor is the least pause after such a round, as a multiple of the time that it took to
-	// read the pins.
+	// pauseFactor is the least pause after a round without work, as a multiple of the time that it
+	// took to read the pins.
 	pauseFactor = 10
 )
 
@@ -24,10 +24,10 @@ const (
 type stage int
 
 const (
-	stageCopies stage = iota // see placement.Aim
+	stageCopies stage = iota // see placement.Goal
 	stageSpread
 	stageLevel
-	stageListed // only on request: levels the bytes that the pinset lists, without a band
+	stageListed // only on request: levels the bytes that the pinset lists, without a tolerance
 )
 
 // schedule says when the next round begins, and of which stage.
@@ -35,18 +35,18 @@ type schedule struct {
 	due   time.Time
 	stage stage
 
-	signature string        // of the situation at the last restart
-	uneven    bool          // the disks, when no round was last running
-	began     time.Time     // of the last round
-	scanTime  time.Duration // to read all pins
+	signature string        // ClusterState.signature at the last restart
+	uneven    bool          // the disks were uneven at the last check between rounds
+	began     time.Time     // when the last round began
+	scanTime  time.Duration // how long the last pass over all pins took
 	idle      int           // rounds without work in a row
 
-	policy      uint64    // its revision at the last restart for its sake
-	interrupted time.Time // when that was
+	policy      uint64    // the policy revision that last caused a restart
+	interrupted time.Time // when a policy change last caused a restart
 }
 
-// restartOnChange starts over if the situation has changed, and reports whether it did. A round may
-// first work for as long as its survey took, so that a flapping member cannot stop all work.
+// restartOnChange starts over if the cluster state has changed, and reports whether it did. A round
+// may first work for as long as its planning took, so that a flapping member cannot stop all work.
 func (s *schedule) restartOnChange(signature string, now time.Time) (restarted bool) {
 	if signature == s.signature || now.Before(s.began.Add(2*s.scanTime)) {
 		return false
@@ -66,8 +66,8 @@ func (s *schedule) restartOnFill(uneven bool, now time.Time) {
 	}
 }
 
-// restartOnPolicy is notice for the copies of buckets and names. Any owner may change them, so they
-// rarely interrupt other work.
+// restartOnPolicy is restartOnChange for the copies of buckets and names. Any owner may change
+// them, so they rarely interrupt other work.
 func (s *schedule) restartOnPolicy(revision uint64, now time.Time,
 	betweenRounds bool) (restarted bool) {
 	if revision == s.policy || now.Before(s.began.Add(pauseFactor*s.scanTime)) {
@@ -108,7 +108,7 @@ func (s *schedule) backOff(now time.Time, blocked bool) {
 	s.idle++
 }
 
-// tokenBucket bounds the bytes per second. A pin larger than the budget makes it negative.
+// tokenBucket bounds the bytes per second. A large pin makes the balance negative.
 type tokenBucket struct {
 	bytes float64
 	at    time.Time

@@ -47,7 +47,7 @@ func (w *world) storeSeries(s series, size uint64, pins int) bool {
 	return true
 }
 
-// outcome describes how the mover has answered a change.
+// outcome describes how the mover has reacted to a change.
 type outcome struct {
 	// moved is the bytes that the hosts have received. necessary is the bytes of the distinct blocks
 	// that each host has at rest, and did not have before: no mover reaches that state with less.

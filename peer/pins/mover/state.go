@@ -13,8 +13,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// currentState returns the situation with what only the mover knows: who is lost, and the bytes in
-// flight.
+// currentState returns the cluster state, with lost members marked and bytes in flight counted.
 func (m *Mover) currentState(ctx context.Context) (ClusterState, error) {
 	s, err := m.env.State(ctx)
 	if err != nil {
@@ -42,7 +41,7 @@ func (m *Mover) currentState(ctx context.Context) (ClusterState, error) {
 }
 
 // unevenGrace is how long the disks must differ before they are levelled. Uploads that pass through
-// a member, and the rewriting of its packs, raise its use for a moment.
+// a member, and the rewriting of its packs, raise its disk use briefly.
 const unevenGrace = 10 * time.Second
 
 func (m *Mover) staysUneven(c placement.Cluster) bool {
@@ -53,14 +52,14 @@ func (m *Mover) staysUneven(c placement.Cluster) bool {
 		return false
 	case m.unevenSince.IsZero():
 		m.unevenSince = now
-		if m.changedAt.Before(now) { // the cause may be garbage
+		if m.changedAt.Before(now) { // uncollected garbage may make the disks seem uneven
 			m.changedAt = now
 		}
 	}
 	return now.Sub(m.unevenSince) > unevenGrace
 }
 
-// markLost marks the members that have not answered for too long. A new leader counts from its
+// markLost marks the members that have not replied for too long. A new leader counts from its
 // election.
 func (m *Mover) markLost(s ClusterState) {
 	now := m.env.Now()
@@ -95,13 +94,13 @@ func (s ClusterState) signature() string {
 // reportLag is how long a member may take until its reports include a change of holders.
 const reportLag = time.Second
 
-// ledger has the finished transfers that the members' reports may lack. A member reports new blocks
-// at once, but freed ones only when it has measured them.
+// ledger has the finished transfers that the members' reports may be missing. A member reports new
+// blocks at once, but freed ones only when it has measured them.
 type ledger []usageChange
 
 type usageChange struct {
 	member peer.ID
-	bytes  int64 // negative if it has given them up
+	bytes  int64 // negative if the member has freed space
 	at     time.Time
 }
 
@@ -127,7 +126,7 @@ func (l ledger) with(member peer.ID, bytes int64, now time.Time) ledger {
 	return append(l, usageChange{member, bytes, now})
 }
 
-// project changes the use of a member.
+// project adds an expected change in bytes to a member's disk use.
 func project(c placement.Cluster, id peer.ID, bytes int64) {
 	i := slices.IndexFunc(c.Members, func(m placement.Member) bool { return m.ID == id })
 	if i < 0 {

@@ -10,16 +10,16 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// progress describes the work since the mover last rested.
+// progress describes the work since the mover was last idle.
 type progress struct {
-	last         planSummary // less the moves that have ended since
-	counted      bool        // there has been a survey
-	poorlySpread int         // at the last rest
+	last         planSummary // the latest plan, less the moves that have ended since
+	counted      bool        // a planning pass has finished
+	poorlySpread int         // pins whose holders shared a zone when the mover last became idle
 	began        time.Time
 	moves        int
 	copied       uint64
 	failed       int
-	failure      error // the latest one
+	failure      error // the error of the latest failed move
 }
 
 type totals struct{ moves, failures, bytes atomic.Uint64 }
@@ -49,7 +49,7 @@ func (m *Mover) noteSummary(found planSummary, s ClusterState) {
 	}
 }
 
-// noteEnd counts a move that has ended, well or not.
+// noteEnd counts a move that has succeeded or failed.
 func (m *Mover) noteEnd(mv *move, err error) {
 	m.notifyListeners(mv, err)
 	m.changedAt = m.env.Now().Add(reportLag)
@@ -77,7 +77,7 @@ func (m *Mover) noteEnd(mv *move, err error) {
 	}
 }
 
-// noteIdle logs the work that is over.
+// noteIdle logs the finished moves, and ends the calls of Rebalance.
 func (m *Mover) noteIdle(s ClusterState) {
 	p := m.progress
 	if p.moves > 0 {
@@ -119,7 +119,7 @@ func (m *Mover) publish(s ClusterState) {
 			}
 			t.Drains = append(t.Drains, drain)
 		} else {
-			delete(p.last.drains, member.ID) // it may get pins before it is drained again
+			delete(p.last.drains, member.ID) // the member may get pins before another drain
 		}
 	}
 	m.status.Store(t)

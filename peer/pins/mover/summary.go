@@ -17,8 +17,8 @@ const pageSize = 512
 
 // planSummary is the result of planning a whole pass without committing anything.
 type planSummary struct {
-	pins   int    // that have a move
-	bytes  uint64 // that those moves copy
+	pins   int    // number of pins that have a move
+	bytes  uint64 // total bytes that the moves copy
 	reason placement.Reason
 
 	listed       map[peer.ID]uint64 // bytes of the pins that name a peer, with their overhead
@@ -120,7 +120,7 @@ func countDrain(d *api.Drain, pin placement.Pin, stays bool, s ClusterState) {
 	}
 	if others < pin.Min {
 		d.NoPeer++
-	} else if s.measured { // otherwise a member may have more room than it knows
+	} else if s.measured { // otherwise a member may have more free space than it knows
 		d.NoRoom++
 	}
 }
@@ -134,7 +134,7 @@ func (v planSummary) sizesMatchUsage(s ClusterState) bool {
 	})
 }
 
-// blocked reports whether pins wait for room or for members.
+// blocked reports whether pins wait for space or for members.
 func (v planSummary) blocked() bool {
 	for _, d := range v.drains {
 		if !d.Done {

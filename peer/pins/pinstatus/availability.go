@@ -34,7 +34,7 @@ func Availability(peers []api.PeerOverview, pins uint64, c *api.Copies,
 	return "All content is available" + end
 }
 
-// describeAbsent returns the sentence about the peers that do not answer, and the subject and verb
+// describeAbsent returns the sentence about the peers that do not reply, and the subject and verb
 // that refer to them.
 func describeAbsent(peers []api.PeerOverview) (sentence, subject string) {
 	var names []string

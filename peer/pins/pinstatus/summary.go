@@ -14,32 +14,32 @@ type State int
 // The states, in order of precedence: a pin is in the first one that applies.
 const (
 	NotPinned   State = iota
-	Sharded           // other pins have its content
-	Failed            // a holder could not fetch it, and will retry
-	Fetching          // a holder is fetching it
-	Queued            // a holder has yet to start
+	Sharded           // other pins hold this pin's content
+	Failed            // a holder could not fetch the pin, and will retry
+	Fetching          // a holder is fetching the pin
+	Queued            // a holder has not begun its fetch
 	Unreachable       // no holder responds
-	Stored            // all reachable holders have it
+	Stored            // all reachable holders have the pin
 )
 
 // Holder is the status of a pin on one peer.
 type Holder struct {
 	ID       string
 	Status   clusterapi.TrackerStatus
-	Error    string // from the latest attempt
-	Progress        // while it fetches the pin
+	Error    string // the error of the latest attempt
+	Progress        // set while the holder fetches the pin
 }
 
 // Summary is the status of a pin on its holders, the peers that it is assigned to.
 type Summary struct {
 	Pinned       bool     // the pinset has the pin; otherwise the rest is empty
-	Sharded      bool     // it has no holders of its own
-	Holders      []Holder // the reachable ones
+	Sharded      bool     // the pin has no holders of its own
+	Holders      []Holder // the reachable holders
 	Away         int      // number of holders that are unreachable or have left the cluster
 	Minimum      int      // least number of copies; below 1 if every member holds it
-	New          bool     // its holders have had little time to fetch it
+	New          bool     // the pin is younger than newPinGrace
 	AckCopies    int      // copies that an acknowledgement requires; only for Safe
-	EnoughCopies int      // if above 0, the most copies that the asking claims want; only for Safe
+	EnoughCopies int      // if above 0, the most copies that the caller's claims want; only for Safe
 }
 
 // Summarize sums up the statuses of all members, and overwrites that slice. assigned has the IDs of
@@ -116,7 +116,8 @@ func (s Summary) BelowMinimum() bool {
 }
 
 // Safe reports whether the pin is stored, with enough copies for an acknowledgement. An unreachable
-// holder fetches it when it returns. Holders beyond Enough are for other claims, and do not count.
+// holder fetches it when it returns. Holders beyond EnoughCopies are for other claims, and do not
+// count.
 func (s Summary) Safe() bool {
 	if s.EnoughCopies > 0 && s.Held() >= s.EnoughCopies {
 		return true

@@ -8,7 +8,7 @@ type Tally struct {
 	Copies api.Copies
 }
 
-// Add counts a number of pins with one summary. A negative number takes them out again.
+// Add counts a number of pins with one summary. A negative number subtracts pins.
 func (t *Tally) Add(s Summary, pins int) {
 	t.Pins.Total += pins
 	switch s.State() {

@@ -10,7 +10,7 @@ import (
 // improve replaces one holder of a pin that has its copies, if another member suits it better.
 func (d *draft) improve() {
 	if slices.ContainsFunc(d.staying, func(m Member) bool { return !m.measurable() }) {
-		return // that holder could not confirm its copy
+		return // an absent or unmeasured holder could not confirm its copy
 	}
 	fullestFirst := slices.SortedStableFunc(slices.Values(d.staying),
 		func(a, b Member) int { return cmp.Compare(b.fill(0), a.fill(0)) })
@@ -77,7 +77,7 @@ func (d *draft) improvesBalance(to, from Member, rest []Member) bool {
 	if from.fill(0)-to.fill(0) <= d.cluster.Tolerance || improvesSpread(from, to, rest) {
 		return false
 	}
-	gained, freed := float64(d.SpaceNeeded(to.ID)), float64(d.Size) // both at most
+	gained, freed := float64(d.SpaceNeeded(to.ID)), float64(d.Size) // both are upper bounds
 	if to.fill(overshoot*gained) >= from.fill(-overshoot*freed) {
 		return false
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// overlap counts the holders that are like a member.
+// overlap counts the holders that share a member's zone, and its tags.
 type overlap struct{ zone, tags int }
 
 func overlapWith(m Member, holders []Member) (c overlap) {
@@ -71,7 +71,8 @@ func (d *draft) best(beside []Member, eligible func(Member) bool) (best Member, 
 }
 
 // preferred lists the candidates that a request takes first for its missing holders, the best
-// first. They save a transfer, or have so much room that it is wasted unless they get every pin.
+// first. They save a transfer, or have so much free space that it is wasted unless they get every
+// pin.
 func (d *draft) preferred(candidates []Member, missing int) []peer.ID {
 	if d.Write == nil {
 		return nil
@@ -87,14 +88,14 @@ func (d *draft) preferred(candidates []Member, missing int) []peer.ID {
 		}
 	}
 	here, member := d.cluster.Member(d.Write.Receiver)
-	before := here.fill(-float64(d.Size)) // its use includes the upload
+	before := here.fill(-float64(d.Size)) // the receiver's disk use includes the upload
 	if !member || before > d.cluster.meanFill()+d.cluster.Tolerance/2 {
 		return ids
 	}
 	return append(ids, here.ID)
 }
 
-// position returns the position of a peer in a list. Peers that are not in it come last.
+// position returns the position of a peer in a list. Unlisted peers come last.
 func position(list []peer.ID, id peer.ID) int {
 	if i := slices.Index(list, id); i >= 0 {
 		return i
@@ -102,7 +103,7 @@ func position(list []peer.ID, id peer.ID) int {
 	return math.MaxInt
 }
 
-// longQueue is the number of waiting pins that halves a member's appetite. It is more than a brief
+// longQueue is the number of waiting pins that halves a member's weight. It is more than a brief
 // burst leaves, because members learn each other's queues only periodically.
 const longQueue = 1000
 
@@ -132,7 +133,7 @@ func (d *draft) worstOf(holders []Member) Member {
 	})
 }
 
-// compareFill compares the fill of two members. Those within the band count as equal.
+// compareFill compares the fill of two members. Differences within the tolerance count as none.
 func compareFill(a, b Member, tolerance float64) int {
 	if math.Abs(a.fill(0)-b.fill(0)) <= tolerance {
 		return 0

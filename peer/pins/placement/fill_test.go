@@ -8,7 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Uploads through the first member fill the usable room, without any help from the mover.
+// Uploads through the first member fill the usable free space, without any help from the mover.
 func TestUploadsFillUnequalDisks(t *testing.T) {
 	for _, tc := range []struct {
 		sizes  []uint64

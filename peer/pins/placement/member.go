@@ -6,13 +6,13 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Presence says whether a member answers.
+// Presence says whether a member replies.
 type Presence int
 
 // The kinds of presence, the best first.
 const (
 	Alive  Presence = iota
-	Silent          // connected, but it has not answered for some seconds
+	Silent          // connected, but it has not replied for some seconds
 	Away            // not connected
 	Lost            // away for so long that its copies no longer count
 )
@@ -20,20 +20,20 @@ const (
 // Member is what placement knows about a member.
 type Member struct {
 	ID       peer.ID
-	Zone     string // its tag "zone"
-	Tags     string // all its tags. Holders differ in their zones first, and then in these
+	Zone     string // the member's tag "zone"
+	Tags     string // all tags as text. Holders are spread over zones first, then over tags
 	Presence Presence
-	Edge     bool // it never holds a pin
-	Draining bool // it gives its pins to others
+	Edge     bool // the member never holds a pin
+	Draining bool // the member is transferring its pins to others
 
-	// Size is its space for blocks in bytes; 0: unknown. Used is the part that pins and files need,
-	// and Room the part that they may still take.
+	// Size is the member's space for blocks in bytes; 0: unknown. Used is the part that pins and files
+	// need, and FreeSpace the part that they may still take.
 	Size, Used, FreeSpace uint64
-	Reserved              uint64    // the most that new pins add to Used
+	Reserved              uint64    // upper bound of the bytes that new pins will add to Used
 	Queue                 int       // pins that wait to be fetched
-	HasStuckPins          bool      // it has pins that do not fit
-	ReportedAt            time.Time // when it reported these figures
-	// MeasuredAt is the time since which it may have freed blocks that still count as used.
+	HasStuckPins          bool      // some of the member's pins do not fit on its disk
+	ReportedAt            time.Time // when the member reported its disk figures
+	// MeasuredAt is when the member measured its disk. Blocks freed since may still count as used.
 	MeasuredAt time.Time
 }
 
@@ -43,7 +43,7 @@ func (m Member) Stores() bool { return !m.Edge && !m.Draining && m.Presence != L
 // Connected reports whether a request can wait for the member.
 func (m Member) Connected() bool { return m.Presence <= Silent }
 
-// fill returns the used share of its space, after a change by so many bytes.
+// fill returns the used share of the member's space, after adding change bytes.
 func (m Member) fill(change float64) float64 {
 	if m.Size == 0 {
 		return 0
@@ -54,7 +54,7 @@ func (m Member) fill(change float64) float64 {
 // measurable reports whether the member takes part in balancing.
 func (m Member) measurable() bool { return m.Stores() && m.Presence == Alive && m.Size > 0 }
 
-// Fits reports whether the member has room for so many more bytes.
+// Fits reports whether the member has space for so many more bytes.
 func (m Member) Fits(bytes uint64) bool {
 	return m.FreeSpace > 0 && m.FreeSpace >= m.Reserved+bytes
 }
@@ -67,14 +67,14 @@ type Cluster struct {
 	Goal   Goal
 	// Tolerance is the largest difference between two members' fill that needs no balancing.
 	Tolerance float64
-	// IgnoreAbsent lets all aims go on among the members that answer.
+	// IgnoreAbsent allows balancing among the live members while other members are down.
 	IgnoreAbsent bool
 }
 
-// Goal says which steps Next may take. Each aim includes those before it.
+// Goal says which steps Next may take. Each goal includes those before it.
 type Goal int
 
-// The aims.
+// The goals of placement, the most urgent first.
 const (
 	// Copies gives a pin its number of copies, on members that store pins.
 	Copies Goal = iota
@@ -122,7 +122,7 @@ func (c Cluster) meanFill() float64 {
 	return Member{Used: used, Size: size}.fill(0)
 }
 
-// Uneven reports whether the fill of two members differs by more than the band.
+// Uneven reports whether the fill of two members differs by more than the tolerance.
 func (c Cluster) Uneven() bool {
 	lowest, highest := 1.0, 0.0
 	for _, m := range c.Members {
@@ -145,7 +145,7 @@ func (c Cluster) MeasuredSince(t time.Time) bool {
 	return true
 }
 
-// CanRebalance reports whether all members that store pins answer. Otherwise only needed steps are
+// CanRebalance reports whether all members that store pins reply. Otherwise only needed steps are
 // taken, because a restart must not set pins in motion.
 func (c Cluster) CanRebalance() bool {
 	for _, m := range c.Members {

@@ -23,11 +23,11 @@ func Next(pin Pin, c Cluster) Step {
 	return d.step
 }
 
-// draft is a step in the making.
+// draft is a Step under construction.
 type draft struct {
 	Pin
 	cluster Cluster
-	staying []Member // the holders that count, with the added ones
+	staying []Member // the holders that keep the pin, including added ones
 	leaving []Member // the other holders that are still listed
 	step    Step
 }
@@ -70,7 +70,7 @@ func (d *draft) lists(id peer.ID) bool {
 	return slices.Contains(d.Holders, id) || slices.Contains(d.step.Add, id)
 }
 
-// addRejoined adds the heirs of former holders. They have the blocks, so they need no room.
+// addRejoined adds former holders under their new IDs. They have the blocks, so they need no space.
 func (d *draft) addRejoined() {
 	for _, old := range d.leaving {
 		rejoined, _ := d.cluster.Member(d.cluster.NewIDs[old.ID])
@@ -97,7 +97,7 @@ func (d *draft) addHolders() {
 		want, why = d.Max, Repair
 	}
 	if d.Size == 0 && len(d.Failing) >= d.Max {
-		return // it may be too large for any member, and must not fill one after the other
+		return // a pin of unknown size may fit nowhere, and must not fill one disk after another
 	}
 	for len(d.staying) < want {
 		m, found := d.best(d.staying, d.hasSpace)

@@ -184,7 +184,7 @@ func TestWrites(t *testing.T) {
 	})
 }
 
-// A burst of pins spreads by the room that members have, and a short queue matters little.
+// A burst of pins spreads by the free space that members have, and a short queue matters little.
 func TestBurstSpreads(t *testing.T) {
 	const pins, gib = 6000, 1 << 30
 	var c Cluster

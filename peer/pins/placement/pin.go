@@ -14,16 +14,15 @@ type Pin struct {
 	// Key gives the pin its own order of the members. Pins that share blocks have the same key.
 	Key      string
 	Size     uint64 // bytes; 0: unknown
-	Min, Max int    // copies
+	Min, Max int    // bounds of the number of copies
 	Holders  []peer.ID
 	Chosen   []peer.ID // holders that a user has asked for
-	// ZonesFirst is set if some owners have not asked for those holders. Zones then come first.
+	// ZonesFirst is set if only some owners want the Chosen holders. Zones then come first.
 	ZonesFirst bool
 	Failing    []peer.ID // holders that cannot get the pin, for example because it does not fit
-	// MissingBytes has the bytes that members lack of the pin. The others need room for its size.
+	// MissingBytes has the pin's bytes that each member is missing. For others, Size counts.
 	MissingBytes map[peer.ID]uint64
-	// SiblingStep is the step that a pin with the same key has just made. This one follows it if it
-	// can.
+	// SiblingStep is the latest step of a pin with the same Key. This pin follows it if possible.
 	SiblingStep Step
 	// Write is set while a request changes the pin.
 	Write *Write
@@ -51,7 +50,7 @@ func PinOf(e pinset.Entry) Pin {
 	}
 }
 
-// SpaceNeeded returns the room that the pin needs on a member that does not hold it.
+// SpaceNeeded returns the free space that the pin needs on a member that does not hold it.
 func (p Pin) SpaceNeeded(id peer.ID) uint64 {
 	if missing, known := p.MissingBytes[id]; known {
 		return missing
@@ -75,8 +74,8 @@ func (p Pin) requiredHolders() []peer.ID {
 
 // Step is a change of a pin's holders. The zero value changes nothing.
 type Step struct {
-	Add    []peer.ID // first these get the pin
-	Drop   []peer.ID // then these may give it up
+	Add    []peer.ID // new holders, which get the pin first
+	Drop   []peer.ID // old holders, which may drop the pin afterwards
 	Reason Reason
 }
 
@@ -93,7 +92,7 @@ const (
 	Balance        // a holder is fuller than another member
 )
 
-// Needed reports whether a step belongs to the aim Copies.
+// Needed reports whether a step is a repair, drain or trim, and not just an optimization.
 func (r Reason) Needed() bool { return r != Nothing && r < Zones }
 
 // ApplyAdds returns the holders after the additions of a step.

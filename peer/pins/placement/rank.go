@@ -19,7 +19,7 @@ func Rank(key string, ids []peer.ID) []peer.ID {
 
 // byScore compares two peers for a key, the better first. Each peer wins for a share of all keys in
 // proportion to its weight. A burst of pins thus spreads over the members, although they learn each
-// other's room only periodically.
+// other's free space only periodically.
 func byScore(key string, a, b peer.ID, weightA, weightB float64) int {
 	return cmp.Or(cmp.Compare(score(key, b, weightB), score(key, a, weightA)), cmp.Compare(a, b))
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// forWrite gives a pin enough holders that answer. It drops only holders beyond the maximum, as
-// when the request has lowered the number of copies.
+// forWrite gives a pin enough holders that reply. It drops only holders beyond the maximum, as when
+// the request has lowered the number of copies.
 func (d *draft) forWrite() {
 	need := d.Write.Need
 	want := need // absent holders are not replaced for the sake of another claim
@@ -16,7 +16,7 @@ func (d *draft) forWrite() {
 	if d.count(Alive) < need || len(d.staying) < d.Min && need > 0 {
 		d.addUntil(want, Alive, d.hasSpace)
 	}
-	// The figures may be outdated, so any member that may have room is better than a refusal.
+	// The figures may be outdated, so any member that may have space is better than a refusal.
 	d.addUntil(need, Silent, func(m Member) bool { return d.hasSomeSpace(m) && !m.Draining })
 	d.addUntil(need, Silent, d.hasSomeSpace)
 	for { // a draining holder leaves only when the others have confirmed their copies
@@ -29,7 +29,7 @@ func (d *draft) forWrite() {
 	}
 }
 
-// count returns the number of holders with a presence, or a better one.
+// count returns the number of holders with at least the given presence.
 func (d *draft) count(least Presence) (n int) {
 	for _, m := range d.staying {
 		if m.Presence <= least {

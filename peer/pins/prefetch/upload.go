@@ -45,7 +45,7 @@ type Upload struct {
 	holders map[peer.ID]chan []byte
 	// pending lists the blocks that are stored while the holders are being chosen.
 	pending     []byte
-	smallBlocks []blocks.Block // the latest ones, oldest first
+	smallBlocks []blocks.Block // the latest small blocks, oldest first
 }
 
 // Begin begins the announcements of an upload. Once that has proved large, chooseHolders selects

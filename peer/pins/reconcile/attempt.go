@@ -71,7 +71,7 @@ func (r *Reconciler) dispatch(ctx context.Context, g *errgroup.Group) {
 	}
 }
 
-// try makes one attempt. The caller has taken a slot for it, and its CID from the queue.
+// try makes one attempt to reconcile c. The caller has taken a slot, and c from the queue.
 func (r *Reconciler) try(ctx context.Context, c cid.Cid) {
 	a := attempt{Reconciler: r, cid: c, release: sync.OnceFunc(func() { <-r.slots })}
 	defer func() { a.release() }()
@@ -87,7 +87,7 @@ type attempt struct {
 	*Reconciler
 	cid     cid.Cid
 	release func()         // frees the slot; may be called twice
-	waiting bool           // is parked and has no slot
+	waiting bool           // the attempt waits for blocks, and has released its slot
 	fetched clusterapi.Pin // the pin whose blocks are all here; undefined before a fetch
 	base    clusterapi.Cid // the local pin whose blocks that fetch has skipped; may be undefined
 	next    cid.Cid        // the version that has replaced this removed one; may be undefined
@@ -263,7 +263,7 @@ func (r *Reconciler) keepHold(c cid.Cid) (kept bool) {
 	return kept
 }
 
-// endHold ends that protection, if there is one.
+// endHold stops protecting the blocks of the attempt at c from garbage collection.
 func (r *Reconciler) endHold(c cid.Cid) {
 	if release, held := r.holds.LoadAndDelete(c); held {
 		release.(func())()

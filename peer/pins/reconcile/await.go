@@ -10,12 +10,12 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
-// AwaitRequest asks whether a peer holds a pin. The answer comes when it does, or after Timeout
-// with its progress.
+// AwaitRequest asks whether a peer holds a pin. The reply comes when it does, or after Timeout with
+// its progress.
 type AwaitRequest struct {
 	Cid     clusterapi.Cid
 	Index   uint64        // log index of the commit, or a later one
-	Timeout time.Duration // bounds the wait for the answer
+	Timeout time.Duration // bounds the wait for the reply
 	Origin  string        // the request that waits, see [request.Pack]
 }
 
@@ -26,14 +26,14 @@ type AwaitReply struct {
 	// Surplus reports that other members should hold the pin, but the peer still has a copy.
 	Surplus bool
 	// Unchecked reports that the peer may have all blocks, but cannot confirm that yet, as after a
-	// crash. It also reports a copy that has lost blocks, whose others may be nowhere else.
+	// crash. It also reports a copy that has lost blocks, whose remaining blocks may be nowhere else.
 	Unchecked bool
 	// Missing reports that the peer has applied the index, does not hold the pin yet, and is not
 	// checking a copy of it.
 	Missing bool
-	Blocks  int    // blocks that it has fetched or checked so far
+	Blocks  int    // blocks that the peer has fetched or checked so far
 	Error   string // the error of the latest attempt
-	Full    bool   // that attempt has failed for lack of room
+	Full    bool   // the latest attempt has run out of disk space
 }
 
 // Await waits until this node holds the pin, the pinset no longer wants it here, or the request
@@ -70,8 +70,8 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 	}
 }
 
-// hintUnproven queues a local pin that does not count, so that a waiter need not wait for the check
-// of all pins. A failed pin keeps its pause.
+// hintUnproven queues an unverified local pin, so that a waiter need not wait for the check of all
+// pins. A failed pin keeps its pause.
 func (r *Reconciler) hintUnproven(ctx context.Context, c cid.Cid) {
 	if _, known := r.operation(c); known || r.edge || r.pins.AllChecked() && !r.scanning.Load() {
 		return
@@ -129,7 +129,7 @@ func (r *Reconciler) lookUp(ctx context.Context, c cid.Cid) (AwaitReply, error) 
 
 // lookUpUnwanted reports whether this peer keeps a copy of a pin that it need not hold.
 //
-// An edge never answers Gone about a pin that names it or every peer, because members of releases
+// An edge never replies Gone about a pin that names it or every peer, because members of releases
 // before 0.4 would acknowledge the pin at once. It reports a complete copy only while it is listed,
 // so that the mover knows where the content is.
 func (r *Reconciler) lookUpUnwanted(ctx context.Context, pin clusterapi.Pin) (AwaitReply, error) {

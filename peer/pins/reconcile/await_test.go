@@ -136,8 +136,8 @@ func TestAwaitReportsProgressWhenItsTimeIsOver(t *testing.T) {
 	}
 }
 
-// A crash may cost the local pins. The mover takes a leaving holder off a pin that it lacks, so a
-// holder must not say that before it has missed a block.
+// A crash may cost the local pins. The mover takes a leaving holder off a pin that it is missing,
+// so a holder must not say that before it has missed a block.
 func TestCopyWithoutLocalPinIsUnchecked(t *testing.T) {
 	g := newRig(t)
 	whole, absent := g.addTree("whole").pin(0), makeTree(t, "absent").pin(0)

@@ -18,7 +18,7 @@ const maxBacklog = 2 * maxFresh
 type Backlog struct {
 	// Known is false during a scan, while copies are unchecked, and if there are too many pins.
 	Known bool `json:"known"`
-	// Pins has the bytes of their CIDs, by their status.
+	// Pins has the binary CIDs of the missing pins, by tracker status.
 	Pins map[int][][]byte `json:"pins,omitempty"`
 }
 
@@ -39,7 +39,7 @@ func (r *Reconciler) Backlog(ctx context.Context, unhandled pinset.Changes) (Bac
 	err := r.eachOf(ctx, cids, func(pin clusterapi.Pin) error {
 		op, _ := r.stateOf(ctx, pin)
 		status := op.shownStatus()
-		if status == clusterapi.TrackerStatusUnexpectedlyUnpinned { // its change has not been handled yet
+		if status == clusterapi.TrackerStatusUnexpectedlyUnpinned { // the pin's change is still unhandled
 			status = clusterapi.TrackerStatusPinQueued
 		}
 		if status != IdleStatus(pin, r.id) {
@@ -68,7 +68,7 @@ func (r *Reconciler) backlogCandidates(changed []clusterapi.Cid) (_ []clusterapi
 	for c := range r.pending.operations {
 		all[clusterapi.NewCid(c)] = true
 	}
-	for _, c := range r.queue.list() { // one that changed during its attempt has no operation
+	for _, c := range r.queue.list() { // a CID that changed during its attempt has no operation
 		all[clusterapi.NewCid(c)] = true
 	}
 	return slices.Collect(maps.Keys(all)), true

@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 )
 
-// dropTimeout bounds the questions about surplus copies before a collection. The copies that are
-// not confirmed by then stay until a later one.
+// dropTimeout bounds the requests about surplus copies before a collection. The copies that are not
+// confirmed by then stay until a later one.
 const dropTimeout = 3 * time.Second
 
 // DropUnwanted removes every local pin that the applied state does not want on this peer, so that
@@ -32,7 +32,7 @@ func (r *Reconciler) DropUnwanted(ctx context.Context) error {
 func (r *Reconciler) dropAllUnwanted(ctx context.Context) error {
 	var fetching []cid.Cid
 	check := func(c cid.Cid) error {
-		if r.surplus.has(c) { // dropSurplus checks it
+		if r.surplus.has(c) { // dropSurplus checks surplus copies
 			return nil
 		}
 		_, wanted, err := r.wanted(ctx, c)
@@ -44,7 +44,8 @@ func (r *Reconciler) dropAllUnwanted(ctx context.Context) error {
 		}
 		return r.dropUnwanted(ctx, c)
 	}
-	// These come first. An attempt may have read a pin before its removal, and not pinned it yet.
+	// Check the pending CIDs first. An attempt may have read a pin before its removal, and not pinned
+	// it yet.
 	for _, c := range r.pendingCids() {
 		if err := check(c); err != nil {
 			return err
@@ -67,9 +68,9 @@ func (r *Reconciler) awaitAttempts(ctx context.Context, cids []cid.Cid) {
 	}
 }
 
-// EachPendingPin names the pins that belong on this peer and have no local pin yet, such as
+// EachPendingPin lists the pins that belong on this peer and have no local pin yet, such as
 // restored ones. Their blocks may be here already, and nowhere else. It leaves out pins that have
-// found no room.
+// found no space.
 func (r *Reconciler) EachPendingPin(ctx context.Context,
 	keep func(cid.Cid, ipfs.Extent) error) error {
 	return r.eachPin(ctx, func(pin clusterapi.Pin) error {

@@ -13,7 +13,7 @@ import (
 func TestEdgeGivesUpEveryCopy(t *testing.T) {
 	for name, c := range map[string]struct {
 		pin           func(tree) clusterapi.Pin
-		with, without AwaitReply // the answers with a copy and without
+		with, without AwaitReply // the replies with a copy and without
 	}{
 		"on every peer": {func(tr tree) clusterapi.Pin { return tr.pin(clusterapi.PinModeRecursive) },
 			AwaitReply{Missing: true, Surplus: true}, AwaitReply{Missing: true}},

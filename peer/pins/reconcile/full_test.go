@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A pin that found no room waits long, but only until there is more.
+// A pin that found no space waits long, but only until there is more.
 func TestRetryOnFullDisk(t *testing.T) {
 	r := newRig(t).Reconciler
 	defer r.queue.close()

@@ -206,7 +206,7 @@ type rig struct {
 	pins *ipfs.LocalPins
 	dir  string
 	t    testing.TB
-	// confirm answers for the other holders. Set it before the reconciler runs.
+	// confirm replies for the other holders. Set it before the reconciler runs.
 	confirm func(clusterapi.Pin) bool
 }
 

@@ -9,12 +9,12 @@ import (
 )
 
 // operationSet holds the operations on CIDs, and their counts, because counting them may take long.
-// Its owner guards it.
+// Reconciler.mu guards it.
 type operationSet struct {
 	operations map[cid.Cid]operation
-	byStatus   map[clusterapi.TrackerStatus]int // by the shown status
-	full       int                              // operations that have found no room
-	// order holds the time.Time at which each CID became unsettled, oldest first.
+	byStatus   map[clusterapi.TrackerStatus]int // number of operations for each shown status
+	full       int                              // operations that have found no space
+	// order holds the time.Time at which each CID became pending, oldest first.
 	order list.List
 }
 

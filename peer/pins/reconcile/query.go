@@ -33,9 +33,9 @@ type StatusQuery struct {
 	Cids  []clusterapi.Cid
 }
 
-// EachPending calls differs with every pin of the survey whose status differs from IdleStatus. It
+// EachPending calls differs with every pin of the query whose status differs from IdleStatus. It
 // also calls passed periodically, with the last CID that it checked. Pins come in the order of the
-// given CIDs, or in byte order if all are surveyed.
+// given CIDs, or in byte order if all are queried.
 func (r *Reconciler) EachPending(ctx context.Context, s StatusQuery,
 	differs func(clusterapi.PinInfo, pinstatus.Progress) error,
 	passed func(clusterapi.Cid) error) error {

@@ -22,14 +22,14 @@ type queue struct {
 	waiting  int // entries without a worker
 	timers   map[cid.Cid]*time.Timer
 	wake     chan struct{}   // has a token when a CID may be available
-	dequeued syncs.Broadcast // when a CID is taken
+	dequeued syncs.Broadcast // wakes its waiters when a CID is taken
 	closed   bool
 }
 
 type queueEntry struct {
-	taken   bool // a worker has it
-	requeue bool // added again meanwhile
-	urgent  bool // is in the list of urgent CIDs
+	taken   bool // a worker has the CID
+	requeue bool // the CID was added again while a worker had it
+	urgent  bool // the CID is in queue.urgent
 }
 
 func newQueue() *queue {

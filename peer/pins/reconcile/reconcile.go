@@ -29,7 +29,7 @@ import (
 const (
 	retryMin = time.Second
 	retryMax = 5 * time.Minute
-	// retryFull is retryMin for a pin that found no room. Its pause grows fourfold, because each
+	// retryFull is retryMin for a pin that found no space. Its pause grows fourfold, because each
 	// attempt may fill the disk again. RetryFull ends the pause.
 	retryFull = 15 * time.Second
 )
@@ -44,16 +44,16 @@ type Feed interface {
 
 // Options configure a reconciler.
 type Options struct {
-	ID      peer.ID // of this peer
-	Name    string  // of this peer, for its status
+	ID      peer.ID // this peer's ID
+	Name    string  // this peer's name, for its status
 	Edge    bool    // this peer holds no pins, so all its copies are surplus
 	Node    *core.IpfsNode
-	Pins    *ipfs.LocalPins // local pins of that node
+	Pins    *ipfs.LocalPins // the local pins of Node
 	Feed    Feed
 	Workers int // number of concurrent fetches, excluding parked ones
 	// Confirmed reports whether enough other holders have a pin, as of a log index.
 	Confirmed func(ctx context.Context, pin clusterapi.Pin, index uint64) bool
-	// OnRelease, unless nil, is called with each complete copy that this peer gives up to them.
+	// OnRelease, unless nil, is called with each complete surplus copy that this peer drops.
 	OnRelease func(root cid.Cid, bytes uint64)
 	Logger    *slog.Logger
 }
@@ -101,10 +101,10 @@ type operation struct {
 	since    time.Time                // when the shown status began
 	attempts int
 	failed   clusterapi.TrackerStatus // status of the latest attempt, if it failed
-	err      error                    // its error
+	err      error                    // error of the latest attempt
 	next     time.Time                // time of the next attempt, after a failure
 	progress *merkledag.ProgressTracker
-	element  *list.Element // its place among all operations, by age
+	element  *list.Element // the operation's entry in operationSet.order
 
 	incomplete bool // the running attempt has missed a block
 }
@@ -125,7 +125,7 @@ func (o operation) shownStatus() clusterapi.TrackerStatus {
 	return o.status
 }
 
-// full reports whether the latest attempt has found no room.
+// full reports whether the latest attempt has found no space.
 func (o operation) full() bool { return errors.Is(o.err, syscall.ENOSPC) }
 
 // begin returns the operation with a new current step.
@@ -296,7 +296,7 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 	r.queue.addAfter(c, wait)
 }
 
-// RetryFull queues the pins that found no room. Call it when room has been freed.
+// RetryFull queues the pins that found no space. Call it when space has been freed.
 func (r *Reconciler) RetryFull() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

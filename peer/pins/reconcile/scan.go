@@ -22,7 +22,7 @@ const (
 	// open for long.
 	scanPage = 1024
 	// maxScanned and maxFresh bound the queue, so that memory does not grow with the backlog. A scan
-	// waits for room in the queue. Changes wait in the state. If too many accumulate, the state asks
+	// waits for space in the queue. Changes wait in the state. If too many accumulate, the state asks
 	// for a scan instead.
 	maxScanned = 4096
 	maxFresh   = 16384
@@ -69,7 +69,7 @@ func (r *Reconciler) scan(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("compare local pins with pinset: %w", err)
 	}
-	for _, c := range r.surplus.list() { // its pin may be gone, and it may have no local pin
+	for _, c := range r.surplus.list() { // a surplus copy may have neither a pin nor a local pin
 		if err := r.enqueueScanned(ctx, c); err != nil {
 			return err
 		}
@@ -104,7 +104,7 @@ func (r *Reconciler) scanPins(ctx context.Context, page []clusterapi.Pin) error 
 	return nil
 }
 
-// differs reports whether this peer lacks a pin that it should hold, or has a copy of another one.
+// differs reports whether this peer is missing an assigned pin, or has a copy of an unassigned one.
 func (r *Reconciler) differs(ctx context.Context, pin clusterapi.Pin) (bool, error) {
 	if r.heldElsewhere(pin) {
 		return r.hasCopy(ctx, pin.Cid.Cid)
@@ -113,7 +113,8 @@ func (r *Reconciler) differs(ctx context.Context, pin clusterapi.Pin) (bool, err
 	if err != nil {
 		return false, err
 	}
-	// The keeper looks up the unchecked copies, and asks for another scan if some are partial.
+	// The ipfs.Maintainer looks up the unchecked copies, and asks for another scan if some are
+	// partial.
 	held := state == ipfs.ProvenCopy || state == ipfs.UncheckedCopy
 	return held != r.Wants(pin), nil
 }

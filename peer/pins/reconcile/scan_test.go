@@ -68,7 +68,7 @@ func TestANewPeerFetchesRootsTogether(t *testing.T) {
 	g.awaitLocal(pins[0], clusterapi.IPFSPinStatusRecursive)
 }
 
-// The members survey a new peer again and again, while nearly all its pins are missing.
+// The members query a new peer again and again, while nearly all its pins are missing.
 func TestCostOfAQueryOfMissingPins(t *testing.T) {
 	const budget = 68 // allocations for each pin; listing the addresses of the node takes 26 more
 	g := newRig(t)

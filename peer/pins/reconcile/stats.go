@@ -9,11 +9,11 @@ import (
 
 // Stats counts the outstanding work on this peer.
 type Stats struct {
-	// ByStatus is the number of unsettled CIDs by their status.
+	// ByStatus is the number of pending CIDs by their status.
 	ByStatus map[clusterapi.TrackerStatus]int
-	// Queued is the number of them without a worker.
+	// Queued is the number of pending CIDs without a worker.
 	Queued int
-	// Oldest is the age of the oldest unsettled CID; 0 if there is none.
+	// Oldest is the age of the oldest pending CID; 0 if there is none.
 	Oldest time.Duration
 	// Scanning means that a scan is running and may find more.
 	Scanning bool

@@ -19,7 +19,7 @@ import (
 const (
 	// surplusWorkers is the number of pins whose holders are asked concurrently.
 	surplusWorkers = 32
-	// confirmMax is the longest pause between two questions to the holders of a pin.
+	// confirmMax is the longest pause between two requests to the holders of a pin.
 	confirmMax = time.Minute
 )
 
@@ -31,12 +31,12 @@ type surplus struct {
 
 	mu     sync.Mutex
 	copies map[cid.Cid]*surplusCopy
-	since  time.Time // when there was last none
+	since  time.Time // when copies was last empty
 }
 
 type surplusCopy struct {
-	release  func() // ends the protection of its blocks
-	attempts int    // so far, without a confirmation
+	release  func() // lets garbage collection remove the copy's blocks
+	attempts int    // failed attempts to get the holders' confirmations
 }
 
 func newSurplus() *surplus {
@@ -66,7 +66,7 @@ func (s *surplus) remove(c cid.Cid) {
 	}
 }
 
-// postpone schedules the next question about a copy that still exists.
+// postpone schedules the next request about a copy that still exists.
 func (s *surplus) postpone(c cid.Cid) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,7 +100,7 @@ func (r *Reconciler) SurplusAge() time.Duration {
 }
 
 // heldElsewhere reports whether a pin has blocks, and is assigned to other members only. An
-// undefined pin is one that the pinset lacks.
+// undefined pin is not in the pinset.
 func (r *Reconciler) heldElsewhere(pin clusterapi.Pin) bool {
 	return pin.Defined() && pin.Type != clusterapi.MetaType && !r.Wants(pin)
 }

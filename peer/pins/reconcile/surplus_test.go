@@ -40,7 +40,8 @@ func TestBlocksOfAnAwaitedPinStay(t *testing.T) {
 		t.Fatal("the blocks of an unchecked pin were collected")
 	}
 	g.serve()
-	g.eventually("the fetch waits", func() bool { return g.status(pin).Status == clusterapi.TrackerStatusPinning })
+	g.eventually("the fetch waits",
+		func() bool { return g.status(pin).Status == clusterapi.TrackerStatusPinning })
 	if !g.survives(tr) {
 		t.Fatal("the blocks of a running fetch were collected")
 	}
@@ -124,8 +125,8 @@ func TestSurplusCopyGoesWithItsPin(t *testing.T) {
 	}
 }
 
-// While the answer travels, the pin returns to this peer and leaves again. The other holder may
-// have dropped its copy in between.
+// While the reply travels, the pin returns to this peer and leaves again. The other holder may have
+// dropped its copy in between.
 func TestOutdatedConfirmationIsIgnored(t *testing.T) {
 	g := newRig(t)
 	close(g.feed.ready)

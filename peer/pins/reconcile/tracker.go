@@ -68,7 +68,7 @@ func (r *Reconciler) stateOf(ctx context.Context, pin clusterapi.Pin) (op operat
 	if op, busy := r.operation(pin.Cid.Cid); busy {
 		return op, false
 	}
-	if r.scanning.Load() || local != ipfs.NoCopy { // the scan or the keeper has yet to reach it
+	if r.scanning.Load() || local != ipfs.NoCopy { // the scan or the copy check is still to come
 		return operation{status: clusterapi.TrackerStatusPinQueued}, true
 	}
 	return operation{status: clusterapi.TrackerStatusUnexpectedlyUnpinned,
@@ -96,7 +96,7 @@ func (r *Reconciler) describe(info *clusterapi.PinInfo, op operation) {
 		return
 	}
 	if op.status == clusterapi.TrackerStatusPinning || op.status == clusterapi.TrackerStatusUnpinning {
-		info.AttemptCount++ // the running one
+		info.AttemptCount++ // count the running attempt
 	}
 }
 

@@ -61,14 +61,14 @@ func (r *Reconciler) UnfinishedPins(filter clusterapi.TrackerStatus, from cluste
 	return cids, r.scanning.Load()
 }
 
-// HasStuckPins reports whether a pin has found no room here.
+// HasStuckPins reports whether a pin has found no space here.
 func (r *Reconciler) HasStuckPins() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.pending.full > 0
 }
 
-// StuckPins lists up to limit of the pins that have found no room here.
+// StuckPins lists up to limit of the pins that have found no space here.
 func (r *Reconciler) StuckPins(limit int) (cids []clusterapi.Cid) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -21,8 +21,7 @@ const (
 	// successorWait is how long a removed version stays for the fetch of the next one.
 	successorWait = 10 * time.Second
 	successorPoll = 20 * time.Millisecond
-	// maxSuccessorSearch bounds the search for the next version. With more work than that, none is
-	// found.
+	// The search for a next version is skipped above maxSuccessorSearch pending operations.
 	maxSuccessorSearch = 64
 )
 
@@ -62,8 +61,8 @@ func (a *attempt) findSuccessor(ctx context.Context) bool {
 	return false
 }
 
-// awaitSuccessor waits for the fetch of that version, unless the removed one returns. It gives up
-// the slot, which that fetch may need.
+// awaitSuccessor waits for the fetch of the next version, unless the removed pin returns. It gives
+// up the slot, which that fetch may need.
 func (a *attempt) awaitSuccessor(ctx context.Context) {
 	a.release()
 	ctx, cancel := context.WithTimeout(ctx, successorWait)

@@ -4,7 +4,7 @@
 // Promise: a claim that has no number of its own follows the default, also after that changes. An
 // upgrade alone changes the number of no claim.
 //
-// Not promised: that pins have these numbers at once. Package mover brings them there.
+// Not promised: that pins have these numbers at once. Package mover applies the numbers later.
 //
 // Start reading at [Rules]; settings.go connects the default with the peers' settings.
 package replication
@@ -57,7 +57,7 @@ func (c Copies) ToAPI() *api.CopyRange {
 	return &api.CopyRange{Min: c.Min, Max: c.Max}
 }
 
-// defaults is the record of the cluster's default.
+// defaults is the record of the cluster's default number of copies.
 type defaults struct {
 	Copies Copies `json:"copies"`
 	// FirstDefault is the default when the record was made. Releases before 0.4 stored it in their
@@ -67,10 +67,10 @@ type defaults struct {
 	SetByOperator bool `json:"commanded,omitempty"`
 }
 
-// Pace bounds the transfers between members. Rates are in bytes per second; 0: no limit.
+// Pace limits the rate of transfers between members. Rates are in bytes per second; 0: no limit.
 type Pace struct {
 	Balance     bool   `json:"balance"`      // pins are transferred to level the disks
-	BalanceRate uint64 `json:"balance_rate"` // for that, and for separating zones
+	BalanceRate uint64 `json:"balance_rate"` // for balancing disks, and for separating zones
 	DrainRate   uint64 `json:"drain_rate"`   // for drains, and for missing copies
 }
 
@@ -78,7 +78,7 @@ type Pace struct {
 // volume can write.
 func DefaultPace() Pace { return Pace{Balance: true, BalanceRate: 32 << 20} }
 
-// The keys of the decisions.
+// The keys of the policy's replicated values.
 const (
 	defaultKey = space.Policy + "/copies"
 	paceKey    = space.Policy + "/pace"
@@ -96,19 +96,19 @@ func OwnerOfKey(key string) (owner string, ok bool) {
 	return owner, true
 }
 
-// OutlastsRestore reports whether a value stays when a backup lacks it. Backups of releases before
-// 0.4 say nothing about the default, so they must not undo the operator's choice.
+// OutlastsRestore reports whether a value stays if it is missing from a backup. Backups of releases
+// before 0.4 say nothing about the default, so they must not undo the operator's choice.
 func OutlastsRestore(key string) bool { return key == defaultKey || key == paceKey }
 
-// Policy reads and changes the decisions. Its methods may be called from any goroutine. Reads are
-// linearizable unless their context allows stale ones.
+// Policy reads and changes the numbers of copies and the transfer rates. Its methods may be called
+// from any goroutine. Reads are linearizable unless their context allows stale ones.
 type Policy struct {
 	state       records.State
-	setting     Copies // of this peer; it holds until the cluster has a default
+	setting     Copies // this peer's setting, which applies until the cluster has a default
 	defaults    records.Table[defaults]
 	owners      records.Table[Copies] // by the owner of claims
 	pace        records.Table[Pace]
-	lastSetting records.Table[Setting] // the last one that all members had
+	lastSetting records.Table[Setting] // the last setting that all members shared
 	cached      atomic.Pointer[cachedRules]
 }
 

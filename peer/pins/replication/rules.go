@@ -15,8 +15,8 @@ type Rules struct {
 	// Agreed is false while Default is only this peer's setting. Existing claims then keep their
 	// number.
 	Agreed bool
-	// FirstDefault is the cluster's first default. Commanded reports whether the operator has chosen
-	// one since, other than by the settings.
+	// FirstDefault is the cluster's first default. SetByOperator reports whether the operator has
+	// chosen one since, other than by the settings.
 	FirstDefault  Copies
 	SetByOperator bool
 	Owners        map[string]Copies // resources with their own number, by the owner of their claims
@@ -68,7 +68,7 @@ func (r Rules) Apply(e pinset.Entry) (_ pinset.Entry, changed bool) {
 
 func (r Rules) outdated(c pinset.Claim) bool {
 	_, own := r.Owners[c.Owner]
-	if own && c.Copies == pinset.UnknownCopies { // it must still follow when that number is gone
+	if own && c.Copies == pinset.UnknownCopies { // record that the claim follows the default
 		return true
 	}
 	return (r.Agreed || own) && CopiesOf(c.Pin.PinOptions) != r.DefaultOf(c.Owner) &&

@@ -12,7 +12,7 @@ import (
 
 // Setting is the number of copies that all members have in their settings.
 type Setting struct {
-	Copies  Copies    `json:"copies"` // the zero value if they differ
+	Copies  Copies    `json:"copies"` // the zero value if the members' settings differ
 	Members []peer.ID `json:"members"`
 }
 
@@ -90,7 +90,7 @@ func (s Setting) hasMembersOf(other Setting) bool {
 	return !slices.ContainsFunc(other.Members, func(id peer.ID) bool { return !s.has(id) })
 }
 
-// fewerThan reports whether a pin with the other copies may lose some with these.
+// fewerThan reports whether a change from other to c may cost a pin some copies.
 func (c Copies) fewerThan(other Copies) bool {
 	return c.Min > 0 && (other.Min < 0 || c.Min < other.Min || c.Max < other.Max)
 }

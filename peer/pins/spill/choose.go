@@ -10,15 +10,15 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// CanBeTarget reports whether a member can be asked for a loan: it must be alive, not be an edge,
-// and have a known storage size.
+// CanBeTarget reports whether a member can be a spill target: it must be alive, not be an edge, and
+// have a known storage size.
 func CanBeTarget(m placement.Member) bool {
 	return m.Presence == placement.Alive && !m.Edge && m.Size > 0
 }
 
-// chooseTargets returns up to two members to ask for a loan of at least the given size. The first
-// is a likely holder of a new pin, and the second has the most room. No others are asked, because
-// content that fits nowhere would fill one disk after the other.
+// chooseTargets returns up to two spill targets for content of at least the given size. The first
+// is a likely holder of a new pin, and the second has the most free space. No others are tried,
+// because content that fits nowhere would fill one disk after the other.
 func chooseTargets(c placement.Cluster, bytes uint64, except []peer.ID) []peer.ID {
 	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(m placement.Member) bool {
 		return !CanBeTarget(m) || !m.Stores() || m.FreeSpace <= bytes || slices.Contains(except, m.ID)

@@ -56,8 +56,8 @@ func (l *Spiller) Replicate(ctx context.Context, candidates []peer.ID, pin clust
 	return results
 }
 
-// replicateTo sends an order in a session of its own, so that its cancellation releases no other
-// content of the loan.
+// replicateTo sends a command in a session of its own, so that its cancellation releases no other
+// content of the spill.
 func (l *Spiller) replicateTo(ctx context.Context, id peer.ID, cmd command) error {
 	s, err := l.dial(ctx, id)
 	if err != nil {

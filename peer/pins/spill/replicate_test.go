@@ -9,7 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// The disk of the first candidate hangs while the member still answers, and the second is full.
+// The disk of the first candidate hangs while the member still replies, and the second is full.
 func TestReplicatePassesOverBadCandidates(t *testing.T) {
 	hanging, full, good := newDisk(1), newDisk(0), newDisk(1)
 	hanging.hangs = true

@@ -17,21 +17,22 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
-// Space is the part of a lender's disk that one borrower uses. It gets one call at a time.
+// Space is the part of a spill target's disk that one request of another member uses. It gets one
+// call at a time.
 type Space interface {
 	Put(context.Context, []block.Block) error
 	Get(context.Context, cid.Cid) (block.Block, error)
-	// Whole reports whether the lender has all blocks below a CID.
+	// Whole reports whether the target has all blocks below a CID.
 	Whole(context.Context, clusterapi.Cid) (bool, error)
 	// Hold fetches the missing blocks of a pin, syncs all its blocks, and returns their size. They
-	// count toward the quota of the consensus.Owner in ctx. patience, unless 0, shortens the wait for
-	// a block.
+	// count toward the quota of the consensus.Owner in ctx. idleTimeout, unless 0, shortens the wait
+	// for a block.
 	Hold(ctx context.Context, pin clusterapi.Pin, idleTimeout time.Duration) (Size, error)
-	// End ends the loan. If settled is false, the borrower may still commit a pin of held content.
+	// End ends the spill. If settled is false, the source may still commit a pin of held content.
 	End(ctx context.Context, settled bool)
 }
 
-// Handler serves the loans of other members at Path. It calls lend at the start of each loan.
+// Handler serves the spills of other members at Path. It calls newSpace at the start of each spill.
 func Handler(newSpace func() Space) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn := http.NewResponseController(w)
@@ -41,18 +42,18 @@ func Handler(newSpace func() Space) http.Handler {
 		}
 		var reading sync.WaitGroup
 		defer reading.Wait()
-		// On return, an expired deadline unblocks the goroutine that reads the orders.
+		// On return, an expired deadline unblocks the goroutine that reads the commands.
 		defer func() { _ = conn.SetReadDeadline(time.Now()) }()
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
 		w.Header().Set("Content-Type", mediaType)
 		source, commands := newMessages(r.Body, w), make(chan command)
 		reading.Go(func() {
-			defer cancel() // cancels a running fetch when the borrower disconnects
+			defer cancel() // cancels a running fetch when the source disconnects
 			defer close(commands)
 			readCommands(ctx, source, commands)
 		})
-		// Write errors are ignored: the borrower is then gone, which closes the channel of orders.
+		// Write errors are ignored: the source is then gone, which closes the channel of commands.
 		_ = conn.Flush()
 		serve(ctx, newSpace(), commands, func(r reply) {
 			_ = source.writeReply(r)
@@ -70,7 +71,7 @@ func readCommands(ctx context.Context, from messages, to chan<- command) {
 	}
 }
 
-// serve carries out the orders of one borrower, and ends its loan.
+// serve carries out the commands of one source, and ends its spill.
 func serve(ctx context.Context, space Space, commands <-chan command, send func(reply)) {
 	for cmd := range commands {
 		if cmd.Verb == verbEnd {

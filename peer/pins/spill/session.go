@@ -15,14 +15,14 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// watchInterval is the interval at which a session checks that its lender still answers.
+// watchInterval is the interval at which a session checks that its target still replies.
 const watchInterval = time.Second
 
-// ErrTargetLost reports a lender that does not answer, or does not lend.
+// ErrTargetLost reports a spill target that does not reply, or refuses the session.
 var ErrTargetLost = httperr.With(http.StatusServiceUnavailable,
 	errors.New("a member that should store the content does not answer; try again"))
 
-// session is the connection to one lender. It carries one order at a time.
+// session is the connection to one spill target. It carries one command at a time.
 type session struct {
 	member   peer.ID
 	messages messages
@@ -55,7 +55,7 @@ func (l *Spiller) dial(opening context.Context, target peer.ID) (*session, error
 	return s, nil
 }
 
-// request returns the lender's response. The end of ctx closes its body.
+// request returns the spill target's response. The end of ctx closes its body.
 func (s *session) request(ctx context.Context, t http.RoundTripper,
 	body io.Reader) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.member.String()+Path,
@@ -74,7 +74,7 @@ func (s *session) request(ctx context.Context, t http.RoundTripper,
 	return resp, nil
 }
 
-// call sends an order and waits for its reply. The end of ctx ends the whole session.
+// call sends a command and waits for its reply. The end of ctx ends the whole session.
 func (s *session) call(ctx context.Context, cmd command) (r reply, err error) {
 	defer context.AfterFunc(ctx, s.close)()
 	err = s.messages.writeCommand(cmd)

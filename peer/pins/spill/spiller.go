@@ -19,7 +19,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// Options configure a Loan. All are required.
+// Options configure a Spiller. All are required.
 type Options struct {
 	ID     peer.ID
 	Blocks blockstore.Blockstore // the blockstore of this peer's node
@@ -34,13 +34,13 @@ type Options struct {
 	OverQuota func(consensus.Owner, uint64) *consensus.QuotaError
 }
 
-// Spiller is the space that one request borrows. It costs nothing while this peer has room. Its
-// methods may be called from any goroutine.
+// Spiller stores the blocks of one request on other members. It costs nothing while this peer has
+// space. Its methods may be called from any goroutine.
 type Spiller struct {
 	o       Options
 	request context.Context // the request's context, which ends all sessions
 
-	mu       sync.Mutex // locked during each order to a lender
+	mu       sync.Mutex // locked during each command to a target
 	sessions map[peer.ID]*session
 	replicas []*session // the sessions of Replicate
 	upload   upload
@@ -48,14 +48,14 @@ type Spiller struct {
 	ended    bool
 }
 
-// Size is the size of content that a lender holds.
+// Size is the size of content that a spill target holds.
 type Size struct {
 	Bytes     uint64
 	Estimated bool // true if Bytes is exact enough to choose holders, but not for quotas
 }
 
-// Begin returns the loan of a request. The loan serves as the request's blocks.Overflow. All
-// sessions with lenders end with ctx. The caller calls End after its commits.
+// Begin returns the Spiller of a request. It serves as the request's blocks.Overflow. All sessions
+// with targets end with ctx. The caller calls End after its commits.
 func Begin(ctx context.Context, o Options) *Spiller { return &Spiller{o: o, request: ctx} }
 
 // Target returns the member that has the blocks of the request, or "" while they are on this peer.
@@ -71,9 +71,9 @@ func (l *Spiller) Target() peer.ID {
 // Used reports whether blocks of the request have gone to another member.
 func (l *Spiller) Used() bool { return l.Target() != "" }
 
-// HoldAnywhere is hold on the first member that has room. It tries the likely members first, which
+// HoldAnywhere is hold on the first member that has space. It tries the likely members first, which
 // may have the blocks already. full is the error with which this peer has refused the content, or
-// nil if the loan has a lender already.
+// nil if the spill has a target already.
 func (l *Spiller) HoldAnywhere(ctx context.Context, payer consensus.Owner, pin clusterapi.Pin,
 	likely []peer.ID, full error) (target peer.ID, size Size, err error) {
 	targets, err := l.candidates(ctx, likely, full)
@@ -94,8 +94,8 @@ func (l *Spiller) HoldAnywhere(ctx context.Context, payer consensus.Owner, pin c
 	return "", Size{}, err
 }
 
-// candidates returns the members that HoldAnywhere may ask. If this peer may not borrow, it returns
-// the given out-of-room error.
+// candidates returns the members that HoldAnywhere may ask. If this peer may not spill, it returns
+// the given out-of-space error.
 func (l *Spiller) candidates(ctx context.Context, likely []peer.ID, full error) ([]peer.ID, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -119,8 +119,8 @@ func (l *Spiller) candidates(ctx context.Context, likely []peer.ID, full error) 
 	return append(targets, others...), nil
 }
 
-// checkMaySpill returns full, this peer's out-of-room error, if the upload has no lender yet and
-// Options.MaySpill forbids borrowing.
+// checkMaySpill returns full, this peer's out-of-space error, if the upload has no target yet and
+// Options.MaySpill forbids spilling.
 func (l *Spiller) checkMaySpill(ctx context.Context, full error) error {
 	if l.upload.target != nil {
 		return nil
@@ -136,11 +136,11 @@ func noMemberHasSpace(full error) error {
 	return fmt.Errorf("no member that answers has room for the content: %w", full)
 }
 
-// shortIdleTimeout is how long a lender waits for a block, if this peer could fetch it instead.
+// shortIdleTimeout is how long a target waits for a block, if this peer could fetch it instead.
 const shortIdleTimeout = 5 * time.Second
 
-// TryHold is like hold, for a borrower that could fetch the content itself. The lender therefore
-// waits only shortIdleTimeout for a block. TryHold fails if Options.MaySpill forbids borrowing.
+// TryHold is like hold, for a source that could fetch the content itself. The target therefore
+// waits only shortIdleTimeout for a block. TryHold fails if Options.MaySpill forbids spilling.
 func (l *Spiller) TryHold(ctx context.Context, payer consensus.Owner, id peer.ID,
 	pin clusterapi.Pin) (Size, error) {
 	allowed, err := l.o.MaySpill(ctx)
@@ -173,7 +173,7 @@ func (l *Spiller) hold(ctx context.Context, payer consensus.Owner, id peer.ID, p
 	return Size{r.Bytes, r.Estimated}, err
 }
 
-// holdCommand returns the order to hold the content of a pin, without a quota.
+// holdCommand returns the command to hold the content of a pin, without a quota.
 func holdCommand(pin clusterapi.Pin, idleTimeout time.Duration) command {
 	return command{Verb: verbHold, Cids: []cid.Cid{pin.Cid.Cid}, Direct: pin.MaxDepth == 0,
 		Previous: pin.PinUpdate.Bytes(), IdleTimeout: idleTimeout}
@@ -181,8 +181,8 @@ func holdCommand(pin clusterapi.Pin, idleTimeout time.Duration) command {
 
 var errEnded = errors.New("the request has ended")
 
-// sessionWith returns the session with a lender, and opens it if needed. The session stays open
-// until End, because other members may still fetch blocks from that lender.
+// sessionWith returns the session with a spill target, and opens it if needed. The session stays
+// open until End, because other members may still fetch blocks from that target.
 func (l *Spiller) sessionWith(id peer.ID) (*session, error) {
 	if l.ended {
 		return nil, errEnded
@@ -202,7 +202,7 @@ func (l *Spiller) sessionWith(id peer.ID) (*session, error) {
 }
 
 // NoteCommit records that a commit has ended. Blocks stored before the commit are not moved if the
-// lender changes later. If inDoubt is true, the lenders keep the commit's content until they have
+// target changes later. If inDoubt is true, the targets keep the commit's content until they have
 // learned the outcome from the pinset.
 func (l *Spiller) NoteCommit(inDoubt bool) {
 	l.mu.Lock()
@@ -211,14 +211,14 @@ func (l *Spiller) NoteCommit(inDoubt bool) {
 	l.inDoubt = l.inDoubt || inDoubt
 }
 
-// End ends the loan. A lender keeps committed content until enough holders have confirmed their
+// End ends the spill. A target keeps committed content until enough holders have confirmed their
 // copies. End may be called twice.
 func (l *Spiller) End() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range slices.AppendSeq(l.replicas, maps.Values(l.sessions)) {
 		if !l.inDoubt {
-			// If the lender misses this order, it keeps the held content until it learns the outcome of
+			// If the target misses this command, it keeps the held content until it learns the outcome of
 			// the request's commit.
 			_, _ = s.call(l.request, command{Verb: verbEnd})
 		}

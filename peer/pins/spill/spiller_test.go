@@ -24,13 +24,13 @@ import (
 	"github.com/underlay/underlay/peer/pins/placement"
 )
 
-// disk is a member with room for some blocks.
+// disk is a member with space for some blocks.
 type disk struct {
 	blockstore.Blockstore
 	freeSpace int
 	frozen    atomic.Bool
 	hangs     bool      // a hold never ends
-	ended     chan bool // whether its loan was settled
+	ended     chan bool // whether its spill was settled
 }
 
 func newDisk(freeSpace int) *disk {
@@ -64,7 +64,7 @@ func (d *disk) Hold(ctx context.Context, _ clusterapi.Pin, _ time.Duration) (Siz
 }
 func (d *disk) End(_ context.Context, settled bool) { d.ended <- settled }
 
-// source is a peer with room for two blocks. All other members claim to have plenty.
+// source is a peer with space for two blocks. All other members claim to have plenty.
 type source struct {
 	*Spiller
 	own    *disk
@@ -131,7 +131,7 @@ func TestAllBlocksFollowToTheNextTarget(t *testing.T) {
 	}
 }
 
-// Repeated blocks take no room, so they must take no memory, and must not be sent again.
+// Repeated blocks take no space, so they must take no memory, and must not be sent again.
 func TestRepeatedBlocksCountOnce(t *testing.T) {
 	b := newSource(t, newDisk(4))
 	same := []block.Block{block.NewBlock([]byte("zeros"))}

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxBatch is the size of the batches in which an upload is moved to a new lender, in bytes.
+	// maxBatch is the size of the batches in which an upload is moved to a new spill target, in bytes.
 	maxBatch = 4 << 20
 	// maxMovableBlocks bounds the memory for the CIDs of an upload. An upload with more distinct
 	// blocks cannot move to another member.
@@ -83,7 +83,7 @@ func (l *Spiller) Put(ctx context.Context, all []block.Block,
 	return full
 }
 
-// addToUpload adds blocks to the upload, and sends them to its lender if it has one. full is the
+// addToUpload adds blocks to the upload, and sends them to its target if it has one. full is the
 // error with which this peer has refused them, or nil.
 func (l *Spiller) addToUpload(ctx context.Context, all []block.Block, full error) error {
 	l.mu.Lock()
@@ -101,8 +101,8 @@ func (l *Spiller) addToUpload(ctx context.Context, all []block.Block, full error
 	return err
 }
 
-// move sends the whole upload and more blocks to a new lender. full is the error with which this
-// peer or the present lender has refused the blocks.
+// move sends the whole upload and more blocks to a new spill target. full is the error with which
+// this peer or the present target has refused the blocks.
 func (l *Spiller) move(ctx context.Context, more []block.Block, full error) error {
 	if l.upload.immovable {
 		return full
@@ -117,7 +117,7 @@ func (l *Spiller) move(ctx context.Context, more []block.Block, full error) erro
 	u := &l.upload
 	targets := chooseTargets(cluster, u.bytes+sizeOf(more), append(slices.Clip(u.tried), l.o.ID))
 	if u.target != nil {
-		slices.Reverse(targets) // the present lender is full, so ask the member with most room first
+		slices.Reverse(targets) // the target is full, so try the emptiest member first
 	}
 	err = full
 	for _, id := range targets {
@@ -182,7 +182,7 @@ func (l *Spiller) Get(ctx context.Context, c cid.Cid) (block.Block, error) {
 	return l.read(ctx, c)
 }
 
-// Whole reports whether the lender has all blocks below a CID. It is false without a lender.
+// Whole reports whether the spill target has all blocks below a CID. It is false without a target.
 func (l *Spiller) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -196,7 +196,7 @@ func (l *Spiller) Whole(ctx context.Context, c clusterapi.Cid) (bool, error) {
 	return !r.Missing, nil
 }
 
-// read returns a block of the upload, from its lender or from this peer.
+// read returns a block of the upload, from its spill target or from this peer.
 func (l *Spiller) read(ctx context.Context, c cid.Cid) (block.Block, error) {
 	if l.upload.target == nil {
 		return l.o.Blocks.Get(blocks.WithoutOverflow(ctx), c)

@@ -16,25 +16,25 @@ import (
 	"github.com/underlay/underlay/internal/streamrpc"
 )
 
-// A loan is one HTTP request to the lender that streams in both directions. The body of the request
-// is a sequence of orders, and the response has one reply to each. A loan does not use the shared
-// streams of package streamrpc, because it carries bulk data, and because the lender must notice
-// when the loan's request ends.
+// A spill is one HTTP request to the target that streams in both directions. The body of the
+// request is a sequence of commands, and the response has one reply to each. A spill does not use
+// the shared streams of package streamrpc, because it carries bulk data, and because the target
+// must notice when the spill's request ends.
 //
 // A message consists of a JSON object, the number of blocks as a uvarint, and the blocks. The JSON
 // and each block are prefixed with their length. This is a protocol between releases: add fields,
 // but change none.
 
 const (
-	// Path is where members ask for a loan.
+	// Path is the URL path at which a member accepts spilled blocks.
 	Path = "/node/loan"
-	// mediaType is the Content-Type of the orders and of the replies. Release 0.5 requires it.
+	// mediaType is the Content-Type of the commands and of the replies. Release 0.5 requires it.
 	mediaType = "application/vnd.underlay.loan"
 	// maxBlock is the size in bytes of the largest block that a peer can store.
 	maxBlock = 1 << 30
 )
 
-// verb is the kind of an order.
+// verb is the kind of a command.
 type verb string
 
 const (
@@ -42,10 +42,10 @@ const (
 	verbGet  verb = "get"  // return the block Cids[0]
 	verbHold verb = "hold" // fetch and keep the content below Cids[0]
 	verbHas  verb = "has"  // report whether blocks below Cids[0] are missing
-	verbEnd  verb = "end"  // end the loan; the borrower knows the outcome of all its commits
+	verbEnd  verb = "end"  // end the spill; the source knows the outcome of all its commits
 )
 
-// command is one request of a borrower to its lender.
+// command is one message to a spill target.
 type command struct {
 	Verb   verb      `json:"verb"`
 	Cids   []cid.Cid `json:"cids,omitempty"`
@@ -61,10 +61,10 @@ type command struct {
 	NoGateways bool `json:"no_gateways,omitempty"`
 }
 
-// reply is the lender's result of one order.
+// reply is the spill target's result of one command.
 type reply struct {
 	Data      []byte `json:"-"`                   // the block of verbGet
-	Missing   bool   `json:"missing,omitempty"`   // the lender lacks a block
+	Missing   bool   `json:"missing,omitempty"`   // the target is missing a block
 	Bytes     uint64 `json:"bytes,omitempty"`     // the size of the held content
 	Estimated bool   `json:"estimated,omitempty"` // see Size
 
@@ -82,11 +82,11 @@ func errorReply(err error) reply {
 	return r
 }
 
-// IsFull reports whether an error is a lack of room, on this peer or on a lender.
+// IsFull reports whether an error means that this peer or a spill target is out of space.
 func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) }
 
-// messages reads and writes the orders and replies of a loan. One goroutine may read while another
-// writes.
+// messages reads and writes the commands and replies of a spill. One goroutine may read while
+// another writes.
 type messages struct {
 	in  *streamrpc.Fields
 	out io.Writer

@@ -17,7 +17,7 @@ import (
 	"github.com/underlay/underlay/internal/httperr"
 )
 
-// refusingDisk is a lender that fails every Hold with an error.
+// refusingDisk is a target that fails every Hold with an error.
 type refusingDisk struct {
 	*disk
 	refusal error
