@@ -134,6 +134,6 @@ type Accounts = restore.Accounts
 // export from IPFS Cluster, see [restore.Run]. After an error it may be repeated.
 func (p *Peer) Restore(ctx context.Context, r RestoreRequest) (api.Restored, error) {
 	return restore.Run(ctx, restore.Cluster{State: p.consensus, Pins: p.pinset, Secrets: p.secrets,
-		RuleProviders: []restore.RuleProvider{denylist.RestorePolicy{}, p.ipns, p.settings},
+		RuleProviders: []restore.RuleProvider{denylist.RuleProvider{}, p.ipns, p.settings},
 		NewDecrypter:  backupOpener, Now: p.Now}, r)
 }

@@ -122,7 +122,7 @@ func TestCollectionSparesWhatIsPinned(t *testing.T) {
 func TestCollectionLooksUpNoLeaves(t *testing.T) {
 	counters := new(disk.IOCounters)
 	node, err := Open(context.Background(), Options{Dir: filepath.Join(t.TempDir(), "ipfs"),
-		BuildConfig: arranged(), CloseTimeout: 10 * time.Second, IOCounters: counters})
+		BuildConfig: buildConfig(), CloseTimeout: 10 * time.Second, IOCounters: counters})
 	testkit.Must(t, err)
 	t.Cleanup(func() { closeNode(t, node) })
 	k, pins := newMaintainer(t, node)
@@ -162,7 +162,7 @@ func TestWalksReadNoLeaves(t *testing.T) {
 		}
 		moved := addTree(t, node, "moved")
 		k.Release(moved.root.Cid(), large)
-		tidyNow(t, k, false)
+		updateGarbageNow(t, k, false)
 		expect(t, node, moved, false, "moved")
 		_, err := k.free(t.Context(), 1<<40, true)
 		testkit.Must(t, err)

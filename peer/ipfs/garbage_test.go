@@ -15,8 +15,8 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// tidyNow tidies without the pause between two walks. It reports whether there was a walk.
-func tidyNow(t *testing.T, k *packMaintainer, shared bool) (walked bool) {
+// updateGarbageNow tidies without the pause between two walks. It reports whether there was a walk.
+func updateGarbageNow(t *testing.T, k *packMaintainer, shared bool) (walked bool) {
 	t.Helper()
 	k.garbage.next = time.Time{}
 	testkit.Must(t, k.updateGarbage(t.Context(), MaintenanceHooks{
@@ -47,7 +47,7 @@ func TestReleasedCopiesGoUnlessNeeded(t *testing.T) {
 	if got := k.Garbage(); got != 0 || k.UnmeasuredAge() == 0 {
 		t.Errorf("before the walk the garbage is %d, unmeasured for %s", got, k.UnmeasuredAge())
 	}
-	tidyNow(t, k, false)
+	updateGarbageNow(t, k, false)
 	expect(t, node, moved, false, "moved")
 	expect(t, node, shared, true, "shared")
 	expect(t, node, returned, true, "returned")
@@ -76,14 +76,14 @@ func TestReleasedCopyOutlivesAnUpload(t *testing.T) {
 	addTree(t, node, "moved and uploaded")
 	during := addTree(t, node, "moved during the upload")
 	k.Release(during.root.Cid(), large)
-	tidyNow(t, k, false)
+	updateGarbageNow(t, k, false)
 	expect(t, node, earlier, false, "moved")
 	expect(t, node, again, true, "uploaded")
 	if since, _ := k.garbage.outdated(0); !since.Before(k.garbage.atLastWalk.at) {
 		t.Error("a copy that the upload has protected counts as measured")
 	}
 	upload.Unlock(t.Context())
-	tidyNow(t, k, false)
+	updateGarbageNow(t, k, false)
 	expect(t, node, during, false, "later moved")
 }
 
@@ -93,19 +93,19 @@ func TestWalksAreRare(t *testing.T) {
 	k.Limit(blocks.Limits{Max: 1 << 20})
 	small := addTree(t, node, "small")
 	k.Release(small.root.Cid(), 1)
-	if tidyNow(t, k, true) {
+	if updateGarbageNow(t, k, true) {
 		t.Error("one small copy causes a walk")
 	}
 	k.garbage.released[0].at = time.Now().Add(-2 * maxReleasedAge)
-	tidyNow(t, k, false)
+	updateGarbageNow(t, k, false)
 	expect(t, node, small, false, "small, after an hour")
 	for _, b := range rawBlocks(500) {
 		testkit.Must(t, node.DAG.Add(t.Context(), b))
 	}
-	if tidyNow(t, k, false) {
+	if updateGarbageNow(t, k, false) {
 		t.Error("growth causes a walk, although every member holds everything")
 	}
-	if !tidyNow(t, k, true) || tidyNow(t, k, true) {
+	if !updateGarbageNow(t, k, true) || updateGarbageNow(t, k, true) {
 		t.Error("growth must cause exactly one walk")
 	}
 }
@@ -119,7 +119,7 @@ func TestChangesAreMeasured(t *testing.T) {
 	const size = 100 << 10
 	file := merkledag.NewRawNode(make([]byte, size))
 	first, second := parentOf(t, "first", file), parentOf(t, "second", file)
-	tidyNow(t, k, true)
+	updateGarbageNow(t, k, true)
 	for _, change := range []struct {
 		name    string
 		do      func() error
@@ -144,7 +144,7 @@ func TestChangesAreMeasured(t *testing.T) {
 		if k.UnmeasuredAge() == 0 || k.Garbage() != before {
 			t.Errorf("%s: it counts as measured, with %d bytes of garbage", change.name, k.Garbage())
 		}
-		if !tidyNow(t, k, true) || k.UnmeasuredAge() != 0 || k.Garbage()/size != change.garbage {
+		if !updateGarbageNow(t, k, true) || k.UnmeasuredAge() != 0 || k.Garbage()/size != change.garbage {
 			t.Errorf("%s: the walk has found %d bytes of garbage", change.name, k.Garbage())
 		}
 	}

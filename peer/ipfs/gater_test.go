@@ -34,7 +34,7 @@ func TestPrivateNodeForgetsPublicPeers(t *testing.T) {
 	dir := t.TempDir() + "/ipfs"
 	open := func(public bool) *core.IpfsNode {
 		node, err := Open(t.Context(), Options{Dir: dir, Public: public, CloseTimeout: 10 * time.Second,
-			BuildConfig: arranged(func(conf *kuboconfig.Config) error {
+			BuildConfig: buildConfig(func(conf *kuboconfig.Config) error {
 				leavePublicNetwork(conf) // because the test has its own public network
 				if public {              // unreachable, but without any the node would not reconnect
 					conf.Bootstrap = []string{"/ip4/127.0.0.1/tcp/1/p2p/" + test.RandPeerIDFatal(t).String()}

@@ -32,7 +32,7 @@ func TestAnnounceGateway(t *testing.T) {
 	for _, public := range []bool{true, false} {
 		node, err := Open(context.Background(), Options{Dir: t.TempDir() + "/ipfs", Public: public,
 			CloseTimeout: 10 * time.Second,
-			BuildConfig: arranged(isolated, func(c *kuboconfig.Config) error {
+			BuildConfig: buildConfig(isolated, func(c *kuboconfig.Config) error {
 				c.Addresses.Swarm, c.Addresses.AppendAnnounce = nil, []string{operators}
 				return nil
 			})})

@@ -27,9 +27,9 @@ func onLoopback(conf *kuboconfig.Config) error {
 	return nil
 }
 
-// arranged returns an Options.BuildConfig that keeps the node on loopback, and makes further
+// buildConfig returns an Options.BuildConfig that keeps the node on loopback, and makes further
 // changes.
-func arranged(changes ...func(*kuboconfig.Config) error) func(*kuboconfig.Config) (
+func buildConfig(changes ...func(*kuboconfig.Config) error) func(*kuboconfig.Config) (
 	map[string]any, error) {
 	return func(conf *kuboconfig.Config) (map[string]any, error) {
 		err := onLoopback(conf)
@@ -45,7 +45,7 @@ func arranged(changes ...func(*kuboconfig.Config) error) func(*kuboconfig.Config
 func openNode(t testing.TB, dir string,
 	configure ...func(*kuboconfig.Config) error) *core.IpfsNode {
 	t.Helper()
-	node, err := Open(context.Background(), Options{Dir: dir, BuildConfig: arranged(configure...),
+	node, err := Open(context.Background(), Options{Dir: dir, BuildConfig: buildConfig(configure...),
 		CloseTimeout: 10 * time.Second})
 	if err != nil {
 		t.Fatalf("open node: %v", err)

@@ -23,7 +23,7 @@ func TestMissingBytes(t *testing.T) {
 	testkit.Must(t, node.DAG.AddMany(ctx, []ipld.Node{held, garbage, file, first, second}))
 	testkit.Must(t, pins.PinLocally(ctx, pinOf(file, clusterapi.PinModeRecursive)))
 	k.Release(absent.Cid(), large)
-	tidyNow(t, k, true)
+	updateGarbageNow(t, k, true)
 	for name, c := range map[string]struct {
 		roots []ipld.Node
 		want  uint64

@@ -143,7 +143,7 @@ func (m *model) open() {
 
 func (m *model) meanwhile() {
 	for range m.random.IntN(40) {
-		m.counters()
+		m.advanceRequest()
 	}
 }
 
@@ -162,12 +162,12 @@ func (m *model) step() {
 	case n < 55:
 		m.removeBlock()
 	default:
-		m.counters()
+		m.advanceRequest()
 	}
 }
 
-// counters is a step that may happen during a collection.
-func (m *model) counters() {
+// advanceRequest is a step that may happen during a collection.
+func (m *model) advanceRequest() {
 	switch n := m.random.IntN(100); {
 	case n < 12 && len(m.requests) < 2:
 		m.begin()
@@ -262,7 +262,10 @@ func (m *model) collect() {
 	var err error
 	switch n := m.random.IntN(3); {
 	case n == 0 || m.custom:
-		err = m.maintainer.Collect(m.Context(), func(cid.Cid, int) error { m.counters(); return nil })
+		err = m.maintainer.Collect(m.Context(), func(cid.Cid, int) error {
+			m.advanceRequest()
+			return nil
+		})
 	case n == 1:
 		_, err = m.maintainer.(*packMaintainer).free(m.Context(), 1<<40, true)
 	default:

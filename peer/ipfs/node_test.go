@@ -66,7 +66,7 @@ func freeAddr(t *testing.T) string {
 // Kubo saves its peers in a goroutine that may outlive the node.
 func TestDatastoreRefusesCallsAfterClose(t *testing.T) {
 	node, err := Open(t.Context(), Options{Dir: t.TempDir() + "/ipfs", CloseTimeout: 10 * time.Second,
-		BuildConfig: arranged(onLoopback)})
+		BuildConfig: buildConfig(onLoopback)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -218,7 +218,7 @@ func TestOpenRefusesWhatItCannotUse(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "ipfs")
 		fault := errors.New("bad setting")
 		_, err := Open(t.Context(),
-			Options{Dir: dir, BuildConfig: arranged(func(*kuboconfig.Config) error { return fault })})
+			Options{Dir: dir, BuildConfig: buildConfig(func(*kuboconfig.Config) error { return fault })})
 		if !errors.Is(err, fault) {
 			t.Errorf("error is %v", err)
 		}
@@ -232,7 +232,7 @@ func TestOpenRefusesWhatItCannotUse(t *testing.T) {
 			conf.Routing.Type = kuboconfig.NewOptionalString("pigeon")
 			return nil
 		}
-		_, err := Open(t.Context(), Options{Dir: dir, BuildConfig: arranged(pigeon)})
+		_, err := Open(t.Context(), Options{Dir: dir, BuildConfig: buildConfig(pigeon)})
 		if err == nil || !strings.Contains(err.Error(), "ipfs.Routing.Type") ||
 			!strings.Contains(err.Error(), "pigeon") {
 			t.Errorf("error is %v", err)
@@ -268,7 +268,7 @@ func TestDamagedRepoFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "ipfs")
 	open := func() string {
 		t.Helper()
-		r, err := openRepo(Options{Dir: dir, BuildConfig: arranged()})
+		r, err := openRepo(Options{Dir: dir, BuildConfig: buildConfig()})
 		if err != nil {
 			t.Fatal(err)
 		}

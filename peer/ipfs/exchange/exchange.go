@@ -41,8 +41,9 @@ var _ exchange.SessionExchange = (*Exchange)(nil)
 
 // New returns an exchange that serves members from store, and stores the blocks that it gets from
 // them. It owns wider. It has no members before Admit.
-func New(h host.Host, store blockstore.Blockstore, wider exchange.Interface, o Options) *Exchange {
-	x := &Exchange{bitswap: wider, blocks: store, sync: o.SyncBlocks,
+func New(h host.Host, store blockstore.Blockstore, bitswap exchange.Interface,
+	o Options) *Exchange {
+	x := &Exchange{bitswap: bitswap, blocks: store, sync: o.SyncBlocks,
 		members:        &members{host: h, known: make(map[peer.ID]member), reuseBuffers: o.ReuseBuffers},
 		sessionLimiter: rate.NewLimiter(sessionRate, sessionBurst)}
 	x.gateways.Store(&gatewayList{replaced: make(chan struct{})})

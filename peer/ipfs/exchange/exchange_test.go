@@ -38,7 +38,7 @@ func TestBlocksComeFromWhicheverMemberHasThem(t *testing.T) {
 			t.Errorf("%d blocks of %d", len(got), len(list))
 		}
 	}
-	if n := nodes[0].wider.count(); n > 0 {
+	if n := nodes[0].bitswap.count(); n > 0 {
 		t.Errorf("the wider network was asked %d times", n)
 	}
 }
@@ -48,7 +48,7 @@ func TestWhatNoMemberHasComesFromTheWiderNetwork(t *testing.T) {
 		nodes := newSimulatedCluster(t, 3)
 		list := makeBlocks(200, 100)
 		nodes[1].put(t, list[:50]...)
-		nodes[0].wider.add(list[50:]...)
+		nodes[0].bitswap.add(list[50:]...)
 		found, err := nodes[0].GetBlocks(t.Context(), cidsOf(list))
 		if err != nil {
 			t.Fatal(err)
@@ -57,9 +57,9 @@ func TestWhatNoMemberHasComesFromTheWiderNetwork(t *testing.T) {
 		for range found {
 			count++
 		}
-		if count != len(list) || nodes[0].wider.count() != 150 {
+		if count != len(list) || nodes[0].bitswap.count() != 150 {
 			t.Errorf("%d blocks of %d, the wider network was asked for %d", count, len(list),
-				nodes[0].wider.count())
+				nodes[0].bitswap.count())
 		}
 		if _, took, err := nodes[0].get(t, list[199].Cid()); err != nil || took >= idleTimeout {
 			t.Errorf("one that no member has took %s, %v", took, err)
@@ -115,7 +115,7 @@ func TestWrongReplies(t *testing.T) {
 					}
 				})
 				list := makeBlocks(2, 10)
-				n.wider.add(list...)
+				n.bitswap.add(list...)
 				for _, want := range list {
 					got, took, err := n.get(t, want.Cid())
 					if err != nil || string(got.RawData()) != string(want.RawData()) {
@@ -141,7 +141,7 @@ func TestCutInTheMiddle(t *testing.T) {
 			_ = s.Reset()
 		})
 		list := makeBlocks(40, 256)
-		n.wider.add(list...)
+		n.bitswap.add(list...)
 		found, err := n.GetBlocks(t.Context(), cidsOf(list))
 		if err != nil {
 			t.Fatal(err)
@@ -161,7 +161,7 @@ func TestMemberThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newSimulatedFake(t, sim.NewTestNetwork(t), hang)
 		list := makeBlocks(1000, 256)
-		n.wider.add(list...)
+		n.bitswap.add(list...)
 		began, count := time.Now(), 0
 		found, err := n.GetBlocks(t.Context(), cidsOf(list))
 		if err != nil {
@@ -288,7 +288,7 @@ func TestMemberThatHangsBesideAHealthyOne(t *testing.T) {
 		if took := time.Since(began); took > 2*time.Duration(len(list))*idleTimeout {
 			t.Errorf("%d blocks took %s", len(list), took)
 		}
-		if asked := n.wider.count(); asked > 0 {
+		if asked := n.bitswap.count(); asked > 0 {
 			t.Errorf("the wider network was asked %d times", asked)
 		}
 	})

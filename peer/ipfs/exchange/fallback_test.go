@@ -40,7 +40,7 @@ func TestNodesWithoutAConnectionUseTheFallbackHosts(t *testing.T) {
 	if _, _, err := nodes[0].get(t, list[0].Cid()); err != nil {
 		t.Fatal(err)
 	}
-	if n := nodes[0].wider.count(); n > 0 {
+	if n := nodes[0].bitswap.count(); n > 0 {
 		t.Errorf("the wider network was asked %d times", n)
 	}
 	testkit.Connect(t, nodes[0].host, nodes[1].host)

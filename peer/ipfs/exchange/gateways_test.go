@@ -55,17 +55,17 @@ func (n *node) use(denied cid.Cid, handlers ...http.HandlerFunc) (fakes []*fakeG
 	return fakes
 }
 
-// lonely returns a node without members, whose wider network finds nothing.
-func lonely(t *testing.T) *node {
+// newSingleNode returns a node without members, whose wider network finds nothing.
+func newSingleNode(t *testing.T) *node {
 	n := newSimulatedCluster(t, 1)[0]
-	n.Exchange.bitswap = searchingExchange{n.wider, func() {}}
+	n.Exchange.bitswap = searchingExchange{n.bitswap, func() {}}
 	return n
 }
 
 const latency = 100 * time.Millisecond
 
-// holding is a gateway with some blocks.
-func holding(list ...blocks.Block) http.HandlerFunc {
+// serveBlocks is a gateway with some blocks.
+func serveBlocks(list ...blocks.Block) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		syncs.Sleep(r.Context(), latency)
 		for _, b := range list {
@@ -78,7 +78,7 @@ func holding(list ...blocks.Block) http.HandlerFunc {
 	}
 }
 
-func answering(status int, body string, header ...string) http.HandlerFunc {
+func respondWith(status int, body string, header ...string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if header != nil {
 			w.Header().Set(header[0], header[1])
@@ -125,17 +125,17 @@ func TestFaultyGateways(t *testing.T) {
 		retry   time.Duration
 		pinOnly bool
 	}{
-		"wrong block":     {answering(200, "other"), firstPause, true},
-		"oversized":       {answering(200, strings.Repeat("x", maxGatewayBlock+1)), firstPause, true},
-		"404":             {answering(404, ""), firstPause, true},
-		"429":             {answering(429, ""), minCooldown, false},
-		"429 for a while": {answering(429, "", "Retry-After", "7"), 7 * time.Second, false},
-		"429 for a day":   {answering(429, "", "Retry-After", "86400"), maxCooldown, false},
-		"500":             {answering(500, ""), firstPause, false},
-		"503":             {answering(503, "", "Retry-After", "9"), 9 * time.Second, false},
-		"504":             {answering(504, "", "Retry-After", "60"), firstPause, true},
+		"wrong block":     {respondWith(200, "other"), firstPause, true},
+		"oversized":       {respondWith(200, strings.Repeat("x", maxGatewayBlock+1)), firstPause, true},
+		"404":             {respondWith(404, ""), firstPause, true},
+		"429":             {respondWith(429, ""), minCooldown, false},
+		"429 for a while": {respondWith(429, "", "Retry-After", "7"), 7 * time.Second, false},
+		"429 for a day":   {respondWith(429, "", "Retry-After", "86400"), maxCooldown, false},
+		"500":             {respondWith(500, ""), firstPause, false},
+		"503":             {respondWith(503, "", "Retry-After", "9"), 9 * time.Second, false},
+		"504":             {respondWith(504, "", "Retry-After", "60"), firstPause, true},
 		"hanging":         {hanging, gatewayTimeout + firstPause, true},
-		"to another host": {answering(302, "", "Location", "http://other.test/"), firstPause, true},
+		"to another host": {respondWith(302, "", "Location", "http://other.test/"), firstPause, true},
 	} {
 		for way, fetch := range fetchers() {
 			t.Run(name+", "+way, func(t *testing.T) {
@@ -145,22 +145,22 @@ func TestFaultyGateways(t *testing.T) {
 							t.Errorf("%s: took %s, want %s", who, got, want)
 						}
 					}
-					n := lonely(t)
-					n.use(cid.Undef, c.fault, holding(block))
+					n := newSingleNode(t)
+					n.use(cid.Undef, c.fault, serveBlocks(block))
 					check(t.Context(), "beside a good gateway", n, latency)
 
 					n = newSimulatedCluster(t, 1)[0]
-					n.wider.add(block)
+					n.bitswap.add(block)
 					n.use(cid.Undef, c.fault)
 					check(t.Context(), "beside the wider network", n, 0)
 
-					pin, visitor, want := lonely(t), lonely(t), c.retry+latency
-					pin.use(cid.Undef, once(c.fault, holding(block)))
+					pin, visitor, want := newSingleNode(t), newSingleNode(t), c.retry+latency
+					pin.use(cid.Undef, once(c.fault, serveBlocks(block)))
 					check(Bulk(t.Context()), "a pin", pin, want)
 					if c.pinOnly {
 						want = never
 					}
-					visitor.use(cid.Undef, once(c.fault, holding(block)))
+					visitor.use(cid.Undef, once(c.fault, serveBlocks(block)))
 					check(t.Context(), "a visitor", visitor, want)
 				})
 			})
@@ -175,7 +175,7 @@ func TestWhatGatewaysAreNotAskedFor(t *testing.T) {
 				list, nodes := makeBlocks(4, 100), newSimulatedCluster(t, 2)
 				n := nodes[0]
 				nodes[1].put(t, list[0])
-				gateway := n.use(list[1].Cid(), holding(list...))[0]
+				gateway := n.use(list[1].Cid(), serveBlocks(list...))[0]
 				timed(t.Context(), fetch, n, list[0].Cid())                  // a member has it
 				timed(t.Context(), fetch, n, list[1].Cid())                  // it is denied
 				timed(WithoutGateways(t.Context()), fetch, n, list[2].Cid()) // it is private
@@ -192,14 +192,14 @@ func TestWhatGatewaysAreNotAskedFor(t *testing.T) {
 // gateway requests and other pins ask for content that does not exist.
 func TestManyBlocksFromGateways(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		list, n := makeBlocks(1+2*window+2*gatewayRequests, 100), lonely(t)
+		list, n := makeBlocks(1+2*window+2*gatewayRequests, 100), newSingleNode(t)
 		n.Exchange.bitswap = offline.Exchange(n.store)
 		wanted, absent := list[:1+2*window], list[1+2*window:]
 		gateways := n.use(cid.Undef, func(w http.ResponseWriter, r *http.Request) {
 			if slices.Contains(cidsOf(absent), cid.MustParse(path.Base(r.URL.Path))) {
 				hanging(w, r)
 			} else {
-				holding(wanted...)(w, r)
+				serveBlocks(wanted...)(w, r)
 			}
 		}, hanging)
 		ctx, leave := context.WithCancel(t.Context())
@@ -245,7 +245,7 @@ func TestGatewaysDoNotLoop(t *testing.T) {
 			}
 			var gateways []*fakeGateway
 			for i := range nodes {
-				nodes[i] = lonely(t)
+				nodes[i] = newSingleNode(t)
 				gateways = append(gateways, nodes[i].use(cid.Undef,
 					func(w http.ResponseWriter, r *http.Request) {
 						if !webget.FromPeer(r.Header) {

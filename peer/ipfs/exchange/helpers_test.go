@@ -72,9 +72,9 @@ func (w *fakeBitswap) count() int {
 // node is one exchange with its surroundings.
 type node struct {
 	*Exchange
-	host  host.Host
-	store blockstore.Blockstore
-	wider *fakeBitswap
+	host    host.Host
+	store   blockstore.Blockstore
+	bitswap *fakeBitswap
 }
 
 func newNode(t testing.TB) *node {
@@ -83,9 +83,9 @@ func newNode(t testing.TB) *node {
 }
 
 func newNodeOn(t testing.TB, h host.Host) *node {
-	n := &node{host: h, wider: &fakeBitswap{has: make(map[cid.Cid]blocks.Block)}}
+	n := &node{host: h, bitswap: &fakeBitswap{has: make(map[cid.Cid]blocks.Block)}}
 	n.store = blockstore.NewBlockstore(dssync.MutexWrap(datastore.NewMapDatastore()))
-	n.Exchange = New(h, n.store, n.wider, Options{})
+	n.Exchange = New(h, n.store, n.bitswap, Options{})
 	t.Cleanup(func() {
 		if err := n.Close(); err != nil {
 			t.Error(err)

@@ -13,7 +13,7 @@ import (
 // Holders names every node with a block, and neither copies the block nor asks the wider network.
 func TestHolders(t *testing.T) {
 	nodes, list := newCluster(t, 3), makeBlocks(3, 10)
-	nodes[0].wider.add(list...)
+	nodes[0].bitswap.add(list...)
 	for i, holders := range [][]*node{nil, nodes[1:], nodes[:2]} {
 		var want []peer.ID
 		for _, n := range holders {
@@ -28,7 +28,7 @@ func TestHolders(t *testing.T) {
 			}
 		}
 	}
-	if n := nodes[0].wider.count(); n != 0 {
+	if n := nodes[0].bitswap.count(); n != 0 {
 		t.Errorf("the wider network was asked for %d blocks", n)
 	}
 }

@@ -16,7 +16,7 @@ func TestInside(t *testing.T) {
 		nodes := newSimulatedCluster(t, 3)
 		list := makeBlocks(4, 100)
 		nodes[2].put(t, list[:2]...)
-		nodes[0].wider.add(list...)
+		nodes[0].bitswap.add(list...)
 		inside := nodes[0].MembersOnly()
 		if _, err := inside.GetBlock(t.Context(), list[0].Cid()); err != nil {
 			t.Errorf("what a member has: %v", err)
@@ -40,7 +40,7 @@ func TestInside(t *testing.T) {
 		if len(got) != 2 || !got[list[0].Cid()] || !got[list[1].Cid()] {
 			t.Errorf("got %v", got)
 		}
-		if n := nodes[0].wider.count(); n > 0 {
+		if n := nodes[0].bitswap.count(); n > 0 {
 			t.Errorf("the wider network was asked %d times", n)
 		}
 		if err := inside.Close(); err != nil {

@@ -43,7 +43,7 @@ func TestReusedBuffersStayInside(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			nodes := newCluster(t, 2)
 			from, to, all := nodes[0], nodes[1], makeBlocks(8, c.bytes)
-			outside := &notifiedExchange{fakeBitswap: to.wider}
+			outside := &notifiedExchange{fakeBitswap: to.bitswap}
 			to.Exchange.bitswap = outside
 			to.reuseBuffers = c.reuseBuffers
 			if err := from.store.PutMany(t.Context(), all); err != nil {
@@ -84,7 +84,7 @@ func startSearch(t *testing.T, ctx context.Context, n *node) {
 	var searching sync.WaitGroup
 	searching.Go(func() { _, _ = n.GetBlock(ctx, blocks.NewBlock([]byte("nowhere")).Cid()) })
 	t.Cleanup(searching.Wait)
-	for n.wider.count() == 0 {
+	for n.bitswap.count() == 0 {
 		syncs.Sleep(ctx, time.Millisecond)
 	}
 }

@@ -69,7 +69,8 @@ func TestMembersAreAskedAgain(t *testing.T) {
 			t.Parallel()
 			nodes := newCluster(t, 2)
 			block := makeBlocks(1, 100)[0]
-			nodes[0].Exchange.bitswap = searchingExchange{nodes[0].wider, func() { nodes[1].put(t, block) }}
+			nodes[0].Exchange.bitswap = searchingExchange{nodes[0].bitswap,
+				func() { nodes[1].put(t, block) }}
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
 			if err := fetch(ctx, nodes[0], block.Cid()); err != nil {
@@ -86,7 +87,7 @@ func TestOwnStoreIsReadAgain(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, %d peers", name, peers), func(t *testing.T) {
 				t.Parallel()
 				n, block := newCluster(t, peers)[0], makeBlocks(1, 100)[0]
-				n.Exchange.bitswap = searchingExchange{n.wider, func() { n.put(t, block) }}
+				n.Exchange.bitswap = searchingExchange{n.bitswap, func() { n.put(t, block) }}
 				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 				defer cancel()
 				if err := fetch(ctx, n, block.Cid()); err != nil {
@@ -105,7 +106,7 @@ func TestSlowHolderIsAwaitedLater(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					block := makeBlocks(1, 100)[0]
 					n := newSimulatedFake(t, sim.NewTestNetwork(t), sendsSlowly(t, block))
-					n.Exchange.bitswap = searchingExchange{n.wider, func() {}}
+					n.Exchange.bitswap = searchingExchange{n.bitswap, func() {}}
 					var from exchange.Fetcher = n
 					if inside {
 						from = n.MembersOnly()

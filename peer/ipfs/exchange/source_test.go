@@ -14,7 +14,7 @@ func TestSource(t *testing.T) {
 	nodes := newCluster(t, 3)
 	list := makeBlocks(2, 1000)
 	nodes[2].put(t, list[0])
-	nodes[0].wider.add(list[1])
+	nodes[0].bitswap.add(list[1])
 	source := nodes[0].NewSource()
 	for range 2 { // the second time it knows the right member
 		block, _, err := source.Get(t.Context(), list[0].Cid())
@@ -26,7 +26,7 @@ func TestSource(t *testing.T) {
 	if block != nil || absent != 2 || err != nil {
 		t.Errorf("of what only the wider network has: %v, absent from %d, %v", block, absent, err)
 	}
-	if n := nodes[0].wider.count(); n != 0 {
+	if n := nodes[0].bitswap.count(); n != 0 {
 		t.Errorf("the wider network was asked for %d blocks", n)
 	}
 }

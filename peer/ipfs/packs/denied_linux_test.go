@@ -36,7 +36,7 @@ func TestDeniedPackIsNotLost(t *testing.T) {
 			if !errors.Is(err, os.ErrPermission) || errors.Is(err, ErrNotFound) {
 				t.Errorf("read without permission for %s: got %v", path, err)
 			}
-			err = s.Verify(t.Context(), noPace, func(Progress) {})
+			err = s.Verify(t.Context(), noThrottle, func(Progress) {})
 			if !errors.Is(err, os.ErrPermission) {
 				t.Errorf("verify without permission for %s: got %v", path, err)
 			}

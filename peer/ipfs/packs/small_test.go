@@ -151,7 +151,7 @@ func TestLostPackStopsNobody(t *testing.T) {
 		"reclaim": func(s *Store) error { _, err := s.Reclaim(t.Context(), -1); return err },
 		"sweep":   func(s *Store) error { _, err := s.Free(t.Context(), before(0), packSize); return err },
 		"evict":   func(s *Store) error { _, err := s.Evict(t.Context(), packSize); return err },
-		"verify":  func(s *Store) error { return s.Verify(t.Context(), noPace, func(Progress) {}) },
+		"verify":  func(s *Store) error { return s.Verify(t.Context(), noThrottle, func(Progress) {}) },
 		"rebuild": func(s *Store) error {
 			s.mu.Lock()
 			defer s.mu.Unlock()

@@ -42,13 +42,13 @@ func TestCensus(t *testing.T) {
 						absent = append(absent, b)
 					}
 				}
-				checkCensus(t, here, absent)
+				checkSnapshot(t, here, absent)
 			})
 		}
 	}
 }
 
-func checkCensus(t *testing.T, here, absent []Block) {
+func checkSnapshot(t *testing.T, here, absent []Block) {
 	s := openStore(t, t.TempDir())
 	put(t, s, Kept, here...)
 	c, err := s.SnapshotIndex(t.Context())

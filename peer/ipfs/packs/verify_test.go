@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func noPace(ctx context.Context, _ int) error { return ctx.Err() }
+func noThrottle(ctx context.Context, _ int) error { return ctx.Err() }
 
 // threePacks stores 20 blocks in each of three packs. The last pack stays open.
 func threePacks(t testing.TB, s *Store) []Block {
@@ -24,7 +24,7 @@ func threePacks(t testing.TB, s *Store) []Block {
 func verify(t testing.TB, s *Store) {
 	t.Helper()
 	var last Progress
-	if err := s.Verify(t.Context(), noPace, func(p Progress) { last = p }); err != nil {
+	if err := s.Verify(t.Context(), noThrottle, func(p Progress) { last = p }); err != nil {
 		t.Fatal(err)
 	}
 	if last.Checked != last.Total || last.Total == 0 {

@@ -8,12 +8,12 @@ import (
 	"github.com/underlay/underlay/peer/restore"
 )
 
-// RestorePolicy implements restore.Keeper. A restore adds rules, and neither removes nor replaces
+// RuleProvider implements restore.Keeper. A restore adds rules, and neither removes nor replaces
 // one.
-type RestorePolicy struct{}
+type RuleProvider struct{}
 
 // RestoreRules implements restore.Keeper. Pending purges stay too.
-func (RestorePolicy) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
+func (RuleProvider) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
 	decide := func(_ context.Context, c *restore.Change) error {
 		if c.Current.Exists {
 			c.KeepCurrent()

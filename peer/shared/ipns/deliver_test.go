@@ -43,7 +43,7 @@ func (o *externalNode) Validate(key string, rec []byte) error {
 	return o.Validator.Validate(key, rec)
 }
 
-func newOutsider(t *testing.T) *externalNode {
+func newExternalNode(t *testing.T) *externalNode {
 	h, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"), libp2p.DisableMetrics())
 	testkit.Must(t, err)
 	t.Cleanup(func() { _ = h.Close() })
@@ -75,7 +75,7 @@ func lead(t *testing.T, s shared, n *Service) {
 	d.Every = 20 * time.Millisecond
 	done := make(chan error, 1)
 	logger := slog.New(slog.DiscardHandler)
-	go func() { done <- leadertask.Serve(t.Context(), office{s, always}, logger, d) }()
+	go func() { done <- leadertask.Serve(t.Context(), fakeLeadership{s, always}, logger, d) }()
 	t.Cleanup(func() { testkit.Must(t, <-done) })
 }
 
@@ -101,7 +101,7 @@ func publishEveryWay(t *testing.T, s shared, n *Service) map[ipns.Name]string {
 		op, err := n.PublishOp(ctx, key, newPath(t, "next"))
 		return errors.Join(err, records.Commit(ctx, s, op))
 	}
-	places := make(map[ipns.Name]string)
+	prefixes := make(map[ipns.Name]string)
 	for _, way := range []struct {
 		prefix  string
 		publish func(keys.Key) error
@@ -121,19 +121,19 @@ func publishEveryWay(t *testing.T, s shared, n *Service) map[ipns.Name]string {
 			return n.Node().Routing.PutValue(ctx, string(key.Name.RoutingKey()), record(key))
 		}},
 	} {
-		key, err := keys.Generate(string(rune('a' + len(places))))
+		key, err := keys.Generate(string(rune('a' + len(prefixes))))
 		testkit.Must(t, err)
 		testkit.Must(t, errors.Join(records.Commit(ctx, s, s.keys.Add(key)), way.publish(key)))
-		places[key.Name] = way.prefix
+		prefixes[key.Name] = way.prefix
 	}
-	return places
+	return prefixes
 }
 
 // Records are retried until an outside node has stored them, whichever peer has published them.
 func TestDeliveryAfterAnOutage(t *testing.T) {
 	s := newState(t)
 	ctx := consensus.AsOperator(t.Context())
-	outside := newOutsider(t)
+	outside := newExternalNode(t)
 	leader, member := namesOn(t, s, nodeInDHT(t, outside)), newNames(t, s)
 	unpublished := func(what string, want int) {
 		t.Helper()
@@ -148,23 +148,23 @@ func TestDeliveryAfterAnOutage(t *testing.T) {
 	testkit.Eventually(t, maxWait, "the members know each other", func() bool {
 		return node.DHT.LAN.RoutingTable().Size() > 0 && other.DHT.LAN.RoutingTable().Size() > 0
 	})
-	places := publishEveryWay(t, s, member)
+	prefixes := publishEveryWay(t, s, member)
 	key, removed := newKey(t)
 	testkit.Must(t, member.Node().Namesys.Publish(ctx, key, newPath(t, "removed")))
 	lead(t, s, leader)
-	unpublished("members are not the network", len(places)+1)
+	unpublished("members are not the network", len(prefixes)+1)
 	testkit.Must(t, records.Commit(ctx, s, pinset.DelValueOp(RecordKey(removed))))
-	unpublished("a removed record does not count", len(places))
+	unpublished("a removed record does not count", len(prefixes))
 
 	outside.refuses.Store(true)
 	testkit.Must(t, node.PeerHost.Connect(ctx, outside.address()))
 	testkit.Eventually(t, maxWait, "each record is refused", func() bool {
-		return int(outside.refused.Load()) >= len(places)
+		return int(outside.refused.Load()) >= len(prefixes)
 	})
-	unpublished("a refused record is not published", len(places))
+	unpublished("a refused record is not published", len(prefixes))
 	outside.refuses.Store(false)
 	delivered := func() bool {
-		for name, prefix := range places {
+		for name, prefix := range prefixes {
 			if !has(t, leader, outside.dht.PeerID(), prefix, name) {
 				return false
 			}
@@ -182,7 +182,7 @@ func TestDeliveryAfterAnOutage(t *testing.T) {
 func TestDeliveriesThatEnd(t *testing.T) {
 	s := newState(t)
 	ctx := consensus.AsOperator(t.Context())
-	n, outside := newNames(t, s), newOutsider(t)
+	n, outside := newNames(t, s), newExternalNode(t)
 	key, name := newKey(t)
 	testkit.Must(t, n.Node().Namesys.Publish(ctx, key, newPath(t, "here")))
 	if err := n.deliver(ctx); err != nil || n.Unpublished() != 0 || n.deliveries.byName != nil {

@@ -21,17 +21,17 @@ import (
 	"github.com/underlay/underlay/test/testkit"
 )
 
-// office lets a test decide whether a peer leads.
-type office struct {
+// fakeLeadership lets a test decide whether a peer leads.
+type fakeLeadership struct {
 	shared
 	leads func() bool
 }
 
-func (o office) Leads() bool { return o.leads() }
+func (o fakeLeadership) Leads() bool { return o.leads() }
 
-func (office) Elected() (bool, <-chan struct{}) { return true, nil }
+func (fakeLeadership) Elected() (bool, <-chan struct{}) { return true, nil }
 
-func (office) NextValuesIn(context.Context, []string, uint64) (uint64, error) {
+func (fakeLeadership) NextValuesIn(context.Context, []string, uint64) (uint64, error) {
 	return 0, errors.ErrUnsupported // these tasks have no spaces
 }
 
@@ -43,7 +43,7 @@ func serve(t testing.TB, s shared, n *Service, leads func() bool) {
 	ctx, cancel := context.WithCancel(consensus.AsOperator(context.Background()))
 	done := make(chan error, 1)
 	logger := slog.New(slog.DiscardHandler)
-	go func() { done <- leadertask.Serve(ctx, office{s, leads}, logger, n.RepublishTask()) }()
+	go func() { done <- leadertask.Serve(ctx, fakeLeadership{s, leads}, logger, n.RepublishTask()) }()
 	t.Cleanup(func() {
 		cancel()
 		if err := <-done; err != nil {

@@ -117,11 +117,11 @@ func (v view) release(name string, key Key) (forget []pinset.Op, err error) {
 
 // hasOtherName reports whether the same key has another name.
 func (v view) hasOtherName(name string, key Key) (bool, error) {
-	keyName, err := v.List()
+	names, err := v.List()
 	if err != nil {
 		return false, err
 	}
-	for _, other := range keyName {
+	for _, other := range names {
 		r, err := v.find(other)
 		if err != nil && !errors.Is(err, keystore.ErrNoSuchKey) {
 			return false, err
@@ -140,7 +140,7 @@ func (v view) List() ([]string, error) {
 		return nil, err
 	}
 	who := consensus.OwnerOf(v.ctx)
-	keyName := make([]string, 0, len(values))
+	names := make([]string, 0, len(values))
 	for _, value := range values {
 		stored := strings.TrimPrefix(value.Key, keyPrefix)
 		name := strings.TrimPrefix(stored, prefixOf(who.Name))
@@ -154,11 +154,11 @@ func (v view) List() ([]string, error) {
 		switch {
 		case !seen, who.Tenant && name == selfName: // kubo lists self anyway
 		case name == selfName:
-			keyName = append(keyName, stored)
+			names = append(names, stored)
 		default:
-			keyName = append(keyName, name)
+			names = append(names, name)
 		}
 	}
-	slices.Sort(keyName)
-	return slices.Compact(keyName), nil
+	slices.Sort(names)
+	return slices.Compact(names), nil
 }
