@@ -11,7 +11,7 @@ import (
 )
 
 // Web pages of other origins can read every response. Caches know which headers it depends on.
-func TestHeadersOfAllAnswers(t *testing.T) {
+func TestHeadersOfAllResponses(t *testing.T) {
 	node := newNode(t, false, func(c *config.Config) {
 		c.Gateway.HTTPHeaders = map[string][]string{"access-control-expose-headers": {"X-Own"},
 			"Vary": {"X-Own"}}

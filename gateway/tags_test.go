@@ -205,7 +205,7 @@ func TestTagsOfAWebsite(t *testing.T) {
 	}
 }
 
-func TestAnswerToACheck(t *testing.T) {
+func TestResponseToACheck(t *testing.T) {
 	g := start(t, Options{Node: newNode(t, false, nil)})
 	const file = "127.0.0.1/ipfs/bafkqaalb"
 	g.expectWith(t, []string{"Underlay-Check", "word", "If-None-Match", `"bafkqaalb"`}, file, "200 OK",

@@ -26,8 +26,8 @@ import (
 
 const blockSize = 256 << 10
 
-// elsewhere has blocks that take a while to fetch.
-type elsewhere struct {
+// remoteBlocks has blocks that take a while to fetch.
+type remoteBlocks struct {
 	inner blockservice.BlockService
 	delay time.Duration
 
@@ -36,7 +36,7 @@ type elsewhere struct {
 	most    atomic.Int64 // most concurrent fetches
 }
 
-func (e *elsewhere) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+func (e *remoteBlocks) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	e.asked.Add(1)
 	now := e.running.Add(1)
 	defer e.running.Add(-1)
@@ -110,7 +110,7 @@ func TestFileFromElsewhereStreams(t *testing.T) {
 	store := mdtest.Bserv()
 	root := file(t, store, content, true)
 	synctest.Test(t, func(t *testing.T) {
-		source := &elsewhere{inner: store, delay: delay}
+		source := &remoteBlocks{inner: store, delay: delay}
 		c := newCache(source, 256<<20)
 		began := time.Now()
 		got, first := read(t, c, root, int64(len(content)), 0, int64(len(content)))
@@ -144,7 +144,7 @@ func TestRangeReadsWhatItNeeds(t *testing.T) {
 		{int64(len(content)) - 1, 1, 3}, {0, blockSize, 3},
 		{10 << 20, 4 * blockSize, 6},
 	} {
-		source := &elsewhere{inner: store}
+		source := &remoteBlocks{inner: store}
 		got, _ := read(t, newCache(source, 64<<20), root, int64(len(content)), r.offset, r.length)
 		if !bytes.Equal(got, content[r.offset:r.offset+r.length]) {
 			t.Errorf("%+v: other bytes", r)
@@ -181,7 +181,7 @@ func TestStreamReadsWhatWasStored(t *testing.T) {
 func TestMemoryIsBounded(t *testing.T) {
 	const memory, files = minMemory, 6
 	store := mdtest.Bserv()
-	source := &elsewhere{inner: store, delay: time.Microsecond}
+	source := &remoteBlocks{inner: store, delay: time.Microsecond}
 	c := newCache(source, memory)
 	var readers sync.WaitGroup
 	for i := range files {
@@ -213,7 +213,7 @@ func TestFetchesAreShared(t *testing.T) {
 	content := testkit.Noise(4, 1000)
 	root := file(t, store, content, true)
 	synctest.Test(t, func(t *testing.T) {
-		source := &elsewhere{inner: store, delay: time.Second}
+		source := &remoteBlocks{inner: store, delay: time.Second}
 		c := newCache(source, 0)
 		first, leave := context.WithCancel(t.Context())
 		var all sync.WaitGroup

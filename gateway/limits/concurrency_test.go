@@ -85,7 +85,7 @@ func TestReaderMayTakeItsTime(t *testing.T) {
 }
 
 // Load balancers consider a peer broken that closes a connection without a status line.
-func TestEachAnswerHasAStatus(t *testing.T) {
+func TestEachResponseHasAStatus(t *testing.T) {
 	o := withLimits(bounds{RetrievalTimeout: 50 * time.Millisecond})
 	s := httptest.NewServer(o.Clients(o.Concurrency(
 		http.HandlerFunc(
@@ -111,7 +111,7 @@ func TestEachAnswerHasAStatus(t *testing.T) {
 	}
 }
 
-func TestAnswerThatTakesTooLong(t *testing.T) {
+func TestResponseThatTakesTooLong(t *testing.T) {
 	s := httptest.NewServer(withLimits(bounds{MaxRequestDuration: 100 * time.Millisecond}).Concurrency(
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			for r.Context().Err() == nil {
@@ -125,7 +125,7 @@ func TestAnswerThatTakesTooLong(t *testing.T) {
 	}
 }
 
-func TestAnswerThatIsTooLong(t *testing.T) {
+func TestResponseThatIsTooLong(t *testing.T) {
 	s := httptest.NewServer(withLimits(bounds{MaxResponseSize: 10}).Concurrency(
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			for _, part := range strings.Split(r.URL.Path[1:], "-") {
@@ -149,7 +149,7 @@ func TestAnswerThatIsTooLong(t *testing.T) {
 
 func places(n int) *Options { return withLimits(bounds{MaxConcurrentRequests: n}) }
 
-func TestRequestsWithoutProgressGiveWay(t *testing.T) {
+func TestRequestsWithoutProgressArePreempted(t *testing.T) {
 	entered := make(chan struct{}, 1)
 	waits := stuck(entered)
 	h := newLimiter(places(2), 0, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -224,7 +224,7 @@ func TestPlacesAreShared(t *testing.T) {
 }
 
 // A response without a reader keeps its slot only until another request needs it.
-func TestReaderWithoutProgressGivesWay(t *testing.T) {
+func TestReaderWithoutProgressIsPreempted(t *testing.T) {
 	ended := make(chan error, 1)
 	writes := streams(ended)
 	h := newLimiter(places(1), 0, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -254,7 +254,7 @@ func TestReaderWithoutProgressGivesWay(t *testing.T) {
 }
 
 // That also applies to a small response, which is sent after its handler has returned.
-func TestReaderOfSmallAnswerGivesWay(t *testing.T) {
+func TestReaderOfSmallResponseIsPreempted(t *testing.T) {
 	h := newLimiter(places(1), 0, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, "here")
 	}))

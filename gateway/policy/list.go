@@ -108,10 +108,10 @@ func (l *list) ruleResult(r rule) Result {
 	return Result{Denied: true, Status: cmp.Or(r.status, l.status), List: l.name, Rule: r.text}
 }
 
-func (l *list) nopfsResult(answer nopfs.StatusResponse) (v Result, ok bool) {
-	switch answer.Status {
+func (l *list) nopfsResult(response nopfs.StatusResponse) (v Result, ok bool) {
+	switch response.Status {
 	case nopfs.StatusBlocked:
-		text := answer.Entry.RawValue
+		text := response.Entry.RawValue
 		return l.ruleResult(rule{text: text, status: hintedStatus(text)}), true
 	case nopfs.StatusAllowed:
 		return Result{}, true

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
-func TestVisitNamesTheFailedStep(t *testing.T) {
+func TestFetchNamesTheFailedStep(t *testing.T) {
 	s, gone := newService(t), ipfstest.New(t)
 	node := s.o.Node
 	root := folder(t, s, folder(t, s, rawFiles("visited", 1)...))

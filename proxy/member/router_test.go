@@ -68,7 +68,7 @@ func TestUnreachablePeerIsServiceUnavailable(t *testing.T) {
 	}
 }
 
-func TestForwardedAnswersAreUnchanged(t *testing.T) {
+func TestForwardedResponsesAreUnchanged(t *testing.T) {
 	here, _, _ := newAddressedPair(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Trailer", fault.StreamError)
 		w.Header().Set("X-Chunked-Output", "1")

@@ -32,7 +32,7 @@ func TestRESTAddShowsFilesToADirectClient(t *testing.T) {
 }
 
 // Through a proxy, the response comes after the upload, so an error sets the status.
-func TestRESTAddThroughAProxyAnswersAtTheEnd(t *testing.T) {
+func TestRESTAddThroughAProxyRespondsAtTheEnd(t *testing.T) {
 	f := newFake()
 	api := serve(t, f, nil)
 	upload := func() proxytest.Reply {

@@ -39,7 +39,7 @@ func (c hitCounter) WithCodec(codec uint64) cid.Builder {
 
 // All whole leaves but the first of a file are predicted, and the CIDs are those without a
 // prehasher.
-func TestForecast(t *testing.T) {
+func TestPrehasher(t *testing.T) {
 	t.Setenv("GODEBUG", "cpu.sha=off")
 	if !blockhash.UsesLanes() {
 		t.Skip("without AVX-512 no upload reads ahead")
@@ -92,7 +92,7 @@ func TestForecast(t *testing.T) {
 }
 
 // A file that is read ahead has its bytes, and then its own error.
-func TestForecastKeepsErrors(t *testing.T) {
+func TestPrehasherKeepsErrors(t *testing.T) {
 	const size = blockhash.MinBytes
 	for _, length := range []int{1, size, size + 1, 2 * size, (blockhash.Lanes + 1) * size} {
 		for _, cause := range []error{io.ErrUnexpectedEOF, errors.New("connection lost")} {

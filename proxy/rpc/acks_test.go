@@ -37,7 +37,7 @@ func acked(t testing.TB, trailer string, awaits ...func(context.Context) error) 
 	return s.URL
 }
 
-func TestAnswerEndsAfterTheAcknowledgements(t *testing.T) {
+func TestResponseEndsAfterTheAcknowledgements(t *testing.T) {
 	release := make(chan struct{})
 	var order []string
 	var mu sync.Mutex
@@ -147,7 +147,7 @@ func TestAwaitLaterOutsideARequest(t *testing.T) {
 }
 
 // A draining server closes its connections. Only kubo's own header Connection is removed.
-func TestAnswerKeepsTheEndOfItsConnection(t *testing.T) {
+func TestResponseKeepsTheEndOfItsConnection(t *testing.T) {
 	for _, drains := range []bool{false, true} {
 		command := withAcks(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Connection", "close") // as kubo does before the end of a request

@@ -14,7 +14,7 @@ import (
 	"github.com/underlay/underlay/test/proxytest"
 )
 
-func TestRPCAnswersNameTheirPeer(t *testing.T) {
+func TestRPCResponsesNameTheirPeer(t *testing.T) {
 	r := newRPCRig(t)
 	for _, command := range []string{"id", "no/such/command", "shutdown", "repo/gc"} {
 		reply := r.post(command, nil)

@@ -146,7 +146,7 @@ func (r *rpcRig) has(n *merkledag.ProtoNode) bool {
 	return has
 }
 
-func TestRPCAnswersLikeKubo(t *testing.T) {
+func TestRPCRespondsLikeKubo(t *testing.T) {
 	r := newRPCRig(t)
 	var id struct{ ID, AgentVersion string }
 	reply := r.post("id", nil)
@@ -300,7 +300,7 @@ func TestRPCAddPinsInThePinset(t *testing.T) {
 }
 
 // The response waits until enough peers hold the pin, and reports a failure.
-func TestRPCAnswersOnlyWhenThePinIsHeld(t *testing.T) {
+func TestRPCRespondsOnlyWhenThePinIsHeld(t *testing.T) {
 	r := newRPCRig(t)
 	root := branch(t, "root")
 	r.store(root)
