@@ -191,8 +191,9 @@ func (d addData) Offers(who string) bool {
 		slices.ContainsFunc(d.Audiences, func(a audience) bool { return a.Value == who })
 }
 
-// Hidden returns how many of the upload's stored files and folders the result page does not list.
-func (d addData) Hidden() int { return d.Stored - len(d.Files) }
+// UnlistedCount returns how many of the upload's stored files and folders the result page does not
+// list.
+func (d addData) UnlistedCount() int { return d.Stored - len(d.Files) }
 
 // pinByCID pins the content of a CID, a path or a link. An existing pin keeps the options that the
 // form does not set.

@@ -18,7 +18,7 @@ type Backups interface {
 type backupData struct {
 	api.Backups
 	Fault         string // the error of reading the backup status, if any
-	Elsewhere     bool   // this peer has no backup destination, but another peer has one
+	OnOtherPeer   bool   // this peer has no backup destination, but another peer has one
 	NoDestination bool   // no responding peer has a backup destination
 	Warnings      []string
 }
@@ -32,7 +32,7 @@ func (pg *adminPages) readBackups(c *call) backupData {
 	}
 	d := backupData{Backups: status}
 	if all := c.cluster.Backup; all != nil && status.To == "" {
-		d.Elsewhere, d.NoDestination = all.Destination, !all.Destination
+		d.OnOtherPeer, d.NoDestination = all.Destination, !all.Destination
 	}
 	if j := status.Job; j != nil && j.Warning != "" {
 		d.Warnings = append(d.Warnings, j.Warning)

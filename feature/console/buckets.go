@@ -51,7 +51,7 @@ type bucketsData struct {
 	Bucket        *buckets.Bucket // the open bucket; nil on the list of buckets
 	Copies        *api.CopyRange  // the bucket's own number of copies; nil for the cluster's default
 	Prefix        string
-	Above         []anchor
+	Breadcrumbs   []anchor
 	Website, Next string
 	TakenDown     string // the console path of the bucket's website if it is taken down, or else ""
 
@@ -110,9 +110,9 @@ func (pg *bucketPages) showBucket(c *call, b *buckets.Bucket, may buckets.Permis
 	d bucketsData) error {
 	d.CanChange, d.Lifetimes = c.can(bucketsRoot, access.Add|access.Pin), lifetimes()
 	d.Bucket, d.State, d.Prefix = b, b.ToAPI(), c.r.FormValue("prefix")
-	d.Above = []anchor{{Path: bucketsRoot, Title: "Buckets"}}
+	d.Breadcrumbs = []anchor{{Path: bucketsRoot, Title: "Buckets"}}
 	if isOwnPrivateBucket(c, b) && !c.isTenant() {
-		c.section, d.Above = pinsRoot, []anchor{{Path: pinsRoot, Title: "Content"}}
+		c.section, d.Breadcrumbs = pinsRoot, []anchor{{Path: pinsRoot, Title: "Content"}}
 	}
 	q := buckets.Query{Prefix: d.Prefix, Delimiter: "/", After: c.r.FormValue("after"),
 		Limit: objectsShown}
@@ -132,7 +132,7 @@ func (pg *bucketPages) showBucket(c *call, b *buckets.Bucket, may buckets.Permis
 	at := ""
 	for name := range strings.SplitAfterSeq(d.Prefix, "/") {
 		if name != "" {
-			d.Above = append(d.Above, anchor{Path: bucketPath(b.Name, at), Title: title})
+			d.Breadcrumbs = append(d.Breadcrumbs, anchor{Path: bucketPath(b.Name, at), Title: title})
 			title = path.Base(name)
 			at += name
 		}

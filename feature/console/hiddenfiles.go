@@ -81,11 +81,11 @@ type omission struct {
 	More  bool
 }
 
-// LeftOut returns the notice about the omitted hidden files that the page's URL names, or nil.
-func (v view) LeftOut() *omission { return omissionOf(v.Query[omittedField]) }
+// Omitted returns the notice about the omitted hidden files that the page's URL names, or nil.
+func (v view) Omitted() *omission { return omissionOf(v.Query[omittedField]) }
 
-// LeftOutNow returns the notice about the hidden files in this request's upload, or nil.
-func (v view) LeftOutNow() *omission { return omissionOf(omittedNames(v.call)) }
+// OmittedNow returns the notice about the hidden files in this request's upload, or nil.
+func (v view) OmittedNow() *omission { return omissionOf(omittedNames(v.call)) }
 
 // omissionOf returns the notice for omitted files, or nil if there are none. The names come from a
 // URL that anybody can craft, so the notice shows only short dot-file names, never free text.

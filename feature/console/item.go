@@ -61,16 +61,16 @@ func (pg *treePages) routes() []route {
 // itemData is the input of the template for a file or folder of a file tree.
 type itemData struct {
 	row
-	Base, Path string
-	Above      []anchor
-	Targets    []anchor // the folders into which the user can move this item
-	Preview    preview
-	CanChange  bool
-	Limits     string    // a text that says why the user cannot make some changes
-	Versioned  bool      // the item belongs to a name, so each change publishes a new version
-	Published  *nameData // the details of the published name; nil except on its root page
-	Begun      bool      // an upload has failed, and part of it may be stored
-	Done       *historyLine
+	Base, Path   string
+	Breadcrumbs  []anchor
+	Targets      []anchor // the folders into which the user can move this item
+	Preview      preview
+	CanChange    bool
+	Limits       string    // a text that says why the user cannot make some changes
+	Versioned    bool      // the item belongs to a name, so each change publishes a new version
+	Published    *nameData // the details of the published name; nil except on its root page
+	PartlyStored bool      // an upload has failed, and part of it may be stored
+	Done         *historyLine
 }
 
 // preview shows content: an image, the beginning of a text, or a page of a folder.
@@ -93,9 +93,9 @@ func (pg *treePages) itemPage(c *call, pl fileTree) error {
 		return err
 	}
 	at := treeEntry{e, pl, p}
-	d := itemData{row: pg.reader.rows(c, at)[0], Base: pl.Base, Path: p, Above: pl.crumbs(p),
+	d := itemData{row: pg.reader.rows(c, at)[0], Base: pl.Base, Path: p, Breadcrumbs: pl.crumbs(p),
 		CanChange: pl.Base == filesRoot && mayChangeFiles(c), Limits: explainLimits(c, pl, p),
-		Begun: c.upload != nil && c.upload.started && c.r.URL.Path == filesRoot+"/upload"}
+		PartlyStored: c.upload != nil && c.upload.started && c.r.URL.Path == filesRoot+"/upload"}
 	d.Preview = pg.reader.previewOf(c, at, d.row, previewTimeout)
 	if pl.name != nil {
 		if err := pg.describeName(c, &d, *pl.name); err != nil {

@@ -33,9 +33,9 @@ type nameData struct {
 	Problems           []problem
 }
 
-// Asks reports whether the page has an input field for an action, such as "rename". If so, the page
-// shows the action's error beside that field.
-func (d nameData) Asks(action string) bool {
+// HasInputFor reports whether the page has an input field for an action, such as "rename". If so,
+// the page shows the action's error beside that field.
+func (d nameData) HasInputFor(action string) bool {
 	switch action {
 	case "rename", "add-domain":
 		return d.CanManage && d.Gone == nil
@@ -53,9 +53,9 @@ type problem struct {
 	Warnings    []api.Warning
 }
 
-// Suggests reports whether the problem is no error, but only the suggestion to serve the website as
-// a single-page app.
-func (p problem) Suggests() bool { return p.Kind == api.WarnSPA }
+// IsSuggestion reports whether the problem is no error, but only the suggestion to serve the
+// website as a single-page app.
+func (p problem) IsSuggestion() bool { return p.Kind == api.WarnSPA }
 
 // problemsOf groups the warnings of a name, the worst first. It returns none for a name that is
 // taken down.
@@ -82,7 +82,7 @@ func problemsOf(n api.Name) (found []problem) {
 // onlineState returns the status label of a name that is online, such as "online" or "has errors".
 func onlineState(n api.Name) state {
 	switch problems := problemsOf(n); {
-	case len(problems) == 0 || problems[0].Suggests():
+	case len(problems) == 0 || problems[0].IsSuggestion():
 		return state{"good", "online"}
 	case problems[0].Kind == api.WarnAbsolutePaths:
 		return state{"warn", "may look broken"}

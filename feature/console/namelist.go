@@ -32,7 +32,7 @@ func (pg *listPages) addNames(c *call, d *pinsData, all []api.Name) {
 	}
 	words := newMatcher(d.Text)
 	pg.sortNames(c, all, d.Sort)
-	d.Top = !d.Searches()
+	d.Top = !d.HasCriteria()
 	if d.Text != "" {
 		folders, allKnown := pg.foldersToSearch(c, all, d.hides)
 		found, complete := pg.reader.findFiles(c.ctx, folders, words)

@@ -92,7 +92,7 @@ func contactFor(c *call, account string) string {
 type sharingData struct {
 	PossibleEditors []option
 	PossibleOwners  []option
-	Unable          []string // the name's editors whose credentials cannot publish
+	ReadOnlyEditors []string // the name's editors whose credentials cannot publish
 	Tenants         bool     // the cluster is in tenant mode, so names cannot be shared
 	Fault           string   // the error of listing the accounts, if any
 }
@@ -117,7 +117,7 @@ func (pg *treePages) sharingOf(c *call, n api.Name) (d sharingData) {
 	}
 	for _, editor := range n.Editors {
 		if pg.cannotPublish(editor) {
-			d.Unable = append(d.Unable, editor)
+			d.ReadOnlyEditors = append(d.ReadOnlyEditors, editor)
 		}
 	}
 	// Names cannot be shared in tenant mode. Look that mode up only for administrators, because

@@ -61,8 +61,8 @@ func (p pinWithRevision) Path() string { return pinPath(p.Cid) }
 // Title returns the heading of the pin's page.
 func (p pinWithRevision) Title() string { return cmp.Or(p.Name, "Unnamed") }
 
-// Whole reports whether the pin is an ordinary one, rather than part of sharded content.
-func (p pinWithRevision) Whole() bool { return p.Type == clusterapi.DataType }
+// IsDataPin reports whether the pin is an ordinary one, rather than part of sharded content.
+func (p pinWithRevision) IsDataPin() bool { return p.Type == clusterapi.DataType }
 
 func parseCID(text string) (clusterapi.Cid, error) {
 	c, err := clusterapi.DecodeCid(text)
@@ -94,7 +94,7 @@ type pinData struct {
 
 // Replaceable reports whether the user can replace the pin with an upload.
 func (d pinData) Replaceable() bool {
-	return d.CanAdd && d.ReadOnly == nil && d.Whole() && !d.Stuck &&
+	return d.CanAdd && d.ReadOnly == nil && d.IsDataPin() && !d.Stuck &&
 		d.Mode == clusterapi.PinModeRecursive &&
 		len(d.Names) == 0
 }

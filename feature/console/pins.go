@@ -123,7 +123,7 @@ func (pg *listPages) addResults(c *call, d *pinsData) error {
 	} else if err != nil {
 		return err
 	}
-	if !d.Searches() {
+	if !d.HasCriteria() {
 		d.Total = pg.finder.countListed(c, versions)
 	}
 	l.Notes = append(d.Notes, l.Notes...)

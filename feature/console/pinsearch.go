@@ -76,14 +76,14 @@ func readSearch(q url.Values) pinSearch {
 	return s
 }
 
-// Searches reports whether the user has entered a search text or chosen a filter.
-func (s pinSearch) Searches() bool {
+// HasCriteria reports whether the user has entered a search text or chosen a filter.
+func (s pinSearch) HasCriteria() bool {
 	return s.Text+s.Project+s.State+s.CID+s.Name+s.Meta != ""
 }
 
 // needsSort reports whether the console has to collect and sort all matches for the first page.
 func (s pinSearch) needsSort() bool {
-	return s.State == "" && (s.Sort == bySize || s.Searches())
+	return s.State == "" && (s.Sort == bySize || s.HasCriteria())
 }
 
 // query converts a search to a query of the pinset, and a filter on the state of the pins.
