@@ -1,15 +1,18 @@
 package s3
 
 import (
+	"context"
 	"log/slog"
 	"net/http"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/s3/buckets"
 	"github.com/underlay/underlay/feature/s3/shares"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/overview"
 	"github.com/underlay/underlay/proxy/upload"
 )
 
@@ -71,3 +74,22 @@ func (s *Service) Shares() *shares.Store { return s.shares }
 
 // Handler returns the handler for the S3 listener, or nil if there is none.
 func (s *Service) Handler() *Handler { return s.handler }
+
+// section returns the part of S3 in the cluster's overview.
+func (s *Service) section() overview.Section {
+	return overview.Section{Summarize: bucketAlerts,
+		Report: func(ctx context.Context, v *api.Vitals) { v.FaultyBuckets, _ = s.buckets.Faulty(ctx) }}
+}
+
+// bucketAlerts returns one alert for all buckets whose stored settings cannot be applied.
+func bucketAlerts(o *api.Overview) []api.Alert {
+	names := overview.Names(o, func(p api.PeerOverview) []string { return p.FaultyBuckets })
+	if names == "" {
+		return nil
+	}
+	return []api.Alert{{Kind: api.AlertBuckets,
+		Text: "These buckets have a policy, CORS or lifecycle rules that cannot be applied, and " +
+			"therefore allow and expire nothing: " + names + ".",
+		Repair: "\"underlay s3 ls\" names the faults. Replace or delete those settings with an S3 " +
+			"client."}}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -19,6 +20,7 @@ import (
 	"github.com/versity/versitygw/s3response"
 
 	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/proxy/upload"
 )
 
 const (
@@ -171,4 +173,29 @@ func (store) PutObject(ctx context.Context, in s3response.PutObjectInput) (
 		return nil
 	})
 	return out, err
+}
+
+// reserveMemory waits for the memory to store content of a length, which is negative if unknown.
+// The request must be authorized. It keeps the memory until releaseMemory.
+func (c *call) reserveMemory(length int64) (err error) {
+	if c.o.Uploads == nil || c.share != nil {
+		return nil
+	}
+	c.share, err = c.o.Uploads.Take(c.ctx, upload.Request{Body: io.NopCloser(c.body.from),
+		Length: length, MaxCost: upload.UsualCost, Writer: c.w})
+	if err != nil {
+		return errSlowDown(err)
+	}
+	c.body.from = c.share
+	return nil
+}
+
+func (c *call) releaseMemory() {
+	if c.share != nil {
+		c.share.Release()
+	}
+}
+
+func errSlowDown(cause error) s3err.APIError {
+	return refusal(http.StatusServiceUnavailable, "SlowDown", "%s", cause)
 }
