@@ -11,15 +11,14 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/restore"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // grant creates a token or user with a JSON object.
 func (r *rig) grant(kind, body string) (made api.Grant) {
 	r.t.Helper()
-	if err := json.Unmarshal([]byte(r.want(201, "POST", "/access/"+kind, adminToken, body)),
-		&made); err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, json.Unmarshal([]byte(r.want(201, "POST", "/access/"+kind, adminToken, body)),
+		&made))
 	return made
 }
 
@@ -113,17 +112,13 @@ func TestAccountsOfEarlierCredentials(t *testing.T) {
 	store := func(limit int) {
 		t.Helper()
 		hash, err := json.Marshal(hashSecret(made.Token))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		data := fmt.Appendf(nil, `{"version":1,"name":"ci","scopes":["pin"],"hash":%s,"max_pins":%d}`,
 			hash, limit)
 		err = records.Commit(consensus.AsOperator(t.Context()), r.values,
 			pinset.SetValueOp(tokenKeys+made.ID, data),
 			pinset.SetValueOp(changeKey, nil))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		r.want(200, "GET", "/access/tokens", adminToken, "") // reads it
 	}
 	owner := func(token string) string {
@@ -134,10 +129,8 @@ func TestAccountsOfEarlierCredentials(t *testing.T) {
 	if got := owner(made.Token); got != "token "+made.ID+"5" {
 		t.Errorf("after a change by an earlier release: %s", got)
 	}
-	if err := records.Commit(consensus.AsOperator(t.Context()), r.values,
-		pinset.DelValueOp(accountKeys+made.Account)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, records.Commit(consensus.AsOperator(t.Context()), r.values,
+		pinset.DelValueOp(accountKeys+made.Account)))
 	store(6)
 	r.want(204, "DELETE", "/access/tokens/"+made.ID, adminToken, "")
 	next := r.grant("tokens", `{"name": "ci", "scopes": ["pin"]}`)

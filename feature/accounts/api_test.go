@@ -14,6 +14,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The response to an invalid request names the fault, and nothing changes.
@@ -103,13 +104,9 @@ func TestCredentialsAreListed(t *testing.T) {
 	for _, r := range rigs {
 		var tokens, users []api.Grant
 		list := r.want(http.StatusOK, "GET", "/access/tokens", admin, "")
-		if err := json.Unmarshal([]byte(list), &tokens); err != nil {
-			t.Fatal(err)
-		}
-		if err := json.Unmarshal([]byte(r.want(http.StatusOK, "GET", "/access/users", admin, "")),
-			&users); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, json.Unmarshal([]byte(list), &tokens))
+		testkit.Must(t, json.Unmarshal([]byte(r.want(http.StatusOK, "GET", "/access/users", admin, "")),
+			&users))
 		if len(tokens) != 3 || tokens[0].ID != id || tokens[0].CreatedBy != "anybody" ||
 			tokens[1].ID != second ||
 			tokens[1].CreatedBy != "token "+id || tokens[2].Parent != "user alice" ||
@@ -127,9 +124,7 @@ func TestCredentialsAreListed(t *testing.T) {
 		}
 	}
 	values, err := rigs[1].values.Values(t.Context(), "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for _, v := range values {
 		if strings.Contains(string(v.Data), admin) || strings.Contains(string(v.Data), "correct horse") {
 			t.Errorf("%s has a secret: %s", v.Key, v.Data)
@@ -146,10 +141,8 @@ func TestIssuedTokens(t *testing.T) {
 	issue := func(as string) string {
 		t.Helper()
 		var issued struct{ Token string }
-		if err := json.Unmarshal([]byte(r.want(http.StatusOK, "POST", "/token", as, "")),
-			&issued); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, json.Unmarshal([]byte(r.want(http.StatusOK, "POST", "/token", as, "")),
+			&issued))
 		return issued.Token
 	}
 	token := issue("alice:correct horse")
@@ -161,10 +154,8 @@ func TestIssuedTokens(t *testing.T) {
 			Kind    string
 			Expires time.Time
 		}
-		if err := json.Unmarshal([]byte(rigs[1].want(http.StatusOK, "GET", "/access/self", held, "")),
-			&self); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, json.Unmarshal([]byte(rigs[1].want(http.StatusOK, "GET", "/access/self", held, "")),
+			&self))
 		if left := time.Until(self.Expires); self.Kind != KindToken || left > 31*time.Minute {
 			t.Errorf("it is a %s that expires in %s, after its user", self.Kind, left)
 		}
@@ -196,10 +187,8 @@ func TestIssuedTokensAreBounded(t *testing.T) {
 	r.clockOffset.Store(int64(issuedLifetime + expiredRetention + time.Minute))
 	r.want(http.StatusOK, "POST", "/token", parent, "")
 	var left []api.Grant
-	if err := json.Unmarshal([]byte(r.want(http.StatusOK, "GET", "/access/tokens", adminToken, "")),
-		&left); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, json.Unmarshal([]byte(r.want(http.StatusOK, "GET", "/access/tokens", adminToken, "")),
+		&left))
 	if len(left) != 2 { // the parent and its newest
 		t.Errorf("%d expired tokens are left", len(left)-2)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // mustChange commits a change through a peer, and returns the revision of changeKey afterwards.
@@ -14,9 +15,7 @@ func (r *rig) mustChange(decide func(*edit)) uint64 {
 		decide(e)
 		return nil
 	})
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, err)
 	guard, _ := r.values.Value(r.t.Context(), changeKey)
 	return guard.Revision
 }

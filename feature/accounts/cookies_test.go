@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // withTwoSessions returns a peer, and the cookies of the accounts ann and ben.
@@ -51,9 +53,7 @@ func TestPlantedCookiesAreRemoved(t *testing.T) {
 	for _, place := range []string{"Path=/ui", "Path=/ui/", "Path=/ui/pins/x",
 		"Path=/; Domain=example.org", "Path=/ui/pins; Domain=eu.example.org"} {
 		jar, err := cookiejar.New(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		store := func(h http.Header) { jar.SetCookies(page, (&http.Response{Header: h}).Cookies()) }
 		sent := func() string {
 			var all []string
@@ -78,13 +78,9 @@ func TestCookiesWithHTTPS(t *testing.T) {
 	_, rigs := loginRigs(t)
 	r, secure := rigs[0], httptest.NewRequest("POST", "https://example.com"+SignInPath, nil)
 	session, err := r.guard.SignIn(secure, "ann", "ann's password")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	_, login, err := r.guard.BeginLogin(secure, "/ui/")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for _, c := range []*http.Cookie{session, login} {
 		if !strings.HasPrefix(c.Name, "__Host-") || !c.Secure || c.Path != "/" || c.Domain != "" {
 			t.Errorf("other hosts can set the cookie %s", c.Name)

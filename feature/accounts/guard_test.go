@@ -11,6 +11,8 @@ import (
 
 	kuboconfig "github.com/ipfs/kubo/config"
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const adminToken = "0123456789abcdef0123456789abcdef"
@@ -277,9 +279,7 @@ func TestPasswords(t *testing.T) {
 func TestDefaultPasswordCost(t *testing.T) {
 	p := newRigs(t, 1, func(o *Options) { o.PasswordCost = 0 })[0].guard.passwords
 	known, err := p.hash("correct horse")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for user, hash := range map[string][]byte{"a known": known, "an unknown": p.dummyHash} {
 		if cost, err := bcrypt.Cost(hash); err != nil || cost != passwordCost {
 			t.Errorf("%s user costs %d, %v, want %d", user, cost, err, passwordCost)

@@ -24,6 +24,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sharedlog"
 )
 
@@ -49,9 +50,7 @@ func newRigs(t testing.TB, n int, edit func(*Options)) []*rig {
 	log, rigs := sharedlog.New(), new([]*rig)
 	for range n {
 		id, err := test.RandPeerID()
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		r := &rig{t: t, id: id, values: log.Join(t), log: &lockedBuffer{}, others: rigs,
 			clockOffset: new(atomic.Int64)}
 		logger := slog.New(slog.NewTextHandler(r.log, nil))
@@ -84,18 +83,14 @@ func (r *rig) finishUpgradeTo(n capability.Number) {
 // commit changes the replicated values behind the registry's back.
 func (r *rig) commit(op pinset.Op) {
 	r.t.Helper()
-	if err := records.Commit(consensus.AsOperator(r.t.Context()), r.values, op); err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, records.Commit(consensus.AsOperator(r.t.Context()), r.values, op))
 }
 
 // newGuard returns a guard that also knows rows like those of the console and the pinning service.
 func newGuard(t testing.TB, registry *Registry, o Options) *Guard {
 	t.Helper()
 	g, err := New(registry, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	err = g.UseRoutes(slices.Concat(g.routes(),
 		access.Row{Needs: access.Public}.For("GET /ui/static/{name}", "GET "+SignInPath,
 			"POST "+SignInPath),
@@ -107,9 +102,7 @@ func newGuard(t testing.TB, registry *Registry, o Options) *Guard {
 		access.Row{Needs: access.Add, Shared: true}.For("POST /ui/add"),
 		access.Row{Needs: access.Admin}.For("GET /ui/admin", "POST /ui/admin/{rest...}"),
 	))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return g
 }
 
@@ -175,10 +168,8 @@ func (r *rig) token(as, scopes string, more ...string) (id, secret string) {
 	body := fmt.Sprintf(`{"name": "test", "scopes": [%s]%s}`, scopes,
 		strings.Join(append([]string{""}, more...), ","))
 	var made struct{ ID, Token string }
-	if err := json.Unmarshal([]byte(r.want(http.StatusCreated, "POST", "/access/tokens", as, body)),
-		&made); err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, json.Unmarshal([]byte(r.want(http.StatusCreated, "POST", "/access/tokens", as, body)),
+		&made))
 	return made.ID, made.Token
 }
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // serveEndless serves requests that never end, behind the guard of a peer.
@@ -22,7 +24,22 @@ func serveEndless(t *testing.T, r *rig) (url string, begun chan struct{}) {
 	return server.URL, begun
 }
 
-// A revocation cuts the running requests of the credential on all peers, and no others.
+// startEndless sends a request to serveEndless. The channel gets the error that ends the response.
+func startEndless(t *testing.T, req *http.Request, begun chan struct{}) chan error {
+	req.RequestURI = ""
+	resp, err := http.DefaultClient.Do(req.WithContext(t.Context()))
+	testkit.Must(t, err)
+	<-begun
+	done := make(chan error, 1)
+	go func() {
+		defer resp.Body.Close()
+		_, err := resp.Body.Read(make([]byte, 1))
+		done <- err
+	}()
+	return done
+}
+
+// A revocation cancels the running requests of the credential on all peers, and no others.
 func TestRunningRequestsEndWithTheirCredential(t *testing.T) {
 	t.Parallel()
 	rigs := newRigs(t, 2, withAdmin)
@@ -37,19 +54,7 @@ func TestRunningRequestsEndWithTheirCredential(t *testing.T) {
 		{"other", "GET", "/pins", other},
 	} {
 		req := rigs[0].request(c.method, url+c.target, c.credential, "")
-		req.RequestURI = ""
-		resp, err := http.DefaultClient.Do(req.WithContext(t.Context()))
-		if err != nil {
-			t.Fatal(err)
-		}
-		<-begun
-		done := make(chan error, 1)
-		ended[c.name] = done
-		go func() {
-			defer resp.Body.Close()
-			_, err := resp.Body.Read(make([]byte, 1))
-			done <- err
-		}()
+		ended[c.name] = startEndless(t, req, begun)
 	}
 	broken := func(name string) {
 		t.Helper()
@@ -113,19 +118,7 @@ func TestEndlessRequestsEndWhenTheirCredentialExpires(t *testing.T) {
 		{"stream of another", "GET", "/events", long},
 	} {
 		req := r.request(c.method, url+c.target, c.token, "")
-		req.RequestURI = ""
-		resp, err := http.DefaultClient.Do(req.WithContext(t.Context()))
-		if err != nil {
-			t.Fatal(err)
-		}
-		<-begun
-		done := make(chan error, 1)
-		ended[c.name] = done
-		go func() {
-			defer resp.Body.Close()
-			_, err := resp.Body.Read(make([]byte, 1))
-			done <- err
-		}()
+		ended[c.name] = startEndless(t, req, begun)
 	}
 	select {
 	case err := <-ended["stream"]:

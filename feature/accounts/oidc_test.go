@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/proxy/access"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/oidctest"
 )
 
@@ -38,9 +39,7 @@ func (r *rig) beginLogin(cookies ...*http.Cookie) *http.Request {
 		first.AddCookie(c)
 	}
 	to, state, err := r.guard.BeginLogin(first, "/ui/files")
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, err)
 	return r.visitProvider(to, append(cookies, state)...)
 }
 
@@ -52,9 +51,7 @@ func (r *rig) visitProvider(to string, cookies ...*http.Cookie) *http.Request {
 		return http.ErrUseLastResponse
 	}}
 	resp, err := browser.Get(to)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, err)
 	resp.Body.Close()
 	back := resp.Header.Get("Location")
 	if !strings.HasPrefix(back, "http://cluster.example"+ReturnPath+"?") {

@@ -31,9 +31,7 @@ func (r *rig) useProvider(p *oidctest.Provider, groupsClaim string,
 func (r *rig) logIn() (*http.Cookie, api.Self) {
 	r.t.Helper()
 	_, session, err := r.guard.FinishLogin(r.beginLogin())
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, err)
 	var self api.Self
 	r.decode(r.browse("GET", "/access/self", session).Body.String(), &self)
 	return session, self

@@ -12,6 +12,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // ownerBehind returns the account of a request that passed the guard.
@@ -31,10 +32,8 @@ func TestRequestsActForTheirCredential(t *testing.T) {
 	r[0].want(201, "POST", "/access/users", adminToken,
 		`{"name": "alice", "password": "correct horse", "scopes": ["pin"], "max_pins": 5}`)
 	var child struct{ Token string }
-	if err := json.Unmarshal([]byte(r[1].want(200, "POST", "/token", "alice:correct horse", "")),
-		&child); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, json.Unmarshal([]byte(r[1].want(200, "POST", "/token", "alice:correct horse", "")),
+		&child))
 	for _, c := range []struct {
 		name, credential string
 		want             consensus.Owner
@@ -71,9 +70,7 @@ func TestUsageIsShown(t *testing.T) {
 	r := newRigs(t, 2, withAdmin)
 	id, token := r[0].token(adminToken, `"read"`, `"max_pins": 3`)
 	c, err := cid.Decode("bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	pin := pinset.PinOp(clusterapi.PinCid(clusterapi.NewCid(c))).WithCharge(pinset.Charge{Account: "token " + id,
 		MaxPins: 3, Bytes: 12, Known: true})
 	if done, err := r[0].values.Commit(consensus.AsOperator(t.Context()),

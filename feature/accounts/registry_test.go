@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus/lease"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/sharedlog"
 )
 
@@ -51,9 +52,7 @@ func TestRevocationHoldsOnAPeerThatIsCutOff(t *testing.T) {
 		id, token := rigs[0].token(admin, `"read"`)
 		away := rigs[2]
 		began := time.Now()
-		if err := away.values.Lease().Renew(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, away.values.Lease().Renew(t.Context()))
 		away.values.Cut(true)
 		away.want(passed, "GET", "/id", token, "") // still trusted
 		rigs[0].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
@@ -79,9 +78,7 @@ func TestARepeatedRevocationWaitsForEverybody(t *testing.T) {
 		id, _ := rigs[0].token(admin, `"read"`)
 		rigs[0].want(http.StatusNoContent, "DELETE", "/access/tokens/"+id, admin, "")
 		began := time.Now()
-		if err := rigs[1].values.Lease().Renew(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, rigs[1].values.Lease().Renew(t.Context()))
 		rigs[1].values.Cut(true)
 		rigs[0].want(http.StatusNotFound, "DELETE", "/access/tokens/"+id, admin, "")
 		if took := time.Since(began); took < lease.Duration {
@@ -133,9 +130,7 @@ func TestUnreadableCredentials(t *testing.T) {
 	for key, data := range map[string]string{tokenKeys + "a": "{",
 		tokenKeys + "b": `{"version": 2}`} {
 		op := pinset.SetValueOp(key, []byte(data))
-		if err := records.Commit(consensus.AsOperator(t.Context()), r.values, op); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, records.Commit(consensus.AsOperator(t.Context()), r.values, op))
 	}
 	if _, err := r.registry.refresh(t.Context()); err != nil {
 		t.Fatal(err)
@@ -174,9 +169,7 @@ func (damagedValues) NextValues(context.Context, string, uint64) (uint64, error)
 func TestFailedReadIsNotOpen(t *testing.T) {
 	r := newRigs(t, 1, nil)[0]
 	registry, err := OpenRegistry(r.values, r, r.guard.logger)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	r.token("", `"admin"`)
 	registry.values = damagedValues{r.values}
 	guard := newGuard(t, registry, Options{Settings: Settings{Open: true}, Logger: r.guard.logger})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus/lease"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // browse sends a request as a browser does, with the cookie of a session.
@@ -80,9 +81,7 @@ func TestEndOfSession(t *testing.T) {
 					t.Error("a wrong password is accepted")
 				}
 				next, err := r.guard.ChangePassword(q, "ann's password", "ann's password")
-				if err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, err)
 				if got := r.browse("GET", "/ui/", next).Code; got != passed {
 					t.Errorf("the browser that changed it is signed out: %d", got)
 				}

@@ -25,13 +25,9 @@ func TestChangesRace(t *testing.T) {
 	}
 	// change commits an edit, and returns the revision of the ledger afterwards.
 	change := func(edit func(*backupState) error) uint64 {
-		if err := b.change(ctx, edit); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, b.change(ctx, edit))
 		l, err := b.ledger.Get(ctx, ledgerID)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return l.Revision
 	}
 	setFinished := func(finished bool) {
@@ -50,9 +46,7 @@ func TestChangesRace(t *testing.T) {
 				setFinished(finished.before)
 				before := change(func(r *backupState) error { r.push(&job{ID: first + second}); return nil })
 				ops, err := b.decide(ctx, edits[first])
-				if err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, err)
 				setFinished(finished.after)
 				wrote := change(edits[second]) != before
 				if wrote != (second == "the ledger" || !finished.after) {

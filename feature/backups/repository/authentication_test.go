@@ -146,9 +146,7 @@ func FuzzSnapshot(f *testing.F) {
 	id := "20300101T000000.000Z-00000000"
 	genuine, err := v.encode(Snapshot{Format: format, Summary: Summary{ID: id, SecretMark: "first"},
 		Parts: map[string]string{statePart: "sum"}})
-	if err != nil {
-		f.Fatal(err)
-	}
+	testkit.Must(f, err)
 	f.Add(genuine)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		s, err := v.decodeSnapshot(id, data)
