@@ -65,5 +65,5 @@ func (g *Guard) CannotPublish(id string) bool {
 	able := b.inUse(now, func(c *credential) bool {
 		return !c.isS3() && c.Scopes.Allows(access.Add|access.Pin)
 	})
-	return !able[id] && b.inUse(now, func(*credential) bool { return true })[id]
+	return !able[id] && b.inUse(now, anyCredential)[id]
 }

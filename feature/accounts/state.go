@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -76,18 +77,10 @@ func (g *Guard) confirmOpen(r *http.Request, row access.Row, need peerstate.Need
 			return nil
 		}
 		if attempt == confirmAttempts || !errors.Is(err, context.DeadlineExceeded) {
-			return retryLater(causeOf(err))
+			// The prefix "query the credentials" would confuse a client that has sent no credential.
+			return retryLater(cmp.Or(errors.Unwrap(err), err))
 		}
 	}
-}
-
-// causeOf strips the prefix "query the credentials" from an error. That prefix would confuse a
-// client that has sent no credential.
-func causeOf(err error) error {
-	if cause := errors.Unwrap(err); cause != nil {
-		return cause
-	}
-	return err
 }
 
 // onlyInspects reports whether an administrator's request leaves the cluster unchanged. Such a

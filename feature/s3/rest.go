@@ -57,12 +57,17 @@ func (s *Service) bucketParam(r *http.Request) (*buckets.Bucket, error) {
 	return s.buckets.OwnBucket(r.Context(), r.PathValue("name"))
 }
 
-func countBucket(r *http.Request, b *buckets.Bucket) (any, error) {
+// checkAction returns an error if the bucket's policy denies an action to a REST request.
+func checkAction(r *http.Request, b *buckets.Bucket, action buckets.Action) error {
 	may, err := b.Permission(r)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if err := may(buckets.AccessRequest{Action: buckets.ListBucket}); err != nil {
+	return may(buckets.AccessRequest{Action: action})
+}
+
+func countBucket(r *http.Request, b *buckets.Bucket) (any, error) {
+	if err := checkAction(r, b, buckets.ListBucket); err != nil {
 		return nil, err
 	}
 	objects, bytes, err := b.Count()
@@ -106,11 +111,7 @@ func giveBucket(r *http.Request, b *buckets.Bucket) (any, error) {
 }
 
 func setKind(r *http.Request, b *buckets.Bucket) (any, error) {
-	may, err := b.Permission(r)
-	if err != nil {
-		return nil, err
-	}
-	if err := may(buckets.AccessRequest{Action: buckets.SetKind}); err != nil {
+	if err := checkAction(r, b, buckets.SetKind); err != nil {
 		return nil, err
 	}
 	var body api.KindRequest
@@ -137,11 +138,7 @@ func withCopies(ctx context.Context, b *buckets.Bucket) (api.Bucket, error) {
 
 // setCopies gives a bucket its own number of copies, or with DELETE the cluster's default.
 func setCopies(r *http.Request, b *buckets.Bucket) (any, error) {
-	may, err := b.Permission(r)
-	if err != nil {
-		return nil, err
-	}
-	if err := may(buckets.AccessRequest{Action: buckets.SetCopies}); err != nil {
+	if err := checkAction(r, b, buckets.SetCopies); err != nil {
 		return nil, err
 	}
 	var body api.CopyRange
