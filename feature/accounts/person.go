@@ -111,7 +111,8 @@ func (g *Guard) refusePerson(ctx context.Context, who person, refused *refusal) 
 // withoutIssuer returns the accounts of people that release 0.3 has stored without an issuer.
 func (b *snapshot) withoutIssuer() []*account {
 	return b.accountsWhere(func(a *account) bool {
-		return strings.HasPrefix(a.id, personAccountPrefix) && a.Issuer == "" && !b.unreadable[accountKeys+a.id]
+		return strings.HasPrefix(a.id, personAccountPrefix) && a.Issuer == "" &&
+			!b.unreadable[accountKeys+a.id]
 	})
 }
 

@@ -43,7 +43,8 @@ func restoreRule(here []pinset.Value, force bool) func(context.Context, *restore
 	known := make(map[string]bool) // the cluster's accounts whose IDs are random, and thus unique
 	for _, v := range here {
 		id, isAccount := strings.CutPrefix(v.Key, accountKeys)
-		if isAccount && (strings.HasPrefix(id, randomAccountPrefix) || strings.HasPrefix(id, KindToken+" ")) {
+		if isAccount &&
+			(strings.HasPrefix(id, randomAccountPrefix) || strings.HasPrefix(id, KindToken+" ")) {
 			known[id] = true
 		}
 	}

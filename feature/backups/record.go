@@ -36,7 +36,7 @@ type ledger struct {
 
 	Latest           *repository.Summary `json:"latest,omitempty"`
 	Complete         *repository.Summary `json:"complete,omitempty"`
-	Writer           string              `json:"writer,omitempty"`   // the ID of the member that made Latest
+	Writer           string              `json:"writer,omitempty"`   // the peer ID of Latest's author
 	Place            string              `json:"place,omitempty"`    // the destination of Latest
 	OwnDisk          string              `json:"own_disk,omitempty"` // see api.Backups
 	UnrecordedDamage []string            `json:"unnoted,omitempty"`  // see package repository
@@ -50,7 +50,7 @@ type ledger struct {
 	NotBefore    time.Time `json:"not_before,omitzero"` // the earliest next scheduled backup
 
 	Check           *repository.CheckResult `json:"check,omitempty"`
-	LastCheckedPack string                  `json:"checked,omitempty"` // the last pack that a scheduled check read
+	LastCheckedPack string                  `json:"checked,omitempty"` // by a scheduled check
 
 	// Job is the latest job. Previous is the job before it, kept for clients that still await its
 	// result.

@@ -216,7 +216,8 @@ func (b *Backups) resume(ctx context.Context, earlier *job, at location) error {
 	if err != nil {
 		return err
 	}
-	if err := b.repositoryIn(f, seen.Place, "", ledger{}).CheckRoots(ctx, earlier.Snapshot.ID); err != nil {
+	repo := b.repositoryIn(f, seen.Place, "", ledger{})
+	if err := repo.CheckRoots(ctx, earlier.Snapshot.ID); err != nil {
 		return explain(seen.Place, err)
 	}
 	consensus.Describe(ctx, "resume the restore at %s", earlier.Place)

@@ -43,7 +43,8 @@ type scheduler struct {
 
 func (b *Backups) schedule(ctx context.Context) error {
 	s := &scheduler{Backups: b}
-	failures := logging.Throttle{Logger: b.o.Logger, FailureMessage: "cannot start or resume a backup job",
+	failures := logging.Throttle{Logger: b.o.Logger,
+		FailureMessage:  "cannot start or resume a backup job",
 		RecoveryMessage: "backup jobs start again"}
 	for syncs.Tick(ctx, tick) {
 		if b.peer.Ready() != nil {

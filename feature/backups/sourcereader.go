@@ -109,7 +109,8 @@ func (s *sourceReader) serve() {
 	defer tried()
 	// If the removal of the catalog fails, removeCatalogs repeats it at the peer's next start.
 	defer os.RemoveAll(filepath.Join(s.b.dir, sourcePrefix+s.ID))
-	failures := logging.Throttle{Logger: s.b.o.Logger, FailureMessage: "cannot read the backup of a restore",
+	failures := logging.Throttle{Logger: s.b.o.Logger,
+		FailureMessage:  "cannot read the backup of a restore",
 		RecoveryMessage: "reading the backup of a restore"}
 	for {
 		err := s.open(func() {

@@ -31,7 +31,7 @@ const (
 // sourceNeed says whether a member still needs a restore source, and which problems it has found
 // there.
 type sourceNeed struct {
-	Why              string               `json:"why,omitempty"` // the reason; empty: the member needs no more
+	Why              string               `json:"why,omitempty"` // empty: the source is not needed
 	Error            string               `json:"error,omitempty"`
 	Problems         []repository.Problem `json:"problems,omitempty"` // a few of the Count problems
 	Count            int                  `json:"count,omitempty"`

@@ -67,7 +67,8 @@ func widestDenial(faulty json.RawMessage, bucket string) (_ statement, denies bo
 	if textOf(s.get("Effect")) == "Allow" {
 		return statement{}, false
 	}
-	if s.checkNames("Sid", "Effect", "Principal", "NotPrincipal", "Action", "Resource", "Condition") != nil {
+	if s.checkNames("Sid", "Effect", "Principal", "NotPrincipal", "Action", "Resource",
+		"Condition") != nil {
 		return denial, true
 	}
 	if action := s.get("Action"); action != nil {

@@ -61,7 +61,8 @@ func (repo *Repository) encode(s Snapshot) ([]byte, error) {
 // authenticate compares a snapshot's file with its MAC.
 func (repo *Repository) authenticate(s Snapshot, file []byte) string {
 	if s.MAC == "" {
-		if s.SecretMark+s.SortsAs != "" || len(s.Sizes)+len(s.Privatized) > 0 || repo.o.Authenticated.hadMAC(s) {
+		if s.SecretMark+s.SortsAs != "" || len(s.Sizes)+len(s.Privatized) > 0 ||
+			repo.o.Authenticated.hadMAC(s) {
 			return api.Stripped
 		}
 		return api.Unauthenticated

@@ -97,7 +97,8 @@ func TestARestoreNamesTheDamageThatItMeets(t *testing.T) {
 		}
 		_, err := r.ServeRoots(t.Context(), func(Root) (bool, error) { return true, nil }, w.Report)
 		testkit.Must(t, err)
-		if whole, _ := r.HasAllBlocks(root.Cid()); whole || len(w.problems) != 2 || w.affected()[0] != "harmed" {
+		if whole, _ := r.HasAllBlocks(root.Cid()); whole || len(w.problems) != 2 ||
+			w.affected()[0] != "harmed" {
 			t.Errorf("whole: %t; problems: %v", whole, w.problems)
 		}
 	})

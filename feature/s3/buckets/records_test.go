@@ -46,7 +46,8 @@ func TestStoredRecords(t *testing.T) {
 	b := &Bucket{s: New(Options{})}
 	checkStored(t, b.s.buckets, Settings{ID: "b~1", Account: "ann", Created: at, Versioning: Enabled,
 		Retain: DefaultRetention{Mode: "GOVERNANCE", Years: 1, Days: 2},
-		Rules: []Rule{{ID: "r", Prefix: "p", Tags: tags, LargerThan: new(int64(0)), SmallerThan: new(int64(9)),
+		Rules: []Rule{{ID: "r", Prefix: "p", Tags: tags,
+			LargerThan: new(int64(0)), SmallerThan: new(int64(9)),
 			Days: 1, Date: at, EarlierDays: 2, EarlierKept: 3, Markers: true, UploadDays: 4}},
 		Site:      Site{On: true, IPNS: "k51", Problem: "full"},
 		Documents: map[string]string{Lifecycle: "rules"}, Closing: true},

@@ -18,7 +18,8 @@ import (
 
 // Kind implements pins.Resource.
 func (*Store) Kind() pins.Kind {
-	return pins.Kind{Name: "buckets", Singular: "a bucket", ClaimPrefix: consensus.ForBucket, Counted: true}
+	return pins.Kind{Name: "buckets", Singular: "a bucket", ClaimPrefix: consensus.ForBucket,
+		Counted: true}
 }
 
 // Roots implements pins.Resource. It includes earlier versions and the parts of uploads.

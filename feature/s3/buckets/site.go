@@ -219,7 +219,8 @@ func (b *Bucket) updateName(ctx context.Context) (siteRefusal, error) {
 	case err != nil:
 		return siteRefusal{}, err
 	case name.Gone != nil:
-		return siteRefusal{`its name was taken down; "underlay names up" brings it back`, errRetryLater}, nil
+		return siteRefusal{`its name was taken down; "underlay names up" brings it back`,
+			errRetryLater}, nil
 	}
 	return b.addVersion(ctx, name)
 }

@@ -124,6 +124,6 @@ func (b *Bucket) changedKeys(d *siteBuild) (keys []string, known bool) {
 	}
 	follow(b.keyPrefix("o/"), "")
 	// The list of keys is incomplete if the record of a long key has changed but its links have not.
-	// That happens when release 0.3 deletes such a key.
+	// A restore can cause that, because it does not rewrite unchanged links.
 	return keys, unlinked == 0
 }
