@@ -95,7 +95,7 @@ func TestNewMemberVotesAfterOnlyASnapshot(t *testing.T) {
 		w.commitSome(t, leader, int(w.opts.TrailingEntries)+1)
 		testkit.Must(t, leader.up().raft.Snapshot().Error())
 		w.peers = append(w.peers, joiner)
-		w.calmNetwork()
+		w.healNetwork()
 		w.startAgain(joiner)
 		eventually(t, func() bool { return joiner.up().Applied() == leader.up().Applied() })
 		if n := len(disk.Entries()); n > 0 {

@@ -57,7 +57,7 @@ func TestBarrierReportsMissingLeader(t *testing.T) {
 func TestCallingVoterConfirmsTheLeader(t *testing.T) {
 	for name, row := range map[string]struct {
 		voters    int
-		asking    string
+		caller    string
 		termAhead int // of the leader's
 		want      error
 	}{
@@ -77,10 +77,10 @@ func TestCallingVoterConfirmsTheLeader(t *testing.T) {
 					defer w.net.SetLink(leader.id, p.id, w.net.GetLink(leader.id, p.id))
 					w.net.SetLink(leader.id, p.id, sim.Link{Blocked: true})
 				}
-				asking := map[string]peer.ID{"leader": leader.id, "follower": w.peers[1].id,
-					"stranger": pintest.Peer(99)}[row.asking]
+				caller := map[string]peer.ID{"leader": leader.id, "follower": w.peers[1].id,
+					"stranger": pintest.Peer(99)}[row.caller]
 				term := uint64(int64(leader.up().raft.CurrentTerm()) + int64(row.termAhead))
-				if _, err := leader.up().reads.readIndexAsLeader(t.Context(), asking, term); err != row.want {
+				if _, err := leader.up().reads.readIndexAsLeader(t.Context(), caller, term); err != row.want {
 					t.Errorf("got %v, want %v", err, row.want)
 				}
 			})
@@ -129,7 +129,7 @@ func TestNoWaitOutlastsTheLeader(t *testing.T) {
 				if clients.Wait(); err != nil || ctx.Err() != nil {
 					t.Errorf("the fault: %v; the requests: %v", err, ctx.Err())
 				}
-				w.calmNetwork()
+				w.healNetwork()
 				if err := w.peers[0].up().AddPeer(AsOperator(t.Context()), w.peers[1].id); err != nil {
 					t.Error(err)
 				}

@@ -104,11 +104,11 @@ func TestGuardSkipsSnapshotsThatAreBehind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := testGuard(t)
 			body := bytes.NewReader([]byte("snapshot"))
-			answers := make(chan raft.RPCResponse, 1)
+			replies := make(chan raft.RPCResponse, 1)
 			mine := g.intercept(raft.RPC{
 				Command: &raft.InstallSnapshotRequest{Term: c.term, LastLogIndex: c.index,
 					LastLogTerm: c.entryTerm},
-				Reader: body, RespChan: answers,
+				Reader: body, RespChan: replies,
 			})
 			if mine != c.mine {
 				t.Fatalf("answered by the guard: %v, want %v", mine, c.mine)
@@ -119,7 +119,7 @@ func TestGuardSkipsSnapshotsThatAreBehind(t *testing.T) {
 				}
 				return
 			}
-			a := <-answers
+			a := <-replies
 			if ok := a.Error == nil && a.Response.(*raft.InstallSnapshotResponse).Success; ok != c.success ||
 				body.Len() != 0 {
 				t.Errorf("answer %+v, %d bytes left unread", a, body.Len())
@@ -170,9 +170,9 @@ func TestGuardTrimsAppends(t *testing.T) {
 // A leader may replace entries of this peer only if they are not committed.
 func TestForeignEntries(t *testing.T) {
 	for name, c := range map[string]struct {
-		leader  uint64 // its term
-		entries []position
-		foreign bool
+		leader   uint64 // its term
+		entries  []position
+		diverged bool
 	}{
 		"the same":                         {6, []position{{10, 2}, {11, 3}, {12, 3}}, false},
 		"later ones":                       {6, []position{{14, 3}, {15, 6}}, false},
@@ -191,7 +191,7 @@ func TestForeignEntries(t *testing.T) {
 			for _, e := range c.entries[1:] {
 				req.Entries = append(req.Entries, &raft.Log{Index: e.index, Term: e.term})
 			}
-			if err := g.checkAppend(req); errors.Is(err, ErrDiverged) != c.foreign {
+			if err := g.checkAppend(req); errors.Is(err, ErrDiverged) != c.diverged {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -203,10 +203,10 @@ func TestGuardEnds(t *testing.T) {
 	g := testGuard(t)
 	var reports []error
 	g.fatal = func(err error) { reports = append(reports, err) }
-	answers := make(chan raft.RPCResponse, 2)
-	snapshot := raft.RPC{RespChan: answers, Reader: bytes.NewReader([]byte("snapshot")),
+	replies := make(chan raft.RPCResponse, 2)
+	snapshot := raft.RPC{RespChan: replies, Reader: bytes.NewReader([]byte("snapshot")),
 		Command: &raft.InstallSnapshotRequest{Term: 6, LastLogIndex: 13, LastLogTerm: 6}}
-	if !g.intercept(snapshot) || !g.refuse(raft.RPC{RespChan: answers,
+	if !g.intercept(snapshot) || !g.refuse(raft.RPC{RespChan: replies,
 		Command: &raft.RequestVoteRequest{Term: 7}}) {
 		t.Error("the guard has not refused a call")
 	}
@@ -214,7 +214,7 @@ func TestGuardEnds(t *testing.T) {
 		t.Errorf("reported %v", reports)
 	}
 	for range 2 {
-		if a := <-answers; !errors.Is(a.Error, ErrDiverged) {
+		if a := <-replies; !errors.Is(a.Error, ErrDiverged) {
 			t.Errorf("answer %+v", a)
 		}
 	}
@@ -230,10 +230,10 @@ func TestGuardExcludesCalls(t *testing.T) {
 	g := newGuard(here, &stores{terms: terms, log: memLog{raft.NewInmemStore()},
 		snapshots: raft.NewInmemSnapshotStore()}, Options{})
 	g.serve(fixedProgress{})
-	answered := make(chan error, 1)
+	replied := make(chan error, 1)
 	g.exclusively(func() {
 		go func() {
-			answered <- there.RequestVote("here", here.LocalAddr(), &raft.RequestVoteRequest{Term: g.termFloor},
+			replied <- there.RequestVote("here", here.LocalAddr(), &raft.RequestVoteRequest{Term: g.termFloor},
 				&raft.RequestVoteResponse{})
 		}()
 		select {
@@ -244,7 +244,7 @@ func TestGuardExcludesCalls(t *testing.T) {
 	})
 	rpc := <-g.Consumer()
 	rpc.Respond(&raft.RequestVoteResponse{}, nil)
-	if err := <-answered; err != nil {
+	if err := <-replied; err != nil {
 		t.Error(err)
 	}
 	there.CloseStreams()
@@ -261,9 +261,9 @@ func TestFollowerCommitsOnlyConfirmedEntries(t *testing.T) {
 	send := func(req raft.AppendEntriesRequest) {
 		t.Helper()
 		req.ProtocolVersion = raft.ProtocolVersionMax
-		answers := make(chan raft.RPCResponse, 1)
-		m.guard.exclusively(func() { m.guard.intercept(raft.RPC{Command: &req, RespChan: answers}) })
-		if a := <-answers; a.Error != nil || !a.Response.(*raft.AppendEntriesResponse).Success {
+		replies := make(chan raft.RPCResponse, 1)
+		m.guard.exclusively(func() { m.guard.intercept(raft.RPC{Command: &req, RespChan: replies}) })
+		if a := <-replies; a.Error != nil || !a.Response.(*raft.AppendEntriesResponse).Success {
 			t.Fatalf("the append was refused: %+v", a)
 		}
 	}

@@ -86,7 +86,7 @@ func TestFailedHandoversLeaveNoTrace(t *testing.T) {
 						w.net.SetLink(p.id, old.id, sim.Link{Blocked: true})
 					}
 					eventually(t, func() bool { return old.up().raft.State() != raft.Leader })
-					w.calmNetwork()
+					w.healNetwork()
 					w.thawAll(t, old)
 					w.elect(t, old)
 				})

@@ -75,7 +75,7 @@ func TestLateHeartbeatsCountAsStepDowns(t *testing.T) {
 			w.net.SetLink(p.id, leader.id, sim.Link{Delay: w.opts.Heartbeat})
 		}
 		eventually(t, func() bool { return leader.up().raft.State() != raft.Leader })
-		w.calmNetwork()
+		w.healNetwork()
 		eventually(t, func() bool { return leader.up().Leadership.StepDowns() == 1 })
 	})
 	var counter stepDowns

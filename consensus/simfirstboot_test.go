@@ -57,7 +57,7 @@ func simulateFirstBoot(t *testing.T, seed uint64, discord bool) (err error) {
 		}
 		founding.Go(func() { w.loseFounder(ctx, rand.New(rand.NewPCG(seed, 4)), seed%2 == 0) })
 		w.run(simLength(seed))
-		w.calmNetwork()
+		w.healNetwork()
 		for _, p := range w.peers {
 			p.slowDisk(0)
 			w.startAgain(p)

@@ -25,11 +25,11 @@ var (
 
 // simCloud knows the state of all machines. Records of peers are "SLOT MACHINE".
 type simCloud struct {
-	mu     sync.Mutex
-	gone   map[string]bool
-	silent bool
-	lies   bool // it reports every machine as gone
-	asked  int
+	mu        sync.Mutex
+	gone      map[string]bool
+	silent    bool
+	lies      bool // it reports every machine as gone
+	callCount int
 }
 
 func (c *simCloud) tune(o *Options) {
@@ -42,13 +42,13 @@ func (c *simCloud) tune(o *Options) {
 		_, machine, _ := strings.Cut(string(silent.Record), " ")
 		return strings.HasSuffix(string(fresh.Record), " "+machine)
 	}
-	o.CheckGone = func(_ context.Context, r pinset.MemberRecord) error { return c.answer(r) }
+	o.CheckGone = func(_ context.Context, r pinset.MemberRecord) error { return c.checkGone(r) }
 }
 
-func (c *simCloud) answer(r pinset.MemberRecord) error {
+func (c *simCloud) checkGone(r pinset.MemberRecord) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.asked++
+	c.callCount++
 	_, machine, _ := strings.Cut(string(r.Record), " ")
 	switch {
 	case c.lies:
@@ -70,7 +70,7 @@ func (c *simCloud) set(f func(*simCloud)) {
 func (c *simCloud) calls() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.asked
+	return c.callCount
 }
 
 func (c *simCloud) isGone(machine string) bool {
@@ -107,7 +107,7 @@ func newReplacement(seed uint64, n int) (*replacement, error) {
 	r.old = r.peers[n-1]
 	r.new = &simPeer{w: r.world, id: pintest.Peer(n), disk: disk, turn: make(chan struct{}, 1)}
 	r.peers = append(r.peers, r.new)
-	r.calmNetwork()
+	r.healNetwork()
 	var records []pinset.Op
 	for i, p := range r.peers[:n] {
 		records = append(records, pinset.SetMemberOp(p.id, fmt.Appendf(nil, "s%d m%d", i, i)))

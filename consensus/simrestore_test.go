@@ -118,8 +118,8 @@ func newRestoreSim(seed uint64) (*restoreSim, error) {
 	}
 	r.peers = slices.Concat(r.slots, r.spares)
 	r.slots = slices.Clone(r.slots)
-	r.calmNetwork()
-	r.world.foreign = func(p *simPeer, err error) {
+	r.healNetwork()
+	r.world.diverged = func(p *simPeer, err error) {
 		r.tell("%s: %v", p.id.String()[40:], err)
 		r.background.Go(func() { r.replace(p) })
 	}

@@ -40,7 +40,7 @@ func (r *restoreSim) outvoteTheThird() {
 		r.mustPin(r.slot(1), 2+n)
 	}
 	successor := r.spares[0]
-	r.calmNetwork()
+	r.healNetwork()
 	for _, m := range images {
 		r.link(successor, m.of, cut, cut)
 	}
@@ -54,7 +54,7 @@ func (r *restoreSim) outvoteTheThird() {
 			pinset.PinOp(pintest.Plain(0)))
 		return err == nil && leader.up().raft.Snapshot().Error() == nil
 	})
-	r.calmNetwork()
+	r.healNetwork()
 }
 
 // mustPin pins pintest.Cid(n) through a peer, and retries until that is acknowledged.

@@ -51,15 +51,15 @@ func TestLostRepliesAfterSnapshot(t *testing.T) {
 			first, err := leader.disk.Log().FirstIndex()
 			return err == nil && first > 1 // the log is compacted
 		})
-		answers := w.net.GetLink(follower.id, leader.id)
-		broken := answers
+		replies := w.net.GetLink(follower.id, leader.id)
+		broken := replies
 		broken.Loss = 1
 		w.net.SetLink(follower.id, leader.id, broken)
 		testkit.Must(t, follower.start())
 		eventually(t, func() bool { return w.restores() == 1 })
 		w.commitSome(t, leader, 3)
 		time.Sleep(3 * time.Second) // virtual time, in which the leader retries
-		w.net.SetLink(follower.id, leader.id, answers)
+		w.net.SetLink(follower.id, leader.id, replies)
 		eventually(t, func() bool { return follower.up().Applied() == leader.up().Applied() })
 	})
 }

@@ -85,7 +85,7 @@ func (r *replacement) replaceUnderFaults(ctx context.Context, returns bool) {
 // settle heals the network and the other peers, and checks that the cluster reaches the right
 // members.
 func (r *replacement) settle(returns bool) {
-	r.calmNetwork()
+	r.healNetwork()
 	for _, p := range r.peers {
 		p.slowDisk(0)
 		r.startAgain(p)

@@ -169,7 +169,7 @@ func (w *world) run(length time.Duration) {
 
 // finish heals everything, checks the cluster and ends it.
 func (w *world) finish() {
-	w.calmNetwork()
+	w.healNetwork()
 	for _, p := range w.peers {
 		p.slowDisk(0)
 		p.disk.Thaw()

@@ -310,7 +310,7 @@ func TestSimulatedVoters(t *testing.T) {
 
 // heal ends all faults.
 func (e *electorate) heal() (err error) {
-	e.calmNetwork()
+	e.healNetwork()
 	for _, p := range e.peers {
 		p.slowDisk(0)
 		p.disk.Thaw()

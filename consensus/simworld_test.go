@@ -38,8 +38,8 @@ type world struct {
 	net   *sim.Network
 	peers []*simPeer
 	hist  *history
-	// foreign is called for a peer that holds divergent entries. nil: that is a fault.
-	foreign func(*simPeer, error)
+	// diverged is called for a peer that holds divergent entries. nil: that is a fault.
+	diverged func(*simPeer, error)
 
 	background sync.WaitGroup // lives that are ending, faults, clients
 
@@ -158,7 +158,7 @@ func newPeers(seed uint64, n int, broke simSabotage, tune func(*Options)) (*worl
 		w.peers = append(w.peers, &simPeer{w: w, id: pintest.Peer(i), disk: disk,
 			turn: make(chan struct{}, 1)})
 	}
-	w.calmNetwork()
+	w.healNetwork()
 	for _, p := range w.peers {
 		if err := p.start(); err != nil {
 			return nil, err
@@ -175,8 +175,8 @@ func (w *world) ids() []peer.ID {
 	return ids
 }
 
-// calmNetwork ends all faults of the network.
-func (w *world) calmNetwork() {
+// healNetwork ends all faults of the network.
+func (w *world) healNetwork() {
 	for _, a := range w.peers {
 		for _, b := range w.peers {
 			w.net.SetLink(a.id, b.id, sim.Link{Delay: time.Millisecond, Jitter: 2 * time.Millisecond})
@@ -211,8 +211,8 @@ func (p *simPeer) start() error {
 	o.Fatal = func(err error) {
 		switch {
 		case l.crashed.Load():
-		case errors.Is(err, ErrDiverged) && p.w.foreign != nil:
-			p.w.foreign(p, err)
+		case errors.Is(err, ErrDiverged) && p.w.diverged != nil:
+			p.w.diverged(p, err)
 		default:
 			p.w.fault("peer %s: fatal: %w", p.id, err)
 		}

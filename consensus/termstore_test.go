@@ -210,15 +210,15 @@ func TestHeartbeatMeetsElection(t *testing.T) {
 	guard.serve(r)
 
 	beat := sync.OnceValue(func() <-chan error {
-		answered := make(chan error, 1)
+		replied := make(chan error, 1)
 		go func() {
 			header := raft.RPCHeader{ProtocolVersion: conf.ProtocolVersion, ID: []byte("there"),
 				Addr: there.EncodePeer("there", there.LocalAddr())}
-			answered <- there.AppendEntries("here", here.LocalAddr(),
+			replied <- there.AppendEntries("here", here.LocalAddr(),
 				&raft.AppendEntriesRequest{RPCHeader: header, Term: 1}, &raft.AppendEntriesResponse{})
-			close(answered)
+			close(replied)
 		}()
-		return answered
+		return replied
 	})
 	other{there, func() {
 		select {

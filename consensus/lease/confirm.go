@@ -103,8 +103,8 @@ func (g *Grants) Remaining(term uint64, members []peer.ID) []time.Duration {
 	g.startTerm(term)
 	times := make([]time.Duration, len(members))
 	for i, id := range members {
-		since, asked := g.lastBarrier[id]
-		if !asked {
+		since, ok := g.lastBarrier[id]
+		if !ok {
 			since = g.began
 		}
 		times[i] = expiry - time.Since(since)

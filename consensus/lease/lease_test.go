@@ -94,7 +94,7 @@ func timed(t *testing.T, f func(context.Context) error) (time.Duration, error) {
 func TestSettle(t *testing.T) {
 	for name, c := range map[string]struct {
 		key   string
-		asked time.Duration // ago
+		calls time.Duration // ago
 		facts string
 		want  time.Duration
 	}{
@@ -110,7 +110,7 @@ func TestSettle(t *testing.T) {
 	} {
 		test := func(t *testing.T, w *fakeCluster, l *Lease) {
 			w.Record(1, other)
-			time.Sleep(c.asked)
+			time.Sleep(c.calls)
 			facts := map[string]*atomic.Bool{"silent": &w.silent, "leaderGone": &w.leaderGone,
 				"connected": &w.connected, "joined": &w.joined}
 			for fact := range strings.FieldsSeq(c.facts) {

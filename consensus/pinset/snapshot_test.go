@@ -296,8 +296,8 @@ func TestStateBehindItsSnapshotIsRestored(t *testing.T) {
 // forgotten.
 func TestForeignSnapshot(t *testing.T) {
 	for name, c := range map[string]struct {
-		clients int
-		foreign bool
+		clients  int
+		diverged bool
 	}{
 		"few clients":  {10, true},
 		"many clients": {maxClients, false},
@@ -317,10 +317,10 @@ func TestForeignSnapshot(t *testing.T) {
 			m.Apply(command(t, 50, 255, 2, PinOp(pintest.Plain(5000))))
 			before := dump(t, m.Store)
 			err := restoreBytes(m, takeSnapshot(t, source))
-			if errors.Is(err, ErrDiverged) != c.foreign || errors.Is(fatal, ErrDiverged) != c.foreign {
+			if errors.Is(err, ErrDiverged) != c.diverged || errors.Is(fatal, ErrDiverged) != c.diverged {
 				t.Errorf("got %v, reported %v", err, fatal)
 			}
-			if maps.Equal(dump(t, m.Store), before) != c.foreign {
+			if maps.Equal(dump(t, m.Store), before) != c.diverged {
 				t.Error("the state is not the expected one")
 			}
 		})

@@ -294,11 +294,11 @@ func TestCallAfterARestart(t *testing.T) {
 
 // The host decides about a peer that has stopped responding, although its stream is still open.
 func TestFrozenPeerIsLeftToTheHost(t *testing.T) {
-	for name, answered := range map[string]bool{"it has answered": true, "it never has": false} {
+	for name, replied := range map[string]bool{"it has answered": true, "it never has": false} {
 		t.Run(name, func(t *testing.T) {
 			withRig(t, func(t *testing.T, r *rig) {
 				noticed := 300 * time.Millisecond
-				if answered {
+				if replied {
 					r.mustCall(t, "")
 					noticed = 3 * time.Second
 				}

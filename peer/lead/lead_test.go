@@ -29,7 +29,7 @@ type cluster struct {
 	far    peer.ID // the distant voter, if any
 	old    peer.ID // the voter that reports no links, if any
 	refuse error   // the result of MoveLead
-	asked  int     // calls of MoveLead
+	calls  int     // calls of MoveLead
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -44,7 +44,7 @@ func (c *cluster) Status() consensus.Status {
 }
 
 func (c *cluster) MoveLead(_ context.Context, to peer.ID) (uint64, error) {
-	c.asked++
+	c.calls++
 	if c.refuse == nil && to != c.leader {
 		c.leader, c.term = to, c.term+1
 	}
@@ -82,14 +82,14 @@ const never = 10 * time.Minute
 // function before every check.
 func (c *cluster) expectAttemptAfter(want time.Duration, each ...func(elapsed time.Duration)) {
 	c.t.Helper()
-	d, began, asked := c.selector().LeaderTask(), c.now, c.asked
+	d, began, calls := c.selector().LeaderTask(), c.now, c.calls
 	for ; c.now.Sub(began) < never; c.now = c.now.Add(d.Every) {
 		for _, f := range each {
 			f(c.now.Sub(began))
 		}
 		_, err := d.Do(c.ctx)
 		c.check(err)
-		if c.asked > asked {
+		if c.calls > calls {
 			break
 		}
 	}

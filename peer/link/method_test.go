@@ -68,12 +68,12 @@ type page struct {
 
 // No member hides the replies of the others, whatever is wrong with it.
 func TestCallToAllMembers(t *testing.T) {
-	var question *link.Method[page, string]
+	var method *link.Method[page, string]
 	for _, m := range members("slow", "old", "fine", "fails", "down", "self") {
 		if m.id == "old" {
 			continue
 		}
-		question = link.NewMethod(m, "/q", time.Second,
+		method = link.NewMethod(m, "/q", time.Second,
 			func(ctx context.Context, p page) (string, error) {
 				switch m.id {
 				case "slow":
@@ -84,7 +84,7 @@ func TestCallToAllMembers(t *testing.T) {
 				return fmt.Sprint(string(m.id), p), nil
 			})
 	}
-	replies, err := question.CallAll(t.Context(), page{"a&b", 7})
+	replies, err := method.CallAll(t.Context(), page{"a&b", 7})
 	wants := []string{"down: .*no route", "fails: .*out of order", "fine: fine{a&b 7}",
 		"old: .*404 Not Found", "self: self{a&b 7}", "slow: .*deadline exceeded"}
 	if err != nil || len(replies) != len(wants) {
@@ -111,12 +111,12 @@ func TestMethodKeepsTheKindOfAnError(t *testing.T) {
 		httperr.With(http.StatusNotFound, errors.New("no such snapshot"))) {
 		sent := fmt.Errorf("look it up: %w", cause)
 		all := members("there", "here")
-		var question *link.Method[int, int]
+		var method *link.Method[int, int]
 		for _, m := range all {
-			question = link.NewMethod(m, "/q", 0,
+			method = link.NewMethod(m, "/q", 0,
 				func(context.Context, int) (int, error) { return 0, sent })
 		}
-		_, got := question.Call(t.Context(), all[0].id, 1)
+		_, got := method.Call(t.Context(), all[0].id, 1)
 		want := httperr.Pack(fmt.Errorf("ask peer %s: %w", all[0].id, sent))
 		if httperr.Pack(got) != want {
 			t.Errorf("got %+v, want %+v", httperr.Pack(got), want)

@@ -28,13 +28,13 @@ func TestClusterTrafficIsListedSeparately(t *testing.T) {
 	const size, total, cluster = 10_000, 1_000_000, "/cluster"
 	routes := http.NewServeMux()
 	r := newCallRig(t, true, routes)
-	question := func(m Members, path string) *Method[struct{}, []byte] {
+	method := func(m Members, path string) *Method[struct{}, []byte] {
 		return NewMethod(m, path, 0,
 			func(context.Context, struct{}) ([]byte, error) { return make([]byte, size), nil })
 	}
 	here, there := rigMember{r.from, http.NewServeMux()}, rigMember{r.to, routes}
-	question(there, "/other")
-	question(r.to.ForClusterRPC(there), "/id")
+	method(there, "/other")
+	method(r.to.ForClusterRPC(there), "/id")
 	traffic := func(c *Calls) map[protocol.ID]metrics.Stats {
 		all := map[protocol.ID]metrics.Stats{callProtocol: {TotalIn: total, TotalOut: total}}
 		c.MoveClusterTraffic(all, cluster)
@@ -43,8 +43,8 @@ func TestClusterTrafficIsListedSeparately(t *testing.T) {
 	if _, listed := traffic(r.from)[cluster]; !listed {
 		t.Error("the protocol is not listed before its first call")
 	}
-	for _, q := range []*Method[struct{}, []byte]{question(here, "/other"),
-		question(r.from.ForClusterRPC(here), "/id")} {
+	for _, q := range []*Method[struct{}, []byte]{method(here, "/other"),
+		method(r.from.ForClusterRPC(here), "/id")} {
 		if _, err := q.Call(t.Context(), there.ID(), struct{}{}); err != nil {
 			t.Fatal(err)
 		}

@@ -89,8 +89,8 @@ func TestRequestsEndWithTheirOutcome(t *testing.T) {
 				Members: []peer.ID{"a", "b", "c", "d"}, Need: 2,
 				GiveUp: func(failures []error) bool { return len(failures) > 2 },
 				Call: func(ctx context.Context, id peer.ID) error {
-					err, answers := c.outcomes[id]
-					if !answers {
+					err, replies := c.outcomes[id]
+					if !replies {
 						<-ctx.Done()
 					} else if err == nil {
 						syncs.Sleep(ctx, time.Millisecond) // after the failures
