@@ -289,3 +289,15 @@ func (b *AddressBook) setMember(ctx context.Context, m member) error {
 	}
 	return nil
 }
+
+// ProfileOf returns the fields of a peer's record that determine whether the peer may be a voter.
+func ProfileOf(r pinset.MemberRecord) consensus.Profile {
+	m, err := decodeMember(r)
+	if err != nil {
+		return consensus.Profile{}
+	}
+	if m.Removed {
+		return consensus.Profile{Removed: true}
+	}
+	return consensus.Profile{Slot: m.Slot, Zone: m.Tags["zone"], Edge: m.Edge, MaxVoters: m.Voters}
+}

@@ -93,3 +93,20 @@ func (p *Membership) ForgetDeparted(ctx context.Context, listed []peer.ID) error
 	}
 	return records.Commit(consensus.WithActor(ctx, consensus.ByCluster), p.o.Consensus, ops...)
 }
+
+// DrainingMembers returns the members that give up their pins, from this peer's applied state.
+func DrainingMembers(ctx context.Context, state *consensus.Consensus) ([]peer.ID, error) {
+	all, err := departuresIn(state).All(consensus.WithStale(ctx))
+	if err != nil {
+		return nil, err
+	}
+	var ids []peer.ID
+	for _, r := range all {
+		id, err := peer.Decode(r.ID)
+		if err != nil {
+			return nil, fmt.Errorf("decode peer ID %q: %w", r.ID, err)
+		}
+		ids = append(ids, id)
+	}
+	return ids, nil
+}

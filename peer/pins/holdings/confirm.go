@@ -3,6 +3,7 @@ package holdings
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -61,3 +62,23 @@ func (h *Holdings) IsMissing(ctx context.Context, id peer.ID, c clusterapi.Cid) 
 // lookupTimeout is the timeout of an await that only checks for a pin, without waiting for its
 // fetch.
 const lookupTimeout = 100 * time.Millisecond
+
+// Holders returns the peers whose copies of a pin count. An edge is never among them, even if the
+// pin still lists it.
+func (h *Holdings) Holders(ctx context.Context, pin clusterapi.Pin) ([]peer.ID, error) {
+	if !pin.IsPinEverywhere() && len(pin.Allocations) > 0 {
+		return h.withoutEdges(ctx, pin.Allocations)
+	}
+	members, err := h.o.Pinset.RaftConfig.Peers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return h.withoutEdges(ctx, members)
+}
+
+func (h *Holdings) withoutEdges(ctx context.Context, ids []peer.ID) ([]peer.ID, error) {
+	if h.o.WithoutEdges == nil {
+		return slices.Clone(ids), nil
+	}
+	return h.o.WithoutEdges(ctx, ids)
+}
