@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -99,11 +100,7 @@ func (l *OutageLog) Note(now time.Time, away []string) error {
 			changed = true
 		}
 	}
-	for who := range l.since {
-		if !slices.Contains(away, who) {
-			delete(l.since, who)
-		}
-	}
+	maps.DeleteFunc(l.since, func(who string, _ time.Time) bool { return !slices.Contains(away, who) })
 	for _, who := range away {
 		if l.hasOpenOutage(who) {
 			continue

@@ -87,7 +87,7 @@ func (j *job) checkRequest() error {
 
 // checkNoValues fails if the cluster has values that a restore may replace only with Request.Force.
 func (j *job) checkNoValues(ctx context.Context) error {
-	return j.eachKey(ctx, keyRange{"", endOfKeys}, func(key string) error {
+	return j.eachKey(ctx, keyRange{"", pins.EndOfKeys}, func(key string) error {
 		if !space.Of(key).Overwritten {
 			return errValuesExist
 		}

@@ -21,7 +21,7 @@ import (
 const checkpointLifetime = 24 * time.Hour
 
 // allKeysDone is a value for checkpoint.LastKey that sorts after every key, and so means that all
-// keys are restored. Unlike endOfKeys it is valid UTF-8, so JSON can store it.
+// keys are restored. Unlike pins.EndOfKeys it is valid UTF-8, so JSON can store it.
 const allKeysDone = "\x7f"
 
 // checkpoint is the record of an unfinished restore.

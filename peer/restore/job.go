@@ -279,7 +279,7 @@ func (j *job) decrypting(f func(backup.Value) error) func(backup.Value) error {
 
 // savedValues implements Source.Values.
 func (j *job) savedValues(spaces []string, f func(key string, data []byte) error) error {
-	end := slices.MaxFunc(spaces, compareSpaces) + "/" + endOfKeys
+	end := slices.MaxFunc(spaces, compareSpaces) + "/" + pins.EndOfKeys
 	// refused keeps the callback's error apart, because backup.Read would add a line number to it.
 	var refused error
 	_, err := backup.Read(j.Open(), backup.Visitor{

@@ -201,8 +201,8 @@ func (m *pinMerge) flushIfFull() error {
 
 // end handles the cluster's pins that come after the last one of the backup.
 func (m *pinMerge) end() error {
-	// endOfKeys sorts after every CID, so this visits all remaining pins of the cluster.
-	if _, _, err := m.current.advance(endOfKeys, m.notInBackup); err != nil {
+	// pins.EndOfKeys sorts after every CID, so this visits all remaining pins of the cluster.
+	if _, _, err := m.current.advance(pins.EndOfKeys, m.notInBackup); err != nil {
 		return err
 	}
 	return m.flush()

@@ -16,9 +16,6 @@ const (
 	atomicBytes = 6 << 20
 )
 
-// endOfKeys is greater than every key, because keys are UTF-8.
-const endOfKeys = "\xff"
-
 // errStopped is returned by a callback to end an iteration early.
 var errStopped = errors.New("the listing was stopped")
 

@@ -56,13 +56,13 @@ type keyRange struct{ from, to string }
 // ranges returns the ranges of keys that the restore may change, in order.
 func (j *job) ranges() (all []keyRange) {
 	if j.part == nil {
-		return []keyRange{{"", endOfKeys}}
+		return []keyRange{{"", pins.EndOfKeys}}
 	}
 	for _, key := range j.part.Keys {
 		all = append(all, keyRange{key, key + "\x00"})
 	}
 	for _, prefix := range j.part.Prefixes {
-		all = append(all, keyRange{prefix, prefix + endOfKeys})
+		all = append(all, keyRange{prefix, prefix + pins.EndOfKeys})
 	}
 	slices.SortFunc(all, func(a, b keyRange) int { return strings.Compare(a.from, b.from) })
 	return slices.Compact(all)
@@ -123,7 +123,7 @@ func (r Rules) covers(key string) bool { return slices.Contains(r.Spaces, spaceO
 // end handles the cluster's keys that come after the last one of the backup. Further calls do
 // nothing.
 func (m *valueMerge) end() error {
-	if _, _, err := m.current.advance(endOfKeys, m.notInBackup); err != nil {
+	if _, _, err := m.current.advance(pins.EndOfKeys, m.notInBackup); err != nil {
 		return err
 	}
 	return m.flush()

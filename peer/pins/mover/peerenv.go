@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -208,11 +209,9 @@ func (w *PeerEnv) CheckCopies(ctx context.Context, requests []CopyRequest) []Cop
 		}
 		return CopyReply{Copy: Fetching, Blocks: reply.Blocks}
 	})
-	for _, reply := range replies {
-		if reply.Copy == Unknown { // a failure may come at once, and the mover would spin
-			syncs.Sleep(ctx, copyCheckTimeout-time.Since(began))
-			break
-		}
+	// A failure may come at once, and the mover would spin.
+	if slices.ContainsFunc(replies, func(r CopyReply) bool { return r.Copy == Unknown }) {
+		syncs.Sleep(ctx, copyCheckTimeout-time.Since(began))
 	}
 	return replies
 }

@@ -45,7 +45,7 @@ func (m *Mover) beginRound(ctx context.Context) error {
 	m.schedule.began = began
 	m.schedule.scanTime = m.env.Now().Sub(began)
 	m.round = &round{planner: p.newPass(), planSummary: found, scanned: found.pins == 0}
-	m.noteSummary(found, s)
+	m.noteSummary(found)
 	return m.env.ForgetDeparted(ctx, slices.Collect(maps.Keys(found.listed)))
 }
 
@@ -160,7 +160,7 @@ func (m *Mover) endRound(s ClusterState) {
 		m.schedule.stage = next
 	default:
 		m.schedule.backOff(now, r.blocked())
-		m.noteIdle(s)
+		m.noteIdle()
 	}
 }
 

@@ -36,7 +36,7 @@ func (m *Mover) Totals() Totals {
 // this peer became the leader. It never waits.
 func (m *Mover) Status() *api.Transfers { return m.status.Load() }
 
-func (m *Mover) noteSummary(found planSummary, s ClusterState) {
+func (m *Mover) noteSummary(found planSummary) {
 	p := &m.progress
 	if found.unplaced > p.last.unplaced {
 		m.logger.Warn("too few peers have room to replace the lost holders of pins", "pins",
@@ -78,7 +78,7 @@ func (m *Mover) noteEnd(mv *move, err error) {
 }
 
 // noteIdle logs the finished moves, and ends the calls of Rebalance.
-func (m *Mover) noteIdle(s ClusterState) {
+func (m *Mover) noteIdle() {
 	p := m.progress
 	if p.moves > 0 {
 		m.logger.Info("changed the holders of pins", "pins", p.moves, "copied", human.Size(p.copied),

@@ -115,9 +115,7 @@ func weight(m Member) float64 {
 	return max(1, freeSpace*free*free/(1+float64(m.Queue)/longQueue))
 }
 
-// worst returns the holder that the pin needs least.
-func (d *draft) worst() Member { return d.worstOf(d.staying) }
-
+// worstOf returns the holder that the pin needs least.
 func (d *draft) worstOf(holders []Member) Member {
 	return slices.MaxFunc(holders, func(a, b Member) int {
 		return cmp.Or(

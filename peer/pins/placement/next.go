@@ -128,7 +128,7 @@ func (d *draft) dropLeaving() {
 // trim drops the worst holders while more than the maximum are counted.
 func (d *draft) trim(counted int) {
 	for ; counted > d.Max; counted-- {
-		d.drop(d.worst().ID, Trim)
+		d.drop(d.worstOf(d.staying).ID, Trim)
 	}
 }
 
