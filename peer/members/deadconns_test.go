@@ -112,9 +112,7 @@ func newWatchedPair(t *testing.T, oldServer bool) *watchedPair {
 	p.linkConn, p.nodeConn = p.dial(p.home.peer, p.link), p.dial(p.home.node, p.nodes)
 	for range 5 { // the streams of a member, which make libp2p prefer this connection
 		_, err := link.SingleConnHost(p.home.peer, p.linkConn).NewStream(t.Context(), "", serviceProtocol)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 	}
 	server := Hello{Node: p.server.node.ID(), Capability: capability.Finishing}
 	if !oldServer {
@@ -147,9 +145,7 @@ func (h hostPair) watch(t *testing.T, other peer.AddrInfo, hello Hello) {
 
 func (p *watchedPair) dial(from host.Host, to *relay) network.Conn {
 	p.t.Helper()
-	if err := from.Connect(p.t.Context(), to.AddrInfo); err != nil {
-		p.t.Fatal(err)
-	}
+	testkit.Must(p.t, from.Connect(p.t.Context(), to.AddrInfo))
 	return from.Network().ConnsToPeer(to.ID)[0]
 }
 

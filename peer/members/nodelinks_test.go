@@ -6,12 +6,11 @@ import (
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	ma "github.com/multiformats/go-multiaddr"
-
-	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/test/testkit"
@@ -30,9 +29,7 @@ func newNode(t testing.TB) *core.IpfsNode {
 func TestLinksAreToTheProcessThatIsThere(t *testing.T) {
 	here, there := newNode(t), newNode(t)
 	l, err := newNodeLinks(here, newHost(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	hello := Hello{Node: there.Identity, NodeAddrs: ipfs.Addrs(there), Process: "first"}
 	conn := func() network.Conn {
 		t.Helper()
@@ -43,9 +40,7 @@ func TestLinksAreToTheProcessThatIsThere(t *testing.T) {
 	}
 	join := func() {
 		t.Helper()
-		if err := l.connect(t.Context(), "", hello); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, l.connect(t.Context(), "", hello))
 	}
 	if err := there.PeerHost.Connect(t.Context(), peer.AddrInfo{ID: here.Identity,
 		Addrs: here.PeerHost.Addrs()}); err != nil {
@@ -78,9 +73,7 @@ func TestLinksAreToTheProcessThatIsThere(t *testing.T) {
 // before an operator removes it.
 func TestBlocksAreForMembers(t *testing.T) {
 	l, err := newNodeLinks(newNode(t), newHost(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	node := testkit.PeerID(t)
 	expect := func(when string, want bool) {
 		t.Helper()
@@ -108,9 +101,7 @@ func TestBlocksAreForMembers(t *testing.T) {
 func TestNodesOutOfReach(t *testing.T) {
 	here, there := newNode(t), newNode(t)
 	l, err := newNodeLinks(here, newHost(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	hello := Hello{Node: there.Identity, Process: "first", NodeAddrs: []clusterapi.Multiaddr{
 		clusterapi.NewMultiaddrWithValue(ma.StringCast("/ip4/127.0.0.1/udp/9/quic-v1"))}}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)

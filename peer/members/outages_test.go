@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestOutageLogRecordsAbsences(t *testing.T) {
@@ -26,9 +27,7 @@ func TestOutageLogRecordsAbsences(t *testing.T) {
 		if second >= 50 {
 			away = append(away, "c")
 		}
-		if err := l.Note(at(second), away); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, l.Note(at(second), away))
 	}
 	want := []api.Outage{{Peer: "b", From: at(10), To: at(30)}, {Peer: "c", From: at(50)}}
 	if got := l.All(); !slices.Equal(got, want) {
@@ -36,9 +35,7 @@ func TestOutageLogRecordsAbsences(t *testing.T) {
 	}
 
 	// This peer was down for a minute and did not watch c.
-	if err := os.Chtimes(path, at(60), at(60)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Chtimes(path, at(60), at(60)))
 	want[1].To = at(60)
 	want = append(want, api.Outage{Peer: "self", From: at(60), To: at(120)})
 	got := open(t, path, at(120)).All()
@@ -52,18 +49,14 @@ func TestOutageLogRecordsAbsences(t *testing.T) {
 func open(t *testing.T, path string, now time.Time) *OutageLog {
 	t.Helper()
 	l, err := OpenOutageLog(path, "self", now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return l
 }
 
 // A peer starts although its log is damaged.
 func TestDamagedOutageLog(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "outages.json")
-	if err := os.WriteFile(path, []byte(`[{"peer": "b`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(path, []byte(`[{"peer": "b`), 0o600))
 	if got := open(t, path, time.Now()).All(); len(got) > 0 {
 		t.Errorf("it has %v", got)
 	}
@@ -77,9 +70,7 @@ func TestUnwritableOutageLog(t *testing.T) {
 	if err := l.Note(now, nil); err == nil {
 		t.Error("the log was saved in a missing directory")
 	}
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Mkdir(dir, 0o700))
 	if err := l.Note(now, nil); err != nil {
 		t.Error(err)
 	}
@@ -92,18 +83,12 @@ func TestUnwritableOutageLog(t *testing.T) {
 func TestStoredOutages(t *testing.T) {
 	const ended = `{"peer":"b","from":"2026-03-01T10:00:00Z","to":"2026-03-01T10:01:00Z"}`
 	path := filepath.Join(t.TempDir(), "outages.json")
-	if err := os.WriteFile(path, []byte("["+ended+"]"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(path, []byte("["+ended+"]"), 0o600))
 	start := time.Date(2026, 3, 1, 11, 0, 0, 0, time.UTC)
-	if err := os.Chtimes(path, start, start); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Chtimes(path, start, start))
 	l := open(t, path, start)
 	for _, now := range []time.Time{start, start.Add(OutageGrace)} {
-		if err := l.Note(now, []string{""}); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, l.Note(now, []string{""}))
 	}
 	want := "[" + ended + `,{"peer":"","from":"2026-03-01T11:00:00Z"}]`
 	if got, err := os.ReadFile(path); err != nil || string(got) != want {

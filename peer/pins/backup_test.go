@@ -9,6 +9,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/pins/backup"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -38,9 +39,7 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 	for i, owners := range [][]consensus.Owner{{ann, bob, {}}, {bob}, {{}}} {
 		for _, who := range owners {
 			entry, err := old.o.Consensus.Local().Entry(t.Context(), pins[i].Cid)
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			claim := who.ClaimOf(who.Name)
 			claim.Pin = pins[i]
 			claim.Pin.Name = "of " + who.Name
@@ -58,9 +57,7 @@ func TestRestoreGivesPinsBackToTheirOwners(t *testing.T) {
 	}
 	for what, before := range map[string][]backup.Pin{"an empty cluster": nil,
 		"a cluster with other owners": pintest.Unowned(pins...)} {
-		if err := fresh.restorePins(consensus.AsOperator(t.Context()), before, nil); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, fresh.restorePins(consensus.AsOperator(t.Context()), before, nil))
 		if err := fresh.restorePins(consensus.WithOwner(t.Context(), consensus.Owner{Name: "user root",
 			MaxPins: 1}), saved, nil); err != nil {
 			t.Fatal(err)

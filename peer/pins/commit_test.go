@@ -18,9 +18,7 @@ func TestUpdateToTheSameCIDKeepsTheOptions(t *testing.T) {
 	// Without a pin there is nothing to copy, so the request's options count.
 	_, err := r.Pin(ctx, c, clusterapi.PinOptions{PinUpdate: c, Name: "site", ExpireAt: expiry,
 		Metadata: map[string]string{"k": "v"}, ReplicationFactorMin: -1, ReplicationFactorMax: -1})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for _, name := range []struct{ given, want string }{{"", "site"}, {"renamed", "renamed"}} {
 		pin, err := r.Pin(ctx, c, clusterapi.PinOptions{PinUpdate: c, Name: name.given})
 		if err != nil || pin.Name != name.want || pin.Metadata["k"] != "v" ||

@@ -37,9 +37,7 @@ func start(t *testing.T) *running {
 	<-c.Ready(t.Context())
 	node, log := ipfstest.New(t), slog.New(slog.DiscardHandler)
 	local, err := ipfs.NewLocalPins(node, reach.Rule{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	alive := func(id peer.ID) bool { return id == h.ID() }
 	var status *holdings.Holdings
 	follows := reconcile.New(reconcile.Options{ID: h.ID(), Node: node, Pins: local, Feed: c,
@@ -69,9 +67,7 @@ func (r *running) addTree(name string) (root, leaf *merkledag.ProtoNode) {
 	r.t.Helper()
 	root, leaf, other := testkit.Tree(r.t, name)
 	for _, n := range []*merkledag.ProtoNode{root, leaf, other} {
-		if err := r.node.DAG.Add(r.t.Context(), n); err != nil {
-			r.t.Fatal(err)
-		}
+		testkit.Must(r.t, r.node.DAG.Add(r.t.Context(), n))
 	}
 	return root, leaf
 }

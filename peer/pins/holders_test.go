@@ -22,18 +22,14 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 	pin := clusterapi.PinWithOpts(clusterapi.NewCid(root.Cid()),
 		clusterapi.PinOptions{ReplicationFactorMin: 1, ReplicationFactorMax: 1})
 	pin.Allocations = append(pin.Allocations, testkit.PeerID(t))
-	if err := r.o.Node.PinLocally(consensus.AsOperator(t.Context()), pin); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.o.Node.PinLocally(consensus.AsOperator(t.Context()), pin))
 	if _, err := r.o.Consensus.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
 		pinset.PinOp(pin)); err != nil {
 		t.Fatal(err)
 	}
 	stays := func(want bool) {
 		t.Helper()
-		if err := r.o.Reconciler.DropUnwanted(consensus.AsOperator(t.Context())); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, r.o.Reconciler.DropUnwanted(consensus.AsOperator(t.Context())))
 		ipfstest.Collect(t, r.node, r.o.Node)
 		if has, err := r.node.Blockstore.Has(t.Context(), leaf.Cid()); err != nil || has != want {
 			t.Errorf("the leaf is here: %t, %v; want %t", has, err, want)
@@ -44,9 +40,7 @@ func TestBlocksForOthersStayUntilTheyHaveThem(t *testing.T) {
 		t.Errorf("await: %v", err)
 	}
 	stays(true)
-	if err := r.ForNode().Unpin(consensus.AsOperator(t.Context()), root.Cid()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.ForNode().Unpin(consensus.AsOperator(t.Context()), root.Cid()))
 	stays(false)
 }
 

@@ -18,9 +18,7 @@ func TestWaitingPinKeepsItsBlocks(t *testing.T) {
 	r := start(t)
 	root, leaf, other := testkit.Tree(t, "waits")
 	for _, n := range []ipld.Node{root, other} {
-		if err := r.node.DAG.Add(t.Context(), n); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, r.node.DAG.Add(t.Context(), n))
 	}
 	pinned, progress := make(chan error), new(merkledag.ProgressTracker)
 	go func() {
@@ -31,9 +29,7 @@ func TestWaitingPinKeepsItsBlocks(t *testing.T) {
 	testkit.Eventually(t, time.Minute, "the fetch has two blocks",
 		func() bool { return progress.Value() == 2 })
 	ipfstest.Collect(t, r.node, r.o.Node)
-	if err := r.node.DAG.Add(t.Context(), leaf); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.node.DAG.Add(t.Context(), leaf))
 	if err := <-pinned; err != nil {
 		t.Error(err)
 	}

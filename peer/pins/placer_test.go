@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/peer/pins/backup"
 	"github.com/underlay/underlay/peer/pins/placement"
 	"github.com/underlay/underlay/peer/pins/replication"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -63,9 +64,7 @@ func TestRestoreIntoOtherMembers(t *testing.T) {
 			saved := lostPins(i*pins, pins)
 			ctx, restore := consensus.AsOperator(t.Context()), r.BeginRestore(nil)
 			for batch := range slices.Chunk(saved, 100) {
-				if err := restore.Commit(ctx, batch, nil, nothingStays); err != nil {
-					t.Fatal(err)
-				}
+				testkit.Must(t, restore.Commit(ctx, batch, nil, nothingStays))
 			}
 			given := r.bytesByHolder(ctx, t, saved)
 			for i, m := range members {
@@ -88,9 +87,7 @@ func TestRestoreKeepsVersionsTogether(t *testing.T) {
 	}
 	ctx, restore := consensus.AsOperator(t.Context()), r.BeginRestore(nil)
 	for batch := range slices.Chunk(saved, 3) {
-		if err := restore.Commit(ctx, batch, nil, nothingStays); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, restore.Commit(ctx, batch, nil, nothingStays))
 	}
 	given := slices.Collect(maps.Values(r.bytesByHolder(ctx, t, saved)))
 	if !slices.Equal(given, []uint64{60, 60}) {
@@ -103,9 +100,7 @@ func (r *running) bytesByHolder(ctx context.Context, t *testing.T,
 	t.Helper()
 	given := make(map[peer.ID]uint64)
 	pins, err := r.o.Consensus.Pins(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for _, s := range saved {
 		pin, err := pins.Get(ctx, s.Cid)
 		if err != nil || len(pin.Allocations) == 0 || pin.ReplicationFactorMin != 2 {
@@ -125,9 +120,7 @@ func TestRepairWithFewerPeersThanCopies(t *testing.T) {
 	w.withMembers(9000)
 	w.Allocator.policy = replication.New(w.o.Consensus, replication.Copies{Min: 2, Max: 2})
 	w.albums.roots = []Root{w.root}
-	if err := w.Repair(w.ctx, noQuota()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, w.Repair(w.ctx, noQuota()))
 	if err := w.o.Consensus.Barrier(w.ctx); err != nil || w.claims() == "" {
 		t.Errorf("the record has no claim, %v", err)
 	}

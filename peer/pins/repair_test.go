@@ -15,6 +15,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // albums is a resource whose roots a test sets.
@@ -64,9 +65,7 @@ type withAlbum struct {
 func startWithAlbum(t *testing.T) withAlbum {
 	r := start(t)
 	w := withAlbum{running: r, albums: &albums{}, ctx: consensus.AsOperator(t.Context())}
-	if err := r.Resources.Register(w.albums); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.Resources.Register(w.albums))
 	return w.about("content")
 }
 
@@ -87,18 +86,14 @@ func (w withAlbum) use(owner string, n int) {
 		func(context.Context) ([]records.Use, []pinset.Op, error) {
 			return uses, nil, nil
 		})
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	testkit.Must(w.t, err)
 }
 
 // claims describes the claims on the content as "owner of account: uses".
 func (w withAlbum) claims() (described string) {
 	w.t.Helper()
 	entry, err := w.o.Consensus.Local().Entry(w.ctx, w.root.Cid)
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	testkit.Must(w.t, err)
 	for _, c := range entry.Claims {
 		described += fmt.Sprintf("[%s of %s: %d]", c.Owner, consensus.AccountOf(c), records.Uses(c.Pin))
 	}
@@ -152,9 +147,7 @@ func TestRepairDuringAWrite(t *testing.T) {
 		w.albums.roots = append(w.albums.roots, w.root)
 		w.use(w.root.Owner, 1)
 	})
-	if err := w.Repair(w.ctx, noQuota()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, w.Repair(w.ctx, noQuota()))
 	if got, want := w.claims(), "[of albums holiday of ann: 2]"; got != want {
 		t.Errorf("the claims are %s, want %s", got, want)
 	}
@@ -170,9 +163,7 @@ func TestRepairDuringTwoWrites(t *testing.T) {
 		w.use(w.root.Owner, 1)
 		w.albums.roots = append(w.albums.roots, w.root)
 	})
-	if err := w.Repair(w.ctx, noQuota()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, w.Repair(w.ctx, noQuota()))
 	if got, want := w.claims(), "[of albums holiday of ann: 2]"; got != want {
 		t.Errorf("the claims are %s, want %s", got, want)
 	}
@@ -237,9 +228,7 @@ func (k kindOnly) Kind() Kind { return k.kind }
 
 func TestRegisterRefusesFaultyKinds(t *testing.T) {
 	var reg Registry
-	if err := reg.Register(&albums{}); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, reg.Register(&albums{}))
 	for want, kind := range map[string]Kind{
 		"needs both Name and One":   {Name: "songs"},
 		"use consensus.ClaimPrefix": {Name: "songs", Singular: "a song", ClaimPrefix: "song "},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/peer/pins/backup"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
@@ -124,14 +125,10 @@ func (row restoreCase) run(t *testing.T, r *running, first int, withUse bool) {
 	pins, holders := row.backUp(t, r.o.ID, first, withUse)
 	ctx, restore := consensus.AsOperator(t.Context()), r.BeginRestore(holders)
 	for batch := range slices.Chunk(pins, 40) {
-		if err := restore.Commit(ctx, batch, nil, nothingStays); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, restore.Commit(ctx, batch, nil, nothingStays))
 	}
 	restored, err := r.o.Consensus.Pins(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for i := range pins {
 		pins[i].Pin, err = restored.Get(ctx, pins[i].Cid)
 		on := pins[i].Allocations

@@ -38,12 +38,8 @@ func (r *running) supply(block ipld.Node, meanwhile func() error) {
 	testkit.Eventually(r.t, 20*time.Second, "a fetch wants the block", func() bool {
 		return slices.Contains(r.node.Bitswap.GetWantlist(), block.Cid())
 	})
-	if err := meanwhile(); err != nil {
-		r.t.Fatal(err)
-	}
-	if err := r.node.DAG.Add(r.t.Context(), block); err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.Must(r.t, meanwhile())
+	testkit.Must(r.t, r.node.DAG.Add(r.t.Context(), block))
 }
 
 // The shared block is removed, so a request that visits it waits.
@@ -66,16 +62,10 @@ func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 			r := start(t)
 			ipfstest.Check(t, r.node, r.o.Node)
 			first, shared := r.addTree("first")
-			if err := r.publish(first, clusterapi.CidUndef); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, r.publish(first, clusterapi.CidUndef))
 			second, added := testkit.NextVersion(t, first)
-			if err := r.node.DAG.Add(t.Context(), second); err != nil {
-				t.Fatal(err)
-			}
-			if err := r.node.Blockstore.DeleteBlock(t.Context(), shared.Cid()); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, r.node.DAG.Add(t.Context(), second))
+			testkit.Must(t, r.node.Blockstore.DeleteBlock(t.Context(), shared.Cid()))
 			published := make(chan error, 1)
 			go func() { published <- r.publish(second, clusterapi.NewCid(first.Cid())) }()
 			if remove != nil {
@@ -83,9 +73,7 @@ func TestRequestVisitsOnlyTheNewBlocksOfAVersion(t *testing.T) {
 				added = shared
 			}
 			r.supply(added, func() error { return nil })
-			if err := <-published; err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, <-published)
 			entry, err := r.o.Consensus.Local().Entry(t.Context(), clusterapi.NewCid(second.Cid()))
 			if err != nil || entry.Previous.Cid != first.Cid() {
 				t.Errorf("the holders learn of the earlier version %v, %v", entry.Previous, err)
@@ -101,9 +89,7 @@ func TestSpillTargetMeasuresExactlyOnlyForAQuota(t *testing.T) {
 	second, added := testkit.NextVersion(t, first)
 	err := errors.Join(r.publish(first, clusterapi.CidUndef),
 		r.node.DAG.AddMany(t.Context(), []ipld.Node{second, added}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	bytes := uint64(len(second.RawData()) + len(shared.RawData()) + len(added.RawData()))
 	for name, row := range map[string]struct {
 		previous  clusterapi.Cid
@@ -130,9 +116,7 @@ func TestSpillTargetMeasuresExactlyOnlyForAQuota(t *testing.T) {
 func TestSpillTargetGivesUpEarly(t *testing.T) {
 	r := start(t)
 	root, leaf := r.addTree("incomplete")
-	if err := r.node.Blockstore.DeleteBlock(t.Context(), leaf.Cid()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, r.node.Blockstore.DeleteBlock(t.Context(), leaf.Cid()))
 	for name, row := range map[string]struct {
 		quota       uint64
 		idleTimeout time.Duration

@@ -6,7 +6,8 @@ import (
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
-	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // connectedHosts returns two hosts on loopback that are connected.
@@ -27,8 +28,6 @@ func connectedHosts(t testing.TB) (a, b host.Host) {
 		hosts[i] = h
 	}
 	a, b = hosts[0], hosts[1]
-	if err := a.Connect(t.Context(), peer.AddrInfo{ID: b.ID(), Addrs: b.Addrs()}); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Connect(t, a, b)
 	return a, b
 }

@@ -27,9 +27,7 @@ func queriedPins(t *testing.T, n int) []clusterapi.Pin {
 	var pins []clusterapi.Pin
 	for i := range n {
 		hash, err := multihash.Sum([]byte{byte(i)}, multihash.SHA2_256, -1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		pin := clusterapi.PinCid(clusterapi.NewCid(cid.NewCidV1(cid.Raw, hash)))
 		pin.ReplicationFactorMin, pin.ReplicationFactorMax = -1, -1
 		pin.Timestamp = time.Unix(int64(i+1), 0)

@@ -23,6 +23,7 @@ import (
 
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/pins/reconcile"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // BenchmarkCall compares the ways in which a member could ask another one: a method and a feed on a
@@ -38,9 +39,7 @@ func BenchmarkCall(b *testing.B) {
 		call := way.open(b)
 		b.Run(way.name+"/one", func(b *testing.B) {
 			for b.Loop() {
-				if err := call(b.Context()); err != nil {
-					b.Fatal(err)
-				}
+				testkit.Must(b, call(b.Context()))
 			}
 		})
 		b.Run(way.name+"/64", func(b *testing.B) {
@@ -67,9 +66,7 @@ func BenchmarkBody(b *testing.B) {
 		b.Run(fmt.Sprint("http", version), func(b *testing.B) {
 			b.SetBytes(int64(len(body)))
 			for b.Loop() {
-				if err := post(b.Context(), body); err != nil {
-					b.Fatal(err)
-				}
+				testkit.Must(b, post(b.Context(), body))
 			}
 		})
 	}
@@ -117,9 +114,7 @@ func membersOn(t testing.TB) (here, there host.Host) {
 	var hosts [2]host.Host
 	for i := range hosts {
 		key, _, err := crypto.GenerateEd25519Key(rand.Reader)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		if hosts[i], err = link.OpenHost(link.HostOptions{Listen: "127.0.0.1:0", Key: key,
 			Secrets:   link.NewSecrets(bytes.Repeat([]byte{1}, 32)),
 			Bandwidth: metrics.NewBandwidthCounter()}); err != nil {
@@ -191,8 +186,6 @@ func (streamConn) RemoteAddr() net.Addr { return nil }
 func processorTime(t testing.TB) time.Duration {
 	t.Helper()
 	var used syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }

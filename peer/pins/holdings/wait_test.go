@@ -100,9 +100,7 @@ func TestHolderThatSaysGone(t *testing.T) {
 				_, err = state.Commit(consensus.AsOperator(t.Context()), consensus.CommitOptions{},
 					c.then(pin, testkit.PeerID(t)))
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, err)
 			err = h.WaitForCopies(consensus.AsOperator(t.Context()),
 				CommittedPin{Pin: pin, Index: done.Index, HeldLocally: true}, 2)
 			if c.acked && err != nil || !c.acked && !errors.Is(err, ErrTooFewHolders) {

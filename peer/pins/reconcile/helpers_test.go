@@ -219,9 +219,7 @@ func newRig(t testing.TB) *rig {
 		return nil
 	})
 	pins, err := ipfs.NewLocalPins(node, reach.Rule{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	g := &rig{feed: newFeed(t), node: node, pins: pins, dir: dir, t: t,
 		confirm: func(clusterapi.Pin) bool { return true }}
 	g.Reconciler = New(Options{

@@ -12,6 +12,8 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestFollowsThePinset(t *testing.T) {
@@ -43,9 +45,7 @@ func TestFetchesFromTheNodesOfOthers(t *testing.T) {
 	source, g := newRig(t), startRig(t)
 	tr := source.addTree("elsewhere")
 	info := peer.AddrInfo{ID: source.node.Identity, Addrs: source.node.PeerHost.Addrs()}
-	if err := g.node.PeerHost.Connect(t.Context(), info); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, g.node.PeerHost.Connect(t.Context(), info))
 	g.feed.set(tr.pin(clusterapi.PinModeRecursive))
 	g.awaitLocal(tr.pin(0), clusterapi.IPFSPinStatusRecursive)
 	if has, err := g.node.Blockstore.Has(t.Context(), tr.right.Cid()); err != nil || !has {
@@ -96,9 +96,7 @@ func TestScanWaitsForCapacity(t *testing.T) {
 	var pins []clusterapi.Pin
 	for i := range maxScanned + 3*scanPage/2 {
 		content, err := multihash.Sum(fmt.Appendf(nil, "block %d", i), multihash.IDENTITY, -1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		everywhere := clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}
 		pins = append(pins, clusterapi.PinWithOpts(clusterapi.NewCid(cid.NewCidV1(cid.Raw, content)),
 			everywhere))
@@ -154,9 +152,7 @@ func TestLeavesRemotePinsAlone(t *testing.T) {
 	elsewhere, reassigned, wanted := source.addTree("elsewhere"), g.addTree("reassigned"),
 		g.addTree("wanted")
 	info := peer.AddrInfo{ID: source.node.Identity, Addrs: source.node.PeerHost.Addrs()}
-	if err := g.node.PeerHost.Connect(t.Context(), info); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, g.node.PeerHost.Connect(t.Context(), info))
 	g.feed.set(reassigned.pinOn(self))
 	g.awaitLocal(reassigned.pin(0), clusterapi.IPFSPinStatusRecursive)
 

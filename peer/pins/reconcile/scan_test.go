@@ -13,6 +13,7 @@ import (
 
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
@@ -32,9 +33,7 @@ func (g *rig) addMember(blocks []ipld.Node) {
 	member := ipfstest.New(g.t)
 	for node, to := range map[*core.IpfsNode]*core.IpfsNode{g.node: member, member: g.node} {
 		members, err := ipfs.Members(node)
-		if err != nil {
-			g.t.Fatal(err)
-		}
+		testkit.Must(g.t, err)
 		members.Admit(to.Identity, "")
 	}
 	err := member.DAG.AddMany(g.t.Context(), blocks)
@@ -42,9 +41,7 @@ func (g *rig) addMember(blocks []ipld.Node) {
 		err = g.node.PeerHost.Connect(g.t.Context(),
 			peer.AddrInfo{ID: member.Identity, Addrs: member.PeerHost.Addrs()})
 	}
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	testkit.Must(g.t, err)
 }
 
 // A pin whose root is fetched alone is read twice. A root that no member has must delay no others.

@@ -8,6 +8,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
@@ -15,14 +16,10 @@ import (
 func (g *rig) survives(tr tree) bool {
 	g.t.Helper()
 	ctx := g.t.Context()
-	if err := g.DropUnwanted(ctx); err != nil {
-		g.t.Fatal(err)
-	}
+	testkit.Must(g.t, g.DropUnwanted(ctx))
 	ipfstest.Collect(g.t, g.node, g.pins)
 	has, err := g.node.Blockstore.Has(ctx, tr.left.Cid())
-	if err != nil {
-		g.t.Fatal(err)
-	}
+	testkit.Must(g.t, err)
 	return has
 }
 

@@ -18,9 +18,7 @@ func (g *rig) twoVersions() (first, second tree) {
 	first = g.addTree("first")
 	g.feed.set(first.pin(clusterapi.PinModeRecursive))
 	g.awaitLocal(first.pin(clusterapi.PinModeRecursive), clusterapi.IPFSPinStatusRecursive)
-	if err := g.node.Blockstore.DeleteBlock(g.t.Context(), first.left.Cid()); err != nil {
-		g.t.Fatal(err)
-	}
+	testkit.Must(g.t, g.node.Blockstore.DeleteBlock(g.t.Context(), first.left.Cid()))
 	second.left = first.left
 	second.root, second.right = testkit.NextVersion(g.t, first.root)
 	g.add(second.root)
