@@ -132,13 +132,13 @@ func TestWhatIsHeldIsNotAskedAgain(t *testing.T) {
 	r.cluster.becomes(cidOf(t, 3), pinstatus.Holder{Status: clusterapi.TrackerStatusPinning})
 	before := r.cluster.queries()
 	if got := r.list(""); got.Count != 9 || r.cluster.queries() != before+10 {
-		t.Errorf("%d are pinned, %d questions", got.Count, r.cluster.queries()-before)
+		t.Errorf("%d are pinned, %d queries", got.Count, r.cluster.queries()-before)
 	}
 	if _, err := r.settle(consensus.AsOperator(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	before = r.cluster.queries()
 	if got := r.list(""); got.Count != 9 || r.cluster.queries() != before+1 {
-		t.Errorf("later %d are pinned, %d questions", got.Count, r.cluster.queries()-before)
+		t.Errorf("later %d are pinned, %d queries", got.Count, r.cluster.queries()-before)
 	}
 }

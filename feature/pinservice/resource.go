@@ -40,7 +40,7 @@ func (s *Service) Roots(ctx context.Context, f func(pins.Root) error) error {
 // status failed.
 func (*Service) Needs(context.Context, pinset.Claim) error { return nil }
 
-// RestoreRules implements restore.Keeper. It names the requests, and keeps their claims.
+// RestoreRules implements restore.RuleProvider. It names the requests, and keeps their claims.
 func (s *Service) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
 	rules := restore.DescribeOnly(func(key string, data []byte) (kind, name string) {
 		if !strings.HasPrefix(key, recordSpace) {

@@ -60,7 +60,7 @@ func TestSettling(t *testing.T) {
 		t.Fatal("it does not end")
 	}
 	if r.waiting() != 1 || r.cluster.queries() != asked {
-		t.Errorf("a follower settled pins: %d wait, %d questions", r.waiting(),
+		t.Errorf("a follower settled pins: %d wait, %d queries", r.waiting(),
 			r.cluster.queries()-asked)
 	}
 }

@@ -51,7 +51,7 @@ func withAcks(next http.Handler) http.Handler {
 
 // heldResponse is the response to one command. It sends output immediately, with three exceptions:
 //
-//   - during an upload through a proxy; see upload.Streams;
+//   - during an upload through a proxy; see upload.CanStream;
 //   - behind a proxy, while the output is short and may end in an error; see failsAfterItems;
 //   - after the command has pinned something, because the client must not see a pin that is not yet
 //     acknowledged. Uploads are exempt: a client may wait for the output of one file before it
