@@ -27,8 +27,8 @@ import (
 const Root = "/ui/"
 
 // securityPolicy is the Content-Security-Policy of every page.
-const securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; " +
-	"connect-src 'self'; form-action 'self'; " +
+const securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; " +
+	"img-src 'self' data:; connect-src 'self'; form-action 'self'; " +
 	"frame-ancestors 'none'; base-uri 'none'"
 
 // Options has the console's dependencies on other features and on the daemon. All fields are

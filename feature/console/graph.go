@@ -77,8 +77,8 @@ func newGraph(links link.Replies[api.Links]) graphData {
 			pair := q.Label + " and " + p.Label
 			add(betweenPeers, linkState(peersConnected(links, i, j), peersConnected(links, j, i)), pair,
 				p.At, q.At)
-			add(betweenNodes, linkState(nodesConnected(links, i, j), nodesConnected(links, j, i)), "nodes of "+pair,
-				p.NodeAt, q.NodeAt)
+			add(betweenNodes, linkState(nodesConnected(links, i, j), nodesConnected(links, j, i)),
+				"nodes of "+pair, p.NodeAt, q.NodeAt)
 		}
 	}
 	switch {

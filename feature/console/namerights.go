@@ -14,8 +14,8 @@ import (
 // offer the others.
 
 // missingScopesNotice is the notice for users whose scopes allow no changes to names or files.
-const missingScopesNotice = "Your account is not allowed to make changes here. An administrator can " +
-	"allow it."
+const missingScopesNotice = "Your account is not allowed to make changes here. " +
+	"An administrator can allow it."
 
 func mayPublish(c *call) bool { return c.can(namesRoot, access.Add|access.Pin) }
 

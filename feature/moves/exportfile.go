@@ -49,7 +49,8 @@ func (r *run) exportFile(ctx context.Context, to folder.Folder, file *exportedFi
 		err = verifcid.ValidateCid(verifcid.DefaultAllowlist, c)
 	}
 	if err != nil {
-		return r.report(ctx, first.Cid, first.Name, missingError{fmt.Errorf("no peer can hold it: %w", err)})
+		return r.report(ctx, first.Cid, first.Name,
+			missingError{fmt.Errorf("no peer can hold it: %w", err)})
 	}
 	err = r.ensureFile(ctx, to, file, pinOf(c, first))
 	if missing, ok := errors.AsType[missingError](err); ok {

@@ -120,7 +120,8 @@ func (r *run) underReplicated(ctx context.Context, pins []clusterapi.Cid,
 			summaries, err := r.summaries(ctx, some)
 			// If the status request fails, its pins count as under-replicated until the next poll.
 			if err != nil {
-				summaries = slices.Repeat([]pinstatus.Summary{{Pinned: true, AckCopies: 1, Away: 1}}, len(some))
+				summaries = slices.Repeat([]pinstatus.Summary{{Pinned: true, AckCopies: 1, Away: 1}},
+					len(some))
 			}
 			mu.Lock()
 			defer mu.Unlock()

@@ -100,8 +100,10 @@ func (r *run) newClient() *http.Client {
 // openFolder opens a directory, or a bucket with the S3 credentials of the move's request.
 func (r *run) openFolder(ctx context.Context, place string) (folder.Folder, error) {
 	return folder.Open(ctx, place, folder.Options{S3: api.S3Access(r.request.S3), Client: r.web,
-		Data:       filepath.Dir(r.o.Dir),
-		OnThrottle: func(error) { r.note("the bucket has asked to slow down, so the move takes longer") }})
+		Data: filepath.Dir(r.o.Dir),
+		OnThrottle: func(error) {
+			r.note("the bucket has asked to slow down, so the move takes longer")
+		}})
 }
 
 // getCAR returns the CAR file at a URL. It retries until the body begins, and resumes a body that

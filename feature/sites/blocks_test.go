@@ -32,7 +32,8 @@ func TestLargeFolderIsReadByItsChange(t *testing.T) {
 	folder, err := hamt.NewShard(store, 256)
 	testkit.Must(t, err)
 	for i := range maxComparedEntries {
-		testkit.Must(t, folder.SetLink(ctx, fmt.Sprint("page", i), &ipld.Link{Cid: merkledag.NewRawNode(nil).Cid()}))
+		testkit.Must(t, folder.SetLink(ctx, fmt.Sprint("page", i),
+			&ipld.Link{Cid: merkledag.NewRawNode(nil).Cid()}))
 	}
 	var roots []cid.Cid
 	for _, text := range []string{"old", "new"} {

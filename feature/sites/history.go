@@ -100,7 +100,7 @@ func (s *Sites) logChange(ctx context.Context, st *attempt) error {
 	if c := st.describe(); c.Did != "" {
 		stamp := s.stamp(ctx)
 		c.At, c.By, c.Person = stamp.At, stamp.By, stamp.Person
-		if c.Did == api.DidReplace && !st.before.Plain { // the cluster may not have a plain name's content
+		if c.Did == api.DidReplace && !st.before.Plain { // a plain name's content may be missing
 			c.Files = s.changedFiles(ctx, st.before.Current(), st.after.Current())
 		}
 		if a := consensus.ActionOf(ctx); a != nil && consensus.OwnerOf(ctx).Publishes != "" {

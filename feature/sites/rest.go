@@ -16,7 +16,8 @@ const maxRequestBytes = 64 << 10
 func (s *Sites) routes() []access.Route {
 	read := access.Row{Needs: access.Read, On: "names"}
 	check := access.Row{Needs: access.Read, On: "names", Does: access.CallsHosts}
-	write := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.QueriesNetwork, Audited: true}
+	write := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.QueriesNetwork,
+		Audited: true}
 	walk := access.Row{Needs: access.Read, On: "names", Does: access.QueriesNetwork}
 	try := access.Row{Needs: access.Add | access.Pin, On: "names", Does: access.QueriesNetwork}
 	export := access.Row{Needs: access.Add | access.Pin, On: "one's own keys", Audited: true}

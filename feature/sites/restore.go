@@ -21,8 +21,8 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// This file implements restore.Keeper. A name that was taken down stays down, even if the backup
-// does not have it. Package ipns makes the IPNS records follow the restored names.
+// This file implements restore.RuleProvider. A name that was taken down stays down, even if the
+// backup does not have it. Package ipns makes the IPNS records follow the restored names.
 
 const (
 	takedownsNote      = "names that were taken down"
@@ -42,7 +42,7 @@ type restoreRun struct {
 	takedowns       map[string]*keys.SiteTakedown // by label, if another name gets that back
 }
 
-// RestoreRules implements restore.Keeper.
+// RestoreRules implements restore.RuleProvider.
 func (s *Sites) RestoreRules(ctx context.Context,
 	from restore.Source) (_ restore.Rules, err error) {
 	r := &restoreRun{Sites: s, retainedKeys: make(map[string]bool),
@@ -181,8 +181,8 @@ func (r *restoreRun) purge(id string, c *restore.Change) {
 	c.ExtraOps = append(c.ExtraOps, r.purgeOp(r.changeID(id), name, before, after))
 }
 
-// decideName keeps the takedown of a name, and the removals of its editors. stays says that the name
-// is missing from the backup.
+// decideName keeps the takedown of a name, and the removals of its editors. stays says that the
+// name is missing from the backup.
 func (r *restoreRun) decideName(c *restore.Change, stays bool) error {
 	now, _ := r.published.Codec.Decode(c.Current.Data) // a restore repairs a damaged record
 	c.Describe("names", now.DisplayName())

@@ -97,8 +97,10 @@ func Open(o Options) *Certs {
 		authority: newAuthority(o.Settings, newStorage(o)),
 		hosts: records.Table[record]{State: o.State, Prefix: space.Cert + "/host/",
 			Codec: records.JSON[record](1), Sealer: o.Sealer},
-		unreadable: logging.Throttle{Logger: o.Logger, RecoveryMessage: "all certificates are readable again",
-			FailureMessage: "some certificates are unreadable; each is ordered again at its host's next visit"}}
+		unreadable: logging.Throttle{Logger: o.Logger,
+			RecoveryMessage: "all certificates are readable again",
+			FailureMessage: "some certificates are unreadable; each is ordered again at its " +
+				"host's next visit"}}
 }
 
 // Close waits for running orders, which stop when the leader tasks' context is cancelled.

@@ -184,7 +184,8 @@ func (d *Domains) Admit(ctx context.Context, host, name string) error {
 	if err := d.checkDNSLink(ctx, host, name); err != nil {
 		return err
 	}
-	if counterpart := WWWCounterpart(host); strings.Contains(counterpart, ".") { // it would redirect to host
+	// The counterpart would redirect to host.
+	if counterpart := WWWCounterpart(host); strings.Contains(counterpart, ".") {
 		return d.checkDNSLink(ctx, counterpart, name)
 	}
 	return nil
