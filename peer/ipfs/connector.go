@@ -73,8 +73,8 @@ func (c *Connector) Resolve(ctx context.Context, path string) (clusterapi.Cid, e
 		return clusterapi.CidUndef, fmt.Errorf("resolve %q: %w", path, err)
 	}
 	if len(rest) > 0 {
-		return clusterapi.CidUndef, fmt.Errorf("resolve %q: it ends inside a block, and only whole blocks can "+
-			"be pinned", path)
+		return clusterapi.CidUndef, fmt.Errorf("resolve %q: it ends inside a block, and only "+
+			"whole blocks can be pinned", path)
 	}
 	return clusterapi.NewCid(resolved.RootCid()), nil
 }

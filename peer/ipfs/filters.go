@@ -83,8 +83,8 @@ func (e isolationError) Error() string { return string(e) }
 func CheckIsolation(node *core.IpfsNode, c *kuboconfig.Config, needed []ma.Multiaddr) []error {
 	var errs []error
 	refuse := func(setting string, value any, remedy string) {
-		errs = append(errs, isolationError(fmt.Sprintf("Swarm.%s: %v could disconnect the members' nodes "+
-			"from each other; %s", setting, value, remedy)))
+		errs = append(errs, isolationError(fmt.Sprintf("Swarm.%s: %v could disconnect the "+
+			"members' nodes from each other; %s", setting, value, remedy)))
 	}
 	network, limits := c.Swarm.Transports.Network, c.Swarm.ResourceMgr
 	if network.TCP == kuboconfig.False {

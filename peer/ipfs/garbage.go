@@ -56,7 +56,7 @@ type garbageTracker struct {
 	next time.Time    // the earliest time of the next walk; only updateGarbage uses it
 }
 
-// foundGarbage is the garbage that a walk has left.
+// foundGarbage is the unreferenced blocks that a walk has found but not removed.
 type foundGarbage struct {
 	bytes      int64
 	blocks     *blockSet // may be nil if there are none

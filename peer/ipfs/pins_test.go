@@ -33,8 +33,10 @@ func TestPinChangesMode(t *testing.T) {
 		{"unpin what is not pinned", func() error {
 			return pins.Unpin(t.Context(), tr.root.Cid())
 		}, clusterapi.IPFSPinStatusUnpinned},
-		{"direct", func() error { return pins.PinLocally(t.Context(), direct) }, clusterapi.IPFSPinStatusDirect},
-		{"direct again", func() error { return pins.PinLocally(t.Context(), direct) }, clusterapi.IPFSPinStatusDirect},
+		{"direct", func() error { return pins.PinLocally(t.Context(), direct) },
+			clusterapi.IPFSPinStatusDirect},
+		{"direct again", func() error { return pins.PinLocally(t.Context(), direct) },
+			clusterapi.IPFSPinStatusDirect},
 		{"direct to recursive", func() error {
 			return pins.PinLocally(t.Context(), recursive)
 		}, clusterapi.IPFSPinStatusRecursive},

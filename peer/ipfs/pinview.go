@@ -105,7 +105,6 @@ func (v PinView) check(ctx context.Context, mode pin.Mode, names bool, key func(
 	return v.appendIndirect(ctx, pins, key, search, result)
 }
 
-// cidsByKey groups CIDs by key.
 type cidsByKey map[string][]cid.Cid
 
 // take removes the CIDs of a key and returns a result for each.

@@ -39,7 +39,7 @@ func (s *retrySchedule) failed() {
 	s.failures++
 }
 
-// repairState is the result of the last attempt.
+// repairState is the result of the last attempt to fetch damaged blocks.
 type repairState struct {
 	retrySchedule
 	left int64 // blocks that no peer could supply

@@ -16,8 +16,7 @@ import (
 
 const (
 	// rootsBytes ends a call of FetchRoots. Large roots gain nothing from it.
-	rootsBytes = 16 << 20
-	// rootsTimeout bounds the wait of FetchRoots for members.
+	rootsBytes   = 16 << 20
 	rootsTimeout = time.Second
 )
 

@@ -15,7 +15,6 @@ func spareFile(repo string, i int) string {
 	return filepath.Join(repo, "spare."+strconv.Itoa(i))
 }
 
-// removeSpareFiles removes the spare files.
 func removeSpareFiles(repo string) {
 	for i := range spareFiles {
 		_ = os.Remove(spareFile(repo, i)) // it may be absent

@@ -86,7 +86,7 @@ func (w *walk) add(ctx context.Context, root cid.Cid) error {
 	return w.finish(ctx)
 }
 
-// markAll adds some roots, and finishes.
+// markAll marks all stored blocks at and below the roots.
 func (w *walk) markAll(ctx context.Context, roots []cid.Cid) error {
 	for _, root := range roots {
 		if err := w.add(ctx, root); err != nil {

@@ -87,7 +87,7 @@ func (a *AdoptedRepos) markLost() {
 	a.packs.NoteLoss()
 }
 
-// noteOnce counts a loss if a key is new in a set.
+// noteOnce adds a key to a set, and counts a block loss if it was new.
 func (a *AdoptedRepos) noteOnce(set *sync.Map, key any) {
 	if _, known := set.LoadOrStore(key, true); !known {
 		a.packs.NoteLoss()

@@ -40,7 +40,7 @@ type Exchange struct {
 var _ exchange.SessionExchange = (*Exchange)(nil)
 
 // New returns an exchange that serves members from store, and stores the blocks that it gets from
-// them. It owns wider. It has no members before Admit.
+// them. It owns bitswap. It has no members before Admit.
 func New(h host.Host, store blockstore.Blockstore, bitswap exchange.Interface,
 	o Options) *Exchange {
 	x := &Exchange{bitswap: bitswap, blocks: store, sync: o.SyncBlocks,

@@ -86,7 +86,8 @@ func (m *members) IsDown(node peer.ID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	id := m.known[node].id
-	return id != "" && m.fallbackHost != nil && m.fallbackHost.Network().Connectedness(id) != network.Connected
+	return id != "" && m.fallbackHost != nil &&
+		m.fallbackHost.Network().Connectedness(id) != network.Connected
 }
 
 // Admit marks a node as a member's, with the ID of its fallback host; empty: it has none. The

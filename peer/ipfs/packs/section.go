@@ -54,7 +54,6 @@ func (p zeroFillReader) ReadAt(b []byte, at int64) (n int, err error) {
 	return n, nil
 }
 
-// packEntry is a block in a pack.
 type packEntry struct {
 	hash multihash.Multihash
 	at   location

@@ -106,7 +106,7 @@ func (s *Store) fail(err error) error {
 	return s.failure()
 }
 
-// syncEarly limits the work of a later sync.
+// syncEarly syncs once unsyncedBytes are pending, so that a later Sync is short.
 func (s *Store) syncEarly() error {
 	s.mu.Lock()
 	unsynced := int64(0)

@@ -17,7 +17,6 @@ type writer struct {
 	advised int64  // the kernel was asked to write the bytes before this offset
 }
 
-// writeBuffer is the size of a writer's buffer.
 const writeBuffer = 128 << 10
 
 // write appends a section. A large block is not copied into the buffer.

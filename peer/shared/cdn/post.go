@@ -15,9 +15,7 @@ import (
 )
 
 const (
-	// callTimeout bounds a call.
-	callTimeout = 30 * time.Second
-	// maxResponseBytes bounds how much of a response is read.
+	callTimeout      = 30 * time.Second
 	maxResponseBytes = 64 << 10
 )
 

@@ -118,13 +118,12 @@ func union(a, b []string) []string {
 	return slices.Compact(all)
 }
 
-// entryVersion identifies one revision of an entry.
 type entryVersion struct {
 	prefix, id string
 	revision   uint64
 }
 
-// pendingPurge is an entry that the leader has read.
+// pendingPurge is a queued purge, with the leader's progress on it.
 type pendingPurge struct {
 	entry
 	entryVersion

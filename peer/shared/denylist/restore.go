@@ -8,11 +8,11 @@ import (
 	"github.com/underlay/underlay/peer/restore"
 )
 
-// RuleProvider implements restore.Keeper. A restore adds rules, and neither removes nor replaces
-// one.
+// RuleProvider implements restore.RuleProvider. A restore adds rules, and neither removes nor
+// replaces one.
 type RuleProvider struct{}
 
-// RestoreRules implements restore.Keeper. Pending purges stay too.
+// RestoreRules implements restore.RuleProvider. Pending purges stay too.
 func (RuleProvider) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
 	decide := func(_ context.Context, c *restore.Change) error {
 		if c.Current.Exists {

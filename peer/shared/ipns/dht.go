@@ -21,7 +21,7 @@ import (
 const (
 	// lookupTimeout bounds the search for the nodes that are responsible for a name.
 	lookupTimeout = 30 * time.Second
-	// replyTimeout bounds the wait for their replies.
+	// replyTimeout bounds the wait for DHT nodes to return a record.
 	replyTimeout = 10 * time.Second
 )
 

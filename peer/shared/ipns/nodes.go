@@ -54,7 +54,8 @@ func (n *Service) MeansSelf(ctx context.Context, key string) bool {
 // RecordNodesTask returns the leader task that stores the IDs of the members' nodes once self is
 // published. Links with these IDs then outlive their machines.
 func (n *Service) RecordNodesTask() leadertask.Task {
-	return leadertask.Task{Name: "record the IDs of the nodes", Every: 5 * time.Second, Do: n.recordNodes}
+	return leadertask.Task{Name: "record the IDs of the nodes", Every: 5 * time.Second,
+		Do: n.recordNodes}
 }
 
 func (n *Service) recordNodes(ctx context.Context) (more bool, err error) {

@@ -47,7 +47,7 @@ func (n *Service) republish(ctx context.Context) error {
 			switch {
 			case err == nil && prefix == publishedPrefix && keys[name].Private != nil:
 				err = n.renew(ctx, keys[name], value)
-			case prefix == storedPrefix || allKeysRead: // otherwise its key may be among the unreadable ones
+			case prefix == storedPrefix || allKeysRead: // otherwise its key may be unreadable
 				err = n.release(ctx, value)
 			}
 			// On a conflict the record is newer, so nothing is left to do.

@@ -46,7 +46,7 @@ type restoreRun struct {
 	fresh  map[ipns.Name][]byte   // the records to announce
 }
 
-// RestoreRules implements restore.Keeper.
+// RestoreRules implements restore.RuleProvider.
 func (n *Service) RestoreRules(ctx context.Context, from restore.Source) (restore.Rules, error) {
 	before, err := n.o.Keys.Readable(ctx, func(error) {}) // a restore repairs damaged keys
 	if err != nil {

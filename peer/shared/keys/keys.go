@@ -32,7 +32,6 @@ type Keys struct {
 	pathCache *lru.Cache[ipns.Name, string]
 }
 
-// pathCacheSize bounds Keys.pathCache.
 const pathCacheSize = 1024
 
 // New returns the keys stored in values. sealer seals and opens them.

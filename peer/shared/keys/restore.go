@@ -13,7 +13,7 @@ import (
 	"github.com/underlay/underlay/peer/restore"
 )
 
-// RestoreRules implements restore.Keeper. It only names the keys.
+// RestoreRules implements restore.RuleProvider. It only names the keys.
 func (*Keys) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
 	return restore.DescribeOnly(func(key string, _ []byte) (kind, name string) {
 		if strings.HasPrefix(key, ownerPrefix) {

@@ -55,7 +55,8 @@ func TestUnreadableKeyIsNotAbsent(t *testing.T) {
 	ann := view{ctx, k}
 	put(t, ann, "site")
 	put(t, ann, "spare")
-	if err := records.Commit(ctx, state, pinset.SetValueOp(keyPrefix+"ann/site", []byte("?"))); err != nil {
+	if err := records.Commit(ctx, state,
+		pinset.SetValueOp(keyPrefix+"ann/site", []byte("?"))); err != nil {
 		t.Fatal(err)
 	}
 	for name, try := range map[string]func() error{

@@ -42,7 +42,6 @@ type Local struct {
 	tree    Tree    // the node's configuration
 }
 
-// savedSettings is the content of the file.
 type savedSettings struct {
 	Values []pinset.Value `json:"Values"`
 }

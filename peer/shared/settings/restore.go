@@ -8,7 +8,7 @@ import (
 	"github.com/underlay/underlay/peer/restore"
 )
 
-// RestoreRules implements restore.Keeper. It only names the settings.
+// RestoreRules implements restore.RuleProvider. It only names the settings.
 func (*Settings) RestoreRules(context.Context, restore.Source) (restore.Rules, error) {
 	return restore.DescribeOnly(func(key string, _ []byte) (kind, name string) {
 		path, err := parseKey(key)
