@@ -5,14 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"time"
 
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/ipfs/kubo/core/node/libp2p"
 	"github.com/ipfs/kubo/repo"
 	"github.com/libp2p/go-libp2p/core/peer"
-
-	kuboconfig "github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -149,4 +149,18 @@ func routingOption(conf *kuboconfig.Config,
 	default:
 		return nil, fmt.Errorf("ipfs.Routing.Type: %q is not a kind of routing that kubo knows", kind)
 	}
+}
+
+// CopyNode returns a shallow copy of a node, in which a request can replace parts. Unexported
+// fields stay with the original: a lock, and the context of work that outlives the request.
+func CopyNode(node *core.IpfsNode) *core.IpfsNode {
+	var made core.IpfsNode
+	from, to := reflect.ValueOf(node).Elem(), reflect.ValueOf(&made).Elem()
+	for i := range from.NumField() {
+		if field := to.Field(i); field.CanSet() {
+			field.Set(from.Field(i))
+		}
+	}
+	made.Context() // the first call sets it, which would be a race between requests
+	return &made
 }

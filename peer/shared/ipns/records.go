@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/state"
@@ -223,4 +224,20 @@ func (n *Service) replace(ctx context.Context, prefix string, name ipns.Name, re
 			return err
 		}
 	}
+}
+
+// Published lists the names with a valid record of the cluster, from this peer's applied state.
+func (n *Service) Published(ctx context.Context) ([]ipns.Name, error) {
+	values, err := n.o.Values.Values(consensus.WithStale(ctx), publishedPrefix)
+	if err != nil {
+		return nil, fmt.Errorf("list names: %w", err)
+	}
+	var names []ipns.Name
+	for _, value := range values {
+		name, err := ipns.NameFromString(strings.TrimPrefix(value.Key, publishedPrefix))
+		if err == nil && n.validate(name, value.Data) == nil {
+			names = append(names, name)
+		}
+	}
+	return names, nil
 }
