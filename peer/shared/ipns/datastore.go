@@ -38,7 +38,7 @@ type store struct {
 // Get implements datastore.Read.
 func (s *store) Get(ctx context.Context, key datastore.Key) ([]byte, error) {
 	if name, ok := publisherName(key); ok {
-		return dataOf(s.service.appliedValue(ctx, publishedPrefix+name.String()))
+		return dataOf(s.service.appliedValue(ctx, RecordKey(name)))
 	}
 	name, ok := routedName(key)
 	if !ok {

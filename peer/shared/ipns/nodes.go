@@ -32,7 +32,7 @@ func (n *Service) publishedSelf(ctx context.Context) (ipns.Name, bool) {
 	if err != nil || self.Private == nil {
 		return ipns.Name{}, false
 	}
-	record, _ := n.appliedValue(ctx, publishedPrefix+self.Name.String())
+	record, _ := n.appliedValue(ctx, RecordKey(self.Name))
 	return self.Name, record.Data != nil
 }
 

@@ -31,7 +31,7 @@ func (s *nameSystem) Publish(ctx context.Context, key crypto.PrivKey, value path
 	end := s.o.Now().Add(time.Until(namesys.ProcessPublishOptions(options).EOL))
 	options = append(slices.Clip(options), namesys.PublishWithEOL(end))
 	for {
-		old, err := s.appliedValue(ctx, publishedPrefix+name.String())
+		old, err := s.appliedValue(ctx, RecordKey(name))
 		if err != nil {
 			return err
 		}

@@ -72,7 +72,7 @@ func (n *Service) validate(name ipns.Name, raw []byte) error {
 // catchUp waits until this peer has applied everything that was acknowledged. For other publishers'
 // names the wait is best effort.
 func (n *Service) catchUp(ctx context.Context, name ipns.Name) error {
-	known, err := n.appliedValue(ctx, publishedPrefix+name.String())
+	known, err := n.appliedValue(ctx, RecordKey(name))
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (n *Service) set(ctx context.Context, key string, rec []byte, revision uint
 // records the owner of a new name.
 func (n *Service) publish(ctx context.Context, name ipns.Name, rec []byte, revision uint64,
 	claim ...pinset.Op) error {
-	ops := append(claim, pinset.SetValueOp(publishedPrefix+name.String(), rec).IfRevision(revision))
+	ops := append(claim, pinset.SetValueOp(RecordKey(name), rec).IfRevision(revision))
 	to, err := valueOf(rec)
 	if err != nil || n.o.CommitRecord == nil {
 		return n.commit(ctx, ops...)
@@ -125,7 +125,7 @@ func (n *Service) publish(ctx context.Context, name ipns.Name, rec []byte, revis
 // revision is 0 if there is no record.
 func (n *Service) Target(ctx context.Context,
 	name ipns.Name) (to path.Path, revision uint64, err error) {
-	value, err := n.appliedValue(ctx, publishedPrefix+name.String())
+	value, err := n.appliedValue(ctx, RecordKey(name))
 	if err != nil || value.Data == nil {
 		return nil, 0, err
 	}
@@ -150,7 +150,7 @@ func (n *Service) Latest(ctx context.Context,
 // latestRecord returns the record that the next one of a name must outrank, or nil, and the
 // revision of the cluster's own record.
 func (n *Service) latestRecord(ctx context.Context, name ipns.Name) ([]byte, uint64, error) {
-	own, err := n.appliedValue(ctx, publishedPrefix+name.String())
+	own, err := n.appliedValue(ctx, RecordKey(name))
 	if err != nil {
 		return nil, 0, err
 	}

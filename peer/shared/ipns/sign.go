@@ -35,7 +35,7 @@ func (n *Service) PublishOp(ctx context.Context, key keys.Key, to path.Path) (pi
 		sequence = sequenceOf(last) + 1
 	}
 	raw, err := sign(key.Private, to, sequence, n.o.Now().Add(n.lifetime), siteTTL)
-	return pinset.SetValueOp(publishedPrefix+key.Name.String(), raw).IfRevision(revision), err
+	return pinset.SetValueOp(RecordKey(key.Name), raw).IfRevision(revision), err
 }
 
 // Adopt publishes and announces the record of another node, with its sequence number and a new
@@ -47,7 +47,7 @@ func (n *Service) Adopt(ctx context.Context, name ipns.Name, key crypto.PrivKey,
 	if err != nil {
 		return false, err
 	}
-	here, err := n.appliedValue(ctx, publishedPrefix+name.String())
+	here, err := n.appliedValue(ctx, RecordKey(name))
 	if err != nil {
 		return false, err
 	}
