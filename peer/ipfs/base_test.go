@@ -22,9 +22,7 @@ import (
 func trustedPins(t *testing.T, node *core.IpfsNode) *LocalPins {
 	t.Helper()
 	pins := newPins(t, node)
-	if err := pins.store.(packStore).MarkTrusted(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, pins.store.(packStore).MarkTrusted())
 	return pins
 }
 
@@ -48,9 +46,7 @@ func addSite(t *testing.T, node *core.IpfsNode, files map[string]string) ipld.No
 		entries[name] = addSite(t, node, below)
 	}
 	dir, err := ufsio.NewDirectory(node.DAG, ufsio.WithMaxLinks(32), ufsio.WithMaxHAMTFanout(16))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for name, entry := range entries {
 		err = errors.Join(err, node.DAG.Add(t.Context(), entry), dir.AddChild(t.Context(), name, entry))
 	}
@@ -58,9 +54,7 @@ func addSite(t *testing.T, node *core.IpfsNode, files map[string]string) ipld.No
 	if err = errors.Join(err, unbuilt); err == nil {
 		err = node.DAG.Add(t.Context(), root)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return root
 }
 
@@ -75,9 +69,7 @@ func pinVersion(t *testing.T, pins *LocalPins, pin clusterapi.Pin, previous clus
 	if err == nil {
 		err = pins.PinOnto(ctx, pin, base)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if _, whole, err := pins.Size(ctx, pin, 0); !whole {
 		t.Fatalf("the version lacks blocks: %v", err)
 	}
@@ -90,9 +82,7 @@ func TestAVersionIsFetchedByDifference(t *testing.T) {
 	// Holders are members. Bitswap can lose its only peer for good if 16 answers in a row are late.
 	for node, other := range map[*core.IpfsNode]*core.IpfsNode{source: holder, holder: source} {
 		members, err := Members(node)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		members.Admit(other.Identity, "")
 	}
 	pins, random := trustedPins(t, holder), rand.New(rand.NewPCG(1, 2))
@@ -157,9 +147,7 @@ func TestOnlyACompletePinIsABase(t *testing.T) {
 			if got, err := pins.Base(t.Context(), next, base.Cid); got != base.Cid {
 				t.Fatalf("the base is %v, %v", got, err)
 			}
-			if err := spoil(pins, base, next); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, spoil(pins, base, next))
 			if err := pins.PinOnto(t.Context(), next, base.Cid); !errors.Is(err, ErrBaseGone) {
 				t.Errorf("pin onto the former base: %v", err)
 			}

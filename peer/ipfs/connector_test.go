@@ -32,9 +32,7 @@ func TestResolve(t *testing.T) {
 	conn, node := newConnector(t)
 	tr := addTree(t, node, "paths")
 	record := jsonBlock(t, fmt.Sprintf(`{"leaf":{"/":"%s"},"text":"inside"}`, tr.left.Cid()))
-	if err := node.Blocks.AddBlock(t.Context(), record); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, node.Blocks.AddBlock(t.Context(), record))
 	root := tr.root.Cid().String()
 	for _, r := range []struct {
 		name, path string
@@ -73,13 +71,9 @@ func jsonBlock(t testing.TB, text string) blocks.Block {
 	t.Helper()
 	c, err := cid.Prefix{Version: 1, Codec: cid.DagJSON, MhType: multihash.SHA2_256, MhLength: -1}.Sum(
 		[]byte(text))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	block, err := blocks.NewBlockWithCid([]byte(text), c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return block
 }
 
@@ -89,9 +83,7 @@ func TestRepoStat(t *testing.T) {
 	if err != nil || before.StorageMax < before.RepoSize || before.StorageMax == 0 {
 		t.Fatalf("empty repository: %+v, %v", before, err)
 	}
-	if err := node.DAG.Add(t.Context(), merkledag.NewRawNode(make([]byte, 1<<20))); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, node.DAG.Add(t.Context(), merkledag.NewRawNode(make([]byte, 1<<20))))
 	after, err := conn.RepoStat(t.Context())
 	if err != nil || after.RepoSize < before.RepoSize+1<<20 || after.StorageMax < after.RepoSize {
 		t.Errorf("was %+v, is %+v with a MiB more, %v", before, after, err)

@@ -78,24 +78,18 @@ func TestOneFailureOfTCPIsNotForGood(t *testing.T) {
 	open := func(options ...libp2p.Option) host.Host {
 		h, err := libp2p.New(append(options, libp2p.DisableRelay(),
 			libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/udp/0/quic-v1"))...)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		t.Cleanup(func() { _ = h.Close() })
 		return h
 	}
 	for failures, wantTCP := range map[int64]bool{1: true, 100: false} {
 		all, err := conngater.NewBasicConnectionGater(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		gater := &refusingGater{ConnectionGater: all}
 		gater.left.Store(failures)
 		from := open(libp2p.SwarmOpts(swarm.WithDialRanker(rankDials)))
 		to := open(libp2p.ConnectionGater(gater))
-		if err := connectByTCP(t.Context(), from, *host.InfoFromHost(to)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, connectByTCP(t.Context(), from, *host.InfoFromHost(to)))
 		if got := from.Network().ConnsToPeer(to.ID())[0].RemoteMultiaddr(); plainTCP(got) != wantTCP {
 			t.Errorf("after %d failures of TCP the nodes are connected by %s", failures, got)
 		}

@@ -22,9 +22,7 @@ import (
 // A node that has left the public network does not dial its former peers there.
 func TestPrivateNodeForgetsPublicPeers(t *testing.T) {
 	stranger, err := golibp2p.New(golibp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	defer stranger.Close()
 	var connections atomic.Int32
 	stranger.Network().Notify(&network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) {
@@ -45,9 +43,7 @@ func TestPrivateNodeForgetsPublicPeers(t *testing.T) {
 		if err == nil {
 			err = node.Bootstrap(bootstrap.DefaultBootstrapConfig) // returns after the first round of dials
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return node
 	}
 	node := open(true)
@@ -77,14 +73,10 @@ func TestPrivateNodeForgetsPublicPeers(t *testing.T) {
 // configuration may connect.
 func TestPrivateNodeRefusesStrangers(t *testing.T) {
 	filters, err := conngater.NewBasicConnectionGater(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	node := newNode(t)
 	members, err := Members(node)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	member, peered, stranger := test.RandPeerIDFatal(t), test.RandPeerIDFatal(t),
 		test.RandPeerIDFatal(t)
 	members.Admit(member, "")

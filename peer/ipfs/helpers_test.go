@@ -63,9 +63,7 @@ func newPins(t testing.TB, node *core.IpfsNode) *LocalPins {
 	t.Helper()
 	pins, err := NewLocalPins(node,
 		reach.Networks([]netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return pins
 }
 

@@ -32,9 +32,7 @@ func noFiles(context.Context) error { return nil }
 
 func checkCopies(t testing.TB, k *packMaintainer) {
 	t.Helper()
-	if err := k.checkCopies(t.Context(), noFiles); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, k.checkCopies(t.Context(), noFiles))
 }
 
 func (tr tree) cids() []cid.Cid { return []cid.Cid{tr.root.Cid(), tr.left.Cid(), tr.right.Cid()} }
@@ -55,9 +53,7 @@ func TestFreeSparesWhatIsNeeded(t *testing.T) {
 	k, pins := newMaintainer(t, node)
 	pinned, unpinned, again := addTree(t, node, "pinned"), addTree(t, node, "unpinned"),
 		addTree(t, node, "uploaded again")
-	if err := pins.PinLocally(t.Context(), pinOf(pinned.root, -1)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(pinned.root, -1)))
 	if _, err := pins.store.NextGeneration(); err != nil {
 		t.Fatal(err)
 	}
@@ -89,9 +85,7 @@ func TestRecentContentStaysWhileSpaceIsFree(t *testing.T) {
 	makeSpace := func(max int64) {
 		t.Helper()
 		k.Limit(blocks.Limits{Max: max})
-		if err := k.makeSpace(t.Context(), func(context.Context) error { return nil }); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, k.makeSpace(t.Context(), func(context.Context) error { return nil }))
 	}
 	used := k.store.Stats().Used()
 	makeSpace(used + used/50) // less free than there should be
@@ -108,9 +102,7 @@ func TestRefusedContentGoes(t *testing.T) {
 	for n := byte(0); node.Blockstore.Put(t.Context(),
 		block.NewBlock(append(make([]byte, 1<<20), n))) == nil; n++ {
 	}
-	if err := k.makeSpace(t.Context(), func(context.Context) error { return nil }); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, k.makeSpace(t.Context(), func(context.Context) error { return nil }))
 	if space, err := k.Space(); err != nil || space.Free < 8<<20 {
 		t.Errorf("room for %d bytes, %v, want a fifth, which ends the alerts", space.Free, err)
 	}
@@ -192,14 +184,10 @@ func TestGatewayContentIsCached(t *testing.T) {
 func removePacks(t testing.TB, dir string) {
 	t.Helper()
 	packs, err := os.ReadDir(filepath.Join(dir, blocks.Dir))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for _, p := range packs {
 		if filepath.Ext(p.Name()) == ".car" {
-			if err := os.Remove(filepath.Join(dir, blocks.Dir, p.Name())); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, os.Remove(filepath.Join(dir, blocks.Dir, p.Name())))
 		}
 	}
 }
@@ -210,18 +198,14 @@ func TestDamagedBlocksAreMended(t *testing.T) {
 	tr := addTree(t, has, "damaged")
 	dir := filepath.Join(t.TempDir(), "ipfs")
 	node := openNode(t, dir)
-	if err := node.DAG.AddMany(t.Context(), tr.nodes()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, node.DAG.AddMany(t.Context(), tr.nodes()))
 	closeNode(t, node)
 	removePacks(t, dir)
 	node = openNode(t, dir)
 	testkit.Connect(t, has.PeerHost, node.PeerHost)
 	k, _ := newMaintainer(t, node)
 	expect(t, node, tr, false, "lost")
-	if err := k.repair(within(t, time.Minute)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, k.repair(within(t, time.Minute)))
 	expect(t, node, tr, true, "mended")
 }
 
@@ -235,16 +219,12 @@ func TestLostBlockIsForgottenWithItsPin(t *testing.T) {
 		t.Fatal(err)
 	}
 	hash := lost.Cid().Hash()
-	if err := errors.Join(k.store.Store.Delete(hash), k.store.MarkMissing(cid.Raw, hash)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(k.store.Store.Delete(hash), k.store.MarkMissing(cid.Raw, hash)))
 	node.Exchange = offline.Exchange(node.Blockstore) // no peer can answer
 	mend := func(want int64, when string) {
 		t.Helper()
 		k.urgent.Store(true)
-		if err := k.repair(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, k.repair(t.Context()))
 		if missing := k.store.Stats().Missing; missing != want {
 			t.Errorf("%s: %d blocks are missing instead of %d", when, missing, want)
 		}
@@ -253,9 +233,7 @@ func TestLostBlockIsForgottenWithItsPin(t *testing.T) {
 	if held, err := pins.Has(t.Context(), pinOf(lost, -1)); held || err != nil {
 		t.Errorf("the pin of a lost block is held: %t, %v", held, err)
 	}
-	if err := pins.Unpin(t.Context(), lost.Cid()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, pins.Unpin(t.Context(), lost.Cid()))
 	mend(0, "unpinned")
 }
 
@@ -285,9 +263,7 @@ func TestDamagedPinsAreNotHeld(t *testing.T) {
 		t.Error("a pin is pinned again without its lost block")
 	}
 	testkit.Must(t, node.DAG.Add(ctx, tr.left))
-	if err := pins.PinLocally(ctx, pinOf(above, -1)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, pins.PinLocally(ctx, pinOf(above, -1)))
 	if held, err := pins.Has(ctx, pinOf(above, -1)); !held {
 		t.Errorf("a pin is not held after it was pinned again: %v", err)
 	}
@@ -324,16 +300,10 @@ func TestLostStoreIsMended(t *testing.T) {
 	tr := addTree(t, has, "lost")
 	dir := filepath.Join(t.TempDir(), "ipfs")
 	node := openNode(t, dir)
-	if err := node.DAG.AddMany(t.Context(), tr.nodes()); err != nil {
-		t.Fatal(err)
-	}
-	if err := newPins(t, node).PinLocally(t.Context(), pinOf(tr.root, -1)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, node.DAG.AddMany(t.Context(), tr.nodes()))
+	testkit.Must(t, newPins(t, node).PinLocally(t.Context(), pinOf(tr.root, -1)))
 	closeNode(t, node)
-	if err := os.RemoveAll(filepath.Join(dir, blocks.Dir)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.RemoveAll(filepath.Join(dir, blocks.Dir)))
 	node = openNode(t, dir)
 	testkit.Connect(t, has.PeerHost, node.PeerHost)
 	k, _ := newMaintainer(t, node)
@@ -353,9 +323,7 @@ func TestBlocksOfARunningFetchAreNotMissed(t *testing.T) {
 	node := newNode(t)
 	k, pins := newMaintainer(t, node)
 	begun := makeTree(t, "begun")
-	if err := node.DAG.Add(t.Context(), begun.root); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, node.DAG.Add(t.Context(), begun.root))
 	defer pins.Hold(begun.root.Cid())()
 	defer pins.Hold(makeTree(t, "absent").root.Cid())()
 	if _, err := k.findLost(t.Context()); err != nil || k.store.Stats().Missing != 0 {

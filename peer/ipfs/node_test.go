@@ -67,9 +67,7 @@ func freeAddr(t *testing.T) string {
 func TestDatastoreRefusesCallsAfterClose(t *testing.T) {
 	node, err := Open(t.Context(), Options{Dir: t.TempDir() + "/ipfs", CloseTimeout: 10 * time.Second,
 		BuildConfig: buildConfig(onLoopback)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	store, key := node.Repo.Datastore(), core.TempBootstrapPeersKey
 	closeNode(t, node)
 	_, err = store.Get(t.Context(), key)

@@ -76,9 +76,7 @@ func TestIndirectPinIsNotAPin(t *testing.T) {
 	node := newNode(t)
 	pins := newPins(t, node)
 	tr := addTree(t, node, "indirect")
-	if err := pins.PinLocally(t.Context(), pinOf(tr.root, clusterapi.PinModeRecursive)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(tr.root, clusterapi.PinModeRecursive)))
 	if status, err := pins.Status(t.Context(), tr.left.Cid()); err != nil ||
 		status != clusterapi.IPFSPinStatusUnpinned {
 		t.Errorf("status of a leaf: %v, %v", status, err)
@@ -92,9 +90,7 @@ func TestEachListsEveryPinOnce(t *testing.T) {
 	for i, name := range []string{"a", "b", "c", "d"} {
 		tr := addTree(t, node, name)
 		pin := pinOf(tr.root, clusterapi.PinMode(i%2)) // alternately recursive and direct
-		if err := pins.PinLocally(t.Context(), pin); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, pins.PinLocally(t.Context(), pin))
 		want[tr.root.Cid()] = statusOf(wantedMode(pin))
 	}
 	got := make(map[cid.Cid]clusterapi.IPFSPinStatus)
@@ -168,9 +164,7 @@ func TestFetchCountsLeavesThatAreHere(t *testing.T) {
 	testkit.Connect(t, target.PeerHost, source.PeerHost)
 	root, leaves := new(merkledag.ProtoNode), rawBlocks(2)
 	for _, l := range leaves {
-		if err := errors.Join(root.AddNodeLink("", l), source.DAG.Add(t.Context(), l)); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, errors.Join(root.AddNodeLink("", l), source.DAG.Add(t.Context(), l)))
 	}
 	if err := errors.Join(source.DAG.Add(t.Context(), root),
 		target.DAG.Add(t.Context(), leaves[0])); err != nil {
@@ -203,9 +197,7 @@ func TestFetchDialsOrigins(t *testing.T) {
 		t.Fatal("the source has no addresses")
 	}
 	nameless, err := clusterapi.NewMultiaddr("/ip4/127.0.0.1/tcp/1")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	pin.Origins = append(pin.Origins, nameless)
 	if err := newPins(t, target).FetchOnto(within(t, 20*time.Second), pin,
 		FetchOptions{}); err != nil {
@@ -247,13 +239,9 @@ func TestFetchDoesNotWaitForOrigins(t *testing.T) {
 			"12D3KooWMKGkhgbyonn68fA97ovFHzueaA8g1UwV4DzSvCo2Wwcw",
 			"12D3KooWPqku2RWkMLsQHN2CskxZVg9t3NJ9nziubN3q2MVzvSMT",
 		}[n])
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		origin, err := clusterapi.NewMultiaddr(fmt.Sprintf("%s/p2p/%s", source.PeerHost.Addrs()[0], id))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		pin.Origins = append(pin.Origins, origin)
 	}
 	ctx := within(t, 20*time.Second)

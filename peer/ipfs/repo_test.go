@@ -27,9 +27,7 @@ func TestOpenAgainKeepsIdentityAndBlocks(t *testing.T) {
 	tr := addTree(t, first, "kept")
 	k, pins := newMaintainer(t, first)
 	checkCopies(t, k)
-	if err := pins.PinLocally(t.Context(), pinOf(tr.root, 0)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(tr.root, 0)))
 	closeNode(t, first)
 
 	second := openNode(t, dir)
@@ -71,9 +69,7 @@ func TestUnchangedConfigFileIsLeftAlone(t *testing.T) {
 	file := filepath.Join(dir, "config")
 	closeNode(t, openNode(t, dir))
 	long := time.Now().Add(-time.Hour).Truncate(time.Second)
-	if err := os.Chtimes(file, long, long); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Chtimes(file, long, long))
 	closeNode(t, openNode(t, dir))
 	if info, err := os.Stat(file); err != nil || !info.ModTime().Equal(long) {
 		t.Errorf("the file was written again: %v, %v", info, err)
@@ -111,9 +107,7 @@ func TestPrivateNodeKnowsNobody(t *testing.T) {
 // A public node contacts only named nodes. It announces no content that only the gateway has read.
 func TestPublicNode(t *testing.T) {
 	conf, err := nodeConfig(kuboconfig.Identity{PeerID: "x", PrivKey: "y"}, true)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if peers, err := conf.BootstrapPeers(); len(peers) == 0 || err != nil ||
 		conf.Routing.Type.WithDefault("auto") != "auto" {
 		t.Errorf("bootstrap %v: %v, routing %v", conf.Bootstrap, err, conf.Routing.Type)
@@ -135,9 +129,7 @@ func TestBlocksAreKeptInAStoreOfTheirOwn(t *testing.T) {
 	}
 	for _, size := range []int{9, 100_000} {
 		block := merkledag.NewRawNode(make([]byte, size))
-		if err := node.DAG.Add(t.Context(), block); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, node.DAG.Add(t.Context(), block))
 		if !stored(t, node, block.Cid())[0] {
 			t.Errorf("the block of %d bytes is not here", size)
 		}
@@ -178,9 +170,7 @@ func TestRepositoryOfAnEarlierBuild(t *testing.T) {
 	}
 	listed := make(map[string]int)
 	keys, err := node.Blockstore.AllKeysChan(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for c := range keys {
 		listed[string(c.Hash())]++
 	}
@@ -207,9 +197,7 @@ func countFiles(t testing.TB, dir, suffix string) (n int) {
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return n
 }
 
@@ -269,13 +257,9 @@ func TestDamagedRepoFiles(t *testing.T) {
 	open := func() string {
 		t.Helper()
 		r, err := openRepo(Options{Dir: dir, BuildConfig: buildConfig()})
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		conf, err := r.Config()
-		if err := errors.Join(err, r.Close()); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, errors.Join(err, r.Close()))
 		return conf.Identity.PeerID
 	}
 	first := open()
@@ -291,14 +275,10 @@ func TestDamagedRepoFiles(t *testing.T) {
 	} {
 		path := filepath.Join(dir, c.file)
 		raw, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		at := bytes.Index(raw, []byte(c.part)) + len(c.part) - 1
 		raw[at] ^= 1
-		if err := os.WriteFile(path, raw, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, os.WriteFile(path, raw, 0o600))
 		if now := open(); (now != first) != c.renewed {
 			t.Errorf("%s, %s: the identity is %s, was %s", c.file, c.part, now, first)
 		} else {
@@ -314,9 +294,7 @@ func TestDamagedRepoFiles(t *testing.T) {
 func TestStorageMaxOfALinkedVolume(t *testing.T) {
 	dir, packs := filepath.Join(t.TempDir(), "ipfs"), testkit.OtherVolume(t)
 	var disk unix.Statfs_t
-	if err := unix.Statfs(packs, &disk); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, unix.Statfs(packs, &disk))
 	if err := errors.Join(os.Mkdir(dir, 0o700),
 		os.Symlink(packs, filepath.Join(dir, blocks.Dir))); err != nil {
 		t.Fatal(err)

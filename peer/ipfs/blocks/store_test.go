@@ -22,9 +22,7 @@ func open(t testing.TB, repo string, limits Limits) *Store {
 	t.Helper()
 	s, err := Open(Options{Repo: repo, Limits: limits,
 		Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = s.Close() })
 	return s
 }
@@ -34,9 +32,7 @@ func content(t testing.TB, mark byte, size int) (datastore.Key, []byte) {
 	t.Helper()
 	data := bytes.Repeat([]byte{mark}, size)
 	hash, err := multihash.Sum(data, multihash.SHA2_256, -1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return dshelp.MultihashToDsKey(hash), data
 }
 
@@ -53,9 +49,7 @@ func TestPacksOnAnotherVolume(t *testing.T) {
 	if here, there := free(repo), free(volume); max(here, there)-min(here, there) < 2*minFree {
 		t.Skipf("%s has as much space as %s", volume, repo)
 	}
-	if err := os.Symlink(volume, filepath.Join(repo, Dir)); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.Symlink(volume, filepath.Join(repo, Dir)))
 	got, err := open(t, repo, Limits{}).FreeSpace()
 	if want := max(free(volume)-minFree, 0); err != nil || got < want-minFree || got > want+minFree {
 		t.Errorf("there is room for %d bytes instead of %d, %v", got, want, err)

@@ -24,9 +24,7 @@ func TestBlocksComeFromWhicheverMemberHasThem(t *testing.T) {
 	session := nodes[0].NewSession(t.Context())
 	for _, fetcher := range []exchange.Fetcher{nodes[0], session} {
 		found, err := fetcher.GetBlocks(t.Context(), cidsOf(list))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		got := make(map[string]bool)
 		for block := range found {
 			if here, err := nodes[0].store.Has(t.Context(), block.Cid()); err != nil || !here {
@@ -50,9 +48,7 @@ func TestWhatNoMemberHasComesFromTheWiderNetwork(t *testing.T) {
 		nodes[1].put(t, list[:50]...)
 		nodes[0].bitswap.add(list[50:]...)
 		found, err := nodes[0].GetBlocks(t.Context(), cidsOf(list))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		count := 0
 		for range found {
 			count++
@@ -143,9 +139,7 @@ func TestCutInTheMiddle(t *testing.T) {
 		list := makeBlocks(40, 256)
 		n.bitswap.add(list...)
 		found, err := n.GetBlocks(t.Context(), cidsOf(list))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		began, count := time.Now(), 0
 		for range found {
 			count++
@@ -164,9 +158,7 @@ func TestMemberThatHangs(t *testing.T) {
 		n.bitswap.add(list...)
 		began, count := time.Now(), 0
 		found, err := n.GetBlocks(t.Context(), cidsOf(list))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		for range found {
 			count++
 		}
@@ -235,9 +227,7 @@ func TestBounds(t *testing.T) {
 	server.Admit(member.ID(), "")
 	for i := range maxStreams + 1 {
 		s, err := member.NewStream(t.Context(), server.host.ID(), Protocol)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		defer s.Reset() // an unfinished stream
 		w := bufio.NewWriter(s)
 		// An error appears in the reply.
@@ -257,9 +247,7 @@ func TestCloseEndsWhatRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if err := nodes[0].Close(); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, nodes[0].Close())
 	}
 	nodes[0].Admit(nodes[1].host.ID(), "")
 	if nodes[0].Admitted(nodes[1].host.ID()) {

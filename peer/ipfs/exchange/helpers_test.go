@@ -97,9 +97,7 @@ func newNodeOn(t testing.TB, h host.Host) *node {
 func newHost(t testing.TB) host.Host {
 	t.Helper()
 	h, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"), libp2p.DisableRelay())
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = h.Close() })
 	return h
 }
@@ -171,9 +169,7 @@ func cidsOf(list []blocks.Block) []cid.Cid {
 
 func (n *node) put(t testing.TB, list ...blocks.Block) {
 	t.Helper()
-	if err := n.store.PutMany(t.Context(), list); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, n.store.PutMany(t.Context(), list))
 }
 
 // get fetches one block. It fails the test after the longest allowed wait.

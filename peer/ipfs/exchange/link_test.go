@@ -24,9 +24,7 @@ func TestMemberIsAskedAtOnceOnANewConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := here.known[there.host.ID()].route().urgent
-	if err := here.host.Network().ClosePeer(there.host.ID()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, here.host.Network().ClosePeer(there.host.ID()))
 	testkit.Eventually(t, time.Minute, "the stream fails", func() bool { return l.current() == nil })
 	testkit.Connect(t, here.host, there.host)
 	if !l.usable() {

@@ -50,13 +50,9 @@ func TestWrongOfferEndsTheStream(t *testing.T) {
 	right := makeBlocks(2, 100)
 	wrong, _ := blocks.NewBlockWithCid(right[1].RawData(), right[0].Cid())
 	stream, err := nodes[0].host.NewStream(t.Context(), nodes[1].host.ID(), offerProtocol)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	out := bufio.NewWriter(stream)
-	if err := errors.Join(writeOffer(out, wrong), out.Flush()); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, errors.Join(writeOffer(out, wrong), out.Flush()))
 	_ = stream.CloseWrite() // fails if the reset comes first
 	if _, err := io.ReadAll(stream); !errors.Is(err, network.ErrReset) {
 		t.Errorf("the stream ends with %v, want a reset", err)
@@ -72,9 +68,7 @@ func TestRefusedOffersLeaveRequestsAlone(t *testing.T) {
 	nodes[1].host.RemoveStreamHandler(offerProtocol)
 	for _, b := range makeBlocks(20, 100) {
 		nodes[0].Offer(b, nil)
-		if err := nodes[1].store.Put(t.Context(), b); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, nodes[1].store.Put(t.Context(), b))
 		if _, err := nodes[0].MembersOnly().GetBlock(t.Context(), b.Cid()); err != nil {
 			t.Fatal(err)
 		}

@@ -57,9 +57,7 @@ func crashes(t *testing.T, seed uint64) {
 			data[j] = byte(m.random.Uint32())
 		}
 		hash, err := multihash.Sum(data, []uint64{multihash.SHA2_256, multihash.SHA2_512}[i%2], -1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		m.all = append(m.all, Block{Hash: hash, Codec: cid.Raw, Data: data})
 	}
 	m.open(m.dir)

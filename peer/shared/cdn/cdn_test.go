@@ -63,9 +63,7 @@ func newRig(t *testing.T) *rig {
 	server := httptest.NewServer(http.HandlerFunc(r.serveHook))
 	t.Cleanup(server.Close)
 	r.hook = Hook{URL: weburl.URL(server.URL), TokenFile: filepath.Join(t.TempDir(), "token")}
-	if err := os.WriteFile(r.hook.TokenFile, []byte("secret\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, os.WriteFile(r.hook.TokenFile, []byte("secret\n"), 0o600))
 	return r
 }
 
@@ -129,9 +127,7 @@ func (r *rig) drain(d leadertask.Task, want int) {
 	left := 0
 	for _, prefix := range []string{"deny/purge/", "purge/"} {
 		values, err := r.state.Values(r.ctx, prefix)
-		if err != nil {
-			r.t.Fatal(err)
-		}
+		testkit.Must(r.t, err)
 		left += len(values)
 	}
 	if left != want {
@@ -232,9 +228,7 @@ func TestLongQueueIsSentInBatches(t *testing.T) {
 	for i := range batchSize + 1 {
 		ops = append(ops, QueueName(fmt.Sprint(i), []string{fmt.Sprint("/ipns/", i)}, nil))
 	}
-	if err := records.Commit(r.ctx, r.state, ops...); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, records.Commit(r.ctx, r.state, ops...))
 	r.drain(r.leader(), 0)
 	var sizes []int
 	for _, call := range r.received() {

@@ -77,9 +77,7 @@ func TestCloudflareLimits(t *testing.T) {
 	due, want := withTags(1, 99, 100, 101, 2690, 3, 3, 3) // 30 calls
 	for len(due) > 0 && a.pass(time.Second) < time.Hour {
 		confirmed, err := a.send(t.Context(), due)
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		due = due[len(confirmed):]
 	}
 	if got := a.tags(); !slices.Equal(got, want) || a.pass(0) > 63*time.Second {

@@ -51,9 +51,7 @@ func member(t *testing.T, state records.LeasedState) (*Denylist, *gate) {
 	t.Helper()
 	g := &gate{}
 	d, err := Open(Options{State: state, Apply: g.apply, Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	served := make(chan error, 1)
 	go func() { served <- d.Serve(consensus.AsOperator(t.Context())) }()
 	t.Cleanup(func() {
@@ -92,9 +90,7 @@ func TestRulesReachAllPeers(t *testing.T) {
 	if _, late := member(t, state); !late.has("/ipfs/"+v1, hash) {
 		t.Error("a peer that starts has not all from the beginning")
 	}
-	if err := a.Remove(ctx, "ipfs://"+v0); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, a.Remove(ctx, "ipfs://"+v0))
 	if !atA.has(hash) {
 		t.Error("still in force where it was taken back")
 	}
@@ -116,9 +112,7 @@ func TestStoredRule(t *testing.T) {
 	d, _ := member(t, state)
 	ctx := consensus.AsOperator(t.Context())
 	old, err := d.rules.Codec.Decode([]byte(stored))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	for _, r := range []api.DenyRule{old.public(), {Rule: hash}} {
 		if _, err := d.Add(ctx, r); err != nil {
 			t.Fatal(err)
@@ -130,9 +124,7 @@ func TestStoredRule(t *testing.T) {
 			t.Errorf("%s has %s, %v, want %s", prefix, got.Data, err, stored)
 		}
 	}
-	if err := d.Remove(ctx, hash); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, d.Remove(ctx, hash))
 	for prefix, want := range map[string]int{"deny/purge/": 2, "deny/stale/": 1} {
 		if purges, err := state.Values(ctx, prefix); err != nil || len(purges) != want {
 			t.Errorf("%s has %d purges, %v, want %d", prefix, len(purges), err, want)

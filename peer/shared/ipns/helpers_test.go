@@ -36,9 +36,7 @@ func newState(t testing.TB) shared {
 	t.Helper()
 	values := lone.Open(t, t.TempDir())
 	sealer, err := seal.New(bytes.Repeat([]byte{7}, 32))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return shared{values, keys.New(values, sealer), time.Now}
 }
 
@@ -56,9 +54,7 @@ func namesOn(t testing.TB, s shared, node *core.IpfsNode) *Service {
 		Nodes:   func(context.Context) []peer.ID { return nil },
 		OnError: func(_ context.Context, err error) error { return err },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	t.Cleanup(func() { _ = n.Close() }) // it never fails
 	return n
 }
@@ -66,13 +62,9 @@ func namesOn(t testing.TB, s shared, node *core.IpfsNode) *Service {
 func newKey(t testing.TB) (crypto.PrivKey, ipns.Name) {
 	t.Helper()
 	key, _, err := crypto.GenerateEd25519Key(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	id, err := peer.IDFromPrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return key, ipns.NameFromPeer(id)
 }
 
@@ -86,9 +78,7 @@ func newPath(t testing.TB, name string) path.Path {
 func pathOf(t testing.TB, name ipns.Name, below ...string) path.Path {
 	t.Helper()
 	p, err := path.Join(name.AsPath(), below...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return p
 }
 
@@ -100,26 +90,20 @@ func (s shared) record(t testing.TB, name ipns.Name) *ipns.Record {
 		t.Fatalf("read the record of %s: %v", name, err)
 	}
 	rec, err := ipns.UnmarshalRecord(value.Data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return rec
 }
 
 func sequence(t testing.TB, rec *ipns.Record) uint64 {
 	t.Helper()
 	n, err := rec.Sequence()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return n
 }
 
 func validity(t testing.TB, rec *ipns.Record) time.Time {
 	t.Helper()
 	end, err := rec.Validity()
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return end
 }

@@ -67,21 +67,15 @@ func TestLeaderPublishesAnew(t *testing.T) {
 	peers := []*Service{newNames(t, s).quick(time.Hour),
 		newNames(t, s).quick(2 * time.Hour)}
 	ring, err := s.keys.Open(consensus.AsOperator(t.Context()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	named, name := newKey(t)
-	if err := ring.Put("name", named); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, ring.Put("name", named))
 	value := newPath(t, "content")
 	for _, key := range []crypto.PrivKey{ring.Self, named} {
 		err := peers[0].Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value,
 			namesys.PublishWithEOL(time.Now().Add(time.Minute)),
 			namesys.PublishWithTTL(7*time.Second), namesys.PublishWithSequence(4))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 	}
 	for i, p := range peers {
 		serve(t, s, p, leads(int32(i)+1))
@@ -110,19 +104,13 @@ func TestPublishBetweenRenewals(t *testing.T) {
 	s := newState(t)
 	n := newNames(t, s).quick(time.Hour)
 	ring, err := s.keys.Open(consensus.AsOperator(t.Context()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	key, name := newKey(t)
-	if err := ring.Put("name", key); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, ring.Put("name", key))
 	serve(t, s, n, always)
 	for i := range 50 {
 		value := newPath(t, string(rune('a'+i)))
-		if err := n.Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, n.Node().Namesys.Publish(consensus.AsOperator(t.Context()), key, value))
 		wantResolved(t, n, name.AsPath(), value)
 		if got := sequence(t, s.record(t, name)); got != uint64(i) {
 			t.Fatalf("publication %d has the number %d", i, got)
@@ -165,23 +153,17 @@ func TestRepublishPassesAnUnreadableKey(t *testing.T) {
 	n := newNames(t, s).quick(time.Hour)
 	ctx := consensus.AsOperator(t.Context())
 	ring, err := s.keys.Open(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	intact, intactName := newKey(t)
 	damaged, damagedName := newKey(t)
 	for called, key := range map[string]crypto.PrivKey{"intact": intact, "damaged": damaged} {
-		if err := ring.Put(called, key); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, ring.Put(called, key))
 		if err := n.Node().Namesys.Publish(ctx, key, newPath(t, called),
 			namesys.PublishWithEOL(time.Now().Add(time.Minute))); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := records.Commit(ctx, s, pinset.SetValueOp(space.Key+"/damaged", []byte("?"))); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, records.Commit(ctx, s, pinset.SetValueOp(space.Key+"/damaged", []byte("?"))))
 	if err := n.republish(ctx); err == nil || !strings.Contains(err.Error(), `"damaged"`) {
 		t.Errorf("got %v, want an error that names the key", err)
 	}

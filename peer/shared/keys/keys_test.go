@@ -23,18 +23,14 @@ import (
 func newKeys(t testing.TB, values records.State) *Keys {
 	t.Helper()
 	sealer, err := seal.New(bytes.Repeat([]byte{7}, 32))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return New(values, sealer)
 }
 
 func (k *Keys) open(t testing.TB) Keyring {
 	t.Helper()
 	ring, err := k.Open(consensus.AsOperator(t.Context()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	return ring
 }
 
@@ -190,9 +186,7 @@ func TestRenameIsOneStep(t *testing.T) {
 			if got, err := keys.open(t).Get(name); err != nil || !got.Equals(want) {
 				t.Fatalf("after %d commits the key %s is lost: %v", commits, name, err)
 			}
-			if err := keys.open(t).Delete(name); err != nil {
-				t.Fatal(err)
-			}
+			testkit.Must(t, keys.open(t).Delete(name))
 		}
 	}
 	wantNames(t, keys.open(t), "b")
@@ -250,9 +244,7 @@ func TestKeysHaveOwners(t *testing.T) {
 	as := func(name string) Keyring {
 		ring, err := keys.Open(consensus.WithOwner(t.Context(),
 			consensus.Owner{Name: name, Confined: name != ""}))
-		if err != nil {
-			t.Fatal(err)
-		}
+		testkit.Must(t, err)
 		return ring
 	}
 	put(t, as(""), "site")
@@ -277,9 +269,7 @@ func TestKeysHaveOwners(t *testing.T) {
 	if err := as("").Put("copy", blog); err != nil { // now the cluster owns it
 		t.Fatal(err)
 	}
-	if err := as("").Delete("copy"); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, as("").Delete("copy"))
 	if err := as("user ann").Delete("diary"); !errors.As(err, new(*NotOwnerError)) {
 		t.Errorf("the key has lost its owner with one of its names: %v", err)
 	}

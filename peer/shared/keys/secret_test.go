@@ -23,27 +23,19 @@ func TestKeysAreSealed(t *testing.T) {
 	keys := newKeys(t, values)
 	ring := keys.open(t)
 	rsa, _, err := crypto.GenerateRSAKeyPair(2048, rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := ring.Put("the RSA key", rsa); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
+	testkit.Must(t, ring.Put("the RSA key", rsa))
 	secret := map[string]crypto.PrivKey{"self": ring.Self, "RSA": rsa,
 		"renamed": put(t, ring, "to be renamed")}
 	for i := range 20 { // enough to compact the log more than once
 		put(t, ring, fmt.Sprint("key ", i))
 	}
-	if err := rename(keys.open(t).ForRename(), "to be renamed", "renamed", false); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, rename(keys.open(t).ForRename(), "to be renamed", "renamed", false))
 	plain := map[string][]byte{"name": []byte(keyPrefix + "key 2")}
 	testkit.Eventually(t, 10*time.Second, "there is a snapshot with keys", func() bool {
 		return len(testkit.FilesWith(t, dir+"/snapshots", plain)) > 0
 	})
-	if err := values.Close(); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, values.Close())
 	if len(testkit.FilesWith(t, dir, plain)) == 0 {
 		t.Error("the search does not find what is in the clear: the name of a key")
 	}
@@ -58,9 +50,7 @@ func TestKeysOfAnotherSecret(t *testing.T) {
 	values := lone.Open(t, t.TempDir())
 	newKeys(t, values).open(t)
 	other, err := seal.New(bytes.Repeat([]byte{8}, 32))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 	if ring, err := New(values, other).Open(consensus.AsOperator(t.Context())); err == nil {
 		t.Errorf("another secret opens %v", ring.Self)
 	}
