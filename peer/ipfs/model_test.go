@@ -143,7 +143,7 @@ func (m *model) open() {
 
 func (m *model) meanwhile() {
 	for range m.random.IntN(40) {
-		m.advanceRequest()
+		m.clientStep()
 	}
 }
 
@@ -162,12 +162,12 @@ func (m *model) step() {
 	case n < 55:
 		m.removeBlock()
 	default:
-		m.advanceRequest()
+		m.clientStep()
 	}
 }
 
-// advanceRequest is a step that may happen during a collection.
-func (m *model) advanceRequest() {
+// clientStep is a step that may happen during a collection.
+func (m *model) clientStep() {
 	switch n := m.random.IntN(100); {
 	case n < 12 && len(m.requests) < 2:
 		m.begin()
@@ -263,7 +263,7 @@ func (m *model) collect() {
 	switch n := m.random.IntN(3); {
 	case n == 0 || m.custom:
 		err = m.maintainer.Collect(m.Context(), func(cid.Cid, int) error {
-			m.advanceRequest()
+			m.clientStep()
 			return nil
 		})
 	case n == 1:
