@@ -169,7 +169,8 @@ func (c *Consensus) startRaft() error {
 	if err != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), stepTimeout)
 		defer cancel()
-		return errors.Join(fmt.Errorf("start raft: %w", err), c.streams.disconnect(ctx), transport.Close())
+		return errors.Join(fmt.Errorf("start raft: %w", err), c.streams.disconnect(ctx),
+			transport.Close())
 	}
 	c.stores.log.Arm()
 	c.raft, c.guard = r, transport

@@ -59,8 +59,8 @@ func (c *Consensus) serveMembers() {
 			func(_ context.Context, _ peer.ID, change memberChange) (struct{}, error) {
 				return struct{}{}, c.changeMemberAsLeader(change)
 			}),
-		leases: streamrpc.NewMethod(e, "leases", streamrpc.JSON[[]peer.ID](), streamrpc.JSON[[]time.Duration](),
-			c.reads.leasesAsLeader),
+		leases: streamrpc.NewMethod(e, "leases", streamrpc.JSON[[]peer.ID](),
+			streamrpc.JSON[[]time.Duration](), c.reads.leasesAsLeader),
 		moveLead: streamrpc.NewMethod(e, "move lead", streamrpc.JSON[peer.ID](), streamrpc.JSON[uint64](),
 			c.Leadership.moveLeadAsLeader),
 		position: streamrpc.NewMethod(e, "position", empty, streamrpc.JSON[logPosition](), c.ownPosition),

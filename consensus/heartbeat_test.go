@@ -72,9 +72,11 @@ func TestOnlyRepetitionsAreNotSent(t *testing.T) {
 		"the same after a long time": {later(repeatBeats*time.Second, true), true},
 		"a heartbeat is overdue":     {later(time.Second/ticksPerHeartbeat, false), true},
 		"a heartbeat":                {func(_ *followerTracker, r *request) { *r = request{Term: 2} }, true},
-		"an entry":                   {func(_ *followerTracker, r *request) { r.Entries = []*raft.Log{{}} }, true},
-		"another term":               {func(_ *followerTracker, r *request) { r.Term++ }, true},
-		"another position":           {func(_ *followerTracker, r *request) { r.PrevLogEntry-- }, true},
+		"an entry": {func(_ *followerTracker, r *request) {
+			r.Entries = []*raft.Log{{}}
+		}, true},
+		"another term":     {func(_ *followerTracker, r *request) { r.Term++ }, true},
+		"another position": {func(_ *followerTracker, r *request) { r.PrevLogEntry-- }, true},
 		"a commit whose notice may be lost": {func(n *followerTracker, r *request) {
 			r.LeaderCommitIndex++
 			n.followers["member"].commitNotice.LeaderCommitIndex++

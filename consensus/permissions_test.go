@@ -14,7 +14,8 @@ func TestMay(t *testing.T) {
 		owner string
 		may   string // one letter for each caller
 	}{
-		{See, KindPin, "user ann", "yyyyy"}, {See, KindPin, "user bob", "yyyny"}, {See, KindPin, "", "yyyny"},
+		{See, KindPin, "user ann", "yyyyy"}, {See, KindPin, "user bob", "yyyny"},
+		{See, KindPin, "", "yyyny"},
 		{See, KindKey, "user bob", "yyyny"}, {See, KindClaim, "user ann", "yyyyn"},
 		{See, KindClaim, "user bob", "yynnn"}, {See, KindClaim, "", "yynny"},
 		{See, KindClaim, Anybody, "yyyny"}, {Change, KindClaim, Anybody, "yyyny"},

@@ -89,7 +89,8 @@ func (p *proposer) appendForwarded(ctx context.Context, from peer.ID,
 	if err := pinset.CheckEntry(in.Entry); err != nil {
 		step.end(err)
 		p.opts.Logger.LogAttrs(ctx, slog.LevelWarn, "refused a forwarded entry",
-			append(step.requests.logAttrs(), slog.String("proposer", from.String()), slog.Any("error", err))...)
+			append(step.requests.logAttrs(), slog.String("proposer", from.String()),
+				slog.Any("error", err))...)
 		return proposal{}, invalid(err)
 	}
 	return p.appendTraced(from, in.Entry, step)

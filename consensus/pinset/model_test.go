@@ -137,7 +137,8 @@ func (m *model) randomOp(r *rand.Rand) Op {
 	}
 	op := []Op{
 		PinOp(p), PinOp(p), UnpinOp(p.Cid),
-		SetMemberOp(pintest.Peer(n%3), []byte(strings.Repeat("r", r.IntN(3)))), DelMemberOp(pintest.Peer(n % 3)),
+		SetMemberOp(pintest.Peer(n%3), []byte(strings.Repeat("r", r.IntN(3)))),
+		DelMemberOp(pintest.Peer(n % 3)),
 		SetValueOp(fmt.Sprint("space", n%2, "/key", n%3), []byte(strings.Repeat("v", r.IntN(3)))),
 		DelValueOp(fmt.Sprint("space", n%2, "/key", n%3)),
 	}[r.IntN(7)]

@@ -12,8 +12,9 @@ import (
 
 // ErrReadSnapshotEnded fails a read from a read snapshot that is no longer available, see
 // [Store.OpenReadSnapshot].
-var ErrReadSnapshotEnded = errors.New("the state that was being read is gone, because this peer has " +
-	"received a newer one from the leader; try again")
+var ErrReadSnapshotEnded = errors.New(
+	"the state that was being read is gone, because this peer has " +
+		"received a newer one from the leader; try again")
 
 // source is the current state, or a read snapshot of it.
 type source interface {
