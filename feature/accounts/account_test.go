@@ -17,8 +17,7 @@ import (
 // grant creates a token or user with a JSON object.
 func (r *rig) grant(kind, body string) (made api.Grant) {
 	r.t.Helper()
-	testkit.Must(r.t, json.Unmarshal([]byte(r.want(201, "POST", "/access/"+kind, adminToken, body)),
-		&made))
+	r.decode(r.want(201, "POST", "/access/"+kind, adminToken, body), &made)
 	return made
 }
 

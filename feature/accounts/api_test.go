@@ -2,7 +2,6 @@ package accounts
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
@@ -104,9 +103,8 @@ func TestCredentialsAreListed(t *testing.T) {
 	for _, r := range rigs {
 		var tokens, users []api.Grant
 		list := r.want(http.StatusOK, "GET", "/access/tokens", admin, "")
-		testkit.Must(t, json.Unmarshal([]byte(list), &tokens))
-		testkit.Must(t, json.Unmarshal([]byte(r.want(http.StatusOK, "GET", "/access/users", admin, "")),
-			&users))
+		r.decode(list, &tokens)
+		r.decode(r.want(http.StatusOK, "GET", "/access/users", admin, ""), &users)
 		if len(tokens) != 3 || tokens[0].ID != id || tokens[0].CreatedBy != "anybody" ||
 			tokens[1].ID != second ||
 			tokens[1].CreatedBy != "token "+id || tokens[2].Parent != "user alice" ||
@@ -141,8 +139,7 @@ func TestIssuedTokens(t *testing.T) {
 	issue := func(as string) string {
 		t.Helper()
 		var issued struct{ Token string }
-		testkit.Must(t, json.Unmarshal([]byte(r.want(http.StatusOK, "POST", "/token", as, "")),
-			&issued))
+		r.decode(r.want(http.StatusOK, "POST", "/token", as, ""), &issued)
 		return issued.Token
 	}
 	token := issue("alice:correct horse")
@@ -154,8 +151,7 @@ func TestIssuedTokens(t *testing.T) {
 			Kind    string
 			Expires time.Time
 		}
-		testkit.Must(t, json.Unmarshal([]byte(rigs[1].want(http.StatusOK, "GET", "/access/self", held, "")),
-			&self))
+		rigs[1].decode(rigs[1].want(http.StatusOK, "GET", "/access/self", held, ""), &self)
 		if left := time.Until(self.Expires); self.Kind != KindToken || left > 31*time.Minute {
 			t.Errorf("it is a %s that expires in %s, after its user", self.Kind, left)
 		}
@@ -187,8 +183,7 @@ func TestIssuedTokensAreBounded(t *testing.T) {
 	r.clockOffset.Store(int64(issuedLifetime + expiredRetention + time.Minute))
 	r.want(http.StatusOK, "POST", "/token", parent, "")
 	var left []api.Grant
-	testkit.Must(t, json.Unmarshal([]byte(r.want(http.StatusOK, "GET", "/access/tokens", adminToken, "")),
-		&left))
+	r.decode(r.want(http.StatusOK, "GET", "/access/tokens", adminToken, ""), &left)
 	if len(left) != 2 { // the parent and its newest
 		t.Errorf("%d expired tokens are left", len(left)-2)
 	}

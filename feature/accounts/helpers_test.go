@@ -3,7 +3,6 @@ package accounts
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -168,8 +167,7 @@ func (r *rig) token(as, scopes string, more ...string) (id, secret string) {
 	body := fmt.Sprintf(`{"name": "test", "scopes": [%s]%s}`, scopes,
 		strings.Join(append([]string{""}, more...), ","))
 	var made struct{ ID, Token string }
-	testkit.Must(r.t, json.Unmarshal([]byte(r.want(http.StatusCreated, "POST", "/access/tokens", as, body)),
-		&made))
+	r.decode(r.want(http.StatusCreated, "POST", "/access/tokens", as, body), &made)
 	return made.ID, made.Token
 }
 

@@ -1,7 +1,6 @@
 package accounts
 
 import (
-	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -32,8 +31,7 @@ func TestRequestsActForTheirCredential(t *testing.T) {
 	r[0].want(201, "POST", "/access/users", adminToken,
 		`{"name": "alice", "password": "correct horse", "scopes": ["pin"], "max_pins": 5}`)
 	var child struct{ Token string }
-	testkit.Must(t, json.Unmarshal([]byte(r[1].want(200, "POST", "/token", "alice:correct horse", "")),
-		&child))
+	r[1].decode(r[1].want(200, "POST", "/token", "alice:correct horse", ""), &child)
 	for _, c := range []struct {
 		name, credential string
 		want             consensus.Owner
