@@ -15,7 +15,7 @@ import (
 
 // This file implements restore.Accounts.
 
-// RestoreRules implements restore.Keeper. A restore adds accounts and credentials, but never
+// RestoreRules implements restore.RuleProvider. A restore adds accounts and credentials, but never
 // replaces or removes one. It commits them together, so that an interruption leaves all or none.
 func (g *Guard) RestoreRules(ctx context.Context, from restore.Source) (restore.Rules, error) {
 	if !from.Only.IsZero() {

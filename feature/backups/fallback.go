@@ -23,7 +23,7 @@ import (
 const sourcePrefix = "restore-"
 
 // fallbackSource has a source reader for each source in the applied state. It implements
-// exchange.Reserve.
+// exchange.FallbackSource.
 type fallbackSource struct {
 	b      *Backups
 	ctx    context.Context // the parent of the readers' contexts
@@ -114,7 +114,7 @@ func (b *Backups) removeCatalogs() error {
 	return err
 }
 
-// Get implements exchange.Reserve.
+// Get implements exchange.FallbackSource.
 func (r *fallbackSource) Get(ctx context.Context, c cid.Cid) ([]byte, error) {
 	all, failure := r.current()
 	for _, s := range all {

@@ -22,8 +22,8 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-// This file implements restore.Keeper. A restore keeps locked versions, buckets with object lock,
-// the settings of object lock, and public access blocks. restorelocks.go has the rules for
+// This file implements restore.RuleProvider. A restore keeps locked versions, buckets with object
+// lock, the settings of object lock, and public access blocks. restorelocks.go has the rules for
 // versions.
 
 type restoreRun struct {
@@ -39,7 +39,7 @@ type restoreRun struct {
 	report   func(error)
 }
 
-// RestoreRules implements restore.Keeper.
+// RestoreRules implements restore.RuleProvider.
 func (s *Store) RestoreRules(ctx context.Context, from restore.Source) (restore.Rules, error) {
 	if !from.Only.IsZero() && from.Only.Bucket == "" {
 		return restore.Rules{}, nil
