@@ -41,7 +41,7 @@ func (h *Holdings) StatusAll(ctx context.Context, filter clusterapi.TrackerStatu
 	if err != nil {
 		return err
 	}
-	aboutAll := func(peer.ID) (_ []clusterapi.Cid, call bool) { return nil, true }
+	aboutAll := func(peer.ID) (_ []clusterapi.Cid, needed bool) { return nil, true }
 	reports, end, err := h.openReports(ctx, aboutAll)
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func (h *Holdings) queryHolders(ctx context.Context, pins []clusterapi.Pin,
 	slices.SortFunc(order, func(i, j int) int {
 		return strings.Compare(pins[i].Cid.KeyString(), pins[j].Cid.KeyString())
 	})
-	reports, end, err := h.openReports(ctx, func(id peer.ID) (held []clusterapi.Cid, call bool) {
+	reports, end, err := h.openReports(ctx, func(id peer.ID) (held []clusterapi.Cid, needed bool) {
 		for _, i := range order {
 			if reconcile.IdleStatus(pins[i], id) != clusterapi.TrackerStatusRemote {
 				held = append(held, pins[i].Cid)
@@ -180,7 +180,7 @@ func (h *Holdings) queryHolders(ctx context.Context, pins []clusterapi.Pin,
 // and for which CIDs; an empty list means all pins. An edge is never queried. The returned function
 // closes the reports.
 func (h *Holdings) openReports(ctx context.Context,
-	about func(peer.ID) (cids []clusterapi.Cid, call bool)) (reports []*report, end func(),
+	about func(peer.ID) (cids []clusterapi.Cid, needed bool)) (reports []*report, end func(),
 	err error) {
 	members, err := h.o.Pinset.RaftConfig.Peers(ctx)
 	if err != nil {
@@ -194,9 +194,9 @@ func (h *Holdings) openReports(ctx context.Context,
 	index := h.o.Pinset.Applied()
 	var running sync.WaitGroup
 	reports = syncs.Parallel(members, func(id peer.ID) *report {
-		cids, call := about(id)
+		cids, needed := about(id)
 		edge := !slices.Contains(stores, id)
-		if edge || !call {
+		if edge || !needed {
 			return &report{id: id, name: id.String(), self: h.describe(ctx, id), edge: edge, complete: true}
 		}
 		return h.requestReport(ctx, id, reconcile.StatusQuery{Index: index, Cids: cids}, &running)

@@ -45,7 +45,7 @@ type world struct {
 	commits  int
 	fetching bool   // a host may be missing a pin
 	meddle   func() // runs before each commit of a mover, unless nil
-	surveyed func() // runs when a round begins, unless nil
+	onRound  func() // runs when a round begins, unless nil
 	failing  bool   // some commits fail, or hide their outcome
 }
 
@@ -232,8 +232,8 @@ func (w *world) Now() time.Time                { return w.now }
 func (w *world) Barrier(context.Context) error { return nil }
 
 func (w *world) ForgetDeparted(context.Context, []peer.ID) error {
-	if w.surveyed != nil {
-		w.surveyed()
+	if w.onRound != nil {
+		w.onRound()
 	}
 	return nil
 }

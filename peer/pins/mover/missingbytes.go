@@ -62,12 +62,12 @@ func (p *planner) groupOf(e pinset.Entry) pinGroup {
 }
 
 // cids lists the pins of a pin group. The first version of a family may have been removed.
-func (p *planner) cids(l pinGroup) (cids []clusterapi.Cid) {
-	if first, err := clusterapi.CastCid([]byte(l.key)); err == nil {
+func (p *planner) cids(group pinGroup) (cids []clusterapi.Cid) {
+	if first, err := clusterapi.CastCid([]byte(group.key)); err == nil {
 		cids = append(cids, first)
 	}
-	if l.isFamily {
-		cids = append(cids, p.families[l.key].cids...)
+	if group.isFamily {
+		cids = append(cids, p.families[group.key].cids...)
 	}
 	return cids
 }
@@ -78,26 +78,27 @@ func (p *planner) queryMissingBytes(ctx context.Context, page []pinset.Entry, s 
 	var open []pinGroup
 	holders := make(map[string][]peer.ID) // current holders need no space
 	for _, e := range page {
-		l := p.groupOf(e)
-		_, queried := p.missingBytes[l.key]
-		oneBlock := !l.isFamily && (e.Cid.Type() == cid.Raw || e.Pin.MaxDepth == 0)
-		if queried || oneBlock || l.maxBytes < minQueryBytes || len(p.planAtBest(e, s).step.Add) == 0 {
+		group := p.groupOf(e)
+		_, queried := p.missingBytes[group.key]
+		oneBlock := !group.isFamily && (e.Cid.Type() == cid.Raw || e.Pin.MaxDepth == 0)
+		if queried || oneBlock || group.maxBytes < minQueryBytes ||
+			len(p.planAtBest(e, s).step.Add) == 0 {
 			continue
 		}
-		open = append(open, l)
-		if l.isFamily {
-			p.missingBytes[l.key] = nil // query each family only once
+		open = append(open, group)
+		if group.isFamily {
+			p.missingBytes[group.key] = nil // query each family only once
 		} else {
-			holders[l.key] = e.Pin.Allocations
+			holders[group.key] = e.Pin.Allocations
 		}
 	}
 	for _, m := range s.Members {
 		if !m.Stores() || m.Presence != placement.Alive || m.FreeSpace == 0 {
 			continue
 		}
-		p.queryMember(ctx, m.ID, slices.DeleteFunc(slices.Clone(open), func(l pinGroup) bool {
-			minor := float64(l.maxBytes) < minQueryShare*float64(m.Size) && m.Fits(l.maxBytes)
-			return minor || slices.Contains(holders[l.key], m.ID)
+		p.queryMember(ctx, m.ID, slices.DeleteFunc(slices.Clone(open), func(group pinGroup) bool {
+			minor := float64(group.maxBytes) < minQueryShare*float64(m.Size) && m.Fits(group.maxBytes)
+			return minor || slices.Contains(holders[group.key], m.ID)
 		}))
 	}
 }
@@ -106,21 +107,21 @@ func (p *planner) queryMissingBytes(ctx context.Context, page []pinset.Entry, s 
 func (p *planner) queryMember(ctx context.Context, id peer.ID, pinGroups []pinGroup) {
 	for some := range slices.Chunk(pinGroups, groupsPerRequest) {
 		groups := make([][]clusterapi.Cid, len(some))
-		for i, l := range some {
-			groups[i] = p.cids(l)
+		for i, group := range some {
+			groups[i] = p.cids(group)
 		}
 		replies, err := p.env.MissingBytes(ctx, id, groups)
 		if err != nil {
 			return
 		}
-		for i, l := range some {
+		for i, group := range some {
 			if replies[i] == nil {
 				continue
 			}
-			if p.missingBytes[l.key] == nil {
-				p.missingBytes[l.key] = make(map[peer.ID]uint64)
+			if p.missingBytes[group.key] == nil {
+				p.missingBytes[group.key] = make(map[peer.ID]uint64)
 			}
-			p.missingBytes[l.key][id] = *replies[i]
+			p.missingBytes[group.key][id] = *replies[i]
 		}
 	}
 }
@@ -134,9 +135,9 @@ func (p *planner) withSizes(e pinset.Entry, s ClusterState) placement.Pin {
 	if e.Bytes == 0 {
 		return pin
 	}
-	l := p.groupOf(e)
-	pin.Size = l.maxBytes + overhead
-	replies := p.missingBytes[l.key]
+	group := p.groupOf(e)
+	pin.Size = group.maxBytes + overhead
+	replies := p.missingBytes[group.key]
 	if len(replies) == 0 {
 		return pin
 	}
@@ -147,7 +148,7 @@ func (p *planner) withSizes(e pinset.Entry, s ClusterState) placement.Pin {
 		if replied {
 			pin.Size = max(pin.Size, missing+overhead) // a family is larger than one version
 		} else {
-			missing = l.maxBytes
+			missing = group.maxBytes
 		}
 		pin.MissingBytes[m.ID] = missing + overhead
 	}

@@ -73,7 +73,7 @@ func (w *world) react(m *Mover, change func()) (o outcome) {
 			}
 		}
 	}
-	w.surveyed = func() {
+	w.onRound = func() {
 		if m.schedule.stage != stageCopies {
 			compare()
 		}
