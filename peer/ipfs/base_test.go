@@ -71,7 +71,7 @@ func pinVersion(t *testing.T, pins *LocalPins, pin clusterapi.Pin, previous clus
 	}
 	testkit.Must(t, err)
 	if _, whole, err := pins.Size(ctx, pin, 0); !whole {
-		t.Fatalf("the version lacks blocks: %v", err)
+		t.Fatalf("the version is missing blocks: %v", err)
 	}
 	return progress.Value()
 }

@@ -29,10 +29,10 @@ func expectState(t *testing.T, pins *LocalPins, tr tree, want CopyState) {
 // takes writes meanwhile.
 func TestPinInTheCacheIsHealed(t *testing.T) {
 	dir, ctx := filepath.Join(t.TempDir(), "ipfs"), t.Context()
-	node, tr, visitor := openNode(t, dir), makeTree(t, "cached"), blocks.CacheOnly(ctx)
+	node, tr, cacheOnly := openNode(t, dir), makeTree(t, "cached"), blocks.CacheOnly(ctx)
 	large := func(n byte) block.Block { return block.NewBlock(bytes.Repeat([]byte{n}, 1<<20)) }
-	testkit.Must(t, node.DAG.AddMany(visitor, tr.nodes()))
-	testkit.Must(t, node.Blockstore.PutMany(visitor, []block.Block{large(1), large(2), large(3)}))
+	testkit.Must(t, node.DAG.AddMany(cacheOnly, tr.nodes()))
+	testkit.Must(t, node.Blockstore.PutMany(cacheOnly, []block.Block{large(1), large(2), large(3)}))
 	testkit.Must(t, node.Pinning.PinWithMode(ctx, tr.root.Cid(), pin.Recursive, ""))
 	closeNode(t, node)
 	// A pack without a list takes no more blocks, so it can be evicted.
@@ -41,12 +41,12 @@ func TestPinInTheCacheIsHealed(t *testing.T) {
 	node = openNode(t, dir)
 	k, pins := newMaintainer(t, node)
 	k.Limit(blocks.Limits{Max: k.store.Stats().Used()})
-	testkit.Must(t, node.Blockstore.Put(visitor, large(4)))
+	testkit.Must(t, node.Blockstore.Put(cacheOnly, large(4)))
 	testkit.Must(t, node.Blockstore.Put(ctx, large(5)))
 	expectState(t, pins, tr, UncheckedCopy)
 	checkCopies(t, k)
 	expectState(t, pins, tr, ProvenCopy)
-	testkit.Must(t, node.Blockstore.Put(visitor, large(6)))
+	testkit.Must(t, node.Blockstore.Put(cacheOnly, large(6)))
 	if stored(t, node, large(1).Cid())[0] {
 		t.Error("the cache is still locked")
 	}

@@ -91,7 +91,7 @@ func TestRecentContentStaysWhileSpaceIsFree(t *testing.T) {
 	makeSpace(used + used/50) // less free than there should be
 	expect(t, node, added, true, "recent")
 	makeSpace(1)
-	expect(t, node, added, false, "recent, without room")
+	expect(t, node, added, false, "recent, without space")
 }
 
 // After a refused write its blocks go, although they are recent and have left a little free space.
@@ -104,7 +104,7 @@ func TestRefusedContentGoes(t *testing.T) {
 	}
 	testkit.Must(t, k.makeSpace(t.Context(), func(context.Context) error { return nil }))
 	if space, err := k.Space(); err != nil || space.Free < 8<<20 {
-		t.Errorf("room for %d bytes, %v, want a fifth, which ends the alerts", space.Free, err)
+		t.Errorf("space for %d bytes, %v, want a fifth, which ends the alerts", space.Free, err)
 	}
 }
 
@@ -149,7 +149,7 @@ func TestAddFreesSpace(t *testing.T) {
 			VerifyEvery: func() time.Duration { return time.Hour }})
 	}()
 	defer func() { cancel(); <-served }()
-	testkit.Eventually(t, 3*time.Second, "an add finds room", func() bool { return add(n) == nil })
+	testkit.Eventually(t, 3*time.Second, "an add finds space", func() bool { return add(n) == nil })
 	for range 50 {
 		n++
 		if err := add(n); err != nil {

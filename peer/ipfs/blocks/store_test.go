@@ -52,7 +52,7 @@ func TestPacksOnAnotherVolume(t *testing.T) {
 	testkit.Must(t, os.Symlink(volume, filepath.Join(repo, Dir)))
 	got, err := open(t, repo, Limits{}).FreeSpace()
 	if want := max(free(volume)-minFree, 0); err != nil || got < want-minFree || got > want+minFree {
-		t.Errorf("there is room for %d bytes instead of %d, %v", got, want, err)
+		t.Errorf("there is space for %d bytes instead of %d, %v", got, want, err)
 	}
 }
 

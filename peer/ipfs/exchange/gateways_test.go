@@ -154,14 +154,14 @@ func TestFaultyGateways(t *testing.T) {
 					n.use(cid.Undef, c.fault)
 					check(t.Context(), "beside the wider network", n, 0)
 
-					pin, visitor, want := newSingleNode(t), newSingleNode(t), c.retry+latency
+					pin, reader, want := newSingleNode(t), newSingleNode(t), c.retry+latency
 					pin.use(cid.Undef, once(c.fault, serveBlocks(block)))
 					check(Bulk(t.Context()), "a pin", pin, want)
 					if c.pinOnly {
 						want = never
 					}
-					visitor.use(cid.Undef, once(c.fault, serveBlocks(block)))
-					check(t.Context(), "a visitor", visitor, want)
+					reader.use(cid.Undef, once(c.fault, serveBlocks(block)))
+					check(t.Context(), "a reader", reader, want)
 				})
 			})
 		}

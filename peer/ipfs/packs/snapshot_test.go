@@ -11,7 +11,7 @@ import (
 )
 
 // Every stored block has its own number, and no other block has one.
-func TestCensus(t *testing.T) {
+func TestIndexSnapshot(t *testing.T) {
 	for name, hashOf := range map[string]func(i int, data []byte) (multihash.Multihash, error){
 		"SHA2-256": func(_ int, data []byte) (multihash.Multihash, error) {
 			return multihash.Sum(data, multihash.SHA2_256, -1)
@@ -53,7 +53,7 @@ func checkSnapshot(t *testing.T, here, absent []Block) {
 	put(t, s, Kept, here...)
 	c, err := s.SnapshotIndex(t.Context())
 	if err != nil || c.Len() != len(here) {
-		t.Fatalf("the census has %d of %d blocks: %v", c.Len(), len(here), err)
+		t.Fatalf("the snapshot has %d of %d blocks: %v", c.Len(), len(here), err)
 	}
 	var numbers []int
 	for _, b := range here {

@@ -322,7 +322,7 @@ func TestCachedPutRepairsKeptBlock(t *testing.T) {
 	if at, err = s.find(all[0].Hash); err != nil || at.class != Kept {
 		t.Errorf("the block is now of class %d: %v", at.class, err)
 	}
-	want(t, s, all, 1, "after a visitor has stored it again")
+	want(t, s, all, 1, "after a cached put has stored it again")
 }
 
 func TestLostPack(t *testing.T) {

@@ -120,7 +120,7 @@ func (r *rig) store(key, data string) {
 // drain runs a leader task until it has no work left, and checks how many entries stay.
 func (r *rig) drain(d leadertask.Task, want int) {
 	r.t.Helper()
-	testkit.Eventually(r.t, time.Minute, "the duty has no work left", func() bool {
+	testkit.Eventually(r.t, time.Minute, "the task has no work left", func() bool {
 		more, err := d.Do(r.ctx)
 		return err == nil && !more
 	})

@@ -259,7 +259,7 @@ func TestCatchUpWaitsForTheFollower(t *testing.T) {
 	testkit.Must(t, follower.fetchAll(ctx))
 	testkit.Must(t, <-caughtUp)
 	if has, err := follower.blocks.Has(ctx, leaf("one").Cid()); !has {
-		t.Errorf("the follower lacks a block, %v", err)
+		t.Errorf("the follower is missing a block, %v", err)
 	}
 }
 

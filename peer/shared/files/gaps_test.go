@@ -143,7 +143,7 @@ func TestLostBlocksAreGaps(t *testing.T) {
 	follower.serve(ctx)
 	await(true, "the follower has the tree again")
 	if !follower.opts.HasTree(ctx, follower.HeldRoots()[""]) {
-		t.Error("the confirmed tree lacks blocks")
+		t.Error("the confirmed tree is missing blocks")
 	}
 }
 
