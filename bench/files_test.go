@@ -2,7 +2,6 @@ package bench
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"mime/multipart"
@@ -143,16 +142,8 @@ func (s *filesSide) call(command string, content []byte, to io.Writer) error {
 	if content == nil {
 		return s.post(base+"/api/v0/"+command, "", nil, to)
 	}
-	var body bytes.Buffer
-	form := multipart.NewWriter(&body)
-	part, err := form.CreateFormFile("file", "file")
-	if err == nil {
-		_, err = part.Write(content)
-	}
-	if err = errors.Join(err, form.Close()); err != nil {
-		return err
-	}
-	return s.post(base+"/api/v0/"+command, form.FormDataContentType(), &body, to)
+	body, contentType := itest.FileForm(content)
+	return s.post(base+"/api/v0/"+command, contentType, body, to)
 }
 
 func (s *filesSide) post(url, contentType string, body io.Reader, to io.Writer) error {

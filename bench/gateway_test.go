@@ -189,10 +189,7 @@ func startNginx(b *testing.B, files string, precompressed bool) webServer {
 	if precompressed {
 		more = "gzip_static on; gzip_vary on;"
 	}
-	if err := os.WriteFile(conf, fmt.Appendf(nil, fileServerConfig, dir, address, files, more),
-		0o600); err != nil {
-		b.Fatal(err)
-	}
+	testkit.WriteFile(b, conf, fmt.Appendf(nil, fileServerConfig, dir, address, files, more))
 	p := stock.Start(b, filepath.Join(dir, "log"), nil, nginx, "-e", filepath.Join(dir, "error.log"),
 		"-p", dir, "-c", conf)
 	p.StopAfter(b)
@@ -219,10 +216,7 @@ func awaitServer(b *testing.B, address string, p *stock.Process) {
 // children returns the child processes of a process.
 func children(b *testing.B, pid int) (pids []int) {
 	b.Helper()
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%[1]d/task/%[1]d/children", pid))
-	if err != nil {
-		b.Fatal(err)
-	}
+	raw := testkit.ReadFile(b, fmt.Sprintf("/proc/%[1]d/task/%[1]d/children", pid))
 	for _, field := range strings.Fields(string(raw)) {
 		child, err := strconv.Atoi(field)
 		if err != nil {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // clockTick is the unit of process times in /proc on Linux.
@@ -20,10 +22,7 @@ func cpuTime(b *testing.B, pids []int) time.Duration {
 	b.Helper()
 	var sum time.Duration
 	for _, pid := range pids {
-		raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if err != nil {
-			b.Fatal(err)
-		}
+		raw := testkit.ReadFile(b, fmt.Sprintf("/proc/%d/stat", pid))
 		// Skip the command's name in parentheses, which may have spaces. The times are fields 14 and 15.
 		_, rest, _ := bytes.Cut(raw, []byte(") "))
 		fields := strings.Fields(string(rest))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/stock"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // sampledLeaves is the number of kubo's files with leaves that are watched for reads.
@@ -66,9 +67,7 @@ func (s *stockStore) litter(each blockSource) {
 		if dir := filepath.Dir(file); !s.shards[dir] {
 			s.shards[dir] = os.MkdirAll(dir, 0o700) == nil // the write reports a failure
 		}
-		if err := os.WriteFile(file, b.RawData(), 0o600); err != nil {
-			s.b.Fatal(err)
-		}
+		testkit.WriteFile(s.b, file, b.RawData())
 	})
 }
 

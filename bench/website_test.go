@@ -98,8 +98,7 @@ func (s *builtSite) add(b *testing.B, at string) {
 	if strings.HasSuffix(at, "/") {
 		file = filepath.Join(file, "index.html")
 	}
-	content, err := os.ReadFile(file)
-	testkit.Must(b, err)
+	content := testkit.ReadFile(b, file)
 	var zipped bytes.Buffer
 	w := gzip.NewWriter(&zipped)
 	_, _ = w.Write(content) // writes to a buffer cannot fail
@@ -160,7 +159,7 @@ func startCaddy(b *testing.B, files string) webServer {
 	dir, address := b.TempDir(), testkit.FreeAddr(b)
 	host, port, _ := strings.Cut(address, ":")
 	conf := filepath.Join(dir, "Caddyfile")
-	testkit.Must(b, os.WriteFile(conf, fmt.Appendf(nil, caddyConfig, port, host, files), 0o600))
+	testkit.WriteFile(b, conf, fmt.Appendf(nil, caddyConfig, port, host, files))
 	p := stock.Start(b, filepath.Join(dir, "log"),
 		[]string{"XDG_DATA_HOME=" + dir, "XDG_CONFIG_HOME=" + dir}, caddy, "run", "--config", conf)
 	p.StopAfter(b)

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -63,7 +64,7 @@ func TestPrivateListenersWithTLS(t *testing.T) {
 		c.API.TLSCert, c.API.TLSKey, c.S3.Listen = cert, key, testkit.FreeAddr(t)
 		c.API.AdminToken = testAdminToken
 	})
-	eventually(t, time.Minute, func() error {
+	itest.Eventually(t, time.Minute, func() error {
 		return checkHealth(t.Context(), client, "https://"+conf.API.RESTListen)
 	})
 	for _, addr := range []string{conf.API.Listen, conf.API.RESTListen} {
@@ -99,7 +100,7 @@ func TestPrivateListenersWithTLS(t *testing.T) {
 	}
 	client.CloseIdleConnections()
 	client = writeCertificate(t, cert, key, 2)
-	eventually(t, 20*time.Second, func() error {
+	itest.Eventually(t, 20*time.Second, func() error {
 		return checkHealth(t.Context(), client, "https://"+conf.API.Listen)
 	})
 	client.CloseIdleConnections()
@@ -144,7 +145,7 @@ func TestExposedListeners(t *testing.T) {
 			conf := serveOne(t, func(c *config.Config) { exposed(c); edit(c) })
 			_, port, _ := net.SplitHostPort(conf.API.RESTListen)
 			rest := "http://127.0.0.1:" + port
-			eventually(t, time.Minute, func() error {
+			itest.Eventually(t, time.Minute, func() error {
 				return checkHealth(t.Context(), http.DefaultClient, rest)
 			})
 			answers := map[string]int{token: http.StatusCreated}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -40,7 +41,7 @@ func TestStopWithoutTraceCollector(t *testing.T) {
 				return value, ok
 			}})
 	}()
-	eventually(t, time.Minute, func() error {
+	itest.Eventually(t, time.Minute, func() error {
 		if len(code) > 0 {
 			t.Fatalf("the peer has ended:\n%s", &log)
 		}

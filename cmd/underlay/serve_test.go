@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -48,13 +49,13 @@ func TestThreePeersInOneProcess(t *testing.T) {
 		go func() { ended <- serve(ctx, conf, logger, environment{fatal: failAt(t)}) }()
 	}
 	for _, conf := range confs {
-		eventually(t, time.Minute, func() error {
+		itest.Eventually(t, time.Minute, func() error {
 			return checkHealth(ctx, http.DefaultClient, "http://"+conf.API.RESTListen)
 		})
 	}
 
 	cid := addFile(t, "http://"+confs[0].API.Listen, "hello from the first peer")
-	eventually(t, 10*time.Second, func() error {
+	itest.Eventually(t, 10*time.Second, func() error {
 		return expectBody("http://"+confs[2].Gateway.Listen+"/ipfs/"+cid, "hello from the first peer")
 	})
 
@@ -112,7 +113,7 @@ func TestServeFailsCleanlyAfterTheNodeHasStarted(t *testing.T) {
 	}()
 	_, port, _ := net.SplitHostPort(conf.Cluster.Listen)
 	// Serve would not listen if the directory, the repository or a port were still in use.
-	eventually(t, 20*time.Second, func() error {
+	itest.Eventually(t, 20*time.Second, func() error {
 		conn, err := net.Dial("tcp", net.JoinHostPort("127.0.0.1", port))
 		if err == nil {
 			conn.Close()
@@ -182,24 +183,6 @@ func expectBody(url, want string) error {
 		err = fmt.Errorf("%s: %s: %q", url, resp.Status, got)
 	}
 	return err
-}
-
-func eventually(t *testing.T, limit time.Duration, f func() error) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	deadline := time.After(limit)
-	for {
-		err := f()
-		if err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("after %s: %v", limit, err)
-		}
-	}
 }
 
 func failAt(t *testing.T) func(error) { return func(err error) { t.Errorf("fatal: %v", err) } }

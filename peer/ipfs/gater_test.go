@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ipfs/boxo/bootstrap"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -13,17 +14,13 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/net/conngater"
 	ma "github.com/multiformats/go-multiaddr"
 
-	kuboconfig "github.com/ipfs/kubo/config"
-	golibp2p "github.com/libp2p/go-libp2p"
-
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/hosttest"
 )
 
 // A node that has left the public network does not dial its former peers there.
 func TestPrivateNodeForgetsPublicPeers(t *testing.T) {
-	stranger, err := golibp2p.New(golibp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"))
-	testkit.Must(t, err)
-	defer stranger.Close()
+	stranger := hosttest.New(t)
 	var connections atomic.Int32
 	stranger.Network().Notify(&network.NotifyBundle{ConnectedF: func(network.Network, network.Conn) {
 		connections.Add(1)

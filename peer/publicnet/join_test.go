@@ -9,7 +9,6 @@ import (
 
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
-	golibp2p "github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/test"
@@ -20,6 +19,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/hosttest"
 )
 
 // memory is the stored public nodes.
@@ -43,11 +43,7 @@ func TestMembersRememberForEachOther(t *testing.T) {
 	var public []peer.ID
 	var texts [][]byte
 	for range 2 {
-		h, err := golibp2p.New(golibp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = h.Close() })
+		h := hosttest.New(t)
 		text, err := json.Marshal(
 			kuboconfig.BootstrapPeerStrings([]peer.AddrInfo{{ID: h.ID(), Addrs: h.Addrs()}}))
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The URLs for clients.
@@ -53,10 +54,7 @@ type balancer struct {
 // frequent checks.
 func balancerConfig(t *testing.T) string {
 	t.Helper()
-	raw, err := os.ReadFile(filepath.Join(root, "deploy/local/haproxy.cfg"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := testkit.ReadFile(t, filepath.Join(root, "deploy/local/haproxy.cfg"))
 	conf := string(raw) + s3Config
 	for old, replaced := range map[string]string{
 		"check inter 10s fall 2 rise 2": "check inter 2s fall 2 rise 2 init-addr last,none",
@@ -93,9 +91,7 @@ func startBalancer(t *testing.T) *balancer {
 	}
 	dir := t.TempDir()
 	file := filepath.Join(dir, "haproxy.cfg")
-	if err := os.WriteFile(file, []byte(balancerConfig(t)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, file, balancerConfig(t))
 	cmd := exec.Command("haproxy", "-db", "-f", file)
 	cmd.Env = append(os.Environ(), "DEV_LB_DIR="+dir)
 	out, err := os.Create(filepath.Join(dir, "out"))

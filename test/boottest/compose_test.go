@@ -16,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // service is the part of a compose file's service that the tests apply.
@@ -45,14 +46,8 @@ func openProject(t *testing.T, file string, variables map[string]string) *projec
 	t.Helper()
 	need(t)
 	p := &project{t: t, dir: t.TempDir()}
-	compose, err := os.ReadFile(filepath.Join(root, file))
-	if err != nil {
-		t.Fatal(err)
-	}
-	dockerfile, err := os.ReadFile(filepath.Join(root, "deploy/container/Dockerfile"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	compose := testkit.ReadFile(t, filepath.Join(root, file))
+	dockerfile := testkit.ReadFile(t, filepath.Join(root, "deploy/container/Dockerfile"))
 	p.dockerfile, variables["$"] = string(dockerfile), "$"
 	expanded := os.Expand(string(compose), func(name string) string { return variables[name] })
 	if err := yaml.Unmarshal([]byte(expanded), p); err != nil {
@@ -155,9 +150,7 @@ func (c container) serves(token, gateway string) {
 func TestCompose(t *testing.T) {
 	p := openProject(t, "deploy/container/compose.yaml", map[string]string{})
 	secret := strings.Repeat("5e", 32)
-	if err := os.WriteFile(filepath.Join(p.dir, "secret"), []byte(secret), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, filepath.Join(p.dir, "secret"), secret)
 	p.start("secrets").await(waitTimeout)
 	peers := []container{p.start("peer1"), p.start("peer2"), p.start("peer3")}
 	for _, c := range peers {

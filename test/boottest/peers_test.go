@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"mime/multipart"
 	"net/http"
 
 	"github.com/underlay/underlay/test/itest"
@@ -63,17 +62,9 @@ func (c *cluster) do(method, url, contentType string, body io.Reader) ([]byte, e
 // add adds a file through the RPC API at a URL. Without an error, the pin is acknowledged and must
 // never be lost.
 func (c *cluster) add(at string, content []byte) (cid string, err error) {
-	var body bytes.Buffer
-	form := multipart.NewWriter(&body)
-	part, err := form.CreateFormFile("file", "file")
-	if err == nil {
-		_, err = part.Write(content)
-	}
-	if err := errors.Join(err, form.Close()); err != nil {
-		return "", err
-	}
+	body, contentType := itest.FileForm(content)
 	answer, err := c.do(http.MethodPost, at+"/api/v0/add?cid-version=1&quieter=true",
-		form.FormDataContentType(), &body)
+		contentType, body)
 	if err != nil {
 		return "", err
 	}

@@ -1,10 +1,11 @@
 package boottest
 
 import (
-	"os"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // TestRenewMachines replaces all machines one after the other, with a new image and larger volumes,
@@ -59,10 +60,7 @@ func TestVolumeGrowsInUse(t *testing.T) {
 // canGrow reports whether this process may enlarge a file system in use.
 func canGrow(t *testing.T) bool {
 	t.Helper()
-	raw, err := os.ReadFile("/proc/self/status")
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := testkit.ReadFile(t, "/proc/self/status")
 	_, after, _ := strings.Cut(string(raw), "\nCapEff:\t")
 	capabilities, err := strconv.ParseUint(strings.SplitN(after, "\n", 2)[0], 16, 64)
 	if err != nil {

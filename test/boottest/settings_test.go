@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
@@ -21,10 +22,7 @@ const (
 // saveSettings stores settings as the operator does, and puts their version into the user data.
 func (c *cluster) saveSettings(text string) (output string, err error) {
 	c.t.Helper()
-	file := filepath.Join(c.t.TempDir(), "settings.yaml")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		c.t.Fatal(err)
-	}
+	file := testkit.TempFile(c.t, "settings.yaml", text)
 	cmd := exec.Command(filepath.Join(root, "bin/underlay"), "aws", "save-settings", c.name, file)
 	cmd.Env = []string{"AWS_REGION=" + regionName, "AWS_ENDPOINT_URL=http://" + regionAddr,
 		"AWS_ACCESS_KEY_ID=" + operatorKey, "AWS_SECRET_ACCESS_KEY=secret"}

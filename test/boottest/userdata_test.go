@@ -3,21 +3,19 @@ package boottest
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // readResource decodes the properties of a resource in the template.
 func readResource(t *testing.T, name string, properties any) {
 	t.Helper()
-	raw, err := os.ReadFile(filepath.Join(root, "deploy/aws/cluster.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := testkit.ReadFile(t, filepath.Join(root, "deploy/aws/cluster.yaml"))
 	var template struct {
 		Resources map[string]struct {
 			Properties yaml.Node `yaml:"Properties"`
@@ -92,10 +90,7 @@ func userData(t *testing.T, stack, url, sum, copies, settings string) string {
 // sumOf returns the SHA-256 of a file.
 func sumOf(t *testing.T, file string) string {
 	t.Helper()
-	raw, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := testkit.ReadFile(t, file)
 	sum := sha256.Sum256(raw)
 	return hex.EncodeToString(sum[:])
 }

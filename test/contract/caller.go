@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strconv"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const adminToken = "the-admin-token-of-the-contract-suite"
@@ -30,9 +30,7 @@ func startCluster(t *testing.T, dir string, peers int) *cluster {
 	t.Helper()
 	settings := filepath.Join(t.TempDir(), "settings.yaml")
 	text := "api: {admin_token: " + adminToken + "}\n"
-	if err := os.WriteFile(settings, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, settings, text)
 	c := itest.Start(t, "--dir", dir, "--peers", strconv.Itoa(peers), "--config", settings)
 	c.As(adminToken)
 	running := &cluster{Cluster: c}

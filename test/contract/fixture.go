@@ -13,6 +13,7 @@ import (
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // waitTimeout bounds the wait for background work. It is long enough for a loaded machine.
@@ -74,9 +75,7 @@ func (t *fixture) admin() *client.Client { return t.as(t.operator()).Client }
 
 // newItem returns a resource with new content, which is not created yet.
 func newItem(prefix string) item {
-	it := item{name: unique(prefix), content: make([]byte, contentBytes)}
-	_, _ = rand.Read(it.content) // never fails
-	return it
+	return item{name: unique(prefix), content: testkit.RandomBytes(contentBytes)}
 }
 
 // create makes a resource with new content for an account.

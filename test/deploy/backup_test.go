@@ -1,13 +1,13 @@
 package deploy
 
 import (
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // TestBackupToReachesThePeer follows the parameter through the user data and the boot script.
@@ -71,10 +71,7 @@ func TestBackupToIsAPlainPrefix(t *testing.T) {
 // TestManualDescribesTheStack checks that the manual has the descriptions that the template has no
 // space for.
 func TestManualDescribesTheStack(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs/operate/aws.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := testkit.ReadFile(t, filepath.Join(root, "docs/operate/aws.md"))
 	tmpl := readTemplate(t, "cluster.yaml")
 	check := func(name string) {
 		if !strings.Contains(string(page), "`"+name+"`") {

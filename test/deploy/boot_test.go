@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const (
@@ -79,11 +80,7 @@ func (m machine) write(name, content string) {
 
 func (m machine) read(name string) string {
 	m.t.Helper()
-	content, err := os.ReadFile(filepath.Join(m.dir, name))
-	if err != nil {
-		m.t.Fatal(err)
-	}
-	return string(content)
+	return string(testkit.ReadFile(m.t, filepath.Join(m.dir, name)))
 }
 
 // boot runs the boot script. It returns the commands that the script ran, and its output.

@@ -10,15 +10,12 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func source(t *testing.T, path string) string {
 	t.Helper()
-	content, err := os.ReadFile(filepath.Join(root, path))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(content)
+	return string(testkit.ReadFile(t, filepath.Join(root, path)))
 }
 
 // expectKind checks the setting s3.buckets in a file of the machine.

@@ -13,15 +13,13 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // instructions returns the arguments of all instructions with this name in the Dockerfile.
 func instructions(t *testing.T, name string) (found []string) {
 	t.Helper()
-	content, err := os.ReadFile(filepath.Join(root, "deploy/container/Dockerfile"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	content := testkit.ReadFile(t, filepath.Join(root, "deploy/container/Dockerfile"))
 	whole := strings.ReplaceAll(string(content), "\\\n", "")
 	for _, match := range regexp.MustCompile(`(?m)^`+name+` (.*)$`).FindAllStringSubmatch(whole, -1) {
 		found = append(found, match[1])
@@ -35,10 +33,7 @@ func instructions(t *testing.T, name string) (found []string) {
 // TestDockerfile checks that the image is built with the module's Go release, exposes the default
 // ports, uses the gateway's health check, and does not run as root.
 func TestDockerfile(t *testing.T) {
-	module, err := os.ReadFile(filepath.Join(root, "go.mod"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	module := testkit.ReadFile(t, filepath.Join(root, "go.mod"))
 	release := regexp.MustCompile(`(?m)^toolchain go(\S+)`).FindSubmatch(module)
 	if from := instructions(t, "FROM"); release == nil ||
 		!strings.HasPrefix(from[0], "golang:"+string(release[1])+"-") || len(from) != 2 {

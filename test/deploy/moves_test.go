@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"bytes"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -131,8 +130,7 @@ func (g *guardedS3) expect(t *testing.T, operations string) {
 func TestRoleAllowsMoves(t *testing.T) {
 	g := startGuardedS3(t)
 	p := startPeer(t, "")
-	large := make([]byte, 9<<20) // needs two parts
-	_, _ = rand.Read(large)      // never fails
+	large := testkit.RandomBytes(9 << 20) // needs two parts
 	root, err := p.Add(large, "")
 	if err != nil {
 		t.Fatal(err)

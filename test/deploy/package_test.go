@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/test/releases"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // builtPackage returns the path of a package from `make package`, or skips the test.
@@ -152,10 +153,7 @@ func TestUnitsInPackage(t *testing.T) {
 	}
 	command := regexp.MustCompile(`(?m)^(ExecStart=)/`)
 	for _, unit := range units {
-		content, err := os.ReadFile(unit)
-		if err != nil {
-			t.Fatal(err)
-		}
+		content := testkit.ReadFile(t, unit)
 		content = command.ReplaceAll(content, []byte("${1}"+dir+"/"))
 		if err := os.WriteFile(unit, content, 0o644); err != nil {
 			t.Fatal(err)

@@ -2,12 +2,13 @@ package deploy
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // root is the folder of the repository.
@@ -46,10 +47,7 @@ func readTemplate(t *testing.T, name string) template {
 
 func readTemplateFile(t *testing.T, file string) template {
 	t.Helper()
-	body, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	body := testkit.ReadFile(t, file)
 	tmpl := template{body: string(body)}
 	decode(t, body, &tmpl)
 	return tmpl

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 const module = "deploy/terraform"
@@ -24,18 +26,9 @@ func snake(name string) string {
 	return strings.ToLower(regexp.MustCompile(`([a-z0-9])([A-Z])`).ReplaceAllString(name, "${1}_${2}"))
 }
 
-func moduleFile(t *testing.T, name string) string {
-	t.Helper()
-	content, err := os.ReadFile(filepath.Join(root, module, name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(content)
-}
-
 // TestTerraformPassesEverything checks that the module passes all parameters and outputs.
 func TestTerraformPassesEverything(t *testing.T) {
-	tmpl, main := readTemplate(t, "cluster.yaml"), moduleFile(t, "main.tf")
+	tmpl, main := readTemplate(t, "cluster.yaml"), source(t, module+"/main.tf")
 	for name := range tmpl.Parameters {
 		passed := regexp.MustCompile(`(?m)^ +` + name + ` += .*\bvar\.` + snake(name) + `\b`)
 		if name != "Zones" && !passed.MatchString(main) {
@@ -44,7 +37,7 @@ func TestTerraformPassesEverything(t *testing.T) {
 	}
 	for name := range tmpl.Outputs {
 		passed := regexp.MustCompile(`output "` + snake(name) + `" \{\n.*\n.*\b` + name + `\b`)
-		if !passed.MatchString(moduleFile(t, "outputs.tf")) {
+		if !passed.MatchString(source(t, module+"/outputs.tf")) {
 			t.Errorf("outputs.tf lacks the output %s", name)
 		}
 	}
@@ -55,7 +48,7 @@ func TestTerraformPassesEverything(t *testing.T) {
 func TestTerraformVariables(t *testing.T) {
 	variables := make(map[string]string) // defaults by name
 	for _, v := range regexp.MustCompile(`(?s)variable "(\w+)" \{.*?\n\}`).FindAllStringSubmatch(
-		moduleFile(t, "variables.tf"), -1) {
+		source(t, module+"/variables.tf"), -1) {
 		value := regexp.MustCompile(`(?m)^  default += "?(.*?)"?$`).FindStringSubmatch(v[0])
 		variables[v[1]] = strings.Join(slices.Concat(value)[min(1, len(value)):], "")
 	}
@@ -124,9 +117,7 @@ func (e example) must(args ...string) string {
 
 func (e example) write(name, content string) {
 	e.t.Helper()
-	if err := os.WriteFile(filepath.Join(e.dir, name), []byte(content), 0o600); err != nil {
-		e.t.Fatal(err)
-	}
+	testkit.WriteFile(e.t, filepath.Join(e.dir, name), content)
 }
 
 // earlierState is a state of the module from before it used the stack, with one resource.

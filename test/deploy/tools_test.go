@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // tool returns the path of a program. If it is missing, the test is skipped and from tells how to
@@ -72,10 +73,7 @@ func TestScripts(t *testing.T) {
 	}
 	install := cloudConfig(t, evaluate(t, readTemplate(t, "cluster.yaml"),
 		nil).userData())[installFile]
-	embedded := filepath.Join(t.TempDir(), "underlay-install")
-	if err := os.WriteFile(embedded, []byte(install), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	embedded := testkit.TempFile(t, "underlay-install", install)
 	for _, script := range append(scripts, embedded) {
 		path, err := filepath.Abs(script)
 		if err != nil {
@@ -106,10 +104,7 @@ func TestUnitsAreHardened(t *testing.T) {
 // stopLimit returns the service's TimeoutStopSec.
 func stopLimit(t *testing.T) float64 {
 	t.Helper()
-	unit, err := os.ReadFile(filepath.Join(root, "deploy/systemd/underlay.service"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	unit := testkit.ReadFile(t, filepath.Join(root, "deploy/systemd/underlay.service"))
 	found := regexp.MustCompile(`(?m)^TimeoutStopSec=(\d+)s$`).FindSubmatch(unit)
 	if found == nil {
 		t.Fatal("underlay.service has no TimeoutStopSec")
@@ -140,10 +135,7 @@ func TestUnitWaitsForDrain(t *testing.T) {
 // TestUnitRestartsAfterPanic checks that systemd restarts a peer with exit status 2. A panic ends
 // with it, and so does wrong usage.
 func TestUnitRestartsAfterPanic(t *testing.T) {
-	unit, err := os.ReadFile(filepath.Join(root, "deploy/systemd/underlay.service"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	unit := testkit.ReadFile(t, filepath.Join(root, "deploy/systemd/underlay.service"))
 	if !bytes.Contains(unit, []byte("\nRestart=on-failure\n")) ||
 		bytes.Contains(unit, []byte("\nRestartPreventExitStatus=")) {
 		t.Error("underlay.service: want Restart=on-failure without RestartPreventExitStatus")
@@ -153,10 +145,7 @@ func TestUnitRestartsAfterPanic(t *testing.T) {
 // TestUnitReloads checks that `systemctl reload` sends SIGHUP, after which a peer reads its
 // settings.
 func TestUnitReloads(t *testing.T) {
-	unit, err := os.ReadFile(filepath.Join(root, "deploy/systemd/underlay.service"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	unit := testkit.ReadFile(t, filepath.Join(root, "deploy/systemd/underlay.service"))
 	if !bytes.Contains(unit, []byte("\nExecReload=/bin/kill -HUP $MAINPID\n")) {
 		t.Error("underlay.service: want an ExecReload that sends HUP")
 	}
@@ -166,10 +155,7 @@ func TestUnitReloads(t *testing.T) {
 // AWS, and that HAProxy accepts its configuration.
 func TestLocalBalancer(t *testing.T) {
 	file := "deploy/local/haproxy.cfg"
-	content, err := os.ReadFile(filepath.Join(root, file))
-	if err != nil {
-		t.Fatal(err)
-	}
+	content := testkit.ReadFile(t, filepath.Join(root, file))
 	for _, line := range []string{
 		"bind 127.0.0.1:8080", "bind 127.0.0.1:5001", "bind 127.0.0.1:9095", "httpchk GET /readyz",
 		"httpchk GET /health",

@@ -1,13 +1,13 @@
 package deploy
 
 import (
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The files that the user data writes.
@@ -50,10 +50,7 @@ func cloudConfig(t *testing.T, text string) map[string]string {
 // checkCloudConfig validates user data with cloud-init.
 func checkCloudConfig(t *testing.T, text []byte) {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "user-data")
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testkit.TempFile(t, "user-data", text)
 	if out := run(t, tool(t, "cloud-init", "apt-get install cloud-init"), "schema", "--config-file",
 		file); !strings.Contains(out, "Valid") {
 		t.Errorf("cloud-init schema: got %s, want it valid", out)

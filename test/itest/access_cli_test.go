@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // With api.require_token a peer needs a credential on loopback too. The command line of its own
@@ -18,10 +20,7 @@ func TestClosedLoopback(t *testing.T) {
 	user.must("status")
 	user.must("pin", "ls")
 	file := filepath.Join(p.dir, "data", "admin-token")
-	token, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	token := testkit.ReadFile(t, file)
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the file of the token has mode %s, %v, want 0600", info.Mode(), err)
 	}

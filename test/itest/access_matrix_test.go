@@ -2,11 +2,12 @@ package itest
 
 import (
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // row is a line of access-matrix.md: a request, and the scopes that allow it.
@@ -19,10 +20,7 @@ type row struct {
 func accessMatrix(t *testing.T, p *Peer) (rows []row) {
 	t.Helper()
 	port := p.API[strings.LastIndex(p.API, ":")+1:]
-	page, err := os.ReadFile(filepath.Join("..", "..", "cmd/underlay/testdata/access-matrix.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := testkit.ReadFile(t, filepath.Join("..", "..", "cmd/underlay/testdata/access-matrix.md"))
 	for line := range strings.Lines(string(page)) {
 		cells := strings.Split(strings.ReplaceAll(line, `\|`, "/"), "|")
 		if len(cells) < 9 || !strings.HasPrefix(strings.TrimSpace(cells[1]), "`") {

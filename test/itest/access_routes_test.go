@@ -10,12 +10,13 @@ import (
 	"net/http"
 	"net/textproto"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // listener counts the connections to a port on loopback.
@@ -149,9 +150,7 @@ func TestAddsReachNothingElse(t *testing.T) {
 		"--peers", "1")
 	p := c.Peers[0]
 	own := filepath.Join(p.dir, "data", "own")
-	if err := os.WriteFile(own, []byte("local file"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, own, "local file")
 	for _, ask := range []struct {
 		query, at, scopes string
 		want              int

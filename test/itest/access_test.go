@@ -3,7 +3,6 @@ package itest
 import (
 	"fmt"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -210,9 +209,7 @@ func TestStockClientsWithCredentials(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	for i, credential := range []string{"bearer:" + token, "basic:anybody:" + token,
 		"basic:alice:correct horse"} {
-		if err := os.WriteFile(file, fmt.Append(nil, "content ", i), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.WriteFile(t, file, fmt.Append(nil, "content ", i))
 		for _, p := range c.Peers {
 			cid := strings.TrimSpace(IPFS(t, "--api", Multiaddr(p.API), "--api-auth", credential, "add",
 				"-Q", file))

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // tenant is an account that reaches the cluster through a peer that does not lead.
@@ -125,10 +125,7 @@ func expectOwnThings(t *testing.T, c *Cluster, ann, bob *tenant) {
 
 // readEverything returns the responses of all routes and commands that the scope read allows.
 func (n *tenant) readEverything(t *testing.T, common string) map[string]string {
-	matrix, err := os.ReadFile("../../cmd/underlay/testdata/access-matrix.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	matrix := testkit.ReadFile(t, "../../cmd/underlay/testdata/access-matrix.md")
 	routes := []string{"pin/ls?names=true", "pin/verify?verbose=true", "files/stat?arg=/",
 		"files/read?arg=/notes", "GET /psa/pins?" + anyStatus, "GET /allocations?name-prefix=mark"}
 	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\| yes").FindAllSubmatch(matrix, -1) {

@@ -164,10 +164,7 @@ func (x *Target) countGoroutines() (n int) {
 // memory returns a field of /proc/PID/status in MiB.
 func (x *Target) memory(field string) int {
 	x.t.Helper()
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", x.PID))
-	if err != nil {
-		x.t.Fatal(err)
-	}
+	raw := testkit.ReadFile(x.t, fmt.Sprintf("/proc/%d/status", x.PID))
 	for line := range strings.Lines(string(raw)) {
 		if rest, ok := strings.CutPrefix(line, field+":"); ok {
 			kib, err := strconv.Atoi(strings.Fields(rest)[0])

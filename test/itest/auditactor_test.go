@@ -158,7 +158,11 @@ func (a *actor) postForm(ctx context.Context, bucket, key string) error {
 }
 
 func (a *actor) putInParts(ctx context.Context, bucket, key string) error {
-	client := s3Client(a.S3, a.key)
+	return putMultipart(ctx, s3Client(a.S3, a.key), bucket, key)
+}
+
+// putMultipart uploads an object in one part, with its key as its content.
+func putMultipart(ctx context.Context, client *s3.Client, bucket, key string) error {
 	upload, err := client.CreateMultipartUpload(ctx,
 		&s3.CreateMultipartUploadInput{Bucket: &bucket, Key: &key})
 	if err != nil {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The status, the console and the metrics follow the backups. Only one member has the destination,
@@ -28,10 +30,7 @@ func TestStatusFollowsBackups(t *testing.T) {
 	expect("/overview", `"grade":"good"`)
 	expect("/metrics", "\nunderlay_backup_age_seconds +Inf\n")
 
-	obstacle := filepath.Join(t.TempDir(), "private-place")
-	if err := os.WriteFile(obstacle, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	obstacle := testkit.TempFile(t, "private-place", "")
 	c.Stop(writer)
 	writer.env = append(writer.env, "UNDERLAY_BACKUP_TO="+filepath.Join(obstacle, "backups"))
 	c.RestartReady(writer)

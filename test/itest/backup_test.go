@@ -14,6 +14,8 @@ import (
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // underlay runs the program under test, and returns its output.
@@ -84,14 +86,8 @@ func TestBackupAndRestore(t *testing.T) {
 			len(got), len(want))
 	}
 
-	whole, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	damaged := filepath.Join(t.TempDir(), "damaged")
-	if err := os.WriteFile(damaged, whole[:len(whole)-200], 0o600); err != nil {
-		t.Fatal(err)
-	}
+	whole := testkit.ReadFile(t, file)
+	damaged := testkit.TempFile(t, "damaged", whole[:len(whole)-200])
 	if out, err := underlay(t, "restore", "--force", "--api", fresh.Peers[0].API,
 		damaged); err == nil || !strings.Contains(out, "damaged or incomplete") {
 		t.Errorf("restore of an incomplete backup: %v, want an error: %s", err, out)
@@ -195,10 +191,7 @@ func testImportOfStockExport(t *testing.T, c *Cluster) {
 	if err := json.NewEncoder(&lines).Encode(pin); err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(t.TempDir(), "export.json")
-	if err := os.WriteFile(file, lines.Bytes(), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testkit.TempFile(t, "export.json", lines.Bytes())
 	Eventually(t, time.Minute, func() error { // allocation needs the metrics of all peers
 		if out, err := underlay(t, "import", "--api", c.Peers[1].API, file); err != nil {
 			return fmt.Errorf("%w: %s", err, out)

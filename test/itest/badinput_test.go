@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // badRequest is an invalid request. The peer must refuse it in the API's own error format.
@@ -180,10 +181,7 @@ func abridge(text string) string {
 // methods, queries and path elements.
 func badRequestsOfAllRoutes(t *testing.T) []badRequest {
 	t.Helper()
-	raw, err := os.ReadFile(filepath.Join(root(), "cmd/underlay/testdata/access-matrix.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := testkit.ReadFile(t, filepath.Join(root(), "cmd/underlay/testdata/access-matrix.md"))
 	routes := []string{"GET /psa/pins", "POST /psa/pins", "GET /psa/pins/{id}", "POST /psa/pins/{id}",
 		"DELETE /psa/pins/{id}"}
 	for _, found := range regexp.MustCompile("(?m)^\\| `([A-Z]+ /[^`]*)`").FindAllSubmatch(raw, -1) {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // daemon runs `underlay daemon` until it ends by itself, and returns its exit code and output.
@@ -41,14 +43,10 @@ func flagsFor(t *testing.T, dir string) []string {
 func testBadStarts(t *testing.T, c *Cluster) {
 	taken := strings.TrimPrefix(c.Peers[0].Gateway, "http://")
 	unwritable := filepath.Join(t.TempDir(), "file", "dir")
-	if err := os.WriteFile(filepath.Dir(unwritable), []byte("in the way"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	settings := filepath.Join(t.TempDir(), "underlay.yaml")
-	if err := os.WriteFile(settings, []byte("gateway:\n  lisen: 127.0.0.1:0\ncluster:\n  secret: "+
-		"abc\nipfs:\n  Pubsub:\n    Enable: true\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, filepath.Dir(unwritable), "in the way")
+	settings := testkit.TempFile(t, "underlay.yaml",
+		"gateway:\n  lisen: 127.0.0.1:0\ncluster:\n  secret: "+
+			"abc\nipfs:\n  Pubsub:\n    Enable: true\n")
 	inUse := filepath.Join(c.Peers[0].dir, "data")
 	fresh := filepath.Join(t.TempDir(), "fresh")
 	for _, r := range []struct {

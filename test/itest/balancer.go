@@ -22,10 +22,7 @@ import (
 func manualNginxLines(t testing.TB) string {
 	t.Helper()
 	const page, heading = "docs/operate/install.md", "\n## Behind a load balancer\n"
-	raw, err := os.ReadFile(filepath.Join(root(), page))
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := testkit.ReadFile(t, filepath.Join(root(), page))
 	_, section, _ := strings.Cut(string(raw), heading)
 	section, _, _ = strings.Cut(section, "\n## ")
 	lines := regexp.MustCompile(`(?m)^    \w+ .*;$`).FindAllString(section, -1)

@@ -1,10 +1,11 @@
 package itest
 
 import (
-	"crypto/rand"
 	"os"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Benchmarks of one peer and of a small cluster. `make bench` prints the figures; no limit applies.
@@ -51,11 +52,8 @@ func BenchmarkAdd256MiB(b *testing.B) {
 	c := Start(b)
 	file := b.TempDir() + "/random"
 	for range b.N {
-		content := make([]byte, size)
-		rand.Read(content)
-		if err := os.WriteFile(file, content, 0o600); err != nil {
-			b.Fatal(err)
-		}
+		content := testkit.RandomBytes(size)
+		testkit.WriteFile(b, file, content)
 		began := time.Now()
 		cid := lastLine(IPFS(b, "--api", Multiaddr(c.Peers[0].API), "add", "-Q", file))
 		b.ReportMetric(size/(1<<20)/time.Since(began).Seconds(), "MiB/s-acknowledged")
@@ -73,8 +71,7 @@ func BenchmarkAddSmall(b *testing.B) {
 	for range b.N {
 		began := time.Now()
 		for i := range files {
-			content := make([]byte, 4096)
-			rand.Read(content)
+			content := testkit.RandomBytes(4096)
 			c.add(c.Peers[i%len(c.Peers)], content, "")
 		}
 		b.ReportMetric(files/time.Since(began).Seconds(), "files/s")

@@ -3,12 +3,12 @@ package itest
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A CDN in front of three gateways requests immutable content once and caches no errors. It updates
@@ -16,10 +16,7 @@ import (
 func TestCDN(t *testing.T) {
 	t.Parallel()
 	cdn, hook := NewCDN(t)
-	token := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(token, []byte(cdnToken+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	token := testkit.TempFile(t, "token", cdnToken+"\n")
 	c := Start(t, "--config", settingsFile(t, fmt.Sprintf("gateway:\n  purge_url: %s\n  "+
 		"purge_token_file: %s\n", hook, token)))
 	cdn.Serve(c.Peers)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/underlay/underlay/api"
 )
@@ -154,22 +153,7 @@ func (a claimant) deleteObject(c *sharedContent) error {
 }
 
 func (a claimant) putInParts(c *sharedContent) error {
-	ctx, bucket, number := a.t.Context(), new("bob"), new(int32(1))
-	upload, err := a.s3.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: bucket,
-		Key: &c.name})
-	if err != nil {
-		return err
-	}
-	part, err := a.s3.UploadPart(ctx, &s3.UploadPartInput{Bucket: bucket, Key: &c.name,
-		UploadId: upload.UploadId, PartNumber: number, Body: strings.NewReader(c.name)})
-	if err != nil {
-		return err
-	}
-	parts := []types.CompletedPart{{ETag: part.ETag, PartNumber: number}}
-	_, err = a.s3.CompleteMultipartUpload(ctx, &s3.CompleteMultipartUploadInput{Bucket: bucket,
-		Key: &c.name, UploadId: upload.UploadId,
-		MultipartUpload: &types.CompletedMultipartUpload{Parts: parts}})
-	return err
+	return putMultipart(a.t.Context(), a.s3, "bob", c.name)
 }
 
 // claimChange is a change of claims while a peer is down, with its preparation while all are up.

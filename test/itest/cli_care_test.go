@@ -99,9 +99,7 @@ func (u *commandLine) rotatesSecret(t *testing.T, c *Cluster, stopped *Peer) {
 // findsNewToken gives an admin token to the peer that commands use, and takes it away again.
 func (u *commandLine) findsNewToken(t *testing.T, p *Peer) {
 	token := filepath.Join(p.dir, "token")
-	if err := os.WriteFile(token, []byte(adminToken), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, token, adminToken)
 	for _, file := range []string{token, ""} {
 		reload(t, p, "changed=[api.admin_token_file]",
 			func(settings map[string]any) { set(settings, "api", "admin_token_file", file) })

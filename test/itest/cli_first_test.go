@@ -2,7 +2,6 @@ package itest
 
 import (
 	"bytes"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"io"
@@ -14,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // interrupted runs a command, interrupts it while it reads its standard input, and returns its
@@ -32,8 +33,7 @@ func (u *commandLine) interrupted(args ...string) output {
 		u.t.Fatal(err)
 	}
 	go func() { _, _ = io.Copy(stdin, in) }()
-	chunk := make([]byte, 1<<20)
-	_, _ = rand.Read(chunk)
+	chunk := testkit.RandomBytes(1 << 20)
 	for range 8 { // more than all buffers together
 		if _, err := slow.Write(chunk); err != nil {
 			u.t.Fatal(err)
@@ -77,9 +77,7 @@ func TestBackupFindsItsPeer(t *testing.T) {
 	const oldest, older, other = "2001-01-01T000000Z-", "2002-01-01T000000Z-",
 		"2001-01-01T000000Z-another.backup"
 	for _, name := range []string{oldest + host + ".backup", older + host + ".backup", other} {
-		if err := os.WriteFile(filepath.Join(to, name), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.WriteFile(t, filepath.Join(to, name), "")
 	}
 	var saved struct{ File string }
 	if err := json.Unmarshal([]byte(u.must("backup", "--json", "--token-file=", "--keep=2", to)),

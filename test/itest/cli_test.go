@@ -143,10 +143,7 @@ func (u *commandLine) compare(name string) {
 			u.t.Fatal(err)
 		}
 	}
-	want, err := os.ReadFile(file)
-	if err != nil {
-		u.t.Fatal(err)
-	}
+	want := testkit.ReadFile(u.t, file)
 	if got != string(want) {
 		u.t.Errorf("%s differs; if it should: go test ./test/itest -run %s -update\n%s", file, u.t.Name(),
 			difference(string(want), got))

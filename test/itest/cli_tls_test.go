@@ -10,11 +10,12 @@ import (
 	"fmt"
 	"math/big"
 	"net"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // authority is a certificate authority with its certificate in a file.
@@ -67,9 +68,7 @@ func (a *authority) issue(name string,
 	for file, block := range map[string]*pem.Block{
 		certFile: {Type: "CERTIFICATE", Bytes: der}, keyFile: {Type: "PRIVATE KEY", Bytes: private},
 	} {
-		if err := os.WriteFile(file, pem.EncodeToMemory(block), 0o600); err != nil {
-			a.t.Fatal(err)
-		}
+		testkit.WriteFile(a.t, file, pem.EncodeToMemory(block))
 	}
 	return certFile, keyFile, cert, key
 }
@@ -111,9 +110,7 @@ func TestCommandLineOverTLS(t *testing.T) {
 	file := newUser(t)
 	settings := "api: " + api + "\ntoken: " + admin + "\ntls_ca: " + ours.file + "\n"
 	path := filepath.Join(file.dir, "client.yaml")
-	if err := os.WriteFile(path, []byte(settings), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, path, settings)
 	file.env = append(file.env, "UNDERLAY_CLIENT="+path)
 	file.must("add", "--wait", path)
 	if list := file.must("pin", "ls", "-q"); len(strings.Fields(list)) != 1 {

@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Cluster is a cluster of real processes.
@@ -106,11 +108,7 @@ func startProgram(t testing.TB, program string, env []string, args ...string) *C
 // settingsFile writes a settings file for the flag --config.
 func settingsFile(t testing.TB, settings string) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "settings.yaml")
-	if err := os.WriteFile(path, []byte(settings), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
+	return testkit.TempFile(t, "settings.yaml", settings)
 }
 
 // runtimeDir is the environment variable by which the command line finds the peers of its user.
@@ -353,11 +351,7 @@ func (p *Peer) logFile() string { return filepath.Join(p.dir, "underlay.log") }
 // log returns the whole log of a peer.
 func (p *Peer) log(t testing.TB) string {
 	t.Helper()
-	raw, err := os.ReadFile(p.logFile())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(raw)
+	return string(testkit.ReadFile(t, p.logFile()))
 }
 
 // Eventually calls f until it returns nil. After limit the test fails with f's last error. The

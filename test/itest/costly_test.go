@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/proxy/member"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // idRefusals returns, for each place that takes an ID, what a peer says about a word.
@@ -62,10 +62,7 @@ func acceptsID(t *testing.T, p *Peer, size int) bool {
 		"/pins/"+InlineCID("limited")+"?name="+word+"&meta-a="+word); err != nil {
 		t.Errorf("name and metadata of %d bytes: %.200v", size, err)
 	}
-	list := filepath.Join(t.TempDir(), "a.deny")
-	if err := os.WriteFile(list, []byte("/ipns/"+word+".example\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	list := testkit.TempFile(t, "a.deny", "/ipns/"+word+".example\n")
 	if faults := policy.Open(policy.Options{Dirs: []string{filepath.Dir(list)}}).Faults(); refused !=
 		(faults > 0) {
 		t.Errorf("denylist, %d bytes: %d faults", size, faults)
@@ -77,10 +74,7 @@ func acceptsID(t *testing.T, p *Peer, size int) bool {
 func acceptsSetting(t *testing.T, p *Peer, user *commandLine, value string) bool {
 	const name = "Plugins.Plugins.a.Config"
 	nested := `{"Plugins":{"Plugins":{"a":{"Config":` + value + `}}}}`
-	file := filepath.Join(t.TempDir(), "u.yaml")
-	if err := os.WriteFile(file, []byte("ipfs: "+nested), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testkit.TempFile(t, "u.yaml", "ipfs: "+nested)
 	accepted := user.run("", "config", "--config", file).code == 0
 	if out := user.run("", "config", "--ipfs", `Plugins={"Plugins":{"a":{"Config":`+value+
 		`}}}`); (out.code == 0) != accepted {

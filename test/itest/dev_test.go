@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // `underlay dev` prints the addresses of the peers, reports the end of a peer, and stops all of
@@ -18,10 +20,7 @@ func TestDevTellsAndStops(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	output := func() string {
-		raw, err := os.ReadFile(filepath.Join(c.Dir, "dev.log"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		raw := testkit.ReadFile(t, filepath.Join(c.Dir, "dev.log"))
 		return string(raw)
 	}
 	for _, p := range c.Peers {

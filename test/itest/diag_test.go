@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // unpackReport returns the files of a diagnostic report by name.
@@ -52,10 +54,7 @@ func (p *Peer) privateKeys(t *testing.T) (keys []string) {
 	t.Helper()
 	pattern := regexp.MustCompile(`(?i)"(?:private_?key|privkey)"\s*:\s*"([^"]+)"`)
 	for _, file := range []string{"data/ipfs/config", "data/cluster/identity.json"} {
-		raw, err := os.ReadFile(filepath.Join(p.dir, file))
-		if err != nil {
-			t.Fatal(err)
-		}
+		raw := testkit.ReadFile(t, filepath.Join(p.dir, file))
 		found := pattern.FindSubmatch(raw)
 		if found == nil {
 			t.Fatalf("%s has no private key", file)
@@ -77,10 +76,7 @@ func TestAReportOnAPeer(t *testing.T) {
 	p := c.Peers[0]
 	token := mustToken(t, p, `"read"`)
 	c.must(p.RPC("pin/remote/service/add", "arg=remote", "arg=https://remote.example", "arg="+key))
-	raw, err := os.ReadFile(filepath.Join(p.dir, "underlay.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := testkit.ReadFile(t, filepath.Join(p.dir, "underlay.yaml"))
 	secret := regexp.MustCompile(`[0-9a-f]{64}`).FindString(string(raw))
 	secrets := append(p.privateKeys(t), adminToken, key, auth, token, secret, bucketSecret)
 	if slices.Contains(secrets, "") {

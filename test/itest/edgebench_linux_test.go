@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // BenchmarkFarMember measures writes on three near peers with two copies of each pin: alone, with a
@@ -37,8 +38,7 @@ func BenchmarkFarMember(b *testing.B) {
 	for round := range warmUp + rounds*b.N {
 		for i := range writes {
 			w := &writes[(i+round)%len(writes)]
-			content := make([]byte, size)
-			rand.Read(content)
+			content := testkit.RandomBytes(size)
 			began := time.Now()
 			if err := w.write(round%3, content); err != nil {
 				b.Fatalf("%s: %v", w.name, err)

@@ -3,7 +3,6 @@ package itest
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -158,9 +157,7 @@ func TestLongListOfManyFiles(t *testing.T) {
 	entries := testkit.Scaled(1000, 10_000)
 	dir := t.TempDir()
 	for n := range entries {
-		if err := os.WriteFile(fmt.Sprintf("%s/%d", dir, n), fmt.Append(nil, n), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.WriteFile(t, fmt.Sprintf("%s/%d", dir, n), fmt.Append(nil, n))
 	}
 	cid := lastLine(IPFS(t, "--api", Multiaddr(c.Peers[0].API), "add", "-r", "-Q", "--pin=false", dir))
 	c.must(c.Peers[1].RPC("files/cp", "/ipfs/"+cid, "/many"))

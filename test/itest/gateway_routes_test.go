@@ -2,18 +2,16 @@ package itest
 
 import (
 	"net/http"
-	"os"
 	"strings"
 	"testing"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The gateway's port serves no route of the private APIs and no debug information.
 func TestPrivateRoutesAreNotOnTheGateway(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../cmd/underlay/testdata/access-matrix.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := testkit.ReadFile(t, "../../cmd/underlay/testdata/access-matrix.md")
 	x := StartTarget(t)
 	routes := []string{"GET /debug/pprof/", "GET /debug/pprof/goroutine", "GET /debug/vars",
 		"GET /debug/metrics/prometheus", "GET /metrics",

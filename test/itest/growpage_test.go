@@ -1,11 +1,12 @@
 package itest
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // commandsOf returns the arguments of the commands in one section of a page.
@@ -28,10 +29,7 @@ func commandsOf(t *testing.T, page, heading string) (commands [][]string) {
 // promises. Clients use the cluster meanwhile.
 func TestGrowPage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join(root(), "docs", "operate", "grow.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := testkit.ReadFile(t, filepath.Join(root(), "docs", "operate", "grow.md"))
 	g := startGrowth(t, machine{"a", 30}, machine{"b", 30}, machine{"c", 40})
 	follow := func(heading string) {
 		for _, args := range commandsOf(t, string(page), heading) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/textfile"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // All ways to name content accept all forms in which users paste it.
@@ -116,10 +117,7 @@ func TestLimitsOfInputs(t *testing.T) {
 	c := Start(t)
 	checks := limitChecks(t, c.Peers[0], c.shell())
 	maps.Copy(checks, costlyChecks(t, c.Peers[0], c.shell()))
-	page, err := os.ReadFile(filepath.Join(root(), "docs", "reference", "limits.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := testkit.ReadFile(t, filepath.Join(root(), "docs", "reference", "limits.md"))
 	_, table, _ := strings.Cut(string(page), "| input | largest |\n|---|---|\n")
 	for row := range strings.Lines(table) {
 		cells := strings.Split(row, " | ")

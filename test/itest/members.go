@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // StorageMax is the storage.max of peers that need space. With the daemon's default a test would
@@ -25,9 +27,7 @@ func newCluster(t testing.TB) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, Dir: t.TempDir(), acked: make(map[string]bool)}
 	secret := []byte(strings.Repeat("5e", 32))
-	if err := os.WriteFile(filepath.Join(c.Dir, "secret"), secret, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, filepath.Join(c.Dir, "secret"), secret)
 	return c
 }
 
@@ -35,10 +35,7 @@ func newCluster(t testing.TB) *Cluster {
 // indexes.
 func (c *Cluster) prepare(name string, contacts ...int) *Peer {
 	c.t.Helper()
-	secret, err := os.ReadFile(filepath.Join(c.Dir, "secret"))
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	secret := testkit.ReadFile(c.t, filepath.Join(c.Dir, "secret"))
 	var addrs []string
 	for _, n := range contacts {
 		addrs = append(addrs, c.clusterAddr(n))
@@ -62,9 +59,7 @@ ipfs: {Addresses: {Swarm: ["/ip4/127.0.0.1/tcp/%d"]}}
 `, name, filepath.Join(p.dir, "data"), StorageMax, base+80, base+95, base+94, base+97, base+96,
 		secret, strings.Join(addrs, ", "), base+1)
 	for file, content := range map[string]string{"underlay.yaml": settings, "underlay.log": ""} {
-		if err := os.WriteFile(filepath.Join(p.dir, file), []byte(content), 0o600); err != nil {
-			c.t.Fatal(err)
-		}
+		testkit.WriteFile(c.t, filepath.Join(p.dir, file), content)
 	}
 	c.Peers = append(c.Peers, p)
 	return p

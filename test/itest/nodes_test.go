@@ -8,11 +8,11 @@ import (
 	"io"
 	"mime/multipart"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // unreachableHeader lists the unreachable peers in a response about the whole cluster.
@@ -118,10 +118,7 @@ func testUnpinnedBlocksAreThoseOfTheCluster(t *testing.T, c *Cluster) {
 	first, second, third := c.Peers[0], c.Peers[1], c.Peers[2]
 	put := func(name string) (cid string) {
 		t.Helper()
-		file := filepath.Join(t.TempDir(), name)
-		if err := os.WriteFile(file, []byte("block "+name), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		file := testkit.TempFile(t, name, "block "+name)
 		return strings.TrimSpace(IPFS(t, "--api", Multiaddr(first.API), "block", "put", file))
 	}
 	loose, kept := put("loose"), put("kept")

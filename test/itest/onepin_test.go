@@ -3,12 +3,13 @@ package itest
 import (
 	"errors"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // A member that is never asked cannot delay the response, whatever its state.
@@ -22,10 +23,7 @@ func TestOnePinConcernsOnlyItsHolders(t *testing.T) {
 	c.must(caller.Do(http.MethodPost, pin+"?user-allocations="+holder.ID))
 	Eventually(t, time.Minute, func() error { return caller.PinnedOn(cid, 1) })
 	requests := func(p *Peer) int {
-		log, err := os.ReadFile(p.logFile())
-		if err != nil {
-			t.Fatal(err)
-		}
+		log := testkit.ReadFile(t, p.logFile())
 		return strings.Count(string(log), `status of pins" logger=underlay/requests pins=1`) +
 			strings.Count(string(log), "/node/cluster/recover")
 	}

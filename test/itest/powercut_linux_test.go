@@ -42,9 +42,7 @@ func newDisk(t testing.TB, image, dir string, size int64, options ...string) *di
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(image, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, image, "")
 	if err := os.Truncate(image, size); err != nil {
 		t.Fatal(err)
 	}

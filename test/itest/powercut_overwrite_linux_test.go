@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -43,10 +42,7 @@ func disksWith(t *testing.T, disks map[string]*disk, text string) (n int) {
 			t.Fatalf("find the packs in %s: %v", d.dir, err)
 		}
 		for _, pack := range packs {
-			data, err := os.ReadFile(pack)
-			if err != nil {
-				t.Fatal(err)
-			}
+			data := testkit.ReadFile(t, pack)
 			if bytes.Contains(data, []byte(text)) {
 				n++
 				break

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
-	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -87,10 +86,7 @@ func (c *Cluster) cpu() (total time.Duration) {
 	c.t.Helper()
 	const tick = time.Second / 100 // unit of /proc/PID/stat
 	for _, p := range c.Peers {
-		raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID))
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		raw := testkit.ReadFile(c.t, fmt.Sprintf("/proc/%d/stat", p.PID))
 		fields := strings.Fields(string(raw[bytes.LastIndexByte(raw, ')')+1:]))
 		for _, field := range fields[11:13] { // user and system time
 			ticks, err := strconv.Atoi(field)

@@ -95,10 +95,7 @@ func complianceSpec(t *testing.T) string {
 // useSpec makes the checker read the specification from a file.
 func useSpec(t *testing.T, constants, spec string) {
 	t.Helper()
-	raw, err := os.ReadFile(constants)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := testkit.ReadFile(t, constants)
 	quoted, err := json.Marshal(spec)
 	if err != nil {
 		t.Fatal(err)
@@ -108,7 +105,5 @@ func useSpec(t *testing.T, constants, spec string) {
 		t.Fatalf("%s has no line with specLocation", constants)
 	}
 	raw = line.ReplaceAllLiteral(raw, append(append([]byte("const specLocation = "), quoted...), ';'))
-	if err := os.WriteFile(constants, raw, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, constants, raw)
 }

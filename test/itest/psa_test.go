@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // plainKubo is a stock kubo daemon outside the cluster.
@@ -78,9 +80,7 @@ func TestPinRemoteOfKubo(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	for n, endpoint := range []string{b.PSA, b.API + "/psa"} {
 		service, name := fmt.Sprint("cluster", n), fmt.Sprintf("my file %d", n)
-		if err := os.WriteFile(file, slices.Repeat([]byte(name), 100_000), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.WriteFile(t, file, slices.Repeat([]byte(name), 100_000))
 		k.run("pin", "remote", "service", "add", service, endpoint, "no-token-needed")
 		if out := k.run("pin", "remote", "service", "ls", "--stat"); !strings.Contains(out,
 			endpoint+" 0/0/0/0") {

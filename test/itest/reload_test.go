@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -64,9 +63,7 @@ func (r reloadingPeer) expect(url, token string, want int) {
 func (r reloadingPeer) write(name, text string) (file string) {
 	r.t.Helper()
 	file = filepath.Join(r.dir, name)
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		r.t.Fatal(err)
-	}
+	testkit.WriteFile(r.t, file, text)
 	return file
 }
 

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,10 +25,7 @@ func (p *Peer) kuboConfig() string { return filepath.Join(p.dir, "data", "ipfs",
 // sharedSettings returns the settings of a peer's node that are the same on all peers.
 func (p *Peer) sharedSettings(t testing.TB) map[string]any {
 	t.Helper()
-	raw, err := os.ReadFile(p.kuboConfig())
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := testkit.ReadFile(t, p.kuboConfig())
 	var conf map[string]any
 	if err := json.Unmarshal(raw, &conf); err != nil {
 		t.Fatalf("decode %s: %v", p.kuboConfig(), err)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // TestStoredBefore starts peers with the data of each past release, and restores their backups.
@@ -97,10 +98,7 @@ func startStored(t *testing.T, archive string, ports int) *Cluster {
 // useStoredToken sends all further requests with the admin token of the archive.
 func (c *Cluster) useStoredToken() {
 	c.t.Helper()
-	token, err := os.ReadFile(filepath.Join(c.Dir, "admin.token"))
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	token := testkit.ReadFile(c.t, filepath.Join(c.Dir, "admin.token"))
 	c.As(string(bytes.TrimSpace(token)))
 }
 
@@ -116,13 +114,8 @@ func (c *Cluster) prepareStored(t *testing.T, ports int) {
 		p.env = []string{"UNDERLAY_STORAGE_MAX=" + StorageMax}
 		c.Peers = append(c.Peers, p)
 		file := filepath.Join(p.dir, "underlay.yaml")
-		settings, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(file, relocate(settings, p.dir, ports, base), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		settings := testkit.ReadFile(t, file)
+		testkit.WriteFile(t, file, relocate(settings, p.dir, ports, base))
 	}
 }
 
@@ -146,10 +139,7 @@ func relocate(settings []byte, dir string, from, base int) []byte {
 // readAnswers reads a file with sections of lines. A section begins with "# " and its name.
 func readAnswers(t *testing.T, path string) map[string][]string {
 	t.Helper()
-	raw, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := testkit.ReadFile(t, path)
 	answers := make(map[string][]string)
 	section := ""
 	for line := range strings.Lines(string(raw)) {

@@ -2,7 +2,6 @@ package monitoring
 
 import (
 	"encoding/json"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -21,11 +20,7 @@ const (
 
 func readFile(t *testing.T, path string) string {
 	t.Helper()
-	raw, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(raw)
+	return string(testkit.ReadFile(t, path))
 }
 
 // alert is an alerting rule.

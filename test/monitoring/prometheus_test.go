@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -44,10 +43,8 @@ func startPrometheus(t *testing.T, peers []*itest.Peer, tokenFile string) *prome
 		targets = append(targets, strings.TrimPrefix(p.API, "http://"))
 	}
 	file := filepath.Join(dir, "prometheus.yml")
-	if err := os.WriteFile(file, fmt.Appendf(nil, configuration, rules, tokenFile,
-		strings.Join(targets, ", ")), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, file, fmt.Appendf(nil, configuration, rules, tokenFile,
+		strings.Join(targets, ", ")))
 	addr := testkit.FreeAddr(t)
 	stock.Start(t, filepath.Join(dir, "log"), nil, program, "--config.file", file,
 		"--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", addr).StopAfter(t)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/underlay/underlay/test/apidiff"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/stock"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // size is the number of peers of each cluster. With three, a pin can have fewer holders than peers,
@@ -45,10 +45,7 @@ func newTarget(name string) *target {
 // addPeer adds a peer with its own values. Cases can use the ID of the first as $id1.
 func (tg *target) addPeer(t *testing.T, name, id, rest, repo string) {
 	t.Helper()
-	raw, err := os.ReadFile(filepath.Join(repo, "config"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := testkit.ReadFile(t, filepath.Join(repo, "config"))
 	var conf struct{ Identity struct{ PeerID string } }
 	if err := json.Unmarshal(raw, &conf); err != nil {
 		t.Fatal(err)
@@ -84,10 +81,7 @@ func startTargets(t *testing.T) (model, ours *target) {
 	for _, h := range peers.Hosts {
 		h.StartCluster()
 	}
-	conf := filepath.Join(t.TempDir(), "underlay.yaml")
-	if err := os.WriteFile(conf, []byte(everySite), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	conf := testkit.TempFile(t, "underlay.yaml", everySite)
 	ours = oursTarget(t, itest.Start(t, "--peers", fmt.Sprint(size), "--config", conf))
 	model = stockTarget(t, peers)
 	for _, tg := range []*target{model, ours} {

@@ -2,11 +2,11 @@ package rpcdiff
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/underlay/underlay/test/stock"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // networkSections are the sections of kubo's configuration that concern the network. The plain kubo
@@ -46,18 +46,13 @@ func configureKubo(t *testing.T, file string, like, settings map[string]any) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(file, raw, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, file, raw)
 }
 
 // readConfig reads kubo's configuration file.
 func readConfig(t *testing.T, file string) map[string]any {
 	t.Helper()
-	raw, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := testkit.ReadFile(t, file)
 	var conf map[string]any
 	if err := json.Unmarshal(raw, &conf); err != nil {
 		t.Fatalf("decode %s: %v", file, err)

@@ -1,7 +1,6 @@
 package rpcdiff
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/test/apidiff"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // settings returns the settings that both sides get beyond their defaults: CORS headers, and the
@@ -123,9 +123,5 @@ func settingsFile(t *testing.T, ipfs map[string]any) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(t.TempDir(), "settings.yaml")
-	if err := os.WriteFile(file, raw, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
+	return testkit.TempFile(t, "settings.yaml", raw)
 }

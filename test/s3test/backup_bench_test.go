@@ -44,7 +44,7 @@ func (f fileSet) write(b *testing.B, dir string, nth int) {
 	for i := 0; i < f.count; i += nth {
 		path := filepath.Join(dir, fmt.Sprint(i/250), fmt.Sprint(i))
 		testkit.Must(b, os.MkdirAll(filepath.Dir(path), 0o700))
-		testkit.Must(b, os.WriteFile(path, testkit.RandomBytes(f.size), 0o600))
+		testkit.WriteFile(b, path, testkit.RandomBytes(f.size))
 	}
 }
 

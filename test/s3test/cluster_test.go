@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -41,8 +40,7 @@ type cluster struct {
 
 func start(t testing.TB, settings string, args ...string) *cluster {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "settings.yaml")
-	testkit.Must(t, os.WriteFile(file, []byte(settings), 0o600))
+	file := testkit.TempFile(t, "settings.yaml", settings)
 	return behindBalancer(t, itest.Start(t, append(args, "--config", file)...))
 }
 

@@ -154,7 +154,7 @@ func (c *cluster) plant(t *testing.T, edits map[string]string) {
 			_, err := read(backup.Visitor{Pin: write})
 			return err
 		}}))
-	testkit.Must(t, os.WriteFile(file, edited.Bytes(), 0o600))
+	testkit.WriteFile(t, file, edited.Bytes())
 	c.underlay(t, "restore", "--force", file)
 }
 

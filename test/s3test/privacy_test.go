@@ -45,7 +45,7 @@ func expectMarked(t *testing.T, u user, all []markedObject) {
 
 func startWithSecret(t *testing.T, secret, peers string) *cluster {
 	dir := t.TempDir()
-	testkit.Must(t, os.WriteFile(filepath.Join(dir, "secret"), []byte(secret), 0o600))
+	testkit.WriteFile(t, filepath.Join(dir, "secret"), secret)
 	return start(t, "", "--peers", peers, "--dir", dir)
 }
 
@@ -54,7 +54,7 @@ func startWithSecret(t *testing.T, secret, peers string) *cluster {
 func elsewhere(t *testing.T, c *cluster, u user, kept []markedObject) {
 	dir, secret := t.TempDir(), strings.Repeat("5e", 32)
 	file, backup, export := dir+"/secret", dir+"/backup", dir+"/export"
-	testkit.Must(t, os.WriteFile(file, []byte(secret), 0o600))
+	testkit.WriteFile(t, file, secret)
 	c.underlay(t, "secret", "rotate", "--file="+file)
 	later := newMarked("vault", "later-3c07d9f12", 1)
 	later.put(t, u, "")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -151,7 +150,13 @@ func timeJob(b *testing.B, s *server, what string, rounds int, job func()) {
 }
 
 func measureCollection(b *testing.B, s *server, p *itest.Peer) {
-	timeWithMemory(b, s, p, "repo gc", func() error { return collect(p) })
+	timeWithMemory(b, s, p, "repo gc", func() error {
+		resp, err := http.Post(p.API+"/api/v0/repo/gc", "", nil)
+		if err == nil {
+			_, err = itest.ReadResponse(resp)
+		}
+		return err
+	})
 }
 
 // timeWithMemory also prints the peak of the peer's anonymous memory during a job. That is its
@@ -174,20 +179,4 @@ func timeWithMemory(b *testing.B, s *server, p *itest.Peer, what string, job fun
 		}
 	})
 	fmt.Printf("%-42s %7d MiB, %d MiB before\n", "  its peak of anonymous memory", peak, before)
-}
-
-// collect runs a collection, without a time limit.
-func collect(p *itest.Peer) error {
-	answer, err := http.Post(p.API+"/api/v0/repo/gc", "", nil)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	if _, err := io.Copy(io.Discard, answer.Body); err != nil {
-		return err
-	}
-	if late := answer.Trailer.Get("X-Stream-Error"); late != "" || answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("repo/gc: %s %s", answer.Status, late)
-	}
-	return nil
 }

@@ -33,10 +33,7 @@ const (
 // The manual's example loads a website by its IPNS name, from another origin, and the browser
 // contacts nothing but the cluster.
 func TestVerifiedFetch(t *testing.T) {
-	example, err := os.ReadFile("../../docs/clients/verified-fetch.html")
-	if err != nil {
-		t.Fatal(err)
-	}
+	example := testkit.ReadFile(t, "../../docs/clients/verified-fetch.html")
 	dir := testkit.TempTree(t, map[string]string{
 		"underlay.yaml": "gateway: {public_url: 'https://ipfs.example.org', " +
 			"sites_domain: sites.example.org}",
@@ -132,9 +129,5 @@ func verifiedFetchBundle(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	script, err := os.ReadFile(kept)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(script)
+	return string(testkit.ReadFile(t, kept))
 }

@@ -2,7 +2,6 @@ package stock
 
 import (
 	"bytes"
-	"crypto/rand"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -170,8 +169,7 @@ func bucketStory(t *testing.T, from, to operator) {
 		Credentials: credentials.NewStaticCredentialsProvider("a", "b", "")})
 	_, err := store.CreateBucket(t.Context(), &s3.CreateBucketInput{Bucket: new("moving")})
 	testkit.Must(t, err)
-	twoParts := make([]byte, 9<<20)
-	_, _ = rand.Read(twoParts) // never fails
+	twoParts := testkit.RandomBytes(9 << 20)
 	large, photo := from.add(string(twoParts)), from.add("a photo")
 	from.must("pin", "add", "--name=large", large)
 	from.with(env...).move("1 pin", "export", "--name=large", "s3://moving/out")
@@ -226,8 +224,7 @@ func longListStory(t *testing.T, _, to operator) {
 	for i := range pins {
 		fmt.Fprintln(&list, itest.InlineCID(fmt.Sprint(i)), "recursive pin", i)
 	}
-	file := filepath.Join(t.TempDir(), "list")
-	testkit.Must(t, os.WriteFile(file, list.Bytes(), 0o600))
+	file := testkit.TempFile(t, "list", list.Bytes())
 	want := fmt.Sprint(pins, " pins")
 	measure(t, to.on, want, func() { to.move(want, "adopt", file) })
 }

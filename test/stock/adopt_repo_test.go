@@ -71,7 +71,7 @@ func (r repo) fill(pins, blocksEach, blockBytes int) (roots []string) {
 	pinner.SetAutosync(false)
 	put := func(node ipld.Node) ipld.Node {
 		testkit.Must(t, os.MkdirAll(filepath.Dir(r.blockFile(node.Cid())), 0o700))
-		testkit.Must(t, os.WriteFile(r.blockFile(node.Cid()), node.RawData(), 0o600))
+		testkit.WriteFile(t, r.blockFile(node.Cid()), node.RawData())
 		return node
 	}
 	for i := range pins {
@@ -202,9 +202,8 @@ func TestAdoptEveryDatastore(t *testing.T) {
 	old := newRepo(t, "flatfs")
 	roots := old.fill(3, 2, 20)
 	testkit.Must(t, os.Remove(old.blockFile(cid.MustParse(roots[0]))))
-	other, err := os.ReadFile(old.blockFile(cid.MustParse(roots[2])))
-	testkit.Must(t, err)
-	testkit.Must(t, os.WriteFile(old.blockFile(cid.MustParse(roots[1])), other, 0o600))
+	other := testkit.ReadFile(t, old.blockFile(cid.MustParse(roots[2])))
+	testkit.WriteFile(t, old.blockFile(cid.MustParse(roots[1])), other)
 	for _, how := range []string{"--dry-run", "--patience=5s"} {
 		if m := op.move("", "adopt", how, old.dir); m.Incomplete != 2 || m.Refused != 0 {
 			t.Errorf("%s with a missing and a damaged block: got %+v", how, m)
@@ -252,7 +251,7 @@ func releaseDamaged(t *testing.T, op operator) {
 	old := newRepo(t, "flatfs")
 	root := old.fill(1, 2, 40)[0]
 	leaf := cid.MustParse(old.ipfs("", "refs", root))
-	testkit.Must(t, os.WriteFile(old.blockFile(leaf), []byte("damaged"), 0o600))
+	testkit.WriteFile(t, old.blockFile(leaf), "damaged")
 	op.move("2 pins, 1 key, 1 of them there already", "adopt", old.dir)
 	testkit.Must(t, os.Rename(old.dir, old.dir+".away"))
 	op.fails("is missing", "adopt", "--release", old.dir)

@@ -1,7 +1,6 @@
 package stock
 
 import (
-	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -24,8 +23,7 @@ type Cluster struct{ Hosts []*Host }
 // that its hosts start end with the test.
 func New(t testing.TB, hosts int) *Cluster {
 	t.Helper()
-	secret := make([]byte, 32)
-	_, _ = rand.Read(secret) // never fails
+	secret := testkit.RandomBytes(32)
 	dir, free := t.TempDir(), make([]int, ports*hosts)
 	for i := range free {
 		free[i] = testkit.FreePort(t)
@@ -62,10 +60,7 @@ func (c *Cluster) InitPeers() {
 	var addresses []string
 	for _, h := range c.Hosts {
 		h.Service("init", "--consensus", "raft")
-		raw, err := os.ReadFile(filepath.Join(h.Dir, "cluster", "identity.json"))
-		if err != nil {
-			h.t.Fatal(err)
-		}
+		raw := testkit.ReadFile(h.t, filepath.Join(h.Dir, "cluster", "identity.json"))
 		var identity struct{ ID string }
 		if err := json.Unmarshal(raw, &identity); err != nil {
 			h.t.Fatal(err)

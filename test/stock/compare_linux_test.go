@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -88,8 +87,7 @@ func startStockCluster(n *imitation) contender {
 	for range 5 {
 		m := n.kubo(nil)
 		run(n.t, env(m), service, "init", "--consensus", "raft")
-		identity, err := os.ReadFile(filepath.Join(m.dir+".cluster", "identity.json"))
-		testkit.Must(n.t, err)
+		identity := testkit.ReadFile(n.t, filepath.Join(m.dir+".cluster", "identity.json"))
 		id := fields(bytes.ReplaceAll(identity, []byte(" "), nil), "id")[0]
 		peers, c.machines = append(peers, "/ip4/"+m.ip+"/tcp/9096/p2p/"+id), append(c.machines, m)
 	}
@@ -186,8 +184,7 @@ func (c contender) processorTime() (seconds float64) {
 			if p == nil {
 				continue
 			}
-			stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.PID()))
-			testkit.Must(m.t, err)
+			stat := testkit.ReadFile(m.t, fmt.Sprintf("/proc/%d/stat", p.PID()))
 			for _, field := range strings.Fields(string(stat))[13:15] { // user and system, in 1/100 s
 				ticks, _ := strconv.Atoi(field)
 				seconds += float64(ticks) / 100
@@ -200,8 +197,7 @@ func (c contender) processorTime() (seconds float64) {
 // bytesReceived returns the incoming traffic of all machines.
 func (c contender) bytesReceived() (total int) {
 	for _, m := range c.machines {
-		devices, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/dev", m.run.PID()))
-		testkit.Must(m.t, err)
+		devices := testkit.ReadFile(m.t, fmt.Sprintf("/proc/%d/net/dev", m.run.PID()))
 		_, counts, _ := strings.Cut(string(devices), "eth0:")
 		received, _ := strconv.Atoi(strings.Fields(counts)[0])
 		total += received

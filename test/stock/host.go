@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // ports is the number of ports of a host.
@@ -94,9 +95,7 @@ func (h *Host) InitKubo() {
 	if raw, err = json.Marshal(conf); err != nil {
 		h.t.Fatal(err)
 	}
-	if err := os.WriteFile(file, raw, 0o600); err != nil {
-		h.t.Fatal(err)
-	}
+	testkit.WriteFile(h.t, file, raw)
 }
 
 func (h *Host) kuboEnv() []string {

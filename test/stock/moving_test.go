@@ -22,7 +22,7 @@ import (
 
 func writeFile(t testing.TB, dir, name string, content []byte) string {
 	t.Helper()
-	testkit.Must(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+	testkit.WriteFile(t, filepath.Join(dir, name), content)
 	return filepath.Join(dir, name)
 }
 

@@ -27,6 +27,28 @@ func Noise(seed uint64, n int) []byte {
 	return content
 }
 
+// ReadFile returns the content of a file.
+func ReadFile(t testing.TB, path string) []byte {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	Must(t, err)
+	return content
+}
+
+// WriteFile writes a file that only its owner can access.
+func WriteFile[T string | []byte](t testing.TB, path string, content T) {
+	t.Helper()
+	Must(t, os.WriteFile(path, []byte(content), 0o600))
+}
+
+// TempFile writes a file in a new temporary directory, and returns its path.
+func TempFile[T string | []byte](t testing.TB, name string, content T) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	WriteFile(t, path, content)
+	return path
+}
+
 // WriteTree writes files below a directory, and returns it. A path that ends with a slash is an
 // empty directory.
 func WriteTree[T string | []byte](t testing.TB, dir string, files map[string]T) string {

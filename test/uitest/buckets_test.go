@@ -9,6 +9,7 @@ import (
 
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // managesBucket creates, fills and publishes a bucket.
@@ -55,10 +56,7 @@ func managesBucket(b *browser.Tab, c *itest.Cluster) {
 func sharesPrivateObject(b *browser.Tab, c *itest.Cluster) {
 	t := b.T.(*testing.T)
 	p := c.Peers[0]
-	file := filepath.Join(t.TempDir(), "plan #1.txt")
-	if err := os.WriteFile(file, []byte("the plan"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	file := testkit.TempFile(t, "plan #1.txt", "the plan")
 	if _, err := p.Do(http.MethodPost, p.API+"/ui/buckets?name=earlier"); err != nil {
 		t.Fatal(err)
 	}

@@ -1,13 +1,13 @@
 package uitest
 
 import (
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/underlay/underlay/test/browser"
 	"github.com/underlay/underlay/test/itest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // movesInAndOut adopts a list, exports the cluster, and looks for a pin in the public network.
@@ -16,9 +16,7 @@ func movesInAndOut(b *browser.Tab, c *itest.Cluster) {
 	p, dir := c.Peers[0], t.TempDir()
 	url, list, cid := p.API+"/ui/admin/moves", filepath.Join(dir, "list"), itest.InlineCID("moved")
 	adopt := func(text, result string) {
-		if err := os.WriteFile(list, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		testkit.WriteFile(t, list, text)
 		b.ChooseFiles("#list", list)
 		b.Click("#adopt")
 		says(b, time.Minute, "#live", result)

@@ -187,9 +187,7 @@ func rename(t testing.TB, c *itest.Cluster, p *itest.Peer, name string) {
 		t.Fatal(err)
 	}
 	c.Stop(p)
-	if err := os.WriteFile(file, raw, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteFile(t, file, raw)
 	c.Restart(p)
 	c.AwaitReady(p)
 }

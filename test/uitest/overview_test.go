@@ -1,10 +1,7 @@
 package uitest
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -83,7 +80,8 @@ func says(b *browser.Tab, within time.Duration, selector, want string) {
 // appears later, because the election begins after a timeout, and each overview waits for the
 // paused peer.
 func seesHang(b *browser.Tab, c *itest.Cluster) {
-	leader, others := leaderOf(b.T, c)
+	leader := c.Leader()
+	others := c.Others(leader)
 	url := others[0].API + "/ui/"
 	b.Goto(url, wide, "light")
 	says(b, live, "#summary", "3 of 3 peers answer. "+leader.Name+" is the leader.")
@@ -116,7 +114,8 @@ func seesLeader(b *browser.Tab, since time.Time, within time.Duration, peers []*
 
 // seesKill kills the leader, then a second peer, and finally the peer that serves the page.
 func seesKill(b *browser.Tab, c *itest.Cluster) {
-	leader, others := leaderOf(b.T, c)
+	leader := c.Leader()
+	others := c.Others(leader)
 	url := others[0].API + "/ui/"
 	b.Goto(url, wide, "light")
 	says(b, live, "#summary", "3 of 3 peers answer. "+leader.Name+" is the leader.")
@@ -168,32 +167,4 @@ func answersAtOnce(b *browser.Tab, p *itest.Peer) {
 			b.T.Errorf("%s took %s, and says %q, want %q", path, took, text, want)
 		}
 	}
-}
-
-// leaderOf returns the leader and the other peers.
-func leaderOf(t testing.TB, c *itest.Cluster) (leader *itest.Peer, others []*itest.Peer) {
-	t.Helper()
-	itest.Eventually(t, time.Minute, func() error {
-		answer, err := c.Peers[0].Do(http.MethodGet, "/health/consensus")
-		if err != nil {
-			return err
-		}
-		var known struct{ Leader string }
-		if err := json.Unmarshal(answer, &known); err != nil {
-			return err
-		}
-		leader, others = nil, nil
-		for _, p := range c.Peers {
-			if p.ID == known.Leader {
-				leader = p
-			} else {
-				others = append(others, p)
-			}
-		}
-		if leader == nil {
-			return errors.New("there is no leader")
-		}
-		return nil
-	})
-	return leader, others
 }

@@ -32,10 +32,7 @@ func axe(t testing.TB) string {
 	defer axeCore.Unlock()
 	if axeCore.script == "" {
 		packages := testkit.NPMInstall(t, filepath.Join("testdata", "axe"), "package.json")
-		script, err := os.ReadFile(filepath.Join(packages, "node_modules", "axe-core", "axe.min.js"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		script := testkit.ReadFile(t, filepath.Join(packages, "node_modules", "axe-core", "axe.min.js"))
 		axeCore.script = string(script)
 	}
 	return axeCore.script

@@ -32,11 +32,8 @@ func expectMaxClicks(b *browser.Tab, task string, most int) {
 func TestOperator(t *testing.T) {
 	t.Parallel()
 	b := browser.Open(t)
-	settings := filepath.Join(t.TempDir(), "settings.yaml")
-	if err := os.WriteFile(settings, []byte(
-		"cluster: {replication_min: 2, replication_max: 2, repin_after: 5s}\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	settings := testkit.TempFile(t, "settings.yaml",
+		"cluster: {replication_min: 2, replication_max: 2, repin_after: 5s}\n")
 	to := t.TempDir() // for backups; it must outlive the peers
 	c := itest.Start(t, "--config", settings)
 	url := c.Peers[0].API + "/ui/"

@@ -18,6 +18,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/hosttest"
 	"github.com/underlay/underlay/test/testkit/sim"
 )
 
@@ -96,10 +97,7 @@ func newNodeOn(t testing.TB, h host.Host) *node {
 
 func newHost(t testing.TB) host.Host {
 	t.Helper()
-	h, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"), libp2p.DisableRelay())
-	testkit.Must(t, err)
-	t.Cleanup(func() { _ = h.Close() })
-	return h
+	return hosttest.New(t, libp2p.DisableRelay())
 }
 
 // newCluster makes nodes that are members of one cluster.

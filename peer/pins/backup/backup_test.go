@@ -16,20 +16,15 @@ import (
 	"unicode/utf16"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/textfile"
+	"github.com/underlay/underlay/test/testkit"
 )
 
-func testCid(t testing.TB, n int) clusterapi.Cid {
-	t.Helper()
-	h, err := multihash.Sum(fmt.Append(nil, n), multihash.SHA2_256, -1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return clusterapi.NewCid(cid.NewCidV1(cid.Raw, h))
+func testCid(n int) clusterapi.Cid {
+	return clusterapi.NewCid(testkit.RawBlock(multihash.SHA2_256, fmt.Append(nil, n)).Cid())
 }
 
 // testPins returns pins with and without every field, ordered by CID.
@@ -43,16 +38,17 @@ func testPins(t testing.TB) []clusterapi.Pin {
 	if err != nil {
 		t.Fatal(err)
 	}
-	full := clusterapi.PinWithOpts(testCid(t, 1), clusterapi.PinOptions{
+	full := clusterapi.PinWithOpts(testCid(1), clusterapi.PinOptions{
 		ReplicationFactorMin: 1, ReplicationFactorMax: 2, Name: "a name", Mode: clusterapi.PinModeDirect,
 		ShardSize:       7,
 		UserAllocations: []peer.ID{id}, ExpireAt: time.Unix(2_000_000_000, 0).UTC(),
-		Metadata: map[string]string{"k": "v"}, PinUpdate: testCid(t, 9), Origins: []clusterapi.Multiaddr{origin},
+		Metadata: map[string]string{"k": "v"}, PinUpdate: testCid(9),
+		Origins: []clusterapi.Multiaddr{origin},
 	})
 	full.Allocations, full.Timestamp = []peer.ID{id}, time.Unix(1_700_000_000, 0).UTC()
 	pins := []clusterapi.Pin{full}
 	for n := 2; n < 6; n++ {
-		pins = append(pins, clusterapi.PinWithOpts(testCid(t, n),
+		pins = append(pins, clusterapi.PinWithOpts(testCid(n),
 			clusterapi.PinOptions{ReplicationFactorMin: -1, ReplicationFactorMax: -1}))
 	}
 	slices.SortFunc(pins, func(a, b clusterapi.Pin) int {
@@ -231,7 +227,7 @@ func TestSavedOnWindows(t *testing.T) {
 
 // An incomplete pin in a stock export is refused with its line number and the reason.
 func TestIncompletePins(t *testing.T) {
-	c := testCid(t, 1).String()
+	c := testCid(1).String()
 	whole := `{"cid":"` + c +
 		`","type":"pin","mode":"recursive","max_depth":-1,"replication_factor_min":1,"replication_factor_max":2}`
 	if _, _, err := read([]byte(whole)); err != nil {

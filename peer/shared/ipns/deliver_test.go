@@ -24,6 +24,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/shared/keys"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/hosttest"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
 
@@ -44,10 +45,9 @@ func (o *externalNode) Validate(key string, rec []byte) error {
 }
 
 func newExternalNode(t *testing.T) *externalNode {
-	h, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"), libp2p.DisableMetrics())
-	testkit.Must(t, err)
-	t.Cleanup(func() { _ = h.Close() })
+	h := hosttest.New(t, libp2p.DisableMetrics())
 	o := new(externalNode)
+	var err error
 	o.dht, err = dht.New(h, dht.Mode(dht.ModeServer), dht.ProtocolPrefix("/ipfs/lan"),
 		dht.Validator(o))
 	testkit.Must(t, err)

@@ -8,20 +8,18 @@ import (
 
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/repo"
-	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/hosttest"
 )
 
 // The log, state and snapshots of the real consensus contain no secret in the clear. Neither does
 // the peer's own file.
 func TestNoSecretIsStoredInTheClear(t *testing.T) {
 	const secret = "the-key-of-a-pinning-service"
-	host, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"))
-	testkit.Must(t, err)
-	defer host.Close()
+	host := hosttest.New(t)
 	dir := t.TempDir()
 	c, err := consensus.Open(consensus.Options{
 		Dir: filepath.Join(dir, "cluster"), Host: host, SnapshotEntries: 8, TrailingEntries: 100,

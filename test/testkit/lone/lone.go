@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/test/testkit/hosttest"
 )
 
 // Open starts a consensus with its files in dir. It ends with the test, or when the caller closes
@@ -25,16 +26,8 @@ func Open(t testing.TB, dir string) *consensus.Consensus {
 // OpenHost is Open with the host of the member.
 func OpenHost(t testing.TB, dir string) (host.Host, *consensus.Consensus) {
 	t.Helper()
-	h, err := libp2p.New(libp2p.ListenAddrStrings("/ip4/127.0.0.1/tcp/0"), libp2p.DisableRelay(),
+	h := hosttest.New(t, libp2p.DisableRelay(),
 		libp2p.DisableMetrics(), libp2p.ResourceManager(&network.NullResourceManager{}))
-	if err != nil {
-		t.Fatalf("open host: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := h.Close(); err != nil {
-			t.Errorf("close host: %v", err)
-		}
-	})
 	c, err := consensus.Open(consensus.Options{
 		Dir: dir, Host: h, Heartbeat: 100 * time.Millisecond,
 		SnapshotEntries: 8, TrailingEntries: 1, SnapshotInterval: 20 * time.Millisecond,
