@@ -31,7 +31,7 @@ type Feature struct {
 	// LeaderTasks run on the leader.
 	LeaderTasks []leadertask.Task
 	// Resource is the kind of thing that accounts own through the feature. Its rules for a restore
-	// are its methods, see restore.Keeper.
+	// are its methods, see restore.RuleProvider.
 	Resource pins.Resource
 	// Overview adds the feature's state and alerts to the status of the cluster.
 	Overview overview.Section

@@ -176,7 +176,7 @@ func (s *Selector) Choose(ctx context.Context, id peer.ID) error {
 }
 
 // awaitMovable returns nil as soon as the lead may move to a member. It refuses only after new
-// reports have arrived, because those of a member that has just started have no links.
+// reports have arrived, because those of a member that has just started are missing links.
 func (s *Selector) awaitMovable(ctx context.Context, id peer.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, checkInterval)
 	defer cancel()

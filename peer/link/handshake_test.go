@@ -126,8 +126,8 @@ func TestIdentifyNeedsAProperSecret(t *testing.T) {
 	}
 }
 
-// FuzzGreeting checks that a wrong multistream header is refused.
-func FuzzGreeting(f *testing.F) {
+// FuzzMultistreamHeader checks that a wrong multistream header is refused.
+func FuzzMultistreamHeader(f *testing.F) {
 	f.Add([]byte(multistreamHeader + "\x07/noise\n"))
 	f.Add([]byte("HTTP/1.1 400 Bad Request"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
