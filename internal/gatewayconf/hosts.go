@@ -39,3 +39,7 @@ func (h Host) ServesPaths() bool { return h.Kind != Website && h.Kind != None }
 
 // Paths returns all path prefixes that a host can serve.
 func Paths() []string { return []string{"/ipfs", "/ipns", "/routing/v1"} }
+
+// PrivatePath is the path below which features serve links that must stay private. Their secrets
+// belong in the query.
+const PrivatePath = "/_underlay/"

@@ -33,3 +33,17 @@ func UntilTick(d time.Duration) time.Duration {
 // NearestTick rounds t to a whole second. Unlike [time.Time.Round], it keeps the reading of the
 // monotonic clock.
 func NearestTick(t time.Time) time.Time { return t.Add(t.Round(time.Second).Sub(t.Round(0))) }
+
+// Backoff returns the delay before a retry. The delay is least after the first failure, doubles
+// with each earlier failure in a row, and is never longer than most. A caller whose delay grows
+// fourfold counts each failure twice.
+func Backoff(least, most time.Duration, earlierFailures int) time.Duration {
+	delay := least
+	for range earlierFailures {
+		if delay >= most {
+			break
+		}
+		delay *= 2
+	}
+	return min(delay, most)
+}

@@ -211,3 +211,9 @@ func (p *Peer) reaches(n int) error {
 	}
 	return nil
 }
+
+// Follower waits until there is a leader, and returns another running peer.
+func (c *Cluster) Follower() *Peer {
+	c.t.Helper()
+	return c.Others(c.Leader())[0]
+}

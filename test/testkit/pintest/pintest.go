@@ -15,6 +15,8 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multihash"
 	"go.uber.org/goleak"
+
+	"github.com/underlay/underlay/peer/pins/backup"
 )
 
 func hash(s string) multihash.Multihash {
@@ -115,4 +117,13 @@ func List(t testing.TB, s Lister) []clusterapi.Pin {
 		t.Fatal(err)
 	}
 	return pins
+}
+
+// Unowned returns pins as a backup without owners has them.
+func Unowned(pins ...clusterapi.Pin) []backup.Pin {
+	all := make([]backup.Pin, len(pins))
+	for i, p := range pins {
+		all[i].Pin = p
+	}
+	return all
 }

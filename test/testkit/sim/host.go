@@ -2,12 +2,19 @@ package sim
 
 import (
 	"context"
+	"maps"
+	"math/rand/v2"
+	"slices"
 	"sync"
+	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/peerstore"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/libp2p/go-libp2p/core/test"
 	"github.com/multiformats/go-multiaddr"
 )
 
@@ -153,4 +160,55 @@ func (n hostNetwork) Connectedness(id peer.ID) network.Connectedness {
 		return network.Connected
 	}
 	return network.NotConnected
+}
+
+// NewTestNetwork returns a network that ends with the test.
+func NewTestNetwork(t testing.TB) *Network {
+	n := NewNetwork(rand.New(rand.NewPCG(1, 1)))
+	t.Cleanup(n.Close)
+	return n
+}
+
+// TestHost starts a host that ends with the test. It is connected to all other hosts, and messages
+// take a millisecond.
+func (n *Network) TestHost(t testing.TB) *Host {
+	t.Helper()
+	h := n.Host(test.RandPeerIDFatal(t))
+	t.Cleanup(func() { _ = h.Close() }) // it never fails
+	n.mu.Lock()
+	others := slices.Collect(maps.Keys(n.hosts))
+	n.mu.Unlock()
+	for _, other := range others {
+		if other != h.id {
+			n.SetLink(h.id, other, Link{Delay: time.Millisecond})
+			n.SetLink(other, h.id, Link{Delay: time.Millisecond})
+			n.connect(pair{h.id, other})
+		}
+	}
+	return h
+}
+
+// hostPeerstore is a host's knowledge of the others.
+type hostPeerstore struct {
+	peerstore.Peerstore // nil
+	h                   *Host
+}
+
+// Peerstore implements host.Host.
+func (h *Host) Peerstore() peerstore.Peerstore { return hostPeerstore{h: h} }
+
+// SupportsProtocols implements peerstore.Peerstore. Changes of another host's handlers are visible
+// at once.
+func (s hostPeerstore) SupportsProtocols(id peer.ID,
+	protocols ...protocol.ID) ([]protocol.ID, error) {
+	s.h.net.mu.Lock()
+	other := s.h.net.hosts[id]
+	s.h.net.mu.Unlock()
+	var handled []protocol.ID
+	for _, p := range protocols {
+		if other != nil && other.handler(p) != nil {
+			handled = append(handled, p)
+		}
+	}
+	return handled, nil
 }

@@ -2,7 +2,14 @@
 
 package disk
 
-import "golang.org/x/sys/unix"
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// SyncData syncs a file's content and length.
+func SyncData(f *os.File) error { return f.Sync() }
 
 // unit returns the size in which a file system counts its blocks.
 func unit(s *unix.Statfs_t) int64 { return int64(s.Bsize) }
