@@ -11,5 +11,5 @@ import (
 // SyncData syncs a file's content and length.
 func SyncData(f *os.File) error { return f.Sync() }
 
-// unit returns the size in which a file system counts its blocks.
-func unit(s *unix.Statfs_t) int64 { return int64(s.Bsize) }
+// blockSize returns the size in which a file system counts its blocks.
+func blockSize(s *unix.Statfs_t) int64 { return int64(s.Bsize) }

@@ -5,7 +5,7 @@ package httpserver
 import "errors"
 
 // ignoreNew is not supported here.
-func ignoreNew(queued) error { return errors.ErrUnsupported }
+func ignoreNew(backlogListener) error { return errors.ErrUnsupported }
 
-// waiting returns false, because the queue is unknown here.
-func waiting(queued) bool { return false }
+// hasBacklog returns false, because the queue is unknown here.
+func hasBacklog(backlogListener) bool { return false }
