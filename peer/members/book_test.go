@@ -66,8 +66,8 @@ func TestRecordFormat(t *testing.T) {
 func TestRemovedMemberYieldsItsNode(t *testing.T) {
 	node := testkit.PeerID(t)
 	for name, row := range map[string]struct{ recorded, known peer.ID }{
-		"the records name the node":    {recorded: node},
-		"only greetings do, as in 0.4": {known: node},
+		"the records name the node": {recorded: node},
+		"only hellos do, as in 0.4": {known: node},
 	} {
 		old := member{ID: testkit.PeerID(t), Removed: true, Node: row.recorded}
 		now := member{ID: testkit.PeerID(t), Node: row.recorded}

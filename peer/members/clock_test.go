@@ -38,7 +38,7 @@ func TestTimeNeedsAMajority(t *testing.T) {
 	three := []peer.ID{"self", "second", "third"}
 	r.storeHello("stranger", Hello{})
 	if !r.hasMajority("self", three[:1]) || r.hasMajority("self", three) {
-		t.Error("without a greeting by a voter only a single peer knows the time")
+		t.Error("without a hello by a voter only a single peer knows the time")
 	}
 	if r.storeHello("second", Hello{}); !r.hasMajority("self", three) {
 		t.Error("two clocks of three are not enough")

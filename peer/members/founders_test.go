@@ -62,7 +62,7 @@ func TestFounders(t *testing.T) {
 		{"one missing", addrs,
 			map[string]neighbour{"a:1": {id: self}, "b:1": met(one)}, nil, errWaiting,
 			[]string{"3 peers", "have 2", "no answer from c:1"}},
-		{"known but not greeted", addrs[1:2],
+		{"known but no hello", addrs[1:2],
 			map[string]neighbour{"b:1": {id: one, err: net.ErrClosed}}, nil, errWaiting,
 			[]string{"no answer from b:1"}},
 		{"met once, lost now", addrs[1:2],

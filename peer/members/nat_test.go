@@ -45,8 +45,8 @@ func TestRecordKeepsObservedAddrsUntilAHello(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", when, got, want)
 		}
 	}
-	expect("before a greeting", both, both)
+	expect("before a hello", both, both)
 	expect("at a new address", observed, own)
 	p.contacts.storeHello(other, Hello{})
-	expect("after a greeting", both, own)
+	expect("after a hello", both, own)
 }

@@ -52,12 +52,12 @@ func TestLinksAreToTheProcessThatIsThere(t *testing.T) {
 	join()
 	first := conn()
 	if !early.IsClosed() || first.IsClosed() {
-		t.Errorf("the connection from before the greeting is closed: %t, the next: %t", early.IsClosed(),
+		t.Errorf("the connection from before the hello is closed: %t, the next: %t", early.IsClosed(),
 			first.IsClosed())
 	}
 	join()
 	if l.noteProcess("", hello); first.IsClosed() {
-		t.Error("another greeting of the same process has closed the connection")
+		t.Error("another hello of the same process has closed the connection")
 	}
 	hello.Process = "second"
 	if l.noteProcess("", hello); !first.IsClosed() {
@@ -81,20 +81,20 @@ func TestBlocksAreForMembers(t *testing.T) {
 			t.Errorf("%s the node is admitted: %t", when, got)
 		}
 	}
-	expect("before a greeting", false)
+	expect("before a hello", false)
 	l.noteProcess("", Hello{Node: node, Process: "first"})
-	expect("after a greeting", true)
+	expect("after a hello", true)
 	l.setBanned("", node, true)
 	expect("when it is removed", false)
 	l.noteProcess("", Hello{Node: node, Process: "second"})
-	expect("after another greeting", false)
+	expect("after another hello", false)
 	l.admitRecorded(node, member{})
 	expect("with the record of a removed peer", false)
 	l.setBanned("", node, false)
 	expect("when it is let in again", true)
 	node = testkit.PeerID(t)
 	l.admitRecorded(node, member{})
-	expect("with a record, but before a greeting", true)
+	expect("with a record, but before a hello", true)
 }
 
 // A node that stays out of reach is reported until it is connected.

@@ -35,7 +35,7 @@ func TestServiceRepliesOverTheNetwork(t *testing.T) {
 	}
 	if hello, err := sendHello(); err != nil || hello.Name != "one to two" ||
 		hello.Node != caller.ID() || len(hello.Members) != 1 {
-		t.Errorf("greeted by %+v, %v", hello, err)
+		t.Errorf("a hello from %+v, %v", hello, err)
 	}
 	result := make(chan error, 1)
 	go func() {

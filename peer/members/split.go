@@ -19,8 +19,8 @@ import (
 // their settings name each other later, a peer with an empty cluster joins the other cluster. A
 // peer with content reports the split, and how an operator can resolve it.
 
-// ErrJoinsOther ends Serve when this peer leaves its empty cluster for another one. peer.Vacate
-// then prepares it to join that cluster at the next Open.
+// ErrJoinsOther ends Serve when this peer leaves its empty cluster for another one.
+// peer.LeaveEmptyCluster then prepares it to join that cluster at the next Open.
 var ErrJoinsOther = errors.New("this peer leaves its empty cluster and joins another one")
 
 // clusterSplit describes the peers at the discovered addresses that are in another cluster than

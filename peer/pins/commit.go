@@ -91,7 +91,7 @@ func (p *Pinset) updateEntry(ctx context.Context, w Write, action string, c clus
 
 // RepinAt changes the options of a pin that has the given revision. With another revision the error
 // is consensus.ErrConflict. RepinAt never adds a claim, but changes the caller's claim, or else the
-// pin's only claim; see consensus.Owner.Edits.
+// pin's only claim; see consensus.Owner.EditableClaim.
 func (p *Pinset) RepinAt(ctx context.Context, c clusterapi.Cid, opts clusterapi.PinOptions,
 	revision uint64) (clusterapi.Pin, error) {
 	entry, err := p.entryAtRevision(ctx, c, revision)

@@ -122,8 +122,8 @@ func TestSpillTargetGivesUpEarly(t *testing.T) {
 		idleTimeout time.Duration
 		want        error
 	}{
-		"over the quota":             {1, 0, consensus.ErrOverBytes},
-		"the borrower can fetch too": {0, time.Millisecond, ipfs.ErrNoProgress},
+		"over the quota":           {1, 0, consensus.ErrOverBytes},
+		"the source can fetch too": {0, time.Millisecond, ipfs.ErrNoProgress},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		ctx = consensus.WithOwner(ctx, consensus.Owner{Name: "ann", MaxBytes: row.quota})

@@ -67,10 +67,10 @@ func TestOnlyASpillingWriteHasAnOverflow(t *testing.T) {
 	for _, spills := range []bool{false, true} {
 		ctx, w := r.BeginWrite(t.Context(), WriteOptions{Spill: spills})
 		if has := blocks.WriteOf(ctx).Overflow() != nil; has != spills {
-			t.Errorf("a write with Borrow=%t has an overflow: %t", spills, has)
+			t.Errorf("a write with Spill=%t has an overflow: %t", spills, has)
 		}
 		if blocks.WriteOf(blocks.WithoutOverflow(ctx)).Overflow() != nil {
-			t.Errorf("a write with Borrow=%t keeps an overflow that was removed", spills)
+			t.Errorf("a write with Spill=%t keeps an overflow that was removed", spills)
 		}
 		w.End()
 	}

@@ -24,6 +24,6 @@ func TestReplicatePassesOverBadCandidates(t *testing.T) {
 	}
 	b.End()
 	if settled := <-good.ended; !settled {
-		t.Error("the holder's session has ended before the loan")
+		t.Error("the holder's session has ended before the spill")
 	}
 }

@@ -123,7 +123,7 @@ func TestAllBlocksFollowToTheNextTarget(t *testing.T) {
 	}
 	for i, c := range b.stored {
 		if has, err := next.Has(t.Context(), c); err != nil || !has {
-			t.Errorf("the second lender lacks block %d, %v", i, err)
+			t.Errorf("the second target is missing block %d, %v", i, err)
 		}
 	}
 	if err := b.store(t.Context(), 1); !IsFull(err) {
@@ -144,7 +144,7 @@ func TestRepeatedBlocksCountOnce(t *testing.T) {
 		}
 	}
 	if err := b.store(t.Context(), 3); err != nil || !b.Used() {
-		t.Errorf("four distinct blocks have not moved to a lender with room for them: %v", err)
+		t.Errorf("four distinct blocks have not moved to a target with space for them: %v", err)
 	}
 }
 
@@ -170,7 +170,7 @@ func TestTargetLearnsOfAnUnknownOutcome(t *testing.T) {
 		b.NoteCommit(inDoubt)
 		b.End()
 		if settled := <-target.ended; settled == inDoubt {
-			t.Errorf("a commit with doubt=%v leaves a loan with settled=%v", inDoubt, settled)
+			t.Errorf("a commit with doubt=%v leaves a spill with settled=%v", inDoubt, settled)
 		}
 	}
 }
