@@ -70,7 +70,8 @@ func TestRenewInUse(t *testing.T) {
 }
 
 func TestRenewNothing(t *testing.T) {
-	if err := DiscardIfDamaged(filepath.Join(t.TempDir(), "none"), slog.New(slog.DiscardHandler)); err != nil {
+	if err := DiscardIfDamaged(filepath.Join(t.TempDir(), "none"),
+		slog.New(slog.DiscardHandler)); err != nil {
 		t.Error(err)
 	}
 }

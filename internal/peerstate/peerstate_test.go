@@ -41,7 +41,8 @@ func TestAdmit(t *testing.T) {
 // Strangers do not learn the addresses of the peers.
 func TestPublicReasonHasNoDetails(t *testing.T) {
 	s := State{Joining, errors.New("no answer from 10.0.0.2:9096")}
-	if strings.Contains(s.PublicError().Error(), "10.0") || !strings.Contains(s.PrivateError().Error(), "10.0") {
+	if strings.Contains(s.PublicError().Error(), "10.0") ||
+		!strings.Contains(s.PrivateError().Error(), "10.0") {
 		t.Errorf("public: %v; private: %v", s.PublicError(), s.PrivateError())
 	}
 }

@@ -54,7 +54,8 @@ func bootHost(t *testing.T, number int, name string) host {
 // try runs a script as ops, until its first failing command.
 func (h host) try(script string) (string, error) {
 	script = strings.ReplaceAll(script, "_amd64.", "_"+runtime.GOARCH+".")
-	return h.run("timeout", fmt.Sprint(waitTimeout.Seconds()), "runuser", "--login", "ops", "--command", "set -e\n"+script)
+	return h.run("timeout", fmt.Sprint(waitTimeout.Seconds()), "runuser", "--login", "ops",
+		"--command", "set -e\n"+script)
 }
 
 // sh runs a script that must succeed, and returns its output.

@@ -73,8 +73,8 @@ func requirements() []requirement {
 		{"export", checkExport, "claim the content for the record's account, or list it in " +
 			"Resource.Roots without an owner"},
 		{"backup", checkBackup, restoreHint},
-		{"full restore", checkFullRestore, restoreHint + ". For the plan, implement restore.Keeper, " +
-			"and call Change.Describe for each of its records"},
+		{"full restore", checkFullRestore, restoreHint + ". For the plan, implement " +
+			"restore.RuleProvider, and call Change.Describe for each of its records"},
 		{"restore alone", checkRestoreAlone, "restore.Part must select all its values and claims, and " +
 			"no others"},
 		{"restore of pins only", checkPinsOnlyRestore, "Kind.ClaimPrefix must begin the owners of its " +
