@@ -71,8 +71,8 @@ if git grep --untracked -nE "$opens" -- '*.go' ':!*_test.go' ':!cmd/underlay/fea
 	broken 2 "only cmd/underlay/features.go opens a feature"
 fi
 
-if grep -E '^proxy[^ ]* consensus/(records|duty)$' <<<"$imports" >&2; then
-	broken 3 "proxy stores nothing and runs no duty; move that to peer or to a feature"
+if grep -E '^proxy[^ ]* consensus/(records|leadertask)$' <<<"$imports" >&2; then
+	broken 3 "proxy stores nothing and runs no leader task; move that to peer or to a feature"
 fi
 
 features_only='\b(consensus\.For(Name|Bucket|Request)|space\.(Bucket|Object|Move|PSA|Cert))\b'
