@@ -79,13 +79,13 @@ features_only='\b(consensus\.For(Name|Bucket|Request)|space\.(Bucket|Object|Move
 if git grep --untracked -nE "$features_only" -- {peer,proxy,gateway}/'*.go' ':!*_test.go' >&2; then
 	broken 4 "the core knows no feature's claims or values; ask pins.Resource"
 fi
-features_status='\b(FaultyBuckets|Uncertified|BackupVitals|wire\.Alert(Buckets|HTTPS|Backup))\b'
+features_status='\b(FaultyBuckets|Uncertified|BackupVitals|api\.Alert(Buckets|HTTPS|Backup))\b'
 if git grep --untracked -nE "$features_status" -- {peer,proxy,gateway}/'*.go' ':!*_test.go' >&2 ||
 	git grep --untracked -nE '^[^/]*([Bb]ucket|\.Backup\b)' -- 'peer/overview/*.go' ':!*_test.go' >&2; then
 	broken 4 "the core knows no feature's status; add an overview.Section to the feature"
 fi
 if git grep --untracked -niE '^[^/]*(bucket|Only\.Name)' -- 'peer/restore/*.go' ':!*_test.go' >&2; then
-	broken 4 "the core knows no feature's rules for a restore; implement restore.PartKeeper"
+	broken 4 "the core knows no feature's rules for a restore; implement restore.PartProvider"
 fi
 
 while read -r pkg; do
@@ -99,7 +99,7 @@ fi
 
 # Tests in cmd/underlay check the rest of rule 6, and rule 7.
 for folder in feature/*/; do
-	if git grep --untracked -qE '\.(CommitUses|Keep|Claim)\(' -- "$folder" ':!*_test.go'; then
+	if git grep --untracked -qE '\.(CommitUses|StoreAndClaim|Claim)\(' -- "$folder" ':!*_test.go'; then
 		[[ -f ${folder}contract_test.go ]] || broken 6 "$folder claims content, but has no contract_test.go"
 	fi
 done

@@ -49,8 +49,8 @@ func basics() []requirement {
 		{"registration", checkRegistration, "implement pins.Resource with this Kind, and set it as " +
 			"Feature.Resource"},
 		{"creation", checkCreation, "read records from the replicated state, without WithStale. " +
-			"Commit each one with Pinset.CommitUses or Pinset.Keep, with a use of its content, and then " +
-			"wait for the holders"},
+			"Commit each one with Pinset.CommitUses or Pinset.StoreAndClaim, with a use of its " +
+			"content, and then wait for the holders"},
 	}
 }
 
@@ -58,7 +58,7 @@ func requirements() []requirement {
 	return []requirement{
 		{"scopes", checkScopes, "a route that changes something needs more than access.Read"},
 		{"accounts", checkAccounts, "before a change, check the record's account with " +
-			"consensus.OwnerOf(ctx).May(consensus.Change, consensus.AClaim, account)"},
+			"consensus.OwnerOf(ctx).May(consensus.Change, consensus.KindClaim, account)"},
 		{"tenants", checkTenants, "list only the records that the owner of ctx may see, and check the " +
 			"account of an existing record before replacing it"},
 		{"garbage collection", checkCollection, "release the use of the content in the commit that " +
