@@ -39,8 +39,8 @@ type Attempt interface {
 	// ProblemsFile returns the path of the file for the attempt's problems. The runner overwrites the
 	// file at the start of the attempt.
 	ProblemsFile() string
-	// Work does the job. It returns soon after ctx ends.
-	Work(ctx context.Context, problems *Problems) error
+	// Run does the job. It returns soon after ctx ends.
+	Run(ctx context.Context, problems *Problems) error
 	// Save commits the progress, or returns ErrStopped. It is called while Work runs.
 	Save(ctx context.Context) error
 	// End commits the result of Work, or returns ErrStopped. Any other error leaves the job running,
@@ -113,7 +113,7 @@ func supervise(ctx context.Context, a Attempt) error {
 			}
 		}
 	})
-	failure := work(running, a)
+	failure := runWithProblemLog(running, a)
 	stop(nil)
 	saver.Wait()
 	if ctx.Err() != nil {
@@ -122,13 +122,14 @@ func supervise(ctx context.Context, a Attempt) error {
 	return a.End(ctx, failure)
 }
 
-// work calls Work with an empty file of problems. The attempt fails if writing that file fails.
-func work(ctx context.Context, a Attempt) error {
+// runWithProblemLog calls Work with an empty file of problems. The attempt fails if writing that
+// file fails.
+func runWithProblemLog(ctx context.Context, a Attempt) error {
 	problems, err := createProblems(a.ProblemsFile())
 	if err != nil {
 		return err
 	}
-	failure := a.Work(ctx, problems)
+	failure := a.Run(ctx, problems)
 	if err := problems.close(); err != nil {
 		return errors.Join(failure, err)
 	}

@@ -25,7 +25,7 @@ type fakeAttempt struct {
 
 func (s *fakeAttempt) ProblemsFile() string { return s.file }
 
-func (s *fakeAttempt) Work(ctx context.Context, problems *Problems) error {
+func (s *fakeAttempt) Run(ctx context.Context, problems *Problems) error {
 	problems.Add(s.problem)
 	if !syncs.Sleep(ctx, 7*SaveEvery/2) {
 		return context.Cause(ctx)

@@ -74,8 +74,8 @@ func (r *run) End(ctx context.Context, failure error) error {
 	return err
 }
 
-// Work implements jobs.Attempt.
-func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
+// Run implements jobs.Attempt.
+func (r *run) Run(ctx context.Context, problems *jobs.Problems) error {
 	r.problems = problems
 	f, place, err := r.open(ctx, r.job.Where, func(error) { r.throttledAt.Store(new(time.Now())) })
 	if err != nil {

@@ -85,8 +85,8 @@ func newRun(m *Moves, of move) *run {
 	return r
 }
 
-// Work implements jobs.Attempt. Problems with individual items are not errors.
-func (r *run) Work(ctx context.Context, problems *jobs.Problems) error {
+// Run implements jobs.Attempt. Problems with individual items are not errors.
+func (r *run) Run(ctx context.Context, problems *jobs.Problems) error {
 	ctx = r.record.asInitiator(ctx)
 	defer r.web.CloseIdleConnections()
 	r.problems = problems

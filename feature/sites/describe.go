@@ -54,7 +54,7 @@ func (st *attempt) describeVersion(e *historyEntry) {
 	over := cmp.Or(to.Cid, to.Path)
 	if from.Target() == "" || was.Gone != nil {
 		e.Did = api.DidPublish
-		e.Undo = &undo{Gone: new(true), Over: over}
+		e.Undo = &undo{Gone: new(true), IfCurrent: over}
 		return
 	}
 	wasPreview := slices.ContainsFunc(was.Versions, func(v keys.SiteVersion) bool {
@@ -68,7 +68,7 @@ func (st *attempt) describeVersion(e *historyEntry) {
 		return v.Target() == from.Target()
 	})
 	if isKept {
-		e.Undo = &undo{Return: cmp.Or(from.Path, from.Cid), Over: over}
+		e.Undo = &undo{Return: cmp.Or(from.Path, from.Cid), IfCurrent: over}
 	}
 }
 

@@ -34,17 +34,17 @@ type historyEntry struct {
 
 // undo is the stored form of the request that reverts a change.
 type undo struct {
-	Over    string    `json:"over,omitempty"`
-	Return  string    `json:"return,omitempty"`
-	Label   string    `json:"label,omitempty"`
-	Title   string    `json:"title,omitempty"`
-	Account string    `json:"account,omitempty"`
-	Hosts   *[]string `json:"hosts,omitempty"`
-	Gone    *bool     `json:"gone,omitempty"`
-	Content bool      `json:"content,omitempty"`
-	Share   string    `json:"share,omitempty"`
-	Unshare string    `json:"unshare,omitempty"`
-	SPA     *bool     `json:"spa,omitempty"`
+	IfCurrent string    `json:"over,omitempty"`
+	Return    string    `json:"return,omitempty"`
+	Label     string    `json:"label,omitempty"`
+	Title     string    `json:"title,omitempty"`
+	Account   string    `json:"account,omitempty"`
+	Hosts     *[]string `json:"hosts,omitempty"`
+	Gone      *bool     `json:"gone,omitempty"`
+	Content   bool      `json:"content,omitempty"`
+	Share     string    `json:"share,omitempty"`
+	Unshare   string    `json:"unshare,omitempty"`
+	SPA       *bool     `json:"spa,omitempty"`
 }
 
 // History returns the last changes of the name at an address, latest first. Without an address it

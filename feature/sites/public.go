@@ -46,8 +46,8 @@ func publicChange(e historyEntry) api.NameChange {
 		Account: e.Account, Cid: e.Cid, Was: e.Was, Credential: e.Credential,
 		Person: e.Person, Editor: e.Editor, Files: (*api.FileChange)(e.Files)}
 	if u := e.Undo; u != nil {
-		public.Undo = &api.NameRequest{Over: u.Over, Return: u.Return, Label: u.Label, Title: u.Title,
-			Account: u.Account, Hosts: u.Hosts, Gone: u.Gone, Content: u.Content,
+		public.Undo = &api.NameRequest{Over: u.IfCurrent, Return: u.Return, Label: u.Label,
+			Title: u.Title, Account: u.Account, Hosts: u.Hosts, Gone: u.Gone, Content: u.Content,
 			Share: u.Share, Unshare: u.Unshare, SPA: u.SPA}
 	}
 	return public
