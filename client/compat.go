@@ -1,5 +1,4 @@
-// Only peers of release 0.4, whose errors have no code, need this file. Delete it with that
-// support.
+// The errors of a peer of release 0.4 have no code, so the client recognizes their text.
 
 package client
 

@@ -19,7 +19,7 @@ const (
 // ResourceKind is a kind of resource that accounts own.
 type ResourceKind int
 
-// The kinds of resources. Use AClaim for any other resource that only its account may see and
+// The kinds of resources. Use KindClaim for any other resource that only its account may see and
 // change.
 const (
 	KindPin   ResourceKind = iota // a pinned CID

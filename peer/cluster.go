@@ -75,7 +75,7 @@ func (a API) Peers(ctx context.Context, f func(clusterapi.ID) error) error {
 // RepoGC collects garbage on the nodes of all members.
 func (a API) RepoGC(ctx context.Context) (clusterapi.GlobalRepoGC, error) {
 	// Calling done records that all members have collected garbage, so that buckets can clear their
-	// marks for leftover unencrypted blocks. If Collecting fails, the collection still runs, and the
+	// marks for leftover unencrypted blocks. If BeginGC fails, the collection still runs, and the
 	// error is logged.
 	done, recordErr := a.peer.pinset.Resources.BeginGC(ctx)
 	replies, err := callAll(ctx, a.peer, a.peer.methods.collect, struct{}{})

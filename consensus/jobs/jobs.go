@@ -41,9 +41,9 @@ type Attempt interface {
 	ProblemsFile() string
 	// Run does the job. It returns soon after ctx ends.
 	Run(ctx context.Context, problems *Problems) error
-	// Save commits the progress, or returns ErrStopped. It is called while Work runs.
+	// Save commits the progress, or returns ErrStopped. It is called during Run.
 	Save(ctx context.Context) error
-	// End commits the result of Work, or returns ErrStopped. Any other error leaves the job running,
+	// End commits the result of Run, or returns ErrStopped. Any other error leaves the job running,
 	// so that it is attempted again.
 	End(ctx context.Context, failure error) error
 }
@@ -122,7 +122,7 @@ func supervise(ctx context.Context, a Attempt) error {
 	return a.End(ctx, failure)
 }
 
-// runWithProblemLog calls Work with an empty file of problems. The attempt fails if writing that
+// runWithProblemLog calls Run with an empty file of problems. The attempt fails if writing that
 // file fails.
 func runWithProblemLog(ctx context.Context, a Attempt) error {
 	problems, err := createProblems(a.ProblemsFile())

@@ -12,7 +12,7 @@ import (
 )
 
 // versitygw refuses some usual forms of a policy. The stored policy says the same in a form that
-// versitygw evaluates, because members of 0.3 pass it on unchanged.
+// versitygw evaluates.
 
 // docPolicyText is the policy as its author wrote it, if the stored one differs.
 const docPolicyText = "policy-text"

@@ -19,7 +19,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
-// pinsPerRequest is the number of pins that Unheld asks the members about in one request.
+// pinsPerRequest is the number of pins in one request of UnheldPins to a member.
 const pinsPerRequest = 4096
 
 // UnheldPins lists the recursive pins of the owner of ctx that no reachable member holds. A CAR

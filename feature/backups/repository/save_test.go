@@ -193,7 +193,7 @@ func TestTheReaderServesNoRemovedContent(t *testing.T) {
 // Backups and prunes are killed at random writes, and change hands. Every visible snapshot must
 // restore all that the cluster had at its time.
 func TestModel(t *testing.T) {
-	for seed := range uint64(testkit.EnvInt(t, "UNDERLAY_VAULT_SEEDS", 1)) {
+	for seed := range uint64(testkit.EnvInt(t, "UNDERLAY_REPOSITORY_SEEDS", 1)) {
 		random, w := rand.New(rand.NewPCG(seed, 0)), newWorld(t)
 		dirs := []string{t.TempDir(), t.TempDir()}
 		had := make(map[string][]Root)

@@ -164,7 +164,7 @@ func (c *Certs) order(ctx context.Context, r hostRecord) {
 	}
 	ended := c.o.Now()
 	c.save(ctx, host, func(stored *record) {
-		// A member of 0.3 may have written or removed the record, or renewed the certificate.
+		// The record may have been removed, or replaced by one from a backup of release 0.3.
 		if stored.Authority == "" && (o.err == nil || stored.PEM == v.PEM) {
 			*stored = v
 		}

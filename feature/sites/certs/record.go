@@ -62,7 +62,8 @@ type record struct {
 	Forced      bool      `json:"demanded,omitempty"` // an administrator has asked for a renewal
 	PausedUntil time.Time `json:"hold,omitzero"`      // set by Retry-After
 	PausesAll   bool      `json:"holds_all,omitempty"`
-	// AuthFailures and Demands are token buckets, each stored as the time when it is full again.
+	// AuthFailures and ForcedRenewals are token buckets, each stored as the time when it is full
+	// again.
 	AuthFailures   time.Time `json:"refusals,omitzero"`
 	ForcedRenewals time.Time `json:"demands,omitzero"`
 }

@@ -41,7 +41,7 @@ const (
 // Member reports which secret a member has.
 type Member struct {
 	Name        string
-	Fingerprint string // see link.Mark; empty: the member has just joined
+	Fingerprint string // see link.Fingerprint; empty: the member has just joined
 	Connected   bool
 }
 

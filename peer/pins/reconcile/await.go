@@ -129,8 +129,8 @@ func (r *Reconciler) lookUp(ctx context.Context, c cid.Cid) (AwaitReply, error) 
 
 // lookUpUnwanted reports whether this peer keeps a copy of a pin that it need not hold.
 //
-// An edge never replies Gone about a pin that names it or every peer, because members of releases
-// before 0.4 would acknowledge the pin at once. It reports a complete copy only while it is listed,
+// An edge never replies Gone about a pin that names it or every peer, because Gone says that the
+// pin was removed or has moved. It reports a complete copy only while it is listed,
 // so that the mover knows where the content is.
 func (r *Reconciler) lookUpUnwanted(ctx context.Context, pin clusterapi.Pin) (AwaitReply, error) {
 	if !r.heldElsewhere(pin) {
