@@ -253,3 +253,15 @@ func expectAudit(t *testing.T, c *Cluster, ann, bob *tenant) {
 		}
 	}
 }
+
+// collectEventually runs a garbage collection on the peer as soon as it permits one.
+func (c *Cluster) collectEventually(p *Peer) {
+	c.t.Helper()
+	Eventually(c.t, time.Minute, func() error {
+		out, err := p.RPC("repo/gc", "stream-errors=true")
+		if err == nil && strings.Contains(out, `"Error"`) {
+			err = fmt.Errorf("repo/gc on %s: %s", p.Name, lastLine(strings.TrimSpace(out)))
+		}
+		return err
+	})
+}

@@ -203,18 +203,6 @@ func powerCut(disks map[string]*disk) fault {
 	}
 }
 
-// collectEventually runs a garbage collection on the peer as soon as it permits one.
-func (c *Cluster) collectEventually(p *Peer) {
-	c.t.Helper()
-	Eventually(c.t, time.Minute, func() error {
-		out, err := p.RPC("repo/gc", "stream-errors=true")
-		if err == nil && strings.Contains(out, `"Error"`) {
-			err = fmt.Errorf("repo/gc on %s: %s", p.Name, lastLine(strings.TrimSpace(out)))
-		}
-		return err
-	})
-}
-
 // cutPower cuts the power of peers, and mounts their disks again. With frozen the processes are
 // suspended before and never see an error, as in a real cut. Without, they continue for a moment
 // with a failing disk, and must not acknowledge anything.
