@@ -185,7 +185,7 @@ func (c *Consensus) startRaft() error {
 	return nil
 }
 
-// createParts creates each part after those that it uses. It starts no goroutine.
+// createParts creates the parts in dependency order. It starts no goroutine.
 func (c *Consensus) createParts() {
 	o := &c.opts
 	c.RaftConfig = &RaftConfig{id: c.id, opts: o, raft: c.raft, machine: c.machine, leaders: c.leaders}

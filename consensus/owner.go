@@ -25,7 +25,7 @@ type Owner struct {
 // Limited reports whether the owner has a quota, so that its pins are counted.
 func (o Owner) Limited() bool { return o.Name != "" && (o.MaxPins > 0 || o.MaxBytes > 0) }
 
-// identity says who acts under a context. It travels with requests to other members.
+// identity is the caller of a request. It travels with requests to other members.
 type identity struct {
 	owner  Owner   // has the rights
 	actor  *string // appears in events and in the audit log; nil: the owner

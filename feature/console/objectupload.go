@@ -133,7 +133,9 @@ func (f objectFolder) stateOf(name string) (string, error) {
 }
 
 // promptReplaceObjects asks whether an upload should replace objects.
-func promptReplaceObjects(f objectFolder) error { return f.promptReplace(f.c.r.URL.Query()["name"]) }
+func promptReplaceObjects(f objectFolder) error {
+	return f.promptReplace(f.c.r.URL.Query()["name"])
+}
 
 func (f objectFolder) promptReplace(names []string) error {
 	effect := "Replacing overwrites files with the same names, and ends their share links. "

@@ -45,7 +45,8 @@ func (cr *contentRequest) isRoute() bool {
 	case cr.isNavigation():
 		return true
 	}
-	isPictureOrStyle := strings.HasPrefix(cr.r.Header.Get("Accept"), "image/") || cr.accepts("text/css")
+	isPictureOrStyle := strings.HasPrefix(cr.r.Header.Get("Accept"), "image/") ||
+		cr.accepts("text/css")
 	return !cr.looksLikeFile() && !cr.isEmbedded() && !isPictureOrStyle && cr.format == ""
 }
 

@@ -42,7 +42,8 @@ func (c *Cloud) describeVolume(ctx context.Context, volume string) (describedVol
 		return describedVolume{}, fmt.Errorf("look up volume %s: %w", volume, err)
 	}
 	if len(found.Volumes) != 1 {
-		return describedVolume{}, fmt.Errorf("look up volume %s: there are %d", volume, len(found.Volumes))
+		return describedVolume{}, fmt.Errorf("look up volume %s: there are %d", volume,
+			len(found.Volumes))
 	}
 	return found.Volumes[0], nil
 }
