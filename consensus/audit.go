@@ -77,9 +77,9 @@ func shorten(text string) string {
 // auditTrail holds the audit operations that a commit adds before and after the caller's
 // operations.
 type auditTrail struct {
-	before []pinset.Op // operations that name the author of the call's pin events
-	after  []pinset.Op // operations that store the audit entry
-	action *Action     // the action to mark as logged if the call succeeds; may be nil
+	authorOps []pinset.Op // operations that name the author of the call's pin events
+	entryOps  []pinset.Op // operations that store the audit entry
+	action    *Action     // the action to mark as logged if the call succeeds; may be nil
 }
 
 // trailOf returns the audit operations to add to a call.
@@ -87,14 +87,14 @@ func (c *Consensus) trailOf(ctx context.Context, ops []pinset.Op) auditTrail {
 	var t auditTrail
 	a := ActionOf(ctx)
 	if slices.ContainsFunc(ops, pinset.Op.ChangesPin) {
-		t.before = c.attribution(ctx)
+		t.authorOps = c.attribution(ctx)
 		if a != nil && a.Frequent {
 			t.action = a
 			return t
 		}
 	}
-	t.after = c.AuditOps(ctx)
-	if len(t.after) > 0 {
+	t.entryOps = c.AuditOps(ctx)
+	if len(t.entryOps) > 0 {
 		t.action = a
 	}
 	return t
@@ -123,5 +123,5 @@ func (t auditTrail) finish(results []error) []error {
 	if t.action != nil && results[len(results)-1] == nil {
 		t.action.logged.Store(true)
 	}
-	return results[len(t.before) : len(results)-len(t.after)]
+	return results[len(t.authorOps) : len(results)-len(t.entryOps)]
 }

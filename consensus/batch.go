@@ -280,7 +280,7 @@ func (c *Consensus) enqueue(ctx context.Context, o CommitOptions, ops []pinset.O
 		return Commit{}, fmt.Errorf("read the charges of the pins: %w", err)
 	}
 	trail := c.trailOf(ctx, ops)
-	ops = slices.Concat(trail.before, charged.extra, charged.ops, trail.after)
+	ops = slices.Concat(trail.authorOps, charged.extra, charged.ops, trail.entryOps)
 	body, err := pinset.EncodeCall(o.Atomic, ops...)
 	if err != nil {
 		return Commit{}, err

@@ -52,7 +52,7 @@ func (s *Sites) RestoreRules(ctx context.Context,
 		Spaces: []string{space.Name, space.Address, space.Key, space.Self, space.NameOwner}}
 	switch {
 	case from.Only.IsZero():
-		rules.HeldOwners, err = r.holdTakenDown(ctx, from)
+		rules.HeldOwners, err = r.findTakenDown(ctx, from)
 	case from.Only.Name != "":
 		rules.Part, err = r.selectName(ctx, from)
 	}
@@ -69,9 +69,9 @@ func (*Sites) Selection(only api.RestorePart) restore.Selection {
 	return s
 }
 
-// holdTakenDown finds the names that were taken down, and are missing from the backup. It returns
+// findTakenDown finds the names that were taken down, and are missing from the backup. It returns
 // the owners of the claims of those that stay.
-func (r *restoreRun) holdTakenDown(ctx context.Context,
+func (r *restoreRun) findTakenDown(ctx context.Context,
 	from restore.Source) (held []string, _ error) {
 	all, err := r.published.Readable(ctx, func(records.UnreadableRecord) {}) // a restore repairs those
 	if err != nil {

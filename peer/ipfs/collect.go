@@ -163,9 +163,9 @@ func (k *packMaintainer) recordWalk(found foundGarbage, recent int64) {
 	k.garbage.kept.Store(k.store.Stats().Kept - recent)
 }
 
-// removeReleasedThen removes the released copies, and then calls sweep with the other garbage. It
-// waits for no request, because one may be waiting for space.
-func (k *packMaintainer) removeReleasedThen(ctx context.Context,
+// removeReleasedAndSweep removes the released copies, and then calls sweep with the other garbage.
+// It waits for no request, because one may be waiting for space.
+func (k *packMaintainer) removeReleasedAndSweep(ctx context.Context,
 	sweep func(packs.Garbage) error) error {
 	return k.runExclusive(ctx, func() error {
 		r, err := k.pins.guard.begin(ctx, 0)

@@ -191,7 +191,7 @@ func (k *packMaintainer) updateGarbage(ctx context.Context, u MaintenanceHooks) 
 	if err := u.DropUnwanted(ctx); err != nil {
 		return fmt.Errorf("compare the pins: %w", err)
 	}
-	return k.removeReleasedThen(ctx, func(packs.Garbage) error { return nil })
+	return k.removeReleasedAndSweep(ctx, func(packs.Garbage) error { return nil })
 }
 
 func (k *packMaintainer) garbageWalkDue(shared bool) (bool, error) {

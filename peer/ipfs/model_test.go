@@ -269,9 +269,10 @@ func (m *model) collect() {
 	case n == 1:
 		_, err = m.maintainer.(*packMaintainer).free(m.Context(), 1<<40, true)
 	default:
-		err = m.maintainer.(*packMaintainer).removeReleasedThen(m.Context(), func(packs.Garbage) error {
-			return nil
-		})
+		err = m.maintainer.(*packMaintainer).removeReleasedAndSweep(m.Context(),
+			func(packs.Garbage) error {
+				return nil
+			})
 	}
 	if !m.custom || !errors.Is(err, errBusy) {
 		testkit.Must(m.T, err)

@@ -98,7 +98,7 @@ func (k *packMaintainer) makeSpace(ctx context.Context,
 // free removes the oldest unreferenced blocks until the given bytes are free, and returns the
 // number of freed bytes. Unless all is true, it keeps recent blocks.
 func (k *packMaintainer) free(ctx context.Context, bytes int64, all bool) (freed int64, err error) {
-	err = k.removeReleasedThen(ctx, func(g packs.Garbage) (err error) {
+	err = k.removeReleasedAndSweep(ctx, func(g packs.Garbage) (err error) {
 		if old := k.ages.note(time.Now(), g.Before); !all {
 			g.Before = min(g.Before, old)
 		}

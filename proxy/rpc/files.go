@@ -71,7 +71,7 @@ func (a *filesAPI) intercept(next http.Handler) http.Handler {
 			a.read(w, r)
 		case filesChanged:
 			a.change(w, r)
-		case filesJoined:
+		case filesIfToFiles:
 			a.join(w, r)
 		case filesReplaced:
 			a.chroot(w, r, next)

@@ -34,11 +34,11 @@ const (
 type filesUse int
 
 const (
-	filesUnused   filesUse = iota
-	filesRead              // runs here
-	filesChanged           // runs on the leader, as one operation
-	filesJoined            // an upload; runs on the leader if the option to-files is set
-	filesReplaced          // runs on the leader, without reading the tree
+	filesUnused    filesUse = iota
+	filesRead               // runs here
+	filesChanged            // runs on the leader, as one operation
+	filesIfToFiles          // an upload; runs on the leader if the option to-files is set
+	filesReplaced           // runs on the leader, without reading the tree
 )
 
 // settingsUse describes how a command uses the settings that all peers share.
@@ -57,7 +57,7 @@ const (
 func traitsOf(command string) traits {
 	switch command {
 	case "add":
-		return traits{files: filesJoined, upload: "pin", stores: true}
+		return traits{files: filesIfToFiles, upload: "pin", stores: true}
 	case "dag/import":
 		return traits{upload: "pin-roots", stores: true}
 	case "block/put", "dag/put", "object/patch/add-link", "object/patch/rm-link":
@@ -174,7 +174,7 @@ func seesCluster(r *http.Request) bool {
 
 func usesFiles(r *http.Request) filesUse {
 	use := traitsOf(commandOf(r)).files
-	if use == filesJoined && !r.URL.Query().Has("to-files") {
+	if use == filesIfToFiles && !r.URL.Query().Has("to-files") {
 		return filesUnused
 	}
 	return use

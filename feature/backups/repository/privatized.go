@@ -17,17 +17,17 @@ type Privatization struct {
 	Done  bool      `json:"done,omitempty"` // all its objects are encrypted
 }
 
-func digest(id string) string {
+func hashBucketID(id string) string {
 	sum := sha256.Sum256([]byte(id))
 	return hex.EncodeToString(sum[:8])
 }
 
 // Add enters the bucket with an ID.
-func (c PrivatizedBuckets) Add(id string, change Privatization) { c[digest(id)] = change }
+func (c PrivatizedBuckets) Add(id string, change Privatization) { c[hashBucketID(id)] = change }
 
 // Has reports whether the bucket with an ID is listed.
 func (c PrivatizedBuckets) Has(id string) bool {
-	_, found := c[digest(id)]
+	_, found := c[hashBucketID(id)]
 	return found
 }
 

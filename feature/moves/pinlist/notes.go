@@ -30,10 +30,10 @@ const maxDropped = 20
 
 // notes collects the parts of a list that do not become pins.
 type notes struct {
-	tallies []tally
-	dropped []string // labels of fields
-	others  []string
-	more    string // the field in which the latest page announces another one
+	itemCounts []tally
+	dropped    []string // labels of fields
+	others     []string
+	more       string // the field in which the latest page announces another one
 }
 
 // tally counts the items that one note is about.
@@ -44,16 +44,16 @@ type tally struct {
 }
 
 func (n *notes) count(format string, e Entry) {
-	i := slices.IndexFunc(n.tallies, func(t tally) bool { return t.format == format })
+	i := slices.IndexFunc(n.itemCounts, func(t tally) bool { return t.format == format })
 	if i >= 0 {
-		n.tallies[i].items++
+		n.itemCounts[i].items++
 		return
 	}
 	first := e.Place()
 	if e.Name != "" {
 		first += fmt.Sprintf(" (%.60s)", e.Name)
 	}
-	n.tallies = append(n.tallies, tally{format, 1, first})
+	n.itemCounts = append(n.itemCounts, tally{format, 1, first})
 }
 
 // drop notes a field whose value no pin gets.
@@ -74,7 +74,7 @@ func (n *notes) texts() (all []string) {
 		all = append(all, fmt.Sprintf("the list may be incomplete, because its last page has a "+
 			"value in %s; append the following pages until one is empty", n.more))
 	}
-	for _, t := range n.tallies {
+	for _, t := range n.itemCounts {
 		all = append(all, fmt.Sprintf(t.format, human.Plural(t.items, "item"))+"; the first is "+t.first)
 	}
 	if len(n.dropped) > 0 {

@@ -11,8 +11,8 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 )
 
-// maxFences bounds how often a commit is retried because of a fence.
-const maxFences = 5
+// maxFencedRetries bounds how often a commit is retried because of a fence.
+const maxFencedRetries = 5
 
 // publish commits next as the cluster's tree in place of base, and returns it. First it copies the
 // new blocks to the disks of a majority. audit stores the audit entries of the changes.
@@ -27,7 +27,8 @@ func (s *fileSystem) publish(ctx context.Context, base tree, next cid.Cid,
 	for fences := 0; ; fences++ { // members may have dropped the blocks after a fence
 		base = s.afterFences(base)
 		done, err := s.replicateAndCommit(ctx, base, next, audit)
-		if !errors.Is(err, consensus.ErrConflict) || fences == maxFences || s.afterFences(base) == base {
+		if !errors.Is(err, consensus.ErrConflict) || fences == maxFencedRetries ||
+			s.afterFences(base) == base {
 			return done, err
 		}
 	}
