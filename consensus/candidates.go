@@ -28,7 +28,7 @@ type Profile struct {
 	MaxVoters int
 }
 
-// candidate is a member as the leader sees it.
+// candidate is a member that the leader may promote to a voter, or demote.
 type candidate struct {
 	Profile
 	id      peer.ID

@@ -68,7 +68,7 @@ func (q *queue) push(c *call) error {
 	return nil
 }
 
-// withdraw removes a waiting call. It returns false if an entry already holds the call.
+// withdraw removes a queued call. It returns false if the call is already in a proposed entry.
 func (q *queue) withdraw(c *call) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

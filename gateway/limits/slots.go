@@ -46,7 +46,7 @@ const (
 	overSharePause = 10 * time.Millisecond
 )
 
-// slotOwner is a client with slots.
+// slotOwner counts the concurrency slots that one client holds.
 type slotOwner struct{ slots int }
 
 func (h *slotOwner) count() int {

@@ -72,7 +72,7 @@ func (j *Joiner) stayMember(ctx context.Context) error {
 	var joined time.Time
 	j.recallRemoval(ctx)
 	for {
-		// Outside a cluster Peers fails, and there is no split to report.
+		// A peer outside any cluster has no members to list, so the error is ignored.
 		members, _ := j.o.Consensus.RaftConfig.Peers(ctx)
 		if err := j.checkSplit(ctx, members); err != nil {
 			return err

@@ -67,7 +67,7 @@ func (s *Service) announcement(ctx context.Context, pin pinRequest) (*api.Announ
 	return nil, nil
 }
 
-// serveReviews reviews the announcements regularly, and at each signal of absent, until ctx ends.
+// serveReviews reviews the announcements regularly, and when a member goes away, until ctx ends.
 func (s *Service) serveReviews(ctx context.Context, absent <-chan struct{}) {
 	before := cid.NewSet()
 	forgotten := time.Time{}

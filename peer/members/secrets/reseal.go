@@ -119,8 +119,8 @@ func (s *Secrets) ringOf(proof []byte) (_ ring, ours bool) {
 	return theirs, err == nil
 }
 
-// Opener returns the function that decrypts the values of a backup with a proof, if this cluster
-// can. Unlike Accept it changes nothing.
+// Opener returns the function that decrypts a backup's values, if this cluster can decrypt the
+// backup's proof. Unlike Accept it changes nothing.
 func (s *Secrets) Opener(proof []byte) (open func(string, []byte) ([]byte, error), ours bool) {
 	if _, err := s.Open(proofKey, proof); err == nil {
 		return s.Open, true

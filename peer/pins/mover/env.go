@@ -29,7 +29,7 @@ type Env interface {
 	// PinSizes returns the bytes of pins on a member, or 0 for an incomplete pin. Unless exact is set,
 	// they are estimates.
 	PinSizes(ctx context.Context, member peer.ID, cids []clusterapi.Cid, exact bool) ([]uint64, error)
-	// MissingBytes returns the free space that a member needs for each group of pins; nil: unknown.
+	// MissingBytes returns the bytes that a member must fetch for each group of pins; nil: unknown.
 	// The member may stop counting when its free space is exceeded.
 	MissingBytes(ctx context.Context, member peer.ID, groups [][]clusterapi.Cid) ([]*uint64, error)
 	// StuckPins lists some of the pins that do not fit on a member.

@@ -32,7 +32,7 @@ const (
 // provider has improved over the years, its row has the worse behavior.
 type Provider struct {
 	Name string
-	// Class is the class of storage of new objects. It is readable at once.
+	// Class is the storage class of new objects. They need no restore from an archive.
 	Class string
 	// Region is the only region that a signature may name; empty: any.
 	Region string
