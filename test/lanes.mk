@@ -34,7 +34,7 @@ OBJECTS := ./test/s3test
 WEEK := ./test/week
 CLIENTS := ^Test(PagesInABrowser|ClientExamples|PinningServiceCompliance|Suite|Tools|MinIO)$$
 # Cluster tests with repeated faults, attacks or the previous release.
-FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|UpgradeAndRollback|NewMixedCluster|Week)$$
+FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsCompleteRestores|UpgradeRollbackAndFinish|NewMixedCluster|Week)$$
 RULES := ./test/docs ./test/lint
 # These have targets of their own.
 ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./test/kubetest ./bench
