@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/callopts"
 )
 
 // Action describes a request for the audit log. Pin events record its Source. If What is set or
@@ -43,11 +45,11 @@ func DecodeSource(text string) Source {
 
 // WithAction returns a context that carries a request's action for the audit log.
 func WithAction(ctx context.Context, a *Action) context.Context {
-	return withIdentity(ctx, func(id *identity) { id.action = a })
+	return callopts.With(ctx, func(id *identity) { id.action = a })
 }
 
 // ActionOf returns the action set by WithAction, or nil.
-func ActionOf(ctx context.Context) *Action { return identityOf(ctx).action }
+func ActionOf(ctx context.Context) *Action { return callopts.Of[identity](ctx).action }
 
 // AsSideEffect returns a context for a step that prepares or accompanies a request's main change.
 // The step's commits do not store the request's audit entry. The step gets an entry of its own only
@@ -91,7 +93,7 @@ func (a *Action) Detail() string {
 // WithActor returns a context whose changes are attributed to an account, even if the work
 // continues with the rights or the quota of another account, such as the owner of a bucket.
 func WithActor(ctx context.Context, account string) context.Context {
-	return withIdentity(ctx, func(id *identity) { id.actor = &account })
+	return callopts.With(ctx, func(id *identity) { id.actor = &account })
 }
 
 // ByCluster is the actor of changes that the cluster makes on its own.
@@ -100,7 +102,7 @@ const ByCluster = "cluster"
 // ActorOf returns the account to which changes made under ctx are attributed: the one set by
 // WithActor, or else the context's owner. The operator's account is empty.
 func ActorOf(ctx context.Context) string {
-	if actor := identityOf(ctx).actor; actor != nil {
+	if actor := callopts.Of[identity](ctx).actor; actor != nil {
 		return *actor
 	}
 	return OwnerOf(ctx).Name

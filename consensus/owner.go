@@ -3,6 +3,8 @@ package consensus
 import (
 	"context"
 	"errors"
+
+	"github.com/underlay/underlay/internal/callopts"
 )
 
 // Owner is the account that a request acts for. It owns the claims that the request makes. The zero
@@ -27,30 +29,15 @@ func (o Owner) Limited() bool { return o.Name != "" && (o.MaxPins > 0 || o.MaxBy
 
 // identity is the caller of a request. It travels with requests to other members.
 type identity struct {
-	owner  Owner   // has the rights
-	actor  *string // appears in events and in the audit log; nil: the owner
-	action *Action
-}
-
-type identityKey struct{}
-
-func identityOf(ctx context.Context) identity {
-	if id, ok := ctx.Value(identityKey{}).(*identity); ok {
-		return *id
-	}
-	return identity{owner: Owner{Name: nobody, Confined: true, Tenant: true}}
-}
-
-// withIdentity returns a context with a changed copy of the identity of ctx.
-func withIdentity(ctx context.Context, change func(*identity)) context.Context {
-	id := identityOf(ctx)
-	change(&id)
-	return context.WithValue(ctx, identityKey{}, &id)
+	owner    Owner // has the rights, if hasOwner is set
+	hasOwner bool
+	actor    *string // appears in events and in the audit log; nil: the owner
+	action   *Action
 }
 
 // WithOwner returns a context for work on behalf of an owner, on any peer.
 func WithOwner(ctx context.Context, o Owner) context.Context {
-	return withIdentity(ctx, func(id *identity) { id.owner = o })
+	return callopts.With(ctx, func(id *identity) { id.owner, id.hasOwner = o, true })
 }
 
 // AsOperator returns a context with the operator's unrestricted authority.
@@ -65,7 +52,12 @@ var ErrNoOwner = errors.New("this work acts neither for an account nor for the o
 	"was refused; please report this as a bug")
 
 // OwnerOf returns the owner set by WithOwner. The default is nobody, an owner without any rights.
-func OwnerOf(ctx context.Context) Owner { return identityOf(ctx).owner }
+func OwnerOf(ctx context.Context) Owner {
+	if id := callopts.Of[identity](ctx); id.hasOwner {
+		return id.owner
+	}
+	return Owner{Name: nobody, Confined: true, Tenant: true}
+}
 
 // CheckOwner returns ErrNoOwner if ctx has no owner. Every commit checks this. Functions that read
 // for an owner call it first, so that a missing owner causes an error instead of an empty result.
