@@ -12,7 +12,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// fakeState lets a test decide who leads, and which change of the values is the last.
+// fakeState lets a test set the leader and the latest revision of the values.
 type fakeState struct {
 	leads  atomic.Bool
 	barred atomic.Bool // an elected member may not work yet

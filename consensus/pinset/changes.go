@@ -94,8 +94,7 @@ func (m *Machine) Next(ctx context.Context) (Changes, error) {
 }
 
 // UnhandledChanges returns the changes that the consumer of Next may not have handled yet: the
-// waiting ones, and those that it has last received. A CID may appear twice. Any goroutine may call
-// it.
+// queued ones, and its latest batch. A CID may appear twice. Any goroutine may call it.
 func (m *Machine) UnhandledChanges() Changes {
 	d := m.dirty
 	d.mu.Lock()

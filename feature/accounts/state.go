@@ -31,7 +31,7 @@ func (g *Guard) checkState(r *http.Request, row access.Row) *refusal {
 	return g.confirmOpen(r, row, need)
 }
 
-// requiredState returns what this peer must know to serve a request: only the peer's own status, or
+// requiredState returns the state needed to serve a request: only the peer's own status, or
 // also the cluster's credentials and denials. It never demands a leader, because handlers report a
 // missing one themselves.
 func (g *Guard) requiredState(r *http.Request, row access.Row) peerstate.Need {
