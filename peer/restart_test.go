@@ -2,10 +2,8 @@ package peer
 
 import (
 	"context"
-	"io"
 	"net"
 	"path/filepath"
-	"sync"
 	"testing"
 
 	"github.com/ipfs/boxo/ipld/merkledag"
@@ -15,96 +13,18 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/relaytest"
 )
 
-// tcpRelay is a proxy, the only way to a node. After a cut its connections stay open but carry
-// nothing, as after a power cut of the other end. New connections work.
-type tcpRelay struct {
-	t  testing.TB
-	l  net.Listener
-	to string
-
-	mu      sync.Mutex
-	cut     chan struct{} // closed: bytes in transit are never delivered
-	conns   []net.Conn
-	copying sync.WaitGroup
-}
-
-// startRelay opens a relay to an address until the test ends.
-func startRelay(t testing.TB, to string) *tcpRelay {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	testkit.Must(t, err)
-	r := &tcpRelay{t: t, l: l, to: to, cut: make(chan struct{})}
-	r.copying.Go(r.serve)
-	t.Cleanup(r.close)
-	return r
-}
-
-func (r *tcpRelay) serve() {
-	for {
-		in, err := r.l.Accept()
-		if err != nil {
-			return
-		}
-		out, err := net.Dial("tcp", r.to)
-		if err != nil {
-			in.Close()
-			continue
-		}
-		r.mu.Lock()
-		r.conns = append(r.conns, in, out)
-		cut := r.cut
-		r.mu.Unlock()
-		r.copying.Go(func() { forward(out, in, cut) })
-		r.copying.Go(func() { forward(in, out, cut) })
-	}
-}
-
-// forward copies from one connection to the other, and closes it at the end. After a cut it only
-// reads.
-func forward(to, from net.Conn, cut <-chan struct{}) {
-	buf := make([]byte, 16<<10)
-	for {
-		n, err := from.Read(buf)
-		select {
-		case <-cut:
-			_, _ = io.Copy(io.Discard, from)
-			return
-		default:
-		}
-		if _, werr := to.Write(buf[:n]); err != nil || werr != nil {
-			to.Close()
-			return
-		}
-	}
-}
-
-func (r *tcpRelay) cutOff() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	close(r.cut)
-	r.cut = make(chan struct{})
-}
-
-func (r *tcpRelay) close() {
-	r.l.Close()
-	r.mu.Lock()
-	for _, c := range r.conns {
-		c.Close()
-	}
-	r.mu.Unlock()
-	r.copying.Wait()
-}
-
 // behindRelay makes a relay the only way to the peer's node.
-func behindRelay(t testing.TB, o *Options) *tcpRelay {
+func behindRelay(t testing.TB, o *Options) *relaytest.Relay {
 	t.Helper()
 	listen := freePorts(t, 1)[0]
-	r := startRelay(t, listen)
+	r := new(relaytest.Relay)
+	announce := r.Forward(t, listen)
 	o.ConfigureIPFS = func(conf *kuboconfig.Config) error {
 		for addrs, addr := range map[*[]string]string{&conf.Addresses.Swarm: listen,
-			&conf.Addresses.Announce: r.l.Addr().String()} {
+			&conf.Addresses.Announce: announce} {
 			tcp, err := net.ResolveTCPAddr("tcp", addr)
 			if err != nil {
 				return err
@@ -155,7 +75,7 @@ func TestNodesOfARestartedPeerMeetAnew(t *testing.T) {
 	dir, addrs := t.TempDir(), freePorts(t, 2)
 	stays, leaves := testOptions(filepath.Join(dir, "stays"), addrs[0], addrs...),
 		testOptions(filepath.Join(dir, "leaves"), addrs[1], addrs...)
-	roads := []*tcpRelay{behindRelay(t, &stays), behindRelay(t, &leaves)}
+	roads := []*relaytest.Relay{behindRelay(t, &stays), behindRelay(t, &leaves)}
 	a, b := startPeer(t, stays), startPeer(t, leaves)
 	a.awaitReady()
 	b.awaitReady()
@@ -164,7 +84,7 @@ func TestNodesOfARestartedPeerMeetAnew(t *testing.T) {
 	a.keepStreams(b)
 
 	for _, r := range roads {
-		r.cutOff()
+		r.Cut()
 	}
 	b.stop()
 	b = startPeer(t, leaves)
