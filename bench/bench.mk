@@ -22,7 +22,8 @@ bench-drain: ## compare a drain with a plain copy between two peers (BENCH_ROUND
 bench-size: ## compare a peer with millions of blocks with a plain kubo (BENCH_BLOCKS=200000,2000000; docs/benchmarks.md has more)
 bench-join: ## what it costs a peer to join a cluster with many pins (BENCH_PINS=100000)
 bench-previous: ## compare writes, failovers and idle peers with the previous release (BENCH_ROUNDS=5)
-bench-grow bench-drain bench-size bench-join bench-previous \
+bench-internet: ## compare fetching and serving at a distance with a plain kubo and the previous release (BENCH_ROUNDS=3; docs/benchmarks.md has more)
+bench-grow bench-drain bench-size bench-join bench-previous bench-internet \
 bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
 	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./bench
 

@@ -22,7 +22,7 @@ import (
 const bareServerPackage = "github.com/underlay/underlay/bench/bareserver"
 
 // workVariable limits BenchmarkGateway to the kinds of work with this prefix. For BenchmarkSize it
-// is a list.
+// is a list, and so it is for BenchmarkInternet.
 const workVariable = "BENCH_WORK"
 
 // gatewayRunTime is the length of a measurement.

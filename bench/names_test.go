@@ -32,6 +32,11 @@ func startPlainKubo(b *testing.B) *side {
 	b.Helper()
 	h := stock.New(b, 1).Hosts[0]
 	h.InitKubo()
+	return runKubo(h)
+}
+
+// runKubo starts the kubo of a host that has a repository.
+func runKubo(h *stock.Host) *side {
 	h.StartKubo()
 	h.AwaitKubo()
 	return &side{name: "stock", client: newClient(),

@@ -15,6 +15,9 @@ func StartRelease(t testing.TB, release string, args ...string) *Cluster {
 	return startProgram(t, releaseProgram(t, release), nil, args...)
 }
 
+// Previous returns the path of the previous release's program.
+func Previous(t testing.TB) string { t.Helper(); return releaseProgram(t, releases.Previous) }
+
 // commitOf returns the commit of a past release, such as "0.3".
 func commitOf(t testing.TB, release string) string {
 	t.Helper()
