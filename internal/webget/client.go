@@ -16,7 +16,7 @@ const (
 	// DefaultIdleTimeout is how long a connection may usually be silent.
 	DefaultIdleTimeout = time.Minute
 	connectTimeout     = 10 * time.Second
-	idleConnections    = 64 // for each host
+	idleConnections    = 128 // for each host
 )
 
 // NewClient returns a client that connects only to allowed addresses, even after a redirect. A

@@ -8,13 +8,14 @@
 // skipped for a while. Members whose nodes are not connected use their fallback hosts. Only members
 // are served. A request for a single block that is too large to send fails with that reason.
 //
-// Other HTTP gateways are asked beside the wider network, if UseGateways names any. None of them
-// delays the wider network, or another gateway by more than a second.
+// Other HTTP gateways are asked beside the wider network, if UseGateways names any. Each block goes
+// to the fastest of these sources, and to all of them if that one fails or is late.
 //
 // Not promised: that a block is found at once when a member gets it later. Members are asked again
 // after growing pauses, and this node's store is read again.
 //
 // Start reading at exchange.go. wire.go has the protocol, link.go one member's streams, offer.go
 // the small blocks that are sent without a request, scratch.go the reuse of buffers,
-// fallbacksource.go the blocks of a restore, and gateways.go the other gateways.
+// fallbacksource.go the blocks of a restore, and gateways.go the other gateways. network.go has the
+// sessions of bitswap, and race.go and ranking.go choose among the outside sources.
 package exchange

@@ -11,18 +11,9 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
-	"golang.org/x/time/rate"
 
 	"github.com/underlay/underlay/internal/blockhash"
 	ipfsblocks "github.com/underlay/underlay/peer/ipfs/blocks"
-)
-
-// The rate and burst limits for new bitswap sessions. Closing a session holds a global lock for a
-// time that grows with the number of open sessions. If sessions start faster than they end,
-// goroutines pile up without bound.
-const (
-	sessionRate  = 200
-	sessionBurst = 1000
 )
 
 // Exchange asks the nodes of members for blocks, and then the wider network's exchange for the
@@ -30,8 +21,10 @@ const (
 type Exchange struct {
 	*members
 	bitswap        exchange.Interface
-	membersOnly    bool          // bitswap is an emptyNetwork
-	sessionLimiter *rate.Limiter // limits new sessions in the wider network
+	membersOnly    bool         // bitswap is an emptyNetwork
+	sessionLimiter *tokenBucket // limits new sessions in the wider network
+	wantLimiter    *wantLimiter
+	idleSessions   *sessionPool
 	blocks         blockstore.Blockstore
 	server         *server
 	sync           func(context.Context) error // see Options.SyncBlocks
@@ -45,7 +38,8 @@ func New(h host.Host, store blockstore.Blockstore, bitswap exchange.Interface,
 	o Options) *Exchange {
 	x := &Exchange{bitswap: bitswap, blocks: store, sync: o.SyncBlocks,
 		members:        &members{host: h, known: make(map[peer.ID]member), reuseBuffers: o.ReuseBuffers},
-		sessionLimiter: rate.NewLimiter(sessionRate, sessionBurst)}
+		sessionLimiter: newTokenBucket(sessionRate, sessionBurst),
+		wantLimiter:    newWantLimiter(), idleSessions: new(sessionPool)}
 	x.gateways.Store(&gatewayList{replaced: make(chan struct{})})
 	x.server = newServer(store, x.Admitted, x.storeOffers)
 	x.server.listen(h)

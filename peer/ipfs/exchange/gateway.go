@@ -24,6 +24,12 @@ import (
 const (
 	// gatewayRequests bounds the running requests in each lane of a gateway.
 	gatewayRequests = 32
+	// The lanes share up to extraRequests further slots. A gateway earns one with each block of at
+	// most smallBlock bytes, because round trips bound the speed of those. A slot is lost if its
+	// request gets no such block. A busy gateway loses all, and earns none for extraPause.
+	extraRequests = 96
+	smallBlock    = 64 << 10
+	extraPause    = 10 * time.Minute
 	// maxGatewayBlock is the size of the largest block that a gateway may send, as in the
 	// specification.
 	maxGatewayBlock = 2 << 20
@@ -43,12 +49,14 @@ type gateway struct {
 	url     weburl.URL
 	client  *http.Client
 	slots   map[lane]chan struct{} // with an element for each running request
+	extra   chan struct{}          // with an element for each free extra slot
 	log     *slog.Logger
 	warning rate.Sometimes
 
 	mu        sync.Mutex
 	flights   map[flightKey]*flight
 	notBefore time.Time // the end of its cooldown
+	busyAt    time.Time // when it last said that it is busy
 }
 
 // lane is a kind of request with its own slots. A request for content that does not exist holds its
@@ -56,7 +64,7 @@ type gateway struct {
 // waiting.
 type lane struct {
 	bulk   bool
-	likely bool // the gateway has sent the previous block, and has not failed for this one
+	likely bool // the gateway has sent a block of the session, and has not failed for this one
 }
 
 type flightKey struct {
@@ -78,7 +86,8 @@ func newGateway(url weburl.URL, log *slog.Logger) *gateway {
 	client := webget.NewClientWithTimeout(nil, gatewayIdleTimeout)
 	client.CheckRedirect = onSameHost
 	g := &gateway{url: url, client: client, log: log, warning: rate.Sometimes{Interval: time.Minute},
-		slots: make(map[lane]chan struct{}), flights: make(map[flightKey]*flight)}
+		slots: make(map[lane]chan struct{}), flights: make(map[flightKey]*flight),
+		extra: make(chan struct{}, extraRequests)}
 	for _, l := range []lane{{false, false}, {false, true}, {true, false}, {true, true}} {
 		g.slots[l] = make(chan struct{}, gatewayRequests)
 	}
@@ -94,25 +103,26 @@ func onSameHost(next *http.Request, earlier []*http.Request) error {
 	return nil
 }
 
-// get asks for a block until it arrives. It returns nil if ctx ends, the block is denied, or a
-// further request is useless. Bulk fetches never give up, because the gateway may get the block.
-func (g *gateway) get(ctx context.Context, c cid.Cid, likely bool,
-	denied func(cid.Cid) bool) blocks.Block {
+// get asks for a block until it arrives, and reports the result of each request. It gives up if ctx
+// ends, the block is denied, or a further request is useless. For a bulk fetch none is useless,
+// because the gateway may get the block.
+func (g *gateway) get(ctx context.Context, c cid.Cid, likely bool, denied func(cid.Cid) bool,
+	report func(blocks.Block, error)) {
 	bulk := optionsOf(ctx).bulk
 	for failures := 0; !denied(c); {
 		block, err := g.share(ctx, c, lane{bulk, likely && failures == 0})
+		report(block, err)
 		switch {
 		case err == nil || ctx.Err() != nil:
-			return block
+			return
 		case isBusy(err): // the next request waits for the end of the cooldown
 		case !bulk && !isTransient(err),
 			!syncs.Sleep(ctx, syncs.Backoff(firstPause, maxRetryPause, failures)):
-			return nil
+			return
 		default:
 			failures++
 		}
 	}
-	return nil
 }
 
 func statusOf(err error) int {
@@ -192,10 +202,15 @@ func (g *gateway) forget(key flightKey, f *flight) {
 // request waits for its turn, and asks for a block once.
 func (g *gateway) request(ctx context.Context, c cid.Cid,
 	slots chan struct{}) (blocks.Block, error) {
-	if err := syncs.Send(ctx, slots, struct{}{}); err != nil {
-		return nil, err
+	earned := 1
+	select {
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
+	case <-g.extra:
+		earned++
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
-	defer func() { <-slots }()
 	for wait := g.coolDown(0); wait > 0; wait = g.coolDown(0) {
 		if !syncs.Sleep(ctx, wait) {
 			return nil, ctx.Err()
@@ -205,6 +220,9 @@ func (g *gateway) request(ctx context.Context, c cid.Cid,
 	refusal, _ := errors.AsType[webget.StatusError](err)
 	if isBusy(err) {
 		g.coolDown(min(max(refusal.Wait, minCooldown), maxCooldown))
+		g.dropExtraSlots()
+	} else if err == nil && len(block.RawData()) <= smallBlock {
+		g.addExtraSlots(earned)
 	}
 	if err != nil && ctx.Err() == nil && refusal.Status != http.StatusNotFound &&
 		refusal.Status != http.StatusGatewayTimeout { // these say only that the block is missing
@@ -214,6 +232,29 @@ func (g *gateway) request(ctx context.Context, c cid.Cid,
 		})
 	}
 	return block, err
+}
+
+func (g *gateway) addExtraSlots(n int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if time.Since(g.busyAt) > extraPause {
+		for range n {
+			syncs.Notify(g.extra)
+		}
+	}
+}
+
+func (g *gateway) dropExtraSlots() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.busyAt = time.Now()
+	for {
+		select {
+		case <-g.extra:
+		default:
+			return
+		}
+	}
 }
 
 // coolDown keeps requests from the gateway for at least a time, and returns the time that is left.

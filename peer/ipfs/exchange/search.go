@@ -1,17 +1,14 @@
 package exchange
 
 import (
-	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/ipfs/boxo/exchange"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -23,86 +20,73 @@ const (
 	lastPause  = 30 * time.Second
 )
 
-// A session of the wider network is revived after it has got no block for sessionStallTime, and one
-// attempt lasts for reviveTimeout.
-const (
-	sessionStallTime = 5 * time.Second
-	reviveTimeout    = 20 * time.Second
-)
-
-// search returns a block from the wider network, or from a gateway or a member if that is sooner.
-func (s *session) search(ctx context.Context, network exchange.Fetcher,
-	c cid.Cid) (blocks.Block, error) {
-	s.searches.Add(1)
-	defer s.searches.Add(-1)
+// search returns a block from outside the cluster, or from a member if that is sooner.
+func (s *session) search(ctx context.Context, c cid.Cid) (block blocks.Block, err error) {
+	network := s.network()
+	network.beginSearch()
+	defer func() { network.endSearch(err == nil) }()
 	ctx, cancel := context.WithCancel(ctx)
-	var others sync.WaitGroup
-	var late, sent blocks.Block
-	others.Go(func() {
+	defer cancel()
+	var late blocks.Block
+	stopRetries := runAfter(ctx, firstPause, func(ctx context.Context) {
+		var revivals sync.WaitGroup
+		defer revivals.Wait()
 		defer cancel()
-		for n := 0; late == nil && syncs.Sleep(ctx, syncs.Backoff(firstPause, lastPause, n)); n++ {
-			others.Go(func() { s.revive(ctx, c) })
+		for n := 1; ; n++ {
+			revivals.Go(func() { network.revive(ctx, c) })
 			late = s.retryCluster(ctx, c)
+			if late != nil || !syncs.Sleep(ctx, syncs.Backoff(firstPause, lastPause, n)) {
+				return
+			}
 		}
 	})
-	others.Go(func() {
-		defer cancel()
-		sent = s.fromGateways(ctx, c)
-	})
-	block, err := network.GetBlock(ctx, c)
-	if err == nil {
-		s.lastExternal.Store(&externalFetch{at: time.Now()})
-	} else if ipld.IsNotFound(err) && s.hasGateways(ctx) { // bitswap is turned off
-		<-ctx.Done()
-		err = ctx.Err()
-	} else if s.lifetime != nil { // if it ends just before ctx, bitswap names no cause
-		err = cmp.Or(s.lifetime.Err(), err)
+	if block, err = s.fromOutside(ctx, c); err == nil {
+		network.noteProgress()
 	}
-	cancel()
-	others.Wait()
-	if other := cmp.Or(late, sent); other != nil {
-		return other, nil
+	stopRetries()
+	if late != nil {
+		return late, nil
 	}
 	return block, err
 }
 
-// searchAll is search for several blocks. It sends each to out once.
+// searchAll is search for several blocks. It sends each to out once. Without gateways, it asks the
+// wider network for all blocks in one call. With gateways it does so only after a pause without a
+// block, because missing blocks may then fill the window of allFromOutside.
 func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- blocks.Block) {
-	s.searches.Add(1)
-	defer s.searches.Add(-1)
+	network, missing := s.network(), slices.Clone(cids)
+	network.beginSearch()
+	defer func() { network.endSearch(len(missing) == 0) }()
 	ctx, cancel := context.WithCancel(ctx)
 	var others sync.WaitGroup
 	defer others.Wait()
 	defer cancel()
-	network, err := s.network(ctx)
-	if err != nil {
-		return // the caller counts the received blocks
+	found, drop := make(chan blocks.Block), func(cid.Cid) {}
+	askedAll := !s.hasGateways(ctx)
+	run := func() { network.getBlocks(ctx, cids, found) }
+	if !askedAll {
+		drop, run = s.allFromOutside(ctx, cids, found)
 	}
-	found, err := network.GetBlocks(ctx, cids)
-	if err != nil {
-		return
-	}
-	sent := make(chan blocks.Block)
-	drop, queryGateways := s.allFromGateways(ctx, cids, sent)
-	if s.hasGateways(ctx) {
-		others.Go(queryGateways)
-	}
-	missing := slices.Clone(cids)
+	ended := make(chan struct{})
+	others.Go(func() { defer close(ended); run() })
 	pause := time.NewTimer(firstPause)
 	defer pause.Stop()
-	for n := 1; len(missing) > 0 && ctx.Err() == nil; {
-		var block blocks.Block
+	for n, before := 1, len(missing); len(missing) > 0 && ctx.Err() == nil; {
 		select {
-		case block = <-found:
-			if block != nil {
-				s.lastExternal.Store(&externalFetch{at: time.Now()})
-			} else if found = nil; !s.hasGateways(ctx) {
-				return
+		case block := <-found:
+			network.noteProgress()
+			if slices.Contains(missing, block.Cid()) {
+				missing = slices.DeleteFunc(missing, block.Cid().Equals)
+				drop(block.Cid())
+				_ = syncs.Send(ctx, out, block) // the loop checks ctx
 			}
-		case block = <-sent:
 		case <-pause.C:
-			one := missing[rand.IntN(len(missing))]
-			others.Go(func() { s.revive(ctx, one) })
+			rest := slices.Clone(missing)
+			others.Go(func() { network.revive(ctx, rest[rand.IntN(len(rest))]) })
+			if !askedAll && len(rest) == before && len(rest) > window {
+				askedAll = true
+				others.Go(func() { network.getBlocks(ctx, rest, found) })
+			}
 			missing = s.fetch(ctx, missing, func(ctx context.Context, c cid.Cid) blocks.Block {
 				late := s.retryCluster(ctx, c)
 				if late != nil {
@@ -110,31 +94,15 @@ func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- bloc
 				}
 				return late
 			}, out)
+			if ctx.Err() != nil { // fetch has not reported all missing blocks
+				missing = rest
+			}
 			pause.Reset(syncs.Backoff(firstPause, lastPause, n))
-			n++
+			n, before = n+1, len(missing)
+		case <-ended:
+			return
 		case <-ctx.Done():
 		}
-		if block != nil && slices.Contains(missing, block.Cid()) {
-			missing = slices.DeleteFunc(missing, block.Cid().Equals)
-			drop(block.Cid())
-			_ = syncs.Send(ctx, out, block) // the loop checks ctx
-		}
-	}
-}
-
-// revive asks for a block in a new session of the wider network, if this one has stalled. A session
-// of bitswap drops a peer after 16 negative or late replies in a row, and without peers it sends no
-// further wants. It sees the replies to the new session too, and so gets the block and its peer.
-func (s *session) revive(ctx context.Context, c cid.Cid) {
-	last := s.lastExternal.Load()
-	if last == nil || time.Since(last.at) < sessionStallTime || s.reviving.Swap(true) {
-		return
-	}
-	defer s.reviving.Store(false)
-	ctx, cancel := context.WithTimeout(ctx, reviveTimeout)
-	defer cancel()
-	if s.awaitLimiter(ctx) == nil {
-		_, _ = s.bitswap.GetBlock(ctx, c) // the waiting search gets the block
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ipfs/boxo/exchange"
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 
@@ -31,52 +30,26 @@ const (
 // session fetches related blocks. It first asks the member that supplied the previous one.
 type session struct {
 	*Exchange
-	lifetime     context.Context // ends the session; nil: it serves a single call
-	preferred    atomic.Pointer[link]
-	tooLarge     sync.Map                      // has the CIDs of the blocks that a member cannot send
-	lastExternal atomic.Pointer[externalFetch] // nil: no block has come from outside the cluster
-	reviving     atomic.Bool
-
-	openMu         sync.Mutex
-	bitswapSession exchange.Fetcher // in the wider network; nil until needed, as in most sessions
+	lifetime  context.Context // ends the session; nil: it serves a single call
+	preferred atomic.Pointer[link]
+	tooLarge  sync.Map                       // has the CIDs of the blocks that a member cannot send
+	outside   atomic.Pointer[networkSession] // nil until needed, as in most sessions
+	ranking   ranking
 }
 
-// externalFetch is the arrival of a block from outside the cluster.
-type externalFetch struct {
-	by *gateway // nil: the wider network
-	at time.Time
+// network returns the session's access to the wider network.
+func (s *session) network() *networkSession {
+	if s.outside.Load() == nil {
+		s.outside.CompareAndSwap(nil, newNetworkSession(s.lifetime, s.Exchange))
+	}
+	return s.outside.Load()
 }
 
-// network returns the fetcher of the wider network. It waits for the rate limiter if that starts a
-// session there, as even a single call does.
-func (s *session) network(ctx context.Context) (exchange.Fetcher, error) {
-	sessions, ok := s.bitswap.(exchange.SessionExchange)
-	switch {
-	case !ok:
-		return s.bitswap, nil
-	case s.lifetime == nil:
-		return s.bitswap, s.awaitLimiter(ctx)
+// endCall ends a session that serves a single call.
+func (s *session) endCall() {
+	if n := s.outside.Load(); n != nil && s.lifetime == nil {
+		n.close()
 	}
-	s.openMu.Lock()
-	defer s.openMu.Unlock()
-	if s.bitswapSession == nil {
-		if err := s.awaitLimiter(ctx); err != nil {
-			return nil, err
-		}
-		s.bitswapSession = sessions.NewSession(s.lifetime)
-	}
-	return s.bitswapSession, nil
-}
-
-// awaitLimiter waits for the rate limiter. It fails only when ctx has ended, and then as any other
-// fetch does. The limiter's Wait would give up before a deadline, with an error of its own.
-func (s *session) awaitLimiter(ctx context.Context) error {
-	turn := s.sessionLimiter.Reserve()
-	if delay := turn.Delay(); delay > 0 && !syncs.Sleep(ctx, delay) {
-		turn.Cancel()
-		return ctx.Err()
-	}
-	return nil
 }
 
 // GetBlock implements exchange.Fetcher.
@@ -92,11 +65,8 @@ func (s *session) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	}
 	ctx, rejoin := blockhash.LeaveGroup(ctx)
 	defer rejoin()
-	network, err := s.network(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return s.search(ctx, network, c)
+	defer s.endCall()
+	return s.search(ctx, c)
 }
 
 // GetBlocks implements exchange.Fetcher. It stores members' blocks before it returns them, several
@@ -105,6 +75,7 @@ func (s *session) GetBlocks(ctx context.Context, cids []cid.Cid) (<-chan blocks.
 	out := make(chan blocks.Block)
 	go func() {
 		defer close(out)
+		defer s.endCall()
 		var searches sync.WaitGroup
 		defer searches.Wait()
 		for part := range slices.Chunk(cids, batchSize) {

@@ -1,0 +1,223 @@
+package exchange
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ipfs/boxo/exchange"
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+// A session of bitswap is revived after it has got no block for sessionStallTime, and one attempt
+// lasts for reviveTimeout. The peers of a reused session have reuseTimeout for the first block.
+const (
+	sessionStallTime = 5 * time.Second
+	reviveTimeout    = 20 * time.Second
+	reuseTimeout     = 250 * time.Millisecond
+)
+
+// networkSession is a session's access to the wider network. It holds a token of the session
+// limiter while it has a session of bitswap and an unanswered search. A search that has failed
+// stays unanswered, so its token is spent. Any goroutine may use it.
+type networkSession struct {
+	x        *Exchange
+	lifetime context.Context // nil: the owner calls close
+	opening  chan struct{}   // has an element while a caller is in open
+	reserved chan struct{}   // see wantLimiter.acquire
+	reviving atomic.Bool
+	supplied atomic.Bool // bitswap has sent a block
+
+	mu         sync.Mutex
+	bitswap    *bitswapSession // nil until needed, and after close
+	unanswered int
+	progressAt time.Time // when a block last came from any source; zero: never
+}
+
+func newNetworkSession(lifetime context.Context, x *Exchange) *networkSession {
+	return &networkSession{x: x, lifetime: lifetime, opening: make(chan struct{}, 1),
+		reserved: make(chan struct{}, window)}
+}
+
+// beginSearch counts a search. Only a running search may call getBlock and getBlocks.
+func (n *networkSession) beginSearch() {
+	n.x.searches.Add(1)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.unanswered++; n.unanswered == 1 && n.bitswap != nil {
+		n.x.sessionLimiter.charge()
+	}
+}
+
+// endSearch ends a search, which is answered if it got all its blocks from any source.
+func (n *networkSession) endSearch(answered bool) {
+	n.x.searches.Add(-1)
+	if !answered {
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.unanswered--; n.unanswered == 0 && n.bitswap != nil {
+		n.x.sessionLimiter.refund()
+	}
+}
+
+// noteProgress postpones the next revival.
+func (n *networkSession) noteProgress() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.progressAt = time.Now()
+}
+
+// open returns the fetcher of the wider network, and whether this call took it from the pool. It
+// waits for a token if it has to start a session of bitswap.
+func (n *networkSession) open(ctx context.Context) (_ exchange.Fetcher, reused bool, err error) {
+	sessions, ok := n.x.bitswap.(exchange.SessionExchange)
+	if !ok {
+		return n.x.bitswap, false, nil
+	}
+	if err := syncs.Send(ctx, n.opening, struct{}{}); err != nil {
+		return nil, false, err
+	}
+	defer func() { <-n.opening }()
+	n.mu.Lock()
+	s := n.bitswap
+	n.mu.Unlock()
+	owner := cmp.Or(n.lifetime, ctx)
+	if err := owner.Err(); err != nil {
+		return nil, false, err
+	} else if s != nil {
+		return s, false, nil
+	}
+	s = n.x.idleSessions.get()
+	if reused = s != nil; reused {
+		n.x.sessionLimiter.charge()
+		n.noteProgress()
+	} else {
+		if err := n.x.sessionLimiter.take(ctx); err != nil {
+			return nil, false, err
+		}
+		detached, cancel := context.WithCancel(context.WithoutCancel(owner))
+		s = &bitswapSession{Fetcher: sessions.NewSession(detached), close: cancel, opened: time.Now()}
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.bitswap = s
+	if n.lifetime != nil {
+		context.AfterFunc(n.lifetime, n.close)
+	}
+	return s, reused, nil
+}
+
+// close ends the session of bitswap, or leaves it to the next fetch if it was successful.
+func (n *networkSession) close() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case n.bitswap == nil:
+	case n.unanswered == 0 && n.supplied.Load():
+		n.x.idleSessions.put(n.bitswap)
+	default:
+		n.bitswap.close()
+	}
+	n.bitswap = nil
+}
+
+// getBlock returns a block from the wider network.
+func (n *networkSession) getBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	fetcher, reused, err := n.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	release, err := n.x.wantLimiter.acquire(ctx, n.reserved)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	if reused {
+		defer n.backUpReuse(ctx, c)()
+	}
+	block, err := fetcher.GetBlock(ctx, c)
+	if err == nil {
+		n.supplied.Store(true)
+	} else if n.lifetime != nil { // if it ends just before ctx, bitswap names no cause
+		err = cmp.Or(n.lifetime.Err(), err)
+	}
+	return block, err
+}
+
+// getBlocks sends blocks from the wider network to out, until that has no more or ctx ends. The
+// caller counts them.
+func (n *networkSession) getBlocks(ctx context.Context, cids []cid.Cid, out chan<- blocks.Block) {
+	fetcher, reused, err := n.open(ctx)
+	if err != nil {
+		return
+	}
+	if reused {
+		defer n.backUpReuse(ctx, cids[0])()
+	}
+	found, err := fetcher.GetBlocks(ctx, cids)
+	if err != nil {
+		return
+	}
+	for block := range found {
+		n.supplied.Store(true)
+		if syncs.Send(ctx, out, block) != nil {
+			return
+		}
+	}
+}
+
+// backUpReuse asks for a block in a new session if a reused one gets none in time, because its
+// peers may be gone or silent. The reused session sees the replies, as in revive.
+func (n *networkSession) backUpReuse(ctx context.Context, c cid.Cid) (stop func()) {
+	return runAfter(ctx, reuseTimeout, func(ctx context.Context) {
+		if !n.supplied.Load() {
+			_, _ = n.x.bitswap.GetBlock(ctx, c) // the waiting search gets the block
+		}
+	})
+}
+
+// revive asks for a block in a new session of the wider network, if this one has stalled. A session
+// of bitswap drops a peer after 16 negative or late replies in a row, and without peers it sends no
+// further wants. It sees the replies to the new session too, and so gets the block and its peer.
+func (n *networkSession) revive(ctx context.Context, c cid.Cid) {
+	if !n.stalledFor(sessionStallTime) || n.reviving.Swap(true) {
+		return
+	}
+	defer n.reviving.Store(false)
+	ctx, cancel := context.WithTimeout(ctx, reviveTimeout)
+	defer cancel()
+	if n.x.sessionLimiter.take(ctx) == nil {
+		_, _ = n.x.bitswap.GetBlock(ctx, c) // the waiting search gets the block
+	}
+}
+
+// stalledFor reports whether the session has got blocks, but none for a time.
+func (n *networkSession) stalledFor(d time.Duration) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return !n.progressAt.IsZero() && time.Since(n.progressAt) >= d
+}
+
+// runAfter runs f after a delay, and needs no goroutine until then. stop cancels f and waits for
+// it.
+func runAfter(ctx context.Context, delay time.Duration, f func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	timer := time.AfterFunc(delay, func() {
+		defer close(done)
+		f(ctx)
+	})
+	return func() {
+		cancel()
+		if !timer.Stop() {
+			<-done
+		}
+	}
+}
