@@ -2,6 +2,7 @@ package ipfs
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 
 	"github.com/ipfs/boxo/blockstore"
@@ -9,12 +10,10 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/peer/ipfs/dags"
+	"github.com/underlay/underlay/internal/readahead"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
-
-// fetchWorkers is the number of blocks that a fetch waits for at the same time, as in kubo.
-const fetchWorkers = 32
 
 // countedFetch gets and counts the blocks of one fetch. It skips reading leaves that this process
 // has stored.
@@ -26,37 +25,57 @@ type countedFetch struct {
 	client   *merkledag.ProgressTracker // of a command; may be nil
 
 	local     blockstore.Blockstore
-	onMissing func()      // may be nil
-	missed    atomic.Bool // onMissing was called
+	onMissing func()        // may be nil
+	missed    atomic.Bool   // a block was missing
+	workers   chan struct{} // with an element for each read without a ticket
 }
 
-// visit gets a block, and returns its links.
-func (f *countedFetch) visit(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
+// visit gets a block, and returns its links and its size. The ticket may be nil.
+func (f *countedFetch) visit(ctx context.Context, c cid.Cid,
+	ticket *readahead.Ticket) ([]*ipld.Link, int, error) {
 	if c.Type() == cid.Raw || f.store.IsLeaf(c) {
 		if size, err := f.store.Stored(c.Hash()); err == nil {
 			f.count(size)
-			return nil, nil
+			return nil, size, nil
 		}
 	}
-	if f.onMissing != nil && !f.missed.Load() {
-		here, err := f.local.Has(ctx, c) // the read reports a failure
-		if err == nil && !here && !f.missed.Swap(true) {
-			f.onMissing()
+	if !f.missed.Load() && f.isMissing(ctx, c) && !f.missed.Swap(true) && f.onMissing != nil {
+		f.onMissing()
+	}
+	if ticket != nil && f.isMissing(ctx, c) {
+		links, size, err := f.read(ticket.Context(ctx), c)
+		if !errors.Is(err, readahead.ErrDropped) {
+			return links, size, err
 		}
 	}
+	if err := syncs.Send(ctx, f.workers, struct{}{}); err != nil {
+		return nil, 0, err
+	}
+	defer func() { <-f.workers }()
+	return f.read(ctx, c)
+}
+
+func (f *countedFetch) isMissing(ctx context.Context, c cid.Cid) bool {
+	here, err := f.local.Has(ctx, c) // the read reports a failure
+	return err == nil && !here
+}
+
+// read is visit for a block that must be read or fetched.
+func (f *countedFetch) read(ctx context.Context, c cid.Cid) ([]*ipld.Link, int, error) {
 	fetching, release := exchange.WithPooledBuffer(ctx)
 	defer release()
 	node, err := f.session.Get(fetching, c)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	return f.follow(ctx, node)
+	links, err := f.follow(ctx, node)
+	return links, len(node.RawData()), err
 }
 
-// follow is visit for a block that was read.
-func (f *countedFetch) follow(ctx context.Context, node ipld.Node) ([]cid.Cid, error) {
+// follow counts a block that was read, and returns its links.
+func (f *countedFetch) follow(ctx context.Context, node ipld.Node) ([]*ipld.Link, error) {
 	f.count(len(node.RawData()))
-	return dags.Links(node), f.base.visit(ctx, node)
+	return node.Links(), f.base.visit(ctx, node)
 }
 
 func (f *countedFetch) count(bytes int) {

@@ -22,6 +22,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/httperr"
 	"github.com/underlay/underlay/internal/reach"
+	"github.com/underlay/underlay/internal/readahead"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
@@ -55,6 +56,7 @@ func GiveUpWhenStalled(idle time.Duration) error {
 type LocalPins struct {
 	node       *core.IpfsNode
 	local      ipld.DAGService // the local blocks only
+	readAhead  *readahead.Service
 	pinner     *localPinner
 	store      blockStore
 	guard      *protectedStore
@@ -83,6 +85,7 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 	p := &LocalPins{
 		node: node, pinner: local, store: guard.store, guard: guard, originRule: named,
 		local: dags.LocalDAG(node.Blockstore), proofs: newProofs(), refetch: func() {},
+		readAhead: readahead.New(node.Blocks),
 	}
 	stop := func(cid.Cid, clusterapi.IPFSPinStatus) error { return fs.SkipAll }
 	if p.Each(context.Background(), stop) == nil { // a node without pins has none to check
@@ -195,7 +198,7 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 }
 
 func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOptions) error {
-	session := merkledag.NewSession(ctx, p.node.DAG)
+	session := merkledag.NewDAGService(p.readAhead.Blocks).Session(ctx)
 	root, err := session.Get(ctx, pin.Cid.Cid)
 	if pin.MaxDepth == 0 || err != nil {
 		return err
@@ -204,14 +207,13 @@ func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOption
 	defer visits.Close()
 	f := &countedFetch{session: session, store: p.store, progress: o.Progress, client: trackerOf(ctx),
 		base:  newBaseDiff(p.local, visits, pin.Cid.Cid, o.Base.Cid),
-		local: p.node.Blockstore, onMissing: o.OnMissing}
-	return visits.WalkParallel(ctx, pin.Cid.Cid, fetchWorkers,
-		func(ctx context.Context, c cid.Cid) ([]cid.Cid, error) {
-			if c == pin.Cid.Cid {
-				return f.follow(ctx, root)
-			}
-			return f.visit(ctx, c)
-		})
+		local: p.node.Blockstore, onMissing: o.OnMissing, workers: make(chan struct{}, fetchWorkers)}
+	links, err := f.follow(ctx, root)
+	if err != nil {
+		return err
+	}
+	window := fetchWindow{fetch: f, tickets: p.readAhead}
+	return visits.WalkParallel(ctx, links, window.admit)
 }
 
 // newVisits returns an empty set for a walk.

@@ -137,8 +137,8 @@ func (v PinView) appendIndirect(ctx context.Context, pins PinSnapshot, key func(
 			}
 			return nil
 		}
-		return visits.WalkParallel(ctx, root.Key, fetchWorkers,
-			func(ctx context.Context, c cid.Cid) (below []cid.Cid, err error) {
+		return visits.WalkParallel(ctx, []*ipld.Link{{Cid: root.Key}}, dags.AtMost(fetchWorkers,
+			func(ctx context.Context, c cid.Cid) ([]*ipld.Link, error) {
 				mu.Lock()
 				searching := len(search) > 0
 				result = append(result, search.take(key(c), pin.Pinned{Mode: pin.Indirect, Via: root.Key})...)
@@ -146,12 +146,8 @@ func (v PinView) appendIndirect(ctx context.Context, pins PinSnapshot, key func(
 				if !searching {
 					return nil, nil
 				}
-				links, err := getLinks(ctx, c)
-				for _, link := range links {
-					below = append(below, link.Cid)
-				}
-				return below, err
-			})
+				return getLinks(ctx, c)
+			}))
 	})
 	if err != nil {
 		return nil, err

@@ -10,8 +10,6 @@ import (
 	"sync"
 
 	"github.com/ipfs/go-cid"
-
-	"github.com/underlay/underlay/internal/blockhash"
 )
 
 // recentVisits is the number of visits that stay in memory.
@@ -146,54 +144,4 @@ func (v *Visits) Walk(ctx context.Context, root cid.Cid,
 		}
 		return visit(c)
 	})
-}
-
-// WalkParallel is Walk with concurrent visits, at most so many. Their context ends at the first
-// error, and lets them hash their blocks together. It returns when all have ended.
-func (v *Visits) WalkParallel(ctx context.Context, root cid.Cid, most int,
-	visit func(context.Context, cid.Cid) ([]cid.Cid, error)) error {
-	type result struct {
-		links []cid.Cid
-		err   error
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	tasks, results := make(chan cid.Cid), make(chan result, most)
-	var workers sync.WaitGroup
-	defer func() { cancel(); close(tasks); workers.Wait() }()
-	var hashing blockhash.Group
-	work := func() {
-		for c := range tasks {
-			joined, leave := hashing.Join(ctx)
-			links, err := visit(joined, c)
-			leave()
-			results <- result{links, err}
-		}
-	}
-	var started, busy int
-	for next := []cid.Cid{root}; (len(next) > 0 || busy > 0) && ctx.Err() == nil; {
-		var r result
-		if len(next) == 0 || busy == most {
-			r = <-results
-			busy--
-		} else {
-			c, added := next[len(next)-1], false
-			next = next[:len(next)-1]
-			if added, r.err = v.Add(c); added && busy == 0 && len(next) == 0 {
-				r.links, r.err = visit(ctx, c) // nothing could run beside it
-			} else if added {
-				if busy++; busy > started {
-					started++
-					workers.Go(work)
-				}
-				tasks <- c
-			}
-		}
-		if r.err != nil {
-			return r.err
-		}
-		for _, link := range slices.Backward(r.links) {
-			next = append(next, link)
-		}
-	}
-	return ctx.Err()
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
 )
 
 // numbered returns a CID that contains a number.
@@ -61,7 +62,14 @@ func walks() map[string]func(context.Context, *Visits, visitFunc) error {
 			return v.Walk(ctx, numbered(0), func(c cid.Cid) ([]cid.Cid, error) { return visit(ctx, c) })
 		},
 		"together": func(ctx context.Context, v *Visits, visit visitFunc) error {
-			return v.WalkParallel(ctx, numbered(0), 8, visit)
+			return v.WalkParallel(ctx, []*ipld.Link{{Cid: numbered(0)}}, AtMost(8,
+				func(ctx context.Context, c cid.Cid) (links []*ipld.Link, _ error) {
+					targets, err := visit(ctx, c)
+					for _, target := range targets {
+						links = append(links, &ipld.Link{Cid: target})
+					}
+					return links, err
+				}))
 		},
 	}
 }

@@ -57,7 +57,7 @@ type link struct {
 	idleTimeout time.Duration
 
 	inflight *semaphore.Weighted
-	size     atomic.Int64 // recent average size of a block, which estimates the cost of a request
+	size     atomic.Int64 // recent average size of a reply, which estimates the cost of a request
 	received atomic.Int64 // number of times the member has sent data
 	slack    atomic.Int64 // a time.Duration, see noteGap
 	// slowAt equals received+1 while the member is too slow, and so gets no new requests.
@@ -192,7 +192,7 @@ func (l *link) await(ctx context.Context, replies <-chan callResult,
 // complete delivers the reply to a call.
 func (l *link) complete(q pendingCall, a reply, err error) {
 	l.inflight.Release(q.cost)
-	if a.kind == replyBlock {
+	if q.kind == kindGet && err == nil {
 		l.size.Store((7*l.size.Load() + int64(len(a.data))) / 8)
 	}
 	q.result <- callResult{reply: a, from: l, err: err}
