@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/gateway/content"
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/limits"
+	"github.com/underlay/underlay/internal/readahead"
 )
 
 // sources returns the content handler's sources of blocks and names, without denied content. With
@@ -43,7 +44,8 @@ func (g *Gateway) sources(o Options, cfg *config.Config) (c content.Options, err
 	if cfg.Gateway.NoFetch || o.HeldOnly {
 		all = inCluster
 	}
-	c.Blocks = allowedBlocks(all, o.Policy)
+	c.ReadAhead = readahead.New(allowedBlocks(all, o.Policy))
+	c.Blocks = c.ReadAhead.Blocks
 	c.ForBlocks = o.ForBlocks
 	c.WithoutGateways = o.WithoutGateways
 	c.Cache = hot.New(hot.Options{Fetch: c.Blocks.GetBlock, Local: c.Blocks.Blockstore().Get,

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/limits"
 	"github.com/underlay/underlay/internal/cachetag"
+	"github.com/underlay/underlay/internal/readahead"
 )
 
 // checkArchive refuses impossible TARs and CARs, which boxo would report as server errors. It
@@ -46,6 +47,27 @@ func (cr *contentRequest) isArchiveOf(p resolvedPath) bool {
 func (cr *contentRequest) tagArchive() {
 	cr.tags.Add(cachetag.Overflow)
 	cr.tags.Write()
+}
+
+// readAhead makes the rest of the request read ahead below a path. The caller closes the reader.
+func (cr *contentRequest) readAhead(p resolvedPath, scope readahead.Scope) (r *readahead.Reader) {
+	cr.ctx, r = cr.o.ReadAhead.Start(cr.ctx, readahead.Link{Cid: p.cid(), Scope: scope})
+	return r
+}
+
+// archiveScope selects the blocks of the requested CAR, TAR or ZIP file.
+func (cr *contentRequest) archiveScope(p resolvedPath) readahead.Scope {
+	if cr.format != "car" {
+		return readahead.Files(p.subpath, func(path []string) bool { return cr.checkDenied(path) == nil })
+	}
+	if scope := cr.query.Get("dag-scope"); scope == "all" || scope == "" && !cr.query.Has("entity-bytes") {
+		return readahead.All
+	}
+	part, _ := boxo.NewDagByteRange(cr.query.Get("entity-bytes")) // boxo refuses a wrong one
+	if part.To == nil {
+		return readahead.Entity(part.From, -1)
+	}
+	return readahead.Entity(part.From, *part.To)
 }
 
 // isReversed reports whether a range of a file has a negative length. Negative offsets count from

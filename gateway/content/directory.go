@@ -17,6 +17,7 @@ import (
 
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/pages"
+	"github.com/underlay/underlay/internal/readahead"
 	"github.com/underlay/underlay/internal/request"
 )
 
@@ -92,6 +93,12 @@ func (cr *contentRequest) firstEntries(dir resolvedPath, l *pages.Listing) error
 	}
 	ctx, cancel := context.WithCancel(cr.ctx)
 	defer cancel()
+	if dir.Fanout > 0 {
+		var ahead *readahead.Reader
+		ctx, ahead = cr.o.ReadAhead.Start(ctx, readahead.Link{Cid: dir.cid(), Scope: readahead.Shards})
+		defer ahead.Close()
+		ahead.NoteRead(dir.cid(), dir.Links.RawData())
+	}
 	enough := time.AfterFunc(time.Hour, cancel)
 	defer enough.Stop()
 	last := "" // entries after last are not on this page
@@ -127,30 +134,42 @@ func (cr *contentRequest) firstEntries(dir resolvedPath, l *pages.Listing) error
 func (cr *contentRequest) statEntries(entries []pages.Entry) bool {
 	ctx, cancel := context.WithTimeout(cr.ctx, listingTimeout)
 	defer cancel()
-	var reading errgroup.Group
-	reading.SetLimit(parallelReads)
-	for _, typed := range []bool{false, true} { // likely directories come first
-		for i := range entries {
-			e := &entries[i]
-			e.Type = typeByName(e.Name)
-			if (e.Type != "") != typed ||
-				e.CID.Type() != cid.DagProtobuf || ctx.Err() != nil {
-				continue
-			}
-			reading.Go(func() error {
-				return request.Run(ctx, func() error {
-					n, err := cr.o.Cache.Node(ctx, e.CID, false)
-					if err != nil {
-						return err
-					}
-					e.Folder = n.Kind == hot.Directory
-					if n.Kind == hot.File {
-						e.Size = uint64(n.Size)
-					}
-					return nil
-				})
-			})
+	ctx, ahead := cr.o.ReadAhead.Start(ctx)
+	defer ahead.Close()
+	var untyped, typed []*pages.Entry
+	for i := range entries {
+		e := &entries[i]
+		switch e.Type = typeByName(e.Name); {
+		case e.CID.Type() != cid.DagProtobuf:
+		case e.Type == "":
+			untyped = append(untyped, e)
+		default:
+			typed = append(typed, e)
 		}
 	}
+	unknown := append(untyped, typed...) // likely directories come first
+	for _, e := range unknown {
+		ahead.Add(readahead.Block(e.CID, e.Size))
+	}
+	var reading errgroup.Group
+	reading.SetLimit(parallelReads)
+	for _, e := range unknown {
+		if ctx.Err() != nil {
+			break
+		}
+		reading.Go(func() error { return request.Run(ctx, func() error { return cr.statEntry(ctx, e) }) })
+	}
 	return reading.Wait() == nil && ctx.Err() == nil
+}
+
+func (cr *contentRequest) statEntry(ctx context.Context, e *pages.Entry) error {
+	n, err := cr.o.Cache.Node(ctx, e.CID, false)
+	if err != nil {
+		return err
+	}
+	e.Folder = n.Kind == hot.Directory
+	if n.Kind == hot.File {
+		e.Size = uint64(n.Size)
+	}
+	return nil
 }

@@ -36,6 +36,7 @@ import (
 	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/cachetag"
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/readahead"
 	"github.com/underlay/underlay/internal/webget"
 )
 
@@ -44,8 +45,9 @@ import (
 type Options struct {
 	Config         boxo.Config // must allow all formats for all hosts; see Origin.Trustless
 	Blocks         blockservice.BlockService
-	Backend        boxo.IPFSBackend // reads Blocks
-	ClusterBackend boxo.IPFSBackend // reads the blocks that count as cached
+	ReadAhead      *readahead.Service // supplies Blocks
+	Backend        boxo.IPFSBackend   // reads Blocks
+	ClusterBackend boxo.IPFSBackend   // reads the blocks that count as cached
 	Cache          *hot.Cache
 	Policy         *policy.Policy
 	Pages          *pages.Pages
@@ -209,6 +211,9 @@ func (cr *contentRequest) serve() error {
 		}
 		if cr.isArchiveOf(p) {
 			cr.tagArchive()
+			if err == nil && !p.inBlock && cr.r.Method == http.MethodGet {
+				defer cr.readAhead(p, cr.archiveScope(p)).Close()
+			}
 		}
 		return cr.serveWithBoxo()
 	}

@@ -201,8 +201,9 @@ func (cr *contentRequest) eachEntry(ctx context.Context, dir *hot.Node,
 	if dir.Fanout > 0 {
 		prefix = len(fmt.Sprintf("%X", dir.Fanout-1))
 	}
-	var shards []cid.Cid
+	var shards []cid.Cid // the last one is next, so that the order is close to that of a read-ahead
 	for links, seen := dir.Links.Links(), 0; ; {
+		earlier := len(shards)
 		for _, l := range links {
 			seen++
 			if seen > max(maxLinks, 2*cr.o.PageSize) {
@@ -217,17 +218,28 @@ func (cr *contentRequest) eachEntry(ctx context.Context, dir *hot.Node,
 		if len(shards) == 0 {
 			return nil
 		}
+		slices.Reverse(shards[earlier:])
 		rest := max(0, len(shards)-parallelReads)
-		links = nil
-		for found := range cr.dag.GetMany(ctx, shards[rest:]) {
-			if found.Err != nil {
-				return refuse(http.StatusBadGateway, "read a part of the directory: %w", found.Err)
-			}
-			links = append(links, found.Node.Links()...)
+		var err error
+		slices.Reverse(shards[rest:])
+		if links, err = cr.linksOfShards(ctx, shards[rest:]); err != nil {
+			return err
 		}
 		shards = shards[:rest]
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
 	}
+}
+
+// linksOfShards reads shards concurrently, and returns their links in order. A repeated shard
+// counts once.
+func (cr *contentRequest) linksOfShards(ctx context.Context,
+	shards []cid.Cid) ([]*ipld.Link, error) {
+	links := make([][]*ipld.Link, len(shards))
+	for found := range cr.dag.GetMany(ctx, shards) {
+		if found.Err != nil {
+			return nil, refuse(http.StatusBadGateway, "read a part of the directory: %w", found.Err)
+		}
+		i := max(0, slices.Index(shards, found.Node.Cid()))
+		links[i] = append(links[i], found.Node.Links()...)
+	}
+	return slices.Concat(links...), ctx.Err()
 }

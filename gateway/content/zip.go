@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/gateway/hot"
 	"github.com/underlay/underlay/gateway/limits"
 	"github.com/underlay/underlay/gateway/policy"
+	"github.com/underlay/underlay/internal/readahead"
 )
 
 // Limits of a ZIP file, whose table of entries stays in memory.
@@ -58,7 +59,9 @@ func (cr *contentRequest) zip(dir resolvedPath) error {
 		packer.Reset(w)
 		return packer, nil
 	})
-	err := cr.packAll(z, dir.Node, dir.subpath, "")
+	ahead := cr.readAhead(dir, cr.archiveScope(dir))
+	defer ahead.Close()
+	err := cr.packAll(z, ahead, dir.Node, dir.subpath, "")
 	if err == nil {
 		err = z.Close()
 	}
@@ -70,8 +73,9 @@ func (cr *contentRequest) zip(dir resolvedPath) error {
 }
 
 // packAll adds the files and directories below a directory, except denied ones.
-func (cr *contentRequest) packAll(z *zip.Writer, dir *hot.Node, subpath []string,
-	prefix string) error {
+func (cr *contentRequest) packAll(z *zip.Writer, ahead *readahead.Reader, dir *hot.Node,
+	subpath []string, prefix string) error {
+	ahead.NoteRead(dir.Links.Cid(), dir.Links.RawData()) // it may have come from memory
 	if err := cr.reserve(int64(len(dir.Links.RawData()))); err != nil {
 		return err
 	}
@@ -112,7 +116,7 @@ func (cr *contentRequest) packAll(z *zip.Writer, dir *hot.Node, subpath []string
 		}
 		switch n.Kind {
 		case hot.Directory:
-			return cr.packAll(z, n, subpath, header.Name)
+			return cr.packAll(z, ahead, n, subpath, header.Name)
 		case hot.Other:
 			return refuse(http.StatusNotAcceptable, "%s is not a file; use ?format=car", name)
 		}
