@@ -10,7 +10,6 @@ import (
 	"syscall"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/boxo/blockservice"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/verifcid"
 	blocks "github.com/ipfs/go-block-format"
@@ -19,6 +18,7 @@ import (
 	"github.com/ipld/go-car/v2/storage"
 
 	"github.com/underlay/underlay/feature/moves/folder"
+	"github.com/underlay/underlay/internal/readahead"
 	"github.com/underlay/underlay/peer/ipfs"
 	stored "github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/ipfs/dags"
@@ -199,11 +199,14 @@ func (r *run) writeCAR(ctx context.Context, w io.Writer, pin clusterapi.Pin,
 	}
 	ctx, end := context.WithCancel(stored.CacheOnly(ctx))
 	defer end()
-	session := blockservice.NewSession(ctx, r.o.Node.Blocks)
+	source := readahead.New(r.o.Node.Blocks)
+	ctx, ahead := source.Start(ctx,
+		readahead.Link{Cid: pin.Cid.Cid, Scope: readahead.Depth(int(pin.MaxDepth))})
+	defer ahead.Close()
 	return r.walk(ctx, pin, func(c cid.Cid) ([]cid.Cid, error) {
 		limited, cancel := context.WithTimeout(ctx, r.stallTimeout)
 		defer cancel()
-		b, err := session.GetBlock(limited, c)
+		b, err := source.Blocks.GetBlock(limited, c)
 		if err != nil {
 			return nil, missingError{fmt.Errorf("no peer has sent block %s: %w", c, err)}
 		}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/ipfs/go-cid"
 	cmds "github.com/ipfs/go-ipfs-cmds"
 	corecommands "github.com/ipfs/kubo/core/commands"
 
@@ -67,6 +68,8 @@ type callOptions struct {
 	wrap  wrapper
 	acks  *acks
 	links *sync.Map // see withLinkCache
+
+	onResolved func(cid.Cid) // see reportingResolver
 }
 
 func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }

@@ -84,7 +84,9 @@ func New(o Options) (*API, error) {
 		}
 		*on.handler = withContextIf(ipfsblocks.CacheOnly, removesBlocks, commands)
 	}
-	own = withKeys(kubo, nodes, o.Keys, own)
+	if own, err = withReadAhead(kubo, nodes.own, withKeys(kubo, nodes, o.Keys, own)); err != nil {
+		return nil, fmt.Errorf("serve RPC API: %w", err)
+	}
 	files := &filesAPI{files: o.Files, kubo: kubo, node: nodes.own, all: nodes.cluster}
 	settings := settingsAPI{kubo: kubo, node: nodes.own, own: own, settings: o.Settings,
 		sync: newSync(o)}

@@ -11,6 +11,7 @@ type traits struct {
 	files    filesUse
 	settings settingsUse
 	reads    bool   // only reads content, so it works on a full peer, and its client may pause
+	walks    bool   // reads the blocks below its arguments in order; see scopeOf
 	stores   bool   // stores or fetches content, on another member if this peer is full
 	creates  bool   // stores new blocks, and pins them only with an option
 	keys     bool   // uses the cluster's keys
@@ -71,9 +72,10 @@ func traitsOf(command string) traits {
 		return traits{blocks: allBlocks}
 	case "block/rm", "pin/verify":
 		return traits{blocks: allBlocks, items: true}
-	case "block/get", "block/stat", "cat", "dag/export", "dag/get", "dag/resolve", "dag/stat", "get",
-		"ls", "object/diff", "refs", "resolve":
+	case "block/get", "block/stat", "dag/get", "dag/resolve", "object/diff", "resolve":
 		return traits{blocks: offlineBlocks, reads: true}
+	case "cat", "dag/export", "dag/stat", "get", "ls", "refs":
+		return traits{blocks: offlineBlocks, reads: true, walks: true}
 	case "pin/add":
 		return traits{blocks: offlineBlocks, stores: true}
 
