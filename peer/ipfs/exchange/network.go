@@ -31,7 +31,8 @@ type networkSession struct {
 	opening  chan struct{}   // has an element while a caller is in open
 	reserved chan struct{}   // see wantLimiter.acquire
 	reviving atomic.Bool
-	supplied atomic.Bool // bitswap has sent a block
+	used     atomic.Bool // a block has been requested
+	supplied atomic.Bool // its own session of bitswap has got a block
 
 	mu         sync.Mutex
 	bitswap    *bitswapSession // nil until needed, and after close
@@ -74,44 +75,39 @@ func (n *networkSession) noteProgress() {
 	n.progressAt = time.Now()
 }
 
-// open returns the fetcher of the wider network, and whether this call took it from the pool. It
-// waits for a token if it has to start a session of bitswap.
-func (n *networkSession) open(ctx context.Context) (_ exchange.Fetcher, reused bool, err error) {
+// open returns the fetcher of the wider network. It waits for a token if it has to start a session
+// of bitswap.
+func (n *networkSession) open(ctx context.Context) (exchange.Fetcher, error) {
 	sessions, ok := n.x.bitswap.(exchange.SessionExchange)
 	if !ok {
-		return n.x.bitswap, false, nil
+		return n.x.bitswap, nil
 	}
 	if err := syncs.Send(ctx, n.opening, struct{}{}); err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	defer func() { <-n.opening }()
 	n.mu.Lock()
 	s := n.bitswap
 	n.mu.Unlock()
+	if s != nil {
+		return s, nil
+	}
 	owner := cmp.Or(n.lifetime, ctx)
 	if err := owner.Err(); err != nil {
-		return nil, false, err
-	} else if s != nil {
-		return s, false, nil
+		return nil, err
 	}
-	s = n.x.idleSessions.get()
-	if reused = s != nil; reused {
-		n.x.sessionLimiter.charge()
-		n.noteProgress()
-	} else {
-		if err := n.x.sessionLimiter.take(ctx); err != nil {
-			return nil, false, err
-		}
-		detached, cancel := context.WithCancel(context.WithoutCancel(owner))
-		s = &bitswapSession{Fetcher: sessions.NewSession(detached), close: cancel, opened: time.Now()}
+	if err := n.x.sessionLimiter.take(ctx); err != nil {
+		return nil, err
 	}
+	detached, cancel := context.WithCancel(context.WithoutCancel(owner))
+	s = &bitswapSession{Fetcher: sessions.NewSession(detached), close: cancel, opened: time.Now()}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.bitswap = s
 	if n.lifetime != nil {
 		context.AfterFunc(n.lifetime, n.close)
 	}
-	return s, reused, nil
+	return s, nil
 }
 
 // close ends the session of bitswap, or leaves it to the next fetch if it was successful.
@@ -128,9 +124,49 @@ func (n *networkSession) close() {
 	n.bitswap = nil
 }
 
-// getBlock returns a block from the wider network.
+// getBlock returns a block from the wider network. Only the first one may come from a session of
+// the pool, whose peers would slow down the whole fetch if they are the wrong ones.
 func (n *networkSession) getBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	fetcher, reused, err := n.open(ctx)
+	if !n.x.membersOnly && !n.used.Swap(true) {
+		if s := n.x.idleSessions.get(); s != nil {
+			return n.fromReused(ctx, s, c)
+		}
+	}
+	return n.fromOwn(ctx, c)
+}
+
+// fromReused asks a session of the pool. Its peers may be gone or silent, so a new session joins
+// the search after reuseTimeout. The token of the new one pays for both.
+func (n *networkSession) fromReused(ctx context.Context, s *bitswapSession,
+	c cid.Cid) (blocks.Block, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var (
+		late   bool
+		own    blocks.Block
+		ownErr error
+	)
+	stop := runAfter(ctx, reuseTimeout, func(ctx context.Context) {
+		defer cancel()
+		late = true
+		own, ownErr = n.fromOwn(ctx, c)
+	})
+	block, err := s.GetBlock(ctx, c)
+	stop()
+	if err == nil && !late {
+		n.x.idleSessions.put(s)
+		return block, nil
+	}
+	s.close()
+	if err != nil && late {
+		return own, ownErr
+	}
+	return block, err
+}
+
+// fromOwn asks the fetch's own session of bitswap.
+func (n *networkSession) fromOwn(ctx context.Context, c cid.Cid) (blocks.Block, error) {
+	fetcher, err := n.open(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -139,9 +175,6 @@ func (n *networkSession) getBlock(ctx context.Context, c cid.Cid) (blocks.Block,
 		return nil, err
 	}
 	defer release()
-	if reused {
-		defer n.backUpReuse(ctx, c)()
-	}
 	block, err := fetcher.GetBlock(ctx, c)
 	if err == nil {
 		n.supplied.Store(true)
@@ -154,12 +187,10 @@ func (n *networkSession) getBlock(ctx context.Context, c cid.Cid) (blocks.Block,
 // getBlocks sends blocks from the wider network to out, until that has no more or ctx ends. The
 // caller counts them.
 func (n *networkSession) getBlocks(ctx context.Context, cids []cid.Cid, out chan<- blocks.Block) {
-	fetcher, reused, err := n.open(ctx)
+	n.used.Store(true)
+	fetcher, err := n.open(ctx)
 	if err != nil {
 		return
-	}
-	if reused {
-		defer n.backUpReuse(ctx, cids[0])()
 	}
 	found, err := fetcher.GetBlocks(ctx, cids)
 	if err != nil {
@@ -171,16 +202,6 @@ func (n *networkSession) getBlocks(ctx context.Context, cids []cid.Cid, out chan
 			return
 		}
 	}
-}
-
-// backUpReuse asks for a block in a new session if a reused one gets none in time, because its
-// peers may be gone or silent. The reused session sees the replies, as in revive.
-func (n *networkSession) backUpReuse(ctx context.Context, c cid.Cid) (stop func()) {
-	return runAfter(ctx, reuseTimeout, func(ctx context.Context) {
-		if !n.supplied.Load() {
-			_, _ = n.x.bitswap.GetBlock(ctx, c) // the waiting search gets the block
-		}
-	})
 }
 
 // revive asks for a block in a new session of the wider network, if this one has stalled. A session

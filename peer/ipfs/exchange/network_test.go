@@ -126,8 +126,8 @@ func TestPileOfSearches(t *testing.T) {
 }
 
 func TestOnlySuccessfulSessionsAreReused(t *testing.T) {
-	forEachWay(t, func(t *testing.T, fetch func(context.Context, exchange.Fetcher, cid.Cid) error) {
-		list := makeBlocks(2, 10)
+	synctest.Test(t, func(t *testing.T) {
+		list, fetch := makeBlocks(2, 10), fetchers()["GetBlock"]
 		n, network := newTimedNode(t, list[0])
 		for i, step := range []struct{ block, open int64 }{{0, 1}, {0, 1}, {1, 0}, {0, 1}} {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -141,6 +141,18 @@ func TestOnlySuccessfulSessionsAreReused(t *testing.T) {
 		time.Sleep(2 * maxIdleTime)
 		if got := network.sessions.Load(); got != 0 {
 			t.Errorf("%d sessions stay open", got)
+		}
+	})
+}
+
+// A session in the pool does not lead a fetch from members into the wider network.
+func TestMembersOnlyReusesNoSession(t *testing.T) {
+	forEachWay(t, func(t *testing.T, fetch func(context.Context, exchange.Fetcher, cid.Cid) error) {
+		list := makeBlocks(2, 10)
+		n, _ := newTimedNode(t, list...)
+		testkit.Must(t, fetch(t.Context(), n, list[0].Cid()))
+		if fetch(t.Context(), n.MembersOnly(), list[1].Cid()) == nil {
+			t.Error("the block came from the wider network")
 		}
 	})
 }
