@@ -39,7 +39,7 @@ func TestFilesAreAnnounced(t *testing.T) {
 	for strategy, want := range map[string][]cid.Cid{"mfs": {pinned, file},
 		"pinned+mfs": {pinned, file}, "pinned": {pinned}, "all": {pinned}} {
 		own := nodeRepo{Repo: strategyRepo{strategy: strategy}, announce: newAnnounceState(),
-			hideBootstrap: new(atomic.Bool)}
+			hideBootstrap: new(atomic.Bool), hideBitswapServer: new(atomic.Bool)}
 		all, err := replaceAnnounced(kuboKeySource{Keys: inner, Repo: own})
 		if err != nil {
 			t.Fatal(err)

@@ -101,12 +101,14 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 			return nil, fmt.Errorf("forget the peers of the public IPFS network: %w", err)
 		}
 	}
+	r.(nodeRepo).hideBitswapServer.Store(replacesBitswapServer(conf))
 	// The node serves other peers with this context. The blocks that they read are only cached.
 	node, err := core.NewNode(blocks.CacheOnly(ctx), build)
 	if err != nil {
 		return nil, fmt.Errorf("start IPFS node: %w", err)
 	}
 	r.(nodeRepo).hideBootstrap.Store(false)
+	r.(nodeRepo).hideBitswapServer.Store(false)
 	gater.node.Store(node)
 	node.IsDaemon = true
 	return node, nil

@@ -41,6 +41,8 @@ type nodeRepo struct {
 	gateway       *gatewayAddr
 	hideBootstrap *atomic.Bool          // hides the bootstrappers, see Config
 	addresses     *kuboconfig.Addresses // as of the start of the node
+
+	hideBitswapServer *atomic.Bool // see Config
 }
 
 // newNodeRepo returns a repository whose blocks are in kubo's datastore.
@@ -50,7 +52,7 @@ func newNodeRepo(r repo.Repo, pins datastore.Batching, counters *disk.IOCounters
 	return nodeRepo{Repo: r, pins: pins, blocks: new(customStore), calls: calls,
 		removals: new(removalSlot),
 		all:      gatedStore{DatastoreWrapper{counted}, calls}, announce: newAnnounceState(),
-		gateway:       new(gatewayAddr),
+		gateway: new(gatewayAddr), hideBitswapServer: new(atomic.Bool),
 		hideBootstrap: new(atomic.Bool), addresses: new(kuboconfig.Addresses)}
 }
 
@@ -68,7 +70,7 @@ func (r nodeRepo) withPacks(store *blocks.Store) nodeRepo {
 // Config implements repo.Repo. It hides the bootstrappers during the last phase of startup.
 // Otherwise the node waits up to 10 s for them if they are gone. It also turns off kubo's cache of
 // keys above the packs, which would hide the uses of a block, and would report it after its
-// removal.
+// removal. During startup it turns off kubo's Bitswap server, if that is replaced.
 func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	conf, err := r.Repo.Config()
 	if err != nil {
@@ -76,12 +78,16 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 	}
 	cached := r.noKeyCache && conf.Datastore.BlockKeyCacheSize.WithDefault(1) != 0
 	hidden := r.hideBootstrap.Load()
-	if !cached && !hidden {
+	replaced := r.hideBitswapServer.Load()
+	if !cached && !hidden && !replaced {
 		return conf, nil
 	}
 	without := *conf
 	if hidden {
 		without.Bootstrap = nil
+	}
+	if replaced {
+		without.Bitswap.ServerEnabled = kuboconfig.False
 	}
 	if cached {
 		without.Datastore.BlockKeyCacheSize = *kuboconfig.NewOptionalInteger(0)
@@ -122,8 +128,8 @@ func (r nodeRepo) syncBlocks(ctx context.Context) error {
 // before the wider network.
 func replaceParts(info core.FXNodeInfo) ([]fx.Option, error) {
 	return append(info.FXOptions,
-		fx.Provide(func(r repo.Repo) nodeRepo { return r.(nodeRepo) }, dialOptions),
-		fx.Decorate(replaceDiscovery),
+		fx.Provide(func(r repo.Repo) nodeRepo { return r.(nodeRepo) }, dialOptions, newBitswapServer),
+		fx.Decorate(replaceDiscovery, replaceBitswap),
 		fx.Decorate(replacePinner, replaceBlocks, replaceLocks, replaceExchange, replaceAnnounced)), nil
 }
 

@@ -1,0 +1,95 @@
+package bitswapserver
+
+import (
+	"container/list"
+	"context"
+	"sync"
+
+	"github.com/ipfs/boxo/blockstore"
+)
+
+const (
+	// cacheBytes bounds the encoded messages of all clients.
+	cacheBytes = 64 << 20
+	// maxEncoders bounds the messages that are being encoded. Each takes up to twice 4 MiB.
+	maxEncoders = 8
+)
+
+// messageCache holds the messages that are being written. Senders copy one piece at a time, so any
+// message can be evicted, the least recently used first. It is encoded again if its client resumes.
+type messageCache struct {
+	store    blockstore.Blockstore
+	encoders chan struct{} // a semaphore
+
+	mu      sync.Mutex
+	free    int       // bytes
+	recent  list.List // of cachedMessage, the most recently used first
+	entries map[*outgoing]*list.Element
+}
+
+type cachedMessage struct {
+	message *outgoing
+	encoded []byte
+}
+
+func newMessageCache(store blockstore.Blockstore) *messageCache {
+	return &messageCache{store: store, encoders: make(chan struct{}, maxEncoders), free: cacheBytes,
+		entries: map[*outgoing]*list.Element{}}
+}
+
+// appendPiece appends up to largeFrame bytes of the encoded message to buffer. The caller must
+// remove the message in the end.
+func (c *messageCache) appendPiece(ctx context.Context, buffer []byte, m *outgoing,
+	offset int) ([]byte, error) {
+	encoded := c.get(m)
+	if encoded == nil {
+		select {
+		case c.encoders <- struct{}{}:
+			defer func() { <-c.encoders }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		var err error
+		if encoded, err = m.encode(ctx, c.store); err != nil {
+			return nil, err
+		}
+		c.put(m, encoded)
+	}
+	return append(buffer, encoded[offset:min(offset+largeFrame, len(encoded))]...), nil
+}
+
+func (c *messageCache) get(m *outgoing) []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	entry := c.entries[m]
+	if entry == nil {
+		return nil
+	}
+	c.recent.MoveToFront(entry)
+	return entry.Value.(cachedMessage).encoded
+}
+
+func (c *messageCache) put(m *outgoing, encoded []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.entries[m] = c.recent.PushFront(cachedMessage{m, encoded})
+	c.free -= len(encoded)
+	for c.free < 0 {
+		c.evict(c.recent.Back())
+	}
+}
+
+func (c *messageCache) remove(m *outgoing) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if entry := c.entries[m]; entry != nil {
+		c.evict(entry)
+	}
+}
+
+// evict needs the lock.
+func (c *messageCache) evict(entry *list.Element) {
+	cached := c.recent.Remove(entry).(cachedMessage)
+	c.free += len(cached.encoded)
+	delete(c.entries, cached.message)
+}
