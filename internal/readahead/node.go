@@ -1,15 +1,15 @@
 package readahead
 
 import (
-	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/internal/pbscan"
 )
 
 // node is the part of a block that a scope needs.
 type node struct {
-	links  []*ipld.Link
+	links  []pbscan.Link
 	unixfs *unixfs.FSNode // nil: the block is not UnixFS
 }
 
@@ -17,23 +17,18 @@ func (n node) isFile() bool {
 	return n.unixfs != nil && (n.unixfs.Type() == unixfs.TFile || n.unixfs.Type() == unixfs.TRaw)
 }
 
-// linkField is the first byte of a dag-pb block with links, because encoders write them first.
-const linkField = 0x12
-
-// decode returns a node without links for a block that it cannot decode.
-func decode(c cid.Cid, data []byte) node {
-	if c.Type() == cid.DagCBOR {
-		return node{links: cborLinks(data)}
+// decode returns the links that it can read. The reader reports a malformed block.
+func decode(c cid.Cid, block []byte) (n node) {
+	switch c.Type() {
+	case cid.DagCBOR:
+		n.links = cborLinks(block)
+	case cid.DagProtobuf:
+		n.links, _ = pbscan.Links(block, func(l pbscan.Link) pbscan.Link { return l })
+		if data, ok := pbscan.Data(block); ok && len(n.links) > 0 {
+			n.unixfs, _ = unixfs.FSNodeFromBytes(data) // other data has links too
+		}
 	}
-	if c.Type() != cid.DagProtobuf || len(data) == 0 || data[0] != linkField {
-		return node{}
-	}
-	decoded, err := merkledag.DecodeProtobuf(data)
-	if err != nil {
-		return node{}
-	}
-	file, _ := unixfs.FSNodeFromBytes(decoded.Data()) // other data has links too
-	return node{decoded.Links(), file}
+	return n
 }
 
 // The major types of CBOR that matter for links, and the tag of a link.
@@ -44,7 +39,7 @@ const (
 
 // cborLinks returns the links of a dag-cbor block. The reader decodes and validates the block, so
 // this function only steps from item to item, and builds no second tree.
-func cborLinks(data []byte) (links []*ipld.Link) {
+func cborLinks(data []byte) (links []pbscan.Link) {
 	for tagged := false; len(data) > 0; {
 		major, value, rest := cborHead(data)
 		data = rest
@@ -56,7 +51,7 @@ func cborLinks(data []byte) (links []*ipld.Link) {
 		}
 		if tagged && major == cborBytes && value > 0 {
 			if c, err := cid.Cast(rest[1:value]); err == nil { // a zero byte precedes the CID
-				links = append(links, &ipld.Link{Cid: c})
+				links = append(links, pbscan.Link{Cid: c})
 			}
 		}
 		tagged = major == cborTag && value == cborLinkTag

@@ -6,7 +6,8 @@ import (
 
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/internal/pbscan"
 )
 
 // Link is a block that a reader will read.
@@ -32,7 +33,7 @@ func (s Scope) Links(c cid.Cid, data []byte) []Link {
 
 // All selects a whole DAG.
 func All(n node) []Link {
-	return n.selectLinks(func(l *ipld.Link) Link { return Link{l.Cid, l.Size, All} })
+	return n.selectLinks(func(l pbscan.Link) Link { return Link{l.Cid, l.Size, All} })
 }
 
 // Depth selects so many levels of links, or all of them if the number is negative.
@@ -45,7 +46,7 @@ func Depth(levels int) Scope {
 	}
 	return func(n node) []Link {
 		below := Depth(levels - 1)
-		return n.selectLinks(func(l *ipld.Link) Link { return Link{l.Cid, blockSize(l.Size), below} })
+		return n.selectLinks(func(l pbscan.Link) Link { return Link{l.Cid, blockSize(l.Size), below} })
 	}
 }
 
@@ -65,12 +66,12 @@ func blockSize(dagSize uint64) uint64 {
 
 // Shards selects the shards of a sharded directory.
 func Shards(n node) []Link {
-	return n.selectEntries(Shards, func(string, *ipld.Link) Link { return Link{} })
+	return n.selectEntries(Shards, func(pbscan.Link) Link { return Link{} })
 }
 
 // Listing selects the shards of a directory, and the first block of each entry that is not raw.
 func Listing(n node) []Link {
-	return n.selectEntries(Listing, func(_ string, l *ipld.Link) Link {
+	return n.selectEntries(Listing, func(l pbscan.Link) Link {
 		if l.Cid.Type() != cid.DagProtobuf {
 			return Link{}
 		}
@@ -88,7 +89,8 @@ func Files(path []string, allowed func(path []string) bool) Scope {
 		if n.unixfs == nil || !n.unixfs.IsDir() || len(path) > maxDepth {
 			return nil
 		}
-		return n.selectEntries(Files(path, allowed), func(name string, l *ipld.Link) Link {
+		return n.selectEntries(Files(path, allowed), func(l pbscan.Link) Link {
+			name := string(l.Name)
 			if len(name) > maxName || !allowed(append(slices.Clip(path), name)) {
 				return Link{}
 			}
@@ -134,21 +136,22 @@ func (n node) selectBytes(first, last int64) (selected []Link) {
 }
 
 // selectEntries selects the shards of a directory with a scope, and its entries by a function.
-func (n node) selectEntries(shards Scope, entry func(name string, l *ipld.Link) Link) []Link {
+func (n node) selectEntries(shards Scope, entry func(pbscan.Link) Link) []Link {
 	prefix := 0 // length of the shard index that precedes a link's name
 	if n.unixfs != nil && n.unixfs.Type() == unixfs.THAMTShard {
 		prefix = len(fmt.Sprintf("%X", n.unixfs.Fanout()-1))
 	}
-	return n.selectLinks(func(l *ipld.Link) Link {
+	return n.selectLinks(func(l pbscan.Link) Link {
 		if prefix > 0 && len(l.Name) <= prefix {
 			return Link{l.Cid, min(l.Size, innerSize), shards}
 		}
-		return entry(l.Name[prefix:], l)
+		l.Name = l.Name[prefix:]
+		return entry(l)
 	})
 }
 
 // selectLinks returns the results of choose that are not zero.
-func (n node) selectLinks(choose func(*ipld.Link) Link) []Link {
+func (n node) selectLinks(choose func(pbscan.Link) Link) []Link {
 	selected := make([]Link, 0, len(n.links))
 	for _, l := range n.links {
 		if link := choose(l); link.Cid.Defined() {

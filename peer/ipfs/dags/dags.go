@@ -24,6 +24,8 @@ import (
 	"github.com/ipld/go-ipld-prime/multicodec"
 	"github.com/ipld/go-ipld-prime/traversal"
 	"github.com/multiformats/go-multihash"
+
+	"github.com/underlay/underlay/internal/pbscan"
 )
 
 // LocalDAG returns the nodes in a store. It never fetches a block.
@@ -73,6 +75,11 @@ func DecodeLinks(b blocks.Block) (links []cid.Cid, err error) {
 		links = append(links, link.(cidlink.Link).Cid)
 	}
 	return links, nil
+}
+
+// canonicalLinks returns the links of a dag-pb block in its usual form.
+func canonicalLinks(data []byte) ([]cid.Cid, bool) {
+	return pbscan.Links(data, func(l pbscan.Link) cid.Cid { return l.Cid })
 }
 
 // Walk visits the blocks at and below root, depth first. It skips a block and its descendants
