@@ -17,7 +17,7 @@ import (
 // A session of bitswap is revived after it has got no block for sessionStallTime, and one attempt
 // lasts for reviveTimeout. The peers of a reused session have reuseTimeout for the first block.
 const (
-	sessionStallTime = 5 * time.Second
+	sessionStallTime = 500 * time.Millisecond
 	reviveTimeout    = 20 * time.Second
 	reuseTimeout     = 250 * time.Millisecond
 )
@@ -32,12 +32,12 @@ type networkSession struct {
 	reserved chan struct{}   // see wantLimiter.acquire
 	reviving atomic.Bool
 	used     atomic.Bool // a block has been requested
-	supplied atomic.Bool // its own session of bitswap has got a block
+	found    atomic.Bool // a block has come from any outside source
 
 	mu         sync.Mutex
 	bitswap    *bitswapSession // nil until needed, and after close
 	unanswered int
-	progressAt time.Time // when a block last came from any source; zero: never
+	suppliedAt time.Time // when bitswap last got a block; zero: never
 }
 
 func newNetworkSession(lifetime context.Context, x *Exchange) *networkSession {
@@ -66,13 +66,6 @@ func (n *networkSession) endSearch(answered bool) {
 	if n.unanswered--; n.unanswered == 0 && n.bitswap != nil {
 		n.x.sessionLimiter.refund()
 	}
-}
-
-// noteProgress postpones the next revival.
-func (n *networkSession) noteProgress() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.progressAt = time.Now()
 }
 
 // open returns the fetcher of the wider network. It waits for a token if it has to start a session
@@ -116,7 +109,7 @@ func (n *networkSession) close() {
 	defer n.mu.Unlock()
 	switch {
 	case n.bitswap == nil:
-	case n.unanswered == 0 && n.supplied.Load():
+	case n.unanswered == 0 && !n.suppliedAt.IsZero():
 		n.x.idleSessions.put(n.bitswap)
 	default:
 		n.bitswap.close()
@@ -175,9 +168,10 @@ func (n *networkSession) fromOwn(ctx context.Context, c cid.Cid) (blocks.Block, 
 		return nil, err
 	}
 	defer release()
+	defer runAfter(ctx, sessionStallTime, func(ctx context.Context) { n.revive(ctx, c) })()
 	block, err := fetcher.GetBlock(ctx, c)
 	if err == nil {
-		n.supplied.Store(true)
+		n.noteSupply()
 	} else if n.lifetime != nil { // if it ends just before ctx, bitswap names no cause
 		err = cmp.Or(n.lifetime.Err(), err)
 	}
@@ -197,7 +191,7 @@ func (n *networkSession) getBlocks(ctx context.Context, cids []cid.Cid, out chan
 		return
 	}
 	for block := range found {
-		n.supplied.Store(true)
+		n.noteSupply()
 		if syncs.Send(ctx, out, block) != nil {
 			return
 		}
@@ -208,22 +202,33 @@ func (n *networkSession) getBlocks(ctx context.Context, cids []cid.Cid, out chan
 // of bitswap drops a peer after 16 negative or late replies in a row, and without peers it sends no
 // further wants. It sees the replies to the new session too, and so gets the block and its peer.
 func (n *networkSession) revive(ctx context.Context, c cid.Cid) {
-	if !n.stalledFor(sessionStallTime) || n.reviving.Swap(true) {
+	if !n.found.Load() || !n.isSilent() || n.reviving.Swap(true) {
 		return
 	}
 	defer n.reviving.Store(false)
 	ctx, cancel := context.WithTimeout(ctx, reviveTimeout)
 	defer cancel()
-	if n.x.sessionLimiter.take(ctx) == nil {
-		_, _ = n.x.bitswap.GetBlock(ctx, c) // the waiting search gets the block
+	if n.x.sessionLimiter.take(ctx) != nil {
+		return
+	}
+	// The waiting search gets the block, and may cancel this call first.
+	if _, err := n.x.bitswap.GetBlock(ctx, c); err == nil || !n.isSilent() {
+		n.x.sessionLimiter.refund()
 	}
 }
 
-// stalledFor reports whether the session has got blocks, but none for a time.
-func (n *networkSession) stalledFor(d time.Duration) bool {
+// noteSupply notes a block from the fetch's own session of bitswap.
+func (n *networkSession) noteSupply() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return !n.progressAt.IsZero() && time.Since(n.progressAt) >= d
+	n.suppliedAt = time.Now()
+}
+
+// isSilent reports whether the session of bitswap has got no block for sessionStallTime.
+func (n *networkSession) isSilent() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return time.Since(n.suppliedAt) >= sessionStallTime
 }
 
 // runAfter runs f after a delay, and needs no goroutine until then. stop cancels f and waits for

@@ -203,3 +203,36 @@ func TestWantsAreBounded(t *testing.T) {
 		}
 	})
 }
+
+// peerlessNetwork has sessions that get no block until a new session has got one.
+type peerlessNetwork struct {
+	*timedNetwork
+	revived chan struct{}
+}
+
+func (w peerlessNetwork) GetBlock(_ context.Context, c cid.Cid) (blocks.Block, error) {
+	close(w.revived)
+	return w.has[c], nil
+}
+
+// Blocks from a gateway do not hide that the session of bitswap has stalled.
+func TestStalledSessionIsRevivedSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		list, fetch := makeBlocks(2, 10), fetchers()["GetBlock"]
+		n, network := newTimedNode(t, list...)
+		revived := make(chan struct{})
+		n.Exchange.bitswap = peerlessNetwork{network, revived}
+		network.transfer = func(ctx context.Context) {
+			select {
+			case <-revived:
+			case <-ctx.Done():
+			}
+		}
+		n.use(cid.Undef, serveBlocks(list[0]))
+		session := n.NewSession(t.Context())
+		testkit.Must(t, fetch(t.Context(), session, list[0].Cid()))
+		if took := timed(t.Context(), fetch, session, list[1].Cid()); took == never || took > headStart {
+			t.Errorf("took %s", took)
+		}
+	})
+}

@@ -22,6 +22,7 @@ func (s *session) fromOutside(ctx context.Context, c cid.Cid) (blocks.Block, err
 	r := &race{session: s, cid: c, results: make(chan raceResult)}
 	defer r.requests.Wait()
 	defer cancel()
+	s.ranking.awaitSample(ctx)
 	for ctx.Err() == nil {
 		if block, err := r.run(ctx, s.gatewaysFor(ctx)); !errors.Is(err, errListReplaced) {
 			return block, err

@@ -151,3 +151,17 @@ func TestExtraRequests(t *testing.T) {
 		})
 	}
 }
+
+// A fetch whose root is already stored begins with many blocks, and without a measured source.
+func TestWideStartIsNotDownloadedTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		list := makeBlocks(512, 10)
+		n, network := newTimedNode(t, list...)
+		var requests atomic.Int64
+		n.use(cid.Undef, network.asGateway(speed{len(list), 10, 0}.transfer(&requests)))
+		fetchAsPin(t, n.NewSession(t.Context()), cidsOf(list), len(list))
+		if got := network.count(); got > len(list)/2 {
+			t.Errorf("the slower source got %d requests", got)
+		}
+	})
+}

@@ -1,8 +1,11 @@
 package exchange
 
 import (
+	"context"
 	"sync"
 	"time"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -24,6 +27,7 @@ type ranking struct {
 	mu      sync.Mutex
 	sources map[*gateway]*sourceStats // the key nil is the wider network
 	blocks  int                       // the number of plans so far
+	sampled syncs.Broadcast
 }
 
 // sourceStats is a session's experience with one source.
@@ -50,6 +54,24 @@ type attempt struct {
 	began   time.Time // zero: it is held back
 	load    int
 	likely  bool // the source was reliable when the attempt began
+}
+
+// awaitSample waits for up to headStart while a window of blocks is requested from all sources and
+// none of those is reliable. Otherwise a wide fetch would begin with hundreds of duplicates.
+func (r *ranking) awaitSample(ctx context.Context) {
+	r.mu.Lock()
+	undecided, sampled := len(r.sources) > 1, r.sampled.Next()
+	for _, s := range r.sources {
+		undecided = undecided && !s.reliable && s.running >= window
+	}
+	r.mu.Unlock()
+	if undecided {
+		select {
+		case <-sampled:
+		case <-time.After(headStart):
+		case <-ctx.Done():
+		}
+	}
 }
 
 // plan returns an attempt for each source. It begins the best one, and probes of unused sources.
@@ -128,6 +150,7 @@ func (r *ranking) finish(all []*attempt, result raceResult) {
 		case result.block == nil:
 		case result.from == a.gateway:
 			s.addSample(took, a.load)
+			r.sampled.Wake()
 		default: // the source would have needed longer, by an unknown time
 			s.latency = max(s.latency, took+took/smoothing)
 			s.probeGap = min(2*s.probeGap, maxProbeGap)

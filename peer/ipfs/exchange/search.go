@@ -41,7 +41,7 @@ func (s *session) search(ctx context.Context, c cid.Cid) (block blocks.Block, er
 		}
 	})
 	if block, err = s.fromOutside(ctx, c); err == nil {
-		network.noteProgress()
+		network.found.Store(true)
 	}
 	stopRetries()
 	if late != nil {
@@ -74,7 +74,7 @@ func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- bloc
 	for n, before := 1, len(missing); len(missing) > 0 && ctx.Err() == nil; {
 		select {
 		case block := <-found:
-			network.noteProgress()
+			network.found.Store(true)
 			if slices.Contains(missing, block.Cid()) {
 				missing = slices.DeleteFunc(missing, block.Cid().Equals)
 				drop(block.Cid())
