@@ -30,6 +30,9 @@ const (
 	extraRequests = 96
 	smallBlock    = 64 << 10
 	extraPause    = 10 * time.Minute
+	// A gateway that has sent a block within nearLatency earns no slots. Its processors bound its
+	// speed, and kubo on the same host needed 1.8 times as long with them.
+	nearLatency = 5 * time.Millisecond
 	// maxGatewayBlock is the size of the largest block that a gateway may send, as in the
 	// specification.
 	maxGatewayBlock = 2 << 20
@@ -57,6 +60,7 @@ type gateway struct {
 	flights   map[flightKey]*flight
 	notBefore time.Time // the end of its cooldown
 	busyAt    time.Time // when it last said that it is busy
+	near      bool      // see nearLatency
 }
 
 // lane is a kind of request with its own slots. A request for content that does not exist holds its
@@ -216,13 +220,14 @@ func (g *gateway) request(ctx context.Context, c cid.Cid,
 			return nil, ctx.Err()
 		}
 	}
+	began := time.Now()
 	block, err := g.download(ctx, c)
 	refusal, _ := errors.AsType[webget.StatusError](err)
 	if isBusy(err) {
 		g.coolDown(min(max(refusal.Wait, minCooldown), maxCooldown))
 		g.dropExtraSlots()
 	} else if err == nil && len(block.RawData()) <= smallBlock {
-		g.addExtraSlots(earned)
+		g.addExtraSlots(earned, time.Since(began))
 	}
 	if err != nil && ctx.Err() == nil && refusal.Status != http.StatusNotFound &&
 		refusal.Status != http.StatusGatewayTimeout { // these say only that the block is missing
@@ -234,10 +239,11 @@ func (g *gateway) request(ctx context.Context, c cid.Cid,
 	return block, err
 }
 
-func (g *gateway) addExtraSlots(n int) {
+func (g *gateway) addExtraSlots(n int, latency time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if time.Since(g.busyAt) > extraPause {
+	g.near = g.near || latency < nearLatency
+	if !g.near && time.Since(g.busyAt) > extraPause {
 		for range n {
 			syncs.Notify(g.extra)
 		}

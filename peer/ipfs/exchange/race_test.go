@@ -131,22 +131,25 @@ func TestMissingBlocksHideNoOthers(t *testing.T) {
 	})
 }
 
-// A gateway gets more requests for small blocks, unless it has said that it is busy.
+// A gateway gets more requests for small blocks, unless it is busy or near.
 func TestExtraRequests(t *testing.T) {
-	for busy, want := range map[bool]int{false: gatewayRequests + extraRequests,
-		true: gatewayRequests} {
+	list := makeBlocks(400, 10)
+	for name, c := range map[string]struct {
+		first http.HandlerFunc
+		want  int
+	}{
+		"distant": {serveBlocks(list[0]), gatewayRequests + extraRequests},
+		"busy":    {respondWith(http.StatusTooManyRequests, ""), gatewayRequests},
+		"near":    {respondWith(http.StatusOK, string(list[0].RawData())), gatewayRequests},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			list, n := makeBlocks(400, 10), newSingleNode(t)
-			serve := serveBlocks(list[:150]...)
-			if busy {
-				serve = once(respondWith(http.StatusTooManyRequests, ""), serve)
-			}
+			n, serve := newSingleNode(t), once(c.first, serveBlocks(list[:150]...))
 			gateway, session := n.use(cid.Undef, serve)[0], n.NewSession(t.Context())
-			fetchAsPin(t, session, cidsOf(list[:150]), window)
+			fetchAsPin(t, session, cidsOf(list[:150]), 1)
 			gateway.requests.Store(0)
 			inBackground(t, list[150:], func(c cid.Cid) { _, _ = session.GetBlock(t.Context(), c) })
-			if got := int(gateway.requests.Load()); got != want {
-				t.Errorf("busy: %t: %d requests are running, want %d", busy, got, want)
+			if got := int(gateway.requests.Load()); got != c.want {
+				t.Errorf("%s: %d requests are running, want %d", name, got, c.want)
 			}
 		})
 	}
