@@ -58,7 +58,7 @@ func (cr *contentRequest) readAhead(p resolvedPath, scope readahead.Scope) (r *r
 // archiveScope selects the blocks of the requested CAR, TAR or ZIP file.
 func (cr *contentRequest) archiveScope(p resolvedPath) readahead.Scope {
 	if cr.format != "car" {
-		return readahead.Files(p.subpath, func(path []string) bool { return cr.checkDenied(path) == nil })
+		return readahead.Files(p.subpath, func(path []string) bool { return cr.deniedForm(path) == "" })
 	}
 	if scope := cr.query.Get("dag-scope"); scope == "all" || scope == "" && !cr.query.Has("entity-bytes") {
 		return readahead.All

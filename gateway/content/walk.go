@@ -46,23 +46,36 @@ func (p resolvedPath) header() http.Header {
 }
 
 // checkDenied returns an error if a path is denied below the root or below any address of the name.
-// A rule for a decoded path covers the percent-encoded one; see walkStored.
 func (cr *contentRequest) checkDenied(subpath []string) error {
-	rest := strings.Join(append([]string{""}, subpath...), "/")
-	err := cr.checkPath(rest)
-	if err == nil && strings.Contains(rest, "%") {
-		return cr.checkPath(decodedPath(subpath))
-	}
-	return err
-}
-
-func (cr *contentRequest) checkPath(rest string) error {
-	for _, address := range cr.aliases {
-		if err := cr.o.Policy.Check("/ipns/" + address + rest); err != nil {
+	for denied := cr.deniedForm(subpath); denied != ""; denied = cr.deniedForm(subpath) {
+		if err := cr.o.Policy.Check(denied); err != nil { // or the rules have just changed
 			return err
 		}
 	}
-	return cr.o.Policy.Check("/" + strings.Join(cr.root, "/") + rest)
+	return nil
+}
+
+// deniedForm returns a denied form of a path, or "". A rule for a decoded path covers the
+// percent-encoded one; see walkStored.
+func (cr *contentRequest) deniedForm(subpath []string) string {
+	rest := strings.Join(append([]string{""}, subpath...), "/")
+	denied := cr.deniedAddress(rest)
+	if denied == "" && strings.Contains(rest, "%") {
+		return cr.deniedAddress(decodedPath(subpath))
+	}
+	return denied
+}
+
+func (cr *contentRequest) deniedAddress(rest string) string {
+	for _, address := range cr.aliases {
+		if named := "/ipns/" + address + rest; cr.o.Policy.Denies(named) {
+			return named
+		}
+	}
+	if direct := "/" + strings.Join(cr.root, "/") + rest; cr.o.Policy.Denies(direct) {
+		return direct
+	}
+	return ""
 }
 
 // open returns the content at a path below the root.

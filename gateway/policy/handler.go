@@ -24,6 +24,9 @@ func (p *Policy) Wrap(next http.Handler) http.Handler {
 // Check returns an error wrapping [Denied] if a content path is denied. It does no lookups.
 func (p *Policy) Check(path string) error { return p.refuse(path, p.request(path)) }
 
+// Denies reports whether Check would fail. It counts no refusal.
+func (p *Policy) Denies(path string) bool { return p.request(path).Denied }
+
 // CheckBlock returns an error wrapping [Denied] if a block is denied.
 func (p *Policy) CheckBlock(c cid.Cid) error {
 	if v := p.Block(c); v.Denied {

@@ -2,7 +2,6 @@ package readahead
 
 import (
 	"context"
-	"sync"
 
 	"github.com/ipfs/boxo/blockservice"
 	"github.com/ipfs/boxo/blockstore"
@@ -10,6 +9,7 @@ import (
 	blocks "github.com/ipfs/go-block-format"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -85,6 +85,9 @@ func (x joiningExchange) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block,
 	return x.fetcher.GetBlock(ctx, c)
 }
 
+// maxJoins bounds the started blocks that one call waits for, and may have to fetch again.
+const maxJoins = 32
+
 // GetBlocks implements exchange.Fetcher.
 func (x joiningExchange) GetBlocks(ctx context.Context,
 	cids []cid.Cid) (<-chan blocks.Block, error) {
@@ -102,20 +105,26 @@ func (x joiningExchange) GetBlocks(ctx context.Context,
 		return fetched, err
 	}
 	out := make(chan blocks.Block)
-	go func() { // ends with ctx; the caller counts the received blocks
+	go func() { // ends with ctx
 		defer close(out)
-		var forwarding sync.WaitGroup
-		defer forwarding.Wait()
-		forwarding.Go(func() {
+		var senders errgroup.Group
+		senders.SetLimit(1 + maxJoins)
+		senders.Go(func() error {
 			for b := range fetched {
 				_ = syncs.Send(ctx, out, b)
 			}
+			return nil
 		})
 		for _, c := range started {
-			if b, err := x.GetBlock(ctx, c); err == nil {
-				_ = syncs.Send(ctx, out, b)
-			}
+			senders.Go(func() error {
+				b, err := x.GetBlock(ctx, c)
+				if err != nil {
+					return err
+				}
+				return syncs.Send(ctx, out, b)
+			})
 		}
+		_ = senders.Wait() // the caller counts the received blocks
 	}()
 	return out, nil
 }

@@ -11,6 +11,8 @@ import (
 const (
 	// maxPlanned bounds the links of one plan.
 	maxPlanned = 1 << 15
+	// ownSteps do not count toward the service's limit, so that other readers cannot take them.
+	ownSteps = 256
 	// maxCIDBytes leaves out long CIDs, which contain their blocks.
 	maxCIDBytes = 80
 )
@@ -43,7 +45,7 @@ func (p *plan) insert(links []Link, after *step) {
 		if p.steps[link.Cid] != nil || link.Cid.ByteLen() > maxCIDBytes {
 			continue
 		}
-		if len(p.steps) == maxPlanned || !p.budget.TryAcquire(1) {
+		if len(p.steps) == maxPlanned || len(p.steps) >= ownSteps && !p.budget.TryAcquire(1) {
 			return
 		}
 		s := &step{Link: link}
@@ -72,7 +74,9 @@ func (p *plan) remove(s *step) {
 	}
 	p.order.Remove(s.element)
 	delete(p.steps, s.Cid)
-	p.budget.Release(1)
+	if len(p.steps) >= ownSteps {
+		p.budget.Release(1)
+	}
 }
 
 func (p *plan) clear() {

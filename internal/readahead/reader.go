@@ -18,9 +18,9 @@ const (
 	// maxUnread, and then the running fetches are cancelled.
 	pauseUnread = 2 * WindowBytes
 	maxUnread   = 4 * WindowBytes
-	// minUnread is the least that a block counts toward those limits, so that they bound blocks too.
-	minUnread = 1 << 10
+	// minStepBytes is the least that a block counts toward any limit, which thus bounds blocks too.
 	// maxStepBytes is the most that one link takes of the window.
+	minStepBytes = 2 << 10
 	maxStepBytes = 1 << 20
 )
 
@@ -156,7 +156,7 @@ func (r *Reader) consume(s *step, data []byte) {
 // noteArrival learns from a fetched block. The caller holds mu.
 func (r *Reader) noteArrival(s *step, size int64) {
 	r.sizes.Observe(s.Size, size)
-	r.window.adapt(size, time.Since(s.requested))
+	r.window.adapt(max(size, minStepBytes), time.Since(s.requested))
 }
 
 // cancelFetches cancels the running fetches. The caller holds mu.
@@ -174,7 +174,7 @@ func (r *Reader) fillWindow() {
 	var distance int64
 	for at, n := r.plan.cursor, 0; at != nil && n < WindowBlocks; at, n = at.Next(), n+1 {
 		s := at.Value.(*step)
-		expected := r.sizes.Estimate(s.Size, maxStepBytes)
+		expected := max(r.sizes.Estimate(s.Size, maxStepBytes), minStepBytes)
 		distance += expected
 		if distance > int64(r.window) || s.requested.IsZero() && !r.start(s, expected) {
 			return
@@ -210,6 +210,9 @@ func (r *Reader) load(ctx context.Context, s *step) error {
 	if stored, err := r.service.Blocks.Blockstore().Has(ctx, s.Cid); stored || err != nil {
 		return err
 	}
+	if ctx.Err() != nil || s.allowed != nil && !s.allowed() {
+		return context.Canceled
+	}
 	b, err := r.service.Blocks.GetBlock(ctx, s.Cid)
 	if err != nil {
 		return err
@@ -217,8 +220,10 @@ func (r *Reader) load(ctx context.Context, s *step) error {
 	r.mu.Lock() // also keeps the reader to one decoded block at a time
 	defer r.mu.Unlock()
 	r.noteArrival(s, int64(len(b.RawData())))
-	if links := s.Scope.Links(s.Cid, b.RawData()); r.plan.steps[s.Cid] == s &&
-		!r.plan.isCrowded(len(links)) {
+	if r.plan.steps[s.Cid] != s || r.plan.isCrowded(0) {
+		return nil
+	}
+	if links := s.Scope.Links(s.Cid, b.RawData()); !r.plan.isCrowded(len(links)) {
 		r.plan.insert(links, s)
 		s.Size, s.Scope = uint64(len(b.RawData())), nil
 	}
@@ -236,7 +241,7 @@ func (r *Reader) finish(s *step) {
 	delete(r.fetches, f)
 	r.expected -= f.expected
 	if f.ticket.size > 0 && r.plan.steps[s.Cid] == s {
-		s.unread = max(f.ticket.size, minUnread)
+		s.unread = max(f.ticket.size, minStepBytes)
 		r.unread += s.unread
 	}
 	if r.unread > maxUnread {

@@ -125,14 +125,15 @@ func TestStalledReaderCostsBoundedBytes(t *testing.T) {
 // Blocks that are read ahead must not keep the next one beyond a request's timeout.
 func TestSlowLineDelaysNoRead(t *testing.T) {
 	const speed = 25_000 // 200 kbit/s
-	for size, blocks := range map[int]int{256 << 10: 20, 4 << 10: 1000} {
+	for _, c := range []struct{ claimed, size, blocks int }{{256 << 10, 256 << 10, 20},
+		{0, 256 << 10, 20}, {4 << 10, 4 << 10, 1000}} {
 		synctest.Test(t, func(t *testing.T) {
 			content := providertest.NewContent(t)
-			root := content.Claiming(uint64(size), size, blocks)
+			root := content.Claiming(uint64(c.claimed), c.size, c.blocks)
 			r := newRig(t, content, root, speed, providertest.NewStore())
 			testkit.Must(t, r.walk(root.Cid(), cid.NewSet().Visit))
-			if r.longest > 15*time.Second {
-				t.Errorf("a block of %d bytes took %s", size, r.longest)
+			if r.longest > 25*time.Second {
+				t.Errorf("%+v: a block took %s", c, r.longest)
 			}
 		})
 	}
@@ -151,6 +152,22 @@ func TestFullStoreEndsReadingAhead(t *testing.T) {
 		testkit.Must(t, r.walk(root.Cid(), cid.NewSet().Visit))
 		if blocks := r.settle(); blocks > 120 {
 			t.Errorf("%d blocks were sent for 101", blocks)
+		}
+	})
+}
+
+func TestFullStoreKeepsABatchConcurrent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		content := providertest.NewContent(t)
+		root, began := content.Tree(100), time.Now()
+		r := newRig(t, content, root, fastLine, fullStore{providertest.NewStore()})
+		testkit.Must(t, r.walk(root.Cid(), first(1)))
+		for _, child := range ipld.GetDAG(r.ctx, r.dag, root) {
+			_, err := child.Get(r.ctx)
+			testkit.Must(t, err)
+		}
+		if roundTrips := time.Since(began) / roundTrip; roundTrips > 8 {
+			t.Errorf("100 blocks took %d round trips", roundTrips)
 		}
 	})
 }

@@ -15,6 +15,8 @@ type Link struct {
 	Cid   cid.Cid
 	Size  uint64 // claimed bytes of the block and of its scope; 0: unknown
 	Scope Scope
+
+	allowed func() bool // may be costly, so it is called only before a fetch; nil: true
 }
 
 // Scope selects the links of a node that a reader follows, in its order. Nil selects none.
@@ -33,7 +35,9 @@ func (s Scope) Links(c cid.Cid, data []byte) []Link {
 
 // All selects a whole DAG.
 func All(n node) []Link {
-	return n.selectLinks(func(l pbscan.Link) Link { return Link{l.Cid, l.Size, All} })
+	return n.selectLinks(func(l pbscan.Link) Link {
+		return Link{Cid: l.Cid, Size: l.Size, Scope: All}
+	})
 }
 
 // Depth selects so many levels of links, or all of them if the number is negative.
@@ -46,7 +50,9 @@ func Depth(levels int) Scope {
 	}
 	return func(n node) []Link {
 		below := Depth(levels - 1)
-		return n.selectLinks(func(l pbscan.Link) Link { return Link{l.Cid, blockSize(l.Size), below} })
+		return n.selectLinks(func(l pbscan.Link) Link {
+			return Link{Cid: l.Cid, Size: blockSize(l.Size), Scope: below}
+		})
 	}
 }
 
@@ -83,20 +89,24 @@ func Listing(n node) []Link {
 func Files(path []string, allowed func(path []string) bool) Scope {
 	const maxDepth, maxName = 64, 255 // these bound the memory of a link
 	return func(n node) []Link {
-		if n.isFile() {
+		switch {
+		case n.unixfs == nil || len(path) > maxDepth || !allowed(path):
+			return nil
+		case n.isFile():
 			return All(n)
-		}
-		if n.unixfs == nil || !n.unixfs.IsDir() || len(path) > maxDepth {
+		case !n.unixfs.IsDir():
 			return nil
 		}
 		return n.selectEntries(Files(path, allowed), func(l pbscan.Link) Link {
-			name := string(l.Name)
-			if len(name) > maxName || !allowed(append(slices.Clip(path), name)) {
+			if len(l.Name) > maxName {
 				return Link{}
 			}
-			return Link{l.Cid, l.Size, func(entry node) []Link {
-				return Files(append(slices.Clip(path), name), allowed)(entry)
-			}}
+			name := string(l.Name)
+			return Link{Cid: l.Cid, Size: l.Size,
+				allowed: func() bool { return allowed(append(slices.Clip(path), name)) },
+				Scope: func(entry node) []Link {
+					return Files(append(slices.Clip(path), name), allowed)(entry)
+				}}
 		})
 	}
 }
@@ -128,8 +138,8 @@ func (n node) selectBytes(first, last int64) (selected []Link) {
 		start := end
 		end += int64(n.unixfs.BlockSize(i))
 		if start <= last && end > first {
-			selected = append(selected, Link{l.Cid, l.Size,
-				func(part node) []Link { return part.selectBytes(first-start, last-start) }})
+			selected = append(selected, Link{Cid: l.Cid, Size: l.Size,
+				Scope: func(part node) []Link { return part.selectBytes(first-start, last-start) }})
 		}
 	}
 	return selected
@@ -143,7 +153,7 @@ func (n node) selectEntries(shards Scope, entry func(pbscan.Link) Link) []Link {
 	}
 	return n.selectLinks(func(l pbscan.Link) Link {
 		if prefix > 0 && len(l.Name) <= prefix {
-			return Link{l.Cid, min(l.Size, innerSize), shards}
+			return Link{Cid: l.Cid, Size: min(l.Size, innerSize), Scope: shards}
 		}
 		l.Name = l.Name[prefix:]
 		return entry(l)

@@ -15,7 +15,7 @@ const (
 	maxTickets = 4 * WindowBlocks
 	// maxBacklog bounds the bytes that have arrived for tickets, and are not stored yet.
 	maxBacklog = 4 * WindowBytes
-	// maxLinks bounds the links that readers remember, at about 300 bytes each.
+	// maxLinks bounds the links that readers remember, at about 400 bytes each.
 	maxLinks = 4 * maxPlanned
 )
 

@@ -13,19 +13,27 @@ const (
 )
 
 // SizeEstimator corrects the sizes that the links of one DAG claim, which may be wrong or absent.
-// The zero value trusts them. Any goroutine may use it.
+// The zero value is ready for use. Any goroutine may use it.
 type SizeEstimator struct {
-	excess atomic.Int64 // by which recent blocks were larger than claimed
+	excess   atomic.Int64 // by which recent blocks were larger than claimed
+	observed atomic.Uint64
 }
+
+// unknownSize is the estimate for a link without a size. It halves with each observed block.
+const unknownSize = 256 << 10
 
 // Estimate returns the expected size behind a link, up to a limit.
 func (e *SizeEstimator) Estimate(claimed uint64, limit int64) int64 {
+	if claimed == 0 {
+		claimed = unknownSize >> e.observed.Load()
+	}
 	return min(int64(min(claimed, uint64(limit)))+e.excess.Load(), limit)
 }
 
 // Observe records the real size of a block. One false link raises all estimates at once, and many
 // true ones lower them again.
 func (e *SizeEstimator) Observe(claimed uint64, size int64) {
+	e.observed.Add(1)
 	excess := size - int64(min(claimed, uint64(size)))
 	e.excess.Store(max(excess, e.excess.Load()/8*7))
 }

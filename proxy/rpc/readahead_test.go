@@ -19,7 +19,7 @@ func TestRoundTripsOfColdCommands(t *testing.T) {
 	content, o := providertest.NewContent(t), newRPCRig(t).options
 	o.Node, o.Peers = ipfs.CopyNode(o.Node), proxytest.NewNetwork().Join(t, "cold")
 	var provider *providertest.Provider
-	provider, o.Node.Blocks = providertest.New(t, content, o.Node.Blockstore)
+	provider, o.Node.Blocks = providertest.New(t, content, providertest.NewStore())
 	o.Node.DAG = merkledag.NewDAGService(o.Node.Blocks)
 	api, err := New(o)
 	testkit.Must(t, err)

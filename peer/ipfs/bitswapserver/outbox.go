@@ -20,7 +20,7 @@ const (
 	sendingWeight = 10
 )
 
-// errNotQueued keeps a dropped message out of the engine's statistics.
+// errNotQueued keeps a dropped message out of the counts of `bitswap stat`.
 var errNotQueued = errors.New("the replies are queued already, or the client's queue is full")
 
 // outbox has a queue and a goroutine for each client that is being served.

@@ -192,7 +192,9 @@ func (l *link) await(ctx context.Context, replies <-chan callResult,
 // complete delivers the reply to a call.
 func (l *link) complete(q pendingCall, a reply, err error) {
 	l.inflight.Release(q.cost)
-	if q.kind == kindGet && err == nil {
+	// Absent blocks count for bulk fetches, or a distant member would limit those from outside nodes.
+	isBulk := l.idleTimeout == bulkIdleTimeout
+	if a.kind == replyBlock || isBulk && q.kind == kindGet && err == nil {
 		l.size.Store((7*l.size.Load() + int64(len(a.data))) / 8)
 	}
 	q.result <- callResult{reply: a, from: l, err: err}
