@@ -24,6 +24,7 @@ import (
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/downloads"
 	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -260,6 +261,7 @@ func (p *Peer) openReconciler(context.Context) error {
 	p.reconciler = reconcile.New(reconcile.Options{
 		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.localPins, Feed: p.consensus,
 		Edge: p.opts.Edge, Workers: p.opts.PinWorkers, OnRelease: p.maintainer.Release, Logger: p.logger,
+		Share: func(pin clusterapi.Pin) ipfs.Sharing { return p.downloads.NewFetch(pin) },
 		Confirmed: func(ctx context.Context, pin clusterapi.Pin, index uint64) bool {
 			return p.holdings.Confirmed(ctx, pin, index)
 		},
@@ -280,6 +282,9 @@ func (p *Peer) openPins(context.Context) error {
 		Logger:       p.requestLogger, Tracer: p.opts.Tracer,
 	})
 	p.onClose("questions about pins", p.holdings.Close)
+	p.downloads = downloads.Open(downloads.Options{Host: p.members.CallHost(),
+		Has: p.node.Blockstore.Has, Members: p.members.StoringMembers, Alive: p.members.Contacts.Alive})
+	p.onClose("shared downloads", p.downloads.Close)
 	p.pinset = pins.New(pins.Options{
 		ID: p.ID(), Consensus: p.consensus, Node: p.localPins, DAG: p.node.DAG, Reconciler: p.reconciler,
 		SizeOn: func(ctx context.Context, member peer.ID, c clusterapi.Cid) (uint64, error) {

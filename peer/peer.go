@@ -28,6 +28,7 @@ import (
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/secrets"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/downloads"
 	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/peer/pins/mover"
 	"github.com/underlay/underlay/peer/pins/prefetch"
@@ -69,6 +70,7 @@ type Peer struct {
 	routes     http.ServeMux
 	files      *files.Files
 	public     *publicnet.Service
+	downloads  *downloads.Coordinator
 	prefetcher *prefetch.Prefetcher
 	holdings   *holdings.Holdings
 	pinset     *pins.Pinset

@@ -63,7 +63,8 @@ type LocalPins struct {
 	originRule reach.Rule // restricts which origins the node dials
 	locks      cidLocks
 	proofs     *proofs
-	refetch    func() // see OnDamage
+	refetch    func()        // see OnDamage
+	lookups    chan struct{} // with an element for each running dialProviders
 
 	protected  []Roots
 	mayCollect func() error // may be nil
@@ -85,7 +86,7 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 	p := &LocalPins{
 		node: node, pinner: local, store: guard.store, guard: guard, originRule: named,
 		local: dags.LocalDAG(node.Blockstore), proofs: newProofs(), refetch: func() {},
-		readAhead: readahead.New(node.Blocks),
+		readAhead: readahead.New(node.Blocks), lookups: make(chan struct{}, maxLookups),
 	}
 	stop := func(cid.Cid, clusterapi.IPFSPinStatus) error { return fs.SkipAll }
 	if p.Each(context.Background(), stop) == nil { // a node without pins has none to check
@@ -161,6 +162,8 @@ type FetchOptions struct {
 	Watch func(idle time.Duration) error
 	// OnMissing is called once, before the fetch waits for the first missing block below the root.
 	OnMissing func()
+	// Sharing gets the blocks that no member has.
+	Sharing Sharing
 }
 
 // FetchOnto fetches the missing blocks of a pin: of its whole DAG, or one block for a direct pin.
@@ -176,11 +179,19 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	ctx = exchange.Bulk(ctx)
-	if consensus.IsPrivate(pinset.Claim{Pin: pin}) {
+	private := consensus.IsPrivate(pinset.Claim{Pin: pin})
+	if private {
 		ctx = exchange.WithoutGateways(ctx)
 	}
 
 	var helpers sync.WaitGroup
+	if o.Sharing != nil {
+		get := o.Sharing.Get
+		if pin.MaxDepth != 0 && !private {
+			get = p.withRootLookup(ctx, &helpers, pin.Cid.Cid, get)
+		}
+		ctx = exchange.WithDownloader(ctx, get)
+	}
 	helpers.Go(func() { cancel(watchProgress(ctx, o.Progress, o.Watch)) })
 	for _, origin := range pin.Origins {
 		helpers.Go(func() { p.dialRepeatedly(ctx, origin.Value()) })
@@ -198,7 +209,7 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 }
 
 func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOptions) error {
-	session := merkledag.NewDAGService(p.readAhead.Blocks).Session(ctx)
+	session := sharedGetter{merkledag.NewDAGService(p.readAhead.Blocks).Session(ctx), o.Sharing}
 	root, err := session.Get(ctx, pin.Cid.Cid)
 	if pin.MaxDepth == 0 || err != nil {
 		return err

@@ -21,6 +21,7 @@ type Options struct {
 type callOptions struct {
 	onStored         func([]blocks.Block) // may be nil
 	scratch          *scratch             // see WithPooledBuffer; may be nil
+	downloader       Downloader           // may be nil
 	bulk, noGateways bool
 }
 

@@ -66,7 +66,7 @@ func (s *session) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error)
 	ctx, rejoin := blockhash.LeaveGroup(ctx)
 	defer rejoin()
 	defer s.endCall()
-	return s.search(ctx, c)
+	return s.download(ctx, c)
 }
 
 // GetBlocks implements exchange.Fetcher. It stores members' blocks before it returns them, several

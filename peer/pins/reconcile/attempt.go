@@ -192,7 +192,7 @@ func (a *attempt) fetchRoot(ctx context.Context, pin clusterapi.Pin) (found bool
 		}
 		return ipfs.GiveUpWhenStalled(idle)
 	}
-	err = a.pins.FetchOnto(ctx, root, ipfs.FetchOptions{Progress: progress, Watch: watch})
+	err = a.fetch(ctx, root, ipfs.FetchOptions{Progress: progress, Watch: watch})
 	a.traceFetch(a.cid, began, err)
 	<-a.parked
 	if err != nil {
@@ -216,7 +216,7 @@ func (a *attempt) fetchRest(ctx context.Context, pin clusterapi.Pin) (err error)
 	}
 	progress := a.setStatus(a.cid, clusterapi.TrackerStatusPinning)
 	began := time.Now()
-	err = a.pins.FetchOnto(blocks.AsCopies(ctx), pin, ipfs.FetchOptions{
+	err = a.fetch(blocks.AsCopies(ctx), pin, ipfs.FetchOptions{
 		Base: a.base, Progress: progress, OnMissing: func() { a.markIncomplete(a.cid) },
 		Watch: func(idle time.Duration) error { return a.watch(ctx, idle) }})
 	a.traceFetch(a.cid, began, err)
@@ -225,6 +225,14 @@ func (a *attempt) fetchRest(ctx context.Context, pin clusterapi.Pin) (err error)
 		a.waiting = false
 	}
 	return err
+}
+
+// fetch fetches a pin together with its other holders.
+func (a *attempt) fetch(ctx context.Context, pin clusterapi.Pin, o ipfs.FetchOptions) error {
+	if a.share != nil {
+		o.Sharing = a.share(pin)
+	}
+	return a.pins.FetchOnto(ctx, pin, o)
 }
 
 // stillWanted returns errUnwanted when the pinset no longer wants the pin on this peer.

@@ -53,6 +53,8 @@ type Options struct {
 	Workers int // number of concurrent fetches, excluding parked ones
 	// Confirmed reports whether enough other holders have a pin, as of a log index.
 	Confirmed func(ctx context.Context, pin clusterapi.Pin, index uint64) bool
+	// Share, unless nil, lets one fetch of a pin share its downloads with the other holders.
+	Share func(clusterapi.Pin) ipfs.Sharing
 	// OnRelease, unless nil, is called with each complete surplus copy that this peer drops.
 	OnRelease func(root cid.Cid, bytes uint64)
 	Logger    *slog.Logger
@@ -75,7 +77,8 @@ type Reconciler struct {
 	holds     sync.Map // by CID: ends the protection of the running attempt's blocks
 	surplus   *surplus
 	confirmed func(context.Context, clusterapi.Pin, uint64) bool
-	onRelease func(cid.Cid, uint64) // may be nil
+	onRelease func(cid.Cid, uint64)             // may be nil
+	share     func(clusterapi.Pin) ipfs.Sharing // may be nil
 	// dropMu is held from the decision to remove a copy until it is removed, so that lookUp does
 	// not confirm that copy. An attempt needs no such lock, because its CID is busy.
 	dropMu sync.RWMutex
@@ -145,7 +148,7 @@ func New(o Options) *Reconciler {
 	return &Reconciler{
 		id: o.ID, name: o.Name, edge: o.Edge, node: o.Node, pins: o.Pins, feed: o.Feed,
 		surplus: newSurplus(), confirmed: o.Confirmed, onRelease: o.OnRelease, log: o.Logger,
-		failures: failureLog{log: o.Logger}, check: newStartCheck(),
+		failures: failureLog{log: o.Logger}, check: newStartCheck(), share: o.Share,
 		queue:    newQueue(),
 		slots:    make(chan struct{}, o.Workers),
 		parked:   make(chan struct{}, maxParked),

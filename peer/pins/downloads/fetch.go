@@ -1,0 +1,220 @@
+package downloads
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	blocks "github.com/ipfs/go-block-format"
+	"github.com/ipfs/go-cid"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/ipfs/exchange"
+	"github.com/underlay/underlay/peer/pins/placement"
+)
+
+const (
+	// callTimeout bounds one request to a holder.
+	callTimeout = replyAfter + stallTime
+	// maxFollow bounds the wait for one block. It is well below the stall timeout of a fetch.
+	maxFollow = 20 * time.Second
+	// maxChecks bounds the blocks that wait in memory for skipStalled.
+	maxChecks = 16
+	// maxHeadStart bounds the pause of giveHeadStart.
+	maxHeadStart = 100 * time.Millisecond
+)
+
+var errOvertaken = errors.New("another holder has stored the block")
+
+// Fetch shares the downloads of one fetch. Any goroutine may call its methods, but only one at a
+// time for the same block.
+type Fetch struct {
+	co          *Coordinator
+	everywhere  bool
+	listMembers sync.Once
+	holders     []peer.ID
+	latency     atomic.Int64 // a time.Duration: of the latest download
+
+	mu     sync.Mutex
+	wanted map[cid.Cid]bool // nil until a block is missing
+}
+
+// Get returns a block that no member had. It follows another holder, or downloads the block. The
+// caller stores the block and then calls Done, also after an error.
+func (f *Fetch) Get(ctx context.Context, c cid.Cid, from exchange.Sources) (blocks.Block, error) {
+	others := f.others(ctx)
+	f.giveHeadStart(ctx, c, others)
+	w := f.addWant(c)
+	outcome := f.co.await(ctx, others, request{c, w.clock})
+	if outcome != stateAbsent {
+		if block := from.Cluster(ctx, c); block != nil {
+			return block, nil
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	began := time.Now()
+	f.co.wants.noteDownload(w)
+	block, err := f.download(ctx, c, from)
+	if errors.Is(err, errOvertaken) {
+		if block := from.Cluster(ctx, c); block != nil {
+			return block, nil
+		}
+		block, err = from.Outside(ctx, c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	f.co.wants.noteArrival(w)
+	f.latency.Store(int64(time.Since(began)))
+	if outcome == stateStalled && time.Since(began) < stallTime {
+		f.co.skipStalled(ctx, f.others(ctx), c)
+	}
+	return block, nil
+}
+
+// download gets a block from outside the cluster. Other holders may take over after stallTime, so
+// it then follows them too, and fails with errOvertaken if one of them is faster.
+func (f *Fetch) download(ctx context.Context, c cid.Cid,
+	from exchange.Sources) (blocks.Block, error) {
+	var following sync.WaitGroup
+	defer following.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	following.Go(func() {
+		if !syncs.Sleep(ctx, stallTime) {
+			return
+		}
+		for _, reply := range f.co.askAll(ctx, f.others(ctx), request{c, f.co.wants.nextClock()}) {
+			if reply == stateStored {
+				cancel(errOvertaken)
+			}
+		}
+	})
+	block, err := from.Outside(ctx, c)
+	if err != nil && errors.Is(context.Cause(ctx), errOvertaken) {
+		return nil, errOvertaken
+	}
+	return block, err
+}
+
+// Done wakes the followers of a block. It does nothing unless Get was called for that block.
+func (f *Fetch) Done(c cid.Cid) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.wanted[c] {
+		delete(f.wanted, c)
+		f.co.wants.remove(c)
+	}
+}
+
+func (f *Fetch) addWant(c cid.Cid) *want {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.wanted == nil {
+		f.wanted = make(map[cid.Cid]bool)
+	}
+	f.wanted[c] = true
+	return f.co.wants.add(c)
+}
+
+// others returns the holders that this fetch may follow now.
+func (f *Fetch) others(ctx context.Context) []peer.ID {
+	if f.everywhere {
+		// After an error the fetch follows nobody.
+		f.listMembers.Do(func() { f.holders, _ = f.co.o.Members(ctx) })
+	}
+	return f.co.usable(f.holders)
+}
+
+// giveHeadStart pauses for a part of a download's time, unless this holder ranks first for the
+// block. Otherwise the holder that is ahead would download everything, and an outside node limits
+// the bytes in flight for each connection. At 50 ms, 200 MiB take 5.7 s instead of 6.4.
+func (f *Fetch) giveHeadStart(ctx context.Context, c cid.Cid, others []peer.ID) {
+	self := f.co.o.Host.ID()
+	if placement.Rank(c.KeyString(), append(slices.Clip(others), self))[0] != self {
+		syncs.Sleep(ctx, min(time.Duration(f.latency.Load())/4, maxHeadStart))
+	}
+}
+
+// await follows the earlier wants of the other holders. It returns stateStored or stateStalled as
+// soon as one holder does, and otherwise stateAbsent.
+func (co *Coordinator) await(ctx context.Context, others []peer.ID, r request) state {
+	for _, reply := range co.askAll(ctx, others, r) {
+		if reply == stateStored || reply == stateStalled {
+			return reply
+		}
+	}
+	return stateAbsent
+}
+
+// skipStalled skips the holders that are still stalled on a block that this peer has downloaded
+// but not stored. If any holder has the block, it may have come from there, which proves nothing.
+func (co *Coordinator) skipStalled(ctx context.Context, others []peer.ID, c cid.Cid) {
+	defer co.checks.Add(-1)
+	if co.checks.Add(1) > maxChecks {
+		return
+	}
+	var stalled []peer.ID
+	for id, reply := range co.askAll(ctx, others, request{cid: c}) {
+		switch reply {
+		case stateStored:
+			return
+		case stateStalled:
+			stalled = append(stalled, id)
+		}
+	}
+	for _, id := range stalled {
+		co.beginSkip(id)
+	}
+}
+
+// askAll asks holders side by side, and yields their final replies as they arrive.
+func (co *Coordinator) askAll(ctx context.Context, holders []peer.ID,
+	r request) iter.Seq2[peer.ID, state] {
+	type reply struct {
+		from  peer.ID
+		state state
+	}
+	return func(yield func(peer.ID, state) bool) {
+		var calls sync.WaitGroup
+		defer calls.Wait()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		replies := make(chan reply, len(holders))
+		for _, id := range holders {
+			calls.Go(func() { replies <- reply{id, co.ask(ctx, id, r)} })
+		}
+		for range holders {
+			if next := <-replies; !yield(next.from, next.state) {
+				return
+			}
+		}
+	}
+}
+
+// ask repeats a request while its reply is statePending. It skips a holder that fails, as one
+// without this protocol does.
+func (co *Coordinator) ask(ctx context.Context, id peer.ID, r request) state {
+	for began := time.Now(); time.Since(began) < maxFollow; {
+		timed, cancel := context.WithTimeout(ctx, callTimeout)
+		reply, err := co.follow.Call(timed, id, r)
+		cancel()
+		if err != nil {
+			if ctx.Err() == nil {
+				co.beginSkip(id)
+			}
+			return stateAbsent
+		}
+		if reply != statePending {
+			return reply
+		}
+	}
+	return stateStalled
+}
