@@ -179,6 +179,9 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	ctx = exchange.Bulk(ctx)
+	if len(pin.Origins) > 0 {
+		ctx = exchange.WithoutReuse(ctx)
+	}
 	private := consensus.IsPrivate(pinset.Claim{Pin: pin})
 	if private {
 		ctx = exchange.WithoutGateways(ctx)

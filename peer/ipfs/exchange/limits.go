@@ -10,9 +10,9 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// The rate and burst limits for bitswap sessions that search in vain. Closing a session holds a
-// global lock for a time that grows with the number of open wants. If sessions start faster than
-// they end, goroutines pile up without bound.
+// The rate and burst limits for bitswap sessions whose blocks no source has. Closing a session
+// holds a global lock for a time that grows with the number of open wants. If sessions start faster
+// than they end, goroutines pile up without bound.
 const (
 	sessionRate  = 200
 	sessionBurst = 1000

@@ -120,7 +120,7 @@ func (n *networkSession) close() {
 // getBlock returns a block from the wider network. Only the first one may come from a session of
 // the pool, whose peers would slow down the whole fetch if they are the wrong ones.
 func (n *networkSession) getBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
-	if !n.x.membersOnly && !n.used.Swap(true) {
+	if !n.x.membersOnly && !n.used.Swap(true) && !optionsOf(ctx).noReuse {
 		if s := n.x.idleSessions.get(); s != nil {
 			return n.fromReused(ctx, s, c)
 		}
@@ -144,8 +144,12 @@ func (n *networkSession) fromReused(ctx context.Context, s *bitswapSession,
 		late = true
 		own, ownErr = n.fromOwn(ctx, c)
 	})
+	began := time.Now()
 	block, err := s.GetBlock(ctx, c)
 	stop()
+	if err == nil || late {
+		n.x.idleSessions.noteReuse(s, time.Since(began))
+	}
 	if err == nil && !late {
 		n.x.idleSessions.put(s)
 		return block, nil
@@ -221,6 +225,9 @@ func (n *networkSession) revive(ctx context.Context, c cid.Cid) {
 func (n *networkSession) noteSupply() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.suppliedAt.IsZero() && n.bitswap != nil {
+		n.bitswap.firstBlock = time.Since(n.bitswap.opened)
+	}
 	n.suppliedAt = time.Now()
 }
 

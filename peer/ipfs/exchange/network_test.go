@@ -145,6 +145,26 @@ func TestOnlySuccessfulSessionsAreReused(t *testing.T) {
 	})
 }
 
+// Reuse costs time and a search for providers if the next block is elsewhere.
+func TestReuseIsRareWhileItIsSlower(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var pool sessionPool
+		reuses := func(took time.Duration) (n int) {
+			for range 1000 {
+				pool.put(&bitswapSession{close: func() {}, opened: time.Now(), firstBlock: latency})
+				if s := pool.get(); s != nil {
+					n++
+					pool.noteReuse(s, took)
+				}
+			}
+			return n
+		}
+		if slower, faster := reuses(2*latency), reuses(latency/2); slower > 50 || faster < 800 {
+			t.Errorf("%d reuses while they are slower, and then %d while they are faster", slower, faster)
+		}
+	})
+}
+
 // A session in the pool does not lead a fetch from members into the wider network.
 func TestMembersOnlyReusesNoSession(t *testing.T) {
 	forEachWay(t, func(t *testing.T, fetch func(context.Context, exchange.Fetcher, cid.Cid) error) {

@@ -19,10 +19,11 @@ type Options struct {
 // callOptions travel in a context, because boxo's block service is between a caller and the
 // exchange.
 type callOptions struct {
-	onStored         func([]blocks.Block) // may be nil
-	scratch          *scratch             // see WithPooledBuffer; may be nil
-	downloader       Downloader           // may be nil
-	bulk, noGateways bool
+	onStored   func([]blocks.Block) // may be nil
+	scratch    *scratch             // see WithPooledBuffer; may be nil
+	downloader Downloader           // may be nil
+
+	bulk, noGateways, noReuse bool
 }
 
 func optionsOf(ctx context.Context) callOptions { return callopts.Of[callOptions](ctx) }
@@ -35,6 +36,12 @@ func Bulk(ctx context.Context) context.Context {
 // WithoutGateways marks a context whose blocks are not requested from other gateways.
 func WithoutGateways(ctx context.Context) context.Context {
 	return callopts.With(ctx, func(o *callOptions) { o.noGateways = true })
+}
+
+// WithoutReuse marks a fetch whose provider is about to connect. A used session of bitswap first
+// asks its earlier providers, and a new connection gets only the wants that are being broadcast.
+func WithoutReuse(ctx context.Context) context.Context {
+	return callopts.With(ctx, func(o *callOptions) { o.noReuse = true })
 }
 
 // OnStored returns a context that calls f with all blocks that are stored with it. f must not
