@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	block "github.com/ipfs/go-block-format"
@@ -15,7 +16,7 @@ import (
 )
 
 const (
-	// lookupAfter is how long a shared fetch waits for a block before it looks up its root.
+	// lookupAfter is how long a shared fetch waits for its first download before it looks up its root.
 	lookupAfter = 500 * time.Millisecond
 	// The limits of those lookups: how many run at once, and the time and the results of each.
 	maxLookups    = 8
@@ -45,23 +46,28 @@ func (g sharedGetter) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	return g.NodeGetter.Get(ctx, c)
 }
 
-// withRootLookup returns a downloader that dials the providers of a root once a block is late. Many
-// nodes announce only roots, and a holder that got the root from a member has not looked for them.
-// The lookup ends with ctx, and is one of the helpers.
+// withRootLookup returns a downloader that dials the providers of a root if the first download is
+// late. Many nodes announce only roots, and a holder that got the root from a member has not looked
+// for them. The lookup ends with ctx, and is one of the helpers.
 func (p *LocalPins) withRootLookup(ctx context.Context, helpers *sync.WaitGroup, root cid.Cid,
 	get exchange.Downloader) exchange.Downloader {
 	var started sync.Once
-	late := make(chan struct{}, 1)
+	var downloaded atomic.Bool
 	lookUp := func() {
-		select {
-		case <-late:
+		if syncs.Sleep(ctx, lookupAfter) && !downloaded.Load() {
 			p.dialProviders(ctx, root)
-		case <-ctx.Done():
 		}
 	}
 	return func(ctx context.Context, c cid.Cid, from exchange.Sources) (block.Block, error) {
-		started.Do(func() { helpers.Go(lookUp) })
-		defer time.AfterFunc(lookupAfter, func() { syncs.Notify(late) }).Stop()
+		outside := from.Outside
+		from.Outside = func(ctx context.Context, c cid.Cid) (block.Block, error) {
+			started.Do(func() { helpers.Go(lookUp) })
+			b, err := outside(ctx, c)
+			if err == nil {
+				downloaded.Store(true)
+			}
+			return b, err
+		}
 		return get(ctx, c, from)
 	}
 }

@@ -120,14 +120,15 @@ func (d *distantNode) pin(t *testing.T, c *Cluster, way pinWay) (times float64) 
 	return times
 }
 
-// expectSentOnce retries with new content, because holders on an overloaded machine seem stalled.
+// expectSentOnce retries with new content, because holders on an overloaded machine seem stalled,
+// and are then skipped for half a minute. Each holder may download the root.
 func (d *distantNode) expectSentOnce(t *testing.T, c *Cluster, way pinWay) {
-	for range 4 {
-		if d.pin(t, c, way) <= 1.05 {
-			return
+	Eventually(t, 2*time.Minute, func() error {
+		if times := d.pin(t, c, way); times > 1.1 {
+			return fmt.Errorf("%s: the outside node sends the content %.2f times", way.name, times)
 		}
-	}
-	t.Errorf("%s: the outside node sends the content more than once", way.name)
+		return nil
+	})
 }
 
 // An outside node sends the content of a pin once, however it is pinned.
@@ -152,6 +153,31 @@ func TestHoldersDownloadOnce(t *testing.T) {
 		}},
 	} {
 		node.expectSentOnce(t, c, way)
+	}
+}
+
+// Bitswap asks a node with a public address only for the blocks that are wanted when it connects,
+// until it has supplied one. Each holder must get that far, or the pin would depend on one of them.
+func TestEachHolderReachesAPublicOrigin(t *testing.T) {
+	if !testkit.FaultMode() {
+		t.Skip("runs in make fault")
+	}
+	t.Parallel()
+	c := Start(t, "--config", settingsFile(t, "api: {dial_networks: [127.0.0.0/8]}\n"+
+		"ipfs: {Internal: {Bitswap: {BroadcastControl: {LocalPeers: true, PeeredPeers: true}}}}\n"))
+	for round := range uint64(3) { // the later ones find a used session of bitswap
+		d := newDistantNode(t)
+		d.leaves = round << 32
+		d.pin(t, c, pinWay{"by its origin", 1, 300, 3, postPin("?origins=" + d.address)})
+		served := 0
+		for _, node := range d.node.PeerHost.Network().Peers() {
+			if d.node.Bitswap.LedgerForPeer(node).Sent > 0 {
+				served++
+			}
+		}
+		if served != len(c.Peers) {
+			t.Errorf("round %d: the origin has served %d holders", round, served)
+		}
 	}
 }
 

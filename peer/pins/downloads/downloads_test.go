@@ -20,6 +20,7 @@ import (
 	dssync "github.com/ipfs/go-datastore/sync"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/singleflight"
 	"golang.org/x/time/rate"
 
 	"github.com/underlay/underlay/internal/syncs"
@@ -42,6 +43,7 @@ type line struct {
 	pace    *rate.Limiter
 	cut     bool
 	sent    atomic.Int64
+	wants   singleflight.Group // bitswap merges the wants for one block
 }
 
 func (l *line) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
@@ -49,9 +51,14 @@ func (l *line) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	l.sent.Add(1)
-	if !syncs.Sleep(ctx, l.pace.Reserve().Delay()+50*time.Millisecond) {
+	_, err, _ := l.wants.Do(c.KeyString(), func() (any, error) {
+		l.sent.Add(1)
+		transfer := time.Duration(float64(time.Second) / float64(l.pace.Limit()))
+		syncs.Sleep(ctx, l.pace.Reserve().Delay()+transfer+30*time.Millisecond)
 		return nil, ctx.Err()
+	})
+	if err != nil {
+		return nil, err
 	}
 	return l.content[c], nil
 }
@@ -112,9 +119,11 @@ func newCluster(t *testing.T, size int) *cluster {
 
 // fetch stores all blocks on a holder, as pins of pinSize blocks.
 func (c *cluster) fetch(ctx context.Context, h *holder, pinSize int) error {
-	g, ctx := errgroup.WithContext(exchange.Bulk(ctx))
+	var g errgroup.Group
 	g.SetLimit(window)
 	for part := range slices.Chunk(c.blocks, pinSize) {
+		ctx, cancel := context.WithCancel(exchange.Bulk(ctx))
+		defer cancel()
 		f, session := h.NewFetch(c.pin), h.exchange.NewSession(ctx)
 		for _, b := range part {
 			g.Go(func() error {
@@ -124,6 +133,7 @@ func (c *cluster) fetch(ctx context.Context, h *holder, pinSize int) error {
 					return err
 				}
 				if h.full {
+					cancel()
 					return syscall.ENOSPC
 				}
 				return h.store.Put(ctx, got)
@@ -191,7 +201,7 @@ func TestHoldersShareDownloads(t *testing.T) {
 			}
 		}, 1, blockCount * time.Second},
 		{"busy", 3, func(c *cluster) { c.first.busy = true }, 1, 0},
-		{"full", 3, func(c *cluster) { c.first.full = true }, 1.2, 0},
+		{"full", 3, func(c *cluster) { c.first.full = true }, 2, time.Second},
 		{"earlier release", 3, func(c *cluster) { _ = c.first.Close() }, 2, 0},
 		{"dead", 3, func(c *cluster) { time.AfterFunc(soon, func() { _ = c.first.host.Close() }) }, 2, 0},
 		{"frozen", 3, func(c *cluster) {
@@ -224,6 +234,17 @@ func TestAllLinesAreUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if took, _ := newCluster(t, 3).run(t, blockCount); took > aloneTime*3/4 {
 			t.Errorf("three holders need %s, and one needs %s", took, aloneTime)
+		}
+	})
+}
+
+// A holder on a slow line makes progress, but does not set the pace of the others.
+func TestSlowHolderIsOvertaken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.first.line.pace.SetLimit(1)
+		if took, _ := c.run(t, blockCount); took > aloneTime+4*stallTime {
+			t.Errorf("a fast holder needs %s, and alone %s", took, aloneTime)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package downloads
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -21,8 +22,10 @@ import (
 const (
 	// callTimeout bounds one request to a holder.
 	callTimeout = replyAfter + stallTime
-	// maxFollow bounds the wait for one block. It is well below the stall timeout of a fetch.
-	maxFollow = 20 * time.Second
+	// A holder waits for one block followFactor times as long as for its own downloads, but
+	// at most for maxFollow, which is well below the stall timeout of a fetch.
+	followFactor = 20
+	maxFollow    = 20 * time.Second
 	// maxChecks bounds the blocks that wait in memory for skipStalled.
 	maxChecks = 16
 	// maxHeadStart bounds the pause of giveHeadStart.
@@ -38,7 +41,7 @@ type Fetch struct {
 	everywhere  bool
 	listMembers sync.Once
 	holders     []peer.ID
-	latency     atomic.Int64 // a time.Duration: of the latest download
+	latency     atomic.Int64 // a time.Duration: of the slowest recent download
 
 	mu     sync.Mutex
 	wanted map[cid.Cid]bool // nil until a block is missing
@@ -50,7 +53,7 @@ func (f *Fetch) Get(ctx context.Context, c cid.Cid, from exchange.Sources) (bloc
 	others := f.others(ctx)
 	f.giveHeadStart(ctx, c, others)
 	w := f.addWant(c)
-	outcome := f.co.await(ctx, others, request{c, w.clock})
+	first, outcome := f.await(ctx, others, request{c, w.clock})
 	if outcome != stateAbsent {
 		if block := from.Cluster(ctx, c); block != nil {
 			return block, nil
@@ -72,9 +75,9 @@ func (f *Fetch) Get(ctx context.Context, c cid.Cid, from exchange.Sources) (bloc
 		return nil, err
 	}
 	f.co.wants.noteArrival(w)
-	f.latency.Store(int64(time.Since(began)))
+	f.latency.Store(max(int64(time.Since(began)), f.latency.Load()/4*3))
 	if outcome == stateStalled && time.Since(began) < stallTime {
-		f.co.skipStalled(ctx, f.others(ctx), c)
+		f.skipStalled(ctx, first, c)
 	}
 	return block, nil
 }
@@ -91,7 +94,7 @@ func (f *Fetch) download(ctx context.Context, c cid.Cid,
 		if !syncs.Sleep(ctx, stallTime) {
 			return
 		}
-		for _, reply := range f.co.askAll(ctx, f.others(ctx), request{c, f.co.wants.nextClock()}) {
+		for _, reply := range f.askAll(ctx, f.others(ctx), request{c, f.co.wants.nextClock()}) {
 			if reply == stateStored {
 				cancel(errOvertaken)
 			}
@@ -143,26 +146,27 @@ func (f *Fetch) giveHeadStart(ctx context.Context, c cid.Cid, others []peer.ID) 
 	}
 }
 
-// await follows the earlier wants of the other holders. It returns stateStored or stateStalled as
-// soon as one holder does, and otherwise stateAbsent.
-func (co *Coordinator) await(ctx context.Context, others []peer.ID, r request) state {
-	for _, reply := range co.askAll(ctx, others, r) {
+// await follows the earlier wants of the other holders. It returns the first holder whose state is
+// stateStored or stateStalled, and otherwise stateAbsent.
+func (f *Fetch) await(ctx context.Context, others []peer.ID, r request) (peer.ID, state) {
+	for id, reply := range f.askAll(ctx, others, r) {
 		if reply == stateStored || reply == stateStalled {
-			return reply
+			return id, reply
 		}
 	}
-	return stateAbsent
+	return "", stateAbsent
 }
 
-// skipStalled skips the holders that are still stalled on a block that this peer has downloaded
-// but not stored. If any holder has the block, it may have come from there, which proves nothing.
-func (co *Coordinator) skipStalled(ctx context.Context, others []peer.ID, c cid.Cid) {
-	defer co.checks.Add(-1)
-	if co.checks.Add(1) > maxChecks {
+// skipStalled skips the holder that was followed in vain, after this peer has downloaded the block
+// but not stored it. If any holder has the block, it may have come from there, which proves
+// nothing.
+func (f *Fetch) skipStalled(ctx context.Context, followed peer.ID, c cid.Cid) {
+	defer f.co.checks.Add(-1)
+	if f.co.checks.Add(1) > maxChecks {
 		return
 	}
-	var stalled []peer.ID
-	for id, reply := range co.askAll(ctx, others, request{cid: c}) {
+	stalled := []peer.ID{followed}
+	for id, reply := range f.askAll(ctx, f.others(ctx), request{cid: c}) {
 		switch reply {
 		case stateStored:
 			return
@@ -171,12 +175,12 @@ func (co *Coordinator) skipStalled(ctx context.Context, others []peer.ID, c cid.
 		}
 	}
 	for _, id := range stalled {
-		co.beginSkip(id)
+		f.co.beginSkip(id)
 	}
 }
 
 // askAll asks holders side by side, and yields their final replies as they arrive.
-func (co *Coordinator) askAll(ctx context.Context, holders []peer.ID,
+func (f *Fetch) askAll(ctx context.Context, holders []peer.ID,
 	r request) iter.Seq2[peer.ID, state] {
 	type reply struct {
 		from  peer.ID
@@ -189,7 +193,7 @@ func (co *Coordinator) askAll(ctx context.Context, holders []peer.ID,
 		defer cancel()
 		replies := make(chan reply, len(holders))
 		for _, id := range holders {
-			calls.Go(func() { replies <- reply{id, co.ask(ctx, id, r)} })
+			calls.Go(func() { replies <- reply{id, f.ask(ctx, id, r)} })
 		}
 		for range holders {
 			if next := <-replies; !yield(next.from, next.state) {
@@ -199,21 +203,33 @@ func (co *Coordinator) askAll(ctx context.Context, holders []peer.ID,
 	}
 }
 
-// ask repeats a request while its reply is statePending. It skips a holder that fails, as one
+// followTimeout returns how long this fetch waits for a download of another holder.
+func (f *Fetch) followTimeout() time.Duration {
+	own := cmp.Or(time.Duration(f.latency.Load()), maxFollow)
+	return min(max(followFactor*own, stallTime), maxFollow)
+}
+
+// ask repeats a request while the holder wants the block. It skips a holder that fails, as one
 // without this protocol does.
-func (co *Coordinator) ask(ctx context.Context, id peer.ID, r request) state {
+func (f *Fetch) ask(ctx context.Context, id peer.ID, r request) state {
+	downloadingSince := time.Now()
 	for began := time.Now(); time.Since(began) < maxFollow; {
 		timed, cancel := context.WithTimeout(ctx, callTimeout)
-		reply, err := co.follow.Call(timed, id, r)
+		reply, err := f.co.follow.Call(timed, id, r)
 		cancel()
 		if err != nil {
 			if ctx.Err() == nil {
-				co.beginSkip(id)
+				f.co.beginSkip(id)
 			}
 			return stateAbsent
 		}
-		if reply != statePending {
+		switch {
+		case reply == statePending:
+			downloadingSince = time.Now()
+		case reply != stateDownloading:
 			return reply
+		case time.Since(downloadingSince) > f.followTimeout():
+			return stateStalled
 		}
 	}
 	return stateStalled

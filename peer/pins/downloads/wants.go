@@ -112,6 +112,15 @@ func (ws *wants) isStalled(w *want) bool {
 	return true
 }
 
+func (ws *wants) pendingState(w *want) state {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	if w.began.IsZero() {
+		return statePending
+	}
+	return stateDownloading
+}
+
 // before returns this peer's want if it goes before a holder's request, or nil.
 func (ws *wants) before(from peer.ID, r request) *want {
 	ws.mu.Lock()
@@ -136,7 +145,7 @@ func (ws *wants) serve(ctx context.Context, from peer.ID, r request) (state, err
 		select {
 		case <-w.ended:
 		case <-time.After(replyAfter):
-			reply = statePending
+			reply = ws.pendingState(w)
 		case <-ctx.Done():
 			return 0, ctx.Err()
 		}

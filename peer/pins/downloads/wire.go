@@ -24,10 +24,11 @@ type request struct {
 type state uint64
 
 const (
-	stateAbsent  state = 0 // the holder has neither the block nor an earlier want
-	stateStored  state = 1 // the holder has the block
-	statePending state = 2 // the holder still wants the block, so the caller asks again
-	stateStalled state = 3 // the holder's download has stalled
+	stateAbsent      state = 0 // the holder has neither the block nor an earlier want
+	stateStored      state = 1 // the holder has the block
+	statePending     state = 2 // the holder still wants the block, so the caller asks again
+	stateStalled     state = 3 // the holder's download has stalled
+	stateDownloading state = 4 // like statePending, but the holder follows nobody
 )
 
 func requestCodec() streamrpc.Codec[request] {

@@ -192,7 +192,13 @@ func (a *attempt) fetchRoot(ctx context.Context, pin clusterapi.Pin) (found bool
 		}
 		return ipfs.GiveUpWhenStalled(idle)
 	}
-	err = a.fetch(ctx, root, ipfs.FetchOptions{Progress: progress, Watch: watch})
+	o := ipfs.FetchOptions{Progress: progress, Watch: watch}
+	// The search for a root also finds the nodes for the blocks below it, and bitswap asks an origin
+	// only for the blocks that are wanted when it connects. Each holder needs both for itself.
+	if single := pin.MaxDepth == 0 || pin.Cid.Type() == cid.Raw; single && len(pin.Origins) == 0 {
+		o.Sharing = a.sharing(pin)
+	}
+	err = a.pins.FetchOnto(ctx, root, o)
 	a.traceFetch(a.cid, began, err)
 	<-a.parked
 	if err != nil {
@@ -216,7 +222,7 @@ func (a *attempt) fetchRest(ctx context.Context, pin clusterapi.Pin) (err error)
 	}
 	progress := a.setStatus(a.cid, clusterapi.TrackerStatusPinning)
 	began := time.Now()
-	err = a.fetch(blocks.AsCopies(ctx), pin, ipfs.FetchOptions{
+	err = a.pins.FetchOnto(blocks.AsCopies(ctx), pin, ipfs.FetchOptions{Sharing: a.sharing(pin),
 		Base: a.base, Progress: progress, OnMissing: func() { a.markIncomplete(a.cid) },
 		Watch: func(idle time.Duration) error { return a.watch(ctx, idle) }})
 	a.traceFetch(a.cid, began, err)
@@ -227,12 +233,13 @@ func (a *attempt) fetchRest(ctx context.Context, pin clusterapi.Pin) (err error)
 	return err
 }
 
-// fetch fetches a pin together with its other holders.
-func (a *attempt) fetch(ctx context.Context, pin clusterapi.Pin, o ipfs.FetchOptions) error {
-	if a.share != nil {
-		o.Sharing = a.share(pin)
+// sharing returns nil if this peer downloads a pin alone. While no fetch can be parked, a short
+// wait for another holder would end the attempt.
+func (a *attempt) sharing(pin clusterapi.Pin) ipfs.Sharing {
+	if a.share == nil || len(a.parked) == cap(a.parked) {
+		return nil
 	}
-	return a.pins.FetchOnto(ctx, pin, o)
+	return a.share(pin)
 }
 
 // stillWanted returns errUnwanted when the pinset no longer wants the pin on this peer.
