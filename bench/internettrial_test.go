@@ -65,6 +65,12 @@ func (t *trial) warmUp() {
 	if len(t.fetcher.hosts) > 1 {
 		testkit.Must(t.b, t.fetcher.pin(0, block))
 		t.awaitHolders(block)
+		for _, h := range t.fetcher.hosts { // a new member first knows only the leader
+			testkit.Eventually(t.b, settleLimit, "the members are connected", func() bool {
+				return bytes.Contains(t.body(t.fetcher.client.Get(h.api+"/metrics")),
+					[]byte(`underlay_members{state="unreachable"} 0`))
+			})
+		}
 	}
 	syscall.Sync()
 }
