@@ -47,3 +47,20 @@ func Backoff(least, most time.Duration, earlierFailures int) time.Duration {
 	}
 	return min(delay, most)
 }
+
+// RunAfter runs f after a delay, and needs no goroutine until then. stop cancels f and waits for
+// it.
+func RunAfter(ctx context.Context, delay time.Duration, f func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	timer := time.AfterFunc(delay, func() {
+		defer close(done)
+		f(ctx)
+	})
+	return func() {
+		cancel()
+		if !timer.Stop() {
+			<-done
+		}
+	}
+}

@@ -33,6 +33,12 @@ type countedFetch struct {
 // visit gets a block, and returns its links and its size. The ticket may be nil.
 func (f *countedFetch) visit(ctx context.Context, c cid.Cid,
 	ticket *readahead.Ticket) ([]*ipld.Link, int, error) {
+	if ticket != nil && f.isMissing(ctx, c) {
+		links, size, err := f.read(ticket.Context(ctx), c)
+		if !errors.Is(err, readahead.ErrDropped) {
+			return links, size, err
+		}
+	}
 	if c.Type() == cid.Raw || f.store.IsLeaf(c) {
 		if size, err := f.store.Stored(c.Hash()); err == nil {
 			f.count(size)
@@ -41,12 +47,6 @@ func (f *countedFetch) visit(ctx context.Context, c cid.Cid,
 	}
 	if !f.missed.Load() && f.isMissing(ctx, c) && !f.missed.Swap(true) && f.onMissing != nil {
 		f.onMissing()
-	}
-	if ticket != nil && f.isMissing(ctx, c) {
-		links, size, err := f.read(ticket.Context(ctx), c)
-		if !errors.Is(err, readahead.ErrDropped) {
-			return links, size, err
-		}
 	}
 	if err := syncs.Send(ctx, f.workers, struct{}{}); err != nil {
 		return nil, 0, err

@@ -29,7 +29,7 @@ type Sharing interface {
 	// Get is an exchange.Downloader.
 	Get(context.Context, cid.Cid, exchange.Sources) (block.Block, error)
 	// Done is called when any block of the fetch is stored, or has failed.
-	Done(cid.Cid)
+	Done(c cid.Cid, stored bool)
 }
 
 // sharedGetter calls Sharing.Done after each block.
@@ -40,10 +40,11 @@ type sharedGetter struct {
 
 // Get implements ipld.NodeGetter.
 func (g sharedGetter) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
+	node, err := g.NodeGetter.Get(ctx, c)
 	if g.sharing != nil {
-		defer g.sharing.Done(c)
+		g.sharing.Done(c, err == nil)
 	}
-	return g.NodeGetter.Get(ctx, c)
+	return node, err
 }
 
 // withRootLookup returns a downloader that dials the providers of a root if the first download is

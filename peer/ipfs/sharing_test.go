@@ -37,7 +37,7 @@ func (soleHolder) Get(ctx context.Context, c cid.Cid, from exchange.Sources) (bl
 	return from.Outside(ctx, c)
 }
 
-func (s soleHolder) Done(c cid.Cid) { s.done(c) }
+func (s soleHolder) Done(c cid.Cid, _ bool) { s.done(c) }
 
 // A holder got the root from a member that has died since, and the source announces only that root.
 func TestSharedFetchFindsTheProviderOfItsRoot(t *testing.T) {

@@ -139,7 +139,7 @@ func (n *networkSession) fromReused(ctx context.Context, s *bitswapSession,
 		own    blocks.Block
 		ownErr error
 	)
-	stop := runAfter(ctx, reuseTimeout, func(ctx context.Context) {
+	stop := syncs.RunAfter(ctx, reuseTimeout, func(ctx context.Context) {
 		defer cancel()
 		late = true
 		own, ownErr = n.fromOwn(ctx, c)
@@ -172,7 +172,7 @@ func (n *networkSession) fromOwn(ctx context.Context, c cid.Cid) (blocks.Block, 
 		return nil, err
 	}
 	defer release()
-	defer runAfter(ctx, sessionStallTime, func(ctx context.Context) { n.revive(ctx, c) })()
+	defer syncs.RunAfter(ctx, sessionStallTime, func(ctx context.Context) { n.revive(ctx, c) })()
 	block, err := fetcher.GetBlock(ctx, c)
 	if err == nil {
 		n.noteSupply()
@@ -236,21 +236,4 @@ func (n *networkSession) isSilent() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return time.Since(n.suppliedAt) >= sessionStallTime
-}
-
-// runAfter runs f after a delay, and needs no goroutine until then. stop cancels f and waits for
-// it.
-func runAfter(ctx context.Context, delay time.Duration, f func(context.Context)) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	timer := time.AfterFunc(delay, func() {
-		defer close(done)
-		f(ctx)
-	})
-	return func() {
-		cancel()
-		if !timer.Stop() {
-			<-done
-		}
-	}
 }

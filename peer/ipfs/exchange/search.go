@@ -28,7 +28,7 @@ func (s *session) search(ctx context.Context, c cid.Cid) (block blocks.Block, er
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var late blocks.Block
-	stopRetries := runAfter(ctx, firstPause, func(ctx context.Context) {
+	stopRetries := syncs.RunAfter(ctx, firstPause, func(ctx context.Context) {
 		var revivals sync.WaitGroup
 		defer revivals.Wait()
 		defer cancel()

@@ -126,8 +126,8 @@ func (c *cluster) fetch(ctx context.Context, h *holder, pinSize int) error {
 		defer cancel()
 		f, session := h.NewFetch(c.pin), h.exchange.NewSession(ctx)
 		for _, b := range part {
-			g.Go(func() error {
-				defer f.Done(b.Cid())
+			g.Go(func() (err error) {
+				defer func() { f.Done(b.Cid(), err == nil) }()
 				got, err := session.GetBlock(exchange.WithDownloader(ctx, f.Get), b.Cid())
 				if err != nil {
 					return err

@@ -86,14 +86,9 @@ func (f *Fetch) Get(ctx context.Context, c cid.Cid, from exchange.Sources) (bloc
 // it then follows them too, and fails with errOvertaken if one of them is faster.
 func (f *Fetch) download(ctx context.Context, c cid.Cid,
 	from exchange.Sources) (blocks.Block, error) {
-	var following sync.WaitGroup
-	defer following.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	following.Go(func() {
-		if !syncs.Sleep(ctx, stallTime) {
-			return
-		}
+	stop := syncs.RunAfter(ctx, stallTime, func(ctx context.Context) {
 		for _, reply := range f.askAll(ctx, f.others(ctx), request{c, f.co.wants.nextClock()}) {
 			if reply == stateStored {
 				cancel(errOvertaken)
@@ -101,6 +96,7 @@ func (f *Fetch) download(ctx context.Context, c cid.Cid,
 		}
 	})
 	block, err := from.Outside(ctx, c)
+	stop()
 	if err != nil && errors.Is(context.Cause(ctx), errOvertaken) {
 		return nil, errOvertaken
 	}
@@ -108,12 +104,12 @@ func (f *Fetch) download(ctx context.Context, c cid.Cid,
 }
 
 // Done wakes the followers of a block. It does nothing unless Get was called for that block.
-func (f *Fetch) Done(c cid.Cid) {
+func (f *Fetch) Done(c cid.Cid, stored bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.wanted[c] {
 		delete(f.wanted, c)
-		f.co.wants.remove(c)
+		f.co.wants.remove(c, stored)
 	}
 }
 
@@ -147,10 +143,18 @@ func (f *Fetch) giveHeadStart(ctx context.Context, c cid.Cid, others []peer.ID) 
 }
 
 // await follows the earlier wants of the other holders. It returns the first holder whose state is
-// stateStored or stateStalled, and otherwise stateAbsent.
+// stateStored or stateStalled, and otherwise stateAbsent. The holder with the head start is asked
+// first, which usually saves the other requests.
 func (f *Fetch) await(ctx context.Context, others []peer.ID, r request) (peer.ID, state) {
-	for id, reply := range f.askAll(ctx, others, r) {
-		if reply == stateStored || reply == stateStalled {
+	if len(others) == 0 {
+		return "", stateAbsent
+	}
+	others = placement.Rank(r.cid.KeyString(), others)
+	if reply := f.ask(ctx, others[0], r); reply.endsFollowing() {
+		return others[0], reply
+	}
+	for id, reply := range f.askAll(ctx, others[1:], r) {
+		if reply.endsFollowing() {
 			return id, reply
 		}
 	}

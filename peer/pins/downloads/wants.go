@@ -17,10 +17,11 @@ const (
 	replyAfter = 500 * time.Millisecond
 )
 
-// want is this peer's need for a block. wants.mu guards its fields fetches and began.
+// want is this peer's need for a block. wants.mu guards the fields that change.
 type want struct {
 	clock   uint64
 	ended   chan struct{}
+	stored  bool      // final when ended is closed
 	fetches int       // several pins may contain the block
 	began   time.Time // of the download; zero: this peer is asking or following the others
 }
@@ -65,10 +66,11 @@ func (ws *wants) nextClock() uint64 {
 	return ws.clock + 1
 }
 
-func (ws *wants) remove(c cid.Cid) {
+func (ws *wants) remove(c cid.Cid, stored bool) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	w := ws.byCID[c]
+	w.stored = w.stored || stored
 	if w.fetches--; w.fetches == 0 {
 		delete(ws.byCID, c)
 		close(w.ended)
@@ -121,29 +123,32 @@ func (ws *wants) pendingState(w *want) state {
 	return stateDownloading
 }
 
-// before returns this peer's want if it goes before a holder's request, or nil.
-func (ws *wants) before(from peer.ID, r request) *want {
+// find returns this peer's want or nil, and whether it goes before a holder's request.
+func (ws *wants) find(from peer.ID, r request) (w *want, before bool) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	ws.clock = max(ws.clock, r.clock)
-	w := ws.byCID[r.cid]
-	if w == nil || !w.began.IsZero() || w.clock < r.clock || w.clock == r.clock && ws.self < from {
-		return w
-	}
-	return nil
+	w = ws.byCID[r.cid]
+	return w, w != nil &&
+		(!w.began.IsZero() || w.clock < r.clock || w.clock == r.clock && ws.self < from)
 }
 
 // serve replies to another holder. It reads the store last, because a want ends after its block is
 // stored.
 func (ws *wants) serve(ctx context.Context, from peer.ID, r request) (state, error) {
 	reply := stateAbsent
-	switch w := ws.before(from, r); {
+	switch w, before := ws.find(from, r); {
 	case w == nil:
+	case !before:
+		return stateAbsent, nil
 	case ws.isStalled(w):
 		reply = stateStalled
 	case r.clock != 0:
 		select {
 		case <-w.ended:
+			if w.stored {
+				return stateStored, nil
+			}
 		case <-time.After(replyAfter):
 			reply = ws.pendingState(w)
 		case <-ctx.Done():

@@ -31,6 +31,8 @@ const (
 	stateDownloading state = 4 // like statePending, but the holder follows nobody
 )
 
+func (s state) endsFollowing() bool { return s == stateStored || s == stateStalled }
+
 func requestCodec() streamrpc.Codec[request] {
 	return streamrpc.Codec[request]{
 		Append: func(to []byte, r request) []byte {
