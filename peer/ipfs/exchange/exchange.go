@@ -25,6 +25,7 @@ type Exchange struct {
 	sessionLimiter *tokenBucket // limits new sessions in the wider network
 	wantLimiter    *wantLimiter
 	idleSessions   *sessionPool
+	orphans        *orphanSweeper
 	blocks         blockstore.Blockstore
 	server         *server
 	sync           func(context.Context) error // see Options.SyncBlocks
@@ -39,7 +40,8 @@ func New(h host.Host, store blockstore.Blockstore, bitswap exchange.Interface,
 	x := &Exchange{bitswap: bitswap, blocks: store, sync: o.SyncBlocks,
 		members:        &members{host: h, known: make(map[peer.ID]member), reuseBuffers: o.ReuseBuffers},
 		sessionLimiter: newTokenBucket(sessionRate, sessionBurst),
-		wantLimiter:    newWantLimiter(), idleSessions: new(sessionPool)}
+		wantLimiter:    newWantLimiter(), idleSessions: new(sessionPool),
+		orphans: newOrphanSweeper(bitswap)}
 	x.gateways.Store(&gatewayList{replaced: make(chan struct{})})
 	x.server = newServer(store, x.Admitted, x.storeOffers)
 	x.server.listen(h)
@@ -67,6 +69,7 @@ func (x *Exchange) Close() error {
 	x.host.RemoveStreamHandler(offerProtocol)
 	x.members.close()
 	x.server.close()
+	x.orphans.close()
 	for _, g := range x.gateways.Load().all {
 		g.client.CloseIdleConnections()
 	}

@@ -22,6 +22,7 @@ const (
 
 // search returns a block from outside the cluster, or from a member if that is sooner.
 func (s *session) search(ctx context.Context, c cid.Cid) (block blocks.Block, err error) {
+	defer s.orphans.track(c)()
 	network := s.network()
 	network.beginSearch()
 	defer func() { network.endSearch(err == nil) }()
@@ -54,6 +55,7 @@ func (s *session) search(ctx context.Context, c cid.Cid) (block blocks.Block, er
 // wider network for all blocks in one call. With gateways it does so only after a pause without a
 // block, because missing blocks may then fill the window of allFromOutside.
 func (s *session) searchAll(ctx context.Context, cids []cid.Cid, out chan<- blocks.Block) {
+	defer s.orphans.track(cids...)()
 	network, missing := s.network(), slices.Clone(cids)
 	network.beginSearch()
 	defer func() { network.endSearch(len(missing) == 0) }()
