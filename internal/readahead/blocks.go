@@ -75,14 +75,19 @@ func (x joiningExchange) NewSession(ctx context.Context) exchange.Fetcher {
 // GetBlock implements exchange.Fetcher.
 func (x joiningExchange) GetBlock(ctx context.Context, c cid.Cid) (blocks.Block, error) {
 	r := optionsOf(ctx).reader
-	if f := r.fetchOf(c); f != nil && f.await(ctx) {
+	f := r.fetchOf(c)
+	if f == nil {
+		return x.fetcher.GetBlock(ctx, c)
+	}
+	if f.await(ctx) {
 		b, err := x.store.Get(ctx, c)
 		if !ipld.IsNotFound(err) {
 			return b, err
 		}
 		r.stop() // the store is full, so each block would be fetched twice
 	}
-	return x.fetcher.GetBlock(ctx, c)
+	// A session of bitswap can lose a want that is repeated at once, so this one gets its own.
+	return x.Interface.GetBlock(ctx, c)
 }
 
 // maxJoins bounds the started blocks that one call waits for, and may have to fetch again.

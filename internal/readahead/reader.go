@@ -82,15 +82,18 @@ func (r *Reader) Add(roots ...Link) {
 // Close cancels the fetches and waits for them. Later reads fetch their own blocks.
 func (r *Reader) Close() {
 	r.stop()
+	r.mu.Lock()
+	r.cancelFetches()
+	r.mu.Unlock()
 	r.running.Wait()
 }
 
+// stop keeps further fetches from starting.
 func (r *Reader) stop() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.stopped = true
 	r.plan.clear()
-	r.cancelFetches()
 }
 
 // NoteRead records the read of a block. Only a caller with a cache of its own needs to call it.

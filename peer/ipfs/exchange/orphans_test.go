@@ -32,9 +32,9 @@ func TestCancelledFetchesLeaveNoWants(t *testing.T) {
 	for round := range slices.Chunk(list[1:], width) {
 		provider.put(t, round[0], round[width/2])
 		session := client.NewSession(t.Context())
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		_, err := session.GetBlock(ctx, round[0].Cid())
+		_, err := session.GetBlock(t.Context(), round[0].Cid())
 		testkit.Must(t, err)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // the session may drop the provider
 		var calls sync.WaitGroup
 		for _, b := range round[1:] {
 			calls.Go(func() { _, _ = session.GetBlock(ctx, b.Cid()); cancel() })
