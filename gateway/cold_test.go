@@ -57,7 +57,8 @@ func TestRoundTripsOfColdResponses(t *testing.T) {
 		got, want := ask(t, "GET", cold.url+path+c.query), ask(t, "GET", warm.url+path+c.query)
 		if got.StatusCode != http.StatusOK || len(got.body) != len(want.body) ||
 			strings.Contains(c.query, "car") && !bytes.Equal(got.body, want.body) { // others have times
-			t.Errorf("%s: %s with %d bytes, want the %d of a holder", c.name, got.Status, len(got.body), len(want.body))
+			t.Errorf("%s: %s with %d bytes, want the %d of a holder",
+				c.name, got.Status, len(got.body), len(want.body))
 		}
 		const budget = 16
 		counts := provider.Take()

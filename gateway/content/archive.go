@@ -60,7 +60,8 @@ func (cr *contentRequest) archiveScope(p resolvedPath) readahead.Scope {
 	if cr.format != "car" {
 		return readahead.Files(p.subpath, func(path []string) bool { return cr.deniedForm(path) == "" })
 	}
-	if scope := cr.query.Get("dag-scope"); scope == "all" || scope == "" && !cr.query.Has("entity-bytes") {
+	scope := cr.query.Get("dag-scope")
+	if scope == "all" || scope == "" && !cr.query.Has("entity-bytes") {
 		return readahead.All
 	}
 	part, _ := boxo.NewDagByteRange(cr.query.Get("entity-bytes")) // boxo refuses a wrong one

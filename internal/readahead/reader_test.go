@@ -216,7 +216,8 @@ func TestEachMissingBlockIsFetchedOnce(t *testing.T) {
 			}))
 			roundTrips := time.Since(began) / roundTrip
 			if blocks := r.settle(); blocks != missing || roundTrips > 40 {
-				t.Errorf("seed %d: %d blocks in %d round trips, want %d in at most 40", seed, blocks, roundTrips, missing)
+				t.Errorf("seed %d: %d blocks in %d round trips, want %d in at most 40",
+					seed, blocks, roundTrips, missing)
 			}
 		})
 	}

@@ -44,7 +44,8 @@ func TestRoundTripsOfAFetch(t *testing.T) {
 		got := provider.Take()
 		t.Logf("%s: %+v", c.name, got)
 		if got.Blocks != c.blocks || got.RoundTrips > c.roundTrips || got.Widest > c.widest {
-			t.Errorf("%s: want %d blocks in at most %d round trips of at most %d", c.name, c.blocks, c.roundTrips, c.widest)
+			t.Errorf("%s: want %d blocks in at most %d round trips of at most %d",
+				c.name, c.blocks, c.roundTrips, c.widest)
 		}
 	}
 }
@@ -76,7 +77,8 @@ func TestFalseSizesDoNotFillTheMemory(t *testing.T) {
 		done <- pins.FetchOnto(t.Context(), pinOf(root, clusterapi.PinModeRecursive),
 			FetchOptions{Progress: progress})
 	}()
-	testkit.Eventually(t, time.Minute, "the blocks arrive", func() bool { return store.waiting.Load() >= budget })
+	testkit.Eventually(t, time.Minute, "the blocks arrive",
+		func() bool { return store.waiting.Load() >= budget })
 	_, err := provider.GetBlock(t.Context(), root.Cid()) // returns when the fetch is idle
 	testkit.Must(t, err)
 	if got := store.waiting.Load(); got > budget {

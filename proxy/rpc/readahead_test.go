@@ -47,7 +47,8 @@ func TestRoundTripsOfColdCommands(t *testing.T) {
 		cold, warm := proxytest.Do(t, http.MethodPost, url, nil),
 			proxytest.Do(t, http.MethodPost, url, nil)
 		if cold.StatusCode != http.StatusOK || len(cold.Text) != len(warm.Text) {
-			t.Errorf("%s: status %d with %d bytes, and then %d", c.command, cold.StatusCode, len(cold.Text), len(warm.Text))
+			t.Errorf("%s: status %d with %d bytes, and then %d",
+				c.command, cold.StatusCode, len(cold.Text), len(warm.Text))
 		}
 		const budget = 16
 		counts := provider.Take()

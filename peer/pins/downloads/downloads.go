@@ -1,7 +1,7 @@
 // Package downloads lets the holders of a pin download each block only once. Its nouns:
 //
 //   - A *download* gets one block from outside the cluster.
-//   - A *want* is a peer's need for a block that no member had. Wants are ordered by a logical clock.
+//   - A *want* is a peer's need for a block that no member had. A logical clock orders the wants.
 //   - A holder *follows* an earlier want: it waits, and then copies the block from that holder.
 //   - A download has *stalled* if neither it nor the downloads around it get their blocks.
 //

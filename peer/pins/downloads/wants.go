@@ -26,8 +26,8 @@ type want struct {
 	began   time.Time // of the download; zero: this peer is asking or following the others
 }
 
-// wants are this peer's wants. Of two holders that ask each other, exactly one has the earlier want,
-// as in the mutual exclusion of Ricart and Agrawala.
+// wants are this peer's wants. Of two holders that ask each other, exactly one has the earlier
+// want, as in the mutual exclusion of Ricart and Agrawala.
 type wants struct {
 	self   peer.ID
 	has    func(context.Context, cid.Cid) (bool, error)
