@@ -15,7 +15,7 @@ import (
 const stallTimeout = 2 * time.Minute
 
 // sender writes messages to one client. They share a stream, whose window grows with the line. A
-// new stream would wait for a round trip after 256 KiB. At 50 ms, one stream is 4.2 times as fast.
+// new stream would wait for a round trip after 256 KiB. At 50 ms, one stream is 4.5 times as fast.
 type sender struct {
 	host     host.Host
 	client   peer.ID

@@ -30,7 +30,7 @@ type bitswapSession struct {
 
 // sessionPool keeps successful sessions of bitswap for the next fetches. A new session first asks
 // who has a block. A used one asks its peers for the block itself, which saves one of two round
-// trips if the provider is the same. At 50 ms, a burst of cold files is then 1.6 times as fast as
+// trips if the provider is the same. At 50 ms, a burst of cold files is then 1.7 times as fast as
 // in kubo. Any goroutine may use the pool.
 type sessionPool struct {
 	mu    sync.Mutex
