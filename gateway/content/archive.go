@@ -49,9 +49,9 @@ func (cr *contentRequest) tagArchive() {
 	cr.tags.Write()
 }
 
-// readAhead makes the rest of the request read ahead below a path. The caller closes the reader.
-func (cr *contentRequest) readAhead(p resolvedPath, scope readahead.Scope) (r *readahead.Reader) {
-	cr.ctx, r = cr.o.ReadAhead.Start(cr.ctx, readahead.Link{Cid: p.cid(), Scope: scope})
+// readAhead makes the rest of the request read ahead in its archive. The caller closes the reader.
+func (cr *contentRequest) readAhead(p resolvedPath) (r *readahead.Reader) {
+	cr.ctx, r = cr.o.ReadAhead.Start(cr.ctx, readahead.Link{Cid: p.cid(), Scope: cr.archiveScope(p)})
 	return r
 }
 

@@ -157,7 +157,9 @@ func (cr *contentRequest) statEntries(entries []pages.Entry) bool {
 		if ctx.Err() != nil {
 			break
 		}
-		reading.Go(func() error { return request.Run(ctx, func() error { return cr.statEntry(ctx, e) }) })
+		reading.Go(func() error {
+			return request.Run(ctx, func() error { return cr.statEntry(ctx, e) })
+		})
 	}
 	return reading.Wait() == nil && ctx.Err() == nil
 }

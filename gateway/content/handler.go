@@ -212,7 +212,7 @@ func (cr *contentRequest) serve() error {
 		if cr.isArchiveOf(p) {
 			cr.tagArchive()
 			if err == nil && !p.inBlock && cr.r.Method == http.MethodGet {
-				defer cr.readAhead(p, cr.archiveScope(p)).Close()
+				defer cr.readAhead(p).Close()
 			}
 		}
 		return cr.serveWithBoxo()

@@ -214,7 +214,7 @@ func (cr *contentRequest) eachEntry(ctx context.Context, dir *hot.Node,
 	if dir.Fanout > 0 {
 		prefix = len(fmt.Sprintf("%X", dir.Fanout-1))
 	}
-	var shards []cid.Cid // the last one is next, so that the order is close to that of a read-ahead
+	var shards []cid.Cid // a stack, because the read-ahead works depth first
 	for links, seen := dir.Links.Links(), 0; ; {
 		earlier := len(shards)
 		for _, l := range links {

@@ -59,7 +59,7 @@ func (cr *contentRequest) zip(dir resolvedPath) error {
 		packer.Reset(w)
 		return packer, nil
 	})
-	ahead := cr.readAhead(dir, cr.archiveScope(dir))
+	ahead := cr.readAhead(dir)
 	defer ahead.Close()
 	err := cr.packAll(z, ahead, dir.Node, dir.subpath, "")
 	if err == nil {

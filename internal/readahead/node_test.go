@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/test/testkit/providertest"
 )
 
-// No scope fails on any block, and the links of valid dag-cbor are those that its decoder finds.
+// No scope fails on any block, and valid dag-cbor has the same links as in the decoder.
 func FuzzLinks(f *testing.F) {
 	content, leaf := providertest.NewContent(f), merkledag.NewRawNode(nil).Cid()
 	embedded, err := cbor.DumpObject(leaf)

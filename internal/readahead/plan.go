@@ -58,7 +58,8 @@ func (p *plan) insert(links []Link, after *step) {
 	}
 }
 
-// isCrowded reports whether more links would take the space of those that the reader needs first.
+// isCrowded reports whether more links would fill over half of the plan. The rest is reserved for
+// the next reads.
 func (p *plan) isCrowded(more int) bool { return len(p.steps)+more > maxPlanned/2 }
 
 // dropSkipped removes steps before the cursor from a crowded plan, such as repeated blocks.

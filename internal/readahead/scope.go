@@ -85,7 +85,7 @@ func Listing(n node) []Link {
 	})
 }
 
-// Files selects the files and directories at and below a path, except those that are not allowed.
+// Files selects the allowed files and directories at and below a path.
 func Files(path []string, allowed func(path []string) bool) Scope {
 	const maxDepth, maxName = 64, 255 // these bound the memory of a link
 	return func(n node) []Link {

@@ -17,7 +17,7 @@ import (
 )
 
 // replacesBitswapServer reports whether package bitswapserver takes the place of kubo's server. Two
-// settings have a meaning only for kubo's, so an operator who sets either keeps that one.
+// settings apply only to kubo's server, so it stays if either is set.
 func replacesBitswapServer(conf *kuboconfig.Config) bool {
 	tuning := cmp.Or(conf.Internal.Bitswap, &kuboconfig.InternalBitswap{})
 	return conf.Bitswap.ServerEnabled.WithDefault(kuboconfig.DefaultBitswapServerEnabled) &&

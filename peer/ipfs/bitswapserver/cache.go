@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/ipfs/boxo/blockstore"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -43,13 +45,11 @@ func (c *messageCache) appendPiece(ctx context.Context, buffer []byte, m *outgoi
 	offset int) ([]byte, error) {
 	encoded := c.get(m)
 	if encoded == nil {
-		select {
-		case c.encoders <- struct{}{}:
-			defer func() { <-c.encoders }()
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		err := syncs.Send(ctx, c.encoders, struct{}{})
+		if err != nil {
+			return nil, err
 		}
-		var err error
+		defer func() { <-c.encoders }()
 		if encoded, err = m.encode(ctx, c.store); err != nil {
 			return nil, err
 		}

@@ -5,6 +5,8 @@ import (
 
 	"github.com/ipfs/boxo/bitswap/message"
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
@@ -65,10 +67,7 @@ func (q *queue) add(r reply) bool {
 		q.order = append(q.order, r.cid)
 	}
 	q.replies[r.cid] = r
-	select {
-	case q.added <- struct{}{}:
-	default:
-	}
+	syncs.Notify(q.added)
 	return true
 }
 

@@ -91,6 +91,8 @@ func (l *link) usable() bool {
 	return !l.isSlow() && !l.inCooldown() && l.connected()
 }
 
+func (l *link) isBulk() bool { return l.idleTimeout == bulkIdleTimeout }
+
 func (l *link) connected() bool {
 	return l.host.Network().Connectedness(l.member) == network.Connected
 }
@@ -106,7 +108,7 @@ func (l *link) coolDown(conn network.Conn) { l.failed.Store(&failure{time.Now(),
 // packet stalls a congested line for many such gaps, so the timeouts of bulk fetches grow with
 // them. Otherwise the line would fill with replies to requests that were given up and repeated.
 func (l *link) noteGap(gap time.Duration) {
-	if l.idleTimeout == bulkIdleTimeout {
+	if l.isBulk() {
 		l.slack.Store(max(int64(min(16*gap, maxSlack)), l.slack.Load()/16*15))
 	}
 }
@@ -193,8 +195,7 @@ func (l *link) await(ctx context.Context, replies <-chan callResult,
 func (l *link) complete(q pendingCall, a reply, err error) {
 	l.inflight.Release(q.cost)
 	// Absent blocks count for bulk fetches, or a distant member would limit those from outside nodes.
-	isBulk := l.idleTimeout == bulkIdleTimeout
-	if a.kind == replyBlock || isBulk && q.kind == kindGet && err == nil {
+	if a.kind == replyBlock || l.isBulk() && q.kind == kindGet && err == nil {
 		l.size.Store((7*l.size.Load() + int64(len(a.data))) / 8)
 	}
 	q.result <- callResult{reply: a, from: l, err: err}

@@ -50,8 +50,12 @@ type Fetch struct {
 // Get returns a block that no member had. It follows another holder, or downloads the block. The
 // caller stores the block and then calls Done, also after an error.
 func (f *Fetch) Get(ctx context.Context, c cid.Cid, from exchange.Sources) (blocks.Block, error) {
-	others := f.others(ctx)
-	f.giveHeadStart(ctx, c, others)
+	self := f.co.o.Host.ID()
+	ranked := placement.Rank(c.KeyString(), append(f.others(ctx), self))
+	if ranked[0] != self {
+		f.giveHeadStart(ctx)
+	}
+	others := slices.DeleteFunc(ranked, func(id peer.ID) bool { return id == self })
 	w := f.addWant(c)
 	first, outcome := f.await(ctx, others, request{c, w.clock})
 	if outcome != stateAbsent {
@@ -132,24 +136,20 @@ func (f *Fetch) others(ctx context.Context) []peer.ID {
 	return f.co.usable(f.holders)
 }
 
-// giveHeadStart pauses for a part of a download's time, unless this holder ranks first for the
+// giveHeadStart pauses for a part of a download's time, in favour of the first holder of a
 // block. Otherwise the holder that is ahead would download everything, and an outside node limits
 // the bytes in flight for each connection. At 50 ms, 200 MiB take 5.7 s instead of 6.4.
-func (f *Fetch) giveHeadStart(ctx context.Context, c cid.Cid, others []peer.ID) {
-	self := f.co.o.Host.ID()
-	if placement.Rank(c.KeyString(), append(slices.Clip(others), self))[0] != self {
-		syncs.Sleep(ctx, min(time.Duration(f.latency.Load())/4, maxHeadStart))
-	}
+func (f *Fetch) giveHeadStart(ctx context.Context) {
+	syncs.Sleep(ctx, min(time.Duration(f.latency.Load())/4, maxHeadStart))
 }
 
 // await follows the earlier wants of the other holders. It returns the first holder whose state is
-// stateStored or stateStalled, and otherwise stateAbsent. The holder with the head start is asked
-// first, which usually saves the other requests.
+// stateStored or stateStalled, and otherwise stateAbsent. The holders are ranked. The first one is
+// asked alone, which usually saves the other requests.
 func (f *Fetch) await(ctx context.Context, others []peer.ID, r request) (peer.ID, state) {
 	if len(others) == 0 {
 		return "", stateAbsent
 	}
-	others = placement.Rank(r.cid.KeyString(), others)
 	if reply := f.ask(ctx, others[0], r); reply.endsFollowing() {
 		return others[0], reply
 	}
