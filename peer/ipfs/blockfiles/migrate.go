@@ -89,13 +89,13 @@ func (s *Migration) Remove(hash multihash.Multihash, packed func(multihash.Multi
 	}
 	s.blockMu.Lock()
 	defer s.blockMu.Unlock()
-	return errors.Join(s.from.Delete(context.Background(), dshelp.MultihashToDsKey(hash)),
-		packed(hash))
+	err := s.from.Delete(context.Background(), dshelp.MultihashToDsKey(hash))
+	return errors.Join(s.unlessFinished(err), packed(hash))
 }
 
 // Each calls f for the blocks that are not migrated yet, with their sizes.
 func (s *Migration) Each(ctx context.Context, f func(key datastore.Key, size int) error) error {
-	return s.from.Each(ctx, f)
+	return s.unlessFinished(s.from.Each(ctx, f))
 }
 
 // Usage returns the disk usage in bytes.
@@ -103,7 +103,17 @@ func (s *Migration) Usage(ctx context.Context) (uint64, error) {
 	if !s.Active() {
 		return 0, nil
 	}
-	return s.from.DiskUsage(ctx)
+	usage, err := s.from.DiskUsage(ctx)
+	return usage, s.unlessFinished(err)
+}
+
+// unlessFinished returns an error of the earlier store, or nil if the migration has emptied and
+// closed that store meanwhile.
+func (s *Migration) unlessFinished(err error) error {
+	if errors.Is(err, errClosed) && !s.Active() {
+		return nil
+	}
+	return err
 }
 
 // migrate stores all blocks in packs, after checking their hashes, and then removes the earlier

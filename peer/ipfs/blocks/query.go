@@ -48,7 +48,7 @@ func (s *Store) list(ctx context.Context, q query.Query, send func(query.Result)
 			}
 			return sendOne(key, size)
 		})
-		if err != nil && s.migration.Active() { // otherwise all have migrated
+		if err != nil {
 			return err
 		}
 	}
