@@ -14,7 +14,7 @@ import (
 // A follower's commit of a leased value is in force on all members when it returns. The leader
 // knows that a stopped member's lease has expired.
 func TestLeasesOfMembers(t *testing.T) {
-	tc := startCluster(t, 3, nil)
+	tc := startCluster(t, 3, func(o *Options) { o.Heartbeat = steadyHeartbeat })
 	ctx := limit(t)
 	_, followers := tc.leader()
 	writer, other := leaseCluster{followers[0].Consensus}, followers[1]

@@ -114,6 +114,7 @@ type Gateway struct {
 	refusals      *prometheus.CounterVec
 	stopping      context.Context // ends shortly before the shutdown deadline
 	stop          context.CancelFunc
+	stopDelay     time.Duration // from the start of a shutdown to the call of stop
 
 	background *limits.Background // compresses files, and runs prefetches
 	prefetcher *limits.Prefetcher
@@ -136,6 +137,7 @@ func New(l net.Listener, o Options) *Gateway {
 	g.prefetcher = limits.NewPrefetcher(g.background)
 	g.ready.peer = peerstate.OrReady(o.State)
 	g.stopping, g.stop = context.WithCancel(context.Background())
+	g.stopDelay = o.ShutdownTimeout - min(shutdownMargin, o.ShutdownTimeout/4)
 	starting := withSteps(http.HandlerFunc(refuseStarting), keepPrivate, headers(nil),
 		g.ready.serveHealth)
 	g.active.Store(&setup{Options: o, handler: starting})
@@ -217,12 +219,11 @@ func (g *Gateway) Drain() { g.ready.draining.Store(true) }
 // An error means that the listener failed, or that an aborted handler did not return.
 func (g *Gateway) Serve(ctx context.Context) error {
 	log := g.serverOptions.Logger
-	grace := g.serverOptions.Grace
 	log.Info("gateway serving", "address", g.Addr().String())
 	defer g.stop()
 	defer context.AfterFunc(ctx, func() {
 		g.Drain()
-		time.AfterFunc(grace-min(shutdownMargin, grace/4), g.stop)
+		time.AfterFunc(g.stopDelay, g.stop)
 	})()
 	err := g.Server.Serve(ctx)
 	log.Info("gateway stopped")

@@ -61,8 +61,13 @@ func TestStoppingEndsWithAStatus(t *testing.T) {
 	t.Parallel()
 	node := newNode(t, true, nil)
 	absent := add(t, newNode(t, false, nil), files.NewBytesFile([]byte("nobody here has this")))
-	g := start(t, Options{Node: node, ShutdownTimeout: time.Second,
-		Limits: Limits{RetrievalTimeout: time.Minute}})
+	g := start(t, Options{Node: node, ShutdownTimeout: time.Minute,
+		Limits: Limits{RetrievalTimeout: time.Hour}})
+	if g.stopDelay != 59*time.Second {
+		t.Errorf("requests may wait for %v of a shutdown of one minute", g.stopDelay)
+	}
+	// Shorten only the wait: a busy machine may need longer than the margin to send the response.
+	g.stopDelay = time.Millisecond
 	answered := make(chan error, 1)
 	var got *http.Response
 	go func() {
