@@ -23,6 +23,7 @@ type readBarriers struct {
 	id          peer.ID
 	opts        *Options
 	raft        *raft.Raft
+	entries     raft.LogStore
 	guard       *raftGuard
 	machine     *pinset.Machine
 	leaders     *leaderWatch
@@ -54,7 +55,7 @@ type readIndex struct {
 	term uint64
 }
 
-// Barrier waits until this peer has applied every operation acknowledged before the call. A read of
+// Barrier waits until this peer has applied every operation committed before the call. A read of
 // Local that follows is linearizable, whichever peer acknowledged the write. Any goroutine may call
 // it. It retries until ctx ends or CommitTimeout expires, then fails with ErrNoLeader, ErrClosed or
 // ctx's error. A peer without a cluster fails immediately with ErrNotMember. With WithStale or
@@ -151,10 +152,9 @@ func (b *readBarriers) runRounds() {
 	}
 }
 
-// readIndexAsLeader returns this leader's applied index, after making sure that the index covers
-// every acknowledged operation. This leader applies operations before it acknowledges them. A raft
-// barrier, once per term, applies the operations of earlier leaders. The reply also grants the
-// calling member a lease. callerTerm is that member's term after its reads began, or 0 if unknown.
+// readIndexAsLeader returns an index that covers every committed operation. A raft barrier, once
+// per term, applies the operations of earlier leaders. The reply also grants the calling member a
+// lease. callerTerm is that member's term after its reads began, or 0 if unknown.
 func (b *readBarriers) readIndexAsLeader(_ context.Context, caller peer.ID,
 	callerTerm uint64) (readIndex, error) {
 	if !b.life.gate.Enter() {
@@ -170,7 +170,10 @@ func (b *readBarriers) readIndexAsLeader(_ context.Context, caller peer.ID,
 		b.guard.announceCommit()
 	}
 	b.grants.Record(term, caller)
-	index := b.machine.Applied()
+	index, err := b.lastCommittedChange(term)
+	if err != nil {
+		return readIndex{}, err
+	}
 	inTerm := []raft.ServerID{raft.ServerID(b.id.String())}
 	if callerTerm == term && caller != b.id {
 		inTerm = append(inTerm, raft.ServerID(caller.String()))
@@ -182,6 +185,29 @@ func (b *readBarriers) readIndexAsLeader(_ context.Context, caller peer.ID,
 		return readIndex{index: index}, nil
 	}
 	return readIndex{index: index, term: term}, nil
+}
+
+// lastCommittedChange returns the index of the last committed entry with operations. The leader's
+// applied index may be lower than an entry that a read has already seen. Raft's commit index may be
+// an entry that the state machine skips. All entries before the given term must be applied.
+func (b *readBarriers) lastCommittedChange(term uint64) (uint64, error) {
+	for index := b.raft.CommitIndex(); index > b.machine.Applied(); index-- {
+		var entry raft.Log
+		err := b.entries.GetLog(index, &entry)
+		if errors.Is(err, raft.ErrLogNotFound) { // it is in a snapshot, and thus applied
+			break
+		}
+		if err != nil {
+			return 0, fmt.Errorf("read entry %d of the log: %w", index, err)
+		}
+		if entry.Term < term {
+			break
+		}
+		if pinset.HasOperations(&entry) {
+			return index, nil
+		}
+	}
+	return b.machine.Applied(), nil
 }
 
 // confirmLeadership returns errNotLeader unless this peer leads in term, and no later leader

@@ -51,7 +51,8 @@ type Consensus struct {
 	machine  *pinset.Machine
 	streams  *streamLayer
 	raft     *raft.Raft
-	guard    *raftGuard // filters the calls between the network and raft
+	entries  *raft.LogCache // raft's log
+	guard    *raftGuard     // filters the calls between the network and raft
 	leaders  *leaderWatch
 	methods  methods
 	proposer *proposer
@@ -195,7 +196,7 @@ func (c *Consensus) createParts() {
 		leaders: c.leaders, methods: &c.methods, life: c.life, queue: newQueue(o.QueueOps, queueBytes)}
 	c.reads = &readBarriers{id: c.id, opts: o, raft: c.raft, guard: c.guard, machine: c.machine,
 		leaders: c.leaders, config: c.RaftConfig, methods: &c.methods, life: c.life,
-		waitApplied: c.WaitApplied}
+		entries: c.entries, waitApplied: c.WaitApplied}
 	c.Leadership = &Leadership{id: c.id, opts: o, raft: c.raft, tracker: &c.guard.tracker,
 		disk: c.disk, leaders: c.leaders, config: c.RaftConfig, methods: &c.methods, life: c.life}
 	c.succession = &succession{d: &autopilotDelegate{id: c.id, opts: o, raft: c.raft,
@@ -214,14 +215,14 @@ func (c *Consensus) newRaft(conf *raft.Config, t *raftGuard) (r *raft.Raft, err 
 			err = fmt.Errorf("%v", p)
 		}
 	}()
-	log, err := raft.NewLogCache(cachedEntries,
+	c.entries, err = raft.NewLogCache(cachedEntries,
 		observedLog{c.stores.log, c.disk, c.opts.Observe.Log, t.sendEarly})
 	if err != nil {
 		return nil, err
 	}
 	snapshots := observedSnapshots{c.stores.snapshots, c.opts.Observe.Snapshot,
 		c.counters.snapshotBytes.Store}
-	return raft.NewRaft(conf, c.machine, log, c.stores.terms, snapshots, t)
+	return raft.NewRaft(conf, c.machine, c.entries, c.stores.terms, snapshots, t)
 }
 
 // awaitReady closes ready after the first barrier that succeeds as a member.

@@ -35,9 +35,7 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 		index: m.Applied(), totalsDelta: make(groups)}
 	defer a.batch.Close()
 	for i, l := range logs {
-		// Skip entries without operations, and entries that raft repeats after a restart. Leaders of
-		// releases before 0.3 append empty entries to announce a commit.
-		if l.Type != raft.LogCommand || len(l.Data) == 0 || l.Index <= a.index {
+		if !HasOperations(l) || l.Index <= a.index { // raft repeats entries after a restart
 			continue
 		}
 		if m.failure != nil {
@@ -61,6 +59,10 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	}
 	return replies
 }
+
+// HasOperations reports whether an entry advances Machine.Applied. Leaders of releases before 0.3
+// append empty commands to announce a commit.
+func HasOperations(l *raft.Log) bool { return l.Type == raft.LogCommand && len(l.Data) > 0 }
 
 // batchApplier is one ApplyBatch in progress. Operations change only slots, the in-memory copies of
 // keys; commit writes the changed slots.
