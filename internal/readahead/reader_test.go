@@ -125,14 +125,20 @@ func TestStalledReaderCostsBoundedBytes(t *testing.T) {
 // Blocks that are read ahead must not keep the next one beyond a request's timeout.
 func TestSlowLineDelaysNoRead(t *testing.T) {
 	const speed = 25_000 // 200 kbit/s
-	for _, c := range []struct{ claimed, size, blocks int }{{256 << 10, 256 << 10, 20},
-		{0, 256 << 10, 20}, {4 << 10, 4 << 10, 1000}} {
+	for _, c := range []struct {
+		claimed, size, blocks int
+		longest               time.Duration
+	}{
+		{256 << 10, 256 << 10, 20, 15 * time.Second},
+		{0, 256 << 10, 20, 25 * time.Second},
+		{4 << 10, 4 << 10, 1000, 15 * time.Second},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			content := providertest.NewContent(t)
 			root := content.Claiming(uint64(c.claimed), c.size, c.blocks)
 			r := newRig(t, content, root, speed, providertest.NewStore())
 			testkit.Must(t, r.walk(root.Cid(), cid.NewSet().Visit))
-			if r.longest > 25*time.Second {
+			if r.longest > c.longest {
 				t.Errorf("%+v: a block took %s", c, r.longest)
 			}
 		})

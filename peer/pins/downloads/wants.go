@@ -34,7 +34,7 @@ type wants struct {
 	opened time.Time
 
 	mu    sync.Mutex
-	clock uint64 // at least that of every want that this peer has seen
+	clock uint64 // the highest clock value that this peer has issued or received
 	byCID map[cid.Cid]*want
 	// arrivals has the time of the latest block, by the second in which its download began.
 	arrivals map[time.Duration]time.Time
