@@ -54,6 +54,15 @@ type Vitals struct {
 	// FaultyBuckets names the buckets with a stored setting that cannot be applied.
 	FaultyBuckets []string `json:"faulty_buckets,omitempty"`
 
+	// FailingMirrors names the mirrors with a problem.
+	FailingMirrors []string `json:"failing_mirrors,omitempty"`
+
+	// FailingLists names the published lists that cannot be kept current.
+	FailingLists []string `json:"failing_lists,omitempty"`
+
+	// Volunteer reports that the peer's settings name a source to mirror.
+	Volunteer bool `json:"volunteer,omitempty"`
+
 	// Backup is nil if the peer does not know. An overview merges these into [Overview.Backup].
 	Backup *BackupVitals `json:"backup,omitempty"`
 

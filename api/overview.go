@@ -158,6 +158,7 @@ const (
 	AlertPurge       = "purge"       // purges of the CDN fail or wait
 	AlertLinks       = "links"       // running members cannot reach each other
 	AlertElections   = "elections"   // late heartbeats cause many elections
+	AlertMirrors     = "mirrors"     // a mirror or a published list has a problem
 )
 
 // Verdict summarizes the state of the cluster in words.

@@ -22,7 +22,8 @@ const (
 	// log entries (see pinset.RequireOp).
 	Finishing Number = 2
 	// Keepalive (release 0.6) added pings on idle connections, and exempts members from the node's
-	// address filters. It needs no guard values to detect concurrent changes.
+	// address filters. It needs no guard values to detect concurrent changes, and knows mirrors and
+	// published lists.
 	Keepalive Number = 3
 )
 

@@ -48,7 +48,9 @@ const (
 	Files     = "files"      // the roots of `ipfs files`
 	IPNS      = "ipns"       // IPNS records that the cluster has published
 	Key       = "key"        // private keys, by name
+	List      = "list"       // selections of pins that are published as lists
 	Member    = "member"     // drains, heirs, the upgrade, and other state of the members
+	Mirror    = "mirror"     // mirrors, with their progress
 	Move      = "move"       // adoptions and exports
 	Name      = "name"       // published names with their versions
 	NameLog   = "name-log"   // the history of published names
@@ -86,7 +88,9 @@ var all = [...]Space{
 	{Name: Files},
 	{Name: IPNS, Leased: true},
 	{Name: Key, Sealed: true},
+	{Name: List, Urgent: true},
 	{Name: Member, Overwritten: true, Initial: true, NoBackup: true, Urgent: true},
+	{Name: Mirror, Urgent: true},
 	{Name: Move, Overwritten: true, NoBackup: true, Sealed: true},
 	{Name: Name, Replayed: true, Leased: true, Urgent: true},
 	{Name: NameLog, Overwritten: true},
