@@ -172,6 +172,7 @@ func (all fields) apply(it *item, record []field) {
 	record = slices.DeleteFunc(record, func(f field) bool {
 		_, known := all[f.name]
 		if !known && !f.isEmpty() {
+			it.Size = max(it.Size, f.sizeHint())
 			it.notes.drop(f.label)
 		}
 		return !known || f.isEmpty()

@@ -30,6 +30,7 @@ type Entry struct {
 
 	Cid string `json:"cid"` // as written, but without credentials
 	clusterapi.PinOptions
+	Size        uint64           `json:"size,omitempty"` // an unchecked hint, in bytes; 0 if unknown
 	Timestamp   time.Time        `json:"timestamp,omitzero"`
 	Allocations []string         `json:"allocations,omitempty"`
 	CAR         string           `json:"car,omitempty"`       // path or URL of a file with the blocks

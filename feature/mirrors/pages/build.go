@@ -1,0 +1,156 @@
+// Package pages writes and reads a published list: a UnixFS folder with a marker file, and with the
+// pins as JSON lines in pages. docs/reference/formats.md describes the format.
+//
+// CIDs are text and not links, so the holders of a list need none of the listed content.
+package pages
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/ipfs/boxo/ipld/merkledag"
+	"github.com/ipfs/boxo/ipld/unixfs"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+)
+
+const (
+	markerName = "underlay-list.json"
+	version    = 1
+	// topName is the name of the folder with the pages. With pageSuffix it names the only page.
+	topName    = "pins"
+	pageSuffix = ".jsonl"
+
+	// A page above one of these limits becomes a folder, with an entry for each next digit.
+	pageLines = 1000
+	pageBytes = 128 << 10
+	// nameLength is the number of characters after which a name is cut, so that a line fits a page.
+	nameLength = 1024
+)
+
+// marker is the content of the marker file.
+type marker struct {
+	Version int `json:"version"`
+}
+
+// Entry is a pin to be listed.
+type Entry struct {
+	Cid    cid.Cid
+	Name   string
+	Direct bool
+	Size   uint64 // 0 if unknown
+}
+
+// line is an encoded entry.
+type line struct {
+	hash   string // of the CID, in hex. The digest inside a CID may be short, or not random.
+	direct bool
+	text   []byte
+}
+
+// Build stores a list and returns its root, which does not depend on the order of the entries. It
+// lists each CID once, and prefers a recursive entry. Blocks are added before their parents.
+func Build(ctx context.Context, dag ipld.NodeAdder, entries []Entry) (cid.Cid, error) {
+	lines := make([]line, len(entries))
+	for i, e := range entries {
+		lines[i] = encode(e)
+	}
+	slices.SortFunc(lines, compareLines)
+	lines = slices.CompactFunc(lines, func(a, b line) bool { return a.hash == b.hash })
+
+	root := newFolder()
+	err := addChild(ctx, dag, root, markerName, merkledag.NewRawNode(jsonLine(marker{version})))
+	if err == nil {
+		err = addLines(ctx, dag, root, topName, lines, 0)
+	}
+	if err == nil {
+		err = dag.Add(ctx, root)
+	}
+	if err != nil {
+		return cid.Undef, fmt.Errorf("store the list: %w", err)
+	}
+	return root.Cid(), nil
+}
+
+func encode(e Entry) line {
+	fields := struct {
+		Cid  string `json:"cid"`
+		Name string `json:"name,omitempty"`
+		Mode string `json:"mode,omitempty"`
+		Size uint64 `json:"size,omitempty"`
+	}{Cid: e.Cid.String(), Name: fmt.Sprintf("%.*s", nameLength, e.Name), Size: e.Size}
+	if e.Direct {
+		fields.Mode = "direct"
+	}
+	hash := sha256.Sum256(e.Cid.Bytes())
+	return line{hex.EncodeToString(hash[:]), e.Direct, jsonLine(fields)}
+}
+
+func jsonLine(v any) []byte {
+	text, _ := json.Marshal(v) // v has only strings and numbers
+	return append(text, '\n')
+}
+
+func compareLines(a, b line) int {
+	switch {
+	case a.hash != b.hash:
+		return cmp.Compare(a.hash, b.hash)
+	case a.direct == b.direct:
+		return bytes.Compare(a.text, b.text)
+	case a.direct:
+		return 1
+	}
+	return -1
+}
+
+// addLines adds a page or a folder of pages to parent. The hashes of the sorted lines agree in so
+// many digits.
+func addLines(ctx context.Context, dag ipld.NodeAdder, parent *merkledag.ProtoNode, name string,
+	lines []line, digits int) error {
+	if page, fits := pageOf(lines); fits {
+		return addChild(ctx, dag, parent, name+pageSuffix, merkledag.NewRawNode(page))
+	}
+	folder := newFolder()
+	for len(lines) > 0 {
+		digit := lines[0].hash[digits]
+		n := slices.IndexFunc(lines, func(l line) bool { return l.hash[digits] != digit })
+		if n < 0 {
+			n = len(lines)
+		}
+		if err := addLines(ctx, dag, folder, string(digit), lines[:n], digits+1); err != nil {
+			return err
+		}
+		lines = lines[n:]
+	}
+	return addChild(ctx, dag, parent, name, folder)
+}
+
+func pageOf(lines []line) (page []byte, fits bool) {
+	if len(lines) > pageLines {
+		return nil, false
+	}
+	for _, l := range lines {
+		page = append(page, l.text...)
+	}
+	return page, len(page) <= pageBytes || len(lines) == 1
+}
+
+func newFolder() *merkledag.ProtoNode {
+	folder := unixfs.EmptyDirNode()
+	_ = folder.SetCidBuilder(merkledag.V1CidPrefix()) // fails only for an unknown hash
+	return folder
+}
+
+func addChild(ctx context.Context, dag ipld.NodeAdder, parent *merkledag.ProtoNode, name string,
+	child ipld.Node) error {
+	if err := dag.Add(ctx, child); err != nil {
+		return err
+	}
+	return parent.AddNodeLink(name, child)
+}
