@@ -21,6 +21,8 @@ func (e optionError) Unwrap() error { return e.error }
 // IsOptionError reports whether the error of an entry concerns only an option, and not its CID.
 func IsOptionError(err error) bool { return errors.As(err, new(optionError)) }
 
+var errNoCID = errors.New("the item has no CID")
+
 func notCID(text string) error {
 	if text == "pending" { // Pinata
 		return errors.New("the service has not computed the CID yet; save the list again")

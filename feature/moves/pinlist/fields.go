@@ -198,7 +198,7 @@ func (all fields) apply(it *item, record []field) {
 		}
 	}
 	if it.Cid == "" && it.CAR == "" {
-		it.Err = errors.New("the item has no CID")
+		it.Err = errNoCID
 	}
 }
 

@@ -1,8 +1,8 @@
 // Package pinlist reads lists of pins as people, tools and services write them: JSON in any layout,
-// a table with a header, or lines in the format of a known program.
+// YAML, a table with a header, or lines in the format of a known program.
 //
 // It reads by format, and never searches a line for something that looks like a CID. An item that
-// fits no format has an error. JSON and tables share the field names in fields.go; start there.
+// fits no format has an error. All formats share the field names in fields.go; start there.
 package pinlist
 
 import (

@@ -32,7 +32,7 @@ func expand(text string) string {
 
 func shapes() map[string]shape {
 	all := ofPrograms()
-	for _, more := range []map[string]shape{ofServices(), ofPeople(), mistakes()} {
+	for _, more := range []map[string]shape{ofServices(), ofPeople(), mistakes(), inYAML()} {
 		maps.Copy(all, more)
 	}
 	return all
@@ -117,6 +117,7 @@ func TestShapes(t *testing.T) {
 
 func TestPlaces(t *testing.T) {
 	for list, want := range map[string]string{
+		"# a\npins:\n- @a\n\n- cid: @b":       "line 3, line 5",
 		"# a\n@a\n\n@b":                       "line 2, line 4",
 		"title\ncid,name\n@a,\"x\ny\"\n@b,z":  "line 3, line 5",
 		"\n" + clusterJSON + `{"cid":"@b"}`:   "line 2, line 24",
@@ -171,7 +172,7 @@ func TestEntriesOfExportsComeBack(t *testing.T) {
 
 // A broken connection must not look like the end of a list, or like a slip in its last line.
 func TestReadErrorsEndTheList(t *testing.T) {
-	lists := []string{`{"cid":"@a"}` + "\n", `["@a",`, `{"cid":"@`, "@a\nbaf", "cid\n@a\n"}
+	lists := []string{`{"cid":"@a"}` + "\n", `["@a",`, `{"cid":"@`, "@a\nbaf", "cid\n@a\n", "x: @a\ny: baf"}
 	for _, list := range lists {
 		broken := io.MultiReader(strings.NewReader(expand(list)), iotest.ErrReader(io.ErrUnexpectedEOF))
 		err := Read(broken, clusterapi.PinOptions{}, func(e Entry) error {

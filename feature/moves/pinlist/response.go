@@ -93,10 +93,13 @@ func (r *response) search(record []field, path string, level int) {
 	}
 }
 
+// listNames are the names of arrays whose items must all be pins.
+const listNames = "pins cids"
+
 // hasPins reports whether an array has pins. Bare strings count only under a name that says so,
 // because older peer IDs look like CIDs.
 func hasPins(array field) bool {
-	return inWords(array.name, "pins cids") ||
+	return inWords(array.name, listNames) ||
 		slices.ContainsFunc(itemsOf([]byte(array.text)), func(item json.RawMessage) bool {
 			return item[0] == '{' && isPin(flattened(membersOf(item)))
 		})

@@ -22,16 +22,20 @@ const (
 	titleLines = 10
 )
 
-// lineReader reads a text with one line of lookahead.
+// lineReader reads a text with lookahead.
 type lineReader struct {
 	scanner *bufio.Scanner
-	number  int // the number of the line that next returned last
-	more    bool
+	number  int      // the number of the line that next returned last
+	ahead   []string // the lines that were put back; they come before the scanner's line
+	scanned bool     // the scanner has a line
 }
 
 // peek returns the next line, or "" at the end.
 func (in *lineReader) peek() string {
-	if !in.more {
+	if len(in.ahead) > 0 {
+		return in.ahead[0]
+	}
+	if !in.more() {
 		return ""
 	}
 	return in.scanner.Text()
@@ -40,8 +44,21 @@ func (in *lineReader) peek() string {
 func (in *lineReader) next() string {
 	text := in.peek()
 	in.number++
-	in.more = in.scanner.Scan()
+	if len(in.ahead) > 0 {
+		in.ahead = in.ahead[1:]
+	} else {
+		in.scanned = in.scanner.Scan()
+	}
 	return text
+}
+
+// more reports whether a line follows.
+func (in *lineReader) more() bool { return in.scanned || len(in.ahead) > 0 }
+
+// unread puts back the lines that next has returned last.
+func (in *lineReader) unread(lines []string) {
+	in.ahead = append(lines, in.ahead...)
+	in.number -= len(lines)
 }
 
 // numberedLine is a line with its number.
@@ -53,18 +70,22 @@ type numberedLine struct {
 // textReader is the part of a list that is read line by line.
 type textReader struct {
 	*list
-	in     *lineReader
-	table  *table         // nil until a table's header is read
-	titles []numberedLine // lines without content, while a header may still follow
+	in      *lineReader
+	table   *table         // nil until a table's header is read
+	titles  []numberedLine // lines without content, while a header may still follow
+	notYAML bool           // an earlier line rules out YAML
 }
 
 // readText reads the rest of a list, which begins on a line.
 func (l *list) readText(r io.Reader, line int) error {
 	blank := strings.NewReader(strings.Repeat("\n", line-1)) // keeps the line numbers in errors
 	in := &lineReader{scanner: textfile.Lines(io.MultiReader(blank, r))}
-	in.more = in.scanner.Scan()
-	t := &textReader{list: l, in: in}
-	for in.more {
+	in.scanned = in.scanner.Scan()
+	t := &textReader{list: l, in: in, notYAML: l.items > 0}
+	for in.more() {
+		if t.beginsYAML() {
+			return t.readYAML()
+		}
 		if err := t.readLine(in.next()); err != nil {
 			return err
 		}
@@ -161,7 +182,7 @@ func (t *textReader) readRow(row string) error {
 		return t.refuse(number,
 			errors.New("the row begins like a comment; put its first cell in quotes, or remove it"))
 	}
-	for t.in.more && t.table.continues(row, t.in.peek()) {
+	for t.in.more() && t.table.continues(row, t.in.peek()) {
 		row += "\n" + t.in.next()
 	}
 	record, err := t.table.record(row)
