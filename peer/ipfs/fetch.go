@@ -15,6 +15,28 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/exchange"
 )
 
+// Inspector sees the blocks of a fetch, also the stored ones. The root comes first, and the others
+// concurrently. An error aborts the fetch.
+type Inspector interface {
+	BeforeBlock(cid.Cid) error
+	AfterBlock(size int, links []*ipld.Link) error
+}
+
+// inspect calls get between the two calls of an inspector, which may be nil.
+func inspect(i Inspector, c cid.Cid,
+	get func() ([]*ipld.Link, int, error)) (links []*ipld.Link, size int, err error) {
+	if i == nil {
+		return get()
+	}
+	if err := i.BeforeBlock(c); err != nil {
+		return nil, 0, err
+	}
+	if links, size, err = get(); err != nil {
+		return nil, 0, err
+	}
+	return links, size, i.AfterBlock(size, links)
+}
+
 // countedFetch gets and counts the blocks of one fetch. It skips reading leaves that this process
 // has stored.
 type countedFetch struct {

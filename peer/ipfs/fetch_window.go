@@ -17,10 +17,11 @@ const fetchWorkers = 32
 // fetchWindow decides how many blocks a fetch waits for. Beyond fetchWorkers it admits small ones,
 // whose tickets bound the memory if they turn out large.
 type fetchWindow struct {
-	fetch    *countedFetch
-	tickets  *readahead.Service
-	sizes    readahead.SizeEstimator
-	expected atomic.Int64 // bytes of the running visits
+	fetch     *countedFetch
+	inspector Inspector // may be nil
+	tickets   *readahead.Service
+	sizes     readahead.SizeEstimator
+	expected  atomic.Int64 // bytes of the running visits
 }
 
 // admit implements dags.Admit.
@@ -42,7 +43,9 @@ func (w *fetchWindow) admit(c cid.Cid, claimed uint64, running int) dags.Visit {
 		if ticket != nil {
 			defer ticket.Release()
 		}
-		links, size, err := w.fetch.visit(ctx, c, ticket)
+		links, size, err := inspect(w.inspector, c, func() ([]*ipld.Link, int, error) {
+			return w.fetch.visit(ctx, c, ticket)
+		})
 		w.sizes.Observe(claimed, int64(size))
 		return links, err
 	}

@@ -62,7 +62,7 @@ func (g *gatewayAddr) host(id peer.ID, known peerstore.Peerstore,
 // would ask the cluster's gateway for blocks that no member has, and replace all addresses of a
 // member's node with that one.
 func replaceDiscovery(inner routing.ContentDiscovery, own nodeRepo) routing.ContentDiscovery {
-	return withoutGateway{inner, own.gateway}
+	return &ancestorDiscovery{inner: withoutGateway{inner, own.gateway}}
 }
 
 type withoutGateway struct {

@@ -53,7 +53,7 @@ func TestAnnounceGateway(t *testing.T) {
 				t.Errorf("public %t, gateway %q: members get %s", public, gateway, got)
 			}
 		}
-		if _, ok := node.ContentDiscovery.(withoutGateway); !ok {
+		if _, ok := node.ContentDiscovery.(*ancestorDiscovery).inner.(withoutGateway); !ok {
 			t.Errorf("the node finds providers with a %T", node.ContentDiscovery)
 		}
 	}

@@ -63,8 +63,7 @@ type LocalPins struct {
 	originRule reach.Rule // restricts which origins the node dials
 	locks      cidLocks
 	proofs     *proofs
-	refetch    func()        // see OnDamage
-	lookups    chan struct{} // with an element for each running dialProviders
+	refetch    func() // see OnDamage
 
 	protected  []Roots
 	mayCollect func() error // may be nil
@@ -86,7 +85,7 @@ func NewLocalPins(node *core.IpfsNode, named reach.Rule) (*LocalPins, error) {
 	p := &LocalPins{
 		node: node, pinner: local, store: guard.store, guard: guard, originRule: named,
 		local: dags.LocalDAG(node.Blockstore), proofs: newProofs(), refetch: func() {},
-		readAhead: readahead.New(node.Blocks), lookups: make(chan struct{}, maxLookups),
+		readAhead: readahead.New(node.Blocks),
 	}
 	stop := func(cid.Cid, clusterapi.IPFSPinStatus) error { return fs.SkipAll }
 	if p.Each(context.Background(), stop) == nil { // a node without pins has none to check
@@ -164,6 +163,8 @@ type FetchOptions struct {
 	OnMissing func()
 	// Sharing gets the blocks that no member has.
 	Sharing Sharing
+	// Inspector sees each block of the pin that is not skipped for Base.
+	Inspector Inspector
 }
 
 // FetchOnto fetches the missing blocks of a pin: of its whole DAG, or one block for a direct pin.
@@ -191,7 +192,7 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 	if o.Sharing != nil {
 		get := o.Sharing.Get
 		if pin.MaxDepth != 0 && !private {
-			get = p.withRootLookup(ctx, &helpers, pin.Cid.Cid, get)
+			get = p.withAncestors([]cid.Cid{pin.Cid.Cid}, get)
 		}
 		ctx = exchange.WithDownloader(ctx, get)
 	}
@@ -213,7 +214,13 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 
 func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOptions) error {
 	session := sharedGetter{merkledag.NewDAGService(p.readAhead.Blocks).Session(ctx), o.Sharing}
-	root, err := session.Get(ctx, pin.Cid.Cid)
+	var root ipld.Node
+	_, _, err := inspect(o.Inspector, pin.Cid.Cid, func() (_ []*ipld.Link, _ int, err error) {
+		if root, err = session.Get(ctx, pin.Cid.Cid); err != nil {
+			return nil, 0, err
+		}
+		return root.Links(), len(root.RawData()), nil
+	})
 	if pin.MaxDepth == 0 || err != nil {
 		return err
 	}
@@ -226,7 +233,7 @@ func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOption
 	if err != nil {
 		return err
 	}
-	window := fetchWindow{fetch: f, tickets: p.readAhead}
+	window := fetchWindow{fetch: f, tickets: p.readAhead, inspector: o.Inspector}
 	return visits.WalkParallel(ctx, links, window.admit)
 }
 

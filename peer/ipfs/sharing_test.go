@@ -45,7 +45,7 @@ func TestSharedFetchFindsTheProviderOfItsRoot(t *testing.T) {
 	source, target := newNode(t), newNode(t)
 	tr := addTree(t, source, "announced by its root")
 	testkit.Must(t, target.DAG.Add(t.Context(), tr.root))
-	target.ContentDiscovery = rootProvider{tr.root.Cid(),
+	target.ContentDiscovery.(*ancestorDiscovery).inner = rootProvider{tr.root.Cid(),
 		peer.AddrInfo{ID: source.Identity, Addrs: source.PeerHost.Addrs()}}
 	var storedWhenDone atomic.Bool
 	sharing := soleHolder{func(c cid.Cid) {
