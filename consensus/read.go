@@ -106,6 +106,15 @@ func (c *Consensus) VisiblePins(ctx context.Context) (PinReader, error) {
 		Now:  c.opts.Now()}, nil
 }
 
+// PinsOf is like Pins, but has only the pins on which an owner has a claim, with its options.
+func (c *Consensus) PinsOf(ctx context.Context, owner string) (PinReader, error) {
+	if _, err := c.Pins(ctx); err != nil {
+		return nil, err
+	}
+	return pinset.OwnerView{Store: c.machine.Store, Owner: owner,
+		Sees: func(e pinset.Entry) bool { return e.PinOf(owner).Defined() }}, nil
+}
+
 // EventsAfter returns up to limit pin events after a position, without waiting for new ones. It
 // skips events that this peer no longer keeps.
 func (c *Consensus) EventsAfter(ctx context.Context, after pinset.Position,

@@ -194,7 +194,7 @@ func (ga *gatherer) withLocalPins(ctx context.Context, all gatheredPins,
 		if err := ga.checkBaseInPinset(ctx, all[c].base); err != nil {
 			return err
 		}
-		if err := ga.node.PinOnto(ctx, all[c].pin, all[c].base); err != nil {
+		if err := ga.pinOnto(ctx, all[c].pin, all[c].base); err != nil {
 			return err
 		}
 		defer func() {
@@ -204,6 +204,18 @@ func (ga *gatherer) withLocalPins(ctx context.Context, all gatheredPins,
 		}()
 	}
 	return commit()
+}
+
+// pinOnto adds a local pin, but never turns a recursive one into a direct one. The caller holds the
+// locks of both CIDs.
+func (ga *gatherer) pinOnto(ctx context.Context, pin clusterapi.Pin, base clusterapi.Cid) error {
+	if pin.MaxDepth == 0 {
+		status, err := ga.node.Status(ctx, pin.Cid.Cid)
+		if err != nil || status == clusterapi.IPFSPinStatusRecursive {
+			return err
+		}
+	}
+	return ga.node.PinOnto(ctx, pin, base)
 }
 
 // fetchMissing fetches the missing blocks of a pin, as FetchOnto does. It gives up when the payer's

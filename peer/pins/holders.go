@@ -67,6 +67,9 @@ func (a *Allocator) withHolders(ctx context.Context, w Write, e pinset.Entry, be
 	if w.restoring {
 		request.Need = min(request.Need, 1)
 	}
+	if w.anyHolders {
+		request.Need = 0
+	}
 	if before.Defined() && before.IsPinEverywhere() {
 		e.Pin.Allocations = cluster.StoringMembers()
 	}
@@ -202,23 +205,31 @@ func (a *Allocator) CheckSpace(ctx context.Context, bytes uint64) error {
 	return nil
 }
 
-// MaxFreeSpace returns the free bytes of the member with the most free space.
-func (a *Allocator) MaxFreeSpace(ctx context.Context) (freeSpace uint64, _ error) {
+// Emptiest returns the member with the most free space, and its free bytes. That is this peer if no
+// member has any.
+func (a *Allocator) Emptiest(ctx context.Context) (member peer.ID, freeSpace uint64, _ error) {
 	cluster, err := a.cluster(ctx)
 	if err != nil {
-		return 0, err
+		return "", 0, err
 	}
+	member = a.self
 	for _, m := range cluster.Members {
-		if spill.CanBeTarget(m) && m.Stores() {
-			freeSpace = max(freeSpace, m.FreeSpace)
+		if spill.CanBeTarget(m) && m.Stores() && m.FreeSpace > freeSpace {
+			member, freeSpace = m.ID, m.FreeSpace
 		}
 	}
 	// The free space counts as unlimited if no live member, apart from edges, has reported its disk
 	// size.
 	if !slices.ContainsFunc(cluster.Members, spill.CanBeTarget) {
-		return math.MaxUint64, nil
+		freeSpace = math.MaxUint64
 	}
-	return freeSpace, nil
+	return member, freeSpace, nil
+}
+
+// MaxFreeSpace returns the free bytes of the member with the most free space.
+func (a *Allocator) MaxFreeSpace(ctx context.Context) (uint64, error) {
+	_, freeSpace, err := a.Emptiest(ctx)
+	return freeSpace, err
 }
 
 // estimateSize estimates the size in bytes of a pin that a write is committing. 0 means unknown.

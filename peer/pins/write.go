@@ -60,6 +60,8 @@ type Write struct {
 	// restoring makes the write accept fewer holders than a claim asks for. Package mover adds the
 	// missing holders later.
 	restoring bool
+	// anyHolders makes the write accept a pin without a working holder.
+	anyHolders bool
 }
 
 // BeginWrite begins a write. The caller stores and reads the blocks with the returned context,
