@@ -60,6 +60,8 @@ type MirrorTotals struct {
 	Held PieceCount `json:"held"`
 	// Missing are the other pieces of the source. Their bytes are the source's claim, or a guess.
 	Missing PieceCount `json:"missing"`
+	// Fetching has the bytes of missing pieces that have arrived, but are not pinned yet.
+	Fetching uint64 `json:"fetching,omitempty"`
 	// Dropped are the pieces that the mirror still keeps, although they have left the source.
 	Dropped PieceCount `json:"dropped"`
 	// Denied counts the blocks that a denylist has excluded, with everything below them.

@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/feature/backups"
 	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/feature/console"
+	"github.com/underlay/underlay/feature/mirrors"
 	"github.com/underlay/underlay/feature/moves"
 	"github.com/underlay/underlay/feature/pinservice"
 	"github.com/underlay/underlay/feature/s3"
@@ -106,6 +107,12 @@ func (d *daemon) s3Options() (s3.Options, error) {
 
 func (d *daemon) movesOptions() (moves.Options, error) {
 	return moves.Options{Accounts: d.guard, Sites: d.sites, S3: d.s3}, nil
+}
+
+func (d *daemon) mirrorsOptions() (mirrors.Options, error) {
+	return mirrors.Options{Account: d.guard.Owner, Overview: d.overview.Overview,
+		DeniesPath: func(path string) bool { return d.policy.Denies(path) }, DeniesBlock: d.deniesBlock,
+		Logger: d.log(logging.Peer)}, nil
 }
 
 func (d *daemon) backupsOptions() (backups.Options, error) {

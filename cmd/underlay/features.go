@@ -11,6 +11,7 @@ import (
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/backups"
 	"github.com/underlay/underlay/feature/console"
+	"github.com/underlay/underlay/feature/mirrors"
 	"github.com/underlay/underlay/feature/moves"
 	"github.com/underlay/underlay/feature/pinservice"
 	"github.com/underlay/underlay/feature/s3"
@@ -28,6 +29,7 @@ type features struct {
 	pinning *pinservice.Service
 	sites   *sites.Sites
 	s3      *s3.Service
+	mirrors *mirrors.Mirrors
 	backups *backups.Backups
 }
 
@@ -40,6 +42,7 @@ func (d *daemon) featureList() []opener {
 		use(sites.Open, d.sitesOptions, &d.sites),
 		use(s3.Open, d.s3Options, &d.s3),
 		use(moves.Open, d.movesOptions, nil),
+		use(mirrors.Open, d.mirrorsOptions, &d.mirrors),
 		use(backups.Open, d.backupsOptions, &d.backups),
 		use(console.Open, d.consoleOptions, nil),
 	}

@@ -175,8 +175,10 @@ func (d *daemon) openGateway() (err error) {
 // useGateways makes the node fetch blocks from other gateways, except denied blocks.
 func (d *daemon) useGateways(c config.Config) {
 	d.exchange.UseGateways(exchange.Gateways{URLs: c.Fetch.Gateways, Logger: d.log(logging.Blocks),
-		Denied: func(block cid.Cid) bool { return d.policy.Block(block).Denied }})
+		Denied: d.deniesBlock})
 }
+
+func (d *daemon) deniesBlock(c cid.Cid) bool { return d.policy.Block(c).Denied }
 
 // deny applies the cluster's replicated denylist to the gateway's policy.
 func (d *daemon) deny(rules []api.DenyRule) error {

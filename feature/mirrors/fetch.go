@@ -1,0 +1,129 @@
+package mirrors
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/pins/spill"
+)
+
+const (
+	// A batch waits for about blocksInFlight blocks of a usual size. One piece waits for at most
+	// blocksPerPiece of them.
+	blocksInFlight, blocksPerPiece, usualBlock = 128, 32, 256 << 10
+	// spareBytes is how much a batch fetches beyond the claimed sizes before it postpones the rest.
+	spareBytes = 8 << 20
+)
+
+// batchFetch fetches and measures the pieces of a batch.
+type batchFetch struct {
+	*batch
+	pins   *ipfs.LocalPins
+	denies func(cid.Cid) bool
+	clock  stallClock
+	budget uint64
+	bytes  atomic.Uint64
+}
+
+func (m *Mirrors) newBatchFetch(b *batch) *batchFetch {
+	f := &batchFetch{batch: b, pins: m.peer.LocalPins(), denies: m.o.DeniesBlock,
+		clock: stallClock{timeout: m.bounds.stallTime}, budget: spareBytes}
+	for _, p := range b.Pieces {
+		f.budget += p.cost()
+	}
+	f.budget = min(f.budget, b.Room+costOf(b.Replace))
+	return f
+}
+
+// run returns a result for each piece. It fails if this member is full.
+func (f *batchFetch) run(ctx context.Context) ([]pieceResult, error) {
+	results, window := make([]pieceResult, len(f.Pieces)), semaphore.NewWeighted(blocksInFlight)
+	group, running := errgroup.WithContext(blocks.AsCopies(ctx))
+	for i, p := range f.Pieces {
+		weight := int64(min(max(p.cost()/usualBlock, 1), blocksPerPiece))
+		if window.Acquire(running, weight) != nil {
+			break
+		}
+		group.Go(func() (err error) {
+			defer window.Release(weight)
+			results[i], err = (&pieceFetch{batch: f, piece: p}).run(running)
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return results, ctx.Err()
+}
+
+// pieceFetch is the ipfs.Inspector of one piece. It aborts the fetch at the claimed size.
+type pieceFetch struct {
+	batch *batchFetch
+	piece *piece
+	bytes atomic.Uint64
+	// These two are set by the first block, before the others are visited.
+	hasRoot, leaf bool
+}
+
+// aborted ends the fetch of a piece with a result.
+type aborted struct{ result pieceResult }
+
+func (a aborted) Error() string { return string(a.result.Outcome) }
+
+func (f *pieceFetch) run(ctx context.Context) (pieceResult, error) {
+	p, pin := f.piece, clusterapi.PinCid(clusterapi.NewCid(f.piece.Cid))
+	if p.Direct {
+		pin.MaxDepth = 0
+	}
+	err := f.batch.pins.FetchOnto(f.batch.pins.Below(ctx, p.Cid, p.Root, f.batch.Top), pin,
+		ipfs.FetchOptions{Inspector: f, Watch: f.batch.clock.check})
+	abort, isAborted := errors.AsType[aborted](err)
+	switch {
+	case err == nil:
+		return pieceResult{Outcome: fetched, Size: f.bytes.Load(), Leaf: f.leaf}, nil
+	case isAborted:
+		return abort.result, nil
+	case spill.IsFull(err):
+		return pieceResult{}, err
+	}
+	return pieceResult{Outcome: unavailable, Error: problemOf(err)}, nil
+}
+
+// BeforeBlock implements ipfs.Inspector. The first piece is never postponed, so that every batch
+// makes progress.
+func (f *pieceFetch) BeforeBlock(c cid.Cid) error {
+	switch isDenied := f.batch.denies(c); {
+	case isDenied && f.hasRoot:
+		return aborted{pieceResult{Outcome: containsDenied}}
+	case isDenied:
+		return aborted{pieceResult{Outcome: denied}}
+	case f.batch.bytes.Load() > f.batch.budget && f.piece != f.batch.Pieces[0]:
+		return aborted{pieceResult{Outcome: postponed}}
+	}
+	return nil
+}
+
+// AfterBlock implements ipfs.Inspector.
+func (f *pieceFetch) AfterBlock(size int, links []*ipld.Link) error {
+	f.batch.clock.noteBlock()
+	f.batch.bytes.Add(uint64(size))
+	bytes, allowed := f.bytes.Add(uint64(size)), f.piece.cost()
+	if !f.hasRoot {
+		f.hasRoot, f.leaf = true, f.piece.Direct || len(links) == 0
+		if claimed := sumOf(size, links); claimed > allowed && !f.leaf {
+			return aborted{pieceResult{Outcome: postponed, Size: claimed}}
+		}
+	} else if bytes > allowed {
+		return aborted{pieceResult{Outcome: overran, Size: growth * min(bytes, maxSize)}}
+	}
+	return nil
+}

@@ -1,0 +1,230 @@
+package mirrors
+
+import (
+	"cmp"
+	"container/heap"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/peer/pins/spill"
+)
+
+const (
+	// limitShares divides the limit. One share is the largest piece, and may be replaced in a day.
+	limitShares = 20
+	// freeShares divides the free space of a member. One share is the largest piece and batch, unless
+	// it is less than minFreeShare.
+	freeShares, minFreeShare = 8, 2 << 20
+	maxBatchBytes            = 256 << 20
+	// growth multiplies the size of a piece that was larger than it claimed.
+	growth = 8
+)
+
+var (
+	errNoRoom    = errors.New("the mirror cannot reach its limit")
+	errOverQuota = fmt.Errorf("%w: the account's quota is used up; raise it, or lower --max", errNoRoom)
+)
+
+// filler takes the missing pieces of a plan in the order of the ring, until the mirror is full.
+type filler struct {
+	*plan
+	replaceable []*claim // in the order in which they go
+	reserved    uint64   // bytes for the pieces that have failed
+	savedAt     time.Time
+}
+
+// capacity is what the next batch may use.
+type capacity struct {
+	member       peer.ID
+	room         uint64 // under the limit and the quota
+	pieces       int
+	piece, batch uint64 // their largest sizes
+	full         error  // the problem if the next piece does not fit; nil at the mirror's own limit
+}
+
+func (p *plan) fill(ctx context.Context) error {
+	f := filler{plan: p, replaceable: p.replaceableClaims()}
+	for len(f.missing) > 0 {
+		c, err := f.capacity(ctx)
+		if err != nil {
+			return clusterError{err}
+		}
+		b, err := f.nextBatch(ctx, c)
+		switch {
+		case err != nil:
+			return err
+		case len(b.Pieces) > 0:
+			err = f.take(ctx, b, c)
+		case len(f.missing) > 0:
+			return c.full
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *filler) capacity(ctx context.Context) (c capacity, err error) {
+	var free uint64
+	if c.member, free, err = f.peer.Pinset().Allocator.Emptiest(ctx); err != nil {
+		return c, err
+	}
+	share, limit := max(free/freeShares, minFreeShare), f.record.Max
+	c.batch, c.piece = min(maxBatchBytes, share), min(f.record.Piece, limit/limitShares, share)
+	c.room = remainder(limit, addSizes(f.used, f.reserved))
+	// Dropped pieces may double the number of claims.
+	if c.pieces = min(batchPieces, 2*f.bounds.pieces-len(f.claims)); c.pieces <= 0 {
+		c.full = fmt.Errorf("%w: %w", errNoRoom, f.tooManyPieces())
+	}
+	payer := f.payer(f.record)
+	if !payer.Limited() {
+		return c, nil
+	}
+	usage, err := f.state.Usage(ctx, payer.Name)
+	if err != nil {
+		return c, err
+	}
+	quota := cmp.Or(payer.MaxBytes, math.MaxUint64)
+	c.piece = min(c.piece, quota/limitShares)
+	if left := remainder(quota, usage.Bytes); left < c.room {
+		c.room, c.full = left, errOverQuota
+	}
+	if left := remainder(cmp.Or(payer.MaxPins, math.MaxUint64), usage.Pins); left < batchPieces {
+		if c.pieces = min(c.pieces, int(left)); left == 0 {
+			c.full = errOverQuota
+		}
+	}
+	return c, nil
+}
+
+func remainder(of, used uint64) uint64 { return of - min(of, used) }
+
+// nextBatch takes pieces from the queue for as long as their claimed sizes fit.
+func (f *filler) nextBatch(ctx context.Context, c capacity) (*batch, error) {
+	b := &batch{Name: f.record.Name, Fence: f.record.fence, Top: f.reader.top, Room: c.room}
+	isLarge := func(node ipld.Node) bool { return exceeds(claimedSize(node), c.piece) }
+	batched := make(map[cid.Cid]*piece)
+	for planned := uint64(0); len(f.missing) > 0 && len(b.Pieces) < c.pieces; {
+		p := heap.Pop(&f.missing).(*piece)
+		equal := batched[p.Cid]
+		switch {
+		case f.isSettled(p), equal != nil && equal.Direct == p.Direct:
+		case f.skipped[p.Cid] != nil:
+			count(&f.passed, p.Size)
+			f.reserved = addSizes(f.reserved, min(p.Size, c.piece))
+			planned += min(p.Size, c.piece)
+		case p.List && p.mustOpen: // a list is kept whole, or not at all
+		case equal == nil && !p.Direct && (f.claims[p.Cid] != nil || p.needsOpening(c.piece)):
+			if err := f.openAll(ctx, []*piece{p}, isLarge); err != nil {
+				return nil, err
+			}
+		default:
+			need := planned + p.cost()
+			if equal != nil || len(b.Pieces) > 0 && need > c.batch || !f.makeRoom(b, p, need) {
+				heap.Push(&f.missing, p)
+				return b, nil
+			}
+			planned = need
+			b.Pieces, batched[p.Cid] = append(b.Pieces, p), p
+		}
+	}
+	return b, nil
+}
+
+func (p *piece) needsOpening(largest uint64) bool {
+	return !p.leaf && !p.List && (p.mustOpen || exceeds(p.Size, largest))
+}
+
+// makeRoom reports whether a batch can hold so many bytes. It offers claims for replacement if they
+// lie behind a piece on the ring.
+func (f *filler) makeRoom(b *batch, p *piece, bytes uint64) bool {
+	allowed := remainder(f.record.Max/limitShares, f.record.recentlyReplaced(f.now()))
+	for bytes > b.Room+costOf(b.Replace) {
+		next := len(b.Replace)
+		if f.failed.count > 0 || next == len(f.replaceable) || next == maxReplaced {
+			return false
+		}
+		c := f.replaceable[next]
+		offer := append(b.Replace, c.content)
+		if c.listed && c.position <= p.position || !f.record.NewPart && pushedOut(offer) > allowed {
+			return false
+		}
+		b.Replace = offer
+	}
+	return true
+}
+
+// take has a member fetch and claim a batch, and applies the result to the plan.
+func (f *filler) take(ctx context.Context, b *batch, c capacity) error {
+	requeue := func(p *piece) { heap.Push(&f.missing, p) }
+	var result batchResult
+	err := f.saveProgress(ctx, b)
+	if err == nil {
+		result, err = f.takeRPC.Call(ctx, c.member, b)
+	}
+	if err != nil {
+		for _, p := range b.Pieces {
+			requeue(p)
+		}
+		if spill.IsFull(err) {
+			return fmt.Errorf("%w: %w", errNoRoom, err)
+		}
+		return clusterError{err}
+	}
+	for _, gone := range f.replaceable[:result.Replaced] {
+		f.remove(gone)
+	}
+	f.replaceable = f.replaceable[result.Replaced:]
+	f.record.noteReplaced(b.Replace[:result.Replaced], f.now())
+	for i, r := range result.Pieces {
+		p := b.Pieces[i]
+		if r.Outcome == fetched {
+			p.Size = r.Size
+			f.add(&claim{content: p.content, listed: true, position: p.position})
+			continue
+		}
+		f.learn(p, r, c.piece)
+		requeue(p)
+	}
+	return nil
+}
+
+// learn applies the result of a piece that was not claimed.
+func (f *filler) learn(p *piece, r pieceResult, largest uint64) {
+	switch r.Outcome {
+	case postponed:
+		p.Size, p.leaf = cmp.Or(r.Size, p.Size), p.leaf || r.Leaf
+	case overran:
+		p.Size, p.mustOpen = min(r.Size, largest), p.cost() >= largest
+	case containsDenied:
+		p.mustOpen = true
+	case denied:
+		f.skip(p.Cid, errDenied)
+	default:
+		f.skip(p.Cid, errors.New(r.Error))
+	}
+}
+
+// saveProgress stores the totals before a batch, at most once a second.
+func (f *filler) saveProgress(ctx context.Context, b *batch) error {
+	if time.Since(f.savedAt) < time.Second {
+		return nil
+	}
+	totals := f.totals()
+	for _, p := range b.Pieces {
+		count(&totals.Missing, p.Size)
+	}
+	f.savedAt = time.Now()
+	return f.update(ctx, f.record, func(r *mirror) {
+		r.Totals = totals
+		r.Problem = cmp.Or(problemOf(f.failed.err()), r.Problem)
+	})
+}

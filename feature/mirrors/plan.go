@@ -1,0 +1,183 @@
+package mirrors
+
+import (
+	"cmp"
+	"container/heap"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/ipfs/dags"
+)
+
+// minChangedFolder is the size from which the new version of a folder is opened. Its later versions
+// then share their unchanged pieces, and do not each count in full while they are kept.
+const minChangedFolder = 1 << 20
+
+// failures counts the pieces that a refresh could not take.
+type failures struct {
+	count int
+	first error
+}
+
+func (f *failures) add(err error) {
+	f.count++
+	f.first = cmp.Or(f.first, err)
+}
+
+func (f *failures) err() error {
+	if f.count < 2 {
+		return f.first
+	}
+	return fmt.Errorf("%s failed, the first with: %w", human.Plural(f.count, "piece"), f.first)
+}
+
+// plan is the difference between a source and the claims of its mirror.
+type plan struct {
+	*refresh
+	claims  map[cid.Cid]*claim
+	byLabel map[string]*claim // the claims whose next version is opened
+	used    uint64            // the cost of all claims
+
+	missing pieceQueue
+	opened  map[cid.Cid]bool
+	denied  map[cid.Cid]bool
+	passed  api.PieceCount // pieces of the source that are neither claimed nor queued
+}
+
+// newPlan reads the mirror's claims. None is listed until place finds it.
+func (f *refresh) newPlan(ctx context.Context) (*plan, error) {
+	claims, err := f.readClaims(ctx, f.record)
+	if err != nil {
+		return nil, err
+	}
+	p := &plan{refresh: f, claims: make(map[cid.Cid]*claim, len(claims)),
+		byLabel: make(map[string]*claim), opened: make(map[cid.Cid]bool), denied: make(map[cid.Cid]bool)}
+	for _, c := range claims {
+		p.add(c)
+		if c.Label != "" && !c.List && c.dropped.IsZero() && (c.Direct || c.Size >= minChangedFolder) {
+			p.byLabel[c.Label] = c
+		}
+	}
+	return p, nil
+}
+
+func (p *plan) add(c *claim) {
+	p.claims[c.Cid] = c
+	p.used += c.cost()
+}
+
+func (p *plan) remove(c *claim) {
+	delete(p.claims, c.Cid)
+	p.used -= c.cost()
+	if c.listed {
+		count(&p.passed, c.Size)
+	}
+}
+
+// place finds the claims of pieces, and queues the other pieces. It opens the blocks that the
+// mirror has opened before, and their new versions, to find the claims below them.
+func (p *plan) place(ctx context.Context, pieces []*piece) error {
+	var toOpen []*piece
+	for _, piece := range slices.DeleteFunc(pieces, p.isSettled) {
+		earlier := p.byLabel[piece.Label]
+		switch {
+		case p.claims[piece.Cid] != nil: // a direct claim
+			piece.mustOpen = true
+		case earlier != nil && !earlier.listed && !piece.Direct && !piece.List:
+			delete(p.byLabel, piece.Label)
+			piece.mustOpen = earlier.Direct
+		default:
+			heap.Push(&p.missing, piece)
+			continue
+		}
+		toOpen = append(toOpen, piece)
+	}
+	if len(p.missing) > p.bounds.pieces+1 { // with the list
+		return p.tooManyPieces()
+	}
+	for some := range slices.Chunk(toOpen, readWorkers) {
+		if err := p.openAll(ctx, some,
+			func(n ipld.Node) bool { return dags.IsDirectory(n) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isSettled reports whether a piece needs no more work, and marks its claim as listed.
+func (p *plan) isSettled(piece *piece) bool {
+	if p.o.DeniesBlock(piece.Cid) || errors.Is(p.skipped[piece.Cid], errDenied) {
+		p.denied[piece.Cid] = true
+		return true
+	}
+	c := p.claims[piece.Cid]
+	switch {
+	case c == nil:
+	case c.listed:
+		c.position = min(c.position, piece.position)
+	default:
+		c.listed, c.position = true, piece.position
+	}
+	if piece.Direct {
+		return c != nil
+	}
+	return c != nil && !c.Direct || p.opened[piece.Cid]
+}
+
+// openAll opens the pieces that must be opened or are worth it, and queues the others with the size
+// that their own blocks claim.
+func (p *plan) openAll(ctx context.Context, pieces []*piece, worth func(ipld.Node) bool) error {
+	var found []*piece
+	for i, node := range p.readAll(ctx, pieces) {
+		switch piece := pieces[i]; {
+		case p.opened[piece.Cid]:
+		case node == nil:
+			heap.Push(&p.missing, piece)
+		case p.claims[piece.Cid] == nil && (len(node.Links()) == 0 || !piece.mustOpen && !worth(node)):
+			piece.Size, piece.leaf, piece.mustOpen = claimedSize(node), len(node.Links()) == 0, false
+			heap.Push(&p.missing, piece)
+		case piece.depth >= p.bounds.depth:
+			p.skip(piece.Cid, p.tooDeep(piece))
+			heap.Push(&p.missing, piece)
+		default:
+			p.opened[piece.Cid] = true
+			block, children := piece.open(node)
+			found = append(append(found, block), children...)
+		}
+	}
+	if err := context.Cause(ctx); err != nil {
+		return err
+	}
+	return p.place(ctx, found)
+}
+
+// totals counts the pieces. An unknown size counts as the average of the held pieces.
+func (p *plan) totals() api.MirrorTotals {
+	t := api.MirrorTotals{Missing: p.passed, Denied: len(p.denied)}
+	for _, c := range p.claims {
+		if c.listed {
+			count(&t.Held, c.Size)
+		} else {
+			count(&t.Dropped, c.Size)
+		}
+	}
+	average := t.Held.Bytes / uint64(max(t.Held.Pieces, 1))
+	for _, piece := range p.missing {
+		if c := p.claims[piece.Cid]; c == nil || c.Direct && !piece.Direct {
+			count(&t.Missing, cmp.Or(piece.Size, average))
+		}
+	}
+	return t
+}
+
+func count(total *api.PieceCount, size uint64) {
+	total.Pieces++
+	total.Bytes = addSizes(total.Bytes, size)
+}

@@ -1,0 +1,140 @@
+package mirrors
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"time"
+
+	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/weburl"
+)
+
+// mirror is the replicated record of a mirror, stored under its name. Its pieces are recorded only
+// in its claims.
+type mirror struct {
+	settings
+	fence
+	Created time.Time `json:"created"`
+
+	Due        time.Time `json:"due,omitzero"` // of the next refresh
+	Refreshing bool      `json:"refreshing,omitempty"`
+	Refreshed  time.Time `json:"refreshed,omitzero"`
+	Problem    string    `json:"problem,omitempty"`
+	Failures   int       `json:"failures,omitempty"` // in a row
+
+	// Version identifies the state of the source that the last refresh has applied. Until Recheck, a
+	// refresh that finds the same version does nothing.
+	Version string    `json:"source_version,omitempty"`
+	Recheck time.Time `json:"recheck,omitzero"`
+	Root    string    `json:"root,omitempty"`
+	// Sequences has the highest sequence number of each IPNS name on the way to the root.
+	Sequences map[string]uint64 `json:"sequences,omitempty"`
+
+	// Replaced counts the bytes that new pieces have pushed out, last at ReplacedAt.
+	Replaced   uint64    `json:"replaced,omitempty"`
+	ReplacedAt time.Time `json:"replaced_at,omitzero"`
+	// NewPart lifts the limit on replacements for one refresh, after a change of the part.
+	NewPart bool `json:"new_part,omitempty"`
+
+	Totals api.MirrorTotals `json:"totals"`
+}
+
+// settings are the fields of a mirror that only requests change.
+type settings struct {
+	Name       string        `json:"name"`
+	ID         string        `json:"id"` // distinguishes it from earlier mirrors of that name
+	Account    string        `json:"account,omitempty"`
+	Source     string        `json:"source"`
+	AnyAddress bool          `json:"any_address,omitempty"` // the source's host may be a private one
+	Max        uint64        `json:"max"`
+	Part       string        `json:"part,omitempty"`
+	Start      float64       `json:"start"` // on the ring, from 0 to 1
+	KeepFor    time.Duration `json:"keep_for"`
+	Every      time.Duration `json:"every"`
+	Piece      uint64        `json:"piece"`
+	Removing   bool          `json:"removing,omitempty"`
+}
+
+// fence identifies the only work that may change a mirror's claims. Each request replaces
+// Generation, and each refresh replaces Run before it counts the claims.
+type fence struct {
+	Generation string `json:"generation"`
+	Run        string `json:"run,omitempty"`
+}
+
+var errSuperseded = errors.New("the mirror was changed meanwhile")
+
+// restart ends the running refresh, and makes a new one due.
+func (r *mirror) restart() {
+	r.fence = fence{Generation: rand.Text()}
+	r.Due, r.Refreshing, r.Failures, r.Version = time.Time{}, true, 0, ""
+}
+
+// recentlyReplaced returns an upper bound of the bytes that were pushed out within the last day.
+func (r *mirror) recentlyReplaced(now time.Time) uint64 {
+	if now.Sub(r.ReplacedAt) >= 24*time.Hour {
+		return 0
+	}
+	return r.Replaced
+}
+
+func (r *mirror) state() string {
+	switch {
+	case r.Removing:
+		return api.MirrorRemoving
+	case r.Refreshing:
+		return api.MirrorRefreshing
+	case r.Problem != "":
+		return api.MirrorFailing
+	case r.Totals.Missing.Pieces > 0:
+		return api.MirrorFull
+	}
+	return api.MirrorComplete
+}
+
+func (r *mirror) describe() api.Mirror {
+	source := r.Source
+	if isURL(source) {
+		source = weburl.URL(source).Bare()
+	}
+	return api.Mirror{Name: r.Name, Account: r.Account, Source: source, Max: r.Max, Part: r.Part,
+		KeepFor: r.KeepFor, Every: r.Every, Piece: r.Piece, Created: r.Created, State: r.state(),
+		Problem: r.Problem, Refreshed: r.Refreshed, Root: r.Root, MirrorTotals: r.Totals}
+}
+
+// current returns the stored record of a mirror, or errSuperseded if it has another fence.
+func (m *Mirrors) current(ctx context.Context, of *mirror) (records.Record[mirror], error) {
+	r, err := m.table.Get(ctx, of.Name)
+	if err == nil && r.Value.fence != of.fence {
+		err = errSuperseded
+	}
+	return r, err
+}
+
+// update changes the stored record of a mirror, unless it has another fence, and copies it to r.
+func (m *Mirrors) update(ctx context.Context, r *mirror, change func(*mirror)) error {
+	var next records.Record[mirror]
+	_, err := m.state.Transact(ctx, func(ctx context.Context) (_ []pinset.Op, err error) {
+		if next, err = m.current(ctx, r); err != nil {
+			return nil, err
+		}
+		change(&next.Value)
+		return []pinset.Op{m.table.Set(next)}, nil
+	}, consensus.CommitOptions{})
+	if err == nil {
+		*r = next.Value
+	}
+	return err
+}
+
+// payer returns the account of a mirror, with its quota.
+func (m *Mirrors) payer(r *mirror) consensus.Owner {
+	if r.Account == "" {
+		return consensus.Owner{}
+	}
+	return m.o.Account(r.Account)
+}

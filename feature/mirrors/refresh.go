@@ -1,0 +1,212 @@
+package mirrors
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+const (
+	// recheckEvery is the interval at which the claims are compared with an unchanged source. The
+	// denylists, the quota and the daily share of replacements may have changed.
+	recheckEvery = time.Hour
+	// quietRetries is how often a refresh is repeated after a clusterError before it reports that.
+	quietRetries, quietPause = 3, 2 * time.Second
+	maxProblem               = 600
+	// listShares divides the limit. The mirror keeps a published list that fits into one share.
+	listShares = 4
+)
+
+var errFetchTime = errors.New("the time for fetching is over")
+
+// clusterError is a failure of this cluster and not of the source, such as the loss of a member.
+type clusterError struct{ error }
+
+func (e clusterError) Unwrap() error { return e.error }
+
+// refresh is one attempt to make a mirror follow its source. One goroutine uses it.
+type refresh struct {
+	*Mirrors
+	record  *mirror
+	reader  reader
+	skipped map[cid.Cid]error // the pieces that have failed or are denied
+	failed  failures
+
+	list     cid.Cid // the published list, if the source is one
+	listSize uint64
+
+	// The results, for the record.
+	sequences map[string]uint64
+	version   string
+	counted   api.MirrorTotals
+	recheck   time.Time
+	again     bool // claims were released, so that more pieces may fit
+}
+
+// refresh makes a mirror follow its source, and records the result. It returns an error only if it
+// cannot record it.
+func (m *Mirrors) refresh(ctx context.Context, r *mirror) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	before := *r
+	f := &refresh{Mirrors: m, record: r, reader: m.newReader(ctx), counted: r.Totals,
+		skipped: make(map[cid.Cid]error), sequences: make(map[string]uint64)}
+	err := f.run(ctx)
+	// A long refresh reads its source again, but does not wait for the same missing pieces.
+	for errors.Is(err, errFetchTime) {
+		err = f.run(ctx)
+	}
+	if err := m.update(ctx, r, func(r *mirror) { f.recordResult(r, err) }); err != nil {
+		return err
+	}
+	switch {
+	case r.Problem != "" && r.Problem != before.Problem:
+		m.o.Logger.Warn("a mirror cannot follow its source; retrying", "mirror", r.Name, "error", r.Problem)
+	case r.Problem == "" && (r.Totals != before.Totals || before.Problem != ""):
+		m.o.Logger.Info("refreshed a mirror", "mirror", r.Name, "held", human.Size(r.Totals.Held.Bytes),
+			"missing", human.Size(r.Totals.Missing.Bytes))
+	}
+	return nil
+}
+
+func (f *refresh) run(ctx context.Context) error {
+	var known string
+	isCurrent := f.now().Before(f.record.Recheck) && !f.record.Refreshing
+	if isCurrent {
+		known = f.record.Version
+	}
+	pieces, sourceErr := f.readPieces(ctx, known)
+	if sourceErr != nil && isCurrent {
+		f.version, f.recheck = known, f.record.Recheck
+		return sourceErr
+	}
+	p, err := f.begin(ctx, sourceErr == nil)
+	if err != nil {
+		return clusterError{err}
+	}
+	if sourceErr == nil {
+		sourceErr = p.place(ctx, pieces)
+	}
+	if sourceErr != nil {
+		p.assumeUnchanged()
+		err = cmp.Or(p.trim(ctx), sourceErr)
+	} else {
+		err = p.apply(ctx)
+	}
+	f.counted = p.totals()
+	return err
+}
+
+// readPieces returns the pieces of the source with their positions, or errUnchanged.
+func (f *refresh) readPieces(ctx context.Context, known string) ([]*piece, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, f.bounds.readTime,
+		fmt.Errorf("the source could not be read within %s", human.Duration(f.bounds.readTime)))
+	defer cancel()
+	l, err := f.readSource(ctx, known)
+	if err != nil {
+		return nil, causeOr(ctx, err)
+	}
+	f.version = l.version
+	if f.failed.count == 0 {
+		f.failed = l.invalid
+	}
+	pieces, ring, err := f.split(ctx, l.roots)
+	if err != nil {
+		return nil, err
+	}
+	arrange(ring, f.record.settings)
+	if l.list != nil {
+		f.list, f.listSize = l.list.Cid, l.list.Size
+		if l.list.position = beforeRing; f.listSize <= f.record.Max/listShares {
+			pieces = append(pieces, l.list)
+		}
+	}
+	return append(pieces, ring...), nil
+}
+
+// begin fences off earlier refreshes, whose commits may still be under way, and reads the claims.
+func (f *refresh) begin(ctx context.Context, hasSource bool) (*plan, error) {
+	f.recheck = f.now().Add(recheckEvery)
+	err := f.update(ctx, f.record, func(r *mirror) {
+		r.Run, r.Refreshing = rand.Text(), true
+		r.noteSequences(f.sequences)
+		if hasSource {
+			if r.Root = f.version; isURL(r.Source) {
+				r.Root = ""
+			}
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return f.newPlan(ctx)
+}
+
+// apply takes and releases pieces.
+func (p *plan) apply(ctx context.Context) error {
+	if err := p.trim(ctx); err != nil {
+		return err
+	}
+	fetching, cancel := context.WithTimeoutCause(ctx, p.bounds.fetchTime, errFetchTime)
+	defer cancel()
+	// A mirror without space must still release its dropped pieces.
+	err := p.fill(fetching)
+	if err != nil && !errors.Is(err, errNoRoom) {
+		return causeOr(fetching, err)
+	}
+	return cmp.Or(p.settleDropped(ctx), err, p.failed.err())
+}
+
+// assumeUnchanged completes a plan whose source cannot be read.
+func (p *plan) assumeUnchanged() {
+	p.missing, p.passed = nil, p.record.Totals.Missing
+	for _, c := range p.claims {
+		c.listed = c.dropped.IsZero()
+	}
+}
+
+// skip leaves a piece out of this refresh.
+func (f *refresh) skip(c cid.Cid, why error) {
+	f.skipped[c] = why
+	if !errors.Is(why, errDenied) {
+		f.failed.add(why)
+	}
+}
+
+// recordResult stores the end of a refresh in the record, and the time of the next one.
+func (f *refresh) recordResult(r *mirror, err error) {
+	now := f.now()
+	r.noteSequences(f.sequences)
+	r.Totals, r.Recheck, r.Version = f.counted, f.recheck, ""
+	switch {
+	case errors.As(err, new(clusterError)) && r.Failures < quietRetries:
+		r.Due = now.Add(quietPause << r.Failures)
+		r.Failures++
+	case f.again:
+		r.Due = now
+	case err != nil && !errors.Is(err, errUnchanged):
+		r.Refreshing, r.Problem = false, problemOf(err)
+		r.Due = now.Add(syncs.Backoff(minEvery, r.Every, r.Failures))
+		r.Failures++
+	default:
+		r.Refreshing, r.Problem, r.Failures, r.NewPart = false, "", 0, false
+		r.Version, r.Refreshed, r.Due = f.version, now, now.Add(r.Every)
+	}
+}
+
+// problemOf returns a short, printable text for an error, which may be nil.
+func problemOf(err error) string {
+	if err == nil {
+		return ""
+	}
+	return human.Visible(shorten(err.Error(), maxProblem))
+}

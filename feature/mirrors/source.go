@@ -1,0 +1,172 @@
+package mirrors
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/unixfs"
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/feature/mirrors/pages"
+	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/webget"
+)
+
+var (
+	errUnchanged = errors.New("the source is unchanged")
+	errEmpty     = errors.New("the source is empty")
+)
+
+// listing is the content of a source at one moment.
+type listing struct {
+	version string
+	roots   []*piece
+	list    *piece   // the published list itself; may be nil
+	invalid failures // the items that name no content
+	most    int      // the limit of items
+}
+
+// add takes only the CID, the mode, the size and the name of an item.
+func (l *listing) add(e pinlist.Entry) error {
+	if len(l.roots)+l.invalid.count >= l.most {
+		return fmt.Errorf("the list has more than %d items; ask its publisher to divide it", l.most)
+	}
+	if pinlist.IsOptionError(e.Err) {
+		e.Err = nil
+	}
+	c, err := e.Root()
+	if err == nil && !c.Defined() {
+		err = errors.New("a mirror needs a CID, and reads no CAR files")
+	}
+	if err != nil {
+		l.invalid.add(fmt.Errorf("%s of the list: %w", e.Place(), err))
+		return nil
+	}
+	root := content{Cid: c, Label: labelOf(e.Name), Size: min(e.Size, maxSize)}
+	if e.Mode == clusterapi.PinModeDirect {
+		root.Direct, root.Size = true, minCost // a list may have the size of the whole DAG
+	}
+	l.roots = append(l.roots, &piece{Root: c, content: root})
+	return nil
+}
+
+// readSource returns the roots of the source, or errUnchanged if it has the known version.
+func (f *refresh) readSource(ctx context.Context, known string) (l *listing, err error) {
+	l = &listing{most: f.bounds.pieces}
+	if isURL(f.record.Source) {
+		err = f.readURL(ctx, l, known)
+	} else {
+		err = f.readPath(ctx, l, known)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case l.version == known:
+		return nil, errUnchanged
+	case len(l.roots) > 0:
+		return l, nil
+	case l.invalid.count > 0:
+		return nil, fmt.Errorf("the source is no list of pins: %w", l.invalid.first)
+	}
+	return nil, errEmpty
+}
+
+func (f *refresh) readPath(ctx context.Context, l *listing, known string) error {
+	c, err := f.resolve(ctx)
+	if err != nil {
+		return err
+	}
+	if l.version = c.String(); l.version == known {
+		return nil
+	}
+	dag := f.reader.below(c)
+	node, err := dag.Get(ctx, c)
+	if err != nil || isEmpty(node) {
+		return err
+	}
+	root := &piece{Root: c, content: content{Cid: c, Label: "/", Size: claimedSize(node)}}
+	if !pages.IsList(node) {
+		l.roots = []*piece{root}
+		return nil
+	}
+	root.Label, root.List = "the list", true
+	l.list = root
+	if err := pages.Read(ctx, dag, node, f.bounds.readBytes, l.add); err != nil {
+		return fmt.Errorf("read the list %s: %w", c, err)
+	}
+	return nil
+}
+
+// isEmpty reports whether a root is an empty file or folder.
+func isEmpty(node ipld.Node) bool {
+	if node.Cid().Type() == cid.Raw {
+		return len(node.RawData()) == 0
+	}
+	file, err := unixfs.ExtractFSNode(node)
+	return err == nil && len(node.Links()) == 0 && (file.IsDir() || file.FileSize() == 0)
+}
+
+// readURL reads a list from the web. Its version is its hash, followed by its ETag.
+func (f *refresh) readURL(ctx context.Context, l *listing, known string) error {
+	web := &listTransport{restricted: webget.NewClient(f.peer.Options().Dials).Transport}
+	if f.record.AnyAddress {
+		web.exempt = webget.NewClientWithTimeout(nil, webget.DefaultIdleTimeout).Transport
+	}
+	header := make(http.Header)
+	if _, etag, _ := strings.Cut(known, " "); etag != "" {
+		header.Set("If-None-Match", etag)
+	}
+	body, err := webget.Get(ctx, &http.Client{Transport: web}, f.record.Source, header)
+	if known != "" && httperr.Status(err) == http.StatusNotModified {
+		return errUnchanged
+	}
+	if err != nil {
+		return fmt.Errorf("read the list: %w", err)
+	}
+	defer body.Close()
+	hash, bounded := sha256.New(), &io.LimitedReader{R: body, N: f.bounds.readBytes + 1}
+	err = pinlist.Read(io.TeeReader(bounded, hash), clusterapi.PinOptions{}, l.add)
+	if bounded.N == 0 {
+		return fmt.Errorf("the list is larger than %s", human.Size(uint64(f.bounds.readBytes)))
+	}
+	if err != nil {
+		return fmt.Errorf("read the list: %w", err)
+	}
+	l.version = fmt.Sprintf("%x %.200s", hash.Sum(nil), web.etag)
+	return nil
+}
+
+// listTransport carries the request for one list, and its redirects.
+type listTransport struct {
+	restricted http.RoundTripper
+	exempt     http.RoundTripper // for the host and port of the first request; may be nil
+	host, etag string
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *listTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if t.host == "" {
+		t.host = r.URL.Host
+	}
+	via := t.restricted
+	if t.exempt != nil && r.URL.Host == t.host {
+		via = t.exempt
+	}
+	r = r.Clone(r.Context())
+	r.Close = true
+	r.Header.Del("Referer") // it has the query of the source
+	resp, err := via.RoundTrip(r)
+	if err == nil {
+		t.etag = resp.Header.Get("ETag")
+	}
+	return resp, err
+}

@@ -1,0 +1,151 @@
+package mirrors
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/ipfs/go-cid"
+	ipld "github.com/ipfs/go-ipld-format"
+
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+const (
+	// readWorkers is the number of blocks that the leader reads at the same time.
+	readWorkers = 32
+	// shortList is the length up to which a mirror with a part looks up the sizes that a list omits.
+	shortList = 256
+	// maxFalseHints is the number of blocks without the claimed size after which a split ends.
+	maxFalseHints = 32
+)
+
+// splitter turns the roots of a source into the pieces of the ring. The result does not depend on
+// the mirror's limit or claims, so mirrors with agreed parts get the same ring.
+type splitter struct {
+	*refresh
+	seen         map[pieceKey]bool
+	opened, ring []*piece
+	bytes        int64
+	falseHints   int
+}
+
+type pieceKey struct {
+	cid    cid.Cid
+	direct bool
+}
+
+// split opens each dag-pb block whose links claim more than a piece.
+func (f *refresh) split(ctx context.Context, roots []*piece) (opened, ring []*piece, _ error) {
+	s := splitter{refresh: f, seen: make(map[pieceKey]bool)}
+	for level := s.sortOut(roots, f.record.Part != "" && len(roots) <= shortList); len(level) > 0; {
+		var next []*piece
+		for some := range slices.Chunk(level, readWorkers) {
+			large, err := s.openAll(ctx, some)
+			if err != nil {
+				return nil, nil, err
+			}
+			next = append(next, large...)
+		}
+		level = next
+	}
+	return s.opened, s.ring, nil
+}
+
+// sortOut adds small pieces to the ring, and returns those to read. Equal pieces count once.
+func (s *splitter) sortOut(pieces []*piece, readUnsized bool) (large []*piece) {
+	for _, p := range pieces {
+		key := pieceKey{p.Cid, p.Direct}
+		switch {
+		case s.seen[key]:
+		case p.Size == 0 && readUnsized, p.Cid.Type() == cid.DagProtobuf &&
+			exceeds(p.Size, s.record.Piece):
+			large = append(large, p)
+		default:
+			s.ring = append(s.ring, p)
+		}
+		s.seen[key] = true
+	}
+	return large
+}
+
+// exceeds reports whether content is too large for one piece. It allows for the overhead of links,
+// because importers build subtrees with exactly 1 GiB of data.
+func exceeds(size, piece uint64) bool { return size > piece+piece/100 }
+
+// openAll opens the pieces that are as large as claimed, and returns their large children.
+func (s *splitter) openAll(ctx context.Context, some []*piece) (large []*piece, _ error) {
+	if s.falseHints >= maxFalseHints {
+		s.ring = append(s.ring, some...)
+		return nil, nil
+	}
+	for i, node := range s.readAll(ctx, some) {
+		p := some[i]
+		if node == nil {
+			s.ring = append(s.ring, p)
+			continue
+		}
+		s.bytes += int64(len(node.RawData()))
+		if size := claimedSize(node); len(node.Links()) == 0 || !exceeds(size, s.record.Piece) {
+			if p.Size > 0 {
+				s.falseHints++
+			}
+			p.Size = size
+			s.ring = append(s.ring, p)
+			continue
+		}
+		block, children := p.open(node)
+		block.position = beforeRing
+		s.opened = append(s.opened, block)
+		large = append(large, s.sortOut(children, false)...)
+		if err := s.check(p); err != nil {
+			return nil, err
+		}
+	}
+	return large, context.Cause(ctx)
+}
+
+func (s *splitter) check(opened *piece) error {
+	switch {
+	case opened.depth >= s.bounds.depth:
+		return s.tooDeep(opened)
+	case len(s.seen) > s.bounds.pieces:
+		return s.tooManyPieces()
+	case s.bytes > s.bounds.readBytes:
+		return fmt.Errorf("the source has more than %s above its pieces; mirror it with a larger --piece",
+			human.Size(uint64(s.bounds.readBytes)))
+	}
+	return nil
+}
+
+func (f *refresh) tooDeep(p *piece) error {
+	return fmt.Errorf("%s cannot be split within %d levels", p.Root, f.bounds.depth)
+}
+
+func (f *refresh) tooManyPieces() error {
+	return fmt.Errorf("the source has more than %d pieces; mirror it with a larger --piece, or "+
+		"mirror its folders", f.bounds.pieces)
+}
+
+// readAll returns the first block of each piece, or nil for a piece that the refresh must skip.
+func (f *refresh) readAll(ctx context.Context, pieces []*piece) []ipld.Node {
+	type result struct {
+		node ipld.Node
+		err  error
+	}
+	results := syncs.Parallel(pieces, func(p *piece) (r result) {
+		if f.skipped[p.Cid] == nil {
+			r.node, r.err = f.reader.below(p.Root).Get(ctx, p.Cid)
+		}
+		return r
+	})
+	nodes := make([]ipld.Node, len(pieces))
+	for i, r := range results {
+		nodes[i] = r.node
+		if r.err != nil && ctx.Err() == nil {
+			f.skip(pieces[i].Cid, r.err)
+		}
+	}
+	return nodes
+}

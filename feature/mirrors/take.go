@@ -1,0 +1,145 @@
+package mirrors
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/syncs"
+	"github.com/underlay/underlay/peer/pins"
+)
+
+// progressEvery is the interval at which a long batch stores its progress.
+const progressEvery = 3 * time.Second
+
+// batch asks a member to fetch, measure and claim some pieces.
+type batch struct {
+	Name   string   `json:"name"`
+	Fence  fence    `json:"fence"`
+	Top    cid.Cid  `json:"top,omitzero"` // the root of the source
+	Pieces []*piece `json:"pieces"`       // in the order of the ring
+	// Room is the cost that the batch may add. For more it may release a prefix of Replace.
+	Room    uint64    `json:"room"`
+	Replace []content `json:"replace,omitempty"`
+}
+
+type batchResult struct {
+	Pieces   []pieceResult `json:"pieces"`
+	Replaced int           `json:"replaced"` // the length of the released prefix
+}
+
+type pieceResult struct {
+	Outcome outcome `json:"outcome"`
+	Size    uint64  `json:"size,omitempty"`
+	Leaf    bool    `json:"leaf,omitempty"`
+	Error   string  `json:"error,omitempty"`
+}
+
+type outcome string
+
+const (
+	fetched        outcome = "fetched"   // and claimed, with the measured size
+	postponed      outcome = "postponed" // it did not fit; the size, unless 0, is a better hint
+	overran        outcome = "overran"   // it is larger than it claims; the size is a guess
+	containsDenied outcome = "contains denied"
+	denied         outcome = "denied"
+	unavailable    outcome = "unavailable"
+)
+
+// serveTake takes a batch on this member. It returns when enough holders have the claimed pieces.
+func (m *Mirrors) serveTake(ctx context.Context, b *batch) (result batchResult, _ error) {
+	stored, err := m.current(ctx, &mirror{settings: settings{Name: b.Name}, fence: b.Fence})
+	if err != nil {
+		return result, err
+	}
+	r := &stored.Value
+	ctx = consensus.WithOwner(ctx, m.payer(r))
+	for _, p := range b.Pieces {
+		defer m.peer.LocalPins().Hold(p.Cid)()
+	}
+	fetch := m.newBatchFetch(b)
+	stop := syncs.RunAfter(ctx, progressEvery, func(ctx context.Context) {
+		m.saveFetching(ctx, *r, fetch)
+	})
+	result.Pieces, err = fetch.run(ctx)
+	stop()
+	if err != nil {
+		return result, err
+	}
+	result.fitInto(b)
+	var taken []pins.MeasuredPin
+	for i, p := range b.Pieces {
+		if got := result.Pieces[i]; got.Outcome == fetched {
+			c := claim{content: p.content}
+			c.Size = got.Size
+			taken = append(taken, pins.MeasuredPin{Pin: c.pin(r), Bytes: c.Size})
+		}
+	}
+	if len(taken) == 0 {
+		return result, nil
+	}
+	return result, m.peer.Pinset().ClaimStored(ctx, r.owner(), taken,
+		func(ctx context.Context) ([]pinset.Op, error) {
+			return m.replaceOps(ctx, r, b.Replace[:result.Replaced])
+		})
+}
+
+// saveFetching stores the progress of a fetch until ctx ends.
+func (m *Mirrors) saveFetching(ctx context.Context, r mirror, fetch *batchFetch) {
+	for more := true; more; more = syncs.Tick(ctx, progressEvery) {
+		if bytes := fetch.bytes.Load(); bytes != r.Totals.Fetching {
+			// The commit of the batch reports a lasting failure.
+			_ = m.update(ctx, &r, func(r *mirror) { r.Totals.Fetching = bytes })
+		}
+	}
+}
+
+// fitInto postpones the fetched pieces that do not fit, and counts the claims that the others
+// replace. Earlier pieces keep their room even if they were not fetched.
+func (r *batchResult) fitInto(b *batch) {
+	room := b.Room
+	if !slices.ContainsFunc(r.Pieces, func(p pieceResult) bool { return p.Outcome == unavailable }) {
+		room += costOf(b.Replace)
+	}
+	var planned, taken uint64
+	for i := range r.Pieces {
+		p := &r.Pieces[i]
+		cost := max(p.Size, minCost)
+		if p.Outcome != fetched {
+			planned = addSizes(planned, cmp.Or(p.Size, b.Pieces[i].cost()))
+		} else if planned += cost; planned > room {
+			p.Outcome = postponed
+		} else {
+			taken += cost
+		}
+	}
+	for room = b.Room; taken > room; r.Replaced++ {
+		room += b.Replace[r.Replaced].cost()
+	}
+}
+
+// replaceOps returns the operations that check the fence, and release replaced claims.
+func (m *Mirrors) replaceOps(ctx context.Context, r *mirror, gone []content) ([]pinset.Op, error) {
+	stored, err := m.current(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	stored.Value.noteReplaced(gone, m.now())
+	ops := []pinset.Op{m.table.Set(stored)}
+	for _, c := range gone {
+		e, err := m.state.Local().Entry(ctx, clusterapi.NewCid(c.Cid))
+		if err != nil {
+			return nil, err
+		}
+		if e.PinOf(r.owner()).Defined() {
+			ops = append(ops, m.withoutClaim(ctx, r, e).Op())
+		}
+	}
+	return ops, nil
+}
