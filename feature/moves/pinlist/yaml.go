@@ -45,7 +45,8 @@ func (n *node) keyIsPin() bool { return !locatesCAR(n.key) && listsPins(n.key) }
 // keyMeansPins reports whether the key of a value is a pin, or announces some.
 func (n *node) keyMeansPins() bool {
 	name := normalize(n.key)
-	return n.keyIsPin() || inWords(name, cidNames) || n.kind != yaml.ScalarNode && inWords(name, listNames)
+	return n.keyIsPin() || inWords(name, cidNames) ||
+		n.kind != yaml.ScalarNode && inWords(name, listNames)
 }
 
 func (n *node) isEmpty() bool { return n.text == "" && len(n.children) == 0 }
