@@ -566,6 +566,69 @@ paths:
                         ok: { type: boolean }
                         text: { type: string }
         "400": { $ref: "#/components/responses/Error" }
+  /mirrors:
+    get:
+      operationId: mirrors
+      summary: List the mirrors that the caller may see, by name.
+      responses:
+        "200":
+          description: The mirrors.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Mirror" } } }
+    post:
+      operationId: startMirror
+      summary: Create a mirror of `source`, without waiting for its content.
+      description: >-
+        If the caller mirrors the source already, and names no other mirror, this changes that one.
+        The status is 409 until the upgrade to 0.6 is finished.
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/MirrorRequest" } }
+      responses:
+        "200":
+          description: The mirror.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Mirror" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "507": { $ref: "#/components/responses/Error" }
+  /mirrors/{name}:
+    parameters:
+      - { name: name, in: path, required: true, schema: { type: string } }
+    get:
+      operationId: mirror
+      summary: Show a mirror with its progress.
+      responses:
+        "200":
+          description: The mirror.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Mirror" } }
+        "404": { $ref: "#/components/responses/Error" }
+    post:
+      operationId: changeMirror
+      summary: Change a mirror, and begin a refresh, even if the request has no fields.
+      requestBody:
+        required: true
+        content:
+          application/json: { schema: { $ref: "#/components/schemas/MirrorRequest" } }
+      responses:
+        "200":
+          description: The mirror. Its state is `refreshing` until that refresh has ended.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Mirror" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+    delete:
+      operationId: removeMirror
+      summary: Remove a mirror and its claims. An interrupted removal continues in the background.
+      responses:
+        "200":
+          description: The mirror as it was.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Mirror" } }
+        "404": { $ref: "#/components/responses/Error" }
   /moves:
     get:
       operationId: moves
@@ -1410,6 +1473,52 @@ components:
           properties:
             at: { type: string, format: date-time }
             by: { type: string }
+    MirrorRequest:
+      type: object
+      description: An absent field keeps its value, or gets the default.
+      additionalProperties: false
+      properties:
+        name: { type: string, description: "Lower-case letters, digits, dots and hyphens. The default is derived from the source." }
+        source: { type: string, description: "An IPNS name, a DNSLink, a CID, a path below one of these, or the URL of a list." }
+        max: { type: string, description: "The limit for one copy, such as 200GB. The default is four fifths of the room." }
+        part: { type: string, description: "The part of the source to begin with, such as 2/5. The default is `random`." }
+        keep_for: { type: string, description: How long a piece stays after the source has dropped it. The default is 30d. }
+        every: { type: string, description: "The pause between two refreshes, at least 10s. The default is 5m." }
+        piece: { type: string, description: The size above which content is split. The default is 1GiB. It cannot be changed. }
+    Mirror:
+      type: object
+      description: >-
+        `held` and `missing` are the pieces of the source; the missing bytes are an estimate.
+        `dropped` pieces have left the source, but are still kept. `held` and `dropped` together
+        stay within `max`.
+      required: [name, source, max, keep_for, every, piece, created, state, held, missing, dropped]
+      additionalProperties: false
+      properties:
+        name: { type: string }
+        account: { type: string, description: Its ID; absent for the operator. }
+        source: { type: string, description: "A path, or a URL without its query." }
+        max: { type: integer, description: In bytes. }
+        part: { type: string, description: Absent if the mirror begins at a random place. }
+        keep_for: { type: integer, description: In nanoseconds. }
+        every: { type: integer, description: In nanoseconds. }
+        piece: { type: integer, description: In bytes. }
+        created: { type: string, format: date-time }
+        state: { type: string, enum: [refreshing, complete, full, failing, removing] }
+        problem: { type: string, description: It stays until a refresh succeeds. It may quote the source. }
+        refreshed: { type: string, format: date-time, description: The end of the last refresh without a problem. }
+        root: { type: string, description: The CID of the source when it was last read; absent for a URL. }
+        held: { $ref: "#/components/schemas/PieceCount" }
+        missing: { $ref: "#/components/schemas/PieceCount" }
+        fetching: { type: integer, description: "Bytes of missing pieces that have arrived, but are not pinned yet." }
+        dropped: { $ref: "#/components/schemas/PieceCount" }
+        denied: { type: integer, description: The number of blocks that a denylist has excluded. }
+    PieceCount:
+      type: object
+      required: [pieces, bytes]
+      additionalProperties: false
+      properties:
+        pieces: { type: integer }
+        bytes: { type: integer }
     MoveStatus:
       type: object
       required: [id, kind, place, peer, state]
@@ -1908,7 +2017,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, unplaced, adds, drain, settings, upgrade, backup, purge, links, elections] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, unplaced, adds, drain, settings, upgrade, backup, purge, links, elections, mirrors] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -2075,6 +2184,9 @@ components:
             longest: { type: number, description: Seconds that the oldest has waited for this leader. }
             failures: { type: array, items: { type: string }, description: Errors of the last calls. }
         faulty_buckets: { type: array, items: { type: string }, description: Buckets with a stored setting that cannot be applied. }
+        failing_mirrors: { type: array, items: { type: string }, description: Mirrors with a problem. }
+        failing_lists: { type: array, items: { type: string }, description: Published lists that cannot be kept current. }
+        volunteer: { type: boolean, description: The peer's settings name a source to mirror. }
         unmet:
           type: array
           description: Names of the peers whose IPFS nodes are out of reach of its own.

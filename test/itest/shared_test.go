@@ -79,6 +79,7 @@ func TestCommandLineOnASharedCluster(t *testing.T) {
 		{"TimesInAllForms", testTimesInAllForms},
 		{"UnusableSettings", testUnusableSettings},
 		{"BadStarts", testBadStarts},
+		{"MirrorCommands", testMirrorCommands},
 		{"LeadByCommand", testLeadByCommand},
 	})
 }

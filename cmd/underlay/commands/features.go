@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/feature/accounts/accountscli"
 	"github.com/underlay/underlay/feature/backups/backupscli"
+	"github.com/underlay/underlay/feature/mirrors/mirrorscli"
 	"github.com/underlay/underlay/feature/moves/movescli"
 	"github.com/underlay/underlay/feature/s3/s3cli"
 	"github.com/underlay/underlay/feature/sites/sitescli"
@@ -29,6 +30,7 @@ func features() []cli.Feature {
 		sitescli.Feature(),
 		s3cli.Feature(),
 		movescli.Feature(),
+		mirrorscli.Feature(),
 		backupscli.Feature(),
 	}
 }
