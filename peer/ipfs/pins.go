@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net/http"
 	"sync"
+	"syscall"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -206,6 +207,10 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 	}
 	cancel(nil)
 	helpers.Wait()
+	// A caller with an inspector is already taking content in pieces.
+	if errors.Is(err, syscall.ENOSPC) && pin.MaxDepth != 0 && !private && o.Inspector == nil {
+		err = fmt.Errorf("%w; if it fits on no peer, use \"underlay mirror %s\" instead of a pin", err, pin.Cid)
+	}
 	if err != nil {
 		return fmt.Errorf("fetch %s: %w", pin.Cid, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -51,4 +52,26 @@ func testMirrorCommands(t *testing.T, c *Cluster) {
 	if text := u.must("status"); strings.Contains(text, "Mirror ") {
 		t.Errorf("status without mirrors:\n%s", text)
 	}
+}
+
+// The refusal and the status of a pin that fits on no peer name the command that holds a part.
+func TestOversizedPinSuggestsAMirror(t *testing.T) {
+	t.Parallel()
+	origin := Start(t, "--peers", "1").Peers[0]
+	cid := origin.mustAdd(t, testkit.Noise(1, 6<<20), "")
+	c := Start(t, "--peers", "1", "--config", settingsFile(t,
+		fmt.Sprintf("storage.max: 4MiB\nfetch.gateways: [%q]\n", origin.Gateway)))
+	u, want := c.shell(), "mirror "+cid
+	_, err := c.Peers[0].RPC("pin/add", cid)
+	if asRefusal(err) != nil || !strings.Contains(err.Error(), want) {
+		t.Fatalf("got %v, want a refusal with %q", err, want)
+	}
+	u.must("pin", "add", cid)
+	Eventually(t, time.Minute, func() error {
+		if out := u.run("", "status", cid); !strings.Contains(out.stdout, want) {
+			return fmt.Errorf("the status does not say %q: %+v", want, out)
+		}
+		return nil
+	})
+	u.must("pin", "rm", cid)
 }
