@@ -110,7 +110,7 @@ func (d *daemon) movesOptions() (moves.Options, error) {
 }
 
 func (d *daemon) mirrorsOptions() (mirrors.Options, error) {
-	return mirrors.Options{Account: d.guard.Owner, Overview: d.overview.Overview,
+	return mirrors.Options{Accounts: d.guard, Overview: d.overview.Overview,
 		DeniesPath: func(path string) bool { return d.policy.Denies(path) }, DeniesBlock: d.deniesBlock,
 		Logger: d.log(logging.Peer)}, nil
 }

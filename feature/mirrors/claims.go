@@ -44,6 +44,7 @@ func (c content) cost() uint64 { return max(c.Size, minCost) }
 // claim is a piece that a mirror holds.
 type claim struct {
 	content
+	takenAt int64     // in seconds since 1970
 	dropped time.Time // when it left the source; zero: it has not
 
 	listed   bool    // this refresh has found it in the source
@@ -80,7 +81,7 @@ func (m *Mirrors) readClaims(ctx context.Context, r *mirror) (all []*claim, _ er
 	prefix := r.namePrefix()
 	_, err = own.Scan(ctx, pinset.Query{NamePrefix: prefix}, func(pin clusterapi.Pin) (err error) {
 		c := &claim{content: content{Cid: pin.Cid.Cid, Label: strings.TrimPrefix(pin.Name, prefix),
-			Direct: pin.MaxDepth == 0, List: pin.Metadata[metaList] != ""}}
+			Direct: pin.MaxDepth == 0, List: pin.Metadata[metaList] != ""}, takenAt: pin.Timestamp.Unix()}
 		c.Size, err = strconv.ParseUint(pin.Metadata[metaBytes], 10, 64)
 		if at := pin.Metadata[metaDropped]; at != "" && err == nil {
 			c.dropped, err = time.Parse(time.RFC3339, at)

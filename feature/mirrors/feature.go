@@ -37,14 +37,20 @@ import (
 
 // Options configure the mirrors. All are required.
 type Options struct {
-	// Account returns the account with an ID, with its quota.
-	Account func(id string) consensus.Owner
+	Accounts Accounts
 	// Overview returns the state of the cluster, whose room decides the default limit.
 	Overview func(context.Context) (api.Overview, error)
 	// DeniesPath and DeniesBlock apply this peer's denylists.
 	DeniesPath  func(string) bool
 	DeniesBlock func(cid.Cid) bool
 	Logger      *slog.Logger
+}
+
+// Accounts has the methods of package accounts that mirrors need.
+type Accounts interface {
+	HasQuota(ctx context.Context, id string) (bool, error)
+	// Owner returns an account with its quota, which is as current as the last call of HasQuota.
+	Owner(id string) consensus.Owner
 }
 
 // bounds limit the work that a source can cause.

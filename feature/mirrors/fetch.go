@@ -3,6 +3,7 @@ package mirrors
 import (
 	"context"
 	"errors"
+	"net/http"
 	"sync/atomic"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -14,6 +15,7 @@ import (
 	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/pins/spill"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 const (
@@ -93,7 +95,7 @@ func (f *pieceFetch) run(ctx context.Context) (pieceResult, error) {
 	case isAborted:
 		return abort.result, nil
 	case spill.IsFull(err):
-		return pieceResult{}, err
+		return pieceResult{}, fault.With(http.StatusInsufficientStorage, err)
 	}
 	return pieceResult{Outcome: unavailable, Error: problemOf(err)}, nil
 }

@@ -7,13 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net/http"
 	"time"
 
-	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/peer/pins/spill"
+	"github.com/underlay/underlay/proxy/fault"
 )
 
 const (
@@ -84,9 +83,9 @@ func (f *filler) capacity(ctx context.Context) (c capacity, err error) {
 	if c.pieces = min(batchPieces, 2*f.bounds.pieces-len(f.claims)); c.pieces <= 0 {
 		c.full = fmt.Errorf("%w: %w", errNoRoom, f.tooManyPieces())
 	}
-	payer := f.payer(f.record)
-	if !payer.Limited() {
-		return c, nil
+	payer, err := f.payer(ctx, f.record)
+	if err != nil || !payer.Limited() {
+		return c, err
 	}
 	usage, err := f.state.Usage(ctx, payer.Name)
 	if err != nil {
@@ -107,61 +106,6 @@ func (f *filler) capacity(ctx context.Context) (c capacity, err error) {
 
 func remainder(of, used uint64) uint64 { return of - min(of, used) }
 
-// nextBatch takes pieces from the queue for as long as their claimed sizes fit.
-func (f *filler) nextBatch(ctx context.Context, c capacity) (*batch, error) {
-	b := &batch{Name: f.record.Name, Fence: f.record.fence, Top: f.reader.top, Room: c.room}
-	isLarge := func(node ipld.Node) bool { return exceeds(claimedSize(node), c.piece) }
-	batched := make(map[cid.Cid]*piece)
-	for planned := uint64(0); len(f.missing) > 0 && len(b.Pieces) < c.pieces; {
-		p := heap.Pop(&f.missing).(*piece)
-		equal := batched[p.Cid]
-		switch {
-		case f.isSettled(p), equal != nil && equal.Direct == p.Direct:
-		case f.skipped[p.Cid] != nil:
-			count(&f.passed, p.Size)
-			f.reserved = addSizes(f.reserved, min(p.Size, c.piece))
-			planned += min(p.Size, c.piece)
-		case p.List && p.mustOpen: // a list is kept whole, or not at all
-		case equal == nil && !p.Direct && (f.claims[p.Cid] != nil || p.needsOpening(c.piece)):
-			if err := f.openAll(ctx, []*piece{p}, isLarge); err != nil {
-				return nil, err
-			}
-		default:
-			need := planned + p.cost()
-			if equal != nil || len(b.Pieces) > 0 && need > c.batch || !f.makeRoom(b, p, need) {
-				heap.Push(&f.missing, p)
-				return b, nil
-			}
-			planned = need
-			b.Pieces, batched[p.Cid] = append(b.Pieces, p), p
-		}
-	}
-	return b, nil
-}
-
-func (p *piece) needsOpening(largest uint64) bool {
-	return !p.leaf && !p.List && (p.mustOpen || exceeds(p.Size, largest))
-}
-
-// makeRoom reports whether a batch can hold so many bytes. It offers claims for replacement if they
-// lie behind a piece on the ring.
-func (f *filler) makeRoom(b *batch, p *piece, bytes uint64) bool {
-	allowed := remainder(f.record.Max/limitShares, f.record.recentlyReplaced(f.now()))
-	for bytes > b.Room+costOf(b.Replace) {
-		next := len(b.Replace)
-		if f.failed.count > 0 || next == len(f.replaceable) || next == maxReplaced {
-			return false
-		}
-		c := f.replaceable[next]
-		offer := append(b.Replace, c.content)
-		if c.listed && c.position <= p.position || !f.record.NewPart && pushedOut(offer) > allowed {
-			return false
-		}
-		b.Replace = offer
-	}
-	return true
-}
-
 // take has a member fetch and claim a batch, and applies the result to the plan.
 func (f *filler) take(ctx context.Context, b *batch, c capacity) error {
 	requeue := func(p *piece) { heap.Push(&f.missing, p) }
@@ -174,7 +118,7 @@ func (f *filler) take(ctx context.Context, b *batch, c capacity) error {
 		for _, p := range b.Pieces {
 			requeue(p)
 		}
-		if spill.IsFull(err) {
+		if fault.Status(err) == http.StatusInsufficientStorage { // of a disk or a quota
 			return fmt.Errorf("%w: %w", errNoRoom, err)
 		}
 		return clusterError{err}

@@ -55,7 +55,7 @@ func newFixture(t *testing.T) *fixture {
 	denies := func(key any) bool { _, is := f.denied.Load(key); return is }
 	var err error
 	f.m, err = Open(p, Options{Logger: slog.New(slog.DiscardHandler),
-		Account: func(string) consensus.Owner { return f.quota },
+		Accounts: f,
 		Overview: func(context.Context) (api.Overview, error) {
 			return api.Overview{Room: &api.Room{Free: 1e9}}, nil
 		},
@@ -72,6 +72,12 @@ func newFixture(t *testing.T) *fixture {
 	f.url = web.URL + "/pins"
 	return f
 }
+
+// HasQuota implements Accounts.
+func (f *fixture) HasQuota(context.Context, string) (bool, error) { return f.quota.Limited(), nil }
+
+// Owner implements Accounts.
+func (f *fixture) Owner(string) consensus.Owner { return f.quota }
 
 func (f *fixture) pass(d time.Duration) { f.later.Add(int64(d)) }
 
@@ -206,12 +212,14 @@ func (f *fixture) pins() (all []clusterapi.Pin) {
 	return all
 }
 
-// pinned returns the blocks of all pins, which must be stored.
+// pinned returns the blocks of the pins that a mirror has made, which must be stored.
 func (f *fixture) pinned() blockSet {
 	f.Helper()
 	all := make(blockSet)
 	for _, pin := range f.pins() {
-		f.addBlocks(all, pin.Cid.Cid, pin.MaxDepth != 0)
+		if pin.Metadata[metaBytes] != "" {
+			f.addBlocks(all, pin.Cid.Cid, pin.MaxDepth != 0)
+		}
 	}
 	return all
 }

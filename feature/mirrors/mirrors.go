@@ -1,12 +1,14 @@
 package mirrors
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/underlay/underlay/api"
@@ -67,17 +69,26 @@ func (m *Mirrors) Start(ctx context.Context, q api.MirrorRequest,
 	return r.describe(), err
 }
 
-// defaultLimit returns four fifths of the cluster's free space.
+// defaultLimit returns four fifths of the cluster's free space, or of the rest of the caller's
+// quota if that is less.
 func (m *Mirrors) defaultLimit(ctx context.Context) (uint64, error) {
 	o, err := m.o.Overview(consensus.AsOperator(ctx))
 	if err != nil {
 		return 0, fmt.Errorf("measure the room for the mirror: %w", err)
 	}
-	if o.Room == nil || o.Room.Free/5*4 < minCost {
-		return 0, fault.Errorf(http.StatusInsufficientStorage,
-			"the peers report no room for a mirror; see \"underlay status\", or give --max")
+	room := cmp.Or(o.Room, new(api.Room)).Free
+	if who := consensus.OwnerOf(ctx); who.MaxBytes > 0 {
+		usage, err := m.state.Usage(ctx, who.Name)
+		if err != nil {
+			return 0, err
+		}
+		room = min(room, remainder(who.MaxBytes, usage.Bytes))
 	}
-	return o.Room.Free / 5 * 4, nil
+	if limit := room / 5 * 4; limit >= minCost {
+		return limit, nil
+	}
+	return 0, fault.Errorf(http.StatusInsufficientStorage,
+		"the peers or the quota have no room for a mirror; see \"underlay status\"")
 }
 
 // findOrCreate returns the record that Start changes. A new one has the revision 0.
@@ -106,9 +117,9 @@ func (m *Mirrors) findOrCreate(ctx context.Context,
 		return r, fault.Errorf(http.StatusConflict, "an account may have %d mirrors; remove one, or "+
 			"mirror a list", maxPerAccount)
 	case s.Name == "":
-		s.Name = nameFor(s.Source)
-		for n := 2; taken[s.Name]; n++ {
-			s.Name = fmt.Sprint(nameFor(s.Source), "-", n)
+		// A tenant always gets a suffix, which thus reveals nothing about the sources of others.
+		if s.Name = nameFor(s.Source); taken[s.Name] || consensus.OwnerOf(ctx).Tenant {
+			s.Name += "-" + strings.ToLower(s.ID)
 		}
 	}
 	r = records.Record[mirror]{ID: s.Name, Value: mirror{settings: s, Created: m.now()}}

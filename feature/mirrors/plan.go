@@ -32,10 +32,10 @@ func (f *failures) add(err error) {
 }
 
 func (f *failures) err() error {
-	if f.count < 2 {
-		return f.first
+	if f.count == 0 {
+		return nil
 	}
-	return fmt.Errorf("%s failed, the first with: %w", human.Plural(f.count, "piece"), f.first)
+	return fmt.Errorf("cannot take %s, and so removes none: %w", human.Plural(f.count, "piece"), f.first)
 }
 
 // plan is the difference between a source and the claims of its mirror.
@@ -46,6 +46,7 @@ type plan struct {
 	used    uint64            // the cost of all claims
 
 	missing pieceQueue
+	placed  int
 	opened  map[cid.Cid]bool
 	denied  map[cid.Cid]bool
 	passed  api.PieceCount // pieces of the source that are neither claimed nor queued
@@ -61,7 +62,8 @@ func (f *refresh) newPlan(ctx context.Context) (*plan, error) {
 		byLabel: make(map[string]*claim), opened: make(map[cid.Cid]bool), denied: make(map[cid.Cid]bool)}
 	for _, c := range claims {
 		p.add(c)
-		if c.Label != "" && !c.List && c.dropped.IsZero() && (c.Direct || c.Size >= minChangedFolder) {
+		isLatest := c.dropped.IsZero() || p.byLabel[c.Label] == nil
+		if c.Label != "" && !c.List && isLatest && (c.Direct || c.Size >= minChangedFolder) {
 			p.byLabel[c.Label] = c
 		}
 	}
@@ -84,6 +86,10 @@ func (p *plan) remove(c *claim) {
 // place finds the claims of pieces, and queues the other pieces. It opens the blocks that the
 // mirror has opened before, and their new versions, to find the claims below them.
 func (p *plan) place(ctx context.Context, pieces []*piece) error {
+	// Repeated links count here, and so the bound is wider than that of distinct pieces.
+	if p.placed += len(pieces); p.placed > 2*p.bounds.pieces {
+		return p.tooManyPieces()
+	}
 	var toOpen []*piece
 	for _, piece := range slices.DeleteFunc(pieces, p.isSettled) {
 		earlier := p.byLabel[piece.Label]
@@ -92,15 +98,12 @@ func (p *plan) place(ctx context.Context, pieces []*piece) error {
 			piece.mustOpen = true
 		case earlier != nil && !earlier.listed && !piece.Direct && !piece.List:
 			delete(p.byLabel, piece.Label)
-			piece.mustOpen = earlier.Direct
+			piece.mustOpen, piece.replacesOpened = earlier.Direct, earlier.Direct
 		default:
 			heap.Push(&p.missing, piece)
 			continue
 		}
 		toOpen = append(toOpen, piece)
-	}
-	if len(p.missing) > p.bounds.pieces+1 { // with the list
-		return p.tooManyPieces()
 	}
 	for some := range slices.Chunk(toOpen, readWorkers) {
 		if err := p.openAll(ctx, some,
@@ -135,7 +138,12 @@ func (p *plan) isSettled(piece *piece) bool {
 // that their own blocks claim.
 func (p *plan) openAll(ctx context.Context, pieces []*piece, worth func(ipld.Node) bool) error {
 	var found []*piece
-	for i, node := range p.readAll(ctx, pieces) {
+	pieces = slices.DeleteFunc(pieces, func(piece *piece) bool { return p.opened[piece.Cid] })
+	nodes, err := p.readAll(ctx, pieces, 2*(p.bounds.readBytes+int64(p.used)))
+	if err != nil {
+		return err
+	}
+	for i, node := range nodes {
 		switch piece := pieces[i]; {
 		case p.opened[piece.Cid]:
 		case node == nil:
@@ -149,16 +157,19 @@ func (p *plan) openAll(ctx context.Context, pieces []*piece, worth func(ipld.Nod
 		default:
 			p.opened[piece.Cid] = true
 			block, children := piece.open(node)
+			if piece.replacesOpened { // without its claim, the held pieces below it would seem dropped
+				block.position = beforeRing
+			}
 			found = append(append(found, block), children...)
 		}
-	}
-	if err := context.Cause(ctx); err != nil {
-		return err
 	}
 	return p.place(ctx, found)
 }
 
-// totals counts the pieces. An unknown size counts as the average of the held pieces.
+// averageSize is the guess for an unknown size.
+func (p *plan) averageSize() uint64 { return p.used / uint64(max(len(p.claims), 1)) }
+
+// totals counts the pieces.
 func (p *plan) totals() api.MirrorTotals {
 	t := api.MirrorTotals{Missing: p.passed, Denied: len(p.denied)}
 	for _, c := range p.claims {
@@ -168,10 +179,9 @@ func (p *plan) totals() api.MirrorTotals {
 			count(&t.Dropped, c.Size)
 		}
 	}
-	average := t.Held.Bytes / uint64(max(t.Held.Pieces, 1))
 	for _, piece := range p.missing {
 		if c := p.claims[piece.Cid]; c == nil || c.Direct && !piece.Direct {
-			count(&t.Missing, cmp.Or(piece.Size, average))
+			count(&t.Missing, cmp.Or(piece.Size, p.averageSize()))
 		}
 	}
 	return t

@@ -74,14 +74,6 @@ func (r *mirror) restart() {
 	r.Due, r.Refreshing, r.Failures, r.Version = time.Time{}, true, 0, ""
 }
 
-// recentlyReplaced returns an upper bound of the bytes that were pushed out within the last day.
-func (r *mirror) recentlyReplaced(now time.Time) uint64 {
-	if now.Sub(r.ReplacedAt) >= 24*time.Hour {
-		return 0
-	}
-	return r.Replaced
-}
-
 func (r *mirror) state() string {
 	switch {
 	case r.Removing:
@@ -132,9 +124,12 @@ func (m *Mirrors) update(ctx context.Context, r *mirror, change func(*mirror)) e
 }
 
 // payer returns the account of a mirror, with its quota.
-func (m *Mirrors) payer(r *mirror) consensus.Owner {
+func (m *Mirrors) payer(ctx context.Context, r *mirror) (consensus.Owner, error) {
 	if r.Account == "" {
-		return consensus.Owner{}
+		return consensus.Owner{}, nil
 	}
-	return m.o.Account(r.Account)
+	if limited, err := m.o.Accounts.HasQuota(ctx, r.Account); err != nil || !limited {
+		return consensus.Owner{Name: r.Account, Confined: true}, err
+	}
+	return m.o.Accounts.Owner(r.Account), nil
 }

@@ -36,10 +36,11 @@ func (e clusterError) Unwrap() error { return e.error }
 // refresh is one attempt to make a mirror follow its source. One goroutine uses it.
 type refresh struct {
 	*Mirrors
-	record  *mirror
-	reader  reader
-	skipped map[cid.Cid]error // the pieces that have failed or are denied
-	failed  failures
+	record    *mirror
+	reader    reader
+	skipped   map[cid.Cid]error // the pieces that have failed or are denied
+	failed    failures
+	bytesRead int64 // by readAll, since the source was read
 
 	list     cid.Cid // the published list, if the source is one
 	listSize uint64
@@ -84,7 +85,10 @@ func (f *refresh) run(ctx context.Context) error {
 	if isCurrent {
 		known = f.record.Version
 	}
-	pieces, sourceErr := f.readPieces(ctx, known)
+	reading, cancel := context.WithTimeoutCause(ctx, f.bounds.readTime,
+		fmt.Errorf("the source could not be read within %s", human.Duration(f.bounds.readTime)))
+	defer cancel()
+	pieces, sourceErr := f.readPieces(reading, known)
 	if sourceErr != nil && isCurrent {
 		f.version, f.recheck = known, f.record.Recheck
 		return sourceErr
@@ -94,7 +98,7 @@ func (f *refresh) run(ctx context.Context) error {
 		return clusterError{err}
 	}
 	if sourceErr == nil {
-		sourceErr = p.place(ctx, pieces)
+		sourceErr = p.place(reading, pieces)
 	}
 	if sourceErr != nil {
 		p.assumeUnchanged()
@@ -108,14 +112,11 @@ func (f *refresh) run(ctx context.Context) error {
 
 // readPieces returns the pieces of the source with their positions, or errUnchanged.
 func (f *refresh) readPieces(ctx context.Context, known string) ([]*piece, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, f.bounds.readTime,
-		fmt.Errorf("the source could not be read within %s", human.Duration(f.bounds.readTime)))
-	defer cancel()
 	l, err := f.readSource(ctx, known)
 	if err != nil {
 		return nil, causeOr(ctx, err)
 	}
-	f.version = l.version
+	f.version, f.bytesRead = l.version, 0
 	if f.failed.count == 0 {
 		f.failed = l.invalid
 	}
@@ -166,11 +167,12 @@ func (p *plan) apply(ctx context.Context) error {
 	return cmp.Or(p.settleDropped(ctx), err, p.failed.err())
 }
 
-// assumeUnchanged completes a plan whose source cannot be read.
+// assumeUnchanged completes a plan whose source cannot be read. The age of a claim stands for its
+// position, because pieces are taken in the order of the ring.
 func (p *plan) assumeUnchanged() {
 	p.missing, p.passed = nil, p.record.Totals.Missing
 	for _, c := range p.claims {
-		c.listed = c.dropped.IsZero()
+		c.listed, c.position = c.dropped.IsZero(), float64(c.takenAt)
 	}
 }
 
@@ -195,6 +197,7 @@ func (f *refresh) recordResult(r *mirror, err error) {
 		r.Due = now
 	case err != nil && !errors.Is(err, errUnchanged):
 		r.Refreshing, r.Problem = false, problemOf(err)
+		r.NewPart = r.NewPart && !errors.Is(err, errNoRoom)
 		r.Due = now.Add(syncs.Backoff(minEvery, r.Every, r.Failures))
 		r.Failures++
 	default:

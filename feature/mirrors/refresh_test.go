@@ -109,6 +109,48 @@ func TestVersionsOfAFolderShareTheirPieces(t *testing.T) {
 	}
 }
 
+// The new version of a folder may lie anywhere on the ring.
+func TestPiecesOfAChangedFolderAreNotDropped(t *testing.T) {
+	f := newFixture(t)
+	folders := [][]ipld.Node{f.leaves(30), f.leaves(30), f.leaves(30), f.leaves(30)}
+	version := func() string {
+		var all []ipld.Node
+		for i := range folders {
+			folders[i] = append(folders[i], f.leaves(1)...)
+			all = append(all, f.folder(honest, folders[i]...))
+		}
+		return f.folder(honest, all...).Cid().String()
+	}
+	f.start(api.MirrorRequest{Source: version(), Max: "100KiB", Piece: "100KiB", Part: "1/2"})
+	for range 4 {
+		f.change(api.MirrorRequest{Source: version()})
+		for range 3 {
+			f.pass(20 * day)
+			f.refresh()
+			for _, pin := range f.pins() {
+				if pin.MaxDepth != 0 && pin.Metadata[metaDropped] != "" {
+					t.Fatalf("%s is still in the source, but counts as dropped", pin.Name)
+				}
+			}
+		}
+	}
+}
+
+// Each new piece is larger than the old one that a day may replace.
+func TestLargePiecesReplaceSmallerOnes(t *testing.T) {
+	f := newFixture(t)
+	var old, added []ipld.Node
+	for range 32 {
+		old, added = append(old, f.tree(honest, 3)), append(added, f.tree(honest, 4))
+	}
+	f.serveText(lines(old...))
+	f.start(api.MirrorRequest{Source: f.url, Max: "197KiB", Part: "1/2"})
+	f.serveText(lines(slices.Concat(old, added)...))
+	if got := f.refresh(); f.pinned().count(old...) != len(old)-1 {
+		t.Errorf("%d old pieces are left in %+v", f.pinned().count(old...), got)
+	}
+}
+
 func TestUnchangedSourceCostsOneEntryAndNoDownload(t *testing.T) {
 	f := newFixture(t)
 	roots := f.leaves(20)
@@ -151,15 +193,16 @@ func TestQuotas(t *testing.T) {
 	f.serveText(lines(f.leaves(30)...))
 	for _, quota := range []consensus.Owner{{Name: "a", MaxBytes: 10 * leafSize}, {Name: "b", MaxPins: 10}} {
 		f.quota, f.ctx = quota, consensus.WithOwner(f.ctx, quota)
-		got := f.start(api.MirrorRequest{Source: f.url})
-		if f.expectProblem(got, "quota"); got.Held.Pieces != 10 {
+		f.start(api.MirrorRequest{Source: f.url, Max: "1GB"})
+		got := f.change(api.MirrorRequest{Part: "1/2"})
+		if f.expectProblem(got, "quota"); got.Held.Pieces != 10 || f.record().NewPart {
 			t.Errorf("with the quota %+v the mirror is %+v", quota, got)
 		}
 		f.remove()
 	}
 }
 
-// The direct claim on an opened block must not weaken another owner's pin, even for a moment.
+// The direct claim on an opened block neither weakens another owner's pin, nor pays for it.
 func TestOtherClaimsStay(t *testing.T) {
 	f := newFixture(t)
 	root := f.tree(honest, 30)
@@ -167,7 +210,13 @@ func TestOtherClaimsStay(t *testing.T) {
 		clusterapi.PinModeRecursive, "mirror m: mine", true)
 	testkit.Must(t, err)
 	testkit.Must(t, await(f.ctx))
-	f.expectState(f.start(api.MirrorRequest{Source: root.Cid().String(), Piece: "4KiB"}), api.MirrorComplete)
+	f.quota = consensus.Owner{Name: "ann", MaxBytes: 20 * leafSize}
+	f.ctx = consensus.WithOwner(f.ctx, f.quota)
+	got := f.start(api.MirrorRequest{Source: root.Cid().String()})
+	f.expectState(got, api.MirrorFull)
+	if usage, err := f.m.state.Usage(f.ctx, "ann"); err != nil || usage.Bytes != got.Held.Bytes {
+		t.Errorf("the account pays %+v for %+v (%v)", usage, got, err)
+	}
 	status, err := f.m.peer.LocalPins().Status(f.ctx, root.Cid())
 	f.remove()
 	if left := f.pins(); len(left) != 1 || left[0].Name != "mirror m: mine" ||

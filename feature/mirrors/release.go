@@ -39,7 +39,8 @@ func leastWantedFirst(a, b *claim) int {
 // them.
 func (p *plan) replaceableClaims() []*claim {
 	all := p.claimsWith(func(c *claim) bool {
-		return c.listed && !c.Direct && !c.List || p.isOutdatedList(c)
+		return c.listed && !c.Direct && !c.List && c.cost() <= p.record.dailyShare() ||
+			p.isOutdatedList(c)
 	})
 	slices.SortFunc(all, leastWantedFirst)
 	return all
@@ -67,6 +68,22 @@ func pushedOut(all []content) (bytes uint64) {
 		}
 	}
 	return bytes
+}
+
+// dailyShare returns the bytes that new pieces may push out in a day.
+func (r *mirror) dailyShare() uint64 {
+	if r.NewPart {
+		return maxSize
+	}
+	return r.Max / limitShares
+}
+
+// recentlyReplaced returns an upper bound of the bytes that were pushed out within the last day.
+func (r *mirror) recentlyReplaced(now time.Time) uint64 {
+	if now.Sub(r.ReplacedAt) >= 24*time.Hour {
+		return 0
+	}
+	return r.Replaced
 }
 
 // noteReplaced counts replaced claims toward the daily share.
@@ -111,9 +128,9 @@ func (p *plan) settleDropped(ctx context.Context) error {
 		switch end := cmp.Or(c.dropped, now).Add(p.record.KeepFor); {
 		case c.listed:
 			c.dropped = time.Time{}
-		case p.isOutdatedList(c) && (p.failed.count == 0 || p.claims[p.list] != nil):
+		case p.isOutdatedList(c) && p.claims[p.list] != nil:
 			expired = append(expired, c)
-		case p.failed.count > 0:
+		case p.isOutdatedList(c), p.failed.count > 0:
 		case !end.After(now):
 			expired = append(expired, c)
 		default:

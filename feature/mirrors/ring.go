@@ -34,6 +34,7 @@ type piece struct {
 	depth           int
 	leaf            bool // it is known to have no links
 	mustOpen        bool // it is larger than it claims, or contains a denied block
+	replacesOpened  bool // it is the new version of an opened block
 }
 
 // labelOf returns a short, printable form of a name or a path.

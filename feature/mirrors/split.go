@@ -16,7 +16,7 @@ const (
 	// readWorkers is the number of blocks that the leader reads at the same time.
 	readWorkers = 32
 	// shortList is the length up to which a mirror with a part looks up the sizes that a list omits.
-	shortList = 256
+	shortList = 200
 	// maxFalseHints is the number of blocks without the claimed size after which a split ends.
 	maxFalseHints = 32
 )
@@ -27,7 +27,6 @@ type splitter struct {
 	*refresh
 	seen         map[pieceKey]bool
 	opened, ring []*piece
-	bytes        int64
 	falseHints   int
 }
 
@@ -80,13 +79,16 @@ func (s *splitter) openAll(ctx context.Context, some []*piece) (large []*piece, 
 		s.ring = append(s.ring, some...)
 		return nil, nil
 	}
-	for i, node := range s.readAll(ctx, some) {
+	nodes, err := s.readAll(ctx, some, s.bounds.readBytes)
+	if err != nil {
+		return nil, err
+	}
+	for i, node := range nodes {
 		p := some[i]
 		if node == nil {
 			s.ring = append(s.ring, p)
 			continue
 		}
-		s.bytes += int64(len(node.RawData()))
 		if size := claimedSize(node); len(node.Links()) == 0 || !exceeds(size, s.record.Piece) {
 			if p.Size > 0 {
 				s.falseHints++
@@ -99,24 +101,14 @@ func (s *splitter) openAll(ctx context.Context, some []*piece) (large []*piece, 
 		block.position = beforeRing
 		s.opened = append(s.opened, block)
 		large = append(large, s.sortOut(children, false)...)
-		if err := s.check(p); err != nil {
-			return nil, err
+		if p.depth >= s.bounds.depth {
+			return nil, s.tooDeep(p)
+		}
+		if len(s.seen) > s.bounds.pieces {
+			return nil, s.tooManyPieces()
 		}
 	}
-	return large, context.Cause(ctx)
-}
-
-func (s *splitter) check(opened *piece) error {
-	switch {
-	case opened.depth >= s.bounds.depth:
-		return s.tooDeep(opened)
-	case len(s.seen) > s.bounds.pieces:
-		return s.tooManyPieces()
-	case s.bytes > s.bounds.readBytes:
-		return fmt.Errorf("the source has more than %s above its pieces; mirror it with a larger --piece",
-			human.Size(uint64(s.bounds.readBytes)))
-	}
-	return nil
+	return large, nil
 }
 
 func (f *refresh) tooDeep(p *piece) error {
@@ -128,8 +120,9 @@ func (f *refresh) tooManyPieces() error {
 		"mirror its folders", f.bounds.pieces)
 }
 
-// readAll returns the first block of each piece, or nil for a piece that the refresh must skip.
-func (f *refresh) readAll(ctx context.Context, pieces []*piece) []ipld.Node {
+// readAll returns the first block of each piece, or nil for a piece that the refresh must skip. It
+// fails once the refresh has read more than so many bytes.
+func (f *refresh) readAll(ctx context.Context, pieces []*piece, most int64) ([]ipld.Node, error) {
 	type result struct {
 		node ipld.Node
 		err  error
@@ -140,12 +133,20 @@ func (f *refresh) readAll(ctx context.Context, pieces []*piece) []ipld.Node {
 		}
 		return r
 	})
+	if err := context.Cause(ctx); err != nil {
+		return nil, err
+	}
 	nodes := make([]ipld.Node, len(pieces))
 	for i, r := range results {
-		nodes[i] = r.node
-		if r.err != nil && ctx.Err() == nil {
+		if nodes[i] = r.node; r.node != nil {
+			f.bytesRead += int64(len(r.node.RawData()))
+		} else if r.err != nil {
 			f.skip(pieces[i].Cid, r.err)
 		}
 	}
-	return nodes
+	if f.bytesRead > most {
+		return nil, fmt.Errorf("the source has more than %s above its pieces; mirror it with a larger "+
+			"--piece", human.Size(uint64(most)))
+	}
+	return nodes, nil
 }

@@ -59,7 +59,6 @@ func (m *Mirrors) serveTake(ctx context.Context, b *batch) (result batchResult, 
 		return result, err
 	}
 	r := &stored.Value
-	ctx = consensus.WithOwner(ctx, m.payer(r))
 	for _, p := range b.Pieces {
 		defer m.peer.LocalPins().Hold(p.Cid)()
 	}
@@ -84,7 +83,11 @@ func (m *Mirrors) serveTake(ctx context.Context, b *batch) (result batchResult, 
 	if len(taken) == 0 {
 		return result, nil
 	}
-	return result, m.peer.Pinset().ClaimStored(ctx, r.owner(), taken,
+	payer, err := m.payer(ctx, r)
+	if err != nil {
+		return result, err
+	}
+	return result, m.peer.Pinset().ClaimStored(consensus.WithOwner(ctx, payer), r.owner(), taken,
 		func(ctx context.Context) ([]pinset.Op, error) {
 			return m.replaceOps(ctx, r, b.Replace[:result.Replaced])
 		})

@@ -3,6 +3,7 @@ package pins
 import (
 	"context"
 	"maps"
+	"slices"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -17,6 +18,18 @@ type MeasuredPin struct {
 	Bytes uint64
 }
 
+// op returns the operation that stores the pin's entry. The payer is charged the measured size, and
+// not that of another account's recursive claim.
+func (m MeasuredPin) op(payer consensus.Owner, e pinset.Entry) pinset.Op {
+	needsMore := slices.ContainsFunc(e.Claims, func(c pinset.Claim) bool {
+		return m.MaxDepth == 0 && c.Pin.MaxDepth != 0 && consensus.AccountOf(c) == payer.Name
+	})
+	if needsMore {
+		return e.Op()
+	}
+	return e.Op().WithKnownSize(m.Bytes)
+}
+
 // ClaimStored commits a resource's uncounted claims on distinct CIDs, atomically after the
 // operations that decide returns. The caller has fetched all their blocks onto this peer, and holds
 // them. The owner of ctx pays. ClaimStored returns when enough holders have the content.
@@ -27,7 +40,7 @@ func (p *Pinset) ClaimStored(ctx context.Context, owner string, stored []Measure
 		pins[i] = s.Pin
 	}
 	var done consensus.Commit
-	covered := make(map[clusterapi.Cid]bool)
+	covered := make(map[clusterapi.Cid]bool) // direct claims on recursive pins, see claimStored
 	gathered, err := p.gatherer.commitContent(ctx, Write{}, pins, allStored,
 		func(ctx context.Context, w Write) (err error) {
 			done, err = p.o.Consensus.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
@@ -40,7 +53,8 @@ func (p *Pinset) ClaimStored(ctx context.Context, owner string, stored []Measure
 					if err != nil {
 						return nil, err
 					}
-					ops, covered[s.Cid] = append(ops, entry.Op()), entry.Pin.MaxDepth != s.MaxDepth
+					ops = append(ops, s.op(consensus.OwnerOf(ctx), entry))
+					covered[s.Cid] = entry.Pin.MaxDepth != s.MaxDepth
 				}
 				return ops, nil
 			}, w.options)
