@@ -97,8 +97,7 @@ func (s *selection) addAll(ctx context.Context) error {
 			}
 		}
 	}
-	onlyOneName := q.Name == "" && q.Label != "" && !strings.Contains(q.Label, "=")
-	if !onlyOneName {
+	if !q.selector().IsOneName() {
 		if err := s.addObjects(ctx); err != nil {
 			return err
 		}
@@ -108,11 +107,11 @@ func (s *selection) addAll(ctx context.Context) error {
 	}
 	// An export filtered by name or label omits unclaimed content, such as file trees. Of the
 	// published names, it includes only the one with the requested label.
+	s.addNames(slices.DeleteFunc(names,
+		func(n api.Name) bool { return !q.selector().HasName(n.Label) }))
 	if q.Name != "" || q.Label != "" {
-		s.addNames(slices.DeleteFunc(names, func(n api.Name) bool { return n.Label != q.Label }))
 		return nil
 	}
-	s.addNames(names)
 	return s.addUnclaimed(ctx)
 }
 
@@ -128,10 +127,7 @@ func (s *selection) reportReadError(ctx context.Context, what string, err error)
 
 // addPin adds an entry if its account, name and metadata are selected.
 func (s *selection) addPin(account string, e pinlist.Entry) (added bool) {
-	q := s.run.request
-	key, value, byMetadata := strings.Cut(q.Label, "=")
-	if !s.hasAccount(account) || !strings.HasPrefix(e.Name, q.Name) ||
-		byMetadata && e.Metadata[key] != value {
+	if !s.hasAccount(account) || !s.run.request.selector().HasPin(e.PinOptions) {
 		return false
 	}
 	s.entries = append(s.entries, &e)

@@ -58,11 +58,7 @@ func exportCommand(g *cli.Globals) *cobra.Command {
 			"peer's machine or to s3://BUCKET/PREFIX. Repeating the command writes only missing or " +
 			"truncated files.",
 	}
-	cmd.Flags().StringVar(&r.Name, "name", "", "only pins whose name has this `prefix`")
-	cmd.Flags().StringVar(&r.Label, "label", "", "only the published name with this `label`, or "+
-		"pins with the metadata KEY=VALUE")
-	cmd.Flags().StringVar(&r.Account, "account", "",
-		"only content of the account with this `name` or ID")
+	cli.AddSelectionFlags(cmd.Flags(), &r.Name, &r.Label, &r.Account)
 	return withMove(g, cmd, &r, func(_ *cli.Session, args []string) error {
 		r.To = AbsolutePlace(args[0])
 		return nil
