@@ -17,6 +17,7 @@ import (
 	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/feature/console"
 	"github.com/underlay/underlay/feature/mirrors"
+	"github.com/underlay/underlay/feature/mirrors/publish"
 	"github.com/underlay/underlay/feature/moves"
 	"github.com/underlay/underlay/feature/pinservice"
 	"github.com/underlay/underlay/feature/s3"
@@ -25,6 +26,7 @@ import (
 	"github.com/underlay/underlay/feature/sites/certs"
 	"github.com/underlay/underlay/feature/sites/domains"
 	"github.com/underlay/underlay/gateway"
+	"github.com/underlay/underlay/gateway/policy"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/metrics"
 	"github.com/underlay/underlay/peer/link"
@@ -113,6 +115,11 @@ func (d *daemon) mirrorsOptions() (mirrors.Options, error) {
 	return mirrors.Options{Accounts: d.guard, Overview: d.overview.Overview,
 		DeniesPath: func(path string) bool { return d.policy.Denies(path) }, DeniesBlock: d.deniesBlock,
 		Logger: d.log(logging.Peer)}, nil
+}
+
+func (d *daemon) publishOptions() (publish.Options, error) {
+	return publish.Options{Sites: d.sites, Buckets: d.s3.Buckets(),
+		Policy: func() *policy.Policy { return d.policy }}, nil
 }
 
 func (d *daemon) backupsOptions() (backups.Options, error) {

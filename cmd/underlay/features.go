@@ -12,6 +12,7 @@ import (
 	"github.com/underlay/underlay/feature/backups"
 	"github.com/underlay/underlay/feature/console"
 	"github.com/underlay/underlay/feature/mirrors"
+	"github.com/underlay/underlay/feature/mirrors/publish"
 	"github.com/underlay/underlay/feature/moves"
 	"github.com/underlay/underlay/feature/pinservice"
 	"github.com/underlay/underlay/feature/s3"
@@ -43,6 +44,7 @@ func (d *daemon) featureList() []opener {
 		use(s3.Open, d.s3Options, &d.s3),
 		use(moves.Open, d.movesOptions, nil),
 		use(mirrors.Open, d.mirrorsOptions, &d.mirrors),
+		use(publish.Open, d.publishOptions, nil),
 		use(backups.Open, d.backupsOptions, &d.backups),
 		use(console.Open, d.consoleOptions, nil),
 	}

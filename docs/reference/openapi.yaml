@@ -297,6 +297,42 @@ paths:
           content:
             application/x-ndjson: { schema: { type: object } }
         "503": { $ref: "#/components/responses/Error" }
+  /lists:
+    get:
+      operationId: listPublishedLists
+      summary: List the caller's published lists of pins, or all for an administrator.
+      responses:
+        "200":
+          description: The lists whose names are up, by label.
+          content:
+            application/json: { schema: { type: array, items: { $ref: "#/components/schemas/PublishedList" } } }
+  /lists/{name}:
+    post:
+      operationId: publishList
+      summary: Publish a list of pins under a name, or bring it up to date.
+      description: The cluster keeps the list current until the name is removed or gets another version.
+      parameters:
+        - { name: name, in: path, required: true, schema: { type: string } }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                name: { type: string, description: Only pins whose name has this prefix. }
+                label: { type: string, description: "Only this published name, or pins with the metadata `KEY=VALUE`." }
+                account: { type: string, description: "The account of the pins; the caller's by default. Another one needs the scope `admin`." }
+                force: { type: boolean, description: "Replaces other content or another selection, and brings back a name that is down." }
+      responses:
+        "200":
+          description: Enough peers hold the version.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/PublishedList" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "403": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
   /names:
     get:
       operationId: names
@@ -1704,6 +1740,23 @@ components:
             to: { type: string, description: Its new path. }
             more: { type: integer, description: The number of others. }
         undo: { type: object, description: The body for `POST /names/IPNS` that takes the change back. }
+    PublishedList:
+      type: object
+      required: [label, ipns, cid, selection, pins, bytes]
+      additionalProperties: false
+      properties:
+        label: { type: string }
+        ipns: { type: string, description: Mirrors follow `/ipns/IPNS`. }
+        cid: { type: string, description: The current version. }
+        selection:
+          type: object
+          properties:
+            name: { type: string }
+            label: { type: string }
+            account: { type: string, description: An ID. }
+        pins: { type: integer }
+        bytes: { type: integer, description: The sum of the known sizes. }
+        problem: { type: string, description: Why the list is not current. }
     Warning:
       type: object
       required: [file, text]

@@ -80,8 +80,13 @@ const sealedMeta = "sealed"
 // unfinishedMarker replaces the record in a private bucket that may still have plaintext.
 const unfinishedMarker = "-"
 
+// AsPin returns the name and the metadata by which an object is selected.
+func AsPin(b *buckets.Bucket, o buckets.Object) clusterapi.PinOptions {
+	return clusterapi.PinOptions{Name: "s3://" + b.Name + "/" + o.Key, Metadata: headersOf(o)}
+}
+
 func describe(b *buckets.Bucket, o buckets.Object) (clusterapi.PinOptions, error) {
-	as := clusterapi.PinOptions{Name: "s3://" + b.Name + "/" + o.Key, Metadata: headersOf(o)}
+	as := AsPin(b, o)
 	if !o.IsPrivate() {
 		return as, nil
 	}

@@ -23,7 +23,7 @@ import (
 // content, it returns when enough peers hold that content.
 func (s *Sites) Change(ctx context.Context, address string,
 	b api.NameRequest) (api.Name, error) {
-	return s.applyRequest(ctx, address, b, false)
+	return s.ChangeWith(ctx, address, b, ChangeOptions{})
 }
 
 // ErrNotUp is the conflict that ChangeIfUp returns for a name that is no longer published.
@@ -33,12 +33,12 @@ var ErrNotUp = conflict("the name has just been taken down or removed; look at i
 // or removed by the time of the commit.
 func (s *Sites) ChangeIfUp(ctx context.Context, address string,
 	b api.NameRequest) (api.Name, error) {
-	return s.applyRequest(ctx, address, b, true)
+	return s.ChangeWith(ctx, address, b, ChangeOptions{onlyIfUp: true})
 }
 
-// applyRequest implements Change and ChangeIfUp.
-func (s *Sites) applyRequest(ctx context.Context, address string, b api.NameRequest,
-	onlyIfUp bool) (api.Name, error) {
+// ChangeWith is Change with options.
+func (s *Sites) ChangeWith(ctx context.Context, address string, b api.NameRequest,
+	o ChangeOptions) (api.Name, error) {
 	r, err := parseRequest(b)
 	if err != nil {
 		return api.Name{}, err
@@ -63,7 +63,7 @@ func (s *Sites) applyRequest(ctx context.Context, address string, b api.NameRequ
 		c.newContent = []pins.NewContent{{Cid: content, Previous: c.target.currentCID()}}
 	}
 	c.request = r.NameRequest
-	c.onlyIfUp = onlyIfUp
+	c.ChangeOptions = o
 	var warnings []keys.SiteWarning
 	c.edit = func(ctx context.Context, n *keys.Site) (err error) {
 		if !c.target.allows(ctx, consensus.Change) { // the share may have ended during the upload

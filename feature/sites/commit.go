@@ -24,15 +24,14 @@ import (
 
 // change describes a requested change of a published name, which commit then attempts.
 type change struct {
-	target     name   // the name as it was when the caller's rights were checked
-	account    string // the owner, unless the request hands the name over
-	request    api.NameRequest
-	newKey     bool              // the key is not stored yet
-	newContent []pins.NewContent // content to fetch first
-	record     []pinset.Op       // operations that store the caller's own IPNS record
-	// onlyIfUp refuses the change if the name has been taken down or removed.
-	onlyIfUp    bool
-	maintenance bool // see consensus.CommitOptions
+	ChangeOptions
+	target      name   // the name as it was when the caller's rights were checked
+	account     string // the owner, unless the request hands the name over
+	request     api.NameRequest
+	newKey      bool              // the key is not stored yet
+	newContent  []pins.NewContent // content to fetch first
+	record      []pinset.Op       // operations that store the caller's own IPNS record
+	maintenance bool              // see consensus.CommitOptions
 	// edit changes the name, and removes it by leaving no version. It runs again after a conflict.
 	edit func(context.Context, *keys.Site) error
 }
@@ -145,6 +144,7 @@ func (s *Sites) prepare(ctx context.Context, c change, owner string) (*attempt, 
 	}
 	for _, part := range []func(context.Context, *attempt) error{
 		s.updateAddresses, s.storeKey, s.store, s.storeCopies, s.updateRecord, s.deny, s.logChange,
+		s.addExtraOps,
 	} {
 		if err := part(ctx, st); err != nil {
 			return nil, err

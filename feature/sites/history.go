@@ -97,7 +97,7 @@ func (s *Sites) logChange(ctx context.Context, st *attempt) error {
 		return nil
 	}
 	id := s.changeID(st.after.IPNS)
-	if c := st.describe(); c.Did != "" {
+	if c := st.describe(); c.Did != "" && !st.NoHistory {
 		stamp := s.stamp(ctx)
 		c.At, c.By, c.Person = stamp.At, stamp.By, stamp.Person
 		if c.Did == api.DidReplace && !st.before.Plain { // a plain name's content may be missing

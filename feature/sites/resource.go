@@ -108,9 +108,14 @@ func (s *Sites) Needs(ctx context.Context, c pinset.Claim) error {
 
 // HandOver implements pins.Resource. It only counts the names, because each belongs to the owner of
 // its key, and the keys are handed over next.
-func (s *Sites) HandOver(ctx context.Context, from string, _ consensus.Owner) (n int, err error) {
+func (s *Sites) HandOver(ctx context.Context, from string, to consensus.Owner) (n int, err error) {
 	if err := consensus.CheckOwner(ctx); err != nil {
 		return 0, err
+	}
+	if s.lists != nil {
+		if err := s.lists.BeforeHandOver(ctx, from, to.Name); err != nil {
+			return 0, err
+		}
 	}
 	err = s.eachSite(ctx, func(_, account string, site keys.Site) error {
 		if account == from && !site.Plain {

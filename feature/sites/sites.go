@@ -43,6 +43,7 @@ type Sites struct {
 	addresses records.Table[ipns.Address]
 	history   records.Table[historyEntry]
 	bucketOf  BucketFinder // nil: there are no buckets
+	lists     Lists        // nil: there are no published lists
 }
 
 func newSites(o dependencies) *Sites {

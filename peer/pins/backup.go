@@ -26,14 +26,14 @@ func EachSaved(ctx context.Context, c *consensus.Consensus, f func(backup.Pin) e
 	})
 }
 
-// eachEntry calls f with all pins and their claims, in the order of EachSaved.
-func eachEntry(ctx context.Context, c *consensus.Consensus, f func(pinset.Entry) error) error {
+// EachEntry calls f with all pins and their claims, in the order of EachSaved.
+func EachEntry(ctx context.Context, c *consensus.Consensus, f func(pinset.Entry) error) error {
 	return eachCounted(ctx, c, func(entry pinset.Entry, _ []pinset.StoredCharge) error {
 		return f(entry)
 	})
 }
 
-// eachCounted is like eachEntry, but also passes each pin's charges. Unless ctx is from
+// eachCounted is like EachEntry, but also passes each pin's charges. Unless ctx is from
 // consensus.InReadSnapshot, an entry may be outdated when f gets it, because pins are read in
 // batches.
 func eachCounted(ctx context.Context, c *consensus.Consensus,

@@ -27,7 +27,7 @@ func (*AccountPins) Needs(context.Context, pinset.Claim) error { return nil }
 // Roots implements Resource. The operator's claims have an empty owner, which would mean no claim
 // in a Root, so they are listed with the owner consensus.ByCluster.
 func (a *AccountPins) Roots(ctx context.Context, f func(Root) error) error {
-	return eachEntry(ctx, a.state, func(e pinset.Entry) error {
+	return EachEntry(ctx, a.state, func(e pinset.Entry) error {
 		for _, c := range e.Claims {
 			if consensus.IsResource(c.Owner) {
 				continue

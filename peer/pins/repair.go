@@ -167,7 +167,7 @@ func (r repair) compareClaims(ctx context.Context,
 // roots of their resources.
 func (r repair) eachUse(ctx context.Context, claim func(id claimID, uses int, revision uint64),
 	root func(Root)) error {
-	err := eachEntry(ctx, r.state, func(e pinset.Entry) error {
+	err := EachEntry(ctx, r.state, func(e pinset.Entry) error {
 		for _, c := range e.Claims {
 			kind := r.resources.KindOf(c)
 			if kind.Counted && kind.ClaimPrefix != "" && strings.HasPrefix(c.Owner, r.Prefix) {

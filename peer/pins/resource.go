@@ -224,7 +224,7 @@ type GCRoot struct {
 // A collection also spares the blocks of running uploads, which the list leaves out.
 func (reg *Registry) EachGCRoot(ctx context.Context, f func(GCRoot) error) error {
 	return reg.state.InReadSnapshot(ctx, func(ctx context.Context) error {
-		err := eachEntry(ctx, reg.state, func(e pinset.Entry) error {
+		err := EachEntry(ctx, reg.state, func(e pinset.Entry) error {
 			return f(GCRoot{Cid: e.Cid, Direct: e.Pin.MaxDepth == 0, Name: e.Pin.Name, Pinned: true})
 		})
 		for _, r := range reg.registered {

@@ -32,8 +32,18 @@ type checkpoint struct {
 	LastKey string `json:"reached,omitempty"`
 }
 
-func (j *job) checkpoints() records.Table[checkpoint] {
-	return records.NewTable[checkpoint](j.State, space.Restore+"/")
+func checkpointsIn(s records.State) records.Table[checkpoint] {
+	return records.NewTable[checkpoint](s, space.Restore+"/")
+}
+
+func (j *job) checkpoints() records.Table[checkpoint] { return checkpointsIn(j.State) }
+
+// IsUnfinished reports whether a restore is running, or was interrupted and may still be resumed.
+func IsUnfinished(ctx context.Context, s records.State, now time.Time) (bool, error) {
+	all, err := checkpointsIn(s).All(ctx)
+	return slices.ContainsFunc(all, func(r records.Record[checkpoint]) bool {
+		return now.Sub(r.Value.Began) < checkpointLifetime
+	}), err
 }
 
 // checkpointID returns the ID of this restore's checkpoint: a hash of the backup's identity and of

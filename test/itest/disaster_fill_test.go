@@ -136,6 +136,8 @@ func (e *inventory) fillNames() {
 	publish("shop", "a preview", `,"preview":true`)
 	publish("closed", "a name that is down", "")
 	e.must(anna.post("/names/closed", `{"gone":true}`))
+	e.must(anna.post("/lists/archive", `{"label":"shop"}`))
+	e.addQueries("anna", "rest /lists", "gateway /ipns/archive/pins.jsonl")
 	for _, label := range []string{"shop", "closed"} {
 		var name api.Name
 		e.must(nil, anna.get("/names/"+label, &name))

@@ -20,9 +20,9 @@ import (
 
 // publishOptions are the flags of publish.
 type publishOptions struct {
-	flags                              *pflag.FlagSet
-	name, title                        string
-	preview, replace, hidden, spa, yes bool
+	flags                                    *pflag.FlagSet
+	name, title, label, account              string
+	preview, replace, hidden, spa, yes, pins bool
 }
 
 func publishCommand(g *cli.Globals) *cobra.Command {
@@ -33,27 +33,34 @@ func publishCommand(g *cli.Globals) *cobra.Command {
 		Long: "Publish a file, a folder or a CID under a name. The address stays the same for all " +
 			"later versions, and \"underlay names\" goes back to an earlier one. The content is pinned " +
 			"as long as the name keeps the version. Only changes are sent, and the peer checks a website " +
-			"before it goes live.",
+			"before it goes live.\n\n" +
+			"With --pins, the argument is the name, and its content is a list of your pins for mirrors. " +
+			"The list stays current until the name is removed or gets another version.",
 		Example: "  underlay publish --name=price-list prices.pdf\n" +
 			"  underlay publish --name=my-site public/\n" +
 			"  underlay publish --name=my-app --spa dist/\n" +
-			"  underlay publish --name=my-site --preview public/",
+			"  underlay publish --name=my-site --preview public/\n" +
+			"  underlay publish --pins archive",
 	}
 	flags := cmd.Flags()
 	o.flags = flags
-	flags.StringVar(&o.name, "name", "", "`name` of the address (default: derived from the file name)")
+	flags.BoolVar(&o.pins, "pins", false, "publish a list of pins, which --name, --label and "+
+		"--account choose")
+	cli.AddSelectionFlags(flags, &o.name, &o.label, &o.account)
+	flags.Lookup("name").Usage = "`name` of the address (default: derived from the file name); " +
+		"with --pins, a prefix of the pins' names"
 	flags.StringVar(&o.title, "title", "", "display `text`, such as \"Price list\"")
 	flags.BoolVar(&o.preview, "preview", false, "keep this version and print its own address; "+
 		"visitors of the name see the current one")
 	flags.BoolVar(&o.replace, "force", false, "replace the current version even if somebody else "+
-		"publishes meanwhile")
+		"publishes meanwhile; with --pins, replace other content or another selection")
 	flags.BoolVarP(&o.hidden, "hidden", "H", false, "include all hidden files, even .env and .git; "+
 		".well-known is always included")
 	flags.BoolVar(&o.spa, "spa", false, "serve 200.html or index.html for pages that have no file, "+
 		"as a single-page app needs; lasts until --spa=false")
 	flags.BoolVarP(&o.yes, "yes", "y", false, "do not ask before a version that may break the website")
 	cli.SetMainFlags(cmd, "", "name", "spa", "preview")
-	return g.WriteCommand(cmd, o.publish)
+	return g.WriteCommand(cmd, o.run)
 }
 
 func (o *publishOptions) publish(ctx context.Context, s *cli.Session, args []string) error {

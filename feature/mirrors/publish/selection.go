@@ -1,0 +1,185 @@
+package publish
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/feature/mirrors/pages"
+	"github.com/underlay/underlay/feature/moves"
+	"github.com/underlay/underlay/feature/s3"
+	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/shared/keys"
+)
+
+// minLifetime is the least time until the expiry of a listed pin. Uploads for a name, such as
+// previews, are pinned for an hour. The rest allows for the clocks of clients.
+const minLifetime = time.Hour + 10*time.Minute
+
+// selection chooses the pins of a list, see api.ListSelection.
+type selection struct {
+	Name    string `json:"name,omitempty"`
+	Label   string `json:"label,omitempty"`
+	Account string `json:"account,omitempty"` // an ID; empty for the operator
+}
+
+// entries are the lines of a list.
+type entries map[cid.Cid]pages.Entry
+
+// scan is one pass over the pinset. It lists only the kinds of claims that it knows to be public.
+type scan struct {
+	*Lists
+	account  string
+	selector moves.Selector
+	now      time.Time
+
+	sites   map[string]keys.Site // the names except lists, by the owner of their claims
+	onIPFS  map[string]bool      // the owners of the claims of buckets that are not private
+	objects map[string]bool      // the CIDs of the selected current objects
+
+	found entries
+	// hidden has the content that no claim may list. Its keys are multihashes, because content has
+	// several CIDs.
+	hidden map[string]bool
+}
+
+// selectEntries returns the public content that a selection chooses, with the sizes that the pinset
+// knows. It reads one snapshot of the state, and fails if a record is unreadable. It leaves out
+// the content of ownName, the IPNS name of the list.
+func (l *Lists) selectEntries(ctx context.Context, of selection, ownName string) (entries, error) {
+	s := &scan{Lists: l, account: of.Account, selector: moves.Selector{Name: of.Name, Label: of.Label},
+		now: l.peer.Now(), sites: make(map[string]keys.Site), onIPFS: make(map[string]bool),
+		objects: make(map[string]bool), found: make(entries), hidden: make(map[string]bool)}
+	err := l.state.InReadSnapshot(consensus.AsOperator(ctx), func(ctx context.Context) error {
+		if err := cmp.Or(s.readNames(ctx), s.readBuckets(ctx)); err != nil {
+			return err
+		}
+delete(s.sites, consensus.ForName+ownName)
+		return pins.EachEntry(ctx, l.state, s.visit)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("select the pins: %w", err)
+	}
+	maps.DeleteFunc(s.found, func(c cid.Cid, _ pages.Entry) bool {
+		return s.hidden[string(c.Hash())] || l.o.Policy().Block(c).Denied
+	})
+	return s.found, nil
+}
+
+func (s *scan) readNames(ctx context.Context) error {
+	all, err := keys.Sites(s.state).All(ctx)
+	for _, r := range all {
+		own, _ := s.table.Get(ctx, r.ID) // a damaged list must not stop the others
+		if v := r.Value.Current(); v.Project == listProject || v.Cid != "" && v.Cid == own.Value.Cid {
+continue
+}
+		r.Value.IPNS = r.ID
+		s.sites[consensus.ForName+r.ID] = r.Value
+	}
+	return err
+}
+
+func (s *scan) readBuckets(ctx context.Context) error {
+	all, err := s.o.Buckets.List(ctx)
+	for _, b := range all {
+		s.onIPFS[consensus.ForBucket+b.ID] = !b.IsPrivate()
+		if b.IsPrivate() || b.Account != s.account || s.selector.IsOneName() {
+			continue
+		}
+		for o, err := range b.Current(ctx) {
+			if err != nil {
+				return fmt.Errorf("list the bucket %s: %w", b.Name, err)
+			}
+			if !o.IsPrivate() && !o.StaysPrivate && s.selector.HasPin(s3.AsPin(b, o)) {
+				s.objects[o.Root()] = true
+			}
+		}
+	}
+	return err
+}
+
+func (s *scan) visit(e pinset.Entry) error {
+	if e.Pin.Type != clusterapi.DataType && e.Pin.Type != clusterapi.MetaType {
+		return nil // the root of a sharded pin covers its shards
+	}
+	c := e.Cid.Cid
+	if slices.ContainsFunc(e.Claims, s.isPrivate) || s.isWithheld(e) {
+		s.hidden[string(c.Hash())] = true
+		return nil
+	}
+	for _, claim := range e.Claims {
+		if !s.isSelected(c, claim) {
+			continue
+		}
+		next := pages.Entry{Cid: c, Name: claim.Pin.Name,
+			Direct: claim.Pin.Mode == clusterapi.PinModeDirect && e.Pin.Type == clusterapi.DataType}
+		if strings.HasPrefix(next.Name, "s3://") { // a CID is public, but a key need not be
+			next.Name = ""
+		}
+		if !next.Direct || e.Pin.MaxDepth == 0 {
+			next.Size = e.Bytes
+		}
+		if first, ok := s.found[c]; !ok || first.Direct && !next.Direct {
+			s.found[c] = next
+		}
+	}
+	return nil
+}
+
+// isPrivate reports whether a claim is on encrypted content, or on content that awaits encryption.
+func (s *scan) isPrivate(claim pinset.Claim) bool {
+	if strings.HasPrefix(claim.Owner, consensus.ForBucket) {
+		return consensus.IsPrivate(claim) || !s.onIPFS[claim.Owner]
+	}
+	// Anybody can give a pin such a name, which must not remove content from the lists of others.
+	account := consensus.AccountOf(claim)
+	return consensus.IsPrivate(claim) && (account == s.account || account == "")
+}
+
+// isWithheld reports whether a name of the account keeps content from the public, as a preview or
+// because it is down, and no other name of the account shows it.
+func (s *scan) isWithheld(e pinset.Entry) (withheld bool) {
+	isPreview := func(v keys.SiteVersion) bool { return v.Preview && v.Cid == e.Cid.String() }
+	for _, claim := range e.Claims {
+		n, isName := s.sites[claim.Owner]
+		if !isName || consensus.AccountOf(claim) != s.account {
+			continue
+		}
+		if s.shows(n, e.Cid.Cid) {
+			return false
+		}
+		withheld = withheld || s.isDown(n) || slices.ContainsFunc(n.Versions, isPreview)
+	}
+	return withheld
+}
+
+func (s *scan) shows(n keys.Site, c cid.Cid) bool {
+	return n.Current().Cid == c.String() && !s.isDown(n)
+}
+
+func (s *scan) isDown(n keys.Site) bool {
+	return n.Gone != nil || slices.ContainsFunc(append([]string{n.IPNS, n.Label}, n.Hosts...),
+		func(address string) bool { return s.o.Policy().Denies("/ipns/" + address) })
+}
+
+func (s *scan) isSelected(c cid.Cid, claim pinset.Claim) bool {
+	switch {
+	case consensus.AccountOf(claim) != s.account:
+		return false
+	case !consensus.IsResource(claim.Owner), strings.HasPrefix(claim.Owner, consensus.ForRequest):
+		return s.selector.HasPin(claim.Pin.PinOptions) && !claim.Pin.ExpiredAt(s.now.Add(minLifetime))
+	case strings.HasPrefix(claim.Owner, consensus.ForBucket):
+		return s.objects[c.String()]
+	}
+	n, isName := s.sites[claim.Owner]
+	return isName && s.shows(n, c) && s.selector.HasName(n.Label)
+}
