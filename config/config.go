@@ -28,6 +28,7 @@ type Config struct {
 	S3              S3
 	Cluster         Cluster
 	Backup          Backup
+	Mirror          Mirror
 	Fetch           Fetch
 	Storage         Storage
 	Log             Log

@@ -46,10 +46,13 @@ func BindFlags(fs *pflag.FlagSet) {
 	}
 }
 
-// expandShortName lets --edge stand for --cluster-edge.
+// expandShortName lets --edge stand for --cluster-edge, and --mirror for --mirror-source.
 func expandShortName(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-	if name == "edge" {
+	switch name {
+	case "edge":
 		return "cluster-edge"
+	case "mirror":
+		return "mirror-source"
 	}
 	return pflag.NormalizedName(name)
 }

@@ -43,6 +43,9 @@ func Load(opts LoadOptions) (Config, error) {
 	l.config.expandPaths(opts.Getenv)
 	l.hidePastedSecrets()
 	l.config.sources = l.sources
+	if l.config.IsVolunteer() {
+		l.config.useVolunteerDefaults()
+	}
 	if fileErr != nil {
 		// The file's values are unknown, so a check could report false faults.
 		return l.config, errors.Join(fileErr, l.faults.err())

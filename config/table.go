@@ -7,7 +7,8 @@ import "slices"
 // a running peer; a fixed one needs a restart.
 func (c *Config) table() []Setting {
 	return slices.Concat(c.processRows(), c.Gateway.addressRows(), c.Gateway.limitRows(),
-		c.Gateway.contentRows(), c.apiRows(), c.clusterRows(), c.Backup.rows(), c.localRows())
+		c.Gateway.contentRows(), c.apiRows(), c.clusterRows(), c.Backup.rows(), c.Mirror.rows(),
+		c.localRows())
 }
 
 func (c *Config) processRows() []Setting {
@@ -103,7 +104,8 @@ func (g *Gateway) limitRows() []Setting {
 func (g *Gateway) contentRows() []Setting {
 	return []Setting{
 		live(&g.PinnedOnly, "gateway.pinned_only", "false", nil,
-			"Serve only content that the peers hold; return 404 for anything else, without a search."),
+			"Serve only content that the peers hold; return 404 for anything else, without a search. "+
+				"With mirror.source, the default is true."),
 		fixed(&g.PublicURL, "gateway.public_url", "", optional(urlProblem),
 			"URL of the gateway for links; empty: the first host of gateway.hosts, else the peer's host "+
 				"with the gateway's port."),
@@ -324,6 +326,8 @@ func sectionDoc(path string) string {
 		return "The cluster: the other peers, and how many of them hold a pin."
 	case "backup":
 		return "Backups of the state and all content. See docs/operate/backup.md."
+	case "mirror":
+		return "A volunteer's copy of somebody else's archive."
 	case "fetch":
 		return "Sources of content beside the members and the IPFS network."
 	case "storage":

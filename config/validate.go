@@ -70,6 +70,8 @@ func (c Config) checkCombinations(fs *faults) {
 			"cluster.bootstrap_expect", "must be set for cloud: kubernetes"},
 		{cluster.Edge && len(cluster.Peers) == 0,
 			"cluster.edge", "needs cluster.peers to find the members that hold the pins"},
+		{c.Mirror.Part != "" && !c.IsVolunteer(),
+			"mirror.part", "needs mirror.source"},
 	} {
 		if rule.broken {
 			fs.note(rule.setting, rule.problem)
