@@ -8,7 +8,7 @@ image:
   # Name of a Secret with the credentials of a private registry.
   pullSecret: ""
 
-# Number of peers, at least 3.
+# Number of peers, at least 3. A volunteer, with settings.mirror.source, may have 1.
 peers: 3
 # Number of peers that hold each pin, or "all". With "all", more peers add no room. As many
 # copies as peers count as "all", so that writes go on while a peer is down.

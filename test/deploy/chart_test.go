@@ -142,23 +142,35 @@ func TestChartSettings(t *testing.T) {
 	}
 }
 
+// A volunteer's only pod founds a cluster, and needs no second holder.
+func TestChartOfVolunteer(t *testing.T) {
+	c := podSettings(t, "--set", "peers=1,settings.mirror.source=a.test,settings.mirror.part=2/5")
+	got := fmt.Sprint(c.Mirror, c.Cluster.BootstrapExpect, c.Cluster.ReplicationMin,
+		c.Gateway.PinnedOnly)
+	if want := "{a.test 2/5} 1 -1 true"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestChartRefusals(t *testing.T) {
 	for values, want := range map[string]string{
-		"replicas=5":                           "replicas",
-		"peers=2":                              "peers",
-		"copies=0":                             "copies",
-		"copies=4":                             "must not exceed peers",
-		"volume.size=20GB":                     "size",
-		"backup.to=/mnt/backups":               "s3://",
-		"backup.existingSecret=bucket":         "need backup.to",
-		"ingress.enabled=true":                 "ingress.hosts",
-		"settings.cloud=ec2":                   "the chart sets it",
-		"settings.cluster.bootstrap_expect=5":  "the chart sets it",
-		"settings.cluster.tags.rack=1":         "its zone and its node",
-		"settings.backup.s3_secret=x":          "use backup.existingSecret",
-		`settings.cluster\.secret=x`:           "nested",
-		"settings.gateway=on":                  "gateway",
-		allValues + ",settings.api.tls_cert=x": "plain HTTP",
+		"replicas=5":                            "replicas",
+		"peers=2":                               "peers",
+		"peers=1":                               "1 with settings.mirror.source",
+		"peers=2,settings.mirror.source=a.test": "at least 3",
+		"copies=0":                              "copies",
+		"copies=4":                              "must not exceed peers",
+		"volume.size=20GB":                      "size",
+		"backup.to=/mnt/backups":                "s3://",
+		"backup.existingSecret=bucket":          "need backup.to",
+		"ingress.enabled=true":                  "ingress.hosts",
+		"settings.cloud=ec2":                    "the chart sets it",
+		"settings.cluster.bootstrap_expect=5":   "the chart sets it",
+		"settings.cluster.tags.rack=1":          "its zone and its node",
+		"settings.backup.s3_secret=x":           "use backup.existingSecret",
+		`settings.cluster\.secret=x`:            "nested",
+		"settings.gateway=on":                   "gateway",
+		allValues + ",settings.api.tls_cert=x":  "plain HTTP",
 		allValues + ",settings.ipfs.Addresses.AppendAnnounce={x}": "swarm.domain",
 	} {
 		out, err := exec.CommandContext(t.Context(), helm(t), "template", filepath.Join(root, chart),

@@ -1,7 +1,14 @@
 {{/* Refuses the values that pass the schema, but would be ignored or break the pods. */}}
 {{- define "underlay.checkValues" -}}
 {{- with .Values -}}
-  {{- if gt (int .copies) (int .peers) -}}
+  {{- $alone := eq (int .peers) 1 -}}
+  {{- if and (lt (int .peers) 3) (not (and $alone (dig "mirror" "source" "" .settings))) -}}
+    {{- fail "peers must be at least 3, or 1 with settings.mirror.source" -}}
+  {{- end -}}
+  {{- if and $alone (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (print "data-" (include "underlay.name" $) "-1")) -}}
+    {{- fail "peers cannot become 1: the volume of a second peer exists, and one peer would have no majority" -}}
+  {{- end -}}
+  {{- if and (gt (int .copies) (int .peers)) (not $alone) -}}
     {{- fail "copies must not exceed peers" -}}
   {{- end -}}
   {{- if and (or .backup.endpoint .backup.existingSecret) (not .backup.to) -}}

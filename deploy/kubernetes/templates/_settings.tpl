@@ -38,7 +38,7 @@ gateway:
 {{/* The other objects depend on these, or other values decide them. */}}
 {{- define "underlay.fixedSettings" -}}
 {{- /* A fixed number of copies on as many peers would refuse writes during each restart. */ -}}
-{{- $onAll := has (toString .Values.copies) (list "all" (toString .Values.peers)) -}}
+{{- $onAll := or (eq (toString .Values.copies) "all") (ge (int .Values.copies) (int .Values.peers)) -}}
 cloud: kubernetes
 gateway: {listen: '0.0.0.0:8080'}
 api:
@@ -54,7 +54,7 @@ cluster:
   listen: '[::]:9096'
   secret_file: /etc/underlay/secrets/secret
   peers: ['dns:{{ include "underlay.name" . }}-peers.{{ .Release.Namespace }}.svc:9096']
-  bootstrap_expect: 3
+  bootstrap_expect: {{ min 3 .Values.peers }}
   replication_min: {{ $onAll | ternary -1 .Values.copies }}
   replication_max: {{ $onAll | ternary -1 .Values.copies }}
 backup:

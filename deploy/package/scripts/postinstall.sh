@@ -29,6 +29,7 @@ s3.buckets: private' "$settings"
 		  to run a cluster:            set cluster.peers in /etc/underlay/underlay.yaml, then
 		                               sudo systemctl enable --now underlay
 		  to back it up:               set backup.to there; see /usr/share/doc/underlay/operate/backup.md
+		  to mirror an archive:        set mirror.source and storage.max there, and enable the service
 		  to read more:                man underlay, /usr/share/doc/underlay/start.md
 
 	END
