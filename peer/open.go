@@ -112,7 +112,7 @@ func (p *Peer) openDir(context.Context) (err error) {
 // openSecrets reads the cluster's secrets. A standalone peer generates one if there is none.
 func openSecrets(dir *datadir.Dir, o Options) (*secrets.Secrets, error) {
 	secret, generated, err := dir.Secret(o.Secret, o.Discovery == nil)
-	if generated {
+	if generated && !o.Volunteer {
 		o.Logger.Info("made a cluster secret; peers that join this one need the same", "file",
 			dir.SecretFile())
 	}

@@ -67,6 +67,8 @@ type Options struct {
 	// SitesDomain is the domain under which each published name has a subdomain. It may be empty.
 	SitesDomain string
 	Public      bool // the node joins the public IPFS network
+	// Volunteer marks a peer that runs to mirror an archive. It expects no members and no open port.
+	Volunteer bool
 	// Dials limits the addresses that this peer connects to at a client's request, such as the origins
 	// of a pin.
 	Dials reach.Rule

@@ -23,7 +23,7 @@ func (p *Peer) openPublic(context.Context) (err error) {
 		Public: p.opts.Public, Node: p.node, Pins: p.localPins, Values: p.consensus, Members: p,
 		Names: p.ipns, Logger: logging.Named(p.logger, logging.Blocks), Alive: p.members.Contacts.Alive,
 		Stores: p.members.StoringMembers, Holders: p.publicHolders, Trees: p.files.HeldRoots,
-		Site: p.lookUpName,
+		Site: p.lookUpName, NoSelfChecks: p.opts.Volunteer,
 	})
 	return err
 }

@@ -161,6 +161,7 @@ type overviewSource struct {
 // Vitals implements overview.Self.
 func (s overviewSource) Vitals(ctx context.Context) (api.Vitals, error) {
 	v, err := s.Peer.Vitals(ctx)
+	v.Volunteer = s.d.conf.IsVolunteer()
 	v.Purges = s.d.purgeHealth()
 	v.Gateway = gatewayURL(s.d.conf.Gateway)
 	v.Expiring = s.d.expiry.expiringSoon()

@@ -145,7 +145,7 @@ func withConfig(cmd *cobra.Command, env environment) func() (config.Config, erro
 	if cmd.Name() != "config" {
 		cli.SetMainFlags(cmd, "All settings are flags; \"underlay config --help\" lists them.",
 			"config", "data-dir", "name", "public-network", "gateway-listen", "api-listen",
-			"cluster-peers", "cluster-secret-file")
+			"cluster-peers", "cluster-secret-file", "mirror-source", "storage-max")
 	}
 	return func() (config.Config, error) {
 		conf, err := config.Load(config.LoadOptions{File: *file, Getenv: env.lookup, Flags: cmd.Flags()})

@@ -58,6 +58,7 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 		Edge:           c.Cluster.Edge,
 		Slot:           c.Cluster.Slot,
 		Public:         c.PublicNetwork,
+		Volunteer:      c.IsVolunteer(),
 		SitesDomain:    c.Gateway.SitesDomain,
 		State:          d.state,
 		KeepCluster:    d.keepCluster,

@@ -119,10 +119,13 @@ func (d *daemon) banner(notReady error) string {
 		fmt.Fprintf(&text, "\nThe peer is not in a cluster yet: %v\n", notReady)
 		return text.String()
 	}
+	commands := "  echo \"Hello\" > hello.txt\n  underlay add --name=hello hello.txt"
+	if conf.IsVolunteer() {
+		commands = "  underlay mirrors ls"
+	}
 	text.WriteString(cli.ExpandCommands(d.program, `
 Try this in another terminal:
-`+cli.UseHint(d.lookup, api)+`  echo "Hello" > hello.txt
-  underlay add --name=hello hello.txt
+`+cli.UseHint(d.lookup, api)+commands+`
 
 Ctrl-C stops the peer and keeps its data.
 

@@ -7,9 +7,9 @@ import (
 )
 
 // Backup says how old the last complete backup is, or why there is none. It returns "" if the
-// overview does not know.
+// overview does not know, and for a lone volunteer without a destination.
 func Backup(o api.Overview) string {
-	if o.Backup == nil {
+	if o.Backup == nil || IsLoneVolunteer(o) && !o.Backup.Destination {
 		return ""
 	}
 	text := lastBackup(o)

@@ -8,6 +8,10 @@ import (
 	"github.com/underlay/underlay/api"
 )
 
+// IsLoneVolunteer reports whether the cluster is one peer that runs to mirror an archive. Its
+// content is a copy already, so it gets no advice about backups or more peers.
+func IsLoneVolunteer(o api.Overview) bool { return len(o.Peers) == 1 && o.Peers[0].Volunteer }
+
 // MayLose says how many peers may be lost right now.
 func MayLose(o api.Overview) string {
 	if o.MayLose == nil {

@@ -40,6 +40,7 @@ func PublicReachability(o api.Overview) string {
 		text = "No peer is connected to the public IPFS network, so strangers cannot find any content."
 	case failing:
 		text += " Strangers cannot fetch a sample of the content."
+	case IsLoneVolunteer(o): // it checks no content
 	case passed.IsZero():
 		text += " No content has been checked yet."
 	default:

@@ -85,6 +85,8 @@ func (o draft) diskAlerts(p api.PeerOverview) []api.Alert {
 	switch all := p.Disk.Used + p.Disk.Free; {
 	case all > 0 && p.Disk.Fill() > 1-lowDisk:
 		a.Text = fmt.Sprintf("The disk of %s is nearly full.", p.Label())
+	case human.IsLoneVolunteer(o.Overview): // its growth ends at the mirror's limit
+		return nil
 	case fullIn > 0 && fullIn < fullSoon:
 		a.Text = fmt.Sprintf("The disk of %s will be full in %s at the current rate.", p.Label(),
 			human.Plural(max(1, int(fullIn.Hours()/24)), "day"))

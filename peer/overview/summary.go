@@ -108,6 +108,8 @@ func (o draft) nextFailureText() string {
 			voters, online)
 	case o.Leader == "":
 		return "The peers are electing a leader. Until then, nothing can be changed."
+	case human.IsLoneVolunteer(o.Overview):
+		return "This peer mirrors an archive as a volunteer."
 	case len(o.Peers) == 1:
 		return "This is the only peer. If it fails, nothing can be read."
 	case margin <= 0 && o.singleCopyPins() > 0:

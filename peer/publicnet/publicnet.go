@@ -39,6 +39,8 @@ type Options struct {
 	Names   Names
 	Logger  *slog.Logger
 
+	NoSelfChecks bool // the node needs no open port, so a failed check would be no fault
+
 	Alive  func(peer.ID) bool                       // reports whether a member is reachable
 	Stores func(context.Context) ([]peer.ID, error) // lists the members that hold the files
 	// Holders lists the members that hold a pin. It lists none if the pin is private or gone.

@@ -42,6 +42,9 @@ type sample struct {
 
 // serveSelfChecks checks samples until ctx ends.
 func (s *Service) serveSelfChecks(ctx context.Context) {
+	if s.o.NoSelfChecks {
+		return
+	}
 	for wait := firstCheck; syncs.Sleep(ctx, wait); {
 		result, err := s.checkSample(ctx)
 		switch {

@@ -16,7 +16,9 @@ func printCapacity(s *cli.Session, o api.Overview) {
 	if o.Room == nil {
 		return
 	}
-	s.Printf("Safety  %s", cli.Printable(human.MayLose(o)))
+	if !human.IsLoneVolunteer(o) {
+		s.Printf("Safety  %s", cli.Printable(human.MayLose(o)))
+	}
 	s.Printf("Room    %s", human.Room(*o.Room))
 	label := "Fill"
 	for _, line := range fillByZone(o) {
