@@ -152,7 +152,7 @@ func withConfig(cmd *cobra.Command, env environment) func() (config.Config, erro
 		if err == nil && keepsPublicGateway(conf) {
 			conf.Gateway.Listen = publicGateway
 		}
-		return conf, err
+		return conf, errors.Join(err, checkMirrorSettings(conf))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/config"
 	"github.com/underlay/underlay/feature/console"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // settings are the settings of a running peer, and can be reloaded.
@@ -138,6 +139,7 @@ func (d *daemon) prepareReload(was, now config.Config) (use func(), err error) {
 		d.useGateways(now)
 		useGateway()
 		d.peer.AnnounceGateway(d.gateway.Provider())
+		syncs.Notify(d.reloaded)
 	}, err
 }
 

@@ -48,7 +48,8 @@ type daemon struct {
 	lists     *cdn.DenylistPurges
 	apis
 	features
-	runFile *runfile.Entry // nil: none
+	runFile  *runfile.Entry // nil: none
+	reloaded chan struct{}  // has a token after a reload of the settings
 }
 
 // task runs until its context ends.
@@ -62,7 +63,7 @@ type task = func(context.Context) error
 // hands over leadership and closes. pr.fatal must end the process.
 func (pr *process) serve(ctx context.Context) (err error) {
 	d := &daemon{process: pr, conf: *pr.settings.current.Load(), meter: meter.New(version()),
-		state: peerstate.New(peerstate.Starting)}
+		state: peerstate.New(peerstate.Starting), reloaded: make(chan struct{}, 1)}
 	if err := d.readSecrets(); err != nil {
 		return cli.UsageError{Err: err}
 	}
@@ -173,6 +174,9 @@ func (d *daemon) tasks(ending context.Context) []task {
 		d.membersServer().Serve,
 		func(ctx context.Context) error { return manager.Serve(ctx, ending) },
 		func(ctx context.Context) error { return d.settings.Serve(ctx, d.hangups, d.prepareReload) },
+	}
+	if d.conf.IsVolunteer() {
+		tasks = append(tasks, d.serveVolunteer)
 	}
 	if d.notices != nil {
 		tasks = append(tasks,

@@ -112,3 +112,18 @@ func TestSummary(t *testing.T) {
 		}
 	}
 }
+
+// A volunteer's disk grows fast, but only up to the limit of its mirror.
+func TestVolunteerGetsNoForecast(t *testing.T) {
+	for _, row := range []struct {
+		peers, alerts int
+		used          uint64
+	}{{1, 0, 50}, {1, 1, 95}, {3, 1, 50}} {
+		o := cluster(row.peers, 0, 5, &api.Copies{})
+		o.Peers[0].Volunteer = true
+		o.Peers[0].Disk = api.DiskVitals{Used: row.used, Free: 100 - row.used, FullIn: 3600}
+		if got := o.diskAlerts(o.Peers[0]); len(got) != row.alerts {
+			t.Errorf("%+v: got %v", row, got)
+		}
+	}
+}

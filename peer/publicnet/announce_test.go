@@ -2,18 +2,21 @@ package publicnet
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	chunk "github.com/ipfs/boxo/chunker"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/boxo/ipld/unixfs/importer"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
+	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p-kad-dht/amino"
 	kbucket "github.com/libp2p/go-libp2p-kbucket"
@@ -161,4 +164,36 @@ func TestNeighboursReachTheirNearestNodes(t *testing.T) {
 	if lookups > len(network)/8 {
 		t.Errorf("got %d lookups in a network of %d nodes", lookups, len(network))
 	}
+}
+
+// The strategy "roots" covers direct pins too. A mirror keeps the blocks above its pieces that way.
+func TestAnnounceOnlyRoots(t *testing.T) {
+	s := newService(t)
+	var conf kuboconfig.Config
+	conf.Provide.Strategy = kuboconfig.NewOptionalString("roots")
+	s.strategy = strategyOf(&conf, true)
+	background(t, s.serveQueues)
+	file := rawFiles("inside", 1)[0]
+	piece := folder(t, s, file)
+	above := folder(t, s, piece)
+	pinLocally(t, s, piece.Cid())
+	testkit.Must(t, s.o.Pins.PinLocally(t.Context(), clusterapi.PinWithOpts(
+		clusterapi.NewCid(above.Cid()), clusterapi.PinOptions{Mode: clusterapi.PinModeDirect})))
+	s.Pinned(piece.Cid())
+	s.Pinned(above.Cid())
+	outside := meet(t, s, false)
+	awaitIdle(t, s)
+	pins, files := provided(t, outside, piece, above), provided(t, outside, file)
+	if pins != 2 || files > 0 {
+		t.Errorf("got records of %d pins and %d files, want 2 and 0", pins, files)
+	}
+}
+
+// Without the option, the loop would run until its context ends.
+func TestNoSelfChecks(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), firstCheck/2)
+	defer cancel()
+	s := &Service{o: Options{NoSelfChecks: true}}
+	s.serveSelfChecks(ctx)
+	testkit.Must(t, ctx.Err())
 }

@@ -100,3 +100,25 @@ func TestCompose(t *testing.T) {
 		t.Errorf("want three peers that start again after a reboot, got\n%s", services)
 	}
 }
+
+// The package and the image open the gateway to the network. A volunteer must still fetch nothing
+// for visitors, and need no other peer, no secret and no token.
+func TestVolunteerInPackageAndImage(t *testing.T) {
+	packaged := string(testkit.ReadFile(t, filepath.Join(root, "deploy/package/underlay.yaml")))
+	env := map[string]string{"UNDERLAY_MIRROR_SOURCE": "a.test"}
+	for variable := range strings.FieldsSeq(strings.Join(instructions(t, "ENV"), " ")) {
+		name, value, _ := strings.Cut(variable, "=")
+		env[name] = value
+	}
+	for name, sources := range map[string]config.LoadOptions{
+		"package": {File: testkit.TempFile(t, "underlay.yaml",
+			packaged+"mirror.source: a.test\nstorage.max: 200GB\n")},
+		"image": {Getenv: func(name string) (string, bool) { return env[name], env[name] != "" }},
+	} {
+		c, err := config.Load(sources)
+		if err != nil || !c.Gateway.PinnedOnly || len(c.Cluster.Peers) > 0 ||
+			c.Cluster.SecretFile != "" || !strings.HasPrefix(c.API.Listen, "127.0.0.1:") {
+			t.Errorf("%s: got %+v, %v", name, c, err)
+		}
+	}
+}
