@@ -13,7 +13,7 @@ import (
 )
 
 // The commands of the task pages work in their order, and print the shown output. The pages that
-// need several hosts are in TestGrowPage, test/boottest and test/kubetest.
+// need several hosts are in TestGrowPage, TestComeBackPage, test/boottest and test/kubetest.
 func TestTaskPages(t *testing.T) {
 	t.Parallel()
 	token := strings.Repeat("task", 8)
@@ -27,6 +27,7 @@ func TestTaskPages(t *testing.T) {
 		{"use/website", "curl", ""},
 		{"use/s3-backups", "restic", "mkdir documents; echo Dear >documents/letter"},
 		{"operate/move", "bash", "ipfs init; echo old | ipfs add"},
+		{"use/mirror", "jq", "ARCHIVE=$(echo scan | underlay add --quiet -)"},
 	} {
 		t.Run(page.name, func(t *testing.T) {
 			if _, err := exec.LookPath(page.tool); err != nil {
@@ -36,9 +37,13 @@ func TestTaskPages(t *testing.T) {
 			env := []string{"HOME=" + home, "UNDERLAY_API=" + c.Peers[0].API, "UNDERLAY_TOKEN=" + token,
 				"PATH=" + filepath.Dir(Underlay(t)) + ":" + os.Getenv("PATH"), "KUBO=" + Kubo(t)}
 			local := strings.NewReplacer("http://10.0.0.1:9095", c.Peers[0].API,
-				"http://10.0.0.2:8080", c.Peers[1].Gateway, "/home/ann", home, "/mnt", home)
+				"http://10.0.0.2:8080", c.Peers[1].Gateway, "/home/ann", home, "/mnt", home,
+				"archive.example.org", "$ARCHIVE")
 			followStep(t, home, env, docs.Step{Block: page.prepare})
 			for _, step := range docs.ReadPage(t, "docs/"+page.name+".md").Steps() {
+				if strings.Contains(step.Block, "archive.key") {
+					break // TestComeBackPage runs the rest
+				}
 				if !settingsBlock.MatchString(step.Block) {
 					step.Block, step.Output = local.Replace(step.Block), local.Replace(step.Output)
 					followStep(t, home, env, step)
@@ -48,8 +53,8 @@ func TestTaskPages(t *testing.T) {
 	}
 }
 
-// settingsBlock matches the settings of a peer or of systemd.
-var settingsBlock = regexp.MustCompile(`^(?:[\w.]+:|\[)`)
+// settingsBlock matches the settings of a peer, in a file or as flags, and those of systemd.
+var settingsBlock = regexp.MustCompile(`^(?:[\w.]+:|\[|underlay daemon )`)
 
 // followStep runs a step in a shell that has the variables of the earlier steps in that directory.
 // The step must fail if its output has a ✗, and succeed otherwise.
