@@ -48,7 +48,10 @@ func (m *Mirrors) newBatchFetch(b *batch) *batchFetch {
 
 // run returns a result for each piece. It fails if this member is full.
 func (f *batchFetch) run(ctx context.Context) ([]pieceResult, error) {
-	results, window := make([]pieceResult, len(f.Pieces)), semaphore.NewWeighted(blocksInFlight)
+	// Near the limit fewer blocks are in flight, because they may all be larger than claimed.
+	window := semaphore.NewWeighted(int64(min(max(f.Room/usualBlock/2, blocksPerPiece),
+		blocksInFlight)))
+	results := make([]pieceResult, len(f.Pieces))
 	group, running := errgroup.WithContext(blocks.AsCopies(ctx))
 	for i, p := range f.Pieces {
 		weight := int64(min(max(p.cost()/usualBlock, 1), blocksPerPiece))

@@ -35,7 +35,8 @@ func (s *stallClock) check(idle time.Duration) error {
 	return fmt.Errorf("%w for %s", ipfs.ErrNoProgress, s.timeout)
 }
 
-// reader gets the blocks of lists, and the blocks that the leader opens. It only caches them.
+// reader gets the blocks of lists, and the blocks that the leader opens. It works on a full peer
+// too.
 type reader struct {
 	ipld.NodeGetter // a session
 	pins            *ipfs.LocalPins
@@ -62,7 +63,7 @@ func (r reader) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	if r.denies(c) {
 		return nil, fmt.Errorf("%s is %w", c, errDenied)
 	}
-	ctx, cancel := context.WithCancelCause(r.pins.Below(blocks.CacheOnly(ctx), r.root, r.top))
+	ctx, cancel := context.WithCancelCause(r.pins.Below(blocks.ForReader(ctx), r.root, r.top))
 	defer cancel(nil)
 	defer syncs.RunAfter(ctx, r.clock.timeout, func(ctx context.Context) {
 		for r.clock.check(r.clock.timeout) == nil && syncs.Tick(ctx, time.Second) {

@@ -1,6 +1,7 @@
 package mirrors
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -18,6 +19,8 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -25,11 +28,12 @@ func TestLimitIsFilledWhateverTheSourceClaims(t *testing.T) {
 	f := newFixture(t)
 	random := rand.New(rand.NewPCG(testkit.Seed(t), 0))
 	for name, claim := range map[string]func(uint64) uint64{
-		"true":      honest,
-		"none":      func(uint64) uint64 { return 0 },
-		"too small": func(uint64) uint64 { return 1 },
-		"too large": func(uint64) uint64 { return math.MaxInt64 },
-		"random":    func(uint64) uint64 { return 1 << random.IntN(40) },
+		"true":        honest,
+		"none":        func(uint64) uint64 { return 0 },
+		"too small":   func(uint64) uint64 { return 1 },
+		"too large":   func(uint64) uint64 { return 1 << 50 },
+		"overflowing": func(uint64) uint64 { return math.MaxInt64 },
+		"random":      func(uint64) uint64 { return 1 << random.IntN(40) },
 	} {
 		root := f.tree(claim, 3, 5, 20)
 		got := f.start(api.MirrorRequest{Source: root.Cid().String(), Max: "300KiB"})
@@ -217,7 +221,14 @@ func TestOtherClaimsStay(t *testing.T) {
 	if usage, err := f.m.state.Usage(f.ctx, "ann"); err != nil || usage.Bytes != got.Held.Bytes {
 		t.Errorf("the account pays %+v for %+v (%v)", usage, got, err)
 	}
-	status, err := f.m.peer.LocalPins().Status(f.ctx, root.Cid())
+	var status clusterapi.IPFSPinStatus // during a commit, because the reconciler would repair it
+	block := claim{content: content{Cid: root.Cid(), Direct: true}}
+	err = f.m.peer.Pinset().ClaimStored(f.ctx, f.record().owner(),
+		[]pins.MeasuredPin{{Pin: block.pin(f.record())}},
+		func(ctx context.Context) (_ []pinset.Op, err error) {
+			status, err = f.m.peer.LocalPins().Status(ctx, root.Cid())
+			return nil, err
+		})
 	f.remove()
 	if left := f.pins(); len(left) != 1 || left[0].Name != "mirror m: mine" ||
 		status != clusterapi.IPFSPinStatusRecursive {

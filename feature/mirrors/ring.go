@@ -12,6 +12,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/ipfs/blocks"
 )
 
 const (
@@ -47,6 +48,14 @@ func shorten(text string, bytes int) string {
 	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), bytes)], ""))
 }
 
+// sizeHint returns the size that a source claims for some content, or 0 if that is impossible.
+func sizeHint(c cid.Cid, claimed uint64) uint64 {
+	if claimed > maxSize || c.Type() == cid.Raw && claimed > blocks.MaxSize {
+		return 0
+	}
+	return claimed
+}
+
 // claimedSize returns the size of a block, plus the sizes that its links claim.
 func claimedSize(node ipld.Node) uint64 { return sumOf(len(node.RawData()), node.Links()) }
 
@@ -68,7 +77,7 @@ func (p *piece) open(node ipld.Node) (block *piece, children []*piece) {
 	for i, link := range node.Links() {
 		label := labelOf(folder + "/" + cmp.Or(link.Name, fmt.Sprint("#", i+1)))
 		children = append(children, &piece{Root: p.Root, depth: p.depth + 1,
-			content: content{Cid: link.Cid, Label: label, Size: min(link.Size, maxSize)}})
+			content: content{Cid: link.Cid, Label: label, Size: sizeHint(link.Cid, link.Size)}})
 	}
 	spread(children, p.position, p.width)
 	block = new(*p)

@@ -51,7 +51,7 @@ func (l *listing) add(e pinlist.Entry) error {
 		l.invalid.add(fmt.Errorf("%s of the list: %w", e.Place(), err))
 		return nil
 	}
-	root := content{Cid: c, Label: labelOf(e.Name), Size: min(e.Size, maxSize)}
+	root := content{Cid: c, Label: labelOf(e.Name), Size: sizeHint(c, e.Size)}
 	if e.Mode == clusterapi.PinModeDirect {
 		root.Direct, root.Size = true, minCost // a list may have the size of the whole DAG
 	}
