@@ -22,16 +22,17 @@ type plainKubo struct {
 	repo string
 }
 
-// startPlainKubo starts a stock kubo daemon without other nodes until the test ends.
-func startPlainKubo(t *testing.T) *plainKubo {
+// startPlainKubo starts a stock kubo daemon without other nodes until the test ends. Each further
+// setting is a key and its value in JSON.
+func startPlainKubo(t *testing.T, settings ...[]string) *plainKubo {
 	t.Helper()
 	k := &plainKubo{t: t, repo: filepath.Join(t.TempDir(), "ipfs")}
 	k.run("init", "--profile", "autoconf-off,test")
-	for _, setting := range [][]string{
+	for _, setting := range append([][]string{
 		{"Routing.Type", `"none"`}, {"HTTPRetrieval", `{"Enabled":false}`},
 		{"AutoTLS", `{"Enabled":false}`},
 		{"Addresses.Swarm", `["/ip4/127.0.0.1/tcp/0"]`},
-	} {
+	}, settings...) {
 		k.run("config", "--json", setting[0], setting[1])
 	}
 	daemon := k.command("daemon")

@@ -66,6 +66,7 @@ func TestFilesAndNamesOnASharedCluster(t *testing.T) {
 		{"FilesAreOneFileSystem", testFilesAreOneFileSystem},
 		{"KeysThroughTheBalancer", testKeysThroughTheBalancer},
 		{"PublishThroughTheBalancer", testPublishThroughTheBalancer},
+		{"PublishPins", testPublishPins},
 	})
 }
 

@@ -41,8 +41,8 @@ func TestTaskPages(t *testing.T) {
 				"archive.example.org", "$ARCHIVE")
 			followStep(t, home, env, docs.Step{Block: page.prepare})
 			for _, step := range docs.ReadPage(t, "docs/"+page.name+".md").Steps() {
-				if strings.Contains(step.Block, "archive.key") {
-					break // TestComeBackPage runs the rest
+				if strings.Contains(step.Block, "ipfs get --output") {
+					break // testPublishPins and TestComeBackPage run the rest
 				}
 				if !settingsBlock.MatchString(step.Block) {
 					step.Block, step.Output = local.Replace(step.Block), local.Replace(step.Output)
