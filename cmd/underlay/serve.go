@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/cmd/underlay/meter"
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/gateway"
 	"github.com/underlay/underlay/gateway/policy"
@@ -146,6 +147,9 @@ func (d *daemon) watchMetrics(ctx context.Context) {
 	d.meter.WatchCluster(d.leadersOverview, d.peer.TransferTotals)
 	d.meter.WatchCertificates(d.expiry.all, d.expiry.uncertified)
 	d.meter.WatchBuckets(func() ([]string, error) { return d.s3.Buckets().Faulty(ctx) })
+	d.meter.WatchMirrors(func() ([]api.Mirror, error) {
+		return d.mirrors.List(consensus.WithStale(consensus.AsOperator(ctx)))
+	})
 	d.meter.WatchPurges(d.purgeHealth)
 	d.meter.WatchBackups(func() *api.BackupVitals { return d.backups.Health(ctx) }, d.peer.Now)
 }

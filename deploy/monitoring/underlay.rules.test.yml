@@ -517,6 +517,20 @@ tests:
             exp_annotations:
               summary: "Purges fail or wait, so the CDN may still serve denied or replaced content."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#purges-fail-or-wait
+  - name: UnderlayMirrorFailing
+    interval: 1m
+    input_series:
+      - {series: 'underlay_mirror_failing{cluster="prod", instance="one", mirror="art"}', values: '1x65'}
+      - {series: 'underlay_mirror_failing{cluster="prod", instance="two", mirror="art"}', values: '1x65'}
+      - {series: 'underlay_mirror_failing{cluster="prod", instance="one", mirror="maps"}', values: '0x30 1x34'}
+    alert_rule_test:
+      - alertname: UnderlayMirrorFailing
+        eval_time: 62m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: prod, mirror: art}
+            exp_annotations:
+              summary: "The mirror art has failed to refresh for an hour."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-mirror-fails
   - name: UnderlayBucketFaulty
     interval: 1m
     input_series:

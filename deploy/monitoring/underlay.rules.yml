@@ -313,6 +313,14 @@ groups:
         annotations:
           summary: "Purges fail or wait, so the CDN may still serve denied or replaced content."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#purges-fail-or-wait
+      - alert: UnderlayMirrorFailing
+        expr: |
+          max by (cluster, mirror) (underlay_mirror_failing) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} has failed to refresh for an hour."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-mirror-fails
       - alert: UnderlayBucketFaulty
         expr: |
           max by (cluster) (underlay_s3_faulty_buckets) > 0

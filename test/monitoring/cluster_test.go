@@ -18,6 +18,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/test/itest"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -43,6 +45,12 @@ func startCluster(t *testing.T) (c *itest.Cluster, tokenFile string) {
 	}
 	c = itest.Start(t, "--config", settings)
 	c.As(adminToken)
+	admin, err := client.New(client.Options{URL: c.Peers[0].API, Token: adminToken})
+	testkit.Must(t, err)
+	defer admin.Close()
+	_, err = admin.StartMirror(t.Context(),
+		api.MirrorRequest{Name: "art", Source: itest.InlineCID("art"), Max: "1MB"})
+	testkit.Must(t, err)
 	return c, tokenFile
 }
 

@@ -38,6 +38,8 @@ type Meter struct {
 
 	requests *metrics.Requests
 	costs    *prometheus.Registry // a small part of Registry
+	// ofAccounts has the series that name resources of accounts. Tenants do not see them.
+	ofAccounts *prometheus.Registry
 }
 
 // New returns a meter for this version of the program.
@@ -45,7 +47,7 @@ func New(version string) *Meter {
 	own := prometheus.NewRegistry()
 	m := &Meter{Registry: own, Boxo: prometheus.NewRegistry(), Consensus: observers(own),
 		History: metrics.NewHistory(own, historyLines()...), requests: metrics.NewRequests(own),
-		costs: prometheus.NewRegistry()}
+		costs: prometheus.NewRegistry(), ofAccounts: prometheus.NewRegistry()}
 	revision := "unknown"
 	if build, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range build.Settings {
@@ -164,11 +166,15 @@ func (m *Meter) Handler(logger *slog.Logger) http.Handler {
 		MaxRequestsInFlight: maxScrapes,
 		DisableCompression:  true, // it would take a third of the time of a scrape
 	}
-	whole, costs := promhttp.HandlerFor(all, options), promhttp.HandlerFor(m.costs, options)
+	whole := promhttp.HandlerFor(append(prometheus.Gatherers{m.ofAccounts}, all...), options)
+	forTenants, costs := promhttp.HandlerFor(all, options), promhttp.HandlerFor(m.costs, options)
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Query().Get("only") == "costs" {
+		switch {
+		case r.URL.Query().Get("only") == "costs":
 			costs.ServeHTTP(w, r)
-		} else {
+		case consensus.OwnerOf(r.Context()).Tenant:
+			forTenants.ServeHTTP(w, r)
+		default:
 			whole.ServeHTTP(w, r)
 		}
 	})
