@@ -45,6 +45,7 @@ func fillInventory(s *site) *inventory {
 	e.fillFilesAndKeys()
 	e.fillNames()
 	e.fillBuckets()
+	e.fillMirrors()
 	return e
 }
 
@@ -143,6 +144,23 @@ func (e *inventory) fillNames() {
 		e.must(nil, anna.get("/names/"+label, &name))
 		e.addQueries("anna", "rest /names/"+label+"/history", "gateway /ipns/"+name.IPNS+"/")
 	}
+}
+
+// fillMirrors mirrors a file in several pieces. Only the mirror keeps it.
+func (e *inventory) fillMirrors() {
+	anna := e.as("anna")
+	cid := anna.mustAdd(e.t, testkit.RandomBytes(150_000), "chunker=size-50000")
+	e.must(anna.post("/mirrors", `{"name":"art","source":"`+cid+
+		`","max":"1MB","part":"2/3","every":"1d"}`))
+	Eventually(e.t, time.Minute, func() error {
+		var m api.Mirror
+		if err := anna.get("/mirrors/art", &m); err != nil || m.State != api.MirrorComplete || m.Held.Pieces < 3 {
+			return fmt.Errorf("the mirror is %+v: %v", m, err)
+		}
+		return nil
+	})
+	e.must(anna.RPC("pin/rm", cid))
+	e.addQueries("anna", "rest /mirrors", "gateway /ipfs/"+cid)
 }
 
 func (e *inventory) fillBuckets() {

@@ -25,7 +25,8 @@ func (e *inventory) addQueries(account string, requests ...string) {
 
 // localParts matches the parts of responses that depend on the machines, or on the request.
 var localParts = regexp.MustCompile(`127\.0\.0\.1:\d+|"(allocations|delegates)":(\[.*?\]|null)|` +
-	`,"info":\{.*?\}|"(last_used|local_url)":"[^"]*",?|<(RequestId|HostId)>.*?</\w+>`)
+	`,"info":\{.*?\}|"(last_used|local_url)":"[^"]*",?|<(RequestId|HostId)>.*?</\w+>|` +
+	`"state":"(refreshing|complete)","refreshed":"[^"]*"`) // a restore refreshes each mirror
 
 // runQuery returns a peer's response, in a form that is the same for all peers of all clusters.
 func (e *inventory) runQuery(p *Peer, q query) (string, error) {

@@ -39,7 +39,9 @@ func TestUpgradeRollbackAndFinish(t *testing.T) {
 	if week := s.awaitRollbackPeriod(); !week.After(firstWeek) {
 		t.Errorf("after the rollback the week ends at %s, and before it at %s", week, firstWeek)
 	}
+	s.expectNoMirror(s.stores[0])
 	s.finish(backup)
+	s.admin.expect(0, "is complete", "mirror", "--max=1MB", s.add(s.stores[0], []byte("art"), ""))
 	s.expectOldRefused()
 	s.checkKept()
 }
@@ -151,6 +153,19 @@ func (s *upgradeStory) expectNoFinish(upgraded, old *Peer) {
 		s.t.Errorf("a finish in a mixed cluster: %v, want 409 with %s", err, old.Name)
 	}
 	s.user(upgraded).says("status", "Upgrade to 0.6 waits for ", old.Name)
+	s.expectNoMirror(upgraded)
+	if out := s.user(old).run("", "status"); out.code != 0 ||
+		strings.Contains(strings.ToLower(out.stdout+out.stderr), "mirror") {
+		s.t.Errorf("status through a peer that knows no mirrors: %+v", out)
+	}
+}
+
+// expectNoMirror checks that mirrors are refused while a rollback is possible.
+func (s *upgradeStory) expectNoMirror(upgraded *Peer) {
+	_, err := upgraded.post("/mirrors", `{"max":"1MB","source":"`+InlineCID("early")+`"}`)
+	if !isStatus(err, http.StatusConflict) || !strings.Contains(err.Error(), "upgrade") {
+		s.t.Errorf("a mirror before the finish: %v, want 409 because of the upgrade", err)
+	}
 }
 
 // upgradeOf returns the progress of the upgrade, as a peer of this release reports it.
