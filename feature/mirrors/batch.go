@@ -67,7 +67,7 @@ func (b *batchBuilder) open(ctx context.Context, p *piece) error {
 // reserve keeps the room of a piece that has failed.
 func (b *batchBuilder) reserve(p *piece) {
 	size := cmp.Or(p.Size, b.averageSize())
-	count(&b.passed, size)
+	b.passed.add(size)
 	size = min(size, b.limits.piece)
 	b.reserved += size
 	b.planned += size

@@ -164,7 +164,7 @@ func (f *filler) saveProgress(ctx context.Context, b *batch) error {
 	}
 	totals := f.totals()
 	for _, p := range b.Pieces {
-		count(&totals.Missing, p.Size)
+		totals.Missing.add(p.Size)
 	}
 	f.savedAt = time.Now()
 	return f.update(ctx, f.record, func(r *mirror) {

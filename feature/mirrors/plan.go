@@ -11,7 +11,6 @@ import (
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
-	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/ipfs/dags"
 )
@@ -49,7 +48,7 @@ type plan struct {
 	placed  int
 	opened  map[cid.Cid]bool
 	denied  map[cid.Cid]bool
-	passed  api.PieceCount // pieces of the source that are neither claimed nor queued
+	passed  pieceCount // pieces of the source that are neither claimed nor queued
 }
 
 // newPlan reads the mirror's claims. None is listed until place finds it.
@@ -79,7 +78,7 @@ func (p *plan) remove(c *claim) {
 	delete(p.claims, c.Cid)
 	p.used -= c.cost()
 	if c.listed {
-		count(&p.passed, c.Size)
+		p.passed.add(c.Size)
 	}
 }
 
@@ -170,24 +169,19 @@ func (p *plan) openAll(ctx context.Context, pieces []*piece, worth func(ipld.Nod
 func (p *plan) averageSize() uint64 { return p.used / uint64(max(len(p.claims), 1)) }
 
 // totals counts the pieces.
-func (p *plan) totals() api.MirrorTotals {
-	t := api.MirrorTotals{Missing: p.passed, Denied: len(p.denied)}
+func (p *plan) totals() totals {
+	t := totals{Missing: p.passed, Denied: len(p.denied)}
 	for _, c := range p.claims {
 		if c.listed {
-			count(&t.Held, c.Size)
+			t.Held.add(c.Size)
 		} else {
-			count(&t.Dropped, c.Size)
+			t.Dropped.add(c.Size)
 		}
 	}
 	for _, piece := range p.missing {
 		if c := p.claims[piece.Cid]; c == nil || c.Direct && !piece.Direct {
-			count(&t.Missing, cmp.Or(piece.Size, p.averageSize()))
+			t.Missing.add(cmp.Or(piece.Size, p.averageSize()))
 		}
 	}
 	return t
-}
-
-func count(total *api.PieceCount, size uint64) {
-	total.Pieces++
-	total.Bytes = addSizes(total.Bytes, size)
 }

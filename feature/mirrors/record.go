@@ -40,7 +40,7 @@ type mirror struct {
 	// NewPart lifts the limit on replacements for one refresh, after a change of the part.
 	NewPart bool `json:"new_part,omitempty"`
 
-	Totals api.MirrorTotals `json:"totals"`
+	Totals totals `json:"totals"`
 }
 
 // settings are the fields of a mirror that only requests change.
@@ -57,6 +57,25 @@ type settings struct {
 	Every      time.Duration `json:"every"`
 	Piece      uint64        `json:"piece"`
 	Removing   bool          `json:"removing,omitempty"`
+}
+
+// totals is the stored form of api.MirrorTotals.
+type totals struct {
+	Held     pieceCount `json:"held"`
+	Missing  pieceCount `json:"missing"`
+	Fetching uint64     `json:"fetching,omitempty"`
+	Dropped  pieceCount `json:"dropped"`
+	Denied   int        `json:"denied,omitempty"`
+}
+
+type pieceCount struct {
+	Pieces int    `json:"pieces"`
+	Bytes  uint64 `json:"bytes"`
+}
+
+func (c *pieceCount) add(size uint64) {
+	c.Pieces++
+	c.Bytes = addSizes(c.Bytes, size)
 }
 
 // fence identifies the only work that may change a mirror's claims. Each request replaces
@@ -89,13 +108,15 @@ func (r *mirror) state() string {
 }
 
 func (r *mirror) describe() api.Mirror {
-	source := r.Source
+	source, t := r.Source, r.Totals
 	if isURL(source) {
 		source = weburl.URL(source).Bare()
 	}
 	return api.Mirror{Name: r.Name, Account: r.Account, Source: source, Max: r.Max, Part: r.Part,
 		KeepFor: r.KeepFor, Every: r.Every, Piece: r.Piece, Created: r.Created, State: r.state(),
-		Problem: r.Problem, Refreshed: r.Refreshed, Root: r.Root, MirrorTotals: r.Totals}
+		Problem: r.Problem, Refreshed: r.Refreshed, Root: r.Root, MirrorTotals: api.MirrorTotals{
+			Held: api.PieceCount(t.Held), Missing: api.PieceCount(t.Missing), Fetching: t.Fetching,
+			Dropped: api.PieceCount(t.Dropped), Denied: t.Denied}}
 }
 
 // current returns the stored record of a mirror, or errSuperseded if it has another fence.

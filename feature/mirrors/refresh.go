@@ -10,7 +10,6 @@ import (
 
 	"github.com/ipfs/go-cid"
 
-	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -48,7 +47,7 @@ type refresh struct {
 	// The results, for the record.
 	sequences map[string]uint64
 	version   string
-	counted   api.MirrorTotals
+	counted   totals
 	recheck   time.Time
 	again     bool // claims were released, so that more pieces may fit
 }

@@ -45,7 +45,7 @@ func newRig(t *testing.T) rig {
 	objects, err := s3.Open(p, s3.Options{Accounts: guard, Sites: names, Listens: true,
 		Region: "us-east-1", Logger: logger})
 	testkit.Must(t, err)
-rules := policy.Open(policy.Options{})
+	rules := policy.Open(policy.Options{})
 	l, err := Open(p, Options{names, objects.Buckets(), func() *policy.Policy { return rules }})
 	testkit.Must(t, err)
 	r := rig{newUpdater(l), t, consensus.AsOperator(t.Context()), guard, make(map[string]string)}

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"slices"
 
-ipld "github.com/ipfs/go-ipld-format"
+	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
@@ -29,14 +29,14 @@ const (
 
 // request has the facts by which admit decides.
 type request struct {
-selection selection
-force bool
-previous ipld.Node // the root of the name's current version, if that is a list
+	selection selection
+	force     bool
+	previous  ipld.Node // the root of the name's current version, if that is a list
 }
 
 // isList reports whether a version is a list. One that kubo's commands published has no mark.
 func (q request) isList(v api.Version) bool {
-return v.Project == listProject || q.previous != nil && q.previous.Cid().String() == v.Cid
+	return v.Project == listProject || q.previous != nil && q.previous.Cid().String() == v.Cid
 }
 
 // Publish publishes a list under the name at an address, or brings it up to date. It returns when
@@ -54,7 +54,7 @@ func (l *Lists) Publish(ctx context.Context, address string,
 	if err != nil {
 		return none, err
 	}
-asked := request{next.Selection, q.Force, l.rootOf(ctx, n.Current().Cid)}
+	asked := request{next.Selection, q.Force, l.rootOf(ctx, n.Current().Cid)}
 	old, err := l.admit(ctx, n, asked)
 	if err != nil {
 		return none, err

@@ -81,13 +81,13 @@ func TestListEnds(t *testing.T) {
 
 // After a loss, the origin publishes its last list like any other content.
 func TestListContinuesOneThatWasPublishedByHand(t *testing.T) {
-r := newRig(t)
-r.pin("a")
-r.publish("lost")
-r.change("all", api.NameRequest{Cid: r.name("lost").Current().Cid})
-r.publish("all")
-r.expect("all", "a")
-r.expectQuiet()
+	r := newRig(t)
+	r.pin("a")
+	r.publish("lost")
+	r.change("all", api.NameRequest{Cid: r.name("lost").Current().Cid})
+	r.publish("all")
+	r.expect("all", "a")
+	r.expectQuiet()
 }
 
 func TestRefusals(t *testing.T) {

@@ -63,7 +63,7 @@ func (l *Lists) selectEntries(ctx context.Context, of selection, ownName string)
 		if err := cmp.Or(s.readNames(ctx), s.readBuckets(ctx)); err != nil {
 			return err
 		}
-delete(s.sites, consensus.ForName+ownName)
+		delete(s.sites, consensus.ForName+ownName)
 		return pins.EachEntry(ctx, l.state, s.visit)
 	})
 	if err != nil {
@@ -80,8 +80,8 @@ func (s *scan) readNames(ctx context.Context) error {
 	for _, r := range all {
 		own, _ := s.table.Get(ctx, r.ID) // a damaged list must not stop the others
 		if v := r.Value.Current(); v.Project == listProject || v.Cid != "" && v.Cid == own.Value.Cid {
-continue
-}
+			continue
+		}
 		r.Value.IPNS = r.ID
 		s.sites[consensus.ForName+r.ID] = r.Value
 	}
