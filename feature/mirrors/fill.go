@@ -53,7 +53,7 @@ func (p *plan) fill(ctx context.Context) error {
 	for len(f.missing) > 0 {
 		c, err := f.capacity(ctx)
 		if err != nil {
-			return clusterError{err}
+			return transientError{err}
 		}
 		b, err := f.nextBatch(ctx, c)
 		switch {
@@ -121,7 +121,7 @@ func (f *filler) take(ctx context.Context, b *batch, c capacity) error {
 		if fault.Status(err) == http.StatusInsufficientStorage { // of a disk or a quota
 			return fmt.Errorf("%w: %w", errNoRoom, err)
 		}
-		return clusterError{err}
+		return transientError{err}
 	}
 	for _, gone := range f.replaceable[:result.Replaced] {
 		f.remove(gone)

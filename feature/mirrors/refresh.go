@@ -18,7 +18,7 @@ const (
 	// recheckEvery is the interval at which the claims are compared with an unchanged source. The
 	// denylists, the quota and the daily share of replacements may have changed.
 	recheckEvery = time.Hour
-	// quietRetries is how often a refresh is repeated after a clusterError before it reports that.
+	// quietRetries is how often a refresh is repeated after a transientError before it reports that.
 	quietRetries, quietPause = 3, 2 * time.Second
 	maxProblem               = 600
 	// listShares divides the limit. The mirror keeps a published list that fits into one share.
@@ -27,10 +27,11 @@ const (
 
 var errFetchTime = errors.New("the time for fetching is over")
 
-// clusterError is a failure of this cluster and not of the source, such as the loss of a member.
-type clusterError struct{ error }
+// transientError is a failure that often ends within seconds, as after the loss of a member, or
+// while a node that has just started joins the network.
+type transientError struct{ error }
 
-func (e clusterError) Unwrap() error { return e.error }
+func (e transientError) Unwrap() error { return e.error }
 
 // refresh is one attempt to make a mirror follow its source. One goroutine uses it.
 type refresh struct {
@@ -94,7 +95,7 @@ func (f *refresh) run(ctx context.Context) error {
 	}
 	p, err := f.begin(ctx, sourceErr == nil)
 	if err != nil {
-		return clusterError{err}
+		return transientError{err}
 	}
 	if sourceErr == nil {
 		sourceErr = p.place(reading, pieces)
@@ -189,7 +190,7 @@ func (f *refresh) recordResult(r *mirror, err error) {
 	r.noteSequences(f.sequences)
 	r.Totals, r.Recheck, r.Version = f.counted, f.recheck, ""
 	switch {
-	case errors.As(err, new(clusterError)) && r.Failures < quietRetries:
+	case errors.As(err, new(transientError)) && r.Failures < quietRetries:
 		r.Due = now.Add(quietPause << r.Failures)
 		r.Failures++
 	case f.again:

@@ -95,7 +95,7 @@ func (r *mirror) noteReplaced(gone []content, now time.Time) {
 
 func (p *plan) releaseAll(ctx context.Context, claims []*claim) error {
 	if err := p.release(ctx, p.record, claims); err != nil {
-		return clusterError{err}
+		return transientError{err}
 	}
 	for _, c := range claims {
 		p.remove(c)
@@ -144,7 +144,7 @@ func (p *plan) settleDropped(ctx context.Context) error {
 		}
 	}
 	if err := p.rewrite(ctx, p.record, changed); err != nil {
-		return clusterError{err}
+		return transientError{err}
 	}
 	p.again = p.again || len(p.missing) > 0 &&
 		slices.ContainsFunc(expired, func(c *claim) bool { return !c.List })

@@ -66,13 +66,13 @@ func (f *refresh) resolveIPNS(ctx context.Context, name ipns.Name) (path.Path, e
 	found, err := f.peer.IPNS().Node().Routing.SearchValue(ctx, string(name.RoutingKey()),
 		dht.Quorum(namesys.DefaultResolverDhtRecordCount))
 	if err != nil {
-		return nil, err
+		return nil, transientError{err}
 	}
 	var best []byte
 	for best = range found { // each record is valid, and better than the one before
 	}
 	if best == nil {
-		return nil, errors.New("no node has sent a valid record of the name")
+		return nil, transientError{errors.New("no node has sent a valid record of the name")}
 	}
 	record, err := ipns.UnmarshalRecord(best)
 	if err != nil {
