@@ -87,10 +87,11 @@ func checkQuietVolunteer(t *testing.T, v lonePeer) {
 // lonePeer is a cluster of one.
 type lonePeer struct {
 	*Peer
-	cluster ManualCluster
+	cluster *Cluster
+	token   string // empty: it needs none
 }
 
 func startAlone(t *testing.T, name string, flags ...string) lonePeer {
 	c := NewManualCluster(t, Underlay(t))
-	return lonePeer{c.Join(name, flags...), c}
+	return lonePeer{Peer: c.Join(name, flags...), cluster: c.Cluster}
 }
