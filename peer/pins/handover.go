@@ -103,22 +103,34 @@ func (a *AccountPins) handOverSome(ctx context.Context, cids []clusterapi.Cid, f
 	if err != nil {
 		return 0, err
 	}
-	done, err := a.state.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
+	_, err = a.state.Transact(ctx, func(ctx context.Context) (ops []pinset.Op, _ error) {
+		moved = 0
 		for _, c := range cids {
 			more, err := a.handOverOps(ctx, c, sizes[c], from, to)
 			if err != nil {
 				return nil, err
 			}
 			ops = append(ops, more...)
+			moved += min(len(more), 1)
 		}
 		return ops, nil
 	}, consensus.CommitOptions{})
-	return len(done.Errs), err
+	if err != nil {
+		return 0, err
+	}
+	return moved, nil
 }
 
 // givenBy returns a filter for the claims of the giver, which is an account or a resource.
 func givenBy(from string) func(pinset.Claim) bool {
 	return func(c pinset.Claim) bool { return consensus.AccountOf(c) == from || c.Owner == from }
+}
+
+// claimsOnlyRoot reports whether an account or a resource has claims on a pin, and all are direct.
+func claimsOnlyRoot(e pinset.Entry, who string) bool {
+	own := givenBy(who)
+	return slices.ContainsFunc(e.Claims, own) && !slices.ContainsFunc(e.Claims,
+		func(c pinset.Claim) bool { return own(c) && c.Pin.Mode != clusterapi.PinModeDirect })
 }
 
 // sizesToCharge returns the bytes to charge the receiver for each CID that the giver has a claim
@@ -141,8 +153,14 @@ func (a *AccountPins) sizesToCharge(ctx context.Context, cids []clusterapi.Cid, 
 		if err != nil {
 			return nil, err
 		}
+		direct := claimsOnlyRoot(entry, from)
 		for _, charge := range charges {
-			sizes[c] = max(sizes[c], charge.Bytes)
+			if claimsOnlyRoot(entry, charge.Account) == direct {
+				sizes[c] = max(sizes[c], charge.Bytes)
+			}
+		}
+		if direct {
+			entry.Pin.MaxDepth = 0
 		}
 		if sizes[c] == 0 && to.MaxBytes > 0 {
 			sizes[c] = a.allocator.sizeOnAnyHolder(ctx, entry.Pin)
@@ -161,7 +179,7 @@ func (p *Pinset) LocalSize(ctx context.Context, c clusterapi.Cid) (uint64, error
 	return bytes, err
 }
 
-// handOverOps returns the operation that hands over the claims on a CID, or none. bytes is the
+// handOverOps returns the operations that hand over the claims on a CID, or none. bytes is the
 // size that the receiver is charged.
 func (a *AccountPins) handOverOps(ctx context.Context, c clusterapi.Cid, bytes uint64, from string,
 	to consensus.Owner) ([]pinset.Op, error) {
@@ -195,6 +213,11 @@ func (a *AccountPins) handOverOps(ctx context.Context, c clusterapi.Cid, bytes u
 	next = next.Without(ofAccount)
 	if !to.Limited() {
 		return next.OpsWithCharges(nil), nil
+	}
+	if bytes > 0 && claimsOnlyRoot(entry, to.Name) && !claimsOnlyRoot(next, to.Name) {
+		drop, add := next.Op().RechargeOps(to.Name) // the receiver has paid for only one block
+		charge := pinset.Charge{Account: to.Name, Bytes: bytes, Known: true}
+		return []pinset.Op{drop, add.WithCharge(charge)}, nil
 	}
 	return next.OpsWithCharges([]pinset.StoredCharge{{Account: to.Name, Bytes: bytes}}), nil
 }
