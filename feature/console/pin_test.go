@@ -182,3 +182,16 @@ func TestPinDetails(t *testing.T) {
 		t.Errorf("a partly fetched pin has no progress bar:\n%s", page)
 	}
 }
+
+// The root of a partial mirror is a direct pin, whose page must not promise the whole content.
+func TestDirectPinKeepsOnlyItsRoot(t *testing.T) {
+	f := somePins(2)
+	f.all[0].Mode, f.all[0].MaxDepth = clusterapi.PinModeDirect, 0
+	c := newConsole(t, &fake{pins: f})
+	for i, pin := range f.all {
+		page := get(c, "/ui/pins/"+pin.Cid.String()).Body.String()
+		if says := strings.Contains(page, "keeps only the root block"); says != (i == 0) {
+			t.Errorf("the page of a %s pin says that it keeps only its root: %t", pin.Mode, says)
+		}
+	}
+}
