@@ -122,7 +122,30 @@ func (f *accounts) check() {
 		return used.Pins, err
 	})
 	// The size of content that a peer had to fetch is recorded in the background.
-	await(f.caller, what, want, usage)
+	least := want.Bytes - f.bytesBelowDirect()
+	await(f.caller, what, want, func(p peer) (api.Usage, error) {
+		used, err := usage(p)
+		if used.Bytes >= least {
+			used.Bytes = max(used.Bytes, want.Bytes)
+		}
+		return used, err
+	})
+}
+
+// bytesBelowDirect returns the size of the files on which the account has only direct claims. Its
+// quota may count such a file whole, because a charge does not shrink when a recursive claim ends.
+func (a *account) bytesBelowDirect() (bytes uint64) {
+	all, seen := a.holdings(), make(map[string]bool)
+	for _, h := range all {
+		seen[h.content.cid] = seen[h.content.cid] || h.claim != "" && !h.direct
+	}
+	for _, h := range all {
+		if h.direct && !seen[h.content.cid] {
+			seen[h.content.cid] = true
+			bytes += uint64(len(h.content.data))
+		}
+	}
+	return bytes
 }
 
 // listUsage lists the accounts that have any usage.

@@ -223,7 +223,7 @@ func (r *run) awaitCopies(admin caller, cid string) {
 			switch {
 			case on.Status != client.Pinned:
 				others = append(others, fmt.Sprint(on.Name, ": ", on.Status, " ", on.Error))
-			case admin.hasDAG(on.Name, cid):
+			case admin.hasDAG(on.Name, cid), admin.hasDirectPin(on.Name, cid):
 				copies++
 			default:
 				others = append(others, on.Name+": pinned, but it lacks blocks")
@@ -248,4 +248,11 @@ func (c caller) hasDAG(name, cid string) bool {
 		}
 	}
 	return false
+}
+
+// hasDirectPin reports whether a pin is direct, and the peer with this name has its block.
+func (c caller) hasDirectPin(name, cid string) bool {
+	p := c.clients[slices.IndexFunc(c.clients, func(p peer) bool { return p.Name == name })]
+	return errorOf(p.RPC("pin/ls", cid, "type=direct")) == nil &&
+		errorOf(p.RPCOn(name, "block/stat", cid, "offline=true")) == nil
 }

@@ -10,6 +10,7 @@ func features() []featureRow {
 		{"keys", newKeys, listKeys},
 		{"buckets", newBuckets, listBuckets},
 		{"websites", newWebsites, nil},
+		{"mirrors", newMirrors, listMirrors},
 		{"conditional writes", newRaces, nil},
 		{"accounts", newAccounts, listUsage},
 		{"visitors", newGatewayReaders, nil},
@@ -55,6 +56,8 @@ type holding struct {
 	claim string
 	// interim content counts toward max_bytes, but not toward max_pins.
 	interim bool
+	// direct says that the claim covers only the root block of a file. Other claims keep its leaves.
+	direct bool
 	// read reads the content through the resource; nil: it has only its CID on the gateway.
 	read func(peer) ([]byte, error)
 }
