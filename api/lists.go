@@ -1,6 +1,7 @@
 package api
 
-// ListSelection chooses the pins of a published list, as in a [MoveRequest] for an export.
+// ListSelection chooses the pins of a published list, as in a [MoveRequest] for an export. An empty
+// one keeps the selection of an existing list.
 type ListSelection struct {
 	Name  string `json:"name,omitempty"`  // pins whose name has this prefix
 	Label string `json:"label,omitempty"` // a published name, or KEY=VALUE in the metadata

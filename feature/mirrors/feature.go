@@ -30,6 +30,7 @@ import (
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
 	"github.com/underlay/underlay/feature"
+	"github.com/underlay/underlay/feature/mirrors/pages"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/overview"
@@ -77,8 +78,8 @@ type Mirrors struct {
 func Open(p *peer.Peer, o Options) (*Mirrors, error) {
 	m := &Mirrors{o: o, now: p.Now, peer: p, state: p.Replicated(),
 		table: records.NewTable[mirror](p.Replicated(), space.Mirror+"/"),
-		bounds: bounds{pieces: 1 << 20, depth: 64, readBytes: 256 << 20, readTime: 30 * time.Minute,
-			stallTime: time.Minute, fetchTime: 6 * time.Hour}}
+		bounds: bounds{pieces: pages.MaxEntries, depth: 64, readBytes: pages.MaxBytes,
+			readTime: 30 * time.Minute, stallTime: time.Minute, fetchTime: 6 * time.Hour}}
 	m.takeRPC = link.NewMethod(p, "/mirrors/take", 0, m.serveTake)
 	return m, nil
 }

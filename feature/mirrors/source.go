@@ -35,11 +35,8 @@ type listing struct {
 	most    int      // the limit of items
 }
 
-// add takes only the CID, the mode, the size and the name of an item.
-func (l *listing) add(e pinlist.Entry) error {
-	if len(l.roots)+l.invalid.count >= l.most {
-		return fmt.Errorf("the list has more than %d items; ask its publisher to divide it", l.most)
-	}
+// addItem takes only the CID, the mode, the size and the name of an item.
+func (l *listing) addItem(e pinlist.Entry) error {
 	if pinlist.IsOptionError(e.Err) {
 		e.Err = nil
 	}
@@ -49,13 +46,25 @@ func (l *listing) add(e pinlist.Entry) error {
 	}
 	if err != nil {
 		l.invalid.add(fmt.Errorf("%s of the list: %w", e.Place(), err))
-		return nil
+		return l.checkLength()
 	}
-	root := content{Cid: c, Label: labelOf(e.Name), Size: sizeHint(c, e.Size)}
-	if e.Mode == clusterapi.PinModeDirect {
+	return l.add(pages.Entry{Cid: c, Name: e.Name, Direct: e.Mode == clusterapi.PinModeDirect,
+		Size: e.Size})
+}
+
+func (l *listing) add(e pages.Entry) error {
+	root := content{Cid: e.Cid, Label: labelOf(e.Name), Size: sizeHint(e.Cid, e.Size)}
+	if e.Direct {
 		root.Direct, root.Size = true, minCost // a list may have the size of the whole DAG
 	}
-	l.roots = append(l.roots, &piece{Root: c, content: root})
+	l.roots = append(l.roots, &piece{Root: e.Cid, content: root})
+	return l.checkLength()
+}
+
+func (l *listing) checkLength() error {
+	if len(l.roots)+l.invalid.count > l.most {
+		return fmt.Errorf("the list has more than %d items; ask its publisher to divide it", l.most)
+	}
 	return nil
 }
 
@@ -134,7 +143,7 @@ func (f *refresh) readURL(ctx context.Context, l *listing, known string) error {
 	}
 	defer body.Close()
 	hash, bounded := sha256.New(), &io.LimitedReader{R: body, N: f.bounds.readBytes + 1}
-	err = pinlist.Read(io.TeeReader(bounded, hash), clusterapi.PinOptions{}, l.add)
+	err = pinlist.Read(io.TeeReader(bounded, hash), clusterapi.PinOptions{}, l.addItem)
 	if bounded.N == 0 {
 		return fmt.Errorf("the list is larger than %s", human.Size(uint64(f.bounds.readBytes)))
 	}

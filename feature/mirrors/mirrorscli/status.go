@@ -28,11 +28,21 @@ func status(ctx context.Context, s *cli.Session, o api.Overview) cli.Status {
 			refreshed = "refreshed " + human.Ago(m.Refreshed, time.Now())
 		}
 		lines = append(lines, "Mirror  "+stateText(m)+"; "+refreshed)
-		if m.Problem != "" {
-			lines = append(lines, "        Problem: "+cli.Printable(m.Problem))
-		}
+		lines = appendProblem(lines, m.Problem)
+	}
+	lists, _ := s.API.PublishedLists(ctx)
+	for _, l := range lists {
+		lines = append(lines, fmt.Sprintf("List    %s publishes %s", l.Label, human.Plural(l.Pins, "pin")))
+		lines = appendProblem(lines, l.Problem)
 	}
 	return cli.Status{Content: cli.StatusSection{Lines: lines, Fields: statusFields{all}}}
+}
+
+func appendProblem(lines []string, problem string) []string {
+	if problem == "" {
+		return lines
+	}
+	return append(lines, "        Problem: "+cli.Printable(problem))
 }
 
 // settingsText names a mirror with its source and its stored limit.

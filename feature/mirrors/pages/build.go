@@ -20,7 +20,14 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 )
 
+// Mirrors refuse a list above these limits.
 const (
+	MaxEntries = 1 << 20
+	MaxBytes   = 256 << 20
+)
+
+const (
+	direct     = "direct"
 	markerName = "underlay-list.json"
 	version    = 1
 	// topName is the name of the folder with the pages. With pageSuffix it names the only page.
@@ -69,6 +76,10 @@ func Build(ctx context.Context, dag ipld.NodeAdder, entries []Entry) (cid.Cid, e
 	if err == nil {
 		err = addLines(ctx, dag, root, topName, lines, 0)
 	}
+	if size, _ := root.Size(); len(lines) > MaxEntries || size > MaxBytes {
+		return cid.Undef, fmt.Errorf("mirrors read at most %d pins and %d MiB in a list; divide the pins "+
+			"with --name or --label", MaxEntries, MaxBytes>>20)
+	}
 	if err == nil {
 		err = dag.Add(ctx, root)
 	}
@@ -78,18 +89,21 @@ func Build(ctx context.Context, dag ipld.NodeAdder, entries []Entry) (cid.Cid, e
 	return root.Cid(), nil
 }
 
+// fields is the JSON of a line.
+type fields struct {
+	Cid  string `json:"cid"`
+	Name string `json:"name,omitempty"`
+	Mode string `json:"mode,omitempty"`
+	Size uint64 `json:"size,omitempty"`
+}
+
 func encode(e Entry) line {
-	fields := struct {
-		Cid  string `json:"cid"`
-		Name string `json:"name,omitempty"`
-		Mode string `json:"mode,omitempty"`
-		Size uint64 `json:"size,omitempty"`
-	}{Cid: e.Cid.String(), Name: fmt.Sprintf("%.*s", nameLength, e.Name), Size: e.Size}
+	f := fields{Cid: e.Cid.String(), Name: fmt.Sprintf("%.*s", nameLength, e.Name), Size: e.Size}
 	if e.Direct {
-		fields.Mode = "direct"
+		f.Mode = direct
 	}
 	hash := sha256.Sum256(e.Cid.Bytes())
-	return line{hex.EncodeToString(hash[:]), e.Direct, jsonLine(fields)}
+	return line{hex.EncodeToString(hash[:]), e.Direct, jsonLine(f)}
 }
 
 func jsonLine(v any) []byte {

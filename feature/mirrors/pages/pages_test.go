@@ -10,13 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
-
-	"github.com/underlay/underlay/feature/moves/pinlist"
 )
 
 // store keeps blocks in memory, and counts their bytes.
@@ -55,9 +52,8 @@ func (s *store) build(t *testing.T, entries []Entry) ipld.Node {
 }
 
 func (s *store) read(root ipld.Node, maxBytes int64) (all []Entry, err error) {
-	err = Read(context.Background(), s, root, maxBytes, func(e pinlist.Entry) error {
-		c, _ := e.Root()
-		all = append(all, Entry{c, e.Name, e.Mode == clusterapi.PinModeDirect, e.Size})
+	err = Read(context.Background(), s, root, maxBytes, func(e Entry) error {
+		all = append(all, e)
 		return nil
 	})
 	return all, err
@@ -162,6 +158,7 @@ func TestReadRefusesInvalidLists(t *testing.T) {
 		"has neither":             s.list(current, nil),
 		"could not find":          incomplete,
 		"line 2":                  s.list(current, file(text+`{"cid":"x"}`)),
+		"invalid character":       s.list(current, file("pins: [bafkqaaa]")),
 		"line 1":                  s.list(current, file(`{"car":"a.car"}`)),
 		"not a file of one block": s.list(current, chunked),
 		"more than 16 levels":     nested(page, maxLevels, 1),
@@ -173,7 +170,7 @@ func TestReadRefusesInvalidLists(t *testing.T) {
 		}
 	}
 	stop := errors.New("stop")
-	err := Read(t.Context(), s, nested(page, 3, 2), 9e6, func(pinlist.Entry) error { return stop })
+	err := Read(t.Context(), s, nested(page, 3, 2), 9e6, func(Entry) error { return stop })
 	if !errors.Is(err, stop) {
 		t.Errorf("got %v, want the caller's error", err)
 	}

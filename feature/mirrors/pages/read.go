@@ -8,14 +8,13 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/boxo/ipld/merkledag"
 	"github.com/ipfs/boxo/ipld/unixfs"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/underlay/underlay/feature/moves/pinlist"
+	"github.com/underlay/underlay/internal/parse"
 )
 
 const (
@@ -30,13 +29,13 @@ const (
 func IsList(root ipld.Node) bool { return isFolder(root) && child(root, markerName).Defined() }
 
 // Read calls f for each entry of a list until f fails, from the caller's goroutine and in a fixed
-// order. An entry has a valid CID, and otherwise only a number, a name, a mode and a size.
+// order.
 //
 // Read fails if a block is missing or invalid, or if the blocks have more than maxBytes. A block
 // counts once for each link to it. The error may follow valid entries, which the caller must then
 // discard. Read calls dag.Get concurrently, and leaves timeouts to the caller.
 func Read(ctx context.Context, dag ipld.NodeGetter, root ipld.Node, maxBytes int64,
-	f func(pinlist.Entry) error) error {
+	f func(Entry) error) error {
 	if !IsList(root) {
 		return fmt.Errorf("%s is not a folder with the file %s", root.Cid(), markerName)
 	}
@@ -73,11 +72,10 @@ func Read(ctx context.Context, dag ipld.NodeGetter, root ipld.Node, maxBytes int
 type reader struct {
 	dag      ipld.NodeGetter
 	maxBytes int64
-	f        func(pinlist.Entry) error
+	f        func(Entry) error
 
-	bytes   atomic.Int64
-	queue   []link // all pages and folders found so far, breadth first
-	entries int
+	bytes atomic.Int64
+	queue []link // all pages and folders found so far, breadth first
 }
 
 type link struct {
@@ -142,13 +140,19 @@ func (r *reader) visit(node ipld.Node, level int) error {
 }
 
 func (r *reader) readPage(node ipld.Node) error {
-	entries, err := decodePage(node)
+	text, err := fileText(node)
 	if err != nil {
 		return fmt.Errorf("read page %.100s of the list: %w", node.Cid(), err)
 	}
-	for _, e := range entries {
-		r.entries++
-		e.Number = r.entries
+	number := 0
+	for line := range bytes.Lines(text) {
+		if number++; len(bytes.TrimSpace(line)) == 0 {
+			continue
+		}
+		e, err := decode(line)
+		if err != nil {
+			return fmt.Errorf("read line %d of page %.100s of the list: %w", number, node.Cid(), err)
+		}
 		if err := r.f(e); err != nil {
 			return err
 		}
@@ -156,23 +160,16 @@ func (r *reader) readPage(node ipld.Node) error {
 	return nil
 }
 
-func decodePage(node ipld.Node) (entries []pinlist.Entry, err error) {
-	text, err := fileText(node)
-	if err != nil {
-		return nil, err
+func decode(line []byte) (Entry, error) {
+	var f fields
+	if err := json.Unmarshal(line, &f); err != nil {
+		return Entry{}, err
 	}
-	err = pinlist.Read(bytes.NewReader(text), clusterapi.PinOptions{}, func(e pinlist.Entry) error {
-		if e.CAR != "" {
-			e.Err = errors.New("a published list cannot name a file")
-		}
-		if _, err := e.Root(); err != nil {
-			return fmt.Errorf("%s: %w", e.Place(), err)
-		}
-		entries = append(entries, pinlist.Entry{InArray: true, Cid: e.Cid, Size: e.Size,
-			PinOptions: clusterapi.PinOptions{Name: e.Name, Mode: e.Mode}})
-		return nil
-	})
-	return entries, err
+	if err := parse.CheckIDLength(f.Cid); err != nil {
+		return Entry{}, err
+	}
+	c, err := cid.Decode(f.Cid)
+	return Entry{Cid: c, Name: f.Name, Direct: f.Mode == direct, Size: f.Size}, err
 }
 
 // fileText returns the content of a file. Files have one block, so no text exceeds its block.

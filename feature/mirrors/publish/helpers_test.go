@@ -16,7 +16,6 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/feature/mirrors/pages"
-	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/feature/s3"
 	"github.com/underlay/underlay/feature/sites"
 	"github.com/underlay/underlay/gateway/policy"
@@ -133,14 +132,14 @@ func (r rig) tick() (more bool) {
 }
 
 // expect checks the words of the listed content, and returns the entries by these words.
-func (r rig) expect(label string, want ...string) map[string]pinlist.Entry {
+func (r rig) expect(label string, want ...string) map[string]pages.Entry {
 	r.t.Helper()
-	dag, listed := r.peer.Node().DAG, make(map[string]pinlist.Entry)
+	dag, listed := r.peer.Node().DAG, make(map[string]pages.Entry)
 	root, err := dag.Get(r.ctx, cid.MustParse(r.name(label).Current().Cid))
 	testkit.Must(r.t, err)
 	var got []string
-	testkit.Must(r.t, pages.Read(r.ctx, dag, root, maxListBytes, func(e pinlist.Entry) error {
-		got, listed[r.called[e.Cid]] = append(got, r.called[e.Cid]), e
+	testkit.Must(r.t, pages.Read(r.ctx, dag, root, pages.MaxBytes, func(e pages.Entry) error {
+		got, listed[r.called[e.Cid.String()]] = append(got, r.called[e.Cid.String()]), e
 		return nil
 	}))
 	slices.Sort(got)

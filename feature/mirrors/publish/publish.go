@@ -34,9 +34,10 @@ type request struct {
 	previous  ipld.Node // the root of the name's current version, if that is a list
 }
 
-// isList reports whether a version is a list. One that kubo's commands published has no mark.
-func (q request) isList(v api.Version) bool {
-	return v.Project == listProject || q.previous != nil && q.previous.Cid().String() == v.Cid
+// isListByHand reports whether a version is a list that was published like other content, as after
+// the loss of a cluster.
+func (q request) isListByHand(v api.Version) bool {
+	return v.Project != listProject && q.previous != nil && q.previous.Cid().String() == v.Cid
 }
 
 // Publish publishes a list under the name at an address, or brings it up to date. It returns when
@@ -50,7 +51,7 @@ func (l *Lists) Publish(ctx context.Context, address string,
 	if err := cmp.Or(mirrors.CheckUpgraded(ctx, l.state), l.checkNoRestore(ctx)); err != nil {
 		return none, err
 	}
-	next, err := l.newList(ctx, q.ListSelection)
+	next, err := l.newList(ctx, n, q.ListSelection)
 	if err != nil {
 		return none, err
 	}
@@ -67,7 +68,7 @@ func (l *Lists) Publish(ctx context.Context, address string,
 		return none, fault.Errorf(http.StatusBadRequest, "no public pin matches %s; pin something "+
 			"first, or choose other pins", next.Selection.flags())
 	}
-	l.fillSizes(ctx, all, l.readSizes(ctx, asked.previous))
+	l.fillSizes(ctx, all, l.readSizes(ctx, asked.previous, all))
 	release, err := l.stage(ctx, all, &next)
 	if err != nil {
 		return none, err
@@ -90,8 +91,29 @@ func (l *Lists) Publish(ctx context.Context, address string,
 	return next.toAPI(n), nil
 }
 
+// inherit completes a selection from the name's existing list, so that no repair widens that list.
+func (l *Lists) inherit(ctx context.Context, n api.Name,
+	q api.ListSelection) (api.ListSelection, error) {
+	stored, err := l.table.Get(ctx, n.IPNS)
+	if stored.Revision == 0 {
+		return q, err
+	}
+	if old := stored.Value.Selection; err == nil && q.Account == "" { // admit handles a damaged record
+		if q.Name == "" && q.Label == "" {
+			q.Name, q.Label = old.Name, old.Label
+		}
+		if consensus.OwnerOf(ctx).May(consensus.See, consensus.KindClaim, old.Account) {
+			q.Account = cmp.Or(old.Account, api.OperatorID)
+		}
+	}
+	return q, nil
+}
+
 // newList returns a list without a version, if the caller may publish the selected pins.
-func (l *Lists) newList(ctx context.Context, q api.ListSelection) (r list, err error) {
+func (l *Lists) newList(ctx context.Context, n api.Name, q api.ListSelection) (r list, err error) {
+	if q, err = l.inherit(ctx, n, q); err != nil {
+		return r, err
+	}
 	who := consensus.OwnerOf(ctx)
 	r.Selection = selection{Name: q.Name, Label: q.Label, Account: who.Name}
 	switch q.Account {
@@ -144,8 +166,9 @@ func (l *Lists) checkUnforced(ctx context.Context, n api.Name, old list, q reque
 	switch {
 	case n.Gone != nil:
 		return errors.New(`the name was taken down; "underlay names up" brings it back`)
-	case !old.isShownBy(n) && !q.isList(n.Current()):
-		return errors.New("the name shows other content; choose another name, or add --force")
+	case !old.isShownBy(n) && !q.isListByHand(n.Current()):
+		return errors.New("the name shows other content, or a list that has ended; choose another " +
+			"name, or check the selectors and add --force")
 	case old.Cid == "":
 		return nil
 	case old.Selection != q.selection:

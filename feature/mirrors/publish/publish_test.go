@@ -77,6 +77,7 @@ func TestListEnds(t *testing.T) {
 			t.Errorf("%s: the list goes on", label)
 		}
 	}
+	r.refuses("returned", api.ListRequest{}, 409, "has ended") // its selection is unknown now
 }
 
 // After a loss, the origin publishes its last list like any other content.
@@ -102,7 +103,7 @@ func TestRefusals(t *testing.T) {
 	ann.refuses("site", api.ListRequest{Force: true}, 403, "only the owner")
 	r.must(r.Publish(r.ctx, "site",
 		api.ListRequest{ListSelection: api.ListSelection{Name: "a"}, Force: true}))
-	r.refuses("site", api.ListRequest{}, 409, `--name="a"`)
+	r.refuses("site", api.ListRequest{ListSelection: api.ListSelection{Name: "b"}}, 409, `--name="a"`)
 	for _, other := range []string{api.OperatorID, "admin", "unknown"} {
 		ann.refuses("own", api.ListRequest{ListSelection: api.ListSelection{Account: other}}, 403,
 			"only an administrator")

@@ -137,18 +137,18 @@ func (s *scan) visit(e pinset.Entry) error {
 
 // isPrivate reports whether a claim is on encrypted content, or on content that awaits encryption.
 func (s *scan) isPrivate(claim pinset.Claim) bool {
+	account := consensus.AccountOf(claim)
 	if strings.HasPrefix(claim.Owner, consensus.ForBucket) {
-		return consensus.IsPrivate(claim) || !s.onIPFS[claim.Owner]
+		return consensus.IsPrivate(claim) || !s.onIPFS[claim.Owner] && account == s.account
 	}
 	// Anybody can give a pin such a name, which must not remove content from the lists of others.
-	account := consensus.AccountOf(claim)
 	return consensus.IsPrivate(claim) && (account == s.account || account == "")
 }
 
-// isWithheld reports whether a name of the account keeps content from the public, as a preview or
-// because it is down, and no other name of the account shows it.
+// isWithheld reports whether content belongs to a name of the account that is down, and no other
+// name of the account shows it. Previews do not count, because an editor could hide any pin with
+// one.
 func (s *scan) isWithheld(e pinset.Entry) (withheld bool) {
-	isPreview := func(v keys.SiteVersion) bool { return v.Preview && v.Cid == e.Cid.String() }
 	for _, claim := range e.Claims {
 		n, isName := s.sites[claim.Owner]
 		if !isName || consensus.AccountOf(claim) != s.account {
@@ -157,7 +157,7 @@ func (s *scan) isWithheld(e pinset.Entry) (withheld bool) {
 		if s.shows(n, e.Cid.Cid) {
 			return false
 		}
-		withheld = withheld || s.isDown(n) || slices.ContainsFunc(n.Versions, isPreview)
+		withheld = withheld || s.isDown(n)
 	}
 	return withheld
 }

@@ -59,7 +59,7 @@ func TestOnlyPublicContentIsListed(t *testing.T) {
 	r.change("site", api.NameRequest{Cid: r.content("preview"), Preview: true})
 	r.change("down", api.NameRequest{Cid: r.content("down"), Gone: new(true)})
 	r.change("banned", api.NameRequest{Cid: r.content("banned")})
-	r.pin("preview")
+	r.change("site", api.NameRequest{Cid: r.content("pin"), Preview: true})
 	r.pin("down")
 	r.pinWith(cid.NewCidV1(cid.DagProtobuf, cid.MustParse(r.content("down")).Hash()).String(), plain)
 
@@ -107,9 +107,14 @@ func TestSelectors(t *testing.T) {
 		"site":   {Label: "site"},
 		"object": {Name: "s3://open/"},
 	} {
-		r.must(r.Publish(r.ctx, "some", api.ListRequest{ListSelection: of, Force: true}))
-		e := r.expect("some", want)[want]
-		pin := clusterapi.PinWithOpts(clusterapi.NewCid(cid.MustParse(e.Cid)), e.PinOptions)
+		label := "list-" + strings.ReplaceAll(want, " ", "-")
+		r.must(r.Publish(r.ctx, label, api.ListRequest{ListSelection: of}))
+		r.must(r.Publish(r.ctx, label, api.ListRequest{Force: true})) // the selection stays
+		e := r.expect(label, want)[want]
+		pin := clusterapi.PinCid(clusterapi.NewCid(e.Cid))
+		if e.Direct {
+			pin.MaxDepth = 0
+		}
 		size, _, err := r.peer.LocalPins().Size(r.ctx, pin, 0)
 		if err != nil || e.Size != size || (pin.MaxDepth == 0) != (want == "direct") {
 			t.Errorf("%s: %+v, want %d bytes: %v", want, e, size, err)

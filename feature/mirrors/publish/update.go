@@ -138,14 +138,15 @@ func (u *updater) update(ctx context.Context, r *record, p *progress) error {
 	if err != nil {
 		return err
 	}
-	p.notBefore, p.retry = u.now().Add(min(pauseFactor*u.now().Sub(began), maxPause)), time.Time{}
+	p.retry = time.Time{}
 	if p.version != r.Value.Cid {
 		p.version, p.published = r.Value.Cid, false
-		p.entries = u.readSizes(ctx, u.rootOf(ctx, p.version))
+		p.entries = u.readSizes(ctx, u.rootOf(ctx, p.version), all)
 	}
 	if !u.fillSizes(ctx, all, p.entries) {
 		p.retry = u.now().Add(retryPause)
 	}
+	p.notBefore = u.now().Add(min(pauseFactor*u.now().Sub(began), maxPause))
 	if p.published && maps.Equal(all, p.entries) {
 		return nil
 	}

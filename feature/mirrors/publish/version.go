@@ -12,7 +12,6 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/feature/mirrors/pages"
-	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/peer/pins"
 )
 
@@ -23,7 +22,8 @@ const (
 	// These limits apply to reading the sizes in the previous version, whose blocks may be lost.
 	rootTimeout  = 3 * time.Second
 	pagesTimeout = 30 * time.Second
-	maxListBytes = 1 << 30
+	// sizesTimeout bounds the measuring in one update, for which other lists wait.
+	sizesTimeout = 10 * time.Second
 )
 
 // rootOf returns the root block of a version, or nil unless that is available and a list.
@@ -41,8 +41,9 @@ func (l *Lists) rootOf(ctx context.Context, version string) ipld.Node {
 	return root
 }
 
-// readSizes returns the readable entries below a result of rootOf, without their names.
-func (l *Lists) readSizes(ctx context.Context, root ipld.Node) entries {
+// readSizes returns the wanted entries that are readable below a result of rootOf, without their
+// names.
+func (l *Lists) readSizes(ctx context.Context, root ipld.Node, wanted entries) entries {
 	if root == nil {
 		return nil
 	}
@@ -50,10 +51,11 @@ func (l *Lists) readSizes(ctx context.Context, root ipld.Node) entries {
 	defer cancel()
 	known := make(entries)
 	// After an error, fillSizes measures the rest again.
-	_ = pages.Read(ctx, l.peer.Node().DAG, root, maxListBytes, func(e pinlist.Entry) error {
-		c, err := e.Root()
-		known[c] = pages.Entry{Cid: c, Direct: e.Mode == clusterapi.PinModeDirect, Size: e.Size}
-		return err
+	_ = pages.Read(ctx, l.peer.Node().DAG, root, pages.MaxBytes, func(e pages.Entry) error {
+		if _, ok := wanted[e.Cid]; ok {
+			known[e.Cid] = pages.Entry{Cid: e.Cid, Direct: e.Direct, Size: e.Size}
+		}
+		return nil
 	})
 	return known
 }
@@ -61,6 +63,8 @@ func (l *Lists) readSizes(ctx context.Context, root ipld.Node) entries {
 // fillSizes completes the sizes from local blocks, and reports whether all are known. Sizes in the
 // previous version take precedence, so that a leader with other blocks rewrites no page.
 func (l *Lists) fillSizes(ctx context.Context, all, previous entries) (complete bool) {
+	ctx, cancel := context.WithTimeout(ctx, sizesTimeout)
+	defer cancel()
 	complete = true
 	for c, e := range all {
 		if old := previous[c]; old.Size > 0 && old.Direct == e.Direct {

@@ -13,6 +13,7 @@ func TestSizeIsOnlyAHint(t *testing.T) {
 		`{"cid":"@","PinSize":"7"}`:               7,
 		`{"cid":"@","dagSize":9,"size":7}`:        9,
 		"cid,size,size\n@,7.0,big":                7,
+		"- cid: @\n  size: 7":                     7,
 		`{"cid":"@","size":-1}`:                   0,
 		`{"cid":"@","size":{"a":1}}`:              0,
 		`{"cid":"@","size":99999999999999999999}`: 0,

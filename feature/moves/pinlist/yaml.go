@@ -129,7 +129,7 @@ func (l *list) readMap(values []*node, line int, path string) error {
 		if n.text != "" && !n.hasPins && inWords(name, "name title") {
 			below = joinKeys(path, n.text)
 		}
-		if describesPin && known {
+		if describesPin && (known || inWords(name, sizeNames)) {
 			record = append(record, n.field())
 		} else {
 			others = append(others, n)
