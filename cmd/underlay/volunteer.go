@@ -12,7 +12,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-"strings"
 	"time"
 
 	"github.com/underlay/underlay/api"
@@ -42,7 +41,7 @@ type volunteerState struct {
 	Part       string `json:"part"`
 	StorageMax string `json:"storage_max"`
 	Capacity   uint64 `json:"capacity"` // the bytes that StorageMax allowed then
-Limit uint64 `json:"limit"` // of the mirror; 0: the default
+	Limit      uint64 `json:"limit"`    // of the mirror; 0: the default
 	Warned     bool   `json:"warned"`   // the log has said that the address becomes public
 }
 
@@ -53,7 +52,7 @@ func checkMirrorSettings(c config.Config) error {
 	}
 	check := func(setting string, r api.MirrorRequest) error {
 		if err := mirrors.CheckRequest(r); err != nil {
-_, problem, _ := strings.Cut(err.Error(), ": ") // after the name of the field
+			problem := fmt.Sprintf("invalid %v", err) // the error begins with the name of the field
 			return &config.Fault{Setting: setting, Problem: problem, Source: c.Source(setting)}
 		}
 		return nil
@@ -136,48 +135,48 @@ func (d *daemon) insistOnMirror(ctx context.Context, state *volunteerState) bool
 // last if it succeeds.
 func (d *daemon) applyMirrorSettings(ctx context.Context, last *volunteerState) error {
 	conf := *d.settings.current.Load()
-now := *last
-now.SourceHash = fmt.Sprintf("%x", sha256.Sum256([]byte(conf.Mirror.Source)))
-now.Part = conf.Mirror.Part
+	now := *last
+	now.SourceHash = fmt.Sprintf("%x", sha256.Sum256([]byte(conf.Mirror.Source)))
+	now.Part = conf.Mirror.Part
 	m, err := d.mirrors.Get(ctx, volunteerMirror)
-missing := httperr.Status(err) == http.StatusNotFound
+	missing := httperr.Status(err) == http.StatusNotFound
 	switch {
-case missing:
+	case missing:
 	case err != nil:
-return err
+		return err
 	case m.State == api.MirrorRemoving:
 		return errors.New("its removal has not finished")
 	case m.Account != "":
 		return fmt.Errorf("the mirror %q belongs to an account; remove it", m.Name)
-}
-var request api.MirrorRequest
-if missing || now.SourceHash != last.SourceHash {
-request.Source = string(conf.Mirror.Source)
-}
-if missing || now.Part != last.Part {
-request.Part = cmp.Or(now.Part, "random")
-}
-own := m.Held.Bytes + m.Dropped.Bytes
-if missing {
-own = last.Limit // the pieces of a removed mirror may not count as free space yet
-}
-now.Limit = cmp.Or(m.Max, last.Limit)
-if err := d.followStorageMax(ctx, conf, own, &now); err != nil {
-return err
-}
-if now.Limit != m.Max {
-request.Max = strconv.FormatUint(now.Limit, 10)
-}
-if missing {
-request.Name = volunteerMirror
-m, err = d.mirrors.Start(ctx, request, true)
-} else if request != (api.MirrorRequest{}) {
-m, err = d.mirrors.Change(ctx, volunteerMirror, request, true)
-}
+	}
+	var request api.MirrorRequest
+	if missing || now.SourceHash != last.SourceHash {
+		request.Source = string(conf.Mirror.Source)
+	}
+	if missing || now.Part != last.Part {
+		request.Part = cmp.Or(now.Part, "random")
+	}
+	own := m.Held.Bytes + m.Dropped.Bytes
+	if missing {
+		own = last.Limit // the pieces of a removed mirror may not count as free space yet
+	}
+	now.Limit = cmp.Or(m.Max, last.Limit)
+	if err := d.followStorageMax(ctx, conf, own, &now); err != nil {
+		return err
+	}
+	if now.Limit != m.Max {
+		request.Max = strconv.FormatUint(now.Limit, 10)
+	}
+	if missing {
+		request.Name = volunteerMirror
+		m, err = d.mirrors.Start(ctx, request, true)
+	} else if request != (api.MirrorRequest{}) {
+		m, err = d.mirrors.Change(ctx, volunteerMirror, request, true)
+	}
 	if err != nil {
 		return err
 	}
-now.Limit = m.Max
+	now.Limit = m.Max
 	*last = now
 	d.logger.Info("mirroring as a volunteer", "source", m.Source, "part", cmp.Or(m.Part, "random"),
 		"limit", human.Size(m.Max), "held", human.Size(m.Held.Bytes))
@@ -187,37 +186,37 @@ now.Limit = m.Max
 // followStorageMax updates a state and its limit if storage.max has changed. own are the bytes of
 // the mirror's pieces.
 func (d *daemon) followStorageMax(ctx context.Context, conf config.Config, own uint64,
-s *volunteerState) error {
-if conf.Storage.Max == s.StorageMax {
-return nil
-}
-vitals, err := d.peer.Vitals(ctx)
-if err != nil {
-return err
-}
-members, err := d.peer.MemberNames(ctx)
-if err != nil {
-return err
-}
-space := vitals.Disk
-capacity := space.Used + space.Free
-if most := uint64(tuning(conf).Space.Max); most > 0 { // the peer may hold more than that
-capacity = min(capacity, most)
-}
-// One member's capacity says nothing about the room of a larger cluster.
-if len(members) == 1 && s.StorageMax != "" && capacity != s.Capacity {
-s.Limit = s.resizedLimit(capacity, own, space)
-}
-s.StorageMax, s.Capacity = conf.Storage.Max, capacity
-return nil
+	s *volunteerState) error {
+	if conf.Storage.Max == s.StorageMax {
+		return nil
+	}
+	vitals, err := d.peer.Vitals(ctx)
+	if err != nil {
+		return err
+	}
+	members, err := d.peer.MemberNames(ctx)
+	if err != nil {
+		return err
+	}
+	space := vitals.Disk
+	capacity := space.Used + space.Free
+	if most := uint64(tuning(conf).Space.Max); most > 0 { // the peer may hold more than that
+		capacity = min(capacity, most)
+	}
+	// One member's capacity says nothing about the room of a larger cluster.
+	if len(members) == 1 && s.StorageMax != "" && capacity != s.Capacity {
+		s.Limit = s.resizedLimit(capacity, own, space)
+	}
+	s.StorageMax, s.Capacity = conf.Storage.Max, capacity
+	return nil
 }
 
 // resizedLimit returns the limit for a new capacity: four fifths of the space that other content
 // leaves. The other content is an estimate, so the limit moves only in the capacity's direction.
 func (s volunteerState) resizedLimit(capacity, own uint64, space api.DiskVitals) uint64 {
-const smallestLimit = 1 << 10
+	const smallestLimit = 1 << 10
 	others := space.Used - min(space.Used, space.Garbage+own)
-	limit := max(smallestLimit, (capacity - min(capacity, others)) / 5 * 4)
+	limit := max(smallestLimit, (capacity-min(capacity, others))/5*4)
 	if capacity > s.Capacity {
 		return max(s.Limit, limit)
 	}
