@@ -40,10 +40,10 @@ func TestResizedLimit(t *testing.T) {
 		"lowered below its pieces":   {800, 800, 800, 0, 500, 400},
 		"lowered above an own limit": {100, 100, 100, 0, 500, 100},
 	} {
-const MB = 1e6
-s := volunteerState{Limit: tt.limit * MB, Capacity: 1000 * MB}
-space := api.DiskVitals{Used: tt.used * MB, Garbage: tt.garbage * MB}
-if got := s.resizedLimit(tt.capacity*MB, tt.held*MB, space) / MB; got != tt.want {
+		const MB = 1e6
+		s := volunteerState{Limit: tt.limit * MB, Capacity: 1000 * MB}
+		space := api.DiskVitals{Used: tt.used * MB, Garbage: tt.garbage * MB}
+		if got := s.resizedLimit(tt.capacity*MB, tt.held*MB, space) / MB; got != tt.want {
 			t.Errorf("%s: got %d, want %d", name, got, tt.want)
 		}
 	}

@@ -1,12 +1,12 @@
 package itest
 
 import (
+	"encoding/json"
 	"fmt"
-	"os"
-"net/http"
-	"path/filepath"
 	"maps"
-"encoding/json"
+	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -37,12 +37,12 @@ func TestComeBackPage(t *testing.T) {
 
 // startOrigin starts a peer with a token, which the export of a key needs.
 func startOrigin(t *testing.T) lonePeer {
-p := startAlone(t, "origin", "--api-dial-networks=127.0.0.1")
-_, token, err := p.MakeToken("owner", `"admin"`)
-testkit.Must(t, err)
-p.cluster.As(token)
-p.token = token
-return p
+	p := startAlone(t, "origin", "--api-dial-networks=127.0.0.1")
+	_, token, err := p.MakeToken("owner", `"admin"`)
+	testkit.Must(t, err)
+	p.cluster.As(token)
+	p.token = token
+	return p
 }
 
 // mirroredArchive is an origin with the name "archive", and its volunteers.
@@ -66,7 +66,7 @@ func (a *mirroredArchive) run(p lonePeer, commands string) {
 	env := []string{"HOME=" + a.home, "KUBO=" + Kubo(t),
 		"PATH=" + filepath.Dir(Underlay(t)) + ":" + os.Getenv("PATH")}
 	followStep(t, a.home, env, docs.Step{Block: fmt.Sprintf("UNDERLAY_API=%s UNDERLAY_TOKEN=%s\n%s",
-p.API, p.token, local.Replace(commands))})
+		p.API, p.token, local.Replace(commands))})
 	if t.Failed() {
 		t.FailNow()
 	}
@@ -82,14 +82,14 @@ func (a *mirroredArchive) name() (n api.Name) {
 
 // originsPins returns the mode and the name of each pin, by CID.
 func (a *mirroredArchive) originsPins() map[string]string {
-pins, err := a.origin.Allocations()
-testkit.Must(a.t, err)
-for c, raw := range pins {
-var pin struct{ Mode, Name string }
-testkit.Must(a.t, json.Unmarshal([]byte(raw), &pin))
-pins[c] = pin.Mode + " " + pin.Name
-}
-return pins
+	pins, err := a.origin.Allocations()
+	testkit.Must(a.t, err)
+	for c, raw := range pins {
+		var pin struct{ Mode, Name string }
+		testkit.Must(a.t, json.Unmarshal([]byte(raw), &pin))
+		pins[c] = pin.Mode + " " + pin.Name
+	}
+	return pins
 }
 
 // publish adds 3 MB to the origin. The list has a folder that gets split, and a pin without a name.
@@ -99,14 +99,14 @@ func (a *mirroredArchive) publish() {
 		files[fmt.Sprintf("scans/%d/%d", i%2, i)] = testkit.Noise(i, 100_000)
 	}
 	testkit.WriteTree(a.t, a.home, files)
-// An old name has a sequence number that a new cluster does not reach by itself.
-a.origin.cluster.must(a.origin.RPC("key/gen", "archive"))
-a.origin.cluster.must(a.origin.Do(http.MethodPost, a.origin.API+
-"/api/v0/name/publish?key=archive&sequence=50&allow-offline=true&arg="+InlineCID("old")))
+	// An old name has a sequence number that a new cluster does not reach by itself.
+	a.origin.cluster.must(a.origin.RPC("key/gen", "archive"))
+	a.origin.cluster.must(a.origin.Do(http.MethodPost, a.origin.API+
+		"/api/v0/name/publish?key=archive&sequence=50&allow-offline=true&arg="+InlineCID("old")))
 	if a.isList {
 		a.origin.mustAdd(a.t, []byte("no name"), "")
 		a.run(a.origin, "underlay add --name 'all scans' scans; underlay add --name one scans/0/0")
-a.pins = a.originsPins()
+		a.pins = a.originsPins()
 		a.run(a.origin, "underlay publish --force --pins archive")
 	} else {
 		a.run(a.origin, "underlay publish --name archive scans")
@@ -128,9 +128,9 @@ func (a *mirroredArchive) startVolunteers() {
 // connect connects the origin's node to those of the volunteers.
 func (a *mirroredArchive) connect() {
 	for _, v := range a.volunteers {
-var node struct{ Addresses []string }
-v.postFor(a.t, v.API+"/api/v0/id", "", &node)
-a.origin.cluster.must(a.origin.RPC("swarm/connect", node.Addresses[0]))
+		var node struct{ Addresses []string }
+		v.postFor(a.t, v.API+"/api/v0/id", "", &node)
+		a.origin.cluster.must(a.origin.RPC("swarm/connect", node.Addresses[0]))
 	}
 }
 
@@ -185,12 +185,12 @@ func (a *mirroredArchive) comeBack(byExport bool) {
 // publishAgain runs step 4. The volunteers must follow the next version.
 func (a *mirroredArchive) publishAgain() {
 	a.run(a.origin, a.page.Take("key import")+"\necho news >scans/news")
-old := a.name().Current().Cid
+	old := a.name().Current().Cid
 	if a.isList {
 		a.run(a.origin, "underlay add scans/news; "+a.page.Take("publish --force --pins"))
 	} else {
 		a.run(a.origin, "underlay publish --name archive scans")
 	}
-testkit.Await(a.t, "the next version", func() bool { return a.name().Current().Cid != old })
+	testkit.Await(a.t, "the next version", func() bool { return a.name().Current().Cid != old })
 	a.awaitVolunteers()
 }
