@@ -18,7 +18,8 @@ func TestInvalidMirrorSettings(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		var out strings.Builder
-		code := run(t.Context(), strings.Fields("daemon --public-network=false --data-dir "+dir+" "+flags),
+		args := strings.Fields("daemon --public-network=false --data-dir " + dir + " " + flags)
+		code := run(t.Context(), args,
 			environment{lookup: func(string) (string, bool) { return "", false }, stdout: &out,
 				stderr: &out})
 		written, err := os.ReadDir(dir)
