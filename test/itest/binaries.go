@@ -22,12 +22,13 @@ const (
 	ipfsPkg     = "github.com/ipfs/kubo/cmd/ipfs"
 	ctlPkg      = "github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-ctl"
 	servicePkg  = "github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-service"
+	followPkg   = "github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-follow"
 )
 
 // moduleOf returns the directory of the module that builds a program. IPFS Cluster has its own,
 // because its dependencies differ from ours.
 func moduleOf(pkg string) string {
-	if pkg == ctlPkg || pkg == servicePkg {
+	if pkg == ctlPkg || pkg == servicePkg || pkg == followPkg {
 		return filepath.Join(root(), "internal", "tools", "cluster")
 	}
 	return root()
@@ -71,6 +72,9 @@ func ClusterCtl(t testing.TB) string { t.Helper(); return Program(t, ctlPkg) }
 
 // ClusterService returns the path of the stock cluster peer.
 func ClusterService(t testing.TB) string { t.Helper(); return Program(t, servicePkg) }
+
+// ClusterFollow returns the path of the stock follower of a cluster.
+func ClusterFollow(t testing.TB) string { t.Helper(); return Program(t, followPkg) }
 
 // building has a func() (string, error) for each package, which builds it once in a test process.
 var building sync.Map
@@ -117,8 +121,8 @@ func compile(dir, pkg, out string, flags ...string) error {
 	cmd := exec.Command("go", append(args, pkg)...)
 	cmd.Dir = dir
 	cmd.Env = append([]string{"CGO_ENABLED=0"}, os.Environ()...) // `make race` sets it to 1
-	if pkg == servicePkg {
-		// Later versions of net/http cancel uploads that it answers before it has read them.
+	if pkg == servicePkg || pkg == followPkg {                   // they share most packages
+		// Later versions of net/http cancel uploads that the service answers before it has read them.
 		cmd.Env = append(cmd.Env, "GOTOOLCHAIN=go1.26.8")
 	}
 	if msg, err := cmd.CombinedOutput(); err != nil {

@@ -240,10 +240,13 @@ require (
 	github.com/pandatix/go-abnf v0.5.5 // indirect
 	github.com/pion/transport/v5 v5.0.0 // indirect
 	github.com/pmezard/go-difflib v1.0.1-0.20181226105442-5d4384ee4fb2 // indirect
+	github.com/urfave/cli/v2 v2.27.7 // indirect
+	github.com/xrash/smetrics v0.0.0-20240521201337-686a1a2994c1 // indirect
 	go.opentelemetry.io/otel/log v1.48.0 // indirect
 )
 
 tool (
 	github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-ctl
+	github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-follow
 	github.com/ipfs-cluster/ipfs-cluster/cmd/ipfs-cluster-service
 )
