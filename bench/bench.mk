@@ -36,5 +36,8 @@ bench-backup: build ## compare backups with restic's, and measure them with a mi
 bench-network: build ## compare announcements with a plain kubo and five stock peers (root; BENCH_ROUNDS=5 BENCH_PINS=20000 BENCH_FILES=50000)
 	BUILT_PROGRAMS=underlay go test -run '^$$' -bench PublicNetwork -benchtime 1x -timeout 2h ./test/stock
 
+bench-mirror: build ## compare a mirror with ipfs-cluster-follow (root; BENCH_ROUNDS=3 BENCH_LIMIT=300; BENCH_WORK=pins/stock selects)
+	BUILT_PROGRAMS=underlay go test -run '^$$' -bench 'Mirror/$(BENCH_WORK)' -benchtime 1x -timeout 2h ./test/stock
+
 bench-console: build ## print how soon the console shows, with a million pins (BENCH_PINS=1000000 BENCH_ROUNDS=9)
 	go test -run '^$$' -bench Console -benchtime 1x -timeout 1h ./test/uitest

@@ -28,8 +28,8 @@ fault-clusters: build ## the cluster tests with large inputs and many kills, upg
 	$(FAULT) -parallel 1 -timeout 180m -skip '^TestFaultsFromOutside$$|$(SHAPES)' ./test/itest
 fault-outside: build ## half an hour of faults of disks, networks and processes (root; UNDERLAY_FAULT_TIME=30m)
 	$(FAULT) -timeout 90m -run '^TestFaultsFromOutside$$' ./test/itest
-fault-network: build ## an imitation of the public IPFS network that loses each service in turn (root)
-	BUILT_PROGRAMS=underlay $(FAULT) -timeout 60m -run '^TestPublicNetwork' ./test/stock
+fault-network: build ## an imitation of the public IPFS network that loses each service in turn, and mirrors in it (root)
+	BUILT_PROGRAMS=underlay $(FAULT) -timeout 60m -run '^Test(PublicNetwork|Mirror)' ./test/stock
 fault-shapes: build ## members behind NAT, in containers, far apart, and behind a firewall that forgets connections (root)
 	$(FAULT) -timeout 60m -run '$(SHAPES)' ./test/itest
 fault-week: build ## half an hour of all features at once, against a model (UNDERLAY_FAULT_TIME=30m)

@@ -1,7 +1,6 @@
 package stock
 
 import (
-	"bytes"
 	"crypto/rand"
 	"fmt"
 	"net/http"
@@ -87,9 +86,7 @@ func startStockCluster(n *imitation) contender {
 	for range 5 {
 		m := n.kubo(nil)
 		run(n.t, env(m), service, "init", "--consensus", "raft")
-		identity := testkit.ReadFile(n.t, filepath.Join(m.dir+".cluster", "identity.json"))
-		id := fields(bytes.ReplaceAll(identity, []byte(" "), nil), "id")[0]
-		peers, c.machines = append(peers, "/ip4/"+m.ip+"/tcp/9096/p2p/"+id), append(c.machines, m)
+		peers, c.machines = append(peers, m.clusterAddress()), append(c.machines, m)
 	}
 	for _, m := range c.machines {
 		run(n.t, env(m), service, "init", "--force", "--consensus", "raft",
@@ -107,6 +104,12 @@ func startStockCluster(n *imitation) contender {
 		return err
 	})
 	return c
+}
+
+// clusterAddress returns the address of the machine's stock cluster peer.
+func (m *machine) clusterAddress() string {
+	identity := testkit.ReadFile(m.t, filepath.Join(m.dir+".cluster", "identity.json"))
+	return "/ip4/" + m.ip + "/tcp/9096/p2p/" + fields(identity, "id")[0]
 }
 
 // measureDelays prints the median times from the start of a write until a stranger has its result.

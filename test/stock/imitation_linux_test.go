@@ -38,6 +38,7 @@ type imitation struct {
 	servers   []*machine // of the DHT
 	bootstrap []string   // of the nodes that start next
 	nat       bool       // the next machines are behind a NAT that does not loop back
+	home      *machine   // the router of the next machines, if they are in a home
 	env       []string   // of the programs that start next
 }
 
@@ -71,6 +72,7 @@ func runInNamespaces(t testing.TB) {
 	again.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if _, measures := t.(*testing.B); measures {
 		itest.ClusterService(t)
+		itest.ClusterFollow(t)
 		again.Args = append(again.Args, "-test.run=^$", "-test.bench="+name, "-test.benchtime=1x")
 		again.Stdout, again.Stderr = os.Stdout, os.Stderr // a benchmark's log would be cut short
 		testkit.Must(t, again.Run())
@@ -124,12 +126,18 @@ func (n *imitation) newMachine(kind string) *machine {
 			add rule ip net in iifname != %q ip daddr %s dnat to %s.1
 			add rule ip net out ip saddr %[3]s.1 snat to %[2]s'`, name, m.ip, network))
 	}
+	uplink := ""
+	if n.home != nil {
+		network, uplink = fmt.Sprint("192.168.", n.machines), "nsenter --net="+n.home.namespace()
+		m.ip = network + ".1"
+	}
 	m.http = &http.Client{Timeout: 10 * time.Minute, Transport: &http.Transport{
 		DialContext: itest.Namespace(m.namespace()).Dial, MaxIdleConnsPerHost: 16}}
-	n.shell(strings.NewReplacer("NAME", name, "NET", network, "FILE", m.namespace()).Replace(`
+	n.shell(strings.NewReplacer("NAME", name, "NET", network, "FILE", m.namespace(),
+		"UPLINK", uplink).Replace(`
 		touch FILE; unshare --net=FILE true
-		ip link add NAME type veth peer name eth0 netns FILE
-		ip addr add NET.2/30 dev NAME; ip link set NAME up
+		UPLINK ip link add NAME type veth peer name eth0 netns FILE
+		UPLINK ip addr add NET.2/30 dev NAME; UPLINK ip link set NAME up
 		printf '%s\n' 'link set lo up' 'addr add NET.1/30 dev eth0' 'link set eth0 up' \
 			'route add default via NET.2' | nsenter --net=FILE ip -batch -`))
 	n.t.Cleanup(func() {
@@ -140,6 +148,19 @@ func (n *imitation) newMachine(kind string) *machine {
 		testkit.Must(n.t, unix.Unmount(m.namespace(), unix.MNT_DETACH))
 	})
 	return m
+}
+
+// atHome puts the machines that start creates behind a new router. Its NAT forwards no port, and
+// drops the packets of unknown connections.
+func (n *imitation) atHome(start func()) {
+	n.home = n.newMachine("router")
+	run(n.t, nil, "nsenter", "--net="+n.home.namespace(), "sh", "-ec", `
+		echo 1 >/proc/sys/net/ipv4/ip_forward
+		nft 'add table ip home; add chain ip home out { type nat hook postrouting priority 100; }
+			add rule ip home out oifname eth0 masquerade
+			add chain ip home in { type filter hook input priority 0; policy drop; }'`)
+	start()
+	n.home = nil
 }
 
 func (m *machine) namespace() string { return m.dir + ".net" }

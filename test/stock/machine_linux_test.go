@@ -37,6 +37,11 @@ func (m *machine) request(method, path string, files map[string]string) ([]byte,
 	if err != nil {
 		return nil, err
 	}
+	return m.send(req)
+}
+
+// send returns the body of a successful response.
+func (m *machine) send(req *http.Request) ([]byte, error) {
 	resp, err := m.http.Do(req)
 	if err != nil {
 		return nil, err
@@ -44,7 +49,7 @@ func (m *machine) request(method, path string, files map[string]string) ([]byte,
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(resp.Body)
 	if resp.StatusCode >= 300 || resp.Trailer.Get("X-Stream-Error") != "" {
-		err = fmt.Errorf("%s on %s: %s: %s %v", path, m.name, resp.Status, answer, resp.Trailer)
+		err = fmt.Errorf("%s on %s: %s: %s %v", req.URL, m.name, resp.Status, answer, resp.Trailer)
 	}
 	return answer, err
 }
