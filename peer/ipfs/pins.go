@@ -209,7 +209,8 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 	helpers.Wait()
 	// A caller with an inspector is already taking content in pieces.
 	if errors.Is(err, syscall.ENOSPC) && pin.MaxDepth != 0 && !private && o.Inspector == nil {
-		err = fmt.Errorf("%w; if it fits on no peer, use \"underlay mirror %s\" instead of a pin", err, pin.Cid)
+		err = fmt.Errorf("%w; if it fits on no peer, unpin it, and run \"underlay gc\" and "+
+			"\"underlay mirror %s\"", err, pin.Cid)
 	}
 	if err != nil {
 		return fmt.Errorf("fetch %s: %w", pin.Cid, err)
