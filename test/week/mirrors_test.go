@@ -23,7 +23,9 @@ type mirror struct {
 
 func newMirrors(a *account) feature { return &mirrors{a, make(map[string]mirror)} }
 
-func (f *mirrors) steps() []step { return []step{{2, f.start}, {3, f.changeSource}, {2, f.removeAny}} }
+func (f *mirrors) steps() []step {
+	return []step{{2, f.start}, {3, f.changeSource}, {2, f.removeAny}}
+}
 
 // source returns a file to mirror. A tight quota gets none, because the mirror would take its
 // pieces at an unknown later time.
