@@ -66,11 +66,12 @@ func (b *batchBuilder) open(ctx context.Context, p *piece) error {
 
 // reserve keeps the room of a piece that has failed.
 func (b *batchBuilder) reserve(p *piece) {
-	size := cmp.Or(p.Size, b.averageSize())
-	b.passed.add(size)
-	size = min(size, b.limits.piece)
-	b.reserved += size
-	b.planned += size
+	b.passed.add(p.Size)
+	if p.Size == 0 {
+		b.passedUnsized++
+	}
+	b.reserved += min(p.Size, b.limits.piece)
+	b.planned += min(cmp.Or(p.Size, b.averageSize()), b.limits.piece)
 }
 
 // makeRoom reports whether the batch can hold a piece. It offers claims for replacement if they lie

@@ -78,7 +78,7 @@ func (f *filler) capacity(ctx context.Context) (c capacity, err error) {
 	}
 	share, limit := max(free/freeShares, minFreeShare), f.record.Max
 	c.batch, c.piece = min(maxBatchBytes, share), min(f.record.Piece, limit/limitShares, share)
-	c.room = remainder(limit, addSizes(f.used, f.reserved))
+	c.room = remainder(limit, f.used+f.reserved+f.passedUnsized*f.averageSize())
 	// Dropped pieces may double the number of claims.
 	if c.pieces = min(batchPieces, 2*f.bounds.pieces-len(f.claims)); c.pieces <= 0 {
 		c.full = fmt.Errorf("%w: %w", errNoRoom, f.tooManyPieces())
@@ -119,7 +119,7 @@ func (f *filler) take(ctx context.Context, b *batch, c capacity) error {
 			requeue(p)
 		}
 		if fault.Status(err) == http.StatusInsufficientStorage { // of a disk or a quota
-			return fmt.Errorf("%w: %w", errNoRoom, err)
+			return fmt.Errorf("%w, so lower --max or make room: %w", errNoRoom, err)
 		}
 		return transientError{err}
 	}

@@ -111,8 +111,8 @@ func (m *Mirrors) findOrCreate(ctx context.Context,
 	}
 	switch {
 	case taken[s.Name]:
-		return r, fault.Errorf(http.StatusConflict, "another mirror has the name %s; choose another "+
-			"name, or change that mirror with \"underlay mirrors set\"", s.Name)
+		return r, fault.Errorf(http.StatusConflict, "another mirror in this cluster has the name %s; "+
+			"choose another name", s.Name)
 	case own >= maxPerAccount:
 		return r, fault.Errorf(http.StatusConflict, "an account may have %d mirrors; remove one, or "+
 			"mirror a list", maxPerAccount)

@@ -44,11 +44,12 @@ type plan struct {
 	byLabel map[string]*claim // the claims whose next version is opened
 	used    uint64            // the cost of all claims
 
-	missing pieceQueue
-	placed  int
-	opened  map[cid.Cid]bool
-	denied  map[cid.Cid]bool
-	passed  pieceCount // pieces of the source that are neither claimed nor queued
+	missing       pieceQueue
+	placed        int
+	opened        map[cid.Cid]bool
+	denied        map[cid.Cid]bool
+	passed        pieceCount // pieces of the source that are neither claimed nor queued
+	passedUnsized uint64     // how many of them have no size
 }
 
 // newPlan reads the mirror's claims. None is listed until place finds it.
@@ -171,6 +172,9 @@ func (p *plan) averageSize() uint64 { return p.used / uint64(max(len(p.claims), 
 // totals counts the pieces.
 func (p *plan) totals() totals {
 	t := totals{Missing: p.passed, Denied: len(p.denied)}
+	t.Missing.Pieces += p.invalidItems
+	t.Missing.Bytes = addSizes(t.Missing.Bytes,
+		(p.passedUnsized+uint64(p.invalidItems))*p.averageSize())
 	for _, c := range p.claims {
 		if c.listed {
 			t.Held.add(c.Size)

@@ -42,8 +42,9 @@ type refresh struct {
 	failed    failures
 	bytesRead int64 // by readAll, since the source was read
 
-	list     cid.Cid // the published list, if the source is one
-	listSize uint64
+	list         cid.Cid // the published list, if the source is one
+	listSize     uint64
+	invalidItems int
 
 	// The results, for the record.
 	sequences map[string]uint64
@@ -116,7 +117,7 @@ func (f *refresh) readPieces(ctx context.Context, known string) ([]*piece, error
 	if err != nil {
 		return nil, causeOr(ctx, err)
 	}
-	f.version, f.bytesRead = l.version, 0
+	f.version, f.invalidItems, f.bytesRead = l.version, l.invalid.count, 0
 	if f.failed.count == 0 {
 		f.failed = l.invalid
 	}
@@ -170,7 +171,7 @@ func (p *plan) apply(ctx context.Context) error {
 // assumeUnchanged completes a plan whose source cannot be read. The age of a claim stands for its
 // position, because pieces are taken in the order of the ring.
 func (p *plan) assumeUnchanged() {
-	p.missing, p.passed = nil, p.record.Totals.Missing
+	p.missing, p.invalidItems, p.passed = nil, 0, p.record.Totals.Missing
 	for _, c := range p.claims {
 		c.listed, c.position = c.dropped.IsZero(), float64(c.takenAt)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -103,9 +104,24 @@ func (p *plan) releaseAll(ctx context.Context, claims []*claim) error {
 	return nil
 }
 
+// deniedClaims returns the claims on denied blocks, and on the pieces that lie only below them.
+func (p *plan) deniedClaims() []*claim {
+	var below []string
+	for _, c := range p.claims {
+		if c.Direct && c.dropped.IsZero() && p.denied[c.Cid] {
+			below = append(below, c.childPrefix())
+		}
+	}
+	return p.claimsWith(func(c *claim) bool {
+		isAbove := func(prefix string) bool { return strings.HasPrefix(c.Label, prefix) }
+		return p.o.DeniesBlock(c.Cid) || !c.listed && c.dropped.IsZero() &&
+			slices.ContainsFunc(below, isAbove)
+	})
+}
+
 // trim releases the claims that the operator has ruled out: denied ones, and those above the limit.
 func (p *plan) trim(ctx context.Context) error {
-	err := p.releaseAll(ctx, p.claimsWith(func(c *claim) bool { return p.o.DeniesBlock(c.Cid) }))
+	err := p.releaseAll(ctx, p.deniedClaims())
 	if err != nil || p.used <= p.record.Max {
 		return err
 	}

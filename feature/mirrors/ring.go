@@ -43,6 +43,11 @@ func labelOf(name string) string {
 	return shorten(human.Visible(shorten(name, maxLabel)), maxLabel)
 }
 
+// childPrefix begins the labels of the pieces below a block.
+func (c content) childPrefix() string {
+	return strings.TrimSuffix(cmp.Or(c.Label, c.Cid.String()), "/") + "/"
+}
+
 // shorten returns valid UTF-8 of at most so many bytes, which shares no memory with text.
 func shorten(text string, bytes int) string {
 	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), bytes)], ""))
@@ -73,9 +78,9 @@ func addSizes(a, b uint64) uint64 { return min(min(a, maxSize)+min(b, maxSize), 
 // open returns the direct piece of p's block, and the pieces of its links. Those divide p's arc in
 // their order, so a byte has the same place for mirrors that open different blocks.
 func (p *piece) open(node ipld.Node) (block *piece, children []*piece) {
-	folder := strings.TrimSuffix(cmp.Or(p.Label, p.Cid.String()), "/")
+	prefix := p.childPrefix()
 	for i, link := range node.Links() {
-		label := labelOf(folder + "/" + cmp.Or(link.Name, fmt.Sprint("#", i+1)))
+		label := labelOf(prefix + cmp.Or(link.Name, fmt.Sprint("#", i+1)))
 		children = append(children, &piece{Root: p.Root, depth: p.depth + 1,
 			content: content{Cid: link.Cid, Label: label, Size: sizeHint(link.Cid, link.Size)}})
 	}

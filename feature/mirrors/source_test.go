@@ -70,6 +70,9 @@ func TestFailingSourceRemovesNothing(t *testing.T) {
 	testkit.Await(t, "the available pieces are taken", func() bool {
 		return f.refresh().Held.Pieces == len(added)
 	})
+	if got := f.refresh(); got.Missing.Bytes != leafSize {
+		t.Errorf("the missing piece is not estimated: %+v", got)
+	}
 	f.m.bounds.stallTime = time.Minute
 	f.serveText(lines(added...))
 	if f.expectState(f.refresh(), api.MirrorComplete); f.pinned().count(roots...) != 0 {
@@ -258,8 +261,9 @@ func TestDeniedContentIsLeftOut(t *testing.T) {
 		t.Fatalf("the blocks %v are pinned for %+v", f.pinned(), got)
 	}
 	f.denied.Store(good[2].Cid(), true)
+	f.denied.Store(root.Links()[1].Cid, true) // the opened folder with good[1]
 	f.pass(recheckEvery)
-	if got := f.refresh(); got.Denied != 3 || f.pinned().count(good[2]) != 0 {
+	if got := f.refresh(); got.Denied != 3 || f.pinned().count(good...) != 1 {
 		t.Errorf("a piece stays after its denial: %+v", got)
 	}
 	f.denied.Store("/ipns/denied.example", true)

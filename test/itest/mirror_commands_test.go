@@ -34,6 +34,11 @@ func testMirrorCommands(t *testing.T, c *Cluster) {
 	release()
 	u.expect(0, "art is complete: holds 4.0 KiB (100%)", "mirror", source.URL)
 	u.says("pin ls", "mirror art: art/cat")
+	for limit, note := range map[string]string{"1KiB": "only a part", "1000TB": "may fill the peers"} {
+		if out := u.run("", "mirror", source.URL, "--max="+limit); !strings.Contains(out.stderr, note) {
+			t.Errorf("with the limit %s: got %+v, want %q", limit, out, note)
+		}
+	}
 	u.expect(0, "up to 2.0 MiB", "mirrors", "set", "art", "--max=2MiB")
 	u.says("mirrors ls --json", `"max":2097152`)
 	u.says("status --json", `"mirrors":[{"name":"art"`)

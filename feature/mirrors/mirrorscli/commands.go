@@ -55,11 +55,23 @@ func mirrorCommand(g *cli.Globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		warnOfRoom(ctx, s, r, m)
 		if err := s.Result(m, m.Name, settingsText(m)); err != nil || *detach {
 			return err
 		}
 		return follow(ctx, s, m)
 	})
+}
+
+// warnOfRoom warns if a request has set a limit that lets a mirror fill the peers.
+func warnOfRoom(ctx context.Context, s *cli.Session, r api.MirrorRequest, m api.Mirror) {
+	if r.Max == "" {
+		return
+	}
+	o, _ := s.API.Overview(ctx) // a tenant may not see the room
+	if o.Room != nil && m.Max > o.Room.Free+m.Held.Bytes+m.Dropped.Bytes {
+		s.Note("only %s are free, so this mirror may fill the peers, and then adds fail", human.Size(o.Room.Free))
+	}
 }
 
 // addChangeFlags adds the flags that apply to both new and existing mirrors.
@@ -106,6 +118,7 @@ func setCommand(g *cli.Globals) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		warnOfRoom(ctx, s, r, m)
 		return s.Result(m, m.Name, settingsText(m))
 	})
 }

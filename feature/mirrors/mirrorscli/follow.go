@@ -39,6 +39,9 @@ func follow(ctx context.Context, s *cli.Session, m api.Mirror) error {
 		return err
 	}
 	err = s.Result(m, "", stateText(m))
+	if m.State == api.MirrorFull {
+		s.Note("this is only a part of the source; \"underlay mirrors set %s --max SIZE\" raises the limit", name)
+	}
 	if m.State == api.MirrorFailing {
 		return fmt.Errorf("%s\nThe mirror stays and retries; \"underlay mirrors rm %s\" removes it",
 			cli.Printable(m.Problem), name)

@@ -8,8 +8,6 @@ import (
 	"net/http"
 	"slices"
 
-	ipld "github.com/ipfs/go-ipld-format"
-
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
@@ -31,13 +29,6 @@ const (
 type request struct {
 	selection selection
 	force     bool
-	previous  ipld.Node // the root of the name's current version, if that is a list
-}
-
-// isListByHand reports whether a version is a list that was published like other content, as after
-// the loss of a cluster.
-func (q request) isListByHand(v api.Version) bool {
-	return v.Project != listProject && q.previous != nil && q.previous.Cid().String() == v.Cid
 }
 
 // Publish publishes a list under the name at an address, or brings it up to date. It returns when
@@ -55,7 +46,7 @@ func (l *Lists) Publish(ctx context.Context, address string,
 	if err != nil {
 		return none, err
 	}
-	asked := request{next.Selection, q.Force, l.rootOf(ctx, n.Current().Cid)}
+	asked := request{next.Selection, q.Force}
 	old, err := l.admit(ctx, n, asked)
 	if err != nil {
 		return none, err
@@ -68,7 +59,7 @@ func (l *Lists) Publish(ctx context.Context, address string,
 		return none, fault.Errorf(http.StatusBadRequest, "no public pin matches %s; pin something "+
 			"first, or choose other pins", next.Selection.flags())
 	}
-	l.fillSizes(ctx, all, l.readSizes(ctx, asked.previous, all))
+	l.fillSizes(ctx, all, l.readSizes(ctx, n.Current().Cid, all))
 	release, err := l.stage(ctx, all, &next)
 	if err != nil {
 		return none, err
@@ -166,11 +157,9 @@ func (l *Lists) checkUnforced(ctx context.Context, n api.Name, old list, q reque
 	switch {
 	case n.Gone != nil:
 		return errors.New(`the name was taken down; "underlay names up" brings it back`)
-	case !old.isShownBy(n) && !q.isListByHand(n.Current()):
+	case !old.isShownBy(n):
 		return errors.New("the name shows other content, or a list that has ended; choose another " +
 			"name, or check the selectors and add --force")
-	case old.Cid == "":
-		return nil
 	case old.Selection != q.selection:
 		return fmt.Errorf("the list has the selection %s; repeat that, or change it with --force",
 			old.Selection.flags())

@@ -86,7 +86,7 @@ func TestListContinuesOneThatWasPublishedByHand(t *testing.T) {
 	r.pin("a")
 	r.publish("lost")
 	r.change("all", api.NameRequest{Cid: r.name("lost").Current().Cid})
-	r.publish("all")
+	r.must(r.Publish(r.ctx, "all", api.ListRequest{Force: true}))
 	r.expect("all", "a")
 	r.expectQuiet()
 }

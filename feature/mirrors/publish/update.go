@@ -141,7 +141,7 @@ func (u *updater) update(ctx context.Context, r *record, p *progress) error {
 	p.retry = time.Time{}
 	if p.version != r.Value.Cid {
 		p.version, p.published = r.Value.Cid, false
-		p.entries = u.readSizes(ctx, u.rootOf(ctx, p.version), all)
+		p.entries = u.readSizes(ctx, p.version, all)
 	}
 	if !u.fillSizes(ctx, all, p.entries) {
 		p.retry = u.now().Add(retryPause)

@@ -41,9 +41,9 @@ func (l *Lists) rootOf(ctx context.Context, version string) ipld.Node {
 	return root
 }
 
-// readSizes returns the wanted entries that are readable below a result of rootOf, without their
-// names.
-func (l *Lists) readSizes(ctx context.Context, root ipld.Node, wanted entries) entries {
+// readSizes returns the wanted entries that are readable in a version, without their names.
+func (l *Lists) readSizes(ctx context.Context, version string, wanted entries) entries {
+	root := l.rootOf(ctx, version)
 	if root == nil {
 		return nil
 	}
