@@ -15,7 +15,7 @@ type batchBuilder struct {
 	batch   *batch
 	limits  capacity
 	byCID   map[cid.Cid]*piece
-	planned uint64 // the claimed bytes of the pieces, with those that have failed among them
+	planned uint64 // the claimed bytes of the chosen pieces and the failed ones
 }
 
 // nextBatch takes pieces from the queue for as long as their claimed sizes fit.

@@ -2,8 +2,8 @@ package mirrors
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -121,7 +121,8 @@ func (m *Mirrors) rewrite(ctx context.Context, r *mirror, claims []*claim) error
 // editClaims changes the pins of some claims in batches, and skips the claims that are gone.
 func (m *Mirrors) editClaims(ctx context.Context, r *mirror, claims []*claim,
 	edit func(context.Context, *claim, pinset.Entry) pinset.Entry) error {
-	for some := range slices.Chunk(claims, batchPieces) {
+	for size := batchPieces; len(claims) > 0; {
+		some := claims[:min(size, len(claims))]
 		_, err := m.state.Transact(ctx, func(ctx context.Context) ([]pinset.Op, error) {
 			stored, err := m.current(ctx, r)
 			if err != nil {
@@ -139,7 +140,12 @@ func (m *Mirrors) editClaims(ctx context.Context, r *mirror, claims []*claim,
 			}
 			return ops, nil
 		}, consensus.CommitOptions{Maintenance: true, Payer: new(consensus.Owner)})
-		if err != nil {
+		switch {
+		case err == nil:
+			claims = claims[len(some):]
+		case errors.Is(err, consensus.ErrInvalid) && len(some) > 1:
+			size = len(some) / 2 // the claims of other owners make the commit too large
+		default:
 			return fmt.Errorf("change %d pins: %w", len(some), err)
 		}
 	}

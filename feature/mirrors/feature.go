@@ -103,11 +103,8 @@ func (m *Mirrors) reportFailing(ctx context.Context, v *api.Vitals) {
 }
 
 func alerts(o *api.Overview) []api.Alert {
-	names := overview.Names(o, func(p api.PeerOverview) []string { return p.FailingMirrors })
-	if names == "" {
-		return nil
-	}
-	return []api.Alert{{Kind: api.AlertMirrors,
-		Text:   "These mirrors cannot follow their sources, but keep their content: " + names + ".",
-		Repair: "\"underlay mirrors ls\" names the problems. The mirrors retry by themselves."}}
+	return overview.NamesAlert(o, func(p api.PeerOverview) []string { return p.FailingMirrors },
+		api.Alert{Kind: api.AlertMirrors,
+			Text:   "These mirrors cannot follow their sources, but keep their content",
+			Repair: "\"underlay mirrors ls\" names the problems. The mirrors retry by themselves."})
 }

@@ -39,7 +39,7 @@ type filler struct {
 	savedAt     time.Time
 }
 
-// capacity is what the next batch may use.
+// capacity has the limits of the next batch.
 type capacity struct {
 	member       peer.ID
 	room         uint64 // under the limit and the quota

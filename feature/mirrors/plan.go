@@ -86,7 +86,7 @@ func (p *plan) remove(c *claim) {
 // place finds the claims of pieces, and queues the other pieces. It opens the blocks that the
 // mirror has opened before, and their new versions, to find the claims below them.
 func (p *plan) place(ctx context.Context, pieces []*piece) error {
-	// Repeated links count here, and so the bound is wider than that of distinct pieces.
+	// The bound is doubled, because repeated links count here too.
 	if p.placed += len(pieces); p.placed > 2*p.bounds.pieces {
 		return p.tooManyPieces()
 	}

@@ -1,6 +1,7 @@
 package mirrors
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,16 +73,8 @@ func (r reader) Get(ctx context.Context, c cid.Cid) (ipld.Node, error) {
 	})()
 	node, err := r.NodeGetter.Get(ctx, c)
 	if err != nil {
-		return nil, fmt.Errorf("fetch %s: %w", c, causeOr(ctx, err))
+		return nil, fmt.Errorf("fetch %s: %w", c, cmp.Or(context.Cause(ctx), err))
 	}
 	r.clock.noteBlock()
 	return node, nil
-}
-
-// causeOr returns the reason for which ctx has ended, or else err.
-func causeOr(ctx context.Context, err error) error {
-	if cause := context.Cause(ctx); cause != nil {
-		return cause
-	}
-	return err
 }

@@ -67,6 +67,9 @@ func (m *Mirrors) refresh(ctx context.Context, r *mirror) error {
 	for errors.Is(err, errFetchTime) {
 		err = f.run(ctx)
 	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
 	if err := m.update(ctx, r, func(r *mirror) { f.recordResult(r, err) }); err != nil {
 		return err
 	}
@@ -115,7 +118,7 @@ func (f *refresh) run(ctx context.Context) error {
 func (f *refresh) readPieces(ctx context.Context, known string) ([]*piece, error) {
 	l, err := f.readSource(ctx, known)
 	if err != nil {
-		return nil, causeOr(ctx, err)
+		return nil, cmp.Or(context.Cause(ctx), err)
 	}
 	f.version, f.invalidItems, f.bytesRead = l.version, l.invalid.count, 0
 	if f.failed.count == 0 {
@@ -128,7 +131,7 @@ func (f *refresh) readPieces(ctx context.Context, known string) ([]*piece, error
 	arrange(ring, f.record.settings)
 	if l.list != nil {
 		f.list, f.listSize = l.list.Cid, l.list.Size
-		if l.list.position = beforeRing; f.listSize <= f.record.Max/listShares {
+		if f.listSize <= f.record.Max/listShares {
 			pieces = append(pieces, l.list)
 		}
 	}
@@ -141,10 +144,10 @@ func (f *refresh) begin(ctx context.Context, hasSource bool) (*plan, error) {
 	err := f.update(ctx, f.record, func(r *mirror) {
 		r.Run, r.Refreshing = rand.Text(), true
 		r.noteSequences(f.sequences)
-		if hasSource {
-			if r.Root = f.version; isURL(r.Source) {
-				r.Root = ""
-			}
+		if isURL(r.Source) {
+			r.Root = ""
+		} else if hasSource {
+			r.Root = f.version
 		}
 	})
 	if err != nil {
@@ -163,7 +166,7 @@ func (p *plan) apply(ctx context.Context) error {
 	// A mirror without space must still release its dropped pieces.
 	err := p.fill(fetching)
 	if err != nil && !errors.Is(err, errNoRoom) {
-		return causeOr(fetching, err)
+		return cmp.Or(context.Cause(fetching), err)
 	}
 	return cmp.Or(p.settleDropped(ctx), err, p.failed.err())
 }

@@ -236,6 +236,21 @@ func TestOtherClaimsStay(t *testing.T) {
 	}
 }
 
+func TestRemovalBesideLargeClaims(t *testing.T) {
+	f := newFixture(t)
+	roots := f.leaves(150)
+	f.serveText(lines(roots...))
+	f.start(api.MirrorRequest{Source: f.url})
+	large := clusterapi.PinOptions{Metadata: map[string]string{"a": strings.Repeat("x", pinset.MaxCallBytes/140)}}
+	for _, root := range roots {
+		_, err := f.m.peer.Pinset().Pin(f.ctx, clusterapi.NewCid(root.Cid()), large)
+		testkit.Must(t, err)
+	}
+	if f.remove(); len(f.pinned()) != 0 || len(f.pins()) != len(roots) {
+		t.Errorf("the mirror has %d of %d pins", len(f.pinned()), len(f.pins()))
+	}
+}
+
 // A former leader may still be sending batches.
 func TestSupersededWorkChangesNothing(t *testing.T) {
 	f := newFixture(t)

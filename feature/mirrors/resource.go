@@ -111,7 +111,7 @@ func (m *Mirrors) RestoreRules(ctx context.Context, from restore.Source) (restor
 // CheckRestore is CheckUpgraded if a restore would bring back values of a space.
 func CheckRestore(ctx context.Context, s records.State, from restore.Source, space string) error {
 	refusal := CheckUpgraded(ctx, s)
-	if refusal == nil || from.Only != (restore.Source{}).Only {
+	if refusal == nil || !from.Only.IsZero() {
 		return nil
 	}
 	return from.Values([]string{space}, func(string, []byte) error { return refusal })

@@ -107,7 +107,7 @@ func (f *refresh) readPath(ctx context.Context, l *listing, known string) error 
 		l.roots = []*piece{root}
 		return nil
 	}
-	root.Label, root.List = "the list", true
+	root.Label, root.List, root.position = "the list", true, beforeRing
 	l.list = root
 	if err := pages.Read(ctx, dag, node, f.bounds.readBytes, l.add); err != nil {
 		return fmt.Errorf("read the list %s: %w", c, err)

@@ -83,13 +83,10 @@ func (s *Service) section() overview.Section {
 
 // bucketAlerts returns one alert for all buckets whose stored settings cannot be applied.
 func bucketAlerts(o *api.Overview) []api.Alert {
-	names := overview.Names(o, func(p api.PeerOverview) []string { return p.FaultyBuckets })
-	if names == "" {
-		return nil
-	}
-	return []api.Alert{{Kind: api.AlertBuckets,
-		Text: "These buckets have a policy, CORS or lifecycle rules that cannot be applied, and " +
-			"therefore allow and expire nothing: " + names + ".",
-		Repair: "\"underlay s3 ls\" names the faults. Replace or delete those settings with an S3 " +
-			"client."}}
+	return overview.NamesAlert(o, func(p api.PeerOverview) []string { return p.FaultyBuckets },
+		api.Alert{Kind: api.AlertBuckets,
+			Text: "These buckets have a policy, CORS or lifecycle rules that cannot be applied, and " +
+				"therefore allow and expire nothing",
+			Repair: "\"underlay s3 ls\" names the faults. Replace or delete those settings with an S3 " +
+				"client."})
 }

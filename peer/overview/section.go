@@ -55,19 +55,23 @@ func (o *draft) explainSections() {
 // maxNames is the maximum length of a list in an alert's text, see Names.
 const maxNames = 10
 
-// Names returns a sorted, comma-separated list for an alert's text. It has the names that the
-// callback extracts from each responding peer, or is empty if there are none.
-func Names(o *api.Overview, of func(api.PeerOverview) []string) string {
+// NamesAlert returns an alert whose text ends with the names that the callback extracts from each
+// responding peer. It returns none if there are no names.
+func NamesAlert(o *api.Overview, of func(api.PeerOverview) []string, a api.Alert) []api.Alert {
 	var names []string
 	for _, p := range o.Peers {
 		if p.Answers() {
 			names = append(names, of(p)...)
 		}
 	}
+	if len(names) == 0 {
+		return nil
+	}
 	slices.Sort(names)
 	names = slices.Compact(names)
 	if len(names) > maxNames {
 		names = append(names[:maxNames], "and more")
 	}
-	return strings.Join(names, ", ")
+	a.Text += ": " + strings.Join(names, ", ") + "."
+	return []api.Alert{a}
 }

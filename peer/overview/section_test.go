@@ -23,8 +23,8 @@ func TestSections(t *testing.T) {
 	c.Add(Section{
 		Report: func(_ context.Context, v *api.Vitals) { v.Gateway = v.Name },
 		Summarize: func(o *api.Overview) []api.Alert {
-			return []api.Alert{{Text: Names(o,
-				func(p api.PeerOverview) []string { return strings.Fields(p.Gateway) })}}
+			return NamesAlert(o,
+				func(p api.PeerOverview) []string { return strings.Fields(p.Gateway) }, api.Alert{Text: "At"})
 		},
 		Explain: func(o *api.Overview) { o.Verdict.Text += " Explained." },
 	})
@@ -34,12 +34,12 @@ func TestSections(t *testing.T) {
 	o.sections = c.sections
 	o.Peers[0].Gateway, o.Peers[1].Gateway, o.Peers[2].Gateway = v.Gateway, "other own", "last"
 	o.complete()
-	if len(o.Alerts) != 1 || o.Alerts[0].Text != "last, other, own" || o.Verdict.Grade != api.Warn ||
+	if len(o.Alerts) != 1 || o.Alerts[0].Text != "At: last, other, own." || o.Verdict.Grade != api.Warn ||
 		o.Verdict.Text != "Everything is available. Explained." {
 		t.Errorf("got %+v and %+v", o.Alerts, o.Verdict)
 	}
 	o.Peers[2].Error = "no route"
-	if got := o.summarizeSections()[0].Text; got != "other, own" {
+	if got := o.summarizeSections()[0].Text; got != "At: other, own." {
 		t.Errorf("with a silent peer: got %q", got)
 	}
 }

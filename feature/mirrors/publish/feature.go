@@ -4,7 +4,7 @@
 // commits each version together with the list's record. The list ends once the name shows another
 // version than that record, so the leader never overwrites anybody's content.
 //
-// Start at selection.go, which decides what becomes public.
+// Start at selection.go, which chooses the public pins.
 package publish
 
 import (
@@ -88,12 +88,9 @@ func (l *Lists) report(ctx context.Context, v *api.Vitals) {
 }
 
 func alerts(o *api.Overview) []api.Alert {
-	labels := overview.Names(o, func(p api.PeerOverview) []string { return p.FailingLists })
-	if labels == "" {
-		return nil
-	}
-	return []api.Alert{{Kind: api.AlertMirrors,
-		Text: "These published lists no longer follow their pins: " + labels + ".",
-		Repair: "Repeat \"underlay publish --pins NAME\", which updates a list or shows its problem. " +
-			"\"underlay names rm NAME\" ends a list."}}
+	return overview.NamesAlert(o, func(p api.PeerOverview) []string { return p.FailingLists },
+		api.Alert{Kind: api.AlertMirrors,
+			Text: "These published lists no longer follow their pins",
+			Repair: "Repeat \"underlay publish --pins NAME\", which updates a list or shows its problem. " +
+				"\"underlay names rm NAME\" ends a list."})
 }

@@ -23,8 +23,7 @@ import (
 // list is the stored record of a published list.
 type list struct {
 	Selection selection `json:"selection"`
-	// Owner is the account of the name, and Incarnation is that of the selected account, both at the
-	// time of the request.
+	// These are the name's account and the selected account's incarnation, as of the request.
 	Owner       string `json:"owner,omitempty"`
 	Incarnation string `json:"incarnation,omitempty"`
 	// HandedOver is set once the selected account has given away its pins, or received others.
