@@ -24,6 +24,8 @@ const (
 	blocksInFlight, blocksPerPiece, usualBlock = 128, 32, 256 << 10
 	// spareBytes is how much a batch fetches beyond the claimed sizes before it postpones the rest.
 	spareBytes = 8 << 20
+	// growth multiplies the size of a piece that was larger than it claimed.
+	growth = 8
 )
 
 // batchFetch fetches and measures the pieces of a batch.

@@ -22,13 +22,12 @@ const (
 	// it is less than minFreeShare.
 	freeShares, minFreeShare = 8, 2 << 20
 	maxBatchBytes            = 256 << 20
-	// growth multiplies the size of a piece that was larger than it claimed.
-	growth = 8
 )
 
 var (
 	errNoRoom    = errors.New("the mirror cannot reach its limit")
-	errOverQuota = fmt.Errorf("%w: the account's quota is used up; raise it, or lower --max", errNoRoom)
+	errOverQuota = fmt.Errorf("%w: the account's quota is used up; raise it, or lower --max",
+		errNoRoom)
 )
 
 // filler takes the missing pieces of a plan in the order of the ring, until the mirror is full.

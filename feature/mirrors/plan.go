@@ -34,7 +34,8 @@ func (f *failures) err() error {
 	if f.count == 0 {
 		return nil
 	}
-	return fmt.Errorf("cannot take %s, and so removes none: %w", human.Plural(f.count, "piece"), f.first)
+	return fmt.Errorf("cannot take %s, and so removes none: %w", human.Plural(f.count, "piece"),
+		f.first)
 }
 
 // plan is the difference between a source and the claims of its mirror.

@@ -43,7 +43,7 @@ type reader struct {
 	pins            *ipfs.LocalPins
 	denies          func(cid.Cid) bool
 	clock           *stallClock
-	// The providers of these two ancestors are asked too: the root of the source, and that of an item.
+	// The providers of the source's root and of the item's root are asked too.
 	top, root cid.Cid
 }
 

@@ -75,7 +75,8 @@ func (m *Mirrors) refresh(ctx context.Context, r *mirror) error {
 	}
 	switch {
 	case r.Problem != "" && r.Problem != before.Problem:
-		m.o.Logger.Warn("a mirror cannot follow its source; retrying", "mirror", r.Name, "error", r.Problem)
+		m.o.Logger.Warn("a mirror cannot follow its source; retrying", "mirror", r.Name,
+			"error", r.Problem)
 	case r.Problem == "" && (r.Totals != before.Totals || before.Problem != ""):
 		m.o.Logger.Info("refreshed a mirror", "mirror", r.Name, "held", human.Size(r.Totals.Held.Bytes),
 			"missing", human.Size(r.Totals.Missing.Bytes))

@@ -195,7 +195,8 @@ func TestOnlyTheCurrentListIsKeptUnlessItShrinks(t *testing.T) {
 func TestQuotas(t *testing.T) {
 	f := newFixture(t)
 	f.serveText(lines(f.leaves(30)...))
-	for _, quota := range []consensus.Owner{{Name: "a", MaxBytes: 10 * leafSize}, {Name: "b", MaxPins: 10}} {
+	for _, quota := range []consensus.Owner{{Name: "a", MaxBytes: 10 * leafSize},
+		{Name: "b", MaxPins: 10}} {
 		f.quota, f.ctx = quota, consensus.WithOwner(f.ctx, quota)
 		f.start(api.MirrorRequest{Source: f.url, Max: "1GB"})
 		got := f.change(api.MirrorRequest{Part: "1/2"})
@@ -241,7 +242,8 @@ func TestRemovalBesideLargeClaims(t *testing.T) {
 	roots := f.leaves(150)
 	f.serveText(lines(roots...))
 	f.start(api.MirrorRequest{Source: f.url})
-	large := clusterapi.PinOptions{Metadata: map[string]string{"a": strings.Repeat("x", pinset.MaxCallBytes/140)}}
+	large := clusterapi.PinOptions{Metadata: map[string]string{
+		"a": strings.Repeat("x", pinset.MaxCallBytes/140)}}
 	for _, root := range roots {
 		_, err := f.m.peer.Pinset().Pin(f.ctx, clusterapi.NewCid(root.Cid()), large)
 		testkit.Must(t, err)

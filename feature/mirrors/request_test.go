@@ -52,7 +52,8 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 	}
 	before := f.record().fence
 	for _, q := range []api.MirrorRequest{{Max: "200"}, {Max: "much"}, {Part: "0/5"}, {Part: "6/5"},
-		{Part: "2"}, {Every: "1s"}, {KeepFor: "-1h"}, {KeepFor: "6M"}, {Source: " "}, {Name: "n"}, {Piece: "1MiB"}} {
+		{Part: "2"}, {Every: "1s"}, {KeepFor: "-1h"}, {KeepFor: "6M"}, {Source: " "}, {Name: "n"},
+		{Piece: "1MiB"}} {
 		if _, err := f.m.Change(f.ctx, "m", q, true); httperr.Status(err) != http.StatusBadRequest ||
 			f.record().fence != before {
 			t.Errorf("%+v: %v", q, err)

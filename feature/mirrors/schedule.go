@@ -60,7 +60,7 @@ func (s *scheduler) serve(ctx context.Context) (more bool, _ error) {
 	return true, nil
 }
 
-// startDue cancels the refreshes of changed mirrors, and starts those that are due, oldest first.
+// startDue cancels the refreshes of changed mirrors, and starts the due ones, oldest first.
 func (s *scheduler) startDue(ctx context.Context, all []records.Record[mirror]) {
 	current, busy := make(map[string]bool), make(map[string]int)
 	for _, r := range all {

@@ -141,7 +141,8 @@ func TestOldRecordIsRefused(t *testing.T) {
 		testkit.Must(t, err)
 		raw, err := ipns.MarshalRecord(record)
 		testkit.Must(t, err)
-		testkit.Must(t, records.Commit(f.ctx, f.m.state, pinset.SetValueOp(space.Record+"/"+name.String(), raw)))
+		testkit.Must(t, records.Commit(f.ctx, f.m.state,
+			pinset.SetValueOp(space.Record+"/"+name.String(), raw)))
 	}
 	offer(0)
 	f.expectState(f.start(api.MirrorRequest{Source: name.String(), KeepFor: "0s"}), api.MirrorComplete)
@@ -197,7 +198,8 @@ func TestListGivesOnlyCIDModeSizeAndName(t *testing.T) {
 	f.serveText(fmt.Sprintf(`{"cid": "%[1]s/ipfs/%[2]s", "mode": "direct", "name": "%[3]s\u001b[2J%[4]s",
 		"car": "%[1]s/a.car", "origins": ["/ip4/127.0.0.1/tcp/1/p2p/%[5]s"], "user_allocations": ["%[5]s"],
 		"copies": 9, "expire_at": "2001-01-01", "metadata": {"mirror-bytes": "0", "a": "b"}, "size": 1}
-		{"car": "%[1]s/b.car"}`, home, root.Cid(), consensus.PrivatePin, strings.Repeat("ä", 500), testkit.PeerID(t)))
+		{"car": "%[1]s/b.car"}`, home, root.Cid(), consensus.PrivatePin, strings.Repeat("ä", 500),
+		testkit.PeerID(t)))
 	f.expectProblem(f.start(api.MirrorRequest{Source: f.url}), "no CAR files")
 	pin := f.pins()[0]
 	if !strings.HasPrefix(pin.Name, "mirror m: "+consensus.PrivatePin) || len(pin.Name) > 255 ||
@@ -234,7 +236,9 @@ func TestEndlessSourceIsRefusedWhole(t *testing.T) {
 		{"more than 100", f.folder(honest, many...).Cid().String(), nil},
 		{"above its pieces", f.folder(honest, slices.Repeat(many[:1], 2000)...).Cid().String(), nil},
 		{"64 levels", deep.Cid().String(), nil},
-		{"could not be read within", f.url, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }},
+		{"could not be read within", f.url, func(_ http.ResponseWriter, r *http.Request) {
+			<-r.Context().Done()
+		}},
 	} {
 		if strings.HasSuffix(c.problem, "within") {
 			f.m.bounds.readTime = 50 * time.Millisecond

@@ -113,7 +113,7 @@ func (r *batchResult) fitInto(b *batch) {
 	var planned, taken uint64
 	for i := range r.Pieces {
 		p := &r.Pieces[i]
-		cost := max(p.Size, minCost)
+		cost := content{Size: p.Size}.cost()
 		if p.Outcome != fetched {
 			planned = addSizes(planned, cmp.Or(p.Size, b.Pieces[i].cost()))
 		} else if planned += cost; planned > room {

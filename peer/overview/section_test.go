@@ -34,7 +34,8 @@ func TestSections(t *testing.T) {
 	o.sections = c.sections
 	o.Peers[0].Gateway, o.Peers[1].Gateway, o.Peers[2].Gateway = v.Gateway, "other own", "last"
 	o.complete()
-	if len(o.Alerts) != 1 || o.Alerts[0].Text != "At: last, other, own." || o.Verdict.Grade != api.Warn ||
+	if len(o.Alerts) != 1 || o.Alerts[0].Text != "At: last, other, own." ||
+		o.Verdict.Grade != api.Warn ||
 		o.Verdict.Text != "Everything is available. Explained." {
 		t.Errorf("got %+v and %+v", o.Alerts, o.Verdict)
 	}

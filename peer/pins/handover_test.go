@@ -47,7 +47,8 @@ func TestHandOverChargesByMode(t *testing.T) {
 		testkit.Must(t, err)
 		used, err := r.o.Consensus.Usage(ctx, heir.Name)
 		if err != nil || moved != 1 || used.Pins != 1 || used.Bytes != sizes[c.want] {
-			t.Errorf("%s: moved %d, usage %+v, %v; want one pin of %d bytes", name, moved, used, err, sizes[c.want])
+			t.Errorf("%s: moved %d, usage %+v, %v; want one pin of %d bytes", name, moved, used, err,
+				sizes[c.want])
 		}
 	}
 }

@@ -18,8 +18,8 @@ type MeasuredPin struct {
 	Bytes uint64
 }
 
-// op returns the operation that stores the pin's entry. The payer is charged the measured size, and
-// not that of another account's recursive claim.
+// op returns the operation that stores the pin's entry. The payer is charged the measured size,
+// even if another account claims the whole DAG.
 func (m MeasuredPin) op(payer consensus.Owner, e pinset.Entry) pinset.Op {
 	needsMore := slices.ContainsFunc(e.Claims, func(c pinset.Claim) bool {
 		return m.MaxDepth == 0 && c.Pin.MaxDepth != 0 && consensus.AccountOf(c) == payer.Name

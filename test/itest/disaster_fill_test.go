@@ -154,7 +154,8 @@ func (e *inventory) fillMirrors() {
 		`","max":"1MB","part":"2/3","every":"1d"}`))
 	Eventually(e.t, time.Minute, func() error {
 		var m api.Mirror
-		if err := anna.get("/mirrors/art", &m); err != nil || m.State != api.MirrorComplete || m.Held.Pieces < 3 {
+		if err := anna.get("/mirrors/art", &m); err != nil || m.State != api.MirrorComplete ||
+			m.Held.Pieces < 3 {
 			return fmt.Errorf("the mirror is %+v: %v", m, err)
 		}
 		return nil

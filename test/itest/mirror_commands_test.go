@@ -47,7 +47,8 @@ func testMirrorCommands(t *testing.T, c *Cluster) {
 	u.expect(1, "The mirror stays and retries", strings.Fields(broken)...)
 	for _, command := range []string{broken, "mirrors ls", "status"} {
 		out := u.run("", strings.Fields(command)...)
-		if text := out.stdout + out.stderr; !strings.Contains(text, "[2J") || strings.Contains(text, "\x1b") {
+		if text := out.stdout + out.stderr; !strings.Contains(text, "[2J") ||
+			strings.Contains(text, "\x1b") {
 			t.Errorf("%s: got %q, want the problem without control characters", command, text)
 		}
 	}

@@ -125,7 +125,8 @@ func (a archive) onStockCluster(n *imitation) (contender, follower) {
 	env := []string{"IPFS_CLUSTER_PATH=" + m.dir + ".cluster", "CLUSTER_MDNSINTERVAL=0"}
 	run(n.t, env, itest.ClusterService(n.t), "init", "--consensus", "crdt")
 	service := m.spawn(".cluster.log", append(env, "CLUSTER_CRDT_REBROADCASTINTERVAL=1s",
-		"CLUSTER_CRDT_BATCHING_MAXBATCHAGE=1s", fmt.Sprint("CLUSTER_CRDT_BATCHING_MAXBATCHSIZE=", a.batch)),
+		"CLUSTER_CRDT_BATCHING_MAXBATCHAGE=1s",
+		fmt.Sprint("CLUSTER_CRDT_BATCHING_MAXBATCHSIZE=", a.batch)),
 		itest.ClusterService(n.t), "daemon")
 	n.t.Cleanup(service.Kill)
 	rest := *m

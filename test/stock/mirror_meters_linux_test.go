@@ -77,7 +77,8 @@ func (m *machine) awaitMirror(state string) (got api.Mirror) {
 		return nil
 	})
 	m.awaitSettled()
-	m.t.Logf("%s is %s after %.1f s: %+v", m.name, state, time.Since(began).Seconds(), got.MirrorTotals)
+	m.t.Logf("%s is %s after %.1f s: %+v", m.name, state, time.Since(began).Seconds(),
+		got.MirrorTotals)
 	return got
 }
 

@@ -44,7 +44,9 @@ func (f *mirrors) start() {
 	if m.splits {
 		r.Piece = fmt.Sprint(chunkSize/2, "B")
 	}
-	f.insist("start-mirror "+r.Name+" "+file.cid, func(p peer) error { return errorOf(p.api.StartMirror(p.ctx, r)) })
+	f.insist("start-mirror "+r.Name+" "+file.cid, func(p peer) error {
+		return errorOf(p.api.StartMirror(p.ctx, r))
+	})
 	f.awaitPieces(r.Name, m)
 }
 
@@ -61,7 +63,9 @@ func (f *mirrors) changeSource() {
 		r.KeepFor = "0s"
 		clear(m.pieces)
 	}
-	f.insist("change-mirror "+name+" "+file.cid+" "+r.KeepFor, func(p peer) error { return errorOf(p.api.ChangeMirror(p.ctx, name, r)) })
+	f.insist("change-mirror "+name+" "+file.cid+" "+r.KeepFor, func(p peer) error {
+		return errorOf(p.api.ChangeMirror(p.ctx, name, r))
+	})
 	f.awaitPieces(name, m)
 }
 
@@ -83,10 +87,11 @@ func (f *mirrors) awaitPieces(name string, m mirror) {
 	maps.Copy(m.pieces, held)
 	f.made[name] = m
 	want := []any{api.MirrorComplete, m.source.cid, len(held), len(m.pieces) - len(held), ""}
-	await(f.caller, "state, root, held and dropped pieces of "+name, want, func(p peer) ([]any, error) {
-		got, err := p.api.Mirror(p.ctx, name)
-		return []any{got.State, got.Root, got.Held.Pieces, got.Dropped.Pieces, got.Problem}, err
-	})
+	await(f.caller, "state, root, held and dropped pieces of "+name, want,
+		func(p peer) ([]any, error) {
+			got, err := p.api.Mirror(p.ctx, name)
+			return []any{got.State, got.Root, got.Held.Pieces, got.Dropped.Pieces, got.Problem}, err
+		})
 }
 
 func (f *mirrors) removeAny() {

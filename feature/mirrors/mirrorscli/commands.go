@@ -70,7 +70,8 @@ func warnOfRoom(ctx context.Context, s *cli.Session, r api.MirrorRequest, m api.
 	}
 	o, _ := s.API.Overview(ctx) // a tenant may not see the room
 	if o.Room != nil && m.Max > o.Room.Free+m.Held.Bytes+m.Dropped.Bytes {
-		s.Note("only %s are free, so this mirror may fill the peers, and then adds fail", human.Size(o.Room.Free))
+		s.Note("only %s are free, so this mirror may fill the peers, and then adds fail",
+			human.Size(o.Room.Free))
 	}
 }
 

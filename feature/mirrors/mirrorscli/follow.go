@@ -40,7 +40,8 @@ func follow(ctx context.Context, s *cli.Session, m api.Mirror) error {
 	}
 	err = s.Result(m, "", stateText(m))
 	if m.State == api.MirrorFull {
-		s.Note("this is only a part of the source; \"underlay mirrors set %s --max SIZE\" raises the limit", name)
+		s.Note("this is only a part of the source; \"underlay mirrors set %s --max SIZE\" raises "+
+			"the limit", name)
 	}
 	if m.State == api.MirrorFailing {
 		return fmt.Errorf("%s\nThe mirror stays and retries; \"underlay mirrors rm %s\" removes it",

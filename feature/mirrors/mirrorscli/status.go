@@ -32,7 +32,8 @@ func status(ctx context.Context, s *cli.Session, o api.Overview) cli.Status {
 	}
 	lists, _ := s.API.PublishedLists(ctx)
 	for _, l := range lists {
-		lines = append(lines, fmt.Sprintf("List    %s publishes %s", l.Label, human.Plural(l.Pins, "pin")))
+		lines = append(lines, fmt.Sprintf("List    %s publishes %s", l.Label,
+			human.Plural(l.Pins, "pin")))
 		lines = appendProblem(lines, l.Problem)
 	}
 	return cli.Status{Content: cli.StatusSection{Lines: lines, Fields: statusFields{all}}}

@@ -77,8 +77,8 @@ func Build(ctx context.Context, dag ipld.NodeAdder, entries []Entry) (cid.Cid, e
 		err = addLines(ctx, dag, root, topName, lines, 0)
 	}
 	if size, _ := root.Size(); len(lines) > MaxEntries || size > MaxBytes {
-		return cid.Undef, fmt.Errorf("mirrors read at most %d pins and %d MiB in a list; divide the pins "+
-			"with --name or --label", MaxEntries, MaxBytes>>20)
+		return cid.Undef, fmt.Errorf("mirrors read at most %d pins and %d MiB in a list; divide "+
+			"the pins with --name or --label", MaxEntries, MaxBytes>>20)
 	}
 	if err == nil {
 		err = dag.Add(ctx, root)

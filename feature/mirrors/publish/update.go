@@ -91,7 +91,7 @@ func (u *updater) check(ctx context.Context, r record) error {
 	restoring := u.checkNoRestore(local)
 	n, err := u.nameAt(local, r.ID)
 	switch {
-	case restoring != nil, err != nil: // List reports these problems, and that of checkOwners
+	case restoring != nil, err != nil: // List reports these problems, and a change of owners
 		return nil
 	case !r.Value.isShownBy(n):
 		return u.commit(ctx, u.table.Delete(r))

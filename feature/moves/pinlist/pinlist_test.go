@@ -172,7 +172,8 @@ func TestEntriesOfExportsComeBack(t *testing.T) {
 
 // A broken connection must not look like the end of a list, or like a slip in its last line.
 func TestReadErrorsEndTheList(t *testing.T) {
-	lists := []string{`{"cid":"@a"}` + "\n", `["@a",`, `{"cid":"@`, "@a\nbaf", "cid\n@a\n", "x: @a\ny: baf"}
+	lists := []string{`{"cid":"@a"}` + "\n", `["@a",`, `{"cid":"@`, "@a\nbaf", "cid\n@a\n",
+		"x: @a\ny: baf"}
 	for _, list := range lists {
 		broken := io.MultiReader(strings.NewReader(expand(list)), iotest.ErrReader(io.ErrUnexpectedEOF))
 		err := Read(broken, clusterapi.PinOptions{}, func(e Entry) error {

@@ -26,7 +26,8 @@ var damagedCID = regexp.MustCompile(`(?:^|^ipfs://|/ipfs/)(?:Qm|baf)\w{20}`)
 // resemblesPin reports whether a word must become either a pin or an error.
 func resemblesPin(word string) bool {
 	word = strings.TrimSuffix(word, ":")
-	return locatesCAR(word) || len(word) >= len("bafkqaaa") && (isContent(word) || damagedCID.MatchString(word))
+	return locatesCAR(word) ||
+		len(word) >= len("bafkqaaa") && (isContent(word) || damagedCID.MatchString(word))
 }
 
 // listsPins reports whether a line of a text begins with a pin.
@@ -116,7 +117,9 @@ func (l *list) readScalar(n *node, path string) error {
 
 // readMap reads the pin that a map describes, if any, and then the pins in its other values.
 func (l *list) readMap(values []*node, line int, path string) error {
-	if i := slices.IndexFunc(values, func(n *node) bool { return n.key == "pin" && slices.ContainsFunc(n.children, isCIDField) }); i >= 0 {
+	if i := slices.IndexFunc(values, func(n *node) bool {
+		return n.key == "pin" && slices.ContainsFunc(n.children, isCIDField)
+	}); i >= 0 {
 		values = slices.Concat(values[:i], values[i+1:], values[i].children) // the pinning service API
 	}
 	describesPin := slices.ContainsFunc(values, isCIDField)
@@ -161,7 +164,8 @@ func isCIDField(n *node) bool {
 func (l *list) readFields(record []field, line int, path string) error {
 	for i, f := range record {
 		if slices.ContainsFunc(record[:i], func(other field) bool { return other.name == f.name }) {
-			return l.refuse(line, fmt.Errorf("the item has %.40q twice; begin each item with a dash", f.label))
+			return l.refuse(line, fmt.Errorf("the item has %.40q twice; begin each item with a dash",
+				f.label))
 		}
 	}
 	it := l.newItem(line)
@@ -181,7 +185,8 @@ func (l *list) readKey(n *node, path string) error {
 			}
 			values = []*node{{kind: yaml.ScalarNode, key: "name", text: n.text}}
 		}
-		return l.readMap(append(values, &node{kind: yaml.ScalarNode, key: "cid", text: n.key}), n.line, path)
+		return l.readMap(append(values, &node{kind: yaml.ScalarNode, key: "cid", text: n.key}), n.line,
+			path)
 	case n.isEmpty():
 	case !n.hasPins:
 		l.notes.drop(n.key)

@@ -19,11 +19,13 @@ func inYAML() map[string]shape {
 		"YAML, maps": {"- cid: @a\n  name: 007\n  meta:\n    prev: @c\n    tags:\n    - all\n" +
 			"- {cid: @b, mode: direct, expires: 2090-01-02, name: ~, by: me}",
 			`@a 007 prev=@c tags=["all"]|@b direct ends=2090|note: list: by`},
-		"YAML, names":        {"x: @a\n\"y 1\":\n  z.car: @b\n  w: {cid: @c}", "@a x|@b y 1/z.car|@c y 1/w"},
+		"YAML, names": {"x: @a\n\"y 1\":\n  z.car: @b\n  w: {cid: @c}",
+			"@a x|@b y 1/z.car|@c y 1/w"},
 		"YAML, CIDs as keys": {"@a: x\n@b:\n  mode: direct\n@c:", "@a x|@b direct|@c"},
 		"YAML, below keys": {"version: 1\nurl:\npins:\n- @a\nart:\n  cids: [@b]\n  old: [@c]",
 			"@a|@b art|@c art/old|note: list: version"},
-		"YAML, groups":       {"- name: x\n  files: []\n- name: y\n  image: ipfs://@a", "@a y/image|note: list: name"},
+		"YAML, groups": {"- name: x\n  files: []\n- name: y\n  image: ipfs://@a",
+			"@a y/image|note: list: name"},
 		"YAML, further CIDs": {"root: @a\ndocs: @b", "@a|@b docs"},
 		"YAML, documents":    {"cid: @a\n---\n---\n- @b\n...\n---\nx: @c", "@a|@b|@c x"},
 		"YAML after bullets": {"- @a\n- name: y\n  cid: @b\n- @c", "@a|@b y|@c"},
@@ -83,7 +85,8 @@ func TestLimitsOfYAML(t *testing.T) {
 }
 
 func TestLinesStream(t *testing.T) {
-	for _, lines := range []string{"@a\n", "- @a\n", "- @a x: y\n", "Pins:\n@a\n", "@a:\n > a : PINNED\n"} {
+	for _, lines := range []string{"@a\n", "- @a\n", "- @a x: y\n", "Pins:\n@a\n",
+		"@a:\n > a : PINNED\n"} {
 		in := strings.NewReader(strings.Repeat(expand(lines), 10_000))
 		err := Read(in, clusterapi.PinOptions{}, func(Entry) error { return io.ErrClosedPipe })
 		if !errors.Is(err, io.ErrClosedPipe) || in.Len() == 0 {
@@ -105,10 +108,11 @@ func FuzzYAML(f *testing.F) {
 			return
 		}
 		seen := false
-		notes, err := ReadWithNotes(strings.NewReader(expand("x: @a\n---\n")+string(text)), clusterapi.PinOptions{}, func(e Entry) error {
-			seen = seen || e.Err != nil || strings.Contains(fmt.Sprint(e), want)
-			return nil
-		})
+		notes, err := ReadWithNotes(strings.NewReader(expand("x: @a\n---\n")+string(text)),
+			clusterapi.PinOptions{}, func(e Entry) error {
+				seen = seen || e.Err != nil || strings.Contains(fmt.Sprint(e), want)
+				return nil
+			})
 		if !seen && err == nil && notes == nil {
 			t.Errorf("the CID is lost in\n%s", text)
 		}

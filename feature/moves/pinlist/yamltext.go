@@ -73,7 +73,9 @@ func (t *textReader) continuesAsYAML() bool {
 		raw := t.in.next()
 		seen, size = append(seen, raw), size+len(raw)
 		line := withoutComment(strings.TrimSpace(raw))
-		words := strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t,;|[]{}", r) })
+		words := strings.FieldsFunc(line, func(r rune) bool {
+			return strings.ContainsRune(" \t,;|[]{}", r)
+		})
 		switch {
 		case size > lineBytes:
 			return false
