@@ -2,15 +2,9 @@ package config
 
 import (
 	"encoding/hex"
-	"net/netip"
-	"slices"
-	"strings"
 
 	"github.com/underlay/underlay/internal/weburl"
 )
-
-// cloudflareWord stands for Cloudflare's addresses in gateway.trusted_proxies.
-const cloudflareWord = "cloudflare"
 
 // cloudflareRanges are the prefixes from which Cloudflare connects to an origin, as published at
 // https://www.cloudflare.com/ips/.
@@ -21,22 +15,8 @@ const cloudflareRanges = `
 	2400:cb00::/32 2405:8100::/32 2405:b500::/32 2606:4700::/32 2803:f800::/32 2a06:98c0::/29
 	2c0f:f248::/32`
 
-// Proxies returns the prefixes that gateway.trusted_proxies stands for.
-func (g Gateway) Proxies() []netip.Prefix {
-	prefixes := Prefixes(g.TrustedProxies)
-	if slices.Contains(g.TrustedProxies, cloudflareWord) {
-		prefixes = append(prefixes, Prefixes(strings.Fields(cloudflareRanges))...)
-	}
-	return prefixes
-}
-
 // HasCDN reports whether the settings name a CDN to purge.
 func (g Gateway) HasCDN() bool { return g.PurgeURL != "" || g.CloudflareZone != "" }
-
-func proxyProblem(text string) string {
-	return unless(text == cloudflareWord || prefixProblem(text) == "",
-		"must be an address or a prefix, for example 10.0.0.0/16, or the word "+cloudflareWord)
-}
 
 func zoneProblem(id string) string {
 	raw, err := hex.DecodeString(id)

@@ -122,12 +122,13 @@ type OIDC struct {
 
 // S3 configures the S3 API.
 type S3 struct {
-	Listen      string
-	Domain      string
-	Region      string
-	CORSOrigins []string
-	PublicURL   weburl.URL
-	Buckets     string
+	Listen         string
+	Domain         string
+	Region         string
+	CORSOrigins    []string
+	TrustedProxies []string
+	PublicURL      weburl.URL
+	Buckets        string
 }
 
 // PSA configures the pinning service.

@@ -51,7 +51,7 @@ func (g *Gateway) limitRows() []Setting {
 	return []Setting{
 		live(&g.TrustedProxies, "gateway.trusted_proxies", "", each(proxyProblem),
 			"Addresses and prefixes of load balancers whose headers name the client, such as 10.0.0.0/16; "+
-				"cloudflare: Cloudflare's published ranges; empty: none. Bucket policies use them too."),
+				"cloudflare: Cloudflare's published ranges; empty: none."),
 		live(&g.TrustedHeaders, "gateway.trusted_headers",
 			"X-Forwarded-For,X-Forwarded-Host,X-Forwarded-Proto", each(headerProblem),
 			"Headers to trust from these balancers: any of the default ones, and Forwarded. List only "+
@@ -221,6 +221,9 @@ func (c *Config) apiRows() []Setting {
 		fixed(&c.S3.CORSOrigins, "s3.cors_origins", "", each(originProblem),
 			"Websites that may use buckets without CORS rules, such as https://app.example.org, "+
 				"https://*.example.org or *; the same on all peers. They still need a key or a link."),
+		live(&c.S3.TrustedProxies, "s3.trusted_proxies", "", checkS3Proxies,
+			"Load balancers whose headers name the client for bucket policies; none: trust no "+
+				"header; empty: those of gateway.trusted_proxies."),
 		fixed(&c.S3.PublicURL, "s3.public_url", "", optional(urlProblem),
 			"URL that is printed with new keys, such as that of a load balancer; empty: that of s3.listen."),
 		fixed(&c.S3.Buckets, "s3.buckets", "", oneOf("", "private", "on-ipfs"),

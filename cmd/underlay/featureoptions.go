@@ -102,7 +102,10 @@ func (d *daemon) subdomainHosts() []string {
 func (d *daemon) s3Options() (s3.Options, error) {
 	return s3.Options{Accounts: d.guard, Sites: d.sites, Listens: d.listeners.s3 != nil,
 		Region: d.conf.S3.Region, Domain: d.conf.S3.Domain, Origins: d.conf.S3.CORSOrigins,
-		Proxies:     func() gateway.Trust { return trustedProxies(*d.settings.current.Load()) },
+		Proxies: func() gateway.Trust {
+			c := d.settings.current.Load()
+			return gateway.Trust{Proxies: c.S3Proxies(), Headers: c.Gateway.TrustedHeaders}
+		},
 		Uploads:     d.uploads,
 		DefaultKind: buckets.Kind(d.conf.S3.Buckets), Logger: d.log(logging.API)}, nil
 }

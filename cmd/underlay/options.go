@@ -253,15 +253,10 @@ func (d *daemon) gatewayOptions(c config.Config) gateway.Options {
 	return o
 }
 
-func trustedProxies(c config.Config) gateway.Trust {
-	return gateway.Trust{Proxies: c.Gateway.Proxies(),
-		Headers: c.Gateway.TrustedHeaders}
-}
-
 // gatewayListenerOptions returns the options that the gateway needs before the peer is open.
 func (d *daemon) gatewayListenerOptions(c config.Config) gateway.Options {
 	return gateway.Options{
-		Trust:           trustedProxies(c),
+		Trust:           gateway.Trust{Proxies: c.Gateway.Proxies(), Headers: c.Gateway.TrustedHeaders},
 		State:           d.state,
 		Limits:          c.Gateway.Limits,
 		Unlimited:       config.Prefixes(c.Gateway.UnlimitedClients),
