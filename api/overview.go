@@ -149,6 +149,7 @@ const (
 	AlertSecret      = "secret"      // a peer's settings do not have the current secret
 	AlertRoom        = "room"        // the members together have little room for new content
 	AlertZones       = "zones"       // copies share a zone, or may, although the members have several
+	AlertSpread      = "spread"      // the loss of one node or zone would take the majority of voters
 	AlertUnplaced    = "unplaced"    // pins have too few holders, and no member can take them
 	AlertAdds        = "adds"        // adds need every peer, or more peers than answer
 	AlertDrain       = "drain"       // a drain cannot finish

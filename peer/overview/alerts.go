@@ -49,8 +49,8 @@ func (o draft) alerts(ofSections []api.Alert) []api.Alert {
 				"file, and reload the peer. Keep a copy for your backups."})
 	}
 	all = append(all, slices.Concat(o.linkAlerts(), o.electionAlerts(), o.roomAlerts(),
-		o.transferAlerts(), o.zoneAlerts(), o.addsAlerts(), o.settingAlerts(), ofSections,
-		o.purgeAlerts())...)
+		o.transferAlerts(), o.zoneAlerts(), o.spreadAlerts(), o.addsAlerts(), o.settingAlerts(),
+		ofSections, o.purgeAlerts())...)
 	if o.caution != "" {
 		all = append(all, api.Alert{Kind: api.AlertVote,
 			Text: strings.ToUpper(o.caution[:1]) + o.caution[1:] + "."})

@@ -73,6 +73,7 @@ func TestAlertsAboutHolders(t *testing.T) {
 			o.Peers[1].Tags = nil
 			withoutVote(&o.Peers[1], true)
 			o.Peers[0].Consensus.Waiting = map[string]string{"b": "it is slow"}
+			o.Peers[2].Tags["zone"] = "w" // no zone has half of the four voters
 		}, "", ""},
 		"one zone is left": {func(o *draft) {
 			o.Peers[2].Draining = true

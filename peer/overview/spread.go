@@ -1,0 +1,42 @@
+package overview
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/underlay/underlay/api"
+)
+
+// spreadAlerts returns an alert if the loss of one node or zone would take the majority of the
+// voters. The peers' tags name both. Waiting may never end this alert, so it enters neither the
+// caution nor the margin.
+func (o draft) spreadAlerts() []api.Alert {
+	voters, _ := o.votes()
+	if voters < 3 { // the summary says that no peer may fail
+		return nil
+	}
+	for _, tag := range []string{"node", "zone"} {
+		counts := o.votersByTag(tag)
+		for _, place := range slices.Sorted(maps.Keys(counts)) {
+			if 2*counts[place] >= voters {
+				return []api.Alert{{Kind: api.AlertSpread,
+					Text: fmt.Sprintf("If %s %s fails, nothing can be changed: it has %d of the %d voters.",
+						tag, place, counts[place], voters),
+					Repair: "Spread the peers so that each " + tag + " has fewer than half of the voters."}}
+			}
+		}
+	}
+	return nil
+}
+
+// votersByTag counts the voters by their value of a tag. It leaves out those without one.
+func (o draft) votersByTag(tag string) map[string]int {
+	counts := make(map[string]int)
+	for _, p := range o.Peers {
+		if value := p.Tags[tag]; value != "" && p.Consensus.Voter {
+			counts[value]++
+		}
+	}
+	return counts
+}
