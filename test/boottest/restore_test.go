@@ -1,6 +1,8 @@
 package boottest
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,15 +45,7 @@ func TestTearDownAndBringBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, slot := range slots() {
-		c.setState(c.has[slot], shuttingDown)
-		c.has[slot].shutDown()
-	}
-	for _, slot := range slots() {
-		c.has[slot].await(waitTimeout)
-		c.setState(c.has[slot], terminated)
-	}
-	c.forgetGenesis()
+	c.deleteStack()
 
 	began := time.Now()
 	c.setEarly(true)
@@ -69,6 +63,60 @@ func TestTearDownAndBringBack(t *testing.T) {
 	if after, err := c.members(c.has["a"]); err != nil || len(after) != len(before) {
 		t.Errorf("got members %v, want %v: %v", after, before, err)
 	}
+	if got := c.genesis(); got != "" {
+		t.Errorf("got first members %s of a second cluster, want none", got)
+	}
+}
+
+// deleteStack terminates all machines at once. The next ones belong to a new stack.
+func (c *cluster) deleteStack() {
+	c.t.Helper()
+	for _, slot := range slots() {
+		c.setState(c.has[slot], shuttingDown)
+		c.has[slot].shutDown()
+	}
+	for _, slot := range slots() {
+		c.has[slot].await(waitTimeout)
+		c.setState(c.has[slot], terminated)
+	}
+	c.forgetGenesis()
+}
+
+// TestComeBackFromSnapshotsAlone creates a new stack on snapshots of all volumes, each taken at
+// another moment. The peers must wait until the operator has recovered the latest one, and then
+// have all its pins.
+func TestComeBackFromSnapshotsAlone(t *testing.T) {
+	c := formCluster(t)
+	for n, slot := range []string{"c", "a", "b"} {
+		c.fill(10*(n+1), 64<<10) // ten more
+		itest.Eventually(t, waitTimeout, func() error { return c.replicated(c.has[slot]) })
+		c.volumeOf[slot] = c.snapshot(c.has[slot])
+	}
+	c.deleteStack()
+	for _, slot := range slots() {
+		c.launch(slot)
+	}
+	for _, i := range c.has {
+		itest.Eventually(t, waitTimeout, func() error {
+			if _, err := c.get(i.api("/health")); !strings.Contains(fmt.Sprint(err), "restored disk") {
+				return fmt.Errorf("health of slot %s: got %v, want a restored disk", i.slot, err)
+			}
+			return nil
+		})
+	}
+	_, err := c.has["b"].run("sh", "-ec", `systemctl stop underlay
+		sudo -u underlay underlay recover-majority --yes --data-dir /var/lib/underlay
+		systemctl start underlay`)
+	c.has["b"].check(err)
+	for _, i := range c.has {
+		c.awaitSignal("Formed", i)
+		if _, err := c.signalOf("Formed FAILURE", i); err == nil {
+			t.Errorf("slot %s has made the stack roll back: %s", i.slot, c.reasonsOf(i))
+		}
+	}
+	c.awaitBalanced(slots()...)
+	c.isOneCluster()
+	c.fill(31, 64<<10) // one more
 	if got := c.genesis(); got != "" {
 		t.Errorf("got first members %s of a second cluster, want none", got)
 	}
