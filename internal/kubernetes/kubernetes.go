@@ -31,6 +31,10 @@ const (
 // uninstallation deletes both, in any order.
 var ErrGone = errors.New("it is deleted, or the pod's service account may not get it")
 
+// ErrUnauthorized reports that the API has rejected the pod's token. That is permanent after an
+// uninstallation, but an API server also does it while it cannot verify tokens.
+var ErrUnauthorized = errors.New("the Kubernetes API rejects the pod's token (401 Unauthorized)")
+
 // Pod identifies a pod of a StatefulSet.
 type Pod struct {
 	Set    string // the name of the StatefulSet
@@ -74,7 +78,8 @@ func OpenAccount(lookup func(string) (string, bool)) (Account, error) {
 	return Account{server: net.JoinHostPort(host, port), files: os.DirFS(accountDir)}, nil
 }
 
-// StatefulSet reads a StatefulSet in the pod's namespace. The error may wrap ErrGone.
+// StatefulSet reads a StatefulSet in the pod's namespace. The error may wrap ErrGone or
+// ErrUnauthorized.
 func (a Account) StatefulSet(ctx context.Context, name string) (StatefulSet, error) {
 	var set struct {
 		Metadata struct {
@@ -126,7 +131,9 @@ func (a Account) get(ctx context.Context, path string, object any) error {
 	switch response.StatusCode {
 	case http.StatusOK:
 		return json.NewDecoder(response.Body).Decode(object)
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound:
+	case http.StatusUnauthorized:
+		return ErrUnauthorized
+	case http.StatusForbidden, http.StatusNotFound:
 		return fmt.Errorf("%w (%s)", ErrGone, response.Status)
 	}
 	return fmt.Errorf("the Kubernetes API returned %s", response.Status)

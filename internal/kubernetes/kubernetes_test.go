@@ -54,10 +54,11 @@ func TestStatefulSet(t *testing.T) {
 
 // A failing API must not look like an uninstallation.
 func TestStatefulSetErrors(t *testing.T) {
-	for status, isGone := range map[int]bool{401: true, 403: true, 404: true, 429: false, 503: false,
+	for status, isGone := range map[int]bool{401: false, 403: true, 404: true, 429: false, 503: false,
 		200: false} {
 		_, err := accountAt(t, status, `{"spec":`).StatefulSet(t.Context(), "underlay")
-		if err == nil || errors.Is(err, ErrGone) != isGone {
+		if err == nil || errors.Is(err, ErrGone) != isGone ||
+			errors.Is(err, ErrUnauthorized) != (status == 401) {
 			t.Errorf("status %d: got %v", status, err)
 		}
 	}

@@ -24,6 +24,9 @@ const (
 	podInterval = 5 * time.Second
 	// maxRetries is how often a stopping pod retries a failed request. That outlasts an election.
 	maxRetries = 6
+	// maxRejections is how often it retries with a rejected token, before it assumes an
+	// uninstallation.
+	maxRejections = int(2 * time.Minute / podInterval)
 	// checkTimeout bounds one check of the peer. It is shorter than the chart's timeout for a probe.
 	checkTimeout = 10 * time.Second
 )
@@ -161,12 +164,17 @@ func (p pod) prepareStop(ctx context.Context) error {
 
 // awaitSet reads the StatefulSet, with retries. One that is gone wants no pods.
 func (p pod) awaitSet(ctx context.Context) (kubernetes.StatefulSet, error) {
-	for failures := 0; ; failures++ {
+	for failures, rejections := 0, 0; ; {
 		set, err := p.readSet(ctx)
-		if errors.Is(err, kubernetes.ErrGone) {
+		if errors.Is(err, kubernetes.ErrUnauthorized) {
+			rejections++
+		} else {
+			failures++
+		}
+		if errors.Is(err, kubernetes.ErrGone) || rejections > maxRejections {
 			return kubernetes.StatefulSet{}, nil
 		}
-		if err == nil || failures == maxRetries || !syncs.Sleep(ctx, p.interval) {
+		if err == nil || failures > maxRetries || !syncs.Sleep(ctx, p.interval) {
 			return set, err
 		}
 	}

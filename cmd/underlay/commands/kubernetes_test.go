@@ -153,3 +153,24 @@ func TestPodStoppingForUpdate(t *testing.T) {
 		}
 	}
 }
+
+// The API rejects the pod's token twice for almost two minutes, and then for good. Only the third
+// time ends the pod's wait.
+func TestPodStoppingWithRejectedToken(t *testing.T) {
+	const period = 1 + int(2*time.Minute/podInterval)
+	for name, set := range map[string]kubernetes.StatefulSet{
+		"drain": {Wanted: 3}, "update": {Wanted: 5, Revision: "new"},
+	} {
+		reads := 0
+		p, _ := fourthPod(t, podPeer{isStalled: true, isLastVote: true},
+			func(string) (kubernetes.StatefulSet, error) {
+				if reads++; reads == period || reads == 2*period {
+					return set, nil
+				}
+				return kubernetes.StatefulSet{}, kubernetes.ErrUnauthorized
+			})
+		if err := p.prepareStop(t.Context()); err != nil || reads != 3*period {
+			t.Errorf("%s: got %v after %d reads, want %d", name, err, reads, 3*period)
+		}
+	}
+}
