@@ -25,6 +25,26 @@ resources:
   requests: {cpu: 250m, memory: 512Mi}
   limits: {memory: 4Gi}
 
+# preferred: the pods take different nodes and zones if they can, so one node is enough for a trial.
+# nodes: each pod needs its own node. zones: they must also spread evenly over three zones or more.
+spread: preferred
+nodeSelector: {}
+tolerations: []
+podAnnotations: {}
+# Replaces fields of the pods' security context. User and groups are 999, except on OpenShift.
+podSecurityContext: {}
+
+# How long a stopping pod may hand over its pins, or wait until the cluster can spare it: 12 hours.
+# An ordinary stop takes under a minute, and a shorter period may cut requests off.
+terminationGracePeriodSeconds: 43200
+
+service:
+  # Of the gateway's service.
+  annotations: {}
+  # For AKS Automatic. The service of the APIs then selects all pods of the release, so those of a
+  # parent chart must not name a port api, rest, pinning, s3 or gateway.
+  uniqueSelectors: false
+
 # Name of your own Secret with the keys secret, admin-token and, for the ServiceMonitor,
 # metrics-token. Each of its keys is a file in /etc/underlay/secrets. Empty: the chart generates one.
 existingSecret: ""

@@ -35,8 +35,13 @@ func helm(t *testing.T) string { return tool(t, "helm", "conda-forge has kuberne
 // chartObject has the parts of a Kubernetes object that the tests read.
 type chartObject struct {
 	Kind     string
-	Metadata struct{ Name string }
-	Spec     struct {
+	Metadata struct {
+		Name        string
+		Annotations map[string]string
+	}
+	Spec struct {
+		Selector map[string]any
+		Ports    []struct{ Port int }
 		Template struct {
 			Metadata struct{ Annotations map[string]string }
 			Spec     struct {
@@ -44,6 +49,7 @@ type chartObject struct {
 					Image string
 					Env   []struct{ Name, Value string }
 				}
+				Rest map[string]any `yaml:",inline"`
 			}
 		}
 	}
@@ -158,6 +164,10 @@ func TestChartRefusals(t *testing.T) {
 		"peers=2":                               "peers",
 		"peers=1":                               "1 with settings.mirror.source",
 		"peers=2,settings.mirror.source=a.test": "at least 3",
+		"enabled=false":                         "condition: underlay.enabled",
+		"spread=required":                       "spread",
+		"terminationGracePeriodSeconds=0":       "terminationGracePeriodSeconds",
+		"podAnnotations.underlay/settings=x":    "use settings",
 		"copies=0":                              "copies",
 		"copies=4":                              "must not exceed peers",
 		"volume.size=20GB":                      "size",

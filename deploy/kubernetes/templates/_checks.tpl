@@ -1,6 +1,12 @@
 {{/* Refuses the values that pass the schema, but would be ignored or break the pods. */}}
 {{- define "underlay.checkValues" -}}
 {{- with .Values -}}
+  {{- if and (kindIs "bool" .enabled) (not .enabled) -}}
+    {{- fail (print "enabled=false needs a parent chart whose dependency has \"condition: " $.Chart.Name ".enabled\"") -}}
+  {{- end -}}
+  {{- if hasKey (.podAnnotations | default dict) "underlay/settings" -}}
+    {{- fail "podAnnotations cannot set underlay/settings: use settings" -}}
+  {{- end -}}
   {{- $alone := eq (int .peers) 1 -}}
   {{- if and (lt (int .peers) 3) (not (and $alone (dig "mirror" "source" "" .settings))) -}}
     {{- fail "peers must be at least 3, or 1 with settings.mirror.source" -}}

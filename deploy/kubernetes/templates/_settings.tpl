@@ -4,7 +4,16 @@
 {{- include "underlay.checkValues" . -}}
 {{- $defaults := include "underlay.defaultSettings" . | fromYaml -}}
 {{- $fixed := include "underlay.fixedSettings" . | fromYaml -}}
-{{- mergeOverwrite $defaults (deepCopy .Values.settings) $fixed | toYaml -}}
+{{- $all := mergeOverwrite $defaults (deepCopy .Values.settings) $fixed -}}
+{{- /* The pods get these two as variables. */ -}}
+{{- $_ := unset $all.s3 "trusted_proxies" -}}
+{{- $_ = unset $all.api "behind_balancer" -}}
+{{- toYaml $all -}}
+{{- end -}}
+
+{{/* S3 trusts only proxies that the user has named. The default for an ingress covers every pod. */}}
+{{- define "underlay.s3Proxies" -}}
+{{- coalesce (.Values.settings.s3).trusted_proxies (.Values.settings.gateway).trusted_proxies "none" | join "," -}}
 {{- end -}}
 
 {{/* Deletes the nulls from nested maps, and the maps that this empties. Helm itself keeps them. */}}

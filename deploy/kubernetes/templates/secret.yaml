@@ -12,6 +12,8 @@ metadata:
   annotations:
     # The volumes and the backups outlive the release, and need the secret.
     helm.sh/resource-policy: keep
+    # A forced sync deletes an immutable object and creates it again, unless the server applies it.
+    argocd.argoproj.io/sync-options: ServerSideApply=true,Prune=false,Delete=false
 # "helm template" cannot read the stored values, and generates new ones. They must not be applied.
 immutable: true
 data:

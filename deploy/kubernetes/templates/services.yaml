@@ -4,6 +4,9 @@ kind: Service
 metadata:
   name: {{ $name }}-gateway
   {{- include "underlay.metadata" . | nindent 2 }}
+  {{- with (.Values.service).annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   selector: {{- include "underlay.selector" . | nindent 4 }}
   ports:
@@ -15,7 +18,13 @@ metadata:
   name: {{ $name }}-api
   {{- include "underlay.metadata" . | nindent 2 }}
 spec:
+  {{- if (.Values.service).uniqueSelectors }}
+  # Only this service shares ports with the others. A third label would not match the pods of 0.5.
+  selector:
+    app.kubernetes.io/instance: {{ .Release.Name | quote }}
+  {{- else }}
   selector: {{- include "underlay.selector" . | nindent 4 }}
+  {{- end }}
   ports:
     - {name: api, port: 9095, targetPort: api}
     - {name: rest, port: 9094, targetPort: rest}

@@ -1,3 +1,4 @@
+{{- /* After "helm upgrade --reuse-values", all values that the old chart did not have are absent. */ -}}
 {{- $name := include "underlay.name" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -15,6 +16,9 @@ spec:
     metadata:
       labels: {{- include "underlay.selector" . | nindent 8 }}
       annotations:
+        {{- with .Values.podAnnotations }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
         # The settings are part of the pod, so a wrong one reaches only the first pod of an update.
         underlay/settings: |
           {{- include "underlay.settings" . | nindent 10 }}
@@ -25,31 +29,9 @@ spec:
       {{- end }}
       # The variables of the services would begin with UNDERLAY_, like settings.
       enableServiceLinks: false
-      # The preStop hook has a day to hand over the pins. An ordinary stop takes seconds.
-      terminationGracePeriodSeconds: 86400
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 999
-        runAsGroup: 999
-        fsGroup: 999
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      # Both rules are preferences, so that one node is enough for a trial. A second spread
-      # constraint, for the nodes, would be ignored where they have no zones.
-      topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- include "underlay.selector" . | nindent 14 }}
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: {{- include "underlay.selector" . | nindent 20 }}
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 43200 | int }}
+      securityContext: {{- include "underlay.podSecurityContext" . | nindent 8 }}
+      {{- include "underlay.placement" . | nindent 6 }}
       containers:
         - name: peer
           image: {{ print .Values.image.repository ":" .Values.image.tag | quote }}
@@ -57,7 +39,9 @@ spec:
           env:
             - {name: UNDERLAY_CONFIG, value: /etc/underlay/settings/underlay.yaml}
             - {name: UNDERLAY_DATA_DIR, value: /var/lib/underlay}
-            # A service adds no header. Release 0.5 ignores this variable, but would refuse the key in its file.
+            # Release 0.5 ignores the next two variables, but would refuse their keys in its file.
+            - {name: UNDERLAY_S3_TRUSTED_PROXIES, value: {{ include "underlay.s3Proxies" . | quote }}}
+            # A service adds no header.
             - {name: UNDERLAY_API_BEHIND_BALANCER, value: {{ dig "api" "behind_balancer" true .Values.settings | quote }}}
             - name: UNDERLAY_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
