@@ -13,8 +13,7 @@ import (
 // TestChart follows the page "On Kubernetes" and the chart's notes, with their own commands, in a
 // namespace that enforces the restricted security profile.
 func TestChart(t *testing.T) {
-	r := &release{shell: newShell(t), page: docs.ReadPage(t, "docs/operate/kubernetes.md"), peers: 3}
-	t.Cleanup(r.explainFailure)
+	r := newRelease(t, 3)
 	r.install()
 	r.unnoticed("delete the leader's pod", r.deleteLeader)
 	r.disturb("delete all pods", func() { r.run("kubectl delete pods --all") })
@@ -38,14 +37,13 @@ func TestChart(t *testing.T) {
 }
 
 func (r *release) install() {
-	r.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
 	r.page.Skip("images.sh has built the image, and there is no registry", "docker build")
 	r.run("for node in /run/kubernetes/node-?.sock; do ctr -a $node -n k8s.io images tag " +
 		builtImage + " " + registry + "/underlay:{1,2}; done")
 
 	notes := docs.ParsePage(r.t, "NOTES.txt", r.run("helm install underlay deploy/kubernetes"))
 	r.run(notes.Take("rollout status"))
-	r.writer = &writer{t: r.t, token: r.run(notes.Take("admin-token"))}
+	r.writer.token = r.run(notes.Take("admin-token"))
 	defer r.background(notes.Take("port-forward"))()
 	r.await("curl -fsSL -u :"+r.writer.token+" http://127.0.0.1:9095/ui/", "underlay-2")
 	r.prints(notes.Take("underlay add"), "Hello")
@@ -57,8 +55,11 @@ func (r *release) install() {
 	r.run("for port in 8080 9094 9097 9098; do curl -fsS underlay-api.default.svc:$port/readyz; done")
 	r.prints(r.overview(`[.peers[].tags | .zone + " " + .node] | sort`),
 		`["a node-a","b node-b","c node-c"]`)
-	r.fails("helm template underlay deploy/kubernetes -s templates/secret.yaml | kubectl apply -f -",
-		"immutable")
+	// The Secret's annotation makes a forced sync of Argo CD use the second form.
+	for _, apply := range []string{"apply", "apply --server-side --force-conflicts"} {
+		r.fails("helm template underlay deploy/kubernetes -s templates/secret.yaml | kubectl "+apply+
+			" -f -", "immutable")
+	}
 }
 
 func (r *release) deleteLeader() {

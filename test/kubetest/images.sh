@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # images.sh DIRECTORY builds deploy/container/Dockerfile with buildah, and saves the image as
-# underlay.tar. It also saves pause.tar, the image that holds the namespaces of a pod.
+# underlay.tar. It also saves pause.tar, the image that holds the namespaces of a pod. The
+# previous release becomes previous.tar, with its chart in the folder previous-chart.
 #
 # It needs root and a mirror of Debian, but no registry: it makes the two base images itself, from
 # Debian's packages and this machine's Go. Later runs reuse them.
@@ -41,15 +42,32 @@ make_pause() {
 	buildah commit --quiet --rm "$container" pause
 }
 
+# build IMAGE TREE uses this machine's modules and build cache, which saves minutes.
+build() {
+	go -C "$2" mod download
+	buildah build --pull-never --layers --file "$2/$dockerfile" --tag "$1" \
+		--volume "$(go env GOMODCACHE):/go/pkg/mod" --volume "$(go env GOCACHE):/root/.cache/go-build" "$2"
+}
+
+# export_previous DIRECTORY writes the source of the last release in the table of CONTRIBUTING.md.
+export_previous() {
+	local commit
+	commit=$(awk '/^\| [0-9.]+ \| [0-9a-f]+ \|$/ {commit = $4} END {print commit}' CONTRIBUTING.md)
+	rm -rf "$1"
+	mkdir "$1"
+	git archive "$commit" | tar -x -C "$1"
+}
+
 exists "$debian" || make_debian
 exists "$golang" || make_golang
 exists pause || make_pause
 
-# With this machine's modules and build cache, the build takes seconds instead of minutes.
-go mod download
-buildah build --pull-never --layers --file $dockerfile --tag underlay \
-	--volume "$(go env GOMODCACHE):/go/pkg/mod" --volume "$(go env GOCACHE):/root/.cache/go-build" .
-for image in underlay pause; do
+build underlay .
+export_previous "$store/previous"
+build previous "$store/previous"
+rm -rf "$out/previous-chart"
+cp -r "$store/previous/deploy/kubernetes" "$out/previous-chart"
+for image in underlay previous pause; do
 	rm -f "$out/$image.tar"
 	buildah push --quiet $image "docker-archive:$out/$image.tar:$image:latest"
 done

@@ -16,7 +16,7 @@ mount --make-rshared /
 cd /var/lib
 
 # Each volume is used once. It is smaller than it claims.
-for volume in "$name"-{1..6}; do
+for volume in "$name"-{1..12}; do
 	mkfs.ext4 -q "$volume.disk" 4G >&2
 	mount --mkdir -o loop "$volume.disk" "volumes/$volume"
 	cat <<-END

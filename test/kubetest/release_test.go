@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/underlay/underlay/api"
@@ -24,6 +25,30 @@ type release struct {
 	page   *docs.Page
 	writer *writer
 	peers  int // the number that the cluster should have now
+}
+
+// newRelease prepares the default namespace for an installation, and empties it after the test.
+func newRelease(t *testing.T, peers int) *release {
+	r := &release{shell: newShell(t), page: docs.ReadPage(t, "docs/operate/kubernetes.md"),
+		writer: &writer{t: t}, peers: peers}
+	r.run("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
+	t.Cleanup(func() {
+		r.explainFailure()
+		// With their service account, the pods see at once that they may stop.
+		r.run(`kubectl delete statefulsets --all
+			kubectl delete pods --all --now
+			helm list --short | xargs -r helm uninstall
+			kubectl delete pvc,secrets --all
+			kubectl uncordon -l kubernetes.io/hostname`)
+	})
+	return r
+}
+
+// connect gives the writer the token of a new installation, and waits for its peers.
+func (r *release) connect() {
+	r.t.Helper()
+	r.writer.token = r.run(r.page.Take("TOKEN=") + "; echo $TOKEN")
+	r.awaitWhole()
 }
 
 // follow runs the page's first block that contains a text. The pairs of old and new texts fill in

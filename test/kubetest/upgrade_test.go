@@ -1,0 +1,50 @@
+package kubetest
+
+import "testing"
+
+// TestUpgrade begins with the chart and the image of the previous release. It upgrades the chart
+// first, so that the old program must accept the new chart's settings.
+func TestUpgrade(t *testing.T) {
+	const (
+		// This flag hides the defaults of all new values from the chart.
+		upgrade = "helm upgrade underlay deploy/kubernetes --reuse-values --wait "
+		kept    = "kubectl get secret/underlay pvc/data-underlay-{0,1,2} -o json | " +
+			"jq -c '.items[] | [.metadata.uid, .data, .spec.volumeName]'; " +
+			"kubectl get services -o json | jq -c '.items[].spec | [.clusterIP, .ports]'; " +
+			"kubectl exec underlay-0 -- cat /var/lib/underlay/cluster/secret"
+	)
+	r := newRelease(t, 3)
+	r.run("helm install underlay $IMAGES/previous-chart --set image.repository=previous " +
+		"--set ingress.enabled=true,ingress.hosts={gateway.test}")
+	r.connect()
+	before, version := r.run(kept), r.run(underlay+"version")
+	forged := r.limitBucket()
+	r.prints(forged, "200")
+
+	r.unnoticed("upgrade the chart", func() { r.run(upgrade + "--set service.uniqueSelectors=true") })
+	r.prints(underlay+"version", version)
+	r.unnoticed("upgrade the image", func() {
+		r.run(upgrade + "--set image.repository=underlay,spread=zones")
+	})
+	r.prints(kept, before)
+	r.prints(forged, "403")
+	r.prints(r.overview(spreadAlerts), "0")
+
+	// The required spread leaves no node for a fourth pod.
+	r.run(change + "--set peers=4")
+	r.await("kubectl events --for pod/underlay-3", "didn't match pod anti-affinity rules")
+}
+
+// limitBucket creates a bucket that only one address may list. It returns a script that claims this
+// address from the pods' network, and prints the status of the response.
+func (r *release) limitBucket() string {
+	const bucket = " http://underlay-api.default.svc:9098/office"
+	key := r.run(underlay + `s3 key create office --json | jq -r '.id + ":" + .secret'`)
+	put := "curl -sS --fail-with-body -X PUT --aws-sigv4 aws:amz:us-east-1:s3 -u " + key +
+		" -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'" + bucket
+	r.run(put)
+	r.run(put + `?policy= --json '{"Version": "2012-10-17", "Statement": [{"Effect": "Allow",
+		"Principal": "*", "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::office",
+		"Condition": {"IpAddress": {"aws:SourceIp": "192.0.2.7/32"}}}]}'`)
+	return "curl -sS -o /dev/null -w '%{http_code}' -H 'X-Forwarded-For: 192.0.2.7'" + bucket
+}
