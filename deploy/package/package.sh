@@ -20,4 +20,7 @@ else
 fi
 deploy/package/papers.sh bin/papers
 deploy/package/pack.sh "$1" "underlay_${build}_$ARCH"
-(cd "$1" && sha256sum "underlay_${build}_$ARCH".*)
+# deploy/aws/upload reads these lines. Most versions of macOS have only shasum.
+sum=(sha256sum)
+command -v sha256sum >/dev/null || sum=(shasum -a 256)
+(cd "$1" && "${sum[@]}" "underlay_${build}_$ARCH".*)
