@@ -16,7 +16,8 @@ Parameters:
     Default: any,any,any
     Description: >-
       Three zones that have the type of your machines, for example eu-central-1a,eu-central-1b,eu-central-1c. any - the first three
-      of the region. A region with two zones cannot have a cluster that survives the loss of any zone.
+      with a default subnet, which fails if there are fewer.
+      A region with two zones cannot have a cluster that survives the loss of any zone.
 
 Conditions:
   HasZones: !Not [!Equals [!Select [0, !Ref Zones], any]]

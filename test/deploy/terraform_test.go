@@ -142,10 +142,10 @@ func TestTerraformApplies(t *testing.T) {
 	}
 
 	// The emulator does not split the defaults of lists.
-	e.write("options_override.tf", `resource "aws_cloudformation_stack" "network" {
-		parameters = { SubnetCidrs = "10.42.0.0/20,10.42.16.0/20,10.42.32.0/20", Zones = "any,any,any" }
-	}
-	module "underlay" {
+	main := strings.Replace(source(t, module+"/example/main.tf"), "{ Zones =",
+		`{ SubnetCidrs = "10.42.0.0/20,10.42.16.0/20,10.42.32.0/20", Zones =`, 1)
+	e.write("main.tf", main)
+	e.write("options_override.tf", `module "underlay" {
 		peers                 = 4
 		volumes               = { b = "vol-1" }
 		admin_token_parameter = "/underlay/admin-token"
@@ -168,5 +168,9 @@ func TestTerraformApplies(t *testing.T) {
 		if !equal(got.Underlay.Value[name], value) || value == "" {
 			t.Errorf("output %s: got %v, want %v", name, got.Underlay.Value[name], value)
 		}
+	}
+	if testkit.FaultMode() { // an existing network keeps its zones
+		e.write("main.tf", strings.Replace(main, "local.zones, 0, 3", "local.zones, 1, 4", 1))
+		e.must("plan", "-detailed-exitcode", "-refresh=false", "-target=aws_cloudformation_stack.network")
 	}
 }
