@@ -18,6 +18,9 @@ dev-lb: build ## run the three-peer cluster behind HAProxy, as behind the load b
 deploy-check: package ## check templates, user data, scripts, units and packages of deploy (skips what has no tool here, and says so)
 	$(TEST_PROGRAMS) ./test/deploy
 
+test-aws: ## run deploy/aws/up against an emulator, in all states of an account (AWS_CLI=PROGRAM uses that one)
+	UNDERLAY_FAULT=1 UNDERLAY_AWS_CLI=$(AWS_CLI) $(TEST) -v -count 1 -run 'TestUp$$|TestTerraformApplies' ./test/deploy
+
 test-boot: package ## boot machines with the user data of deploy/aws, and break them (root; BOOT=TEST runs one)
 	UNDERLAY_BOOT=1 UNDERLAY_BOOT_PREVIOUS=$(PREVIOUS) go test -v -count 1 -timeout 90m -run '$(BOOT)' ./test/boottest
 
