@@ -21,7 +21,7 @@ type event struct {
 	Elapsed                       float64
 }
 
-// test is a top-level test. Without a name it is its whole package.
+// test is a test or a subtest. Without a name it is its whole package.
 type test struct{ pkg, name string }
 
 func (t test) String() string { return strings.TrimSpace(t.pkg + " " + t.name) }
@@ -36,14 +36,15 @@ type report struct {
 	partial []byte             // the start of the next line
 	output  map[test][]string  // of unfinished tests, including their subtests
 	running map[test]time.Time // since when
+	message map[test]string    // the last one of each unfinished test or subtest
 	passed  int
-	skipped int
+	skipped int // including subtests
 	failed  []test
 }
 
 func newReport(out io.Writer) *report {
 	return &report{out: out, began: time.Now(), output: make(map[test][]string),
-		running: make(map[test]time.Time)}
+		running: make(map[test]time.Time), message: make(map[test]string)}
 }
 
 func (r *report) Write(p []byte) (int, error) {
@@ -68,12 +69,16 @@ func (r *report) Write(p []byte) (int, error) {
 func (r *report) add(e event) {
 	name, _, isSubtest := strings.Cut(e.Test, "/")
 	t := test{strings.TrimPrefix(e.Package, modulePrefix), name}
+	exact := test{t.pkg, e.Test}
 	switch e.Action {
 	case "build-output":
 		fmt.Fprint(r.out, e.Output)
 	case "output":
 		if !isFraming(e.Output) {
 			r.output[t] = append(r.output[t], e.Output)
+		}
+		if _, place, found := strings.Cut(e.Output, ".go:"); found {
+			_, r.message[exact], _ = strings.Cut(strings.TrimSpace(place), ": ")
 		}
 	case "run", "cont":
 		if !isSubtest {
@@ -84,6 +89,11 @@ func (r *report) add(e event) {
 			delete(r.running, t)
 		}
 	case "pass", "skip", "fail":
+		if e.Action == "skip" && name != "" {
+			r.skipped++
+			r.printf("skipped %s: %s", exact, cmp.Or(r.message[exact], "no reason given"))
+		}
+		delete(r.message, exact)
 		if name == "" {
 			r.endPackage(t, e)
 		} else if !isSubtest {
@@ -101,26 +111,12 @@ func (r *report) endTest(t test, result string) {
 	switch result {
 	case "pass":
 		r.passed++
-	case "skip":
-		r.skipped++
-		r.printf("skipped %s: %s", t, skipReason(r.output[t]))
 	case "fail":
 		r.failed = append(r.failed, t)
 		r.printf("FAIL %s\n%s", t, strings.Join(r.output[t], ""))
 	}
 	delete(r.running, t)
 	delete(r.output, t)
-}
-
-// skipReason returns the last message of a skipped test, without its file name.
-func skipReason(output []string) string {
-	for _, line := range slices.Backward(output) {
-		if _, place, found := strings.Cut(line, ".go:"); found {
-			_, reason, _ := strings.Cut(place, ": ")
-			return strings.TrimSpace(reason)
-		}
-	}
-	return "no reason given"
 }
 
 func (r *report) endPackage(pkg test, e event) {
