@@ -75,6 +75,12 @@ func devCommand(env environment) *cobra.Command {
 
 // run runs the cluster until ctx ends or no peer is left.
 func (c *devCluster) run(ctx context.Context) (err error) {
+	// A closed terminal does not signal the peers, and only Linux ends them with their parent.
+	if !signal.Ignored(syscall.SIGHUP) { // as under nohup
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
+	}
 	temporary := c.dir == ""
 	keep := false
 	if temporary {

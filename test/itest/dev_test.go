@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -48,6 +50,21 @@ func TestDevTellsAndStops(t *testing.T) {
 		if p != dead && !strings.Contains(p.log(t), "msg=stopped") {
 			t.Errorf("%s did not log that it stopped", p.Name)
 		}
+	}
+}
+
+// `underlay dev` itself stops its peers when its terminal closes, because only Linux would do so.
+func TestDevStopsAtAHangup(t *testing.T) {
+	t.Parallel()
+	if signal.Ignored(syscall.SIGHUP) {
+		t.Skip("cannot run under nohup")
+	}
+	c := Start(t, "--peers", "1")
+	testkit.Must(t, c.dev.Process.Signal(syscall.SIGHUP))
+	c.AwaitEnd(c.Peers[0])
+	<-c.ended
+	if !c.dev.ProcessState.Success() {
+		t.Errorf("underlay dev ended with %s, want exit code 0", c.dev.ProcessState)
 	}
 }
 
@@ -111,9 +128,11 @@ func TestDevNamesTakenPorts(t *testing.T) {
 	if entries, err := os.ReadDir(dir); err != nil || len(entries) > 0 {
 		t.Errorf("underlay dev has written %v, %v, want nothing", entries, err)
 	}
-	if err := c.dev.Process.Kill(); err != nil {
-		t.Fatal(err)
+	end := syscall.SIGKILL
+	if runtime.GOOS != "linux" { // only Linux can end a process with its parent
+		end = syscall.SIGTERM
 	}
+	testkit.Must(t, c.dev.Process.Signal(end))
 	for _, p := range c.Peers {
 		Eventually(t, 20*time.Second, func() error {
 			if err := syscall.Kill(p.PID, 0); err == nil {
