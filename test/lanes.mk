@@ -71,9 +71,11 @@ lane-fuzz: build
 lane-race: build
 	@CGO_ENABLED=1 $(TEST) -race -short ./client ./consensus/raftstore ./gateway/hot ./peer/coalesce ./peer/members/genesis \
 		$(addprefix ./internal/,httpserver logging metrics peerstate request syncs)
+# Lines with quotes may be longer. Not every awk knows UTF-8, so this one drops the later bytes of each character.
+LONG_LINES = length > 100 && !/["`\047]/ { gsub("[\200-\277]", ""); if (length > 100) { print FILENAME ":" FNR; long = 1 } } END { exit long }
 lane-linters:
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not formatted: $$unformatted"; exit 1; }
-	@! LC_ALL=C.UTF-8 git grep -nP "^(?!.*[\`\"']).{101}" -- '*.go' || { echo "wrap these lines at 100 columns"; exit 1; }
+	@git ls-files '*.go' | LC_ALL=C xargs awk '$(LONG_LINES)' || { echo "wrap these lines at 100 columns"; exit 1; }
 	internal/tools/layers.sh
 	go vet ./...
 	@cd internal/tools && go build -o ../../bin/staticcheck honnef.co/go/tools/cmd/staticcheck

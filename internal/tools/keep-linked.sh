@@ -15,7 +15,9 @@ for arg; do
 done
 [[ -n $out && -n $id ]] || exec "$@"
 
-dir=${XDG_CACHE_HOME:-$HOME/.cache}/underlay-tests/linked/${TOOLEXEC_IMPORTPATH//[^a-zA-Z0-9.]/_}
+cache=${XDG_CACHE_HOME:-$HOME/.cache} # as os.UserCacheDir
+[[ $OSTYPE != darwin* ]] || cache=$HOME/Library/Caches
+dir=$cache/underlay-tests/linked/${TOOLEXEC_IMPORTPATH//[^a-zA-Z0-9.]/_}
 kept=$dir/${id//\//.}
 if cp "$kept" "$out" 2>/dev/null; then
 	touch -c "$kept"

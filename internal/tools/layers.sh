@@ -4,26 +4,25 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 module=$(go list -m)
 
-# Every top folder, and the others that its packages may import.
-declare -A allowed=(
-	[api]=""
-	[bench]=""
-	[cmd]="api cli client config consensus feature gateway internal peer proxy"
-	[cli]="api client internal"
-	[client]="api internal"
-	[config]="internal"
-	[consensus]="internal"
-	[docs]="" # examples of clients
-	[feature]="api cli client consensus gateway internal peer proxy"
-	[gateway]="internal"
-	[internal]="api"
-	[peer]="api consensus internal"
-	[proxy]="api consensus internal peer"
-	[test]="api cli client config consensus feature gateway internal peer proxy"
-)
+# rule_of sets allowed to the other top folders that the packages of one may import. It fails for
+# any other name.
+rule_of() {
+	case $1 in
+	api | bench | docs) allowed="" ;; # docs has examples of clients
+	cli) allowed="api client internal" ;;
+	client) allowed="api internal" ;;
+	cmd | test) allowed="api cli client config consensus feature gateway internal peer proxy" ;;
+	config | consensus | gateway) allowed="internal" ;;
+	feature) allowed="api cli client consensus gateway internal peer proxy" ;;
+	internal) allowed="api" ;;
+	peer) allowed="api consensus internal" ;;
+	proxy) allowed="api consensus internal peer" ;;
+	*) return 1 ;;
+	esac
+}
 
 # The features, in the order in which the daemon opens them.
-mapfile -t features < <(grep -oP '^\t\tuse\(\K\w+(?=\.Open\b)' cmd/underlay/features.go)
+read -ra features <<<"$(awk -F '[(.,]' '/^\t\tuse\(/ && $3 == "Open" { printf "%s ", $2 }' cmd/underlay/features.go)"
 
 # Each line has a package and one of its imports, without the module's name.
 imports=$(go list -f '{{range .Imports}}{{$.ImportPath}} {{.}}{{"\n"}}{{end}}' ./... |
@@ -46,9 +45,9 @@ position() {
 # Packages whose names end in "test" help tests.
 while read -r pkg import; do
 	top=${pkg%%/*}
-	[[ -v allowed[$top] ]] || { broken 1 "$pkg: add its folder to $0"; continue; }
-	[[ $pkg != *test && -v allowed[${import%%/*}] ]] || continue
-	[[ " $top ${allowed[$top]} " == *" ${import%%/*} "* ]] || broken 1 "$pkg must not import $import"
+	rule_of "$top" || { broken 1 "$pkg: add its folder to $0"; continue; }
+	[[ $pkg != *test && " $top $allowed " != *" ${import%%/*} "* ]] || continue
+	! rule_of "${import%%/*}" || broken 1 "$pkg must not import $import"
 done <<<"$imports"
 
 if grep -E '^feature/[^ ]+ (cli|client|feature/[^ ]+cli)$' <<<"$imports" | grep -vE '^[^ ]+(cli|test) ' >&2; then
@@ -66,8 +65,8 @@ for folder in feature/*/*cli; do
 	grep -q "${folder##*/}.Feature()" cmd/underlay/commands/features.go ||
 		broken 2 "$folder has no line in cmd/underlay/commands/features.go"
 done
-opens="\b($(IFS='|' && echo "${features[*]}"))\.Open\b"
-if git grep --untracked -nE "$opens" -- '*.go' ':!*_test.go' ':!cmd/underlay/features.go' >&2; then
+opens="($(IFS='|' && echo "${features[*]}"))\.Open"
+if git grep --untracked -nwE "$opens" -- '*.go' ':!*_test.go' ':!cmd/underlay/features.go' >&2; then
 	broken 2 "only cmd/underlay/features.go opens a feature"
 fi
 
@@ -75,13 +74,13 @@ if grep -E '^proxy[^ ]* consensus/(records|leadertask)$' <<<"$imports" >&2; then
 	broken 3 "proxy stores nothing and runs no leader task; move that to peer or to a feature"
 fi
 
-features_only='\b(consensus\.For(Name|Bucket|Request)|space\.(Bucket|Object|Move|PSA|Cert))\b'
-if git grep --untracked -nE "$features_only" -- {peer,proxy,gateway}/'*.go' ':!*_test.go' >&2; then
+features_only='(consensus\.For(Name|Bucket|Request)|space\.(Bucket|Object|Move|PSA|Cert))'
+if git grep --untracked -nwE "$features_only" -- {peer,proxy,gateway}/'*.go' ':!*_test.go' >&2; then
 	broken 4 "the core knows no feature's claims or values; ask pins.Resource"
 fi
-features_status='\b(FaultyBuckets|Uncertified|BackupVitals|api\.Alert(Buckets|HTTPS|Backup))\b'
-if git grep --untracked -nE "$features_status" -- {peer,proxy,gateway}/'*.go' ':!*_test.go' >&2 ||
-	git grep --untracked -nE '^[^/]*([Bb]ucket|\.Backup\b)' -- 'peer/overview/*.go' ':!*_test.go' >&2; then
+features_status='(FaultyBuckets|Uncertified|BackupVitals|api\.Alert(Buckets|HTTPS|Backup))'
+if git grep --untracked -nwE "$features_status" -- {peer,proxy,gateway}/'*.go' ':!*_test.go' >&2 ||
+	git grep --untracked -nE '^[^/]*([Bb]ucket|\.Backup([^[:alnum:]_]|$))' -- 'peer/overview/*.go' ':!*_test.go' >&2; then
 	broken 4 "the core knows no feature's status; add an overview.Section to the feature"
 fi
 if git grep --untracked -niE '^[^/]*(bucket|Only\.Name)' -- 'peer/restore/*.go' ':!*_test.go' >&2; then
