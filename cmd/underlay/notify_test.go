@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -19,7 +18,9 @@ import (
 // manager returns the socket of a service manager.
 func manager(t *testing.T) *net.UnixConn {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "notify")
+	// The path of a socket has about 100 bytes at most, and that of t.TempDir may be longer.
+	t.Chdir(t.TempDir())
+	const path = "notify"
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 	testkit.Must(t, err)
 	t.Cleanup(func() { conn.Close() })

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // When a client sends its next request on an open connection, it may not know yet that the server
@@ -40,6 +42,7 @@ func TestDrainAnswersTheNextRequestOnAnIdleConnection(t *testing.T) {
 
 // The kernel has established these connections, so their clients expect a response.
 func TestDrainAnswersConnectionsThatWaitToBeAccepted(t *testing.T) {
+	testkit.NeedLinux(t, "draining the queue of a listener")
 	l := watch(t)
 	accept := make(chan struct{})
 	l.accept = accept
@@ -70,6 +73,7 @@ func TestDrainAnswersConnectionsThatWaitToBeAccepted(t *testing.T) {
 // Clients connect and send requests as fast as they can while servers stop. Each request is
 // answered or refused.
 func TestDrainAnswersOrRefuses(t *testing.T) {
+	testkit.NeedLinux(t, "draining the queue of a listener")
 	var rounds sync.WaitGroup
 	for range 8 {
 		s, asked := serve(t, watch(t), hello(), testTimeout), make(chan error)

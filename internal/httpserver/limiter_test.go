@@ -34,6 +34,7 @@ func serveBounded(t *testing.T, b ConnLimits, h http.Handler) string {
 // dialFrom connects from a loopback address.
 func dialFrom(t *testing.T, from, addr string) *client {
 	t.Helper()
+	testkit.NeedLoopback(t, from)
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
 	conn, err := d.Dial("tcp", addr)
 	if err != nil {

@@ -55,6 +55,7 @@ func attacks() []attack {
 
 // Under each attack all requests of a good client succeed, and memory and goroutines are bounded.
 func TestAttack(t *testing.T) {
+	testkit.NeedLinux(t, "/proc and many addresses on loopback")
 	t.Parallel()
 	for _, a := range attacks() {
 		t.Run(a.name, func(t *testing.T) {

@@ -5,9 +5,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // Each shell loads its completion script, and completes commands, flags and names of peers.
@@ -25,7 +28,7 @@ func testCommandLineCompletion(t *testing.T, c *Cluster) {
 	// The bash script uses a function of the package bash-completion. This is a short version of it.
 	const bash = `_get_comp_words_by_ref() { cur=${COMP_WORDS[COMP_CWORD]}; prev=${COMP_WORDS[COMP_CWORD-1]}; words=("${COMP_WORDS[@]}"); cword=$COMP_CWORD; }
 __ltrim_colon_completions() { :; }
-source <(underlay completion bash) || exit 1
+script=$(underlay completion bash) && eval "$script" || exit 1
 complete_line() { COMP_LINE="$*"; COMP_POINT=${#COMP_LINE}; COMP_TYPE=9; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMPREPLY=(); __start_underlay; printf '%s\n' "${COMPREPLY[@]}"; }
 complete_line underlay pin u; complete_line underlay peers rm pee; complete_line underlay add --cop`
 	const zsh = `autoload -Uz compinit && compinit -u -D && source <(underlay completion zsh) || exit 1
@@ -67,12 +70,28 @@ complete -C 'underlay pin u'; complete -C 'underlay peers rm pee'; complete -C '
 	}
 }
 
+// atATerminal runs a command at a terminal of the type term, with typed input. It returns the
+// screen, and an error if the command fails.
+func (u *commandLine) atATerminal(term, input, command string) (string, error) {
+	u.t.Helper()
+	line := `"$PROGRAM" ` + command
+	args := []string{"-qec", line, "/dev/null"}
+	if runtime.GOOS != "linux" { // the script of BSD
+		args = []string{"-q", "/dev/null", "sh", "-c", line}
+	}
+	cmd := exec.Command(testkit.Program(u.t, "script", "bsdutils"), args...)
+	cmd.Env, cmd.Dir = append(u.env, "TERM="+term, "PROGRAM="+u.exe), u.dir
+	// The pipe stays open, because the script of macOS can pass on its end ahead of the input.
+	keyboard, err := cmd.StdinPipe()
+	testkit.Must(u.t, err)
+	_, err = keyboard.Write([]byte(input + "\x04")) // Ctrl-D ends an unexpected prompt
+	testkit.Must(u.t, err)
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
 // On a terminal, add and --wait show progress and remove it at the end.
 func testCommandLineAtATerminal(t *testing.T, c *Cluster) {
-	script, err := exec.LookPath("script")
-	if err != nil {
-		t.Skip("script, which simulates a terminal, is not installed")
-	}
 	u := c.shell()
 	file := filepath.Join(u.dir, "large")
 	if err := os.WriteFile(file, make([]byte, 30<<20), 0o644); err != nil {
@@ -80,13 +99,11 @@ func testCommandLineAtATerminal(t *testing.T, c *Cluster) {
 	}
 	at := func(term, command string) string {
 		t.Helper()
-		cmd := exec.Command(script, "-qec", u.exe+" "+command, "/dev/null")
-		cmd.Env, cmd.Dir = append(u.env, "TERM="+term), u.dir
-		out, err := cmd.CombinedOutput()
+		out, err := u.atATerminal(term, "", command)
 		if err != nil {
 			t.Fatalf("%s: %v: %s", command, err, out)
 		}
-		return string(out)
+		return out
 	}
 	seen := at("xterm", "add --wait large")
 	for _, want := range []string{"adding  [", "100%", "30.0 MiB of 30.0 MiB", "\x1b[K", "added Qm"} {

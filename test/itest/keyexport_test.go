@@ -118,10 +118,9 @@ func (u *commandLine) leavesWith(name string) []byte {
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the file is not private: %v", err)
 	}
-	if script, err := exec.LookPath("script"); err == nil {
-		cmd := exec.Command(script, "-qec", u.exe+" names export "+name+" -", "/dev/null")
-		cmd.Env = u.env
-		if out, _ := cmd.CombinedOutput(); !bytes.Contains(out, []byte("name a file")) {
+	if _, err := exec.LookPath("script"); err == nil {
+		screen, _ := u.atATerminal("dumb", "", "names export "+name+" -")
+		if !strings.Contains(screen, "name a file") {
 			t.Error("the key is printed to a terminal")
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os/exec"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -28,16 +27,6 @@ func (u *commandLine) publishName(args ...string) (n api.Name) {
 	return n
 }
 
-// atATerminal runs a command at a terminal with typed input, and returns the screen.
-func (u *commandLine) atATerminal(input, command string) string {
-	u.t.Helper()
-	script := testkit.Program(u.t, "script", "bsdutils")
-	cmd := exec.Command(script, "-qec", u.exe+" "+command, "/dev/null")
-	cmd.Env, cmd.Dir, cmd.Stdin = append(u.env, "TERM=dumb"), u.dir, strings.NewReader(input)
-	out, _ := cmd.CombinedOutput() // the screen shows an error
-	return string(out)
-}
-
 func testPublishAsksFirst(t *testing.T, c *Cluster) {
 	u := c.shell()
 	testkit.WriteTree(t, u.dir, map[string]string{"shop/dist/index.html": "shop",
@@ -50,7 +39,8 @@ func testPublishAsksFirst(t *testing.T, c *Cluster) {
 		{"y\n", "publish blog/dist", "Publish anyway?", "blog"},
 		{"", "publish --yes shop/dist", `the project "blog"`, "shop"},
 	} {
-		if screen := u.atATerminal(step.typed, step.command); !strings.Contains(screen, step.screen) {
+		screen, _ := u.atATerminal("dumb", step.typed, step.command) // the screen shows an error
+		if !strings.Contains(screen, step.screen) {
 			t.Errorf("%s shows %q, want %q", step.command, screen, step.screen)
 		}
 		c.must(nil, c.allShow(step.live, "/ipns/dist/"))

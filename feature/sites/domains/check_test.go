@@ -21,6 +21,7 @@ import (
 	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/peer/shared/keys"
 	"github.com/underlay/underlay/test/dnstest"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // authority has issued every certificate. test/itest has a real one.
@@ -59,10 +60,10 @@ func startWeb(t *testing.T) *web {
 			http.Redirect(w, r, "https://www."+r.Host, http.StatusMovedPermanently)
 		},
 	} {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.%d:%s", i+1, port))
-		if err != nil {
-			t.Skipf("the test needs several loopback addresses: %v", err)
-		}
+		ip := fmt.Sprint("127.0.0.", i+1)
+		testkit.NeedLoopback(t, ip)
+		l, err := net.Listen("tcp", net.JoinHostPort(ip, port))
+		testkit.Must(t, err)
 		_, port, _ = net.SplitHostPort(l.Addr().String())
 		s := &httptest.Server{Listener: l, Config: &http.Server{Handler: h}}
 		s.Start()

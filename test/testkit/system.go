@@ -1,0 +1,29 @@
+package testkit
+
+import (
+	"errors"
+	"syscall"
+	"net"
+	"runtime"
+	"testing"
+)
+
+// NeedLinux skips the test on other systems. reason names what they do not have.
+func NeedLinux(t testing.TB, reason string) {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skipf("needs Linux, for %s", reason)
+	}
+}
+
+// NeedLoopback skips the test unless it can bind an IP address of loopback. Linux has all of
+// 127.0.0.0/8, but macOS has only 127.0.0.1.
+func NeedLoopback(t testing.TB, ip string) {
+	t.Helper()
+	l, err := net.ListenPacket("udp", net.JoinHostPort(ip, "0"))
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+		t.Skipf("needs the address %s (macOS: sudo ifconfig lo0 alias %[1]s)", ip)
+	}
+	Must(t, err)
+	Must(t, l.Close())
+}
