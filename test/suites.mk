@@ -53,6 +53,11 @@ race-peers: race-mod
 	$(TEST_PROGRAMS) -p 1 -skip '$(CLIENTS)' $(OBJECTS) $(WEEK); \
 	status=$$?; ! cat bin/race/report.* 2>/dev/null && exit $$status
 
+# make lint leaves this out, because it compiles all dependencies again for each platform.
+vet-platforms: ## vet everything, with the tests, for macOS and Linux on arm64
+	GOOS=darwin GOARCH=arm64 go vet ./...
+	GOOS=linux GOARCH=arm64 go vet ./...
+
 vulncheck: ## look for known vulnerabilities in what is linked (VULNDB=file:///DIR for a copy of the database)
 	cd internal/tools && go build -o ../../bin/govulncheck golang.org/x/vuln/cmd/govulncheck
 	go build -o bin/underlay-symbols ./cmd/underlay
