@@ -81,7 +81,7 @@ func TestFailedVoteIsFatal(t *testing.T) {
 	dir := t.TempDir()
 	l, fatal := testLog(t, dir, nil)
 	spare := filepath.Join(dir, spareName)
-	testkit.Must(t, errors.Join(os.Remove(spare), os.Mkdir(spare, 0o700)))
+	testkit.Must(t, errors.Join(os.RemoveAll(spare), os.Mkdir(spare, 0o700)))
 	if err := l.SetUint64([]byte("term"), 1); err == nil {
 		t.Error("a vote that could not be written was accepted")
 	}

@@ -124,9 +124,10 @@ func attackSlowloris(t testing.TB) {
 // The gateway limits the connections of one address.
 func TestAttackConnectionsOfOneAddress(t *testing.T) {
 	t.Parallel()
+	a := newAttacker(1)
+	testkit.NeedLoopback(t, a.dialer.LocalAddr.(*net.TCPAddr).IP.String())
 	const share = 50
 	x := StartTarget(t, "--gateway-client-connections", fmt.Sprint(share))
-	a := newAttacker(1)
 	address := strings.TrimPrefix(x.Gateway, "http://")
 	var open []net.Conn
 	defer func() {

@@ -77,7 +77,7 @@ func (u *commandLine) atATerminal(term, input, command string) (string, error) {
 	line := `"$PROGRAM" ` + command
 	args := []string{"-qec", line, "/dev/null"}
 	if runtime.GOOS != "linux" { // the script of BSD
-		args = []string{"-q", "/dev/null", "sh", "-c", line}
+		args = []string{"-q", "--", "/dev/null", "sh", "-c", line}
 	}
 	cmd := exec.Command(testkit.Program(u.t, "script", "bsdutils"), args...)
 	cmd.Env, cmd.Dir = append(u.env, "TERM="+term, "PROGRAM="+u.exe), u.dir

@@ -43,9 +43,9 @@ func (c *Cluster) shell() *commandLine {
 // newUser returns a user of the command line without peers.
 func newUser(t testing.TB) *commandLine {
 	t.Helper()
-	home := t.TempDir()
+	home, dir := t.TempDir(), testkit.RealTempDir(t)
 	exe := Underlay(t)
-	return &commandLine{t: t, exe: exe, dir: t.TempDir(), env: []string{"HOME=" + home,
+	return &commandLine{t: t, exe: exe, dir: dir, env: []string{"HOME=" + home,
 		"PATH=" + filepath.Dir(exe) + ":" + os.Getenv("PATH"), "TERM=xterm"}}
 }
 

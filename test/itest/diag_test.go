@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -110,6 +111,9 @@ func TestAReportOnAPeer(t *testing.T) {
 		"heap.pprof": "inuse_space", "cpu.pprof": "samples", "limits.txt": "Max open files",
 		"disk.txt":       "ipfs/packs",
 		"consensus.json": `"term"`, "faults.txt": "",
+	}
+	if runtime.GOOS != "linux" { // the other limits come from /proc
+		always["limits.txt"] = "GOMAXPROCS"
 	}
 	with := map[string]string{"peers.json": c.Peers[2].ID, "kubo-config.json": "remote.example",
 		"health.json": ""}

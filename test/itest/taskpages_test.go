@@ -33,7 +33,7 @@ func TestTaskPages(t *testing.T) {
 			if _, err := exec.LookPath(page.tool); err != nil {
 				t.Skipf("%s is not installed", page.tool)
 			}
-			home := t.TempDir()
+			home := testkit.RealTempDir(t)
 			env := []string{"HOME=" + home, "UNDERLAY_API=" + c.Peers[0].API, "UNDERLAY_TOKEN=" + token,
 				"PATH=" + filepath.Dir(Underlay(t)) + ":" + os.Getenv("PATH"), "KUBO=" + Kubo(t)}
 			local := strings.NewReplacer("http://10.0.0.1:9095", c.Peers[0].API,

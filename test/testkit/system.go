@@ -2,11 +2,21 @@ package testkit
 
 import (
 	"errors"
-	"syscall"
 	"net"
+	"path/filepath"
 	"runtime"
+	"syscall"
 	"testing"
 )
+
+// RealTempDir is t.TempDir without symbolic links in its path, for tests that expect the path in a
+// program's output. On macOS the temporary directory is behind a link.
+func RealTempDir(t testing.TB) string {
+	t.Helper()
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	Must(t, err)
+	return dir
+}
 
 // NeedLinux skips the test on other systems. reason names what they do not have.
 func NeedLinux(t testing.TB, reason string) {
