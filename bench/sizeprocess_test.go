@@ -10,9 +10,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-	"unsafe"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -84,8 +81,7 @@ func evict(b *testing.B, files []string) evictedFiles {
 			file, err = os.Open(name)
 		}
 		if err == nil {
-			err = errors.Join(file.Sync(), unix.Fadvise(int(file.Fd()), 0, 0, unix.FADV_DONTNEED),
-				file.Close())
+			err = errors.Join(file.Sync(), dropPages(file), file.Close())
 		}
 		if err != nil {
 			b.Fatal(err)
@@ -116,27 +112,4 @@ func (e evictedFiles) readShare(b *testing.B) float64 {
 		read, all = read+min(cached, size), all+size
 	}
 	return float64(read) / float64(all)
-}
-
-// cachedPages returns the result of mincore for a file.
-func cachedPages(name string) ([]byte, error) {
-	file, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	info, err := file.Stat()
-	if err != nil {
-		return nil, err
-	}
-	mapped, err := unix.Mmap(int(file.Fd()), 0, int(info.Size()), unix.PROT_READ, unix.MAP_SHARED)
-	if err != nil {
-		return nil, err
-	}
-	pages := make([]byte, (len(mapped)+os.Getpagesize()-1)/os.Getpagesize())
-	if _, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])),
-		uintptr(len(mapped)), uintptr(unsafe.Pointer(&pages[0]))); errno != 0 {
-		err = errno
-	}
-	return pages, errors.Join(err, unix.Munmap(mapped))
 }

@@ -102,6 +102,7 @@ func TestDrainOfHTTP2(t *testing.T) {
 // Clients send requests as fast as they can, on open connections, while servers stop. No request is
 // lost: each is answered, or rejected as too late, so that the client can retry elsewhere.
 func TestDrainOfHTTP2LosesNothing(t *testing.T) {
+	testkit.NeedLinux(t, "draining the queue of a listener")
 	for range 10 {
 		s, client := serve2(t, hello(), testTimeout)
 		var stopped atomic.Bool

@@ -79,10 +79,7 @@ func runInside(ctx context.Context) (code int, err error) {
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.Env = append(os.Environ(), stageVar+"="+inside, "TMPDIR="+dir, imageVar+"="+image,
 		packageVar+"="+current, previousVar+"="+previous)
-	cmd.SysProcAttr = &syscall.SysProcAttr{
-		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET | syscall.CLONE_NEWPID,
-		Pdeathsig:  syscall.SIGKILL,
-	}
+	cmd.SysProcAttr = inNamespaces()
 	if err := cmd.Run(); err != nil && cmd.ProcessState == nil {
 		return 1, fmt.Errorf("start the tests in namespaces: %w", err)
 	}
@@ -95,7 +92,7 @@ func runInside(ctx context.Context) (code int, err error) {
 // isolate separates the mounts of this process from the host's, and creates the machines' network.
 func isolate() error {
 	err := errors.Join(
-		mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""),
+		mount("", "/", "", allPrivate, ""),
 		mount("proc", "/proc", "proc", 0, ""),
 		mount("tmpfs", "/run", "tmpfs", 0, "mode=755"),
 		os.MkdirAll("/run/netns", 0o755),
@@ -115,13 +112,6 @@ func need(t *testing.T) {
 	if why := os.Getenv(skipVar); why != "" {
 		t.Skip(why)
 	}
-}
-
-func mount(source, target, kind string, flags uintptr, data string) error {
-	if err := syscall.Mount(source, target, kind, flags, data); err != nil {
-		return fmt.Errorf("mount %s: %w", target, err)
-	}
-	return nil
 }
 
 // command runs a program and returns its output.

@@ -5,15 +5,15 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
-	"syscall"
 )
 
 // missing returns the reason why no machine can boot here, or an empty text.
 func missing() string {
-	if os.Geteuid() != 0 {
-		return "booting machines needs root"
+	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
+		return "booting machines needs root on Linux"
 	}
 	absent := make(map[string]bool)
 	for tool, pkg := range map[string]string{
@@ -30,8 +30,7 @@ func missing() string {
 			strings.Join(slices.Sorted(maps.Keys(absent)), " ")
 	}
 	probe := exec.Command("true")
-	probe.SysProcAttr = &syscall.SysProcAttr{
-		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET | syscall.CLONE_NEWPID}
+	probe.SysProcAttr = inNamespaces()
 	if err := probe.Run(); err != nil {
 		return fmt.Sprintf("booting machines needs namespaces: %v", err)
 	}
