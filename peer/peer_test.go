@@ -221,12 +221,16 @@ func TestPinOfUnknownOutcomeKeepsItsBlocks(t *testing.T) {
 			a, b = b, a
 		}
 		root, leaf := a.addTree(fmt.Sprint("doubtful ", n))
-		b.stop() // it leaves a, which leads, without a majority
+		// This leaves a without a majority. On a slow disk, a whole stop would outlast a's lease.
+		b.cancel()
+		eventually(t, "b stops serving", func() bool { return len(b.served) > 0 })
+		testkit.Must(t, b.consensus.Close())
 		ctx, cancel := context.WithTimeout(consensus.AsOperator(t.Context()), 200*time.Millisecond)
 		lock := a.Node().Blockstore.PinLock(ctx)
 		_, err := a.API().ForNode().PinAndCommit(ctx, root.Cid(), clusterapi.PinModeRecursive, "", true)
 		lock.Unlock(ctx)
 		cancel()
+		b.stop()
 		a.awaitLocal(root.Cid(), clusterapi.IPFSPinStatusUnpinned)
 		testkit.Must(t, a.Collect(t.Context(), func(cid.Cid) error { return nil }))
 		b = startPeer(t, testOptions(b.opts.Dir, b.opts.Listen, addrs...))
