@@ -19,12 +19,16 @@ func (o draft) spreadAlerts() []api.Alert {
 	for _, tag := range []string{"node", "zone"} {
 		counts := o.votersByTag(tag)
 		for _, place := range slices.Sorted(maps.Keys(counts)) {
-			if 2*counts[place] >= voters {
-				return []api.Alert{{Kind: api.AlertSpread,
-					Text: fmt.Sprintf("If %s %s fails, nothing can be changed: it has %d of the %d voters.",
-						tag, place, counts[place], voters),
-					Repair: "Spread the peers so that each " + tag + " has fewer than half of the voters."}}
+			if 2*counts[place] < voters {
+				continue
 			}
+			repair := "Spread the peers so that each " + tag + " has fewer than half of the voters."
+			if tag == "zone" && len(counts) >= 3 { // the leader chooses voters by zone, but not by node
+				repair += " Or set cluster.voters to 3."
+			}
+			return []api.Alert{{Kind: api.AlertSpread, Repair: repair,
+				Text: fmt.Sprintf("If %s %s fails, nothing can be changed: it has %d of the %d voters.",
+					tag, place, counts[place], voters)}}
 		}
 	}
 	return nil

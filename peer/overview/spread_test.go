@@ -20,7 +20,7 @@ func TestSpreadOfVoters(t *testing.T) {
 		"one zone":              {"abcde", "xxxxx", 5, "zone x"},
 		"two zones":             {"-----", "xxyyy", 5, "zone y fails, nothing can be changed: it has 3 of"},
 		"some are unknown":      {"-----", "--xxx", 5, "zone x"},
-		"half of the voters":    {"abcde", "xyzzx", 4, "it has 2 of the 4 voters"},
+		"half of the voters":    {"abcde", "xyzzx", 4, "set cluster.voters to 3"},
 		"spares share a node":   {"abccc", "xyzzz", 3, ""},
 		"spares do not help":    {"aabcd", "-----", 3, "it has 2 of the 3 voters"},
 		"a single voter":        {"aaaaa", "xxxxx", 1, ""},
@@ -40,7 +40,7 @@ func TestSpreadOfVoters(t *testing.T) {
 		var got string
 		for _, a := range o.Alerts {
 			if a.Kind == api.AlertSpread {
-				got += a.Text
+				got += a.Text + a.Repair
 			}
 		}
 		if (got == "") != (test.want == "") || !strings.Contains(got, test.want) {
