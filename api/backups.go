@@ -155,6 +155,8 @@ type Pruned struct {
 	Snapshots int    `json:"snapshots"`
 	Packs     int    `json:"packs"`
 	Bytes     uint64 `json:"bytes"`
+	// Locked counts the files that the destination's lock has kept. A later prune removes them.
+	Locked int `json:"locked,omitempty"`
 }
 
 // BackupCheck is the result of reading a destination.

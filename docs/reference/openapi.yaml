@@ -1639,7 +1639,7 @@ components:
         status: { type: integer, description: The HTTP status of the error. }
         warning: { type: string }
         snapshot: { $ref: "#/components/schemas/Snapshot" }
-        pruned: { type: object, description: "snapshots, packs and bytes.", additionalProperties: { type: integer } }
+        pruned: { type: object, description: "The removed snapshots, packs and bytes, and any skipped files as locked.", additionalProperties: { type: integer } }
         check: { $ref: "#/components/schemas/BackupCheck" }
         restored: { $ref: "#/components/schemas/Restored" }
         filling: { $ref: "#/components/schemas/Filling" }

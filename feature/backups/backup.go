@@ -228,7 +228,15 @@ func (r *run) prune(ctx context.Context, repo *repository.Repository, expected s
 	keep.Expected = expected
 	pruned, err := repo.Prune(ctx, keep, r.job.DryRun, r)
 	r.edit(func(j *job) { j.Pruned = &pruned })
-	return err
+	if err != nil || pruned.Locked == 0 {
+		return err
+	}
+	if r.job.Purge {
+		return fmt.Errorf("the purge has skipped %s, so removed content may remain; repeat it when the "+
+			"destination's lock has ended", human.Plural(pruned.Locked, "locked file"))
+	}
+	r.o.Logger.Info("the prune has skipped locked files", "files", pruned.Locked)
+	return nil
 }
 
 // checkAll reads a whole destination. It marks damaged files in the destination only if that is the

@@ -109,6 +109,7 @@ func (m *backupModel) steps() map[string]func() {
 		"a rotation without backup": func() { m.rotate(true) },
 		"archived packs":            func() { m.harm(func(string) { m.store.Archive("packs/") }) },
 		"a missing pack":            func() { m.harm(m.store.Delete) },
+		"a lock":                    m.lock,
 		"a rotten pack":             m.rot,
 		"a stripped snapshot":       m.strip,
 		"a snapshot from a wrong clock": func() {
@@ -173,6 +174,17 @@ func (m *backupModel) fill() {
 	}
 	m.user(m.p).must("backups", "prune")
 	m.store.SetCapacity(storetest.Unlimited)
+}
+
+// lock lets a locked snapshot expire. Only a purge fails for that.
+func (m *backupModel) lock() {
+	m.store.Lock("", storetest.R2().Locks[0])
+	defer m.store.Unlock()
+	m.backUp(m.p)
+	m.backUp(m.p)
+	u := m.user(m.p)
+	u.says("backup", "saved snapshot", "locked file")
+	u.fails("backup --purge", "the purge has skipped")
 }
 
 func (m *backupModel) renewKey() {

@@ -143,6 +143,9 @@ func showJob(ctx context.Context, s *cli.Session, r api.BackupRequest) error {
 		lines = append(lines, fmt.Sprintf("%s %s and %s, %s", verb, human.Plural(p.Snapshots, "snapshot"),
 			human.Plural(p.Packs, "pack"), human.Size(p.Bytes)))
 	}
+	if p := j.Pruned; p != nil && p.Locked > 0 {
+		lines = append(lines, "skipped "+human.Plural(p.Locked, "locked file")+" until a later prune")
+	}
 	if c := j.Check; c != nil {
 		lines = append(lines, checkText(*c, j.Read))
 		err = evaluateCheck(s, *c)

@@ -2,9 +2,11 @@ package repository
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -15,7 +17,8 @@ import (
 const removeBatch = 256
 
 // Prune removes the snapshots that are not kept, and the files that the others do not need. That
-// includes the packs of a failed backup.
+// includes the packs of a failed backup. It skips locked files, and keeps the files that they need.
+// A dry run cannot see locks.
 func (repo *Repository) Prune(ctx context.Context, keep Retention, dry bool,
 	w JobHooks) (PruneResult, error) {
 	return repo.prune(ctx, keep, nil, dry, w)
@@ -33,42 +36,65 @@ func (repo *Repository) prune(ctx context.Context, keep Retention, spared packUs
 	if keep.Expected != "" && !hasSnapshot(all, keep.Expected) {
 		return done, fmt.Errorf("snapshot %s is gone; is the destination mounted?", keep.Expected)
 	}
-	kept := keep.idsToKeep(all)
-	needed, err := repo.neededBy(ctx, all, kept)
-	if err != nil {
+	needed := make(map[string]bool) // the names of snapshots and packs
+	spared.addTo(needed)
+	if err := repo.markNeeded(ctx, all, keep.idsToKeep(all), needed); err != nil {
 		return done, err
 	}
-	spared.addTo(needed)
 	// Each folder comes before those that its files refer to.
 	for _, dir := range []string{snapshotsDir, partsDir, listsDir, packsDir, damagedDir} {
-		files, err := repo.listing(ctx, dir)
+		files, err := repo.unneededFiles(ctx, dir, all, needed)
 		if err != nil {
 			return done, err
 		}
-		for file := range files {
-			if id, ours := nameOf(file); ours && file == snapshotFile(id) && !hasSnapshot(all, id) {
-				return done, fmt.Errorf("snapshot %s has appeared during the prune", id)
-			}
-		}
-		maps.DeleteFunc(files, func(file string, _ folder.File) bool {
-			name, ours := nameOf(file)
-			return !ours || kept[name] || needed[name]
-		})
+		var locked []string
 		if !dry {
-			if err := repo.remove(ctx, slices.Sorted(maps.Keys(files)), w); err != nil {
+			if locked, err = repo.remove(ctx, slices.Sorted(maps.Keys(files)), w); err != nil {
 				return done, err
 			}
 		}
+		kept := make(map[string]bool)
+		for _, file := range locked {
+			name, _ := nameOf(file)
+			kept[name] = true
+			delete(files, file)
+		}
+		done.Locked += len(locked)
 		countRemoved(&done, files)
+		if dir == partsDir { // a part whose snapshot is gone cannot be restored, and needs no packs
+			continue
+		}
+		if err := repo.markNeeded(ctx, all, kept, needed); err != nil {
+			return done, err
+		}
 	}
 	return done, nil
 }
 
-// neededBy returns the packs of the kept snapshots. An unreadable snapshot counts as needing all
-// older packs.
-func (repo *Repository) neededBy(ctx context.Context, all []Snapshot,
-	kept map[string]bool) (map[string]bool, error) {
-	needed := make(map[string]bool)
+// unneededFiles returns the files of backups in a folder whose names are not needed.
+func (repo *Repository) unneededFiles(ctx context.Context, dir string, all []Snapshot,
+	needed map[string]bool) (map[string]folder.File, error) {
+	files, err := repo.listing(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	for file := range files {
+		name, ours := nameOf(file)
+		if ours && file == snapshotFile(name) && !hasSnapshot(all, name) {
+			return nil, fmt.Errorf("snapshot %s has appeared during the prune", name)
+		}
+		if !ours || needed[name] {
+			delete(files, file)
+		}
+	}
+	return files, nil
+}
+
+// markNeeded adds the kept names to needed, and the packs of the snapshots among them. An
+// unreadable snapshot counts as needing all older packs.
+func (repo *Repository) markNeeded(ctx context.Context, all []Snapshot,
+	kept, needed map[string]bool) error {
+	maps.Copy(needed, kept)
 	unreadable := ""
 	for _, s := range all {
 		if !kept[s.ID] {
@@ -81,18 +107,18 @@ func (repo *Repository) neededBy(ctx context.Context, all []Snapshot,
 				unreadable = last.SortsAs
 			}
 		} else if err != nil {
-			return nil, err
+			return err
 		}
 		used.addTo(needed)
 	}
 	if unreadable == "" {
-		return needed, nil
+		return nil
 	}
 	packs, err := repo.files(ctx, packsDir, packFile)
 	for name := range packs {
 		needed[name] = needed[name] || name < unreadable
 	}
-	return needed, err
+	return err
 }
 
 func countRemoved(done *PruneResult, files map[string]folder.File) {
@@ -107,27 +133,34 @@ func countRemoved(done *PruneResult, files map[string]folder.File) {
 	}
 }
 
-// remove removes files. A call of CheckExclusive before the packs shows that no backup has begun
-// while they still had their lists, so a prune that is paused afterwards removes nothing that is in
-// use.
-func (repo *Repository) remove(ctx context.Context, files []string, w JobHooks) error {
+// remove removes files, and returns the locked ones. A call of CheckExclusive before the packs
+// shows that no backup has begun while they still had their lists, so a prune that is paused
+// afterwards removes nothing that is in use.
+func (repo *Repository) remove(ctx context.Context, files []string,
+	w JobHooks) (locked []string, _ error) {
+	var mu sync.Mutex
 	for batch := range slices.Chunk(files, removeBatch) {
 		if err := w.CheckExclusive(ctx); err != nil {
-			return err
+			return nil, err
 		}
 		g, ctx := errgroup.WithContext(ctx)
 		g.SetLimit(parallelLists)
 		for _, file := range batch {
 			g.Go(func() error {
-				if err := repo.o.Folder.Remove(ctx, file); err != nil {
+				switch err := repo.o.Folder.Remove(ctx, file); {
+				case errors.Is(err, folder.ErrLocked):
+					mu.Lock()
+					defer mu.Unlock()
+					locked = append(locked, file)
+				case err != nil:
 					return fmt.Errorf("remove %s: %w", file, err)
 				}
 				return nil
 			})
 		}
 		if err := g.Wait(); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return locked, nil
 }

@@ -27,6 +27,7 @@ type PruneResult struct {
 	Snapshots int    `json:"snapshots"`
 	Packs     int    `json:"packs"`
 	Bytes     uint64 `json:"bytes"`
+	Locked    int    `json:"locked,omitempty"`
 }
 
 // CheckResult is the result of a check, see api.BackupCheck.

@@ -54,6 +54,8 @@ var (
 	ErrArchived = errors.New("it is in an archive class of storage")
 	// ErrFull refuses a write for which the disk, the bucket or a quota has no free space.
 	ErrFull = errors.New("there is no room left")
+	// ErrLocked refuses to remove or replace an object until the bucket's lock on it ends.
+	ErrLocked = errors.New("the bucket has locked it")
 	// ErrKeyRefused reports an unknown key, a wrong secret, or an expired session.
 	ErrKeyRefused = errors.New("the bucket refuses the key")
 	// ErrTooLarge refuses a file that needs more parts than a bucket allows. See [SetSizeHint].

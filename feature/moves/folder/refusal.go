@@ -25,6 +25,8 @@ func (b *Bucket) explain(err error) error {
 	case "InvalidObjectState":
 		return fmt.Errorf("%w; restore the object with the provider's tools, and try again: %w",
 			ErrArchived, err)
+	case "ObjectLockedByBucketPolicy", "RetentionPolicyNotMet", "ObjectUnderActiveHold":
+		return fmt.Errorf("%w; try again when the lock has ended: %w", ErrLocked, err)
 	case "ExpiredToken", "TokenRefreshRequired":
 		return fmt.Errorf("%w, because its session has expired; try again with a new session: %w",
 			ErrKeyRefused, err)

@@ -52,6 +52,9 @@ type Provider struct {
 
 	// The refusals of too many requests, of a write without space, and of an unknown key.
 	Busy, Full, UnknownKey Refusal
+	// Locks has a refusal for each kind of lock that forbids deletions and overwrites. See
+	// [Store.Lock]. Object Lock allows both, and keeps the version.
+	Locks []Refusal
 }
 
 // Providers returns all rows.
@@ -79,22 +82,26 @@ func LockedAWS() Provider {
 // Google is the XML API of Cloud Storage. Its front end appends to Accept-Encoding (issue 1816 of
 // aws-sdk-go-v2), and rclone omits x-id for it (its issue 8373). "Data validation" names only MD5
 // and x-goog-hash. By "Storage classes" even ARCHIVE is readable at once, and by "Request rate and
-// access distribution guidelines" a client must expect 429.
+// access distribution guidelines" a client must expect 429. Retention policies and holds have codes
+// of their own.
 func Google() Provider {
 	p := AWS()
 	p.Name, p.Class = "Google Cloud Storage", "ARCHIVE"
 	p.Checksums, p.Busy = Ignored, TooManyRequests()
 	p.RewritesEncoding, p.RefusesOperationName = true, true
+	p.Locks = []Refusal{{http.StatusForbidden, "RetentionPolicyNotMet", "the object is too young"},
+		{http.StatusForbidden, "ObjectUnderActiveHold", "the object is held"}}
 	return p
 }
 
 // R2 follows Cloudflare's pages "Error codes" and "Multipart upload". It has refused CRC32 (pull
-// request 19236 of cloudflare-docs).
+// request 19236 of cloudflare-docs). Its users report the status 409 for a bucket lock.
 func R2() Provider {
 	p := AWS()
 	p.Name, p.EqualParts, p.Checksums, p.Busy = "Cloudflare R2", true, Refused, TooManyRequests()
 	p.Unsupported = Refusal{http.StatusNotImplemented, "NotImplemented", "no x-amz-checksum-crc32"}
 	p.UnknownKey = Refusal{http.StatusUnauthorized, "Unauthorized", "Unauthorized"}
+	p.Locks = []Refusal{{http.StatusConflict, "ObjectLockedByBucketPolicy", "the object is locked"}}
 	return p
 }
 

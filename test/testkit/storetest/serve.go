@@ -114,12 +114,14 @@ func (s *Store) route(r request) reply {
 	case r.key == "" && r.Method == http.MethodGet && query.Get("list-type") == "2":
 		return s.list(query.Get("prefix"), query.Get("continuation-token"))
 	case r.key == "":
+	case r.Method == http.MethodGet, r.Method == http.MethodHead:
+		return s.read(r)
+	case s.isProtected(r.key):
+		return s.lockRefusal.Write
 	case query.Has("uploadId"):
 		return s.continueUpload(r, query.Get("uploadId"))
 	case r.Method == http.MethodPost && query.Has("uploads"):
 		return s.beginUpload(r)
-	case r.Method == http.MethodGet, r.Method == http.MethodHead:
-		return s.read(r)
 	case r.Method == http.MethodPut:
 		return s.write(r)
 	case r.Method == http.MethodDelete:

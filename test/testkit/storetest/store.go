@@ -50,6 +50,8 @@ type Store struct {
 	wait         string
 	breaks       int
 	hook         Hook
+	lockPrefix   string
+	lockRefusal  Refusal // zero: no lock
 }
 
 type object struct {
@@ -95,6 +97,19 @@ func (s *Store) locked(f func()) {
 // replaces an earlier call, so n = 0 ends the fault.
 func (s *Store) Throttle(n int, with Refusal, retryAfter string) {
 	s.locked(func() { s.refusals, s.refusal, s.wait = n, with, retryAfter })
+}
+
+// Lock refuses to delete or overwrite the present and future objects below a prefix. It replaces an
+// earlier lock.
+func (s *Store) Lock(prefix string, with Refusal) {
+	s.locked(func() { s.lockPrefix, s.lockRefusal = prefix, with })
+}
+
+// Unlock ends the lock.
+func (s *Store) Unlock() { s.Lock("", Refusal{}) }
+
+func (s *Store) isProtected(key string) bool {
+	return s.lockRefusal != Refusal{} && strings.HasPrefix(key, s.lockPrefix) && s.objects[key] != nil
 }
 
 // InterruptDownloads closes the connection in the middle of the next n downloads.
