@@ -60,7 +60,7 @@ func (r *run) backUp(ctx context.Context, repo *repository.Repository) error {
 	err = r.prune(ctx, repo, made.ID)
 	if s := r.o.Settings(); r.job.Scheduled && s.Every > 0 && s.CheckEvery > 0 {
 		err = errors.Join(err, r.check(ctx, repo,
-			repository.Check{RecordDamage: true, After: r.before.LastCheckedPack,
+			repository.Check{RecordDamage: true, From: r.before.CheckCursor,
 				Share: float64(s.Every) / float64(s.CheckEvery)}))
 	}
 	if err != nil {
@@ -258,7 +258,7 @@ func (r *run) checkAll(ctx context.Context, repo *repository.Repository) error {
 
 func (r *run) check(ctx context.Context, repo *repository.Repository, how repository.Check) error {
 	how.Rate = r.rate()
-	result, last, err := repo.Check(ctx, how, r)
+	result, next, err := repo.Check(ctx, how, r)
 	if err != nil {
 		return err
 	}
@@ -267,7 +267,7 @@ func (r *run) check(ctx context.Context, repo *repository.Repository, how reposi
 		return nil
 	}
 	return r.save(ctx, func(now *backupState) {
-		now.Check, now.LastCheckedPack = &result, last
+		now.Check, now.CheckCursor = &result, next
 		// UnrecordedDamage lists the damaged files that could not be marked in the destination. Drop only
 		// the entries from before this attempt, and keep those added since.
 		now.UnrecordedDamage = slices.DeleteFunc(now.UnrecordedDamage,

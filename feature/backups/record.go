@@ -49,8 +49,8 @@ type ledger struct {
 	FailingSince time.Time `json:"failing_since,omitzero"`
 	NotBefore    time.Time `json:"not_before,omitzero"` // the earliest next scheduled backup
 
-	Check           *repository.CheckResult `json:"check,omitempty"`
-	LastCheckedPack string                  `json:"checked,omitempty"` // by a scheduled check
+	Check *repository.CheckResult `json:"check,omitempty"`
+	repository.CheckCursor
 
 	// Job is the latest job. Previous is the job before it, kept for clients that still await its
 	// result.

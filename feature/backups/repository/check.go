@@ -21,16 +21,24 @@ const parallelChecks = 3
 
 // Check has the options of a verification of the backups.
 type Check struct {
-	// Share limits the check to the latest snapshot, and to reading this share of its packs, or one
-	// a lower bound. They follow the pack After. 0: the check reads everything.
+	// Share limits the check to the latest snapshot, and to this share of its packs on average. The
+	// check continues at From. 0: it reads everything.
 	Share float64
-	After string
+	From  CheckCursor
 	// RecordDamage writes the damage into the destination, so that the next backup replaces those
 	// blocks.
 	RecordDamage bool
 	// Expected is the ID of the latest snapshot that the caller knows; empty: none.
 	Expected string
 	Rate     uint64 // bytes a second; 0: no limit
+}
+
+// CheckCursor is the position at which the next partial check continues.
+type CheckCursor struct {
+	LastPack string `json:"checked,omitempty"`
+	// Surplus is the fraction of a pack that checks have read beyond their shares, because they read
+	// whole packs.
+	Surplus float64 `json:"check_surplus,omitempty"`
 }
 
 type checkRun struct {
@@ -45,9 +53,9 @@ type checkRun struct {
 }
 
 // Check reads snapshots and their packs. It reports each damaged or missing file, and the content
-// that is lost with it. last is the last pack that it has read.
+// that is lost with it.
 func (repo *Repository) Check(ctx context.Context, how Check,
-	w JobHooks) (_ CheckResult, last string, err error) {
+	w JobHooks) (_ CheckResult, next CheckCursor, err error) {
 	c := &checkRun{Repository: repo, Check: how, hooks: w, limiter: newByteLimiter(how.Rate)}
 	c.result.At = repo.o.Now().UTC()
 	w.Step("checking the snapshots")
@@ -56,7 +64,7 @@ func (repo *Repository) Check(ctx context.Context, how Check,
 		c.notes, err = repo.listNotes(ctx)
 	}
 	if err != nil {
-		return c.result, "", err
+		return c.result, how.From, err
 	}
 	if how.Expected != "" && !hasSnapshot(all, how.Expected) {
 		c.result.Lost++
@@ -72,16 +80,13 @@ func (repo *Repository) Check(ctx context.Context, how Check,
 		err = repo.sync(ctx, needed)
 	}
 	if err != nil {
-		return c.result, "", err
+		return c.result, how.From, err
 	}
 	w.Step("checking the packs")
 	names := slices.Sorted(maps.Keys(needed))
-	chosen := how.choose(names)
+	chosen, next := how.choose(names)
 	if err := c.checkPacks(ctx, chosen); err != nil {
-		return c.result, "", err
-	}
-	if len(chosen) > 0 {
-		last = chosen[len(chosen)-1]
+		return c.result, how.From, err
 	}
 	c.result.Snapshots, c.result.Packs = len(all), len(chosen)
 	if damaged := repo.reportPacks(names, c.report); damaged {
@@ -90,7 +95,7 @@ func (repo *Repository) Check(ctx context.Context, how Check,
 	if err == nil {
 		err = c.countIncomplete(ctx, all)
 	}
-	return c.result, last, err
+	return c.result, next, err
 }
 
 // countIncomplete counts the snapshots that are not complete, and reports the latest if it is among
@@ -116,17 +121,21 @@ func (c *checkRun) countIncomplete(ctx context.Context, all []Snapshot) error {
 	return nil
 }
 
-// choose selects the packs that this check reads from the sorted names.
-func (c Check) choose(names []string) []string {
+// choose selects the packs that this check reads from the sorted names. Partial checks go from new
+// packs to old ones. In the other direction, a new pack in each backup would keep them from ever
+// returning to the old ones.
+func (c Check) choose(names []string) (chosen []string, next CheckCursor) {
 	if c.Share == 0 {
-		return names
+		return names, CheckCursor{}
 	}
-	next, found := slices.BinarySearch(names, c.After)
-	if found {
-		next++
+	due := min(c.Share, 1)*float64(len(names)) - c.From.Surplus
+	if due <= 0 {
+		return nil, CheckCursor{LastPack: c.From.LastPack, Surplus: -due}
 	}
-	n := min(len(names), int(math.Ceil(c.Share*float64(len(names)))))
-	return slices.Concat(names[next:], names[:next])[:n]
+	count := math.Ceil(due)
+	at, _ := slices.BinarySearch(names, c.From.LastPack)
+	chosen = slices.Concat(names[at:], names[:at])[len(names)-int(count):]
+	return chosen, CheckCursor{LastPack: chosen[0], Surplus: count - due}
 }
 
 // report passes a problem on, and counts it.

@@ -2,6 +2,7 @@ package repository
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -139,13 +140,48 @@ func TestPartialChecksReadEveryPackInTurn(t *testing.T) {
 	w.pinFile("file", 30)
 	w.save()
 	packs := w.files(packsDir)
-	testkit.Must(t, flip(packs[len(packs)-1]))
-	how := Check{Share: 0.25}
+	testkit.Must(t, flip(packs[0]))
+	how, read := Check{Share: 0.25}, 0
 	for round := 1; round <= 4; round++ {
 		var result CheckResult
-		result, how.After = w.check(how)
-		if found := result.Lost > 0; result.Packs != 3 || found != (round == 4) {
+		result, how.From = w.check(how)
+		read += result.Packs
+		if found := result.Lost > 0; result.Packs > 3 || found != (round == 4) {
 			t.Fatalf("round %d of %d packs: %+v", round, len(packs), result)
+		}
+	}
+	if read != len(packs) {
+		t.Errorf("the rounds have read %d packs, want %d", read, len(packs))
+	}
+}
+
+// Hourly checks read each pack about once a month, also while every backup writes a new one.
+func TestPartialChecksKeepTheirPeriod(t *testing.T) {
+	const hours, months = 720, 3
+	for _, packs := range []int{2, 64, 1000} {
+		for _, changing := range []bool{false, true} {
+			names := make([]string, packs)
+			for i := range names {
+				names[i] = fmt.Sprintf("%05d", i)
+			}
+			how, reads := Check{Share: 1.0 / hours}, make(map[string]int)
+			for hour := range months * hours {
+				if changing {
+					names[packs-1] = fmt.Sprintf("%05d", packs+hour)
+				}
+				var chosen []string
+				chosen, how.From = how.choose(names)
+				for _, name := range chosen {
+					reads[name]++
+				}
+			}
+			for _, name := range names[:packs-1] {
+				if reads[name] != months {
+					t.Errorf("%d packs, changing: %t: pack %s was read %d times in %d months", packs, changing,
+						name, reads[name], months)
+					break
+				}
+			}
 		}
 	}
 }

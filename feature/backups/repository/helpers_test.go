@@ -258,14 +258,14 @@ func (w *world) prune(keep Retention) (done PruneResult, err error) {
 	return done, err
 }
 
-func (w *world) check(how Check) (result CheckResult, last string) {
+func (w *world) check(how Check) (result CheckResult, next CheckCursor) {
 	w.t.Helper()
 	w.with(w.dir, func(repo *Repository) {
 		var err error
-		result, last, err = repo.Check(w.t.Context(), how, w)
+		result, next, err = repo.Check(w.t.Context(), how, w)
 		testkit.Must(w.t, err)
 	})
-	return result, last
+	return result, next
 }
 
 func (w *world) assessed() (all []Snapshot) {
