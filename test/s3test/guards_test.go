@@ -28,7 +28,7 @@ func TestGuards(t *testing.T) {
 		{"later quota", laterQuota},
 		{"new documents", newDocuments}, {"forms and versions", formsAndVersions},
 		{"private uploads", privateUploads}, {"stored documents", storedDocuments},
-		{"condition keys", conditionKeys}, {"console", consoleObeys},
+		{"condition keys", conditionKeys}, {"proxies", ownProxies}, {"console", consoleObeys},
 	} {
 		t.Run(story.name, func(t *testing.T) { story.tell(t, c, owner) })
 	}
