@@ -151,6 +151,10 @@ func (m *manual) runBook(p *docs.Page) {
 	h.fails(p.Take("backup stop"), "no job is running")
 
 	h.sh("mkdir site\necho hello >site/index.html\nsudo underlay publish site")
+	h.sh("sudo underlay mirror --name archive " + m.cid)
+	for _, command := range []string{"mirrors set", "mirrors rm"} {
+		h.sh(strings.NewReplacer("NAME", "archive", "SOURCE", m.cid).Replace(p.Take(command)))
+	}
 	fill := strings.NewReplacer("check NAME", "check site", "--cancel NAME", "--cancel host-3",
 		"rpc log/tail", "export -f rpc; timeout 3 bash -c 'rpc log/tail' || [ $? = 124 ]")
 	for _, item := range p.Rest() {
