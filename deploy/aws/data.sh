@@ -74,3 +74,14 @@ check_volumes() {
 		n=$((n + 1))
 	done
 }
+
+# print_unused_disks warns about the earlier disks that the new stack will not use.
+print_unused_disks() {
+	local unused
+	if [[ $(given Volumes) == *vol-* ]]; then
+		unused=$(grep -vwE "$(given Volumes | tr , '|')" <<<"$volumes") || return 0
+		printf '%s\n' "Volumes omits these, which may have the only copies of some content:" "$unused"
+	elif [ -n "$volumes$snapshots" ]; then
+		echo "The cluster starts empty. Its earlier volumes or disk snapshots stay, and cost money."
+	fi
+}

@@ -51,7 +51,8 @@ exit "$code"`
 }
 
 // laptop is a copy of the folder deploy on a computer that has only programs of macOS. The compiler
-// and the packer are fakes, and each build differs. The user's settings of AWS do not suit a script.
+// and the packer are fakes, and each build differs. The user's settings of AWS do not suit a
+// script.
 type laptop struct {
 	*fakes
 	*account

@@ -199,6 +199,7 @@ func earlierData() map[string][]attempt {
 			{args: given + " Zones=us-east-1b,us-east-1c,us-east-1f", says: "no volume of slot c"},
 			{args: given + ",vol-1", says: "raise Peers"},
 			{args: "Volumes=new,new,new", reply: no, says: "starts empty" + declined},
+			{args: "Volumes=$(<~/a),$(<~/b),new", reply: no, says: "some content:\nc vol-" + declined},
 			{args: given, succeeds: true, changes: afterSecret},
 			{args: given, succeeds: true}},
 		"only disk snapshots": {
