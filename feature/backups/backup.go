@@ -69,14 +69,18 @@ func (r *run) backUp(ctx context.Context, repo *repository.Repository) error {
 	return r.checkPurged(made)
 }
 
-// checkPurged fails if a requested purge has left removed content in a snapshot's packs. An
-// automatic purge only warns, because the next backup repeats it.
+// checkPurged fails if a requested purge has left removed content in a snapshot's packs, or behind
+// a lock. An automatic purge only warns, because the next backup repeats it.
 func (r *run) checkPurged(made repository.Snapshot) error {
 	const why = "other blocks in them are readable neither there nor on a member; start the peers " +
 		"that are down, or run \"underlay backup check\""
 	if r.job.Purge && !made.Purged {
 		return fmt.Errorf("snapshot %s is saved, but it keeps packs with removed content: %s, and "+
 			"repeat the purge", made.ID, why)
+	}
+	if locked := r.job.Pruned.Locked; r.job.Purge && locked > 0 {
+		return fmt.Errorf("snapshot %s is saved without removed content, but the purge has skipped %s; "+
+			"backups remove such files once their locks end", made.ID, human.Plural(locked, "locked file"))
 	}
 	if made.MayKeepPlaintext() {
 		r.warn("the snapshot keeps packs that may have content from before a bucket became private: %s",
@@ -228,15 +232,10 @@ func (r *run) prune(ctx context.Context, repo *repository.Repository, expected s
 	keep.Expected = expected
 	pruned, err := repo.Prune(ctx, keep, r.job.DryRun, r)
 	r.edit(func(j *job) { j.Pruned = &pruned })
-	if err != nil || pruned.Locked == 0 {
-		return err
+	if pruned.Locked > 0 {
+		r.o.Logger.Info("the prune has skipped locked files", "files", pruned.Locked)
 	}
-	if r.job.Purge {
-		return fmt.Errorf("the purge has skipped %s, so removed content may remain; repeat it when the "+
-			"destination's lock has ended", human.Plural(pruned.Locked, "locked file"))
-	}
-	r.o.Logger.Info("the prune has skipped locked files", "files", pruned.Locked)
-	return nil
+	return err
 }
 
 // checkAll reads a whole destination. It marks damaged files in the destination only if that is the
