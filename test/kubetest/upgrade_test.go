@@ -12,14 +12,18 @@ func TestUpgrade(t *testing.T) {
 			"jq -c '.items[] | [.metadata.uid, .data, .spec.volumeName]'; " +
 			"kubectl get services -o json | jq -c '.items[].spec | [.clusterIP, .ports]'; " +
 			"kubectl exec underlay-0 -- cat /var/lib/underlay/cluster/secret"
+		userOnOpenShift = "helm template underlay deploy/kubernetes --dry-run=server --is-upgrade " +
+			"--api-versions security.openshift.io/v1 | awk '/runAsUser/ {n = $2} END {print n + 0}'"
 	)
 	r := newRelease(t, 3)
+	r.prints(userOnOpenShift, "0")
 	r.run("helm install underlay $IMAGES/previous-chart --set image.repository=previous " +
 		"--set ingress.enabled=true,ingress.hosts={gateway.test}")
 	r.connect()
 	before, version := r.run(kept), r.run(underlay+"version")
 	forged := r.limitBucket()
 	r.prints(forged, "200")
+	r.prints(userOnOpenShift, "999")
 
 	r.unnoticed("upgrade the chart", func() { r.run(upgrade + "--set service.uniqueSelectors=true") })
 	r.prints(underlay+"version", version)

@@ -1,7 +1,14 @@
 {{/* The pods' security context. OpenShift assigns the user and the groups, and refuses others. */}}
 {{- define "underlay.podSecurityContext" -}}
 {{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") -}}
-{{- if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") -}}
+{{- $fixedUser := true -}}
+{{- if .Capabilities.APIVersions.Has "security.openshift.io/v1" -}}
+  {{- /* Pods that were admitted with the fixed user keep it, because it owns their files. */ -}}
+  {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "underlay.name" .) -}}
+  {{- $user := dig "spec" "template" "spec" "securityContext" "runAsUser" 0 $set -}}
+  {{- $fixedUser = and (eq (int $user) 999) (dig "status" "replicas" 0 $set) -}}
+{{- end -}}
+{{- if $fixedUser -}}
   {{- $context = merge $context (dict "runAsUser" 999 "runAsGroup" 999 "fsGroup" 999) -}}
 {{- end -}}
 {{- range $key, $value := .Values.podSecurityContext -}}
