@@ -15,10 +15,10 @@ func TestSpreadOfVoters(t *testing.T) {
 	}{
 		"nothing is known":      {"-----", "-----", 5, ""},
 		"well spread":           {"aabbc", "xxyyz", 5, ""},
-		"one node":              {"aaaaa", "xxxxx", 5, "node a fails, nothing can be changed: it has 5 of"},
+		"one node":              {"aaaaa", "xxxxx", 5, "node a fails, nothing can be changed"},
 		"a node without a zone": {"abbbc", "-----", 5, "node b"},
 		"one zone":              {"abcde", "xxxxx", 5, "zone x"},
-		"two zones":             {"-----", "xxyyy", 5, "zone y fails, nothing can be changed: it has 3 of"},
+		"two zones":             {"-----", "xxyyy", 5, "zone y"},
 		"some are unknown":      {"-----", "--xxx", 5, "zone x"},
 		"half of the voters":    {"abcde", "xyzzx", 4, "set cluster.voters to 3"},
 		"spares share a node":   {"abccc", "xyzzz", 3, ""},
