@@ -207,5 +207,8 @@ fastcgi_temp_path DIR/fastcgi;
 uwsgi_temp_path DIR/uwsgi;
 scgi_temp_path DIR/scgi;
 `, "DIR", dir) + http + "}\n"
+	if os.Geteuid() == 0 { // the default user of the workers cannot enter the test's directories
+		text = "user root;\n" + text
+	}
 	return os.WriteFile(filepath.Join(dir, "nginx.conf"), []byte(text), 0o600)
 }

@@ -60,13 +60,6 @@ func (d *CDN) Serve(peers []*Peer) {
 	}})
 	d.t.Cleanup(origin.Close)
 	dir, listen := d.t.TempDir(), freeAddress(d.t)
-	// nginx runs as another user.
-	for _, directory := range []string{dir, d.cache, filepath.Dir(d.cache),
-		filepath.Dir(filepath.Dir(d.cache))} {
-		if err := os.Chmod(directory, 0o777); err != nil {
-			d.t.Fatal(err)
-		}
-	}
 	startNginx(d.t, dir, listen, `proxy_cache_path `+d.cache+` levels=1 keys_zone=content:1m;
 server {
 	listen `+listen+`;

@@ -40,11 +40,6 @@ type edge struct {
 // serve starts the cache in front of a gateway. Like Cloudflare, it hides the tags, and rewrites
 // HTML unless the rules are the documented ones.
 func (e *edge) serve(gateway string) {
-	for _, dir := range []string{e.dir, filepath.Dir(e.dir)} { // nginx runs as another user
-		if err := os.Chmod(dir, 0o777); err != nil {
-			e.t.Fatal(err)
-		}
-	}
 	config := `proxy_cache_path ` + e.dir + `/cache keys_zone=edge:1m use_temp_path=off;
 		map $http_accept $other_format { ~*application/(vnd\.ip|x-tar) 1; }
 		proxy_cache edge; proxy_cache_key $server_port$request_uri; proxy_hide_header Cache-Tag;`

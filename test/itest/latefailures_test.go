@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -112,13 +111,7 @@ func waysTo(t *testing.T, p, other *Peer) []clientRoute {
 		{"plain nginx", nginx(plain, p.API), nginx(plain, p.Gateway), "", false},
 		{"plain nginx and forwarded", nginx(plain, other.API), other.Gateway, p.ID, false},
 	}
-	dir := t.TempDir()
-	for _, dir := range []string{dir, filepath.Dir(dir)} { // nginx buffers as another user
-		if err := os.Chmod(dir, 0o777); err != nil {
-			t.Fatal(err)
-		}
-	}
-	startNginx(t, dir, listen, config)
+	startNginx(t, t.TempDir(), listen, config)
 	return ways
 }
 
