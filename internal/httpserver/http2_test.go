@@ -118,7 +118,7 @@ func TestDrainOfHTTP2LosesNothing(t *testing.T) {
 		for range cap(failed) {
 			go func() {
 				for {
-					if _, err := fetch(client, "http://"+s.addr); err != nil {
+					if _, err := fetch(client, "http://"+s.addr); err != nil && !isUnsent(err) {
 						failed <- err
 						return
 					}
@@ -141,6 +141,12 @@ func TestDrainOfHTTP2LosesNothing(t *testing.T) {
 			}
 		}
 	}
+}
+
+// isUnsent reports whether Go's client has found a new connection closed, before sending anything.
+// It does not retry then, and does not export this error.
+func isUnsent(err error) bool {
+	return strings.Contains(err.Error(), "client conn could not be established")
 }
 
 // An idle HTTP/2 connection does not delay a stop. One that is busy for too long is cut.
