@@ -118,7 +118,7 @@ func TestDrainOfHTTP2LosesNothing(t *testing.T) {
 		for range cap(failed) {
 			go func() {
 				for {
-					if _, err := fetch(client, "http://"+s.addr); err != nil && !isUnsent(err) {
+					if _, err := fetch(client, "http://"+s.addr); err != nil {
 						failed <- err
 						return
 					}
@@ -136,7 +136,7 @@ func TestDrainOfHTTP2LosesNothing(t *testing.T) {
 		}
 		stopped.Store(true)
 		for range cap(failed) {
-			if err := <-failed; !errors.Is(err, syscall.ECONNREFUSED) {
+			if err := <-failed; !errors.Is(err, syscall.ECONNREFUSED) && !isUnsent(err) {
 				t.Errorf("a request is lost: %v", err)
 			}
 		}
