@@ -12,18 +12,17 @@ func TestUpgrade(t *testing.T) {
 			"jq -c '.items[] | [.metadata.uid, .data, .spec.volumeName]'; " +
 			"kubectl get services -o json | jq -c '.items[].spec | [.clusterIP, .ports]'; " +
 			"kubectl exec underlay-0 -- cat /var/lib/underlay/cluster/secret"
-		userOnOpenShift = "helm template underlay deploy/kubernetes --dry-run=server --is-upgrade " +
-			"--api-versions security.openshift.io/v1 | awk '/runAsUser/ {n = $2} END {print n + 0}'"
+		user = " | awk '/runAsUser/ {n = $2} END {print n + 0}'"
 	)
 	r := newRelease(t, 3)
-	r.prints(userOnOpenShift, "0")
+	r.poseAsOpenShift(t)
+	r.prints("helm template underlay deploy/kubernetes --dry-run=server"+user, "0")
 	r.run("helm install underlay $IMAGES/previous-chart --set image.repository=previous " +
 		"--set ingress.enabled=true,ingress.hosts={gateway.test}")
 	r.connect()
 	before, version := r.run(kept), r.run(underlay+"version")
 	forged := r.limitBucket()
 	r.prints(forged, "200")
-	r.prints(userOnOpenShift, "999")
 
 	r.unnoticed("upgrade the chart", func() { r.run(upgrade + "--set service.uniqueSelectors=true") })
 	r.prints(underlay+"version", version)
@@ -31,12 +30,26 @@ func TestUpgrade(t *testing.T) {
 		r.run(upgrade + "--set image.repository=underlay,spread=zones")
 	})
 	r.prints(kept, before)
+	r.prints("helm get manifest underlay"+user, "999")
 	r.prints(forged, "403")
 	r.prints(r.overview(spreadAlerts), "0")
 
 	// The required spread leaves no node for a fourth pod.
 	r.run(change + "--set peers=4")
 	r.await("kubectl events --for pod/underlay-3", "didn't match pod anti-affinity rules")
+}
+
+// poseAsOpenShift adds the API group by which the chart recognizes OpenShift.
+func (r *release) poseAsOpenShift(t *testing.T) {
+	const name = "markers.security.openshift.io"
+	r.run(`echo '{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+		"metadata": {"name": "` + name + `"},
+		"spec": {"group": "security.openshift.io", "scope": "Cluster",
+			"names": {"kind": "Marker", "plural": "markers"},
+			"versions": [{"name": "v1", "served": true, "storage": true,
+				"schema": {"openAPIV3Schema": {"type": "object"}}}]}}' | kubectl create -f -`)
+	t.Cleanup(func() { r.run("kubectl delete crd " + name) })
+	r.await("kubectl api-versions", "security.openshift.io/v1")
 }
 
 // limitBucket creates a bucket that only one address may list. It returns a script that claims this
