@@ -18,7 +18,7 @@ import (
 // manager returns the socket of a service manager.
 func manager(t *testing.T) *net.UnixConn {
 	t.Helper()
-	// The path of a socket has about 100 bytes at most, and that of t.TempDir may be longer.
+	// t.TempDir may exceed the limit for the path of a socket, about 100 bytes.
 	t.Chdir(t.TempDir())
 	const path = "notify"
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})

@@ -18,7 +18,7 @@ func RealTempDir(t testing.TB) string {
 	return dir
 }
 
-// NeedLinux skips the test on other systems. reason names what they do not have.
+// NeedLinux skips the test on other systems. reason names the missing feature.
 func NeedLinux(t testing.TB, reason string) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
