@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -69,7 +68,7 @@ func runInNamespaces(t testing.TB) {
 	name := "^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
 	again := exec.Command("unshare", "--net", "--mount", os.Args[0], "-test.v")
 	again.Env = append(os.Environ(), inNamespace+"=1")
-	again.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	again.SysProcAttr = childAttributes()
 	if _, measures := t.(*testing.B); measures {
 		itest.ClusterService(t)
 		itest.ClusterFollow(t)
