@@ -1420,15 +1420,13 @@ components:
       name: dry-run
       in: query
       description: >-
-        Change nothing, and return the plan. A peer before release 0.4 ignores this and restores, so
-        prefer /restore/plan.
+        Change nothing, and return the plan. Prefer /restore/plan.
       schema: { type: boolean, default: false }
     RestoreName:
       name: name
       in: query
       description: >-
-        Restore only the published name with this label. A peer before release 0.4 ignores name, bucket
-        and pin, and restores everything, so prefer /restore/part.
+        Restore only the published name with this label. Prefer /restore/part.
       schema: { type: string }
     RestoreBucket:
       name: bucket
@@ -1656,7 +1654,7 @@ components:
         lost: { type: integer, description: Roots and snapshots that cannot be restored. }
         incomplete: { type: integer, description: Snapshots that are not complete. }
         latest_incomplete: { type: boolean }
-        unauthenticated: { type: integer, description: Snapshots of release 0.4 or of another secret. }
+        unauthenticated: { type: integer, description: Snapshots without authentication or of another secret. }
     BackupProblem:
       type: object
       required: [reason]
@@ -1955,7 +1953,7 @@ components:
         seconds_left: { type: integer }
         outdated:
           type: array
-          description: Always absent. Release 0.4 names its members of earlier releases here.
+          description: Always absent.
           items: { type: string }
         unplaced: { type: integer, description: Pins below their minimum that no other member can take. }
         crowded: { type: integer, description: "Pins with several holders in one zone, because other zones have no room." }
