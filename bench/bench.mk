@@ -27,7 +27,7 @@ bench-grow bench-drain bench-size bench-join bench-previous bench-internet \
 bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
 	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./bench
 
-bench-s3: build ## compare S3 with three MinIO servers and the previous release, and private buckets with those on IPFS (BENCH_ROUNDS=5)
+bench-s3: build ## compare S3 with MinIO, Garage and the previous release, and private buckets with those on IPFS (BENCH_ROUNDS=5)
 	BUILT_PROGRAMS=underlay go test -exec 'unshare --net --map-root-user' -run '^$$' -bench S3 -benchtime 1x -timeout 1h ./test/s3test
 
 bench-backup: build ## compare backups with restic's, and measure them with a million objects (BENCH_ROUNDS=3 BENCH_OBJECTS=1000000)

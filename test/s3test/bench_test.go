@@ -20,29 +20,29 @@ import (
 type benchBucket struct {
 	*server
 	title, bucket string
-	against       *benchBucket   // its figures are compared with those of this one; may be nil
 	sent          map[string]int // the requests so far, by the name of the load
 }
 
-// BenchmarkS3 compares three peers of this and of the previous release with three MinIO servers,
-// and private buckets with buckets on IPFS. The buckets take turns for BENCH_ROUNDS rounds. Run it
-// with -benchtime 1x, in an empty network namespace.
+// BenchmarkS3 compares a bucket on IPFS with three servers of MinIO, of Garage and of the previous
+// release, and with a private bucket. The buckets take turns for BENCH_ROUNDS rounds. Run it with
+// -benchtime 1x, in an empty network namespace.
 func BenchmarkS3(b *testing.B) {
 	rounds := max(1, testkit.EnvInt(b, "BENCH_ROUNDS", 5))
 	prepareNamespace(b)
-	minio := &benchBucket{server: startMinIO(b), title: "MinIO", bucket: "bench",
-		sent: make(map[string]int)}
-	itest.Eventually(b, time.Minute, func() error {
-		return minio.do(0, benchRequest{method: http.MethodPut, path: "/bench"}, nil)
-	})
 	c := newBenchCluster(b, itest.Start(b))
-	previous := newBenchCluster(b, itest.StartRelease(b, releases.Previous)).bucket(b,
-		"release "+releases.Previous, minio)
-	onIPFS, two := c.bucket(b, "on IPFS", minio), c.bucket(b, "two copies", minio)
+	previous := newBenchCluster(b, itest.StartRelease(b, releases.Previous))
+	all := []*benchBucket{
+		c.server.newBucket(b, "on IPFS"),
+		c.privateBucket(b),
+		previous.server.newBucket(b, "release "+releases.Previous),
+		startMinIO(b).newBucket(b, "MinIO"),
+		startGarage(b, false).newBucket(b, "Garage"),
+		startGarage(b, true).newBucket(b, "Garage with syncs"),
+	}
+	two := c.server.newBucket(b, "two copies")
 	c.underlay(b, "copies", "2", "--bucket", two.bucket)
-	all := []*benchBucket{minio, previous, onIPFS, c.privateBucket(b, onIPFS)}
-	table := "| work | bucket | rate | CPU ms | against | ratio | spread |\n" +
-		"|---|---|---|---|---|---|---|\n"
+	table := "| work | bucket | rate | CPU ms | on IPFS / this | spread |\n" +
+		"|---|---|---|---|---|---|\n"
 	for _, l := range benchLoads() {
 		b.Run(l.name, func(b *testing.B) {
 			buckets := all
@@ -55,7 +55,17 @@ func BenchmarkS3(b *testing.B) {
 	fmt.Printf("\n%d rounds. CPU time is for a request, or for a MiB.\n\n%s\n", rounds, table)
 }
 
-// compare runs the rounds of a load, and returns a row of the table for each bucket.
+// newBucket makes a bucket as soon as the server is ready.
+func (s *server) newBucket(b *testing.B, title string) *benchBucket {
+	name := "bench-" + strings.ToLower(strings.ReplaceAll(title, " ", "-"))
+	itest.Eventually(b, time.Minute, func() error {
+		return s.do(0, benchRequest{method: http.MethodPut, path: "/" + name}, nil)
+	})
+	return &benchBucket{server: s, title: title, bucket: name, sent: make(map[string]int)}
+}
+
+// compare runs the rounds of a load. It returns a row for each bucket, which compares it with the
+// first.
 func (l load) compare(b *testing.B, buckets []*benchBucket, rounds int) (rows string) {
 	for _, on := range buckets {
 		if l.needs != nil && on.sent[l.needs.name] == 0 {
@@ -75,17 +85,13 @@ func (l load) compare(b *testing.B, buckets []*benchBucket, rounds int) (rows st
 		unit = "MiB/s"
 	}
 	for _, on := range buckets {
-		comparison := "| |"
-		if on.against != nil {
-			ratios := make([]float64, rounds)
-			for i := range ratios {
-				ratios[i] = rates[on][i] / rates[on.against][i]
-			}
-			comparison = fmt.Sprintf("%s | %.2f | %.2f..%.2f", on.against.title, median(ratios),
-				slices.Min(ratios), slices.Max(ratios))
+		ratios := make([]float64, rounds)
+		for i := range ratios {
+			ratios[i] = rates[buckets[0]][i] / rates[on][i]
 		}
-		rows += fmt.Sprintf("| %s | %s | %.0f %s | %.3f | %s |\n", l.title, on.title,
-			median(rates[on]), unit, median(cpu[on]), comparison)
+		rows += fmt.Sprintf("| %s | %s | %.0f %s | %.3f | %.2f | %.2f..%.2f |\n", l.title, on.title,
+			median(rates[on]), unit, median(cpu[on]),
+			median(ratios), slices.Min(ratios), slices.Max(ratios))
 	}
 	return rows
 }
@@ -112,14 +118,8 @@ func newBenchCluster(b *testing.B, peers *itest.Cluster) benchCluster {
 	return c
 }
 
-func (c benchCluster) bucket(b *testing.B, title string, against *benchBucket) *benchBucket {
-	name := c.user.makeBucket(b, strings.ToLower(strings.ReplaceAll(title, " ", "-")))
-	return &benchBucket{server: c.server, title: title, bucket: *name, against: against,
-		sent: make(map[string]int)}
-}
-
-func (c benchCluster) privateBucket(b *testing.B, against *benchBucket) *benchBucket {
-	empty := c.bucket(b, "private", against)
+func (c benchCluster) privateBucket(b *testing.B) *benchBucket {
+	empty := c.server.newBucket(b, "private")
 	_, err := c.user.PutBucketEncryption(b.Context(), &s3.PutBucketEncryptionInput{
 		Bucket: &empty.bucket,
 		ServerSideEncryptionConfiguration: &types.ServerSideEncryptionConfiguration{
@@ -134,7 +134,7 @@ func (c benchCluster) privateBucket(b *testing.B, against *benchBucket) *benchBu
 // object, for two sizes and both kinds of bucket.
 func BenchmarkS3Memory(b *testing.B) {
 	c, noise := newBenchCluster(b, itest.Start(b)), testkit.RandomBytes(noiseBytes)
-	buckets := []*benchBucket{c.bucket(b, "on IPFS", nil), c.privateBucket(b, nil)}
+	buckets := []*benchBucket{c.server.newBucket(b, "on IPFS"), c.privateBucket(b)}
 	table := "| object | bucket | peak of PUT, MiB | peak of GET, MiB |\n|---|---|---|---|\n"
 	for _, mib := range []int64{largeBytes >> 20, 10 * largeBytes >> 20} {
 		for _, on := range buckets {

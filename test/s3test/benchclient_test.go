@@ -6,12 +6,15 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"os/exec"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // server is a cluster under load. Its client is cheap, because it shares the processors.
@@ -28,6 +31,15 @@ func newServer(b *testing.B, id, secret string) *server {
 	b.Cleanup(transport.CloseIdleConnections)
 	return &server{key: aws.Credentials{AccessKeyID: id, SecretAccessKey: secret},
 		signer: v4.NewSigner(), client: &http.Client{Transport: transport}}
+}
+
+// start runs a process of the server until the benchmark ends.
+func (s *server) start(b *testing.B, env []string, program string, args ...string) {
+	cmd := exec.CommandContext(b.Context(), program, args...)
+	cmd.Env = env
+	testkit.Must(b, cmd.Start())
+	b.Cleanup(func() { _ = cmd.Wait() }) // it was killed
+	s.pids = append(s.pids, cmd.Process.Pid)
 }
 
 // busy returns the processor time that the server has used.

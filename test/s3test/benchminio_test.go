@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/test/itest"
-	"github.com/underlay/underlay/test/testkit"
 )
 
 // minioHost is the address of the MinIO servers, which refuse to form a cluster on 127.0.0.1.
@@ -40,15 +39,12 @@ func startMinIO(b *testing.B) *server {
 		drives = append(drives, "http://"+address+filepath.Join(dir, fmt.Sprint("drive", i)))
 		s.urls = append(s.urls, "http://"+address)
 	}
+	env := []string{"HOME=" + dir, "MINIO_ROOT_USER=" + rootKey,
+		"MINIO_ROOT_PASSWORD=" + rootSecret, "MINIO_UPDATE=off", "MINIO_BROWSER=off",
+		"MINIO_ROOTDRIVE_THRESHOLD_SIZE=1KiB"} // allows drives on the root file system
 	for _, address := range addresses {
 		args := append([]string{"server", "--quiet", "--address", address}, drives...)
-		cmd := exec.CommandContext(b.Context(), "minio", args...)
-		cmd.Env = []string{"HOME=" + dir, "MINIO_ROOT_USER=" + rootKey,
-			"MINIO_ROOT_PASSWORD=" + rootSecret, "MINIO_UPDATE=off", "MINIO_BROWSER=off",
-			"MINIO_ROOTDRIVE_THRESHOLD_SIZE=1KiB"} // allows drives on the root file system
-		testkit.Must(b, cmd.Start())
-		b.Cleanup(func() { _ = cmd.Wait() }) // it was killed
-		s.pids = append(s.pids, cmd.Process.Pid)
+		s.start(b, env, "minio", args...)
 	}
 	for _, url := range s.urls {
 		itest.Eventually(b, time.Minute, func() error { return seesAllDrives(s.client, url) })
