@@ -1,6 +1,6 @@
 // Package repository is the format of a destination for backups, and the work on it. A snapshot is
 // a consistent copy of the replicated state, and the blocks below its roots. Snapshots share packs
-// of blocks. docs/reference/formats.md describes the files.
+// of blocks. feature/backups/DESIGN.md describes the files.
 //
 // Promise: a file is written once, after all files that it refers to. A snapshot is therefore
 // visible only when it is whole, and any work may be killed and repeated. A block is returned only
