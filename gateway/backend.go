@@ -24,22 +24,16 @@ import (
 // Gateway.NoFetch, blocks, path resolution and names use only the node's own stores. With
 // Options.HeldOnly, blocks come only from the cluster, names from everywhere. The node's own path
 // resolvers cannot be used here, because they see denied blocks.
-func (g *Gateway) sources(o Options, cfg *config.Config) (c content.Options, err error) {
+func (g *Gateway) sources(o Options, cfg *config.Config,
+	names namesys.NameSystem) (c content.Options, err error) {
 	n := o.Node
 	store := n.Blocks.Blockstore()
 	inCluster := blockservice.New(store, o.MemberExchange) // these blocks count as cached
 	all := n.Blocks
 	records := routing.ValueStore(n.Routing)
-	names := n.Namesys
 	if cfg.Gateway.NoFetch {
 		inCluster = blockservice.New(store, offline.Exchange(store))
-		records = offlineroute.NewOfflineRouter(kuborouting.DHTValueDatastore(n.Repo.Datastore()),
-			n.RecordValidator)
-		names, err = localNames(n, cfg, records)
-		if err != nil {
-			return c, err
-		}
-		names = o.WrapNames(names)
+		records = localRecords(n)
 	}
 	if cfg.Gateway.NoFetch || o.HeldOnly {
 		all = inCluster
@@ -66,8 +60,17 @@ func (g *Gateway) sources(o Options, cfg *config.Config) (c content.Options, err
 	return c, nil
 }
 
-func localNames(n *core.IpfsNode, cfg *config.Config,
-	records routing.ValueStore) (namesys.NameSystem, error) {
+func localRecords(n *core.IpfsNode) routing.ValueStore {
+	return offlineroute.NewOfflineRouter(kuborouting.DHTValueDatastore(n.Repo.Datastore()),
+		n.RecordValidator)
+}
+
+// nameSystem returns the node's name system, or an offline one with Gateway.NoFetch.
+func nameSystem(o Options, cfg *config.Config) (namesys.NameSystem, error) {
+	n := o.Node
+	if !cfg.Gateway.NoFetch {
+		return n.Namesys, nil
+	}
 	size := cfg.Ipns.ResolveCacheSize
 	if size < 0 {
 		return nil, fmt.Errorf("setting Ipns.ResolveCacheSize is %d: it must not be negative", size)
@@ -75,7 +78,7 @@ func localNames(n *core.IpfsNode, cfg *config.Config,
 	if size == 0 {
 		size = kubonode.DefaultIpnsCacheSize
 	}
-	names, err := namesys.NewNameSystem(records,
+	names, err := namesys.NewNameSystem(localRecords(n),
 		namesys.WithDatastore(n.Repo.Datastore()),
 		namesys.WithDNSResolver(n.DNSResolver),
 		namesys.WithCache(size),
@@ -83,5 +86,5 @@ func localNames(n *core.IpfsNode, cfg *config.Config,
 	if err != nil {
 		return nil, fmt.Errorf("make offline name system: %w", err)
 	}
-	return names, nil
+	return o.WrapNames(names), nil
 }

@@ -3,7 +3,6 @@ package gateway
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -52,6 +51,7 @@ type Options struct {
 	// Names are in lower case and without ports. See gatewayconf.OtherHosts for wildcards.
 	Hosts map[string]Host
 	// PublicHost is the host name in the links to this gateway, in lower case; may be empty.
+	// Replace must not change it.
 	PublicHost string
 	// RootRedirect is the target of the path /; empty: the node's Gateway.RootRedirect.
 	RootRedirect string
@@ -110,13 +110,14 @@ type Gateway struct {
 	*httpserver.Server
 	serverOptions httpserver.Options
 	active        atomic.Pointer[setup]
+	publicLink    atomic.Pointer[dnsLink] // see publicSite
 	ready         readiness
 	refusals      *prometheus.CounterVec
 	stopping      context.Context // ends shortly before the shutdown deadline
 	stop          context.CancelFunc
 	stopDelay     time.Duration // from the start of a shutdown to the call of stop
 
-	background *limits.Background // compresses files, and runs prefetches
+	background *limits.Background // compresses files, runs prefetches, and refreshes publicLink
 	prefetcher *limits.Prefetcher
 }
 
@@ -126,6 +127,7 @@ type setup struct {
 	handler  http.Handler
 	cache    *hot.Cache // nil before Open
 	provider provider
+	public   *publicSite // nil before Open
 }
 
 // New returns a gateway on the listener l, which it owns from then on. It serves nothing before
@@ -163,11 +165,14 @@ func New(l net.Listener, o Options) *Gateway {
 // Open makes the gateway serve the content of the options' node. It may be called once, even while
 // Serve is running. Call Close before closing the node.
 func (g *Gateway) Open(o Options) error {
-	use, err := g.Replace(o)
+	first, err := g.newSetup(o)
 	if err != nil {
-		return err
+		return fmt.Errorf("open gateway on %s: %w", g.Addr(), err)
 	}
-	use()
+	if o.PublicHost != "" {
+		g.watchPublicSite(first.public)
+	}
+	g.active.Store(first)
 	if err := o.Metrics.Register(collector{g}); err != nil {
 		return fmt.Errorf("register the gateway's metrics: %w", err)
 	}
@@ -180,9 +185,6 @@ func (g *Gateway) Open(o Options) error {
 // values given to New: the number of connections, the header size, and the timeout for unpaced
 // responses.
 func (g *Gateway) Replace(o Options) (use func(), err error) {
-	if o.Node == nil {
-		return nil, errors.New("open gateway: no node given")
-	}
 	next, err := g.newSetup(o)
 	if err != nil {
 		return nil, fmt.Errorf("prepare gateway on %s: %w", g.Addr(), err)

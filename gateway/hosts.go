@@ -129,17 +129,6 @@ func isAddress(host string) bool {
 	return err == nil
 }
 
-// hasNoDNSLink reports whether a host needs no DNS lookup, because it is a machine's short name
-// such as localhost, the host in the gateway's links, or reserved for published names. For the last
-// two, an entry in the settings has precedence.
-func (l locator) hasNoDNSLink(host string) bool {
-	if !strings.Contains(host, ".") {
-		return true
-	}
-	_, named := l.hosts.ruleFor(host)
-	return !named && (host == l.public && l.hosts.servesOthers || l.isSite(host))
-}
-
 // origin describes the host of a request that boxo has translated, and reports whether it serves
 // content.
 func (h hostRules) origin(ctx context.Context) (o content.Origin, served bool) {

@@ -48,21 +48,21 @@ type locator struct {
 	others    http.Handler                 // for requests that are not for content
 	websites  *lru.Cache[string, struct{}] // the hosts that had a DNSLink at their last lookup
 	cache     *hostCache
-	public    string // see Options.PublicHost
+	public    *publicSite
 }
 
 // maxCachedWebsites is the number of hosts with a DNSLink that a gateway caches.
 const maxCachedWebsites = 10_000
 
 func newLocator(o Options, backend boxo.IPFSBackend, hosts hostRules, p provider,
-	others http.Handler) locator {
+	public *publicSite, others http.Handler) locator {
 	websites, _ := lru.New[string, struct{}](maxCachedWebsites) // fails only if the size is 0
 	isSite := func(host string) bool {
 		_, listed := o.Hosts[host]
 		return !listed && o.Sites.Reserves(host)
 	}
 	return locator{backend, hosts, p, o.Sites.At, isSite, others, websites, newHostCache(o.Sites),
-		o.PublicHost}
+		public}
 }
 
 type originKey struct{}
@@ -107,12 +107,7 @@ func (l locator) isOwnHost(r *http.Request) bool {
 // locate passes on requests for content, with the content path in their URL and with an origin. It
 // finds published names itself, and leaves subdomains and DNSLinks to boxo.
 func (l locator) locate(next http.Handler) http.Handler {
-	conf := boxo.Config{PublicGateways: l.hosts.named, NoDNSLink: l.hosts.noDNSLink,
-		DisableHTMLErrors: true}
-	byBoxo := boxo.NewHostnameHandler(conf, l,
-		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			w.(*translationWriter).passed = r.Context()
-		}))
+	byBoxo := l.translator()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		revision, _ := l.cache.revision()
 		requested := r.URL.Path
@@ -160,6 +155,25 @@ func (l locator) locate(next http.Handler) http.Handler {
 			l.cache.add(r, requested, hostEntry{address, origin, revision})
 			next.ServeHTTP(w, r.WithContext(context.WithValue(ctx, originKey{}, origin)))
 		}
+	})
+}
+
+// translator returns boxo's translation of host names. It responds to a translationWriter.
+func (l locator) translator() http.Handler {
+	passed := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.(*translationWriter).passed = r.Context()
+	})
+	conf := boxo.Config{PublicGateways: l.hosts.named, NoDNSLink: l.hosts.noDNSLink,
+		DisableHTMLErrors: true}
+	usual := boxo.NewHostnameHandler(conf, l, passed)
+	conf.NoDNSLink = true
+	withoutWebsite := boxo.NewHostnameHandler(conf, l, passed)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isGatewayPath(r.URL.Path) && l.public.isAt(r.Host) {
+			withoutWebsite(w, r)
+			return
+		}
+		usual(w, r)
 	})
 }
 
@@ -241,7 +255,11 @@ func (l locator) GetDNSLinkRecord(ctx context.Context, host string) (path.Path, 
 	if err != nil {
 		return nil, err // locate has refused the request, unless the host is reserved
 	}
-	if published && l.isReserved(host) || !published && l.hasNoDNSLink(host) {
+	isPublic := !published && l.public.isAt(host)
+	switch {
+	case isPublic && l.public.exists():
+		return path.NewPath("/ipns/" + host)
+	case isPublic, published && l.isReserved(host), !strings.Contains(host, "."):
 		return nil, namesys.ErrMissingDNSLinkRecord
 	}
 	p, err := l.IPFSBackend.GetDNSLinkRecord(ctx, host)

@@ -61,6 +61,7 @@ func (l locator) privateLinks(handlers map[string]http.Handler, work step) step 
 }
 
 // isGatewayHost reports whether a request's host serves the files of all accounts, and no website.
+// Links lead to the public host, so its DNSLink does not count.
 func (l locator) isGatewayHost(r *http.Request) bool {
 	if rule, named := l.hosts.ruleFor(r.Host); named {
 		return rule.DeserializedResponses && l.isOwnHost(r)
@@ -75,7 +76,7 @@ func (l locator) isGatewayHost(r *http.Request) bool {
 	if address, moved, err := l.name(r); address != "" || moved != "" || err != nil {
 		return false
 	}
-	if l.hosts.noDNSLink || !strings.Contains(host, ".") {
+	if l.hosts.noDNSLink || !strings.Contains(host, ".") || l.public.isAt(host) {
 		return true
 	}
 	_, err := l.GetDNSLinkRecord(r.Context(), host)

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/underlay/underlay/gateway/content"
 	"github.com/underlay/underlay/gateway/forwarded"
+	"github.com/underlay/underlay/gateway/limits"
+	"github.com/underlay/underlay/gateway/pages"
 )
 
 // step is one layer between a request and the content. It handles the request or passes it on.
@@ -26,43 +29,60 @@ func withSteps(last http.Handler, steps ...step) http.Handler {
 
 // newSetup returns the handler for all public requests, and the parts that it uses.
 func (g *Gateway) newSetup(o Options) (*setup, error) {
+	if o.Node == nil {
+		return nil, errors.New("no node given")
+	}
 	cfg, err := o.Node.Repo.Config()
 	if err != nil {
 		return nil, fmt.Errorf("read the node's settings: %w", err)
 	}
 	o.Limits = withNodeSettings(o.Limits, cfg.Gateway)
-	c, err := g.contentOptions(o, cfg)
+	resolver, err := nameSystem(o, cfg)
 	if err != nil {
 		return nil, err
 	}
 	hosts := newHostRules(cfg.Gateway, o.Hosts)
-	provider := newProvider(o, cfg.Gateway, hosts)
-	limit := g.limits(o, provider)
-	others, err := otherPaths(o, cfg, c.Pages, limit.Concurrency(newRouting(o, hosts, provider)))
+	public := &publicSite{resolver, hosts.watchedHost(o.PublicHost), o.Sites, &g.publicLink}
+	c, err := g.contentOptions(o, cfg, public)
 	if err != nil {
 		return nil, err
 	}
-	names := newLocator(o, c.Backend, hosts, provider, others)
+	provider := newProvider(o, cfg.Gateway, hosts)
+	limit := g.limits(o, provider)
+	others, err := otherPaths(o, cfg, public.uncachedWhileUnknown(c.Pages),
+		limit.Concurrency(newRouting(o, hosts, provider)))
+	if err != nil {
+		return nil, err
+	}
+	names := newLocator(o, c.Backend, hosts, provider, public, others)
 	c.Prefetch = limit.Prefetch
 	files, err := content.New(c)
 	if err != nil {
 		return nil, err
 	}
+	return &setup{o, g.handler(o, cfg.Gateway, c.Pages, names, limit, files), c.Cache, provider,
+		public}, nil
+}
+
+// handler lists the steps of a request.
+func (g *Gateway) handler(o Options, gw config.Gateway, own *pages.Pages, names locator,
+	limit *limits.Options, files *content.Handler) http.Handler {
+	hosts := names.hosts
 	privateLinks := names.privateLinks(o.Private, limit.Concurrency)
 	serve := func(w http.ResponseWriter, r *http.Request) { files.Serve(w, r, originOf(r)) }
 
-	return &setup{o, withSteps(http.HandlerFunc(serve),
-		echoCDNCheck,                     // a check of the CDN can tell fresh responses
-		keepPrivate,                      // no cache or log keeps anything of a private link
-		headers(cfg.Gateway.HTTPHeaders), // cross-origin pages can read every response
-		identifyClient(o),                // client, host and scheme are right behind any proxy
-		withCanonicalHost,                // each host has one canonical name
-		g.ready.serveHealth,              // health checks work however busy the gateway is
-		c.Pages.Errors,                   // errors have the client's format, and are not cached
-		g.ready.requireDenials,           // a peer that may not know the denials serves nothing
-		limit.Clients,                    // each client has limits
-		catchUp(o.Sites),                 // acknowledged names and denials are in force
-		o.Sites.Wrap,                     // certificate challenges, domain checks, HTTPS
+	return withSteps(http.HandlerFunc(serve),
+		echoCDNCheck,            // a check of the CDN can tell fresh responses
+		keepPrivate,             // no cache or log keeps anything of a private link
+		headers(gw.HTTPHeaders), // cross-origin pages can read every response
+		identifyClient(o),       // client, host and scheme are right behind any proxy
+		withCanonicalHost,       // each host has one canonical name
+		g.ready.serveHealth,     // health checks work however busy the gateway is
+		own.Errors,              // errors have the client's format, and are not cached
+		g.ready.requireDenials,  // a peer that may not know the denials serves nothing
+		limit.Clients,           // each client has limits
+		catchUp(o.Sites),        // acknowledged names and denials are in force
+		o.Sites.Wrap,            // certificate challenges, domain checks, HTTPS
 		// Cached files skip the steps below, if the host needs no lookup or is a known name.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
 			if hosts.servesFiles(r) {
@@ -71,18 +91,18 @@ func (g *Gateway) newSetup(o Options) (*setup, error) {
 			path, origin, known := names.cache.translate(r)
 			return known && files.ServeCached(w, r, path, origin)
 		}),
-		withCleanPath,               // before host names become a part of paths
-		privateLinks,                // they have no content path, and bypass the cache
-		names.builtinPages(c.Pages), // gateway hosts have built-in pages
-		protocolLinks,               // ipfs:// links become paths
-		names.locate,                // from here on, all requests have a content path
-		o.Policy.Wrap,               // denied paths cost no work
+		withCleanPath,           // before host names become a part of paths
+		privateLinks,            // they have no content path, and bypass the cache
+		names.builtinPages(own), // gateway hosts have built-in pages
+		protocolLinks,           // ipfs:// links become paths
+		names.locate,            // from here on, all requests have a content path
+		o.Policy.Wrap,           // denied paths cost no work
 		// Cached files of the other hosts need no slot either.
 		shortCircuit(func(w http.ResponseWriter, r *http.Request) bool {
 			return !hosts.servesFiles(r) && files.ServeCached(w, r, r.URL.Path, originOf(r))
 		}),
 		limit.Concurrency, // concurrent requests are bounded
-	), c.Cache, provider}, nil
+	)
 }
 
 // shortCircuit passes on the requests that a function has not handled.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	boxo "github.com/ipfs/boxo/gateway"
+	"github.com/ipfs/boxo/namesys"
 	"github.com/ipfs/kubo/config"
 
 	"github.com/underlay/underlay/gateway/content"
@@ -12,8 +13,9 @@ import (
 
 // contentOptions returns the options of the content handler. They follow the node's Gateway
 // section, with kubo's defaults, unless the gateway's options say otherwise.
-func (g *Gateway) contentOptions(o Options, cfg *config.Config) (content.Options, error) {
-	c, err := g.sources(o, cfg)
+func (g *Gateway) contentOptions(o Options, cfg *config.Config,
+	names namesys.NameSystem) (content.Options, error) {
+	c, err := g.sources(o, cfg, names)
 	if err != nil {
 		return c, err
 	}
