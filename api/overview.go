@@ -154,6 +154,8 @@ const (
 	AlertAdds        = "adds"        // adds need every peer, or more peers than answer
 	AlertDrain       = "drain"       // a drain cannot finish
 	AlertSettings    = "settings"    // the members' settings name different numbers of copies
+	AlertMismatch    = "mismatch"    // another setting differs that must agree
+	AlertSplit       = "split"       // a configured peer is not in the cluster, or a peer was refused
 	AlertUpgrade     = "upgrade"     // only from release 0.4: transfers wait for an upgrade
 	AlertBackup      = "backup"      // backups are old, failing, damaged, or unreadable for a restore
 	AlertPurge       = "purge"       // purges of the CDN fail or wait

@@ -69,6 +69,9 @@ const maxFileBytes = 1 << 20
 // settingsFileKey is the key of the settings file in sources. It is not the path of a setting.
 const settingsFileKey = ""
 
+// File returns the path of the settings file, or "" if none was named.
+func (c Config) File() string { return c.sources[settingsFileKey] }
+
 // loader collects values, their sources and faults.
 type loader struct {
 	config  Config

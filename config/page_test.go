@@ -53,6 +53,7 @@ func settingsTables() string {
 		if s.Live {
 			mark = " *"
 		}
+		mark += map[agreement]string{allMembers: " =", allButEdges: " (=)"}[s.agreement]
 		doc := pages.ReplaceAllString(s.Doc, "[$2](../$1$2.md)")
 		fmt.Fprintf(&b, "| `%s`%s | %s | %s | %s |\n", s.Path, mark, kindOfSetting(s), def, doc)
 	}

@@ -32,8 +32,9 @@ type Setting struct {
 	Doc     string // one line
 	Live    bool   // takes effect without a restart, see [Config.Reload]
 
-	field any           // pointer into a Config
-	check func(*faults) // validates the field's value
+	agreement agreement
+	field     any           // pointer into a Config
+	check     func(*faults) // validates the field's value
 }
 
 // Settings lists every setting in the order of the file.

@@ -4,7 +4,7 @@ import "slices"
 
 // table lists every setting with its field in c, in the order of the file. A row has the field, the
 // path, the default as text, the value's check, and the description. A live setting takes effect in
-// a running peer; a fixed one needs a restart.
+// a running peer; a fixed one needs a restart. sameOn marks the settings that must agree.
 func (c *Config) table() []Setting {
 	return slices.Concat(c.processRows(), c.Gateway.addressRows(), c.Gateway.limitRows(),
 		c.Gateway.contentRows(), c.apiRows(), c.clusterRows(), c.Backup.rows(), c.Mirror.rows(),
@@ -36,14 +36,16 @@ func (g *Gateway) addressRows() []Setting {
 				"docs/reference/access.md."),
 		live(&g.Hosts, "gateway.hosts", "", checkHosts,
 			"Kind of gateway for each host name: deserialised, subdomain, trustless, website or none. See "+
-				"docs/reference/gateway.md."),
+				"docs/reference/gateway.md.").sameOn(allButEdges),
 		live(&g.RootRedirect, "gateway.root_redirect", "", optional(redirectProblem),
-			"Redirect of the path /, to a path or URL; empty: a page about the gateway."),
+			"Redirect of the path /, to a path or URL; empty: a page about the gateway.").
+			sameOn(allButEdges),
 		live(&g.CodecConversion, "gateway.codec_conversion", "false", nil,
-			"Convert data into the requested codec, such as UnixFS into dag-json."),
+			"Convert data into the requested codec, such as UnixFS into dag-json.").
+			sameOn(allButEdges),
 		live(&g.RoutingAPI, "gateway.routing_api", "", nil,
 			"The routing API under /routing/v1. true: it searches the network for everybody; false: off; "+
-				"empty: it knows only the cluster's content and names."),
+				"empty: it knows only the cluster's content and names.").sameOn(allButEdges),
 	}
 }
 
@@ -105,15 +107,15 @@ func (g *Gateway) contentRows() []Setting {
 	return []Setting{
 		live(&g.PinnedOnly, "gateway.pinned_only", "false", nil,
 			"Serve only content that the peers hold; return 404 for anything else, without a search. "+
-				"With mirror.source, the default is true."),
+				"With mirror.source, the default is true.").sameOn(allButEdges),
 		fixed(&g.PublicURL, "gateway.public_url", "", optional(urlProblem),
 			"URL of the gateway for links; empty: the first host of gateway.hosts, else the peer's host "+
-				"with the gateway's port."),
+				"with the gateway's port.").sameOn(allButEdges),
 		live(&g.Announce, "gateway.announce", "true", nil,
 			"Name an https:// gateway.public_url to other nodes as a provider of the cluster's content."),
 		fixed(&g.SitesDomain, "gateway.sites_domain", "", optional(sitesDomainProblem),
 			"Domain whose subdomains lead to published names: with sites.example.org, price-list has "+
-				"price-list.sites.example.org; empty: none."),
+				"price-list.sites.example.org; empty: none.").sameOn(allMembers),
 		fixed(&g.DNSServer, "gateway.dns_server", "", optional(resolverProblem),
 			"Resolver for checks of custom domains, IP:port; empty: the system's."),
 		fixed(&g.TLSListen, "gateway.tls_listen", "", nil,
@@ -133,19 +135,20 @@ func (g *Gateway) contentRows() []Setting {
 			"Directory of denylists, files *.deny, reloaded when they change; empty: denylists in the data "+
 				"directory. See docs/operate/content-policy.md."),
 		live(&g.Denylists, "gateway.denylists", "", checkDenylists,
-			"URLs of denylists to subscribe to, https://. The last good copy of each is kept."),
+			"URLs of denylists to subscribe to, https://. The last good copy of each is kept.").
+			sameOn(allMembers),
 		live(&g.DenylistInterval, "gateway.denylist_interval", "1h0m0s", checkPositive,
 			"Time between two checks of these URLs."),
 		live(&g.DeniedStatus, "gateway.denied_status", "410", checkDeniedStatus,
 			"Status for denied content whose rule has none: 410, or 451 for legal reasons."),
 		fixed(&g.PurgeURL, "gateway.purge_url", "", optional(urlProblem),
-			"URL to call when content is denied or a name changes, so that a CDN purges it; empty: none. "+
-				"The same on all peers."),
+			"URL to call when content is denied or a name changes, so that a CDN purges it; empty: none.").
+			sameOn(allMembers),
 		fixed(&g.PurgeTokenFile, "gateway.purge_token_file", "", nil,
 			"File with the bearer token for that URL, read for each call."),
 		fixed(&g.CloudflareZone, "gateway.cloudflare_zone", "", optional(zoneProblem),
-			"ID of the Cloudflare zone to purge when content is denied or a name changes; empty: none. "+
-				"The same on all peers."),
+			"ID of the Cloudflare zone to purge when content is denied or a name changes; empty: none.").
+			sameOn(allMembers),
 		fixed(&g.CloudflareTokenFile, "gateway.cloudflare_token_file", "", nil,
 			"File with an API token that has the permission Cache Purge in that zone, read for each call."),
 		fixed(&g.CloudflareURL, "gateway.cloudflare_url", "https://api.cloudflare.com/client/v4",
@@ -197,38 +200,41 @@ func (c *Config) apiRows() []Setting {
 				"cluster while any peer has it. See docs/reference/access.md."),
 		fixed(&c.Access.OIDC.Issuer, "access.oidc.issuer", "", nil,
 			"URL of the OpenID Connect provider at which people sign in to the console; empty: none. See "+
-				"docs/operate/sign-in.md."),
+				"docs/operate/sign-in.md.").sameOn(allMembers),
 		fixed(&c.Access.OIDC.ClientID, "access.oidc.client_id", "", nil,
-			"The cluster's client ID at the provider."),
+			"The cluster's client ID at the provider.").sameOn(allMembers),
 		fixed(&c.Access.OIDC.ClientSecretFile, "access.oidc.client_secret_file", "", nil,
 			"File with the cluster's client secret."),
 		fixed(&c.Access.OIDC.RequestScopes, "access.oidc.request_scopes", "", each(oauthScope),
 			"OAuth scopes to request besides openid; empty: profile, email and, if the provider lists "+
-				"it, groups."),
+				"it, groups.").sameOn(allMembers),
 		fixed(&c.Access.OIDC.GroupsClaim, "access.oidc.groups_claim", "groups", nil,
-			"Claim with the groups of a person: its name, or a path such as realm_access.roles."),
+			"Claim with the groups of a person: its name, or a path such as realm_access.roles.").
+			sameOn(allMembers),
 		fixed(&c.Access.OIDC.Groups, "access.oidc.groups", "", nil,
-			"Scopes of each group, separated by spaces, such as staff: add pin. Others cannot sign in."),
+			"Scopes of each group, separated by spaces, such as staff: add pin. Others cannot sign in.").
+			sameOn(allMembers),
 		fixed(&c.PSA.Listen, "psa.listen", "127.0.0.1:9097", nil,
 			"Address of the Pinning Service API, host:port; empty: only api.listen serves it, under /psa/."),
 		fixed(&c.S3.Listen, "s3.listen", "", nil,
 			"Address of the S3 API, host:port, usually port 9098; empty: none. It uses the TLS settings of "+
 				"api."),
 		fixed(&c.S3.Domain, "s3.domain", "", optional(bucketDomainProblem),
-			"Domain whose subdomains are buckets, such as s3.example.org; empty: only paths name buckets."),
+			"Domain whose subdomains are buckets, such as s3.example.org; empty: only paths name buckets.").
+			sameOn(allButEdges),
 		fixed(&c.S3.Region, "s3.region", "", optional(regionProblem),
-			"Region that clients must sign for, the same on all peers; empty: any."),
+			"Region that clients must sign for; empty: any.").sameOn(allMembers),
 		fixed(&c.S3.CORSOrigins, "s3.cors_origins", "", each(originProblem),
 			"Websites that may use buckets without CORS rules, such as https://app.example.org, "+
-				"https://*.example.org or *; the same on all peers. They still need a key or a link."),
+				"https://*.example.org or *. They still need a key or a link.").sameOn(allMembers),
 		live(&c.S3.TrustedProxies, "s3.trusted_proxies", "", checkS3Proxies,
 			"Load balancers whose headers name the client for bucket policies; none: trust no "+
 				"header; empty: those of gateway.trusted_proxies."),
 		fixed(&c.S3.PublicURL, "s3.public_url", "", optional(urlProblem),
 			"URL that is printed with new keys, such as that of a load balancer; empty: that of s3.listen."),
 		fixed(&c.S3.Buckets, "s3.buckets", "", oneOf("", "private", "on-ipfs"),
-			"Kind of a new bucket if neither the request nor the key chooses: private or on-ipfs; the same "+
-				"on all peers; empty: on IPFS, and marked as not chosen."),
+			"Kind of a new bucket if neither the request nor the key chooses: private or on-ipfs; "+
+				"empty: on IPFS, and marked as not chosen.").sameOn(allMembers),
 	}
 }
 
@@ -253,10 +259,11 @@ func (c *Config) clusterRows() []Setting {
 			"Addresses at which others reach this peer, host:port; empty: the detected ones."),
 		fixed(&c.Cluster.ReplicationMin, "cluster.replication_min", "-1", checkCopies,
 			"Minimum number of peers that hold a pin; -1: every peer. A change applies, also to "+
-				"existing content, once all members have it. The command underlay copies overrules it."),
+				"existing content, once all members have it. The command underlay copies overrules it.").
+			sameOn(allMembers),
 		fixed(&c.Cluster.ReplicationMax, "cluster.replication_max", "-1", checkCopies,
 			"Maximum number of peers that hold a pin; -1: every peer. A change applies in the same "+
-				"way as one of cluster.replication_min."),
+				"way as one of cluster.replication_min.").sameOn(allMembers),
 		live(&c.Cluster.AckReplicas, "cluster.ack_replicas", "2", atLeast(1),
 			"Number of peers that must hold the content before a pin is acknowledged; fewer if it has "+
 				"fewer holders."),

@@ -170,6 +170,11 @@ func (s overviewSource) Vitals(ctx context.Context) (api.Vitals, error) {
 	return v, err
 }
 
+// SettingDigests implements overview.Self.
+func (s overviewSource) SettingDigests() map[string]string {
+	return s.d.settings.current.Load().Digests()
+}
+
 // Cluster implements overview.Self.
 func (s overviewSource) Cluster(ctx context.Context) (placement.Cluster, error) {
 	return s.API().Membership.Cluster(ctx)

@@ -50,7 +50,7 @@ func (o draft) alerts(ofSections []api.Alert) []api.Alert {
 	}
 	all = append(all, slices.Concat(o.linkAlerts(), o.electionAlerts(), o.roomAlerts(),
 		o.transferAlerts(), o.zoneAlerts(), o.spreadAlerts(), o.addsAlerts(), o.settingAlerts(),
-		ofSections, o.purgeAlerts())...)
+		o.mismatchAlerts(), ofSections, o.purgeAlerts())...)
 	if o.caution != "" {
 		all = append(all, api.Alert{Kind: api.AlertVote,
 			Text: strings.ToUpper(o.caution[:1]) + o.caution[1:] + "."})
@@ -100,7 +100,8 @@ func (o draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 		add(api.AlertLeader, o.leaderlessRepair(p), "%s has no connection to the leader.", p.Label())
 	}
 	for _, text := range p.Apart {
-		found = append(found, api.Alert{Grave: true, Text: fmt.Sprintf("Peer %s: %s", p.Label(), text)})
+		found = append(found, api.Alert{Grave: true, Kind: api.AlertSplit,
+			Text: fmt.Sprintf("Peer %s: %s", p.Label(), text)})
 	}
 	if p.Waiting != "" && !p.Edge && !p.Consensus.Spare {
 		add(api.AlertVote, "", "%s has no vote: %s.", p.Label(), p.Waiting)

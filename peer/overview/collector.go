@@ -43,6 +43,8 @@ const maxAge = time.Second
 type Self interface {
 	// Vitals returns the state of the peer. It does not wait for other peers.
 	Vitals(ctx context.Context) (api.Vitals, error)
+	// SettingDigests returns a digest of each setting that must agree, or "" if it is not set.
+	SettingDigests() map[string]string
 	// Caution names the new members that are missing a vote or their pins, or returns "".
 	Caution(ctx context.Context) string
 	// Cluster returns this peer's current knowledge of the members. It sends them no request.
@@ -57,7 +59,7 @@ type Self interface {
 type Collector struct {
 	self     Self
 	peers    link.Members
-	survey   *link.Survey[api.Vitals]
+	survey   *link.Survey[report]
 	cautions *link.Method[struct{}, string]
 	counter  *counter
 	latest   atomic.Pointer[api.Overview]
@@ -66,6 +68,12 @@ type Collector struct {
 
 	mu          sync.Mutex
 	lastReports map[peer.ID]lastReport // the last report of each member
+}
+
+// report is a member's reply. Only the members see the digests of its settings.
+type report struct {
+	api.Vitals
+	Digests map[string]string `json:"setting_digests,omitempty"`
 }
 
 type lastReport struct {
@@ -124,15 +132,16 @@ func (c *Collector) Overview(ctx context.Context) (api.Overview, error) {
 }
 
 // combine merges the reports of the members. It uses the last report of an unreachable member.
-func (c *Collector) combine(replies link.Replies[api.Vitals]) draft {
+func (c *Collector) combine(replies link.Replies[report]) draft {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o := draft{Overview: api.Overview{At: replies.At, Asked: c.peers.ID().String()}}
+	o.digests = make(map[string]map[string]string)
 	// Build a new map of the last reports, so that the reports of former members are dropped.
 	seen := make(map[peer.ID]lastReport)
 	for _, a := range replies.All {
 		p := api.PeerOverview{}
-		last := lastReport{a.Value, replies.At}
+		last := lastReport{a.Value.Vitals, replies.At}
 		if a.Err != nil {
 			p.Error = a.Err.Error()
 			last = c.lastReports[a.ID]
@@ -142,6 +151,7 @@ func (c *Collector) combine(replies link.Replies[api.Vitals]) draft {
 		p.Seen = last.at
 		p.ID = a.ID.String()
 		o.Peers = append(o.Peers, p)
+		o.digests[p.ID] = a.Value.Digests
 		seen[a.ID] = last
 	}
 	c.lastReports = seen
@@ -158,6 +168,7 @@ type draft struct {
 	// count sums up the status of all pins. It is nil if they could not be counted in time.
 	count    *count
 	topology topology.Table
+	digests  map[string]map[string]string // of each member's settings, by its ID
 
 	sections []Section
 }

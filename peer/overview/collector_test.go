@@ -2,6 +2,7 @@ package overview_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -20,10 +21,14 @@ import (
 
 // self is a peer with a fixed state.
 type self struct {
-	health api.Vitals
-	calls  atomic.Int64
-	hangs  atomic.Bool
+	health  api.Vitals
+	digests map[string]string
+	calls   atomic.Int64
+	hangs   atomic.Bool
 }
+
+// SettingDigests implements overview.Self.
+func (b *self) SettingDigests() map[string]string { return b.digests }
 
 // Caution implements overview.Self.
 func (b *self) Caution(context.Context) string { return "" }
@@ -210,5 +215,21 @@ func TestAlertsAboutDifferences(t *testing.T) {
 		if !strings.Contains(texts[kind], want) {
 			t.Errorf("alert %s: %q, want %q", kind, texts[kind], want)
 		}
+	}
+}
+
+// Differing settings cause one alert each. A member that reports none is not compared.
+func TestSettingsDiffer(t *testing.T) {
+	p := join(t, "a", "b", "c", "d", "old")
+	for i, digest := range []string{"digest-2", "", "digest-1", "digest-2"} {
+		p[i].digests = map[string]string{"s3.region": digest, "s3.buckets": "digest-3"}
+	}
+	o := p[1].look(t)
+	const want = "The setting s3.region differs: one value on a, d; another on c; not set on b."
+	if len(o.Alerts) != 1 || o.Alerts[0].Text != want || o.Alerts[0].Grave {
+		t.Errorf("alerts: %+v", o.Alerts)
+	}
+	if text := fmt.Sprint(o); strings.Contains(text, "digest-") || o.MayLose.Voters != 2 {
+		t.Errorf("the overview has a digest, or the margin %+v: %s", o.MayLose, text)
 	}
 }

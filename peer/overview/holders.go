@@ -102,26 +102,3 @@ func (o draft) zoneAlerts() (found []api.Alert) {
 	}
 	return found
 }
-
-// settingAlerts returns an alert if the members' settings name different numbers of copies.
-func (o draft) settingAlerts() []api.Alert {
-	// names maps each configured number of copies to the members that have it in their settings.
-	names := make(map[string][]string)
-	for _, p := range o.Peers {
-		if c := p.CopiesSetting; c != nil && p.Answers() {
-			copies := human.Copies(c.Min, c.Max)
-			names[copies] = append(names[copies], p.Label())
-		}
-	}
-	if len(names) < 2 {
-		return nil
-	}
-	var parts []string
-	for _, copies := range slices.Sorted(maps.Keys(names)) {
-		parts = append(parts, copies+" on "+strings.Join(names[copies], ", "))
-	}
-	return []api.Alert{{Kind: api.AlertSettings,
-		Text: "The peers' settings name different numbers of copies: " + strings.Join(parts, "; ") + ".",
-		Repair: "Set cluster.replication_min and cluster.replication_max alike on all peers. " +
-			"\"underlay copies\" shows the number in use."}}
-}

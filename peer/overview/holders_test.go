@@ -82,6 +82,7 @@ func TestAlertsAboutHolders(t *testing.T) {
 		}, "down! zones", "Only peers in zone x"},
 		"settings differ": {func(o *draft) { o.Peers[4].CopiesSetting.Max = 3 }, "settings",
 			"2 on peer1, peer2, peer3, peer4; 2-3 on peer5"},
+		"a split": {func(o *draft) { o.Peers[0].Apart = []string{"x"} }, "split!", "peer1: x"},
 		"one full disk": {func(o *draft) { fill(o, 1) }, "disk",
 			"room for 16.0 GiB of new content, with 2 copies"},
 		"room on one disk": {func(o *draft) { fill(o, 4) }, "room! disk disk disk disk",

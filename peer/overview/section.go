@@ -24,14 +24,14 @@ type Section struct {
 func (c *Collector) Add(s Section) { c.sections = append(c.sections, s) }
 
 // ownReport returns this peer's report, with the parts of all sections.
-func (c *Collector) ownReport(ctx context.Context) (api.Vitals, error) {
+func (c *Collector) ownReport(ctx context.Context) (report, error) {
 	v, err := c.self.Vitals(ctx)
 	for _, s := range c.sections {
 		if s.Report != nil {
 			s.Report(ctx, &v)
 		}
 	}
-	return v, err
+	return report{v, c.self.SettingDigests()}, err
 }
 
 // summarizeSections fills in the fields of the sections, and returns their alerts.

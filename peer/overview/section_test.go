@@ -12,6 +12,8 @@ import (
 // lonePeer reports only its name.
 type lonePeer struct{ Self }
 
+func (lonePeer) SettingDigests() map[string]string { return nil }
+
 func (lonePeer) Vitals(context.Context) (api.Vitals, error) {
 	return api.Vitals{Name: "own"}, nil
 }
