@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/internal/runfile"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -97,4 +98,33 @@ func TestConfigFormats(t *testing.T) {
 	if printed("--json") != printed() || printed("--format=xml") != "" {
 		t.Error("--json changes the output, or an unknown format is accepted")
 	}
+}
+
+// "underlay config" does not pass the defaults off as the settings of a running peer.
+func TestConfigBesideARunningPeer(t *testing.T) {
+	home := t.TempDir()
+	lookup := func(name string) (string, bool) {
+		return map[string]string{"HOME": home}[name], name == "HOME"
+	}
+	expect := func(warning string, args ...string) string {
+		t.Helper()
+		var out, errs bytes.Buffer
+		code := run(t.Context(), args, environment{stdout: &out, stderr: &errs, lookup: lookup})
+		if got := errs.String(); code != 0 || !strings.Contains(got, warning) ||
+			warning == "" && got != "" {
+			t.Errorf("%s: exit code %d, %q, want %q", args, code, got, warning)
+		}
+		return out.String()
+	}
+	alone := expect("no settings file", "config")
+	file := filepath.Join(home, "peer.yaml")
+	testkit.Must(t, os.WriteFile(file, []byte("name: a"), 0o600))
+	entry, err := runfile.Announce(runfile.Dirs(lookup)[0],
+		runfile.Peer{Name: "a", API: "http://127.0.0.1:1", ConfigFile: file})
+	testkit.Must(t, err)
+	defer entry.Close()
+	if expect("--config "+file, "config", "--format=yaml") != alone {
+		t.Error("a running peer changes the standard output")
+	}
+	expect("", "config", "--config", file)
 }

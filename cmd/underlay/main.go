@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/cmd/underlay/commands"
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/internal/runfile"
 )
 
 func main() {
@@ -114,7 +115,9 @@ func configCommand(env environment) *cobra.Command {
 	var format string
 	cmd := &cobra.Command{
 		Use:   "config",
-		Short: "Print the settings in effect, without secrets",
+		Short: "Check and print settings, without secrets",
+		Long: "Check and print the settings that \"underlay daemon\" would use with the same file " +
+			"(--config), environment and flags. The console shows those of a running peer.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			write := config.Config.WriteYAML
 			switch {
@@ -128,6 +131,9 @@ func configCommand(env environment) *cobra.Command {
 			env.warnOfVariables()
 			conf, err := load()
 			printed := write(conf, env.stdout)
+			if conf.File() == "" {
+				env.warnOfDefaults(cmd.Flags().NFlag() > 0)
+			}
 			return errors.Join(printed, wrongSettings(errors.Join(err, env.checkFiles(conf))))
 		},
 	}
@@ -161,6 +167,24 @@ func (e environment) warnOfVariables() {
 	for _, warning := range config.UnknownVariables(e.environ, cli.EnvNames()...) {
 		e.warn(warning)
 	}
+}
+
+// warnOfDefaults warns that settings without a file are not those of a running peer. A command
+// without flags always gets the warning, because only root finds the system's service.
+func (e environment) warnOfDefaults(hasFlags bool) {
+	running := runfile.Find(runfile.Dirs(e.lookup))
+	if hasFlags && len(running) == 0 {
+		return
+	}
+	text := "no settings file was read (--config), so these are the defaults with this command's " +
+		"environment and flags"
+	for _, p := range running {
+		text += "\n  the running peer " + p.Name + " shows its own in the console"
+		if p.ConfigFile != "" {
+			text += ", and uses --config " + p.ConfigFile
+		}
+	}
+	e.warn(text)
 }
 
 // printf prints a text with commands that the user can paste.

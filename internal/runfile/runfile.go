@@ -41,6 +41,8 @@ type Peer struct {
 	TokenFile string `json:"token_file,omitempty"`
 	// CertFile holds the API's certificate; empty: it serves plain HTTP.
 	CertFile string `json:"cert_file,omitempty"`
+	// ConfigFile is the peer's settings file; empty: none, or unknown.
+	ConfigFile string `json:"config_file,omitempty"`
 	// Gateway is the gateway's URL. Its host is unspecified if it listens on all addresses.
 	Gateway string `json:"gateway,omitempty"`
 
