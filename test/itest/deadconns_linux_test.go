@@ -19,11 +19,12 @@ const closedDead = "closing a dead connection"
 
 // startBehind starts two founders, and a third peer behind an uplink. Their nodes listen only on
 // the given transport.
-func startBehind(t *testing.T, third uplink, transport string) *netCluster {
+func startBehind(t *testing.T, third uplink, transport string, env ...string) *netCluster {
 	skipUnlessLong(t)
 	t.Parallel()
 	c := prepareOn(t, 2, uplink{}, uplink{}, third)
 	for i, p := range c.Peers {
+		p.env = append(p.env, env...)
 		changeSettings(t, p, func(s map[string]any) {
 			set(s, "ipfs", "Addresses", map[string]any{"Swarm": []string{"/ip4/0.0.0.0/" + transport}})
 		})
@@ -64,18 +65,25 @@ func (c *Cluster) awaitNodePings() {
 	})
 }
 
+// The limits of docs/operate/networks.md. peer/members/DESIGN.md explains the longer one.
+const recoveryLimit, reusedPortsLimit = 10 * time.Second, 25 * time.Second
+
 func TestDeadConnectionsAreReplaced(t *testing.T) {
+	home, newPorts := uplink{router: homeRouter}, []string{"LIBP2P_TCP_REUSEPORT=false"}
 	for name, row := range map[string]struct {
 		third     uplink
 		transport string
+		env       []string
+		limit     time.Duration
 	}{
-		"TCP":                  {uplink{}, overTCP},
-		"QUIC":                 {uplink{}, overQUIC},
-		"TCP, one side dials":  {uplink{router: homeRouter}, overTCP},
-		"QUIC, one side dials": {uplink{router: homeRouter}, overQUIC},
+		"TCP":                  {uplink{}, overTCP, nil, reusedPortsLimit},
+		"TCP, new ports":       {uplink{}, overTCP, newPorts, recoveryLimit},
+		"QUIC":                 {uplink{}, overQUIC, nil, recoveryLimit},
+		"TCP, one side dials":  {home, overTCP, nil, reusedPortsLimit},
+		"QUIC, one side dials": {home, overQUIC, nil, recoveryLimit},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := startBehind(t, row.third, row.transport)
+			c := startBehind(t, row.third, row.transport, row.env...)
 			for event, strike := range map[string]func(){
 				"all forgotten":           func() { c.net.forget("") },
 				"nodes forgotten":         func() { c.net.forget("ct original proto-dst 4001") },
@@ -83,16 +91,16 @@ func TestDeadConnectionsAreReplaced(t *testing.T) {
 				"new address":             c.net.hosts[2].changeAddress,
 			} {
 				strike()
-				c.expectRecovery(event)
+				c.expectRecovery(event, row.limit)
 			}
 		})
 	}
 }
 
-// expectRecovery checks that all peers take adds, and all nodes answer, within ten seconds.
-func (c *Cluster) expectRecovery(event string) {
+// expectRecovery checks that all peers take adds, and all nodes answer, within the limit.
+func (c *Cluster) expectRecovery(event string, limit time.Duration) {
 	c.t.Helper()
-	defer c.expectWithin(event+": recovery", time.Now(), TimeLimit(10*time.Second))
+	defer c.expectWithin(event+": recovery", time.Now(), TimeLimit(limit))
 	for _, p := range c.Peers {
 		Eventually(c.t, time.Minute, func() error {
 			_, err := p.Add(testkit.RandomBytes(300<<10), "")
