@@ -25,7 +25,11 @@ import (
 	"github.com/underlay/underlay/proxy/fault"
 )
 
-var errMemberUnreachable = errors.New("not all members have answered")
+var (
+	errMemberUnreachable = errors.New("not all members have answered")
+	// errPartialPurge fails a job whose backup has succeeded.
+	errPartialPurge = errors.New("not finished")
+)
 
 // backUp makes a snapshot, and prunes old ones. A scheduled backup also verifies some packs.
 func (r *run) backUp(ctx context.Context, repo *repository.Repository) error {
@@ -75,12 +79,13 @@ func (r *run) checkPurged(made repository.Snapshot) error {
 	const why = "other blocks in them are readable neither there nor on a member; start the peers " +
 		"that are down, or run \"underlay backup check\""
 	if r.job.Purge && !made.Purged {
-		return fmt.Errorf("snapshot %s is saved, but it keeps packs with removed content: %s, and "+
-			"repeat the purge", made.ID, why)
+		return fmt.Errorf("%w: snapshot %s is saved, but it keeps packs with removed content: %s, "+
+			"and repeat the purge", errPartialPurge, made.ID, why)
 	}
 	if locked := r.job.Pruned.Locked; r.job.Purge && locked > 0 {
-		return fmt.Errorf("snapshot %s is saved without removed content, but the purge has skipped %s; "+
-			"backups remove such files once their locks end", made.ID, human.Plural(locked, "locked file"))
+		return fmt.Errorf("%w: snapshot %s is saved without removed content, but the purge has "+
+			"skipped %s; backups remove such files once their locks end", errPartialPurge, made.ID,
+			human.Plural(locked, "locked file"))
 	}
 	if made.MayKeepPlaintext() {
 		r.warn("the snapshot keeps packs that may have content from before a bucket became private: %s",

@@ -39,6 +39,7 @@ type scheduler struct {
 	revision uint64    // the last seen revision of the ledger
 	changed  time.Time // when the ledger's revision last changed, by this peer's clock
 	dueSince time.Time // when a backup became due; zero if none is due
+	listed   time.Time // when evaluateLatest last ran
 }
 
 func (b *Backups) schedule(ctx context.Context) error {
@@ -81,8 +82,24 @@ func (s *scheduler) step(ctx context.Context) error {
 		return s.reassign(ctx, l)
 	case !s.dueSince.IsZero() && (first || time.Since(s.dueSince) > standbyDelay):
 		return s.startDue(ctx, l, time.Since(s.dueSince) < throttleTimeout)
+	case !l.running() && l.Latest != nil && l.Latest.Complete && l.Latest.Authentication == "":
+		s.evaluateLatest(ctx)
 	}
 	return nil
+}
+
+// evaluateLatest updates the ledger from a listing. Release 0.4 records its snapshot as complete,
+// but a restore refuses it if it follows an authenticated one.
+func (s *scheduler) evaluateLatest(ctx context.Context) {
+	if s.o.Settings().To == "" || time.Since(s.listed) < maxRetryPause {
+		return
+	}
+	s.listed = time.Now()
+	limited, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	if _, err := s.snapshots(limited, location{}); err != nil && ctx.Err() == nil {
+		s.o.Logger.Warn("cannot judge the snapshots", "error", err)
+	}
 }
 
 // due reports whether a backup should start. A rotation of the secret makes a backup due even
@@ -174,7 +191,7 @@ func (r *backupState) end(err error, now time.Time) {
 	}
 	switch {
 	case j.Kind != api.JobBackup:
-	case err != nil:
+	case err != nil && !errors.Is(err, errPartialPurge):
 		r.fail(j.Error, now)
 	default:
 		r.Failure, r.FailingSince, r.NotBefore = "", time.Time{}, time.Time{}

@@ -77,7 +77,7 @@ func Snapshot(s api.Snapshot) string {
 	add(s.Lacking > 0, "lacks "+Plural(s.Lacking, "root"))
 	add(s.Damaged > 0, Plural(s.Damaged, "file")+" damaged or missing")
 	add(s.Archived > 0, Plural(s.Archived, "file")+" archived")
-	add(s.Authentication == api.Stripped, "authentication stripped")
+	add(s.Authentication == api.Stripped, "not authenticated (stripped, or made in a rollback)")
 	add(s.Authentication == api.Forged, "changed since it was authenticated")
 	if len(why) == 0 {
 		return "incomplete"
@@ -91,7 +91,7 @@ func Authentication(result string) string {
 		api.Unauthenticated: "it is not authenticated, like all snapshots of release 0.4",
 		api.OtherSecret:     "it was made with another cluster secret",
 		api.Stripped: "its authentication is missing; somebody has stripped it, unless a peer of " +
-			"release 0.4 made it during an upgrade",
+			"release 0.4 made it during an upgrade or a rollback",
 		api.Forged: "it fails its authentication, so it has been changed",
 	}[result]
 }

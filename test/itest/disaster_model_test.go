@@ -185,6 +185,9 @@ func (m *backupModel) lock() {
 	u := m.user(m.p)
 	u.says("backup", "saved snapshot", "locked file")
 	u.fails("backup --purge", "the purge has skipped")
+	if failure := m.awaitFilled(m.p).Failure; failure != "" {
+		m.t.Errorf("backups count as failing: %s", failure)
+	}
 }
 
 func (m *backupModel) renewKey() {

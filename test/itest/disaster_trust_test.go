@@ -168,7 +168,10 @@ func purgesOrFails(s *site, p *Peer, d *destination) {
 	s.user(p).fails("backup --purge", "keeps packs with removed content")
 
 	s.must(nil, os.WriteFile(file, intact, 0o600))
-	s.user(p).must("backup", "--purge")
+	if out := s.user(p).run("", "backup", "--purge"); out.code != 0 ||
+		strings.Contains(out.stderr, "earlier snapshots") {
+		s.t.Errorf("a purge that leaves one snapshot says %+v", out)
+	}
 	for name := range d.files("packs") {
 		data, err := os.ReadFile(filepath.Join(d.to, name))
 		if err != nil || bytes.Contains(data, []byte("a salary")) {

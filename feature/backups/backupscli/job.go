@@ -39,6 +39,9 @@ func runJob(ctx context.Context, s *cli.Session, r api.BackupRequest,
 	})
 	s.Progress.Hide()
 	switch {
+	case err != nil && j.Peer != "" && ctx.Err() == nil:
+		s.Note("the result of the %s is unknown; \"underlay backup ls\" shows it once a peer answers",
+			j.Kind)
 	case err != nil && j.Peer != "":
 		s.Note("the %s continues; \"underlay backup ls\" shows it, and \"underlay backup stop\" "+
 			"stops it", j.Kind)
@@ -121,7 +124,7 @@ func showJob(ctx context.Context, s *cli.Session, r api.BackupRequest) error {
 	if made := j.Snapshot; made != nil {
 		short = made.ID
 		warnOfSecret(ctx, s)
-		if r.Purge {
+		if r.Purge && mayHaveEarlierSnapshots(ctx, s) {
 			s.Note("earlier snapshots keep removed content until they expire; \"underlay backup ls\" " +
 				"lists them")
 		}
@@ -151,6 +154,11 @@ func showJob(ctx context.Context, s *cli.Session, r api.BackupRequest) error {
 		err = evaluateCheck(s, *c)
 	}
 	return cmp.Or(s.Result(j, short, strings.Join(lines, "\n")), err)
+}
+
+func mayHaveEarlierSnapshots(ctx context.Context, s *cli.Session) bool {
+	found, err := s.API.Snapshots(ctx, api.BackupPlace{})
+	return err != nil || len(found.All) != 1
 }
 
 // evaluateCheck returns an error if a check has found damage or an incomplete latest snapshot. It

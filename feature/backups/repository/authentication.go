@@ -33,8 +33,10 @@ type AuthenticatedRange struct {
 	ID                string // a snapshot that the cluster has authenticated, whatever its file says
 }
 
-func (p AuthenticatedRange) hadMAC(s Snapshot) bool {
-	return s.ID == p.ID || p.From != "" && s.Cluster == p.Cluster && s.Rank() >= p.From
+func (p AuthenticatedRange) hadMAC(s Snapshot) bool { return s.ID == p.ID || p.contains(s) }
+
+func (p AuthenticatedRange) contains(s Snapshot) bool {
+	return p.From != "" && s.Cluster == p.Cluster && s.Rank() >= p.From
 }
 
 // hadKnownSecret is false for the snapshots that a copy of the cluster has made since.
@@ -61,8 +63,7 @@ func (repo *Repository) encode(s Snapshot) ([]byte, error) {
 // authenticate compares a snapshot's file with its MAC.
 func (repo *Repository) authenticate(s Snapshot, file []byte) string {
 	if s.MAC == "" {
-		if s.SecretMark+s.SortsAs != "" || len(s.Sizes)+len(s.Privatized) > 0 ||
-			repo.o.Authenticated.hadMAC(s) {
+		if s.needsMAC() || repo.o.Authenticated.hadMAC(s) {
 			return api.Stripped
 		}
 		return api.Unauthenticated
@@ -75,6 +76,17 @@ func (repo *Repository) authenticate(s Snapshot, file []byte) string {
 		return api.Forged
 	}
 	return api.Authentic
+}
+
+// needsMAC reports whether a snapshot has fields that are only written together with a MAC.
+func (s Snapshot) needsMAC() bool {
+	return s.SecretMark+s.SortsAs != "" || len(s.Sizes)+len(s.Privatized) > 0
+}
+
+// isTampered reports whether a snapshot has certainly been changed. Any other suspect one looks
+// exactly like a backup during a rollback to release 0.4, which also resets the range.
+func (repo *Repository) isTampered(s Snapshot) bool {
+	return s.Suspect() && (s.MAC != "" || s.needsMAC() || repo.o.Authenticated.contains(s))
 }
 
 // findStripped marks the snapshots without a MAC that follow one with a MAC.

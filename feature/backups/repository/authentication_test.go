@@ -74,11 +74,36 @@ func TestAuthentication(t *testing.T) {
 			if got.Authentication != c.want || got.Complete == suspect {
 				t.Errorf("the snapshot is %+v, want %s", got.Summary, c.want)
 			}
-			if result.Lost+result.Unauthenticated != 1 || (result.Lost == 1) != suspect {
+			likeRollback := name == "stripped after another" || name == "vouching for itself"
+			if result.Lost+result.Unauthenticated != 1 || (result.Lost == 1) != (suspect && !likeRollback) ||
+				likeRollback && !result.LatestIncomplete {
 				t.Errorf("the check has found %+v", result)
 			}
 		})
 	}
+}
+
+// Nothing tells the snapshot of a rollback from a stripped one, so it stays suspect.
+func TestTheSnapshotOfARollbackIsNoDamage(t *testing.T) {
+	w := newWorld(t)
+	w.save()
+	old := w.save()
+	w.edit(old, strip)
+	expect := func(when string, how Check, lost int, latestIncomplete bool) {
+		t.Helper()
+		if got, _ := w.check(how); got.Lost != lost || got.Damaged != lost ||
+			got.LatestIncomplete != latestIncomplete || !w.assessed()[1].Suspect() {
+			t.Errorf("%s, the check has found %+v", when, got)
+		}
+	}
+	w.authenticated = AuthenticatedRange{Cluster: old.Cluster, ID: old.ID}
+	expect("after a listing", Check{}, 0, true)
+	expect("on schedule", Check{Share: 1}, 0, true)
+	s := w.save()
+	w.authenticated = AuthenticatedRange{Cluster: s.Cluster, From: s.Rank(), To: s.Rank(), ID: s.ID}
+	expect("after a new backup", Check{}, 0, false)
+	testkit.Must(t, os.Remove(filepath.Join(w.place, partFile(old.ID, statePart))))
+	expect("without its state", Check{}, 1, false)
 }
 
 // A copy of the cluster must not take the original's later snapshots for forgeries, and pass them.

@@ -105,7 +105,7 @@ func (c *checkRun) countIncomplete(ctx context.Context, all []Snapshot) error {
 		return err
 	}
 	for i, s := range all {
-		if s.Authentication == api.Unauthenticated || s.Authentication == api.OtherSecret {
+		if s.Error == "" && s.Authentication != api.Authentic && !c.isTampered(s) {
 			c.result.Unauthenticated++
 		}
 		if s.Complete {
@@ -161,7 +161,7 @@ func (c *checkRun) checkSnapshots(ctx context.Context, all []Snapshot,
 		case s.Archived > 0, errors.Is(err, folder.ErrArchived): // countIncomplete counts it
 		case err != nil && !isLost(err):
 			return nil, err
-		case s.Suspect():
+		case c.isTampered(s):
 			c.result.Lost++
 			c.report(Problem{File: snapshotFile(s.ID), Snapshot: s.ID,
 				Reason: human.Authentication(s.Authentication)})
