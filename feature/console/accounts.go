@@ -3,6 +3,7 @@ package console
 import (
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/underlay/underlay/api"
 )
@@ -29,8 +30,22 @@ func accountRoutes() []route {
 // Names returns the function that maps account IDs to names, for templates.
 func (c *call) Names() api.AccountNames { return c.accountName }
 
-// Who returns the display name of an account.
-func (c *call) Who(account string) string { return c.Names().Of(account) }
+// Who returns the display name of an account. The operator's is its ID, as in the tables and flags
+// of the command line.
+func (c *call) Who(account string) string {
+	if account == "" || account == api.OperatorID {
+		return api.OperatorID
+	}
+	return c.accountName(account)
+}
+
+// authorText makes a result of api.AccountNames.Author name the operator's account as Who does.
+func authorText(author string) string {
+	if author == api.OperatorName {
+		return api.OperatorID
+	}
+	return strings.Replace(author, "("+api.OperatorName+")", "("+api.OperatorID+")", 1)
+}
 
 // AccountChoices returns the accounts visible to the user, as the options of a form field. Accounts
 // with the same name also show their IDs.

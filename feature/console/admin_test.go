@@ -191,7 +191,7 @@ func TestAdminPages(t *testing.T) {
 	for path, want := range map[string]string{
 		"":          "bob can publish, add and remove content user, created 1h ago, expires in 2h",
 		"/accounts": "ada ID: user ada. No user or token 4 of 10 pins",
-		"/audit":    "second ada , through peer1 1m ago first token 7 (the operator) 1h ago",
+		"/audit":    "second ada , through peer1 1m ago first token 7 (cluster) 1h ago",
 		"/moves":    "done",
 	} {
 		w := get(c, "/ui/admin"+path)

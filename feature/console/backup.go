@@ -2,8 +2,11 @@ package console
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
 )
 
 const backupRoot = adminRoot + "/backup"
@@ -35,7 +38,9 @@ func (pg *adminPages) readBackups(c *call) backupData {
 		d.OnOtherPeer, d.NoDestination = all.Destination, !all.Destination
 	}
 	if j := status.Job; j != nil && j.Warning != "" {
-		d.Warnings = append(d.Warnings, j.Warning)
+		sameDisk := human.SameDiskWarning(status.OwnDisk) // the card's first line has it
+		d.Warnings = slices.DeleteFunc(strings.Split(j.Warning, "\n"),
+			func(line string) bool { return sameDisk != "" && strings.HasSuffix(line, sameDisk) })
 	}
 	for _, a := range c.cluster.Alerts {
 		if a.Kind == api.AlertSecret { // the configured secret could not decrypt a backup
@@ -43,6 +48,18 @@ func (pg *adminPages) readBackups(c *call) backupData {
 		}
 	}
 	return d
+}
+
+// backupLine returns the overview's line about backups. An alert about them replaces it, except for
+// the warning that no alert has.
+func backupLine(o api.Overview) string {
+	switch {
+	case !slices.ContainsFunc(o.Alerts, func(a api.Alert) bool { return a.Kind == api.AlertBackup }):
+		return human.Backup(o)
+	case o.Backup != nil && o.Backup.OwnDisk != "":
+		return "The backups are " + human.SameDiskWarning(o.Backup.OwnDisk)
+	}
+	return ""
 }
 
 // backupPage renders only the backup card. The Admin page polls it, which is cheaper than reloading

@@ -93,3 +93,31 @@ func TestBackupButton(t *testing.T) {
 		t.Errorf("%d %s", w.Code, page)
 	}
 }
+
+func TestWarningsAboutBackupsAppearOnce(t *testing.T) {
+	f := withLeader(&clusterAPI{t: t})
+	f.overview.Backup = &api.BackupVitals{Destination: true, Failing: true, OwnDisk: "peer1"}
+	f.overview.Alerts = []api.Alert{{Kind: api.AlertBackup, Text: "Backups are failing."}}
+	f.backups.status = api.Backups{To: "/b", OwnDisk: "peer1", Job: &api.BackupJob{
+		Kind: api.JobBackup, State: api.JobFailed, Error: "a locked file",
+		Warning: "an archive\n/b is " + human.SameDiskWarning("peer1")}}
+	c := newConsole(t, f)
+	for path, own := range map[string][]string{"/ui/": nil, "/ui/admin": {"an archive", "a locked"}} {
+		page := text(get(c, path).Body.String())
+		for _, warning := range append(own, "on the same disk", "Backups are failing") {
+			if n := strings.Count(page, warning); n != 1 {
+				t.Errorf("%s says %q %d times", path, warning, n)
+			}
+		}
+	}
+}
+
+func TestAVolunteerIsNotAskedForBackups(t *testing.T) {
+	f := withLeader(&clusterAPI{t: t})
+	f.overview.Backup, f.overview.Peers = &api.BackupVitals{}, make([]api.PeerOverview, 1)
+	f.overview.Peers[0].Volunteer = true
+	page := get(newConsole(t, f), "/ui/admin/backup").Body.String()
+	if strings.Contains(page, "destination") || !strings.Contains(page, "Download the state") {
+		t.Error(text(page))
+	}
+}

@@ -50,7 +50,8 @@ type bucketsData struct {
 
 	Bucket        *buckets.Bucket // the open bucket; nil on the list of buckets
 	Copies        *api.CopyRange  // the bucket's own number of copies; nil for the cluster's default
-	Prefix        string
+	Prefix        string          // the open folder
+	Search        string          // the start of the listed keys, after Prefix
 	Breadcrumbs   []anchor
 	Website, Next string
 	TakenDown     string // the console path of the bucket's website if it is taken down, or else ""
@@ -63,6 +64,15 @@ type bucketsData struct {
 
 func bucketPath(name, prefix string) string {
 	return withQuery(bucketsRoot+"/"+name, url.Values{"prefix": {prefix}})
+}
+
+// listingPath returns the path of the folder and the search in a request.
+func listingPath(c *call, b *buckets.Bucket) string {
+	folder := bucketPath(b.Name, c.r.FormValue("prefix"))
+	if search := c.r.FormValue("q"); search != "" {
+		return withQuery(folder, url.Values{"q": {search}})
+	}
+	return folder
 }
 
 // ForUploads reports whether the page shows a bucket that the console created for private uploads.
@@ -82,9 +92,24 @@ func (pg *bucketPages) bucketList(c *call) error {
 		}
 		d.Rows = append(d.Rows, objectRow{Name: bucketTitle(c, b), Page: bucketPath(b.Name, ""),
 			Bucket: &shown,
-			Note:   "of " + c.accountName(shown.Account) + ", made " + human.Ago(b.Created, time.Now())})
+			Note: bucketSize(c, b) + " · account " + c.Who(shown.Account) + " · made " +
+				human.Ago(b.Created, time.Now())})
 	}
 	return c.show("buckets", "Buckets", d)
+}
+
+// bucketSize describes a bucket's running totals, if the user may list it. One bucket's error does
+// not fail the list of all.
+func bucketSize(c *call, b *buckets.Bucket) string {
+	may, err := b.Permission(c.r)
+	if err != nil || may(buckets.AccessRequest{Action: buckets.ListBucket}) != nil {
+		return "size unknown"
+	}
+	objects, bytes, err := b.Count()
+	if err != nil {
+		return "cannot " + err.Error()
+	}
+	return plural(int(objects), "object", "objects") + ", " + human.Size(bytes)
 }
 
 // ownBucket returns the bucket in the request path, and the user's permissions under its policy.
@@ -109,12 +134,13 @@ func (pg *bucketPages) bucketPage(c *call) error {
 func (pg *bucketPages) showBucket(c *call, b *buckets.Bucket, may buckets.Permission,
 	d bucketsData) error {
 	d.CanChange, d.Lifetimes = c.can(bucketsRoot, access.Add|access.Pin), lifetimes()
-	d.Bucket, d.State, d.Prefix = b, b.ToAPI(), c.r.FormValue("prefix")
+	d.Bucket, d.State = b, b.ToAPI()
+	d.Prefix, d.Search = c.r.FormValue("prefix"), c.r.FormValue("q")
 	d.Breadcrumbs = []anchor{{Path: bucketsRoot, Title: "Buckets"}}
 	if isOwnPrivateBucket(c, b) && !c.isTenant() {
 		c.section, d.Breadcrumbs = pinsRoot, []anchor{{Path: pinsRoot, Title: "Content"}}
 	}
-	q := buckets.Query{Prefix: d.Prefix, Delimiter: "/", After: c.r.FormValue("after"),
+	q := buckets.Query{Prefix: d.Prefix + d.Search, Delimiter: "/", After: c.r.FormValue("after"),
 		Limit: objectsShown}
 	if err := may(buckets.AccessRequest{Action: buckets.ListBucket, List: q}); err != nil {
 		return err
@@ -123,7 +149,7 @@ func (pg *bucketPages) showBucket(c *call, b *buckets.Bucket, may buckets.Permis
 	if err != nil {
 		return err
 	}
-	if d.Prefix == "" {
+	if q.Prefix == "" {
 		if err := pg.describeBucket(c, &d, may); err != nil {
 			return err
 		}
@@ -145,7 +171,7 @@ func (pg *bucketPages) showBucket(c *call, b *buckets.Bucket, may buckets.Permis
 		d.Rows = append(d.Rows, rowOfObject(c, b, o, d.Prefix, may))
 	}
 	if page.More {
-		d.Next = withQuery(bucketPath(b.Name, d.Prefix), url.Values{"after": {page.Last}})
+		d.Next = withQuery(listingPath(c, b), url.Values{"after": {page.Last}})
 	}
 	return c.show("buckets", title, d)
 }
@@ -193,7 +219,7 @@ func (pg *bucketPages) changeBucket(c *call) error {
 	if err != nil {
 		return err
 	}
-	next := bucketPath(b.Name, c.r.FormValue("prefix"))
+	next := listingPath(c, b)
 	var act buckets.AccessRequest
 	var do func(context.Context) error
 	switch c.r.FormValue("do") {

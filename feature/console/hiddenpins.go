@@ -44,7 +44,7 @@ func (ps pinStore) isObject(c *call, p clusterapi.Pin) bool {
 // pin.
 func (pg *listPages) hideListedElsewhere(c *call,
 	s *pinSearch) (names []api.Name, versions int, err error) {
-	if s.State != "" && s.State != storedFilter {
+	if s.State != "" && s.State != heldFilter {
 		return nil, 0, nil
 	}
 	names, err = pg.sites.List(c.ctx)

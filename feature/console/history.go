@@ -148,7 +148,7 @@ func (nh nameHistory) changeLines(c *call, changes []api.NameChange) (lines []*h
 	now := c.clock.Now()
 	seen := make(map[string]bool)
 	for _, did := range changes {
-		line := &historyLine{Icon: cmp.Or(icons[did.Did], "admin"), Who: did.Author(c.Names()),
+		line := &historyLine{Icon: cmp.Or(icons[did.Did], "admin"), Who: authorText(did.Author(c.Names())),
 			What: human.Visible(did.Action(c.Names())), Was: did.Was,
 			Pins: []*namedPin{{Path: namePath(did.IPNS), Name: did.Title}},
 			When: human.Ago(did.At, now), from: did.At, to: did.At}

@@ -80,7 +80,7 @@ func showKeys(c *call, created *api.S3Key) error {
 	}
 	d := keysData{Done: noticeOf(c.r), Rights: keyScopeOptions(), New: created}
 	for _, key := range all {
-		d.Keys = append(d.Keys, keyRow{key, c.accountName(key.Account), keyRightsText(key)})
+		d.Keys = append(d.Keys, keyRow{key, c.Who(key.Account), keyRightsText(key)})
 	}
 	if created != nil {
 		d.Snippet = keySnippet(c.r, *created)

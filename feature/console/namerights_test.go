@@ -33,7 +33,7 @@ func TestRightsOnThePageOfAName(t *testing.T) {
 	}{
 		{"ada", nil, []string{replace, down, share, undo, `id="spa"`, `!id="limits"`,
 			`account</option><option value="user cy">cy</option></select>`,
-			`<option value="cluster">the operator</option>`, `!<option value="user ada"`}},
+			`<option value="cluster">cluster</option>`, `!<option value="user ada"`}},
 		{"bob", nil, []string{replace, "!" + down, "!" + share, undo, `id="spa"`, `!id="add-domain"`,
 			`!id="delete"`, "shared with you", "administrator to rename"}},
 		{"bob", &api.Takedown{}, []string{"!" + replace, `!id="up"`, "!" + undo,
@@ -77,5 +77,5 @@ func TestAuditLogNamesPeople(t *testing.T) {
 		{Credential: "settings"}}}
 	checkPage(t, "audit", get(newConsole(t, f), "/ui/admin/audit").Body.String(),
 		">anna (team)</bdi></small>", ">bob</bdi>, with token 5f0c", ">cy</bdi></small>",
-		">settings (the operator)<")
+		">settings (cluster)<")
 }

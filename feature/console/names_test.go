@@ -152,5 +152,5 @@ func TestNameDetails(t *testing.T) {
 			{Cid: exampleCID, At: noon(), By: "user bob", File: "may.txt"}, {Path: "/ipns/other"}}}}}})
 	page := text(get(c, "/ui/names/k").Body.String())
 	wantParts(t, page, "11 Mar 2026, 12:00 current bob &middot; may.txt &middot; 5.0 MiB",
-		"Date unknown the operator", "Owner ada", "Earlier links old-prices")
+		"Date unknown cluster", "Owner ada", "Earlier links old-prices")
 }

@@ -35,6 +35,7 @@ type overviewData struct {
 	Actions  map[string][]action // the buttons for each kind of alert
 	Moved    bar                 // the progress of the transfers between members
 	Fetching []fetchedPin        // some of the pins that peers are fetching
+	Backup   string              // the line about backups
 }
 
 // action is a link or button beside an alert of the overview. A button sends a POST request.
@@ -74,7 +75,7 @@ func barOf(used, all uint64) bar {
 
 // overviewPage shows the state of the whole cluster.
 func (pg *overviewPages) overviewPage(c *call) error {
-	d := overviewData{Actions: make(map[string][]action)}
+	d := overviewData{Actions: make(map[string][]action), Backup: backupLine(c.cluster)}
 	for _, p := range c.cluster.Peers {
 		if !p.Edge {
 			d.Used += p.Disk.Used

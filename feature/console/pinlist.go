@@ -85,7 +85,7 @@ func (pg *listPages) indexedPage(c *call, s pinSearch, q pins.Query,
 			return nil, err
 		}
 		for i, p := range listed {
-			if filter.Value == storedFilter && !p.State.settled {
+			if filter.Value == heldFilter && !p.State.settled {
 				listed[i] = nil
 			}
 		}

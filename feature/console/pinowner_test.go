@@ -30,7 +30,7 @@ func TestPinsOfOthers(t *testing.T) {
 		removes        bool
 	}{
 		{bob, "user bob", "", true}, {admin, "user ann", "", true},
-		{bob, "user ann", "ann; ask ann", false}, {bob, "", "the operator; ask an administrator", false},
+		{bob, "user ann", "ann; ask ann", false}, {bob, "", "cluster; ask an administrator", false},
 		{admin, "bucket 1", "a bucket", false}, {admin, "name k", "a published name", false},
 		{admin, "request 1", "a request of the pinning service", true},
 	} {

@@ -42,24 +42,24 @@ func pinSorts() []option {
 type pinFilter struct {
 	Value, Title string
 	// unfinished is a bit mask of statuses. A pin matches if it has one of them on any peer. The mask
-	// is 0 for the filters "Any state" and "Stored".
+	// is 0 for the filters "Any state" and "Held".
 	unfinished clusterapi.TrackerStatus
 }
 
-// storedFilter is the value of the filter "Stored", which selects pins that no reachable holder
+// heldFilter is the value of the filter "Held", which selects pins that no reachable holder
 // still has to fetch. Links from release 0.1 use this value, so it must not change.
-const storedFilter = "held"
+const heldFilter = "held"
 
 func pinFilters() []pinFilter {
 	const waiting, fetching, failed = clusterapi.TrackerStatusPinQueued,
 		clusterapi.TrackerStatusPinning, clusterapi.TrackerStatusPinError
 	return []pinFilter{
 		{"", "Any state", 0},
-		{storedFilter, "Stored", 0},
-		{"unfinished", "Not stored yet", waiting | fetching | failed},
+		{heldFilter, "Held", 0},
+		{"unfinished", "Not held yet", waiting | fetching | failed},
 		{"waiting", "Waiting", waiting},
 		{"fetching", "Fetching", fetching},
-		{"error", "Failed", failed},
+		{"error", "Failing", failed},
 	}
 }
 

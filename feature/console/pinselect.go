@@ -118,7 +118,7 @@ func (s pinSearch) title() string {
 
 // allPins returns all results of a search.
 func (pg *listPages) allPins(c *call, s pinSearch) (cids []clusterapi.Cid, err error) {
-	if s.State == storedFilter {
+	if s.State == heldFilter {
 		return nil, badRequest("select these pins one by one, because their state can change")
 	}
 	if _, _, err := pg.hideListedElsewhere(c, &s); err != nil {

@@ -17,13 +17,13 @@ type state struct{ Class, Text string }
 func stateOf(s clusterapi.TrackerStatus) state {
 	switch s {
 	case clusterapi.TrackerStatusPinned:
-		return state{"good", "stored"}
+		return state{"good", "held"}
 	case clusterapi.TrackerStatusPinQueued:
 		return state{"warn", "waiting"}
 	case clusterapi.TrackerStatusPinning:
 		return state{"warn", "fetching"}
 	case clusterapi.TrackerStatusPinError:
-		return state{"bad", "failed"}
+		return state{"bad", "failing"}
 	case clusterapi.TrackerStatusUnexpectedlyUnpinned:
 		return state{"bad", "lost"}
 	case clusterapi.TrackerStatusClusterError:
@@ -59,7 +59,7 @@ func pinStateOf(s pinstatus.Summary) pinState {
 		return pinState{stateOf(clusterapi.TrackerStatusSharded), "", true}
 	case pinstatus.Stored:
 		if s.BelowMinimum() {
-			return pinState{state{"warn", "too few copies"}, "stored " + detail, true}
+			return pinState{state{"warn", "too few copies"}, "held " + detail, true}
 		}
 		return pinState{stateOf(clusterapi.TrackerStatusPinned), detail, true}
 	case pinstatus.Failed:
@@ -69,7 +69,7 @@ func pinStateOf(s pinstatus.Summary) pinState {
 	case pinstatus.Unreachable:
 		shown = state{"bad", "unreachable"}
 	}
-	return pinState{shown, "stored " + detail, false}
+	return pinState{shown, "held " + detail, false}
 }
 
 // replication describes a number of copies in words.

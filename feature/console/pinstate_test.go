@@ -27,24 +27,24 @@ func TestPinStateOf(t *testing.T) {
 		statuses []clusterapi.TrackerStatus // of peers a, b and c
 		want     pinState
 	}{
-		"stored": {everywhere, []clusterapi.TrackerStatus{stored, stored, stored},
-			pinState{state{"good", "stored"}, "on 3 of 3 peers", true}},
+		"held": {everywhere, []clusterapi.TrackerStatus{stored, stored, stored},
+			pinState{state{"good", "held"}, "on 3 of 3 peers", true}},
 		"allocated": {allocated, []clusterapi.TrackerStatus{stored, stored, remote},
-			pinState{state{"good", "stored"}, "on 2 of 2 peers", true}},
+			pinState{state{"good", "held"}, "on 2 of 2 peers", true}},
 		"others": {allocated, []clusterapi.TrackerStatus{stored, stored, away},
-			pinState{state{"good", "stored"}, "on 2 of 2 peers", true}},
+			pinState{state{"good", "held"}, "on 2 of 2 peers", true}},
 		"one away": {everywhere, []clusterapi.TrackerStatus{stored, away, stored},
-			pinState{state{"good", "stored"}, "on 2 of 3 peers, no answer from 1", true}},
+			pinState{state{"good", "held"}, "on 2 of 3 peers, no answer from 1", true}},
 		"all away": {everywhere, []clusterapi.TrackerStatus{away, away, away},
-			pinState{state{"bad", "unreachable"}, "stored on 0 of 3 peers, no answer from 3", false}},
+			pinState{state{"bad", "unreachable"}, "held on 0 of 3 peers, no answer from 3", false}},
 		"waiting": {everywhere, []clusterapi.TrackerStatus{stored, waiting, stored},
-			pinState{state{"warn", "waiting"}, "stored on 2 of 3 peers", false}},
+			pinState{state{"warn", "waiting"}, "held on 2 of 3 peers", false}},
 		"fetching": {everywhere, []clusterapi.TrackerStatus{waiting, fetching, stored},
-			pinState{state{"warn", "fetching"}, "stored on 1 of 3 peers", false}},
+			pinState{state{"warn", "fetching"}, "held on 1 of 3 peers", false}},
 		"error": {everywhere, []clusterapi.TrackerStatus{fetching, waiting, failed},
-			pinState{state{"bad", "failed"}, "stored on 0 of 3 peers", false}},
+			pinState{state{"bad", "failing"}, "held on 0 of 3 peers", false}},
 		"error away": {everywhere, []clusterapi.TrackerStatus{away, stored, failed},
-			pinState{state{"bad", "failed"}, "stored on 1 of 3 peers, no answer from 1", false}},
+			pinState{state{"bad", "failing"}, "held on 1 of 3 peers, no answer from 1", false}},
 	} {
 		s := pinstatus.Status{GlobalPinInfo: clusterapi.GlobalPinInfo{
 			Allocations: c.pin.Allocations, PeerMap: make(map[string]clusterapi.PinInfoShort)}}

@@ -37,6 +37,7 @@ func functions(a assets) template.FuncMap {
 		"name":        human.Visible,
 		"sentence":    sentence,
 		"user":        userText,
+		"author":      authorText,
 		"rights":      rightsText,
 		"quotas":      quotasOf,
 		"disk":        newDiskData,

@@ -45,10 +45,15 @@ func managesBucket(b *browser.Tab, c *itest.Cluster) {
 	b.Click("#bucket a")
 	b.Click("#objects a")
 	says(b, live, "h1", "day #1")
+	b.Type("#search", "notes &")
+	b.Click(".search button")
+	says(b, live, "main:has(#search[value^=notes])", "notes & more.txt")
 	pageCheck{"bucket", browser.Evaluate[string](b, "location.href"), "notes & more.txt"}.check(b)
 	b.Click(".share summary")
 	serves(browser.Evaluate[string](b, `document.querySelector(".share code").textContent`))
 	b.Click(".share button.grave")
+	says(b, live, "main", "No name here begins")
+	b.Click(".crumbs li:last-child a")
 	says(b, live, "main", "There are no objects")
 }
 

@@ -204,7 +204,7 @@ func fixesStuckPin(b *browser.Tab, c *itest.Cluster, page string) {
 	says(b, live, "#repair", "No peer has the complete content")
 	b.ChooseFiles("#upload-files", filepath.Join(dir, "pilot.log"))
 	says(b, live, "#done", "Missing content uploaded.")
-	says(b, time.Minute, "#summary", "stored on 3 of 3 peers")
+	says(b, time.Minute, "#summary", "held on 3 of 3 peers")
 	expectMaxClicks(b, "fix a stuck pin", 2)
 	shoot(b, "console-mended")
 	c.Acked(cid)

@@ -162,11 +162,11 @@ func managesPin(b *browser.Tab, c *itest.Cluster) {
 		if _, err := c.Peers[0].PutBlock(content); err != nil {
 			t.Fatal(err)
 		}
-		says(b, time.Minute, "#summary", "stored on 3 of 3 peers")
+		says(b, time.Minute, "#summary", "held on 3 of 3 peers")
 		says(b, live, "#summary", fmt.Sprintf("%d B", len(content)))
 		b.ExpectNoScriptErrors()
 	})
-	pageCheck{"pin", page, "stored on 3 of 3 peers"}.check(b)
+	pageCheck{"pin", page, "held on 3 of 3 peers"}.check(b)
 	t.Run("change", func(t *testing.T) { repins(b.In(t), c, page, late) })
 	t.Run("change of an old page", func(t *testing.T) { keepsOthersChange(b.In(t), c, page, late) })
 	t.Run("unpin", func(t *testing.T) { unpins(b.In(t), c, page, late) })
