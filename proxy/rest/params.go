@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/proxy/member"
 )
 
 // badRequest returns an error with status 400.
@@ -17,7 +18,7 @@ func badRequest(format string, args ...any) error {
 	return fault.Errorf(http.StatusBadRequest, format, args...)
 }
 
-// parameters lists the parameters of all routes, except metadata.
+// parameters lists the parameters whose misspellings are refused.
 func parameters() []string {
 	return []string{
 		"after", "all-peers", "chunker", "cid-version", "cids", "consistency", "dry-run", "expire-at",
@@ -28,6 +29,11 @@ func parameters() []string {
 		"shard-size", "since", "stream-channels", "type",
 		"name-roots", "no-pins", "user-allocations", "wrap-with-directory",
 	}
+}
+
+// allParameters lists the parameters of all routes.
+func allParameters() []string {
+	return append(parameters(), "at", "base", "bucket", "meta-", "pin", member.Parameter)
 }
 
 func cidParam(r *http.Request) (clusterapi.Cid, error) {

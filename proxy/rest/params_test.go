@@ -3,10 +3,15 @@ package rest
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/getkin/kin-openapi/openapi3"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+
 	"github.com/underlay/underlay/proxy/fault"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func TestMisspelledParametersAreRefused(t *testing.T) {
@@ -21,6 +26,45 @@ func TestMisspelledParametersAreRefused(t *testing.T) {
 		if err != nil && (fault.Status(err) != http.StatusBadRequest ||
 			!strings.Contains(err.Error(), "did you mean "+meant)) {
 			t.Errorf("%s: %v", query, err)
+		}
+	}
+}
+
+func TestUnknownParametersGetAWarning(t *testing.T) {
+	stock, err := clusterapi.DefaultAddParams().ToQueryString()
+	testkit.Must(t, err)
+	server := serve(t, newFake(), nil)
+	for _, c := range []struct {
+		path, want string
+		count      int
+	}{
+		{"/pins?limt=1", `"limt" is ignored; did you mean limit?`, 1},
+		{"/id?%0d%0a%c3%a9", `"\r\n\u00e9"`, 1},
+		{"/id?a&b&c&d&e&f&g", `"e"`, 5},
+		{"/allocations?limit=1&meta-a-b=c&consistency=stale", "", 0},
+		{"/id?base=x&" + stock, "", 0},
+	} {
+		resp, err := http.Get(server.URL + c.path)
+		testkit.Must(t, err)
+		resp.Body.Close()
+		got := resp.Header.Values(fault.WarningHeader)
+		if resp.StatusCode >= 300 || len(got) != c.count ||
+			!strings.Contains(strings.Join(got, ""), c.want) {
+			t.Errorf("%s: status %d, warnings %q", c.path, resp.StatusCode, got)
+		}
+	}
+}
+
+func TestDescribedParametersAreKnown(t *testing.T) {
+	doc, err := openapi3.NewLoader().LoadFromFile("../../docs/reference/openapi.yaml")
+	testkit.Must(t, err)
+	for path, item := range doc.Paths.Map() {
+		for _, operation := range item.Operations() {
+			for _, p := range slices.Concat(item.Parameters, operation.Parameters) {
+				if p.Value.In == "query" && !slices.Contains(allParameters(), p.Value.Name) {
+					t.Errorf("%s: add %s to allParameters", path, p.Value.Name)
+				}
+			}
 		}
 	}
 }

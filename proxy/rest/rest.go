@@ -202,8 +202,8 @@ func unrouted(router *mux.Router) fault.Handler {
 	}
 }
 
-// check refuses pages of other sites, ambiguous URLs and unknown parameters. CORS would only hide
-// the response to a write from such a page.
+// check refuses pages of other sites, ambiguous URLs and misspelled parameters. CORS would only
+// hide the response to a write from such a page. Other unknown parameters get a warning.
 func (a *handlers) check(next http.Handler) http.Handler {
 	return withErrors(a.Logger, func(w http.ResponseWriter, r *http.Request) error {
 		if err := access.CheckOrigin(r); err != nil {
@@ -215,6 +215,7 @@ func (a *handlers) check(next http.Handler) http.Handler {
 		if err := fault.CheckNames(r, parameters()); err != nil {
 			return err
 		}
+		fault.WarnOfNames(w, r, allParameters()...)
 		next.ServeHTTP(w, r)
 		return nil
 	})

@@ -30,6 +30,8 @@ func identityDifferences() []apidiff.Difference {
 			Why: "the header names the peer that answered", Varies: true},
 		{Test: "*", Step: "*", Field: "header X-Request-Id",
 			Why: "the header has the ID of the request in the logs of all peers", Varies: true},
+		{Test: "pin nonsense=1", Step: "*", Field: "header X-Underlay-Warning",
+			Why: "the header names an unknown parameter, which both clusters ignore"},
 		{Test: "health", Step: "GET /health/bandwidth", Field: "body*", Why: protocols},
 		{Test: "*client asks", Step: "BandwidthByProtocol", Field: "body*", Why: protocols},
 		{Test: "ctl asks", Step: "health bandwidth*", Field: "body*", Why: protocols},
