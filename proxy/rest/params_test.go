@@ -42,6 +42,7 @@ func TestUnknownParametersGetAWarning(t *testing.T) {
 		{"/id?%0d%0a%c3%a9", `"\r\n\u00e9"`, 1},
 		{"/id?a&b&c&d&e&f&g", `"e"`, 5},
 		{"/allocations?limit=1&meta-a-b=c&consistency=stale", "", 0},
+		{"/id?at=0.1&at=0.2", "", 0}, // a list, as client.NameLinks sends it
 		{"/id?base=x&" + stock, "", 0},
 	} {
 		resp, err := http.Get(server.URL + c.path)

@@ -209,7 +209,7 @@ func (a *handlers) check(next http.Handler) http.Handler {
 		if err := access.CheckOrigin(r); err != nil {
 			return fault.With(http.StatusForbidden, err)
 		}
-		if err := fault.CheckURL(r); err != nil {
+		if err := fault.CheckURL(r, "at"); err != nil {
 			return err
 		}
 		if err := fault.CheckNames(r, parameters()); err != nil {
