@@ -88,15 +88,12 @@ func (s *Session) linkTo(gateway string) string {
 	if reachable == nil {
 		return ""
 	}
-	// SSH_CONNECTION has four fields: the client's address and port, and then the server's.
-	ssh := strings.Fields(Getenv(s.Lookup, "SSH_CONNECTION"))
-	host := reachable.Hostname()
-	port := reachable.Port()
-	if isLoopback(host) && allAddrs {
-		reachable.Host = net.JoinHostPort(cmp.Or(ownAddress(ssh, port), host), port)
-	} else if isLoopback(host) && len(ssh) == 4 {
+	if allAddrs {
+		s.ReplaceLoopback(reachable)
+	} else if isLoopback(reachable.Hostname()) && s.sshServer() != "" {
 		s.Note("the link works only on this machine. For others, set gateway.listen or "+
-			"gateway.public_url; for yourself, connect with ssh -L %s:%s", port, reachable.Host)
+			"gateway.public_url; for yourself, connect with ssh -L %s:%s", reachable.Port(),
+			reachable.Host)
 	}
 	s.links[gateway] = reachable.String()
 	return reachable.String()
@@ -121,13 +118,25 @@ func ReachableURL(api, listener string) (reachable *url.URL, allAddrs bool) {
 	return reachable, false
 }
 
-// ownAddress returns an address of this machine at which a port is open. It prefers the server
-// address of the SSH session. It returns "" if there is none, as when the peer is reached through a
-// tunnel.
-func ownAddress(ssh []string, port string) string {
+// sshServer returns this machine's address in the user's SSH session, or "".
+func (s *Session) sshServer() string {
+	// SSH_CONNECTION has four fields: the client's address and port, and then the server's.
+	if ssh := strings.Fields(Getenv(s.Lookup, "SSH_CONNECTION")); len(ssh) == 4 {
+		return ssh[2]
+	}
+	return ""
+}
+
+// ReplaceLoopback gives a loopback URL an address of this machine at which its port is open, so
+// that other machines can use it. It prefers the server address of the SSH session. The URL stays
+// if there is none, as when the peer is reached through a tunnel.
+func (s *Session) ReplaceLoopback(at *url.URL) {
+	if !isLoopback(at.Hostname()) {
+		return
+	}
 	var hosts []string
-	if len(ssh) == 4 {
-		hosts = append(hosts, ssh[2])
+	if server := s.sshServer(); server != "" {
+		hosts = append(hosts, server)
 	}
 	all, _ := net.InterfaceAddrs() // on an error, only the SSH server's address is tried
 	for _, a := range all {
@@ -136,12 +145,13 @@ func ownAddress(ssh []string, port string) string {
 		}
 	}
 	for _, host := range hosts {
-		if conn, err := net.DialTimeout("tcp", net.JoinHostPort(host, port), dialTimeout); err == nil {
+		address := net.JoinHostPort(host, at.Port())
+		if conn, err := net.DialTimeout("tcp", address, dialTimeout); err == nil {
 			_ = conn.Close() // a close error is harmless, because nothing was sent
-			return host
+			at.Host = address
+			return
 		}
 	}
-	return ""
 }
 
 func isLoopback(host string) bool {

@@ -135,18 +135,29 @@ func createS3Key(ctx context.Context, s *cli.Session, r api.S3KeyRequest,
 	return printS3Key(ctx, s, key)
 }
 
-func printS3Key(ctx context.Context, s *cli.Session, key api.S3Key) error {
-	if key.Endpoint == "" { // never print an empty endpoint: clients would default to Amazon
+// endpointFor converts the URL that a peer reports for S3 into the one for S3 clients.
+func endpointFor(s *cli.Session, reported string) string {
+	there, everywhere := cli.ReachableURL(s.API.URL(), reported)
+	switch {
+	case reported == "": // never print an empty endpoint: clients would default to Amazon
 		s.Warn("this peer does not serve S3; set s3.listen to 127.0.0.1:9098 and restart it")
-		key.Endpoint = "http://127.0.0.1:9098"
+		return "http://127.0.0.1:9098"
+	case there == nil:
+		s.Note("the endpoint works only on the peer's machine; set s3.listen or s3.public_url")
+		return reported
+	case !everywhere:
+		return reported
+	case strings.HasPrefix(s.API.URL(), "https:"):
+		// Assume that S3 has the API's certificate, which may be valid for no other host.
+		there.Scheme = "https"
+	default:
+		s.ReplaceLoopback(there)
 	}
-	if there, everywhere := cli.ReachableURL(s.API.URL(), key.Endpoint); everywhere {
-		// If the API is reached by HTTPS, assume that the same load balancer adds TLS to S3.
-		if strings.HasPrefix(s.API.URL(), "https:") {
-			there.Scheme = "https"
-		}
-		key.Endpoint = there.String()
-	}
+	return there.String()
+}
+
+func printS3Key(ctx context.Context, s *cli.Session, key api.S3Key) error {
+	key.Endpoint = endpointFor(s, key.Endpoint)
 	if s.JSON {
 		return s.PrintJSON(key)
 	}
