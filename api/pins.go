@@ -2,6 +2,15 @@ package api
 
 import clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+// AutoNameKey is the metadata key that marks a pin as named after its file. Its value repeats the
+// name, so a rename by any client or release cancels the mark.
+const AutoNameKey = "underlay-auto-name"
+
+// HasAutoName reports whether a pin is marked as named after its file. Release 0.5 marked no pins.
+func HasAutoName(pin clusterapi.Pin) bool {
+	return pin.Name != "" && pin.Metadata[AutoNameKey] == pin.Name
+}
+
 // BulkResult is the response to one line of POST /pins.
 type BulkResult struct {
 	Line   int    `json:"line"` // from 1; empty lines count

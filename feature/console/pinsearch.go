@@ -7,6 +7,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/parse"
 	"github.com/underlay/underlay/peer/pins"
 )
@@ -130,7 +131,9 @@ func pinMatcher(text string) func(clusterapi.Pin) bool {
 			if isPair && fold(key) == wantedKey && valueWords.matches(value) {
 				return true
 			}
-			texts = append(texts, key, value)
+			if key != api.AutoNameKey {
+				texts = append(texts, key, value)
+			}
 		}
 		return words.matches(texts...) || hasCIDPart(p, text)
 	}

@@ -127,8 +127,11 @@ func completedPin(old, pin, current clusterapi.Pin) (next clusterapi.Pin, change
 	if unnamed {
 		next.Name = cmp.Or(pin.Name, old.Name)
 	}
-	if len(old.Metadata) == 0 {
-		next.Metadata = pin.Metadata
+	if len(withoutNameMark(old.Metadata)) == 0 {
+		if !unnamed { // the mark belongs to the adopted name
+			pin.Metadata = withoutNameMark(pin.Metadata)
+		}
+		next.Metadata = mergedMetadata(old.Metadata, pin.Metadata)
 	}
 	if len(old.Origins) == 0 {
 		next.Origins = pin.Origins

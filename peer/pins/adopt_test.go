@@ -5,6 +5,8 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/api"
 )
 
 func TestOnlyBarePinsTakeMoreCopies(t *testing.T) {
@@ -52,5 +54,18 @@ func TestAdoptionLowersNoCopies(t *testing.T) {
 		if got, _, _ := p.adoptedPin(c.old, c.pin, c.current); !got.Equals(c.want) {
 			t.Errorf("%s: got %+v", name, got.PinOptions)
 		}
+	}
+}
+
+func TestAdoptionKeepsTheKindOfAName(t *testing.T) {
+	automatic := withAutoName(clusterapi.Pin{}, "a.txt")
+	chosen := clusterapi.Pin{PinOptions: clusterapi.PinOptions{Name: "a.txt"}}
+	if got, changed := completedPin(chosen, automatic, chosen); changed {
+		t.Errorf("a chosen name became %+v", got.PinOptions)
+	}
+	chosen.Metadata = map[string]string{"k": "v"}
+	got, changed := completedPin(automatic, chosen, automatic)
+	if !changed || got.Metadata["k"] != "v" || !api.HasAutoName(got) {
+		t.Errorf("an automatic name became %+v", got.PinOptions)
 	}
 }

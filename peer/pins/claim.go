@@ -3,13 +3,13 @@ package pins
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -70,6 +70,9 @@ func (a *Allocator) Claim(ctx context.Context, w Write, e pinset.Entry, made pin
 	}
 	request.chosen = wanted.UserAllocations
 	wanted.Timestamp, wanted.Allocations = a.now(), nil
+	if !api.HasAutoName(wanted) { // a renamed pin
+		wanted.Metadata = withoutNameMark(wanted.Metadata)
+	}
 	made.Pin, made.Copies = wanted, origin
 	next, err := a.withHolders(ctx, w, e.With(made), e.Pin, request)
 	if err != nil && wantsFewerCopies(wanted, e.WithoutExpired(a.now()).PinOf(made.Owner)) {
@@ -107,20 +110,18 @@ func (a *Allocator) mergeAdd(w Write, pin, before, held clusterapi.Pin) clustera
 	}
 	if !before.Defined() || before.ExpiredAt(a.now()) {
 		if !w.Inherits || !held.Defined() {
-			pin.Name = cmp.Or(pin.Name, w.DefaultName)
-			return pin
+			return withAutoName(pin, w.DefaultName)
 		}
 		before = clusterapi.PinWithOpts(pin.Cid,
 			clusterapi.PinOptions{Name: held.Name, Metadata: held.Metadata, ExpireAt: pin.ExpireAt})
 	}
 	pin = pinset.Strictest(pin, before)
-	pin.Name = cmp.Or(pin.Name, before.Name, w.DefaultName)
-	if len(before.Metadata) > 0 {
-		metadata := maps.Clone(before.Metadata)
-		maps.Copy(metadata, pin.Metadata)
-		pin.Metadata = metadata
+	pin.Metadata = mergedMetadata(before.Metadata, pin.Metadata)
+	if pin.Name != "" { // the user may choose the name that was automatic so far
+		pin.Metadata = withoutNameMark(pin.Metadata)
 	}
-	return pin
+	pin.Name = cmp.Or(pin.Name, before.Name)
+	return withAutoName(pin, w.DefaultName)
 }
 
 // decideEntry returns an entry in which the owner of ctx has the claim that decide returns. For a

@@ -165,7 +165,7 @@ func (p *Pinset) withOptions(ctx context.Context, c clusterapi.Cid,
 			from.Cid, from.PinUpdate = c, opts.PinUpdate
 		}
 		if opts.Name != "" {
-			from.Name = opts.Name
+			from.Name, from.Metadata = opts.Name, withoutNameMark(from.Metadata)
 		}
 		if opts.ExpireAt.After(p.o.Now()) {
 			from.ExpireAt = opts.ExpireAt
