@@ -23,7 +23,12 @@ type Error struct {
 	// Code is the kind of the error, for programs. It follows from Status if the response names
 	// none, like those of the RPC API and of load balancers.
 	Code api.ErrorCode `json:"error_code"`
+
+	notAPI bool
 }
+
+// Is makes the response of another server match [ErrNotAPI].
+func (e *Error) Is(target error) bool { return e.notAPI && target == ErrNotAPI }
 
 // CodeOf returns the code of the [*Error] in the chain of err, or "" if there is none.
 func CodeOf(err error) api.ErrorCode {
@@ -164,7 +169,7 @@ func (c *Client) send(ctx context.Context, r *request) (*http.Response, error) {
 		}
 		return nil, fmt.Errorf("%w at %s: %w", ErrUnreachable, c.URL(), err)
 	}
-	if resp.StatusCode < 300 {
+	if resp.StatusCode < 300 && !isPage(resp) {
 		return resp, nil
 	}
 	defer resp.Body.Close()
@@ -172,9 +177,18 @@ func (c *Client) send(ctx context.Context, r *request) (*http.Response, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the answer of %s: %w: %w", c.URL(), ErrUnreachable, err)
 	}
+	other := c.otherServer(resp, raw)
+	if resp.StatusCode < 300 { // a page, which the API never sends
+		return nil, other
+	}
 	fault := &Error{Status: resp.StatusCode}
 	if json.Unmarshal(raw, fault) != nil { // the body has the status too, as "code"
 		fault.Message = strings.TrimSpace(string(raw))
+	} else if fault.Message != "" { // the API's own error, whatever headers its operator has added
+		other = nil
+	}
+	if other != nil {
+		fault.Message, fault.notAPI = other.Error(), true
 	}
 	return nil, fault.withCode(r.path)
 }
