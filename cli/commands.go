@@ -88,6 +88,9 @@ func (g *Globals) WithSession(cmd *cobra.Command, changes *bool, run Action) *co
 			return err
 		}
 		defer s.API.Close()
+		if err := s.checkPlace(cmd, args); err != nil {
+			return err
+		}
 		ctx := cmd.Context()
 		if s.timeout > 0 {
 			var cancel context.CancelFunc

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/underlay/underlay/api"
@@ -19,6 +20,9 @@ type Session struct {
 	API         *client.Client
 	Progress    *Progress
 	JSON, Quiet bool // the flags --json and --quiet
+	// Unpins makes the lookup of a name refuse to choose among pins. A command that removes pins sets
+	// it, because an automatic name of release 0.5 looks like a chosen one.
+	Unpins bool
 
 	settings
 	changes bool // the command changes the cluster
@@ -90,6 +94,24 @@ func hasMessage(response *client.Error, message string) bool {
 	return response != nil && response.Message == message
 }
 
+// isNotHTTP reports whether a server has responded in another protocol.
+//
+// Foreign text of net/http: this error has no type. It quotes the response, which may be binary.
+func isNotHTTP(err error) bool {
+	return errors.Is(err, client.ErrUnreachable) && strings.Contains(err.Error(), "malformed HTTP")
+}
+
+// portHint returns a clause for an error if the API's address has a default port of libp2p. Those
+// listeners are encrypted, so their responses do not identify them.
+func (s *Session) portHint() string {
+	at, _ := url.Parse(s.client.URL) // the client has checked it
+	name := map[string]string{"4001": "IPFS swarm", "9096": "cluster"}[at.Port()]
+	if name == "" {
+		return ""
+	}
+	return fmt.Sprintf("; by default %s is the %s port, and the API has 9095", at.Port(), name)
+}
+
 // noLeaderHelp is the message for a peer that cannot check a credential because the cluster has no
 // leader. Its argument is the peer's URL.
 const noLeaderHelp = `the cluster has no leader, so the peer at %s cannot check your credential
@@ -109,7 +131,7 @@ func (s *Session) explain(err error) error {
 	case errors.Is(err, context.Canceled):
 		return Interruption("interrupted")
 	case errors.Is(err, context.DeadlineExceeded) && s.timeout > 0:
-		return fmt.Errorf("timed out after %s: %w", s.timeout, err)
+		return fmt.Errorf("timed out after %s: %w%s", s.timeout, err, s.portHint())
 	case hasMessage(response, notFoundMessage):
 		return fmt.Errorf("%s is not the API of a peer, whose port is 9095 by default (address from %s)",
 			s.API.URL(), s.source)
@@ -119,8 +141,14 @@ func (s *Session) explain(err error) error {
 	case errors.Is(err, client.ErrUnreachable) && s.guessed:
 		return fmt.Errorf("%w\nYou have no running peer on this machine. Start one with "+
 			"\"underlay dev\", or set the address of another with --api or %s", err, envAPI)
-	case errors.Is(err, client.ErrUnreachable):
-		return fmt.Errorf("%w (address from %s)", err, s.source)
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return fmt.Errorf("%w: %s has no TLS; begin its address with http:// (address from %s)",
+			client.ErrUnreachable, s.API.URL(), s.source)
+	case isNotHTTP(err):
+		return fmt.Errorf("%w: %s does not speak HTTP%s (address from %s)", client.ErrUnreachable,
+			s.API.URL(), s.portHint(), s.source)
+	case errors.Is(err, client.ErrUnreachable), errors.Is(err, client.ErrNotAPI):
+		return fmt.Errorf("%w%s (address from %s)", err, s.portHint(), s.source)
 	case client.CodeOf(err) == api.CodeUnknownRoute:
 		return fmt.Errorf("%s does not support this command; it may run another version, or not be a "+
 			"peer: unknown API route", s.API.URL())

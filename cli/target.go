@@ -10,6 +10,7 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/internal/parse"
 )
@@ -49,8 +50,8 @@ func (s *Session) ContentPath(ctx context.Context, arg string) (string, error) {
 
 // pathNamed looks up name among the published names and the pins, and returns the content path of
 // the match with the subpath below appended, or "". If both match, the published name wins, because
-// the pin may be its earlier version. The pin wins, however, if name is only a custom domain or an
-// IPNS name, or if the published name was made by `ipfs name publish`.
+// the pin may be its earlier version. A pin's chosen name wins, however, if name is only a custom
+// domain or an IPNS name, or if the published name was made by `ipfs name publish`.
 func (s *Session) pathNamed(ctx context.Context, name, below string) (string, error) {
 	n, err := s.findPublished(ctx, name)
 	if err != nil {
@@ -60,13 +61,13 @@ func (s *Session) pathNamed(ctx context.Context, name, below string) (string, er
 	if inName != "" && !n.Plain && (name == n.Label || slices.Contains(n.Former, name)) {
 		return inName, nil
 	}
-	root, err := s.pinNamed(ctx, name)
+	pin, err := s.pinNamed(ctx, name)
 	switch {
-	case root != "":
-		return "/ipfs/" + strings.TrimRight(root+"/"+below, "/"), nil
-	// Several pins have this name, so use the published name.
-	case inName != "" && errors.As(err, new(UsageError)):
+	// A UsageError means that several pins have this name.
+	case inName != "" && (api.HasAutoName(pin) || errors.As(err, new(UsageError))):
 		return inName, nil
+	case pin.Defined():
+		return "/ipfs/" + strings.TrimRight(pin.Cid.String()+"/"+below, "/"), nil
 	}
 	return inName, err
 }
@@ -82,34 +83,50 @@ func (s *Session) checkNotName(ctx context.Context, arg, path string) error {
 	switch {
 	case IsStatus(err, http.StatusForbidden): // the caller may not look up pins by name
 		return nil
-	case named != "" && "/ipfs/"+named != path:
+	case named.Defined() && "/ipfs/"+named.Cid.String() != path:
 		return Usagef("%q is the name of the pin of %s, and also refers to %s; use one of these",
-			arg, named, path)
+			arg, named.Cid, path)
 	}
 	return err
 }
 
-// pinNamed returns the CID of the pin with a name, or "" if there is none. It refuses to choose
-// among several, with a UsageError.
-func (s *Session) pinNamed(ctx context.Context, name string) (string, error) {
+// pinNamed returns the pin with a name, which is undefined if there is none. One chosen name wins
+// over automatic ones, except with [Session.Unpins]. Any other choice is refused with a UsageError.
+func (s *Session) pinNamed(ctx context.Context, name string) (clusterapi.Pin, error) {
 	if name == "" { // an empty name would match all unnamed pins
-		return "", nil
+		return clusterapi.Pin{}, nil
 	}
-	var found []string
+	var best clusterapi.Pin
+	var chosen, automatic []string
 	err := s.API.Allocations(ctx, client.Selection{NamePrefix: name}, func(pin clusterapi.Pin) error {
-		if pin.Name == name {
-			found = append(found, pin.Cid.String())
+		if pin.Name != name {
+			return nil
+		}
+		if len(chosen) == 0 {
+			best = pin
+		}
+		if api.HasAutoName(pin) {
+			automatic = append(automatic, pin.Cid.String()+" (named after its file)")
+		} else {
+			chosen = append(chosen, pin.Cid.String())
 		}
 		return nil
 	})
+	all := slices.Concat(chosen, automatic)
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("look for a pin named %q: %w", name, err)
-	case len(found) < 2:
-		return strings.Join(found, ""), nil
+		return clusterapi.Pin{}, fmt.Errorf("look for a pin named %q: %w", name, err)
+	case len(all) < 2:
+		return best, nil
+	case len(chosen) == 1 && !s.Unpins:
+		if IsTerminal(s.Stderr) { // a script may mix standard error into the content
+			s.Note("%d pins have the name %q; using %s, because a chosen name wins over a file's name",
+				len(all), name, best.Cid)
+		}
+		return best, nil
 	}
-	return "", Usagef("%d pins have the name %q; use the CID of one of them: %s", len(found), name,
-		strings.Join(found, ", "))
+	return clusterapi.Pin{}, Usagef("%d pins have the name %q; use the CID of one of them: %s",
+		len(all), name, strings.Join(all, ", "))
 }
 
 // ResolveTargets replaces each argument with its CID or path. Commands call it before their first
@@ -154,13 +171,13 @@ func (s *Session) ReplaceNames(ctx context.Context, args []string) error {
 		if _, err := parse.Path(arg); err == nil || strings.HasPrefix(arg, "/") {
 			continue
 		}
-		c, err := s.pinNamed(ctx, arg)
+		pin, err := s.pinNamed(ctx, arg)
 		// Fail only if several pins have the name. After other errors, the argument stays unchanged.
 		if errors.As(err, new(UsageError)) {
 			return err
 		}
-		if c != "" {
-			args[i] = c
+		if pin.Defined() {
+			args[i] = pin.Cid.String()
 		}
 	}
 	return nil

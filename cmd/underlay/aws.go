@@ -39,7 +39,7 @@ func awsCommand(env environment) *cobra.Command {
 	addMachineTools(env, add)
 	addStackTools(env, add)
 	addSettingsTools(env, add)
-	return cmd
+	return cli.CommandGroup(cmd)
 }
 
 // awsAction is the work of one subcommand.

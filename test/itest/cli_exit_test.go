@@ -29,6 +29,7 @@ func testCommandLineExitCodes(t *testing.T, c *Cluster) {
 		{"failed", []string{"restore", "/dev/null"}, 1, "backup"},
 		{"unknown command", []string{"stauts"}, 2, `did you mean "underlay status"`},
 		{"unknown command of a family", []string{"pin", "lst"}, 2, "underlay pin --help"},
+		{"unknown tool", []string{"aws", "xyzzy"}, 2, "underlay aws --help"},
 		{"unknown flag", []string{"status", "--colour"}, 2, "--colour"},
 		{"missing argument", []string{"pin", "rm"}, 2, "underlay pin rm --help"},
 		{"bad CID", []string{"pin", "add", "nonsense"}, 2, `"nonsense"`},

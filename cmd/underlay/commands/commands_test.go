@@ -46,6 +46,35 @@ func TestWrongPortAndSlowAnswer(t *testing.T) {
 	}
 }
 
+// The response of another server is reduced to one line, and its status decides the exit code.
+func TestOtherServers(t *testing.T) {
+	const page = "\r\nContent-Type: text/html\r\n\r\n<html>\n<title>A page</title>\n</html>\n"
+	for _, c := range []struct {
+		response, want string
+		code           int
+	}{
+		{"HTTP/1.0 200 OK" + page, `"A page"`, 1},
+		{"HTTP/1.0 401 Unauthorized" + page, "web server or proxy", 5},
+		{"HTTP/1.0 502 Bad Gateway" + page, "web server or proxy", 4},
+		{"HTTP/1.0 404 Not Found\r\n\r\n<?xml?>\n<a/>", `"404 Not Found"`, 3},
+		{"\x13/multistream/1.0.0\n", "does not speak HTTP", 4},
+	} {
+		for _, line := range []string{"status", "health", "pin ls", "cat name", "pin rm bafkqaalb",
+			"names ls", "token ls", "backup ls", "events"} {
+			stdout, stderr, code := command(t, func(w http.ResponseWriter, _ *http.Request) {
+				if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
+					fmt.Fprint(conn, c.response)
+					conn.Close()
+				}
+			}, strings.Fields(line)...)
+			if code != c.code || strings.Count(stdout+stderr, "\n") != 1 ||
+				!strings.Contains(stderr, c.want) {
+				t.Errorf("%s, %q: exit code %d, %q, %q", line, c.response, code, stdout, stderr)
+			}
+		}
+	}
+}
+
 // A truncated list is an error, with and without a trailer.
 func TestTruncatedList(t *testing.T) {
 	const pin = `{"cid":"bafkqab3jnzwgs3tfmq","name":"a","type":"pin"}` + "\n"

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // allCommands calls f with a command and its subcommands.
@@ -102,5 +103,32 @@ func TestHiddenSpellings(t *testing.T) {
 	}
 	if got := requestsOf(pin + "--copies 2 --replication 3"); got != "" {
 		t.Errorf("both spellings together send %q", got)
+	}
+}
+
+// A script is warned of a subcommand in the place of a file.
+func TestSubcommandAsArgument(t *testing.T) {
+	t.Chdir(testkit.TempTree(t, map[string]string{"snapshots/a": ""}))
+	rows := map[string]string{
+		"backup list": "backup ls", "backup status": "backup ls", "backup verify": "backup check",
+		"backup now": "backup", "backup chekc": "backup check", "backup -q cancel": "backup stop",
+		"backups verify": "backups check", "backup check now": "backup check --help",
+		"diag list": "diag --help", "export status": "export --help", "adopt stop": "adopt --help",
+		"restore list": "restore --help", "backup ./list": "", "backup nightly": "", "backup -": "",
+		"backup snapshots": "", "cat list": "",
+	}
+	root := &cobra.Command{Use: "underlay"}
+	cli.Complete(root, cli.Environment{}, All()...)
+	allCommands(root, func(cmd *cobra.Command) {
+		if path, ok := strings.CutPrefix(cmd.CommandPath(), "underlay "); ok && cmd.HasSubCommands() {
+			rows[path+" help"] = path + " --help"
+		}
+	})
+	for line, meant := range rows {
+		_, stderr, _ := command(t, http.NotFound, strings.Fields(line)...)
+		if meant == "" && strings.Contains(stderr, "did you mean") ||
+			meant != "" && !strings.Contains(stderr, `"underlay `+meant+`"`) {
+			t.Errorf("%s: %q, want the suggestion %q", line, stderr, meant)
+		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/spf13/cobra"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 )
@@ -61,6 +62,9 @@ func pinAddCommand(g *cli.Globals) *cobra.Command {
 				old, err := s.API.Allocation(ctx, target)
 				if err == nil && slices.Contains(given, old.Name) {
 					options.Set("name", old.Name)
+					if api.HasAutoName(old) {
+						options.Set("meta-"+api.AutoNameKey, old.Name)
+					}
 				}
 			}
 			return s.API.Pin(ctx, target, options)
@@ -94,6 +98,7 @@ func changeEach(ctx context.Context, s *cli.Session, did string, args []string,
 
 // unpinEach removes the pin of each argument, in either CID version, and returns the CIDs.
 func unpinEach(ctx context.Context, s *cli.Session, args []string) ([]string, error) {
+	s.Unpins = true
 	return changeEach(ctx, s, "unpinned", args, func(target string) (clusterapi.Pin, error) {
 		pin, err := s.API.Unpin(ctx, target)
 		if cli.IsStatus(err, http.StatusNotFound) {
@@ -147,6 +152,7 @@ func pinUpdateCommand(g *cli.Globals) *cobra.Command {
 		"when all have")
 	cmd.Flags().BoolVar(&wait, "wait", false, waitHelp)
 	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
+		s.Unpins = unpin
 		if err := s.ResolveCIDs(ctx, args[:1]); err != nil {
 			return err
 		}

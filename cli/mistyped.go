@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// takesPlace matches the usage line of a command whose first argument is a file or a folder.
+var takesPlace = regexp.MustCompile(`^\S+ \[?(FILE|FOLDER|DIRECTORY|PLACE|SOURCE\.\.\.)`)
+
+// checkPlace detects a subcommand in the place of a file, as in "backup list". It refuses that at a
+// terminal. A script may depend on such a file name, so it only gets a warning.
+func (s *Session) checkPlace(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 || !takesPlace.MatchString(cmd.Use) || strings.ContainsAny(args[0], "./") {
+		return nil
+	}
+	word := args[0]
+	meant := commandMeant(cmd, word)
+	// An existing file does not count, because the same mistake may have created it.
+	if info, err := os.Stat(word); meant == "" || err == nil && info.IsDir() {
+		return nil
+	}
+	advice := fmt.Sprintf("did you mean %q? For a file or folder, write ./%s", meant, word)
+	if _, ok := s.Terminal(); ok {
+		return Usagef("there is no command \"%s %s\"; %s", cmd.CommandPath(), word, advice)
+	}
+	s.Warn("warning: %q is taken as a path; %s", word, advice)
+	return nil
+}
+
+// commandMeant returns the command line to suggest for a word after cmd, or "" if the word does not
+// look like a subcommand.
+func commandMeant(cmd *cobra.Command, word string) string {
+	usual := usualVerb(strings.ToLower(word))
+	if sub := closestCommand(cmd, cmp.Or(usual, word)); sub != nil {
+		return sub.CommandPath()
+	}
+	switch {
+	case usual == "":
+		return ""
+	case usual == "now" && cmd.HasSubCommands() && !cmd.Hidden:
+		return cmd.CommandPath()
+	}
+	return cmd.CommandPath() + " --help"
+}
+
+// usualVerb maps the words that people try as subcommands to one spelling each, and others to "".
+func usualVerb(word string) string {
+	switch word {
+	case "ls", "list", "status", "show", "info", "snapshots":
+		return "ls"
+	case "check", "verify":
+		return "check"
+	case "stop", "cancel", "abort":
+		return "stop"
+	case "now", "run", "start", "create":
+		return "now"
+	case "help", "restore", "rm", "remove", "delete":
+		return "help"
+	}
+	return ""
+}
