@@ -33,10 +33,12 @@ type AuthenticatedRange struct {
 	ID                string // a snapshot that the cluster has authenticated, whatever its file says
 }
 
-func (p AuthenticatedRange) hadMAC(s Snapshot) bool { return s.ID == p.ID || p.contains(s) }
+func (p AuthenticatedRange) hadMAC(s Snapshot) bool {
+	return s.ID == p.ID || s.Cluster == p.Cluster && p.beganBefore(s)
+}
 
-func (p AuthenticatedRange) contains(s Snapshot) bool {
-	return p.From != "" && s.Cluster == p.Cluster && s.Rank() >= p.From
+func (p AuthenticatedRange) beganBefore(s Snapshot) bool {
+	return p.From != "" && s.Rank() >= p.From
 }
 
 // hadKnownSecret is false for the snapshots that a copy of the cluster has made since.
@@ -86,7 +88,7 @@ func (s Snapshot) needsMAC() bool {
 // isTampered reports whether a snapshot has certainly been changed. Any other suspect one looks
 // exactly like a backup during a rollback to release 0.4, which also resets the range.
 func (repo *Repository) isTampered(s Snapshot) bool {
-	return s.Suspect() && (s.MAC != "" || s.needsMAC() || repo.o.Authenticated.contains(s))
+	return s.Suspect() && (s.MAC != "" || s.needsMAC() || repo.o.Authenticated.beganBefore(s))
 }
 
 // findStripped marks the snapshots without a MAC that follow one with a MAC.

@@ -53,6 +53,10 @@ func TestAuthentication(t *testing.T) {
 			otherMark(f)
 			f["cluster"] = "other"
 		}, true, true, api.Forged},
+		"stripped and disowned": {func(f map[string]any) {
+			strip(f)
+			f["cluster"] = "other"
+		}, false, true, api.Stripped},
 		"vouching for itself": {func(f map[string]any) {
 			strip(f)
 			f["authentication"] = api.Authentic
