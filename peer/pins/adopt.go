@@ -150,8 +150,8 @@ func completedPin(old, pin, current clusterapi.Pin) (next clusterapi.Pin, change
 func recursivePin(old, pin, current clusterapi.Pin) clusterapi.Pin {
 	next := pin
 	next.Name = cmp.Or(pin.Name, old.Name)
-	if len(pin.Metadata) == 0 {
-		next.Metadata = old.Metadata
+	if len(withoutNameMark(pin.Metadata)) == 0 {
+		next.Metadata = mergedMetadata(old.Metadata, pin.Metadata)
 	}
 	if old.ExpireAt.IsZero() || !pin.ExpireAt.IsZero() && old.ExpireAt.After(pin.ExpireAt) {
 		next.ExpireAt = old.ExpireAt

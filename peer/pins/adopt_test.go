@@ -68,4 +68,7 @@ func TestAdoptionKeepsTheKindOfAName(t *testing.T) {
 	if !changed || got.Metadata["k"] != "v" || !api.HasAutoName(got) {
 		t.Errorf("an automatic name became %+v", got.PinOptions)
 	}
+	if got := recursivePin(chosen, automatic, chosen); got.Metadata["k"] != "v" {
+		t.Errorf("a direct pin's metadata became %v", got.Metadata)
+	}
 }
