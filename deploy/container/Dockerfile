@@ -17,6 +17,8 @@ COPY --from=build /underlay /usr/bin/underlay
 USER 999:999
 # The published port decides who can reach the gateway.
 ENV HOME=/var/lib/underlay UNDERLAY_DATA_DIR=/var/lib/underlay UNDERLAY_GATEWAY_LISTEN=0.0.0.0:8080
+# Tells the commands that this machine's address is of no use to clients.
+ENV container=oci
 VOLUME /var/lib/underlay
 EXPOSE 4001 4001/udp 8080 9095 9096
 STOPSIGNAL SIGTERM

@@ -18,18 +18,21 @@ func TestEndpoint(t *testing.T) {
 	for _, c := range []struct {
 		api, listener, want string
 		note                bool
+		container           string
 	}{
-		{"http://localhost", "0.0.0.0", "http://127.0.0.1", false}, // the address of the SSH session
-		{"https://localhost", "0.0.0.0", "https://localhost", false},
-		{"http://localhost", "s3.example", "http://s3.example", false},
-		{"http://peer.example", "[::]", "http://peer.example", false},
-		{"http://peer.example", "127.0.0.1", "http://127.0.0.1", true},
+		{"http://localhost", "0.0.0.0", "http://127.0.0.1", false, ""}, // the address of the SSH session
+		{"http://localhost", "0.0.0.0", "http://localhost", false, "oci"},
+		{"https://localhost", "0.0.0.0", "https://localhost", false, ""},
+		{"http://localhost", "s3.example", "http://s3.example", false, ""},
+		{"http://peer.example", "[::]", "http://peer.example", false, ""},
+		{"http://peer.example", "127.0.0.1", "http://127.0.0.1", true, ""},
 	} {
 		peer, err := client.New(client.Options{URL: c.api})
 		testkit.Must(t, err)
+		env := map[string]string{"SSH_CONNECTION": "192.0.2.1 4711 127.0.0.1 22", "container": c.container}
 		var notes strings.Builder
 		s := cli.NewSession(cli.Environment{Stderr: &notes,
-			Lookup: func(string) (string, bool) { return "192.0.2.1 4711 127.0.0.1 22", true }}, peer)
+			Lookup: func(name string) (string, bool) { return env[name], true }}, peer)
 		got := endpointFor(s, "http://"+c.listener+":"+port)
 		if got != c.want+":"+port || (notes.Len() > 0) != c.note {
 			t.Errorf("%+v: got %q and the note %q", c, got, &notes)
