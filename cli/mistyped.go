@@ -26,7 +26,8 @@ func (s *Session) checkPlace(cmd *cobra.Command, args []string) error {
 		return nil
 	}
 	advice := fmt.Sprintf("did you mean %q? For a file or folder, write ./%s", meant, word)
-	if _, ok := s.Terminal(); ok {
+	// A word that only resembles a subcommand, such as "store", may well be a file's name.
+	if _, ok := s.Terminal(); ok && usualVerb(word) != "" {
 		return Usagef("there is no command \"%s %s\"; %s", cmd.CommandPath(), word, advice)
 	}
 	s.Warn("warning: %q is taken as a path; %s", word, advice)
@@ -36,7 +37,7 @@ func (s *Session) checkPlace(cmd *cobra.Command, args []string) error {
 // commandMeant returns the command line to suggest for a word after cmd, or "" if the word does not
 // look like a subcommand.
 func commandMeant(cmd *cobra.Command, word string) string {
-	usual := usualVerb(strings.ToLower(word))
+	usual := usualVerb(word)
 	if sub := closestCommand(cmd, cmp.Or(usual, word)); sub != nil {
 		return sub.CommandPath()
 	}
@@ -51,7 +52,7 @@ func commandMeant(cmd *cobra.Command, word string) string {
 
 // usualVerb maps the words that people try as subcommands to one spelling each, and others to "".
 func usualVerb(word string) string {
-	switch word {
+	switch strings.ToLower(word) {
 	case "ls", "list", "status", "show", "info", "snapshots":
 		return "ls"
 	case "check", "verify":

@@ -20,8 +20,8 @@ type Session struct {
 	API         *client.Client
 	Progress    *Progress
 	JSON, Quiet bool // the flags --json and --quiet
-	// Unpins makes the lookup of a name refuse to choose among pins. A command that removes pins sets
-	// it, because an automatic name of release 0.5 looks like a chosen one.
+	// Unpins makes the lookup of a name refuse to choose among pins. A command sets it if it may
+	// release content, because an automatic name of release 0.5 looks like a chosen one.
 	Unpins bool
 
 	settings

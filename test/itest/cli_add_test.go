@@ -61,6 +61,8 @@ func testChosenNameWins(t *testing.T, c *Cluster) {
 		}
 		if i == 0 {
 			u.fails("pin rm "+name, "2 pins have the name", "(named after its file)")
+			u.fails("pin add --expire-in=1h "+name, "2 pins have the name")
+			u.fails("pin add --direct "+name, "2 pins have the name")
 			u.fails("pin update --unpin "+name+" "+idCID, "2 pins have the name")
 		}
 		if got := u.run("", "cat", name); strings.TrimSuffix(got.stdout, name) != row.want ||

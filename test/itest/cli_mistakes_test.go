@@ -15,6 +15,9 @@ func testMistypedSubcommand(t *testing.T, c *Cluster) {
 	if _, absent := os.Stat(file); err == nil || absent == nil || !strings.Contains(shown, "./list") {
 		t.Errorf("at a terminal: %q, %v; the file: %v", shown, err, absent)
 	}
+	if shown, err := u.atATerminal("xterm", "", "backup store"); err != nil {
+		t.Errorf("a name that resembles a subcommand: %q, %v", shown, err)
+	}
 	out := u.run("", "backup", "list")
 	if _, err := os.Stat(file); err != nil || out.code != 0 || !strings.Contains(out.stderr, "./list") {
 		t.Errorf("in a script: %+v; the file: %v", out, err)

@@ -54,6 +54,7 @@ func pinAddCommand(g *cli.Globals) *cobra.Command {
 		if usesStdin(args) {
 			return changeMany(ctx, s, "pin", query, wait)
 		}
+		s.Unpins = direct || o.expireIn != 0
 		given := slices.Clone(args)
 		cids, err := changeEach(ctx, s, "pinned", args, func(target string) (clusterapi.Pin, error) {
 			options := maps.Clone(query)
