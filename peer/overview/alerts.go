@@ -64,9 +64,9 @@ func (o draft) alerts(ofSections []api.Alert) []api.Alert {
 func (o draft) copiesAlert() api.Alert {
 	return api.Alert{Kind: api.AlertCopies,
 		Text: pinsHave(o.Copies.BelowMinimum) + " fewer copies than the minimum.",
-		Repair: "Replace no disk until this ends. Start the peers that are down, make room on the " +
-			"full ones, or add a peer. \"underlay pin ls --missing-copies\" lists the pins that " +
-			"lack a copy."}
+		Repair: "Replace no working disk until this ends. Start the peers that are down, make room " +
+			"on the full ones, or add a peer. \"underlay pin ls --missing-copies\" lists the pins " +
+			"that lack a copy."}
 }
 
 // downAlert describes a peer that does not respond. The alert also says if another member with the

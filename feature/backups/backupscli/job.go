@@ -252,7 +252,7 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 	}
 	if !r.Wait {
 		s.Note("the gateway serves now, and the holders fill up; keep the destination until " +
-			"\"underlay backup ls\" no longer says so")
+			"\"underlay status\" no longer says \"filling up\"")
 	}
 	if f := last.Filling; f != nil {
 		s.Note("%s", fillingText(*f))
