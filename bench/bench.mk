@@ -19,10 +19,10 @@ bench-gateway: ## compare the gateway with a bare net/http server, nginx and a p
 bench-observe: ## what it costs writes that the peers are scraped by Prometheus and traced (BENCH_ROUNDS=100)
 bench-grow: ## what requests and idle peers cost with 3, 6 and 12 peers (BENCH_ROUNDS=3)
 bench-drain: ## compare a drain with a plain copy between two peers (BENCH_ROUNDS=3)
-bench-size: ## compare a peer with millions of blocks with a plain kubo (BENCH_BLOCKS=200000,2000000; docs/benchmarks.md has more)
+bench-size: ## compare a peer with millions of blocks with a plain kubo (BENCH_BLOCKS=200000,2000000; bench/README.md has more)
 bench-join: ## what it costs a peer to join a cluster with many pins (BENCH_PINS=100000)
 bench-previous: ## compare writes, failovers and idle peers with the previous release (BENCH_ROUNDS=5)
-bench-internet: ## compare fetching and serving at a distance with a plain kubo and the previous release (BENCH_ROUNDS=3; docs/benchmarks.md has more)
+bench-internet: ## compare fetching and serving at a distance with a plain kubo and the previous release (BENCH_ROUNDS=3; bench/README.md has more)
 bench-grow bench-drain bench-size bench-join bench-previous bench-internet \
 bench-pins bench-rpc bench-names bench-files bench-gateway bench-observe: bench-%: build
 	go test -run '^$$' -bench '(?i)$*' -benchtime 1x -timeout 6h ./bench

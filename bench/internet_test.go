@@ -11,7 +11,7 @@ import (
 	"github.com/underlay/underlay/test/releases"
 )
 
-// Environment variables of BenchmarkInternet. docs/benchmarks.md explains them.
+// Environment variables of BenchmarkInternet. bench/README.md explains them.
 const (
 	roundTripVariable = "BENCH_RTT"
 	scaleVariable     = "BENCH_SCALE"

@@ -18,7 +18,7 @@ var oldRelease = regexp.MustCompile(`(?i)\b(?:earlier|older|old|previous)\s+rele
 // TestOldReleases checks that the manual describes only this release, except for the pages on
 // upgrades and formats.
 func TestOldReleases(t *testing.T) {
-	exempt := []string{"docs/operate/upgrade.md", "docs/reference/formats.md", "docs/benchmarks.md"}
+	exempt := []string{"docs/operate/upgrade.md", "docs/reference/formats.md"}
 	for _, page := range sources(t) {
 		inManual := page == "README.md" || strings.HasPrefix(page, "docs/")
 		if !inManual || filepath.Ext(page) != ".md" || slices.Contains(exempt, page) {
