@@ -82,6 +82,9 @@ func (d *disk) cut() {
 func (d *disk) restore() {
 	d.t.Helper()
 	Eventually(d.t, 20*time.Second, d.unmount)
+	// Another test's mount namespace may have a copy of the mount, which keeps the dead file system
+	// alive. Removing the directory detaches all copies.
+	testkit.Must(d.t, errors.Join(os.Remove(d.dir), os.Mkdir(d.dir, 0o700)))
 	d.mount()
 }
 
@@ -141,6 +144,10 @@ func TestPowerCutLosesUnsyncedData(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	bystander := exec.CommandContext(t.Context(), "sleep", "600") // has a copy of the mount
+	bystander.SysProcAttr = &unix.SysProcAttr{Unshareflags: unix.CLONE_NEWNS}
+	testkit.Must(t, bystander.Start())
+	t.Cleanup(func() { _ = bystander.Wait() }) // it was killed
 	write("synced", true)
 	write("unsynced", false)
 	d.cut()
