@@ -77,6 +77,14 @@ type heldResponse struct {
 	connection []string // the original Connection header, which a draining server sets
 }
 
+// Header implements http.ResponseWriter.
+func (a *heldResponse) Header() http.Header {
+	if a.relay != nil {
+		return a.relay.Header()
+	}
+	return a.ResponseWriter.Header()
+}
+
 // WriteHeader implements http.ResponseWriter.
 func (a *heldResponse) WriteHeader(status int) {
 	if a.status == 0 {

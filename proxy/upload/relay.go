@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"maps"
 	"net/http"
 	"sync"
 
@@ -14,6 +15,9 @@ type Relay struct {
 	begun bool
 	wake  chan struct{} // has a token when next has content
 	sent  chan struct{} // closed when everything is sent
+	// header takes the handler's trailers while send runs, because HTTP/2 reads the real header at
+	// each write.
+	header http.Header
 
 	mu   sync.Mutex
 	next *Backlog
@@ -24,6 +28,14 @@ type Relay struct {
 func NewRelay(w http.ResponseWriter) *Relay {
 	return &Relay{ResponseWriter: w, wake: make(chan struct{}, 1), sent: make(chan struct{}),
 		next: new(Backlog)}
+}
+
+// Header implements http.ResponseWriter.
+func (r *Relay) Header() http.Header {
+	if r.header != nil {
+		return r.header
+	}
+	return r.ResponseWriter.Header()
 }
 
 // Write implements http.ResponseWriter.
@@ -44,6 +56,7 @@ func (r *Relay) Flush() {
 	if !r.begun {
 		r.begun = true
 		_ = http.NewResponseController(r.ResponseWriter).Flush() // the next write fails too
+		r.header = r.ResponseWriter.Header().Clone()
 		go r.send()
 	}
 }
@@ -53,7 +66,8 @@ func (r *Relay) Close() {
 	if r.begun && r.wake != nil {
 		close(r.wake)
 		<-r.sent
-		r.wake = nil
+		maps.Copy(r.ResponseWriter.Header(), r.header)
+		r.wake, r.header = nil, nil
 	}
 }
 

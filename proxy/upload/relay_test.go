@@ -41,6 +41,22 @@ func TestRelayToClientThatReadsLate(t *testing.T) {
 	}
 }
 
+// HTTP/2 reads the header at each write, so a trailer may enter it only after the last one.
+func TestRelayHoldsTrailersBack(t *testing.T) {
+	w := httptest.NewRecorder()
+	relay := NewRelay(w)
+	relay.Header().Set("Trailer", "Late")
+	relay.Flush()
+	relay.Header().Set("Late", "error")
+	if w.Header().Get("Late") != "" || relay.Header().Get("Late") != "error" {
+		t.Errorf("during the response, the server has %v and the handler %v", w.Header(), relay.Header())
+	}
+	relay.Close()
+	if got := w.Result().Trailer; got.Get("Late") != "error" {
+		t.Errorf("the trailers are %v", got)
+	}
+}
+
 // Only the response to a direct client that sends a stream begins early. A proxy that buffers a
 // request sends its length.
 func TestStreams(t *testing.T) {
