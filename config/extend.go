@@ -132,8 +132,8 @@ func (c Config) Export() ([]byte, error) {
 		if l.source(s.Path) == "" {
 			continue
 		}
-		value := new(yaml.Node)
-		if err := value.Encode(s.unredacted()); err != nil {
+		value, err := Encode(s.unredacted())
+		if err != nil {
 			return nil, fmt.Errorf("write setting %s: %w", s.Path, err)
 		}
 		appendPair(root, s.Path, "", value)

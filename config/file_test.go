@@ -2,6 +2,8 @@ package config
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -137,6 +139,32 @@ func TestFileWithSlips(t *testing.T) {
 	}
 }
 
+// Outside quotes, these values would be refused as pasting mistakes.
+func TestWrittenFilesQuoteUnusualCharacters(t *testing.T) {
+	for _, place := range []string{"data_dir: %q", "cluster: {tags: {zone: %q}}",
+		"ipfs: {Gateway: {HTTPHeaders: {X-Note: [%q]}}}", "ipfs: {Gateway: {HTTPHeaders: {%q: [a]}}}"} {
+		for _, value := range []string{"\u00a0a", "a\u200b", "“a”", "a, «b»"} {
+			content := fmt.Sprintf(place, value)
+			l := loader{config: Default(env(nil)), sources: make(map[string]string)}
+			if err := l.parse("underlay.yaml", []byte(content)); err != nil || len(l.faults) > 0 {
+				t.Fatalf("%s: %v, %v", content, err, l.faults)
+			}
+			l.config.sources = l.sources
+			var printed bytes.Buffer
+			exported, err := l.config.Export()
+			if err = errors.Join(err, l.config.WriteYAML(&printed)); err != nil {
+				t.Fatal(err)
+			}
+			for writer, file := range map[string][]byte{"Export": exported, "WriteYAML": printed.Bytes()} {
+				again, _ := parseForFuzz(file)
+				if _, changed, waiting := l.config.Reload(again); len(changed)+len(waiting) > 0 {
+					t.Errorf("%s: the file of %s is refused or has other settings", content, writer)
+				}
+			}
+		}
+	}
+}
+
 // FuzzParse reads random files. An accepted one must survive being written and read again.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{
@@ -147,7 +175,7 @@ func FuzzParse(f *testing.F) {
 		"a: &a [*a]\n", "? [x]\n: y\n", "name: !!binary aGVsbG8=\n",
 		"ipfs: {Gateway: {PublicGateways: {localhost: null}}}\n",
 		"---\n---\n", "<<: {name: x}\n", "name: \"\\u2028\"\n", "cluster: {tags: {'': x}}\n",
-		"ipfs: {a.b: {c: 1}, a: {b.c: 2}}\n",
+		"ipfs: {a.b: {c: 1}, a: {b.c: 2}}\n", `name: "\_2028"`,
 	} {
 		f.Add([]byte(seed))
 	}

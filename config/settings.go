@@ -179,10 +179,7 @@ func appendPair(into *yaml.Node, key, comment string, value *yaml.Node) {
 }
 
 // node renders the field's value.
-func (s Setting) node() (*yaml.Node, error) {
-	n := new(yaml.Node)
-	return n, n.Encode(s.fileValue())
-}
+func (s Setting) node() (*yaml.Node, error) { return Encode(s.fileValue()) }
 
 // fileValue returns the field's value in the type that a file has for it.
 func (s Setting) fileValue() any {

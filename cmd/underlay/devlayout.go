@@ -238,7 +238,11 @@ func (p *devPeer) writeSettings(settings map[string]any) error {
 	if err := os.MkdirAll(p.dir, 0o700); err != nil {
 		return fmt.Errorf("make directory of %s: %w", p.Name, err)
 	}
-	raw, err := yaml.Marshal(settings)
+	var raw []byte
+	root, err := config.Encode(settings)
+	if err == nil {
+		raw, err = yaml.Marshal(root)
+	}
 	if err != nil {
 		return fmt.Errorf("encode settings of %s: %w", p.Name, err)
 	}

@@ -19,8 +19,8 @@ import (
 func TestDevKeepsTexts(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "user.yaml")
-	if err := os.WriteFile(file, []byte("cluster: {slot: 010, tags: {zone: 1.10}, pin_workers: "+
-		"3}\nipfs: {Pubsub: {Enabled: true}}\n"), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte("cluster: {slot: 010, tags: {zone: 1.10, '«a»': b}, "+
+		"pin_workers: 3}\nipfs: {Pubsub: {Enabled: true}}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	env := environment{lookup: func(name string) (string, bool) { return dir, name == "HOME" }}
@@ -30,7 +30,7 @@ func TestDevKeepsTexts(t *testing.T) {
 	testkit.Must(t, p.writeSettings(settings))
 	got, err := config.Load(config.LoadOptions{File: p.configFile(), Getenv: env.lookup})
 	if err != nil || got.Cluster.Slot != "010" || got.Cluster.Tags["zone"] != "1.10" ||
-		got.Cluster.PinWorkers != 3 {
+		got.Cluster.Tags["«a»"] != "b" || got.Cluster.PinWorkers != 3 {
 		t.Errorf("slot %q, tags %v, %v", got.Cluster.Slot, got.Cluster.Tags, err)
 	}
 }
