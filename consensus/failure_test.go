@@ -267,8 +267,10 @@ func TestHandover(t *testing.T) {
 
 func TestMembers(t *testing.T) {
 	tc := openPeers(t, 4, nil)
-	for _, m := range tc.peers[:3] {
-		if err := m.Bootstrap(tc.ids()[:3]); err != nil { // the same set on each
+	founders := tc.ids()[:3]
+	testkit.Must(t, tc.peers[0].Bootstrap(founders))
+	for _, m := range tc.peers[1:3] { // the first founder may have reached them already
+		if err := m.Bootstrap(founders); err != nil && !errors.Is(err, ErrHasState) {
 			t.Fatal(err)
 		}
 	}
