@@ -82,7 +82,8 @@ func (c edgeCluster) fileCID(path string) string {
 func (c edgeCluster) becomeEdgeWithOnlyCopy() {
 	t := c.t.(*testing.T)
 	only := c.addOn(testkit.Noise(4612, 4<<20), c.edge)
-	limitStorage(t, "3MB", c.stores...)
+	// This is less than they hold. With some room left, concurrent writes may exceed the limit.
+	limitStorage(t, "500KB", c.stores...)
 	unspread := c.edge.mustAdd(t, testkit.Noise(4613, 4<<20), "pin=false")
 	c.must(c.edge.Do(http.MethodPost, "/pins/"+unspread))
 	Eventually(t, time.Minute, func() error { return c.edge.PinnedOn(unspread, 1) })
@@ -90,6 +91,11 @@ func (c edgeCluster) becomeEdgeWithOnlyCopy() {
 	c.restartAs(true)
 	Eventually(t, time.Minute, c.edge.collect)
 	c.must(nil, errors.Join(c.edge.hasDAG(only), c.edge.hasDAG(unspread)))
+	for _, p := range c.stores {
+		if p.hasDAG(unspread) == nil {
+			t.Fatalf("%s has stored a pin that does not fit", p.Name)
+		}
+	}
 	_, err := c.stores[0].Do(http.MethodDelete, "/peers/"+c.edge.ID)
 	if !isStatus(err, http.StatusConflict) || !strings.Contains(err.Error(), "2 pins") {
 		t.Fatalf("the removal of an edge with two last copies: %v, want 409", err)
