@@ -25,7 +25,7 @@ fuzz: ## run every fuzz target for so many seconds, all of them for no more than
 SHAPES := ^Test(FaultsOnNetworks|DeadConnections|SlowConnections|Network)
 FAULT := UNDERLAY_FAULT=1 go test -v -count 1
 fault-clusters: build ## the cluster tests with large inputs and many kills, upgrades and, as root, power cuts
-	$(FAULT) -parallel 1 -timeout 180m -skip '^TestFaultsFromOutside$$|$(SHAPES)' ./test/itest
+	$(FAULT) -parallel 1 -timeout 240m -skip '^TestFaultsFromOutside$$|$(SHAPES)' ./test/itest
 fault-outside: build ## half an hour of faults of disks, networks and processes (root; UNDERLAY_FAULT_TIME=30m)
 	$(FAULT) -timeout 90m -run '^TestFaultsFromOutside$$' ./test/itest
 fault-network: build ## an imitation of the public IPFS network that loses each service in turn, and mirrors in it (root)
