@@ -9,8 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -36,6 +34,7 @@ func TestFaultsFromOutside(t *testing.T) {
 		}
 		h.round(deck[0])
 		used = append(used, resourcesOf(t, h.survivor()))
+		t.Logf("%s uses %+v", h.survivor().Name, used[len(used)-1])
 	}
 	checkFlat(t, used)
 	h.restoreAll()
@@ -64,7 +63,7 @@ func startHosts(t *testing.T) *hosts {
 	for _, p := range h.prepareThree() {
 		h.disks[p] = newDisk(t, filepath.Join(p.dir, "image"), filepath.Join(p.dir, "data"), 4<<30,
 			"-N", "5000")
-		p.program, p.env = program, []string{"CLOCK_FILE=" + filepath.Join(p.dir, "clock")}
+		p.program, p.env = program, []string{"CLOCK_FILE=" + filepath.Join(p.dir, "clock"), fineProfile}
 	}
 	h.spare = h.prepare("clone", 2)
 	h.spare.program, h.Peers = program, h.Peers[:3]
@@ -169,33 +168,4 @@ func (h *hosts) awaitWhole() {
 		}
 		return nil
 	})
-}
-
-// resources are the anonymous memory of a process in MiB, and the number of its descriptors.
-type resources struct{ memory, descriptors int }
-
-func resourcesOf(t *testing.T, p *Peer) resources {
-	memory, err := p.Memory()
-	open, listErr := os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.PID))
-	if err = errors.Join(err, listErr); err != nil {
-		t.Fatal(err)
-	}
-	return resources{memory["anonymous"] >> 10, len(open)}
-}
-
-// checkFlat compares the lowest use in the last third with the highest in the first. Caches and
-// packs grow a little with the content.
-func checkFlat(t *testing.T, used []resources) {
-	t.Logf("MiB and descriptors after each round: %s", strings.Trim(fmt.Sprint(used), "[]"))
-	third := max(1, len(used)/3)
-	for name, of := range map[string]func(resources) int{
-		"memory":      func(u resources) int { return u.memory },
-		"descriptors": func(u resources) int { return u.descriptors },
-	} {
-		order := func(a, b resources) int { return of(a) - of(b) }
-		first := of(slices.MaxFunc(used[:third], order))
-		if last := of(slices.MinFunc(used[len(used)-third:], order)); last > first*5/4 {
-			t.Errorf("%s grew from %d to %d", name, first, last)
-		}
-	}
 }
