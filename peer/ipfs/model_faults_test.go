@@ -73,6 +73,12 @@ func (m *model) crash() {
 	m.kill()
 	m.spoil("index-*", 0.3, os.RemoveAll)
 	m.start()
+	// The crash may undo an unpin from before a loss. That pin must not count until its repair.
+	for hash := range m.needed() {
+		if m.lost[hash] {
+			m.repair(1)
+		}
+	}
 	m.check()
 	m.reconcile()
 }
@@ -129,12 +135,7 @@ func (m *model) loseBlocks() {
 	}
 	damage := []func(string) error{os.Remove, halve}[m.random.IntN(2)]
 	if n := m.random.IntN(8); n < 2 {
-		for _, r := range m.requests {
-			r.release()
-		}
-		m.requests = nil
-		m.spoil("*.car", 0.7, damage)
-		testkit.Must(m.T, m.maintainer.(*packMaintainer).store.FindLost())
+		m.loseWhileRunning(damage)
 	} else {
 		m.stopOrKill()
 		m.spoil("*.car", 0.7, damage)
@@ -151,6 +152,24 @@ func (m *model) loseBlocks() {
 	}
 	m.repair(1)
 	m.reconcile()
+}
+
+func (m *model) loseWhileRunning(damage func(path string) error) {
+	for _, r := range m.requests {
+		r.release()
+	}
+	m.requests = nil
+	had := make(map[string]bool)
+	for hash := range m.data {
+		had[hash] = m.has(hash)
+	}
+	m.spoil("*.car", 0.7, damage)
+	testkit.Must(m.T, m.maintainer.(*packMaintainer).store.FindLost())
+	for hash := range m.data {
+		if had[hash] && !m.has(hash) {
+			m.lost[hash] = true
+		}
+	}
 }
 
 // repair stores a share of the needed blocks again.

@@ -60,6 +60,7 @@ type model struct {
 	links    map[cid.Cid][]cid.Cid // they depend on the codec
 	pinset   map[cid.Cid]bool      // the roots that must be whole
 	files    cid.Cid               // a root that must be whole without a pin; may be undefined
+	lost     map[string]bool       // the blocks that a running node's disk has lost, until a put
 	requests []*request
 }
 
@@ -72,7 +73,8 @@ type request struct {
 func newModel(t *testing.T, seed uint64) *model {
 	m := &model{T: t, random: rand.New(rand.NewPCG(seed, 0)), custom: seed%4 == 0,
 		dir: filepath.Join(t.TempDir(), "ipfs"), data: make(map[string][]byte),
-		links: make(map[cid.Cid][]cid.Cid), pinset: make(map[cid.Cid]bool)}
+		links: make(map[cid.Cid][]cid.Cid), pinset: make(map[cid.Cid]bool),
+		lost: make(map[string]bool)}
 	for i := range 12 {
 		m.invent(merkledag.NodeWithData(fmt.Append(nil, "leaf ", i)))
 		m.invent(merkledag.NewRawNode(fmt.Append(nil, "raw leaf ", i)))
@@ -246,6 +248,9 @@ func (m *model) put(ctx context.Context, c cid.Cid) {
 	}
 	b, err := block.NewBlockWithCid(m.data[string(c.Hash())], c)
 	testkit.Must(m.T, errors.Join(err, m.node.Blockstore.Put(ctx, b)))
+	if !blocks.IsCacheOnly(ctx) {
+		delete(m.lost, string(c.Hash()))
+	}
 }
 
 func (m *model) pin(root cid.Cid) {
