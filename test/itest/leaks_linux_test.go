@@ -15,6 +15,10 @@ import (
 const (
 	// fineProfile makes a peer's heap profile exact to about a MiB.
 	fineProfile = "GODEBUG=memprofilerate=32768"
+	// knownGrowth matches the functions whose memory grows during a run: Pebble's memtables and
+	// caches, a block of zeros that bitswap allocates once, and raft's connections to former members
+	// (see the known limits in consensus/DESIGN.md).
+	knownGrowth = `pebble.*/manual\.New|bitswapserver\.New\.func|NetworkTransport\)\.getConn$`
 	// memoryCeiling, in MiB, has room for the 80 MiB of the databases, and for garbage.
 	memoryCeiling = 256
 )
@@ -22,8 +26,8 @@ const (
 // resources are what a peer uses. Sizes are in MiB.
 type resources struct {
 	memory      int // anonymous, with garbage
-	databases   int // Pebble's memtables and caches
-	heap        int // live, without the databases
+	known       int // live, of knownGrowth
+	heap        int // the rest of the live heap
 	goroutines  int
 	descriptors int
 }
@@ -43,19 +47,19 @@ func resourcesOf(t *testing.T, p *Peer) resources {
 		return content
 	}
 	profile("heap?gc=1") // a sync.Pool keeps its buffers for one collection
-	heap, databases := splitHeap(t, profile("heap?gc=1"))
-	return resources{memory: memory["anonymous"] >> 10, databases: databases, heap: heap,
+	heap, known := splitHeap(t, profile("heap?gc=1"))
+	return resources{memory: memory["anonymous"] >> 10, known: known, heap: heap,
 		goroutines: numberAfter(t, profile("goroutine?debug=1"), "total "), descriptors: len(open)}
 }
 
-// splitHeap returns the live MiB of a heap profile outside and inside Pebble's allocator.
+// splitHeap returns the live MiB of a heap profile outside and inside knownGrowth.
 func splitHeap(t *testing.T, profile []byte) (outside, inside int) {
 	file := filepath.Join(t.TempDir(), "heap.pprof")
 	if err := os.WriteFile(file, profile, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	report, err := exec.Command("go", "tool", "pprof", "-top", "-unit=B", "-nodefraction=0",
-		`-focus=pebble.*/manual\.New`, file).CombinedOutput()
+		"-focus="+knownGrowth, file).CombinedOutput()
 	if err != nil {
 		t.Fatalf("read a heap profile: %v: %s", err, report)
 	}
