@@ -78,7 +78,7 @@ func (f *pins) update() {
 	if !ok || from == "" || f.pinned[to.cid] != nil {
 		return
 	}
-	_, done := perform(f.caller, change[bool]{what: "update-pin " + from + " " + to.cid,
+	done := f.release(from, change[bool]{what: "update-pin " + from + " " + to.cid,
 		apply: becomes(true), look: f.has(to.cid), overQuota: f.exceedsQuota(to),
 		send: func(p peer) error { return errorOf(p.RPC("pin/update", from, to.cid)) }})
 	expect(f.caller, f.name+" has a claim on the updated "+from, !done, f.has(from))
@@ -140,10 +140,27 @@ func (f *pins) unpin(cid string) {
 	if f.chance(40) {
 		verb, send = "unpin-rest", func(p peer) error { return errorOf(p.api.Unpin(p.ctx, cid)) }
 	}
-	if _, done := perform(f.caller, change[bool]{what: verb + " " + f.name + " " + cid, before: true,
-		apply: becomes(false), send: send, look: f.has(cid)}); done {
+	if f.release(cid, change[bool]{what: verb + " " + f.name + " " + cid, before: true,
+		apply: becomes(false), send: send, look: f.has(cid)}) {
 		delete(f.pinned, cid)
 	}
+}
+
+// release performs a change that removes the account's own claim on a CID. An attempt that finds
+// no such claim removes those of the account's requests instead (docs/concepts.md, "Who may
+// unpin"). After a lost reply the client therefore gives those requests up.
+func (f *pins) release(cid string, ch change[bool]) (done bool) {
+	send, repeated := ch.send, false
+	ch.send = func(p peer) error {
+		err := send(p)
+		repeated = repeated || outcomeOf(err) == unknown
+		return err
+	}
+	_, done = perform(f.caller, ch)
+	if repeated {
+		featureOf[*requests](f.account).removeFor(cid)
+	}
+	return done
 }
 
 // has reads whether the account has a claim of its own on a CID.

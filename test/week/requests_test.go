@@ -57,6 +57,14 @@ func (f *requests) removeAny() {
 	}
 }
 
+func (f *requests) removeFor(cid string) {
+	for _, id := range sorted(f.made) {
+		if f.made[id].content.cid == cid {
+			f.remove(id)
+		}
+	}
+}
+
 func (f *requests) remove(id string) {
 	r := f.made[id]
 	_, done := perform(f.caller, change[bool]{what: "remove-request " + r.name + " " + r.content.cid,
@@ -86,6 +94,10 @@ func (f *requests) check() {
 	}
 	expect(f.caller, "the requests of "+f.name, want, listRequests)
 	// A recent request shows another status again while a holder is away, or a new one fetches.
+	// The first list names only the wrong requests, so a failure shows their steps.
+	await(f.caller, "the unpinned requests of "+f.name, nil, func(p peer) ([]string, error) {
+		return requestsIn(p, "queued,pinning,failed")
+	})
 	await(f.caller, "the pinned requests of "+f.name, want, func(p peer) ([]string, error) {
 		return requestsIn(p, "pinned")
 	})
