@@ -23,7 +23,7 @@ const (
 	memoryCeiling = 256
 )
 
-// resources are what a peer uses. Sizes are in MiB.
+// resources is one measurement of a peer. Sizes are in MiB.
 type resources struct {
 	memory      int // anonymous, with garbage
 	known       int // live, of knownGrowth
