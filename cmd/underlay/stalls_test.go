@@ -202,10 +202,14 @@ func TestStalledReaders(t *testing.T) {
 	defer all.Wait()
 	checked := make(chan struct{})
 	defer close(checked)
+	// Too many handshakes at once can miss the server's deadlines for a new connection.
+	connecting := make(chan struct{}, 8)
 	try := func(request string, body []byte, want string) {
 		stalling.Add(1)
 		all.Go(func() {
+			connecting <- struct{}{}
 			status, await := r.stall(request, body)
+			<-connecting
 			if isDownload(request) {
 				stalling.Done()
 				<-checked
