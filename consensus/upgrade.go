@@ -23,10 +23,10 @@ const FinishKey = space.Member + "/upgrade"
 // finishPoll is the pause between two reads of FinishKey while a commit waits for it.
 const finishPoll = 20 * time.Millisecond
 
-// ErrUnfinishedUpgrade reports a cluster that may still have members of release 0.4, which halt at
-// a requirement. Nothing was changed.
+// ErrUnfinishedUpgrade reports a cluster that may still have members older than the previous
+// release. Nothing was changed.
 var ErrUnfinishedUpgrade = httperr.With(http.StatusServiceUnavailable, errors.New(
-	"the upgrade to release 0.5 is not finished yet; upgrade or remove any member that is older, "+
+	"the upgrade to release 0.6 is not finished yet; upgrade or remove any member that is older, "+
 		"or else wait for the check of old data"))
 
 // awaitFinish keeps requirements out of the log until FinishKey exists. It waits for at most

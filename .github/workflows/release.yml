@@ -1,4 +1,4 @@
-# Publishes the packages, the image and the chart of a tag such as v0.6.0.
+# Publishes the packages, the image and the chart of a tag such as v0.7.0.
 name: release
 on:
   push: {tags: ['v[0-9]+.[0-9]+.[0-9]+']}

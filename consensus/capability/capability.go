@@ -25,12 +25,15 @@ const (
 	// address filters. It needs no guard values to detect concurrent changes, and knows mirrors and
 	// published lists.
 	Keepalive Number = 3
+	// DiskHealth (release 0.7) added the state of the disks to hellos, and restores that only add
+	// missing claims.
+	DiskHealth Number = 4
 )
 
 const (
 	// Current is the number of this program, and CurrentRelease names its release.
-	Current, CurrentRelease = Keepalive, "0.6"
+	Current, CurrentRelease = DiskHealth, "0.7"
 	// Previous is the lowest number that forms a cluster with this program, and PreviousRelease
 	// names its release.
-	Previous, PreviousRelease = Finishing, "0.5"
+	Previous, PreviousRelease = Keepalive, "0.6"
 )

@@ -616,7 +616,6 @@ paths:
       summary: Create a mirror of `source`, without waiting for its content.
       description: >-
         If the caller mirrors the source already, and names no other mirror, this changes that one.
-        The status is 409 until the upgrade to 0.6 is finished.
       requestBody:
         required: true
         content:

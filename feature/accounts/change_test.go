@@ -34,7 +34,7 @@ func TestChangesRace(t *testing.T) {
 			t.Run(race+"/"+upgrade, func(t *testing.T) {
 				rigs := newRigs(t, 2, nil)
 				if upgrade != "finished" {
-					rigs[0].finishUpgradeTo(capability.Previous)
+					rigs[0].finishUpgradeTo(capability.Finishing)
 				}
 				guard, raced, outdated := rigs[0].mustChange(named("old", "bob")), false, false
 				guardAfter := rigs[0].mustChange(func(e *edit) {

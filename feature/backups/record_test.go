@@ -31,7 +31,7 @@ func TestChangesRace(t *testing.T) {
 		return l.Revision
 	}
 	setFinished := func(finished bool) {
-		n := capability.Previous
+		n := capability.Finishing
 		if finished {
 			n = capability.Current
 		}

@@ -9,16 +9,16 @@ import (
 	"testing"
 )
 
-// oldRelease matches the releases 0.1 to 0.5. A number counts only after a word that introduces
+// oldRelease matches the releases 0.1 to 0.6. A number counts only after a word that introduces
 // one, and its group has the unit if it is a measurement instead.
 var oldRelease = regexp.MustCompile(`(?i)\b(?:earlier|older|old|previous)\s+releases?\b|` +
-	`\b(?:releases?|version|underlay|of|in|from|to|since|before|until|with|runs?)\s+0\.[1-5]\b` +
+	`\b(?:releases?|version|underlay|of|in|from|to|since|before|until|with|runs?)\s+0\.[1-6]\b` +
 	`(\s+(?:%|[mµ]?s\b|[KMG]i?B|times|seconds|to\s+\d))?`)
 
 // TestOldReleases checks that the manual describes only this release, except for the pages on
-// upgrades and formats.
+// upgrades and formats. The benchmarks name the release that they have measured.
 func TestOldReleases(t *testing.T) {
-	exempt := []string{"docs/operate/upgrade.md", "docs/reference/formats.md"}
+	exempt := []string{"docs/operate/upgrade.md", "docs/reference/formats.md", "docs/benchmarks.md"}
 	for _, page := range sources(t) {
 		inManual := page == "README.md" || strings.HasPrefix(page, "docs/")
 		if !inManual || filepath.Ext(page) != ".md" || slices.Contains(exempt, page) {

@@ -15,6 +15,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/ipfs/kubo/core"
 
+	"github.com/underlay/underlay/test/releases"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 	"github.com/underlay/underlay/test/testkit/relaytest"
@@ -188,7 +189,8 @@ func TestDownloadsBesideAFaultyHolder(t *testing.T) {
 	}
 	t.Parallel()
 	d := newDistantNode(t)
-	c := StartRelease(t, "0.5", "--config", settingsFile(t, "api: {dial_networks: [127.0.0.0/8]}\n"))
+	c := StartRelease(t, releases.Previous, "--config",
+		settingsFile(t, "api: {dial_networks: [127.0.0.0/8]}\n"))
 	restart := func(peers ...*Peer) { // a new process skips no holder, and has no outside connection
 		for _, p := range peers {
 			c.Stop(p)
@@ -202,7 +204,7 @@ func TestDownloadsBesideAFaultyHolder(t *testing.T) {
 	}
 	restart(c.Peers[:2]...)
 	d.connect(c, c.Peers...)
-	both("release 0.5")
+	both("the previous release")
 
 	restart(c.Peers...)
 	d.connect(c, c.Peers[2])

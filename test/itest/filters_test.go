@@ -118,16 +118,3 @@ func meetStranger(t *testing.T, p *Peer, options ...libp2p.Option) (in, out erro
 	_, out = p.RPC("swarm/connect", fmt.Sprint(stranger.Addrs()[0], "/p2p/", stranger.ID()))
 	return in, out
 }
-
-// expectFiltersNeedUpgrade checks that a peer of a mixed cluster refuses only filters that cover
-// members, because the nodes of release 0.5 would obey them.
-func expectFiltersNeedUpgrade(t testing.TB, upgraded *Peer) {
-	t.Helper()
-	_, err := upgraded.RPC("config/profile/apply", "server")
-	if !isStatus(err, http.StatusForbidden) || !strings.Contains(err.Error(), "upgrade") {
-		t.Errorf("the profile server in a mixed cluster: %v", err)
-	}
-	if _, err := upgraded.RPC("swarm/filters/add", "/ip4/192.0.2.0/ipcidr/24"); err != nil {
-		t.Error(err)
-	}
-}

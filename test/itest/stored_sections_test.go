@@ -57,6 +57,7 @@ func (p storedPeer) checks() map[string]sectionCheck {
 		"locks":           p.keepsLocks,
 		"private":         p.keepsPrivate,
 		"editors":         p.hasEditors,
+		"mirrors":         p.hasMirror,
 	}
 }
 
@@ -97,6 +98,19 @@ func (p storedPeer) hasAccounts(want []string) error {
 	}
 	return errors.Join(p.answerHolds("/access/accounts", "", accounts),
 		p.answerHolds("/access/users", "", users), holds([]byte(selves), "", tokens))
+}
+
+// hasMirror checks the only mirror, and the hashes of its files, whose names are 1, 2 and so on.
+func (p storedPeer) hasMirror(want []string) error {
+	var mirror struct{ Root string }
+	if err := json.Unmarshal([]byte(want[0]), &mirror); err != nil {
+		return err
+	}
+	var files []string
+	for i, hash := range want[1:] {
+		files = append(files, fmt.Sprintf("%s/%d %s", mirror.Root, i+1, hash))
+	}
+	return errors.Join(p.answerHolds("/mirrors", "", want[:1]), p.hasContent(files))
 }
 
 // hasClaims checks lines with a CID and the list of its claims.

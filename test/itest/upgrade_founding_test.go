@@ -3,7 +3,6 @@ package itest
 import (
 	"cmp"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,7 +26,6 @@ func TestNewMixedCluster(t *testing.T) {
 			c.awaitUpgrade(upgraded, func(u api.Upgrade) bool {
 				return slices.Equal(u.Waiting, []string{old.Name})
 			})
-			expectFiltersNeedUpgrade(t, upgraded)
 			c.switchTo(old, "")
 			c.awaitUpgrade(upgraded, func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 		})
@@ -74,7 +72,7 @@ func (c *Cluster) prepareInOrder(n int) {
 // A peer that skips a release is left out, and says why. It waits until the others follow.
 func TestUpgradeFromAnOlderRelease(t *testing.T) {
 	t.Parallel()
-	const remedy = "upgrade all peers to 0.5 first, or stop all peers and upgrade them all at once"
+	const remedy = "upgrade all peers to 0.6 first, or stop all peers and upgrade them all at once"
 	c := startBeforePrevious(t)
 	first, rest := c.Peers[0], c.Peers[1:]
 	c.upgradeUnready(first, remedy)
@@ -87,9 +85,9 @@ func TestUpgradeFromAnOlderRelease(t *testing.T) {
 	c.awaitUpgrade(first, func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
 }
 
-// startBeforePrevious starts three peers of release 0.4, with a pin.
+// startBeforePrevious starts three peers of release 0.5, with a pin.
 func startBeforePrevious(t *testing.T) *Cluster {
-	program, c := releaseProgram(t, "0.4"), newCluster(t)
+	program, c := releaseProgram(t, "0.5"), newCluster(t)
 	for _, p := range c.prepareThree() {
 		p.program = program
 	}
@@ -113,7 +111,7 @@ func (c *Cluster) upgradeUnready(p *Peer, reason string) {
 	})
 }
 
-// The first peer of this release finishes the upgrade to 0.5. A rollback to 0.5 still works.
+// The first peer of this release finishes the upgrade to 0.6. A rollback to 0.6 still works.
 func TestUpgradeFromAnUnfinishedUpgrade(t *testing.T) {
 	t.Parallel()
 	c, previous := startBeforePrevious(t), releaseProgram(t, releases.Previous)
@@ -132,11 +130,11 @@ func TestUpgradeFromAnUnfinishedUpgrade(t *testing.T) {
 	}
 }
 
-// While a leader of 0.5 serves a member of 0.4, a peer of this release is not ready, and commits
-// nothing that would halt that member. Upgrading either of the two ends that.
+// While a leader of 0.6 serves a member of 0.5, a peer of this release is not ready, and
+// finishes no upgrade. Upgrading either of the two ends that.
 func TestUpgradeWithThreeReleases(t *testing.T) {
 	t.Parallel()
-	const reason = "the upgrade to release 0.5 is not finished"
+	const reason = "the upgrade to release 0.6 is not finished"
 	for _, next := range []string{"the oldest", "the leader"} {
 		t.Run(next, func(t *testing.T) {
 			c, previous := startBeforePrevious(t), releaseProgram(t, releases.Previous)
@@ -148,11 +146,8 @@ func TestUpgradeWithThreeReleases(t *testing.T) {
 				leader, upgraded = upgraded, leader
 			}
 			c.upgradeUnready(upgraded, reason)
-			c.shell().says("status --api "+upgraded.API, oldest.Name+" runs a release before 0.5")
-			_, _, err := upgraded.MakeToken("early", `"admin"`)
-			if !isStatus(err, http.StatusServiceUnavailable) || !strings.Contains(err.Error(), reason) {
-				t.Errorf("a commit with a requirement: %v", err)
-			}
+			c.shell().says("status --api "+upgraded.API, oldest.Name+" runs a release before 0.6")
+			c.awaitUpgrade(leader, func(u api.Upgrade) bool { return !u.Finished })
 			c.add(oldest, []byte("with three releases"), "")
 
 			if next == "the oldest" {

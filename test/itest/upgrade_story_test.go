@@ -39,9 +39,8 @@ func TestUpgradeRollbackAndFinish(t *testing.T) {
 	if week := s.awaitRollbackPeriod(); !week.After(firstWeek) {
 		t.Errorf("after the rollback the week ends at %s, and before it at %s", week, firstWeek)
 	}
-	s.expectNoMirror(s.stores[0])
-	s.finish(backup)
 	s.admin.expect(0, "is complete", "mirror", "--max=1MB", s.add(s.stores[0], []byte("art"), ""))
+	s.finish(backup)
 	s.expectOldRefused()
 	s.checkKept()
 }
@@ -152,20 +151,8 @@ func (s *upgradeStory) expectNoFinish(upgraded, old *Peer) {
 	if !isStatus(err, http.StatusConflict) || !strings.Contains(err.Error(), old.Name) {
 		s.t.Errorf("a finish in a mixed cluster: %v, want 409 with %s", err, old.Name)
 	}
-	s.user(upgraded).says("status", "Upgrade to 0.6 waits for ", old.Name)
-	s.expectNoMirror(upgraded)
-	if out := s.user(old).run("", "status"); out.code != 0 ||
-		strings.Contains(strings.ToLower(out.stdout+out.stderr), "mirror") {
-		s.t.Errorf("status through a peer that knows no mirrors: %+v", out)
-	}
-}
-
-// expectNoMirror checks that mirrors are refused while a rollback is possible.
-func (s *upgradeStory) expectNoMirror(upgraded *Peer) {
-	_, err := upgraded.post("/mirrors", `{"max":"1MB","source":"`+InlineCID("early")+`"}`)
-	if !isStatus(err, http.StatusConflict) || !strings.Contains(err.Error(), "upgrade") {
-		s.t.Errorf("a mirror before the finish: %v, want 409 because of the upgrade", err)
-	}
+	s.user(upgraded).says("status", "Upgrade to 0.7 waits for ", old.Name)
+	s.user(old).must("status")
 }
 
 // upgradeOf returns the progress of the upgrade, as a peer of this release reports it.
@@ -192,7 +179,7 @@ func (c *Cluster) awaitUpgrade(p *Peer, ok func(api.Upgrade) bool) (u api.Upgrad
 // awaitRollbackPeriod waits until all members are upgraded, and returns the end of the week.
 func (s *upgradeStory) awaitRollbackPeriod() time.Time {
 	u := s.awaitUpgrade(s.stores[0], func(u api.Upgrade) bool { return !u.RollbackUntil.IsZero() })
-	s.admin.says("status", "a rollback to 0.5 works until "+u.RollbackUntil.Format(time.DateOnly))
+	s.admin.says("status", "a rollback to 0.6 works until "+u.RollbackUntil.Format(time.DateOnly))
 	s.admin.says("status --json", `"rollback_until"`)
 	return u.RollbackUntil
 }
@@ -212,9 +199,9 @@ func (s *upgradeStory) finish(earlier []byte) {
 		s.t.Errorf("a finish without the scope admin: %v", err)
 	}
 	for range 2 {
-		s.admin.expect(0, "The upgrade to 0.6 is finished", "upgrade", "finish")
+		s.admin.expect(0, "The upgrade to 0.7 is finished", "upgrade", "finish")
 	}
-	s.admin.says("audit", "finish the upgrade to release 0.6")
+	s.admin.says("audit", "finish the upgrade to release 0.7")
 	later, err := p.Do(http.MethodGet, "/backup")
 	if err != nil || bytes.Contains(later, []byte("member/upgrade")) {
 		s.t.Errorf("the backup has the finish, or has failed: %v", err)
@@ -231,7 +218,7 @@ func (s *upgradeStory) finish(earlier []byte) {
 // expectOldRefused rolls back a member, and starts a new peer of the old release. Both log the
 // reason, and the member gets no log entry.
 func (s *upgradeStory) expectOldRefused() {
-	const reason = "but the cluster has finished its upgrade to 0.6"
+	const reason = "but the cluster has finished its upgrade to 0.7"
 	p, back, stranger := s.stores[0], s.stores[2], s.prepare("stranger", 0, 1, 2)
 	s.Stop(back)
 	s.AwaitReady(p)
@@ -244,7 +231,7 @@ func (s *upgradeStory) expectOldRefused() {
 	if health(back) == nil || health(stranger) == nil {
 		s.t.Error("a peer of the old release is ready after the finish")
 	}
-	s.admin.says("status", back.Name+" runs release 0.5, "+reason)
+	s.admin.says("status", back.Name+" runs release 0.6, "+reason)
 	s.Stop(stranger)
 	s.switchTo(back, "")
 }

@@ -183,12 +183,7 @@ func TestRepairPrecedesTheFinish(t *testing.T) {
 	expectRepair(capability.Previous)
 
 	testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(kindNotes+b.Name)))
-	testkit.Must(t, b.cleanUp(ctx)) // it searches too, while members of 0.5 may write
-	_, err := s.o.State.Value(ctx, kindNotes+b.Name)
-	testkit.Must(t, err)
-
-	testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(kindNotes+b.Name)))
-	_, err = p.FinishUpgrade(ctx)
+	_, err := p.FinishUpgrade(ctx)
 	testkit.Must(t, err)
 	expectRepair(capability.Current)
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/consensus/leadertask"
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
@@ -150,10 +149,6 @@ func (s *Store) cleanUp(ctx context.Context) (more bool, err error) {
 	}
 }
 
-// recheckFor is how long after a change of kind a member of release 0.5 may still commit a version
-// of the old kind. That needs a write that began before the upgrade to 0.5 was finished.
-const recheckFor = 3 * time.Hour
-
 // cleanUp does the hourly cleanup of one bucket, which may have been removed. Of b's fields, it
 // needs only the name and the ID.
 func (b *Bucket) cleanUp(ctx context.Context) error {
@@ -163,12 +158,6 @@ func (b *Bucket) cleanUp(ctx context.Context) error {
 	}
 	if err != nil {
 		return err
-	}
-	if b.s.o.Now().Sub(now.KindChanged) < recheckFor &&
-		!capability.Finished(ctx, b.s.o.State, capability.Keepalive) {
-		if err := now.checkVersions(ctx); err != nil {
-			return err
-		}
 	}
 	if len(now.Rules) > 0 {
 		if err := now.ExpireSoon(ctx); err != nil {
