@@ -157,6 +157,23 @@ func TestTidyingEndsAnInterruptedRemoval(t *testing.T) {
 	isEmpty(t, s)
 }
 
+func TestTidyingPassesAnUnreadableBucket(t *testing.T) {
+	t.Parallel()
+	s, ctx := OpenStore(t), consensus.AsOperator(t.Context())
+	put(t, s.Make(t, "damaged", Settings{}), Object{Key: "key"}, "text")
+	removed := s.Make(t, "removed", Settings{})
+	put(t, removed, Object{Key: "key"}, "text")
+	testkit.Must(t, s.commitOne(ctx, pinset.SetValueOp(s.buckets.Prefix+"damaged", []byte("{"))))
+	testkit.Must(t, s.commitOne(ctx, pinset.DelValueOp(s.buckets.Prefix+"removed")))
+	if _, err := s.cleanUp(ctx); err == nil {
+		t.Error("the unreadable bucket is not reported")
+	}
+	left, err := s.o.State.ValuesBetween(ctx, removed.keyPrefix(""), removed.keyPrefix(endOfPrefix), 1)
+	if len(left) > 0 || err != nil {
+		t.Errorf("the removed bucket still has records: %v, %v", left, err)
+	}
+}
+
 // A version of the wrong kind is found before an upgrade counts as finished.
 func TestRepairPrecedesTheFinish(t *testing.T) {
 	t.Parallel()

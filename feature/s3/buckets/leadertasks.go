@@ -1,6 +1,7 @@
 package buckets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -134,17 +135,16 @@ func (w *noteWorker) finish(ctx context.Context, note pinset.Value) error {
 // publication of the website, and deletes the records left by an interrupted removal of the bucket.
 func (s *Store) cleanUp(ctx context.Context) (more bool, err error) {
 	const all = space.Object + "/"
+	var failure error // of the first bucket that fails; the later ones are still visited
 	for from := all; ; {
 		next, err := s.o.State.ValuesBetween(ctx, from, all+endOfPrefix, 1)
 		if err != nil || len(next) == 0 {
-			return false, err
+			return false, errors.Join(failure, err)
 		}
 		id, _, _ := strings.Cut(next[0].Key[len(all):], "/")
 		name, _, _ := strings.Cut(id, "~")
 		b := &Bucket{Settings: Settings{ID: id}, Name: name, s: s}
-		if err := b.cleanUp(ctx); err != nil {
-			return false, err
-		}
+		failure = cmp.Or(failure, b.cleanUp(ctx))
 		from = b.keyPrefix(endOfPrefix)
 	}
 }

@@ -310,3 +310,14 @@ func TestPurgeAfterASlowCall(t *testing.T) {
 			func() bool { return len(r.received()) > 0 })
 	}
 }
+
+// The IDs of changed names put the latest change first.
+func TestOldestEntryGoesFirst(t *testing.T) {
+	r := newRig(t)
+	r.store(namePrefix+"2", `{"version":1}`)
+	r.store(namePrefix+"1", `{"version":1}`)
+	all, unreadable, err := readQueue(t.Context(), r.state)
+	if len(all) != 2 || all[0].id != "2" {
+		t.Errorf("the queue is %v, %v, %v; want the entry 2 first", all, unreadable, err)
+	}
+}

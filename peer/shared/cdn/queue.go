@@ -1,6 +1,7 @@
 package cdn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -154,5 +155,9 @@ func read[E entry](ctx context.Context, t records.Table[E], delay time.Duration,
 			entryVersion: entryVersion{t.Prefix, r.ID, r.Revision},
 			deletion:     t.Delete(r), seen: time.Now(), delay: delay})
 	}
+	// The oldest entries go first, so that a stream of new ones cannot keep them waiting.
+	slices.SortStableFunc(all, func(a, b *pendingPurge) int {
+		return cmp.Compare(a.revision, b.revision)
+	})
 	return all, err
 }

@@ -42,8 +42,12 @@ type delivery struct {
 	retryAt  time.Time
 }
 
-// before orders the deliveries: new versions first, and then the latest records.
+// before orders the deliveries: the fewest failures first, so that failing records cannot occupy
+// all workers. Among equals, new versions go first, and then the latest records.
 func (d *delivery) before(other *delivery) bool {
+	if d.failures != other.failures {
+		return d.failures < other.failures
+	}
 	if d.changed != other.changed {
 		return d.changed
 	}

@@ -201,3 +201,10 @@ func TestDeliveriesThatEnd(t *testing.T) {
 		return d != nil && d.done
 	})
 }
+
+func TestFailingRecordsLetOthersPass(t *testing.T) {
+	failing, renewal := &delivery{changed: true, failures: 1}, &delivery{}
+	if failing.before(renewal) || !renewal.before(failing) {
+		t.Error("a retry goes before the first attempt at another record")
+	}
+}
