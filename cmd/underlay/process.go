@@ -21,6 +21,7 @@ import (
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/peer"
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/members"
 )
 
@@ -45,8 +46,12 @@ type process struct {
 // reloads the settings.
 func runProcess(ctx context.Context, conf config.Config, load func() (config.Config, error),
 	env environment) error {
+	repo := filepath.Join(conf.DataDir, "ipfs")
+	if err := ipfs.CheckOwnRepo(repo); err != nil { // before the first write to the data directory
+		return err
+	}
 	// Some of kubo's commands find the repository only by this variable.
-	if err := os.Setenv("IPFS_PATH", filepath.Join(conf.DataDir, "ipfs")); err != nil {
+	if err := os.Setenv("IPFS_PATH", repo); err != nil {
 		return fmt.Errorf("set IPFS_PATH: %w", err)
 	}
 	// Large requests wait in temporary files. The system's directory for them may be small, in memory

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/ipfs/boxo/exchange/offline"
@@ -139,5 +141,52 @@ func TestLaterProofOutlivesACheckOfAllPins(t *testing.T) {
 	p.setAll(packs.Losses{Listed: 1})
 	if state := p.state(c, later); state != ProvenCopy {
 		t.Errorf("the copy has the state %d", state)
+	}
+}
+
+// Blocks that nobody has do not keep the repair from the later ones.
+func TestRepairCyclesThroughMissingBlocks(t *testing.T) {
+	store, err := packs.Open(packs.Options{Dir: t.TempDir()})
+	testkit.Must(t, err)
+	defer store.Close()
+	for _, block := range rawBlocks(4) {
+		testkit.Must(t, store.MarkMissing(cid.Raw, block.Cid().Hash()))
+	}
+	var repairs repairState
+	attempts := make(map[string]int)
+	for range 4 {
+		batch, err := repairs.nextBatch(store, 2)
+		testkit.Must(t, err)
+		for _, block := range batch {
+			attempts[string(block.Hash)]++
+		}
+	}
+	if got := slices.Collect(maps.Values(attempts)); !slices.Equal(got, []int{2, 2, 2, 2}) {
+		t.Errorf("the attempts for each block are %v, want two for each of four", got)
+	}
+}
+
+// The fingerprint of the pins holds across a restart, and no longer after another run.
+func TestFingerprintChangesWithEachRun(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "ipfs")
+	run := func() (losses packs.Losses) {
+		r, err := openRepo(Options{Dir: dir, BuildConfig: buildConfig()})
+		testkit.Must(t, err)
+		store := r.(nodeRepo).blocks.(packStore)
+		losses = store.Losses()
+		store.MarkChecked(losses, true)
+		testkit.Must(t, r.Close())
+		return losses
+	}
+	testkit.Must(t, loadPlugins())
+	run()
+	if losses := run(); losses.Unlisted > 0 {
+		t.Errorf("a clean restart has the losses %+v", losses)
+	}
+	table, err := openPinStore(dir, Options{}.logger(), nil) // as a run without the packs does
+	testkit.Must(t, err)
+	testkit.Must(t, table.Close())
+	if run().Unlisted == 0 {
+		t.Error("the pins count as whole after a run without the packs")
 	}
 }

@@ -70,6 +70,8 @@ type Space struct {
 	Repaired int64 // blocks repaired since the start
 	// FullIn is the time until the free space runs out at the recent rate; 0: unknown, or never.
 	FullIn time.Duration
+	// Verified is when the last check of all blocks ended; zero: unknown.
+	Verified time.Time
 }
 
 // Space measures the store.
@@ -79,6 +81,7 @@ func (k *packMaintainer) Space() (Space, error) {
 	return Space{
 		Cached: stats.Cached, Free: free, Missing: stats.Missing, Damaged: stats.Damaged,
 		Repaired: stats.Repaired, FullIn: k.growth.fullIn(time.Now(), stats.Kept, free),
+		Verified: k.store.Verified(),
 	}, err
 }
 

@@ -46,7 +46,7 @@ func (o Options) logger() *slog.Logger {
 // to Close. ctx must outlive all requests: if a signal cancelled it, the node would stop during the
 // drain.
 func Open(ctx context.Context, o Options) (*core.IpfsNode, error) {
-	if err := loadPlugins(); err != nil {
+	if err := errors.Join(CheckOwnRepo(o.Dir), loadPlugins()); err != nil {
 		return nil, err
 	}
 	r, err := openRepo(o)

@@ -99,7 +99,8 @@ func (r nodeRepo) Config() (*kuboconfig.Config, error) {
 func (r nodeRepo) Close() error {
 	r.announce.set(nil)
 	r.calls.Close()
-	err := errors.Join(r.blocks.Close(), r.Repo.Close(), r.pins.Close())
+	// The blocks close last, because they record the fingerprint of the other stores.
+	err := errors.Join(r.Repo.Close(), r.pins.Close(), r.blocks.Close())
 	createSpareFiles(r.Path())
 	return err
 }

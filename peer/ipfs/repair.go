@@ -43,6 +43,22 @@ func (s *retrySchedule) failed() {
 type repairState struct {
 	retrySchedule
 	left int64 // blocks that no peer could supply
+	// after is the last hash of a full batch. The next batch begins there, so that blocks that nobody
+	// has do not keep the later ones waiting.
+	after multihash.Multihash
+}
+
+// nextBatch lists up to size missing blocks. Successive calls cycle through all of them.
+func (r *repairState) nextBatch(store *packs.Store, size int) ([]packs.MissingBlock, error) {
+	batch, err := store.Missing(r.after, size)
+	if err == nil && len(batch) == 0 && r.after != nil {
+		batch, err = store.Missing(nil, size)
+	}
+	r.after = nil
+	if len(batch) == size {
+		r.after = batch[size-1].Hash
+	}
+	return batch, err
 }
 
 // repair fetches damaged and lost blocks again, from members first. If no peer sends a block,
@@ -90,7 +106,7 @@ func (k *packMaintainer) fetchBatches(ctx context.Context) (repaired int64, err 
 // fetchMissing fetches a batch of blocks from other nodes. A block may be private, so no gateway
 // is asked. The fetch of a damaged public pin asks them later.
 func (k *packMaintainer) fetchMissing(ctx context.Context) error {
-	wanted, err := k.store.Missing(repairBatch)
+	wanted, err := k.repairs.nextBatch(k.store.Store, repairBatch)
 	if err != nil {
 		return err
 	}

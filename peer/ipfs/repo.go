@@ -19,6 +19,7 @@ import (
 	"github.com/underlay/underlay/internal/database"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
+	"github.com/underlay/underlay/peer/ipfs/packs"
 	"github.com/underlay/underlay/peer/keycheck"
 )
 
@@ -63,6 +64,17 @@ func openRepo(o Options) (repo.Repo, error) {
 	if err != nil {
 		return nil, err
 	}
+	return openStores(o, packed)
+}
+
+// openStores opens the stores of a prepared repository. packed says whether its blocks are in
+// packs.
+func openStores(o Options, packed bool) (repo.Repo, error) {
+	dir := o.Dir
+	pinFiles := packs.PinFiles{AtClose: func() packs.Fingerprint { return fingerprintOf(dir) }}
+	if packed {
+		pinFiles.AtOpen = fingerprintOf(dir)
+	}
 	removeSpareFiles(dir)
 	r, err := fsrepo.Open(dir)
 	createSpareFiles(dir)
@@ -77,7 +89,7 @@ func openRepo(o Options) (repo.Repo, error) {
 		return newNodeRepo(r, pins, o.IOCounters), nil
 	}
 	store, err := blocks.Open(blocks.Options{Repo: dir, Limits: o.Space, Logger: o.logger(),
-		OnPutError: o.OnPutError, IOCounters: o.IOCounters})
+		PinFiles: pinFiles, OnPutError: o.OnPutError, IOCounters: o.IOCounters})
 	if err != nil {
 		return nil, errors.Join(err, pins.Close(), r.Close())
 	}

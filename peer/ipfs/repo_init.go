@@ -38,6 +38,10 @@ func initRepo(dir string, tree map[string]any) error {
 
 // fillRepo creates and syncs the repository's files, including those of its datastores.
 func fillRepo(dir string, conf *kuboconfig.Config) error {
+	// CheckOwnRepo needs this directory after an interrupted first start.
+	if err := os.MkdirAll(filepath.Join(dir, pinDir), 0o700); err != nil {
+		return err
+	}
 	if err := fsrepo.Init(dir, conf); err != nil {
 		return err
 	}

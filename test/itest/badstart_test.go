@@ -49,6 +49,7 @@ func testBadStarts(t *testing.T, c *Cluster) {
 			"abc\nipfs:\n  Pubsub:\n    Enable: true\n")
 	inUse := filepath.Join(c.Peers[0].dir, "data")
 	fresh := filepath.Join(t.TempDir(), "fresh")
+	kubo := testkit.TempTree(t, map[string]string{"ipfs/config": "{}"})
 	for _, r := range []struct {
 		name  string
 		flags []string
@@ -59,6 +60,7 @@ func testBadStarts(t *testing.T, c *Cluster) {
 			[]string{"gateway.listen", taken, "address already in use"}},
 		{"unwritable directory", flagsFor(t, unwritable), 1, []string{unwritable, "not a directory"}},
 		{"directory in use", flagsFor(t, inUse), 1, []string{inUse, "in use by another process"}},
+		{"kubo's volume", flagsFor(t, kubo), 1, []string{"underlay adopt " + kubo}},
 		{"several invalid settings", []string{"--config", settings}, 2,
 			[]string{"lisen", "cluster.secret", "ipfs.Pubsub.Enable", "line"}},
 		{"no such settings file", []string{"--config", settings + ".absent"}, 2,

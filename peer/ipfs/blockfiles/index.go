@@ -67,7 +67,7 @@ func openIndex(repo string) (*pebble.DB, error) {
 	dir := filepath.Join(repo, indexDir)
 	exists, err := database.Exists(dir)
 	if err == nil && !exists {
-		err = checkNoFiles(filepath.Join(repo, fileDir))
+		err = checkNoFiles(filepath.Join(repo, FileDir))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w; %s", err, remedy(repo))
@@ -86,7 +86,7 @@ func openIndex(repo string) (*pebble.DB, error) {
 
 func remedy(repo string) string {
 	return fmt.Sprintf("bring it back, or move %s away: the peer then fetches its pins from the "+
-		"other peers", filepath.Join(repo, fileDir))
+		"other peers", filepath.Join(repo, FileDir))
 }
 
 func checkNoFiles(dir string) error {

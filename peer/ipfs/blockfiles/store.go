@@ -31,7 +31,7 @@ import (
 // Names in the node's repository.
 const (
 	flatDir  = "blocks"
-	fileDir  = "underlay-blocks"
+	FileDir  = "underlay-blocks"
 	indexDir = "underlay-blocks/index"
 )
 
@@ -126,7 +126,7 @@ func (s *store) read(e entry) ([]byte, error) {
 }
 
 func (s *store) path(file uint32) string {
-	return filepath.Join(s.dir, fileDir, fmt.Sprintf("%08d%s", file, fileSuffix))
+	return filepath.Join(s.dir, FileDir, fmt.Sprintf("%08d%s", file, fileSuffix))
 }
 
 // Delete removes a block, if it is here, and frees its space. After a power cut it may reappear
@@ -190,7 +190,7 @@ func (s *store) DiskUsage(ctx context.Context) (usage uint64, err error) {
 			return err
 		}
 		usage += s.db.Metrics().DiskSpaceUsage()
-		files, err := os.ReadDir(filepath.Join(s.dir, fileDir))
+		files, err := os.ReadDir(filepath.Join(s.dir, FileDir))
 		for _, f := range files {
 			info, err := f.Info()
 			if err != nil {
@@ -211,7 +211,7 @@ const movedSuffix = ".moved"
 // dirs returns a store's directories in a repository. The one with the index comes last, because
 // block files left without an index would be an error.
 func dirs(repo string) []string {
-	return []string{filepath.Join(repo, flatDir), filepath.Join(repo, fileDir)}
+	return []string{filepath.Join(repo, flatDir), filepath.Join(repo, FileDir)}
 }
 
 // Exists reports whether a repository has blocks in this format.

@@ -25,8 +25,8 @@ import (
 	"github.com/underlay/underlay/peer/ipfs/packs"
 )
 
-// adoptedFile has a JSON array with the directories of the adopted repositories.
-const adoptedFile = "adopted.json"
+// AdoptedFile has a JSON array with the directories of the adopted repositories.
+const AdoptedFile = "adopted.json"
 
 // AdoptedRepos is the read-only tier below the packs: repositories of kubo. Their blocks take none
 // of the store's space, and are neither listed nor collected. Only one goroutine at a time may call
@@ -53,7 +53,7 @@ type repoBlock struct{ dir, hash string }
 
 // openAdopted skips repositories that it cannot open. Other members have their pins.
 func openAdopted(o Options, to *packs.Store) *AdoptedRepos {
-	a := &AdoptedRepos{file: filepath.Join(o.Repo, adoptedFile), packs: to, log: o.Logger,
+	a := &AdoptedRepos{file: filepath.Join(o.Repo, AdoptedFile), packs: to, log: o.Logger,
 		repos: make(map[string]*kuborepo.Repo)}
 	var dirs []string
 	raw, err := os.ReadFile(a.file)
@@ -69,7 +69,7 @@ func openAdopted(o Options, to *packs.Store) *AdoptedRepos {
 		err = errors.Join(err, failed)
 	}
 	a.used.Store(len(dirs) > 0)
-	missing, _ := to.Missing(math.MaxInt) // the repair reports the error
+	missing, _ := to.Missing(nil, math.MaxInt) // the repair reports the error
 	for _, b := range missing {
 		_, _ = a.get(b.Hash) // records a damaged copy again after a restart
 	}

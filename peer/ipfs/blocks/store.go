@@ -24,6 +24,7 @@ const Dir = "packs"
 type Options struct {
 	Repo       string // the node's repository
 	Limits     Limits
+	PinFiles   packs.PinFiles
 	Logger     *slog.Logger
 	IOCounters *disk.IOCounters // may be nil
 	// OnPutError receives the error and the context of a failed put. May be nil.
@@ -53,6 +54,7 @@ func Open(o Options) (*Store, error) {
 	var err error
 	s.Store, err = packs.Open(packs.Options{
 		Dir: filepath.Join(o.Repo, Dir), Logger: o.Logger, Admit: s.space.admit, IOCounters: o.IOCounters,
+		PinFiles: o.PinFiles,
 	})
 	if err != nil {
 		return nil, err

@@ -220,8 +220,9 @@ type MissingBlock struct {
 	Codec uint64
 }
 
-// Missing lists up to limit blocks whose copy is damaged or lost.
-func (s *Store) Missing(limit int) (all []MissingBlock, err error) {
+// Missing lists up to limit blocks whose copy is damaged or lost, in the order of their hashes.
+// It begins after the given hash, which may be nil.
+func (s *Store) Missing(after multihash.Multihash, limit int) (all []MissingBlock, err error) {
 	x, release, err := s.acquire()
 	if err != nil {
 		return nil, err
@@ -234,7 +235,7 @@ func (s *Store) Missing(limit int) (all []MissingBlock, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for ok := it.First(); ok && len(all) < limit; ok = it.Next() {
+	for ok := it.SeekGE(append(badKey(after), 0)); ok && len(all) < limit; ok = it.Next() {
 		hash := multihash.Multihash(bytes.Clone(it.Key()[1:]))
 		at, err := lookUp(x.db, hash)
 		if err == nil && at.damaged {
@@ -245,7 +246,7 @@ func (s *Store) Missing(limit int) (all []MissingBlock, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(all) < limit && s.written == written { // otherwise the list may be outdated
+	if after == nil && len(all) < limit && s.written == written { // the list is whole and current
 		s.counts.missing.Store(int64(len(all)))
 	}
 	return all, it.Close()

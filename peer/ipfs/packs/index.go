@@ -106,7 +106,7 @@ func (s *Store) indexNumbers() ([]int, error) {
 	return numbers, nil
 }
 
-// openWholeIndex returns nil for an index that is damaged or was never finished. If a database's
+// openWholeIndex returns nil for an index that is damaged, foreign or unfinished. If a database's
 // marker file is lost, Pebble creates a new one over it; a missing keyWhole reveals that.
 func (s *Store) openWholeIndex(number int) (*index, error) {
 	x, err := s.openPebble(number)
@@ -117,10 +117,14 @@ func (s *Store) openWholeIndex(number int) (*index, error) {
 		return nil, fmt.Errorf("open index: %w", err)
 	}
 	whole, err := hasFlag(x.db, keyWhole)
+	foreign := false
+	if err == nil && whole && !s.isMarkedWhole(x.db) {
+		foreign, err = s.isForeign(x.db)
+	}
 	if err != nil && !pebble.IsCorruptionError(err) {
 		return nil, errors.Join(fmt.Errorf("open index: %w", err), x.db.Close())
 	}
-	if err != nil || !whole {
+	if err != nil || !whole || foreign {
 		return nil, x.db.Close()
 	}
 	return x, nil
@@ -280,10 +284,10 @@ func lookUp(db *database.DB, hash multihash.Multihash) (location, error) {
 	return decodeLocation(value)
 }
 
-// getValue returns the value of a one-byte key, which must have the given size. If the key is
+// getValue returns the value of a key, which must have the given size. If the key is
 // absent, it returns zeros.
-func getValue(db *database.DB, key byte, size int) (value []byte, exists bool, err error) {
-	stored, closer, err := db.Get([]byte{key})
+func getValue(db *database.DB, key []byte, size int) (value []byte, exists bool, err error) {
+	stored, closer, err := db.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return make([]byte, size), false, nil
 	}
@@ -299,7 +303,7 @@ func getValue(db *database.DB, key byte, size int) (value []byte, exists bool, e
 
 // hasFlag reports whether a key without a value exists.
 func hasFlag(db *database.DB, key byte) (bool, error) {
-	_, exists, err := getValue(db, key, 0)
+	_, exists, err := getValue(db, []byte{key}, 0)
 	return exists, err
 }
 

@@ -79,18 +79,23 @@ func decodeItem(b []byte) (f packEntry, rest []byte, err error) {
 	return f, b[12:], nil
 }
 
+// readList returns the listed blocks of a pack, and the offset up to which the list covers the
+// pack. A missing or damaged list covers only the header.
+func (s *Store) readList(p *pack) (blocks []packEntry, covers int64) {
+	raw, err := os.ReadFile(s.path(p.number, p.class) + listSuffix)
+	if err == nil {
+		blocks, covers, err = decodeList(raw)
+	}
+	if err != nil {
+		return nil, int64(len(header))
+	}
+	return blocks, covers
+}
+
 // contents returns the blocks of a pack in their order: first the listed ones, then any that a scan
 // finds after them. The list may be wrong about damaged blocks, but reads check them.
 func (s *Store) contents(p *pack) ([]packEntry, error) {
-	var blocks []packEntry
-	covers := int64(len(header))
-	raw, err := os.ReadFile(s.path(p.number, p.class) + listSuffix)
-	if err == nil {
-		if listed, upTo, err := decodeList(raw); err == nil {
-			blocks = listed
-			covers = upTo
-		}
-	}
+	blocks, covers := s.readList(p)
 	file, err := os.Open(s.path(p.number, p.class))
 	if err != nil {
 		return nil, err

@@ -17,8 +17,8 @@ const (
 	keyWhole      = 'w' // present once the index covers all packs
 	keyClean      = 'c' // present after an orderly Close
 	keyUntrusted  = 'u' // present until MarkTrusted is called for a new index
-	// keyVerified has the last pack checked by VerifyNext (4 bytes), and the time (8 bytes).
-	keyVerified = 'v'
+	keyRound      = 'r' // a verifyRound; release 0.6 keeps its own progress under 'v'
+	keyVerified   = 'e' // the end of the last check of all packs, in seconds since 1970, 8 bytes
 )
 
 // Class is the reason why a block is stored.

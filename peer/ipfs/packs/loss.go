@@ -16,10 +16,6 @@ const (
 	searchEvery = time.Second
 	// maxSearched is the number of packs above which a search is too slow for the callers of Losses.
 	maxSearched = 4096
-	// checkedPack is the number of no pack. Close leaves an empty record for it if all pins are
-	// whole. Every release removes such a record when it opens the store. The record therefore also
-	// shows that no release before 0.6, which may leave pinned blocks in the cache, has run since.
-	checkedPack = 0
 )
 
 // ErrUnreachable reports that the state of the packs is unknown, see Reachable.

@@ -32,7 +32,10 @@ func (s *Store) open() error {
 	s.index = x
 	err = s.reconcileIndex(sizes)
 	if err == nil {
-		_, err = s.Missing(math.MaxInt) // initializes the missing count
+		_, err = s.Missing(nil, math.MaxInt) // initializes the missing count
+	}
+	if err == nil {
+		err = s.loadVerified()
 	}
 	if err != nil {
 		return errors.Join(err, s.index.db.Close())
@@ -105,7 +108,7 @@ func (s *Store) reconcileIndex(sizes map[uint32]int64) error {
 	if err != nil {
 		return err
 	}
-	_, checked := records[checkedPack]
+	checked := s.isMarkedWhole(db)
 	delete(records, checkedPack)
 	if err := db.Delete(packKey(checkedPack), pebble.NoSync); err != nil {
 		return err
@@ -113,11 +116,11 @@ func (s *Store) reconcileIndex(sizes map[uint32]int64) error {
 	if err := s.applyRecords(records, sizes); err != nil {
 		return err
 	}
-	next, _, err := getValue(db, keyNext, 4)
+	next, _, err := getValue(db, []byte{keyNext}, 4)
 	if err != nil {
 		return err
 	}
-	generation, _, err := getValue(db, keyGeneration, 4)
+	generation, _, err := getValue(db, []byte{keyGeneration}, 4)
 	if err != nil {
 		return err
 	}

@@ -99,7 +99,7 @@ func (s *Store) forgetUnwritten(p *pack, from int64, scanned []packEntry,
 // recoverMoved finds earlier copies of unwritten and missing blocks. An interrupted compaction has
 // left them in the pack that it was emptying.
 func (s *Store) recoverMoved(wanted map[string]bool) error {
-	missing, err := s.Missing(math.MaxInt)
+	missing, err := s.Missing(nil, math.MaxInt)
 	for _, m := range missing {
 		wanted[string(m.Hash)] = true
 	}

@@ -40,8 +40,9 @@ var (
 
 // Options configure a Store.
 type Options struct {
-	Dir    string
-	Logger *slog.Logger
+	Dir      string
+	Logger   *slog.Logger
+	PinFiles PinFiles
 	// Admit returns an error if the store must not take more bytes. It may call Evict, and may be nil.
 	Admit func(class Class, bytes int64) error
 	// IOCounters counts reads and writes of the index, and syncs. It may be nil.
@@ -75,6 +76,7 @@ type Store struct {
 	failed atomic.Pointer[error]
 
 	generation atomic.Uint32
+	verified   atomic.Int64 // see keyVerified
 	counts     counts
 	losses     lossState
 	background sync.WaitGroup
@@ -146,10 +148,8 @@ func (s *Store) markClean(db *database.DB) error {
 			return err
 		}
 	}
-	if whole := s.losses.whole.Load(); whole != nil && *whole == s.losses.now() {
-		if err := b.Set(packKey(checkedPack), packRecord{}.encode(), nil); err != nil {
-			return err
-		}
+	if err := s.markWhole(b); err != nil {
+		return err
 	}
 	if err := b.Set([]byte{keyClean}, nil, nil); err != nil {
 		return err

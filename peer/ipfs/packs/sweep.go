@@ -202,7 +202,7 @@ func (s *Store) lastToSweep(u GarbageSize, bytes int64) (last uint32) {
 
 // ForgetMissing forgets the damaged and lost blocks that are garbage.
 func (s *Store) ForgetMissing(g Garbage) error {
-	all, err := s.Missing(math.MaxInt)
+	all, err := s.Missing(nil, math.MaxInt)
 	if err != nil {
 		return err
 	}

@@ -3,12 +3,9 @@ package packs
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"slices"
-	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/internal/database"
@@ -41,59 +38,7 @@ func (s *Store) Verify(ctx context.Context, throttle Throttle, report func(Progr
 		at.Checked += p.size
 		report(at)
 	}
-	return nil
-}
-
-// VerifyNext checks the next pack if it is due, so that each pack is checked once in the given
-// time, even across restarts. It returns the pause until the next call.
-func (s *Store) VerifyNext(ctx context.Context, every time.Duration,
-	throttle Throttle) (pause time.Duration, err error) {
-	all := s.allPacks()
-	if len(all) == 0 {
-		return every, nil
-	}
-	last, at, err := s.lastVerified()
-	if err != nil {
-		return 0, err
-	}
-	share := every / time.Duration(len(all))
-	if wait := share - time.Since(at); wait > 0 {
-		return min(wait, share), nil // protects against a clock that was wrong
-	}
-	i := slices.IndexFunc(all, func(p sizedPack) bool { return p.number > last })
-	if i < 0 {
-		i = 0
-		if err := s.verifyIndex(ctx); err != nil {
-			return 0, err
-		}
-	}
-	if err := s.verifyPack(ctx, all[i].pack, throttle); err != nil {
-		return 0, err
-	}
-	return 0, s.noteVerified(all[i].number)
-}
-
-func (s *Store) lastVerified() (number uint32, at time.Time, err error) {
-	err = s.read(func(db *database.DB) error {
-		value, exists, err := getValue(db, keyVerified, 12)
-		if err != nil {
-			return err
-		}
-		if exists {
-			number = binary.BigEndian.Uint32(value)
-			at = time.Unix(int64(binary.BigEndian.Uint64(value[4:])), 0)
-		}
-		return nil
-	})
-	return number, at, err
-}
-
-func (s *Store) noteVerified(number uint32) error {
-	value := binary.BigEndian.AppendUint32(nil, number)
-	value = binary.BigEndian.AppendUint64(value, uint64(time.Now().Unix()))
-	return s.read(func(db *database.DB) error {
-		return db.Set([]byte{keyVerified}, value, pebble.NoSync)
-	})
+	return s.noteVerified()
 }
 
 type sizedPack struct {

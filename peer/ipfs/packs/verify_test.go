@@ -6,6 +6,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 func noThrottle(ctx context.Context, _ int) error { return ctx.Err() }
@@ -103,5 +105,54 @@ func TestVerifyNextGoesOn(t *testing.T) {
 	if share := time.Hour / time.Duration(packs); err != nil || pause > share ||
 		pause < share-time.Minute {
 		t.Errorf("the next of %d packs is due in %s, %v", packs, pause, err)
+	}
+}
+
+// A round ends, and the next one returns to the old packs, although each step brings a new pack.
+func TestRoundsEndOnABusyStore(t *testing.T) {
+	dir := t.TempDir()
+	s := openStore(t, dir)
+	old := threePacks(t, s)[5]
+	s.verified.Store(0)
+	for step, fresh := range blocks(t, 2, 100, 100, 100, 100) {
+		if ended := !s.Verified().IsZero(); ended != (step == 3) {
+			t.Fatalf("after %d of 3 packs, the round has ended: %t", step, ended)
+		}
+		if step == 1 {
+			at, err := s.find(old.Hash)
+			testkit.Must(t, err)
+			change(t, s.path(at.pack, at.class), int64(at.offset), []byte{^old.Data[0]})
+		}
+		_, err := s.VerifyNext(t.Context(), 0, noThrottle)
+		testkit.Must(t, err)
+		endPack(t, s)
+		put(t, s, Kept, fresh)
+	}
+	if n := s.Stats().Missing; n != 1 {
+		t.Errorf("the second round has found %d damaged blocks, want 1", n)
+	}
+	ended := s.Verified()
+	closeStore(t, s)
+	if got := openStore(t, dir).Verified(); !got.Equal(ended) {
+		t.Errorf("after a restart the last round ended at %s, want %s", got, ended)
+	}
+}
+
+// An unreadable pack does not hold up the later ones, but its round does not count as whole.
+func TestRoundSkipsAnUnreadablePack(t *testing.T) {
+	s := openStore(t, t.TempDir())
+	threePacks(t, s)
+	s.verified.Store(0)
+	first := s.path(1, Kept)
+	testkit.Must(t, errors.Join(os.Remove(first), os.Symlink(first, first)))
+	read := 0
+	for step := range 3 {
+		_, err := s.VerifyNext(t.Context(), 0, func(context.Context, int) error { read++; return nil })
+		if (err != nil) != (step == 0) {
+			t.Fatalf("step %d: %v", step, err)
+		}
+	}
+	if read != 40 || !s.Verified().IsZero() {
+		t.Errorf("%d of 40 blocks were read, and a whole round ended at %s", read, s.Verified())
 	}
 }
