@@ -18,6 +18,7 @@ import (
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/cmd/underlay/commands"
 	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/runfile"
 )
 
@@ -37,10 +38,7 @@ func main() {
 
 // exitImmediately exits without a clean shutdown, for example after a failed log sync. Any further
 // response from the peer could be wrong.
-func exitImmediately(err error) {
-	fmt.Fprintln(os.Stderr, "underlay: fatal error, exiting at once:", err)
-	os.Exit(3)
-}
+func exitImmediately(error) { os.Exit(3) }
 
 // environment is the part of the operating system that the program uses. Tests replace it.
 type environment struct {
@@ -51,6 +49,18 @@ type environment struct {
 	stderr  io.Writer
 	program string      // see cli.Program
 	fatal   func(error) // ends the process or the test
+}
+
+// forDaemon returns an environment whose standard error blocks neither the peer nor its exit.
+func (e environment) forDaemon() environment {
+	output, exit := logging.NewOutput(e.stderr), e.fatal
+	e.stderr = output
+	e.fatal = func(err error) {
+		fmt.Fprintln(output, "underlay: fatal error, exiting at once:", err)
+		output.Flush(logging.FatalTimeout)
+		exit(err)
+	}
+	return e
 }
 
 const rootHelp = `An IPFS node, cluster peer and gateway in one program, and the command line of the cluster.
@@ -84,7 +94,10 @@ func run(ctx context.Context, args []string, env environment) int {
 		Stderr: env.stderr, Program: env.program}, commands.All()...)
 	err := root.ExecuteContext(ctx)
 	if err != nil {
-		fmt.Fprintln(env.stderr, cli.ExpandCommands(env.program, "underlay: "+err.Error()))
+		fmt.Fprintln(root.ErrOrStderr(), cli.ExpandCommands(env.program, "underlay: "+err.Error()))
+	}
+	if output, ok := root.ErrOrStderr().(*logging.Output); ok {
+		output.Flush(logging.ExitTimeout)
 	}
 	return cli.ExitCode(err)
 }
@@ -98,6 +111,8 @@ func daemonCommand(env environment) *cobra.Command {
 		Long: "Run one peer until it is interrupted. The first start creates the data directory. Flags " +
 			"override environment variables (UNDERLAY_...), and these override the file (--config).",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			env := env.forDaemon()
+			cmd.Root().SetErr(env.stderr)
 			env.warnOfVariables()
 			conf, err := load()
 			if err != nil {

@@ -134,6 +134,7 @@ func (pr *process) serveUntilDone(ctx context.Context, timeout time.Duration) er
 	case <-time.After(delay + timeout):
 		stacks := make([]byte, 16<<20)
 		_, err := pr.stderr.Write(stacks[:runtime.Stack(stacks, true)])
+		logging.Flush(pr.logger) // otherwise the next line could displace the long list
 		return errors.Join(errStuck, err)
 	}
 }

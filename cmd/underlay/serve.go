@@ -143,6 +143,7 @@ func (d *daemon) openServices(ctx context.Context) (err error) {
 // watchMetrics registers the metrics that are read from the open parts.
 func (d *daemon) watchMetrics(ctx context.Context) {
 	d.meter.Watch(d.peer)
+	d.meter.WatchLog(d.logs.Dropped)
 	d.meter.WatchReady(d.gateway.Ready, func() bool { return d.ready() == nil })
 	d.meter.WatchCluster(d.leadersOverview, d.peer.TransferTotals)
 	d.meter.WatchCertificates(d.expiry.all, d.expiry.uncertified)

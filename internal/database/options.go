@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/logging"
 )
 
 // Guard sets up a database's options so that it survives a full disk; see queueingFS. name is for
@@ -74,5 +75,6 @@ func (l logger) Fatalf(format string, args ...any) {
 		panic(err)
 	}
 	l.log.Error("database cannot continue; the next start repairs it", "error", text)
+	logging.Flush(l.log)
 	os.Exit(1)
 }

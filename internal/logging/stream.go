@@ -16,14 +16,15 @@ const Name = "logger"
 
 // Options configure a Stream.
 type Options struct {
-	Writer      io.Writer
-	JSON        bool // one object per line; otherwise text
-	RecentBytes int  // bytes of the latest lines that Recent returns
+	Writer      io.Writer // an [Output], unless it never blocks
+	JSON        bool      // one object per line; otherwise text
+	RecentBytes int       // bytes of the latest lines that Recent returns
 }
 
 // Stream receives all lines. Any goroutine may call its methods.
 type Stream struct {
 	out    slog.Handler // formats and writes; knows no levels
+	output *Output      // nil with another writer
 	recent *recentLines
 	names  sync.Map // member names by ID
 
@@ -41,7 +42,27 @@ func New(o Options) *Stream {
 	if o.JSON {
 		s.out = slog.NewJSONHandler(w, all)
 	}
+	if output, ok := o.Writer.(*Output); ok {
+		s.output = output
+		output.reportDropsTo(s.Logger(Main))
+	}
 	return s
+}
+
+// Dropped returns the number of lines that the stream's Output has dropped. s may be nil.
+func (s *Stream) Dropped() uint64 {
+	if s == nil || s.output == nil {
+		return 0
+	}
+	return s.output.dropped.Load()
+}
+
+// Flush waits up to FatalTimeout until the stream of l has written its lines, before an exit. It
+// does nothing if l writes to no Stream.
+func Flush(l *slog.Logger) {
+	if h, ok := l.Handler().(*handler); ok {
+		h.stream.output.Flush(FatalTimeout)
+	}
 }
 
 // Logger returns a named logger that writes to the stream.
@@ -66,9 +87,8 @@ func Named(l *slog.Logger, name string) *slog.Logger { return l.With(slog.String
 type recentLines struct {
 	maxBytes int
 
-	mu    sync.Mutex
-	lines [][]byte // oldest first
-	size  int
+	mu sync.Mutex
+	lineQueue
 }
 
 // Write implements io.Writer. The handlers write whole lines, one at a time.
@@ -78,14 +98,7 @@ func (r *recentLines) Write(line []byte) (int, error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.lines = append(r.lines, bytes.Clone(line))
-	r.size += len(line)
-	drop := 0
-	for ; r.size > r.maxBytes; drop++ {
-		r.size -= len(r.lines[drop])
-		r.lines[drop] = nil
-	}
-	r.lines = r.lines[drop:]
+	r.push(line, r.maxBytes)
 	return len(line), nil
 }
 

@@ -50,6 +50,9 @@ func (c *core) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	if e.Caller.Defined {
 		r.AddAttrs(slog.String("caller", e.Caller.TrimmedPath()))
 	}
+	if e.Level > zapcore.ErrorLevel { // zap exits or panics next
+		defer c.stream.output.Flush(FatalTimeout)
+	}
 	return h.Handle(context.Background(), r)
 }
 

@@ -110,6 +110,14 @@ func (m *Meter) Watch(p *peer.Peer) {
 	}))
 }
 
+// WatchLog adds the number of dropped log lines. It may be called once.
+func (m *Meter) WatchLog(dropped func() uint64) {
+	m.Registry.MustRegister(collector(func(to sink) {
+		to.counter("underlay_log_dropped_lines_total", float64(dropped()),
+			"Log lines that were dropped, because standard error was not read.")
+	}))
+}
+
 // WatchReady adds the readiness of the gateway and the private APIs. It may be called once.
 func (m *Meter) WatchReady(gateway, api func() bool) {
 	const help = "1 if load balancers may send requests to this listener, else 0."
