@@ -27,7 +27,7 @@ check: ## run the same as .ci/run: lint, test and test-more
 race: race-units race-peers ## run the unit tests and real peers with the race detector (needs a C compiler)
 
 fault: ## run the long fault tests, for several hours; each fault-* target is one part (UNDERLAY_SEED=n replays)
-	@$(MAKE) --no-print-directory -j1 -k fault-clusters fault-outside fault-network fault-shapes fault-week fault-consensus fault-fuzz
+	@$(MAKE) --no-print-directory -j1 -k fault-clusters fault-disks fault-outside fault-network fault-shapes fault-week fault-consensus fault-fuzz
 
 fmt: ## format the source
 	gofmt -w $$(git ls-files '*.go')

@@ -50,6 +50,8 @@ type PeerOverview struct {
 	// Essential reports that the loss of this peer stops writes, whatever [Margin.Voters] says,
 	// because the other voters do not reach each other.
 	Essential bool `json:"essential,omitempty"`
+	// Sick lists the peer's volumes that do not work. The peer then counts as down, and Error is set.
+	Sick []SickVolume `json:"sick,omitempty"`
 }
 
 // Answers reports whether the peer is responding.
@@ -136,6 +138,8 @@ const (
 	AlertPins        = "pins"        // a peer is missing pins
 	AlertCopies      = "copies"      // pins have fewer copies than their minimum
 	AlertDisk        = "disk"        // a disk is full, or will be
+	AlertSick        = "sick"        // a volume hangs, refuses writes or is gone
+	AlertSlow        = "slow"        // a voter's log is much slower than those of a majority
 	AlertBlocks      = "blocks"      // blocks are damaged
 	AlertPublic      = "public"      // a peer is cut off from the public network
 	AlertUnfetchable = "unfetchable" // outside nodes cannot fetch a sample of the content

@@ -122,7 +122,8 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 	c.life.background.Go(c.succession.superviseMembers)
 	turn := campaign{opts: &c.opts, raft: c.raft, leaders: c.leaders, config: c.RaftConfig}
 	c.life.background.Go(func() { turn.speedUpElections(c.electNow, c.life.closing) })
-	c.life.background.Go(c.Leadership.watchDisk)
+	c.life.background.Go(func() { c.disk.watchSpace(c.life.ctx) })
+	c.life.background.Go(c.Leadership.yieldForDisks)
 	c.life.background.Go(c.Leadership.countStepDowns)
 	return c, nil
 }

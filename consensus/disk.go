@@ -1,11 +1,13 @@
 package consensus
 
 import (
+	"context"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -15,6 +17,9 @@ const (
 	// hangBeats is how many heartbeats a log write may take before the disk counts as hung. A leader
 	// then steps down: see raftGuard.
 	hangBeats = 5
+	// logPatience is how long one operation of the log may take on a busy disk. It is short, because
+	// the peer applies no change meanwhile.
+	logPatience = 7500 * time.Millisecond
 	// abstainBeats is for how many heartbeats a peer abstains from campaigning after a failed log
 	// write. That is long enough for the other voters to elect a leader.
 	abstainBeats = 5
@@ -23,7 +28,7 @@ const (
 // diskFullAdvice is the advice in the message of ErrDiskFull.
 const diskFullAdvice = "enlarge that disk, delete other files on it, or remove pins"
 
-// diskWatch tracks the responsiveness and free space of the data directory's disk. With less than
+// diskWatch tracks whether a disk blocks raft, and the data directory's free space. With less than
 // Options.MinFree bytes free, this peer accepts only urgent calls (see pinset.Op.Urgent). Such
 // calls need no new space, because the log's file is preallocated.
 type diskWatch struct {
@@ -37,7 +42,8 @@ type diskWatch struct {
 	hangTimeout time.Duration // a log write that takes longer counts as hung
 	opened      time.Time
 	writing     atomic.Int64 // start of the running log write, as a duration since opened; 0: none
-	hung        bool         // whether the disk was hung at the last check
+	yielding    atomic.Int64 // start of a sick leader's running handover, likewise
+	syncTimes   syncTimes
 
 	abstainsFor   time.Duration
 	abstainsUntil atomic.Int64 // end of the ban on campaigning, as a duration since opened
@@ -57,38 +63,34 @@ func (w *diskWatch) hasSpace() bool { return w.bytesFree.Load() >= w.min }
 // beginWrite records the start of a log write. The caller must call end with its result. Writes
 // never overlap.
 func (w *diskWatch) beginWrite() (end func(error)) {
-	w.writing.Store(max(1, int64(time.Since(w.opened))))
+	w.writing.Store(w.now())
 	return func(err error) {
-		w.writing.Store(0)
+		w.syncTimes.add(time.Duration(w.now() - w.writing.Swap(0)))
 		if err != nil {
 			w.abstainsUntil.Store(int64(time.Since(w.opened) + w.abstainsFor))
 		}
 	}
 }
 
+// now returns the time since opened. It is never 0.
+func (w *diskWatch) now() int64 { return max(1, int64(time.Since(w.opened))) }
+
 // abstains reports whether a log write has failed so recently that this peer must not campaign.
 func (w *diskWatch) abstains() bool {
 	return time.Since(w.opened) < time.Duration(w.abstainsUntil.Load())
 }
 
-// isHung reports whether the running log write is taking too long.
+// isHung reports whether raft's main loop has waited too long for a disk. A hung log blocks its
+// write. A hung state fills the queue of the state machine, which shows as a handover without end.
 func (w *diskWatch) isHung() bool {
-	since := w.writing.Load()
-	return since > 0 && time.Since(w.opened)-time.Duration(since) > w.hangTimeout
+	overdue := func(since int64) bool {
+		return since > 0 && time.Duration(w.now()-since) > w.hangTimeout
+	}
+	return overdue(w.writing.Load()) || overdue(w.yielding.Load())
 }
 
-// check reads the free space. It logs when the disk becomes full or has free space again, and when
-// it starts or stops hanging.
+// check reads the free space. It logs when the disk becomes full or has free space again.
 func (w *diskWatch) check() {
-	if hangs := w.isHung(); hangs != w.hung {
-		w.hung = hangs
-		if hangs {
-			w.log.Error("the disk does not answer, so this peer cannot lead; check the volume", "directory",
-				w.dir)
-		} else {
-			w.log.Info("the disk answers again", "directory", w.dir)
-		}
-	}
 	free, err := w.free(w.dir)
 	if err != nil {
 		w.log.Warn("free space is unknown", "directory", w.dir, "error", err)
@@ -117,26 +119,34 @@ func freeBytes(dir string) (int64, error) {
 	return s.Free, nil
 }
 
-// watchDisk checks the disk periodically until the consensus closes. A leader whose disk is full
-// hands over the leadership.
-func (l *Leadership) watchDisk() {
-	for {
-		l.disk.check()
-		if leader, _ := l.leaders.refresh(); leader == l.id && !l.disk.hasSpace() {
-			l.handOverForSpace()
-		}
-		if !syncs.Tick(l.life.ctx, diskInterval) {
-			return
-		}
+// watchSpace checks the free space periodically until ctx ends. A hung disk may block it.
+func (w *diskWatch) watchSpace(ctx context.Context) {
+	for w.check(); syncs.Tick(ctx, diskInterval); {
+		w.check()
 	}
 }
 
-// handOverForSpace hands the leadership to a voter that has free space, if there is one.
-func (l *Leadership) handOverForSpace() {
-	switch err := l.transfer(l.canLead); {
-	case err == nil:
-		l.opts.Logger.Info("leadership handed over for lack of space")
-	case voterFailed(err):
-		l.opts.Logger.Warn("handover for lack of space failed", "error", err)
+// diskProblem returns the reason why this peer's disks are unfit for the lead, or "".
+func (l *Leadership) diskProblem() string {
+	if !l.disk.hasSpace() {
+		return "its disk is full"
+	}
+	return human.Sickness(l.opts.Disks.Sick())
+}
+
+// yieldForDisks hands the lead to a fit voter whenever this peer leads with a full or sick disk. It
+// runs until the consensus closes.
+func (l *Leadership) yieldForDisks() {
+	for syncs.Tick(l.life.ctx, diskInterval) {
+		why := l.diskProblem()
+		if leader, _ := l.leaders.refresh(); leader != l.id || why == "" {
+			continue
+		}
+		switch err := l.transfer(l.canLead); {
+		case err == nil:
+			l.opts.Logger.Info("this peer has handed over the leadership", "why", why)
+		case voterFailed(err):
+			l.opts.Logger.Warn("this peer could not hand over the leadership", "why", why, "error", err)
+		}
 	}
 }

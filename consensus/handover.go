@@ -94,12 +94,10 @@ func (l *Leadership) UnfitReason() string {
 	switch {
 	case l.stopping.Load():
 		return "it is stopping"
-	case !l.disk.hasSpace():
-		return "its disk is full"
 	case l.disk.isHung():
 		return "its disk does not answer"
 	}
-	return ""
+	return l.diskProblem()
 }
 
 // canLead asks a member whether it may be given the lead, see UnfitReason.

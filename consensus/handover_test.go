@@ -69,7 +69,9 @@ func loseSuccessor(t *testing.T) {
 func TestFailedHandoversLeaveNoTrace(t *testing.T) {
 	for name, attempt := range map[string]func(ctx context.Context, l *life){
 		"before a stop": func(ctx context.Context, l *life) { _ = l.Leadership.Handover(ctx) },
-		"for space":     func(_ context.Context, l *life) { l.Leadership.handOverForSpace() },
+		"for space": func(_ context.Context, l *life) {
+			_ = l.Leadership.transfer(l.Leadership.canLead)
+		},
 		"for its vote": func(_ context.Context, l *life) {
 			l.Leadership.handOverVote(l.RaftConfig.Voters())
 		},

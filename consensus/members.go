@@ -113,7 +113,7 @@ type Status struct {
 	// LastContact is the time since the leader's last message. It is 0 on the leader and negative if
 	// there never was one.
 	LastContact time.Duration
-	// DiskHung reports that a write to this peer's log has been running for several heartbeats.
+	// DiskHung reports that a disk has blocked this peer's raft for several heartbeats.
 	DiskHung bool
 	// Waiting lists the new members that cannot vote yet because another member of their slot still
 	// votes, each with the reason. Only the leader sets it.

@@ -77,9 +77,9 @@ type Options struct {
 
 	// Observe receives durations and sizes of commits and disk writes.
 	Observe Observers
-	// IOCounters counts the reads, writes and syncs of the state and the log; nil: they are not
-	// counted.
-	IOCounters *disk.IOCounters
+	// Disks gets a volume for the log and one for the state. While any of its volumes is sick, this
+	// peer hands over the lead. nil: none is ever sick.
+	Disks *disk.Watch
 	// Tracer starts the spans for entries that this peer commits for other peers' requests; nil: none.
 	Tracer trace.Tracer
 

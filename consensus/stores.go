@@ -72,8 +72,9 @@ func openStores(o Options, on storage, closing <-chan struct{},
 	}
 	s.machine, err = pinset.Open(pinset.Options{
 		FS: on.fs, Dir: filepath.Join(o.Dir, stateDir), Scratch: filepath.Join(o.Dir, restoreDir),
-		CacheBytes: o.CacheBytes, IOCounters: o.IOCounters,
-		Logger: o.Logger, Fatal: o.Fatal, Done: closing,
+		CacheBytes: o.CacheBytes,
+		Volume:     o.Disks.Add(disk.VolumeState, filepath.Join(o.Dir, stateDir), disk.Patience),
+		Logger:     o.Logger, Fatal: o.Fatal, Done: closing,
 	})
 	if err != nil {
 		return s, err
@@ -198,7 +199,8 @@ func (s *stores) extent() (first, last, snapshot uint64, err error) {
 func openLog(o Options, hasSpace func() bool) (logStore, error) {
 	l, err := raftstore.OpenLog(raftstore.Options{
 		Dir: filepath.Join(o.Dir, logDir), SegmentBytes: o.SegmentBytes,
-		Logger: newRaftLogger(o.Logger), Fatal: o.Fatal, HasSpace: hasSpace, IOCounters: o.IOCounters,
+		Logger: newRaftLogger(o.Logger), Fatal: o.Fatal, HasSpace: hasSpace,
+		Volume: o.Disks.Add(disk.VolumeLog, filepath.Join(o.Dir, logDir), logPatience),
 	})
 	if err != nil {
 		return nil, err

@@ -104,6 +104,10 @@ func (l *Leadership) transferTo(id peer.ID) error {
 	}
 	to := id.String()
 	l.attemptedIn.Store(term)
+	if len(l.opts.Disks.Sick()) > 0 {
+		l.disk.yielding.Store(l.disk.now())
+		defer l.disk.yielding.Store(0)
+	}
 	err := l.raft.LeadershipTransferToServer(raft.ServerID(to), raft.ServerAddress(to)).Error()
 	if err != nil {
 		l.noteFailure(id, term, l.raft.LastIndex())

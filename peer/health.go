@@ -26,11 +26,12 @@ import (
 
 // Vitals returns this peer's state for the overview. It calls no other peer, so it needs no leader.
 func (p *Peer) Vitals(ctx context.Context) (api.Vitals, error) {
+	usage := p.usage.Get()
 	v := api.Vitals{
 		ID: p.ID().String(), Name: p.opts.Name, Version: p.opts.Version, Tags: p.opts.Tags,
 		Edge: p.opts.Edge, Started: p.started,
 		Memory:    memory(),
-		Pins:      p.reconciler.Unfinished(),
+		Pins:      usage.pins,
 		Transfers: p.transfers(),
 		Upgrade:   p.upgrade(ctx),
 		Apart:     p.members.Joiner.SplitWarnings(),
@@ -51,19 +52,16 @@ func (p *Peer) Vitals(ctx context.Context) (api.Vitals, error) {
 	if err != nil {
 		return v, fmt.Errorf("count the pins: %w", err)
 	}
-	repo, err := p.connector.RepoStat(ctx)
-	if err != nil {
-		return v, err
+	if usage.err != nil {
+		return v, usage.err
 	}
-	space, err := p.maintainer.Space()
-	if err != nil {
-		return v, err
-	}
+	repo, space := usage.repo, usage.blocks
 	v.Disk = api.DiskVitals{
 		Used: repo.RepoSize, Free: repo.StorageMax - min(repo.RepoSize, repo.StorageMax),
 		Garbage: min(repo.RepoSize, p.maintainer.Garbage()),
 		Cached:  uint64(space.Cached), Repaired: uint64(space.Repaired),
 		Damaged: uint64(space.Missing), FullIn: int64(space.FullIn.Seconds()),
+		Verified: space.Verified,
 	}
 	return v, nil
 }
@@ -184,7 +182,7 @@ func (p *Peer) Links(ctx context.Context) (api.Links, error) {
 		return found, err
 	}
 	for id := range names {
-		if id != p.ID() && p.members.Contacts.Alive(id) {
+		if id != p.ID() && p.members.Contacts.Responds(id) {
 			found.Peers = append(found.Peers, id.String())
 		}
 	}
@@ -224,29 +222,21 @@ type CollectionCount struct {
 	Took        time.Duration
 }
 
-// statsTimeout bounds the queries to the node that one call of Peer.Stats makes.
-const statsTimeout = 2 * time.Second
-
 // Stats returns this peer's metrics, with 0 for each unknown value. It may be called until Close.
 func (p *Peer) Stats() Stats {
-	ctx, cancel := context.WithTimeout(context.Background(), statsTimeout)
-	defer cancel()
+	ctx := context.Background()
 	traffic := p.bandwidth.GetBandwidthTotals()
 	s := Stats{
 		Consensus: p.consensus.Stats(), Pins: p.reconciler.Stats(), Members: p.members.Book.Count(ctx),
 		Collections: CollectionCount{p.collections.runs.Load(), p.collections.freed.Load(),
 			time.Duration(p.collections.nanoseconds.Load())},
 		Received: traffic.TotalIn, Sent: traffic.TotalOut,
-		Messages: p.bandwidth.Messages(), IO: p.ioCounters.Counts(), Public: p.publicHealth(),
+		Messages: p.bandwidth.Messages(), IO: p.disks.Counts(), Public: p.publicHealth(),
 	}
-	if volume, _ := disk.Measure(p.opts.Dir); !volume.Unsized {
-		s.Disk = volume
-	}
-	s.Space, _ = p.maintainer.Space()
-	if repo, err := p.connector.RepoStat(ctx); err == nil {
-		// The size of the cached blocks is never negative, so the conversion is safe.
-		s.Blocks, s.MaxBlocks = repo.RepoSize+uint64(s.Space.Cached), repo.StorageMax
-	}
+	usage := p.usage.Get()
+	s.Disk, s.Space = usage.volume, usage.blocks
+	// The size of the cached blocks is never negative, so the conversion is safe.
+	s.Blocks, s.MaxBlocks = usage.repo.RepoSize+uint64(s.Space.Cached), usage.repo.StorageMax
 	return s
 }
 

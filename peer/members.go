@@ -50,7 +50,7 @@ func (p *Peer) openMembers(context.Context) error {
 		FoundingReached: p.opts.BeforeFounding, Capacity: p.capacity, RepairOldData: p.repairOldData,
 		Exclusion: &p.exclusion, HasAnnounceAddrs: len(p.opts.Announce) > 0,
 		Tags: p.tags(), Copies: p.opts.copies(), Edge: p.opts.Edge, MaxVoters: p.opts.MaxVoters,
-		Logger: p.logger,
+		Disks: &p.disks, Logger: p.logger,
 	})
 	if err != nil {
 		return err
@@ -178,7 +178,7 @@ func (p *Peer) watchOutages(ctx context.Context) error {
 		}
 		var absent []string
 		for _, id := range members {
-			if !p.members.Contacts.Alive(id) {
+			if !p.members.Contacts.Responds(id) {
 				absent = append(absent, id.String())
 			}
 		}

@@ -80,8 +80,8 @@ func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 	ctx = context.WithoutCancel(ctx)
 	for _, open := range []func(context.Context) error{
 		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openIPNS,
-		p.openSettings, p.openReconciler, p.openMembers, p.openCalls, p.openPrefetcher, p.openPins,
-		p.openMover, p.listenToMembers, p.openFiles, p.openPublic, p.openMethods,
+		p.openSettings, p.openReconciler, p.openUsage, p.openMembers, p.openCalls, p.openPrefetcher,
+		p.openPins, p.openMover, p.listenToMembers, p.openFiles, p.openPublic, p.openMethods,
 		p.openRemovals, p.registerResources, p.registerYield, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
@@ -145,7 +145,7 @@ func (p *Peer) openNode(ctx context.Context) (err error) {
 		Dir: p.dir.IPFS(), Public: p.opts.Public, BuildConfig: p.localSettings.BuildConfig,
 		CloseTimeout: p.opts.CloseTimeout,
 		Logger:       logging.Named(p.logger, logging.Blocks), Space: p.tuning.Load().Space,
-		OnPutError: p.opts.NoteFailure, IOCounters: &p.ioCounters,
+		OnPutError: p.opts.NoteFailure, Disks: &p.disks,
 	})
 	if err != nil {
 		return err
@@ -205,7 +205,7 @@ func (p *Peer) openConsensus(context.Context) (err error) {
 		ReadOnly:        p.restored,
 		Now:             p.Now,
 		Observe:         p.opts.Observe,
-		IOCounters:      &p.ioCounters,
+		Disks:           &p.disks,
 		Tracer:          p.opts.Tracer,
 		Fatal:           p.endConsensus,
 	})
@@ -276,7 +276,7 @@ func (p *Peer) openPins(context.Context) error {
 	p.holdings = holdings.Open(holdings.Options{
 		Host: p.members.CallHost(), Pinset: p.consensus, Local: p.reconciler,
 		LastKnown: p.members.LastKnown, Alive: p.members.Contacts.Alive,
-		WithoutEdges: p.members.WithoutEdges,
+		WithoutEdges: p.members.WithoutEdges, Disks: &p.disks,
 		AckReplicas:  func() int { return p.tuning.Load().AckReplicas },
 		StallTimeout: func() time.Duration { return p.tuning.Load().AckTimeout },
 		Logger:       p.requestLogger, Tracer: p.opts.Tracer,
@@ -305,7 +305,7 @@ func (p *Peer) openPins(context.Context) error {
 }
 
 func (p *Peer) openCalls(context.Context) error {
-	p.calls = link.NewCalls(p.members.CallHost(), p.consensus.RaftConfig.Peers)
+	p.calls = link.NewCalls(p.members.CallHost(), p.servedMembers)
 	p.onClose("requests of members", p.calls.Close)
 	return nil
 }

@@ -49,16 +49,17 @@ type Peer struct {
 	requestLogger *slog.Logger
 	started       time.Time
 
-	dir        *datadir.Dir
-	identity   *clusterconfig.Identity
-	secrets    *secrets.Secrets
-	node       *core.IpfsNode
-	host       *link.Admission
-	bandwidth  *link.Traffic
-	ioCounters disk.IOCounters
-	consensus  *consensus.Consensus
-	keys       *keys.Keys
-	ipns       *ipns.Service
+	dir       *datadir.Dir
+	identity  *clusterconfig.Identity
+	secrets   *secrets.Secrets
+	node      *core.IpfsNode
+	host      *link.Admission
+	bandwidth *link.Traffic
+	disks     disk.Watch
+	usage     *syncs.Sampler[diskUsage]
+	consensus *consensus.Consensus
+	keys      *keys.Keys
+	ipns      *ipns.Service
 	// sites is the feature for published names. It is nil until UseSites is called.
 	sites      Sites
 	localPins  *ipfs.LocalPins
@@ -123,6 +124,7 @@ func (p *Peer) Serve(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return p.members.Serve(ctx) })
+	g.Go(func() error { return p.watchDisks(ctx) })
 	g.Go(func() error { return p.awaitDivergence(ctx) })
 	g.Go(func() error { return p.reconciler.Serve(ctx) })
 	g.Go(func() error { return p.consensus.MaintainTotals(ctx) })
@@ -183,6 +185,9 @@ func (p *Peer) readyLag() time.Duration { return 3 * p.opts.Heartbeat }
 func (p *Peer) Ready() error {
 	if why := p.opts.State.Now().Reason; errors.Is(why, members.ErrCutOff) {
 		return why
+	}
+	if err := p.stepAsideReason(); err != nil {
+		return err
 	}
 	switch status := p.consensus.Status(); {
 	case !p.consensus.CaughtUp(), p.exclusion.Removal() != nil:

@@ -32,11 +32,18 @@ func (p *Peer) openRemovals(context.Context) error {
 	r := &p.removals
 	r.running = link.NewMethod(p, "/node/removals", link.CallTimeout,
 		func(context.Context, struct{}) ([]peer.ID, error) {
-			p.maintainer.FindLost() // the caller is about to rely on this peer's copies
+			if p.disks.Err() == nil {
+				p.maintainer.FindLost() // the caller is about to rely on this peer's copies
+			}
 			return r.list(), nil
 		})
 	r.hasFiles = link.NewMethod(p, "/node/files/whole", link.CallTimeout,
-		func(ctx context.Context, _ struct{}) (bool, error) { return p.files.IsComplete(ctx) })
+		func(ctx context.Context, _ struct{}) (bool, error) {
+			if err := p.disks.Err(); err != nil {
+				return false, err
+			}
+			return p.files.IsComplete(ctx)
+		})
 	r.withdraw = link.NewMethod(p, "/node/withdraw", link.CallTimeout, p.withdraw)
 	return nil
 }

@@ -23,9 +23,12 @@ fuzz: ## run every fuzz target for so many seconds, all of them for no more than
 	internal/tools/fuzz.sh $(FUZZ)
 
 SHAPES := ^Test(FaultsOnNetworks|DeadConnections|SlowConnections|Network)
+DISKS := ^Test(Sick|SwappedFolders)
 FAULT := UNDERLAY_FAULT=1 go test -v -count 1
 fault-clusters: build ## the cluster tests with large inputs and many kills, upgrades and, as root, power cuts
-	$(FAULT) -parallel 1 -timeout 240m -skip '^TestFaultsFromOutside$$|$(SHAPES)' ./test/itest
+	$(FAULT) -parallel 1 -timeout 240m -skip '^TestFaultsFromOutside$$|$(SHAPES)|$(DISKS)' ./test/itest
+fault-disks: build ## disks that hang, turn read-only or slow, and folders that come back older (root, strace)
+	$(FAULT) -parallel 2 -timeout 60m -run '$(DISKS)' ./test/itest
 fault-outside: build ## half an hour of faults of disks, networks and processes (root; UNDERLAY_FAULT_TIME=30m)
 	$(FAULT) -timeout 90m -run '^TestFaultsFromOutside$$' ./test/itest
 fault-network: build ## an imitation of the public IPFS network that loses each service in turn, and mirrors in it (root)

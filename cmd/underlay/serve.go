@@ -103,6 +103,7 @@ func (pr *process) serve(ctx context.Context) (err error) {
 		return err
 	}
 	d.watchMetrics(ctx)
+	defer joinClose(&err, "metrics", d.meter)
 	d.runFile = d.writeRunFile()
 	if d.runFile != nil {
 		defer joinClose(&err, "run file", d.runFile)

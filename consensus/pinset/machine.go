@@ -15,7 +15,7 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
-// Options configure Open. All but FS, CacheBytes and IOCounters are required.
+// Options configure Open. All but FS, CacheBytes and Volume are required.
 type Options struct {
 	// FS holds Dir and Scratch; nil: the operating system's file system.
 	FS vfs.FS
@@ -26,8 +26,8 @@ type Options struct {
 	Scratch string
 	// CacheBytes is the size of the block cache; 0: Pebble's default.
 	CacheBytes int64
-	// IOCounters counts reads, writes and syncs.
-	IOCounters *disk.IOCounters
+	// Volume observes the reads, writes and syncs.
+	Volume *disk.Volume
 	// Logger receives Pebble's log lines.
 	Logger *slog.Logger
 	// Fatal is called when entries can no longer be applied. It should exit the process, because the

@@ -96,7 +96,7 @@ func (m *readSnapshot) Get(key []byte) ([]byte, io.Closer, error) {
 	if m.ended != nil {
 		return nil, nil, m.ended
 	}
-	m.store.counters.CountRead()
+	m.store.volume.CountRead()
 	return m.snapshot.Get(key)
 }
 
@@ -106,6 +106,6 @@ func (m *readSnapshot) NewIter(bounds *pebble.IterOptions) (*pebble.Iterator, er
 	if m.ended != nil {
 		return nil, m.ended
 	}
-	m.store.counters.CountRead()
+	m.store.volume.CountRead()
 	return m.snapshot.NewIter(bounds)
 }

@@ -62,7 +62,6 @@ func (m *Machine) writeCommitted(e entryID) error {
 		return err
 	}
 	if _, err = f.WriteAt(e.encode(), 0); err == nil {
-		m.counters.CountSync()
 		err = f.SyncData()
 	}
 	if err = errors.Join(err, f.Close()); err != nil || m.committedSynced {
@@ -73,7 +72,6 @@ func (m *Machine) writeCommitted(e entryID) error {
 	if err != nil {
 		return err
 	}
-	m.counters.CountSync()
 	err = errors.Join(dir.Sync(), dir.Close())
 	m.committedSynced = err == nil
 	return err

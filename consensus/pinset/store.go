@@ -48,14 +48,14 @@ const (
 // Store holds the state on disk. Any goroutine may read it while the state machine writes. Reads
 // after Close fail with ErrClosed.
 type Store struct {
-	fs       vfs.FS
-	dir      string
-	opened   *atomic.Bool // Open has succeeded
-	db       *database.DB
-	counters *disk.IOCounters
-	lock     *pebble.Lock
-	closing  chan struct{} // closed to cancel long reads
-	stopped  sync.Once
+	fs      vfs.FS
+	dir     string
+	opened  *atomic.Bool // Open has succeeded
+	db      *database.DB
+	volume  *disk.Volume
+	lock    *pebble.Lock
+	closing chan struct{} // closed to cancel long reads
+	stopped sync.Once
 
 	mu     sync.RWMutex // held by readers, so that close can wait for them
 	closed bool
@@ -91,7 +91,7 @@ func openStore(o Options) (*Store, error) {
 			},
 		},
 	}
-	database.Guard(po, "state in "+o.Dir, o.Logger, o.Fatal, o.IOCounters)
+	database.Guard(po, "state in "+o.Dir, o.Logger, o.Fatal, o.Volume)
 	// Lock the directory before opening Pebble, which leaks a goroutine if it fails to take the lock
 	// itself.
 	lock, err := pebble.LockDirectory(o.Dir, po.FS)
@@ -102,12 +102,12 @@ func openStore(o Options) (*Store, error) {
 	for i := range po.Levels {
 		po.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 	}
-	db, err := database.Open(o.Dir, po, o.IOCounters)
+	db, err := database.Open(o.Dir, po, o.Volume)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open state in %s: %w", o.Dir, err), lock.Close())
 	}
-	s := &Store{fs: o.FS, dir: o.Dir, opened: opened, db: db, counters: o.IOCounters, lock: lock,
-		closing: make(chan struct{})}
+	s := &Store{fs: database.Observe(o.FS, o.Volume), dir: o.Dir, opened: opened, db: db, lock: lock,
+		volume: o.Volume, closing: make(chan struct{})}
 	if err := s.checkVersion(); err != nil {
 		return nil, errors.Join(err, s.close())
 	}

@@ -22,7 +22,7 @@ import (
 // ErrCorrupt: stored bytes fail their checks.
 var ErrCorrupt = disk.ErrCorrupt
 
-// Options configure OpenLog. All but IOCounters are required.
+// Options configure OpenLog. All but Volume are required.
 type Options struct {
 	// Dir holds the files of the log. OpenLog creates it if needed.
 	Dir string
@@ -36,8 +36,8 @@ type Options struct {
 	// HasSpace reports whether the disk has space. After a write that failed on a full disk, the log
 	// is repaired only when there is free space.
 	HasSpace func() bool
-	// IOCounters counts the syncs of entries.
-	IOCounters *disk.IOCounters
+	// Volume observes the reads, writes and syncs.
+	Volume *disk.Volume
 
 	vfs types.VFS // the file system of the log; nil: the real one
 }
@@ -116,7 +116,7 @@ func (l *Log) files() *segment.Filer {
 	if below == nil {
 		below = zeroedFiles{fs.New()}
 	}
-	return segment.NewFiler(l.opts.Dir, countedFiles{below, l.opts.IOCounters})
+	return segment.NewFiler(l.opts.Dir, countedFiles{below, l.opts.Volume})
 }
 
 // Arm makes later failures fatal. Until then, they are returned to the caller that starts raft.
@@ -157,6 +157,7 @@ func (l *Log) LastIndex() (uint64, error) {
 // forever for the follower that needs the entry, and processLogs would panic without naming the
 // file.
 func (l *Log) GetLog(index uint64, out *raft.Log) error {
+	defer l.opts.Volume.Begin().End()
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	err := l.wal.GetLog(index, out)
@@ -232,6 +233,7 @@ func (l *Log) DeleteRange(first, last uint64) error {
 
 // write changes the log. If an earlier write failed on a full disk, it first repairs the log.
 func (l *Log) write(action string, f func(*wal.WAL) error) error {
+	defer l.opts.Volume.Begin().End()
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
 	if err := l.failure(); err != nil {

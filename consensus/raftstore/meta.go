@@ -188,6 +188,7 @@ func decodeMeta(b []byte) (c metaContent, err error) {
 
 // Set implements raft.StableStore.
 func (l *Log) Set(key, value []byte) error {
+	defer l.opts.Volume.Begin().End()
 	if err := l.failure(); err != nil {
 		return err
 	}

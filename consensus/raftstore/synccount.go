@@ -9,7 +9,7 @@ import (
 // countedFiles counts the syncs of raft-wal's files.
 type countedFiles struct {
 	types.VFS
-	counters *disk.IOCounters
+	volume *disk.Volume
 }
 
 // Create implements types.VFS.
@@ -26,16 +26,16 @@ func (c countedFiles) counted(f types.WritableFile, err error) (types.WritableFi
 	if err != nil {
 		return nil, err
 	}
-	return countedFile{f, c.counters}, nil
+	return countedFile{f, c.volume}, nil
 }
 
 type countedFile struct {
 	types.WritableFile
-	counters *disk.IOCounters
+	volume *disk.Volume
 }
 
 // Sync implements types.WritableFile.
 func (f countedFile) Sync() error {
-	f.counters.CountSync()
+	f.volume.CountSync()
 	return f.WritableFile.Sync()
 }

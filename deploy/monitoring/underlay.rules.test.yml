@@ -75,6 +75,7 @@ tests:
       - {alertname: UnderlayCopiesSettingsDiffer, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayClusterFilling, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayDiskFull, eval_time: 450m, exp_alerts: []}
+      - {alertname: UnderlayDiskSick, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayDiskSlow, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayFilesRunOut, eval_time: 450m, exp_alerts: []}
       - {alertname: UnderlayGatewayErrors, eval_time: 450m, exp_alerts: []}
@@ -418,6 +419,19 @@ tests:
             exp_annotations:
               summary: "The disk of one is 96% full."
               runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-disk-fills-up
+  - name: UnderlayDiskSick
+    interval: 1m
+    input_series:
+      - {series: 'underlay_volume_sick{cluster="prod", instance="one", volume="log"}', values: '0x5'}
+      - {series: 'underlay_volume_sick{cluster="prod", instance="one", volume="packs"}', values: '1x5'}
+    alert_rule_test:
+      - alertname: UnderlayDiskSick
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: prod, instance: one, volume: packs}
+            exp_annotations:
+              summary: "The packs volume of one does not work."
+              runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-disk-is-sick
   - name: UnderlayDiskSlow
     interval: 1m
     input_series:

@@ -250,6 +250,14 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full."
           runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#the-disk-fills-up
+      - alert: UnderlayDiskSick
+        expr: |
+          underlay_volume_sick == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.volume }} volume of {{ $labels.instance }} does not work."
+          runbook_url: https://github.com/underlay/underlay/blob/main/docs/operate/alerts.md#a-disk-is-sick
       - alert: UnderlayDiskSlow
         expr: |
           histogram_quantile(0.99, sum by (cluster, instance, le) (rate(underlay_raft_log_write_duration_seconds_bucket[5m]))) > 0.25

@@ -2067,7 +2067,7 @@ components:
             additionalProperties: false
             properties:
               grave: { type: boolean }
-              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, spread, unplaced, adds, drain, settings, mismatch, split, upgrade, backup, purge, links, elections, mirrors] }
+              kind: { type: string, enum: [leader, down, vote, pins, copies, disk, sick, slow, blocks, public, unfetchable, nodes, setaside, buckets, behind, expiry, https, version, secret, room, zones, spread, unplaced, adds, drain, settings, mismatch, split, upgrade, backup, purge, links, elections, mirrors] }
               text: { type: string }
               repair: { type: string, description: The way to solve it; empty if there is nothing to do. }
               peer: { type: string, description: ID of the peer that it concerns. }
@@ -2140,6 +2140,17 @@ components:
           type: array
           items: { type: string }
           description: The IDs of the members that reach it, if the responding peer does not.
+        sick:
+          type: array
+          description: Its volumes that do not work. It then counts as down, and `error` is set.
+          items:
+            type: object
+            required: [volume, dir, fault]
+            additionalProperties: false
+            properties:
+              volume: { type: string, enum: [log, state, pins, packs] }
+              dir: { type: string }
+              fault: { type: string, enum: [hung, read-only, gone] }
         essential:
           type: boolean
           description: Its loss stops writes, whatever `may_lose.voters` says, because the other voters do not reach each other.
@@ -2187,6 +2198,7 @@ components:
             damaged: { type: integer, description: Damaged or lost blocks that no other peer has sent yet. }
             repaired: { type: integer, description: Blocks that were repaired since the peer's start. }
             full_in: { type: integer, description: "Seconds until the space is full, at the rate of the last days; 0: unknown or never." }
+            verified: { type: string, format: date-time, description: When the last check of all blocks ended. }
         memory:
           type: object
           required: [used, limit]

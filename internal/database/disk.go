@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/underlay/underlay/internal/disk"
 )
 
 const (
@@ -24,14 +22,13 @@ const (
 // queueingFS is the file system under one database. Pebble treats a failed write to its log or
 // manifest as fatal, and cannot open a database without writing.
 //
-// When a change fails on a full disk, it and all later ones are queued in memory, and written in
-// order once there is space. If the process exits first, they are all lost, and the database
+// When a change fails on a full or read-only disk, it and all later ones are queued in memory, and
+// written in order once that works. If the process exits first, they are all lost, and the database
 // reverts to a consistent earlier state. Compactions fail meanwhile, so memory stays bounded:
 // Pebble stops accepting writes when it cannot flush.
 type queueingFS struct {
 	vfs.FS
-	log      logger
-	counters *disk.IOCounters
+	log logger
 
 	mu       sync.RWMutex // held by changes; exclusive to modify the fields below
 	queued   []func() error
@@ -53,7 +50,7 @@ func (d *queueingFS) do(change func() error, copyData func()) error {
 	d.mu.RLock()
 	if len(d.queued) == 0 {
 		err := change()
-		if !isDiskFull(err) {
+		if !isUnwritable(err) {
 			d.mu.RUnlock()
 			return err
 		}
@@ -63,7 +60,7 @@ func (d *queueingFS) do(change func() error, copyData func()) error {
 	defer d.mu.Unlock()
 	copyData()
 	if len(d.queued) == 0 {
-		d.log.log.Error("disk is full; changes wait in memory")
+		d.log.log.Error("disk is full or read-only; changes wait in memory")
 		d.retries.Go(d.retry)
 	}
 	d.queued = append(d.queued, change)
@@ -82,8 +79,8 @@ func (d *queueingFS) retry() {
 			}
 		case <-d.closing:
 			if !d.flushQueue() {
-				d.log.log.Error("disk is full; the latest changes are not saved, and the next start " +
-					"recovers them")
+				d.log.log.Error("disk is full or read-only; the latest changes are not saved, and the " +
+					"next start recovers them")
 			}
 			return
 		}
@@ -96,7 +93,7 @@ func (d *queueingFS) flushQueue() bool {
 	defer d.mu.Unlock()
 	for len(d.queued) > 0 {
 		err := d.queued[0]()
-		if isDiskFull(err) {
+		if isUnwritable(err) {
 			return false
 		}
 		if err != nil {
@@ -107,7 +104,7 @@ func (d *queueingFS) flushQueue() bool {
 	d.queued = nil
 	d.buffered = 0
 	clear(d.tables) // open ones keep their copies
-	d.log.log.Info("disk has room again; all changes are saved")
+	d.log.log.Info("disk takes writes again; all changes are saved")
 	return true
 }
 
@@ -141,15 +138,15 @@ func (d *queueingFS) Create(name string, use vfs.DiskWriteCategory) (vfs.File, e
 		refused := len(d.queued) > 0 && (use == compactions || d.buffered >= maxBuffered)
 		d.mu.RUnlock()
 		if refused {
-			return nil, delayIfFull(&fs.PathError{Op: "create", Path: name, Err: syscall.ENOSPC})
+			return nil, delayIfUnwritable(&fs.PathError{Op: "create", Path: name, Err: syscall.ENOSPC})
 		}
 	}
 	if use == compactions {
 		f, err := d.FS.Create(name, use)
 		if err != nil {
-			return nil, delayIfFull(err)
+			return nil, delayIfUnwritable(err)
 		}
-		return compactionFile{f, d}, nil
+		return compactionFile{f}, nil
 	}
 	f := &file{disk: d, name: name, table: use == flushes}
 	err := d.do(func() (err error) {

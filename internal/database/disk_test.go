@@ -25,7 +25,7 @@ func TestFullDisk(t *testing.T) {
 		if err := db.Flush(); err != nil {
 			t.Error(err)
 		}
-		if err := db.Compact(t.Context(), []byte("0"), []byte("z"), false); !isDiskFull(err) {
+		if err := db.Compact(t.Context(), []byte("0"), []byte("z"), false); !isUnwritable(err) {
 			t.Errorf("compact on a full disk: %v", err)
 		}
 		holds(t, db, 6000)

@@ -63,7 +63,6 @@ func (f *file) SyncData() error { return f.sync(vfs.File.SyncData) }
 
 func (f *file) sync(how func(vfs.File) error) error {
 	return f.disk.do(func() error {
-		f.disk.counters.CountSync()
 		if err := how(f.File); err != nil {
 			// Never retried, even for lack of space: the contents of the disk are unknown now.
 			return fmt.Errorf("sync %s: %v", f.name, err)
@@ -116,32 +115,17 @@ func (f *file) Stat() (vfs.FileInfo, error) {
 }
 
 // compactionFile is written by a compaction. Its writes fail when the disk is full.
-type compactionFile struct {
-	vfs.File
-	disk *queueingFS
-}
-
-// Sync implements vfs.File.
-func (f compactionFile) Sync() error {
-	f.disk.counters.CountSync()
-	return f.File.Sync()
-}
-
-// SyncData implements vfs.File.
-func (f compactionFile) SyncData() error {
-	f.disk.counters.CountSync()
-	return f.File.SyncData()
-}
+type compactionFile struct{ vfs.File }
 
 // Write implements vfs.File.
 func (f compactionFile) Write(b []byte) (int, error) {
 	n, err := f.File.Write(b)
-	return n, delayIfFull(err)
+	return n, delayIfUnwritable(err)
 }
 
-// delayIfFull delays an out-of-space error, because Pebble retries immediately.
-func delayIfFull(err error) error {
-	if isDiskFull(err) {
+// delayIfUnwritable delays the error of an unwritable disk, because Pebble retries immediately.
+func delayIfUnwritable(err error) error {
+	if isUnwritable(err) {
 		time.Sleep(retryEvery)
 	}
 	return err

@@ -18,17 +18,15 @@ import (
 // Guard sets up a database's options so that it survives a full disk; see queueingFS. name is for
 // log lines. fatal is called when the database cannot continue, and should exit the process; if it
 // is nil, the process exits immediately. o.FS, which may be nil, becomes the underlying file
-// system. counters, which may be nil, counts the syncs.
+// system. volume, which may be nil, observes the I/O.
 func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error),
-	counters *disk.IOCounters) {
+	volume *disk.Volume) {
 	if o.FS == nil {
 		o.FS = vfs.Default
 	}
 	l := logger{log: log.With("database", name), name: name, fatal: fatal}
 	o.Logger = l
-	storage := newQueueingFS(o.FS, l)
-	storage.counters = counters
-	o.FS = storage
+	o.FS = newQueueingFS(Observe(o.FS, volume), l)
 	// The default scheduler wakes ten times a second to see whether more compactions may run at once.
 	// That number is always one here.
 	o.Experimental.CompactionScheduler =
@@ -37,15 +35,16 @@ func Guard(o *pebble.Options, name string, log *slog.Logger, fatal func(error),
 		o.EventListener = &pebble.EventListener{}
 	}
 	o.EventListener.BackgroundError = func(err error) {
-		if !isDiskFull(err) { // the disk logs this once
+		if !isUnwritable(err) { // the disk logs this once
 			l.Errorf("background work failed: %v", err)
 		}
 	}
 }
 
-// isDiskFull reports whether an error means that a disk has no more space, inodes or quota.
-func isDiskFull(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+// isUnwritable reports whether an error means that a disk has no more space, inodes or quota, or
+// has turned read-only. The change has then done no harm, and may succeed later.
+func isUnwritable(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || disk.IsReadOnly(err)
 }
 
 // logger writes Pebble's log lines to slog.

@@ -1,5 +1,5 @@
-// Package disk measures file systems, counts the I/O of stores, writes private files atomically,
-// and tells damaged data from data that cannot be read at the moment.
+// Package disk measures file systems, counts and watches the I/O of stores, writes private files
+// atomically, and tells damaged data from data that cannot be read at the moment.
 package disk
 
 import (

@@ -103,6 +103,7 @@ type Tracker struct {
 	changed syncs.Broadcast
 
 	withdrawnUntil atomic.Pointer[time.Time] // health checks fail before this time
+	sickness       atomic.Pointer[error]
 }
 
 // New returns a tracker in the given phase.
@@ -130,15 +131,22 @@ func (t *Tracker) Withdraw(duration time.Duration) {
 	t.withdrawnUntil.Store(new(time.Now().Add(duration)))
 }
 
-// Withdrawn returns the reason for the health checks after Withdraw, and otherwise nil.
+// SetSickness is Withdraw for a sick disk, until it is called with nil. The reason is public.
+func (t *Tracker) SetSickness(reason error) { t.sickness.Store(&reason) }
+
+// Withdrawn returns the reason for the health checks after Withdraw or SetSickness, or nil.
 func (t *Tracker) Withdrawn() error {
+	if reason := t.sickness.Load(); reason != nil && *reason != nil {
+		return *reason
+	}
 	if until := t.withdrawnUntil.Load(); until != nil && time.Now().Before(*until) {
 		return errors.New("draining: this peer is about to leave the cluster")
 	}
 	return nil
 }
 
-// IsLeaving reports whether the peer is about to be removed from its cluster, or has been.
+// IsLeaving reports whether clients should use another peer, because this one is withdrawn or
+// removed.
 func (t *Tracker) IsLeaving() bool { return t.Withdrawn() != nil || t.Now().Phase == Removed }
 
 // admitTimeout bounds how long a request waits for a phase that is about to end.

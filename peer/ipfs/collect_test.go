@@ -120,9 +120,9 @@ func TestCollectionSparesWhatIsPinned(t *testing.T) {
 
 // A collection looks up no needed leaf in the index, where each lookup may read a page.
 func TestCollectionLooksUpNoLeaves(t *testing.T) {
-	counters := new(disk.IOCounters)
+	disks := new(disk.Watch)
 	node, err := Open(context.Background(), Options{Dir: filepath.Join(t.TempDir(), "ipfs"),
-		BuildConfig: buildConfig(), CloseTimeout: 10 * time.Second, IOCounters: counters})
+		BuildConfig: buildConfig(), CloseTimeout: 10 * time.Second, Disks: disks})
 	testkit.Must(t, err)
 	t.Cleanup(func() { closeNode(t, node) })
 	k, pins := newMaintainer(t, node)
@@ -134,9 +134,9 @@ func TestCollectionLooksUpNoLeaves(t *testing.T) {
 	root := parentOf(t, "root", leaves...)
 	testkit.Must(t, node.DAG.AddMany(t.Context(), append(leaves, root)))
 	testkit.Must(t, pins.PinLocally(t.Context(), pinOf(root, clusterapi.PinModeRecursive)))
-	before := counters.Counts().Reads
+	before := disks.Counts().Reads
 	removed := collect(t, k)
-	if reads := counters.Counts().Reads - before; len(removed) > 0 || reads == 0 || reads > 50 {
+	if reads := disks.Counts().Reads - before; len(removed) > 0 || reads == 0 || reads > 50 {
 		t.Errorf("%d lookups and scans for %d leaves; removed: %v", reads, len(leaves), removed)
 	}
 }

@@ -20,12 +20,12 @@ import (
 
 // Options configure the embedded node.
 type Options struct {
-	Dir          string           // the IPFS repository; created if absent
-	Public       bool             // join the public IPFS network
-	CloseTimeout time.Duration    // bound on the node's Close
-	Space        blocks.Limits    // for the blocks
-	Logger       *slog.Logger     // may be nil
-	IOCounters   *disk.IOCounters // counts the work of the stores; may be nil
+	Dir          string        // the IPFS repository; created if absent
+	Public       bool          // join the public IPFS network
+	CloseTimeout time.Duration // bound on the node's Close
+	Space        blocks.Limits // for the blocks
+	Logger       *slog.Logger  // may be nil
+	Disks        *disk.Watch   // gets a volume for the local pins and one for the packs; may be nil
 	// OnPutError receives the error from a failed block write, with the request's context, because
 	// kubo returns only its text. May be nil.
 	OnPutError func(context.Context, error) error

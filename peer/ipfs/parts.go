@@ -46,9 +46,9 @@ type nodeRepo struct {
 }
 
 // newNodeRepo returns a repository whose blocks are in kubo's datastore.
-func newNodeRepo(r repo.Repo, pins datastore.Batching, counters *disk.IOCounters) nodeRepo {
+func newNodeRepo(r repo.Repo, pins datastore.Batching, volume *disk.Volume) nodeRepo {
 	calls := new(syncs.Gate)
-	counted := countedKuboStore{countedStore{DatastoreWrapper{r.Datastore()}, counters}}
+	counted := countedKuboStore{countedStore{DatastoreWrapper{r.Datastore()}, volume}}
 	return nodeRepo{Repo: r, pins: pins, blocks: new(customStore), calls: calls,
 		removals: new(removalSlot),
 		all:      gatedStore{DatastoreWrapper{counted}, calls}, announce: newAnnounceState(),

@@ -29,10 +29,10 @@ const pinDir = "underlay-pins"
 // openPinStore opens the store of the table. It is separate from the node's datastore because most
 // lookups are for CIDs without a pin. Its Bloom filters keep them cheap for any number of pins.
 func openPinStore(repo string, log *slog.Logger,
-	counters *disk.IOCounters) (datastore.Batching, error) {
+	volume *disk.Volume) (datastore.Batching, error) {
 	dir := filepath.Join(repo, pinDir)
 	options := &pebble.Options{MemTableSize: 2 << 20, CacheSize: 16 << 20}
-	database.Guard(options, "table of local pins", log, nil, counters)
+	database.Guard(options, "table of local pins", log, nil, volume)
 	for i := range options.Levels {
 		options.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 	}
@@ -40,7 +40,7 @@ func openPinStore(repo string, log *slog.Logger,
 	if err != nil {
 		return nil, fmt.Errorf("open table of local pins: %w", err)
 	}
-	return countedStore{DatastoreWrapper{store}, counters}, nil
+	return countedStore{DatastoreWrapper{store}, volume}, nil
 }
 
 // pinTable lists the node's pins, each with its mode. Writes reach the disk later, or with sync.

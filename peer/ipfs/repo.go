@@ -16,6 +16,7 @@ import (
 	"github.com/ipfs/kubo/repo"
 	"github.com/ipfs/kubo/repo/fsrepo"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/database"
 	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/peer/ipfs/blocks"
@@ -81,19 +82,21 @@ func openStores(o Options, packed bool) (repo.Repo, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open IPFS repository %s: %w", dir, err)
 	}
-	pins, err := openPinStore(dir, o.logger(), o.IOCounters)
+	volume := o.Disks.Add(api.VolumePins, filepath.Join(dir, pinDir), disk.Patience)
+	pins, err := openPinStore(dir, o.logger(), volume)
 	if err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	if !packed {
-		return newNodeRepo(r, pins, o.IOCounters), nil
+		return newNodeRepo(r, pins, volume), nil
 	}
 	store, err := blocks.Open(blocks.Options{Repo: dir, Limits: o.Space, Logger: o.logger(),
-		PinFiles: pinFiles, OnPutError: o.OnPutError, IOCounters: o.IOCounters})
+		PinFiles: pinFiles, OnPutError: o.OnPutError,
+		Volume: o.Disks.Add(api.VolumePacks, filepath.Join(dir, blocks.Dir), disk.Patience)})
 	if err != nil {
 		return nil, errors.Join(err, pins.Close(), r.Close())
 	}
-	return newNodeRepo(r, pins, o.IOCounters).withPacks(store), nil
+	return newNodeRepo(r, pins, volume).withPacks(store), nil
 }
 
 // nodeIdentity returns the identity in a configuration file. It makes a new one if that is missing

@@ -147,6 +147,8 @@ func (s *Selector) moveIfAllowed(ctx context.Context, t topology.Table, to topol
 	why := "it is closer to a majority"
 	if gainsReach {
 		why = "it reaches more members"
+	} else if t.IsSlow(own) {
+		why = "its log syncs many times faster"
 	}
 	s.logger.Info("moving the lead to a better placed voter", "peer", to.ID, "why", why)
 	if _, err := s.moveLead(ctx, to.ID); err != nil {

@@ -149,7 +149,7 @@ func (b *AddressBook) Count(ctx context.Context) (n Count) {
 		case m.ID == b.o.Host.ID():
 		case m.Removed:
 			n.Removed++
-		case b.contacts.Alive(m.ID):
+		case b.contacts.Responds(m.ID):
 			n.Connected++
 		default:
 			n.Unreachable++
@@ -238,7 +238,7 @@ func (b *AddressBook) SecretsOfMembers(ctx context.Context) (all []secrets.Membe
 		return nil, err
 	}
 	for _, id := range ids {
-		m := secrets.Member{Name: id.String(), Connected: b.contacts.Alive(id)}
+		m := secrets.Member{Name: id.String(), Connected: b.contacts.Responds(id)}
 		if record, ok := book[id]; ok {
 			m.Name = record.Name
 			m.Fingerprint = record.Secret

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/syncs"
 )
 
@@ -40,6 +41,9 @@ type contact struct {
 type Contacts struct {
 	host     host.Host
 	newPeers chan struct{} // wakes followAll when a peer has been found
+	disks    *disk.Watch   // of this peer
+	edge     bool          // this peer is an edge
+	isMember func(peer.ID) bool
 
 	mu   sync.Mutex
 	byID map[peer.ID]contact

@@ -8,6 +8,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/peer/ipfs"
@@ -32,19 +33,34 @@ func (g receivedHello) known() bool { return !g.received.IsZero() }
 // expiry returns when the facts in the hello become invalid.
 func (g receivedHello) expiry() time.Time { return g.received.Add(helloTTL) }
 
-// ownHello describes this peer's current state.
+// storedFacts are the parts of a hello that come from the disks.
+type storedFacts struct {
+	capacity Capacity
+	pins     uint64
+	vacant   bool
+}
+
+func (p *Membership) readStoredFacts() (facts storedFacts) {
+	ctx := consensus.AsOperator(context.Background())
+	facts.capacity = p.o.Capacity(ctx)
+	facts.pins, facts.vacant = countPins(ctx, p.o.Consensus)
+	return facts
+}
+
+// ownHello describes this peer's current state. It does not wait long for a disk.
 func (p *Membership) ownHello(ctx context.Context) Hello {
 	// Outside a cluster Peers fails, and the hello lists no members.
 	members, _ := p.o.Consensus.RaftConfig.Peers(ctx)
-	pins, vacant := countPins(ctx, p.o.Consensus)
+	stored := p.stored.Get()
 	return Hello{
 		Name: p.o.Name, Version: p.o.Version, Process: p.process.Process, Node: p.o.Node.Identity,
 		NodeAddrs: ipfs.Addrs(p.o.Node), UnannouncedAddrs: ipfs.UnannouncedAddrs(p.o.Node),
 		HasState: p.o.Consensus.HasState(), HasLeader: p.o.Consensus.HasLeader(),
-		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offeredCapacity(ctx), Time: time.Now(),
-		Pins: pins, Vacant: vacant,
+		Members: members, Genesis: p.o.Ballot.Vote(), Capacity: p.offeredCapacity(stored.capacity),
+		Time: time.Now(), Pins: stored.pins, Vacant: stored.vacant,
 		OnlyJoins: p.o.Expect == NeverFound, Capability: capability.Current,
 		Links: p.ownLinks(members), UnfitReason: p.unfitReason(),
+		Sick: p.o.Disks.Sick(), SyncTime: p.o.Consensus.Leadership.SyncTime(),
 	}
 }
 
@@ -53,6 +69,9 @@ func (p *Membership) helloFor(ctx context.Context, receiver peer.ID) Hello {
 	hello := p.ownHello(ctx)
 	hello.Addrs = p.Contacts.knownAddrs(p.Book.ownAddrs(), receiver)
 	hello.Observed = p.discoverer.observe(receiver)
+	if len(hello.Sick) > 0 && p.Contacts.get(receiver).Capability < capability.DiskHealth {
+		hello.Capacity.FreeSpace = 0 // the receiver ignores Sick, but assigns no pins to a full peer
+	}
 	return hello
 }
 

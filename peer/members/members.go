@@ -15,7 +15,9 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/logging"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members/genesis"
 	"github.com/underlay/underlay/peer/pins/replication"
@@ -68,6 +70,7 @@ type Options struct {
 	RepairOldData func(context.Context) error
 
 	Capacity func(context.Context) Capacity // returns this peer's current capacity
+	Disks    *disk.Watch                    // may be nil
 	// Exclusion receives the reason why this peer is not in a cluster.
 	Exclusion *Exclusion
 	Logger    *slog.Logger
@@ -86,6 +89,8 @@ type Membership struct {
 	links      *nodeLinks
 	clones     *cloneGuard
 	discoverer *discoverer
+	stored     *syncs.Sampler[storedFacts]
+	measuring  syncs.Gate // owns the goroutine of stored
 }
 
 // New returns a membership that knows no peers yet.
@@ -95,9 +100,12 @@ func New(o Options) (*Membership, error) {
 		return nil, err
 	}
 	p := &Membership{
-		o: &o, links: links, Contacts: &Contacts{host: o.Host, newPeers: make(chan struct{}, 1)},
+		o: &o, links: links,
+		Contacts: &Contacts{host: o.Host, newPeers: make(chan struct{}, 1), disks: o.Disks,
+			isMember: o.Consensus.RaftConfig.IsMember, edge: o.Edge},
 		process: ProcessInfo{Process: rand.Text(), Started: time.Now(), Capability: capability.Current},
 	}
+	p.stored = syncs.NewSampler(&p.measuring, disk.ReportTimeout, p.readStoredFacts)
 	logging.NameMember(o.Logger, o.Host.ID().String(), o.Name)
 	p.clones = &cloneGuard{o: p.o, process: p.process, contacts: p.Contacts}
 	p.discoverer = &discoverer{o: p.o, contacts: p.Contacts, clones: p.clones}
@@ -115,6 +123,7 @@ func (p *Membership) Listen() (end func() error) {
 	p.service.endpoint.Listen()
 	return func() error {
 		p.service.endpoint.Close()
+		p.measuring.Close()
 		return nil
 	}
 }

@@ -129,7 +129,7 @@ func (p *Membership) reportedMembers() (ids []peer.ID) {
 		return nil
 	}
 	for id, c := range p.Contacts.all() {
-		if c.HasLeader && slices.Contains(c.Members, p.o.Host.ID()) && p.Contacts.Alive(id) {
+		if c.HasLeader && slices.Contains(c.Members, p.o.Host.ID()) && p.Contacts.Responds(id) {
 			ids = append(ids, c.Members...)
 		}
 	}

@@ -66,7 +66,7 @@ func (t *Contacts) nodeOwners(book map[peer.ID]member) map[peer.ID]member {
 func (p *Membership) UnreachableNodes(ctx context.Context) (names []string) {
 	ids, hellos := p.memberHellos(ctx)
 	for i, s := range hellos {
-		if p.links.unreachable(s.Hello) && p.Contacts.Alive(ids[i]) {
+		if p.links.unreachable(s.Hello) && p.Contacts.Responds(ids[i]) {
 			names = append(names, cmp.Or(s.Name, ids[i].String()))
 		}
 	}

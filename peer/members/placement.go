@@ -50,14 +50,23 @@ func (p *Membership) Cluster(ctx context.Context) (placement.Cluster, error) {
 			return placement.Cluster{}, err
 		}
 		if id == p.o.Host.ID() {
-			s = receivedHello{Hello: Hello{Capacity: p.o.Capacity(ctx)}, received: time.Now()}
+			s = receivedHello{Hello: Hello{Capacity: p.ownCapacity(ctx)}, received: time.Now()}
 		}
 		m := s.forPlacement()
 		m.ID = id
 		m.Presence = p.Contacts.presence(id)
+		m.Sick = len(p.Contacts.SickVolumes(id)) > 0
 		c.Members = append(c.Members, m)
 	}
 	return p.withDepartures(ctx, c)
+}
+
+// ownCapacity returns this peer's capacity. It does not wait for a disk that is known to be sick.
+func (p *Membership) ownCapacity(ctx context.Context) Capacity {
+	if len(p.o.Disks.Sick()) > 0 {
+		return p.offeredCapacity(p.stored.Get().capacity)
+	}
+	return p.o.Capacity(ctx)
 }
 
 // helloLookup returns a function that looks up the latest hello of a peer. For a peer that has sent
@@ -178,8 +187,8 @@ func (p *Membership) StoringMembers(ctx context.Context) ([]peer.ID, error) {
 }
 
 // offeredCapacity returns the capacity for this peer's hello. An edge offers no space.
-func (p *Membership) offeredCapacity(ctx context.Context) Capacity {
-	c := p.o.Capacity(ctx)
+func (p *Membership) offeredCapacity(c Capacity) Capacity {
+	c.Tags, c.Edge = p.o.Tags, p.o.Edge // also if the first measurement is late
 	if c.Edge {
 		c.FreeSpace = 0
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/placement"
@@ -30,8 +31,11 @@ func (t *Contacts) Connected(id peer.ID) bool {
 	return id == t.host.ID() || t.host.Network().Connectedness(id) == network.Connected
 }
 
-// Alive reports whether a member is connected and has sent a hello recently, or is this peer. Code
-// that chooses a member, or waits for one, must check Alive and not just the connection.
+// Responds reports whether a member is connected and has sent a hello recently, or is this peer.
+func (t *Contacts) Responds(id peer.ID) bool { return t.linkState(id) == placement.Alive }
+
+// Alive reports whether a member responds, and has not stepped aside for a sick disk. Code that
+// chooses a member, or waits for one, must check Alive and not just the connection.
 func (t *Contacts) Alive(id peer.ID) bool { return t.presence(id) == placement.Alive }
 
 // CallHost returns the host for requests to members. It refuses streams to a member that is
@@ -79,9 +83,43 @@ func (c contact) awaitedFor() time.Duration {
 	return time.Since(c.awaitedSince)
 }
 
-// presence returns the state of a peer: away without a connection, silent without a recent hello,
-// and otherwise alive.
+// presence is linkState, except that a member that has stepped aside is away.
 func (t *Contacts) presence(id peer.ID) placement.Presence {
+	if t.SteppedAside(id) {
+		return placement.Away
+	}
+	return t.linkState(id)
+}
+
+// SickVolumes returns the sick volumes of a member that responds, which may be this peer.
+func (t *Contacts) SickVolumes(id peer.ID) []api.SickVolume {
+	if id == t.host.ID() {
+		return t.disks.Sick()
+	}
+	if sick := t.get(id).Sick; len(sick) > 0 && t.Responds(id) {
+		return sick
+	}
+	return nil
+}
+
+// SteppedAside reports whether a member is sick while a healthy one can do its work. Edges cannot,
+// because they hold nothing. If all members are sick, each serves as well as it can.
+func (t *Contacts) SteppedAside(id peer.ID) bool {
+	if len(t.SickVolumes(id)) == 0 {
+		return false
+	}
+	for other, c := range t.all() {
+		if len(c.Sick) == 0 && !c.Capacity.Edge && other != t.host.ID() && t.Responds(other) &&
+			t.isMember(other) {
+			return true
+		}
+	}
+	return len(t.disks.Sick()) == 0 && !t.edge
+}
+
+// linkState returns the state of a peer: away without a connection, silent without a recent hello,
+// and otherwise alive.
+func (t *Contacts) linkState(id peer.ID) placement.Presence {
 	if id == t.host.ID() {
 		return placement.Alive
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/internal/streamrpc"
@@ -59,6 +60,10 @@ type Hello struct {
 	Links []topology.Link `json:"Links,omitempty"`
 	// UnfitReason is the reason why the sender should not lead now.
 	UnfitReason string `json:"Unfit,omitempty"`
+	// Sick lists the sender's volumes that do not work, and SyncTime is the speed of its log, see
+	// [consensus.Leadership.SyncTime]. Release 0.6 sends neither.
+	Sick     []api.SickVolume `json:"Sick,omitempty"`
+	SyncTime time.Duration    `json:"SyncTime,omitempty"`
 
 	Capability capability.Number `json:"Capability"`
 }

@@ -46,7 +46,7 @@ func (p *Membership) ownLinks(members []peer.ID) []topology.Link {
 	for i, id := range members {
 		switch c := p.Contacts.get(id); {
 		case id == p.o.Host.ID():
-		case p.Contacts.Alive(id):
+		case p.Contacts.Responds(id):
 			all[i] = topology.Link{Up: true, Fastest: c.roundTrips.fastest, Median: c.roundTrips.median}
 		default:
 			all[i].Lost = min(time.Since(c.received), time.Since(p.process.Started)) > lostAfter
@@ -72,11 +72,12 @@ func (p *Membership) Topology(ctx context.Context) topology.Table {
 		hello := p.Contacts.get(id).Hello
 		if id == p.o.Host.ID() {
 			hello = Hello{Process: p.process.Process, Members: members, Links: p.ownLinks(members),
-				UnfitReason: p.unfitReason()}
+				UnfitReason: p.unfitReason(), SyncTime: p.o.Consensus.Leadership.SyncTime()}
 		}
 		table[i] = topology.Member{ID: id, Voter: slices.Contains(voters, id), Process: hello.Process}
-		if p.Contacts.Alive(id) {
+		if p.Contacts.Responds(id) {
 			table[i].Links, table[i].UnfitReason = hello.linksByID(), hello.UnfitReason
+			table[i].Sick, table[i].SyncTime = p.Contacts.SickVolumes(id), hello.SyncTime
 		}
 	}
 	return table

@@ -28,6 +28,10 @@ func (o draft) alerts(ofSections []api.Alert) []api.Alert {
 	}
 	var otherSecret []string
 	for _, p := range o.Peers {
+		if len(p.Sick) > 0 {
+			all = append(all, sickAlert(p))
+			continue
+		}
 		if len(p.ReachedBy) > 0 {
 			all = append(all, o.outOfReachAlert(p))
 			continue
@@ -111,7 +115,7 @@ func (o draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 			"make room or remove the pins; else upload the missing files again, or add a source for them.",
 			"%s is missing %s; retrying.", p.Label(), human.Plural(n, "pin"))
 	}
-	found = append(found, o.diskAlerts(p)...)
+	found = slices.Concat(found, o.diskAlerts(p), o.slowAlerts(p))
 	if n := p.Disk.Damaged; n > 0 {
 		add(api.AlertBlocks, "", "%s has %s on its disk, and is fetching copies from other peers.",
 			p.Label(), human.Plural(int(n), "damaged block"))

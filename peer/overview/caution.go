@@ -56,7 +56,7 @@ func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 		return nil
 	}
 	found := c.counter.count(ctx, statesOf(cluster, func(m placement.Member) bool {
-		return m.Presence == placement.Alive
+		return m.Presence == placement.Alive && !m.Sick
 	}))
 	if found == nil {
 		return []string{unknown}

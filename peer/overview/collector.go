@@ -115,6 +115,7 @@ func (c *Collector) Overview(ctx context.Context) (api.Overview, error) {
 	}
 	o := c.combine(replies)
 	o.topology = c.self.Topology(ctx)
+	o.addSickness()
 	o.addRoles(cluster)
 	o.sections = c.sections
 	o.copies = api.CopyRange(rules.Default)
@@ -205,7 +206,7 @@ func (o *draft) complete() {
 	})
 	var furthest uint64
 	for _, p := range o.Peers {
-		if !p.Answers() {
+		if !o.hasReported(p) {
 			continue
 		}
 		furthest = max(furthest, p.Consensus.Applied)

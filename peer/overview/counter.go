@@ -94,6 +94,8 @@ func (c *counter) fromTotals(ctx context.Context, states []memberState) (*count,
 	select {
 	case c.countLock <- struct{}{}:
 		defer func() { <-c.countLock }()
+	case <-time.After(link.CallTimeout + countTimeout):
+		return nil, nil // the running count waits for this peer's own disk
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

@@ -85,8 +85,7 @@ func (h *hosts) stutter(p *Peer) {
 
 func (h *hosts) hang(p *Peer) {
 	d := h.disks[p]
-	d.command("fsfreeze", "--freeze", d.dir)
-	defer d.command("fsfreeze", "--unfreeze", d.dir)
+	defer d.freeze()()
 	h.goesOn()
 }
 

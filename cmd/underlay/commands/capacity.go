@@ -25,6 +25,7 @@ func printCapacity(s *cli.Session, o api.Overview) {
 		s.Printf("%-8s%s", label, cli.Printable(line))
 		label = ""
 	}
+	s.Printf("Verify  %s", cli.Printable(human.Verification(o)))
 	if text := human.Transfers(o.Transfers); text != "" {
 		s.Printf("Work    %s", text)
 	}

@@ -142,7 +142,7 @@ func (p pod) prepareStop(ctx context.Context) error {
 	// Kubernetes begins an update even if a pod with a lower number is down.
 	for failures := 0; p.isOutdated(set); set = p.refreshSet(ctx, set) {
 		switch err := p.checkMargin(ctx); {
-		case err == nil:
+		case err == nil, p.isSick(ctx):
 			return nil
 		case errors.Is(err, errNoMargin):
 			failures = 0
@@ -160,6 +160,16 @@ func (p pod) prepareStop(ctx context.Context) error {
 		return p.leaveWhileSurplus(ctx, set)
 	}
 	return nil
+}
+
+// isSick reports whether the pod's peer has a sick volume. The margin then counts it as down
+// already.
+func (p pod) isSick(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	o, _ := p.API.Overview(ctx) // empty after a failure
+	self, _ := o.Peer(o.Asked)
+	return len(self.Sick) > 0
 }
 
 // awaitSet reads the StatefulSet, with retries. One that is gone wants no pods.

@@ -28,6 +28,7 @@ type podPeer struct {
 	unhealthy             string // an error code
 	caution               string
 	isLastVote, isStalled bool
+	isSick                bool
 }
 
 // fourthPod returns the pod number 3, and a function that lists the changes that it has requested.
@@ -63,6 +64,8 @@ func (p podPeer) answer(w http.ResponseWriter, path string) {
 	case path == "/health" && p.unhealthy != "":
 		w.WriteHeader(http.StatusServiceUnavailable)
 		fmt.Fprintf(w, `{"code":503,"message":"not ready","error_code":%q}`, p.unhealthy)
+	case path == "/overview" && p.isSick:
+		fmt.Fprintf(w, `{"may_lose":{},"asked":%q,"peers":[{"id":%[1]q,"sick":[{}]}]}`, podID)
 	case path == "/overview":
 		margin := 1
 		if p.isLastVote {
@@ -136,7 +139,7 @@ func TestPodStoppingForUpdate(t *testing.T) {
 	const outage, rollback = 2 * maxRetries, 5 * maxRetries
 	for peer, want := range map[podPeer]int{
 		{}: 1, {isLastVote: true}: rollback, {caution: "last copy"}: rollback,
-		{unhealthy: "no_leader"}: 1 + maxRetries,
+		{unhealthy: "no_leader"}: 1 + maxRetries, {isSick: true}: 1,
 	} {
 		reads := 0
 		p, _ := fourthPod(t, peer, func(string) (kubernetes.StatefulSet, error) {

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
@@ -92,10 +93,13 @@ type peerOverview struct {
 	// Role is "edge" or "spare" for a member that has no vote by design.
 	Role     string `json:"role,omitempty"`
 	Draining bool   `json:"draining,omitempty"`
-	// Chosen, Essential and ReachedBy are those of the REST API's overview.
-	Chosen    bool     `json:"chosen,omitempty"`
-	Essential bool     `json:"essential,omitempty"`
-	ReachedBy []string `json:"reached_by,omitempty"`
+	// Chosen, Essential, ReachedBy and Sick are those of the REST API's overview.
+	Chosen    bool             `json:"chosen,omitempty"`
+	Essential bool             `json:"essential,omitempty"`
+	ReachedBy []string         `json:"reached_by,omitempty"`
+	Sick      []api.SickVolume `json:"sick,omitempty"`
+	// Verified is when the peer's last check of all blocks ended.
+	Verified time.Time `json:"verified,omitzero"`
 	// Public is absent if the peer does not join the public IPFS network.
 	Public *api.PublicVitals `json:"public,omitempty"`
 }
@@ -177,7 +181,8 @@ func newPeerOverview(p client.PeerOverview, leads bool) peerOverview {
 	o := peerOverview{ID: p.ID, Name: p.Name, Version: p.Version, Leader: leads, Error: p.Error,
 		Waiting: p.Waiting, Repaired: p.Disk.Repaired, Pins: make(map[string]int),
 		Zone: p.Tags["zone"], Role: nonVotingRole(p), Draining: p.Draining, Public: p.Public,
-		Chosen: leads && p.Consensus.Chosen, Essential: p.Essential, ReachedBy: p.ReachedBy}
+		Chosen: leads && p.Consensus.Chosen, Essential: p.Essential, ReachedBy: p.ReachedBy,
+		Sick: p.Sick, Verified: p.Disk.Verified}
 	if p.Counts != nil {
 		maps.Copy(o.Pins, p.Counts.ByStatus)
 	}
@@ -266,8 +271,11 @@ func (o overview) printPeers(s *cli.Session) {
 	}
 }
 
-// downState returns the state of an unresponsive peer, given the members that still reach it.
-func downState(reachedBy []string) string {
+// downState returns the state of a peer that counts as down, given the members that still reach it.
+func downState(reachedBy []string, sick []api.SickVolume) string {
+	if len(sick) > 0 {
+		return "down; " + human.Sickness(sick)
+	}
 	if len(reachedBy) > 0 {
 		return "unreachable"
 	}
@@ -290,7 +298,7 @@ func (p peerOverview) cells() []string {
 		role = "learner"
 	}
 	if p.Error != "" {
-		return []string{name, role, "-", "-", "-", "-", "-", downState(p.ReachedBy)}
+		return []string{name, role, "-", "-", "-", "-", "-", downState(p.ReachedBy, p.Sick)}
 	}
 	if p.Waiting != "" {
 		state = "up; no vote: " + p.Waiting

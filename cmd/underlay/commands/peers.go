@@ -53,7 +53,7 @@ func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
 			role = "leader"
 		}
 		if id.Error != "" {
-			state = downState(p.ReachedBy)
+			state = downState(p.ReachedBy, p.Sick)
 		}
 		if len(id.Addresses) > 0 {
 			address = id.Addresses[0].String()
@@ -70,7 +70,8 @@ func listPeers(ctx context.Context, s *cli.Session, _ []string) error {
 		if id.Error != "" && s.HumanOutput() {
 			p, _ := seen.Peer(id.ID.String())
 			s.Printf("\n%s is %s: %s", cli.Printable(cmp.Or(id.Peername, id.ID.String())),
-				downState(p.ReachedBy), cli.Printable(cli.ShortenDialError(id.Error)))
+				downState(p.ReachedBy, nil),
+				cli.Printable(cmp.Or(human.Sickness(p.Sick), cli.ShortenDialError(id.Error))))
 		}
 	}
 	return nil

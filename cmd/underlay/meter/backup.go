@@ -9,7 +9,7 @@ import (
 
 // WatchBackups adds the state of the backups, while it is known. It may be called once.
 func (m *Meter) WatchBackups(health func() *api.BackupVitals, now func() time.Time) {
-	m.Registry.MustRegister(collector(func(to sink) {
+	m.Registry.MustRegister(m.fromDisk(func(to sink) {
 		if b := health(); b != nil {
 			to.backups(*b, now())
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/underlay/underlay/feature/accounts"
 	"github.com/underlay/underlay/gateway"
 	"github.com/underlay/underlay/internal/metrics"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/proxy/access"
 )
@@ -40,6 +41,7 @@ type Meter struct {
 	costs    *prometheus.Registry // a small part of Registry
 	// ofAccounts has the series that name resources of accounts. Tenants do not see them.
 	ofAccounts *prometheus.Registry
+	sampling   syncs.Gate // owns the goroutines of the collectors that read a disk
 }
 
 // New returns a meter for this version of the program.
@@ -93,7 +95,8 @@ func observers(to prometheus.Registerer) consensus.Observers {
 
 // Watch adds the metrics of a peer. It may be called once.
 func (m *Meter) Watch(p *peer.Peer) {
-	m.Registry.MustRegister(collector(func(to sink) {
+	m.Registry.MustRegister(collector(func(to sink) { to.volumes(p.SickVolumes()) }))
+	m.Registry.MustRegister(m.fromDisk(func(to sink) {
 		s := p.Stats()
 		to.raft(s.Consensus)
 		to.operations(s.Consensus)
@@ -101,7 +104,7 @@ func (m *Meter) Watch(p *peer.Peer) {
 		to.machine(s)
 		to.costs(s)
 	}))
-	m.costs.MustRegister(collector(func(to sink) {
+	m.costs.MustRegister(m.fromDisk(func(to sink) {
 		s := p.Stats()
 		to.raft(s.Consensus)
 		to.pins(s)
@@ -118,6 +121,12 @@ func (m *Meter) WatchLog(dropped func() uint64) {
 	}))
 }
 
+// Close waits for the collectors that read a disk. Call it before the watched parts close.
+func (m *Meter) Close() error {
+	m.sampling.Close()
+	return nil
+}
+
 // WatchReady adds the readiness of the gateway and the private APIs. It may be called once.
 func (m *Meter) WatchReady(gateway, api func() bool) {
 	const help = "1 if load balancers may send requests to this listener, else 0."
@@ -130,7 +139,7 @@ func (m *Meter) WatchReady(gateway, api func() bool) {
 // WatchCertificates adds the remaining lifetime of certificates, and the number of hosts without
 // one. It may be called once.
 func (m *Meter) WatchCertificates(all func() []api.Certificate, missing func() []string) {
-	m.Registry.MustRegister(collector(func(to sink) {
+	m.Registry.MustRegister(m.fromDisk(func(to sink) {
 		to.gauge("underlay_certificates_missing", float64(len(missing())),
 			"Hosts of the gateway without a valid certificate from its authority.")
 		never := math.Inf(1)
@@ -148,7 +157,7 @@ func (m *Meter) WatchCertificates(all func() []api.Certificate, missing func() [
 
 // WatchBuckets adds the number of faulty buckets, while it is known. It may be called once.
 func (m *Meter) WatchBuckets(faulty func() ([]string, error)) {
-	m.Registry.MustRegister(collector(func(to sink) {
+	m.Registry.MustRegister(m.fromDisk(func(to sink) {
 		if names, err := faulty(); err == nil {
 			to.gauge("underlay_s3_faulty_buckets", float64(len(names)),
 				"Buckets with a stored policy, CORS or lifecycle rules that cannot be applied.")

@@ -4,7 +4,7 @@ import "github.com/underlay/underlay/api"
 
 // WatchMirrors adds the state of each mirror, while it is known. It may be called once.
 func (m *Meter) WatchMirrors(list func() ([]api.Mirror, error)) {
-	m.ofAccounts.MustRegister(collector(func(to sink) {
+	m.ofAccounts.MustRegister(m.fromDisk(func(to sink) {
 		all, _ := list() // without a readable state, the series are absent
 		for _, mirror := range all {
 			to.mirror(mirror)

@@ -9,11 +9,13 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/disk"
+	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer"
 )
 
 // sink receives the values of a scrape. labels are pairs of names and values.
-type sink chan<- prometheus.Metric
+type sink func(prometheus.Metric)
 
 func (to sink) gauge(name string, value float64, help string, labels ...string) {
 	to.send(prometheus.GaugeValue, name, value, help, labels)
@@ -30,7 +32,7 @@ func (to sink) flag(name string, value bool, help string, labels ...string) {
 func (to sink) send(kind prometheus.ValueType, name string, value float64, help string,
 	labels []string) {
 	desc := prometheus.NewDesc(name, help, nil, pairs(labels))
-	to <- prometheus.MustNewConstMetric(desc, kind, value)
+	to(prometheus.MustNewConstMetric(desc, kind, value))
 }
 
 func pairs(list []string) map[string]string {
@@ -48,7 +50,32 @@ type collector func(sink)
 func (collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
-func (c collector) Collect(to chan<- prometheus.Metric) { c(to) }
+func (c collector) Collect(to chan<- prometheus.Metric) {
+	c(func(metric prometheus.Metric) { to <- metric })
+}
+
+// fromDisk returns a collector for values that need a disk. While that hangs, a scrape gets the
+// previous values. The timeout leaves collect the time for a fallback of its own.
+func (m *Meter) fromDisk(collect func(sink)) collector {
+	sampler := syncs.NewSampler(&m.sampling, 2*disk.ReportTimeout, func() (all []prometheus.Metric) {
+		collect(func(metric prometheus.Metric) { all = append(all, metric) })
+		return all
+	})
+	return func(to sink) {
+		for _, metric := range sampler.Get() {
+			to(metric)
+		}
+	}
+}
+
+// volumes sends the state of each part of the data directory.
+func (to sink) volumes(sick []api.SickVolume) {
+	for _, name := range []string{api.VolumeLog, api.VolumeState, api.VolumePins, api.VolumePacks} {
+		to.flag("underlay_volume_sick",
+			slices.ContainsFunc(sick, func(v api.SickVolume) bool { return v.Volume == name }),
+			"1 if the volume hangs, refuses writes or is gone, else 0.", "volume", name)
+	}
+}
 
 // raft sends this peer's raft metrics.
 func (to sink) raft(s consensus.Stats) {
@@ -145,6 +172,8 @@ func (to sink) machine(s peer.Stats) {
 		"Damaged or lost blocks that are not repaired yet.")
 	to.counter("underlay_blocks_damaged_total", float64(s.Space.Damaged),
 		"Damaged blocks and block files found.")
+	to.gauge("underlay_blocks_verified_timestamp_seconds", float64(max(s.Space.Verified.Unix(), 0)),
+		"End of the last check of all blocks, in seconds since 1970; 0 without one.")
 	to.counter("underlay_gc_runs_total", float64(s.Collections.Runs), "Completed garbage collections.")
 	to.counter("underlay_gc_seconds_total", s.Collections.Took.Seconds(),
 		"Total time of garbage collections.")

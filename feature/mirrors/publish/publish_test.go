@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -168,10 +169,10 @@ func TestRestore(t *testing.T) {
 	with := peertest.Backup(t, r.peer)
 	r.pin("b")
 	r.tick()
-	r.must(nil, r.peer.Pinset().Resources.Register(&peertest.RepairProbe{OnRepair: func() {
+	r.must(nil, r.peer.Pinset().Resources.Register(noFinish{&peertest.RepairProbe{OnRepair: func() {
 		r.refuses("all", api.ListRequest{}, 409, "")
 		r.expectQuiet()
-	}}))
+	}}}))
 	r.must(r.peer.Restore(r.ctx, with))
 	r.pin("c")
 	r.tick()
@@ -184,3 +185,8 @@ func TestRestore(t *testing.T) {
 	}
 	r.must(r.peer.Restore(r.ctx, without))
 }
+
+// noFinish is a resource that keeps its peer from finishing an upgrade.
+type noFinish struct{ *peertest.RepairProbe }
+
+func (noFinish) RepairOldData(context.Context) error { return errors.ErrUnsupported }

@@ -53,9 +53,10 @@ func (fullError) Is(target error) bool { return target == syscall.ENOSPC }
 
 // spaceLimiter decides whether blocks may be stored, and removes cached ones to free space.
 type spaceLimiter struct {
-	dir   string
-	store *packs.Store
-	limit atomic.Pointer[Limits]
+	dir    string
+	volume *disk.Volume
+	store  *packs.Store
+	limit  atomic.Pointer[Limits]
 
 	mu            sync.Mutex // held while measuring and freeing space
 	stats         packs.Stats
@@ -67,9 +68,15 @@ type spaceLimiter struct {
 }
 
 func newSpaceLimiter(o Options) *spaceLimiter {
-	s := &spaceLimiter{dir: filepath.Join(o.Repo, Dir), admittedBytes: measureEvery}
+	s := &spaceLimiter{dir: filepath.Join(o.Repo, Dir), volume: o.Volume, admittedBytes: measureEvery}
 	s.limit.Store(&o.Limits)
 	return s
+}
+
+// measure asks the file system for its space. A network volume hangs here, before any write.
+func (s *spaceLimiter) measure() (disk.Space, error) {
+	defer s.volume.Begin().End()
+	return disk.Measure(s.dir)
 }
 
 // SetLimits changes the limits.
@@ -162,7 +169,7 @@ func (s *spaceLimiter) admit(class packs.Class, bytes int64) error {
 // mayEvictLater reports whether kept blocks may exceed the limits by so many bytes while the cache
 // is locked. The first write after that evicts as many cached bytes.
 func (s *spaceLimiter) mayEvictLater(missing int64) bool {
-	volume, err := disk.Measure(s.dir)
+	volume, err := s.measure()
 	return err == nil && missing <= s.stats.Cached && volume.Free-s.admittedBytes > minFree/4
 }
 
@@ -177,7 +184,7 @@ func (s *spaceLimiter) mayOvershoot() bool {
 
 // remedy names the limit that leaves no space for more bytes, and how to get more.
 func (s *spaceLimiter) remedy(bytes int64) string {
-	volume, _ := disk.Measure(s.dir) // the caller has just measured it
+	volume, _ := s.measure() // the caller has just measured it
 	switch l := s.limit.Load(); {
 	case volume.Unsized && l.Max == 0:
 		return unsizedRemedy
@@ -194,7 +201,7 @@ func (s *spaceLimiter) remedy(bytes int64) string {
 
 // deficit returns how many bytes must be freed for the admitted blocks, and the total space.
 func (s *spaceLimiter) deficit(class packs.Class) (missing, total int64, err error) {
-	volume, err := disk.Measure(s.dir)
+	volume, err := s.measure()
 	if err != nil {
 		return 0, 0, err
 	}

@@ -22,11 +22,11 @@ const Dir = "packs"
 
 // Options configure a Store.
 type Options struct {
-	Repo       string // the node's repository
-	Limits     Limits
-	PinFiles   packs.PinFiles
-	Logger     *slog.Logger
-	IOCounters *disk.IOCounters // may be nil
+	Repo     string // the node's repository
+	Limits   Limits
+	PinFiles packs.PinFiles
+	Logger   *slog.Logger
+	Volume   *disk.Volume // may be nil
 	// OnPutError receives the error and the context of a failed put. May be nil.
 	OnPutError func(context.Context, error) error
 }
@@ -53,7 +53,7 @@ func Open(o Options) (*Store, error) {
 	s := &Store{space: newSpaceLimiter(o), onPutError: o.OnPutError}
 	var err error
 	s.Store, err = packs.Open(packs.Options{
-		Dir: filepath.Join(o.Repo, Dir), Logger: o.Logger, Admit: s.space.admit, IOCounters: o.IOCounters,
+		Dir: filepath.Join(o.Repo, Dir), Logger: o.Logger, Admit: s.space.admit, Volume: o.Volume,
 		PinFiles: o.PinFiles,
 	})
 	if err != nil {
@@ -178,7 +178,7 @@ func (s *Store) Has(ctx context.Context, key datastore.Key) (bool, error) {
 }
 
 // Put stores a block, unless an intact copy exists. With CacheOnly or ForReader it is silently
-// dropped when the store is full.
+// dropped when the store is full or read-only.
 func (s *Store) Put(ctx context.Context, key datastore.Key, value []byte) error {
 	hash, err := hashOf(key)
 	if err != nil {
@@ -200,13 +200,12 @@ func (s *Store) putLocal(ctx context.Context, class packs.Class, all ...packs.Bl
 	if errors.Is(err, ErrFull) && optionsOf(ctx).overshoot && s.space.mayOvershoot() {
 		err = s.Store.PutUnchecked(class, all...)
 	}
-	if errors.Is(err, syscall.ENOSPC) {
-		if class == packs.Cached || optionsOf(ctx).reader {
-			return nil
-		}
-		if !optionsOf(ctx).noWait && s.Waiters.await(ctx) {
-			err = s.Store.Put(class, all...)
-		}
+	full := errors.Is(err, syscall.ENOSPC)
+	if (full || disk.IsReadOnly(err)) && (class == packs.Cached || optionsOf(ctx).reader) {
+		return nil
+	}
+	if full && !optionsOf(ctx).noWait && s.Waiters.await(ctx) {
+		err = s.Store.Put(class, all...)
 	}
 	return err
 }

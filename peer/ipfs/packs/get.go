@@ -90,6 +90,7 @@ func (s *Store) find(hash multihash.Multihash) (at location, err error) {
 
 // readBlock reads and checks the copy of a block, into data if it fits.
 func (s *Store) readBlock(data []byte, at location) ([]byte, error) {
+	defer s.opts.Volume.Begin().End()
 	if data == nil || len(data) < int(at.length) {
 		data = make([]byte, at.length)
 	}

@@ -30,9 +30,9 @@ func (s *Store) openPebble(number int) (*index, error) {
 	o.EventListener = &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {
 		x.damaged.Store(true)
 	}}
-	database.Guard(o, "index of blocks", s.opts.Logger, nil, s.opts.IOCounters)
+	database.Guard(o, "index of blocks", s.opts.Logger, nil, s.opts.Volume)
 	var err error
-	x.db, err = database.Open(s.indexDir(number), o, s.opts.IOCounters)
+	x.db, err = database.Open(s.indexDir(number), o, s.opts.Volume)
 	return x, err
 }
 

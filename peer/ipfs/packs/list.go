@@ -82,6 +82,7 @@ func decodeItem(b []byte) (f packEntry, rest []byte, err error) {
 // readList returns the listed blocks of a pack, and the offset up to which the list covers the
 // pack. A missing or damaged list covers only the header.
 func (s *Store) readList(p *pack) (blocks []packEntry, covers int64) {
+	defer s.opts.Volume.Begin().End()
 	raw, err := os.ReadFile(s.path(p.number, p.class) + listSuffix)
 	if err == nil {
 		blocks, covers, err = decodeList(raw)
@@ -105,7 +106,8 @@ func (s *Store) contents(p *pack) ([]packEntry, error) {
 	if err != nil {
 		return nil, err
 	}
-	unlisted, _, err := scanSections(zeroFillReader{file}, covers, info.Size())
+	observed := observedFile{file, s.opts.Volume}
+	unlisted, _, err := scanSections(zeroFillReader{observed}, covers, info.Size())
 	if err != nil {
 		return nil, fmt.Errorf("read pack %s: %w", file.Name(), err)
 	}

@@ -128,6 +128,7 @@ func (s *Store) FindLost() error {
 	}
 	defer release()
 	lost, err := s.checkFiles()
+	s.opts.Volume.SetGone(err != nil)
 	if err == nil && len(lost) > 0 {
 		err = s.markPacksLost(lost...)
 	}
@@ -154,7 +155,10 @@ type lostPack struct {
 
 func (s *Store) checkFiles() (lost []lostPack, _ error) {
 	for _, p := range s.allPacks() {
-		switch info, err := os.Stat(s.path(p.number, p.class)); {
+		lookup := s.opts.Volume.Begin()
+		info, err := os.Stat(s.path(p.number, p.class))
+		lookup.End()
+		switch {
 		case isPackLost(err):
 			lost = append(lost, lostPack{number: p.number, cause: err})
 		case err != nil:

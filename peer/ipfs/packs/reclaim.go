@@ -209,6 +209,7 @@ func (s *Store) removePack(p *pack, rebuilds int64) error {
 		return err
 	}
 	s.step()
+	defer s.opts.Volume.Begin().End()
 	s.files.Remove(p.number)
 	path := s.path(p.number, p.class)
 	if err := os.Remove(path + listSuffix); err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -45,8 +45,8 @@ type Options struct {
 	PinFiles PinFiles
 	// Admit returns an error if the store must not take more bytes. It may call Evict, and may be nil.
 	Admit func(class Class, bytes int64) error
-	// IOCounters counts reads and writes of the index, and syncs. It may be nil.
-	IOCounters *disk.IOCounters
+	// Volume observes the I/O of the packs and the index. It may be nil.
+	Volume *disk.Volume
 
 	step func() // called between steps of a change, for crash tests
 }

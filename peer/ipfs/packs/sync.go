@@ -122,10 +122,11 @@ func (s *Store) syncEarly() error {
 
 // syncFile syncs a file or directory.
 func (s *Store) syncFile(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	s.opts.IOCounters.CountSync()
-	return errors.Join(disk.SyncData(f), f.Close())
+	return s.opts.Volume.Sync(func() error {
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		return errors.Join(disk.SyncData(f), f.Close())
+	})
 }

@@ -59,6 +59,7 @@ func (s *Store) advise() {
 	}
 	old := s.copies.trim(cachedCopyBytes)
 	s.mu.Unlock()
+	defer s.opts.Volume.Begin().End()
 	if fresh.to > 0 {
 		startWriting(s.path(fresh.pack, Kept), fresh.from, fresh.to-fresh.from)
 	}

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"os"
+
+	"github.com/underlay/underlay/internal/disk"
 )
 
 // writer appends to a pack. Store.mu guards it.
@@ -18,6 +20,24 @@ type writer struct {
 }
 
 const writeBuffer = 128 << 10
+
+// observedFile reports the reads and writes of a pack to its volume.
+type observedFile struct {
+	file   *os.File
+	volume *disk.Volume
+}
+
+// Write implements io.Writer.
+func (f observedFile) Write(b []byte) (int, error) { return f.volume.Append(f.file, b) }
+
+// ReadAt implements io.ReaderAt.
+func (f observedFile) ReadAt(b []byte, at int64) (int, error) {
+	return f.volume.ReadAt(f.file, b, at)
+}
+
+func (s *Store) buffered(file *os.File) *bufio.Writer {
+	return bufio.NewWriterSize(observedFile{file, s.opts.Volume}, writeBuffer)
+}
 
 // write appends a section. A large block is not copied into the buffer.
 func (w *writer) write(head, data []byte) error {
@@ -47,9 +67,11 @@ func (b batch) writer(class Class) (*writer, error) {
 	if err := b.Set([]byte{keyNext}, binary.BigEndian.AppendUint32(nil, s.next+1), nil); err != nil {
 		return nil, err
 	}
-	w, err := s.begin(class)
-	s.writers[class] = w
-	return w, err
+	err := s.opts.Volume.Write(func() (err error) {
+		s.writers[class], err = s.begin(class)
+		return err
+	})
+	return s.writers[class], err
 }
 
 // begin creates a new pack. Its number is never used again.
@@ -66,7 +88,7 @@ func (s *Store) begin(class Class) (*writer, error) {
 	}
 	s.packs[p.number] = p
 	s.dirDirty = true
-	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, writeBuffer),
+	return &writer{pack: p, file: file, buffer: s.buffered(file),
 		list: []byte(listMagic), head: p.end}, nil
 }
 
@@ -87,13 +109,14 @@ func (s *Store) reopen(p *pack) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &writer{pack: p, file: file, buffer: bufio.NewWriterSize(file, writeBuffer),
+	return &writer{pack: p, file: file, buffer: s.buffered(file),
 		list: raw[:len(raw)-listTrailer], head: p.end}, nil
 }
 
 // seal closes a pack for writes. The next sync covers it. Its list is not synced, because losing it
 // only costs time.
 func (s *Store) seal(w *writer) error {
+	defer s.opts.Volume.Begin().End()
 	if err := w.buffer.Flush(); err != nil {
 		s.abandon(w)
 		return err
@@ -123,6 +146,7 @@ func (s *Store) rotate() error {
 
 // abandon closes a pack after a failed write, and truncates the data that is not in the index.
 func (s *Store) abandon(w *writer) {
+	defer s.opts.Volume.Begin().End()
 	s.writers[w.pack.class] = nil
 	_ = w.file.Truncate(w.pack.end) // on an error scans skip the rest, because its hash is wrong
 	w.buffer.Reset(nil)

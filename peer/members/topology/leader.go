@@ -12,6 +12,12 @@ import (
 // minGain is the least time by which a better leader must shorten the round trip to a majority.
 const minGain = 10 * time.Millisecond
 
+// A log is slower than another if its syncs take slowFactor times as long, and minSlowness longer.
+const (
+	slowFactor  = 5
+	minSlowness = 100 * time.Millisecond
+)
+
 // CheckLeader returns the reason why a member must not get the lead, or nil.
 func (t Table) CheckLeader(m Member) error {
 	switch {
@@ -35,7 +41,7 @@ func (t Table) BetterLeaders(than peer.ID) Table {
 		return nil
 	}
 	better := t.filter(func(m Member) bool {
-		return t.CheckLeader(m) == nil && (t.Reach(m) > t.Reach(leader) || t.isCloser(m, leader))
+		return t.CheckLeader(m) == nil && (t.Reach(m) > t.Reach(leader) || t.isFaster(m, leader))
 	})
 	slices.SortStableFunc(better, func(a, b Member) int {
 		return cmp.Or(cmp.Compare(t.Reach(b), t.Reach(a)),
@@ -60,12 +66,23 @@ func (t Table) PoorSuccessors(leader peer.ID) (ids []peer.ID) {
 // Reach returns the number of members that m reaches, itself included.
 func (t Table) Reach(m Member) int { return t.count(m.Reaches) }
 
-// isCloser reports whether m reaches a majority much sooner than the leader, and would cut off no
-// further member. Busy machines reply late at random, so the median of m must beat the leader's
-// fastest time.
-func (t Table) isCloser(m, leader Member) bool {
+// IsSlow reports whether m is a voter whose log is slower than those of a majority of the voters.
+func (t Table) IsSlow(m Member) bool { return m.Voter && t.hasMajority(m.syncsSlowerThan) }
+
+func (m Member) syncsSlowerThan(other Member) bool {
+	return other.SyncTime > 0 &&
+		m.SyncTime >= max(slowFactor*other.SyncTime, other.SyncTime+minSlowness)
+}
+
+// isFaster reports whether m would commit much sooner than the leader, and cut off no further
+// member. A slow log decides that, and otherwise the round trips to a majority. Busy machines reply
+// late at random, so the median of m must beat the leader's fastest time.
+func (t Table) isFaster(m, leader Member) bool {
 	if t.count(func(other Member) bool { return leader.Reaches(other) && !m.Reaches(other) }) > 0 {
 		return false
+	}
+	if t.IsSlow(leader) || t.IsSlow(m) {
+		return !t.IsSlow(m) && leader.syncsSlowerThan(m)
 	}
 	own, present := t.toMajority(m, median), t.toMajority(leader, fastest)
 	return own > 0 && 2*own < present && present-own >= minGain

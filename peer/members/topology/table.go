@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/api"
 )
 
 // Link is one member's view of its connection to another one. Hellos carry it. The zero value means
@@ -36,6 +38,10 @@ type Member struct {
 	Links map[peer.ID]Link
 	// UnfitReason is the reason why the member should not lead now, or empty.
 	UnfitReason string
+	// Sick lists the member's volumes that do not work.
+	Sick []api.SickVolume
+	// SyncTime is how long the syncs of the member's log take, or 0 if that is unknown.
+	SyncTime time.Duration
 }
 
 // Table has a row for every member.

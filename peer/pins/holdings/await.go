@@ -46,6 +46,10 @@ func (h *Holdings) Await(ctx context.Context, id peer.ID,
 
 func (h *Holdings) awaitHere(ctx context.Context,
 	r reconcile.AwaitRequest) (reconcile.AwaitReply, error) {
+	if err := h.o.Disks.Err(); err != nil {
+		// Unchecked, because the copy may be the last one.
+		return reconcile.AwaitReply{Unchecked: true, Error: err.Error()}, nil
+	}
 	ctx, span := request.Receive(ctx, r.Origin, h.o.Tracer, "hold")
 	h.o.Logger.DebugContext(ctx, "asked to hold a pin", "cid", r.Cid)
 	reply, err := h.o.Local.Await(ctx, r)

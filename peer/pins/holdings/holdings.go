@@ -32,6 +32,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/streamrpc"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
@@ -50,7 +51,7 @@ type Local interface {
 		passed func(clusterapi.Cid) error) error
 }
 
-// Options configure Holdings. All but WithoutEdges and Tracer are required.
+// Options configure Holdings. All but Disks, WithoutEdges and Tracer are required.
 type Options struct {
 	Host   host.Host // the libp2p host of the cluster's private network
 	Pinset *consensus.Consensus
@@ -59,6 +60,8 @@ type Options struct {
 	LastKnown func(context.Context, peer.ID) clusterapi.PinInfoShort
 	// Alive reports whether a member replies.
 	Alive func(peer.ID) bool
+	// Disks watches the volumes of this peer, which confirms no copy while one is sick.
+	Disks *disk.Watch
 	// WithoutEdges removes the edges from a list of peers. If it is nil, there are no edges.
 	WithoutEdges func(context.Context, []peer.ID) ([]peer.ID, error)
 	// AckReplicas is the number of copies that a write waits for.

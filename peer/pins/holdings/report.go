@@ -97,7 +97,7 @@ func (h *Holdings) openReport(ctx context.Context, id peer.ID, s reconcile.Statu
 	if id == h.o.Host.ID() {
 		here, there := io.Pipe()
 		context.AfterFunc(ctx, func() { here.CloseWithError(ctx.Err()) })
-		running.Go(func() { there.CloseWithError(writeReport(ctx, there, h.o.Local, s)) })
+		running.Go(func() { there.CloseWithError(h.writeOwnReport(ctx, there, s)) })
 		return here, nil
 	}
 	feed, err := h.query.Open(withoutDial(ctx), id, queryRequest{s, request.Pack(ctx)})
@@ -111,9 +111,18 @@ func (h *Holdings) openReport(ctx context.Context, id peer.ID, s reconcile.Statu
 func (h *Holdings) serveQuery(ctx context.Context, r queryRequest, to io.Writer) error {
 	ctx, span := request.Receive(ctx, r.origin, h.o.Tracer, "survey")
 	h.o.Logger.DebugContext(ctx, "asked for the status of pins", "pins", len(r.Cids))
-	err := writeReport(ctx, to, h.o.Local, r.StatusQuery)
+	err := h.writeOwnReport(ctx, to, r.StatusQuery)
 	span.Done(err)
 	return err
+}
+
+// writeOwnReport is writeReport, unless this peer is sick.
+func (h *Holdings) writeOwnReport(ctx context.Context, to io.Writer,
+	s reconcile.StatusQuery) error {
+	if err := h.o.Disks.Err(); err != nil {
+		return err
+	}
+	return writeReport(ctx, to, h.o.Local, s)
 }
 
 // writeReport writes this peer's whole report. It blocks while the receiver does not read.

@@ -122,7 +122,7 @@ func (h *Holdings) waitForHolders(ctx context.Context, r CommittedPin, need int,
 	}
 	need = min(need, len(holders))
 	held := 0
-	if r.HeldLocally && slices.Contains(holders, h.o.Host.ID()) {
+	if r.HeldLocally && h.o.Disks.Err() == nil && slices.Contains(holders, h.o.Host.ID()) {
 		held = 1
 		holders = slices.DeleteFunc(holders, func(id peer.ID) bool { return id == h.o.Host.ID() })
 	}

@@ -46,6 +46,9 @@ func describeAbsent(peers []api.PeerOverview) (sentence, subject string) {
 		if len(p.ReachedBy) > 0 {
 			state = "unreachable. "
 		}
+		if len(p.Sick) > 0 {
+			state = "out of service. "
+		}
 	}
 	switch n := len(names); n {
 	case 0:

@@ -13,7 +13,7 @@ type Presence int
 const (
 	Alive  Presence = iota
 	Silent          // connected, but it has not replied for some seconds
-	Away            // not connected
+	Away            // not connected, or it has stepped aside for a sick disk
 	Lost            // away for so long that its copies no longer count
 )
 
@@ -24,6 +24,7 @@ type Member struct {
 	Tags     string // all tags as text. Holders are spread over zones first, then over tags
 	Presence Presence
 	Edge     bool // the member never holds a pin
+	Sick     bool // a disk of the member does not work, but may come back with its copies
 	Draining bool // the member is transferring its pins to others
 
 	// Size is the member's space for blocks in bytes; 0: unknown. Used is the part that pins and files

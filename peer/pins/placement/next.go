@@ -109,7 +109,7 @@ func (d *draft) addHolders() {
 }
 
 // dropLeaving drops the leaving holders, if enough others remain. A lost member may return, so it
-// stays until it is replaced.
+// stays until it is replaced. A sick member stays until it recovers or is drained.
 func (d *draft) dropLeaving() {
 	if len(d.staying) < d.Min {
 		return
@@ -119,6 +119,7 @@ func (d *draft) dropLeaving() {
 		switch {
 		case m.Draining:
 			d.drop(m.ID, Drain)
+		case m.Sick:
 		case m.Presence != Lost || !member || len(d.staying) >= d.Max || len(d.step.Add) > 0:
 			d.drop(m.ID, Trim)
 		}

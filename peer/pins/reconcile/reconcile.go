@@ -21,6 +21,7 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/internal/disk"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/ipfs"
 )
@@ -300,11 +301,18 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 }
 
 // RetryFull queues the pins that found no space. Call it when space has been freed.
-func (r *Reconciler) RetryFull() {
+func (r *Reconciler) RetryFull() { r.retryIf(operation.full) }
+
+// RetryReadOnly queues the pins whose last attempt has found the disk read-only.
+func (r *Reconciler) RetryReadOnly() {
+	r.retryIf(func(op operation) bool { return disk.IsReadOnly(op.err) })
+}
+
+func (r *Reconciler) retryIf(matches func(operation) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for c, op := range r.pending.operations {
-		if op.full() {
+		if matches(op) {
 			r.queue.add(c, false)
 		}
 	}

@@ -1,0 +1,50 @@
+package overview
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/internal/human"
+)
+
+// addSickness makes the members with a sick volume count as down. Their hellos name the volume,
+// because such members may not reply to the survey.
+func (o *draft) addSickness() {
+	for i := range o.Peers {
+		p := &o.Peers[i]
+		if p.Sick = o.row(p.ID).Sick; len(p.Sick) > 0 {
+			p.Error = human.Sickness(p.Sick)
+		}
+	}
+}
+
+// hasReported reports whether the vitals of p are current. Those of a sick peer may be.
+func (o draft) hasReported(p api.PeerOverview) bool {
+	return p.Answers() || len(p.Sick) > 0 && p.Seen.Equal(o.At)
+}
+
+func sickAlert(p api.PeerOverview) api.Alert {
+	var dirs []string
+	for _, v := range p.Sick {
+		dirs = append(dirs, v.Dir)
+	}
+	return api.Alert{Grave: true, Kind: api.AlertSick, Peer: p.ID,
+		Text: fmt.Sprintf("%s is sick: %s.", p.Label(), p.Error),
+		Repair: "Check the disk of " + strings.Join(dirs, " and ") + ". The peer returns by itself " +
+			"when the disk does. If you mount a volume again, restart the peer."}
+}
+
+// slowAlerts returns an alert if the log of p is much slower than those of the other voters.
+func (o draft) slowAlerts(p api.PeerOverview) []api.Alert {
+	row := o.row(p.ID)
+	if !o.topology.IsSlow(row) {
+		return nil
+	}
+	return []api.Alert{{Kind: api.AlertSlow, Peer: p.ID,
+		Text: fmt.Sprintf("The log volume of %s takes %s for a sync, many times as long as those of "+
+			"most voters.", p.Label(), row.SyncTime.Round(10*time.Millisecond)),
+		Repair: "Check that disk, its other users and its burst credits. Writes that need this peer " +
+			"are slow meanwhile."}}
+}
