@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -79,7 +81,7 @@ func (c *Calls) handle(s network.Stream) {
 		if !c.isFromMember(s) {
 			return consensus.ErrNotMember
 		}
-		return c.deliver(ctx, &servedConn{callConn: callConn{s, s.Close}, calls: c})
+		return c.deliver(ctx, &servedConn{callConn: callConn{Stream: s, close: s.Close}, calls: c})
 	}) != nil {
 		_ = s.Reset()
 	}
@@ -130,7 +132,7 @@ func (c *Calls) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	}
 	// Closing this connection resets the stream, so that the handler on the other peer is cancelled
 	// when the client gives up early.
-	return &callConn{s, s.Reset}, nil
+	return &callConn{Stream: s, close: s.Reset}, nil
 }
 
 // Accept implements net.Listener.
@@ -169,7 +171,22 @@ func (t closeAfterUpload) RoundTrip(req *http.Request) (*http.Response, error) {
 		closing.Close = true
 		req = &closing
 	}
+	if pipe, ok := req.Body.(*io.PipeReader); ok {
+		req = req.WithContext(closeWithStream(req.Context(), pipe))
+	}
 	return t.RoundTripper.RoundTrip(req)
+}
+
+// closeWithStream returns the context for a request whose body closes when its stream does. After a
+// reset, Go's transport returns only when its read of the body has ended. It would wait forever for
+// a caller that writes nothing before the response.
+func closeWithStream(ctx context.Context, body *io.PipeReader) context.Context {
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(got httptrace.GotConnInfo) {
+			if conn, ok := got.Conn.(*callConn); ok {
+				conn.body.Store(body)
+			}
+		}})
 }
 
 // Addr implements net.Listener.
@@ -180,10 +197,16 @@ func (c *Calls) Addr() net.Addr { return callAddr(c.host.ID()) }
 type callConn struct {
 	network.Stream
 	close func() error
+	body  atomic.Pointer[io.PipeReader] // see closeWithStream
 }
 
 // Close implements net.Conn.
-func (c *callConn) Close() error { return c.close() }
+func (c *callConn) Close() error {
+	if body := c.body.Load(); body != nil {
+		defer body.Close()
+	}
+	return c.close()
+}
 
 // LocalAddr implements net.Conn.
 func (c *callConn) LocalAddr() net.Addr { return callAddr(c.Conn().LocalPeer()) }

@@ -251,3 +251,16 @@ func TestCallsEndUnacceptedOnClose(t *testing.T) {
 		t.Errorf("Accept after Close: %v", err)
 	}
 }
+
+// The caller waits for the response before it writes its body. A refusal must end that wait.
+func TestRefusedCallWithASilentBodyEnds(t *testing.T) {
+	r := newCallRig(t, false, http.NotFoundHandler())
+	for range 20 {
+		body, send := io.Pipe()
+		rescue := time.AfterFunc(waitTimeout, func() { _ = send.Close() })
+		_, err := r.from.Transport().RoundTrip(r.request(t.Context(), t, body))
+		if waited := !rescue.Stop(); waited || err == nil {
+			t.Fatalf("got %v; it has waited for the body: %t", err, waited)
+		}
+	}
+}
