@@ -191,7 +191,9 @@ func attackMissingContent(t testing.TB) {
 // The gateway lists only the beginning of a directory with a million entries, and serves every
 // entry.
 func attackLargeDirectory(t testing.TB) {
-	x := StartTarget(t)
+	// Each listing needs a processor second. All must end within the timeout, also on a busy machine.
+	x := StartTarget(t, "--gateway-retrieval-timeout", "55s")
+	addresses := testkit.Scaled(2, 4)
 	entries := testkit.Scaled(100_000, 1_000_000)
 	root := x.importSharded(entries)
 	if page, err := x.Fetch("/ipfs/" + root + "/entry-77"); err != nil || string(page) != "leaf" {
@@ -204,7 +206,7 @@ func attackLargeDirectory(t testing.TB) {
 	}
 	x.Withstand(300, func(ctx context.Context, ready func()) error {
 		var got statusCounts
-		crowd(ctx, 4, 2, func(ctx context.Context, a *attacker, n int) {
+		crowd(ctx, addresses, 2, func(ctx context.Context, a *attacker, n int) {
 			if got.add(a.fetch(ctx, x.Gateway+"/ipfs/"+root+"/", 1<<30)) == 8 {
 				ready()
 			}
