@@ -133,6 +133,9 @@ func (a *batchApplier) applyCall(call entryCall) ([]byte, error) {
 		failed = failed || code != resultOK
 	}
 	if !call.atomic || !failed {
+		for i := before; a.detail != "" && i < len(a.events)-1; i++ {
+			a.events[i].Folded = true
+		}
 		return codes, nil
 	}
 	for _, u := range slices.Backward(a.undo) {

@@ -36,6 +36,7 @@ const ByKey = "by"
 
 // detailMark is the last byte of a stored Event.Detail. The detail is encoded like an AccountChange
 // of the account ByKey, which never exists, so that releases before 0.4 still decode the event.
+// An empty detail before it means Event.Folded; release 0.6 reads only the last one.
 const detailMark = 2
 
 func eventKey(p Position) []byte {
@@ -56,10 +57,17 @@ func (e Event) encode() []byte {
 			b[len(b)-1] = 1
 		}
 	}
+	if e.Folded {
+		b = appendDetail(b, "")
+	}
 	if e.Detail != "" {
-		b = append(appendBytes(appendBytes(b, []byte(ByKey)), []byte(e.Detail)), detailMark)
+		b = appendDetail(b, e.Detail)
 	}
 	return b
+}
+
+func appendDetail(b []byte, detail string) []byte {
+	return append(appendBytes(appendBytes(b, []byte(ByKey)), []byte(detail)), detailMark)
 }
 
 func decodeEvent(key, value []byte) (e Event, err error) {
@@ -77,7 +85,7 @@ func decodeEvent(key, value []byte) (e Event, err error) {
 		text := string(r.Bytes())
 		mark := r.Uvarint()
 		if mark == detailMark {
-			e.Detail = text
+			e.Detail, e.Folded = text, e.Folded || text == ""
 		} else {
 			e.Accounts = append(e.Accounts, AccountChange{Account: account, Name: text, Gone: mark == 1})
 		}

@@ -38,6 +38,8 @@ type Event struct {
 	// Detail describes the request's action, such as the write of an object, see ByKey. It may be
 	// empty.
 	Detail string
+	// Folded means that a later event of the same call has the same Detail, and stands for the action.
+	Folded bool
 	// Accounts lists the accounts whose claims changed. It is empty if only the cluster has a claim.
 	Accounts []AccountChange
 }

@@ -111,7 +111,7 @@ func isFrequent(key string) bool { return strings.HasSuffix(key, consensus.Frequ
 func (l *AuditLog) pinEntries(ctx context.Context, q api.AuditQuery,
 	after pinset.Position) (found []api.AuditEntry, err error) {
 	add := func(e pinset.Event) bool {
-		if e.Source != "" || e.By != "" && e.By != consensus.ByCluster {
+		if !e.Folded && (e.Source != "" || e.By != "" && e.By != consensus.ByCluster) {
 			found = append(found, entryOf(e))
 		}
 		return len(found) < q.Limit

@@ -89,6 +89,9 @@ func (s auditScene) expect(t *testing.T, d auditCase) {
 			t.Errorf("%s by %s with %s is logged as %+v", d.request, d.by.account, credential, e)
 		}
 	}
+	if strings.HasPrefix(d.request, "s3 ") && strings.Contains(d.logged, "s3://") && len(entries) > 1 {
+		t.Errorf("%s has several entries: %+v", d.request, entries)
+	}
 	if d.logged != "" && !slices.ContainsFunc(entries, func(e api.AuditEntry) bool {
 		return strings.Contains(e.What+": "+e.Detail, d.logged)
 	}) {
@@ -179,7 +182,9 @@ func (s auditScene) objects(*testing.T) []auditCase {
 		{s.ann, "s3 PUT /inbox?policy " + policyFor("inbox", "*"), "?policy"},
 		{s.ann, "s3 PUT /inbox/a from ann", "put s3://inbox/a"},
 		{s.bob, "s3 PUT /inbox/a from ann", "put s3://inbox/a"}, // changes no pin
-		{s.bob, "s3 PUT /inbox/b from bob", "put s3://inbox/b"},
+		{s.bob, "s3 PUT /inbox/b from ann", "put s3://inbox/b"},
+		{s.bob, "s3 PUT /inbox/b over shared content", "put s3://inbox/b"},
+		{s.bob, "s3 PUT /inbox/b from bob", "pin " + missingCIDOf("from bob") + ": put s3://inbox/b"},
 		{s.nobody, "s3 PUT /inbox/c from anybody", "put s3://inbox/c"},
 		{s.bob, "presigned inbox d", "put s3://inbox/d"},
 		{s.bob, "form inbox e", "put s3://inbox/e"},
