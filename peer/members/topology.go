@@ -72,11 +72,13 @@ func (p *Membership) Topology(ctx context.Context) topology.Table {
 		hello := p.Contacts.get(id).Hello
 		if id == p.o.Host.ID() {
 			hello = Hello{Process: p.process.Process, Members: members, Links: p.ownLinks(members),
-				UnfitReason: p.unfitReason(), SyncTime: p.o.Consensus.Leadership.SyncTime()}
+				UnfitReason: p.unfitReason(), SyncTime: p.o.Consensus.Leadership.SyncTime(),
+				Node: p.o.Node.Identity}
 		}
 		table[i] = topology.Member{ID: id, Voter: slices.Contains(voters, id), Process: hello.Process}
 		if p.Contacts.Responds(id) {
 			table[i].Links, table[i].UnfitReason = hello.linksByID(), hello.UnfitReason
+			table[i].Node = hello.Node
 			table[i].Sick, table[i].SyncTime = p.Contacts.SickVolumes(id), hello.SyncTime
 		}
 	}

@@ -122,7 +122,11 @@ func (o draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 	}
 	addExpiryAlerts(p, add)
 	found = append(found, publicAlerts(p)...)
-	if len(p.Unmet) > 0 {
+	if other := o.withSameNode(p); other != "" {
+		add(api.AlertNodes, "Stop the peer that has the copy, delete ipfs/config in its data directory, "+
+			"and start it again.", "%s runs the same IPFS node as %s, so adds can stall. One has a copy "+
+			"of the other's ipfs directory.", p.Label(), other)
+	} else if len(p.Unmet) > 0 {
 		add(api.AlertNodes, "Open port 4001 between their machines, or set ipfs.Addresses.Announce to "+
 			"addresses that the other peers reach. If one has a swarm.key, all need the same.",
 			"The IPFS node of %s cannot connect to that of %s; blocks take the private network.",

@@ -58,6 +58,14 @@ func (c *count) add(s pinstatus.Status, pins int) {
 	}
 }
 
+// noteIfLost counts a pin whose content the cluster once had as stored with no copy, if no member
+// has it. The method add leaves such a pin out, like one whose content was never found.
+func (c *count) noteIfLost(sum pinstatus.Summary) {
+	if sum.Held() == 0 && sum.Away == 0 && !sum.Sharded {
+		addTo(c.byCopies, 0, 1)
+	}
+}
+
 // addTo adds to the number at a map's key, and deletes the key if the sum is zero.
 func addTo[K comparable](numbers map[K]int, key K, more int) {
 	numbers[key] += more

@@ -168,6 +168,10 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 			}
 		}
 		found.add(status, 1)
+		// A pin has a size only if the cluster has seen its content.
+		if e.Bytes > 0 {
+			found.noteIfLost(status.Summary())
+		}
 	}
 	return derivedCount{count: found, states: states, index: totals.Index, backlog: len(missing)}, nil
 }

@@ -29,6 +29,7 @@ type model struct {
 	statuses map[clusterapi.Cid]map[peer.ID]clusterapi.TrackerStatus
 	scanning peer.ID
 	index    uint64
+	bytes    uint64 // the recorded size of each pin
 }
 
 // modelPeer is one member's view of a model.
@@ -55,7 +56,7 @@ func (m *model) Totals() (pinset.Totals, bool) {
 func (m *model) AppliedEntry(_ context.Context, c clusterapi.Cid) (pinset.Entry, error) {
 	for _, p := range m.pins {
 		if p.Cid == c {
-			return pinset.Entry{Cid: c, Pin: p, Revision: 1}, nil
+			return pinset.Entry{Cid: c, Pin: p, Revision: 1, Layout: pinset.Layout{Bytes: m.bytes}}, nil
 		}
 	}
 	return pinset.Entry{Cid: c}, nil
@@ -205,6 +206,23 @@ func TestCopies(t *testing.T) {
 	for i, last := range []int{2, 0, 2} {
 		if counts := got.of(m.states[i].id.String()); counts.Last != last {
 			t.Errorf("peer %d: %+v, want %d last copies", i, counts, last)
+		}
+	}
+}
+
+// After the removal of all its holders, a pin has new ones that find nothing. It leaves no margin.
+func TestLostPinHasNoCopies(t *testing.T) {
+	for name, row := range map[string]struct {
+		bytes  uint64
+		age    time.Duration
+		fewest int
+	}{"lost": {100, time.Hour, 0}, "never found": {0, time.Hour, 2}, "lost when new": {100, 0, 0}} {
+		m, c := newModel(t, 3)
+		m.bytes = row.bytes
+		m.pin("hhr", 2, time.Hour)
+		m.pin("fer", 2, row.age)
+		if got := c.count(t.Context(), m.states).fewestCopies(3); got != row.fewest {
+			t.Errorf("%s: the fewest copies are %d, want %d", name, got, row.fewest)
 		}
 	}
 }

@@ -48,3 +48,15 @@ func (o draft) slowAlerts(p api.PeerOverview) []api.Alert {
 		Repair: "Check that disk, its other users and its burst credits. Writes that need this peer " +
 			"are slow meanwhile."}}
 }
+
+// withSameNode returns the label of another member that runs the IPFS node of p, or "".
+func (o draft) withSameNode(p api.PeerOverview) string {
+	node := o.row(p.ID).Node
+	for _, m := range o.topology {
+		if node != "" && m.Node == node && m.ID.String() != p.ID {
+			other, _ := o.Peer(m.ID.String())
+			return other.Label()
+		}
+	}
+	return ""
+}

@@ -67,6 +67,13 @@ func testSwappedFolder(t *testing.T, folder, kind string) {
 	c.RestartReady(victim)
 	c.learnIDs()
 	c.expectTwoRealCopies(cids)
+	if kind == "foreign" && folder == "ipfs" { // the folder has the identity of the other node
+		c.shell().says("status", "runs the same IPFS node as "+other.Name, "delete ipfs/config")
+		c.Stop(victim)
+		c.must(nil, os.Remove(filepath.Join(path, "config")))
+		c.RestartReady(victim)
+		cids = append(cids, c.addOn([]byte("between the two"), victim, other))
+	}
 	// The victim becomes a holder of content that only the other peer's folder lists.
 	holders := partner.ID + "," + victim.ID
 	c.must(partner.post("/pins/"+cids[1]+"?replication=2&user-allocations="+holders, ""))

@@ -38,6 +38,8 @@ type Member struct {
 	Links map[peer.ID]Link
 	// UnfitReason is the reason why the member should not lead now, or empty.
 	UnfitReason string
+	// Node is the ID of the IPFS node of a member that responds.
+	Node peer.ID
 	// Sick lists the member's volumes that do not work.
 	Sick []api.SickVolume
 	// SyncTime is how long the syncs of the member's log take, or 0 if that is unknown.
