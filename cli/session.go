@@ -116,6 +116,7 @@ func (s *Session) portHint() string {
 // leader. Its argument is the peer's URL.
 const noLeaderHelp = `the cluster has no leader, so the peer at %s cannot check your credential
 That peer runs. Most of the peers must run and reach each other: start those that are down.
+If all run, "underlay health" shows whether this one has a sick disk.
 Until then, these work:
   underlay status --token-file=FILE   shows which peers are down; FILE has the admin token of the
                                       settings, api.admin_token_file or api.admin_token

@@ -147,6 +147,10 @@ func (p *Peer) checkRemovable(ctx context.Context, id peer.ID) error {
 		return err
 	}
 	last, err := p.holdings.LastCopies(ctx, id, leaving)
+	if (err != nil || last.Count > 0) && len(p.members.Contacts.SickVolumes(id)) > 0 {
+		return refuseRemoval("%s is sick, and cannot tell whether it has pins that no other peer has; "+
+			"\"underlay pin ls --missing-copies\" lists them; repair its disk to find out", name)
+	}
 	if err != nil {
 		return refuseRemoval("cannot tell whether %s has the last copy of a pin: %w; try again",
 			name, err)

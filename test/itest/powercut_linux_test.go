@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -22,48 +21,6 @@ const (
 	ext4Shutdown   = 0x8004587D
 	ext4NoLogFlush = 0x2
 )
-
-// diskSize is more than a test writes. The image is sparse.
-const diskSize = 40 << 30
-
-// disk is an ext4 file system on a loop device. Its power can be cut, which loses all unsynced
-// data. It cannot simulate disks that lose synced data.
-type disk struct {
-	t       testing.TB
-	image   string
-	dir     string
-	mounted bool
-}
-
-// newDisk creates a file system with options of mkfs, and mounts it on dir until the test ends.
-func newDisk(t testing.TB, image, dir string, size int64, options ...string) *disk {
-	t.Helper()
-	d := &disk{t: t, image: image, dir: dir}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	testkit.WriteFile(t, image, "")
-	if err := os.Truncate(image, size); err != nil {
-		t.Fatal(err)
-	}
-	d.command("mkfs.ext4", append(options, "-q", "-F", image)...)
-	t.Cleanup(d.remove)
-	d.mount()
-	return d
-}
-
-func (d *disk) command(name string, args ...string) {
-	d.t.Helper()
-	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
-		d.t.Fatalf("%s %s: %v: %s", name, strings.Join(args, " "), err, out)
-	}
-}
-
-func (d *disk) mount() {
-	d.t.Helper()
-	d.command("mount", "-t", "ext4", "-o", "loop", d.image, d.dir)
-	d.mounted = true
-}
 
 // cut stops all writes to the file system. Processes that use it get EIO.
 func (d *disk) cut() {
@@ -88,40 +45,14 @@ func (d *disk) restore() {
 	d.mount()
 }
 
-// unmount also releases the loop device, which mount has created.
-func (d *disk) unmount() error {
-	if out, err := exec.Command("umount", d.dir).CombinedOutput(); err != nil {
-		return fmt.Errorf("unmount %s: %w: %s", d.dir, err, out)
-	}
-	d.mounted = false
-	return nil
-}
-
-// remove unmounts the file system at the end of the test.
-func (d *disk) remove() {
-	if !d.mounted {
-		return
-	}
-	if err := d.unmount(); err != nil {
-		d.t.Error(err)
-		d.command("umount", "-l", d.dir)
-	}
-}
-
 // needDisks skips the test if it cannot create disks.
 func needDisks(t *testing.T) {
 	t.Helper()
 	if !testkit.FaultMode() {
 		t.Skip("cuts the power of file systems: only in fault mode (UNDERLAY_FAULT=1)")
 	}
-	if os.Geteuid() != 0 {
-		t.Skip("needs root, to mount file systems")
-	}
-	if _, err := os.Stat("/dev/loop-control"); err != nil {
-		t.Skipf("needs loop devices: %v", err)
-	}
-	if _, err := exec.LookPath("mkfs.ext4"); err != nil {
-		t.Skipf("needs mkfs.ext4: %v", err)
+	if err := CheckDisks(); err != nil {
+		t.Skip(err)
 	}
 }
 

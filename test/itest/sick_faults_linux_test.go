@@ -49,12 +49,6 @@ func mountVolume(t *testing.T, p *Peer, folder string) *disk {
 	return newDisk(t, filepath.Join(p.dir, "image"), filepath.Join(p.dir, "data", folder), 2<<30)
 }
 
-// freeze blocks all writes to the disk.
-func (d *disk) freeze() (thaw func()) {
-	d.command("fsfreeze", "--freeze", d.dir)
-	return func() { d.command("fsfreeze", "--unfreeze", d.dir) }
-}
-
 func hungVolume(folder string) func(*testing.T, *Peer) strike {
 	return func(t *testing.T, p *Peer) strike { return mountVolume(t, p, folder).freeze }
 }
@@ -62,7 +56,8 @@ func hungVolume(folder string) func(*testing.T, *Peer) strike {
 // hungDevice stops the device below the packs, so that only syncs hang, and not the page cache.
 func hungDevice(t *testing.T, p *Peer) strike {
 	below := mountVolume(t, p, "../below")
-	newDisk(t, filepath.Join(below.dir, "image"), filepath.Join(p.dir, "data/ipfs/packs"), 1<<30)
+	d := newDisk(t, filepath.Join(below.dir, "image"), filepath.Join(p.dir, "data/ipfs/packs"), 1<<30)
+	d.command("mount", "-o", "remount,noatime", d.dir) // or reads would wait for the journal
 	return below.freeze
 }
 

@@ -30,7 +30,8 @@ type sickCluster struct {
 	t                *testing.T
 	victims, healthy []*Peer
 	strikes          []strike
-	old              string // a CID from before the fault, which the first victim holds
+	patience         time.Duration // of a client, for one request
+	old              string        // a CID from before the fault, which the first victim holds
 }
 
 // One peer gets sick. The others serve as if it were dead, and it returns by itself.
@@ -63,6 +64,9 @@ func testSickPeer(t *testing.T, s sickness, leads bool, copies string) {
 	case api.AlertSlow:
 		c.awaitAlert(c.healthy[0], victim, time.Minute)
 		t.Logf("another peer leads after %s", time.Since(began).Round(100*time.Millisecond))
+		if copies != "all" { // slowness only moves the lead, so a write may need the victim's syncs
+			c.patience = 20 * time.Second
+		}
 		fallthrough
 	default:
 		c.must(nil, victim.hasReadiness(http.StatusOK))
@@ -72,6 +76,23 @@ func testSickPeer(t *testing.T, s sickness, leads bool, copies string) {
 	}
 	cure()
 	c.expectRecovery()
+}
+
+// The removal of a sick peer first saves the copies that only it has.
+func TestSickPeerRemoval(t *testing.T) {
+	c := startSick(t, sickness{alert: api.AlertSick, volume: api.VolumePacks,
+		prepare: hungVolume("ipfs/packs")}, 1, "2")
+	victim, other := c.victims[0], c.healthy[0]
+	only := c.addOn(testkit.RandomBytes(1<<20), victim)
+	thaw := c.strikes[0]()
+	defer c.Kill(victim)
+	defer thaw()
+	if _, err := victim.impatient(time.Second).Add([]byte("meets the fault"), ""); err == nil {
+		t.Fatal("the disk does not hang")
+	}
+	c.awaitAlert(other, victim, time.Minute)
+	c.shell().must("--api", other.API, "peers", "rm", victim.Name)
+	c.must(nil, errors.Join(other.PinnedOn(only, 1), other.PinnedOn(c.old, 2)))
 }
 
 // If all peers are sick, none steps aside, and their content stays readable.
@@ -136,7 +157,7 @@ func TestSickPeerFalseAlarms(t *testing.T) {
 
 func startSick(t *testing.T, s sickness, victims int, copies string) *sickCluster {
 	t.Parallel()
-	c := &sickCluster{Cluster: newCluster(t), sickness: s, t: t}
+	c := &sickCluster{Cluster: newCluster(t), sickness: s, t: t, patience: 4 * time.Second}
 	peers := c.prepareThree()
 	c.victims, c.healthy = peers[:victims], peers[victims:]
 	for _, p := range c.victims {
@@ -254,7 +275,7 @@ func (c *sickCluster) expectSteppedAside(victim *Peer, limit time.Duration) {
 func (c *sickCluster) expectService(peers ...*Peer) {
 	c.t.Helper()
 	for i, p := range peers {
-		limit := TimeLimit(4 * time.Second)
+		limit := TimeLimit(c.patience)
 		p, next := p.impatient(limit), peers[(i+1)%len(peers)].impatient(limit)
 		content := testkit.RandomBytes(300 << 10)
 		cid := c.add(p, content, "")

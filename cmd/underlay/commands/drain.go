@@ -20,6 +20,10 @@ import (
 // Members need some time to report the space that they have freed.
 const drainStallTimeout = 15 * time.Second
 
+// drainDownTimeout is how long a drain may make no progress while its peer is down with last
+// copies. It allows for a restart.
+const drainDownTimeout = 30 * time.Second
+
 // errTooFewOthers means that a drain cannot finish, because too few peers remain to hold the pins.
 var errTooFewOthers = errors.New("too few other peers")
 
@@ -89,6 +93,7 @@ func awaitDrain(ctx context.Context, s *cli.Session, id string) (drain api.Drain
 	defer s.Progress.Hide()
 	var most uint64
 	lastProgress := time.Now()
+	var outage drainOutage
 	err = cli.Follow(ctx, cli.FastPoll, func() (bool, error) {
 		o, err := s.API.Overview(ctx)
 		if err != nil {
@@ -96,7 +101,8 @@ func awaitDrain(ctx context.Context, s *cli.Session, id string) (drain api.Drain
 		}
 		var found bool
 		drain, found = o.Drain(id)
-		switch _, member := o.Peer(id); {
+		p, member := o.Peer(id)
+		switch {
 		case drain.Done:
 			return true, nil
 		case !member:
@@ -115,21 +121,51 @@ func awaitDrain(ctx context.Context, s *cli.Session, id string) (drain api.Drain
 		}
 		most = max(most, drain.Bytes)
 		s.Progress.Show("draining", most-drain.Bytes, most, human.Transfers(o.Transfers))
-		return false, nil
+		return false, outage.check(s, p, drain)
 	})
 	return drain, err
 }
 
+// drainOutage follows a drain while its peer is down. The zero value means that the peer is up.
+type drainOutage struct {
+	lastProgress time.Time
+	pins         int
+}
+
+// check tells the user when the peer goes down. It returns an error if the drain waits for copies
+// that no other peer has.
+func (d *drainOutage) check(s *cli.Session, p api.PeerOverview, drain api.Drain) error {
+	switch {
+	case p.Answers():
+		*d = drainOutage{}
+	case d.lastProgress.IsZero():
+		s.Progress.Hide()
+		s.Note("%s is %s; the drain goes on with the copies that can be read", cli.Printable(p.Label()),
+			downState(p.ReachedBy, p.Sick))
+		fallthrough
+	case drain.Pins != d.pins:
+		*d = drainOutage{time.Now(), drain.Pins}
+	case p.Counts != nil && p.Counts.Last > 0 && time.Since(d.lastProgress) > drainDownTimeout:
+		return fmt.Errorf("it is down, and may have the last copy of %s; bring it back, and the drain "+
+			"goes on by itself", human.Plural(p.Counts.Last, "pin"))
+	}
+	return nil
+}
+
 // removeDrained drains a member as far as possible, and removes it. A member that is down or cannot
-// be drained is removed at once. The API refuses to remove a reachable member that has the last
-// copy of a pin.
+// be drained is removed at once. A sick one is drained, because its copies may be readable. The API
+// refuses to remove a reachable member that has the last copy of a pin.
 func removeDrained(ctx context.Context, s *cli.Session, id string) error {
 	o, err := s.API.Overview(ctx)
 	if err != nil {
 		return err
 	}
 	p, member := o.Peer(id)
-	if !member || !p.Answers() {
+	if !member || !p.Answers() && len(p.Sick) == 0 {
+		if p.Counts != nil && p.Counts.Last > 0 {
+			s.Note("%s is down, and may have the last copy of %s; keep its disk, if it still exists",
+				cli.Printable(p.Label()), human.Plural(p.Counts.Last, "pin"))
+		}
 		return s.API.RemovePeer(ctx, id)
 	}
 	_, wasDraining := o.Drain(id)
