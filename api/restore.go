@@ -1,5 +1,7 @@
 package api
 
+import "fmt"
+
 // Restored is the response to POST /restore. A dry run reports the numbers that a restore would.
 type Restored struct {
 	Values  int `json:"values"`  // committed, besides the replication settings
@@ -26,12 +28,19 @@ type RestoreItems struct {
 	Examples []string `json:"examples,omitempty"`
 }
 
-// RestorePart selects one thing in a backup. At most one field is set.
+// RestorePart selects a part of a backup. At most one field is set.
 type RestorePart struct {
 	Name   string `json:"name,omitempty"` // the label of a published name
 	Bucket string `json:"bucket,omitempty"`
 	Pin    string `json:"pin,omitempty"` // a CID
+	// Missing selects all claims that the cluster lacks, except expired claims and the claims of
+	// resources or absent accounts.
+	Missing bool `json:"missing,omitempty"`
 }
 
 // IsZero reports whether p selects the whole backup.
 func (p RestorePart) IsZero() bool { return p == RestorePart{} }
+
+// Key identifies the selected name, bucket or pin. It is the same in every release, so that one can
+// resume the restore of another.
+func (p RestorePart) Key() string { return fmt.Sprintf("{%q %q %q}", p.Name, p.Bucket, p.Pin) }

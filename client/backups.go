@@ -22,7 +22,11 @@ func (c *Client) Snapshots(ctx context.Context, at api.BackupPlace) (api.Snapsho
 // has started, the job continues.
 func (c *Client) RunBackupJob(ctx context.Context, r api.BackupRequest,
 	progress func(api.BackupJob)) (last api.BackupJob, err error) {
-	err = stream(ctx, c, route("POST /backups/jobs").withBody(r), func(j api.BackupJob) error {
+	pattern := "POST /backups/jobs"
+	if r.Only.Missing {
+		pattern = "POST /backups/missing"
+	}
+	err = stream(ctx, c, route(pattern).withBody(r), func(j api.BackupJob) error {
 		if last = j; progress != nil {
 			progress(j)
 		}
@@ -55,13 +59,16 @@ type RestoreOptions struct {
 }
 
 // Restore restores a file of Backup, which holds no content, or imports a state export of IPFS
-// Cluster. A peer of a release before 0.4 refuses DryRun and Only with the status 404.
+// Cluster. A peer of a release before 0.4 refuses DryRun and Only with the status 404, and one
+// before 0.7 refuses Only.Missing.
 func (c *Client) Restore(ctx context.Context, file io.Reader,
 	o RestoreOptions) (api.Restored, error) {
 	// Releases before 0.4 ignore unknown parameters and would restore everything. They do not have
 	// these routes.
 	pattern := "POST /restore"
 	switch {
+	case o.Only.Missing:
+		pattern += "/missing"
 	case o.DryRun:
 		pattern += "/plan"
 	case !o.Only.IsZero():

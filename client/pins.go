@@ -30,9 +30,17 @@ func (c *Client) Pin(ctx context.Context, name string, options url.Values) (clus
 	return call[clusterapi.Pin](ctx, c, pinRoute("POST", name).params(options))
 }
 
-// Unpin removes the pin of a CID or an IPFS path.
+// Unpin removes the caller's claim on a CID or an IPFS path. If there is none, it removes the other
+// claims that the caller may change, so it is not safe to repeat; see [Client.UnpinOwn].
 func (c *Client) Unpin(ctx context.Context, name string) (clusterapi.Pin, error) {
 	return call[clusterapi.Pin](ctx, c, pinRoute("DELETE", name))
+}
+
+// UnpinOwn removes the caller's claim on a CID, and never another one. It is safe to repeat, and
+// fails with the status 404 if there is no such claim. A peer of a release before 0.7 removes
+// nothing, and also sends 404, but with [api.CodeUnknownRoute].
+func (c *Client) UnpinOwn(ctx context.Context, cid string) (clusterapi.Pin, error) {
+	return call[clusterapi.Pin](ctx, c, route("DELETE /pins/{}/claims/own", cid))
 }
 
 // Allocation returns one pin of the pinset.

@@ -22,7 +22,7 @@ type auditException struct {
 func auditExceptions() []auditException {
 	return []auditException{
 		{reason: "they change pins, and the events of pins are in the log", names: `
-			POST /pins, POST /pins/{hash}, DELETE /pins/{hash},
+			POST /pins, POST /pins/{hash}, DELETE /pins/{hash}, DELETE /pins/{hash}/claims/own,
 			POST /pins/{keyType:ipfs|ipns|ipld}/{path:.*},
 			DELETE /pins/{keyType:ipfs|ipns|ipld}/{path:.*},
 			POST /buckets/{name}/snapshot, POST /ui/pins, POST /ui/pins/selected, POST /ui/pins/undo,

@@ -98,6 +98,7 @@ func usesOfPins(d *daemon, c clusterapi.Cid) []resourceUse {
 		{"bulk", func(ctx context.Context) error {
 			return p.ChangePins(ctx, []pinset.Op{pinset.PinOp(clusterapi.PinCid(c))})[0]
 		}},
+		{"unpin own", func(ctx context.Context) error { return errOf(p.UnpinOwn(ctx, c)) }},
 	}
 }
 

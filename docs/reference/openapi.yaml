@@ -84,6 +84,20 @@ paths:
           content:
             application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Claim" } } }
         "404": { $ref: "#/components/responses/Error" }
+  /pins/{hash}/claims/own:
+    parameters:
+      - { name: hash, in: path, required: true, schema: { type: string } }
+    delete:
+      operationId: unpinOwn
+      summary: >-
+        Remove the caller's own claim on a CID, and never another one. It is safe to repeat, and
+        returns 404 if there is no such claim.
+      responses:
+        "200":
+          description: The pin as it was.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Pin" } }
+        "404": { $ref: "#/components/responses/Error" }
   /pins/rebalance:
     post:
       operationId: rebalance
@@ -819,6 +833,32 @@ paths:
       responses:
         "204": { description: It is stopped. }
         "409": { $ref: "#/components/responses/Error" }
+  /backups/missing:
+    post:
+      operationId: runMissingJob
+      summary: Like /restore/missing, but from a snapshot, and with the content.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              description: The fields are those of a restore in /backups/jobs.
+              properties:
+                from: { type: string }
+                s3: { type: object, additionalProperties: { type: string } }
+                snapshot: { type: string }
+                dry_run: { type: boolean }
+                unverified: { type: boolean }
+                wait: { type: boolean }
+      responses:
+        "200":
+          description: The job, as from /backups/jobs.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/BackupJob" } }
+        "400": { $ref: "#/components/responses/Error" }
+        "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
   /backups/problems:
     get:
       operationId: backupProblems
@@ -948,6 +988,27 @@ paths:
             application/json: { schema: { $ref: "#/components/schemas/Restored" } }
         "400": { $ref: "#/components/responses/Error" }
         "404": { $ref: "#/components/responses/Error" }
+        "409": { $ref: "#/components/responses/Error" }
+        "503": { $ref: "#/components/responses/Error" }
+  /restore/missing:
+    post:
+      operationId: restoreMissing
+      summary: Add the claims of a file that the cluster lacks. It removes and replaces nothing.
+      description: >-
+        It leaves out the claims of resources and of absent accounts, and those that have expired.
+        It returns 409 until the upgrade is finished.
+      parameters:
+        - $ref: "#/components/parameters/RestoreDryRun"
+      requestBody:
+        required: true
+        content:
+          application/x-ndjson: { schema: { type: object } }
+      responses:
+        "200":
+          description: The number of pins that got a claim back.
+          content:
+            application/json: { schema: { $ref: "#/components/schemas/Restored" } }
+        "400": { $ref: "#/components/responses/Error" }
         "409": { $ref: "#/components/responses/Error" }
         "503": { $ref: "#/components/responses/Error" }
   /ipfs/verify:

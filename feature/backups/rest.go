@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/peer/restore"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
 	"github.com/underlay/underlay/proxy/rest"
@@ -29,6 +30,7 @@ func (b *Backups) routes() []access.Route {
 		{Pattern: "GET /backups", Row: read, Handle: rest.Returns(b.serveStatus)},
 		{Pattern: "POST /backups/snapshots", Row: list, Handle: rest.Returns(b.serveSnapshots)},
 		{Pattern: "POST /backups/jobs", Row: start, Handle: b.serveJob},
+		{Pattern: "POST /backups/missing", Row: start, Handle: b.serveMissing},
 		{Pattern: "DELETE /backups/jobs", Row: stop, Handle: rest.NoContent(b.serveStop)},
 		{Pattern: "GET /backups/problems", Row: read, Handle: b.serveProblems, Forwarded: true},
 	}
@@ -49,13 +51,34 @@ func (b *Backups) serveSnapshots(r *http.Request) (any, error) {
 	return b.snapshots(r.Context(), locationOf(r.Context(), at))
 }
 
-// serveJob starts a job, and streams its progress. Polling would not work, because a restore may
-// bring back credentials that lock the client out. The job continues if the client disconnects.
 func (b *Backups) serveJob(w http.ResponseWriter, r *http.Request) error {
 	var body api.BackupRequest
 	if err := fault.ReadJSON(r, maxRequest, &body); err != nil {
 		return err
 	}
+	if body.Only.Missing {
+		return fault.Errorf(http.StatusBadRequest, "for the missing pins, use POST /backups/missing")
+	}
+	return b.streamJob(w, r, body)
+}
+
+// serveMissing restores the claims that the cluster lacks. It checks the upgrade before it stores
+// the job, because a member of 0.6 would take the job for a restore of everything.
+func (b *Backups) serveMissing(w http.ResponseWriter, r *http.Request) error {
+	body := api.BackupRequest{Kind: api.JobRestore, Only: api.RestorePart{Missing: true}}
+	if err := fault.ReadJSON(r, maxRequest, &body); err != nil {
+		return err
+	}
+	how := restore.Request{Force: body.Force, PinsOnly: body.PinsOnly, Only: body.Only}
+	if err := restore.CheckMissing(r.Context(), b.state, how); err != nil {
+		return err
+	}
+	return b.streamJob(w, r, body)
+}
+
+// streamJob starts a job, and streams its progress. Polling would not work, because a restore may
+// bring back credentials that lock the client out. The job continues if the client disconnects.
+func (b *Backups) streamJob(w http.ResponseWriter, r *http.Request, body api.BackupRequest) error {
 	if err := checkRequest(body); err != nil {
 		return err
 	}

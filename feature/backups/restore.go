@@ -86,7 +86,7 @@ func chooseSnapshot(ctx context.Context, repo *repository.Repository,
 	case s.Suspect():
 		return nil, 0, fault.Errorf(http.StatusConflict, "snapshot %s: %s; choose another with "+
 			"--snapshot, or trust it with --unverified", s.ID, human.Authentication(s.Authentication))
-	case s.Authentication == api.OtherSecret && !j.PinsOnly && j.Only.Pin == "":
+	case s.Authentication == api.OtherSecret && !j.PinsOnly && j.Only.Pin == "" && !j.Only.Missing:
 		return nil, 0, fault.Errorf(http.StatusConflict, "snapshot %s: %s; start the cluster with "+
 			"that secret, choose another with --snapshot, or use --pins-only", s.ID,
 			human.Authentication(s.Authentication))

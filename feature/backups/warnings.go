@@ -66,7 +66,7 @@ func (b *Backups) administrators(how peer.RestoreRequest) (string, error) {
 func (b *Backups) exposedBuckets(ctx context.Context, from []repository.Snapshot,
 	how peer.RestoreRequest) ([]string, error) {
 	now, err := b.privatizedBuckets(ctx)
-	if err != nil || how.Only.Name != "" || how.Only.Pin != "" {
+	if err != nil || how.Only.Name != "" || how.Only.Pin != "" || how.Only.Missing {
 		return nil, err
 	}
 	later := []repository.PrivatizedBuckets{now}

@@ -147,7 +147,7 @@ func (pub *publisher) handlePromptAnswer(c *call) error {
 	case do == cancelAnswer:
 		if req.Uploaded && isTemporary(c, pin) {
 			// If the unpin fails, the temporary pin expires by itself.
-			_ = c.callAPI(http.MethodDelete, "/pins/"+req.Cid, nil, nil)
+			_ = c.callAPI(http.MethodDelete, "/pins/"+req.Cid+"/claims/own", nil, nil)
 		}
 		return c.redirectDone(pinsRoot, "cancelled")
 	case err != nil && fault.Status(notPinned(content, err)) == http.StatusNotFound:

@@ -241,7 +241,9 @@ func isCharged(charges []pinset.StoredCharge, account string) bool {
 // the backup's holders.
 func (r *Restore) holdersOf(ctx context.Context, pin backup.Pin, entry pinset.Entry,
 	current clusterapi.Pin, place *placer) (holders []peer.ID, err error) {
-	if pin.ExpiredAt(r.allocator.now()) || place.hasUsableHolders(pin.Pin) {
+	// The claim that put the saved pin on every peer may not be among the restored ones.
+	narrowed := pin.IsPinEverywhere() && !entry.Pin.IsPinEverywhere()
+	if pin.ExpiredAt(r.allocator.now()) || !narrowed && place.hasUsableHolders(pin.Pin) {
 		if pin.Claims != nil || len(entry.Claims) == 1 {
 			return pin.Allocations, nil
 		}

@@ -83,3 +83,19 @@ func (p *Pinset) endClaim(ctx context.Context,
 	}
 	return pin, done.index, err
 }
+
+// UnpinOwn is like Unpin, but never removes another claim, so it is safe to repeat. The error is
+// state.ErrNotFound if the owner of ctx has no claim.
+func (p *Pinset) UnpinOwn(ctx context.Context, c clusterapi.Cid) (pin clusterapi.Pin, err error) {
+	_, err = p.updateEntry(ctx, Write{}, "unpin", c, func(e pinset.Entry) (pinset.Entry, error) {
+		if !e.PinOf(consensus.OwnerOf(ctx).Name).Defined() {
+			return e, fmt.Errorf("you have no pin of your own on %s%.0w", c, state.ErrNotFound)
+		}
+		pin = p.visiblePin(ctx, e)
+		return p.unpinUnsharded(ctx, e)
+	})
+	if errors.Is(err, errSharded) {
+		err = badPin("%s is sharded content, which is made of several pins; use a plain unpin", c)
+	}
+	return pin, err
+}

@@ -42,6 +42,10 @@ func (j *job) check(ctx context.Context) error {
 	}
 	j.startIndex = j.State.Applied()
 	switch {
+	case j.Only.Missing && j.Summary.Stock:
+		return refuse(http.StatusBadRequest, "the file is no backup of underlay, and has no claims")
+	case j.Only.Missing:
+		return CheckMissing(ctx, j.State, j.Request)
 	case j.Only.Pin != "":
 		return j.findPin(ctx)
 	case j.Summary.Stock && j.Only.IsZero():

@@ -49,8 +49,8 @@ func IsUnfinished(ctx context.Context, s records.State, now time.Time) (bool, er
 // checkpointID returns the ID of this restore's checkpoint: a hash of the backup's identity and of
 // the request's selection from it.
 func (j *job) checkpointID() string {
-	request := fmt.Sprintf("%d %d %d %t %q", j.Summary.Taken.UnixNano(), j.Summary.Values,
-		j.Summary.Pins, j.PinsOnly, j.Only)
+	request := fmt.Sprintf("%d %d %d %t %s", j.Summary.Taken.UnixNano(), j.Summary.Values,
+		j.Summary.Pins, j.PinsOnly, j.Only.Key())
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(request)))
 }
 

@@ -34,8 +34,8 @@ type Request struct {
 
 	// DryRun makes all checks, changes nothing, and returns the plan.
 	DryRun bool
-	// The field Only selects a single part or pin, which may be restored into a cluster that is in
-	// use.
+	// The field Only selects a single part or pin, or the missing claims. These may be restored into a
+	// cluster that is in use.
 	Only api.RestorePart
 	// OnChecked is called once, after all checks and before the first change. It may be nil. A dry run
 	// does not call it.
@@ -142,7 +142,7 @@ func (j *job) keepsResources() bool {
 
 // apply makes all changes.
 func (j *job) apply(ctx context.Context) error {
-	onlyPins := j.Summary.Stock || j.pin != nil
+	onlyPins := j.Summary.Stock || j.pin != nil || j.Only.Missing
 	// Write the checkpoint before telling the caller that the checks have passed (Request.OnChecked).
 	// If the caller later resumes the restore and no checkpoint exists, the earlier attempt must have
 	// finished.
@@ -216,6 +216,9 @@ func (j *job) copy(ctx context.Context) error {
 	j.pinBatches = j.Pins.BeginRestore(holders)
 	if j.pin != nil {
 		return j.copyPin(ctx)
+	}
+	if j.Only.Missing {
+		return j.copyMissing(ctx)
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	commits := make(chan commit, 1)

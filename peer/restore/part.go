@@ -88,14 +88,20 @@ func (j *job) checkAbsent(what string, exists bool) error {
 
 // checkAccount fails if the cluster is missing the account that owns a selected part or pin.
 func (j *job) checkAccount(ctx context.Context, what, account string) error {
-	if account == "" {
-		return nil
-	}
-	if _, err := j.Accounts.HasQuota(ctx, account); err != nil || j.Accounts.HasAccount(account) {
+	if exists, err := j.hasAccount(ctx, account); err != nil || exists {
 		return err
 	}
 	return refuse(http.StatusConflict, "%s belonged to %q, and this cluster has no such account; "+
 		"a restore of the whole backup brings its accounts back", what, account)
+}
+
+// hasAccount reports whether the cluster has an account. The operator's has the empty name.
+func (j *job) hasAccount(ctx context.Context, account string) (bool, error) {
+	if account == "" {
+		return true, nil
+	}
+	_, err := j.Accounts.HasQuota(ctx, account) // waits for all acknowledged changes
+	return err == nil && j.Accounts.HasAccount(account), err
 }
 
 // findPin reads the pin that Request.Only selects from the backup into j.pin. It drops the claims

@@ -109,7 +109,7 @@ func (j *job) inPart(owner string) bool { return strings.HasPrefix(owner, j.part
 // savedHolders describes the holders of the pins that the restore should keep together.
 func (j *job) savedHolders() (backup.Holders, error) {
 	switch {
-	case j.DryRun || j.pin != nil:
+	case j.DryRun || j.pin != nil || j.Only.Missing:
 		return nil, nil
 	case j.part == nil:
 		return j.Summary.Holders, nil

@@ -111,6 +111,7 @@ func clusterRows() []Route {
 			"POST /restore",
 			"POST /restore/plan",
 			"POST /restore/part",
+			"POST /restore/missing",
 			"POST /secret",
 			"POST /replication",
 			"POST /upgrade/finish",

@@ -43,6 +43,9 @@ func NewRouter(peers link.Members, local, cluster http.Handler, logger *slog.Log
 			// Pass the query on even if it is invalid, so that the other peer reports the error.
 			r.Out.URL.RawQuery = r.In.URL.RawQuery
 			r.Out.Host = r.In.Host
+			// With these headers Go's transport would send a write again after a broken connection.
+			r.Out.Header.Del("Idempotency-Key")
+			r.Out.Header.Del("X-Idempotency-Key")
 			// Package upload uses this header to detect proxies.
 			if through := r.In.Header["X-Forwarded-For"]; through != nil {
 				r.Out.Header["X-Forwarded-For"] = through

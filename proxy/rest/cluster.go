@@ -40,6 +40,7 @@ type Cluster interface {
 	Claims(ctx context.Context, c clusterapi.Cid) ([]pinset.Claim, error)
 	Pin(ctx context.Context, c clusterapi.Cid, o clusterapi.PinOptions) (clusterapi.Pin, error)
 	Unpin(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error)
+	UnpinOwn(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error)
 	PinPath(ctx context.Context, w pins.Write, path string, o clusterapi.PinOptions) (clusterapi.Pin,
 		error)
 	UnpinPath(ctx context.Context, path string) (clusterapi.Pin, error)

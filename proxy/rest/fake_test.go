@@ -196,6 +196,10 @@ func (f *fakeCluster) Pin(_ context.Context, c clusterapi.Cid,
 	return p, nil
 }
 
+func (f *fakeCluster) UnpinOwn(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
+	return f.Unpin(ctx, c)
+}
+
 func (f *fakeCluster) Unpin(ctx context.Context, c clusterapi.Cid) (clusterapi.Pin, error) {
 	f.change("unpin %s", c)
 	p, err := f.PinGet(ctx, c)

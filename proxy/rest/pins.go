@@ -36,6 +36,10 @@ func (a *handlers) unpin(r *http.Request, c clusterapi.Cid) (any, error) {
 	return a.Cluster.Unpin(r.Context(), c)
 }
 
+func (a *handlers) unpinOwn(r *http.Request, c clusterapi.Cid) (any, error) {
+	return a.Cluster.UnpinOwn(r.Context(), c)
+}
+
 func (a *handlers) unpinPath(r *http.Request, p string) (any, error) {
 	return a.Cluster.UnpinPath(r.Context(), p)
 }

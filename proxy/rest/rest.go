@@ -159,10 +159,13 @@ func (a *handlers) routes() []access.Route {
 		{Pattern: "POST " + byPath, Handle: WithParam(pathParam, a.pinPath)},
 		{Pattern: "DELETE /pins/{hash}", Handle: WithParam(cidParam, a.unpin)},
 		{Pattern: "DELETE " + byPath, Handle: WithParam(pathParam, a.unpinPath)},
+		// After the route by path, because /pins/ipns/claims/own is a path.
+		{Pattern: "DELETE /pins/{hash}/claims/own", Handle: WithParam(cidParam, a.unpinOwn)},
 		{Pattern: "GET /backup", Handle: a.backup},
 		{Pattern: "POST /restore", Handle: Returns(a.restore)},
 		{Pattern: "POST /restore/plan", Handle: Returns(a.restorePlan)},
 		{Pattern: "POST /restore/part", Handle: Returns(a.restorePart)},
+		{Pattern: "POST /restore/missing", Handle: Returns(a.restoreMissing)},
 		{Pattern: "POST /ipfs/gc", Handle: WithParam(localParam, a.repoGC)},
 		{Pattern: "POST " + member.VerifyPath, Handle: a.verify, Forwarded: true},
 		{Pattern: "GET /events", Handle: a.events},

@@ -65,6 +65,16 @@ func (a *handlers) restorePart(r *http.Request) (any, error) {
 	return a.restoreBody(r, how)
 }
 
+// restoreMissing is restore for the claims that the cluster lacks.
+func (a *handlers) restoreMissing(r *http.Request) (any, error) {
+	how, err := RestoreParams(r)
+	if err != nil {
+		return nil, err
+	}
+	how.Only.Missing = true
+	return a.restoreBody(r, how)
+}
+
 // restoreBody buffers and checks the whole file before the first change.
 func (a *handlers) restoreBody(r *http.Request, how peer.RestoreRequest) (any, error) {
 	var file upload.Backlog

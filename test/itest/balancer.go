@@ -34,14 +34,13 @@ func manualNginxLines(t testing.TB) string {
 
 // balancerConfig returns the configuration of an nginx that listens at an address and sends each
 // request to the next server. lines are the directives of its server block. Like the load balancers
-// of clouds it keeps connections, never sends a request twice, and drops trailers.
+// of clouds it keeps connections, and drops trailers.
 func balancerConfig(lines, listen string, urls []string) string {
 	var servers strings.Builder
 	for _, url := range urls {
 		fmt.Fprintf(&servers, "server %s max_fails=0;\n", strings.TrimPrefix(url, "http://"))
 	}
-	return `proxy_next_upstream off;
-upstream peers {
+	return `upstream peers {
 ` + servers.String() + `keepalive 64;
 }
 server {

@@ -39,8 +39,13 @@ func TestUpgradeRollbackAndFinish(t *testing.T) {
 	if week := s.awaitRollbackPeriod(); !week.After(firstWeek) {
 		t.Errorf("after the rollback the week ends at %s, and before it at %s", week, firstWeek)
 	}
-	s.admin.expect(0, "is complete", "mirror", "--max=1MB", s.add(s.stores[0], []byte("art"), ""))
+	s.admin.fails("restore --missing", "needs a finished upgrade")
+	if err := s.stores[0].restore(backup, "/missing"); !isStatus(err, http.StatusConflict) {
+		t.Errorf("a restore of the missing pins before the finish: %v", err)
+	}
 	s.finish(backup)
+	s.must(nil, s.stores[0].restore(backup, "/missing"))
+	s.admin.expect(0, "is complete", "mirror", "--max=1MB", s.add(s.stores[0], []byte("art"), ""))
 	s.expectOldRefused()
 	s.checkKept()
 }
@@ -143,6 +148,7 @@ func (s *upgradeStory) useMixed(upgraded, old *Peer) {
 	s.backUp(upgraded)
 	s.changeCopies(old)
 	s.expectNoFinish(upgraded, old)
+	s.user(old).fails("pin rm --own "+InlineCID("any"), "does not support this command")
 }
 
 // expectNoFinish checks that an old member keeps the upgrade from being finished.

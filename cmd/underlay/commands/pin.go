@@ -52,7 +52,7 @@ func pinAddCommand(g *cli.Globals) *cobra.Command {
 			query.Set("mode", "direct")
 		}
 		if usesStdin(args) {
-			return changeMany(ctx, s, "pin", query, wait)
+			return changeMany(ctx, s, s.API.Bulk, "pin", query, wait)
 		}
 		s.Unpins = direct || o.expireIn != 0
 		given := slices.Clone(args)
@@ -112,25 +112,44 @@ func unpinEach(ctx context.Context, s *cli.Session, args []string) ([]string, er
 	})
 }
 
+// unpinEachOwn removes the caller's claim on each argument, and returns the CIDs. It does not try
+// the other CID version, because a second run would then remove a second pin.
+func unpinEachOwn(ctx context.Context, s *cli.Session, args []string) ([]string, error) {
+	s.Unpins = true
+	if err := s.ResolveCIDs(ctx, args); err != nil {
+		return nil, err
+	}
+	return changeEach(ctx, s, "unpinned", args, func(cid string) (clusterapi.Pin, error) {
+		return s.API.UnpinOwn(ctx, cid)
+	})
+}
+
 func pinRemoveCommand(g *cli.Globals) *cobra.Command {
-	var wait bool
+	var wait, own bool
 	cmd := &cobra.Command{
 		Use:        "rm NAME|CID|PATH...",
 		SuggestFor: []string{"remove", "delete", "unpin", "rm"},
 		Short:      "Remove pins",
 		Long: "Remove pins. The blocks stay until the next garbage collection. With - the command " +
-			"reads CIDs from standard input, one per line, and unpins them in batches.",
+			"reads CIDs from standard input, one per line, and unpins them in batches.\n\n" +
+			"If you have no pin of your own on the content, the command removes those of others that " +
+			"you may change. In a script that may run twice, use --own.",
 		Example: "  underlay pin rm bafybei... old-website\n" +
 			"  underlay pin ls -q --prefix=old- | underlay pin rm -",
 		ValidArgsFunction: g.Completion(completePins),
 	}
+	cmd.Flags().BoolVar(&own, "own", false, "remove only your own pins, which is safe to repeat")
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until no peer protects the content; --timeout "+
 		"limits this")
 	return g.WriteCommand(cmd, func(ctx context.Context, s *cli.Session, args []string) error {
-		if usesStdin(args) {
-			return changeMany(ctx, s, "unpin", nil, wait)
+		each, many := unpinEach, bulkSender(s.API.Bulk)
+		if own {
+			each, many = unpinEachOwn, ownUnpinSender(s.API)
 		}
-		cids, err := unpinEach(ctx, s, args)
+		if usesStdin(args) {
+			return changeMany(ctx, s, many, "unpin", nil, wait)
+		}
+		cids, err := each(ctx, s, args)
 		if err != nil || !wait {
 			return err
 		}

@@ -8,11 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/url"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/cli"
 	"github.com/underlay/underlay/client"
 	"github.com/underlay/underlay/feature/moves/pinlist"
@@ -28,9 +30,43 @@ type bulkChange struct {
 	clusterapi.PinOptions
 }
 
+// bulkSender applies lines of bulkChange, and reports the result of each.
+type bulkSender func(ctx context.Context, in io.Reader, report func(client.BulkResult) error) error
+
+// ownUnpinSender returns a sender that removes the caller's own claims, with one request for each.
+func ownUnpinSender(c *client.Client) bulkSender {
+	return func(ctx context.Context, in io.Reader, report func(client.BulkResult) error) error {
+		lines := bufio.NewScanner(in)
+		lines.Buffer(nil, math.MaxInt) // the reader of the list has limited the lines
+		for number := 1; lines.Scan(); number++ {
+			if len(lines.Bytes()) == 0 {
+				continue
+			}
+			var change bulkChange
+			if err := json.Unmarshal(lines.Bytes(), &change); err != nil {
+				return err
+			}
+			result := client.BulkResult{Line: number, Cid: change.Cid, Status: http.StatusOK}
+			switch _, err := c.UnpinOwn(ctx, change.Cid); {
+			case cli.IsStatus(err, http.StatusNotFound) && client.CodeOf(err) != api.CodeUnknownRoute:
+				result.Status, result.Error = http.StatusNotFound, err.Error()
+			case cli.IsStatus(err, http.StatusBadRequest):
+				result.Status, result.Error = http.StatusBadRequest, err.Error()
+			case err != nil:
+				return fmt.Errorf("line %d: %w", number, err)
+			}
+			if err := report(result); err != nil {
+				return err
+			}
+		}
+		return lines.Err()
+	}
+}
+
 // changeMany pins or unpins the CIDs from standard input. After a failed line it continues, and
 // returns an error at the end.
-func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values, wait bool) error {
+func changeMany(ctx context.Context, s *cli.Session, send bulkSender, op string, query url.Values,
+	wait bool) error {
 	if wait {
 		return cli.Usagef("--wait cannot be used with -; \"underlay pin ls --status\" shows the progress")
 	}
@@ -71,7 +107,7 @@ func changeMany(ctx context.Context, s *cli.Session, op string, query url.Values
 		}
 		return nil
 	}
-	if err := s.API.Bulk(ctx, body, show); err != nil {
+	if err := send(ctx, body, show); err != nil {
 		return err
 	}
 	_ = body.Close() // closing a pipe never fails

@@ -51,7 +51,7 @@ func pinMany(t *testing.T, list io.Reader, arrived func()) string {
 	testkit.Must(t, err)
 	var said strings.Builder
 	s := cli.NewSession(cli.Environment{Stdin: list, Stdout: io.Discard, Stderr: &said}, api)
-	err = changeMany(t.Context(), s, "pin", nil, false)
+	err = changeMany(t.Context(), s, s.API.Bulk, "pin", nil, false)
 	return fmt.Sprint(&said, err)
 }
 

@@ -40,7 +40,8 @@ func restoreCommand(g *cli.Globals) *cobra.Command {
 			"only pins, keys, names and settings, and no content.\n\nIf the cluster is not empty, the " +
 			"command changes nothing without --force. The whole state is checked before the first change.",
 		Example: "  underlay restore\n  underlay restore s3://backups/underlay --wait\n" +
-			"  underlay restore --bucket photos --snapshot 20261201",
+			"  underlay restore --bucket photos --snapshot 20261201\n" +
+			"  underlay restore --missing --snapshot 20261201",
 	}
 	how.addTo(cmd)
 	cmd.Flags().StringVar(&r.Snapshot, "snapshot", "", "restore the latest snapshot whose `ID` "+
@@ -80,6 +81,8 @@ func (f *restoreFlags) addTo(cmd *cobra.Command) {
 	flags.StringVar(&f.Only.Name, "name", "", "restore only the published name with this `label`")
 	flags.StringVar(&f.Only.Bucket, "bucket", "", "restore only the bucket with this `name`")
 	flags.StringVar(&f.Only.Pin, "pin", "", "restore only the pin of this `CID`")
+	flags.BoolVar(&f.Only.Missing, "missing", false, "restore only the pins that the cluster lacks, "+
+		"and remove nothing")
 }
 
 // check refuses flags that exclude each other. It also refuses an empty selection, such as an unset
@@ -95,6 +98,11 @@ func (f *restoreFlags) check(cmd *cobra.Command) error {
 	}
 	if f.PinsOnly {
 		set = append(set, "pins-only")
+	}
+	if f.Only.Missing {
+		if set = append(set, "missing"); f.Force {
+			set = append(set, "force")
+		}
 	}
 	if len(set) > 1 {
 		return cli.Usagef("--%s and --%s exclude each other", set[0], set[1])

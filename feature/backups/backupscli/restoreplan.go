@@ -24,11 +24,11 @@ func restore(ctx context.Context, s *cli.Session, how restoreFlags, send restore
 		return err
 	}
 	pins := human.Plural(done.Pins, "pin")
-	if how.DryRun {
-		return s.Result(done, "", fmt.Sprintf("%s\nwould restore %s, and remove %d; nothing was changed",
-			planText(done.Plan), pins, done.Removed))
-	}
 	text := fmt.Sprintf("restored %s, removed %d", pins, done.Removed)
+	if how.DryRun {
+		text = fmt.Sprintf("%s\nwould restore %s, and remove %d; nothing was changed",
+			planText(done.Plan), pins, done.Removed)
+	}
 	if done.Warning != "" {
 		text += "\n" + done.Warning
 	}

@@ -88,7 +88,8 @@ func TestPublishWithoutOptionalSteps(t *testing.T) {
 // the current version. A refused upload is removed, but not a pin that was there before it.
 func TestPublishAfterFailures(t *testing.T) {
 	const root = "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
-	const changes, full, unpin = "POST /add" + api.FormatChanges, "POST /add", "DELETE /pins/" + root
+	const changes, full = "POST /add" + api.FormatChanges, "POST /add"
+	const unpin = "DELETE /pins/" + root + "/claims/own"
 	dir := testkit.TempTree(t, map[string]string{"a": "a"})
 	for _, c := range []struct {
 		status   int // for the changes

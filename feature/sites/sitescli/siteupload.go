@@ -141,6 +141,6 @@ func dropUpload(ctx context.Context, s *cli.Session, name string, change api.Nam
 	pin, err := s.API.Allocation(ctx, change.Cid)
 	if err == nil && change.Uploaded && pin.Name == name && !pin.ExpireAt.IsZero() &&
 		time.Until(pin.ExpireAt) <= uploadLifetime+clockSlack {
-		_, _ = s.API.Unpin(ctx, change.Cid) // if the unpin fails, the pin soon expires by itself
+		_, _ = s.API.UnpinOwn(ctx, change.Cid) // if the unpin fails, the pin soon expires by itself
 	}
 }
