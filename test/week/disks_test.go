@@ -104,8 +104,13 @@ func losePacks(r *run) {
 	r.outage(p)
 	r.must(os.RemoveAll(filepath.Join(p.Dir(), "data", "ipfs", "packs")))
 	r.cluster.RestartReady(p)
+	r.expectOnlyHolder(p, file)
+}
+
+// expectOnlyHolder makes a peer the only holder of a file, checks its copy, and unpins the file.
+func (r *run) expectOnlyHolder(p *itest.Peer, file *content) {
 	r.assign(file, p)
-	o.insist("collect all peers", collectAll)
+	r.operator.insist("collect all peers", collectAll)
 	r.expectCopy(p, file)
 	r.unpin(file)
 }
@@ -196,6 +201,6 @@ func (r *run) expectCopy(p *itest.Peer, file *content) {
 // unpin removes a pin of the operator.
 func (r *run) unpin(file *content) {
 	r.operator.insist("unpin "+file.cid, func(p peer) error {
-		return allow(http.StatusNotFound, errorOf(p.api.Unpin(p.ctx, file.cid)))
+		return allow(http.StatusNotFound, errorOf(p.api.UnpinOwn(p.ctx, file.cid)))
 	})
 }

@@ -78,9 +78,15 @@ func (f *pins) update() {
 	if !ok || from == "" || f.pinned[to.cid] != nil {
 		return
 	}
-	done := f.release(from, change[bool]{what: "update-pin " + from + " " + to.cid,
+	update := func(p peer) error { return errorOf(p.RPC("pin/update", from, to.cid)) }
+	_, done := perform(f.caller, change[bool]{what: "update-pin " + from + " " + to.cid,
 		apply: becomes(true), look: f.has(to.cid), overQuota: f.exceedsQuota(to),
-		send: func(p peer) error { return errorOf(p.RPC("pin/update", from, to.cid)) }})
+		send: repeatedAs(update, func(p peer) error {
+			if _, err := p.RPC("pin/add", to.cid); err != nil {
+				return err
+			}
+			return allow(http.StatusNotFound, errorOf(p.api.UnpinOwn(p.ctx, from)))
+		})})
 	expect(f.caller, f.name+" has a claim on the updated "+from, !done, f.has(from))
 	if done {
 		delete(f.pinned, from)
@@ -136,31 +142,29 @@ func (f *pins) unpinAny() {
 }
 
 func (f *pins) unpin(cid string) {
+	own := func(p peer) error { return errorOf(p.api.UnpinOwn(p.ctx, cid)) }
 	verb, send := "unpin", func(p peer) error { return errorOf(p.RPC("pin/rm", cid)) }
-	if f.chance(40) {
+	if f.chance(30) {
 		verb, send = "unpin-rest", func(p peer) error { return errorOf(p.api.Unpin(p.ctx, cid)) }
+	} else if f.chance(50) {
+		verb, send = "unpin-own", own
 	}
-	if f.release(cid, change[bool]{what: verb + " " + f.name + " " + cid, before: true,
-		apply: becomes(false), send: send, look: f.has(cid)}) {
+	if _, done := perform(f.caller, change[bool]{what: verb + " " + f.name + " " + cid, before: true,
+		apply: becomes(false), send: repeatedAs(send, own), look: f.has(cid)}); done {
 		delete(f.pinned, cid)
 	}
 }
 
-// release performs a change that removes the account's own claim on a CID. An attempt that finds
-// no such claim removes those of the account's requests instead (docs/concepts.md, "Who may
-// unpin"). After a lost reply the client therefore gives those requests up.
-func (f *pins) release(cid string, ch change[bool]) (done bool) {
-	send, repeated := ch.send, false
-	ch.send = func(p peer) error {
+// repeatedAs sends a request that is not safe to repeat. After an unknown outcome it sends safe
+// instead, as the manual tells clients to do.
+func repeatedAs(send, safe func(peer) error) func(peer) error {
+	return func(p peer) error {
 		err := send(p)
-		repeated = repeated || outcomeOf(err) == unknown
+		if outcomeOf(err) == unknown {
+			send = safe
+		}
 		return err
 	}
-	_, done = perform(f.caller, ch)
-	if repeated {
-		featureOf[*requests](f.account).removeFor(cid)
-	}
-	return done
 }
 
 // has reads whether the account has a claim of its own on a CID.

@@ -57,14 +57,6 @@ func (f *requests) removeAny() {
 	}
 }
 
-func (f *requests) removeFor(cid string) {
-	for _, id := range sorted(f.made) {
-		if f.made[id].content.cid == cid {
-			f.remove(id)
-		}
-	}
-}
-
 func (f *requests) remove(id string) {
 	r := f.made[id]
 	_, done := perform(f.caller, change[bool]{what: "remove-request " + r.name + " " + r.content.cid,

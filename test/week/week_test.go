@@ -33,7 +33,7 @@ const everyPeer = -1
 func shapes() []shape {
 	crashes := []fault{freeze, wipe, kill, losePacks}
 	if testkit.FaultMode() {
-		crashes = append(crashes, killNewHolder)
+		crashes = append(crashes, hangVolume, revertVolume, killNewHolder)
 	}
 	all := append(slices.Clip(crashes), shrinkDisks)
 	return []shape{
