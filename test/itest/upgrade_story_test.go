@@ -64,7 +64,12 @@ func (s *upgradeStory) upgradeAndRollBack() time.Time {
 	awaitOverwrites, endOverwrites := s.startOverwrites()
 	move := func(program string, peers ...*Peer) {
 		for _, p := range peers {
-			s.switchTo(p, program)
+			s.Stop(p)
+			// An overwrite through 0.6 can hang unless that peer sees the holder down. 0.6 checks once
+			// a second, and shows nothing that the test could poll.
+			pause(s.t.Context(), time.Second)
+			p.program = program
+			s.RestartReady(p)
 			l.awaitAcks(4, 1)
 			awaitOverwrites()
 		}
