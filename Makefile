@@ -2,7 +2,12 @@
 .DEFAULT_GOAL := help
 SHELL := bash
 # Go 1.26 has known vulnerabilities in HTTP/2.
-export GOTOOLCHAIN := go1.27.3
+export GOTOOLCHAIN := go1.27.5
+# Go switches to a toolchain only if it may verify it, which some distributions turn off.
+ifeq ($(shell cd / && GOTOOLCHAIN=local go env GOSUMDB 2>/dev/null),off)
+export GOSUMDB := sum.golang.org
+export GONOSUMDB := *
+endif
 # Static binaries, without a C compiler. A comment on the same line would add a space to the value.
 export CGO_ENABLED := 0
 # Tests and programs then share the build cache, and binaries contain no local paths.
@@ -27,7 +32,7 @@ check: ## run the same as .ci/run: lint, test and test-more
 race: race-units race-peers ## run the unit tests and real peers with the race detector (needs a C compiler)
 
 fault: ## run the long fault tests, for several hours; each fault-* target is one part (UNDERLAY_SEED=n replays)
-	@$(MAKE) --no-print-directory -j1 -k fault-clusters fault-disks fault-outside fault-network fault-shapes fault-week fault-consensus fault-fuzz
+	@$(MAKE) --no-print-directory -j1 -k fault-clusters fault-disks fault-lines fault-outside fault-network fault-shapes fault-week fault-consensus fault-fuzz
 
 fmt: ## format the source
 	gofmt -w $$(git ls-files '*.go')

@@ -38,7 +38,9 @@ FAULTS := ^Test(Faults|FaultsWithTimeLimits|Attack|KillsDuringBackupJobs|WhatIsC
 RULES := ./test/docs ./test/lint
 # These have targets of their own.
 ELSEWHERE := ./test/itest ./test/deploy ./test/boottest ./test/kubetest ./bench
-UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(OBJECTS) $(WEEK) $(RULES) $(ELSEWHERE),$(patsubst $(shell go list -m)/%,./%,$(shell go list ./...)))
+# Before make 4.4, $(shell) gets no exported variables.
+GO_LIST = GOTOOLCHAIN=$(GOTOOLCHAIN) GOSUMDB='$(GOSUMDB)' go list
+UNITS = $(filter-out $(BROWSERS) $(COMPARISONS) $(STOCK) $(OBJECTS) $(WEEK) $(RULES) $(ELSEWHERE),$(patsubst $(shell $(GO_LIST) -m)/%,./%,$(shell $(GO_LIST) ./...)))
 # Tests mostly wait, so more of them run in parallel than there are CPUs. Many more would cost time, because waiting peers work too.
 PARALLEL = -parallel $$(($(CORES) + 5))
 # Files in memory are cheaper, if there is room and programs may run there. The faults keep the slow syncs of a disk.

@@ -11,7 +11,7 @@ jobs:
     timeout-minutes: 90
     # .ci/run needs root on Debian. Some tests make namespaces and mount file systems.
     container:
-      image: golang:1.27.3-bookworm
+      image: golang:1.27.5-bookworm
       options: --privileged --init --shm-size 2g
     steps:
       - uses: actions/checkout@v5

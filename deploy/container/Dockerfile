@@ -1,6 +1,6 @@
 # Run this in the root of the repository:
 #   docker build -f deploy/container/Dockerfile -t underlay .
-FROM golang:1.27.3-bookworm AS build
+FROM golang:1.27.5-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

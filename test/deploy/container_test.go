@@ -66,13 +66,22 @@ func TestSecretsAreIgnored(t *testing.T) {
 	}
 }
 
-// TestGoVersion checks that the Makefile and the workflow name the toolchain of go.mod.
+// TestGoVersion checks that the Makefile, the workflow and the manual name the toolchain of go.mod.
 func TestGoVersion(t *testing.T) {
-	found := run(t, "grep", "-ohE", `(^toolchain go|GOTOOLCHAIN := go|golang:)[0-9.]+`, "go.mod",
-		"Makefile", ".github/workflows/check.yml")
+	found := run(t, "grep", "-ohE", `(^toolchain go|GOTOOLCHAIN := go|GOTOOLCHAIN=go|golang:)[0-9.]+`, "go.mod",
+		"Makefile", ".github/workflows/check.yml", "docs/operate/install.md")
 	versions := regexp.MustCompile(`[0-9.]+`).FindAllString(found, -1)
-	if len(versions) != 3 || len(slices.Compact(versions)) != 1 {
-		t.Errorf("got\n%swant one version in all three files", found)
+	if len(versions) != 4 || len(slices.Compact(versions)) != 1 {
+		t.Errorf("got\n%swant one version in all four files", found)
+	}
+}
+
+// Fedora's Go does not verify downloads, and so refuses to switch to another toolchain.
+func TestMakeWithoutChecksumDatabase(t *testing.T) {
+	version := run(t, "env", "GOSUMDB=off", "GOTOOLCHAIN=local", "make", "-s", "--eval",
+		"probe:\n\t@go env GOSUMDB GOVERSION", "probe")
+	if !strings.Contains(version, "sum.golang.org\ngo1") {
+		t.Errorf("make runs Go with %q", version)
 	}
 }
 

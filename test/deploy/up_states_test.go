@@ -136,8 +136,9 @@ func unfinishedSteps() map[string][]attempt {
 	}
 	return map[string][]attempt{
 		"each step fails": append(attempts, attempt{succeeds: true, says: "CREATE_IN_PROGRESS"}),
-		"the build fails": {{env: "BROKEN_BUILD=1", changes: makesSecret},
-			{succeeds: true, changes: afterSecret}},
+		"the build fails": {{env: "BROKEN_BUILD=1", says: "nothing was changed",
+			answers: answers{"GetRole": "!NoSuchEntity"}},
+			{succeeds: true, changes: makesAll}},
 		"a secret appears meanwhile": {
 			{before: storeSecret, answers: answers{"GetParameter": "!ParameterNotFound"},
 				says: "ParameterAlreadyExists", changes: makesSecret},
