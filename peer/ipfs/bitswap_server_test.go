@@ -2,7 +2,9 @@ package ipfs
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/ipfs/boxo/bitswap/message"
 	pb "github.com/ipfs/boxo/bitswap/message/pb"
@@ -10,6 +12,7 @@ import (
 	"github.com/ipfs/go-cid"
 	kuboconfig "github.com/ipfs/kubo/config"
 	"github.com/libp2p/go-libp2p/core/protocol"
+	"github.com/multiformats/go-multihash"
 
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -138,5 +141,39 @@ func TestQueuedBlocksAreCancelledOrRemoved(t *testing.T) {
 	c.await(t, "missing", removed)
 	if reply, got := c.replies.Load(cancelled); got {
 		t.Errorf("a cancelled want got the reply %q", reply)
+	}
+}
+
+// Helia wants all leaves at once, and never repeats a want.
+func TestThousandsOfWantsAtOnce(t *testing.T) {
+	node := newNode(t)
+	cids := addRandomBlocks(t, node, 5000, 100)
+	for _, perMessage := range []int{len(cids), 500} {
+		c := newBitswapClient(t, node, bsnet.ProtocolBitswap)
+		c.stall(t, addRandomBlocks(t, node, 1, 1<<20)...)
+		for part := range slices.Chunk(cids, perMessage) {
+			c.ask(t, wantBlock, part...)
+		}
+		c.await(t, "block", cids...)
+	}
+}
+
+// A node needs nobody for the block of an empty file, and serves it.
+func TestEmptyBlocks(t *testing.T) {
+	for _, prefix := range []cid.Prefix{
+		{Version: 1, Codec: cid.Raw, MhType: multihash.SHA2_256, MhLength: -1},
+		{Version: 1, Codec: cid.Raw, MhType: multihash.BLAKE3, MhLength: -1},
+		{Version: 0, Codec: cid.DagProtobuf, MhType: multihash.SHA2_256, MhLength: -1},
+	} {
+		node := newNode(t)
+		empty, err := prefix.Sum(nil)
+		testkit.Must(t, err)
+		_, err = node.Blocks.GetBlock(within(t, 20*time.Second), empty)
+		testkit.Must(t, err)
+		for _, kind := range []pb.Message_Wantlist_WantType{wantBlock, pb.Message_Wantlist_Have} {
+			c := newBitswapClient(t, node, bsnet.ProtocolBitswap)
+			c.ask(t, kind, empty)
+			c.await(t, "block", empty)
+		}
 	}
 }

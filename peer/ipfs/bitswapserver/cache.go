@@ -12,7 +12,7 @@ import (
 
 const (
 	// cacheBytes bounds the encoded messages of all clients.
-	cacheBytes = 64 << 20
+	cacheBytes = 56 << 20
 	// maxEncoders bounds the messages that are being encoded. Each takes up to twice 4 MiB.
 	maxEncoders = 8
 )

@@ -3,11 +3,12 @@
 // CIDs instead, and one goroutine that writes the blocks to one stream.
 //
 // Promise: no client waits for another client's connection. A slow client is never dropped in
-// favour of others. Replies take at most 220 MiB (cacheBytes, maxEncoders and frameSizer), and
-// about 0.7 MiB more for each connection.
+// favour of others. Replies take at most 220 MiB (cacheBytes, maxEncoders, sharedPlaces and
+// frameSizer), and about 0.7 MiB more for each connection.
 //
 // Not promised: a bound on incoming messages, which boxo reads. Bitswap's statistics count a block
-// when it is queued, even if the client cancels it later.
+// when it is queued, even if the client cancels it later. They omit the blocks beyond a client's
+// first engineWants open wants.
 //
 // Start with server.go. peer/ipfs/DESIGN.md has the reasons.
 package bitswapserver

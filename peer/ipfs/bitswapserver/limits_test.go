@@ -9,24 +9,30 @@ import (
 )
 
 func TestQueueIsBounded(t *testing.T) {
+	free := maxQueued
+	for _, want := range []int{maxQueued, 2 * ownPlaces, ownPlaces} {
+		if total := fillAndEmpty(t, &free); total != want {
+			t.Errorf("the queue held %d replies, want %d", total, want)
+		}
+	}
+}
+
+func fillAndEmpty(t *testing.T, free *int) (total int) {
 	q := newQueue()
 	for i := range 2 * maxQueued {
 		c := blocks.NewBlock([]byte(strconv.Itoa(i))).Cid()
 		block := reply{c, 1 << 10, wholeBlock}
 		for _, r := range []reply{{cid: c, kind: have}, block, block, {cid: c, kind: have}} {
-			q.add(r)
+			q.add(r, free)
 		}
 	}
-	total := 0
 	for batch := q.takeBatch(); batch != nil; batch = q.takeBatch() {
 		total += len(batch)
 		if len(batch)<<10 > batchBytes || batch[0].kind != wholeBlock {
 			t.Fatalf("a batch has %d replies of the kind %d", len(batch), batch[0].kind)
 		}
 	}
-	if total != maxQueued {
-		t.Errorf("the queue held %d replies, want %d", total, maxQueued)
-	}
+	return total
 }
 
 type numberedConn struct {

@@ -32,25 +32,30 @@ type outbox struct {
 	cancel   context.CancelFunc
 	senders  sync.WaitGroup
 
-	mu     sync.Mutex
-	queues map[peer.ID]*queue
+	mu         sync.Mutex
+	queues     map[peer.ID]*queue
+	freePlaces int // of sharedPlaces
 }
 
 func newOutbox(ctx context.Context, h host.Host, store blockstore.Blockstore) *outbox {
 	ctx, cancel := context.WithCancel(ctx)
 	return &outbox{host: h, messages: newMessageCache(store), lifetime: ctx, cancel: cancel,
-		queues: map[peer.ID]*queue{}}
+		queues: map[peer.ID]*queue{}, freePlaces: sharedPlaces}
 }
 
-// close must follow the last call of add.
 func (o *outbox) close() {
+	o.mu.Lock()
 	o.cancel()
+	o.mu.Unlock()
 	o.senders.Wait()
 }
 
 func (o *outbox) add(client peer.ID, replies []reply) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if err := o.lifetime.Err(); err != nil {
+		return err
+	}
 	q := o.queues[client]
 	if q == nil {
 		q = newQueue()
@@ -59,7 +64,7 @@ func (o *outbox) add(client peer.ID, replies []reply) error {
 	}
 	err := errNotQueued
 	for _, r := range replies {
-		if q.add(r) {
+		if q.add(r, &o.freePlaces) {
 			err = nil
 		}
 	}
@@ -123,5 +128,6 @@ func (o *outbox) removeIfEmpty(client peer.ID, q *queue) bool {
 		return false
 	}
 	delete(o.queues, client)
+	o.freePlaces += q.borrowed
 	return true
 }

@@ -10,9 +10,12 @@ import (
 )
 
 const (
-	// maxQueued bounds the replies that wait for one client. Boxo accepts 1,024 wants at a time.
-	// Further replies are dropped, and the client repeats its wants.
-	maxQueued = 1536
+	// Each client's queue has ownPlaces for replies. Helia wants all leaves of its files at once, and
+	// never repeats a want. A queue may therefore grow to maxQueued, while sharedPlaces last. They
+	// take about 8 MiB. Further replies are dropped.
+	ownPlaces    = 1536
+	maxQueued    = 32 << 10
+	sharedPlaces = 64 << 10
 	// batchBytes bounds a message with more than one reply.
 	batchBytes = 64 << 10
 )
@@ -51,16 +54,19 @@ type queue struct {
 	order   []cid.Cid
 	replies map[cid.Cid]reply
 	added   chan struct{} // wakes the sender
+	// borrowed is the number of shared places. The queue keeps them, because its map never shrinks.
+	borrowed int
 }
 
 func newQueue() *queue {
 	return &queue{replies: map[cid.Cid]reply{}, added: make(chan struct{}, 1)}
 }
 
-// add reports whether it has queued the reply. A reply replaces one of a lower kind.
-func (q *queue) add(r reply) bool {
+// add reports whether it has queued the reply. A reply replaces one of a lower kind. free is the
+// number of unused shared places.
+func (q *queue) add(r reply, free *int) bool {
 	earlier, queued := q.replies[r.cid]
-	if queued && earlier.kind >= r.kind || !queued && len(q.order) >= maxQueued {
+	if queued && earlier.kind >= r.kind || !queued && !q.findPlace(free) {
 		return false
 	}
 	if !queued {
@@ -68,6 +74,18 @@ func (q *queue) add(r reply) bool {
 	}
 	q.replies[r.cid] = r
 	syncs.Notify(q.added)
+	return true
+}
+
+func (q *queue) findPlace(free *int) bool {
+	if len(q.order) < ownPlaces+q.borrowed {
+		return true
+	}
+	if len(q.order) >= maxQueued || *free == 0 {
+		return false
+	}
+	*free--
+	q.borrowed++
 	return true
 }
 

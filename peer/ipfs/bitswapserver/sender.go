@@ -21,6 +21,7 @@ type sender struct {
 	client   peer.ID
 	messages *messageCache
 	frames   *frameSizer
+	pacer    pacer
 
 	stream    network.Stream // nil until needed
 	stopWatch func() bool    // ends the stream's watch for the shutdown
@@ -28,7 +29,7 @@ type sender struct {
 }
 
 // send writes one message. It retries once on a new stream, because the client may have ended the
-// old one. Then it drops the message, and the client repeats its wants.
+// old one. Then it drops the message, because the client refuses it or is gone.
 func (s *sender) send(ctx context.Context, batch []reply) {
 	for range 2 {
 		if s.stream == nil && s.openStream(ctx) != nil {
@@ -49,6 +50,7 @@ func (s *sender) openStream(ctx context.Context) error {
 		return err
 	}
 	s.stream = stream
+	s.pacer = pacer{interval: firstInterval}
 	// Even a reset would block on a connection that the client does not read.
 	s.stopWatch = context.AfterFunc(ctx, func() { _ = stream.Conn().Close() })
 	return nil
@@ -61,6 +63,7 @@ func (s *sender) closeStream() {
 	// Close waits for the client to confirm the protocol. It frees the stream even if it fails.
 	_ = s.stream.SetDeadline(time.Now().Add(idleTimeout))
 	_ = s.stream.Close()
+	s.pacer.wait()
 	s.stopWatch()
 	s.stream = nil
 }
@@ -79,6 +82,7 @@ func (s *sender) write(ctx context.Context, batch []reply) error {
 				return err
 			}
 		}
+		s.pacer.wrote(ctx, s.stream, len(s.piece))
 	}
 	return nil
 }

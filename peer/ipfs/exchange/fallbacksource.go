@@ -37,8 +37,13 @@ func (m *members) fromFallbackSource(ctx context.Context, c cid.Cid) (blocks.Blo
 	return store.BackupBlock{Block: b}, nil
 }
 
-// fromCluster returns the block if a member or the fallback source has it, or nil.
+// fromCluster returns the block if a member or the fallback source has it, or nil. It asks nobody
+// for the block of an empty file, which kubo's Bitswap never sends.
 func (s *session) fromCluster(ctx context.Context, c cid.Cid) blocks.Block {
+	if empty, err := c.Prefix().Sum(nil); err == nil && empty.Equals(c) {
+		block, _ := blocks.NewBlockWithCid([]byte{}, c) // fails only for a wrong hash
+		return block
+	}
 	block := s.fromMembers(ctx, c)
 	if block == nil {
 		block, _ = s.fromFallbackSource(ctx, c) // the source reports its failures, and is asked again
