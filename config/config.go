@@ -83,6 +83,9 @@ type Fetch struct {
 	Gateways []weburl.URL
 }
 
+// DefaultStallTimeout is the default of API.StallTimeout.
+const DefaultStallTimeout = time.Hour
+
 // API configures the private listeners.
 type API struct {
 	Listen           string

@@ -186,8 +186,9 @@ func (c *Config) apiRows() []Setting {
 		live(&c.API.Hosts, "api.hosts", "", each(wholeHostProblem),
 			"Host names of a proxy on this machine under which browsers reach private APIs on loopback. "+
 				"See docs/reference/access.md."),
-		fixed(&c.API.StallTimeout, "api.stall_timeout", "1m0s", checkPositive,
-			"Maximum time for which a client of the private APIs or of S3 may stop sending or reading."),
+		fixed(&c.API.StallTimeout, "api.stall_timeout", DefaultStallTimeout.String(), checkPositive,
+			"Maximum pause of an upload to the private APIs or to S3. Any value but the default also "+
+				"replaces the minute for which other requests may stall. See docs/reference/limits.md."),
 		fixed(&c.API.UploadMiB, "api.upload_mib", "0", atLeast(0),
 			"Memory for all uploads, including those to S3, in MiB; 0: a third of the peer's limit."),
 		live(&c.API.TLSCert, "api.tls_cert", "", nil,

@@ -57,6 +57,9 @@ type Options struct {
 	Slot     string
 	Machines members.Machines // facts about the peers' machines; may be nil
 
+	// EndPausedUploads is called when the peer needs space; see ipfs.MaintenanceHooks. It may be nil.
+	EndPausedUploads func(context.Context) bool
+
 	// State receives this peer's state, see Peer.FollowState. It may be nil.
 	State *peerstate.Tracker
 

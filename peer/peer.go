@@ -138,7 +138,10 @@ func (p *Peer) Serve(ctx context.Context) error {
 	g.Go(func() error {
 		return p.maintainer.Serve(ctx,
 			ipfs.MaintenanceHooks{DropUnwanted: p.DropUnwanted, Shared: p.sharesStorage,
-				CheckFiles:  p.files.Check,
+				CheckFiles: p.files.Check,
+				EndPausedUploads: func(ctx context.Context) bool {
+					return p.opts.EndPausedUploads != nil && p.opts.EndPausedUploads(ctx)
+				},
 				VerifyEvery: func() time.Duration { return p.tuning.Load().VerifyEvery }})
 	})
 	return g.Wait()

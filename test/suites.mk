@@ -24,11 +24,14 @@ fuzz: ## run every fuzz target for so many seconds, all of them for no more than
 
 SHAPES := ^Test(FaultsOnNetworks|DeadConnections|SlowConnections|Network)
 DISKS := ^Test(Sick|SwappedFolders)
+LINE_TESTS := ^Test(ClientsOnAHomeLine|PausedAdds)$$
 FAULT := UNDERLAY_FAULT=1 go test -v -count 1
 fault-clusters: build ## the cluster tests with large inputs and many kills, upgrades and, as root, power cuts
-	$(FAULT) -parallel 1 -timeout 240m -skip '^TestFaultsFromOutside$$|$(SHAPES)|$(DISKS)' ./test/itest
+	$(FAULT) -parallel 1 -timeout 240m -skip '^TestFaultsFromOutside$$|$(SHAPES)|$(DISKS)|$(LINE_TESTS)' ./test/itest
 fault-disks: build ## disks that hang, turn read-only or slow, and folders that come back older (root, strace)
 	$(FAULT) -parallel 2 -timeout 60m -run '$(DISKS)' ./test/itest
+fault-lines: build ## Helia, kubo, rclone, the AWS CLI and restic on a line of 8 Mbit/s, and paused adds (root, Node 22)
+	$(FAULT) -parallel 3 -timeout 60m -run '$(LINE_TESTS)' ./test/itest
 fault-outside: build ## half an hour of faults of disks, networks and processes (root; UNDERLAY_FAULT_TIME=30m)
 	$(FAULT) -timeout 90m -run '^TestFaultsFromOutside$$' ./test/itest
 fault-network: build ## an imitation of the public IPFS network that loses each service in turn, and mirrors in it (root)

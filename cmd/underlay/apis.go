@@ -71,7 +71,6 @@ func (d *daemon) readiness(ending context.Context) func() error {
 // openCoreAPIs creates the parts of the private APIs that features build on.
 func (d *daemon) openCoreAPIs(ending context.Context) (err error) {
 	p := d.peer
-	d.uploads = uploadBudget(d.conf.API)
 	d.rpc, err = rpc.New(d.rpcOptions(ending))
 	if err != nil {
 		return err
@@ -203,7 +202,7 @@ func webUI(conf config.Config, p *peer.Peer) http.Handler {
 func (d *daemon) installHandlers(s *apiServers) []task {
 	dialect := console.Dialect(accounts.Private)
 	guarded := func(h http.Handler) http.Handler {
-		h = d.uploads.Admit(h, d.uploadCost, dialect)
+		h = d.uploads.Admit(d.allowPausedListings(h), d.uploadCost, dialect)
 		return d.guard.Wrap(httpserver.Health(d.ready, h), dialect)
 	}
 	s.api = d.meter.Private(d.guard, console.FromRoot(guarded(d.private)))

@@ -81,6 +81,8 @@ func (d *daemon) openPeer(ctx context.Context) (err error) {
 	if err := addSources(c.Cluster, cloud, &o); err != nil {
 		return err
 	}
+	d.uploads = d.uploadBudget()
+	o.EndPausedUploads = d.uploads.EndPaused
 	d.peer, err = peer.Open(ctx, o)
 	if err != nil {
 		return fmt.Errorf("open peer: %w", err)

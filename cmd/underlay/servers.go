@@ -41,7 +41,7 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 		if l == nil {
 			return
 		}
-		stalls := httpserver.StallOptions{Timeout: d.conf.API.StallTimeout}
+		stalls := httpserver.StallOptions{Timeout: stallTimeout(d.conf.API)}
 		if !public {
 			stalls.MayPause = rest.MayPause
 		}
@@ -67,7 +67,7 @@ func (d *daemon) startServers(ctx context.Context) *apiServers {
 func (d *daemon) membersServer() *httpserver.Server {
 	calls, members := d.peer.Calls()
 	members = d.uploads.Admit(members, forwardedCost, accounts.Private)
-	stalls := httpserver.StallOptions{Timeout: d.conf.API.StallTimeout,
+	stalls := httpserver.StallOptions{Timeout: stallTimeout(d.conf.API),
 		MayPause: func(r *http.Request) bool { return !isForwarded(r) }}
 	return proxy.NewServer(calls, nil, d.instrument("members", false, d.guard.WrapMembers(members)),
 		d.conf.ShutdownTimeout/4, stalls, d.logger)

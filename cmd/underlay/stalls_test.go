@@ -155,7 +155,7 @@ func (r *stallRig) stall(request string,
 	}
 	_ = readUntil(func() bool { return status != "" }) // await returns the error
 	return status, func(resume bool) error {
-		if resume {
+		if resume && !ended {
 			err = errors.Join(err, frames.WriteWindowUpdate(0, 1<<30), frames.WriteWindowUpdate(1, 1<<30))
 		}
 		if readUntil(func() bool { return false }) == nil && resume && cut {
@@ -185,16 +185,22 @@ func (r *stallRig) streams() map[string][]byte {
 	return all
 }
 
-// isDownload reports whether a request is one of the commands whose client may pause.
-func isDownload(request string) bool {
+// mayPause reports whether a request is a download or a listing.
+func (r *stallRig) mayPause(request string) bool {
+	if path, isGet := strings.CutPrefix(request, "GET "); isGet {
+		row, _ := r.guard.Row(httptest.NewRequest(http.MethodGet, path, nil))
+		return row.Needs != access.Public && !regexp.MustCompile(`^/(events|debug|access)\b`).MatchString(path)
+	}
 	command, _, _ := strings.Cut(strings.TrimPrefix(request, "POST "+access.CommandPath), "?")
 	return slices.Contains(strings.Fields(`block/get block/stat cat dag/export dag/get dag/resolve
-		dag/stat files/ls files/read files/stat get ls object/diff refs resolve`), command)
+		dag/stat files/ls files/read files/stat filestore/dups filestore/ls filestore/verify get ls
+		object/data object/diff object/get object/links object/stat pin/ls pin/verify refs refs/local
+		repo/gc repo/ls repo/stat resolve stats/repo`), command)
 }
 
-// A client that reads nothing is cut off, unless it downloads. It then holds nothing. Beside the
-// known streams, the test tries every GET route, and every command on content, pins or files, so
-// new ones are covered.
+// A client that reads nothing is cut off, unless it downloads or lists. It then holds no lock.
+// Beside the known streams, the test tries every GET route, and every command on content, pins or
+// files, so new ones are covered.
 func TestStalledReaders(t *testing.T) {
 	r := newStallRig(t, time.Second)
 	defer r.subscribe()()
@@ -210,13 +216,13 @@ func TestStalledReaders(t *testing.T) {
 			connecting <- struct{}{}
 			status, await := r.stall(request, body)
 			<-connecting
-			if isDownload(request) {
+			if r.mayPause(request) {
 				stalling.Done()
 				<-checked
 			} else {
 				defer stalling.Done()
 			}
-			err := await(isDownload(request))
+			err := await(r.mayPause(request))
 			// On an overloaded machine the timeout may come before the header.
 			if err != nil || status != "" && !strings.HasPrefix(status, want) {
 				t.Errorf("%s: status %s, %v", request, status, err)

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"net/http"
 
-	"github.com/underlay/underlay/config"
+	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/memory"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/rpc"
@@ -12,9 +12,9 @@ import (
 )
 
 // uploadBudget returns the budget that the uploads through all APIs share.
-func uploadBudget(conf config.API) *upload.Budget {
-	bytes := cmp.Or(int64(conf.UploadMiB)<<20, memory.Limit()/3)
-	return upload.NewBudget(bytes, conf.StallTimeout)
+func (d *daemon) uploadBudget() *upload.Budget {
+	bytes := cmp.Or(int64(d.conf.API.UploadMiB)<<20, memory.Limit()/3)
+	return upload.NewBudget(bytes, d.conf.API.StallTimeout, d.log(logging.API))
 }
 
 // uploadCost returns the most memory for an authorized request that may add content, and 0 for all

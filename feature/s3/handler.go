@@ -132,7 +132,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		c.setHeader("Content-Length", strconv.Itoa(len(resp.Body())))
 	}
 	if resp.IsBodyStream() && c.key.ID != "" {
-		httpserver.AllowPausedReader(w)
+		httpserver.AllowPauses(r.Context(), httpserver.Pauses{Reading: httpserver.Forever})
 	}
 	if length := resp.Header.ContentLength(); 0 < length && length <= maxGathered {
 		httpserver.Gather(r)

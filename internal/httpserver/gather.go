@@ -82,6 +82,7 @@ type conn struct {
 	stallTimeout time.Duration // see StallOptions
 	hasDeadline  atomic.Bool   // SetWriteDeadline has set one
 	received     atomic.Bool   // a body has made progress since send last looked
+	requests     connRequests
 
 	mu        sync.Mutex
 	gathering bool

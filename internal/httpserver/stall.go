@@ -2,6 +2,7 @@ package httpserver
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -27,17 +28,10 @@ const (
 type StallOptions struct {
 	// Timeout is how long a read of the body or a write of the response may be blocked; 0: forever.
 	// A client need not read while it is sending. Writes are limited only on TCP connections.
+	// AllowPauses extends the timeout for a request.
 	Timeout time.Duration
 	// MayPause reports whether the body of a request is exempt. It may be nil.
 	MayPause func(*http.Request) bool
-}
-
-// AllowPausedReader exempts a response from StallOptions.Timeout. It is for authorized downloads,
-// which hold nothing that others wait for.
-func AllowPausedReader(w http.ResponseWriter) {
-	const never = 100 * 365 * 24 * time.Hour
-	// If this fails, the connection is closed or has no timeout.
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(never))
 }
 
 // wrap limits the pauses of request bodies, and of HTTP/2 responses, which have their own flow
@@ -47,23 +41,27 @@ func (s StallOptions) wrap(next http.Handler) http.Handler {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		limits := &stallLimits{timeout: s.Timeout, hasBody: r.ContentLength != 0}
+		conn := routeOf(r).conn
+		if conn != nil {
+			conn.requests.add(limits)
+			defer conn.requests.remove(limits)
+		}
+		// The request is a copy, because the server needs the original body.
+		r = r.WithContext(context.WithValue(r.Context(), limitsKey{}, limits))
 		var stream *timedStream
 		if r.ProtoMajor == 2 {
-			stream = newTimedStream(w, s.Timeout)
+			stream = newTimedStream(w, limits)
 			defer stream.finish()
 			w = stream
 		}
-		if r.ContentLength != 0 {
-			body := &bufferedBody{timedBody: timedBody{ReadCloser: r.Body, w: w,
-				conn: routeOf(r).conn, stream: stream}}
-			if s.MayPause == nil || !s.MayPause(r) {
-				body.timeout = s.Timeout
-			}
+		if limits.hasBody {
+			body := &bufferedBody{timedBody: timedBody{ReadCloser: r.Body, w: w, limits: limits,
+				exempt: s.MayPause != nil && s.MayPause(r), conn: conn, stream: stream}}
 			if stream == nil { // before it responds, net/http reads a body that the handler ignores
 				body.setDeadline(time.Now().Add(s.Timeout))
 			}
 			defer body.finish()
-			r = r.WithContext(r.Context()) // a copy, because the server needs the original body
 			r.Body = body
 		}
 		next.ServeHTTP(w, r)
@@ -77,30 +75,32 @@ func (c *conn) send(write func() (int64, error)) error {
 		_, err := write()
 		return err
 	}
-	for blocked := 0; blocked < writeAttempts; {
+	var paused time.Duration
+	for paused < c.stallTimeout || c.requests.allowPause(paused) {
 		// If this fails, the write fails too.
 		_ = c.tcpConn.SetWriteDeadline(time.Now().Add(c.stallTimeout / writeAttempts))
 		n, err := write()
 		if !errors.Is(err, os.ErrDeadlineExceeded) || c.hasDeadline.Load() {
 			return err
 		}
-		blocked++
+		paused += c.stallTimeout / writeAttempts
 		if c.received.Swap(false) || n > 0 {
-			blocked = 0
+			paused = 0
 		}
 	}
 	_ = c.SetLinger(0) // both fail only if the connection is closed
 	_ = c.tcpConn.Close()
-	return fmt.Errorf("the client has read nothing for %s: %w", c.stallTimeout, os.ErrDeadlineExceeded)
+	return fmt.Errorf("the client has read nothing for %s: %w", paused, os.ErrDeadlineExceeded)
 }
 
 // timedBody is a request body that fails after a pause.
 type timedBody struct {
 	io.ReadCloser
-	timeout time.Duration // 0: none
-	conn    *conn         // nil: not TCP
-	stream  *timedStream  // nil: not HTTP/2
-	err     error         // ends the body; a later deadline would cancel the request
+	limits *stallLimits
+	exempt bool
+	conn   *conn        // nil: not TCP
+	stream *timedStream // nil: not HTTP/2
+	err    error        // ends the body; a later deadline would cancel the request
 
 	mu sync.Mutex
 	w  http.ResponseWriter // nil after the handler, whose goroutines may still read
@@ -111,10 +111,11 @@ func (b *timedBody) Read(p []byte) (n int, _ error) {
 	if b.err != nil {
 		return 0, b.err
 	}
-	b.setDeadline(time.Now().Add(b.timeout))
+	timeout := b.limits.sending()
+	b.setDeadline(time.Now().Add(timeout))
 	n, b.err = b.ReadCloser.Read(p)
 	if errors.Is(b.err, os.ErrDeadlineExceeded) {
-		b.err = fmt.Errorf("the client has sent nothing for %s: %w", b.timeout, b.err)
+		b.err = fmt.Errorf("the client has sent nothing for %s: %w", timeout, b.err)
 		return n, b.err
 	}
 	if b.stream != nil || b.err != nil { // in these cases a deadline would expire without a read
@@ -132,7 +133,7 @@ func (b *timedBody) Read(p []byte) (n int, _ error) {
 func (b *timedBody) setDeadline(t time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.w != nil && b.timeout > 0 {
+	if b.w != nil && !b.exempt {
 		_ = http.NewResponseController(b.w).SetReadDeadline(t) // fails if the connection is closed
 	}
 }
@@ -167,28 +168,41 @@ func (b *bufferedBody) Read(p []byte) (int, error) {
 // timer, because each change of a deadline is a message to the connection's goroutine.
 type timedStream struct {
 	http.ResponseWriter
-	timeout     time.Duration
+	limits      *stallLimits
 	timer       *time.Timer
 	hasDeadline atomic.Bool // SetWriteDeadline has set one
 
 	mu      sync.Mutex
 	writing bool
+	since   time.Time // of the last progress
 }
 
-func newTimedStream(w http.ResponseWriter, timeout time.Duration) *timedStream {
-	s := &timedStream{ResponseWriter: w, timeout: timeout}
-	s.timer = time.AfterFunc(timeout, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if s.writing && !s.hasDeadline.Load() {
-			_ = http.NewResponseController(w).SetWriteDeadline(time.Unix(1, 0)) // never fails
-		}
-	})
+func newTimedStream(w http.ResponseWriter, limits *stallLimits) *timedStream {
+	s := &timedStream{ResponseWriter: w, limits: limits}
+	s.timer = time.AfterFunc(limits.timeout, s.check)
 	return s
 }
 
+// check resets the stream if a write has been blocked for too long.
+func (s *timedStream) check() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case !s.writing || s.hasDeadline.Load():
+	case time.Since(s.since) < s.limits.reading():
+		s.timer.Reset(s.limits.timeout / writeAttempts)
+	default:
+		_ = http.NewResponseController(s.ResponseWriter).SetWriteDeadline(time.Unix(1, 0)) // never fails
+	}
+}
+
 // extend restarts the timeout.
-func (s *timedStream) extend() { s.timer.Reset(s.timeout) }
+func (s *timedStream) extend() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.since = time.Now()
+	s.timer.Reset(s.limits.timeout)
+}
 
 func (s *timedStream) setWriting(writing bool) {
 	s.mu.Lock()
@@ -231,6 +245,6 @@ func (s *timedStream) Unwrap() http.ResponseWriter { return s.ResponseWriter }
 func (s *timedStream) finish() {
 	s.timer.Stop()
 	if !s.hasDeadline.Load() {
-		_ = s.SetWriteDeadline(time.Now().Add(s.timeout)) // never fails
+		_ = s.SetWriteDeadline(time.Now().Add(s.limits.reading())) // never fails
 	}
 }

@@ -16,6 +16,7 @@ type stallCase struct {
 	send    func(body io.WriteCloser, timeout time.Duration) // nil: no body
 	receive func(body io.Reader, timeout time.Duration)      // nil: it reads nothing
 	exempt  bool
+	pauses  Pauses
 }
 
 // run returns the result of the handler.
@@ -24,6 +25,7 @@ func (c stallCase) run(t *testing.T, http2 bool, timeout time.Duration) error {
 	s := serveOn(t, listenLoopback(t), Options{ClearHTTP2: true,
 		Stalls: StallOptions{Timeout: timeout, MayPause: func(*http.Request) bool { return c.exempt }},
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			AllowPauses(r.Context(), c.pauses)
 			result <- errors.Join(c.handle(w, r, timeout), r.Context().Err())
 		})})
 	transport := &http.Transport{Protocols: new(http.Protocols)}
@@ -86,11 +88,22 @@ func sendSlowly(body io.WriteCloser, timeout time.Duration) {
 	_ = body.Close()
 }
 
+func sendLate(body io.WriteCloser, timeout time.Duration) {
+	slowly(timeout, func() {})
+	_ = body.Close()
+}
+
 func TestStalledClientsAreEnded(t *testing.T) {
 	eachProtocol(t, map[string]stallCase{
 		"body":                           {handle: readBody, send: sendOneByte},
 		"response":                       {handle: writeMuch},
 		"response after an ignored body": {handle: writeMuch, send: sendOneByte},
+		"body beyond its pause": {handle: readBody, send: sendOneByte,
+			pauses: Pauses{Sending: time.Second / 4, Reading: Forever}},
+		"response beyond its pause": {handle: writeMuch,
+			pauses: Pauses{Sending: Forever, Reading: time.Second / 4}},
+		"response that others wait for": {handle: writeMuch,
+			pauses: Pauses{Reading: Forever, Needed: func() bool { return true }}},
 		"gathered response": {handle: func(w http.ResponseWriter, r *http.Request,
 			_ time.Duration) error {
 			Gather(r)
@@ -141,18 +154,13 @@ func TestClientsThatMakeProgressGoOn(t *testing.T) {
 				slowly(timeout, func() {})
 				_, _ = io.Copy(io.Discard, body)
 			}},
-		"exempt reader": {handle: func(w http.ResponseWriter, r *http.Request, _ time.Duration) error {
-			AllowPausedReader(w)
-			return writeMuch(w, r, 0)
-		}, receive: func(body io.Reader, timeout time.Duration) {
-			slowly(timeout, func() {})
-			_, _ = io.Copy(io.Discard, body)
-		}},
-		"exempt body": {handle: readBody, exempt: true,
-			send: func(body io.WriteCloser, timeout time.Duration) {
+		"exempt reader": {handle: writeMuch, pauses: Pauses{Reading: Forever},
+			receive: func(body io.Reader, timeout time.Duration) {
 				slowly(timeout, func() {})
-				_ = body.Close()
+				_, _ = io.Copy(io.Discard, body)
 			}},
+		"paused body": {handle: readBody, pauses: Pauses{Sending: time.Hour}, send: sendLate},
+		"exempt body": {handle: readBody, exempt: true, send: sendLate},
 	}, func(t *testing.T, c stallCase, http2 bool) {
 		var err error
 		// An overloaded machine can stall the client.
@@ -163,4 +171,22 @@ func TestClientsThatMakeProgressGoOn(t *testing.T) {
 		}
 		t.Error(err)
 	})
+}
+
+// A client of HTTP/2 such as curl stops reading its whole connection when its output is blocked.
+func TestConnectionPausesIfAllItsRequestsMay(t *testing.T) {
+	var c connRequests
+	plain, download := &stallLimits{timeout: time.Minute}, &stallLimits{timeout: time.Minute}
+	download.allowed.Store(&Pauses{Reading: Forever})
+	for i, step := range []struct {
+		do      func(*stallLimits)
+		request *stallLimits
+		want    bool
+	}{{c.add, download, true}, {c.add, plain, false}, {c.remove, plain, true},
+		{c.remove, download, true}, {c.add, plain, false}, {c.remove, plain, false}} {
+		step.do(step.request)
+		if got := c.allowPause(time.Hour); got != step.want {
+			t.Errorf("after step %d, the client may pause: %t", i, got)
+		}
+	}
 }

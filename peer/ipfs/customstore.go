@@ -41,15 +41,27 @@ func (*customStore) atRisk(multihash.Multihash, gcRound) bool { return true }
 func (*customStore) freeSpace(v disk.Space) (int64, int64, error) { return v.Free, 0, nil }
 func (*customStore) adopted() *blocks.AdoptedRepos                { return nil }
 func (*customStore) newMaintainer(c collector, _ *slog.Logger) Maintainer {
-	return &customMaintainer{c}
+	return &customMaintainer{collector: c}
 }
 func (*customStore) Close() error { return nil }
 
 // customMaintainer is the Maintainer of a customStore. It only collects garbage, on request.
-type customMaintainer struct{ collector }
+type customMaintainer struct {
+	collector
+	hooks atomic.Pointer[MaintenanceHooks] // nil before Serve
+}
+
+// Serve only keeps the hooks for Collect.
+func (k *customMaintainer) Serve(_ context.Context, hooks MaintenanceHooks) error {
+	k.hooks.Store(&hooks)
+	return nil
+}
 
 // Collect waits longer for earlier requests than with packs, because it must refuse while they run.
 func (k *customMaintainer) Collect(ctx context.Context, removed RemovedFunc) error {
+	if hooks := k.hooks.Load(); hooks != nil {
+		hooks.EndPausedUploads(ctx)
+	}
 	return k.collect(ctx, 30*k.pins.guard.requestWait, func(r gcRound) error {
 		w, g, err := k.mark(ctx, r)
 		if err != nil {
@@ -68,16 +80,15 @@ func (*customMaintainer) Verify(context.Context, bool, func(Verification)) error
 		"ipfs.Datastore.Spec is set")
 }
 
-func (*customMaintainer) Serve(context.Context, MaintenanceHooks) error { return nil }
-func (*customMaintainer) WatchFreeSpace(context.Context, func()) error  { return nil }
-func (*customMaintainer) Limit(blocks.Limits)                           {}
-func (*customMaintainer) Space() (Space, error)                         { return Space{}, nil }
-func (*customMaintainer) NearlyFull() (bool, error)                     { return false, nil }
-func (*customMaintainer) Release(cid.Cid, uint64)                       {}
-func (*customMaintainer) Garbage() uint64                               { return 0 }
-func (*customMaintainer) UnmeasuredAge() time.Duration                  { return 0 }
-func (*customMaintainer) FindLost()                                     {}
-func (*customMaintainer) Reachable() error                              { return nil }
+func (*customMaintainer) WatchFreeSpace(context.Context, func()) error { return nil }
+func (*customMaintainer) Limit(blocks.Limits)                          {}
+func (*customMaintainer) Space() (Space, error)                        { return Space{}, nil }
+func (*customMaintainer) NearlyFull() (bool, error)                    { return false, nil }
+func (*customMaintainer) Release(cid.Cid, uint64)                      {}
+func (*customMaintainer) Garbage() uint64                              { return 0 }
+func (*customMaintainer) UnmeasuredAge() time.Duration                 { return 0 }
+func (*customMaintainer) FindLost()                                    {}
+func (*customMaintainer) Reachable() error                             { return nil }
 
 func (*customMaintainer) MissingBytes(context.Context, []clusterapi.Pin) (uint64, bool, error) {
 	return 0, false, nil

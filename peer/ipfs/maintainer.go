@@ -115,6 +115,9 @@ type MaintenanceHooks struct {
 	DropUnwanted func(context.Context) error
 	// CheckFiles looks up the blocks of the files, once after each loss.
 	CheckFiles func(context.Context) error
+	// EndPausedUploads ends the uploads that have paused for long, so that they protect no garbage.
+	// It reports whether there were any.
+	EndPausedUploads func(context.Context) bool
 	// Shared reports whether the members share the storage, so that their use of it matters.
 	Shared func(context.Context) bool
 	// VerifyEvery returns the period in which all blocks are verified once.
@@ -129,7 +132,10 @@ func (k *packMaintainer) Serve(ctx context.Context, u MaintenanceHooks) error {
 	relief := &k.store.Waiters
 	full := relief.Open()
 	defer relief.Close()
-	makeSpace := func() error { return k.makeSpace(ctx, u.DropUnwanted) }
+	makeSpace := func() error {
+		k.endPausedIfFull(ctx, u.EndPausedUploads)
+		return k.makeSpace(ctx, u.DropUnwanted)
+	}
 	atOnce := make(chan struct{}, 1)
 	atOnce <- struct{}{}
 	tasks := []struct {

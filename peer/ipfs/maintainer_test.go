@@ -144,9 +144,10 @@ func TestAddFreesSpace(t *testing.T) {
 	served := make(chan error, 1)
 	go func() {
 		served <- k.Serve(ctx, MaintenanceHooks{DropUnwanted: func(context.Context) error { return nil },
-			CheckFiles:  noFiles,
-			Shared:      func(context.Context) bool { return false },
-			VerifyEvery: func() time.Duration { return time.Hour }})
+			EndPausedUploads: func(context.Context) bool { return false },
+			CheckFiles:       noFiles,
+			Shared:           func(context.Context) bool { return false },
+			VerifyEvery:      func() time.Duration { return time.Hour }})
 	}()
 	defer func() { cancel(); <-served }()
 	testkit.Eventually(t, 3*time.Second, "an add finds space", func() bool { return add(n) == nil })

@@ -48,6 +48,15 @@ func (a *generationAges) note(now time.Time, generation uint32) uint32 {
 	return a.old
 }
 
+// endPausedIfFull ends paused uploads if the store has no free space. A new search is then due.
+func (k *packMaintainer) endPausedIfFull(ctx context.Context,
+	endPaused func(context.Context) bool) {
+	shortage, _ := k.store.Shortage() // makeSpace returns the error
+	if (shortage.Full || k.store.Waiters.Any()) && endPaused(ctx) {
+		k.emptySearch = emptySearch{}
+	}
+}
+
 // makeSpace removes unreferenced blocks when pins and files have nearly filled the space. Cached
 // blocks count as free, because the store evicts them automatically.
 func (k *packMaintainer) makeSpace(ctx context.Context,

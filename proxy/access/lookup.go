@@ -41,6 +41,22 @@ func IsLongRunning(r *http.Request) bool {
 	return false
 }
 
+// IsListing reports whether a request with this row needs a credential, has a response that ends,
+// and holds no lock while it writes that.
+func IsListing(r *http.Request, row Row) bool {
+	path := strings.TrimSuffix(r.URL.Path, "/")
+	command, isCommand := strings.CutPrefix(path, CommandPath)
+	switch {
+	case row.Needs == Public:
+		return false
+	case !isCommand:
+		return r.Method == http.MethodGet && path != "/events" && !strings.HasPrefix(path, "/debug/")
+	case r.Method != http.MethodPost || IsLongRunning(r):
+		return false
+	}
+	return row.Needs == Read || command == "repo/gc" || command == "pin/remote/ls"
+}
+
 // Table looks up the row of a request. It does not change after NewTable.
 type Table struct {
 	commands map[string]Row

@@ -26,7 +26,7 @@ func withAcks(next http.Handler) http.Handler {
 		}
 		traits := traitsOf(commandOf(r))
 		if traits.reads {
-			httpserver.AllowPausedReader(w)
+			httpserver.AllowPauses(r.Context(), httpserver.Pauses{Reading: httpserver.Forever})
 		}
 		a := &heldResponse{
 			ResponseWriter: w, acks: pending, hold: !upload.CanStream(r), upload: r.ContentLength != 0,

@@ -2,6 +2,7 @@ package upload
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -19,6 +20,8 @@ const (
 // Backlog is a buffer for bodies of any length. It uses memory first, and then an unnamed
 // temporary file.
 type Backlog struct {
+	memoryLimit int64 // 0: backlogMemory
+
 	// The content is in memory, file and overflow, in this order.
 	memory   bytes.Buffer
 	file     *os.File
@@ -29,7 +32,7 @@ type Backlog struct {
 
 // Write implements io.Writer.
 func (s *Backlog) Write(p []byte) (int, error) {
-	if s.Size()+int64(len(p)) <= backlogMemory {
+	if s.Size()+int64(len(p)) <= cmp.Or(s.memoryLimit, backlogMemory) {
 		return s.memory.Write(p)
 	}
 	var n int

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/underlay/underlay/internal/httperr"
+	"github.com/underlay/underlay/internal/httpserver"
 )
 
 const (
@@ -25,37 +28,59 @@ const (
 	// probeLength is how much of a body of unknown length is read as a small upload. It is less than
 	// a chunk, so that no report of progress has begun the response when the upload is refused.
 	probeLength = 128 << 10
-	// maxWait is how long an upload waits for memory. Load balancers usually give up after a minute.
-	maxWait = 30 * time.Second
-	// minRate is the rate, in bytes a second, that an upload must keep while others wait.
-	minRate = 64 << 10
+	// maxWait is how long an upload waits for memory. Many clients never retry.
+	maxWait = 10 * time.Minute
+	// freePause is how long an upload may pause even if others need its memory or space.
+	freePause = time.Minute
+	// checksPerPause is how often, within that time, a waiting upload looks at the running ones.
+	checksPerPause = 60
+	// releaseTimeout is how long EndPaused waits for the handlers of the uploads that it has ended.
+	releaseTimeout = 5 * time.Second
 )
 
-// ErrBusy matches the errors of uploads that get no memory, or lose it. Its status is 503.
-var ErrBusy = httperr.With(http.StatusServiceUnavailable,
-	errors.New("this peer has no memory for more uploads"))
+// ErrBusy matches the errors of uploads that the budget refuses or ends. Its status is 503.
+var ErrBusy = httperr.With(http.StatusServiceUnavailable, errors.New("this peer is busy"))
 
 var (
-	errNoShare = fmt.Errorf("%w; try again, or send fewer at a time", ErrBusy)
-	errEvicted = fmt.Errorf("%w, and has ended this one as too slow; send it again", ErrBusy)
+	errNoMemory = fmt.Errorf("%w: it has no memory for more uploads", ErrBusy)
+	errNoShare  = fmt.Errorf("%w; try again, or send fewer at a time", errNoMemory)
+	errEvicted  = fmt.Errorf("%w, and has ended this one as too slow; send it again", errNoMemory)
+	errNoSpace  = fmt.Errorf("%w: it must free space, and has ended this paused upload; send it again",
+		ErrBusy)
 )
 
 // Budget bounds the memory of all uploads of clients. It is safe for concurrent use.
 //
-// Each upload reserves the most that it is expected to need. A quarter of the budget is for small
-// uploads, so that they never wait for large ones. While uploads wait, slow ones are evicted.
+// Each upload reserves the most that it is expected to need, or waits. An upload that makes
+// progress keeps its memory. A paused one is evicted when others wait.
 type Budget struct {
-	small, large pool
-	// growing is the part of small whose uploads have proved large, and wait for the other pool.
-	growing atomic.Int64
+	// Small uploads have a pool of their own, so that they never wait for large ones. While slow
+	// uploads fill a pool, fast and fully spooled uploads use the quick pool instead.
+	small, large, quick pool
+	// growing is the part of small whose uploads have proved large, and wait for another pool.
+	growing    atomic.Int64
+	maxGrowing int64
+	spools     spoolSpace
+
+	maxPause, freePause, wait time.Duration
+	spaceNeeded               atomic.Int64 // the Unix time of the last EndPaused
+
+	log      *slog.Logger
+	failures atomic.Int64 // since the last warning
+	warning  rate.Sometimes
 }
 
-// NewBudget returns a budget of some bytes. Uploads wait for at most half of stallTimeout, after
-// which the server ends a stalled client.
-func NewBudget(bytes int64, stallTimeout time.Duration) *Budget {
-	wait := min(maxWait, stallTimeout/2)
-	return &Budget{small: pool{size: bytes / 4, wait: wait},
-		large: pool{size: bytes - bytes/4, wait: wait}}
+// NewBudget returns a budget of some bytes. Uploads may pause for maxPause, and wait for memory for
+// at most half of that.
+func NewBudget(bytes int64, maxPause time.Duration, log *slog.Logger) *Budget {
+	wait := min(maxWait, maxPause/2)
+	return &Budget{
+		small: pool{size: bytes / 16 * 3}, quick: pool{size: bytes / 16},
+		large:      pool{size: bytes / 4 * 3},
+		maxGrowing: bytes / 8, spools: spoolSpace{size: max(bytes, minSpoolSpace)},
+		maxPause: maxPause, freePause: min(freePause, wait/3), wait: wait,
+		log: log, warning: rate.Sometimes{Interval: 10 * time.Second},
+	}
 }
 
 // Request describes an upload to a Budget.
@@ -66,124 +91,121 @@ type Request struct {
 	Writer  http.ResponseWriter // for interrupting a read of the body
 }
 
-// Share is the body of an upload that has memory. Reads fail with ErrBusy once the upload is
-// evicted, or if its length was unknown and it gets no more memory.
-type Share struct {
-	budget  *Budget
-	ctx     context.Context
-	request Request
-	read    int64
-	probing bool // the length is unknown, and the upload is still small
-
-	mu      sync.Mutex
-	pool    *pool         // nil: released
-	lag     time.Duration // how far the client is behind minRate
-	reading time.Time     // when the running read began; zero: none runs
-	err     error
-}
-
 // Take waits for the memory of an upload, whose client must be authorized. It fails with ErrBusy.
 // The caller reads the body through the share, and calls Release before its handler returns.
 func (b *Budget) Take(ctx context.Context, r Request) (*Share, error) {
-	s := &Share{budget: b, ctx: ctx, request: r, pool: &b.small, probing: r.Length < 0}
-	length := min(r.Length, r.MaxCost)
+	s := &Share{budget: b, ctx: ctx, request: r, probing: r.Length < 0, released: make(chan struct{})}
+	home, length := &b.small, min(r.Length, r.MaxCost)
 	if s.probing {
 		length = probeLength
 	}
 	if length > smallLength {
-		s.pool = &b.large
+		home = &b.large
 	}
-	if !s.pool.take(ctx, s, min(r.MaxCost, costOf(length))) {
-		return nil, errNoShare
+	if cost := min(r.MaxCost, costOf(length)); !home.tryTake(s, cost) {
+		err := s.receiveAhead()
+		if err == nil {
+			err = b.await(s, home, cost)
+		}
+		if err != nil {
+			s.fail(err)
+			s.Release()
+			return nil, err
+		}
 	}
+	httpserver.AllowPauses(ctx,
+		httpserver.Pauses{Sending: b.maxPause, Reading: b.maxPause, Needed: b.isShort})
 	return s, nil
 }
 
 func costOf(length int64) int64 { return baseCost + byteCost*length }
 
-// Read implements io.Reader.
-func (s *Share) Read(p []byte) (int, error) {
-	if s.probing && s.read > probeLength {
-		s.probing = false
-		s.grow()
-	}
-	if err := s.beginRead(); err != nil {
-		return 0, err
-	}
-	n, err := s.request.Body.Read(p)
-	s.read += int64(n)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.lag = max(0, s.lag+time.Since(s.reading)-time.Duration(n)*time.Second/minRate)
-	s.reading = time.Time{}
-	if s.err != nil {
-		return 0, s.err
-	}
-	return n, err
-}
-
-func (s *Share) beginRead() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.err == nil {
-		s.reading = time.Now()
-	}
-	return s.err
-}
-
-// grow moves the share to the pool of large uploads, or sets its error. It keeps its small part
-// while it waits, so such shares may fill only half of that pool.
-func (s *Share) grow() {
-	b := s.budget
-	ctx, cancel := context.WithCancel(s.ctx)
+// await waits until a share has got bytes from its home pool, or from the quick one. After an
+// error the share is in neither.
+func (b *Budget) await(s *Share, home *pool, bytes int64) error {
+	ctx, cancel := context.WithTimeout(s.ctx, b.wait)
 	defer cancel()
-	defer b.growing.Add(-costOf(probeLength))
-	if b.growing.Add(costOf(probeLength)) > b.small.size/2 {
-		cancel() // it still gets memory that is free
+	if home.tryTake(s, bytes) {
+		return nil
 	}
-	granted := b.large.take(ctx, s, s.request.MaxCost)
-	unneeded := &b.large
-	s.mu.Lock()
-	if granted && s.pool != nil {
-		s.pool, unneeded = &b.large, &b.small
-	} else {
-		s.err = errNoShare
+	if home == &b.large && !s.arrived && httpserver.SharesWindow(ctx) {
+		return errNoShare // its unread body would stall the uploads that it waits for
 	}
-	s.mu.Unlock()
-	unneeded.release(s)
+	var granted, passing <-chan struct{} = home.enqueue(s, bytes), nil
+	for granted != nil && ctx.Err() == nil {
+		if passing == nil && bytes <= UsualCost && s.isQuick() && home.hasSlowHolder() {
+			passing = b.quick.enqueue(s, bytes)
+		}
+		select {
+		case <-granted:
+			b.quick.release(s)
+			return nil
+		case <-passing:
+			home.release(s)
+			return nil
+		case <-ctx.Done():
+		case <-time.After(b.freePause / checksPerPause):
+			home.evictPaused(b.freePause)
+			b.quick.evictPaused(b.freePause)
+		}
+	}
+	home.release(s)
+	b.quick.release(s)
+	return errNoShare
 }
 
-// evict ends the upload if it is waiting for a client that lags by more than maxLag. It reports
-// whether it has.
-func (s *Share) evict(maxLag time.Duration) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.pool == nil || s.reading.IsZero() || s.lag+time.Since(s.reading) <= maxLag {
-		return false
+// grow moves a share of unknown length to the large uploads. It keeps its small part while it
+// waits, so the number of such shares is bounded.
+func (b *Budget) grow(s *Share) error {
+	if !b.large.tryTake(s, s.request.MaxCost) {
+		defer b.growing.Add(-costOf(probeLength))
+		if b.growing.Add(costOf(probeLength)) > b.maxGrowing {
+			return errNoShare
+		}
+		if err := b.await(s, &b.large, s.request.MaxCost); err != nil {
+			return err
+		}
 	}
-	s.err = errEvicted
-	// If the read that is just beginning replaces this deadline, the next call sets it again.
-	_ = http.NewResponseController(s.request.Writer).SetReadDeadline(time.Unix(1, 0))
-	return true
+	b.small.release(s)
+	return nil
 }
 
-// Err returns the error with which the budget has ended the upload, or nil.
-func (s *Share) Err() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.err
+func (b *Budget) pools() [3]*pool { return [...]*pool{&b.small, &b.large, &b.quick} }
+
+// EndPaused ends the uploads that have paused for a minute, and waits until they have ended. It
+// reports whether there were any. A collection keeps all blocks that were used since they began.
+func (b *Budget) EndPaused(ctx context.Context) bool {
+	b.spaceNeeded.Store(time.Now().Unix())
+	var ended []*Share
+	for _, p := range b.pools() {
+		for _, s := range p.shares() {
+			if s.evict(b.freePause, errNoSpace) {
+				ended = append(ended, s)
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	for _, s := range ended {
+		select {
+		case <-s.released:
+		case <-ctx.Done():
+		}
+	}
+	return len(ended) > 0
 }
 
-// Close closes the body. It does not release the memory.
-func (s *Share) Close() error { return s.request.Body.Close() }
+// isShort reports whether somebody needs the memory or the space of paused uploads.
+func (b *Budget) isShort() bool {
+	return b.small.hasWaiters() || b.large.hasWaiters() ||
+		time.Since(time.Unix(b.spaceNeeded.Load(), 0)) < freePause
+}
 
-// Release returns the memory to the budget. It may be called twice.
-func (s *Share) Release() {
-	s.mu.Lock()
-	from := s.pool
-	s.pool = nil
-	s.mu.Unlock()
-	if from != nil {
-		from.release(s)
-	}
+// logFailure logs that the budget has refused or ended an upload.
+func (b *Budget) logFailure(err error) {
+	b.failures.Add(1)
+	b.warning.Do(func() {
+		b.log.Warn("uploads were refused or ended; see api.upload_mib in docs/reference/limits.md",
+			"count", b.failures.Swap(0), "error", err)
+	})
 }

@@ -1,30 +1,25 @@
 package upload
 
 import (
-	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 )
 
-const (
-	// lagsPerWait divides the time for which uploads wait into the lag at which one is evicted.
-	lagsPerWait = 3
-	// checksPerWait is how often a waiting upload looks for slow ones.
-	checksPerWait = 30
-)
+// maxWaiting bounds the queue of a pool.
+const maxWaiting = 1024
 
 // pool is memory that uploads get in the order of their arrival. Its mutex is locked before that of
 // a Share.
 type pool struct {
 	size int64
-	wait time.Duration
 
 	mu      sync.Mutex
 	used    int64
 	holders map[*Share]int64
 	queue   []waiter
-	checked time.Time // when evictSlow last ran
+	checked time.Time // when evictPaused last ran
 }
 
 type waiter struct {
@@ -33,30 +28,26 @@ type waiter struct {
 	granted chan struct{}
 }
 
-// take waits for memory, and reports whether the share has got it. An upload that needs more than
+// tryTake gives a share memory if that is free, and nobody waits. An upload that needs more than
 // the whole pool runs alone.
-func (p *pool) take(ctx context.Context, s *Share, bytes int64) bool {
-	w := waiter{share: s, bytes: min(bytes, p.size)}
+func (p *pool) tryTake(s *Share, bytes int64) bool {
 	p.mu.Lock()
-	if len(p.queue) == 0 && p.grant(w) {
-		p.mu.Unlock()
-		return true
+	defer p.mu.Unlock()
+	return len(p.queue) == 0 && p.grant(waiter{share: s, bytes: min(bytes, p.size)})
+}
+
+// enqueue returns a channel that is closed when the share has its memory, or nil if the queue is
+// full. The caller must release the share in the end.
+func (p *pool) enqueue(s *Share, bytes int64) <-chan struct{} {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.queue) >= maxWaiting {
+		return nil
 	}
-	w.granted = make(chan struct{})
-	p.queue = append(p.queue, w)
-	p.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, p.wait)
-	defer cancel()
-	for {
-		p.evictSlow()
-		select {
-		case <-w.granted:
-			return true
-		case <-ctx.Done():
-			return !p.leave(w)
-		case <-time.After(p.wait / checksPerWait):
-		}
-	}
+	granted := make(chan struct{})
+	p.queue = append(p.queue, waiter{s, min(bytes, p.size), granted})
+	p.advance()
+	return granted
 }
 
 // grant gives memory to a waiter if enough is free. The caller holds mu.
@@ -82,37 +73,44 @@ func (p *pool) advance() {
 	}
 }
 
-// leave removes a waiter from the queue. It returns false if the waiter has got its memory.
-func (p *pool) leave(w waiter) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	i := slices.Index(p.queue, w)
-	if i >= 0 {
-		p.queue = slices.Delete(p.queue, i, i+1)
-		p.advance()
-	}
-	return i >= 0
-}
-
-// release frees the memory of a share, if it has any. The memory of an evicted share goes to the
-// latest arrival, who would otherwise wait while each earlier stalled client takes its turn.
+// release frees the memory of a share, or its place in the queue. The memory of an evicted share
+// goes to the latest arrival, who would otherwise wait while each earlier stalled client takes its
+// turn.
 func (p *pool) release(s *Share) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.used -= p.holders[s]
+	p.queue = slices.DeleteFunc(p.queue, func(w waiter) bool { return w.share == s })
+	bytes, held := p.holders[s]
+	p.used -= bytes
 	delete(p.holders, s)
-	if last := len(p.queue) - 1; last > 0 && s.Err() == errEvicted {
+	if last := len(p.queue) - 1; held && last > 0 && s.Err() == errEvicted {
 		latest := p.queue[last]
 		p.queue = slices.Insert(p.queue[:last], 0, latest)
 	}
 	p.advance()
 }
 
-// evictSlow evicts as many slow uploads as the queue needs.
-func (p *pool) evictSlow() {
+func (p *pool) shares() []*Share {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.checked) < p.wait/checksPerWait {
+	return slices.Collect(maps.Keys(p.holders))
+}
+
+func (p *pool) hasSlowHolder() bool {
+	return slices.ContainsFunc(p.shares(), func(s *Share) bool { return s.lag() > slowLag })
+}
+
+func (p *pool) hasWaiters() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.queue) > 0
+}
+
+// evictPaused evicts as many uploads as the queue needs, of those that have paused for freePause.
+func (p *pool) evictPaused(freePause time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.checked) < freePause/checksPerPause {
 		return
 	}
 	p.checked = time.Now()
@@ -121,7 +119,7 @@ func (p *pool) evictSlow() {
 		missing += w.bytes
 	}
 	for s, bytes := range p.holders {
-		if missing > 0 && s.evict(p.wait/lagsPerWait) {
+		if missing > 0 && s.evict(freePause, errEvicted) {
 			missing -= bytes
 		}
 	}

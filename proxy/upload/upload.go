@@ -1,7 +1,7 @@
 // Package upload serves requests with long bodies. Uploads share a budget of memory, and a response
 // waits for the end of the upload where a proxy could mistake it for the end of the request.
 //
-// Not promised: a timeout for stalled clients, which the server has (httpserver.StallOptions).
+// Not promised: a timeout for stalled clients. The server has that, and a Budget extends it.
 //
 // Start reading at [Budget] and [CanStream].
 package upload

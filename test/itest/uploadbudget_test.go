@@ -223,19 +223,17 @@ func (r *budgetRig) checkStalledDownloads(t *testing.T) {
 		Policy: new(`{"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*",
 			"Action": "s3:GetObject", "Resource": "arn:aws:s3:::budget/*"}]}`)}))
 	paused := make(map[string]*http.Response)
-	for url, method := range map[string]string{r.busy.API + cat: "POST", get.URL: "GET"} {
+	for url, method := range map[string]string{r.busy.API + cat: "POST", get.URL: "GET",
+		r.other.API + cat: "POST"} {
 		_, paused[url] = r.beginDownload(t, method, url)
 	}
 	anonymous, _ := r.beginDownload(t, "GET", r.busy.S3+"/budget/budget")
-	forwarded, _ := r.beginDownload(t, "POST", r.other.API+cat)
-	for kind, conn := range map[string]net.Conn{"anonymous": anonymous, "forwarded": forwarded} {
-		Eventually(t, time.Minute, func() error {
-			if _, err := conn.Write(nil); err == nil {
-				return errors.New("the " + kind + " download is still open")
-			}
-			return nil
-		})
-	}
+	Eventually(t, time.Minute, func() error {
+		if _, err := anonymous.Write(nil); err == nil {
+			return errors.New("the anonymous download is still open")
+		}
+		return nil
+	})
 	for url, resp := range paused {
 		if n, err := io.Copy(io.Discard, resp.Body); err != nil || n != int64(len(content)) {
 			t.Errorf("%s: got %d of %d bytes after a pause: %v", url, n, len(content), err)
