@@ -16,7 +16,7 @@ import (
 )
 
 // missingCID is the CID of a block that no peer has. Its pin stays in status "pinning".
-const missingCID = "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku"
+const missingCID = "bafkreih7uy2yhx5gobvypuuexbvq22j2cypeqqfk2lc46225e7b3syq7pu"
 
 // missingCIDOf is like missingCID, with another CID for each label.
 func missingCIDOf(label string) string { return testkit.BlockCID(label) }
