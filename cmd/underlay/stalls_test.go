@@ -156,7 +156,8 @@ func (r *stallRig) stall(request string,
 	_ = readUntil(func() bool { return status != "" }) // await returns the error
 	return status, func(resume bool) error {
 		if resume && !ended {
-			err = errors.Join(err, frames.WriteWindowUpdate(0, 1<<30), frames.WriteWindowUpdate(1, 1<<30))
+			// After an empty response, kubo has closed the connection. The reads report any other cause.
+			_, _ = frames.WriteWindowUpdate(0, 1<<30), frames.WriteWindowUpdate(1, 1<<30)
 		}
 		if readUntil(func() bool { return false }) == nil && resume && cut {
 			return errors.New("the response is cut off")
