@@ -281,7 +281,7 @@ func (c *Config) clusterRows() []Setting {
 			"How long a member may be down before its pins get other holders, if they have fewer than "+
 				"their minimum; 0s: forever."),
 		fixed(&c.Cluster.PinWorkers, "cluster.pin_workers", "8", atLeast(1),
-			"Number of pins that this peer fetches at once."),
+			"Number of pins that this peer fetches at once from members, and again from outside nodes."),
 		fixed(&c.Cluster.Slot, "cluster.slot", "", checkPrintable,
 			"Place in the cluster that this peer fills. A new peer of the same slot replaces it when "+
 				"its machine is gone; empty: no slot."),

@@ -152,10 +152,10 @@ func (a API) AppliedEntry(ctx context.Context, c clusterapi.Cid) (pinset.Entry, 
 
 // BacklogAt waits until this peer has applied the log up to the given index, and returns the pins
 // that are assigned to this peer but not stored yet.
-func (a API) BacklogAt(ctx context.Context, index uint64) (reconcile.Backlog, error) {
+func (a API) BacklogAt(ctx context.Context, q reconcile.BacklogQuery) (reconcile.Backlog, error) {
 	p := a.peer
-	if err := p.consensus.WaitApplied(ctx, index); err != nil {
-		return reconcile.Backlog{}, fmt.Errorf("wait for log entry %d: %w", index, err)
+	if err := p.consensus.WaitApplied(ctx, q.Index); err != nil {
+		return reconcile.Backlog{}, fmt.Errorf("wait for log entry %d: %w", q.Index, err)
 	}
-	return p.reconciler.Backlog(ctx, p.consensus.UnhandledChanges())
+	return p.reconciler.Backlog(ctx, p.consensus.UnhandledChanges(), q)
 }

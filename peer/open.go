@@ -261,7 +261,8 @@ func (p *Peer) openReconciler(context.Context) error {
 	p.reconciler = reconcile.New(reconcile.Options{
 		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.localPins, Feed: p.consensus,
 		Edge: p.opts.Edge, Workers: p.opts.PinWorkers, OnRelease: p.maintainer.Release, Logger: p.logger,
-		Share: func(pin clusterapi.Pin) ipfs.Sharing { return p.downloads.NewFetch(pin) },
+		Members: func(ctx context.Context) ([]peer.ID, error) { return p.members.StoringMembers(ctx) },
+		Share:   func(pin clusterapi.Pin) ipfs.Sharing { return p.downloads.NewFetch(pin) },
 		Confirmed: func(ctx context.Context, pin clusterapi.Pin, index uint64) bool {
 			return p.holdings.Confirmed(ctx, pin, index)
 		},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/internal/database"
 	"github.com/underlay/underlay/internal/syncs"
@@ -33,18 +34,27 @@ type Group struct {
 // between two totals, Pins may be negative.
 type groups map[string]Group
 
-func (g groups) add(pin clusterapi.Pin, pins int) {
-	holders := slices.Sorted(slices.Values(pin.Allocations))
+// GroupKey returns the same text for all pins of one Group.
+func GroupKey(pin clusterapi.Pin) string {
+	return groupKey(pin, slices.Sorted(slices.Values(pin.Allocations)))
+}
+
+func groupKey(pin clusterapi.Pin, sortedHolders []peer.ID) string {
 	key := binary.AppendUvarint(nil, uint64(pin.Type))
 	key = binary.AppendVarint(key, int64(pin.ReplicationFactorMin))
 	key = binary.AppendVarint(key, int64(pin.ReplicationFactorMax))
-	for _, id := range holders {
+	for _, id := range sortedHolders {
 		key = appendBytes(key, []byte(id))
 	}
+	return string(key)
+}
+
+func (g groups) add(pin clusterapi.Pin, pins int) {
+	holders := slices.Sorted(slices.Values(pin.Allocations))
 	like := clusterapi.Pin{Type: pin.Type, Allocations: holders}
 	like.ReplicationFactorMin = pin.ReplicationFactorMin
 	like.ReplicationFactorMax = pin.ReplicationFactorMax
-	g.addGroup(string(key), Group{like, pins})
+	g.addGroup(groupKey(pin, holders), Group{like, pins})
 }
 
 func (g groups) addGroup(key string, more Group) {

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 
@@ -102,7 +103,7 @@ func (r *run) saveSnapshot(ctx context.Context,
 	}
 	cluster := cmp.Or(r.before.Cluster, r.job.ID)
 	made, err := repo.Save(ctx, repository.Backup{Cluster: cluster, Capture: r.capture,
-		Block: r.blockReader(), Rate: r.rate(), Keep: keep, Purge: r.job.Purge,
+		Block: r.blockReader(), NeverFound: r.neverFound, Rate: r.rate(), Keep: keep, Purge: r.job.Purge,
 		CheckChain: func(all []repository.Snapshot) error {
 			if err := r.before.checkOwn(r.job.Place, all); err != nil && !r.job.TakeOver {
 				return err
@@ -199,6 +200,13 @@ func (b *Backups) blockReader() func(context.Context, cid.Cid) ([]byte, error) {
 		}
 		return nil, repository.ErrBlockMissing
 	}
+}
+
+// neverFound implements repository.Backup.NeverFound. A pin has a size once the cluster has had its
+// content.
+func (b *Backups) neverFound(ctx context.Context, root cid.Cid) bool {
+	entry, err := b.peer.Replicated().Local().Entry(ctx, clusterapi.NewCid(root))
+	return err == nil && entry.Pin.Defined() && entry.Bytes == 0
 }
 
 // pruneOwn runs a requested prune. It deletes nothing if the destination has no snapshot and this

@@ -16,6 +16,7 @@ import (
 	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
+	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
 const (
@@ -220,7 +221,7 @@ func (b *Backups) whyNeeded(ctx context.Context, seen readerState, partial bool)
 // known is false if the list may be partial.
 func (b *Backups) unfinishedPins(ctx context.Context) (cids []cid.Cid, known bool, err error) {
 	self := b.peer.API()
-	backlog, err := self.BacklogAt(ctx, 0)
+	backlog, err := self.BacklogAt(ctx, reconcile.BacklogQuery{Listed: reconcile.AllBuckets})
 	if err != nil {
 		return nil, false, fmt.Errorf("list the unfinished pins: %w", err)
 	}

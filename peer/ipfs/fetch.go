@@ -49,6 +49,7 @@ type countedFetch struct {
 	local     blockstore.Blockstore
 	onMissing func()        // may be nil
 	missed    atomic.Bool   // a block was missing
+	missing   missingBlocks // of a fetch from members only
 	workers   chan struct{} // with an element for each read without a ticket
 }
 
@@ -87,6 +88,10 @@ func (f *countedFetch) read(ctx context.Context, c cid.Cid) ([]*ipld.Link, int, 
 	fetching, release := exchange.WithPooledBuffer(ctx)
 	defer release()
 	node, err := f.session.Get(fetching, c)
+	if missing, ok := errors.AsType[*MissingError](err); ok {
+		f.missing.add(missing)
+		return nil, 0, nil
+	}
 	if err != nil {
 		return nil, 0, err
 	}

@@ -166,6 +166,9 @@ type FetchOptions struct {
 	Sharing Sharing
 	// Inspector sees each block of the pin that is not skipped for Base.
 	Inspector Inspector
+	// MembersOnly keeps the fetch out of the wider network. It gets all blocks that the members have,
+	// and then fails with a [MissingError] if there are others. Sharing must be nil.
+	MembersOnly bool
 }
 
 // FetchOnto fetches the missing blocks of a pin: of its whole DAG, or one block for a direct pin.
@@ -196,6 +199,9 @@ func (p *LocalPins) FetchOnto(ctx context.Context, pin clusterapi.Pin, o FetchOp
 			get = p.withAncestors([]cid.Cid{pin.Cid.Cid}, get)
 		}
 		ctx = exchange.WithDownloader(ctx, get)
+	}
+	if o.MembersOnly {
+		ctx, pin.Origins = exchange.WithDownloader(ctx, p.reportMissing()), nil
 	}
 	helpers.Go(func() { cancel(watchProgress(ctx, o.Progress, o.Watch)) })
 	for _, origin := range pin.Origins {
@@ -240,7 +246,10 @@ func (p *LocalPins) fetch(ctx context.Context, pin clusterapi.Pin, o FetchOption
 		return err
 	}
 	window := fetchWindow{fetch: f, tickets: p.readAhead, inspector: o.Inspector}
-	return visits.WalkParallel(ctx, links, window.admit)
+	if err := visits.WalkParallel(ctx, links, window.admit); err != nil {
+		return err
+	}
+	return f.missing.err()
 }
 
 // newVisits returns an empty set for a walk.

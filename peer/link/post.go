@@ -18,6 +18,9 @@ import (
 // ErrUnreachable means that a member returned no reply, or only a part of it.
 var ErrUnreachable = errors.New("it cannot be reached")
 
+// ErrUnknownMethod means that a member does not serve a path, for example because it is older.
+var ErrUnknownMethod = errors.New("404 Not Found")
+
 // Post sends a request to a member and returns the body of its reply. target is a path with
 // parameters.
 func Post(ctx context.Context, t http.RoundTripper, id peer.ID, target string,
@@ -51,7 +54,7 @@ func PostStream(ctx context.Context, t http.RoundTripper, id peer.ID, target str
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusNotFound {
-		return nil, fmt.Errorf("ask peer %s: 404 Not Found", id)
+		return nil, fmt.Errorf("ask peer %s: %w", id, ErrUnknownMethod)
 	}
 	// If reading the error response fails, use the part of the body that has arrived.
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10))

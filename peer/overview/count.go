@@ -60,9 +60,9 @@ func (c *count) add(s pinstatus.Status, pins int) {
 
 // noteIfLost counts a pin whose content the cluster once had as stored with no copy, if no member
 // has it. The method add leaves such a pin out, like one whose content was never found.
-func (c *count) noteIfLost(sum pinstatus.Summary) {
+func (c *count) noteIfLost(sum pinstatus.Summary, pins int) {
 	if sum.Held() == 0 && sum.Away == 0 && !sum.Sharded {
-		addTo(c.byCopies, 0, 1)
+		addTo(c.byCopies, 0, pins)
 	}
 }
 

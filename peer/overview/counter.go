@@ -11,7 +11,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
@@ -29,7 +28,7 @@ type Pins interface {
 	AppliedEntry(ctx context.Context, c clusterapi.Cid) (pinset.Entry, error)
 	// BacklogAt waits until this peer has applied the log up to the given index, and returns its
 	// backlog.
-	BacklogAt(ctx context.Context, index uint64) (reconcile.Backlog, error)
+	BacklogAt(ctx context.Context, q reconcile.BacklogQuery) (reconcile.Backlog, error)
 	// StatusAll reads every pin on every member.
 	StatusAll(ctx context.Context, filter clusterapi.TrackerStatus,
 		f func(pinstatus.Status) error) error
@@ -46,7 +45,7 @@ type memberState struct {
 // concurrent use.
 type counter struct {
 	pins     Pins
-	backlogs *link.Method[uint64, reconcile.Backlog]
+	backlogs backlogClient
 	recount  *recounter
 	logger   *slog.Logger
 
@@ -63,13 +62,13 @@ type derivedCount struct {
 	// index is the last log entry that is included in the totals.
 	index uint64
 	began time.Time
-	// backlog is the number of pins that are in at least one member's backlog.
+	// backlog is the number of pins that are in at least one member's list.
 	backlog int
 }
 
 func newCounter(pins Pins, peers link.Members, logger *slog.Logger) *counter {
 	return &counter{pins: pins, logger: logger, recount: newRecounter(pins, logger),
-		backlogs:  link.NewMethod(peers, "/node/backlog", link.CallTimeout, pins.BacklogAt),
+		backlogs:  newBacklogClient(pins, peers),
 		countLock: make(chan struct{}, 1)}
 }
 
@@ -132,18 +131,16 @@ func (d derivedCount) valid(called time.Time, states []memberState, index uint64
 // pin that is in a member's backlog.
 func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 	states []memberState) (derivedCount, error) {
-	reports := syncs.Parallel(states, func(s memberState) backlogReport {
-		return c.fetchBacklog(ctx, s, totals.Index)
-	})
-	if ctx.Err() != nil {
-		return derivedCount{}, ctx.Err()
-	}
-	if slices.ContainsFunc(reports, func(r backlogReport) bool { return r.reachable && !r.Known }) {
-		return derivedCount{}, nil
+	reports, agreed, err := c.collectBacklogs(ctx, states, totals.Index)
+	if err != nil || reports == nil {
+		return derivedCount{}, err
 	}
 	found := newCount()
 	for _, group := range totals.Groups {
 		found.add(idleStatus(group.Template, reports), group.Pins)
+	}
+	for _, pins := range agreed {
+		pins.correct(found, reports)
 	}
 	missing := byPin(reports)
 	for key, statuses := range missing {
@@ -160,40 +157,27 @@ func (c *counter) derive(ctx context.Context, totals pinset.Totals,
 			// which holders the totals counted it.
 			continue
 		}
-		status := idleStatus(e.Pin, reports)
-		found.add(status, -1)
-		for id, actual := range statuses {
-			if status.PeerMap[id].Status == clusterapi.TrackerStatusPinned {
-				status.PeerMap[id] = clusterapi.PinInfoShort{Status: actual}
-			}
-		}
-		found.add(status, 1)
-		// A pin has a size only if the cluster has seen its content.
-		if e.Bytes > 0 {
-			found.noteIfLost(status.Summary())
-		}
+		found.correct(e, statuses, reports, 1)
 	}
 	return derivedCount{count: found, states: states, index: totals.Index, backlog: len(missing)}, nil
 }
 
-// backlogReport is a member's backlog.
-type backlogReport struct {
-	memberState
-	// name is the member's ID as text.
-	name string
-	reconcile.Backlog
-}
-
-// fetchBacklog requests a member's backlog. If the request fails, the report marks the member as
-// unreachable.
-func (c *counter) fetchBacklog(ctx context.Context, s memberState, index uint64) backlogReport {
-	r := backlogReport{memberState: s, name: s.id.String()}
-	if s.reachable {
-		var err error
-		r.Backlog, err = c.backlogs.Call(ctx, s.id, index)
-		r.reachable = err == nil
+// correct counts pins like e again, with the statuses of their holders, by member ID. They were
+// counted as stored on all holders.
+func (c *count) correct(e pinset.Entry, statuses map[string]clusterapi.TrackerStatus,
+	reports []backlogReport, pins int) {
+	status := idleStatus(e.Pin, reports)
+	c.add(status, -pins)
+	for id, actual := range statuses {
+		if status.PeerMap[id].Status == clusterapi.TrackerStatusPinned {
+			status.PeerMap[id] = clusterapi.PinInfoShort{Status: actual}
+		}
 	}
-	return r
+	c.add(status, pins)
+	// A pin has a size only if the cluster has seen its content.
+	if e.Bytes > 0 {
+		c.noteIfLost(status.Summary(), pins)
+	}
 }
 
 // byPin indexes the statuses in the backlogs: first by the pin's binary CID, then by member ID.

@@ -3,9 +3,12 @@ package overview
 import (
 	"context"
 	"fmt"
+	"hash/crc64"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,13 +65,37 @@ func (m *model) AppliedEntry(_ context.Context, c clusterapi.Cid) (pinset.Entry,
 	return pinset.Entry{Cid: c}, nil
 }
 
-func (m modelPeer) BacklogAt(context.Context, uint64) (reconcile.Backlog, error) {
+// summarize returns the summary of the pins on which this member has failed, and their CIDs.
+func (m modelPeer) summarize(listed reconcile.Buckets) ([]reconcile.UnavailablePins,
+	map[clusterapi.Cid]bool) {
+	groups, cids := make(map[string]reconcile.UnavailablePins), make(map[clusterapi.Cid]bool)
+	for i, p := range m.pins {
+		bucket, status := reconcile.Buckets(1)<<(i%8), m.statuses[p.Cid][m.id]
+		if status != clusterapi.TrackerStatusPinError || listed&bucket != 0 ||
+			time.Since(p.Timestamp) < time.Minute {
+			continue
+		}
+		key := fmt.Sprint(bucket, pinset.GroupKey(p))
+		g, known := groups[key]
+		if !known {
+			g = reconcile.UnavailablePins{Bucket: bucket, Example: p.Cid.Bytes(), ByStatus: map[int]int{}}
+		}
+		g.Digest += crc64.Checksum(p.Cid.Bytes(), crc64.MakeTable(crc64.ECMA))
+		g.ByStatus[int(status)]++
+		groups[key], cids[p.Cid] = g, true
+	}
+	return slices.Collect(maps.Values(groups)), cids
+}
+
+func (m modelPeer) BacklogAt(_ context.Context,
+	q reconcile.BacklogQuery) (reconcile.Backlog, error) {
+	summary, summed := m.summarize(q.Listed)
 	// The first pin has been removed meanwhile.
-	b := reconcile.Backlog{Known: m.scanning != m.id,
+	b := reconcile.Backlog{Known: m.scanning != m.id, Unavailable: summary,
 		Pins: map[int][][]byte{int(clusterapi.TrackerStatusPinning): {pintest.Cid(-1).Bytes()}}}
 	for c, statuses := range m.statuses {
 		if s := statuses[m.id]; s&(clusterapi.TrackerStatusPinned|clusterapi.TrackerStatusRemote|
-			clusterapi.TrackerStatusSharded) == 0 {
+			clusterapi.TrackerStatusSharded) == 0 && !summed[c] {
 			b.Pins[int(s)] = append(b.Pins[int(s)], c.Bytes())
 		}
 	}
@@ -141,7 +168,7 @@ func (m *model) randomize(r *rand.Rand) {
 	}
 	for range r.IntN(30) {
 		minimum, letters := r.IntN(3), ""
-		choice := []string{"h", "hhhhfqe", "hhhhfqe", "s"}[r.IntN(3+max(0, 1-minimum))]
+		choice := []string{"h", "hhhhfqe", "hhhhfqe", "e", "eeeeeh", "s"}[r.IntN(5+max(0, 1-minimum))]
 		for _, s := range m.states {
 			switch {
 			case choice != "s" && (s.edge || minimum > 0 && r.IntN(2) == 0):
@@ -224,6 +251,37 @@ func TestLostPinHasNoCopies(t *testing.T) {
 		if got := c.count(t.Context(), m.states).fewestCopies(3); got != row.fewest {
 			t.Errorf("%s: the fewest copies are %d, want %d", name, got, row.fewest)
 		}
+	}
+}
+
+// Only the pins of a bucket whose summaries differ are listed.
+func TestUnavailablePinsAreSummedUp(t *testing.T) {
+	m, c := newModel(t, 3)
+	for range 80 {
+		m.pin("eee", 0, time.Hour)
+	}
+	m.pin("ehe", 0, time.Hour)
+	got := c.count(t.Context(), m.states)
+	if got.Pins.Failing != 81 || got.Copies.Incomplete != 80 || got.Copies.Single != 1 ||
+		c.last.backlog != 1+80/8+1 {
+		t.Errorf("%+v, from a list of %d pins", got, c.last.backlog)
+	}
+}
+
+// The holders have failed on different numbers of the same pins.
+func TestSummariesWithSeveralStatuses(t *testing.T) {
+	const failed = int(clusterapi.TrackerStatusPinError)
+	const queued = int(clusterapi.TrackerStatusPinQueued)
+	reports := []backlogReport{{memberState: memberState{reachable: true}, name: "a"},
+		{memberState: memberState{reachable: true}, name: "b"}}
+	found, pin := newCount(), pintest.Plain(0)
+	found.add(idleStatus(pin, reports), 12)
+	agreedPins{pinset.Entry{Pin: pin}, map[string]reconcile.UnavailablePins{
+		"a": {ByStatus: map[int]int{failed: 3, queued: 7}},
+		"b": {ByStatus: map[int]int{failed: 6, queued: 4}}}}.correct(found, reports)
+	if want := (api.PinCounts{Total: 12, Held: 2, Failing: 6, InProgress: 4}); found.Pins != want ||
+		found.of("a").ByStatus["pin_error"] != 3 {
+		t.Errorf("%+v, want %+v", found.Pins, want)
 	}
 }
 

@@ -210,13 +210,6 @@ func (c *sickCluster) strike() (cure func()) {
 	})
 }
 
-// impatient returns the peer for a client that gives up after a time.
-func (p *Peer) impatient(timeout time.Duration) *Peer {
-	other := *p
-	other.http = &http.Client{Transport: p.http.Transport, Timeout: timeout}
-	return &other
-}
-
 // hasReadiness returns nil if the gateway and the private APIs have this status, and are alive.
 func (p *Peer) hasReadiness(want int) error {
 	p = p.impatient(TimeLimit(time.Second))

@@ -36,6 +36,8 @@ var errKilled = errors.New("killed")
 
 // world is a cluster's content, and a directory for its backups.
 type world struct {
+	neverFound cid.Cid // a root
+
 	t        *testing.T
 	place    string
 	dir      string // for the catalog
@@ -240,7 +242,8 @@ func (w *world) trySave() (s Snapshot, err error) {
 	w.reads.Store(0)
 	w.with(w.dir, func(repo *Repository) {
 		s, err = repo.Save(w.t.Context(), Backup{Cluster: "one", Capture: w.capture, Block: w.block,
-			Purge: w.purge, CheckChain: func([]Snapshot) error { return nil },
+			NeverFound: func(_ context.Context, c cid.Cid) bool { return c == w.neverFound },
+			Purge:      w.purge, CheckChain: func([]Snapshot) error { return nil },
 			Announce: func(ctx context.Context, _ string) error { return w.CheckExclusive(ctx) }}, w)
 	})
 	return s, err

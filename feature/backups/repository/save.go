@@ -33,6 +33,9 @@ type Backup struct {
 	// Block returns a block of the cluster. After any error other than ErrBlockMissing itself, the
 	// block counts as unavailable and not as lost. It is called concurrently.
 	Block func(ctx context.Context, c cid.Cid) ([]byte, error)
+	// NeverFound reports whether a root is still pinned, and the cluster has never had its content.
+	// Such a root is no reason to start again. The function may be nil.
+	NeverFound func(ctx context.Context, root cid.Cid) bool
 	// Announce is JobHooks.CheckExclusive for the last write, which makes a snapshot with this rank
 	// visible.
 	Announce func(ctx context.Context, rank string) error
@@ -87,6 +90,7 @@ type draft struct {
 	lastOldPack       string  // later packs were written after the changes in privatized
 	rootErrors        []error // why roots are not in the list
 	memberUnreachable bool    // see copier
+	mayImprove        bool    // a root lacks blocks that a later state may not need
 	purged            bool
 	used              packUsage
 }
@@ -130,7 +134,7 @@ func (s *backupRun) attempt(ctx context.Context, d *draft) (Snapshot, error) {
 	if err := s.begin(ctx); err != nil {
 		return Snapshot{}, err
 	}
-	for round := 1; round == 1 || d.Lacking > 0 && round <= maxRounds; round++ {
+	for round := 1; round == 1 || d.mayImprove && round <= maxRounds; round++ {
 		privatized, after := d.privatized, d.lastOldPack
 		d.reset()
 		if err := s.prepare(ctx, d); err != nil {
@@ -214,12 +218,13 @@ func (s *backupRun) copyAndConfirm(ctx context.Context, d *draft) (err error) {
 // findUsedPacks finds the packs that the new snapshot needs, and counts the roots with missing
 // blocks.
 func (s *backupRun) findUsedPacks(ctx context.Context, d *draft) error {
-	d.Lacking, d.Bytes = 0, 0
+	d.Lacking, d.Bytes, d.mayImprove = 0, 0, false
 	walk := s.catalog.newAuditWalk()
 	err := d.roots.eachRoot(func(r Root) error {
 		causes, err := walk.lossCauses(ctx, r)
 		if len(causes) > 0 {
 			d.Lacking++
+			d.mayImprove = d.mayImprove || r.Tree || s.NeverFound == nil || !s.NeverFound(ctx, r.Cid)
 		}
 		return err
 	})

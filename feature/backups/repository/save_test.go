@@ -248,3 +248,19 @@ func TestABackupNoticesAnotherWriter(t *testing.T) {
 		}
 	}
 }
+
+// A new state helps if content was removed during the backup, but not if it has never arrived.
+func TestUnavailablePinCausesNoSecondRound(t *testing.T) {
+	for neverFound, want := range map[bool]int{true: 1, false: maxRounds} {
+		w, rounds := newWorld(t), 0
+		root, _ := w.pinFile("unavailable", 1)
+		delete(w.blocks, root.Cid())
+		if neverFound {
+			w.neverFound = root.Cid()
+		}
+		w.captured = func() { rounds++ }
+		if s := w.save(); rounds != want || s.Lacking != 1 || s.Complete {
+			t.Errorf("never found: %t; %d rounds have saved %+v", neverFound, rounds, s)
+		}
+	}
+}

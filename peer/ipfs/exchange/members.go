@@ -160,6 +160,18 @@ func (m *members) usable(ctx context.Context, preferred *link) []*link {
 	return out
 }
 
+// Reachable counts the members, without edges, that a bulk fetch would ask now.
+func (m *members) Reachable() (count int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for node, other := range m.known {
+		if !m.edges[node] && other.route().bulk.usable() {
+			count++
+		}
+	}
+	return count
+}
+
 // nodeOf returns the node of a link's member, or "" if that was expelled.
 func (m *members) nodeOf(l *link) peer.ID {
 	m.mu.Lock()

@@ -10,6 +10,9 @@ import (
 	"github.com/underlay/underlay/internal/request"
 )
 
+// minPatientWait is the least timeout of a request that waits for a copy. Others only look for one.
+const minPatientWait = time.Second
+
 // AwaitRequest asks whether a peer holds a pin. The reply comes when it does, or after Timeout with
 // its progress.
 type AwaitRequest struct {
@@ -48,19 +51,23 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 		}
 		return AwaitReply{}, err
 	}
-	changed, stop := r.watch(ctx, c)
+	attempted, stop := r.watch(ctx, c)
 	defer stop()
+	patient := req.Timeout >= minPatientWait
+	if patient {
+		r.probeSoon(c)
+	}
 	for {
 		if !r.busy(c) { // otherwise the end of the attempt wakes this loop
 			reply, err := r.lookUp(ctx, c)
 			if err != nil || reply.Held || reply.Gone {
 				return reply, err
 			}
-			r.hintUnproven(ctx, c)
+			r.hintUnqueued(ctx, c, patient)
 		}
 		r.queue.promote(c)
 		select {
-		case <-changed:
+		case <-attempted:
 		case <-timed.Done():
 			if ctx.Err() != nil {
 				return AwaitReply{}, ctx.Err()
@@ -70,13 +77,17 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 	}
 }
 
-// hintUnproven queues an unverified local pin, so that a waiter need not wait for the check of all
-// pins. A failed pin keeps its pause.
-func (r *Reconciler) hintUnproven(ctx context.Context, c cid.Cid) {
-	if _, known := r.operation(c); known || r.edge || r.pins.AllChecked() && !r.scanning.Load() {
+// hintUnqueued queues c, so that a request need not wait for a scan, a full queue or the check of
+// all pins. An impatient request queues only a local pin. A failed pin keeps its pause.
+func (r *Reconciler) hintUnqueued(ctx context.Context, c cid.Cid, patient bool) {
+	if _, known := r.operation(c); known || r.edge {
 		return
 	}
-	if pinned, _ := r.isPinned(ctx, c); pinned { // lookUp reports a failure
+	behind := r.scanning.Load() || r.queue.count(changed) >= maxFresh
+	if !behind && r.pins.AllChecked() {
+		return
+	}
+	if pinned, _ := r.isPinned(ctx, c); pinned || behind && patient { // lookUp reports a failure
 		r.Hint(c)
 	}
 }
@@ -171,7 +182,7 @@ func (r *Reconciler) progress(c cid.Cid) AwaitReply {
 }
 
 // watch returns a channel that gets a token after each attempt at c.
-func (r *Reconciler) watch(ctx context.Context, c cid.Cid) (changed <-chan struct{}, stop func()) {
+func (r *Reconciler) watch(ctx context.Context, c cid.Cid) (_ <-chan struct{}, stop func()) {
 	ch := make(chan struct{}, 1)
 	r.mu.Lock()
 	defer r.mu.Unlock()

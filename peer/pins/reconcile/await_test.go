@@ -47,7 +47,7 @@ func (g *rig) pinWithoutLeaf(tr tree) clusterapi.Pin {
 	pin := tr.pin(clusterapi.PinModeRecursive)
 	g.feed.set(pin)
 	g.eventually("all but the leaf is fetched", func() bool {
-		return g.progress(pin.Cid.Cid).Blocks == 2
+		return g.isSearched(tr.left.Cid()) && g.progress(pin.Cid.Cid).Blocks == 2
 	})
 	return pin
 }

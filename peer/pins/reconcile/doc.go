@@ -5,5 +5,9 @@
 // state, so it may act on old data for a moment, and corrects that with the next change. It gives
 // up the copy of an existing pin only after enough holders have confirmed theirs, see surplus.go.
 //
-// Start reading at reconcile.go. tracker.go shows the same data as the pin tracker of IPFS Cluster.
+// An attempt first asks only the members. If none has some block, the pin is *unavailable*, and
+// waits in a lane for a *search* of the wider network. No other work waits for searches.
+//
+// Start reading at reconcile.go. unavailable.go, lane.go and probe.go handle unavailable pins.
+// tracker.go shows the same data as the pin tracker of IPFS Cluster.
 package reconcile

@@ -23,7 +23,7 @@ func TestRetryOnFullDisk(t *testing.T) {
 		t.Errorf("the replies are %+v and %+v", r.progress(full), r.progress(other))
 	}
 	r.RetryFull()
-	if c, _ := r.queue.pop(); c != full || r.queue.len() != 0 {
-		t.Errorf("queued %s and %d more, want only %s", c, r.queue.len(), full)
+	if c, _ := r.queue.pop(); c.cid != full || r.queue.len() != 0 {
+		t.Errorf("queued %s and %d more, want only %s", c.cid, r.queue.len(), full)
 	}
 }

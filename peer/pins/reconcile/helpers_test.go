@@ -319,10 +319,12 @@ func (g *rig) add(nodes ...ipld.Node) {
 func (g *rig) supply(nodes ...ipld.Node) {
 	g.t.Helper()
 	g.eventually("the exchange wants the block", func() bool {
-		return slices.Contains(g.node.Bitswap.GetWantlist(), nodes[len(nodes)-1].Cid())
+		return g.isSearched(nodes[len(nodes)-1].Cid())
 	})
 	g.add(nodes...)
 }
+
+func (g *rig) isSearched(c cid.Cid) bool { return slices.Contains(g.node.Bitswap.GetWantlist(), c) }
 
 // addTree stores a tree on the node.
 func (g *rig) addTree(name string) tree {

@@ -12,14 +12,19 @@ import (
 // Reconciler.mu guards it.
 type operationSet struct {
 	operations map[cid.Cid]operation
-	byStatus   map[clusterapi.TrackerStatus]int // number of operations for each shown status
-	full       int                              // operations that have found no space
+	// Each CID is in one of these, so that a loop over one kind does not pay for the other.
+	available   map[cid.Cid]struct{}
+	unavailable map[cid.Cid]*absence
+
+	byStatus map[clusterapi.TrackerStatus]int // number of operations for each shown status
+	full     int                              // operations that have found no space
 	// order holds the time.Time at which each CID became pending, oldest first.
 	order list.List
 }
 
 func newOperationSet() operationSet {
 	return operationSet{operations: make(map[cid.Cid]operation),
+		available: make(map[cid.Cid]struct{}), unavailable: make(map[cid.Cid]*absence),
 		byStatus: make(map[clusterapi.TrackerStatus]int)}
 }
 
@@ -37,6 +42,15 @@ func (u *operationSet) set(c cid.Cid, op operation) {
 	}
 	u.count(op, 1)
 	u.operations[c] = op
+	switch {
+	case known && op.absence == old.absence:
+	case op.absence == nil:
+		u.available[c] = struct{}{}
+		delete(u.unavailable, c)
+	default:
+		u.unavailable[c] = op.absence
+		delete(u.available, c)
+	}
 }
 
 func (u *operationSet) remove(c cid.Cid) {
@@ -44,6 +58,8 @@ func (u *operationSet) remove(c cid.Cid) {
 		u.count(old, -1)
 		u.order.Remove(old.element)
 		delete(u.operations, c)
+		delete(u.available, c)
+		delete(u.unavailable, c)
 	}
 }
 

@@ -10,16 +10,25 @@ import (
 	"github.com/underlay/underlay/internal/syncs"
 )
 
+// trigger is the reason for an attempt. A lower trigger is served first.
+type trigger uint8
+
+const (
+	changed trigger = iota // a change of the pin, or a user's request
+	scanned
+	retried
+	triggerCount
+)
+
 // queue hands out CIDs to reconcile. Only one worker has a CID at a time. A CID that is added
-// meanwhile is queued again. The order is: CIDs with waiting requests, then new changes, then
-// results of scans.
+// meanwhile is queued again. CIDs with waiting requests come first, and then the others by their
+// triggers.
 type queue struct {
 	mu       sync.Mutex
 	urgent   []cid.Cid
-	fresh    []cid.Cid
-	scanned  []cid.Cid
+	lists    [triggerCount][]cid.Cid
 	entries  map[cid.Cid]queueEntry
-	waiting  int // entries without a worker
+	waiting  [triggerCount]int // entries without a worker
 	timers   map[cid.Cid]*time.Timer
 	wake     chan struct{}   // has a token when a CID may be available
 	dequeued syncs.Broadcast // wakes its waiters when a CID is taken
@@ -27,9 +36,10 @@ type queue struct {
 }
 
 type queueEntry struct {
-	taken   bool // a worker has the CID
-	requeue bool // the CID was added again while a worker had it
-	urgent  bool // the CID is in queue.urgent
+	trigger trigger // of the next attempt
+	taken   bool    // a worker has the CID
+	requeue bool    // the CID was added again while a worker had it
+	urgent  bool    // the CID is in queue.urgent
 }
 
 func newQueue() *queue {
@@ -40,46 +50,54 @@ func newQueue() *queue {
 	}
 }
 
-// add queues c. Fresh CIDs overtake those of a scan.
-func (q *queue) add(c cid.Cid, fresh bool) {
+// add queues c. A CID that is added twice keeps the lower trigger.
+func (q *queue) add(c cid.Cid, why trigger) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.push(c, fresh)
+	q.push(c, why)
 }
 
-func (q *queue) push(c cid.Cid, fresh bool) {
+func (q *queue) push(c cid.Cid, why trigger) {
 	if q.closed {
 		return
 	}
+	q.stopTimer(c)
+	e, known := q.entries[c]
+	switch {
+	case e.taken:
+		q.entries[c] = queueEntry{trigger: min(e.trigger, why), taken: true, requeue: true}
+		return
+	case known && e.trigger <= why:
+		return
+	case known:
+		q.waiting[e.trigger]-- // pop skips the CID in its former list
+	}
+	e.trigger = why
+	q.entries[c] = e
+	q.waiting[why]++
+	q.lists[why] = append(q.lists[why], c)
+	q.signal()
+}
+
+func (q *queue) stopTimer(c cid.Cid) {
 	if t, ok := q.timers[c]; ok {
 		t.Stop()
 		delete(q.timers, c)
 	}
-	if e, ok := q.entries[c]; ok {
-		e.requeue = e.taken
-		q.entries[c] = e
-		return
-	}
-	q.entries[c] = queueEntry{}
-	q.waiting++
-	if fresh {
-		q.fresh = append(q.fresh, c)
-	} else {
-		q.scanned = append(q.scanned, c)
-	}
-	q.signal()
 }
 
 func (q *queue) signal() { syncs.Notify(q.wake) }
 
-// awaitCapacity waits until fewer than limit CIDs are queued.
-func (q *queue) awaitCapacity(ctx context.Context, limit int) error {
+// awaitCapacity waits until fewer than limit CIDs are queued with one trigger.
+func (q *queue) awaitCapacity(ctx context.Context, why trigger, limit int) error {
+	return awaitFewer(ctx, &q.dequeued, limit, func() int { return q.count(why) })
+}
+
+// awaitFewer waits until count returns less than limit. The count falls only with a wake of shrunk.
+func awaitFewer(ctx context.Context, shrunk *syncs.Broadcast, limit int, count func() int) error {
 	for {
-		q.mu.Lock()
-		waiting := q.waiting
-		dequeued := q.dequeued.Next()
-		q.mu.Unlock()
-		if waiting < limit {
+		dequeued := shrunk.Next()
+		if count() < limit {
 			return nil
 		}
 		select {
@@ -109,27 +127,34 @@ func (q *queue) addAfter(c cid.Cid, d time.Duration) {
 	if q.closed || q.timers[c] != nil {
 		return
 	}
-	q.timers[c] = time.AfterFunc(d, func() { q.add(c, false) })
+	q.timers[c] = time.AfterFunc(d, func() { q.add(c, retried) })
+}
+
+// task is a CID that a worker has taken.
+type task struct {
+	cid     cid.Cid
+	trigger trigger
 }
 
 // take waits for a CID. The caller must call done with it.
-func (q *queue) take(ctx context.Context) (cid.Cid, error) {
+func (q *queue) take(ctx context.Context) (task, error) {
 	for {
-		if c, ok := q.pop(); ok {
-			return c, nil
+		if next, ok := q.pop(); ok {
+			return next, nil
 		}
 		select {
 		case <-ctx.Done():
-			return cid.Undef, ctx.Err()
+			return task{}, ctx.Err()
 		case <-q.wake:
 		}
 	}
 }
 
-func (q *queue) pop() (cid.Cid, bool) {
+func (q *queue) pop() (task, bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for _, list := range []*[]cid.Cid{&q.urgent, &q.fresh, &q.scanned} {
+	lists := [...]*[]cid.Cid{&q.urgent, &q.lists[changed], &q.lists[scanned], &q.lists[retried]}
+	for _, list := range lists {
 		for len(*list) > 0 {
 			c := (*list)[0]
 			*list = (*list)[1:]
@@ -137,26 +162,39 @@ func (q *queue) pop() (cid.Cid, bool) {
 			if !ok || e.taken || (e.urgent && list != &q.urgent) {
 				continue // a stale duplicate; the urgent list's entry is used
 			}
-			q.entries[c] = queueEntry{taken: true}
-			q.waiting--
+			q.entries[c] = queueEntry{trigger: retried, taken: true}
+			q.waiting[e.trigger]--
 			q.dequeued.Wake()
-			if q.waiting > 0 {
+			if q.waiting != [triggerCount]int{} {
 				q.signal() // wake another worker
 			}
-			return c, true
+			return task{c, e.trigger}, true
 		}
 	}
-	return cid.Undef, false
+	return task{}, false
+}
+
+// claim takes c without queueing it, and returns false if c is queued or has a worker. After a
+// success the caller must call done.
+func (q *queue) claim(c cid.Cid) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if _, known := q.entries[c]; known {
+		return false
+	}
+	q.stopTimer(c)
+	q.entries[c] = queueEntry{trigger: retried, taken: true}
+	return true
 }
 
 // done releases c. It is queued again if it was added meanwhile.
 func (q *queue) done(c cid.Cid) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	again := q.entries[c].requeue
+	e := q.entries[c]
 	delete(q.entries, c)
-	if again {
-		q.push(c, true)
+	if e.requeue {
+		q.push(c, e.trigger)
 	}
 }
 
@@ -164,7 +202,14 @@ func (q *queue) done(c cid.Cid) {
 func (q *queue) len() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.waiting
+	return q.waiting[changed] + q.waiting[scanned] + q.waiting[retried]
+}
+
+// count counts the queued CIDs with one trigger.
+func (q *queue) count(why trigger) int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.waiting[why]
 }
 
 // close stops the timers. Later calls queue nothing.

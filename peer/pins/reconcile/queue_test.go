@@ -23,15 +23,15 @@ func testCid(n int) cid.Cid {
 func mustTake(t *testing.T, q *queue, want cid.Cid) {
 	t.Helper()
 	got, ok := q.pop()
-	if !ok || got != want {
-		t.Fatalf("took %s, %t; want %s", got, ok, want)
+	if !ok || got.cid != want {
+		t.Fatalf("took %s, %t; want %s", got.cid, ok, want)
 	}
 }
 
 func mustBeEmpty(t *testing.T, q *queue) {
 	t.Helper()
 	if c, ok := q.pop(); ok || q.len() != 0 {
-		t.Fatalf("the queue still has %s, length %d", c, q.len())
+		t.Fatalf("the queue still has %s, length %d", c.cid, q.len())
 	}
 }
 
@@ -43,26 +43,32 @@ func TestQueueOrder(t *testing.T) {
 		want []cid.Cid
 	}{
 		{"first in, first out", func(q *queue) {
-			q.add(a, true)
-			q.add(b, true)
-			q.add(c, true)
+			q.add(a, changed)
+			q.add(b, changed)
+			q.add(c, changed)
 		}, []cid.Cid{a, b, c}},
 		{"fresh before scanned", func(q *queue) {
-			q.add(a, false)
-			q.add(b, false)
-			q.add(c, true)
-			q.add(d, true)
+			q.add(a, scanned)
+			q.add(b, scanned)
+			q.add(c, changed)
+			q.add(d, changed)
 		}, []cid.Cid{c, d, a, b}},
 		{"once, however often added", func(q *queue) {
-			q.add(a, true)
-			q.add(b, true)
-			q.add(a, true)
-			q.add(b, false)
+			q.add(a, changed)
+			q.add(b, changed)
+			q.add(a, changed)
+			q.add(b, scanned)
 		}, []cid.Cid{a, b}},
+		{"retries last, unless their pins change", func(q *queue) {
+			q.add(a, retried)
+			q.add(b, retried)
+			q.add(c, scanned)
+			q.add(b, changed)
+		}, []cid.Cid{b, c, a}},
 		{"a scan does not delay", func(q *queue) {
-			q.add(a, true)
-			q.add(b, true)
-			q.add(a, false)
+			q.add(a, changed)
+			q.add(b, changed)
+			q.add(a, scanned)
 		}, []cid.Cid{a, b}},
 	} {
 		t.Run(r.name, func(t *testing.T) {
@@ -83,19 +89,19 @@ func TestQueueOrder(t *testing.T) {
 func TestQueueAddAgainWhileTaken(t *testing.T) {
 	q := newQueue()
 	a, b := testCid(1), testCid(2)
-	q.add(a, true)
+	q.add(a, changed)
 	mustTake(t, q, a)
-	q.add(a, true)
-	q.add(a, false)
+	q.add(a, changed)
+	q.add(a, scanned)
 	mustBeEmpty(t, q) // only one worker has it
-	q.add(b, false)
+	q.add(b, scanned)
 	q.done(a)
 	mustTake(t, q, a) // again, before the results of the scan
 	q.done(a)
 	mustTake(t, q, b)
 	q.done(b)
 	mustBeEmpty(t, q)
-	q.add(a, true)
+	q.add(a, changed)
 	mustTake(t, q, a)
 }
 
@@ -118,7 +124,7 @@ func TestQueueAddAfter(t *testing.T) {
 		q.done(a)
 
 		q.addAfter(b, time.Minute)
-		q.add(b, true) // before its planned time
+		q.add(b, changed) // before its planned time
 		mustTake(t, q, b)
 		q.done(b)
 		advance(2 * time.Minute)
@@ -131,12 +137,12 @@ func TestQueueClose(t *testing.T) {
 		q := newQueue()
 		a, b, c := testCid(1), testCid(2), testCid(3)
 		q.addAfter(a, time.Minute)
-		q.add(b, true)
+		q.add(b, changed)
 		mustTake(t, q, b)
-		q.add(b, true)
+		q.add(b, changed)
 		q.close()
 		q.done(b)
-		q.add(c, true)
+		q.add(c, changed)
 		q.addAfter(c, time.Second)
 		advance(time.Hour)
 		mustBeEmpty(t, q)
@@ -154,14 +160,14 @@ func TestQueueTakeWaits(t *testing.T) {
 		all := make(chan took, 3)
 		for range 3 {
 			go func() {
-				c, err := q.take(ctx)
-				all <- took{c, err}
+				next, err := q.take(ctx)
+				all <- took{next.cid, err}
 			}()
 		}
 		synctest.Wait() // all three wait
 		a, b := testCid(1), testCid(2)
-		q.add(a, true)
-		q.add(b, false)
+		q.add(a, changed)
+		q.add(b, scanned)
 		got := []string{(<-all).c.String(), (<-all).c.String()}
 		want := []string{a.String(), b.String()}
 		slices.Sort(got)
@@ -180,8 +186,8 @@ func TestQueueTakeWaits(t *testing.T) {
 func TestQueuePassesTheWakeUpOn(t *testing.T) {
 	q := newQueue()
 	a, b := testCid(1), testCid(2)
-	q.add(a, true)
-	q.add(b, true)
+	q.add(a, changed)
+	q.add(b, changed)
 	<-q.wake
 	mustTake(t, q, a)
 	select {
@@ -213,10 +219,11 @@ func TestQueueWorkers(t *testing.T) {
 	for range workers {
 		working.Go(func() {
 			for {
-				c, err := q.take(ctx)
+				next, err := q.take(ctx)
 				if err != nil {
 					return
 				}
+				c := next.cid
 				i := index[c]
 				if !busy[i].CompareAndSwap(false, true) {
 					t.Errorf("%d is with two workers", i)
@@ -232,7 +239,7 @@ func TestQueueWorkers(t *testing.T) {
 			for n := range rounds {
 				i := (n*7 + p) % cids
 				added[i].Add(1)
-				q.add(testCid(i), n%2 == 0)
+				q.add(testCid(i), trigger(n)%triggerCount)
 			}
 		})
 	}
@@ -259,26 +266,26 @@ func TestQueueWorkers(t *testing.T) {
 func TestQueuePromotes(t *testing.T) {
 	q := newQueue()
 	defer q.close()
-	fresh, scanned, other := testCid(1), testCid(2), testCid(3)
-	q.add(other, true)
-	q.add(fresh, true)
-	q.add(scanned, false)
-	q.promote(scanned)
+	fresh, found, other := testCid(1), testCid(2), testCid(3)
+	q.add(other, changed)
+	q.add(fresh, changed)
+	q.add(found, scanned)
+	q.promote(found)
 	q.promote(fresh)
 	q.promote(fresh)
 	q.promote(testCid(4))
-	for _, want := range []cid.Cid{scanned, fresh, other} {
+	for _, want := range []cid.Cid{found, fresh, other} {
 		got, err := q.take(t.Context())
-		if err != nil || got != want {
-			t.Fatalf("took %s, %v, want %s", got, err, want)
+		if err != nil || got.cid != want {
+			t.Fatalf("took %s, %v, want %s", got.cid, err, want)
 		}
-		q.done(got)
+		q.done(got.cid)
 	}
 	if n := q.len(); n != 0 {
 		t.Errorf("%d left", n)
 	}
-	q.add(fresh, true) // it comes round again in the normal order
-	if got, err := q.take(t.Context()); err != nil || got != fresh {
-		t.Errorf("took %s, %v", got, err)
+	q.add(fresh, changed) // it comes round again in the normal order
+	if got, err := q.take(t.Context()); err != nil || got.cid != fresh {
+		t.Errorf("took %s, %v", got.cid, err)
 	}
 }

@@ -45,13 +45,17 @@ type Feed interface {
 
 // Options configure a reconciler.
 type Options struct {
-	ID      peer.ID // this peer's ID
-	Name    string  // this peer's name, for its status
-	Edge    bool    // this peer holds no pins, so all its copies are surplus
-	Node    *core.IpfsNode
-	Pins    *ipfs.LocalPins // the local pins of Node
-	Feed    Feed
-	Workers int // number of concurrent fetches, excluding parked ones
+	ID   peer.ID // this peer's ID
+	Name string  // this peer's name, for its status
+	Edge bool    // this peer holds no pins, so all its copies are surplus
+	Node *core.IpfsNode
+	Pins *ipfs.LocalPins // the local pins of Node
+	Feed Feed
+	// Workers is the number of concurrent fetches from members, and of those from outside nodes. It
+	// excludes fetches that wait for a block.
+	Workers int
+	// Members, unless nil, lists the members that store pins.
+	Members func(context.Context) ([]peer.ID, error)
 	// Confirmed reports whether enough other holders have a pin, as of a log index.
 	Confirmed func(ctx context.Context, pin clusterapi.Pin, index uint64) bool
 	// Share, unless nil, lets one fetch of a pin share its downloads with the other holders.
@@ -72,8 +76,13 @@ type Reconciler struct {
 	pins   *ipfs.LocalPins
 	feed   Feed
 	queue  *queue
-	slots  chan struct{} // one per running attempt
-	parked chan struct{} // one per attempt that waits for blocks without progress
+	slots  chan struct{} // one per running attempt with the members
+	parked chan struct{} // one per such attempt that waits for blocks without progress
+
+	lanes     [triggerCount]*searchLane
+	downloads chan struct{} // one per search that is receiving blocks
+	prober    *prober
+	members   func(context.Context) ([]peer.ID, error) // may be nil
 
 	holds     sync.Map // by CID: ends the protection of the running attempt's blocks
 	surplus   *surplus
@@ -110,7 +119,8 @@ type operation struct {
 	progress *merkledag.ProgressTracker
 	element  *list.Element // the operation's entry in operationSet.order
 
-	incomplete bool // the running attempt has missed a block
+	incomplete bool     // the running attempt has missed a block
+	absence    *absence // nil unless the pin is unavailable
 }
 
 // shownStatus returns the status for users. After a failure it stays failed until an attempt
@@ -150,9 +160,11 @@ func New(o Options) *Reconciler {
 		id: o.ID, name: o.Name, edge: o.Edge, node: o.Node, pins: o.Pins, feed: o.Feed,
 		surplus: newSurplus(), confirmed: o.Confirmed, onRelease: o.OnRelease, log: o.Logger,
 		failures: failureLog{log: o.Logger}, check: newStartCheck(), share: o.Share,
-		queue:    newQueue(),
-		slots:    make(chan struct{}, o.Workers),
-		parked:   make(chan struct{}, maxParked),
+		queue:  newQueue(),
+		slots:  make(chan struct{}, o.Workers),
+		parked: make(chan struct{}, maxParked),
+		lanes:  newSearchLanes(), downloads: make(chan struct{}, o.Workers),
+		prober: newProber(), members: o.Members,
 		rescan:   make(chan struct{}, 1),
 		pending:  newOperationSet(),
 		watchers: make(map[cid.Cid]map[chan struct{}]context.Context),
@@ -171,6 +183,10 @@ func (r *Reconciler) Serve(ctx context.Context) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { r.dispatch(ctx, g); return nil })
+	for _, lane := range r.lanes {
+		g.Go(func() error { r.dispatchSearches(ctx, g, lane); return nil })
+	}
+	g.Go(func() error { r.serveProbes(ctx); return nil })
 	g.Go(func() error { return r.follow(ctx) })
 	g.Go(func() error { return r.scanOnRequest(ctx) })
 	g.Go(func() error { return r.serveSurplus(ctx) })
@@ -183,7 +199,7 @@ func (r *Reconciler) Serve(ctx context.Context) error {
 
 func (r *Reconciler) follow(ctx context.Context) error {
 	for {
-		if err := r.queue.awaitCapacity(ctx, maxFresh); err != nil {
+		if err := r.queue.awaitCapacity(ctx, changed, maxFresh); err != nil {
 			return err
 		}
 		changes, err := r.feed.Next(ctx)
@@ -197,7 +213,7 @@ func (r *Reconciler) follow(ctx context.Context) error {
 			r.markQueued(c.Cid)
 		}
 		for _, c := range changes.CIDs {
-			r.queue.add(c.Cid, true)
+			r.queue.add(c.Cid, changed)
 		}
 	}
 }
@@ -227,11 +243,11 @@ func (r *Reconciler) Rescan() {
 }
 
 // Hint queues a check of c. It never blocks.
-func (r *Reconciler) Hint(c cid.Cid) { r.enqueue(c, true) }
+func (r *Reconciler) Hint(c cid.Cid) { r.enqueue(c, changed) }
 
-func (r *Reconciler) enqueue(c cid.Cid, fresh bool) {
+func (r *Reconciler) enqueue(c cid.Cid, why trigger) {
 	r.markQueued(c)
-	r.queue.add(c, fresh)
+	r.queue.add(c, why)
 }
 
 // markQueued marks c as queued. The status and progress of a running attempt stay visible.
@@ -239,10 +255,11 @@ func (r *Reconciler) markQueued(c cid.Cid) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	op := r.pending.at(c)
-	if op.status == clusterapi.TrackerStatusPinning || op.status == clusterapi.TrackerStatusUnpinning {
-		return
+	op.absence = nil // it describes an earlier revision
+	if op.status != clusterapi.TrackerStatusPinning && op.status != clusterapi.TrackerStatusUnpinning {
+		op = op.begin(clusterapi.TrackerStatusPinQueued, nil)
 	}
-	r.pending.set(c, op.begin(clusterapi.TrackerStatusPinQueued, nil))
+	r.pending.set(c, op)
 }
 
 // setStatus sets the current step of c, and returns the counter for its blocks.
@@ -268,6 +285,9 @@ func (r *Reconciler) markIncomplete(c cid.Cid) {
 // schedules the next attempt.
 func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 	r.check.ended(c)
+	for _, lane := range r.lanes {
+		lane.remove(c)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for watcher := range r.watchers[c] {
@@ -293,8 +313,11 @@ func (r *Reconciler) finishAttempt(c cid.Cid, err error) {
 	if op.failed != failed {
 		op.since = now
 	}
+	if !errors.Is(err, ipfs.ErrNoProgress) {
+		op.absence = nil
+	}
 	r.pending.set(c, operation{status: failed, since: op.since, attempts: op.attempts + 1,
-		failed: failed, err: err, next: now.Add(wait)})
+		failed: failed, err: err, next: now.Add(wait), absence: op.absence})
 	r.changes.add(Change{clusterapi.NewCid(c), failed, err.Error(), now})
 	r.failures.add(now, c, op.attempts+1, wait, err)
 	r.queue.addAfter(c, wait)
@@ -313,7 +336,7 @@ func (r *Reconciler) retryIf(matches func(operation) bool) {
 	defer r.mu.Unlock()
 	for c, op := range r.pending.operations {
 		if matches(op) {
-			r.queue.add(c, false)
+			r.queue.add(c, retried)
 		}
 	}
 }

@@ -233,17 +233,21 @@ func TestRecoverAllRetriesWhatFailed(t *testing.T) {
 
 // An attempt may wait for missing blocks before the scan finds its pin. Collections still run.
 func TestCheckWithAnEarlierAttempt(t *testing.T) {
-	check, c := newStartCheck(), makeTree(t, "missing").pin(clusterapi.PinModeRecursive).Cid.Cid
-	check.attempted(c)
-	check.add(c)
+	check, waiting, searched := newStartCheck(), testCid(1), testCid(2)
+	check.attempted(waiting)
+	check.foundOnNoMember(searched)
+	check.add(waiting)
+	check.add(searched)
 	check.scanned()
-	if err := check.err(); err != nil {
-		t.Error(err)
+	if err := check.err(); err != nil || len(check.running) != 1 {
+		t.Errorf("%d attempts count as running: %v", len(check.running), err)
 	}
 }
 
+// The member that is away may hold the pins.
 func TestFillingEndsWithThePinsOfTheStart(t *testing.T) {
 	g := newRig(t)
+	g.members = twoMembers
 	first := makeTree(t, "at the start")
 	g.feed.set(first.pin(clusterapi.PinModeRecursive))
 	close(g.feed.ready)

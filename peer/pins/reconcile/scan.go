@@ -120,11 +120,14 @@ func (r *Reconciler) differs(ctx context.Context, pin clusterapi.Pin) (bool, err
 }
 
 func (r *Reconciler) enqueueScanned(ctx context.Context, c cid.Cid) error {
-	if err := r.queue.awaitCapacity(ctx, maxScanned); err != nil {
+	if err := r.queue.awaitCapacity(ctx, scanned, maxScanned); err != nil {
+		return err
+	}
+	if err := r.lanes[scanned].awaitCapacity(ctx); err != nil {
 		return err
 	}
 	r.check.add(c)
-	r.enqueue(c, false)
+	r.enqueue(c, scanned)
 	return nil
 }
 
@@ -165,7 +168,8 @@ func (r *Reconciler) AwaitChecked(ctx context.Context) error {
 }
 
 // Backfilling reports whether first attempts at the differences of the first scan are still
-// running. Failed attempts and later work do not count, because some clusters always have them.
+// running. Failed attempts, pins that no member holds and later work do not count, because some
+// clusters always have them.
 func (r *Reconciler) Backfilling() bool {
 	r.check.mu.Lock()
 	defer r.check.mu.Unlock()
@@ -181,17 +185,19 @@ type startCheck struct {
 	// waiting has the attempts that wait for blocks. A change may have begun one before the scan
 	// gets to its CID.
 	waiting map[cid.Cid]struct{}
+	// absent has the pins that no member holds, until the scan is done. Their searches do not count.
+	absent map[cid.Cid]struct{}
 }
 
 func newStartCheck() *startCheck {
 	return &startCheck{unchecked: make(map[cid.Cid]struct{}), running: make(map[cid.Cid]struct{}),
-		waiting: make(map[cid.Cid]struct{})}
+		waiting: make(map[cid.Cid]struct{}), absent: make(map[cid.Cid]struct{})}
 }
 
 func (s *startCheck) add(c cid.Cid) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.scanDone {
+	if _, absent := s.absent[c]; absent || s.scanDone {
 		return
 	}
 	s.running[c] = struct{}{}
@@ -206,6 +212,17 @@ func (s *startCheck) ended(c cid.Cid) {
 	delete(s.unchecked, c)
 	delete(s.running, c)
 	delete(s.waiting, c)
+	delete(s.absent, c)
+}
+
+// foundOnNoMember is ended for an attempt that a search follows.
+func (s *startCheck) foundOnNoMember(c cid.Cid) {
+	s.ended(c)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.scanDone {
+		s.absent[c] = struct{}{}
+	}
 }
 
 func (s *startCheck) attempted(c cid.Cid) {
@@ -218,7 +235,7 @@ func (s *startCheck) attempted(c cid.Cid) {
 func (s *startCheck) scanned() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.scanDone = true
+	s.scanDone, s.absent = true, nil
 }
 
 func (s *startCheck) err() error {

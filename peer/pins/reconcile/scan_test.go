@@ -29,7 +29,7 @@ func smallPins(n int) (pins []clusterapi.Pin, blocks []ipld.Node) {
 }
 
 // addMember connects the node of another member, which has some blocks.
-func (g *rig) addMember(blocks []ipld.Node) {
+func (g *rig) addMember(blocks []ipld.Node) *core.IpfsNode {
 	member := ipfstest.New(g.t)
 	for node, to := range map[*core.IpfsNode]*core.IpfsNode{g.node: member, member: g.node} {
 		members, err := ipfs.Members(node)
@@ -42,6 +42,7 @@ func (g *rig) addMember(blocks []ipld.Node) {
 			peer.AddrInfo{ID: member.Identity, Addrs: member.PeerHost.Addrs()})
 	}
 	testkit.Must(g.t, err)
+	return member
 }
 
 // A pin whose root is fetched alone is read twice. A root that no member has must delay no others.

@@ -53,7 +53,7 @@ func (s *surplus) add(c cid.Cid, protect func(cid.Cid) (release func())) {
 	if s.copies[c] == nil {
 		s.copies[c] = &surplusCopy{release: protect(c)}
 	}
-	s.queue.add(c, true)
+	s.queue.add(c, changed)
 }
 
 // remove forgets a copy, and ends its protection.
@@ -142,10 +142,11 @@ func (r *Reconciler) serveSurplus(ctx context.Context) error {
 	var workers errgroup.Group
 	workers.SetLimit(surplusWorkers)
 	for {
-		c, err := r.surplus.queue.take(ctx)
+		next, err := r.surplus.queue.take(ctx)
 		if err != nil {
 			return workers.Wait()
 		}
+		c := next.cid
 		workers.Go(func() error {
 			if err := r.dropIfConfirmed(ctx, c); err != nil && ctx.Err() == nil {
 				r.log.Warn("cannot remove a surplus copy; retrying", "cid", c, "error", err)

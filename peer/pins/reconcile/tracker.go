@@ -105,6 +105,8 @@ func (o operation) failure() string {
 	next := "trying again now"
 	if wait := time.Until(o.next); wait > 0 {
 		next = "next in " + human.Duration(wait)
+	} else if o.absence != nil && o.status == clusterapi.TrackerStatusPinQueued {
+		next = "waiting for its turn to be searched"
 	}
 	return fmt.Sprintf("%v; tried %s, %s", o.err, human.Plural(o.attempts, "time"), next)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -74,14 +75,17 @@ func (a *attempt) awaitSuccessor(ctx context.Context) {
 	}
 }
 
-// successorCandidates lists the CIDs with outstanding work that may have links, unless there are
-// many.
-func (r *Reconciler) successorCandidates() []cid.Cid {
+// successorCandidates lists the CIDs with outstanding work that may have links. It leaves out the
+// unavailable pins if there are many, and returns nothing if the others are many too.
+func (r *Reconciler) successorCandidates() (found []cid.Cid) {
 	r.mu.Lock()
-	many := len(r.pending.operations) > maxSuccessorSearch
-	r.mu.Unlock()
-	if many {
+	defer r.mu.Unlock()
+	switch {
+	case len(r.pending.available) > maxSuccessorSearch:
 		return nil
+	case len(r.pending.unavailable) <= maxSuccessorSearch:
+		found = slices.Collect(maps.Keys(r.pending.unavailable))
 	}
-	return slices.DeleteFunc(r.pendingCids(), func(c cid.Cid) bool { return c.Type() == cid.Raw })
+	found = slices.AppendSeq(found, maps.Keys(r.pending.available))
+	return slices.DeleteFunc(found, func(c cid.Cid) bool { return c.Type() == cid.Raw })
 }

@@ -1,0 +1,203 @@
+package reconcile
+
+import (
+	"container/heap"
+	"container/list"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/internal/syncs"
+)
+
+const (
+	// The concurrent searches for new pins, for the results of scans, and for retries. With
+	// searchTimeoutMax and newestEvery, the last number gives 69,000 pins one retry a day.
+	newSearches     = 256
+	scannedSearches = 64
+	retrySearches   = 16
+	// newestEvery says which searches go to the newest pin of an account: every fourth.
+	newestEvery = 4
+	// maxUnsearched bounds the pins that wait in one lane for their first search.
+	maxUnsearched = 128 << 10
+	// accountReserve is the number of an account's pins that a full lane still accepts.
+	accountReserve = 1024
+)
+
+// searchLane has the unavailable pins that wait for a search, and bounds the running searches. Most
+// searches go to the pin that has waited longest. The others go to the newest pin of each account
+// in turn, so that neither old pins nor another account's can keep a new pin waiting.
+type searchLane struct {
+	running  chan struct{} // has an element for each search
+	wake     chan struct{} // has a token when a pin may be waiting
+	dequeued syncs.Broadcast
+
+	mu       sync.Mutex
+	waiting  map[cid.Cid]*waitingPin
+	order    list.List // of *waitingPin, by arrival
+	accounts map[string]*accountPins
+	turns    list.List // of *accountPins, the next one first
+	picks    int
+}
+
+type waitingPin struct {
+	cid     cid.Cid
+	created time.Time
+	account *accountPins
+	element *list.Element // in searchLane.order
+	index   int           // in account.pins
+}
+
+func newSearchLanes() [triggerCount]*searchLane {
+	return [...]*searchLane{changed: newSearchLane(newSearches),
+		scanned: newSearchLane(scannedSearches), retried: newSearchLane(retrySearches)}
+}
+
+func newSearchLane(searches int) *searchLane {
+	return &searchLane{running: make(chan struct{}, searches), wake: make(chan struct{}, 1),
+		waiting: make(map[cid.Cid]*waitingPin), accounts: make(map[string]*accountPins)}
+}
+
+// add appends a pin, unless it is waiting already.
+func (l *searchLane) add(c cid.Cid, account string, created time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.waiting[c] != nil {
+		return
+	}
+	pins := l.accounts[account]
+	if pins == nil {
+		pins = &accountPins{name: account}
+		pins.turn = l.turns.PushBack(pins)
+		l.accounts[account] = pins
+	}
+	pin := &waitingPin{cid: c, created: created, account: pins}
+	pin.element = l.order.PushBack(pin)
+	heap.Push(pins, pin)
+	l.waiting[c] = pin
+	syncs.Notify(l.wake)
+}
+
+func (l *searchLane) remove(c cid.Cid) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if pin := l.waiting[c]; pin != nil {
+		l.unlink(pin)
+	}
+}
+
+// unlink removes a waiting pin. The caller holds mu.
+func (l *searchLane) unlink(pin *waitingPin) {
+	delete(l.waiting, pin.cid)
+	l.order.Remove(pin.element)
+	heap.Remove(pin.account, pin.index)
+	if pin.account.Len() == 0 {
+		l.turns.Remove(pin.account.turn)
+		delete(l.accounts, pin.account.name)
+	}
+	l.dequeued.Wake()
+}
+
+// take waits until another search may run, and returns its pin. After a success the caller must
+// call done. Only one goroutine may call take.
+func (l *searchLane) take(ctx context.Context) (cid.Cid, error) {
+	if err := syncs.Send(ctx, l.running, struct{}{}); err != nil {
+		return cid.Undef, err
+	}
+	for ctx.Err() == nil {
+		if c, ok := l.pop(); ok {
+			return c, nil
+		}
+		select {
+		case <-l.wake:
+		case <-ctx.Done():
+		}
+	}
+	l.done()
+	return cid.Undef, ctx.Err()
+}
+
+func (l *searchLane) pop() (cid.Cid, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.waiting) == 0 {
+		return cid.Undef, false
+	}
+	pin := l.order.Front().Value.(*waitingPin)
+	if l.picks++; l.picks%newestEvery == 0 {
+		turn := l.turns.Front()
+		l.turns.MoveToBack(turn)
+		pin = turn.Value.(*accountPins).pins[0]
+	}
+	l.unlink(pin)
+	return pin.cid, true
+}
+
+// done ends a search.
+func (l *searchLane) done() { <-l.running }
+
+func (l *searchLane) has(c cid.Cid) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.waiting[c] != nil
+}
+
+// len counts the waiting pins.
+func (l *searchLane) len() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.waiting)
+}
+
+// isBusy reports whether another pin would have to wait for its search.
+func (l *searchLane) isBusy() bool { return l.len()+len(l.running) > cap(l.running) }
+
+// isFullFor reports whether the lane should get no further pins of an account.
+func (l *searchLane) isFullFor(account string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	pins := l.accounts[account]
+	return len(l.waiting) >= maxUnsearched && pins != nil && pins.Len() >= accountReserve
+}
+
+// awaitCapacity waits until fewer than maxUnsearched pins are waiting.
+func (l *searchLane) awaitCapacity(ctx context.Context) error {
+	return awaitFewer(ctx, &l.dequeued, maxUnsearched, l.len)
+}
+
+// accountPins is a heap of one account's waiting pins, with the newest on top.
+type accountPins struct {
+	name string
+	turn *list.Element // in searchLane.turns
+	pins []*waitingPin
+}
+
+// Len implements heap.Interface.
+func (h *accountPins) Len() int { return len(h.pins) }
+
+// Less implements heap.Interface.
+func (h *accountPins) Less(i, j int) bool { return h.pins[i].created.After(h.pins[j].created) }
+
+// Swap implements heap.Interface.
+func (h *accountPins) Swap(i, j int) {
+	h.pins[i], h.pins[j] = h.pins[j], h.pins[i]
+	h.pins[i].index, h.pins[j].index = i, j
+}
+
+// Push implements heap.Interface.
+func (h *accountPins) Push(added any) {
+	pin := added.(*waitingPin)
+	pin.index = len(h.pins)
+	h.pins = append(h.pins, pin)
+}
+
+// Pop implements heap.Interface.
+func (h *accountPins) Pop() any {
+	last := len(h.pins) - 1
+	pin := h.pins[last]
+	h.pins[last] = nil
+	h.pins = h.pins[:last]
+	return pin
+}

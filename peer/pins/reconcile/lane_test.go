@@ -1,0 +1,63 @@
+package reconcile
+
+import (
+	"testing"
+	"time"
+)
+
+// A pin's place in a lane does not depend on the number of old pins, or on another account's.
+func TestLaneOrder(t *testing.T) {
+	const old, flood, quiet = 1000, 1000, 10
+	lane, now := newSearchLane(1), time.Now()
+	for n := range old {
+		lane.add(testCid(n), "flooding", now.Add(-time.Hour))
+	}
+	for n := range quiet {
+		lane.add(testCid(-1-n), "quiet", now.Add(-time.Minute))
+	}
+	lane.add(testCid(0), "flooding", now) // keeps its place
+	places := make(map[string]int)
+	for place := 1; lane.len() > 0; place++ {
+		if place <= flood {
+			lane.add(testCid(old+place), "flooding", now.Add(time.Duration(place)))
+		}
+		c, _ := lane.pop()
+		if places[c.KeyString()] != 0 {
+			t.Fatalf("%s is searched twice", c)
+		}
+		places[c.KeyString()] = place
+	}
+	expect := func(n, latest int) {
+		if place := places[testCid(n).KeyString()]; place == 0 || place > latest {
+			t.Errorf("pin %d has the place %d, want at most %d", n, place, latest)
+		}
+	}
+	expect(0, 1)
+	expect(old-1, old*newestEvery/(newestEvery-1)+1)
+	expect(old+newestEvery, newestEvery)
+	for n := range quiet {
+		expect(-1-n, 2*newestEvery*quiet)
+	}
+	if len(places) != old+flood+quiet || len(lane.accounts)+lane.turns.Len()+lane.order.Len() != 0 {
+		t.Errorf("%d pins are searched, and %d accounts are left", len(places), len(lane.accounts))
+	}
+}
+
+// The manual promises that.
+func TestRetriesAreDaily(t *testing.T) {
+	searches := retrySearches * int(24*time.Hour/(searchTimeoutMax+time.Second))
+	if inOrder := searches - searches/newestEvery; inOrder < 50_000 {
+		t.Errorf("only %d pins get a retry each day", inOrder)
+	}
+}
+
+func TestFullLaneAcceptsOtherAccounts(t *testing.T) {
+	lane := newSearchLane(1)
+	for n := range maxUnsearched {
+		lane.add(testCid(n), "flooding", time.Time{})
+	}
+	lane.add(testCid(-1), "quiet", time.Time{})
+	if !lane.isFullFor("flooding") || lane.isFullFor("quiet") || lane.isFullFor("new") {
+		t.Error("want a lane that is full for the flooding account only")
+	}
+}

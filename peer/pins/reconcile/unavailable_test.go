@@ -1,0 +1,184 @@
+package reconcile
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/boxo/ipld/merkledag"
+	ipld "github.com/ipfs/go-ipld-format"
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/ipfstest"
+)
+
+func twoMembers(context.Context) ([]peer.ID, error) { return []peer.ID{self, other}, nil }
+
+// startWithPins starts the reconciler, whose first scan finds the pins.
+func (g *rig) startWithPins(pins []clusterapi.Pin) {
+	g.feed.replace(pins...)
+	g.feed.changes.All = false
+	close(g.feed.ready)
+	g.serve()
+	g.eventually("the members were asked for all pins", func() bool {
+		return g.Checked() == nil && g.queue.len() == 0
+	})
+}
+
+// stopSearches occupies all lanes, as running searches would.
+func (g *rig) stopSearches() {
+	for _, lane := range g.lanes {
+		for range cap(lane.running) {
+			lane.running <- struct{}{}
+		}
+	}
+}
+
+// wideTree returns a pin with more leaves than a fetch has workers, and its blocks, the root first.
+func wideTree(t *testing.T, name string) (clusterapi.Pin, []ipld.Node) {
+	root := merkledag.NodeWithData([]byte(name))
+	blocks := []ipld.Node{root}
+	for n := range 200 {
+		leaf := merkledag.NewRawNode(append([]byte(name), byte(n)))
+		testkit.Must(t, root.AddNodeLink("", leaf))
+		blocks = append(blocks, leaf)
+	}
+	return tree{root: root}.pin(clusterapi.PinModeRecursive), blocks
+}
+
+// Thousands of unavailable pins, found by a scan or new, keep no other pin waiting.
+func TestUnavailablePinsDelayNoOthers(t *testing.T) {
+	g, outside := newRig(t), ipfstest.New(t)
+	member := g.addMember(nil)
+	g.members = twoMembers
+	dead, _ := smallPins(3000)
+	g.startWithPins(dead[:1500])
+	g.eventually("the filling ends", func() bool { return !g.Backfilling() })
+	g.feed.set(dead[1500:]...)
+	testkit.Must(t, g.node.PeerHost.Connect(t.Context(),
+		peer.AddrInfo{ID: outside.Identity, Addrs: outside.PeerHost.Addrs()}))
+	for name, store := range map[string]ipld.DAGService{"here": g.node.DAG, "member": member.DAG,
+		"outside": outside.DAG} {
+		pin, blocks := wideTree(t, name)
+		testkit.Must(t, store.AddMany(t.Context(), blocks))
+		g.feed.set(pin)
+		g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
+	}
+	if fetching := g.Unfinished().Pinning; fetching > newSearches+scannedSearches+retrySearches {
+		t.Errorf("%d pins are searched at a time", fetching)
+	}
+}
+
+// A pin that waits for its search gets the blocks that a member has, or gets later.
+func TestWaitingPinsComeFromMembers(t *testing.T) {
+	for name, supply := range map[string]func(*rig, clusterapi.Pin, []ipld.Node){
+		"a member returns": func(g *rig, _ clusterapi.Pin, blocks []ipld.Node) { g.addMember(blocks) },
+		"they are stored here": func(g *rig, _ clusterapi.Pin, blocks []ipld.Node) {
+			g.add(blocks...)
+		},
+		"a request waits": func(g *rig, pin clusterapi.Pin, blocks []ipld.Node) {
+			g.add(blocks...)
+			if reply := g.await(pin, 0); !reply.Held {
+				g.t.Errorf("the reply is %+v", reply)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			g := newRig(t)
+			g.stopSearches()
+			pin, blocks := wideTree(t, name)
+			pins := []clusterapi.Pin{pin}
+			if name != "they are stored here" { // a round of probes would take a minute
+				others, _ := smallPins(60 * probeBatch)
+				pins = append(pins, others...)
+			}
+			g.startWithPins(pins)
+			g.eventually("all pins wait", func() bool { return g.lanes[scanned].len() == len(pins) })
+			supply(g, pin, blocks)
+			g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
+			g.eventually("it leaves its lane", func() bool { return !g.lanes[scanned].has(pin.Cid.Cid) })
+		})
+	}
+}
+
+// The remains of a pin may be nowhere else, so a new peer copies them before its filling ends.
+func TestPinWithHolesIsCopiedBeforeItsSearch(t *testing.T) {
+	g := newRig(t)
+	g.stopSearches()
+	g.members = twoMembers
+	pin, blocks := wideTree(t, "holes")
+	remains := slices.Concat(blocks[:1], blocks[2:100], blocks[150:])
+	g.addMember(remains)
+	g.startWithPins([]clusterapi.Pin{pin})
+	g.eventually("the filling ends", func() bool { return !g.Backfilling() })
+	for _, block := range remains {
+		if here, err := g.node.Blockstore.Has(t.Context(), block.Cid()); !here {
+			t.Fatalf("block %s is not copied: %v", block.Cid(), err)
+		}
+	}
+	if reply := g.await(pin, 0, time.Millisecond); !reply.Missing {
+		t.Errorf("the reply is %+v", reply)
+	}
+}
+
+// After a restart, old unavailable pins are failing again at once. A retry by command goes first.
+func TestOldUnavailablePinsKeepFailing(t *testing.T) {
+	g := newRig(t)
+	pins, _ := smallPins(2 * minSummarized)
+	young := pins[len(pins)-100:]
+	for i := range len(pins) - len(young) {
+		pins[i].Timestamp = time.Now().Add(-2 * oldPinAge)
+	}
+	g.startWithPins(pins)
+	g.eventually("the old pins fail", func() bool {
+		return g.Unfinished().Failed >= len(pins)-len(young)-2*scannedSearches
+	})
+	last := slices.IndexFunc(pins, func(pin clusterapi.Pin) bool {
+		op, _ := g.operation(pin.Cid.Cid)
+		return op.err == errOnNoMember && op.waitsForSearch()
+	})
+	_, err := g.Recover(t.Context(), pins[last].Cid)
+	testkit.Must(t, err)
+	g.eventually("it is searched", func() bool { return g.isSearched(pins[last].Cid.Cid) })
+	for _, pin := range young {
+		if op, _ := g.operation(pin.Cid.Cid); op.err == errOnNoMember {
+			t.Fatalf("%s has failed before its first search", pin.Cid)
+		}
+	}
+}
+
+// A backlog reads no unavailable pin, unless it is asked to list it.
+func TestBacklogSumsUpUnavailablePins(t *testing.T) {
+	g := newRig(t)
+	g.stopSearches()
+	pins, _ := smallPins(2 * minSummarized)
+	g.startWithPins(pins)
+	g.eventually("all pins wait", func() bool { return g.lanes[scanned].len() == len(pins) })
+	for _, row := range []struct {
+		listed      Buckets
+		changed     []clusterapi.Cid
+		least, most int
+	}{{0, nil, 0, 0}, {0, []clusterapi.Cid{pins[0].Cid}, 1, 1}, {1, nil, 1, len(pins) / 16},
+		{AllBuckets, nil, len(pins), len(pins)}} {
+		b, err := g.Backlog(t.Context(), pinset.Changes{CIDs: row.changed},
+			BacklogQuery{Listed: row.listed})
+		testkit.Must(t, err)
+		listed, summed := 0, 0
+		for _, cids := range b.Pins {
+			listed += len(cids)
+		}
+		for _, group := range b.Unavailable {
+			for _, count := range group.ByStatus {
+				summed += count
+			}
+		}
+		if !b.Known || listed+summed != len(pins) || listed < row.least || listed > row.most {
+			t.Errorf("%+v: %d pins are listed, and %d summed up", row, listed, summed)
+		}
+	}
+}
