@@ -157,5 +157,5 @@ func (a API) BacklogAt(ctx context.Context, q reconcile.BacklogQuery) (reconcile
 	if err := p.consensus.WaitApplied(ctx, q.Index); err != nil {
 		return reconcile.Backlog{}, fmt.Errorf("wait for log entry %d: %w", q.Index, err)
 	}
-	return p.reconciler.Backlog(ctx, p.consensus.UnhandledChanges(), q)
+	return p.reconciler.Backlog(ctx, q)
 }

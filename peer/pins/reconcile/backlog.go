@@ -7,8 +7,6 @@ import (
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
-
-	"github.com/underlay/underlay/consensus/pinset"
 )
 
 // maxBacklog bounds the CIDs that Backlog checks. It is more than a full queue holds.
@@ -32,14 +30,14 @@ type BacklogQuery struct {
 }
 
 // Backlog returns this peer's backlog. Its cost does not depend on the size of the pinset.
-// unhandled must have been read from the feed just before the call.
-func (r *Reconciler) Backlog(ctx context.Context, unhandled pinset.Changes,
-	q BacklogQuery) (Backlog, error) {
-	if unhandled.All || !r.pins.AllChecked() || r.scansDone.Load() <= r.scansRequested.Load() {
-		return Backlog{}, nil
-	}
-	cids, summary, few := r.backlogCandidates(unhandled.CIDs, q)
-	if !few {
+func (r *Reconciler) Backlog(ctx context.Context, q BacklogQuery) (Backlog, error) {
+	var cids []clusterapi.Cid
+	var summary []UnavailablePins
+	few := false
+	complete := r.pins.AllChecked() && r.readUnsettled(func(unhandled []clusterapi.Cid) {
+		cids, summary, few = r.backlogCandidates(unhandled, q)
+	})
+	if !complete || !few {
 		return Backlog{}, nil
 	}
 	backlog := Backlog{Known: true, Pins: make(map[int][][]byte), Unavailable: summary}
@@ -63,12 +61,41 @@ func (r *Reconciler) Backlog(ctx context.Context, unhandled pinset.Changes,
 	return backlog, nil
 }
 
-// backlogCandidates returns the changed CIDs and those with outstanding work, unless they are too
-// many. It leaves out the pins of the summary.
-func (r *Reconciler) backlogCandidates(changed []clusterapi.Cid,
-	q BacklogQuery) (_ []clusterapi.Cid, summary []UnavailablePins, few bool) {
+// readUnsettled calls read with the feed's unhandled changes, and holds mu meanwhile. It reports
+// whether those, the pending CIDs and the queue had every difference between the local pins and the
+// applied state. That needs a finished scan, and no lost change since.
+func (r *Reconciler) readUnsettled(read func(unhandled []clusterapi.Cid)) (complete bool) {
+	// The order matters: a change moves from the feed to the queue, or causes a request for a scan.
+	done := r.scansDone.Load()
+	unhandled := r.feed.UnhandledChanges()
+	if unhandled.All || done <= r.scansRequested.Load() {
+		return false
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	read(unhandled.CIDs)
+	return done > r.scansRequested.Load()
+}
+
+// unsettledCids lists all CIDs whose local pins may differ from the applied state. If complete is
+// false, any CID may differ.
+func (r *Reconciler) unsettledCids() (cids []clusterapi.Cid, complete bool) {
+	all := make(map[clusterapi.Cid]bool)
+	complete = r.readUnsettled(func(unhandled []clusterapi.Cid) {
+		for _, c := range unhandled {
+			all[c] = true
+		}
+		for _, c := range slices.AppendSeq(r.queue.list(), maps.Keys(r.pending.operations)) {
+			all[clusterapi.NewCid(c)] = true
+		}
+	})
+	return slices.Collect(maps.Keys(all)), complete
+}
+
+// backlogCandidates returns the changed CIDs and those with outstanding work, unless they are too
+// many. It leaves out the pins of the summary. The caller holds mu.
+func (r *Reconciler) backlogCandidates(changed []clusterapi.Cid,
+	q BacklogQuery) (_ []clusterapi.Cid, summary []UnavailablePins, few bool) {
 	if len(changed) > maxBacklog || len(r.pending.available) > maxBacklog {
 		return nil, nil, false
 	}

@@ -44,19 +44,32 @@ func (r *Reconciler) dropAllUnwanted(ctx context.Context) error {
 		}
 		return r.dropUnwanted(ctx, c)
 	}
-	// Check the pending CIDs first. An attempt may have read a pin before its removal, and not pinned
-	// it yet.
-	for _, c := range r.pendingCids() {
-		if err := check(c); err != nil {
-			return err
-		}
-	}
-	err := r.pins.Each(ctx, func(c cid.Cid, _ clusterapi.IPFSPinStatus) error { return check(c) })
-	if err != nil {
+	if err := r.eachPossiblyUnwanted(ctx, check); err != nil {
 		return err
 	}
 	r.awaitAttempts(ctx, fetching)
 	return r.dropSurplus(ctx)
+}
+
+// eachPossiblyUnwanted calls f for the unsettled CIDs, or for all local pins if those are unknown.
+func (r *Reconciler) eachPossiblyUnwanted(ctx context.Context, f func(cid.Cid) error) error {
+	unsettled, complete := r.unsettledCids()
+	if complete {
+		for _, c := range unsettled {
+			if err := f(c.Cid); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	// Check the pending CIDs first. An attempt may have read a pin before its removal, and not pinned
+	// it yet.
+	for _, c := range r.pendingCids() {
+		if err := f(c); err != nil {
+			return err
+		}
+	}
+	return r.pins.Each(ctx, func(c cid.Cid, _ clusterapi.IPFSPinStatus) error { return f(c) })
 }
 
 // awaitAttempts gives running fetches the time to notice that their pins are gone. Their last
@@ -73,7 +86,7 @@ func (r *Reconciler) awaitAttempts(ctx context.Context, cids []cid.Cid) {
 // found no space.
 func (r *Reconciler) EachPendingPin(ctx context.Context,
 	keep func(cid.Cid, ipfs.Extent) error) error {
-	return r.eachPin(ctx, func(pin clusterapi.Pin) error {
+	visit := func(pin clusterapi.Pin) error {
 		if op, _ := r.operation(pin.Cid.Cid); !r.Wants(pin) || op.full() {
 			return nil
 		}
@@ -84,7 +97,15 @@ func (r *Reconciler) EachPendingPin(ctx context.Context,
 			return keep(pin.Cid.Cid, ipfs.OneBlock)
 		}
 		return keep(pin.Cid.Cid, ipfs.StoredPart)
-	})
+	}
+	unsettled, complete := r.unsettledCids()
+	switch {
+	case !complete:
+		return r.eachPin(ctx, visit)
+	case len(unsettled) == 0:
+		return nil
+	}
+	return r.eachOf(ctx, unsettled, visit)
 }
 
 // pendingCids lists the CIDs with outstanding work.

@@ -1,11 +1,16 @@
 package reconcile
 
 import (
+	"io"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs/go-cid"
+
+	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // The reconciler does not run, so only the call drops pins.
@@ -81,5 +86,56 @@ func TestDropsWhatAnAttemptIsStillPinning(t *testing.T) {
 	}
 	if got := g.local(pin); missed || got != clusterapi.IPFSPinStatusUnpinned {
 		t.Errorf("the removed pin is %v; the call has missed the attempt: %t", got, missed)
+	}
+}
+
+// After a finished scan, a collection reads only the unsettled pins. It finds them wherever they
+// are, and reads all pins whenever a change may be lost. The reconciler does not run.
+func TestCollectionFindsUnsettledPins(t *testing.T) {
+	const settled = 50
+	for name, row := range map[string]struct {
+		notice   func(*rig, cid.Cid)
+		readsAll bool
+	}{
+		"in the feed": {notice: func(g *rig, c cid.Cid) {
+			g.feed.changes.CIDs = append(g.feed.changes.CIDs, clusterapi.NewCid(c))
+		}},
+		"only in the queue": {notice: func(g *rig, c cid.Cid) { g.queue.add(c, changed) }},
+		"after a failure":   {notice: func(g *rig, c cid.Cid) { g.finishAttempt(c, io.EOF) }},
+		"before a scan":     {func(g *rig, _ cid.Cid) { g.scansDone.Store(0) }, true},
+		"a scan is due":     {func(g *rig, _ cid.Cid) { g.Rescan() }, true},
+		"after a snapshot":  {func(g *rig, _ cid.Cid) { g.feed.changes.All = true }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newRig(t)
+			defer g.queue.close()
+			pins, blocks := smallPins(settled + 2)
+			g.add(blocks...)
+			added, removed := pins[0], pins[settled+1]
+			for _, pin := range pins[1:] {
+				g.pinLocally(pin)
+			}
+			g.feed.replace(pins[:settled+1]...)
+			g.feed.changes.All = false
+			close(g.feed.ready)
+			g.scansDone.Store(1)
+			row.notice(g, added.Cid.Cid)
+			row.notice(g, removed.Cid.Cid)
+			var reads atomic.Int32
+			g.feed.afterGet = func() { reads.Add(1) }
+			testkit.Must(t, g.DropUnwanted(t.Context()))
+			var kept []cid.Cid
+			testkit.Must(t, g.EachPendingPin(t.Context(), func(c cid.Cid, _ ipfs.Extent) error {
+				kept = append(kept, c)
+				return nil
+			}))
+			if len(kept) != 1 || kept[0] != added.Cid.Cid ||
+				g.local(removed) != clusterapi.IPFSPinStatusUnpinned {
+				t.Errorf("%v are kept, and the removed pin is %v", kept, g.local(removed))
+			}
+			if (reads.Load() >= settled) != row.readsAll {
+				t.Errorf("%d pins are read", reads.Load())
+			}
+		})
 	}
 }

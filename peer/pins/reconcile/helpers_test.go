@@ -51,6 +51,7 @@ type feed struct {
 	earlier map[cid.Cid]cid.Cid // the previous versions
 	broken  error               // fails every read of one pin
 	changes pinset.Changes
+	taken   pinset.Changes // the last result of Next
 	applied uint64
 	news    chan struct{} // closed by the next change
 
@@ -136,9 +137,17 @@ func (f *feed) until(ctx context.Context, cond func() bool) error {
 func (f *feed) Next(ctx context.Context) (changes pinset.Changes, err error) {
 	err = f.until(ctx, func() bool {
 		changes, f.changes = f.changes, pinset.Changes{}
+		f.taken = changes
 		return changes.All || len(changes.CIDs) > 0
 	})
 	return changes, err
+}
+
+func (f *feed) UnhandledChanges() pinset.Changes {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return pinset.Changes{All: f.changes.All || f.taken.All,
+		CIDs: slices.Concat(f.taken.CIDs, f.changes.CIDs)}
 }
 
 func (f *feed) WaitApplied(ctx context.Context, index uint64) error {

@@ -40,6 +40,7 @@ type Feed interface {
 	Ready(context.Context) <-chan struct{}
 	Local() consensus.PinReader
 	Next(context.Context) (pinset.Changes, error)
+	UnhandledChanges() pinset.Changes
 	WaitApplied(context.Context, uint64) error
 }
 

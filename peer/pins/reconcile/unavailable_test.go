@@ -11,7 +11,6 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
@@ -165,8 +164,10 @@ func TestBacklogSumsUpUnavailablePins(t *testing.T) {
 		least, most int
 	}{{0, nil, 0, 0}, {0, []clusterapi.Cid{pins[0].Cid}, 1, 1}, {1, nil, 1, len(pins) / 16},
 		{AllBuckets, nil, len(pins), len(pins)}} {
-		b, err := g.Backlog(t.Context(), pinset.Changes{CIDs: row.changed},
-			BacklogQuery{Listed: row.listed})
+		g.feed.mu.Lock()
+		g.feed.taken.CIDs = row.changed
+		g.feed.mu.Unlock()
+		b, err := g.Backlog(t.Context(), BacklogQuery{Listed: row.listed})
 		testkit.Must(t, err)
 		listed, summed := 0, 0
 		for _, cids := range b.Pins {
