@@ -69,6 +69,7 @@ func (k *collector) runExclusive(ctx context.Context, walk func() error) error {
 // Collect removes all blocks that no pin, file or running request needs, and frees their space.
 func (k *packMaintainer) Collect(ctx context.Context, removed RemovedFunc) error {
 	return k.collect(ctx, k.pins.guard.requestWait, func(r gcRound) error {
+		k.pins.weighRemovals(ctx)
 		k.garbage.beginWalk(r.before) // the sweep includes the released copies
 		w, g, err := k.mark(ctx, r)
 		if err != nil {
@@ -172,6 +173,7 @@ func (k *packMaintainer) removeReleasedAndSweep(ctx context.Context,
 		if err != nil {
 			return err
 		}
+		k.pins.weighRemovals(ctx)
 		released := k.garbage.beginWalk(r.before)
 		w, g, err := k.mark(ctx, r)
 		if err != nil {

@@ -18,8 +18,8 @@ import (
 // garbage. Only a walk over all its pins can tell, because pins share blocks.
 
 const (
-	// A walk is due when the released copies, or the growth of the store, reach these shares of the
-	// space. Both are below the band within which members count as balanced.
+	// A walk is due when the released copies or the removed pins, or the growth of the store, reach
+	// these shares of the space. Both are below the band within which members count as balanced.
 	releasedShare = 0.005
 	growthShare   = 0.03
 	// maxReleased and maxReleasedAge bound the number and the age of released copies.
@@ -65,8 +65,9 @@ type foundGarbage struct {
 
 // pinCounts counts the changes of the local pins until a time.
 type pinCounts struct {
-	added, removed uint64
-	at             time.Time
+	added        uint64
+	removedBytes uint64 // see unpinnedBytes
+	at           time.Time
 }
 
 // releasedCopy is a pin that other members have taken over.
@@ -140,8 +141,9 @@ func (g *garbageTracker) outdated(kept int64) (since time.Time, _ bool) {
 		return since, true
 	}
 	matters := func(bytes int64) bool { return g.shared && float64(bytes) > growthShare*g.space }
-	return since, matters(kept-g.kept.Load()) ||
-		matters(kept) && g.table.removed.Load() != g.atLastWalk.removed ||
+	removed, partial := g.table.unpinned.total()
+	manyRemovals := partial || float64(removed-g.atLastWalk.removedBytes) > releasedShare*g.space
+	return since, matters(kept-g.kept.Load()) || matters(kept) && manyRemovals ||
 		matters(g.found.bytes) && g.table.added.Load() != g.atLastWalk.added // they may need the garbage
 }
 
@@ -150,7 +152,8 @@ func (g *garbageTracker) outdated(kept int64) (since time.Time, _ bool) {
 func (g *garbageTracker) beginWalk(generation uint32) (roots []cid.Cid) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.atCurrentWalk = pinCounts{g.table.added.Load(), g.table.removed.Load(), time.Now()}
+	removed, _ := g.table.unpinned.total() // the others count toward the next walk
+	g.atCurrentWalk = pinCounts{g.table.added.Load(), removed, time.Now()}
 	for _, c := range g.released {
 		if c.generation < generation {
 			roots = append(roots, c.root)
@@ -182,7 +185,11 @@ func (g *garbageTracker) overdue() bool {
 
 // updateGarbage removes released copies and measures the other garbage, if that is due.
 func (k *packMaintainer) updateGarbage(ctx context.Context, u MaintenanceHooks) error {
-	due, err := k.garbageWalkDue(u.Shared(ctx))
+	shared := u.Shared(ctx)
+	if shared {
+		k.pins.weighRemovals(ctx)
+	}
+	due, err := k.garbageWalkDue(shared)
 	if err != nil || !due {
 		return err
 	}

@@ -3,6 +3,7 @@ package ipfs
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -161,5 +162,45 @@ func TestReleasedCopiesAreBounded(t *testing.T) {
 	g.endWalk(foundGarbage{bytes: 7, generation: 2})
 	if len(g.released) != 0 || g.releasedBytes != 0 || g.found.bytes != 7 {
 		t.Errorf("after the walk: %d copies, %d bytes", len(g.released), g.releasedBytes+g.found.bytes)
+	}
+}
+
+// Removals start a walk only when they add up to a share of the space, or if none is free.
+func TestSmallRemovalsStartNoWalk(t *testing.T) {
+	node := newNode(t)
+	k, pins := newMaintainer(t, node)
+	ctx := t.Context()
+	bulk, files := merkledag.NewRawNode(make([]byte, 1<<20)), make([]ipld.Node, 20)
+	for i := range files {
+		files[i] = merkledag.NewRawNode(fmt.Appendf(make([]byte, 1000), "%d", i))
+	}
+	for _, file := range append(files, bulk) {
+		testkit.Must(t, node.DAG.Add(ctx, file))
+		testkit.Must(t, pins.PinLocally(ctx, pinOf(file, clusterapi.PinModeRecursive)))
+	}
+	searches := func() (searched bool) {
+		testkit.Must(t, k.makeSpace(ctx, func(context.Context) error { searched = true; return nil }))
+		k.emptySearch.at = time.Now().Add(time.Hour) // no pause ends on a slow machine
+		return searched
+	}
+	used := k.store.Stats().Used()
+	k.Limit(blocks.Limits{Max: used + used/30})
+	for name, walks := range map[string]func() bool{"for space": searches,
+		"for the members": func() bool { return updateGarbageNow(t, k, true) }} {
+		k.emptySearch = emptySearch{}
+		searches()
+		for i, want := range []bool{false, false, false, false, true} {
+			testkit.Must(t, pins.Unpin(ctx, files[i].Cid()))
+			if got := walks(); got != want {
+				t.Errorf("%s: after %d removals there is a walk: %t", name, i+1, got)
+			}
+		}
+		files = files[5:]
+	}
+	k.Limit(blocks.Limits{Max: used / 2})
+	searches()
+	testkit.Must(t, pins.Unpin(ctx, files[0].Cid()))
+	if !searches() {
+		t.Error("without free space, a small removal starts no search")
 	}
 }

@@ -53,6 +53,8 @@ type pinTable struct {
 	added   atomic.Uint64 // counts additions
 	users   syncs.Gate    // calls that are using the store
 	once    sync.Once
+
+	unpinned unpinnedBytes
 }
 
 func newPinTable(store datastore.Batching) *pinTable {
@@ -98,6 +100,7 @@ func (t *pinTable) put(ctx context.Context, c cid.Cid, mode pin.Mode) error {
 // remove unpins c. A missing pin is not an error.
 func (t *pinTable) remove(ctx context.Context, c cid.Cid) error {
 	t.removed.Add(1)
+	defer t.unpinned.add(c) // last, so that a walk that begins afterwards finds the garbage
 	if err := t.use(func() error { return t.store.Delete(ctx, tableKey(c)) }); err != nil {
 		return fmt.Errorf("remove local pin of %s: %w", c, err)
 	}

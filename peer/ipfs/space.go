@@ -12,12 +12,14 @@ import (
 )
 
 // emptySearch records a search that found almost no unreferenced blocks. The search is repeated
-// when the store or the pins have changed, and otherwise at growing intervals, because it reads
-// every pinned directory. Blocks of unfinished uploads or pins are found only by a later search.
+// when the store has grown or enough pins are gone, and otherwise at growing intervals, because it
+// reads every pinned directory. Blocks of unfinished uploads or pins are found only by a later
+// search.
 type emptySearch struct {
 	at      time.Time
 	kept    int64
 	pins    uint64 // the number of removed pins at the search
+	bytes   uint64 // the estimate of their size, see unpinnedBytes
 	all     bool   // recent blocks were eligible too
 	repeats int    // the number of empty searches in a row before this one
 }
@@ -75,10 +77,13 @@ func (k *packMaintainer) makeSpace(ctx context.Context,
 		return nil
 	}
 	now := emptySearch{at: time.Now(), kept: k.store.Stats().Kept,
-		pins: k.pins.pinner.table.removed.Load(),
-		all:  shortage.Full || k.store.Waiters.Any()}
+		pins:  k.pins.pinner.table.removed.Load(),
+		bytes: k.pins.weighRemovals(ctx), all: shortage.Full || k.store.Waiters.Any()}
 	last := k.emptySearch
-	unchanged := now.pins == last.pins && now.kept < last.kept+short/2 && (last.all || !now.all)
+	// While there is free space, removals matter only as a share of the store.
+	fewRemovals := now.pins == last.pins ||
+		!now.all && float64(now.bytes-last.bytes) < releasedShare*float64(now.kept)
+	unchanged := fewRemovals && now.kept < last.kept+short/2 && (last.all || !now.all)
 	if !last.at.IsZero() && unchanged {
 		if now.at.Sub(last.at) < syncs.Backoff(minSearchPause, maxSearchPause, last.repeats) {
 			return nil
