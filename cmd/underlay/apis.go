@@ -113,7 +113,8 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 	p := d.peer
 	return rest.Options{
 		Cluster: p.API(), Peers: p, Ready: d.ready, Caution: d.overview.Caution, Stopping: ending,
-		Events: p.Events(), Audit: p.Audit(), Announcements: p.Public(),
+		Unfinished: d.overview.Unfinished,
+		Events:     p.Events(), Audit: p.Audit(), Announcements: p.Public(),
 		Verify: p.Verify, Consensus: p.Consensus, IsSpare: p.IsSpare,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),
 		Backups: p, Accounts: d.guard, Replicator: p, Upgrader: p, LeaderSelector: p.Lead(),

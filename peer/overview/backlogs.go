@@ -44,6 +44,11 @@ type backlogReport struct {
 	reconcile.Backlog
 }
 
+func (b backlogClient) fetchAll(ctx context.Context, states []memberState,
+	q reconcile.BacklogQuery) []backlogReport {
+	return syncs.Parallel(states, func(s memberState) backlogReport { return b.fetch(ctx, s, q) })
+}
+
 // fetch requests a member's backlog. If the request fails, the report marks the member as
 // unreachable.
 func (b backlogClient) fetch(ctx context.Context, s memberState,
@@ -61,15 +66,38 @@ func (b backlogClient) fetch(ctx context.Context, s memberState,
 	return r
 }
 
+// Unfinished lists the pins that some holder lacks as of a log index. They are unknown if a storing
+// member is down or sick, or cannot list its backlog.
+func (c *Collector) Unfinished(ctx context.Context, index uint64) (_ []clusterapi.Cid, known bool) {
+	cluster, err := c.self.Cluster(ctx)
+	if err != nil {
+		return nil, false
+	}
+	states := slices.DeleteFunc(statesOf(cluster, isHealthy),
+		func(s memberState) bool { return s.edge })
+	q := reconcile.BacklogQuery{Index: index, Listed: reconcile.AllBuckets}
+	reports := c.counter.backlogs.fetchAll(ctx, states, q)
+	if slices.ContainsFunc(reports, func(r backlogReport) bool { return !r.reachable || !r.Known }) {
+		return nil, false
+	}
+	var cids []clusterapi.Cid
+	for key := range byPin(reports) {
+		cid, err := clusterapi.CastCid([]byte(key))
+		if err != nil {
+			return nil, false
+		}
+		cids = append(cids, cid)
+	}
+	return cids, true
+}
+
 // collectBacklogs returns the members' backlogs, and the summed-up pins that all holders lack. It
 // asks again until the summaries agree. The reports are nil if a backlog is unknown.
 func (c *counter) collectBacklogs(ctx context.Context, states []memberState,
 	index uint64) ([]backlogReport, []agreedPins, error) {
 	q := reconcile.BacklogQuery{Index: index}
 	for round := 1; ; round++ {
-		reports := syncs.Parallel(states, func(s memberState) backlogReport {
-			return c.backlogs.fetch(ctx, s, q)
-		})
+		reports := c.backlogs.fetchAll(ctx, states, q)
 		unknown := func(r backlogReport) bool { return r.reachable && !r.Known }
 		if ctx.Err() != nil || slices.ContainsFunc(reports, unknown) {
 			return nil, nil, ctx.Err()

@@ -55,9 +55,7 @@ func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 	if len(cluster.Members) < 2 {
 		return nil
 	}
-	found := c.counter.count(ctx, statesOf(cluster, func(m placement.Member) bool {
-		return m.Presence == placement.Alive && !m.Sick
-	}))
+	found := c.counter.count(ctx, statesOf(cluster, isHealthy))
 	if found == nil {
 		return []string{unknown}
 	}
@@ -71,6 +69,8 @@ func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 	}
 	return risks
 }
+
+func isHealthy(m placement.Member) bool { return m.Presence == placement.Alive && !m.Sick }
 
 func statesOf(cluster placement.Cluster,
 	reachable func(placement.Member) bool) (states []memberState) {

@@ -14,6 +14,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
@@ -61,6 +62,8 @@ type Cluster interface {
 	Status(ctx context.Context, c clusterapi.Cid) (pinstatus.Status, error)
 	StatusLocal(ctx context.Context, c clusterapi.Cid) clusterapi.PinInfo
 	StatusAll(ctx context.Context, filter clusterapi.TrackerStatus,
+		f func(pinstatus.Status) error) error
+	StatusUnfinished(ctx context.Context, among holdings.Candidates, filter clusterapi.TrackerStatus,
 		f func(pinstatus.Status) error) error
 	StatusOf(ctx context.Context, pins []clusterapi.Pin, filter clusterapi.TrackerStatus) (
 		[]*pinstatus.Status, error)

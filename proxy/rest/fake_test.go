@@ -28,6 +28,7 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/peer/ipfs/carfile"
 	"github.com/underlay/underlay/peer/pins"
+	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
@@ -256,6 +257,11 @@ func (f *fakeCluster) StatusAllLocal(ctx context.Context, filter clusterapi.Trac
 		}
 	}
 	return f.fail
+}
+
+func (f *fakeCluster) StatusUnfinished(ctx context.Context, _ holdings.Candidates,
+	filter clusterapi.TrackerStatus, emit func(pinstatus.Status) error) error {
+	return f.StatusAll(ctx, filter, emit)
 }
 
 func (f *fakeCluster) StatusAll(ctx context.Context, filter clusterapi.TrackerStatus,

@@ -23,6 +23,7 @@ import (
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/overview"
+	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
@@ -59,6 +60,8 @@ type Options struct {
 	// Caution returns the reason why no disk may be replaced now, or an empty string. Health checks
 	// call it often.
 	Caution func(context.Context) string
+	// Unfinished lists the pins in the members' backlogs.
+	Unfinished holdings.Candidates
 	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read responses.
 	// Without them no site may.
 	HTTPHeaders map[string][]string

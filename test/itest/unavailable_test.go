@@ -3,6 +3,8 @@ package itest
 import (
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -32,6 +34,10 @@ func TestUnavailablePins(t *testing.T) {
 	}))
 	c.addThroughEach()
 	c.expectCounts()
+	unfinished := u.must("--api", second.API, "pin", "ls", "--quiet", "--status=error,queued,pinning")
+	if listed := strings.Fields(unfinished); len(listed) != c.dead || slices.Contains(listed, c.good[0]) {
+		t.Errorf("%d unfinished pins are listed, want %d", len(listed), c.dead)
+	}
 
 	c.Stop(second)
 	c.RestartReady(second)

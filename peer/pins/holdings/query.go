@@ -62,6 +62,58 @@ func (h *Holdings) StatusAll(ctx context.Context, filter clusterapi.TrackerStatu
 		})
 }
 
+// Candidates lists the pins that some holder lacks as of a log index, unless that is unknown.
+type Candidates func(ctx context.Context, index uint64) (_ []clusterapi.Cid, known bool)
+
+// StatusUnfinished is StatusAll, but may omit the pins that all their holders have. It reads only
+// the candidates, if they are known.
+func (h *Holdings) StatusUnfinished(ctx context.Context, candidates Candidates,
+	filter clusterapi.TrackerStatus, f func(pinstatus.Status) error) error {
+	visible, err := h.o.Pinset.VisiblePins(ctx)
+	if err != nil {
+		return err
+	}
+	cids, known := candidates(ctx, h.o.Pinset.Applied())
+	if !known {
+		return h.StatusAll(ctx, filter, f)
+	}
+	slices.SortFunc(cids, func(a, b clusterapi.Cid) int {
+		return strings.Compare(a.KeyString(), b.KeyString())
+	})
+	for page := range slices.Chunk(cids, statusPage) {
+		pins, _, err := existingPins(ctx, visible, page)
+		if err != nil {
+			return err
+		}
+		infos, err := h.StatusOf(ctx, pins, filter)
+		for _, info := range infos {
+			if info != nil && err == nil {
+				err = f(*info)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// existingPins returns the pins of those CIDs that have one, and their indexes in cids.
+func existingPins(ctx context.Context, from consensus.PinReader,
+	cids []clusterapi.Cid) (pins []clusterapi.Pin, places []int, _ error) {
+	for i, c := range cids {
+		pin, err := from.Get(ctx, c)
+		if errors.Is(err, state.ErrNotFound) {
+			continue
+		}
+		if err != nil {
+			return nil, nil, fmt.Errorf("read pin of %s: %w", c, err)
+		}
+		pins, places = append(pins, pin), append(places, i)
+	}
+	return pins, places, nil
+}
+
 // StatusOf is StatusAll for some pins of the pinset, at most maxQueryCids. It returns one item per
 // pin, nil where no member matches the filter. It asks only their holders.
 func (h *Holdings) StatusOf(ctx context.Context, pins []clusterapi.Pin,
@@ -98,18 +150,9 @@ func (h *Holdings) Summarize(ctx context.Context, cids []clusterapi.Cid,
 // summarizePage fills in the summaries of those CIDs that have a pin.
 func (h *Holdings) summarizePage(ctx context.Context, cids []clusterapi.Cid, need int,
 	into []pinstatus.Summary) error {
-	var pins []clusterapi.Pin
-	var places []int // places[i] is the index in cids of the i-th pin found
-	for i, c := range cids {
-		pin, err := h.o.Pinset.Local().Get(ctx, c)
-		if errors.Is(err, state.ErrNotFound) {
-			continue
-		}
-		if err != nil {
-			return fmt.Errorf("read pin of %s: %w", c, err)
-		}
-		pins = append(pins, pin)
-		places = append(places, i)
+	pins, places, err := existingPins(ctx, h.o.Pinset.Local(), cids)
+	if err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, summaryTimeout)
 	defer cancel()
