@@ -83,17 +83,40 @@ func (b *Bucket) expire(ctx context.Context) error {
 	}
 	b = b.withOptions(consensus.CommitOptions{Maintenance: true})
 	now := b.s.o.Now()
-	if err := b.expireObjects(ctx, now); err != nil {
-		return err
+	for _, prefix := range expiringPrefixes(b.Rules) {
+		if err := b.expireObjects(ctx, prefix, now); err != nil {
+			return err
+		}
 	}
 	return b.expireUploads(ctx, now)
 }
 
-func (b *Bucket) expireObjects(ctx context.Context, now time.Time) error {
+// expiringPrefixes returns the key prefixes of the rules that remove objects. None begins with
+// another one.
+func expiringPrefixes(rules []Rule) (disjoint []string) {
+	var all []string
+	for _, r := range rules {
+		if r.Days > 0 || !r.Date.IsZero() || r.EarlierDays > 0 || r.Markers {
+			all = append(all, r.Prefix)
+		}
+	}
+	slices.Sort(all)
+	for _, prefix := range all {
+		if len(disjoint) == 0 || !strings.HasPrefix(prefix, disjoint[len(disjoint)-1]) {
+			disjoint = append(disjoint, prefix)
+		}
+	}
+	return disjoint
+}
+
+func (b *Bucket) expireObjects(ctx context.Context, prefix string, now time.Time) error {
 	var due []*Deletion
-	for head, err := range b.heads(ctx, "") {
+	for head, err := range b.heads(ctx, prefix) {
 		if err != nil {
 			return err
+		}
+		if !strings.HasPrefix(head.Key, prefix) {
+			break
 		}
 		due, err = b.appendExpired(ctx, due, head, now)
 		if err != nil {
