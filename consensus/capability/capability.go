@@ -25,8 +25,8 @@ const (
 	// address filters. It needs no guard values to detect concurrent changes, and knows mirrors and
 	// published lists.
 	Keepalive Number = 3
-	// DiskHealth (release 0.7) added the state of the disks to hellos, and restores that only add
-	// missing claims.
+	// DiskHealth (release 0.7) added the state of the disks to hellos, restores that only add missing
+	// claims, and sealed batches in backups.
 	DiskHealth Number = 4
 )
 

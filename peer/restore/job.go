@@ -71,9 +71,6 @@ type Cluster struct {
 	Now     func() time.Time // the cluster's time, from all members' clocks
 	// RuleProviders lists the providers that are not a pins.Resource, such as the denylist.
 	RuleProviders []RuleProvider
-	// NewDecrypter returns a function that decrypts a backup's confidential values. Each pass over the
-	// backup file needs a new function.
-	NewDecrypter func(Unseal) func(backup.Value) (backup.Value, error)
 }
 
 // Run replaces the pinset and the replicated values with a backup, restores one part of it, or adds
@@ -270,14 +267,13 @@ func (j *job) merge(ctx context.Context, queue func(commit) error) error {
 // decrypting returns a callback for one pass over the backup file. It decrypts each value, and
 // passes it to f.
 func (j *job) decrypting(f func(backup.Value) error) func(backup.Value) error {
-	decrypt := j.NewDecrypter(j.unseal)
-	return func(saved backup.Value) error {
-		v, err := decrypt(saved)
+	return backup.Opening(func(label string, sealed []byte) ([]byte, error) {
+		key, err := j.unseal(label, sealed)
 		if err != nil {
-			return err
+			return nil, ErrOtherSecret
 		}
-		return f(v)
-	}
+		return key, nil
+	}, f)
 }
 
 // savedValues implements Source.Values.

@@ -71,14 +71,18 @@ type Value struct {
 	Data []byte `json:"data"`
 	// Sealed replaces both fields if the key is confidential too.
 	Sealed []byte `json:"sealed,omitempty"`
-	// With is the key that decrypts Sealed, and is itself sealed. Only the first sealed value of a
-	// file has it.
+	// Batch replaces them for several confidential values.
+	Batch []byte `json:"batch,omitempty"`
+	// With is the key that decrypts Sealed and Batch, and is itself sealed. Only the first such value
+	// of a file has it.
 	With []byte `json:"with,omitempty"`
 }
 
-// sealedValue is the line of a Value with Sealed. Releases before 0.4 refuse a file with one.
+// sealedValue is the line of a Value with Sealed or Batch. Releases before 0.4 refuse a file with
+// the first, and releases before 0.7 a file with the second.
 type sealedValue struct {
-	Sealed []byte `json:"sealed"`
+	Sealed []byte `json:"sealed,omitempty"`
+	Batch  []byte `json:"batch,omitempty"`
 	With   []byte `json:"with,omitempty"`
 }
 
@@ -91,7 +95,7 @@ type footer struct {
 
 // Summary describes the content of a file.
 type Summary struct {
-	Values int
+	Values int // a batch counts as one
 	// Placement is the number of values that only say where pins are kept. Every cluster has some,
 	// and none is sealed.
 	Placement int
@@ -123,8 +127,8 @@ func Write(w io.Writer, s Source) error {
 	if err == nil {
 		err = s.Values(func(v Value) error {
 			end.Values++
-			if v.Sealed != nil {
-				return lines.Encode(sealedValue{v.Sealed, v.With})
+			if v.Sealed != nil || v.Batch != nil {
+				return lines.Encode(sealedValue{v.Sealed, v.Batch, v.With})
 			}
 			return lines.Encode(v)
 		})
@@ -209,7 +213,7 @@ func (r *reader) take(line []byte) error {
 	}
 	r.add(line)
 	isValue := bytes.HasPrefix(line, []byte(`{"value":`)) ||
-		bytes.HasPrefix(line, []byte(`{"sealed":`))
+		bytes.HasPrefix(line, []byte(`{"sealed":`)) || bytes.HasPrefix(line, []byte(`{"batch":`))
 	if !r.summary.Stock && isValue {
 		return r.value(line)
 	}

@@ -17,7 +17,7 @@ const maxWindow = 32 << 20
 
 // Compress calls write with a writer that compresses with zstd into w.
 func Compress(w io.Writer, write func(io.Writer) error) error {
-	out, err := zstd.NewWriter(w, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
+	out, err := newCompressor(w)
 	if err == nil {
 		err = write(out)
 	}
@@ -25,6 +25,10 @@ func Compress(w io.Writer, write func(io.Writer) error) error {
 		return err
 	}
 	return out.Close()
+}
+
+func newCompressor(w io.Writer) (*zstd.Encoder, error) {
+	return zstd.NewWriter(w, zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(1<<20))
 }
 
 // decompressingReader reads the text of a file that may be compressed with zstd or gzip.
