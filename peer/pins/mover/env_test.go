@@ -43,6 +43,7 @@ type world struct {
 	index    uint64
 	policy   ClusterState
 	commits  int
+	reads    int    // calls of Entries
 	fetching bool   // a host may be missing a pin
 	meddle   func() // runs before each commit of a mover, unless nil
 	onRound  func() // runs when a round begins, unless nil
@@ -247,6 +248,7 @@ func (w *world) State(context.Context) (ClusterState, error) {
 
 func (w *world) Entries(_ context.Context, after clusterapi.Cid,
 	limit int) ([]pinset.Entry, error) {
+	w.reads++
 	first := 0
 	if after.Defined() {
 		var found bool
@@ -255,6 +257,10 @@ func (w *world) Entries(_ context.Context, after clusterapi.Cid,
 		}
 	}
 	return slices.Clone(w.pins[first:min(len(w.pins), first+limit)]), nil
+}
+
+func (w *world) AllEverywhere() bool {
+	return !slices.ContainsFunc(w.pins, func(e pinset.Entry) bool { return !e.Pin.IsPinEverywhere() })
 }
 
 var errOutcome = errors.New("the leader has changed")

@@ -81,3 +81,30 @@ func TestRebalanceUndoesNothing(t *testing.T) {
 		}
 	}
 }
+
+// Pins on every peer are read once. A late write with the earlier default is still found.
+func TestRestingMoverReadsNoPins(t *testing.T) {
+	w := newWorld(t, 1, -1)
+	for i := range 3 {
+		w.join(zoneOf(i), 1000*mib)
+	}
+	w.upload(w.hosts[0], mib, mib)
+	m := w.newMover()
+	w.settle(m)
+	before := w.reads
+	w.runFor(m, 10*time.Minute, func() {})
+	if before == 0 || w.reads != before {
+		t.Errorf("%d pages are read at first, and %d at rest", before, w.reads-before)
+	}
+	current := w.policy
+	w.setCopies(2, 2)
+	w.upload(w.hosts[0], mib, mib)
+	w.policy = current
+	if w.AllEverywhere() {
+		t.Fatal("the late write is on every peer")
+	}
+	w.runFor(m, time.Hour, func() {})
+	if !w.AllEverywhere() {
+		t.Error("the late write keeps its two copies")
+	}
+}

@@ -180,6 +180,13 @@ func (w *PeerEnv) Entries(ctx context.Context, after clusterapi.Cid,
 	return w.o.Consensus.Entries(ctx, after, limit)
 }
 
+// AllEverywhere implements Env.
+func (w *PeerEnv) AllEverywhere() bool {
+	totals, counted := w.o.Consensus.Totals()
+	return counted && !slices.ContainsFunc(totals.Groups,
+		func(g pinset.Group) bool { return !g.Template.IsPinEverywhere() })
+}
+
 // Commit implements Env.
 func (w *PeerEnv) Commit(ctx context.Context, entries []pinset.Entry) (consensus.Commit, error) {
 	ops := make([]pinset.Op, len(entries))

@@ -25,6 +25,7 @@ type planner struct {
 	sizeAll  bool                         // otherwise only pins that may move are measured
 	stuck    map[clusterapi.Cid][]peer.ID // the members on which a pin does not fit
 	families families                     // as found by the last planning pass
+	noPins   bool                         // no pin can have a move, so the pass reads none
 
 	siblingSteps map[string]placement.Step     // the first step of each family in this pass
 	missingBytes map[string]map[peer.ID]uint64 // bytes missing on each member, by pinGroup.key
@@ -198,6 +199,9 @@ func (p *planner) take(stored pinset.Entry, s ClusterState) move {
 // page reads the pins after a CID, and measures those that may move.
 func (p *planner) page(ctx context.Context, after clusterapi.Cid,
 	s ClusterState) ([]pinset.Entry, error) {
+	if p.noPins {
+		return nil, nil
+	}
 	page, err := p.env.Entries(ctx, after, pageSize)
 	if err != nil {
 		return nil, err

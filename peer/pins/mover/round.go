@@ -36,6 +36,9 @@ func (m *Mover) beginRound(ctx context.Context) error {
 	}
 	began := m.env.Now()
 	p := planner{env: m.env, sizeAll: len(m.listeners) > 0, stuck: stuckPins(ctx, m.env, s)}
+	// Only a round over all pins finds outdated claims that a stricter one hides from the totals.
+	p.noPins = m.schedule.idle > 0 && s.Rules.Default.Min < 0 && len(s.Rules.Owners) == 0 &&
+		m.env.AllEverywhere()
 	p.begin(m.schedule.stage, s, m.progress.last)
 	found, err := summarizePlan(ctx, p.newPass(), s, func(move) error { return nil })
 	if err != nil {
