@@ -190,7 +190,8 @@ func (r *stallRig) streams() map[string][]byte {
 func (r *stallRig) mayPause(request string) bool {
 	if path, isGet := strings.CutPrefix(request, "GET "); isGet {
 		row, _ := r.guard.Row(httptest.NewRequest(http.MethodGet, path, nil))
-		return row.Needs != access.Public && !regexp.MustCompile(`^/(events|debug|access)\b`).MatchString(path)
+		return row.Needs != access.Public &&
+			!regexp.MustCompile(`^/(events|debug|access)\b`).MatchString(path)
 	}
 	command, _, _ := strings.Cut(strings.TrimPrefix(request, "POST "+access.CommandPath), "?")
 	return slices.Contains(strings.Fields(`block/get block/stat cat dag/export dag/get dag/resolve

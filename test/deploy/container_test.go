@@ -68,7 +68,8 @@ func TestSecretsAreIgnored(t *testing.T) {
 
 // TestGoVersion checks that the Makefile, the workflow and the manual name the toolchain of go.mod.
 func TestGoVersion(t *testing.T) {
-	found := run(t, "grep", "-ohE", `(^toolchain go|GOTOOLCHAIN := go|GOTOOLCHAIN=go|golang:)[0-9.]+`, "go.mod",
+	const pattern = `(^toolchain go|GOTOOLCHAIN := go|GOTOOLCHAIN=go|golang:)[0-9.]+`
+	found := run(t, "grep", "-ohE", pattern, "go.mod",
 		"Makefile", ".github/workflows/check.yml", "docs/operate/install.md")
 	versions := regexp.MustCompile(`[0-9.]+`).FindAllString(found, -1)
 	if len(versions) != 4 || len(slices.Compact(versions)) != 1 {

@@ -81,10 +81,12 @@ func (row lineRow) play(t *testing.T) {
 		testkit.Program(t, row.needs, row.needs)
 	}
 	if row.needs == "node" {
-		if major, _ := strconv.Atoi(r.run(r.home, "node -p 'parseInt(process.versions.node)'")); major < 22 {
+		major, _ := strconv.Atoi(r.run(r.home, "node -p 'parseInt(process.versions.node)'"))
+		if major < 22 {
 			t.Skip("Helia needs Node 22 or later; conda-forge has it as nodejs")
 		}
-		r.env = append(r.env, "HELIA="+testkit.NPMInstall(t, "testdata/helia", "package.json", "fetch.mjs"))
+		helia := testkit.NPMInstall(t, "testdata/helia", "package.json", "fetch.mjs")
+		r.env = append(r.env, "HELIA="+helia)
 	}
 	if row.download {
 		r.env = append(r.env, "CID="+r.run(r.server, "$KUBO --api /ip4/127.0.0.1/tcp/5001 "+

@@ -35,7 +35,8 @@ func TestUnavailablePins(t *testing.T) {
 	c.addThroughEach()
 	c.expectCounts()
 	unfinished := u.must("--api", second.API, "pin", "ls", "--quiet", "--status=error,queued,pinning")
-	if listed := strings.Fields(unfinished); len(listed) != c.dead || slices.Contains(listed, c.good[0]) {
+	listed := strings.Fields(unfinished)
+	if len(listed) != c.dead || slices.Contains(listed, c.good[0]) {
 		t.Errorf("%d unfinished pins are listed, want %d", len(listed), c.dead)
 	}
 

@@ -16,7 +16,8 @@ func TestSealedValues(t *testing.T) {
 	secret, err := seal.New(make([]byte, seal.KeyLen))
 	testkit.Must(t, err)
 	const objects = 3000
-	values := []Value{{Key: "bucket/private", Data: []byte("private")}, {Key: "key/k", Data: []byte("k")}}
+	values := []Value{{Key: "bucket/private", Data: []byte("private")},
+		{Key: "key/k", Data: []byte("k")}}
 	for n := range objects {
 		values = append(values, Value{Key: fmt.Sprintf("object/private/%05d", n),
 			Data: []byte(strings.Repeat("private record ", 10))})
