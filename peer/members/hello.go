@@ -82,7 +82,8 @@ func (p *Membership) sendHello(ctx context.Context, id peer.ID) error {
 	defer cancel()
 	own, c := p.helloFor(ctx, id), p.Contacts.get(id)
 	own.Clone = c.clone.notice()
-	if c.rejection.reason != nil {
+	rejected := c.rejection.reason != nil
+	if rejected {
 		// Report no free space, so that the rejected peer assigns no pins to this peer.
 		own.Capacity.FreeSpace = 0
 	}
@@ -98,7 +99,13 @@ func (p *Membership) sendHello(ctx context.Context, id peer.ID) error {
 	if err != nil {
 		return fmt.Errorf("greet peer %s: %w", id, err)
 	}
-	return p.acceptHello(ctx, id, reply)
+	if err := p.acceptHello(ctx, id, reply); err != nil {
+		return err
+	}
+	if rejected { // it has been upgraded, and would refuse writes until it learns the real free space
+		p.Contacts.sendHelloSoon([]peer.ID{id})
+	}
+	return nil
 }
 
 // onHello accepts another peer's hello, and returns this peer's own.
