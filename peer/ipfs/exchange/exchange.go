@@ -40,8 +40,8 @@ func New(h host.Host, store blockstore.Blockstore, bitswap exchange.Interface,
 	x := &Exchange{bitswap: bitswap, blocks: store, sync: o.SyncBlocks,
 		members:        &members{host: h, known: make(map[peer.ID]member), reuseBuffers: o.ReuseBuffers},
 		sessionLimiter: newTokenBucket(sessionRate, sessionBurst),
-		wantLimiter:    newWantLimiter(), idleSessions: new(sessionPool),
-		orphans: newOrphanSweeper(bitswap)}
+		wantLimiter:    newWantLimiter(), idleSessions: new(sessionPool)}
+	x.orphans = newOrphanSweeper(bitswap, x.sessionLimiter.limiter)
 	x.gateways.Store(&gatewayList{replaced: make(chan struct{})})
 	x.server = newServer(store, x.Admitted, x.storeOffers)
 	x.server.listen(h)

@@ -16,7 +16,18 @@ import (
 const (
 	sessionRate  = 200
 	sessionBurst = 1000
+	// laggingRate replaces sessionRate while more than maxLaggingWants wants outlast their searches,
+	// as they do on a machine that is short of processor time.
+	laggingRate     = 10
+	maxLaggingWants = 256
 )
+
+func sessionRateFor(wantsWithoutSearch int) rate.Limit {
+	if wantsWithoutSearch > maxLaggingWants {
+		return laggingRate
+	}
+	return sessionRate
+}
 
 // tokenBucket is a rate limiter that takes tokens back. Any goroutine may use it.
 type tokenBucket struct {

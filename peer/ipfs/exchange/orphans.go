@@ -8,6 +8,7 @@ import (
 
 	"github.com/ipfs/boxo/exchange"
 	"github.com/ipfs/go-cid"
+	"golang.org/x/time/rate"
 
 	"github.com/underlay/underlay/internal/syncs"
 )
@@ -26,6 +27,7 @@ type wantLister interface {
 // as sent, so the next search for the block asks nobody. Any goroutine may use the sweeper.
 type orphanSweeper struct {
 	ended   chan struct{} // has an element if a search has ended since the last sweep
+	limiter *rate.Limiter // of new sessions
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
@@ -33,10 +35,12 @@ type orphanSweeper struct {
 	searches map[cid.Cid]int
 }
 
-// newOrphanSweeper returns a sweeper, which the caller closes. It does nothing if bitswap is off.
-func newOrphanSweeper(network exchange.Interface) *orphanSweeper {
+// newOrphanSweeper returns a sweeper, which the caller closes. It slows down the limiter of new
+// sessions while bitswap lags behind with closing the old ones. It does nothing if bitswap is off.
+func newOrphanSweeper(network exchange.Interface, limiter *rate.Limiter) *orphanSweeper {
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &orphanSweeper{ended: make(chan struct{}, 1), cancel: cancel, searches: make(map[cid.Cid]int)}
+	s := &orphanSweeper{ended: make(chan struct{}, 1), limiter: limiter, cancel: cancel,
+		searches: make(map[cid.Cid]int)}
 	if bitswap, ok := network.(wantLister); ok {
 		s.running.Go(func() { s.run(ctx, bitswap) })
 	}
@@ -90,6 +94,7 @@ func (s *orphanSweeper) run(ctx context.Context, bitswap wantLister) {
 				suspects[c] = true
 			}
 		}
+		s.limiter.SetLimit(sessionRateFor(len(orphans) + len(suspects)))
 		if len(orphans) > 0 {
 			cancelWants(ctx, bitswap, orphans)
 			syncs.Notify(s.ended) // that session may leave orphans too

@@ -4,12 +4,14 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ipfs/boxo/bitswap"
 	"github.com/ipfs/boxo/bitswap/network/bsnet"
 	"github.com/ipfs/go-cid"
+	"golang.org/x/time/rate"
 
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -22,7 +24,8 @@ func TestCancelledFetchesLeaveNoWants(t *testing.T) {
 	provider.Exchange.bitswap = bitswap.New(t.Context(), bsnet.NewFromIpfsHost(provider.host), nil,
 		provider.store)
 	network := bitswap.New(t.Context(), bsnet.NewFromIpfsHost(client.host), nil, client.store)
-	client.Exchange.bitswap, client.orphans = network, newOrphanSweeper(network)
+	client.Exchange.bitswap = network
+	client.orphans = newOrphanSweeper(network, client.sessionLimiter.limiter)
 	testkit.Connect(t, client.host, provider.host)
 	const rounds, width = 12, 200
 	list := makeBlocks(1+rounds*width, 10)
@@ -45,4 +48,33 @@ func TestCancelledFetchesLeaveNoWants(t *testing.T) {
 	testkit.Eventually(t, 20*time.Second, "only the running search has a want", func() bool {
 		return slices.Equal(network.GetWantlist(), []cid.Cid{list[0].Cid()})
 	})
+}
+
+// laggingNetwork has wants that no cancellation removes.
+type laggingNetwork struct {
+	*bitswap.Bitswap
+	wants atomic.Pointer[[]cid.Cid]
+}
+
+func (n *laggingNetwork) GetWantlist() []cid.Cid { return slices.Clone(*n.wants.Load()) }
+
+func TestSessionsSlowDownWhileBitswapLags(t *testing.T) {
+	t.Parallel()
+	client, limiter := newNode(t), rate.NewLimiter(sessionRate, sessionBurst)
+	network := &laggingNetwork{
+		Bitswap: bitswap.New(t.Context(), bsnet.NewFromIpfsHost(client.host), nil, client.store)}
+	defer network.Close()
+	var wants []cid.Cid
+	for _, b := range makeBlocks(maxLaggingWants+1, 10) {
+		wants = append(wants, b.Cid())
+	}
+	network.wants.Store(&wants)
+	sweeper := newOrphanSweeper(network, limiter)
+	defer sweeper.close()
+	sweeper.track(wants...)()
+	testkit.Eventually(t, 20*time.Second, "new sessions are slowed down",
+		func() bool { return limiter.Limit() == laggingRate })
+	network.wants.Store(new([]cid.Cid))
+	testkit.Eventually(t, 20*time.Second, "they have their usual rate",
+		func() bool { return limiter.Limit() == sessionRate })
 }
