@@ -66,11 +66,14 @@ func (o draft) alerts(ofSections []api.Alert) []api.Alert {
 
 // copiesAlert describes the pins with fewer copies than their minimum.
 func (o draft) copiesAlert() api.Alert {
-	return api.Alert{Kind: api.AlertCopies,
-		Text: pinsHave(o.Copies.BelowMinimum) + " fewer copies than the minimum.",
-		Repair: "Replace no working disk until this ends. Start the peers that are down, make room " +
-			"on the full ones, or add a peer. \"underlay pin ls --missing-copies\" lists the pins " +
-			"that lack a copy."}
+	repair := "Replace no working disk until this ends. Start the peers that are down, make room " +
+		"on the full ones, or add a peer. \"underlay pin ls --missing-copies\" lists the pins " +
+		"that lack a copy."
+	if o.Copies.Incomplete > 0 {
+		repair += " If no node has a pin's content, upload it or remove the pin."
+	}
+	return api.Alert{Kind: api.AlertCopies, Repair: repair,
+		Text: pinsHave(o.Copies.BelowMinimum) + " fewer copies than the minimum."}
 }
 
 // downAlert describes a peer that does not respond. The alert also says if another member with the

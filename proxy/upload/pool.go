@@ -74,8 +74,7 @@ func (p *pool) advance() {
 }
 
 // release frees the memory of a share, or its place in the queue. The memory of an evicted share
-// goes to the latest arrival, who would otherwise wait while each earlier stalled client takes its
-// turn.
+// goes to the newest waiter. Otherwise each earlier stalled client would take its turn first.
 func (p *pool) release(s *Share) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -106,7 +105,7 @@ func (p *pool) hasWaiters() bool {
 	return len(p.queue) > 0
 }
 
-// evictPaused evicts as many uploads as the queue needs, of those that have paused for freePause.
+// evictPaused evicts uploads that have paused for freePause, until the queue has enough memory.
 func (p *pool) evictPaused(freePause time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
