@@ -33,7 +33,8 @@ func (c *countingExchange) GetBlock(context.Context,
 func TestSessionsBeginAtABoundedPace(t *testing.T) {
 	stock := &countingExchange{}
 	paced := &Exchange{members: new(members), bitswap: stock,
-		wantLimiter: newWantLimiter(), idleSessions: new(sessionPool), orphans: newOrphanSweeper(nil, nil),
+		wantLimiter: newWantLimiter(), idleSessions: new(sessionPool),
+		orphans:        newOrphanSweeper(nil, nil),
 		sessionLimiter: newTokenBucket(rate.Every(time.Hour), 3)}
 	ask := func(f exchange.Fetcher) error {
 		_, err := f.GetBlock(t.Context(), cid.Undef)
@@ -77,7 +78,8 @@ func TestWaitForATurnEndsWithTheContext(t *testing.T) {
 	for name, fetcher := range fetchers {
 		t.Run(name, func(t *testing.T) {
 			paced := &Exchange{members: new(members), bitswap: &countingExchange{},
-				wantLimiter: newWantLimiter(), idleSessions: new(sessionPool), orphans: newOrphanSweeper(nil, nil),
+				wantLimiter: newWantLimiter(), idleSessions: new(sessionPool),
+				orphans:        newOrphanSweeper(nil, nil),
 				sessionLimiter: newTokenBucket(rate.Every(time.Hour), 1)}
 			if _, err := fetcher(paced).GetBlock(overdueContext{t.Context()}, cid.Undef); err != errNothing {
 				t.Errorf("with a free turn: %v, want the answer of the network", err)
