@@ -17,6 +17,7 @@ import (
 
 	"github.com/underlay/underlay/internal/blockhash"
 	"github.com/underlay/underlay/internal/syncs"
+	ipfsblocks "github.com/underlay/underlay/peer/ipfs/blocks"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/member"
 )
@@ -139,7 +140,9 @@ func (b *clusterBlocks) missingOn(ctx context.Context, id peer.ID,
 	return absent, nil
 }
 
+// handleHas answers missingOn. The caller only reads, so the question delays no removal.
 func (b *clusterBlocks) handleHas(ctx context.Context, lines []byte) (marks []byte, err error) {
+	ctx = ipfsblocks.CacheOnly(ctx)
 	for text := range strings.FieldsSeq(string(lines)) {
 		has := false
 		c, err := cid.Decode(text)

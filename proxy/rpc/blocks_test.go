@@ -238,6 +238,23 @@ func TestBlockRmRemovesFromAllPeers(t *testing.T) {
 	}
 }
 
+// block rm asks all peers for the block and continues after the first yes. The question may reach
+// another peer when its removal has begun.
+func TestLateQuestionDoesNotStopBlockRm(t *testing.T) {
+	t.Parallel()
+	r := newRPCRig(t)
+	n, store := branch(t, "asked for"), r.node.Blockstore
+	r.store(n)
+	defer store.GCLock(t.Context()).Unlock(t.Context())
+	marks, err := (&clusterBlocks{GCBlockstore: store}).handleHas(t.Context(), []byte(n.String()))
+	if string(marks) != "1" || err != nil {
+		t.Fatalf("the peer answers %q, %v", marks, err)
+	}
+	if err := store.DeleteBlock(t.Context(), n.Cid()); err != nil {
+		t.Errorf("remove the block: %v", err)
+	}
+}
+
 // newPeerBeside makes a peer in a cluster with one other member, which runs handler.
 func newPeerBeside(t *testing.T, handler http.HandlerFunc) (r *rpcRig, other proxytest.Member) {
 	t.Helper()
