@@ -1,11 +1,13 @@
 package week
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -28,6 +30,20 @@ type peer struct {
 	ctx context.Context
 	api *client.Client
 	s3  *s3.Client
+
+	hung *atomic.Pointer[string] // see run.hung
+}
+
+// Fetch reads a path through the gateway. A peer with a hung volume is cut off from new changes,
+// and serves its last known names, so its response for a name does not count.
+func (p peer) Fetch(path string) ([]byte, error) {
+	before := p.hung.Load()
+	data, err := p.Peer.Fetch(path)
+	if hung := cmp.Or(before, p.hung.Load()); hung != nil && *hung == p.Name &&
+		strings.HasPrefix(path, "/ipns/") {
+		return nil, errors.New("a volume of the peer hangs")
+	}
+	return data, err
 }
 
 // connect returns the clients of all peers.
@@ -38,7 +54,7 @@ func (r *run) connect(token string, key api.S3Key) (all []peer, err error) {
 			return nil, err
 		}
 		r.t.Cleanup(api.Close)
-		all = append(all, peer{Peer: p.As(token), api: api, s3: s3.New(s3.Options{
+		all = append(all, peer{Peer: p.As(token), hung: &r.hung, api: api, s3: s3.New(s3.Options{
 			BaseEndpoint: new(p.S3), Region: key.Region, UsePathStyle: true,
 			Retryer: aws.NopRetryer{}, HTTPClient: &http.Client{Transport: &http.Transport{}},
 			Credentials: credentials.NewStaticCredentialsProvider(key.ID, key.Secret, ""),

@@ -31,12 +31,14 @@ func hangVolume(r *run) {
 		if r.operator.chance(50) {
 			r.operator.insist("lead "+p.Name, func(q peer) error { return q.api.ChooseLeader(q.ctx, p.ID) })
 		}
+		r.hung.Store(new(p.Name))
 		thaw := freeze()
 		r.down.Store(int64(r.indexOf(p.ID)))
 		syncs.Sleep(r.ctx, 12*time.Second) // the length of the fault
 		r.outage(p)
 		thaw()
 		r.awaitWhole()
+		r.hung.Store(nil)
 		r.awaitSteps(25)
 	})
 }

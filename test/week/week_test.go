@@ -103,6 +103,8 @@ type run struct {
 	rush      atomic.Bool  // the workers make no pauses
 	shrunk    atomic.Bool  // some disk has been small
 	sizes     sync.Map     // of DAGs, by CID
+
+	hung atomic.Pointer[string] // the name of the peer with a hung volume, until it is back
 }
 
 const workers = 4
