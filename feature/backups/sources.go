@@ -221,7 +221,7 @@ func (b *Backups) whyNeeded(ctx context.Context, seen readerState, partial bool)
 // known is false if the list may be partial.
 func (b *Backups) unfinishedPins(ctx context.Context) (cids []cid.Cid, known bool, err error) {
 	self := b.peer.API()
-	backlog, err := self.BacklogAt(ctx, reconcile.BacklogQuery{Listed: reconcile.AllBuckets})
+	backlog, err := self.BacklogAt(ctx, reconcile.BacklogQuery{Listed: reconcile.AllPartitions})
 	if err != nil {
 		return nil, false, fmt.Errorf("list the unfinished pins: %w", err)
 	}

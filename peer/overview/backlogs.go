@@ -28,7 +28,7 @@ type backlogClient struct {
 
 func newBacklogClient(pins Pins, peers link.Members) backlogClient {
 	list := func(ctx context.Context, index uint64) (reconcile.Backlog, error) {
-		return pins.BacklogAt(ctx, reconcile.BacklogQuery{Index: index, Listed: reconcile.AllBuckets})
+		return pins.BacklogAt(ctx, reconcile.BacklogQuery{Index: index, Listed: reconcile.AllPartitions})
 	}
 	return backlogClient{
 		summarize: link.NewMethod(peers, "/node/backlog-summary", link.CallTimeout, pins.BacklogAt),
@@ -75,7 +75,7 @@ func (c *Collector) Unfinished(ctx context.Context, index uint64) (_ []clusterap
 	}
 	states := slices.DeleteFunc(statesOf(cluster, isHealthy),
 		func(s memberState) bool { return s.edge })
-	q := reconcile.BacklogQuery{Index: index, Listed: reconcile.AllBuckets}
+	q := reconcile.BacklogQuery{Index: index, Listed: reconcile.AllPartitions}
 	reports := c.counter.backlogs.fetchAll(ctx, states, q)
 	if slices.ContainsFunc(reports, func(r backlogReport) bool { return !r.reachable || !r.Known }) {
 		return nil, false
@@ -111,7 +111,7 @@ func (c *counter) collectBacklogs(ctx context.Context, states []memberState,
 		case round > summaryRounds:
 			return nil, nil, errors.New("a member has not listed its unavailable pins")
 		case round == summaryRounds:
-			differing = reconcile.AllBuckets
+			differing = reconcile.AllPartitions
 		}
 		q.Listed |= differing
 		for i, r := range reports { // a member that has timed out is not awaited again
@@ -130,9 +130,9 @@ type agreedPins struct {
 }
 
 // compareSummaries returns the pins for which all holders have sent the same digest, and the
-// buckets of the others.
+// partitions of the others.
 func (c *counter) compareSummaries(ctx context.Context, reports []backlogReport,
-	index uint64) (agreed []agreedPins, differing reconcile.Buckets, _ error) {
+	index uint64) (agreed []agreedPins, differing reconcile.Partitions, _ error) {
 	byDigest := make(map[uint64]map[string]reconcile.UnavailablePins)
 	for _, r := range reports {
 		for _, pins := range r.Unavailable {
@@ -155,7 +155,7 @@ func (c *counter) compareSummaries(ctx context.Context, reports []backlogReport,
 		e.Pin.Timestamp = time.Time{} // as in the totals
 		found := agreedPins{e, byMember}
 		if e.Revision == 0 || e.Revision > index || !found.hasAllHolders(reports) {
-			differing |= pins.Bucket
+			differing |= pins.Partition
 			continue
 		}
 		agreed = append(agreed, found)

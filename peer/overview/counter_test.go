@@ -66,19 +66,20 @@ func (m *model) AppliedEntry(_ context.Context, c clusterapi.Cid) (pinset.Entry,
 }
 
 // summarize returns the summary of the pins on which this member has failed, and their CIDs.
-func (m modelPeer) summarize(listed reconcile.Buckets) ([]reconcile.UnavailablePins,
+func (m modelPeer) summarize(listed reconcile.Partitions) ([]reconcile.UnavailablePins,
 	map[clusterapi.Cid]bool) {
 	groups, cids := make(map[string]reconcile.UnavailablePins), make(map[clusterapi.Cid]bool)
 	for i, p := range m.pins {
-		bucket, status := reconcile.Buckets(1)<<(i%8), m.statuses[p.Cid][m.id]
-		if status != clusterapi.TrackerStatusPinError || listed&bucket != 0 ||
+		partition, status := reconcile.Partitions(1)<<(i%8), m.statuses[p.Cid][m.id]
+		if status != clusterapi.TrackerStatusPinError || listed&partition != 0 ||
 			time.Since(p.Timestamp) < time.Minute {
 			continue
 		}
-		key := fmt.Sprint(bucket, pinset.GroupKey(p))
+		key := fmt.Sprint(partition, pinset.GroupKey(p))
 		g, known := groups[key]
 		if !known {
-			g = reconcile.UnavailablePins{Bucket: bucket, Example: p.Cid.Bytes(), ByStatus: map[int]int{}}
+			g = reconcile.UnavailablePins{Partition: partition, Example: p.Cid.Bytes(),
+				ByStatus: map[int]int{}}
 		}
 		g.Digest += crc64.Checksum(p.Cid.Bytes(), crc64.MakeTable(crc64.ECMA))
 		g.ByStatus[int(status)]++
@@ -254,7 +255,7 @@ func TestLostPinHasNoCopies(t *testing.T) {
 	}
 }
 
-// Only the pins of a bucket whose summaries differ are listed.
+// Only the pins of a partition whose summaries differ are listed.
 func TestUnavailablePinsAreSummedUp(t *testing.T) {
 	m, c := newModel(t, 3)
 	for range 80 {

@@ -25,8 +25,8 @@ type Backlog struct {
 // BacklogQuery asks a member for its backlog.
 type BacklogQuery struct {
 	Index uint64 `json:"index,string"` // pins of later log entries are listed, and not summed up
-	// Listed has the buckets whose unavailable pins are listed too.
-	Listed Buckets `json:"listed,string"`
+	// Listed has the partitions whose unavailable pins are listed too.
+	Listed Partitions `json:"listed,string"`
 }
 
 // Backlog returns this peer's backlog. Its cost does not depend on the size of the pinset.
@@ -112,11 +112,11 @@ func (r *Reconciler) backlogCandidates(changed []clusterapi.Cid,
 		}
 	}
 	if len(r.pending.unavailable) < minSummarized {
-		q.Listed = AllBuckets
+		q.Listed = AllPartitions
 	}
 	groups, listed := make(unavailableSummary), len(r.pending.available)
 	for c, found := range r.pending.unavailable {
-		if q.Listed&found.bucket() == 0 && found.revision <= q.Index && !all[clusterapi.NewCid(c)] {
+		if q.Listed&found.partition() == 0 && found.revision <= q.Index && !all[clusterapi.NewCid(c)] {
 			groups.add(c, found, r.pending.at(c).shownStatus())
 			continue
 		}

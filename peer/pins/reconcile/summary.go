@@ -13,25 +13,25 @@ import (
 )
 
 // All holders usually lack the same unavailable pins, so a backlog only sums those up. If the
-// holders' digests differ, the asking member has the pins of that bucket listed. The hashes are a
-// protocol between releases.
+// holders' digests differ, the asking member has the pins of that partition listed. The hashes are
+// a protocol between releases.
 
 // minSummarized is the number of unavailable pins from which a backlog sums them up.
 const minSummarized = 1024
 
-// Buckets is a set of the 64 buckets into which the CIDs are divided.
-type Buckets uint64
+// Partitions is a set of the 64 partitions into which the CIDs are divided.
+type Partitions uint64
 
-// AllBuckets has every bucket.
-const AllBuckets Buckets = math.MaxUint64
+// AllPartitions has every partition.
+const AllPartitions Partitions = math.MaxUint64
 
-// UnavailablePins sums up a member's unavailable pins of one bucket and one group. The pins of a
+// UnavailablePins sums up a member's unavailable pins of one partition and one group. The pins of a
 // group have the same pinset.Group, and either all or none of them have a size.
 type UnavailablePins struct {
-	Bucket   Buckets     `json:"bucket"`
-	Digest   uint64      `json:"digest"`    // of their CIDs and their group
-	Example  []byte      `json:"example"`   // one of the binary CIDs
-	ByStatus map[int]int `json:"by_status"` // their numbers, by tracker status
+	Partition Partitions  `json:"partition"`
+	Digest    uint64      `json:"digest"`    // of their CIDs and their group
+	Example   []byte      `json:"example"`   // one of the binary CIDs
+	ByStatus  map[int]int `json:"by_status"` // their numbers, by tracker status
 }
 
 func hashOf(text string) uint64 {
@@ -43,20 +43,20 @@ func groupOf(entry pinset.Entry) uint64 {
 	return hashOf(pinset.GroupKey(entry.Pin) + strconv.FormatBool(entry.Bytes > 0))
 }
 
-func (a *absence) bucket() Buckets { return 1 << (a.hash % 64) }
+func (a *absence) partition() Partitions { return 1 << (a.hash % 64) }
 
 type summaryKey struct {
-	bucket Buckets
-	group  uint64
+	partition Partitions
+	group     uint64
 }
 
 type unavailableSummary map[summaryKey]*UnavailablePins
 
 func (s unavailableSummary) add(c cid.Cid, found *absence, status clusterapi.TrackerStatus) {
-	key := summaryKey{found.bucket(), found.group}
+	key := summaryKey{found.partition(), found.group}
 	pins := s[key]
 	if pins == nil {
-		pins = &UnavailablePins{Bucket: key.bucket, Digest: key.group, Example: c.Bytes(),
+		pins = &UnavailablePins{Partition: key.partition, Digest: key.group, Example: c.Bytes(),
 			ByStatus: make(map[int]int)}
 		s[key] = pins
 	}

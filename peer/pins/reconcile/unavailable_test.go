@@ -159,11 +159,11 @@ func TestBacklogSumsUpUnavailablePins(t *testing.T) {
 	g.startWithPins(pins)
 	g.eventually("all pins wait", func() bool { return g.lanes[scanned].len() == len(pins) })
 	for _, row := range []struct {
-		listed      Buckets
+		listed      Partitions
 		changed     []clusterapi.Cid
 		least, most int
 	}{{0, nil, 0, 0}, {0, []clusterapi.Cid{pins[0].Cid}, 1, 1}, {1, nil, 1, len(pins) / 16},
-		{AllBuckets, nil, len(pins), len(pins)}} {
+		{AllPartitions, nil, len(pins), len(pins)}} {
 		g.feed.mu.Lock()
 		g.feed.taken.CIDs = row.changed
 		g.feed.mu.Unlock()
