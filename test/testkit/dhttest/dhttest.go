@@ -104,15 +104,29 @@ func (s *server) start(t *testing.T, client *dht.IpfsDHT) peer.ID {
 		client.RoutingTable().RemovePeer(h.ID())
 	})
 	h.SetStreamHandler(dht.DefaultPrefix+dual.LanExtension+"/kad/1.0.0", s.serve)
-	address := peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}
-	if err := client.Host().Connect(t.Context(), address); err != nil {
-		t.Fatal(err)
-	}
-	testkit.Eventually(t, time.Minute, "the server is in the routing table", func() bool {
-		return client.RoutingTable().Find(h.ID()) != ""
-	})
+	awaitAdmission(t, client, peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()})
 	s.admitted.Store(true)
 	return h.ID()
+}
+
+// reconnectAfter is how long a connection may take to get the server into the routing table.
+const reconnectAfter = 3 * time.Second
+
+// awaitAdmission connects until a server is in the client's routing table. The DHT considers a peer
+// only after an identify message, and the first one of a new host may lack the DHT's protocol.
+func awaitAdmission(t *testing.T, client *dht.IpfsDHT, server peer.AddrInfo) {
+	var connected time.Time
+	testkit.Eventually(t, time.Minute, "the server is in the routing table", func() bool {
+		if client.RoutingTable().Find(server.ID) != "" {
+			return true
+		}
+		if time.Since(connected) > reconnectAfter {
+			testkit.Must(t, client.Host().Network().ClosePeer(server.ID))
+			testkit.Must(t, client.Host().Connect(t.Context(), server))
+			connected = time.Now()
+		}
+		return false
+	})
 }
 
 func (s *server) serve(stream network.Stream) {
