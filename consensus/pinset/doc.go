@@ -31,6 +31,8 @@
 //   - An outcome is the stored results of a log entry, under its client and sequence number.
 //   - An event records one pin or unpin. The history is the events that this peer has stored.
 //   - The local indexes find pins by date, expiry and claim. Each peer builds its own.
+//   - The background indexes find the pins of an owner, and the requests of the pinning service.
+//     They are local too, but are built while the machine runs.
 //   - A sum counts a group of values and the bytes of the content that they refer to. The totals
 //     count the pins by type, holders and number of copies.
 //   - A watch collects the changed keys of the values with one prefix.

@@ -46,6 +46,7 @@ func testMachineFatal(t testing.TB, dir string, fatal func(error)) *Machine {
 // dump returns the whole state, without the events, which are not in snapshots.
 func dump(t testing.TB, s *Store) map[string]string {
 	t.Helper()
+	s.builders.Wait()
 	it, err := s.db.NewIter(&pebble.IterOptions{})
 	if err != nil {
 		t.Fatal(err)

@@ -61,6 +61,8 @@ func indexedCid(key []byte) ([]byte, error) {
 			return nil, fmt.Errorf("%w: index key %x", ErrCorrupt, key)
 		}
 		return rest[timeBytes:], nil
+	case keyPin:
+		return rest, nil
 	case keyMetadata:
 		terms = 2
 	}

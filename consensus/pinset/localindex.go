@@ -30,7 +30,9 @@ func timeKey(space byte, t time.Time) []byte {
 
 // allKeys returns the sorted keys of a pin in all indexes.
 func allKeys(p clusterapi.Pin, claims []Claim) [][]byte {
-	return slices.Concat(timeKeys(p, claims), indexKeys(p), claimKeys(claims))
+	keys := slices.Concat(timeKeys(p, claims), indexKeys(p), claimKeys(claims), ownerKeys(p, claims))
+	slices.SortFunc(keys, bytes.Compare)
+	return keys
 }
 
 // timeKeys returns the keys of a pin in the date and expiry indexes.
@@ -72,7 +74,6 @@ func claimKeys(claims []Claim) (keys [][]byte) {
 			keys = append(keys, append(claimKeyPrefix(c.Owner), key...))
 		}
 	}
-	slices.SortFunc(keys, bytes.Compare)
 	return keys
 }
 
@@ -102,17 +103,24 @@ const longEvents = 1 << 63
 const indexBatch = 4 << 20
 
 // buildIndexes rebuilds the local indexes after a restore, and after a release before 0.3 has
-// written to the state. Events may then be missing too, so the history restarts.
+// written to the state. Events may then be missing too, so the history restarts. It also starts the
+// build of the background indexes.
 func (s *Store) buildIndexes() error {
 	whole, err := s.number(metaLocal)
 	if err != nil {
 		return err
 	}
 	applied, err := s.number(metaApplied)
-	if err != nil || whole&^longEvents == applied {
+	if err != nil {
 		return err
 	}
-	if err := s.rebuildIndexes(applied); err != nil {
+	if whole&^longEvents != applied {
+		err = s.rebuildIndexes(applied)
+	}
+	if err == nil {
+		err = s.startBuild(applied)
+	}
+	if err != nil {
 		return fmt.Errorf("build the local indexes of pins: %w", err)
 	}
 	return nil

@@ -24,6 +24,7 @@ import (
 // verify recomputes the indexes and the counter from the pins.
 func verify(ctx context.Context, t testing.TB, m *Machine) {
 	t.Helper()
+	m.builders.Wait()
 	want, got := make(map[string]bool), make(map[string]bool)
 	pins := uint64(0)
 	it, err := m.db.NewIter(&pebble.IterOptions{})
@@ -34,7 +35,7 @@ func verify(ctx context.Context, t testing.TB, m *Machine) {
 	for it.First(); it.Valid(); it.Next() {
 		switch it.Key()[0] {
 		case keyName, keyMetadata, keyExpiry, keyDate, keyClaim:
-			if key := string(it.Key()); key < prefixSums || key > keySummed {
+			if key := string(it.Key()); key < prefixSums || key >= prefixOwners {
 				got[key] = true
 			}
 		case keyPin:

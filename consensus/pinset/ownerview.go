@@ -13,9 +13,11 @@ import (
 type OwnerView struct {
 	*Store
 	Owner string
-	Sees  func(Entry) bool  // whether the owner may see a pin
-	Mask  func(Entry) Entry // hides other owners' options; may be nil
-	Now   time.Time         // claims that have expired by this time are ignored
+	// Sees reports whether the owner may see a pin. If it rejects an entry without claims, which is
+	// the operator's, then it must accept only pins with a claim whose Owner or Account is Owner.
+	Sees func(Entry) bool
+	Mask func(Entry) Entry // hides other owners' options; may be nil
+	Now  time.Time         // claims that have expired by this time are ignored
 }
 
 var _ state.ReadOnly = OwnerView{}
@@ -48,6 +50,9 @@ func (s OwnerView) Scan(ctx context.Context, q Query,
 	f func(clusterapi.Pin) error) (next string, err error) {
 	return s.scan(ctx, q, &s, f)
 }
+
+// fitsOwnerIndex reports whether the owner index has all the pins that the owner may see.
+func (s OwnerView) fitsOwnerIndex() bool { return hasOwnerKeys(s.Owner) && !s.Sees(Entry{}) }
 
 // visiblePin returns a pin as the owner sees it.
 func (s OwnerView) visiblePin(e Entry) clusterapi.Pin {

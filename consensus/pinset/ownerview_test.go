@@ -48,8 +48,12 @@ func TestScanFindsOwnNames(t *testing.T) {
 		change(random.IntN(pins))
 	}
 	sees := func(e Entry) bool { return !e.Pin.Cid.Equals(pintest.Cid(3)) }
+	views := []OwnerView{tenantView(m, "user a", new(0))}
 	for _, owner := range owners {
-		s := OwnerView{Store: m.Store, Owner: owner, Sees: sees}
+		views = append(views, OwnerView{Store: m.Store, Owner: owner, Sees: sees})
+	}
+	for _, s := range views {
+		owner := s.Owner
 		for _, q := range []Query{{}, {NamePrefix: "a"}, {ByName: true}, {NamePrefix: "zz"},
 			{MetaKey: "k"}, {MetaKey: "k", MetaValue: "1", NamePrefix: "a"}, {ByDate: true}} {
 			for _, q.Backward = range []bool{false, true} {

@@ -127,14 +127,12 @@ func (s *Store) scan(ctx context.Context, q Query, view *OwnerView,
 		return "", err
 	}
 	defer s.mu.RUnlock()
-	it, err := s.sourceFor(ctx).NewIter(bounds)
+	pins, err := s.sourceFor(ctx).NewIter(nil)
 	if err != nil {
 		return "", fmt.Errorf("scan pins: %w", err)
 	}
-	c := cursor{Store: s, view: view, ranges: []keyRange{{Iterator: it}}}
-	if q.keyPrefix()[0] != keyPin {
-		err = c.openIndex(bounds)
-	}
+	c := cursor{Store: s, view: view, pins: pins, byCid: q.keyPrefix()[0] == keyPin}
+	err = c.openRanges(bounds)
 	if err == nil {
 		next, err = c.run(ctx, q, f)
 	}
@@ -149,34 +147,45 @@ type cursor struct {
 	*Store
 	view   *OwnerView
 	ranges []keyRange       // the ranges that the scan merges
-	pins   *pebble.Iterator // looks up the pins of index keys; nil if no index is scanned
+	pins   *pebble.Iterator // looks up the pins of index keys
+	byCid  bool             // the order is that of the pins' own keys
 }
 
-// keyRange iterates over a range of an index. Its field prefix is the number of leading key bytes
-// that the scan ignores.
+// keyRange iterates over a range of the pins or of an index.
 type keyRange struct {
 	*pebble.Iterator
-	prefix int
+	prefix   int  // the number of leading key bytes that the scan ignores
+	ofClaims bool // the keys are those of the viewer's claims, and not those of their pins
 }
 
 func (r keyRange) key() []byte { return r.Key()[r.prefix:] }
 
-// openIndex opens the additional iterators that a scan of an index needs: one over the pins and,
-// for an OwnerView, one over the index keys of its owner's claims.
-func (c *cursor) openIndex(bounds *pebble.IterOptions) (err error) {
-	// A cloned iterator sees the same state as the original, so all ranges are consistent.
-	clone := func(bounds *pebble.IterOptions) (*pebble.Iterator, error) {
-		return c.ranges[0].Clone(pebble.CloneOptions{IterOptions: bounds})
+// openRanges opens the range of the pins' keys, in the owner index if that serves the viewer. For
+// an OwnerView it adds the range of the index keys of its owner's claims.
+func (c *cursor) openRanges(bounds *pebble.IterOptions) error {
+	var prefix []byte
+	if c.view != nil && c.view.fitsOwnerIndex() {
+		complete, err := isBuilt(c.pins)
+		if err != nil {
+			return err
+		}
+		if complete {
+			prefix = ownerKeyPrefix(c.view.Owner)
+		}
 	}
-	c.pins, err = clone(keysOf(keyPin))
-	if err != nil || c.view == nil {
+	c.pins.SetBounds([]byte{keyPin}, []byte{keyPin + 1})
+	if err := c.openRange(prefix, bounds, false); err != nil || c.view == nil || c.byCid {
 		return err
 	}
-	own := claimKeyPrefix(c.view.Owner)
-	it, err := clone(between(slices.Concat(own, bounds.LowerBound),
-		slices.Concat(own, bounds.UpperBound)))
+	return c.openRange(claimKeyPrefix(c.view.Owner), bounds, true)
+}
+
+func (c *cursor) openRange(prefix []byte, bounds *pebble.IterOptions, ofClaims bool) error {
+	// A cloned iterator sees the same state as the original, so all ranges are consistent.
+	it, err := c.pins.Clone(pebble.CloneOptions{IterOptions: between(
+		slices.Concat(prefix, bounds.LowerBound), slices.Concat(prefix, bounds.UpperBound))})
 	if err == nil {
-		c.ranges = append(c.ranges, keyRange{it, len(own)})
+		c.ranges = append(c.ranges, keyRange{it, len(prefix), ofClaims})
 	}
 	return err
 }
@@ -185,10 +194,7 @@ func (c *cursor) close() (err error) {
 	for _, r := range c.ranges {
 		err = errors.Join(err, r.Close())
 	}
-	if c.pins != nil {
-		err = errors.Join(err, c.pins.Close())
-	}
-	return err
+	return errors.Join(err, c.pins.Close())
 }
 
 func (c *cursor) run(ctx context.Context, q Query,
@@ -260,7 +266,7 @@ func (s *Store) interrupted(ctx context.Context) error {
 // claim, and the scan returns it under only one of those keys.
 func (c *cursor) pin(r *keyRange) (p clusterapi.Pin, found bool, err error) {
 	stored := r.Iterator
-	if c.pins != nil {
+	if !c.byCid || r.prefix > 0 {
 		raw, err := indexedCid(r.key())
 		if err != nil {
 			return p, false, err
@@ -279,7 +285,7 @@ func (c *cursor) pin(r *keyRange) (p clusterapi.Pin, found bool, err error) {
 		return p, true, err
 	}
 	e, err := decodeStoredEntry(stored.Value())
-	if err != nil || !c.view.Sees(e) || c.pins != nil && c.view.hasOwnClaim(e) != (r.prefix > 0) {
+	if err != nil || !c.view.Sees(e) || !c.byCid && c.view.hasOwnClaim(e) != r.ofClaims {
 		return p, false, err
 	}
 	p = c.view.visiblePin(e)

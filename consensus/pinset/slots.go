@@ -3,6 +3,7 @@ package pinset
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -64,6 +65,8 @@ func (a *batchApplier) commit() error {
 	if a.index == a.Applied() {
 		return nil
 	}
+	a.indexMu.Lock()
+	defer a.indexMu.Unlock()
 	count := a.count
 	var cids []clusterapi.Cid
 	var values []string
@@ -99,7 +102,7 @@ func (a *batchApplier) commit() error {
 			return err
 		}
 	}
-	if err := a.updateSums(values); err != nil {
+	if err := errors.Join(a.updateSums(values), a.updateBackground(cids, values)); err != nil {
 		return err
 	}
 	if err := a.storeEvents(a.events); err != nil {

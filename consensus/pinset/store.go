@@ -3,6 +3,7 @@ package pinset
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 
@@ -62,6 +63,11 @@ type Store struct {
 	// restoreMu is held by a restore until it has rebuilt the sums (sums.go), which snapshots omit.
 	restoreMu     sync.RWMutex
 	readSnapshots sync.Map // the set of open read snapshots, as *readSnapshot keys
+
+	// indexMu is held by the writers of the background indexes: a commit, or a step of their build.
+	indexMu  sync.Mutex
+	builders sync.WaitGroup // the goroutines that build the background indexes
+	logger   *slog.Logger
 }
 
 // openStore opens the state in o.Dir, or creates an empty one.
@@ -107,7 +113,7 @@ func openStore(o Options) (*Store, error) {
 		return nil, errors.Join(fmt.Errorf("open state in %s: %w", o.Dir, err), lock.Close())
 	}
 	s := &Store{fs: database.Observe(o.FS, o.Volume), dir: o.Dir, opened: opened, db: db, lock: lock,
-		volume: o.Volume, closing: make(chan struct{})}
+		volume: o.Volume, closing: make(chan struct{}), logger: o.Logger}
 	if err := s.checkVersion(); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
@@ -135,6 +141,7 @@ func (s *Store) checkVersion() error {
 // close cancels running reads, waits for them and closes the files. It may be called twice.
 func (s *Store) close() error {
 	s.Stop()
+	s.builders.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {

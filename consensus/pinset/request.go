@@ -1,0 +1,171 @@
+package pinset
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus/space"
+)
+
+// The pinning service stores its requests as values with these prefixes. TIME is the complement of
+// a request's microseconds in 16 hex digits, so the newest request comes first.
+const (
+	RequestKeys       = space.PSA + "/r/" // TIME: a record, see SplitRequest
+	RequestCidKeys    = space.PSA + "/i/" // CID/TIME: an empty value for each request
+	RequestMarkerKeys = space.PSA + "/w/" // CID: a marker that the pin may not be held yet
+	// refusalKeys, followed by the microseconds and the secret in hex, marks a request that a quota
+	// has refused.
+	refusalKeys = space.Quota + "/refused/request "
+)
+
+// RequestVersion is the first byte of a request's record. The secret follows, then the CID and the
+// name with their lengths, and the rest as JSON.
+const RequestVersion = 1
+
+// StoredRequest is the record of a request of the pinning service.
+type StoredRequest struct {
+	Secret [8]byte
+	Cid    clusterapi.Cid
+	Name   string
+	Rest   []byte // a JSON object, whose field "account" is absent before release 0.3
+}
+
+// SplitRequest decodes a record, except for its JSON. Rest refers to data.
+func SplitRequest(data []byte) (r StoredRequest, err error) {
+	in := newReader(data)
+	version := in.Take(1)
+	copy(r.Secret[:], in.Take(uint64(len(r.Secret))))
+	if in.Err == nil && version[0] != RequestVersion {
+		return r, fmt.Errorf("version %d is unknown to this program", version[0])
+	}
+	rawCid, name := in.Bytes(), in.Bytes()
+	if in.Err != nil {
+		return r, in.Err
+	}
+	r.Cid, err = clusterapi.CastCid(rawCid)
+	if err != nil {
+		return r, fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	r.Name, r.Rest = string(name), in.Rest
+	return r, nil
+}
+
+// RequestGroup names a set of requests in the request index.
+type RequestGroup string
+
+// These groups have no requests of their own: read their halves Finished and Unfinished.
+const (
+	// AllRequests has the requests of everybody.
+	AllRequests RequestGroup = "*"
+	// UnownedRequests has the requests whose record names no account, or is unreadable.
+	UnownedRequests RequestGroup = "?"
+)
+
+// RequestsOf returns the group of an account's requests. Like AllRequests, it has two halves.
+func RequestsOf(account string) RequestGroup { return RequestGroup("a" + account) }
+
+// Unfinished returns the half of a group whose requests have a marker, a refusal, or no pin.
+func (g RequestGroup) Unfinished() RequestGroup { return "u" + g }
+
+// Finished returns the other half of a group. The content of those requests is held.
+func (g RequestGroup) Finished() RequestGroup { return "f" + g }
+
+// RequestsNamed returns a group with all requests of a name, which must not be empty. It may have
+// other requests too, because long names are truncated. It has no halves and no counts.
+func RequestsNamed(name string) RequestGroup { return namedRequests + RequestGroup(name) }
+
+const namedRequests = "n"
+
+func (g RequestGroup) isCounted() bool { return !strings.HasPrefix(string(g), namedRequests) }
+
+// HasRequestIndex reports whether the request index is complete. If it is not, the results of
+// Requests and CountRequests are incomplete. All three calls should share a read snapshot.
+func (s *Store) HasRequestIndex(ctx context.Context) (complete bool, err error) {
+	err = s.withIterator(ctx, func(it *pebble.Iterator) (err error) {
+		complete, err = isBuilt(it)
+		return err
+	})
+	return complete, err
+}
+
+// Requests returns the first limit records of a group with from <= key < to, ordered by key. Both
+// keys must begin with RequestKeys.
+func (s *Store) Requests(ctx context.Context, g RequestGroup, from, to string,
+	limit int) (found []Value, err error) {
+	first, end := requestTimes(from, to)
+	prefix := len(g.memberKey(""))
+	err = s.withIterator(ctx, func(it *pebble.Iterator) error {
+		var keys []string
+		it.SetBounds(g.memberKey(first), g.memberKey(end))
+		for it.First(); it.Valid() && len(keys) < limit; it.Next() {
+			keys = append(keys, RequestKeys+string(it.Key()[prefix:]))
+		}
+		if err := errors.Join(it.Error(), s.interrupted(ctx)); err != nil {
+			return err
+		}
+		it.SetBounds(valueKey(from), valueKey(max(from, to)))
+		for _, key := range keys {
+			v, err := seekValue(it, key)
+			if err != nil {
+				return err
+			}
+			found = append(found, v)
+		}
+		return nil
+	})
+	return found, err
+}
+
+// seekValue reads a value that an index refers to.
+func seekValue(it *pebble.Iterator, key string) (Value, error) {
+	if it.SeekGE(valueKey(key)) && string(it.Key()[1:]) == key {
+		return decodeValue(key, append([]byte{}, it.Value()...))
+	}
+	if err := it.Error(); err != nil {
+		return Value{}, err
+	}
+	return Value{}, fmt.Errorf("%w: the index has a missing value, %s", ErrCorrupt, key)
+}
+
+// CountRequests returns the number of records that Requests would return without a limit. It reads
+// a bounded number of counts, and the index keys of about a second at each end of the range.
+func (s *Store) CountRequests(ctx context.Context, g RequestGroup,
+	from, to string) (n int, err error) {
+	first, end := requestTimes(from, to)
+	err = s.withIterator(ctx, func(it *pebble.Iterator) error {
+		skipped, err := g.countBelow(it, first)
+		if err != nil {
+			return err
+		}
+		n, err = g.countBelow(it, end)
+		n -= skipped
+		return err
+	})
+	return n, err
+}
+
+// requestTimes returns the part TIME of both ends of a range of records.
+func requestTimes(from, to string) (first, end string) {
+	return strings.TrimPrefix(from, RequestKeys), strings.TrimPrefix(max(from, to), RequestKeys)
+}
+
+// withIterator calls f with an iterator over the state that reads under ctx see.
+func (s *Store) withIterator(ctx context.Context, f func(*pebble.Iterator) error) error {
+	if err := s.enter(); err != nil {
+		return err
+	}
+	defer s.mu.RUnlock()
+	it, err := s.sourceFor(ctx).NewIter(nil)
+	if err == nil {
+		err = errors.Join(f(it), it.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("read the index of requests: %w", err)
+	}
+	return nil
+}
