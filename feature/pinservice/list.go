@@ -20,49 +20,60 @@ type PinResults struct {
 }
 
 // list returns the newest requests that match a query, and counts them all.
-func (s *Service) list(ctx context.Context, q query) (PinResults, error) {
+func (s *Service) list(ctx context.Context, q query) (found PinResults, _ error) {
 	ctx, tracker, err := s.newTracker(ctx)
 	if err != nil {
-		return PinResults{}, err
+		return found, err
 	}
-	if err := tracker.loadAll(ctx); err != nil {
-		return PinResults{}, err
-	}
-	var newest []record // and one more, for truncatePage
-	count := 0
-	err = s.eachRecord(ctx, q, func(page []record) error {
-		found, err := tracker.filter(ctx, q, page)
-		if err != nil {
+	err = s.state.InReadSnapshot(ctx, func(ctx context.Context) (err error) {
+		l := listing{tracker: tracker, q: q}
+		if err := l.search(ctx); err != nil {
 			return err
 		}
-		count += len(found)
-		newest = append(newest, found[:min(len(found), q.limit+1-len(newest))]...)
-		return nil
+		found.Count = l.count
+		found.Results, err = l.results(ctx)
+		return err
 	})
-	if err != nil {
-		return PinResults{}, err
-	}
-	newest = truncatePage(newest, q.limit)
-	for i, r := range newest {
-		newest[i], err = r.decodeRest()
-		if err != nil {
-			return PinResults{}, err
-		}
-	}
-	shown, err := tracker.pinStatuses(ctx, newest)
-	if err != nil {
-		return PinResults{}, err
-	}
-	return PinResults{Count: count, Results: shown}, nil
+	return found, err
 }
 
-// filter returns the matching records of a page.
-func (t *tracker) filter(ctx context.Context, q query, page []record) ([]record, error) {
+// listing is one list in progress.
+type listing struct {
+	*tracker
+	q      query
+	count  int
+	newest []record // the matches for the page, and one more for truncatePage
+}
+
+// add counts matches, and keeps the newest.
+func (l *listing) add(count int, matches []record) {
+	l.count += count
+	l.newest = append(l.newest, matches...)
+	slices.SortFunc(l.newest, func(a, b record) int { return cmp.Compare(b.id.time, a.id.time) })
+	l.newest = l.newest[:min(len(l.newest), l.q.limit+1)]
+	l.keepOnly(l.newest)
+}
+
+// addMatches returns a function that adds those records of a page that match the query, and have
+// one of the wanted statuses.
+func (l *listing) addMatches(ctx context.Context, wanted statusSet) func([]record) error {
+	return func(page []record) error {
+		found, err := l.filter(ctx, page)
+		if err == nil && wanted != allStatuses {
+			found, err = l.withStatus(ctx, found, wanted)
+		}
+		l.add(len(found), found)
+		return err
+	}
+}
+
+// filter returns the records that the caller may see, and whose name and metadata match.
+func (l *listing) filter(ctx context.Context, page []record) ([]record, error) {
 	var found []record
 	who := consensus.OwnerOf(ctx)
 	for _, r := range page {
 		if who.Confined { // the account is in the undecoded part
-			whole, err := t.withAccount(ctx, r)
+			whole, err := l.withAccount(ctx, r)
 			if err != nil {
 				return nil, err
 			}
@@ -70,7 +81,7 @@ func (t *tracker) filter(ctx context.Context, q query, page []record) ([]record,
 				continue
 			}
 		}
-		matches, err := q.matches(r)
+		matches, err := l.q.matches(r)
 		if err != nil {
 			return nil, err
 		}
@@ -78,15 +89,34 @@ func (t *tracker) filter(ctx context.Context, q query, page []record) ([]record,
 			found = append(found, r)
 		}
 	}
-	if q.statuses == allStatuses {
-		return found, nil
-	}
-	if err := t.fetchOutcomes(ctx, found); err != nil {
+	return found, nil
+}
+
+// withStatus returns the records that have one of the wanted statuses.
+func (t *tracker) withStatus(ctx context.Context, page []record,
+	wanted statusSet) ([]record, error) {
+	if err := t.load(ctx, page...); err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(found, func(r record) bool {
-		return !q.statuses.has(t.outcome(r).status)
-	}), nil
+	if err := t.fetchOutcomes(ctx, page); err != nil {
+		return nil, err
+	}
+	unwanted := func(r record) bool { return !wanted.has(t.outcome(r).status) }
+	return slices.DeleteFunc(page, unwanted), nil
+}
+
+// results returns the page in the form of the API.
+func (l *listing) results(ctx context.Context) (_ []PinStatus, err error) {
+	page := truncatePage(l.newest, l.q.limit)
+	for i, r := range page {
+		if page[i], err = r.decodeRest(); err != nil {
+			return nil, err
+		}
+	}
+	if err := l.load(ctx, page...); err != nil {
+		return nil, err
+	}
+	return l.pinStatuses(ctx, page)
 }
 
 // truncatePage truncates a list. Clients page by the time of the last request, and JavaScript times
@@ -105,26 +135,17 @@ func truncatePage(newest []record, limit int) []record {
 
 // eachRecord calls f with pages of the records that may match, newest first.
 func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) error) error {
-	decode := func(values []pinset.Value) (err error) {
-		page := make([]record, len(values))
-		for i, v := range values {
-			page[i], err = decodeRecord(v)
-			if err != nil {
-				return err
-			}
-		}
-		return f(page)
-	}
+	decode := decoded(f)
 	from, to := q.keys()
 	if len(q.cids) == 0 {
-		return eachValue(ctx, s.state, from, to, decode)
+		return eachValue(ctx, s.state.ValuesBetween, from, to, decode)
 	}
 	var values []pinset.Value
 	for _, c := range q.cids {
 		prefix := indexKeys(c)
 		first := prefix + from[len(recordSpace):]
 		end := prefix + to[len(recordSpace):]
-		err := eachValue(ctx, s.state, first, end, perItem(func(v pinset.Value) error {
+		err := eachValue(ctx, s.state.ValuesBetween, first, end, perItem(func(v pinset.Value) error {
 			found, err := s.state.Values(ctx, recordSpace+v.Key[len(prefix):]) // none if just deleted
 			if err != nil {
 				return err
@@ -141,6 +162,20 @@ func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) erro
 	return decode(slices.CompactFunc(values, sameKey))
 }
 
+// decoded turns a function for a page of records into one for their stored values.
+func decoded(f func([]record) error) func([]pinset.Value) error {
+	return func(values []pinset.Value) (err error) {
+		page := make([]record, len(values))
+		for i, v := range values {
+			page[i], err = decodeRecord(v)
+			if err != nil {
+				return err
+			}
+		}
+		return f(page)
+	}
+}
+
 // perItem turns a function for one item into one for a page.
 func perItem[T any](f func(T) error) func([]T) error {
 	return func(page []T) error {
@@ -153,11 +188,14 @@ func perItem[T any](f func(T) error) func([]T) error {
 	}
 }
 
+// valueReader returns the first limit values of some set with from <= key < to.
+type valueReader func(ctx context.Context, from, to string, limit int) ([]pinset.Value, error)
+
 // eachValue calls f with pages of the values between two keys, in order.
-func eachValue(ctx context.Context, s *consensus.Consensus, from, to string,
+func eachValue(ctx context.Context, read valueReader, from, to string,
 	f func([]pinset.Value) error) error {
 	for {
-		values, err := s.ValuesBetween(ctx, from, to, listPage)
+		values, err := read(ctx, from, to, listPage)
 		if err != nil {
 			return err
 		}

@@ -35,6 +35,7 @@ func parameters() []string {
 type query struct {
 	cids          []clusterapi.Cid  // any of these; none: all
 	name          func(string) bool // nil: any name
+	exactName     string            // the only name that matches, if there is just one
 	meta          map[string]string // all of these
 	pairs         [][]byte          // the encoded items of meta
 	statuses      statusSet
@@ -95,6 +96,7 @@ func (o *query) parseName(q url.Values) error {
 	switch m := q.Get("match"); m {
 	case "", "exact":
 		match = func(s string) bool { return s == name }
+		o.exactName = name
 	case "iexact":
 		match = func(s string) bool { return strings.EqualFold(s, name) }
 	case "partial":

@@ -14,15 +14,13 @@ import (
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/consensus/space"
-	"github.com/underlay/underlay/internal/varint"
 )
 
-// Keys of the replicated values. Times in keys are inverted, so the newest request comes first.
+// Keys of the replicated values. The state machine reads them too, for its request index.
 const (
-	recordSpace = space.PSA + "/r/" // TIME: a record
-	indexSpace  = space.PSA + "/i/" // CID/TIME: an index entry without data
-	markerSpace = space.PSA + "/w/" // CID: a marker that the pin may not be held yet; see settle
+	recordSpace = pinset.RequestKeys
+	indexSpace  = pinset.RequestCidKeys
+	markerSpace = pinset.RequestMarkerKeys // see settle
 )
 
 // Pin is the requested pin.
@@ -86,10 +84,6 @@ func indexKeys(c clusterapi.Cid) string { return indexSpace + c.String() + "/" }
 
 func markerKey(c clusterapi.Cid) string { return markerSpace + c.String() }
 
-// recordVersion is the first byte of a record. The secret follows, then the CID and the name with
-// their lengths, and the rest as JSON.
-const recordVersion = 1
-
 // recordRest is the part of a record that is only decoded when it is needed.
 type recordRest struct {
 	Origins []clusterapi.Multiaddr `json:"origins,omitempty"`
@@ -97,8 +91,9 @@ type recordRest struct {
 	Account *string                `json:"account,omitempty"` // absent in records of releases before 0.3
 }
 
+// encode returns the record of a request, see pinset.SplitRequest.
 func (r request) encode() ([]byte, error) {
-	b := append([]byte{recordVersion}, r.id.secret[:]...)
+	b := append([]byte{pinset.RequestVersion}, r.id.secret[:]...)
 	for _, field := range [][]byte{r.pin.Cid.Bytes(), []byte(r.pin.Name)} {
 		b = append(binary.AppendUvarint(b, uint64(len(field))), field...)
 	}
@@ -143,23 +138,9 @@ func splitRecord(v pinset.Value) (r record, err error) {
 	if err != nil {
 		return r, err
 	}
-	in := varint.Reader{Rest: v.Data, Corrupt: consensus.ErrCorrupt}
-	version := in.Take(1)
-	copy(r.id.secret[:], in.Take(uint64(len(r.id.secret))))
-	if in.Err == nil && version[0] != recordVersion {
-		return r, fmt.Errorf("version %d is unknown to this program", version[0])
-	}
-	rawCid, name := in.Bytes(), in.Bytes()
-	if in.Err != nil {
-		return r, in.Err
-	}
-	r.pin.Cid, err = clusterapi.CastCid(rawCid)
-	if err != nil {
-		return r, fmt.Errorf("%w: %w", consensus.ErrCorrupt, err)
-	}
-	r.pin.Name = string(name)
-	r.rest = in.Rest
-	return r, nil
+	stored, err := pinset.SplitRequest(v.Data)
+	r.id.secret, r.pin.Cid, r.pin.Name, r.rest = stored.Secret, stored.Cid, stored.Name, stored.Rest
+	return r, err
 }
 
 // decodeRest returns the record with its JSON part decoded.

@@ -8,7 +8,7 @@
 // A claim cannot replace the request's record, because a failed request outlives its claim.
 //
 // Start reading at the routes below. record.go has the stored form, change.go and claim.go create
-// and delete requests, list.go lists them, and status.go finds their status.
+// and delete requests, list.go and sources.go list them, and status.go finds their status.
 package pinservice
 
 import (
@@ -58,12 +58,13 @@ type Service struct {
 	owner     func(account string) consensus.Owner
 	markers   records.Table[[]byte] // by CID, see markerSpace
 	refusals  records.Table[[]byte] // by the owner of a claim, see consensus.RefusedKeys
-	orphans   orphans
+	index     requestIndex
+	round     settleRound
 }
 
 func newService(state *consensus.Consensus, cluster Cluster, a Allocator, o Options) *Service {
 	return &Service{state: state, cluster: cluster, logger: o.Logger, headers: o.HTTPHeaders,
-		allocator: a, owner: o.Owner,
+		allocator: a, owner: o.Owner, index: state.Local().(requestIndex),
 		markers: records.Table[[]byte]{State: state, Prefix: markerSpace, Codec: records.Bytes()},
 		refusals: records.Table[[]byte]{State: state, Prefix: consensus.RefusedKeys,
 			Codec: records.Bytes()}}
@@ -186,7 +187,7 @@ func (s *Service) getPin(r *http.Request, id requestID) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := tracker.load(ctx, found.request); err != nil {
+	if err := tracker.load(ctx, found); err != nil {
 		return nil, err
 	}
 	return tracker.pinStatus(ctx, found)

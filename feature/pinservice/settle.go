@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -15,6 +16,15 @@ import (
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
 
+const (
+	// settleStep is the number of markers that a run checks. Markers of unavailable content stay for
+	// ever, so a run must not check them all.
+	settleStep = 100
+	// A run takes another step after one that has removed at least minSettled markers. Its cost thus
+	// follows the number of finished requests.
+	minSettled = settleStep / 20
+)
+
 // SettleTask returns the leader task that removes the markers of held CIDs, so that lists need not
 // query their peers.
 func (s *Service) SettleTask() leadertask.Task {
@@ -24,19 +34,41 @@ func (s *Service) SettleTask() leadertask.Task {
 		}}
 }
 
-// settle checks all CIDs with a marker. waiting reports whether markers are left.
+// settle checks the next markers, in rounds. waiting reports whether markers may be left.
 func (s *Service) settle(ctx context.Context) (waiting bool, err error) {
-	err = s.eachMarker(ctx, func(cids []clusterapi.Cid, markers []pinset.Value) error {
-		settled, err := s.settlePage(ctx, cids, markers)
-		waiting = waiting || settled < len(markers)
-		return err
-	})
-	return waiting || err != nil, err
+	s.round.Lock()
+	defer s.round.Unlock()
+	waiting = s.round.next != ""
+	for {
+		markers, err := s.state.ValuesBetween(ctx, markerSpace+s.round.next, markerSpace+"\x7f",
+			settleStep)
+		if err != nil {
+			return true, err
+		}
+		s.round.next = "" // also after a failure, the next run checks the next markers
+		if len(markers) == settleStep {
+			s.round.next = markers[settleStep-1].Key[len(markerSpace):] + "\x00"
+		}
+		settled, err := s.settlePage(ctx, markers)
+		waiting = waiting || settled < len(markers) || err != nil
+		if err != nil || s.round.next == "" || settled < minSettled {
+			return waiting, err
+		}
+	}
+}
+
+// settleRound is the position of settle among the markers.
+type settleRound struct {
+	sync.Mutex
+	next string // the smallest CID that the next step checks; empty at the start of a round
 }
 
 // settlePage returns the number of removed markers.
-func (s *Service) settlePage(ctx context.Context, cids []clusterapi.Cid,
-	markers []pinset.Value) (settled int, err error) {
+func (s *Service) settlePage(ctx context.Context, markers []pinset.Value) (settled int, _ error) {
+	cids, err := markedCids(markers)
+	if err != nil {
+		return 0, err
+	}
 	found, err := s.summaries(ctx, cids)
 	if err != nil {
 		return 0, err
@@ -125,18 +157,18 @@ func (s *Service) isPending(ctx context.Context, c clusterapi.Cid) (bool, error)
 	return !found[0].Safe(), nil
 }
 
-// eachMarker calls f with pages of markers and their CIDs.
-func (s *Service) eachMarker(ctx context.Context,
-	f func([]clusterapi.Cid, []pinset.Value) error) error {
-	return eachValue(ctx, s.state, markerSpace, markerSpace+"\x7f", func(markers []pinset.Value) error {
-		cids := make([]clusterapi.Cid, len(markers))
-		for i, v := range markers {
-			c, err := clusterapi.DecodeCid(v.Key[len(markerSpace):])
-			if err != nil {
-				return fmt.Errorf("%w: note %s: %w", consensus.ErrCorrupt, v.Key, err)
-			}
-			cids[i] = c
+// isRequested reports whether a CID has a request, in any status.
+func (s *Service) isRequested(ctx context.Context, c clusterapi.Cid) (bool, error) {
+	requests, err := s.state.ValuesBetween(ctx, indexKeys(c), indexKeys(c)+"\x7f", 1)
+	return len(requests) > 0, err
+}
+
+func markedCids(markers []pinset.Value) (cids []clusterapi.Cid, err error) {
+	cids = make([]clusterapi.Cid, len(markers))
+	for i, v := range markers {
+		if cids[i], err = clusterapi.DecodeCid(v.Key[len(markerSpace):]); err != nil {
+			return nil, fmt.Errorf("%w: note %s: %w", consensus.ErrCorrupt, v.Key, err)
 		}
-		return f(cids, markers)
-	})
+	}
+	return cids, nil
 }

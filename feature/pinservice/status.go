@@ -14,7 +14,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/consensus"
-	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 )
@@ -88,7 +87,7 @@ func outcomeOf(p pinstatus.Summary) outcome {
 }
 
 // tracker finds the status of requests. It queries the peers only about CIDs that are not known to
-// be held, and once about each.
+// be held.
 type tracker struct {
 	*Service
 	pins consensus.PinReader
@@ -109,14 +108,23 @@ func (s *Service) newTracker(ctx context.Context) (context.Context, *tracker, er
 		make(map[string]bool)}, nil
 }
 
-// load loads the state of one request.
-func (t *tracker) load(ctx context.Context, r request) error {
+// load loads the state of requests. It keeps the outcomes that the tracker already has.
+func (t *tracker) load(ctx context.Context, requests ...record) error {
+	return perItem(func(r record) error { return t.loadOne(ctx, r.request) })(requests)
+}
+
+func (t *tracker) loadOne(ctx context.Context, r request) error {
 	refusal, err := t.refusals.Get(ctx, r.owner())
 	if err != nil {
 		return err
 	}
-	t.overQuota[r.owner()] = refusal.Revision != 0
+	if refusal.Revision != 0 {
+		t.overQuota[r.owner()] = true
+	}
 	c := r.pin.Cid
+	if _, known := t.pending[c]; known {
+		return nil
+	}
 	marker, err := t.markers.Get(ctx, c.String())
 	if err != nil {
 		return err
@@ -133,30 +141,15 @@ func (t *tracker) load(ctx context.Context, r request) error {
 	return nil
 }
 
-// loadAll loads the state of all CIDs.
-func (t *tracker) loadAll(ctx context.Context) error {
-	refusals, err := t.refusals.All(ctx)
-	if err != nil {
-		return err
-	}
-	for _, refusal := range refusals {
-		t.overQuota[refusal.ID] = true
-	}
-	gone, err := t.currentOrphans(ctx)
-	if err != nil {
-		return err
-	}
-	err = t.eachMarker(ctx, func(cids []clusterapi.Cid, _ []pinset.Value) error {
-		for _, c := range cids {
-			t.pending[c] = outcome{}
+// keepOnly forgets the outcomes of all other requests, so that a long list needs little memory.
+func (t *tracker) keepOnly(requests []record) {
+	kept := make(map[clusterapi.Cid]outcome)
+	for _, r := range requests {
+		if o, ok := t.pending[r.pin.Cid]; ok {
+			kept[r.pin.Cid] = o
 		}
-		return nil
-	})
-	removed := outcomeOf(pinstatus.Summary{})
-	for c := range gone {
-		t.pending[c] = removed
 	}
-	return err
+	t.pending = kept
 }
 
 // fetchOutcomes queries the peers for the missing outcomes of requests.

@@ -1,0 +1,145 @@
+package pinservice
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"testing"
+	"time"
+
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
+
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/pinset"
+	"github.com/underlay/underlay/peer/pins/pinstatus"
+	"github.com/underlay/underlay/test/testkit"
+	"github.com/underlay/underlay/test/testkit/pintest"
+)
+
+// fillFor stores an account's requests with the numbers from <= n < to, and returns them. Their
+// content has the given status.
+func (r *rig) fillFor(account string, from, to int, state clusterapi.TrackerStatus) (all []request) {
+	r.t.Helper()
+	for n := from; n < to; n++ {
+		pin := Pin{Cid: pintest.Cid(n), Name: fmt.Sprint("request ", n)}
+		all = append(all, request{newRequestID(at(1_800_000_000, int64(n*n)*1000)), account, pin})
+		r.cluster.becomes(pin.Cid, pinstatus.Holder{Status: state})
+	}
+	testkit.Must(r.t, r.change(consensus.AsOperator(r.t.Context()), func(d *draft) error {
+		return perItem(d.add)(all)
+	}))
+	return all
+}
+
+func (r *rig) listAs(who consensus.Owner, params string) PinResults {
+	r.t.Helper()
+	q, err := parseQuery(mustValues(r.t, params))
+	testkit.Must(r.t, err)
+	found, err := r.Service.list(consensus.WithOwner(r.t.Context(), who), q)
+	testkit.Must(r.t, err)
+	return found
+}
+
+// A page costs the same with ten times as many requests, of its caller and of others.
+func TestCostOfAPage(t *testing.T) {
+	r := newRig(t)
+	tenant := consensus.Owner{Name: "user a", Confined: true, Tenant: true}
+	before := "before=" + at(1_800_000_000, 50*50*1000).Format(time.RFC3339Nano)
+	rows := []struct {
+		who    consensus.Owner
+		params string
+	}{{tenant, ""}, {tenant, "status=failed"}, {tenant, before}, {tenant, "name=request 7"},
+		{consensus.Owner{}, every}, {consensus.Owner{}, "name=request 7"}}
+	var small []float64
+	for _, size := range [][2]int{{0, 100}, {100, 1000}} {
+		r.fillFor(tenant.Name, size[0], size[1], clusterapi.TrackerStatusPinned)
+		for r.waiting() > size[0] {
+			_, err := r.settle(consensus.AsOperator(t.Context()))
+			testkit.Must(t, err)
+		}
+		r.fillFor("user b", 1000+size[0], 1000+size[1], clusterapi.TrackerStatusPinError)
+		for i, row := range rows {
+			cost := testing.AllocsPerRun(3, func() { r.listAs(row.who, row.params) })
+			if small = append(small, cost); cost > 1.5*small[i] {
+				t.Errorf("%+v: %.0f allocations, after %.0f with a tenth", row, cost, small[i])
+			}
+		}
+	}
+}
+
+// A run of the leader task checks few of the unfinished requests, and the runs reach them all.
+func TestCostOfSettling(t *testing.T) {
+	r := newRig(t)
+	const stuck = 450
+	r.fillFor("", 0, stuck, clusterapi.TrackerStatusPinError)
+	r.fillFor("", stuck, stuck+3, clusterapi.TrackerStatusPinned)
+	for range 5 {
+		asked := r.cluster.queries()
+		waiting, err := r.settle(consensus.AsOperator(t.Context()))
+		if asked = r.cluster.queries() - asked; err != nil || !waiting || asked > 100 {
+			t.Errorf("a run asked about %d CIDs; waiting: %t, %v", asked, waiting, err)
+		}
+	}
+	if r.waiting() != stuck {
+		t.Errorf("%d CIDs wait, want %d", r.waiting(), stuck)
+	}
+}
+
+// unbuiltIndex is the index of a peer that still builds it.
+type unbuiltIndex struct{ requestIndex }
+
+func (unbuiltIndex) HasRequestIndex(context.Context) (bool, error) { return false, nil }
+
+// Lists from the index equal those from all records, whatever has happened to the requests.
+func TestIndexAgreesWithRecords(t *testing.T) {
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	random, r := rand.New(rand.NewPCG(seed, 0)), newRig(t)
+	ctx := consensus.AsOperator(t.Context())
+	var all []request
+	for i, account := range []string{"", "user a", "user b", consensus.Anybody} {
+		all = append(all, r.fillFor(account, 10*i, 10*i+8, clusterapi.TrackerStatusPinned)...)
+		all = append(all, r.fillFor(account, 10*i+8, 10*i+10, clusterapi.TrackerStatusPinning)...)
+	}
+	for round := range 4 {
+		for _, q := range all[round*10:][:10] {
+			switch random.IntN(6) {
+			case 0:
+				testkit.Must(t, r.remove(ctx, q.id))
+			case 1:
+				r.commit(pinset.UnpinOp(q.pin.Cid))
+			case 2:
+				r.commit(pinset.SetValueOp(consensus.RefusedKeys+q.owner(), nil))
+			case 3:
+				r.commit(pinset.UnpinOp(q.pin.Cid))
+				r.commit(pinset.PinOp(clusterapi.PinCid(q.pin.Cid)))
+			}
+		}
+		r.compareLists(all[random.IntN(len(all))])
+		_, err := r.settle(ctx)
+		testkit.Must(t, err)
+	}
+	_, err := r.HandOver(ctx, "user b", consensus.Owner{Name: "user a"})
+	testkit.Must(t, err)
+	r.compareLists(all[random.IntN(len(all))])
+}
+
+// compareLists compares lists with and without the index. Their filters come from a request.
+func (r *rig) compareLists(from request) {
+	r.t.Helper()
+	index, created := r.index, from.created().Format(time.RFC3339Nano)
+	for _, who := range []consensus.Owner{{}, {Name: "user a", Confined: true, Tenant: true},
+		{Name: "user b", Confined: true}} {
+		for _, params := range []string{"", every, "status=failed", "status=pinning,pinned&limit=3",
+			"before=" + created, every + "after=" + created, "name=" + from.pin.Name,
+			"name=1&match=partial&status=pinned"} {
+			got := r.listAs(who, params)
+			r.index = unbuiltIndex{}
+			want := r.listAs(who, params)
+			if r.index = index; !reflect.DeepEqual(got, want) {
+				r.t.Errorf("%+v asks %s: got %+v, want %+v", who, params, got, want)
+			}
+		}
+	}
+}
