@@ -85,8 +85,8 @@ func backgroundKeys(t *testing.T, m *Machine) map[string]string {
 	return keys
 }
 
-// An earlier release neither maintains the indexes nor their mark. The next start builds them again,
-// while entries are applied, and lists are right meanwhile.
+// An earlier release maintains neither the indexes nor their mark. The next start builds them
+// again, while entries are applied, and lists are right meanwhile.
 func TestBackgroundIndexesAfterRollback(t *testing.T) {
 	const n = 3 * stepWrites
 	dir, steady := t.TempDir(), testMachine(t, t.TempDir())

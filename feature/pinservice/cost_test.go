@@ -19,7 +19,8 @@ import (
 
 // fillFor stores an account's requests with the numbers from <= n < to, and returns them. Their
 // content has the given status.
-func (r *rig) fillFor(account string, from, to int, state clusterapi.TrackerStatus) (all []request) {
+func (r *rig) fillFor(account string, from, to int,
+	state clusterapi.TrackerStatus) (all []request) {
 	r.t.Helper()
 	for n := from; n < to; n++ {
 		pin := Pin{Cid: pintest.Cid(n), Name: fmt.Sprint("request ", n)}

@@ -10,8 +10,8 @@ import (
 // This file chooses the records that a list reads.
 //
 // Promise: a list without a filter by name or metadata reads one page of the caller's finished
-// requests, however many there are. A filter by status also checks the caller's unfinished requests,
-// because only their holders know it.
+// requests, however many there are. A filter by status also checks the caller's unfinished
+// requests, because only their holders know it.
 
 // requestIndex is the request index of the local state; pinset.Store documents it.
 type requestIndex interface {
