@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// maxJobs bounds a queue during a long outage. A review finds the pins that did not fit.
-	maxJobs = 1 << 20
+	// maxJobs bounds the unfinished jobs of a queue. A review finds the pins that did not fit.
+	maxJobs = 1 << 17
 	// The pause after a batch grows with its jobs. Under load they then accumulate, and share lookups.
 	pausePerJob = 100 * time.Millisecond
 	maxPause    = 3 * time.Second
@@ -38,7 +38,9 @@ const (
 
 // jobQueue is a set of jobs. Any goroutine may use it.
 type jobQueue struct {
-	added chan struct{}
+	added    chan struct{}
+	finished syncs.Broadcast
+	limit    int // of the unfinished jobs
 
 	mu      sync.Mutex
 	jobs    map[job]struct{}
@@ -46,17 +48,36 @@ type jobQueue struct {
 }
 
 func newJobQueue() *jobQueue {
-	return &jobQueue{added: make(chan struct{}, 1), jobs: make(map[job]struct{})}
+	return &jobQueue{added: make(chan struct{}, 1), jobs: make(map[job]struct{}), limit: maxJobs}
 }
 
 // add queues a job without blocking. A full queue drops it.
 func (q *jobQueue) add(j job) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.jobs) < maxJobs {
+	if len(q.jobs)+q.running < q.limit {
 		q.jobs[j] = struct{}{}
 		syncs.Notify(q.added)
 	}
+}
+
+// awaitRoom waits until the queue is less than half full, which leaves room for new content. It
+// returns false if that takes longer than patience, or ctx ends.
+func (q *jobQueue) awaitRoom(ctx context.Context, patience time.Duration) bool {
+	hasRoom := func() bool { return q.len() < q.limit/2 }
+	if hasRoom() {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for finished := q.finished.Next(); !hasRoom(); finished = q.finished.Next() {
+		select {
+		case <-finished:
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
 }
 
 // len returns the number of unfinished jobs.
@@ -100,4 +121,5 @@ func (q *jobQueue) finish(jobs int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.running -= jobs
+	q.finished.Wake()
 }

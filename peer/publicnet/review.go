@@ -10,6 +10,7 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/peer/ipfs"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 )
 
 // This file reports announcements, and repeats the late ones.
@@ -19,7 +20,11 @@ import (
 
 const (
 	firstReview = 15 * time.Second
-	reviewEvery = 30 * time.Minute
+	// The pause after a review is pauseFactor times its work, within these bounds.
+	minReviewPause, maxReviewPause = 30 * time.Minute, 4 * time.Hour
+	pauseFactor                    = 50
+	// reviewPatience is how long a review waits for room in the backlog. After that it only counts.
+	reviewPatience = 10 * time.Minute
 	// dueAfter is the age at which an announcement is late. It leaves half a day to act.
 	dueAfter    = amino.DefaultProvideValidity - 12*time.Hour
 	forgetAfter = 7 * 24 * time.Hour
@@ -69,7 +74,8 @@ func (s *Service) announcement(ctx context.Context, pin pinRequest) (*api.Announ
 
 // serveReviews reviews the announcements regularly, and when a member goes away, until ctx ends.
 func (s *Service) serveReviews(ctx context.Context, absent <-chan struct{}) {
-	before := cid.NewSet()
+	r := &reviewer{Service: s, patience: reviewPatience, late: new(dags.Visits)}
+	defer func() { r.late.Close() }()
 	forgotten := time.Time{}
 	regular := time.NewTimer(firstReview)
 	defer regular.Stop()
@@ -79,10 +85,12 @@ func (s *Service) serveReviews(ctx context.Context, absent <-chan struct{}) {
 		case <-ctx.Done():
 			return
 		case <-absent:
-			_, err = s.review(ctx)
+			err = r.review(ctx, func(cid.Cid) error { return nil })
 		case <-regular.C:
-			regular.Reset(reviewEvery)
-			before, err = s.countOverdue(ctx, before)
+			began := time.Now()
+			err = r.countOverdue(ctx)
+			work := time.Since(began) - r.waited
+			regular.Reset(min(max(pauseFactor*work, minReviewPause), maxReviewPause))
 		}
 		if err == nil && time.Since(forgotten) > dueAfter {
 			forgotten = time.Now()
@@ -94,42 +102,69 @@ func (s *Service) serveReviews(ctx context.Context, absent <-chan struct{}) {
 	}
 }
 
-// countOverdue runs a review, and counts the late roots that were late before too.
-func (s *Service) countOverdue(ctx context.Context, before *cid.Set) (late *cid.Set, err error) {
-	late, err = s.review(ctx)
-	overdue := int64(0)
-	for _, c := range late.Keys() {
-		if before.Has(c) {
-			overdue++
-		}
-	}
-	s.overdue.Store(overdue)
-	return late, err
+// reviewer runs one review at a time. Its memory does not grow with the pins.
+type reviewer struct {
+	*Service
+	patience time.Duration
+	late     *dags.Visits  // the late roots of the latest regular review
+	waited   time.Duration // how long the latest review has waited for the backlog
 }
 
-// review queues this member's late content, and returns its roots. That includes the content of
-// absent members, and pins that arrived just before a restart.
-func (s *Service) review(ctx context.Context) (*cid.Set, error) {
-	late := cid.NewSet()
-	consider := func(j job, isAnnouncer func(cid.Cid) bool) error {
-		at, err := ipfs.LastAnnounced(ctx, s.o.Node, j.root)
-		if err == nil && time.Since(at) >= dueAfter && isAnnouncer(j.root) {
-			late.Add(j.root)
-			s.backlog.add(j)
+// countOverdue runs a review, and counts the late roots that were late before too.
+func (r *reviewer) countOverdue(ctx context.Context) error {
+	before, overdue := r.late, int64(0)
+	defer before.Close()
+	r.late = &dags.Visits{Dir: r.o.Node.Repo.Path()}
+	err := r.review(ctx, func(root cid.Cid) error {
+		if added, err := r.late.Add(root); !added {
+			return err
+		}
+		wasLate, err := before.Has(root)
+		if wasLate {
+			overdue++
 		}
 		return err
+	})
+	r.overdue.Store(overdue)
+	return err
+}
+
+// review queues this member's late content, and calls found with each root. That includes the
+// content of absent members, and pins that arrived just before a restart. It goes at the pace of
+// the backlog. If that stalls, the rest is left for the next review.
+func (r *reviewer) review(ctx context.Context, found func(cid.Cid) error) error {
+	r.waited = 0
+	stalled := false
+	consider := func(j job, isAnnouncer func(cid.Cid) bool) error {
+		at, err := ipfs.LastAnnounced(ctx, r.o.Node, j.root)
+		if err != nil || time.Since(at) < dueAfter || !isAnnouncer(j.root) {
+			return err
+		}
+		stalled = stalled || !r.enqueue(ctx, j)
+		return found(j.root)
 	}
-	if s.strategy.files {
-		for _, root := range s.Trees(ctx) {
+	if r.strategy.files {
+		for _, root := range r.Trees(ctx) {
 			if err := consider(job{root, tree}, cid.Cid.Defined); err != nil {
-				return late, err
+				return err
 			}
 		}
 	}
-	if !s.strategy.roots {
-		return late, nil
+	if !r.strategy.roots {
+		return nil
 	}
-	return late, s.o.Pins.Each(ctx, func(c cid.Cid, status clusterapi.IPFSPinStatus) error {
-		return consider(s.pinJob(c, status), s.Announces)
+	return r.o.Pins.Each(ctx, func(c cid.Cid, status clusterapi.IPFSPinStatus) error {
+		return consider(r.pinJob(c, status), r.Announces)
 	})
+}
+
+// enqueue adds a job to the backlog once that has room, and reports whether it did.
+func (r *reviewer) enqueue(ctx context.Context, j job) bool {
+	began := time.Now()
+	hasRoom := r.backlog.awaitRoom(ctx, r.patience)
+	r.waited += time.Since(began)
+	if hasRoom {
+		r.backlog.add(j)
+	}
+	return hasRoom
 }
