@@ -133,11 +133,12 @@ func (f *fixture) tree(claim func(uint64) uint64, widths ...int) ipld.Node {
 }
 
 func (f *fixture) publishedList(roots ...ipld.Node) cid.Cid {
-	var entries []pages.Entry
+	var entries pages.Set
+	defer entries.Close()
 	for _, root := range roots {
-		entries = append(entries, pages.Entry{Cid: root.Cid(), Size: claimedSize(root)})
+		testkit.Must(f, entries.Add(pages.Entry{Cid: root.Cid(), Size: claimedSize(root)}))
 	}
-	list, err := pages.Build(f.ctx, f.origin, entries)
+	list, err := pages.Build(f.ctx, f.origin, &entries)
 	testkit.Must(f, err)
 	return list
 }

@@ -11,6 +11,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -62,23 +63,16 @@ type line struct {
 }
 
 // Build stores a list and returns its root, which does not depend on the order of the entries. It
-// lists each CID once, and prefers a recursive entry. Blocks are added before their parents.
-func Build(ctx context.Context, dag ipld.NodeAdder, entries []Entry) (cid.Cid, error) {
-	lines := make([]line, len(entries))
-	for i, e := range entries {
-		lines[i] = encode(e)
-	}
-	slices.SortFunc(lines, compareLines)
-	lines = slices.CompactFunc(lines, func(a, b line) bool { return a.hash == b.hash })
-
+// lists each CID once, and prefers a recursive entry. Blocks are added before their parents. It
+// holds one part of the entries in memory at a time.
+func Build(ctx context.Context, dag ipld.NodeAdder, entries *Set) (cid.Cid, error) {
 	root := newFolder()
 	err := addChild(ctx, dag, root, markerName, merkledag.NewRawNode(jsonLine(marker{version})))
 	if err == nil {
-		err = addLines(ctx, dag, root, topName, lines, 0)
+		err = addSet(ctx, dag, root, entries)
 	}
-	if size, _ := root.Size(); len(lines) > MaxEntries || size > MaxBytes {
-		return cid.Undef, fmt.Errorf("mirrors read at most %d pins and %d MiB in a list; divide "+
-			"the pins with --name or --label", MaxEntries, MaxBytes>>20)
+	if size, _ := root.Size(); errors.Is(err, errTooLarge) || size > MaxBytes {
+		return cid.Undef, errTooLarge
 	}
 	if err == nil {
 		err = dag.Add(ctx, root)
@@ -87,6 +81,42 @@ func Build(ctx context.Context, dag ipld.NodeAdder, entries []Entry) (cid.Cid, e
 		return cid.Undef, fmt.Errorf("store the list: %w", err)
 	}
 	return root.Cid(), nil
+}
+
+// addSet adds the only page, or the folder of pages, to the root.
+func addSet(ctx context.Context, dag ipld.NodeAdder, root *merkledag.ProtoNode, s *Set) error {
+	folder, total := newFolder(), 0
+	var pending []line // the lines that are in no page yet, because all may fit into one
+	for number := range Parts {
+		lines, err := linesOf(s, number)
+		if err != nil {
+			return err
+		}
+		if total += len(lines); total > MaxEntries {
+			return errTooLarge
+		}
+		if pending = append(pending, lines...); total > pageLines {
+			if err := addDigits(ctx, dag, folder, pending, 0); err != nil {
+				return err
+			}
+			pending = nil
+		}
+	}
+	if total <= pageLines {
+		return addLines(ctx, dag, root, topName, pending, 0)
+	}
+	return addChild(ctx, dag, root, topName, folder)
+}
+
+// linesOf returns the sorted lines of a part, one for each CID.
+func linesOf(s *Set, part int) ([]line, error) {
+	entries, err := s.Part(part)
+	lines := make([]line, len(entries))
+	for i, e := range entries {
+		lines[i] = encode(e)
+	}
+	slices.SortFunc(lines, compareLines)
+	return slices.CompactFunc(lines, func(a, b line) bool { return a.hash == b.hash }), err
 }
 
 // fields is the JSON of a line.
@@ -98,13 +128,15 @@ type fields struct {
 }
 
 func encode(e Entry) line {
-	f := fields{Cid: e.Cid.String(), Name: fmt.Sprintf("%.*s", nameLength, e.Name), Size: e.Size}
+	f := fields{Cid: e.Cid.String(), Name: shortName(e.Name), Size: e.Size}
 	if e.Direct {
 		f.Mode = direct
 	}
 	hash := sha256.Sum256(e.Cid.Bytes())
 	return line{hex.EncodeToString(hash[:]), e.Direct, jsonLine(f)}
 }
+
+func shortName(name string) string { return fmt.Sprintf("%.*s", nameLength, name) }
 
 func jsonLine(v any) []byte {
 	text, _ := json.Marshal(v) // v has only strings and numbers
@@ -131,6 +163,15 @@ func addLines(ctx context.Context, dag ipld.NodeAdder, parent *merkledag.ProtoNo
 		return addChild(ctx, dag, parent, name+pageSuffix, merkledag.NewRawNode(page))
 	}
 	folder := newFolder()
+	if err := addDigits(ctx, dag, folder, lines, digits); err != nil {
+		return err
+	}
+	return addChild(ctx, dag, parent, name, folder)
+}
+
+// addDigits adds an entry to a folder for each next digit of the lines' hashes.
+func addDigits(ctx context.Context, dag ipld.NodeAdder, folder *merkledag.ProtoNode, lines []line,
+	digits int) error {
 	for len(lines) > 0 {
 		digit := lines[0].hash[digits]
 		n := slices.IndexFunc(lines, func(l line) bool { return l.hash[digits] != digit })
@@ -142,7 +183,7 @@ func addLines(ctx context.Context, dag ipld.NodeAdder, parent *merkledag.ProtoNo
 		}
 		lines = lines[n:]
 	}
-	return addChild(ctx, dag, parent, name, folder)
+	return nil
 }
 
 func pageOf(lines []line) (page []byte, fits bool) {

@@ -44,7 +44,14 @@ func (s *store) Get(_ context.Context, c cid.Cid) (ipld.Node, error) {
 
 func (s *store) build(t *testing.T, entries []Entry) ipld.Node {
 	t.Helper()
-	root, err := Build(t.Context(), s, entries)
+	set := Set{Dir: t.TempDir()}
+	defer set.Close()
+	for _, e := range entries {
+		if err := set.Add(e); err != nil {
+			t.Fatal(err)
+		}
+	}
+	root, err := Build(t.Context(), s, &set)
 	if err != nil {
 		t.Fatal(err)
 	}

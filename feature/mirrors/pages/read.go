@@ -44,14 +44,41 @@ func Read(ctx context.Context, dag ipld.NodeGetter, root ipld.Node, maxBytes int
 	if err := r.checkVersion(ctx, child(root, markerName)); err != nil {
 		return err
 	}
-	for _, name := range []string{topName + pageSuffix, topName} {
-		if c := child(root, name); c.Defined() {
-			r.queue = append(r.queue, link{c, 1})
-		}
-	}
+	r.enqueue(root, topName)
 	if len(r.queue) == 0 {
 		return fmt.Errorf("the list has neither %s nor the folder %s", topName+pageSuffix, topName)
 	}
+	return r.readQueue(ctx)
+}
+
+// ReadPart is like Read, but reads only the pages that Build makes for one part of a Set. If the
+// list has a single page, it returns the entries of all parts.
+func ReadPart(ctx context.Context, dag ipld.NodeGetter, root ipld.Node, part int,
+	f func(Entry) error) error {
+	r := &reader{dag: dag, maxBytes: MaxBytes, f: f}
+	if c := child(root, topName); c.Defined() {
+		folder, err := r.fetch(ctx, c)
+		if err != nil {
+			return err
+		}
+		r.enqueue(folder, fmt.Sprintf("%x", part))
+	} else {
+		r.enqueue(root, topName)
+	}
+	return r.readQueue(ctx)
+}
+
+// enqueue queues the page or the folder that a parent has under a name, as the first level.
+func (r *reader) enqueue(parent ipld.Node, name string) {
+	for _, name := range []string{name + pageSuffix, name} {
+		if c := child(parent, name); c.Defined() {
+			r.queue = append(r.queue, link{c, 1})
+		}
+	}
+}
+
+// readQueue reads the queued pages and folders, and everything below them.
+func (r *reader) readQueue(ctx context.Context) error {
 	for done := 0; done < len(r.queue); {
 		links := r.queue[done:min(done+window, len(r.queue))]
 		nodes, err := r.fetchAll(ctx, links)

@@ -51,16 +51,7 @@ func (l *Lists) Publish(ctx context.Context, address string,
 	if err != nil {
 		return none, err
 	}
-	all, err := l.selectEntries(ctx, next.Selection, n.IPNS)
-	if err != nil {
-		return none, err
-	}
-	if len(all) == 0 && (old.Cid == "" || old.Selection != next.Selection) {
-		return none, fault.Errorf(http.StatusBadRequest, "no public pin matches %s; pin something "+
-			"first, or choose other pins", next.Selection.flags())
-	}
-	l.fillSizes(ctx, all, l.readSizes(ctx, n.Current().Cid, all))
-	release, err := l.stage(ctx, all, &next)
+	release, err := l.stageRequested(ctx, n, old, &next)
 	if err != nil {
 		return none, err
 	}
@@ -80,6 +71,26 @@ func (l *Lists) Publish(ctx context.Context, address string,
 		return none, err
 	}
 	return next.toAPI(n), nil
+}
+
+// stageRequested selects the entries of a list that a client has requested, and stages them.
+func (l *Lists) stageRequested(ctx context.Context, n api.Name, old list,
+	next *list) (release func(), _ error) {
+	selected, err := l.selectEntries(ctx, next.Selection, n.IPNS)
+	if err != nil {
+		return nil, err
+	}
+	defer selected.Close()
+	if selected.Summary().Entries == 0 && (old.Cid == "" || old.Selection != next.Selection) {
+		return nil, fault.Errorf(http.StatusBadRequest, "no public pin matches %s; pin something "+
+			"first, or choose other pins", next.Selection.flags())
+	}
+	sized, _, err := l.withSizes(ctx, selected, n.Current().Cid)
+	if err != nil {
+		return nil, err
+	}
+	defer sized.Close()
+	return l.stage(ctx, sized, next)
 }
 
 // inherit completes a selection from the name's existing list, so that no repair widens that list.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,8 @@ import (
 	"github.com/underlay/underlay/feature/mirrors/pages"
 	"github.com/underlay/underlay/feature/moves"
 	"github.com/underlay/underlay/feature/s3"
+	"github.com/underlay/underlay/feature/s3/buckets"
+	"github.com/underlay/underlay/peer/ipfs/dags"
 	"github.com/underlay/underlay/peer/pins"
 	"github.com/underlay/underlay/peer/shared/keys"
 )
@@ -32,9 +33,6 @@ type selection struct {
 	Account string `json:"account,omitempty"` // an ID; empty for the operator
 }
 
-// entries are the lines of a list.
-type entries map[cid.Cid]pages.Entry
-
 // scan is one pass over the pinset. It lists only the kinds of claims that it knows to be public.
 type scan struct {
 	*Lists
@@ -44,21 +42,31 @@ type scan struct {
 
 	sites   map[string]keys.Site // the names except lists, by the owner of their claims
 	onIPFS  map[string]bool      // the owners of the claims of buckets that are not private
-	objects map[string]bool      // the CIDs of the selected current objects
+	objects dags.Visits          // the selected current objects
 
-	found entries
-	// hidden has the content that no claim may list. Its keys are multihashes, because content has
-	// several CIDs.
-	hidden map[string]bool
+	found pages.Set
+	// hidden has the content that no claim may list, see contentOf.
+	hidden dags.Visits
 }
+
+// contentOf returns the same CID for all CIDs of a block.
+func contentOf(c cid.Cid) cid.Cid { return cid.NewCidV1(cid.Raw, c.Hash()) }
+
+// tempDir returns the directory for the temporary files of large lists.
+func (l *Lists) tempDir() string { return l.peer.Node().Repo.Path() }
 
 // selectEntries returns the public content that a selection chooses, with the sizes that the pinset
 // knows. It reads one snapshot of the state, and fails if a record is unreadable. It leaves out
-// the content of ownName, the IPNS name of the list.
-func (l *Lists) selectEntries(ctx context.Context, of selection, ownName string) (entries, error) {
+// the content of ownName, the IPNS name of the list. The caller must close the result.
+func (l *Lists) selectEntries(ctx context.Context, of selection,
+	ownName string) (*pages.Set, error) {
+	dir := l.tempDir()
 	s := &scan{Lists: l, account: of.Account, selector: moves.Selector{Name: of.Name, Label: of.Label},
 		now: l.peer.Now(), sites: make(map[string]keys.Site), onIPFS: make(map[string]bool),
-		objects: make(map[string]bool), found: make(entries), hidden: make(map[string]bool)}
+		objects: dags.Visits{Dir: dir}, found: pages.Set{Dir: dir}, hidden: dags.Visits{Dir: dir}}
+	defer s.objects.Close()
+	defer s.found.Close()
+	defer s.hidden.Close()
 	err := l.state.InReadSnapshot(consensus.AsOperator(ctx), func(ctx context.Context) error {
 		if err := cmp.Or(s.readNames(ctx), s.readBuckets(ctx)); err != nil {
 			return err
@@ -66,13 +74,33 @@ func (l *Lists) selectEntries(ctx context.Context, of selection, ownName string)
 		delete(s.sites, consensus.ForName+ownName)
 		return pins.EachEntry(ctx, l.state, s.visit)
 	})
+	public := &pages.Set{Dir: dir}
+	for part := 0; err == nil && part < pages.Parts; part++ {
+		err = s.copyPublic(part, public)
+	}
 	if err != nil {
+		public.Close()
 		return nil, fmt.Errorf("select the pins: %w", err)
 	}
-	maps.DeleteFunc(s.found, func(c cid.Cid, _ pages.Entry) bool {
-		return s.hidden[string(c.Hash())] || l.o.Policy().Block(c).Denied
-	})
-	return s.found, nil
+	return public, nil
+}
+
+// copyPublic copies the found entries of a part, except for hidden and denied content.
+func (s *scan) copyPublic(part int, to *pages.Set) error {
+	found, err := s.found.Part(part)
+	if err != nil {
+		return err
+	}
+	for _, e := range found {
+		hidden, err := s.hidden.Has(contentOf(e.Cid))
+		if err == nil && !hidden && !s.o.Policy().Block(e.Cid).Denied {
+			err = to.Add(e)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *scan) readNames(ctx context.Context) error {
@@ -95,44 +123,68 @@ func (s *scan) readBuckets(ctx context.Context) error {
 		if b.IsPrivate() || b.Account != s.account || s.selector.IsOneName() {
 			continue
 		}
-		for o, err := range b.Current(ctx) {
-			if err != nil {
-				return fmt.Errorf("list the bucket %s: %w", b.Name, err)
-			}
-			if !o.IsPrivate() && !o.StaysPrivate && s.selector.HasPin(s3.AsPin(b, o)) {
-				s.objects[o.Root()] = true
-			}
+		if err := s.readObjects(ctx, b); err != nil {
+			return fmt.Errorf("list the bucket %s: %w", b.Name, err)
 		}
 	}
 	return err
+}
+
+func (s *scan) readObjects(ctx context.Context, b *buckets.Bucket) error {
+	for o, err := range b.Current(ctx) {
+		if err != nil {
+			return err
+		}
+		if o.IsPrivate() || o.StaysPrivate || !s.selector.HasPin(s3.AsPin(b, o)) {
+			continue
+		}
+		root, err := cid.Decode(o.Root())
+		if err != nil {
+			continue // no pin belongs to this object
+		}
+		if _, err := s.objects.Add(root); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *scan) visit(e pinset.Entry) error {
 	if e.Pin.Type != clusterapi.DataType && e.Pin.Type != clusterapi.MetaType {
 		return nil // the root of a sharded pin covers its shards
 	}
-	c := e.Cid.Cid
 	if slices.ContainsFunc(e.Claims, s.isPrivate) || s.isWithheld(e) {
-		s.hidden[string(c.Hash())] = true
+		_, err := s.hidden.Add(contentOf(e.Cid.Cid))
+		return err
+	}
+	var chosen pages.Entry // from the first recursive claim, or else the first direct one
+	for _, claim := range e.Claims {
+		selected, err := s.isSelected(e.Cid.Cid, claim)
+		if err != nil {
+			return err
+		}
+		next := entryOf(e, claim)
+		if selected && (!chosen.Cid.Defined() || chosen.Direct && !next.Direct) {
+			chosen = next
+		}
+	}
+	if !chosen.Cid.Defined() {
 		return nil
 	}
-	for _, claim := range e.Claims {
-		if !s.isSelected(c, claim) {
-			continue
-		}
-		next := pages.Entry{Cid: c, Name: claim.Pin.Name,
-			Direct: claim.Pin.Mode == clusterapi.PinModeDirect && e.Pin.Type == clusterapi.DataType}
-		if strings.HasPrefix(next.Name, "s3://") { // a CID is public, but a key need not be
-			next.Name = ""
-		}
-		if !next.Direct || e.Pin.MaxDepth == 0 {
-			next.Size = e.Bytes
-		}
-		if first, ok := s.found[c]; !ok || first.Direct && !next.Direct {
-			s.found[c] = next
-		}
+	return s.found.Add(chosen)
+}
+
+// entryOf returns the line that a claim on a pin would have in a list.
+func entryOf(e pinset.Entry, claim pinset.Claim) pages.Entry {
+	line := pages.Entry{Cid: e.Cid.Cid, Name: claim.Pin.Name,
+		Direct: claim.Pin.Mode == clusterapi.PinModeDirect && e.Pin.Type == clusterapi.DataType}
+	if strings.HasPrefix(line.Name, "s3://") { // a CID is public, but a key need not be
+		line.Name = ""
 	}
-	return nil
+	if !line.Direct || e.Pin.MaxDepth == 0 {
+		line.Size = e.Bytes
+	}
+	return line
 }
 
 // isPrivate reports whether a claim is on encrypted content, or on content that awaits encryption.
@@ -171,15 +223,16 @@ func (s *scan) isDown(n keys.Site) bool {
 		func(address string) bool { return s.o.Policy().Denies("/ipns/" + address) })
 }
 
-func (s *scan) isSelected(c cid.Cid, claim pinset.Claim) bool {
+func (s *scan) isSelected(c cid.Cid, claim pinset.Claim) (bool, error) {
 	switch {
 	case consensus.AccountOf(claim) != s.account:
-		return false
+		return false, nil
 	case !consensus.IsResource(claim.Owner), strings.HasPrefix(claim.Owner, consensus.ForRequest):
-		return s.selector.HasPin(claim.Pin.PinOptions) && !claim.Pin.ExpiredAt(s.now.Add(minLifetime))
+		lasts := !claim.Pin.ExpiredAt(s.now.Add(minLifetime))
+		return lasts && s.selector.HasPin(claim.Pin.PinOptions), nil
 	case strings.HasPrefix(claim.Owner, consensus.ForBucket):
-		return s.objects[c.String()]
+		return s.objects.Has(c)
 	}
 	n, isName := s.sites[claim.Owner]
-	return isName && s.shows(n, c) && s.selector.HasName(n.Label)
+	return isName && s.shows(n, c) && s.selector.HasName(n.Label), nil
 }

@@ -16,16 +16,21 @@ import (
 	"github.com/underlay/underlay/consensus/pinset"
 	"github.com/underlay/underlay/consensus/records"
 	"github.com/underlay/underlay/consensus/space"
+	"github.com/underlay/underlay/feature/mirrors/pages"
 	"github.com/underlay/underlay/feature/sites"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 const (
 	checkInterval = 2 * time.Second
-	// A scan of the pinset is followed by a pause that is pauseFactor times as long, up to maxPause.
+	// A pause follows each update. It is pauseFactor times as long as the update, up to maxPause.
+	// The scan of a large pinset extends it to pauseFactor times the scan, see progress.isDue.
 	pauseFactor = 50
 	maxPause    = time.Minute
-	// retryPause follows a failure, and a scan that has left sizes unknown.
-	retryPause = 30 * time.Second
+	// retryPause follows a failure, and a scan that has left sizes unknown. Content may be gone for
+	// good, so the pause for sizes doubles up to maxRetryPause while the list stays the same.
+	retryPause    = 30 * time.Second
+	maxRetryPause = 6 * time.Hour
 	// Each version costs an IPNS record and a purge of the CDN, so steady changes are batched.
 	versionInterval = 30 * time.Second
 	versionBurst    = 10
@@ -43,18 +48,38 @@ type updater struct {
 
 // progress is the leader's memory of one list.
 type progress struct {
-	version   string  // the CID in the record
-	entries   entries // of the latest scan
-	published bool    // version has exactly these entries
+	// version is the record's CID after the latest successful update. selected and listed describe
+	// its entries before and after their sizes were completed.
+	version          string
+	selected, listed pages.Summary
+	sizeRetries      int // the updates in a row that have left sizes of that version unknown
 
 	scanned   inputs
-	notBefore time.Time // the end of the pause after the latest scan
+	notBefore time.Time // the end of the pause after the latest update
+	rested    time.Time // the end of the pause after the latest scan, which has no upper bound
 	retry     time.Time // if set, the time for a scan even with the same inputs
 	versions  *rate.Limiter
 }
 
 // inputs identify the state and the denylists that a scan reads.
-type inputs struct{ applied, denylists uint64 }
+type inputs struct {
+	pins              pinset.Position // of the latest event
+	values, denylists uint64
+}
+
+// currentInputs returns inputs that other log entries, such as those of backups, leave unchanged.
+func (u *updater) currentInputs(ctx context.Context) inputs {
+	in := inputs{denylists: u.o.Policy().Generation()}
+	for _, e := range u.state.RecentEvents(1) {
+		in.pins = e.At
+	}
+	noWait, cancel := context.WithCancel(ctx)
+	cancel()
+	// The call fails only if no log entry was ever applied.
+	in.values, _ = u.state.NextValuesIn(noWait, []string{space.List, space.Name, space.NameOwner,
+		space.Bucket, space.Object}, 0)
+	return in
+}
 
 func newUpdater(l *Lists) *updater {
 	return &updater{Lists: l, now: time.Now, progress: make(map[string]*progress)}
@@ -83,7 +108,7 @@ func (u *updater) check(ctx context.Context, r record) error {
 	if u.progress[r.ID] == nil {
 		u.progress[r.ID] = &progress{versions: rate.NewLimiter(rate.Every(versionInterval), versionBurst)}
 	}
-	p, current := u.progress[r.ID], inputs{u.state.Applied(), u.o.Policy().Generation()}
+	p, current := u.progress[r.ID], u.currentInputs(ctx)
 	if !p.isDue(u.now(), current) {
 		return nil
 	}
@@ -118,9 +143,12 @@ func (u *updater) check(ctx context.Context, r record) error {
 	return u.commit(ctx, u.table.Set(r))
 }
 
+// isDue reports whether the list needs a scan now. Scans take a bounded share of the time, however
+// large the pinset is. Only changed denylists do not wait for that.
 func (p *progress) isDue(now time.Time, current inputs) bool {
 	wanted := current != p.scanned || !p.retry.IsZero() && !now.Before(p.retry)
-	return wanted && !now.Before(p.notBefore) && p.versions.TokensAt(now) >= 1
+	allowed := !now.Before(p.rested) || current.denylists != p.scanned.denylists
+	return wanted && allowed && !now.Before(p.notBefore) && p.versions.TokensAt(now) >= 1
 }
 
 // commit applies an operation on a record, unless the record has changed.
@@ -131,40 +159,65 @@ func (u *updater) commit(ctx context.Context, op pinset.Op) error {
 
 // update scans the pinset, and publishes a version if the entries have changed.
 func (u *updater) update(ctx context.Context, r *record, p *progress) error {
-	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
-	defer cancel()
 	began := u.now()
-	all, err := u.selectEntries(ctx, r.Value.Selection, r.ID)
+	selected, err := u.selectEntries(ctx, r.Value.Selection, r.ID)
+	p.rested = u.now().Add(pauseFactor * u.now().Sub(began))
 	if err != nil {
 		return err
 	}
+	defer selected.Close()
 	p.retry = time.Time{}
-	if p.version != r.Value.Cid {
-		p.version, p.published = r.Value.Cid, false
-		p.entries = u.readSizes(ctx, p.version, all)
-	}
-	if !u.fillSizes(ctx, all, p.entries) {
-		p.retry = u.now().Add(retryPause)
-	}
 	p.notBefore = u.now().Add(min(pauseFactor*u.now().Sub(began), maxPause))
-	if p.published && maps.Equal(all, p.entries) {
+	same := p.version == r.Value.Cid && p.selected == selected.Summary()
+	if same && p.sizeRetries == 0 {
 		return nil
 	}
-	p.entries, p.published = all, false
+	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
+	defer cancel()
+	sized, complete, err := u.withSizes(ctx, selected, r.Value.Cid)
+	if err != nil {
+		return err
+	}
+	defer sized.Close()
+	p.notBefore = u.now().Add(min(pauseFactor*u.now().Sub(began), maxPause))
+	if p.version != r.Value.Cid || p.listed != sized.Summary() {
+		if err := u.publishEntries(ctx, r, p, sized); err != nil {
+			return err
+		}
+		p.sizeRetries = 0
+	}
+	p.version, p.selected, p.listed = r.Value.Cid, selected.Summary(), sized.Summary()
+	p.retrySizes(u.now(), complete)
+	return nil
+}
+
+// retrySizes schedules another update, unless all sizes are known.
+func (p *progress) retrySizes(now time.Time, complete bool) {
+	if complete {
+		p.sizeRetries = 0
+		return
+	}
+	p.retry = now.Add(syncs.Backoff(retryPause, maxRetryPause, p.sizeRetries))
+	p.sizeRetries++
+}
+
+// publishEntries publishes a version with the entries, unless the record already has it.
+func (u *updater) publishEntries(ctx context.Context, r *record, p *progress,
+	entries *pages.Set) error {
 	next := *r
-	release, err := u.stage(ctx, all, &next.Value)
+	release, err := u.stage(ctx, entries, &next.Value)
 	if err != nil {
 		return err
 	}
 	defer release()
-	if next.Value.Cid != r.Value.Cid {
-		p.versions.AllowN(u.now(), 1)
-		if err := u.addVersion(ctx, r.Value, next); err != nil {
-			return err
-		}
-		*r = next
+	if next.Value.Cid == r.Value.Cid {
+		return nil
 	}
-	p.version, p.published = next.Value.Cid, true
+	p.versions.AllowN(u.now(), 1)
+	if err := u.addVersion(ctx, r.Value, next); err != nil {
+		return err
+	}
+	*r = next
 	return nil
 }
 

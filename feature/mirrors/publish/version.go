@@ -2,8 +2,8 @@ package publish
 
 import (
 	"context"
-	"maps"
-	"slices"
+	"math/rand/v2"
+	"reflect"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -41,56 +41,89 @@ func (l *Lists) rootOf(ctx context.Context, version string) ipld.Node {
 	return root
 }
 
-// readSizes returns the wanted entries that are readable in a version, without their names.
-func (l *Lists) readSizes(ctx context.Context, version string, wanted entries) entries {
-	root := l.rootOf(ctx, version)
-	if root == nil {
-		return nil
+// sizer completes the sizes of a list, one part at a time.
+type sizer struct {
+	*Lists
+	previous           ipld.Node     // the root of the previous version; may be nil
+	reading, measuring time.Duration // the time that is left for each
+	incomplete         bool
+}
+
+// withSizes returns the entries with their sizes, and whether all of those are known. It measures
+// local blocks. Sizes in the previous version take precedence, so that a leader with other blocks
+// rewrites no page. The caller must close the result.
+func (l *Lists) withSizes(ctx context.Context, entries *pages.Set,
+	previous string) (_ *pages.Set, complete bool, _ error) {
+	s := sizer{Lists: l, previous: l.rootOf(ctx, previous), reading: pagesTimeout,
+		measuring: sizesTimeout}
+	sized := &pages.Set{Dir: l.tempDir()}
+	// The order is random, so that slow content cannot use up the time of every update.
+	for _, number := range rand.Perm(pages.Parts) {
+		part, err := entries.Part(number)
+		if len(part) > 0 {
+			rand.Shuffle(len(part), reflect.Swapper(part))
+			within(ctx, &s.reading, func(ctx context.Context) { s.copySizes(ctx, number, part) })
+			within(ctx, &s.measuring, func(ctx context.Context) { s.measure(ctx, part) })
+		}
+		for i := 0; err == nil && i < len(part); i++ {
+			err = sized.Add(part[i])
+		}
+		if err != nil {
+			sized.Close()
+			return nil, false, err
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, pagesTimeout)
+	return sized, !s.incomplete, nil
+}
+
+// within calls f with a timeout of the time that is left, and subtracts the time that f takes.
+func within(ctx context.Context, left *time.Duration, f func(context.Context)) {
+	deadline := time.Now().Add(*left)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	known := make(entries)
-	// After an error, fillSizes measures the rest again.
-	_ = pages.Read(ctx, l.peer.Node().DAG, root, pages.MaxBytes, func(e pages.Entry) error {
-		if _, ok := wanted[e.Cid]; ok {
-			known[e.Cid] = pages.Entry{Cid: e.Cid, Direct: e.Direct, Size: e.Size}
+	f(ctx)
+	*left = time.Until(deadline)
+}
+
+// copySizes gives the entries of a part the sizes that are readable in the previous version.
+func (s *sizer) copySizes(ctx context.Context, number int, part []pages.Entry) {
+	if s.previous == nil {
+		return
+	}
+	wanted := make(map[cid.Cid]*pages.Entry, len(part))
+	for i := range part {
+		wanted[part[i].Cid] = &part[i]
+	}
+	// After an error, the rest is measured again.
+	_ = pages.ReadPart(ctx, s.peer.Node().DAG, s.previous, number, func(old pages.Entry) error {
+		if e := wanted[old.Cid]; e != nil && old.Size > 0 && old.Direct == e.Direct {
+			e.Size = old.Size
 		}
 		return nil
 	})
-	return known
 }
 
-// fillSizes completes the sizes from local blocks, and reports whether all are known. Sizes in the
-// previous version take precedence, so that a leader with other blocks rewrites no page.
-func (l *Lists) fillSizes(ctx context.Context, all, previous entries) (complete bool) {
-	ctx, cancel := context.WithTimeout(ctx, sizesTimeout)
-	defer cancel()
-	complete = true
-	for c, e := range all {
-		if old := previous[c]; old.Size > 0 && old.Direct == e.Direct {
-			e.Size = old.Size
-		}
+// measure completes the sizes from local blocks, until ctx ends.
+func (s *sizer) measure(ctx context.Context, part []pages.Entry) {
+	for i := range part {
+		e := &part[i]
 		if e.Size == 0 && ctx.Err() == nil {
-			pin := clusterapi.PinCid(clusterapi.NewCid(c))
+			pin := clusterapi.PinCid(clusterapi.NewCid(e.Cid))
 			if e.Direct {
 				pin.MaxDepth = 0
 			}
-			e.Size, _ = l.peer.LocalPins().EstimateSize(ctx, pin) // a size is only a hint
+			e.Size, _ = s.peer.LocalPins().EstimateSize(ctx, pin) // a size is only a hint
 		}
-		all[c], complete = e, complete && e.Size > 0
+		s.incomplete = s.incomplete || e.Size == 0
 	}
-	return complete
 }
 
 // stage stores the blocks of a version until release is called, and describes it in r.
-func (l *Lists) stage(ctx context.Context, all entries, r *list) (release func(), err error) {
-	r.Pins, r.Bytes, r.Problem = len(all), 0, ""
-	for _, e := range all {
-		r.Bytes += e.Size
-	}
+func (l *Lists) stage(ctx context.Context, all *pages.Set, r *list) (release func(), err error) {
+	r.Pins, r.Bytes, r.Problem = all.Summary().Entries, all.Summary().Bytes, ""
 	return l.peer.Pinset().Stage(ctx,
 		func(ctx context.Context, _ pins.Write, dag ipld.DAGService) ([]clusterapi.Cid, error) {
-			root, err := pages.Build(ctx, dag, slices.Collect(maps.Values(all)))
+			root, err := pages.Build(ctx, dag, all)
 			r.Cid = root.String()
 			return []clusterapi.Cid{clusterapi.NewCid(root)}, err
 		})
