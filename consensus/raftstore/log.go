@@ -100,23 +100,25 @@ func (l *Log) open() (*wal.WAL, error) {
 	if err := l.unsealTail(); err != nil && !isFull(err) { // the first append retries on a full disk
 		return nil, fmt.Errorf("open raft log in %s: %w", l.opts.Dir, err)
 	}
+	files := &shortReadFiles{VFS: l.files()}
 	w, err := wal.Open(l.opts.Dir,
 		wal.WithLogger(l.opts.Logger), wal.WithSegmentSize(l.opts.SegmentBytes),
 		wal.WithMetaStore(l.meta),
-		wal.WithSegmentFiler(l.files()))
+		wal.WithSegmentFiler(segment.NewFiler(l.opts.Dir, files)))
 	if err != nil {
 		return nil, fmt.Errorf("open raft log in %s: %w", l.opts.Dir, err)
 	}
+	files.enabled.Store(true)
 	return w, nil
 }
 
 // files gives access to raft-wal's files.
-func (l *Log) files() *segment.Filer {
+func (l *Log) files() types.VFS {
 	below := l.opts.vfs
 	if below == nil {
 		below = zeroedFiles{fs.New()}
 	}
-	return segment.NewFiler(l.opts.Dir, countedFiles{below, l.opts.Volume})
+	return countedFiles{below, l.opts.Volume}
 }
 
 // Arm makes later failures fatal. Until then, they are returned to the caller that starts raft.

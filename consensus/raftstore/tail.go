@@ -29,7 +29,7 @@ func (l *Log) unsealTail() error {
 	}
 	last := len(state.Segments) - 1
 	tail := state.Segments[last]
-	files := l.files()
+	files := segment.NewFiler(l.opts.Dir, l.files())
 	from, err := files.RecoverTail(tail)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // raft-wal creates the missing file
