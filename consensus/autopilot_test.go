@@ -93,7 +93,7 @@ func TestNewMemberVotesAfterOnlyASnapshot(t *testing.T) {
 		leader := w.leader()
 		testkit.Must(t, leader.up().AddPeer(limit(t), joiner.id))
 		w.commitSome(t, leader, int(w.opts.TrailingEntries)+1)
-		testkit.Must(t, leader.up().raft.Snapshot().Error())
+		testkit.Must(t, compactNow(leader.up().Consensus))
 		w.peers = append(w.peers, joiner)
 		w.healNetwork()
 		w.startAgain(joiner)

@@ -26,9 +26,10 @@ type followerTracker struct {
 
 	mu         sync.Mutex
 	followers  map[raft.ServerID]*follower
-	early      map[raft.ServerID]*sentAppend // the early appends that raft has yet to make
-	releasedAt time.Time                     // the last call of releaseHeartbeats
-	released   syncs.Broadcast               // releases the heartbeats that are held back
+	early      map[raft.ServerID]*sentAppend  // the early appends that raft has yet to make
+	snapshots  map[raft.ServerID]sentSnapshot // the latest snapshot for each member
+	releasedAt time.Time                      // the last call of releaseHeartbeats
+	released   syncs.Broadcast                // releases the heartbeats that are held back
 }
 
 // follower records the leader's last successful append to one member.

@@ -13,6 +13,19 @@ import (
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
 
+// compactNow takes a snapshot, and drops the log before the trailing entries. It retains nothing
+// for the followers.
+func compactNow(c *Consensus) error {
+	if err := c.raft.Snapshot().Error(); err != nil {
+		return err
+	}
+	u, err := c.compactor.usage()
+	if err != nil {
+		return err
+	}
+	return c.compactor.dropBefore(u, c.compactor.firstTrailing(u))
+}
+
 // compacted waits until the logs of all given peers begin after the entry.
 func compacted(t *testing.T, entry uint64, peers ...*member) {
 	t.Helper()
@@ -32,6 +45,7 @@ func TestCompactionUnderLoad(t *testing.T) {
 	tc := openPeers(t, 4, func(o *Options) {
 		o.SnapshotEntries, o.TrailingEntries, o.SnapshotInterval = 50, 10, 20*time.Millisecond
 		o.SegmentBytes = 8192 // the log serves deleted entries until their file is gone
+		o.snapshotWeight = 50 * minEntryWeight
 		o.Stabilization = 200 * time.Millisecond
 	})
 	testkit.Must(t, tc.peers[0].Bootstrap(tc.ids()[:3]))

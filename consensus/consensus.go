@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -62,6 +63,7 @@ type Consensus struct {
 	lease    *lease.Lease
 	counters counters
 
+	compactor   *compactor
 	succession  *succession
 	accountName atomic.Pointer[func(id string) string] // maps an account's ID to its name
 
@@ -125,6 +127,7 @@ func open(o Options, on storage) (_ *Consensus, err error) {
 	c.life.background.Go(func() { c.disk.watchSpace(c.life.ctx) })
 	c.life.background.Go(c.Leadership.yieldForDisks)
 	c.life.background.Go(c.Leadership.countStepDowns)
+	c.compactor.running.Go(c.compactor.run)
 	return c, nil
 }
 
@@ -158,9 +161,7 @@ func (c *Consensus) startRaft() error {
 	conf.CommitTimeout = c.opts.Heartbeat / 4
 	conf.MaxAppendEntries = maxAppendEntries
 	conf.BatchApplyCh = true
-	conf.SnapshotThreshold = c.opts.SnapshotEntries
-	conf.SnapshotInterval = c.opts.SnapshotInterval
-	conf.TrailingLogs = c.opts.TrailingEntries
+	conf.SnapshotThreshold, conf.TrailingLogs = math.MaxUint64, math.MaxUint64 // see compactor
 	conf.NoLegacyTelemetry = true
 	// raft need not restore a snapshot at start: the state is on disk, and openStores has restored it
 	// if it was older than the snapshot.
@@ -200,6 +201,8 @@ func (c *Consensus) createParts() {
 		entries: c.entries, waitApplied: c.WaitApplied}
 	c.Leadership = &Leadership{id: c.id, opts: o, raft: c.raft, tracker: &c.guard.tracker,
 		disk: c.disk, leaders: c.leaders, config: c.RaftConfig, methods: &c.methods, life: c.life}
+	c.compactor = &compactor{opts: o, raft: c.raft, log: c.entries, snapshots: c.stores.snapshots,
+		weights: c.stores.weights, disk: c.disk, tracker: &c.guard.tracker, life: c.life}
 	c.succession = &succession{d: &autopilotDelegate{id: c.id, opts: o, raft: c.raft,
 		leaders: c.leaders, config: c.RaftConfig, leadership: c.Leadership, methods: &c.methods,
 		life: c.life, changeMember: c.changeMemberAsLeader, commit: c.Commit, markSpares: c.markSpares,
@@ -216,13 +219,16 @@ func (c *Consensus) newRaft(conf *raft.Config, t *raftGuard) (r *raft.Raft, err 
 			err = fmt.Errorf("%v", p)
 		}
 	}()
-	c.entries, err = raft.NewLogCache(cachedEntries,
-		observedLog{c.stores.log, c.disk, c.opts.Observe.Log, t.sendEarly})
+	log, snapshots, err := c.stores.resumed()
 	if err != nil {
 		return nil, err
 	}
-	snapshots := observedSnapshots{c.stores.snapshots, c.opts.Observe.Snapshot,
-		c.counters.snapshotBytes.Store}
+	c.entries, err = raft.NewLogCache(cachedEntries,
+		observedLog{log, c.disk, c.stores.weights, c.opts.Observe.Log, t.sendEarly})
+	if err != nil {
+		return nil, err
+	}
+	snapshots = observedSnapshots{snapshots, c.opts.Observe.Snapshot, c.counters.countSnapshot}
 	return raft.NewRaft(conf, c.machine, c.entries, c.stores.terms, snapshots, t)
 }
 
@@ -311,7 +317,9 @@ func (c *Consensus) stopRaft() error {
 	cut := c.streams.disconnect(ctx)
 	c.leaders.close()
 	c.guard.tracker.releaseHeartbeats() // raft waits for the heartbeats that are held back
-	return errors.Join(cut, wrapError("stop raft", c.raft.Shutdown().Error()))
+	stopped := c.raft.Shutdown().Error()
+	c.compactor.running.Wait()
+	return errors.Join(cut, wrapError("stop raft", stopped))
 }
 
 func wrapError(what string, err error) error {

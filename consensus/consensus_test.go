@@ -185,7 +185,7 @@ func TestPinsStayExactThroughRestartsAndSnapshots(t *testing.T) {
 	commit(tc.peers[0], pintest.Full(t))
 	commit(tc.peers[1], pintest.Plain(40))
 	for _, m := range tc.up() {
-		testkit.Must(t, m.raft.Snapshot().Error())
+		testkit.Must(t, compactNow(m.Consensus))
 	}
 	late.start()
 	tc.awaitReady()
@@ -233,6 +233,7 @@ func TestRestartOfAllKeepsEverything(t *testing.T) {
 func TestDistantFollowerGetsASnapshot(t *testing.T) {
 	tc := startCluster(t, 3, func(o *Options) {
 		o.SnapshotEntries, o.TrailingEntries, o.SnapshotInterval = 20, 5, 50*time.Millisecond
+		o.snapshotWeight = 20 * minEntryWeight
 		// The log serves deleted entries until their file is gone.
 		o.SegmentBytes = 4096
 	})
@@ -273,7 +274,7 @@ func TestLostStateIsRebuilt(t *testing.T) {
 	for i := range 10 {
 		mustCommit(t, m, pinset.PinOp(pintest.Plain(i)))
 	}
-	testkit.Must(t, m.raft.Snapshot().Error())
+	testkit.Must(t, compactNow(m.Consensus))
 	mustCommit(t, m, pinset.PinOp(pintest.Plain(10)))
 	m.stop()
 	testkit.Must(t, os.RemoveAll(m.opts.Dir+"/"+stateDir))

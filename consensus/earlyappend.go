@@ -25,7 +25,10 @@ type sentAppend struct {
 // send makes the append.
 func (g *raftGuard) send(id raft.ServerID, target raft.ServerAddress, a *sentAppend) {
 	a.seq = g.acks.nextSeq()
-	a.err = g.NetworkTransport.AppendEntries(id, target, &a.req, &a.resp)
+	a.err = appendInParts(&a.req, &a.resp,
+		func(part *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+			return g.NetworkTransport.AppendEntries(id, target, part, resp)
+		})
 }
 
 // sendEarly starts an early append to each follower that has acknowledged all earlier entries.

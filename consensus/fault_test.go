@@ -61,7 +61,7 @@ func damagedPeer(t *testing.T) (dir string, o Options, want string) {
 		p.Name = "name"
 		mustCommit(t, m, pinset.PinOp(p), pinset.SetMemberOp(pintest.Peer(i%3), []byte{byte(i)}))
 		if i == 40 {
-			testkit.Must(t, m.raft.Snapshot().Error())
+			testkit.Must(t, compactNow(m.Consensus))
 			m.stop()
 			m.start()
 			tc.awaitReady()

@@ -78,7 +78,7 @@ func newGuard(t *raft.NetworkTransport, s *stores, o Options) *raftGuard {
 		termTooLow: make(chan struct{}, 1),
 		rpcs:       make(chan raft.RPC), deliverMu: make(chan struct{}, 1),
 		tracker: followerTracker{heartbeat: o.Heartbeat, followers: make(map[raft.ServerID]*follower),
-			early: make(map[raft.ServerID]*sentAppend)},
+			early: make(map[raft.ServerID]*sentAppend), snapshots: make(map[raft.ServerID]sentSnapshot)},
 		stop: make(chan struct{}), diskHung: func() bool { return false },
 		abstains: func() bool { return false },
 	}

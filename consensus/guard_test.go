@@ -50,8 +50,9 @@ func TestNoPipelining(t *testing.T) {
 // memLog is a log in memory.
 type memLog struct{ *raft.InmemStore }
 
-func (memLog) Close() error { return nil }
-func (memLog) Arm()         {}
+func (memLog) Close() error      { return nil }
+func (memLog) Arm()              {}
+func (memLog) IsMonotonic() bool { return true }
 
 // fixedProgress is a raftProgress that never changes.
 type fixedProgress struct{ term, committed uint64 }

@@ -91,11 +91,11 @@ type Options struct {
 	InFlight int
 	// QueueOps bounds the operations that wait to be proposed (32,768).
 	QueueOps int
-	// SnapshotEntries is how many entries the log may grow before it is
-	// compacted by a snapshot (16,384).
+	// SnapshotEntries is how many entries the log may grow before it is compacted by a snapshot
+	// (16,384). With a large state the log grows further, until it weighs as much as the snapshot.
 	SnapshotEntries uint64
-	// TrailingEntries stay in the log after a snapshot, for followers that lag
-	// only a little (8,192).
+	// TrailingEntries stay in the log after a snapshot, for followers that lag only a little (8,192).
+	// Fewer stay if they are large.
 	TrailingEntries uint64
 	// SnapshotInterval is how often the need for a snapshot is checked (2 min).
 	SnapshotInterval time.Duration
@@ -107,6 +107,9 @@ type Options struct {
 	// CacheBytes is the size of the state's block cache (32 MiB).
 	CacheBytes int64
 
+	// snapshotWeight is the weight of large entries that counts like SnapshotEntries (64 MiB). See
+	// logWeights. Tests lower it.
+	snapshotWeight int64
 	// freeBytes returns the free space of a directory. Tests replace it.
 	freeBytes func(dir string) (int64, error)
 }
@@ -137,6 +140,9 @@ func (o Options) withDefaults() (Options, error) {
 	if o.BatchOps < 0 || o.InFlight < 0 || o.QueueOps < 0 || o.SegmentBytes < 0 || o.CacheBytes < 0 ||
 		o.MinFree < 0 {
 		faults = append(faults, errors.New("a size option is negative"))
+	}
+	if o.SnapshotInterval < 0 {
+		faults = append(faults, errors.New("option SnapshotInterval is negative"))
 	}
 	if o.InFlight > pinset.ClientWindow/2 {
 		faults = append(faults, fmt.Errorf("option InFlight is %d, above %d", o.InFlight,
@@ -183,6 +189,7 @@ func (o Options) defaults() Options {
 	o.QueueOps = cmp.Or(o.QueueOps, 32768)
 	o.SnapshotEntries = cmp.Or(o.SnapshotEntries, 16384)
 	o.TrailingEntries = cmp.Or(o.TrailingEntries, 8192)
+	o.snapshotWeight = cmp.Or(o.snapshotWeight, 64<<20)
 	o.SegmentBytes = cmp.Or(o.SegmentBytes, 64<<20)
 	o.CacheBytes = cmp.Or(o.CacheBytes, 32<<20)
 	o.MinFree = cmp.Or(o.MinFree, 64<<20)

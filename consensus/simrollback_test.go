@@ -52,7 +52,7 @@ func (r *restoreSim) outvoteTheThird() {
 		}
 		_, err := leader.up().Commit(AsOperator(context.Background()), CommitOptions{},
 			pinset.PinOp(pintest.Plain(0)))
-		return err == nil && leader.up().raft.Snapshot().Error() == nil
+		return err == nil && compactNow(leader.up().Consensus) == nil
 	})
 	r.healNetwork()
 }

@@ -21,8 +21,8 @@ import (
 func TestLostRepliesAfterSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, err := newWorld(1, 3, simSabotage{}, func(o *Options) {
-			o.Heartbeat, o.SnapshotInterval = 300*time.Millisecond, 100*time.Millisecond
-			o.SnapshotEntries, o.TrailingEntries = 60, 1
+			o.Heartbeat, o.SnapshotInterval = 300*time.Millisecond, time.Hour
+			o.TrailingEntries = 1
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -46,11 +46,8 @@ func TestLostRepliesAfterSnapshot(t *testing.T) {
 			follower = w.peers[1]
 		}
 		follower.crash(rand.New(rand.NewPCG(1, 1)))
-		eventually(t, func() bool {
-			w.commitSome(t, leader, 1)
-			first, err := leader.disk.Log().FirstIndex()
-			return err == nil && first > 1 // the log is compacted
-		})
+		w.commitSome(t, leader, 10)
+		testkit.Must(t, compactNow(leader.up().Consensus))
 		replies := w.net.GetLink(follower.id, leader.id)
 		broken := replies
 		broken.Loss = 1

@@ -182,6 +182,11 @@ func (w *world) finish() {
 	if len(w.faults) == 0 {
 		w.checkEqual()
 	}
+	w.close()
+}
+
+// close stops all peers and the network.
+func (w *world) close() {
 	for _, p := range w.peers {
 		p.stop(false)
 	}

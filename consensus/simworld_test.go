@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -145,11 +146,15 @@ func newPeers(seed uint64, n int, broke simSabotage, tune func(*Options)) (*worl
 			SnapshotEntries:  uint64(2 + rng.IntN(30)),
 			TrailingEntries:  uint64(1 + rng.IntN(8)),
 			SnapshotInterval: time.Duration(100+rng.IntN(900)) * time.Millisecond,
+			freeBytes:        func(string) (int64, error) { return 1 << 40, nil },
 		},
 	}
 	if tune != nil {
 		tune(&w.opts)
 	}
+	// The weight lets TrailingEntries small entries stay, and few more for a lagging member.
+	w.opts.snapshotWeight = cmp.Or(w.opts.snapshotWeight,
+		2*minEntryWeight*int64(w.opts.TrailingEntries))
 	for i := range n {
 		disk, err := sim.NewDisk(simDir + "/" + stateDir)
 		if err != nil {
@@ -217,7 +222,6 @@ func (p *simPeer) start() error {
 			p.w.fault("peer %s: fatal: %w", p.id, err)
 		}
 	}
-	o.freeBytes = func(string) (int64, error) { return 1 << 40, nil }
 	o, err := o.withDefaults()
 	if err != nil {
 		return err

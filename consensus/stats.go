@@ -43,12 +43,19 @@ type Stats struct {
 	// QueuedOps and QueuedBytes measure the operations that are waiting for a log entry.
 	QueuedOps, QueuedBytes int
 	SnapshotBytes          int64 // size of the newest snapshot
+	SnapshotBytesWritten   int64 // size of all snapshots, both own and received ones
 }
 
 // counters holds the values of Stats that the Consensus counts itself.
 type counters struct {
 	proposed, committed, refused, failed atomic.Uint64
-	snapshotBytes                        atomic.Int64
+	snapshotBytes, snapshotBytesWritten  atomic.Int64
+}
+
+// countSnapshot counts a completed snapshot.
+func (n *counters) countSnapshot(bytes int64) {
+	n.snapshotBytes.Store(bytes)
+	n.snapshotBytesWritten.Add(bytes)
 }
 
 // end counts the outcome of a call's operations.
@@ -76,7 +83,8 @@ func (c *Consensus) Stats() Stats {
 		LeaderChanges: c.leaders.changes.Load(),
 		Proposed:      c.counters.proposed.Load(), Committed: c.counters.committed.Load(),
 		Refused: c.counters.refused.Load(), Failed: c.counters.failed.Load(),
-		SnapshotBytes: c.counters.snapshotBytes.Load(),
+		SnapshotBytes:        c.counters.snapshotBytes.Load(),
+		SnapshotBytesWritten: c.counters.snapshotBytesWritten.Load(),
 	}
 	s.QueuedOps, s.QueuedBytes = c.proposer.queue.size()
 	for _, server := range c.RaftConfig.servers() {

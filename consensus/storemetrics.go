@@ -10,16 +10,9 @@ import (
 type observedLog struct {
 	logStore
 	disk    *diskWatch
+	weights *logWeights
 	observe func(seconds float64)
 	before  func([]*raft.Log)
-}
-
-var _ raft.MonotonicLogStore = observedLog{}
-
-// IsMonotonic implements raft.MonotonicLogStore for the wrapped log.
-func (l observedLog) IsMonotonic() bool {
-	m, ok := l.logStore.(raft.MonotonicLogStore)
-	return ok && m.IsMonotonic()
 }
 
 // StoreLog implements raft.LogStore.
@@ -33,6 +26,9 @@ func (l observedLog) StoreLogs(entries []*raft.Log) error {
 	err := l.logStore.StoreLogs(entries)
 	end(err)
 	l.observe(time.Since(began).Seconds())
+	if err == nil {
+		l.weights.add(entries...)
+	}
 	return err
 }
 

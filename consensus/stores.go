@@ -21,13 +21,16 @@ type stores struct {
 	log       logStore
 	terms     *termStore // raft's term and vote, which the logStore holds
 	snapshots raft.SnapshotStore
+	weights   *logWeights
 
-	incomplete bool // the state started empty, and had not caught up when opened
+	configurations []raft.Log // the log's changes of members, when it was opened
+	incomplete     bool       // the state started empty, and had not caught up when opened
 }
 
 // logStore holds raft's entries, its term and its vote.
 type logStore interface {
 	raft.LogStore
+	raft.MonotonicLogStore
 	raft.StableStore
 	io.Closer
 	Arm() // makes all later failures of the log fatal
@@ -55,7 +58,7 @@ func openStores(o Options, on storage, closing <-chan struct{},
 	if err := on.fs.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create directory: %w", err)
 	}
-	s = &stores{}
+	s = &stores{weights: &logWeights{resolution: o.snapshotWeight / 256}}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.close())
@@ -126,7 +129,8 @@ func openStopped(dir string, log *slog.Logger) (*stores, error) {
 		func() bool { return true })
 }
 
-// verifyChecksums reads the snapshot and the log and compares their checksums.
+// verifyChecksums reads the snapshot and the log and compares their checksums. This is the only
+// pass over the log at a start, so it also collects the weights and the configurations.
 func (s *stores) verifyChecksums(dir string) error {
 	first, last, snapshot, err := s.extent()
 	if err != nil {
@@ -138,11 +142,15 @@ func (s *stores) verifyChecksums(dir string) error {
 				err))
 		}
 	}
-	var e raft.Log
 	for i := max(first, 1); i <= last; i++ {
+		var e raft.Log
 		if err := s.log.GetLog(i, &e); err != nil {
 			return disk.CorruptionOf(fmt.Errorf("read entry %d of the log in %s: %w", i,
 				filepath.Join(dir, logDir), err))
+		}
+		s.weights.add(&e)
+		if e.Type == raft.LogConfiguration {
+			s.configurations = append(s.configurations, e)
 		}
 	}
 	return nil

@@ -97,6 +97,8 @@ func (to sink) raft(s consensus.Stats) {
 	to.gauge("underlay_raft_members", float64(s.NonVoters), members, "role", "non_voter")
 	to.gauge("underlay_raft_snapshot_size_bytes", float64(s.SnapshotBytes),
 		"Size of the latest snapshot since the start; 0 without any.")
+	to.counter("underlay_raft_snapshot_written_bytes_total", float64(s.SnapshotBytesWritten),
+		"Bytes of the snapshots that this peer has taken or received.")
 }
 
 // operations sends the counts of replicated state changes made through this peer.

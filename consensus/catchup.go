@@ -1,0 +1,71 @@
+package consensus
+
+import (
+	"io"
+
+	"github.com/hashicorp/raft"
+)
+
+// InstallSnapshot implements raft.Transport. It records the snapshot, so that the compactor retains
+// the entries that the member needs next.
+func (g *raftGuard) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
+	req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	g.tracker.recordSnapshot(id, sentSnapshot{index: req.LastLogIndex, leaderTerm: req.Term})
+	return g.NetworkTransport.InstallSnapshot(id, target, req, resp, data)
+}
+
+// sentSnapshot is a snapshot that the leader has begun to send to a member.
+type sentSnapshot struct{ index, leaderTerm uint64 }
+
+func (n *followerTracker) recordSnapshot(id raft.ServerID, s sentSnapshot) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.snapshots[id] = s
+}
+
+// reached returns the last entry that a member has acknowledged in a term, or is getting with a
+// snapshot. It returns 0 if there is none.
+func (n *followerTracker) reached(id raft.ServerID, term uint64) uint64 {
+	acknowledged := n.lastAcknowledged(id, term)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if s := n.snapshots[id]; s.leaderTerm == term {
+		return max(acknowledged, s.index)
+	}
+	return acknowledged
+}
+
+// appendInParts sends a large append as several that have at most batchBytes, or one entry. It
+// stops at the first part that fails, and returns that part's response.
+//
+// Upstream: raft limits an append only by its number of entries. A member that catches up on large
+// entries would exceed the transport's timeout, and queue 128 such appends in memory.
+func appendInParts(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+	send func(*raft.AppendEntriesRequest, *raft.AppendEntriesResponse) error) error {
+	rest := *req
+	for {
+		n := entriesOfPart(rest.Entries)
+		if n == len(rest.Entries) {
+			return send(&rest, resp)
+		}
+		part, last := rest, rest.Entries[n-1]
+		part.Entries = rest.Entries[:n]
+		part.LeaderCommitIndex = min(rest.LeaderCommitIndex, last.Index)
+		if err := send(&part, resp); err != nil || !resp.Success {
+			return err
+		}
+		*resp = raft.AppendEntriesResponse{}
+		rest.PrevLogEntry, rest.PrevLogTerm, rest.Entries = last.Index, last.Term, rest.Entries[n:]
+	}
+}
+
+// entriesOfPart returns how many of the first entries fit into one part of an append.
+func entriesOfPart(entries []*raft.Log) int {
+	bytes := 0
+	for i, e := range entries {
+		if bytes += len(e.Data); bytes > batchBytes && i > 0 {
+			return i
+		}
+	}
+	return len(entries)
+}
