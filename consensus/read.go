@@ -66,8 +66,7 @@ type appliedState interface {
 	Members(context.Context) ([]pinset.MemberRecord, error)
 	Next(context.Context) (pinset.Changes, error)
 	UnhandledChanges() pinset.Changes
-	Totals() (_ pinset.Totals, counted bool)
-	MaintainTotals(context.Context) error
+	Totals() pinset.Totals
 	NextValues(ctx context.Context, space string, seen uint64) (uint64, error)
 	NextValuesIn(ctx context.Context, spaces []string, seen uint64) (uint64, error)
 	Sums(prefix string) (map[string]space.Sum, error)

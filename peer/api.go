@@ -143,7 +143,7 @@ func (a API) Status(ctx context.Context, c clusterapi.Cid) (pinstatus.Status, er
 // Totals returns the number of pins for each set of holders, from this peer's copy of the pinset.
 // counted is false while the pins are being counted: after the start, or after a snapshot's
 // restore.
-func (a API) Totals() (_ pinset.Totals, counted bool) { return a.peer.consensus.Totals() }
+func (a API) Totals() pinset.Totals { return a.peer.consensus.Totals() }
 
 // AppliedEntry returns a pin from this peer's copy of the pinset, whichever account owns it.
 func (a API) AppliedEntry(ctx context.Context, c clusterapi.Cid) (pinset.Entry, error) {

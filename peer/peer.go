@@ -127,7 +127,6 @@ func (p *Peer) Serve(ctx context.Context) error {
 	g.Go(func() error { return p.watchDisks(ctx) })
 	g.Go(func() error { return p.awaitDivergence(ctx) })
 	g.Go(func() error { return p.reconciler.Serve(ctx) })
-	g.Go(func() error { return p.consensus.MaintainTotals(ctx) })
 	g.Go(func() error { return p.pinset.Serve(ctx) })
 	g.Go(func() error { return p.watchOutages(ctx) })
 	g.Go(func() error { return p.servePublic(ctx) })

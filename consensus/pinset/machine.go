@@ -78,7 +78,6 @@ func Open(o Options) (*Machine, error) {
 	m := &Machine{
 		Store: s, scratch: o.Scratch, fatal: o.Fatal, done: o.Done,
 		dirty: newDirtySet(), spaces: newSpaceTracker(),
-		totals: runningTotals{wanted: make(chan struct{}, 1)},
 	}
 	if err := m.load(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open state in %s: %w", o.Dir, err), s.close())
@@ -120,7 +119,9 @@ func (m *Machine) load() error {
 	}); err != nil {
 		return err
 	}
-	m.totals.reset(index)
+	if err := m.loadTotals(index); err != nil {
+		return err
+	}
 	m.watches.endAll()
 	m.spaces.changedAll(index)
 	m.setApplied(index)

@@ -80,8 +80,8 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	for old.First(); old.Valid(); old.Next() {
 		n++
 	}
-	if err := old.Close(); err != nil || n != 4*51+6 {
-		t.Errorf("the running read saw %d keys, want %d (%v)", n, 4*51+6, err)
+	if err := old.Close(); err != nil || n != 4*51+8 {
+		t.Errorf("the running read saw %d keys, want %d (%v)", n, 4*51+8, err)
 	}
 	want := dump(t, source.Store)
 	if !maps.Equal(dump(t, m.Store), want) || m.Applied() != 1000 {

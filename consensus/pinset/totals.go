@@ -1,7 +1,6 @@
 package pinset
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -12,13 +11,20 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/underlay/underlay/internal/database"
-	"github.com/underlay/underlay/internal/syncs"
 )
 
-// Totals counts the pins by their holders. The counts are only in memory: MaintainTotals computes
-// them once after a start or a restore, and each applied entry updates them.
+// The totals are stored beside the sums (see sums.go), so all releases treat their keys as local.
+const (
+	// keyTotaled holds the log index up to which the totals are complete. Followed by a GroupKey, it
+	// holds the number of pins in that group. Both are 8 bytes, big endian.
+	keyTotaled  = keySummed + "t"
+	endOfTotals = keySummed + "u"
+)
+
+// Totals counts the pins by their holders. Each applied entry updates the counts.
 type Totals struct {
 	Index  uint64  // index of the last log entry that the totals include
 	Groups []Group // in no order
@@ -49,6 +55,18 @@ func groupKey(pin clusterapi.Pin, sortedHolders []peer.ID) string {
 	return string(key)
 }
 
+// templateOf decodes a GroupKey.
+func templateOf(key []byte) (pin clusterapi.Pin, _ error) {
+	r := newReader(key)
+	pin.Type = clusterapi.PinType(r.Uvarint())
+	pin.ReplicationFactorMin = int(protowire.DecodeZigZag(r.Uvarint()))
+	pin.ReplicationFactorMax = int(protowire.DecodeZigZag(r.Uvarint()))
+	for r.Err == nil && len(r.Rest) > 0 {
+		pin.Allocations = append(pin.Allocations, peer.ID(r.Bytes()))
+	}
+	return pin, r.Err
+}
+
 func (g groups) add(pin clusterapi.Pin, pins int) {
 	holders := slices.Sorted(slices.Values(pin.Allocations))
 	like := clusterapi.Pin{Type: pin.Type, Allocations: holders}
@@ -66,125 +84,95 @@ func (g groups) addGroup(key string, more Group) {
 	g[key] = more
 }
 
-func (g groups) addAll(more groups) {
-	for key, group := range more {
-		g.addGroup(key, group)
+// writeChanges adds to a batch the totals that result from a difference, as of a log index.
+func (g groups) writeChanges(batch database.Batch, difference groups, index uint64) error {
+	err := batch.Set([]byte(keyTotaled), binary.BigEndian.AppendUint64(nil, index), nil)
+	for key, change := range difference {
+		stored := []byte(keyTotaled + key)
+		if pins := uint64(g[key].Pins + change.Pins); pins == 0 {
+			err = errors.Join(err, batch.Delete(stored, nil))
+		} else {
+			err = errors.Join(err, batch.Set(stored, binary.BigEndian.AppendUint64(nil, pins), nil))
+		}
 	}
+	return err
 }
 
-// runningTotals keeps the Totals up to date. While the pins are being counted, it holds only the
-// changes since the count began.
+// runningTotals has the stored totals in memory. Only raft's goroutine changes it.
 type runningTotals struct {
-	wanted chan struct{} // signalled when the pins must be counted
-	// writing is held while a batch is written and its changes are added to the totals, so that a
-	// count sees each change once. Readers do not take it, because a write may stall.
-	writing sync.Mutex
-
-	mu      sync.Mutex
-	groups  groups
-	index   uint64
-	counted bool
-	resets  int // number of calls of reset; a count that overlaps one is discarded
+	mu     sync.Mutex // never held during a write, which may stall
+	groups groups
+	index  uint64
 }
 
-// reset discards the totals and requests a new count, after the state was loaded at a log index.
-func (t *runningTotals) reset(index uint64) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.groups = make(groups)
-	t.index = index
-	t.counted = false
-	t.resets++
-	syncs.Notify(t.wanted)
-}
-
-// commit writes a batch that ends with the entry at index, and adds the batch's changes to the
-// totals.
+// commit writes a batch that ends with the entry at index, together with its changes of the totals.
 func (t *runningTotals) commit(batch database.Batch, index uint64, difference groups) error {
-	t.writing.Lock()
-	defer t.writing.Unlock()
+	if err := t.groups.writeChanges(batch, difference, index); err != nil {
+		return err
+	}
 	if err := batch.Commit(pebble.NoSync); err != nil {
 		return err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.groups.addAll(difference)
+	for key, change := range difference {
+		t.groups.addGroup(key, change)
+	}
 	t.index = index
 	return nil
 }
 
-// Totals returns the totals, unless the pins are still being counted. Its cost depends only on the
-// number of groups.
-func (m *Machine) Totals() (_ Totals, counted bool) {
+// Totals returns the totals. Its cost depends only on the number of groups.
+func (m *Machine) Totals() Totals {
 	t := &m.totals
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.counted {
-		return Totals{}, false
-	}
-	return Totals{Index: t.index, Groups: slices.Collect(maps.Values(t.groups))}, true
+	return Totals{Index: t.index, Groups: slices.Collect(maps.Values(t.groups))}
 }
 
-// MaintainTotals counts the pins after the start and after each restore, while entries are applied.
-// It returns nil when ctx ends or the machine closes. Only one call may run.
-func (m *Machine) MaintainTotals(ctx context.Context) error {
-	for m.await(ctx, m.totals.wanted) == nil {
-		err := m.countTotals(ctx)
-		if ctx.Err() != nil || errors.Is(err, ErrClosed) {
-			break
-		}
-		if err != nil {
-			return fmt.Errorf("count the pins by their holders: %w", err)
-		}
+// loadTotals reads the totals. It first counts all pins after a restore, and after a release before
+// 0.7 has written to the state.
+func (m *Machine) loadTotals(applied uint64) error {
+	complete, err := m.number(keyTotaled)
+	if err == nil && complete != applied {
+		err = m.rebuildTotals(applied)
 	}
+	if err != nil {
+		return fmt.Errorf("count the pins by their holders: %w", err)
+	}
+	found := make(groups)
+	bounds := between([]byte(keyTotaled+"\x00"), []byte(endOfTotals))
+	err = m.walk(bounds, func(it *pebble.Iterator) (bool, error) {
+		template, err := templateOf(it.Key()[len(keyTotaled):])
+		found.add(template, int(bigEndian(it.Value())))
+		return true, err
+	})
+	if err != nil {
+		return fmt.Errorf("read the totals of pins: %w", err)
+	}
+	m.totals.mu.Lock()
+	defer m.totals.mu.Unlock()
+	m.totals.groups, m.totals.index = found, applied
 	return nil
 }
 
-func (m *Machine) countTotals(ctx context.Context) error {
-	if err := m.enter(); err != nil {
-		return err
-	}
-	defer m.mu.RUnlock()
-	it, resets, err := m.totals.beginCount(m.db)
+func (s *Store) rebuildTotals(applied uint64) (err error) {
+	found := make(groups)
+	err = s.walk(keysOf(keyPin), func(it *pebble.Iterator) (bool, error) {
+		pin, err := decodeStored(it.Value())
+		found.add(pin, 1)
+		return true, err
+	})
 	if err != nil {
 		return err
 	}
-	found := make(groups)
-	for it.First(); it.Valid(); it.Next() {
-		if err := m.interrupted(ctx); err != nil {
-			return errors.Join(err, it.Close())
-		}
-		pin, err := decodeStored(it.Value())
-		if err != nil {
-			return errors.Join(err, it.Close())
-		}
-		found.add(pin, 1)
-	}
-	if err := it.Close(); err != nil { // Close returns the iterator's error
+	if err := s.db.DeleteRange([]byte(keyTotaled), []byte(endOfTotals), pebble.NoSync); err != nil {
 		return err
 	}
-	m.totals.endCount(found, resets)
-	return nil
-}
-
-// beginCount returns an iterator over the pins to count. It empties the running totals, which then
-// collect only the later changes that the iterator does not see.
-func (t *runningTotals) beginCount(db *database.DB) (_ *pebble.Iterator, resets int, _ error) {
-	t.writing.Lock()
-	defer t.writing.Unlock()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.groups = make(groups)
-	t.counted = false
-	it, err := db.NewIter(keysOf(keyPin))
-	return it, t.resets, err
-}
-
-func (t *runningTotals) endCount(found groups, resets int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.resets == resets {
-		t.groups.addAll(found)
-		t.counted = true
+	batch := s.db.NewBatch()
+	defer func() { err = errors.Join(err, batch.Close()) }()
+	if err := groups(nil).writeChanges(batch, found, applied); err != nil {
+		return err
 	}
+	return batch.Commit(pebble.NoSync)
 }

@@ -1,33 +1,20 @@
 package pinset
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
-	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
-
-// keepTotals runs MaintainTotals until stop is called.
-func keepTotals(t *testing.T, m *Machine) (stop func()) {
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error)
-	go func() { done <- m.MaintainTotals(ctx) }()
-	return func() {
-		cancel()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-	}
-}
 
 func randomPlacement(r *rand.Rand) Op {
 	p := pintest.Plain(r.IntN(60))
@@ -62,15 +49,14 @@ func compareTotals(t *testing.T, m *Machine, totals Totals) {
 	}
 }
 
-// The totals equal a recount whenever they are known. Entries are applied, and snapshots
-// restored, while the pins are being counted.
+// The totals equal a recount after each batch, restart, restore and run of an older release.
 func TestTotalsMatchRecount(t *testing.T) {
 	for seed := range uint64(3) {
 		r := rand.New(rand.NewPCG(seed, 11)) // repeatable on purpose
 		dir := t.TempDir()
 		m := testMachine(t, dir)
-		stop := keepTotals(t, m)
 		for index := uint64(1); index < 300; {
+			before := dump(t, m.Store)
 			var logs []*raft.Log
 			for range 1 + r.IntN(4) {
 				logs = append(logs, atomicCommand(t, r.IntN(2) == 0, index, 1, index,
@@ -78,43 +64,51 @@ func TestTotalsMatchRecount(t *testing.T) {
 				index++
 			}
 			m.ApplyBatch(logs)
-			if totals, counted := m.Totals(); counted {
-				compareTotals(t, m, totals)
-			}
-			switch r.IntN(30) {
+			switch r.IntN(20) {
 			case 0:
-				stop()
+				revertTotals(t, m, before)
+				fallthrough
+			case 1:
 				testkit.Must(t, m.Close())
 				m = testMachine(t, dir)
-				if _, counted := m.Totals(); counted {
-					t.Fatal("the totals are known before a count")
-				}
-				stop = keepTotals(t, m)
-			case 1:
+			case 2:
 				testkit.Must(t, restoreBytes(m, takeSnapshot(t, m)))
 			}
+			compareTotals(t, m, m.Totals())
 		}
-		compareTotals(t, m, awaitTotals(t, m))
-		stop()
 	}
 }
 
-func awaitTotals(t *testing.T, m *Machine) (totals Totals) {
-	testkit.Eventually(t, time.Minute, "the pins are counted", func() (counted bool) {
-		totals, counted = m.Totals()
-		return counted
-	})
-	return totals
+// revertTotals stores the totals of an earlier dump, as if release 0.6 had run since.
+func revertTotals(t *testing.T, m *Machine, earlier map[string]string) {
+	testkit.Must(t, m.db.DeleteRange([]byte(keyTotaled), []byte(endOfTotals), pebble.NoSync))
+	for key, value := range earlier {
+		if strings.HasPrefix(key, keyTotaled) {
+			testkit.Must(t, m.db.Set([]byte(key), []byte(value), pebble.NoSync))
+		}
+	}
+}
+
+// A start reads no pin for the totals, so it would not notice an unreadable one.
+func TestTotalsAreStored(t *testing.T) {
+	dir := t.TempDir()
+	m := testMachine(t, dir)
+	m.Apply(command(t, 1, 1, 1, PinOp(pintest.Plain(1))))
+	testkit.Must(t, m.db.Set(pinKey(pintest.Cid(1)), []byte("unreadable"), pebble.NoSync))
+	testkit.Must(t, m.Close())
+	m = testMachine(t, dir)
+	if got := m.Totals().Groups; len(got) != 1 || got[0].Pins != 1 {
+		t.Errorf("the totals are %v, want one pin", got)
+	}
+	testkit.Must(t, m.Close())
 }
 
 // A peer that receives a snapshot gets the totals of that state.
 func TestTotalsAfterRestore(t *testing.T) {
 	leader, behind := testMachine(t, t.TempDir()), testMachine(t, t.TempDir())
-	defer keepTotals(t, behind)()
-	awaitTotals(t, behind)
 	leader.Apply(command(t, 1, 1, 1, PinOp(pintest.Plain(1)), PinOp(pintest.Full(t))))
 	testkit.Must(t, restoreBytes(behind, takeSnapshot(t, leader)))
-	compareTotals(t, behind, awaitTotals(t, behind))
+	compareTotals(t, behind, behind.Totals())
 }
 
 // A change is unhandled until the consumer asks for the next ones.

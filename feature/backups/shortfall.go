@@ -72,8 +72,8 @@ func (b *Backups) underReplicatedPin(ctx context.Context, id string) (text strin
 	short := func(pin clusterapi.Pin) bool {
 		return pin.Type != clusterapi.MetaType && holders(pin) < pin.ReplicationFactorMin
 	}
-	if totals, counted := b.state.Totals(); counted &&
-		!slices.ContainsFunc(totals.Groups, func(g pinset.Group) bool { return short(g.Template) }) {
+	if !slices.ContainsFunc(b.state.Totals().Groups,
+		func(g pinset.Group) bool { return short(g.Template) }) {
 		return "", nil
 	}
 	all, err := b.fallback.current()

@@ -45,7 +45,7 @@ func (c *Collector) ownCaution(ctx context.Context) string {
 // one peer, and pins that ask for one copy, because waiting would never give them a second copy.
 func (c *Collector) lastCopies(ctx context.Context) (risks []string) {
 	const unknown = "the copies of the pins are not counted yet"
-	if totals, counted := c.counter.pins.Totals(); counted && len(totals.Groups) == 0 {
+	if len(c.counter.pins.Totals().Groups) == 0 {
 		return nil
 	}
 	cluster, err := c.self.Cluster(ctx)

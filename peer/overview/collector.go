@@ -91,8 +91,7 @@ func New(self Self, peers link.Members, pins Pins, logger *slog.Logger) *Collect
 	return c
 }
 
-// Serve runs the recounts, which read all pins when totals or backlogs are unknown. It returns when
-// ctx ends.
+// Serve runs the recounts, which read all pins when a backlog is unknown. It returns when ctx ends.
 func (c *Collector) Serve(ctx context.Context) error {
 	c.counter.recount.serve(ctx)
 	return nil

@@ -49,7 +49,7 @@ func (b *self) CopyRules(context.Context) (replication.Rules, error) {
 // noPins is an empty pinset.
 type noPins struct{ overview.Pins }
 
-func (noPins) Totals() (pinset.Totals, bool) { return pinset.Totals{}, true }
+func (noPins) Totals() pinset.Totals { return pinset.Totals{} }
 
 func (b *self) Vitals(ctx context.Context) (api.Vitals, error) {
 	b.calls.Add(1)

@@ -23,7 +23,7 @@ const backlogCost = 500 * time.Microsecond
 // Pins reads the pins on this peer and their status on all peers.
 type Pins interface {
 	// Totals returns the number of pins for each set of holders, from this peer's copy of the pinset.
-	Totals() (_ pinset.Totals, counted bool)
+	Totals() pinset.Totals
 	// AppliedEntry returns a pin from this peer's copy of the pinset.
 	AppliedEntry(ctx context.Context, c clusterapi.Cid) (pinset.Entry, error)
 	// BacklogAt waits until this peer has applied the log up to the given index, and returns its
@@ -41,8 +41,7 @@ type memberState struct {
 }
 
 // counter counts the copies of all pins, from the totals of the pinset and the backlog of each
-// member. If the totals or a backlog are unknown, it falls back on a recount. It is safe for
-// concurrent use.
+// member. If a backlog is unknown, it falls back on a recount. It is safe for concurrent use.
 type counter struct {
 	pins     Pins
 	backlogs backlogClient
@@ -81,13 +80,14 @@ func (c *counter) count(ctx context.Context, states []memberState) *count {
 		return nil
 	}
 	if found != nil {
+		c.recount.abandon()
 		return found
 	}
 	return c.recount.recent(ctx, states)
 }
 
 // fromTotals derives a count from the totals and the backlogs, or returns a cached one. It returns
-// nil if the totals or a backlog are unknown.
+// nil if a backlog is unknown.
 func (c *counter) fromTotals(ctx context.Context, states []memberState) (*count, error) {
 	called := time.Now()
 	select {
@@ -99,10 +99,7 @@ func (c *counter) fromTotals(ctx context.Context, states []memberState) (*count,
 		return nil, ctx.Err()
 	}
 	began := time.Now()
-	totals, counted := c.pins.Totals()
-	if !counted {
-		return nil, nil
-	}
+	totals := c.pins.Totals()
 	if c.last.valid(called, states, totals.Index) {
 		return c.last.count, nil
 	}

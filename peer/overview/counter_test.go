@@ -41,7 +41,7 @@ type modelPeer struct {
 	id peer.ID
 }
 
-func (m *model) Totals() (pinset.Totals, bool) {
+func (m *model) Totals() pinset.Totals {
 	totals := pinset.Totals{Index: m.index}
 	place := make(map[string]int)
 	for _, p := range m.pins {
@@ -53,7 +53,7 @@ func (m *model) Totals() (pinset.Totals, bool) {
 		}
 		totals.Groups[place[key]].Pins++
 	}
-	return totals, true
+	return totals
 }
 
 func (m *model) AppliedEntry(_ context.Context, c clusterapi.Cid) (pinset.Entry, error) {

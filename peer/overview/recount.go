@@ -45,11 +45,13 @@ type recounter struct {
 	last    *count
 	// expires is when the result of the last recount becomes too old to use.
 	expires time.Time
+	// cancel ends the running recount.
+	cancel context.CancelFunc
 }
 
 func newRecounter(pins Pins, logger *slog.Logger) *recounter {
 	return &recounter{pins: pins, logger: logger, requested: make(chan struct{}, 1),
-		changed: make(chan struct{}, 1)}
+		changed: make(chan struct{}, 1), cancel: func() {}}
 }
 
 // recent returns the result of a recent recount that was made with the given member states. It
@@ -86,34 +88,53 @@ func (c *recounter) request(states []memberState) *count {
 	return c.last
 }
 
+// abandon ends a running recount, because the counts can be derived again.
+func (c *recounter) abandon() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cancel()
+	select {
+	case <-c.requested:
+	default:
+	}
+}
+
 // serve runs a recount whenever one is requested, with a pause after each, until ctx is cancelled.
 func (c *recounter) serve(ctx context.Context) {
-	for {
+	for ctx.Err() == nil {
 		select {
 		case <-c.requested:
 		case <-ctx.Done():
 			return
 		}
-		c.mu.Lock()
-		states := c.states
-		c.mu.Unlock()
-		begin := time.Now()
-		found, err := c.count(ctx)
-		if ctx.Err() != nil {
-			return
-		}
-		wait := max(countPause, pauseFactor*time.Since(begin))
-		if err != nil {
-			c.logger.Debug("cannot count the copies of the pins", "error", err)
-		} else {
-			c.save(states, found, 2*wait)
-		}
 		select {
-		case <-time.After(wait):
+		case <-time.After(c.recount(ctx)):
 		case <-c.changed:
 		case <-ctx.Done():
 		}
 	}
+}
+
+// recount runs one recount, and returns the pause before the next.
+func (c *recounter) recount(ctx context.Context) (pause time.Duration) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c.mu.Lock()
+	states := c.states
+	c.cancel = cancel
+	c.mu.Unlock()
+	begin := time.Now()
+	found, err := c.count(ctx)
+	pause = max(countPause, pauseFactor*time.Since(begin))
+	switch {
+	case ctx.Err() != nil:
+		return countPause
+	case err != nil:
+		c.logger.Debug("cannot count the copies of the pins", "error", err)
+	default:
+		c.save(states, found, 2*pause)
+	}
+	return pause
 }
 
 // count reads the status of all pins from the members.

@@ -22,7 +22,7 @@ type Env interface {
 	Barrier(ctx context.Context) error
 	// Entries returns the first limit pins after a CID.
 	Entries(ctx context.Context, after clusterapi.Cid, limit int) ([]pinset.Entry, error)
-	// AllEverywhere reports whether every pin is known to be on every peer. It reads no pin.
+	// AllEverywhere reports whether every pin is on every peer. It reads no pin.
 	AllEverywhere() bool
 	// Commit stores the entries, each by compare-and-swap on its revision.
 	Commit(ctx context.Context, entries []pinset.Entry) (consensus.Commit, error)

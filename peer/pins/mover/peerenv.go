@@ -182,8 +182,7 @@ func (w *PeerEnv) Entries(ctx context.Context, after clusterapi.Cid,
 
 // AllEverywhere implements Env.
 func (w *PeerEnv) AllEverywhere() bool {
-	totals, counted := w.o.Consensus.Totals()
-	return counted && !slices.ContainsFunc(totals.Groups,
+	return !slices.ContainsFunc(w.o.Consensus.Totals().Groups,
 		func(g pinset.Group) bool { return !g.Template.IsPinEverywhere() })
 }
 
