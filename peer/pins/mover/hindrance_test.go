@@ -82,7 +82,8 @@ func TestRebalanceUndoesNothing(t *testing.T) {
 	}
 }
 
-// Pins on every peer are read once. A late write with the earlier default is still found.
+// Pins on every peer are read only after a change of the policy. A late write with the earlier
+// default is still found.
 func TestRestingMoverReadsNoPins(t *testing.T) {
 	w := newWorld(t, 1, -1)
 	for i := range 3 {
@@ -91,10 +92,15 @@ func TestRestingMoverReadsNoPins(t *testing.T) {
 	w.upload(w.hosts[0], mib, mib)
 	m := w.newMover()
 	w.settle(m)
+	if w.reads > 0 {
+		t.Errorf("a new leader reads %d pages", w.reads)
+	}
+	w.setCopies(-1, -1)
+	w.runFor(m, time.Minute, func() {})
 	before := w.reads
 	w.runFor(m, 10*time.Minute, func() {})
 	if before == 0 || w.reads != before {
-		t.Errorf("%d pages are read at first, and %d at rest", before, w.reads-before)
+		t.Errorf("%d pages are read after the change, and %d at rest", before, w.reads-before)
 	}
 	current := w.policy
 	w.setCopies(2, 2)

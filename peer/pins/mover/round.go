@@ -23,6 +23,7 @@ type round struct {
 	after   clusterapi.Cid // the last pin of the current page
 	scanned bool           // all moves have begun
 	done    int            // number of successful moves
+	policy  uint64         // the policy revision at the beginning
 }
 
 // beginRound counts the work of the stage that is due.
@@ -36,9 +37,12 @@ func (m *Mover) beginRound(ctx context.Context) error {
 	}
 	began := m.env.Now()
 	p := planner{env: m.env, sizeAll: len(m.listeners) > 0, stuck: stuckPins(ctx, m.env, s)}
+	if m.schedule.began.IsZero() {
+		m.schedule.appliedPolicy = s.Revision
+	}
 	// Only a round over all pins finds outdated claims that a stricter one hides from the totals.
-	p.noPins = m.schedule.idle > 0 && s.Rules.Default.Min < 0 && len(s.Rules.Owners) == 0 &&
-		m.env.AllEverywhere()
+	p.noPins = m.schedule.appliedPolicy == s.Revision && s.Rules.Default.Min < 0 &&
+		len(s.Rules.Owners) == 0 && m.env.AllEverywhere()
 	p.begin(m.schedule.stage, s, m.progress.last)
 	found, err := summarizePlan(ctx, p.newPass(), s, func(move) error { return nil })
 	if err != nil {
@@ -47,7 +51,8 @@ func (m *Mover) beginRound(ctx context.Context) error {
 	p.families = found.families
 	m.schedule.began = began
 	m.schedule.scanTime = m.env.Now().Sub(began)
-	m.round = &round{planner: p.newPass(), planSummary: found, scanned: found.pins == 0}
+	m.round = &round{planner: p.newPass(), planSummary: found, scanned: found.pins == 0,
+		policy: s.Revision}
 	m.noteSummary(found)
 	return m.env.ForgetDeparted(ctx, slices.Collect(maps.Keys(found.listed)))
 }
@@ -163,6 +168,7 @@ func (m *Mover) endRound(s ClusterState) {
 		m.schedule.stage = next
 	default:
 		m.schedule.backOff(now, r.blocked())
+		m.schedule.appliedPolicy = r.policy
 		m.noteIdle()
 	}
 }

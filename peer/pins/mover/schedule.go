@@ -43,6 +43,9 @@ type schedule struct {
 
 	policy      uint64    // the policy revision that last caused a restart
 	interrupted time.Time // when a policy change last caused a restart
+	// appliedPolicy is the policy revision of the last round without work. A new leader assumes that
+	// its predecessor has applied the policy, and starts with the revision of its first round.
+	appliedPolicy uint64
 }
 
 // restartOnChange starts over if the cluster state has changed, and reports whether it did. A round
