@@ -19,7 +19,7 @@ import (
 )
 
 // maxRecountedPins is the largest pinset that the status command counts itself when the peer's
-// counts are out of date.
+// counts are missing or out of date.
 const maxRecountedPins = 10_000
 
 // overview is the output of "underlay status" without arguments.
@@ -32,12 +32,14 @@ type overview struct {
 
 // clusterFields are the first fields of an overview in JSON.
 type clusterFields struct {
-	API    string         `json:"api"`
-	Asked  string         `json:"asked"`  // ID of the responding peer
-	Leader string         `json:"leader"` // ID; empty without a leader
-	Term   uint64         `json:"term"`
-	Pins   api.PinCounts  `json:"pins"`
-	Peers  []peerOverview `json:"peers"`
+	API    string        `json:"api"`
+	Asked  string        `json:"asked"`  // ID of the responding peer
+	Leader string        `json:"leader"` // ID; empty without a leader
+	Term   uint64        `json:"term"`
+	Pins   api.PinCounts `json:"pins"`
+	// Counting says that the copies are not counted yet. Until then all pins are in progress.
+	Counting bool           `json:"counting,omitempty"`
+	Peers    []peerOverview `json:"peers"`
 }
 
 // healthFields are the fields of an overview that follow the features' fields in JSON.
@@ -122,15 +124,16 @@ func readOverview(ctx context.Context, s *cli.Session) (overview, error) {
 	if err != nil {
 		return overview{}, err
 	}
-	if c := seen.Counts; c == nil || !c.AsOf.IsZero() && c.Total <= maxRecountedPins {
+	if c := seen.Counts; (c == nil || !c.AsOf.IsZero()) && seen.Pins <= maxRecountedPins {
 		seen, err = withOwnCount(ctx, s, seen)
 		if err != nil {
 			return overview{}, err
 		}
 	}
+	counts := cmp.Or(seen.Counts, &api.PinCounts{Total: int(seen.Pins), InProgress: int(seen.Pins)})
 	o := overview{
 		clusterFields: clusterFields{API: s.API.URL(), Asked: seen.Asked, Leader: seen.Leader,
-			Term: seen.Term, Pins: *seen.Counts},
+			Term: seen.Term, Pins: *counts, Counting: seen.Counts == nil},
 		healthFields: healthFields{Alerts: seen.Alerts, MayLose: seen.MayLose, Room: seen.Room,
 			Transfers: seen.Transfers, Upgrade: seen.Upgrade},
 		features: featureStatuses(ctx, s, seen),
@@ -226,6 +229,9 @@ func (o overview) print(s *cli.Session) {
 	if o.Pins.Unreachable > 0 {
 		counts += fmt.Sprintf(", %d unreachable", o.Pins.Unreachable)
 	}
+	if o.Counting {
+		counts = "not counted yet"
+	}
 	s.Printf("Pins    %d: %s", o.Pins.Total, counts)
 	s.Printf("        %s", o.availability())
 	o.printFeatures(s, "        ", func(f cli.Status) []string { return f.Availability })
@@ -257,7 +263,7 @@ func (o overview) printFeatures(s *cli.Session, indent string, pick func(cli.Sta
 func (o overview) printPeers(s *cli.Session) {
 	s.BeginTable("PEER", "ROLE", "BEHIND", "PINNED", "WAITING", "FAILING", "DISK", "STATE")
 	for _, p := range o.Peers {
-		s.Row(nil, "", p.cells()...)
+		s.Row(nil, "", p.cells(o.Counting)...)
 	}
 	if len(o.Alerts) > 0 {
 		s.Printf("")
@@ -282,8 +288,8 @@ func downState(reachedBy []string, sick []api.SickVolume) string {
 	return "down"
 }
 
-// cells returns the peer's row in the table.
-func (p peerOverview) cells() []string {
+// cells returns the peer's row in the table. With counting, its numbers of pins are unknown.
+func (p peerOverview) cells(counting bool) []string {
 	name := cmp.Or(p.Name, p.ID)
 	role := "-"
 	state := "up"
@@ -312,6 +318,16 @@ func (p peerOverview) cells() []string {
 	if p.Repaired > 0 {
 		state += "; has repaired " + human.Plural(int(p.Repaired), "damaged block")
 	}
+	pins := []string{"-", "-", "-"}
+	if !counting {
+		pins = p.pinCells()
+	}
+	return slices.Concat([]string{name, role, fmt.Sprint(*p.Behind)}, pins,
+		[]string{human.Size(*p.RepoSize) + " of " + human.Size(*p.StorageMax), state})
+}
+
+// pinCells returns the numbers of the peer's pinned, waiting and failing pins.
+func (p peerOverview) pinCells() []string {
 	var pinned, waiting, failing int
 	for status, n := range p.Pins {
 		switch status := client.Status(status); {
@@ -323,6 +339,5 @@ func (p peerOverview) cells() []string {
 			waiting += n
 		}
 	}
-	return []string{name, role, fmt.Sprint(*p.Behind), strconv.Itoa(pinned), strconv.Itoa(waiting),
-		strconv.Itoa(failing), human.Size(*p.RepoSize) + " of " + human.Size(*p.StorageMax), state}
+	return []string{strconv.Itoa(pinned), strconv.Itoa(waiting), strconv.Itoa(failing)}
 }

@@ -42,3 +42,23 @@ func TestStatusPrintsASharedRemedyOnce(t *testing.T) {
 		t.Errorf("got %q and %q, want the end %q", stdout, stderr, want)
 	}
 }
+
+// The command counts a large pinset neither itself, nor as empty.
+func TestStatusWhilePinsAreCounted(t *testing.T) {
+	peer := func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/pins" {
+			t.Error("the command reads all pins")
+		}
+		fmt.Fprint(w, map[string]string{"/buckets": `[]`,
+			"/overview": `{"pins":20000,"peers":[{"name":"one"}]}`}[r.URL.Path])
+	}
+	for flag, pattern := range map[string]string{
+		"--json":       `"total":20000,"held":0,"in_progress":20000,.*"counting":true`,
+		"--json=false": `(?s)Pins +20000: not counted yet\n.*one +learner +0 +- +- +- `,
+	} {
+		stdout, stderr, _ := command(t, peer, "status", flag)
+		if !regexp.MustCompile(pattern).MatchString(stdout) {
+			t.Errorf("%s: %s%s", flag, stdout, stderr)
+		}
+	}
+}
