@@ -79,10 +79,10 @@ func open(ctx context.Context, o Options, restored bool) (_ *Peer, err error) {
 	}()
 	ctx = context.WithoutCancel(ctx)
 	for _, open := range []func(context.Context) error{
-		p.openDir, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus, p.openIPNS,
-		p.openSettings, p.openReconciler, p.openUsage, p.openMembers, p.openCalls, p.openPrefetcher,
-		p.openPins, p.openMover, p.listenToMembers, p.openFiles, p.openPublic, p.openMethods,
-		p.openRemovals, p.registerResources, p.registerYield, p.openOutages,
+		p.openDir, p.readCheckpoint, p.openLocalSettings, p.openNode, p.openHost, p.openConsensus,
+		p.openIPNS, p.openSettings, p.openReconciler, p.openUsage, p.openMembers, p.openCalls,
+		p.openPrefetcher, p.openPins, p.openMover, p.listenToMembers, p.openFiles, p.openPublic,
+		p.openMethods, p.openRemovals, p.registerResources, p.registerYield, p.openOutages,
 	} {
 		if err := open(ctx); err != nil {
 			return nil, err
@@ -100,7 +100,6 @@ func (p *Peer) openDir(context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	p.onClose("data directory", p.dir.Close)
 	p.identity, err = p.dir.Identity()
 	if err != nil {
 		return err
@@ -261,8 +260,9 @@ func (p *Peer) openReconciler(context.Context) error {
 	p.reconciler = reconcile.New(reconcile.Options{
 		ID: p.ID(), Name: p.opts.Name, Node: p.node, Pins: p.localPins, Feed: p.consensus,
 		Edge: p.opts.Edge, Workers: p.opts.PinWorkers, OnRelease: p.maintainer.Release, Logger: p.logger,
-		Members: func(ctx context.Context) ([]peer.ID, error) { return p.members.StoringMembers(ctx) },
-		Share:   func(pin clusterapi.Pin) ipfs.Sharing { return p.downloads.NewFetch(pin) },
+		Checkpoint: p.takeCheckpoint(),
+		Members:    func(ctx context.Context) ([]peer.ID, error) { return p.members.StoringMembers(ctx) },
+		Share:      func(pin clusterapi.Pin) ipfs.Sharing { return p.downloads.NewFetch(pin) },
 		Confirmed: func(ctx context.Context, pin clusterapi.Pin, index uint64) bool {
 			return p.holdings.Confirmed(ctx, pin, index)
 		},

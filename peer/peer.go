@@ -66,6 +66,7 @@ type Peer struct {
 	maintainer ipfs.Maintainer
 	connector  *ipfs.Connector
 	reconciler *reconcile.Reconciler
+	checkpoint *reconcile.Checkpoint // of the last stop, until the reconciler is opened; may be nil
 	calls      *link.Calls
 	// routes has the handlers for the HTTP requests of members.
 	routes     http.ServeMux
@@ -166,6 +167,12 @@ func (p *Peer) Close() error {
 			if err := part.close(); err != nil {
 				errs = append(errs, fmt.Errorf("close %s: %w", part.name, err))
 			}
+		}
+		if len(errs) == 0 {
+			p.saveCheckpoint()
+		}
+		if p.dir != nil {
+			errs = append(errs, p.dir.Close())
 		}
 		p.closeErr = errors.Join(errs...)
 	})

@@ -82,6 +82,7 @@ func (d *Dir) Secrets() string    { return filepath.Join(d.root, "cluster", "sec
 func (d *Dir) Genesis() string    { return filepath.Join(d.root, "cluster", "genesis.json") }
 func (d *Dir) Settings() string   { return filepath.Join(d.root, "cluster", "settings.json") }
 func (d *Dir) Outages() string    { return filepath.Join(d.root, "cluster", "outages.json") }
+func (d *Dir) Checkpoint() string { return filepath.Join(d.root, "cluster", "checkpoint") }
 func (d *Dir) Scratch() string    { return filepath.Join(d.root, "scratch") }
 
 // Close releases the lock. A peer calls it last.

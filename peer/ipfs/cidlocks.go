@@ -44,6 +44,13 @@ func (p *LocalPins) Lock(c cid.Cid) (unlock func()) {
 	return func() { p.locks.release(c) }
 }
 
+// HasLockedCids reports whether any local pin is locked.
+func (p *LocalPins) HasLockedCids() bool {
+	p.locks.mu.Lock()
+	defer p.locks.mu.Unlock()
+	return len(p.locks.held) > 0
+}
+
 // LockAll is like Lock, for several CIDs. It takes the locks in a fixed order, and skips
 // undefined CIDs.
 func (p *LocalPins) LockAll(cids []clusterapi.Cid) (unlock func()) {

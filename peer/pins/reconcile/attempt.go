@@ -80,9 +80,10 @@ func (r *Reconciler) dispatchSearches(ctx context.Context, g *errgroup.Group, la
 			continue
 		}
 		g.Go(func() error {
-			defer lane.done()
 			a := attempt{Reconciler: r, cid: c, lane: lane, release: func() {}}
-			r.endAttempt(ctx, c, a.run(ctx))
+			err := a.run(ctx)
+			r.endAttempt(ctx, c, err)
+			lane.finish(errors.Is(err, ipfs.ErrNoProgress))
 			return nil
 		})
 	}
@@ -92,6 +93,8 @@ func (r *Reconciler) dispatchSearches(ctx context.Context, g *errgroup.Group, la
 func (r *Reconciler) endAttempt(ctx context.Context, c cid.Cid, err error) {
 	if ctx.Err() == nil {
 		r.finishAttempt(c, err)
+	} else {
+		r.markQueued(c) // for the checkpoint
 	}
 	r.queue.done(c)
 }

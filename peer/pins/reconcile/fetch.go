@@ -20,6 +20,9 @@ const (
 	parkAfter = time.Second
 	// maxParked bounds the attempts that wait for members without a slot.
 	maxParked = 1024
+	// maxRootRequests bounds the roots that are requested from members at a time. More would fill the
+	// scheduler's queue, and so delay heartbeats on a peer with little processor time.
+	maxRootRequests = 64
 	// searchTimeoutMin is the timeout for the first block of a pin's first search, while other pins
 	// wait in its lane. The timeout doubles with each attempt, up to searchTimeoutMax.
 	searchTimeoutMin = 5 * time.Second
@@ -43,13 +46,13 @@ func (a *attempt) fetch(ctx context.Context, pin clusterapi.Pin) error {
 		return a.fetchBlock(ctx, pin, pin.Cid.Cid)
 	}
 	// Many roots are requested at a time, because each takes a round trip.
-	if err := syncs.Send(ctx, a.parked, struct{}{}); err != nil {
+	if err := syncs.Send(ctx, a.rootRequests, struct{}{}); err != nil {
 		return err
 	}
 	a.check.attempted(a.cid)
 	a.release()
 	err = a.fetchBlock(ctx, pin, pin.Cid.Cid)
-	<-a.parked
+	<-a.rootRequests
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,10 @@ const (
 	newSearches     = 256
 	scannedSearches = 64
 	retrySearches   = 16
+	// While pins wait, each search in vain takes one slot from its lane, down to minSearches. A
+	// successful search returns regainedSearches slots.
+	minSearches      = 16
+	regainedSearches = 16
 	// newestEvery says which searches go to the newest pin of an account: every fourth.
 	newestEvery = 4
 	// maxUnsearched bounds the pins that wait in one lane for their first search.
@@ -30,7 +34,7 @@ const (
 // searches go to the pin that has waited longest. The others go to the newest pin of each account
 // in turn, so that neither old pins nor another account's can keep a new pin waiting.
 type searchLane struct {
-	running  chan struct{} // has an element for each search
+	running  chan struct{} // has an element for each search, and for each withheld slot
 	wake     chan struct{} // has a token when a pin may be waiting
 	dequeued syncs.Broadcast
 
@@ -40,6 +44,7 @@ type searchLane struct {
 	accounts map[string]*accountPins
 	turns    list.List // of *accountPins, the next one first
 	picks    int
+	withheld int // slots that searches in vain have not returned
 }
 
 type waitingPin struct {
@@ -97,11 +102,14 @@ func (l *searchLane) unlink(pin *waitingPin) {
 		l.turns.Remove(pin.account.turn)
 		delete(l.accounts, pin.account.name)
 	}
+	if len(l.waiting) == 0 {
+		l.regain(l.withheld)
+	}
 	l.dequeued.Wake()
 }
 
 // take waits until another search may run, and returns its pin. After a success the caller must
-// call done. Only one goroutine may call take.
+// call done or finish. Only one goroutine may call take.
 func (l *searchLane) take(ctx context.Context) (cid.Cid, error) {
 	if err := syncs.Send(ctx, l.running, struct{}{}); err != nil {
 		return cid.Undef, err
@@ -135,8 +143,31 @@ func (l *searchLane) pop() (cid.Cid, bool) {
 	return pin.cid, true
 }
 
-// done ends a search.
+// done returns the slot of a search that has not run.
 func (l *searchLane) done() { <-l.running }
+
+// finish ends a search. Searches in vain narrow the lane, because each costs processor time, and
+// the waiting pins are probably unavailable too.
+func (l *searchLane) finish(inVain bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if inVain && len(l.waiting) > 0 && cap(l.running)-l.withheld > minSearches {
+		l.withheld++
+		return
+	}
+	l.done()
+	if !inVain {
+		l.regain(regainedSearches)
+	}
+}
+
+// regain returns up to count withheld slots. The caller holds mu.
+func (l *searchLane) regain(count int) {
+	for range min(count, l.withheld) {
+		l.withheld--
+		l.done()
+	}
+}
 
 func (l *searchLane) has(c cid.Cid) bool {
 	l.mu.Lock()

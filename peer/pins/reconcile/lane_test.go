@@ -61,3 +61,28 @@ func TestFullLaneAcceptsOtherAccounts(t *testing.T) {
 		t.Error("want a lane that is full for the flooding account only")
 	}
 }
+
+// Searches in vain narrow a lane only while pins wait, and until other searches succeed.
+func TestLaneNarrowsForUnavailablePins(t *testing.T) {
+	lane := newSearchLane(newSearches)
+	for n := range 4 * newSearches {
+		lane.add(testCid(n), "", time.Time{})
+	}
+	search := func(count int, inVain bool, wantSlots int) {
+		t.Helper()
+		for range count {
+			if _, err := lane.take(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			lane.finish(inVain)
+		}
+		if free := cap(lane.running) - len(lane.running); free != wantSlots {
+			t.Fatalf("%d slots are free, want %d", free, wantSlots)
+		}
+	}
+	search(newSearches, true, minSearches)
+	search(2, false, minSearches+2*regainedSearches)
+	search(newSearches/regainedSearches, false, newSearches)
+	search(newSearches, true, minSearches)
+	search(lane.len(), true, newSearches)
+}

@@ -18,10 +18,10 @@ import (
 // probe asks the members for one missing block, and costs a small part of a search.
 
 const (
-	// probeBatch pins are probed in each probeInterval. A round over all pins begins at most once in
-	// minProbeRound.
-	probeBatch    = 100
-	probeInterval = time.Second
+	// probeBatch pins are probed in each probeInterval. A larger batch would delay requests on a peer
+	// with little processor time. A round over all pins begins at most once in minProbeRound.
+	probeBatch    = 5
+	probeInterval = 200 * time.Millisecond
 	minProbeRound = 30 * time.Second
 	// maxAwaited bounds the probes that wait for their turn because of requests.
 	maxAwaited = 1024

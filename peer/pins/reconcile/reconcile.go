@@ -63,7 +63,9 @@ type Options struct {
 	Share func(clusterapi.Pin) ipfs.Sharing
 	// OnRelease, unless nil, is called with each complete surplus copy that this peer drops.
 	OnRelease func(root cid.Cid, bytes uint64)
-	Logger    *slog.Logger
+	// Checkpoint, unless nil, spares the comparison of all pins at the start.
+	Checkpoint *Checkpoint
+	Logger     *slog.Logger
 }
 
 // Reconciler makes the local pins follow the pinset. It is level-triggered: a hint only names a
@@ -79,6 +81,8 @@ type Reconciler struct {
 	queue  *queue
 	slots  chan struct{} // one per running attempt with the members
 	parked chan struct{} // one per such attempt that waits for blocks without progress
+	// rootRequests has one element per such attempt that waits for its root.
+	rootRequests chan struct{}
 
 	lanes     [triggerCount]*searchLane
 	downloads chan struct{} // one per search that is receiving blocks
@@ -95,10 +99,11 @@ type Reconciler struct {
 	dropMu sync.RWMutex
 	log    *slog.Logger
 
-	rescan   chan struct{} // has a token when any pin may have changed
-	scanning atomic.Bool
-	check    *startCheck
-	changes  changes
+	rescan     chan struct{} // has a token when any pin may have changed
+	scanning   atomic.Bool
+	check      *startCheck
+	checkpoint *Checkpoint // nil after the start
+	changes    changes
 	// scansRequested counts the requests for a scan after the first one. scansDone is greater once a
 	// scan that began after all of them has ended.
 	scansRequested, scansDone atomic.Uint64
@@ -163,9 +168,9 @@ func New(o Options) *Reconciler {
 		failures: failureLog{log: o.Logger}, check: newStartCheck(), share: o.Share,
 		queue:  newQueue(),
 		slots:  make(chan struct{}, o.Workers),
-		parked: make(chan struct{}, maxParked),
-		lanes:  newSearchLanes(), downloads: make(chan struct{}, o.Workers),
-		prober: newProber(), members: o.Members,
+		parked: make(chan struct{}, maxParked), rootRequests: make(chan struct{}, maxRootRequests),
+		lanes: newSearchLanes(), downloads: make(chan struct{}, o.Workers),
+		prober: newProber(), members: o.Members, checkpoint: o.Checkpoint,
 		rescan:   make(chan struct{}, 1),
 		pending:  newOperationSet(),
 		watchers: make(map[cid.Cid]map[chan struct{}]context.Context),
@@ -182,6 +187,7 @@ func (r *Reconciler) Serve(ctx context.Context) error {
 		return nil
 	case <-r.feed.Ready(ctx):
 	}
+	firstScan := r.firstScan()
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { r.dispatch(ctx, g); return nil })
 	for _, lane := range r.lanes {
@@ -189,7 +195,7 @@ func (r *Reconciler) Serve(ctx context.Context) error {
 	}
 	g.Go(func() error { r.serveProbes(ctx); return nil })
 	g.Go(func() error { return r.follow(ctx) })
-	g.Go(func() error { return r.scanOnRequest(ctx) })
+	g.Go(func() error { return r.scanOnRequest(ctx, firstScan) })
 	g.Go(func() error { return r.serveSurplus(ctx) })
 	err := g.Wait()
 	if errors.Is(err, context.Canceled) {

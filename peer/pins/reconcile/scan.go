@@ -34,11 +34,11 @@ const (
 
 // scanOnRequest compares the pinset with the local pins, at the start and whenever any pin may have
 // changed. Individual changes are followed meanwhile.
-func (r *Reconciler) scanOnRequest(ctx context.Context) error {
-	for {
-		requested := r.scansRequested.Load()
+func (r *Reconciler) scanOnRequest(ctx context.Context, first func(context.Context) error) error {
+	// Requests count from the second scan on, because the first one may not compare all pins.
+	for scan, requested := first, uint64(0); ; scan, requested = r.scan, r.scansRequested.Load() {
 		r.scanning.Store(true)
-		if err := r.scan(ctx); err != nil {
+		if err := scan(ctx); err != nil {
 			return err
 		}
 		r.scanning.Store(false)

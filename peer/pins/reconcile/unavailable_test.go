@@ -92,8 +92,8 @@ func TestWaitingPinsComeFromMembers(t *testing.T) {
 			g.stopSearches()
 			pin, blocks := wideTree(t, name)
 			pins := []clusterapi.Pin{pin}
-			if name != "they are stored here" { // a round of probes would take a minute
-				others, _ := smallPins(60 * probeBatch)
+			if name != "they are stored here" { // a round of probes would take minutes
+				others, _ := smallPins(probeBatch * int(4*time.Minute/probeInterval))
 				pins = append(pins, others...)
 			}
 			g.startWithPins(pins)
