@@ -107,16 +107,13 @@ func (m *Machine) load() error {
 		return err
 	}
 	m.clients = newClientTable()
-	m.storedEvents = 0
 	if err := m.walk(keysOf(keyOutcome), func(it *pebble.Iterator) (bool, error) {
 		return true, m.clients.load(it.Key(), it.Value())
 	}); err != nil {
 		return err
 	}
-	if err := m.walk(keysOf(keyEvent), func(*pebble.Iterator) (bool, error) {
-		m.storedEvents++
-		return true, nil
-	}); err != nil {
+	m.storedEvents, err = m.countEvents()
+	if err != nil {
 		return err
 	}
 	if err := m.loadTotals(index); err != nil {
@@ -126,6 +123,36 @@ func (m *Machine) load() error {
 	m.spaces.changedAll(index)
 	m.setApplied(index)
 	return nil
+}
+
+// countEvents returns the number of stored events. It reads only the last event of each log entry,
+// because an entry's events are numbered from 1. Only the oldest entry may be incomplete.
+func (m *Machine) countEvents() (uint64, error) {
+	it, err := m.db.NewIter(keysOf(keyEvent))
+	if err != nil {
+		return 0, fmt.Errorf("count events: %w", err)
+	}
+	position := func() Position {
+		return Position{Index: bigEndian(it.Key()[1:9]), Count: bigEndian(it.Key()[9:])}
+	}
+	var events uint64
+	for it.Last(); it.Valid(); {
+		last := position()
+		events += last.Count
+		if last.Count == 1 {
+			it.Prev() // cheaper than a seek
+		} else {
+			it.SeekLT(eventKey(Position{Index: last.Index}))
+		}
+	}
+	// A seek clears the iterator's error.
+	if err = it.Error(); err == nil && it.First() {
+		events -= position().Count - 1
+	}
+	if err = errors.Join(err, it.Close()); err != nil {
+		return 0, fmt.Errorf("count events: %w", err)
+	}
+	return events, nil
 }
 
 // fail stops the machine for good. Continuing after a failed entry would make this peer's pinset
