@@ -71,7 +71,10 @@ type appliedState interface {
 	NextValuesIn(ctx context.Context, spaces []string, seen uint64) (uint64, error)
 	Sums(prefix string) (map[string]space.Sum, error)
 	WatchValues(prefix string) *pinset.Watch
-	UnpinnedSince(seen uint64) (cids []clusterapi.Cid, now uint64, ok bool)
+	HasRequestIndex(context.Context) (bool, error)
+	Requests(ctx context.Context, g pinset.RequestGroup, from, to string,
+		limit int) ([]pinset.Value, error)
+	CountRequests(ctx context.Context, g pinset.RequestGroup, from, to string) (int, error)
 	HasEventsSince(pinset.Position) bool
 	RecentEvents(limit int) []pinset.Event
 	Events(ctx context.Context, after pinset.Position, limit int) ([]pinset.Event, error)

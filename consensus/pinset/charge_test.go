@@ -144,9 +144,10 @@ func TestPinsOfUnknownSize(t *testing.T) {
 	if _, err := b.machine.Get(t.Context(), pintest.Cid(2)); !errors.Is(err, state.ErrNotFound) {
 		t.Errorf("a pin that is too large: %v", err)
 	}
-	if cids, _, ok := b.machine.UnpinnedSince(0); !ok ||
-		!slices.Equal(cids, []clusterapi.Cid{pintest.Cid(2)}) {
-		t.Errorf("removed are %v, %v", cids, ok)
+	events, err := b.machine.EventsAfter(t.Context(), EndOf(0), 100)
+	events = slices.DeleteFunc(events, func(e Event) bool { return e.Kind != OpUnpin })
+	if err != nil || len(events) != 1 || events[0].Cid != pintest.Cid(2) {
+		t.Errorf("removed are %v, %v", events, err)
 	}
 	b.gives(nil, SettleOp(pintest.Cid(3), 30))
 	b.unsettled()

@@ -10,10 +10,6 @@ import (
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 )
 
-// maxRemoved is the most events that UnpinnedSince reads. Reading more would be no faster than a
-// scan of the pinset.
-const maxRemoved = 1 << 16
-
 // ErrCompacted reports that events after the given position are no longer kept. The caller must
 // read the whole state again.
 var ErrCompacted = errors.New("these changes are no longer kept")
@@ -76,22 +72,4 @@ func (m *Machine) Events(ctx context.Context, after Position, limit int) ([]Even
 			return nil, err
 		}
 	}
-}
-
-// UnpinnedSince returns the CIDs that were unpinned after the given log index, oldest first, and
-// the index to pass to the next call. Some of the CIDs may have been pinned again. ok is false if
-// the changes after that index are too many or no longer kept.
-func (m *Machine) UnpinnedSince(seen uint64) (cids []clusterapi.Cid, applied uint64, ok bool) {
-	// Read the applied index before the events. The next call may then repeat a CID, but misses none.
-	applied = m.Applied()
-	events, err := m.EventsAfter(context.Background(), EndOf(seen), maxRemoved)
-	if err != nil || len(events) == maxRemoved {
-		return nil, applied, false
-	}
-	for _, e := range events {
-		if e.Kind == OpUnpin {
-			cids = append(cids, e.Cid)
-		}
-	}
-	return cids, applied, true
 }

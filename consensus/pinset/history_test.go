@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
-
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/pintest"
 )
@@ -104,57 +102,6 @@ func TestHistoryForgets(t *testing.T) {
 	m.Apply(command(t, uint64(entries+6), 5, 1, namedPin(1, "after")))
 	if got := told(t, m, EndOf(uint64(entries+5))); len(got) != 1 {
 		t.Errorf("after a restore: got %q", got)
-	}
-}
-
-// Repeated calls return every removal once. After a restore or too many removals, ok is
-// false.
-func TestRemoved(t *testing.T) {
-	m := testMachine(t, t.TempDir())
-	var seen, index uint64
-	apply := func(ops ...Op) {
-		index++
-		m.Apply(command(t, index, 1, index, ops...))
-	}
-	expect := func(what string, ok bool, want ...clusterapi.Cid) {
-		t.Helper()
-		cids, now, known := m.UnpinnedSince(seen)
-		if known != ok || !slices.Equal(cids, want) || now != index {
-			t.Errorf("%s: got %v up to %d, %t, want %v up to %d, %t", what, cids, now, known,
-				want, index, ok)
-		}
-		seen = now
-	}
-	apply(PinOp(pintest.Plain(1)), PinOp(pintest.Plain(2)), SetValueOp("a", nil))
-	expect("nothing", true)
-	apply(UnpinOp(pintest.Cid(1)), UnpinOp(pintest.Cid(9)), DelValueOp("a"))
-	apply(UnpinOp(pintest.Cid(2)), PinOp(pintest.Plain(2)))
-	expect("one, and one that was pinned again", true, pintest.Cid(1), pintest.Cid(2))
-	apply(UnpinOp(pintest.Cid(2)))
-	expect("another", true, pintest.Cid(2))
-	expect("nothing more", true)
-
-	source := filledMachine(t, t.TempDir(), 40)
-	testkit.Must(t, restoreBytes(m, takeSnapshot(t, source)))
-	index = m.Applied()
-	expect("another state", false)
-	expect("nothing since", true)
-
-	start := seen
-	for first := 0; first < maxRemoved; first += 1000 {
-		pins, unpins := make([]Op, 1000), make([]Op, 1000)
-		for i := range pins {
-			pins[i], unpins[i] = PinOp(pintest.Plain(100_000+first+i)), UnpinOp(pintest.Cid(100_000+first+i))
-		}
-		apply(pins...)
-		apply(unpins...)
-	}
-	if cids, _, ok := m.UnpinnedSince(start); ok {
-		t.Errorf("of %d removals %d are known", maxRemoved, len(cids))
-	}
-	seen = index - 2
-	if cids, _, ok := m.UnpinnedSince(seen); !ok || len(cids) != 1000 {
-		t.Errorf("of the last 1000 removals %d are known, %t", len(cids), ok)
 	}
 }
 

@@ -64,7 +64,7 @@ type Service struct {
 
 func newService(state *consensus.Consensus, cluster Cluster, a Allocator, o Options) *Service {
 	return &Service{state: state, cluster: cluster, logger: o.Logger, headers: o.HTTPHeaders,
-		allocator: a, owner: o.Owner, index: state.Local().(requestIndex),
+		allocator: a, owner: o.Owner, index: state,
 		markers: records.Table[[]byte]{State: state, Prefix: markerSpace, Codec: records.Bytes()},
 		refusals: records.Table[[]byte]{State: state, Prefix: consensus.RefusedKeys,
 			Codec: records.Bytes()}}

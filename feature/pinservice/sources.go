@@ -21,8 +21,6 @@ type requestIndex interface {
 	CountRequests(ctx context.Context, g pinset.RequestGroup, from, to string) (int, error)
 }
 
-var _ requestIndex = (*pinset.Store)(nil)
-
 // search adds all matches.
 func (l *listing) search(ctx context.Context) error {
 	indexed, err := l.index.HasRequestIndex(ctx)
