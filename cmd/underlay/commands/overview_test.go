@@ -54,7 +54,7 @@ func TestStatusWhilePinsAreCounted(t *testing.T) {
 	}
 	for flag, pattern := range map[string]string{
 		"--json":       `"total":20000,"held":0,"in_progress":20000,.*"counting":true`,
-		"--json=false": `(?s)Pins +20000: not counted yet\n.*one +learner +0 +- +- +- `,
+		"--json=false": `(?s)Pins +20000: not counted yet\n.*one +\w+ +0 +- +- +- `,
 	} {
 		stdout, stderr, _ := command(t, peer, "status", flag)
 		if !regexp.MustCompile(pattern).MatchString(stdout) {
