@@ -1,7 +1,7 @@
 # The benchmarks. docs/benchmarks.md has their methods and figures.
 
 bench: build ## print the figures: start, memory, binary size, add of 256 MiB
-	go test -run '^$$' -bench . -skip BenchmarkAttack -benchtime 1x -timeout 15m ./test/itest
+	go test -run '^$$' -bench . -skip 'BenchmarkAttack|BenchmarkOldCluster' -benchtime 1x -timeout 15m ./test/itest
 
 bench-limits: build ## run the tests that have limits on time with those limits, one by one; needs a quiet machine
 	UNDERLAY_TIMED=1 $(TEST_PROGRAMS) -v -p 1 -parallel 1 ./test/itest ./test/uitest \
@@ -38,6 +38,9 @@ bench-network: build ## compare announcements with a plain kubo and five stock p
 
 bench-mirror: build ## compare a mirror with ipfs-cluster-follow (root; BENCH_ROUNDS=3 BENCH_LIMIT=300; BENCH_WORK=pins/stock selects)
 	BUILT_PROGRAMS=underlay go test -run '^$$' -bench 'Mirror/$(BENCH_WORK)' -benchtime 1x -timeout 2h ./test/stock
+
+bench-old: build ## compare a cluster of a million pins with the previous release (root; BENCH_PINS=100000,1000000; bench/README.md has more)
+	BUILT_PROGRAMS=underlay unshare --net sh -c 'ip link set lo up && go test -v -run "^$$" -bench OldCluster -benchtime 1x -timeout 6h ./test/itest'
 
 bench-console: build ## print how soon the console shows, with a million pins (BENCH_PINS=1000000 BENCH_ROUNDS=9)
 	go test -run '^$$' -bench Console -benchtime 1x -timeout 1h ./test/uitest
