@@ -3,7 +3,6 @@ package ipfs
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -195,8 +194,8 @@ func (k *packMaintainer) updateGarbage(ctx context.Context, u MaintenanceHooks) 
 	}
 	began := time.Now()
 	defer func() { k.garbage.next = time.Now().Add(walkShare * time.Since(began)) }()
-	if err := u.DropUnwanted(ctx); err != nil {
-		return fmt.Errorf("compare the pins: %w", err)
+	if err := k.prepareWalk(ctx, u.DropUnwanted); err != nil {
+		return err
 	}
 	return k.removeReleasedAndSweep(ctx, func(packs.Garbage) error { return nil })
 }

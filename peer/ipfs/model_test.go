@@ -337,7 +337,7 @@ func (m *model) settle() {
 	for _, r := range m.requests {
 		r.release()
 	}
-	m.pins.mayCollect, m.pins.protected, m.files = nil, nil, cid.Undef
+	m.pins.mayCollect, m.pins.protected, m.files = func() error { return nil }, nil, cid.Undef
 	collect(m.T, m.maintainer)
 	needed := m.needed()
 	for hash, data := range m.data {

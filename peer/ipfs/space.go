@@ -22,11 +22,24 @@ type emptySearch struct {
 	bytes   uint64 // the estimate of their size, see unpinnedBytes
 	all     bool   // recent blocks were eligible too
 	repeats int    // the number of empty searches in a row before this one
+	took    time.Duration
+}
+
+// pause returns the time until the search is repeated without a reason. While there is free space,
+// such repetitions take only a small share of the processor.
+func (s emptySearch) pause() time.Duration {
+	pause := syncs.Backoff(minSearchPause, maxSearchPause, s.repeats)
+	if s.all {
+		return pause
+	}
+	return min(max(pause, searchPauseFactor*s.took), maxSearchPause)
 }
 
 const (
 	minSearchPause = 10 * time.Second
 	maxSearchPause = time.Hour
+	// searchPauseFactor is the least pause after an empty search, as a multiple of its duration.
+	searchPauseFactor = 100
 	// minGarbageAge is the minimum lifetime of unreferenced blocks, unless there is no free space at
 	// all. A client may add content first and pin it afterwards.
 	minGarbageAge = time.Hour
@@ -85,13 +98,13 @@ func (k *packMaintainer) makeSpace(ctx context.Context,
 		!now.all && float64(now.bytes-last.bytes) < releasedShare*float64(now.kept)
 	unchanged := fewRemovals && now.kept < last.kept+short/2 && (last.all || !now.all)
 	if !last.at.IsZero() && unchanged {
-		if now.at.Sub(last.at) < syncs.Backoff(minSearchPause, maxSearchPause, last.repeats) {
+		if now.at.Sub(last.at) < last.pause() {
 			return nil
 		}
 		now.repeats = last.repeats + 1
 	}
-	if err := dropUnwanted(ctx); err != nil {
-		return fmt.Errorf("compare the pins: %w", err)
+	if err := k.prepareWalk(ctx, dropUnwanted); err != nil {
+		return err
 	}
 	began := time.Now()
 	freed, err := k.free(ctx, shortage.Most, now.all)
@@ -102,9 +115,23 @@ func (k *packMaintainer) makeSpace(ctx context.Context,
 		k.log.Info("removed unreferenced blocks", "freed", freed, "wanted", short, "took",
 			time.Since(began))
 	}
+	now.took = time.Since(began)
 	k.emptySearch = now
 	if freed >= short/2 {
 		k.emptySearch = emptySearch{}
+	}
+	return nil
+}
+
+// prepareWalk removes the unwanted local pins. It fails at once while no walk may run, because the
+// removal would then read all pins in vain.
+func (k *packMaintainer) prepareWalk(ctx context.Context,
+	dropUnwanted func(context.Context) error) error {
+	if err := k.pins.mayCollect(); err != nil {
+		return err
+	}
+	if err := dropUnwanted(ctx); err != nil {
+		return fmt.Errorf("compare the pins: %w", err)
 	}
 	return nil
 }

@@ -45,10 +45,8 @@ type walk struct {
 
 // newWalk returns a walk, which the caller closes. It fails while no collection may run.
 func (p *LocalPins) newWalk(ctx context.Context) (*walk, error) {
-	if may := p.mayCollect; may != nil {
-		if err := may(); err != nil {
-			return nil, err
-		}
+	if err := p.mayCollect(); err != nil {
+		return nil, err
 	}
 	snapshot, err := p.store.SnapshotIndex(ctx)
 	if err != nil {
