@@ -114,18 +114,50 @@ func (r *Reconciler) backlogCandidates(changed []clusterapi.Cid,
 	if len(r.pending.unavailable) < minSummarized {
 		q.Listed = AllPartitions
 	}
-	groups, listed := make(unavailableSummary), len(r.pending.available)
-	for c, found := range r.pending.unavailable {
-		if q.Listed&found.partition() == 0 && found.revision <= q.Index && !all[clusterapi.NewCid(c)] {
-			groups.add(c, found, r.pending.at(c).shownStatus())
-			continue
-		}
-		if listed++; listed > maxBacklog {
+	listed := r.listedUnavailable(changed, q)
+	count := len(r.pending.available)
+	for key, group := range r.pending.groups {
+		if count += len(listed[key]); count > maxBacklog {
 			return nil, nil, false
 		}
-		all[clusterapi.NewCid(c)] = true
+		for c := range listed[key] {
+			all[clusterapi.NewCid(c)] = true
+		}
+		if sum, found := group.summarize(key, listed[key]); found {
+			summary = append(summary, sum)
+		}
 	}
-	return slices.Collect(maps.Keys(all)), groups.list(), true
+	return slices.Collect(maps.Keys(all)), summary, true
+}
+
+// listedUnavailable returns the unavailable pins that a backlog must list: the changed ones, those
+// of later log entries, and those of the query's partitions. The caller holds mu.
+func (r *Reconciler) listedUnavailable(changed []clusterapi.Cid,
+	q BacklogQuery) map[summaryKey]map[cid.Cid]operation {
+	listed := make(map[summaryKey]map[cid.Cid]operation)
+	list := func(c cid.Cid, key summaryKey) {
+		if listed[key] == nil {
+			listed[key] = make(map[cid.Cid]operation)
+		}
+		listed[key][c] = r.pending.at(c)
+	}
+	for _, c := range changed {
+		if found := r.pending.unavailable[c.Cid]; found != nil {
+			list(c.Cid, found.key())
+		}
+	}
+	for key, group := range r.pending.groups {
+		wanted := q.Listed&key.partition != 0
+		if !wanted && group.revision <= q.Index {
+			continue
+		}
+		for c, found := range group.pins {
+			if wanted || found.revision > q.Index {
+				list(c, key)
+			}
+		}
+	}
+	return listed
 }
 
 // list returns the CIDs that are queued or have a worker.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -71,6 +72,7 @@ func (a *attempt) takeSlot(ctx context.Context, slots chan struct{}) error {
 func (a *attempt) fetchBlock(ctx context.Context, pin clusterapi.Pin, block cid.Cid) error {
 	op, _ := a.operation(a.cid)
 	timeout := syncs.Backoff(searchTimeoutMin, searchTimeoutMax, op.attempts)
+	timeout += rand.N(timeout/2) - timeout/4 // searches that began together must not end together
 	o := ipfs.FetchOptions{Watch: func(idle time.Duration) error {
 		if idle > timeout && a.lane != nil && a.lane.len() > 0 {
 			return errOthersWait

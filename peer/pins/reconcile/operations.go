@@ -15,6 +15,7 @@ type operationSet struct {
 	// Each CID is in one of these, so that a loop over one kind does not pay for the other.
 	available   map[cid.Cid]struct{}
 	unavailable map[cid.Cid]*absence
+	groups      unavailableGroups // the unavailable pins again
 
 	byStatus map[clusterapi.TrackerStatus]int // number of operations for each shown status
 	full     int                              // operations that have found no space
@@ -25,7 +26,7 @@ type operationSet struct {
 func newOperationSet() operationSet {
 	return operationSet{operations: make(map[cid.Cid]operation),
 		available: make(map[cid.Cid]struct{}), unavailable: make(map[cid.Cid]*absence),
-		byStatus: make(map[clusterapi.TrackerStatus]int)}
+		groups: make(unavailableGroups), byStatus: make(map[clusterapi.TrackerStatus]int)}
 }
 
 // at returns the operation on c, or the zero operation.
@@ -36,11 +37,13 @@ func (u *operationSet) set(c cid.Cid, op operation) {
 	old, known := u.operations[c]
 	if known {
 		u.count(old, -1)
+		u.groups.remove(c, old)
 		op.element = old.element
 	} else {
 		op.element = u.order.PushBack(time.Now())
 	}
 	u.count(op, 1)
+	u.groups.add(c, op)
 	u.operations[c] = op
 	switch {
 	case known && op.absence == old.absence:
@@ -56,6 +59,7 @@ func (u *operationSet) set(c cid.Cid, op operation) {
 func (u *operationSet) remove(c cid.Cid) {
 	if old, known := u.operations[c]; known {
 		u.count(old, -1)
+		u.groups.remove(c, old)
 		u.order.Remove(old.element)
 		delete(u.operations, c)
 		delete(u.available, c)

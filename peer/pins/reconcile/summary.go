@@ -3,10 +3,10 @@ package reconcile
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"maps"
 	"math"
 	"strconv"
 
-	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus/pinset"
@@ -50,23 +50,65 @@ type summaryKey struct {
 	group     uint64
 }
 
-type unavailableSummary map[summaryKey]*UnavailablePins
+func (a *absence) key() summaryKey { return summaryKey{a.partition(), a.group} }
 
-func (s unavailableSummary) add(c cid.Cid, found *absence, status clusterapi.TrackerStatus) {
-	key := summaryKey{found.partition(), found.group}
-	pins := s[key]
-	if pins == nil {
-		pins = &UnavailablePins{Partition: key.partition, Digest: key.group, Example: c.Bytes(),
-			ByStatus: make(map[int]int)}
-		s[key] = pins
-	}
-	pins.Digest += found.hash
-	pins.ByStatus[int(status)]++
+// unavailableGroup has the unavailable pins of one summaryKey with their running sums, so that a
+// backlog need not read them.
+type unavailableGroup struct {
+	pins     map[cid.Cid]*absence
+	hashes   uint64      // the sum of the pins' hashes
+	byStatus map[int]int // by shown status
+	revision uint64      // no pin has a later one
 }
 
-func (s unavailableSummary) list() (all []UnavailablePins) {
-	for _, pins := range s {
-		all = append(all, *pins)
+type unavailableGroups map[summaryKey]*unavailableGroup
+
+// add adds the pin of an operation, if it is unavailable.
+func (all unavailableGroups) add(c cid.Cid, op operation) {
+	if op.absence == nil {
+		return
 	}
-	return all
+	g := all[op.absence.key()]
+	if g == nil {
+		g = &unavailableGroup{pins: make(map[cid.Cid]*absence), byStatus: make(map[int]int)}
+		all[op.absence.key()] = g
+	}
+	g.pins[c] = op.absence
+	g.hashes += op.absence.hash
+	g.byStatus[int(op.shownStatus())]++
+	g.revision = max(g.revision, op.absence.revision)
+}
+
+// remove undoes add.
+func (all unavailableGroups) remove(c cid.Cid, op operation) {
+	if op.absence == nil {
+		return
+	}
+	g := all[op.absence.key()]
+	delete(g.pins, c)
+	g.hashes -= op.absence.hash
+	g.byStatus[int(op.shownStatus())]--
+	if len(g.pins) == 0 {
+		delete(all, op.absence.key())
+	}
+}
+
+// summarize sums up the pins of a group, except for the listed ones. It returns false if none is
+// left.
+func (g *unavailableGroup) summarize(key summaryKey,
+	listed map[cid.Cid]operation) (_ UnavailablePins, found bool) {
+	sum := UnavailablePins{Partition: key.partition, Digest: key.group + g.hashes,
+		ByStatus: maps.Clone(g.byStatus)}
+	for _, op := range listed {
+		sum.Digest -= op.absence.hash
+		sum.ByStatus[int(op.shownStatus())]--
+	}
+	maps.DeleteFunc(sum.ByStatus, func(_, pins int) bool { return pins == 0 })
+	for c := range g.pins {
+		if _, isListed := listed[c]; !isListed {
+			sum.Example = c.Bytes()
+			return sum, true
+		}
+	}
+	return sum, false
 }
