@@ -16,4 +16,6 @@ func fingerprintOf(repo string) packs.Fingerprint {
 }
 
 // LocalPinsFingerprint identifies the local pins of a closed repository. Each start changes it.
-func LocalPinsFingerprint(repo string) [sha256.Size]byte { return database.Fingerprint(repo, pinDir) }
+func LocalPinsFingerprint(repo string) [sha256.Size]byte {
+	return database.Fingerprint(repo, pinDir)
+}

@@ -8,7 +8,7 @@ import (
 )
 
 // Checkpoint lists all CIDs whose local pins differed from the pinset at a clean stop. It is valid
-// only while neither the state nor the local pins have been opened since; the caller must prove that.
+// only if the caller proves that neither the state nor the local pins have been opened since.
 type Checkpoint struct {
 	Unsettled []clusterapi.Cid
 }
