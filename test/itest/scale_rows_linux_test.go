@@ -57,24 +57,24 @@ func (m *scaleMeter) bytesBelow(dir string) (bytes float64) {
 	return bytes
 }
 
-// newestSnapshot returns the directory and the log index of the first peer's latest snapshot.
-func (m *scaleMeter) newestSnapshot() (dir string, index float64) {
-	found, err := filepath.Glob(filepath.Join(m.first.dir, "data/cluster/snapshots/*[0-9]"))
+// newestSnapshot returns the file and the log index of the first peer's latest snapshot.
+func (m *scaleMeter) newestSnapshot() (file string, index float64) {
+	found, err := filepath.Glob(filepath.Join(m.first.dir, "data/cluster/snapshots/*.snap"))
 	m.must(nil, err)
 	for _, name := range found {
 		at, err := strconv.ParseFloat(strings.Split(filepath.Base(name), "-")[1], 64)
 		if m.must(nil, err); at > index {
-			dir, index = name, at
+			file, index = name, at
 		}
 	}
-	return dir, index
+	return file, index
 }
 
 // measureSnapshots lets eight clients rename pins until the next snapshot.
 func (m *scaleMeter) measureSnapshots() {
 	lastIndex := func() float64 { return m.metric(m.first, "underlay_raft_last_index") }
 	began := lastIndex()
-	dir, earlier := m.newestSnapshot()
+	file, earlier := m.newestSnapshot()
 	var writes atomic.Int64
 	var done atomic.Bool
 	var clients errgroup.Group
@@ -90,12 +90,12 @@ func (m *scaleMeter) measureSnapshots() {
 	}
 	later := earlier
 	for later == earlier && syncs.Sleep(m.t.Context(), 100*time.Millisecond) {
-		dir, later = m.newestSnapshot()
+		file, later = m.newestSnapshot()
 	}
 	done.Store(true)
 	m.must(nil, clients.Wait())
 	writesPerEntry := float64(writes.Load()) / (lastIndex() - began)
-	m.print("snapshot bytes for each write", m.bytesBelow(dir)/(later-earlier)/writesPerEntry)
+	m.print("snapshot bytes for each write", m.bytesBelow(file)/(later-earlier)/writesPerEntry)
 }
 
 // measureBackup uses a new peer with a fiftieth as many objects, because uploads are slow.
