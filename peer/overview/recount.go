@@ -93,8 +93,13 @@ func (c *recounter) abandon() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.cancel()
+	drain(c.requested)
+}
+
+// drain removes a pending signal.
+func drain(signal chan struct{}) {
 	select {
-	case <-c.requested:
+	case <-signal:
 	default:
 	}
 }
@@ -122,6 +127,7 @@ func (c *recounter) recount(ctx context.Context) (pause time.Duration) {
 	c.mu.Lock()
 	states := c.states
 	c.cancel = cancel
+	drain(c.changed) // an earlier change must not end the pause after this recount
 	c.mu.Unlock()
 	begin := time.Now()
 	found, err := c.count(ctx)
