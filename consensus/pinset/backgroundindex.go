@@ -68,12 +68,7 @@ func (a *batchApplier) updateBackground(cids []clusterapi.Cid, values []string) 
 	if err := a.updateRequests(cids, values); err != nil {
 		return fmt.Errorf("update the index of requests: %w", err)
 	}
-	mark, found, err := a.readBuildMark(a.db)
-	if err != nil || !found {
-		return err
-	}
-	mark.applied = a.index
-	return a.batch.Set([]byte(keyBuilt), mark.encode(), nil)
+	return a.batch.Set([]byte(keyBuilt), buildMark{a.index, a.unbuilt}.encode(), nil)
 }
 
 // startBuild discards background indexes that have missed a log entry, and starts or resumes their
@@ -82,6 +77,9 @@ func (s *Store) startBuild(applied uint64) error {
 	mark, found, err := s.readBuildMark(s.db)
 	if err == nil && (!found || mark.applied != applied) {
 		err = s.discardBackground(applied)
+	}
+	if err == nil {
+		err = s.loadBuild()
 	}
 	if err != nil {
 		return err
@@ -97,7 +95,23 @@ func (s *Store) discardBackground(applied uint64) error {
 	if err := s.db.DeleteRange([]byte(keyBuilt), []byte(endOfBackground), pebble.NoSync); err != nil {
 		return err
 	}
-	return s.db.Set([]byte(keyBuilt), buildMark{applied, []byte{keyPin}}.encode(), pebble.NoSync)
+	s.indexMu.Lock()
+	defer s.indexMu.Unlock()
+	s.unbuilt = []byte{keyPin}
+	return s.db.Set([]byte(keyBuilt), buildMark{applied, s.unbuilt}.encode(), pebble.NoSync)
+}
+
+// loadBuild reads the parts of the background indexes that commits need.
+func (s *Store) loadBuild() error {
+	s.indexMu.Lock()
+	defer s.indexMu.Unlock()
+	mark, _, err := s.readBuildMark(s.db)
+	s.unbuilt, s.indexedRequests = mark.next, false
+	return errors.Join(err, s.walk(between([]byte(prefixRequests), []byte(prefixOwners)),
+		func(*pebble.Iterator) (bool, error) {
+			s.indexedRequests = true
+			return false, nil
+		}))
 }
 
 // build runs steps until the indexes are complete or the store stops. The store stays open until it
@@ -143,7 +157,11 @@ func (s *Store) buildStep() (done bool, err error) {
 	if err == nil {
 		err = batch.Commit(pebble.NoSync)
 	}
-	return err == nil && step.next == nil, err
+	if err != nil {
+		return false, err
+	}
+	s.unbuilt = step.next
+	return step.next == nil, nil
 }
 
 // indexStep is one step of the build.

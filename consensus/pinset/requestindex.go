@@ -190,6 +190,7 @@ func (x *requestIndexer) count(g RequestGroup, time string, change int64) {
 // writeCounts writes the counts that the calls of update have changed.
 func (x *requestIndexer) writeCounts() error {
 	for key, change := range x.counts {
+		x.store.indexedRequests = true
 		n, err := x.store.number(key)
 		if err != nil {
 			return err
@@ -243,7 +244,7 @@ func (a *batchApplier) affectedRequests(cids []clusterapi.Cid,
 			times = append(times, key[strings.LastIndexByte(key, '/')+1:])
 		}
 	}
-	if len(cids) == 0 && len(marked) == 0 {
+	if !a.indexedRequests || len(cids) == 0 && len(marked) == 0 {
 		return times, nil
 	}
 	stored, err := a.storedRequestsFor(cids, marked)

@@ -65,7 +65,11 @@ type Store struct {
 	readSnapshots sync.Map // the set of open read snapshots, as *readSnapshot keys
 
 	// indexMu is held by the writers of the background indexes: a commit, or a step of their build.
-	indexMu  sync.Mutex
+	indexMu sync.Mutex
+	// These spare a commit two reads. indexMu guards them.
+	unbuilt         []byte // buildMark.next, as stored
+	indexedRequests bool   // if false, the request index is empty
+
 	builders sync.WaitGroup // the goroutines that build the background indexes
 	logger   *slog.Logger
 }
