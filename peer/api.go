@@ -141,8 +141,6 @@ func (a API) Status(ctx context.Context, c clusterapi.Cid) (pinstatus.Status, er
 }
 
 // Totals returns the number of pins for each set of holders, from this peer's copy of the pinset.
-// counted is false while the pins are being counted: after the start, or after a snapshot's
-// restore.
 func (a API) Totals() pinset.Totals { return a.peer.consensus.Totals() }
 
 // AppliedEntry returns a pin from this peer's copy of the pinset, whichever account owns it.
