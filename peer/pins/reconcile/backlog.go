@@ -107,16 +107,16 @@ func (r *Reconciler) backlogCandidates(changed []clusterapi.Cid,
 		all[clusterapi.NewCid(c)] = true
 	}
 	for _, c := range r.queue.list() { // a CID that changed during its attempt has no operation
-		if r.pending.unavailable[c] == nil {
+		if r.pending.at(c).absence == nil {
 			all[clusterapi.NewCid(c)] = true
 		}
 	}
-	if len(r.pending.unavailable) < minSummarized {
+	if r.pending.unavailableCount() < minSummarized {
 		q.Listed = AllPartitions
 	}
 	listed := r.listedUnavailable(changed, q)
 	count := len(r.pending.available)
-	for key, group := range r.pending.groups {
+	for key, group := range r.pending.unavailable {
 		if count += len(listed[key]); count > maxBacklog {
 			return nil, nil, false
 		}
@@ -142,11 +142,11 @@ func (r *Reconciler) listedUnavailable(changed []clusterapi.Cid,
 		listed[key][c] = r.pending.at(c)
 	}
 	for _, c := range changed {
-		if found := r.pending.unavailable[c.Cid]; found != nil {
+		if found := r.pending.at(c.Cid).absence; found != nil {
 			list(c.Cid, found.key())
 		}
 	}
-	for key, group := range r.pending.groups {
+	for key, group := range r.pending.unavailable {
 		wanted := q.Listed&key.partition != 0
 		if !wanted && group.revision <= q.Index {
 			continue

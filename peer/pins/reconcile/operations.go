@@ -14,8 +14,7 @@ type operationSet struct {
 	operations map[cid.Cid]operation
 	// Each CID is in one of these, so that a loop over one kind does not pay for the other.
 	available   map[cid.Cid]struct{}
-	unavailable map[cid.Cid]*absence
-	groups      unavailableGroups // the unavailable pins again
+	unavailable unavailableGroups
 
 	byStatus map[clusterapi.TrackerStatus]int // number of operations for each shown status
 	full     int                              // operations that have found no space
@@ -25,8 +24,8 @@ type operationSet struct {
 
 func newOperationSet() operationSet {
 	return operationSet{operations: make(map[cid.Cid]operation),
-		available: make(map[cid.Cid]struct{}), unavailable: make(map[cid.Cid]*absence),
-		groups: make(unavailableGroups), byStatus: make(map[clusterapi.TrackerStatus]int)}
+		available: make(map[cid.Cid]struct{}), unavailable: make(unavailableGroups),
+		byStatus: make(map[clusterapi.TrackerStatus]int)}
 }
 
 // at returns the operation on c, or the zero operation.
@@ -34,38 +33,45 @@ func (u *operationSet) at(c cid.Cid) operation { return u.operations[c] }
 
 // set replaces the operation on c.
 func (u *operationSet) set(c cid.Cid, op operation) {
-	old, known := u.operations[c]
-	if known {
-		u.count(old, -1)
-		u.groups.remove(c, old)
+	if old, known := u.operations[c]; known {
+		u.unindex(c, old)
 		op.element = old.element
 	} else {
 		op.element = u.order.PushBack(time.Now())
 	}
-	u.count(op, 1)
-	u.groups.add(c, op)
 	u.operations[c] = op
-	switch {
-	case known && op.absence == old.absence:
-	case op.absence == nil:
-		u.available[c] = struct{}{}
-		delete(u.unavailable, c)
-	default:
-		u.unavailable[c] = op.absence
-		delete(u.available, c)
-	}
+	u.index(c, op)
 }
 
 func (u *operationSet) remove(c cid.Cid) {
 	if old, known := u.operations[c]; known {
-		u.count(old, -1)
-		u.groups.remove(c, old)
+		u.unindex(c, old)
 		u.order.Remove(old.element)
 		delete(u.operations, c)
-		delete(u.available, c)
-		delete(u.unavailable, c)
 	}
 }
+
+// index adds an operation to the counts, and to the set of its kind.
+func (u *operationSet) index(c cid.Cid, op operation) {
+	u.count(op, 1)
+	if op.absence == nil {
+		u.available[c] = struct{}{}
+	} else {
+		u.unavailable.add(c, op)
+	}
+}
+
+// unindex undoes index.
+func (u *operationSet) unindex(c cid.Cid, op operation) {
+	u.count(op, -1)
+	if op.absence == nil {
+		delete(u.available, c)
+	} else {
+		u.unavailable.remove(c, op)
+	}
+}
+
+func (u *operationSet) unavailableCount() int { return len(u.operations) - len(u.available) }
 
 func (u *operationSet) count(op operation, more int) {
 	u.byStatus[op.shownStatus()] += more

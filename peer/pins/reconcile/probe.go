@@ -2,7 +2,6 @@ package reconcile
 
 import (
 	"context"
-	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -75,7 +74,7 @@ func (r *Reconciler) probeSoon(c cid.Cid) {
 func (r *Reconciler) serveProbes(ctx context.Context) {
 	for ctx.Err() == nil {
 		r.mu.Lock()
-		round := slices.Collect(maps.Keys(r.pending.unavailable))
+		round := slices.Collect(r.pending.unavailable.cids)
 		r.mu.Unlock()
 		if len(round) > 0 {
 			r.probeRound(ctx, round)
@@ -138,8 +137,8 @@ func (r *Reconciler) retryWithMoreMembers() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for c, found := range r.pending.unavailable {
-		if found.asked < reachable && r.pending.at(c).waitsForSearch() {
+	for c := range r.pending.unavailable.cids {
+		if op := r.pending.at(c); op.waitsForSearch() && op.absence.asked < reachable {
 			r.queue.add(c, retried)
 		}
 	}

@@ -63,11 +63,19 @@ type unavailableGroup struct {
 
 type unavailableGroups map[summaryKey]*unavailableGroup
 
-// add adds the pin of an operation, if it is unavailable.
-func (all unavailableGroups) add(c cid.Cid, op operation) {
-	if op.absence == nil {
-		return
+// cids yields the pins of all groups.
+func (all unavailableGroups) cids(yield func(cid.Cid) bool) {
+	for _, g := range all {
+		for c := range g.pins {
+			if !yield(c) {
+				return
+			}
+		}
 	}
+}
+
+// add adds the pin of an operation that has an absence.
+func (all unavailableGroups) add(c cid.Cid, op operation) {
 	g := all[op.absence.key()]
 	if g == nil {
 		g = &unavailableGroup{pins: make(map[cid.Cid]*absence), byStatus: make(map[int]int)}
@@ -81,9 +89,6 @@ func (all unavailableGroups) add(c cid.Cid, op operation) {
 
 // remove undoes add.
 func (all unavailableGroups) remove(c cid.Cid, op operation) {
-	if op.absence == nil {
-		return
-	}
 	g := all[op.absence.key()]
 	delete(g.pins, c)
 	g.hashes -= op.absence.hash

@@ -83,8 +83,8 @@ func (r *Reconciler) successorCandidates() (found []cid.Cid) {
 	switch {
 	case len(r.pending.available) > maxSuccessorSearch:
 		return nil
-	case len(r.pending.unavailable) <= maxSuccessorSearch:
-		found = slices.Collect(maps.Keys(r.pending.unavailable))
+	case r.pending.unavailableCount() <= maxSuccessorSearch:
+		found = slices.Collect(r.pending.unavailable.cids)
 	}
 	found = slices.AppendSeq(found, maps.Keys(r.pending.available))
 	return slices.DeleteFunc(found, func(c cid.Cid) bool { return c.Type() == cid.Raw })
