@@ -157,3 +157,13 @@ func (a API) BacklogAt(ctx context.Context, q reconcile.BacklogQuery) (reconcile
 	}
 	return p.reconciler.Backlog(ctx, q)
 }
+
+// CandidatesAt waits like BacklogAt, and then calls [reconcile.Reconciler.Candidates].
+func (a API) CandidatesAt(ctx context.Context, index uint64,
+	filter clusterapi.TrackerStatus) (cids []clusterapi.Cid, known bool, _ error) {
+	if err := a.peer.consensus.WaitApplied(ctx, index); err != nil {
+		return nil, false, fmt.Errorf("wait for log entry %d: %w", index, err)
+	}
+	cids, known = a.peer.reconciler.Candidates(filter)
+	return cids, known, nil
+}

@@ -113,7 +113,7 @@ func (d *daemon) restOptions(ending context.Context) rest.Options {
 	p := d.peer
 	return rest.Options{
 		Cluster: p.API(), Peers: p, Ready: d.ready, Caution: d.overview.Caution, Stopping: ending,
-		Unfinished: d.overview.Unfinished,
+		Candidates: d.overview.Candidates,
 		Events:     p.Events(), Audit: p.Audit(), Announcements: p.Public(),
 		Verify: p.Verify, Consensus: p.Consensus, IsSpare: p.IsSpare,
 		Overview: d.overview, Links: d.links, Denylist: d.denylist, Routes: d.features.restRoutes(),

@@ -3,20 +3,17 @@ package backups
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/feature/backups/repository"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/link"
-	"github.com/underlay/underlay/peer/pins/reconcile"
 )
 
 const (
@@ -24,9 +21,6 @@ const (
 	// the members about a source. Between these limits, the pause is a fiftieth of the source's age.
 	minPollPause = 100 * time.Millisecond
 	maxPollPause = 5 * time.Second
-	// manyUnfinished is the number of queued, pinning or failed pins from which a peer counts as
-	// having too many for its backlog (its list of the pins that it should hold and does not).
-	manyUnfinished = 1 << 15
 )
 
 // sourceNeed says whether a member still needs a restore source, and which problems it has found
@@ -184,16 +178,18 @@ const reasonNoSpace = "has no room for some pins"
 
 // whyNeeded returns the reason why this peer still needs the blocks of a source, or "".
 func (b *Backups) whyNeeded(ctx context.Context, seen readerState, partial bool) (string, error) {
-	unfinished, known, err := b.unfinishedPins(ctx)
+	const lacked = clusterapi.TrackerStatusPinQueued | clusterapi.TrackerStatusPinning |
+		clusterapi.TrackerStatusPinError
+	unfinished, known, err := b.peer.API().CandidatesAt(ctx, 0, lacked)
 	if err != nil {
 		return "", err
 	}
-	stuck, full := make(map[cid.Cid]bool), false
+	stuck, full := make(map[clusterapi.Cid]bool), false
 	for _, c := range b.peer.API().StuckPins(math.MaxInt) {
-		stuck[c.Cid] = true
+		stuck[c] = true
 	}
 	for _, c := range unfinished {
-		whole, err := seen.reader.HasAllBlocks(c)
+		whole, err := seen.reader.HasAllBlocks(c.Cid)
 		if whole && !stuck[c] || err != nil {
 			return "is fetching pins", err
 		}
@@ -215,38 +211,4 @@ func (b *Backups) whyNeeded(ctx context.Context, seen readerState, partial bool)
 		return "is fetching files", nil
 	}
 	return "", nil
-}
-
-// unfinishedPins returns the pins that are assigned to this peer but not complete here. The result
-// known is false if the list may be partial.
-func (b *Backups) unfinishedPins(ctx context.Context) (cids []cid.Cid, known bool, err error) {
-	self := b.peer.API()
-	backlog, err := self.BacklogAt(ctx, reconcile.BacklogQuery{Listed: reconcile.AllPartitions})
-	if err != nil {
-		return nil, false, fmt.Errorf("list the unfinished pins: %w", err)
-	}
-	if backlog.Known {
-		for _, some := range backlog.Pins {
-			for _, raw := range some {
-				c, err := cid.Cast(raw)
-				if err != nil {
-					return nil, false, err
-				}
-				cids = append(cids, c)
-			}
-		}
-		return cids, true, nil
-	}
-	// The peer could not list its unfinished pins, either because it is busy or because too many pins
-	// are failing.
-	v := self.Unfinished()
-	if v.Scanning || v.Queued+v.Pinning+v.Failed < manyUnfinished {
-		return nil, false, nil
-	}
-	all, scanning := self.UnfinishedPins(clusterapi.TrackerStatusUndefined, clusterapi.CidUndef, false,
-		2*(v.Queued+v.Pinning+v.Failed))
-	for _, c := range all {
-		cids = append(cids, c.Cid)
-	}
-	return cids, !scanning, nil
 }

@@ -22,8 +22,9 @@ const summaryRounds = 3
 
 // backlogClient asks members for their backlogs. Release 0.6 knows only the method list.
 type backlogClient struct {
-	summarize *link.Method[reconcile.BacklogQuery, reconcile.Backlog]
-	list      *link.Method[uint64, reconcile.Backlog]
+	summarize  *link.Method[reconcile.BacklogQuery, reconcile.Backlog]
+	list       *link.Method[uint64, reconcile.Backlog]
+	candidates *link.Method[candidateQuery, candidateList]
 }
 
 func newBacklogClient(pins Pins, peers link.Members) backlogClient {
@@ -31,8 +32,9 @@ func newBacklogClient(pins Pins, peers link.Members) backlogClient {
 		return pins.BacklogAt(ctx, reconcile.BacklogQuery{Index: index, Listed: reconcile.AllPartitions})
 	}
 	return backlogClient{
-		summarize: link.NewMethod(peers, "/node/backlog-summary", link.CallTimeout, pins.BacklogAt),
-		list:      link.NewMethod(peers, "/node/backlog", link.CallTimeout, list),
+		summarize:  link.NewMethod(peers, "/node/backlog-summary", link.CallTimeout, pins.BacklogAt),
+		list:       link.NewMethod(peers, "/node/backlog", link.CallTimeout, list),
+		candidates: link.NewMethod(peers, "/node/candidates", link.CallTimeout, serveCandidates(pins)),
 	}
 }
 
@@ -64,31 +66,6 @@ func (b backlogClient) fetch(ctx context.Context, s memberState,
 	}
 	r.reachable = err == nil
 	return r
-}
-
-// Unfinished lists the pins that some holder lacks as of a log index. They are unknown if a storing
-// member is down or sick, or cannot list its backlog.
-func (c *Collector) Unfinished(ctx context.Context, index uint64) (_ []clusterapi.Cid, known bool) {
-	cluster, err := c.self.Cluster(ctx)
-	if err != nil {
-		return nil, false
-	}
-	states := slices.DeleteFunc(statesOf(cluster, isHealthy),
-		func(s memberState) bool { return s.edge })
-	q := reconcile.BacklogQuery{Index: index, Listed: reconcile.AllPartitions}
-	reports := c.counter.backlogs.fetchAll(ctx, states, q)
-	if slices.ContainsFunc(reports, func(r backlogReport) bool { return !r.reachable || !r.Known }) {
-		return nil, false
-	}
-	var cids []clusterapi.Cid
-	for key := range byPin(reports) {
-		cid, err := clusterapi.CastCid([]byte(key))
-		if err != nil {
-			return nil, false
-		}
-		cids = append(cids, cid)
-	}
-	return cids, true
 }
 
 // collectBacklogs returns the members' backlogs, and the summed-up pins that all holders lack. It

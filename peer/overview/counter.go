@@ -29,6 +29,9 @@ type Pins interface {
 	// BacklogAt waits until this peer has applied the log up to the given index, and returns its
 	// backlog.
 	BacklogAt(ctx context.Context, q reconcile.BacklogQuery) (reconcile.Backlog, error)
+	// CandidatesAt waits like BacklogAt, and lists the pins whose status here may match filter.
+	CandidatesAt(ctx context.Context, index uint64,
+		filter clusterapi.TrackerStatus) (_ []clusterapi.Cid, known bool, _ error)
 	// StatusAll reads every pin on every member.
 	StatusAll(ctx context.Context, filter clusterapi.TrackerStatus,
 		f func(pinstatus.Status) error) error

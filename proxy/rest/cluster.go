@@ -61,9 +61,7 @@ type Cluster interface {
 
 	Status(ctx context.Context, c clusterapi.Cid) (pinstatus.Status, error)
 	StatusLocal(ctx context.Context, c clusterapi.Cid) clusterapi.PinInfo
-	StatusAll(ctx context.Context, filter clusterapi.TrackerStatus,
-		f func(pinstatus.Status) error) error
-	StatusUnfinished(ctx context.Context, among holdings.Candidates, filter clusterapi.TrackerStatus,
+	StatusAmong(ctx context.Context, among holdings.Candidates, filter clusterapi.TrackerStatus,
 		f func(pinstatus.Status) error) error
 	StatusOf(ctx context.Context, pins []clusterapi.Pin, filter clusterapi.TrackerStatus) (
 		[]*pinstatus.Status, error)

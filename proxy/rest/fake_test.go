@@ -259,13 +259,8 @@ func (f *fakeCluster) StatusAllLocal(ctx context.Context, filter clusterapi.Trac
 	return f.fail
 }
 
-func (f *fakeCluster) StatusUnfinished(ctx context.Context, _ holdings.Candidates,
+func (f *fakeCluster) StatusAmong(ctx context.Context, _ holdings.Candidates,
 	filter clusterapi.TrackerStatus, emit func(pinstatus.Status) error) error {
-	return f.StatusAll(ctx, filter, emit)
-}
-
-func (f *fakeCluster) StatusAll(ctx context.Context, filter clusterapi.TrackerStatus,
-	emit func(pinstatus.Status) error) error {
 	global := func(p clusterapi.PinInfo) error {
 		return emit(pinstatus.Status{GlobalPinInfo: p.ToGlobal()})
 	}

@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/gorilla/mux"
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/rs/cors"
 
 	"github.com/underlay/underlay/api"
@@ -23,7 +24,6 @@ import (
 	"github.com/underlay/underlay/peer"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/overview"
-	"github.com/underlay/underlay/peer/pins/holdings"
 	"github.com/underlay/underlay/proxy"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
@@ -60,8 +60,9 @@ type Options struct {
 	// Caution returns the reason why no disk may be replaced now, or an empty string. Health checks
 	// call it often.
 	Caution func(context.Context) string
-	// Unfinished lists the pins in the members' backlogs.
-	Unfinished holdings.Candidates
+	// Candidates lists the pins whose status on some member may match filter, if they are known.
+	Candidates func(ctx context.Context, index uint64,
+		filter clusterapi.TrackerStatus) (_ []clusterapi.Cid, known bool)
 	// HTTPHeaders are kubo's API.HTTPHeaders, which select the sites whose pages may read responses.
 	// Without them no site may.
 	HTTPHeaders map[string][]string

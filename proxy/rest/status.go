@@ -57,10 +57,10 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 	if all {
 		matches := func(info pinstatus.Status) bool { return !allPeers || info.Matches(filter) }
 		return Stream(a.Logger, w, r, func(ctx context.Context, emit func(pinstatus.Status) error) error {
-			if selectsOnlyUnfinished(filter) {
-				return a.Cluster.StatusUnfinished(ctx, a.Unfinished, peers, filtered(matches, emit))
+			candidates := func(index uint64) ([]clusterapi.Cid, bool) {
+				return a.Candidates(ctx, index, filter)
 			}
-			return a.Cluster.StatusAll(ctx, peers, filtered(matches, emit))
+			return a.Cluster.StatusAmong(ctx, candidates, peers, filtered(matches, emit))
 		})
 	}
 	return writeSelected(a, w, r, selection,
@@ -76,13 +76,6 @@ func (a *handlers) statusAll(w http.ResponseWriter, r *http.Request) error {
 			}
 			return found, nil
 		})
-}
-
-// selectsOnlyUnfinished reports whether a filter matches only pins in some member's backlog.
-func selectsOnlyUnfinished(filter clusterapi.TrackerStatus) bool {
-	const unfinished = clusterapi.TrackerStatusError | clusterapi.TrackerStatusQueued |
-		clusterapi.TrackerStatusPinning | clusterapi.TrackerStatusUnpinning
-	return filter != clusterapi.TrackerStatusUndefined && filter&^unfinished == 0
 }
 
 // statusOf looks up several CIDs. An error for one does not affect the others.

@@ -41,6 +41,11 @@ func (h *Holdings) StatusAll(ctx context.Context, filter clusterapi.TrackerStatu
 	if err != nil {
 		return err
 	}
+	return h.statusOfAll(ctx, pins, filter, f)
+}
+
+func (h *Holdings) statusOfAll(ctx context.Context, pins consensus.PinReader,
+	filter clusterapi.TrackerStatus, f func(pinstatus.Status) error) error {
 	aboutAll := func(peer.ID) (_ []clusterapi.Cid, needed bool) { return nil, true }
 	reports, end, err := h.openReports(ctx, aboutAll)
 	if err != nil {
@@ -62,24 +67,21 @@ func (h *Holdings) StatusAll(ctx context.Context, filter clusterapi.TrackerStatu
 		})
 }
 
-// Candidates lists the pins that some holder lacks as of a log index, unless that is unknown.
-type Candidates func(ctx context.Context, index uint64) (_ []clusterapi.Cid, known bool)
+// Candidates lists some pins as of a log index, sorted by their bytes. If known is false, all pins
+// are candidates.
+type Candidates func(index uint64) (_ []clusterapi.Cid, known bool)
 
-// StatusUnfinished is StatusAll, but may omit the pins that all their holders have. It reads only
-// the candidates, if they are known.
-func (h *Holdings) StatusUnfinished(ctx context.Context, candidates Candidates,
+// StatusAmong is StatusAll for the candidates only.
+func (h *Holdings) StatusAmong(ctx context.Context, candidates Candidates,
 	filter clusterapi.TrackerStatus, f func(pinstatus.Status) error) error {
 	visible, err := h.o.Pinset.VisiblePins(ctx)
 	if err != nil {
 		return err
 	}
-	cids, known := candidates(ctx, h.o.Pinset.Applied())
+	cids, known := candidates(h.o.Pinset.Applied())
 	if !known {
-		return h.StatusAll(ctx, filter, f)
+		return h.statusOfAll(ctx, visible, filter, f)
 	}
-	slices.SortFunc(cids, func(a, b clusterapi.Cid) int {
-		return strings.Compare(a.KeyString(), b.KeyString())
-	})
 	for page := range slices.Chunk(cids, statusPage) {
 		pins, _, err := existingPins(ctx, visible, page)
 		if err != nil {

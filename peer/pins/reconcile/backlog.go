@@ -41,9 +41,6 @@ func (r *Reconciler) Backlog(ctx context.Context, q BacklogQuery) (Backlog, erro
 		return Backlog{}, nil
 	}
 	backlog := Backlog{Known: true, Pins: make(map[int][][]byte), Unavailable: summary}
-	if len(cids) == 0 {
-		return backlog, nil
-	}
 	err := r.eachOf(ctx, cids, func(pin clusterapi.Pin) error {
 		op, _ := r.stateOf(ctx, pin)
 		status := op.shownStatus()
@@ -59,37 +56,6 @@ func (r *Reconciler) Backlog(ctx context.Context, q BacklogQuery) (Backlog, erro
 		return Backlog{}, err
 	}
 	return backlog, nil
-}
-
-// readUnsettled calls read with the feed's unhandled changes, and holds mu meanwhile. It reports
-// whether those, the pending CIDs and the queue had every difference between the local pins and the
-// applied state. That needs a finished scan, and no lost change since.
-func (r *Reconciler) readUnsettled(read func(unhandled []clusterapi.Cid)) (complete bool) {
-	// The order matters: a change moves from the feed to the queue, or causes a request for a scan.
-	done := r.scansDone.Load()
-	unhandled := r.feed.UnhandledChanges()
-	if unhandled.All || done <= r.scansRequested.Load() {
-		return false
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	read(unhandled.CIDs)
-	return done > r.scansRequested.Load()
-}
-
-// unsettledCids lists all CIDs whose local pins may differ from the applied state. If complete is
-// false, any CID may differ.
-func (r *Reconciler) unsettledCids() (cids []clusterapi.Cid, complete bool) {
-	all := make(map[clusterapi.Cid]bool)
-	complete = r.readUnsettled(func(unhandled []clusterapi.Cid) {
-		for _, c := range unhandled {
-			all[c] = true
-		}
-		for _, c := range slices.AppendSeq(r.queue.list(), maps.Keys(r.pending.operations)) {
-			all[clusterapi.NewCid(c)] = true
-		}
-	})
-	return slices.Collect(maps.Keys(all)), complete
 }
 
 // backlogCandidates returns the changed CIDs and those with outstanding work, unless they are too

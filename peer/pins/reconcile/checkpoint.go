@@ -20,7 +20,7 @@ func (r *Reconciler) Checkpoint() *Checkpoint {
 	if r.pins.HasLockedCids() {
 		return nil
 	}
-	cids, complete := r.unsettledCids()
+	cids, complete := r.unsettledCids(anyStatus)
 	if !complete {
 		return nil
 	}

@@ -53,7 +53,7 @@ func (r *Reconciler) dropAllUnwanted(ctx context.Context) error {
 
 // eachPossiblyUnwanted calls f for the unsettled CIDs, or for all local pins if those are unknown.
 func (r *Reconciler) eachPossiblyUnwanted(ctx context.Context, f func(cid.Cid) error) error {
-	unsettled, complete := r.unsettledCids()
+	unsettled, complete := r.unsettledCids(anyStatus)
 	if complete {
 		for _, c := range unsettled {
 			if err := f(c.Cid); err != nil {
@@ -98,12 +98,9 @@ func (r *Reconciler) EachPendingPin(ctx context.Context,
 		}
 		return keep(pin.Cid.Cid, ipfs.StoredPart)
 	}
-	unsettled, complete := r.unsettledCids()
-	switch {
-	case !complete:
+	unsettled, complete := r.unsettledCids(anyStatus)
+	if !complete {
 		return r.eachPin(ctx, visit)
-	case len(unsettled) == 0:
-		return nil
 	}
 	return r.eachOf(ctx, unsettled, visit)
 }

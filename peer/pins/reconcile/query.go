@@ -43,7 +43,7 @@ func (r *Reconciler) EachPending(ctx context.Context, s StatusQuery,
 		return err
 	}
 	looked, self := 0, r.Self()
-	return r.eachOf(ctx, s.Cids, func(pin clusterapi.Pin) error {
+	visit := func(pin clusterapi.Pin) error {
 		if op, settled := r.stateOf(ctx, pin); op.shownStatus() != IdleStatus(pin, r.id) {
 			if err := differs(r.statusOf(self, pin, op, settled), op.fetched()); err != nil {
 				return err
@@ -54,15 +54,16 @@ func (r *Reconciler) EachPending(ctx context.Context, s StatusQuery,
 			return passed(pin.Cid)
 		}
 		return nil
-	})
+	}
+	if len(s.Cids) == 0 {
+		return r.eachPin(ctx, visit)
+	}
+	return r.eachOf(ctx, s.Cids, visit)
 }
 
-// eachOf calls f for the existing pins of the given CIDs, or for all pins if cids is empty.
+// eachOf calls f for the existing pins of the given CIDs.
 func (r *Reconciler) eachOf(ctx context.Context, cids []clusterapi.Cid,
 	f func(clusterapi.Pin) error) error {
-	if len(cids) == 0 {
-		return r.eachPin(ctx, f)
-	}
 	for _, c := range cids {
 		pin, err := r.feed.Local().Get(ctx, c)
 		if errors.Is(err, state.ErrNotFound) {

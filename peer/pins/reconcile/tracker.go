@@ -133,12 +133,16 @@ func (r *Reconciler) info(self clusterapi.PinInfoShort, pin clusterapi.Pin,
 func (r *Reconciler) StatusAllLocal(ctx context.Context, filter clusterapi.TrackerStatus,
 	f func(clusterapi.PinInfo) error) error {
 	self := r.Self()
-	return r.eachPin(ctx, func(pin clusterapi.Pin) error {
+	visit := func(pin clusterapi.Pin) error {
 		if op, settled := r.stateOf(ctx, pin); filter.Match(op.shownStatus()) {
 			return f(r.statusOf(self, pin, op, settled))
 		}
 		return nil
-	})
+	}
+	if candidates, known := r.Candidates(filter); known {
+		return r.eachOf(ctx, candidates, visit)
+	}
+	return r.eachPin(ctx, visit)
 }
 
 // RecoverAllLocal queues every pin in error, and calls f with its new status.
