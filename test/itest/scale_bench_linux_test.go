@@ -64,7 +64,7 @@ func (m *scaleMeter) ifSelected(group string, measure func()) {
 func (m *scaleMeter) measureOnePeer() {
 	m.awaitRest(m.first)
 	m.ifSelected("restart", m.measureRestarts)
-	m.ifSelected("lists", m.measureSmallJobs)
+	m.ifSelected("lists", func() { m.measureSmallJobs("") })
 	m.ifSelected("gc", m.measureCollection)
 	m.ifSelected("full", m.measureNearlyFull)
 	m.ifSelected("snapshots", m.measureSnapshots)
@@ -115,13 +115,6 @@ func (m *scaleMeter) shareOfCore(p *Peer, f func()) float64 {
 	return 100 * (m.busy(p) - before) / seconds
 }
 
-// restartWith restarts the first peer with further flags.
-func (m *scaleMeter) restartWith(flags ...string) {
-	m.Stop(m.first)
-	m.first.flags = flags
-	m.start(m.first)
-}
-
 func secondsOf(f func()) float64 {
 	began := time.Now()
 	f()
@@ -142,13 +135,13 @@ func (m *scaleMeter) measureRestarts() {
 }
 
 // measureSmallJobs prints the least time of several runs, or of one slow run.
-func (m *scaleMeter) measureSmallJobs() {
+func (m *scaleMeter) measureSmallJobs(prefix string) {
 	for _, job := range m.smallJobs() {
 		least := secondsOf(job.do)
 		for run := 0; run < 4 && least < 1; run++ {
 			least = min(least, secondsOf(job.do))
 		}
-		m.print(job.name+": s", least)
+		m.print(prefix+job.name+": s", least)
 	}
 }
 

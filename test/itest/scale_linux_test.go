@@ -72,6 +72,13 @@ func (c *largeCluster) start(p *Peer) {
 	Eventually(c.t, scaleLimit, func() error { return health(p) })
 }
 
+// restartWith restarts the first peer with further flags.
+func (c *largeCluster) restartWith(flags ...string) {
+	c.Stop(c.first)
+	c.first.flags = flags
+	c.start(c.first)
+}
+
 func (c *largeCluster) asTenant(method, path string) {
 	c.t.Helper()
 	if status, err := c.first.Try(method, path, c.tenant); status != http.StatusOK {
@@ -151,22 +158,27 @@ func (c *largeCluster) smallJobs() []smallJob {
 	return []smallJob{
 		{"status", func() { c.user.must("--api", p.API, "status") }},
 		{"pin ls --status=error", func() { c.user.must("--api", p.API, "pin", "ls", "--status=error") }},
+		{"one peer's failed pins", func() {
+			c.must(p.Do(http.MethodGet, "/pins?local=true&filter=error"))
+		}},
 		{"a tenant's list", func() { c.asTenant(http.MethodGet, "/allocations") }},
 		{"a page of the pinning service", func() { c.must(p.PinRequests()) }},
 	}
 }
 
-// allocations counts the allocations of each small job, and of a clean restart.
+const collection = "a collection"
+
+// allocations counts the allocations of each small job, of a collection and of a clean restart.
 func (c *largeCluster) allocations() map[string]float64 {
 	p, all := c.first, make(map[string]float64)
 	total := func() float64 { return c.metric(p, "underlay_allocations_total") }
 	for range 2 { // the first restart finishes the work of the load
-		c.Stop(p)
-		c.start(p)
+		c.restartWith()
 		c.awaitHeld(p)
 	}
 	all["a clean restart"] = total()
-	for _, job := range c.smallJobs() {
+	collect := func() { c.user.must("--api", p.API, "gc") }
+	for _, job := range append(c.smallJobs(), smallJob{collection, collect}) {
 		before := total()
 		job.do()
 		all[job.name] = total() - before
@@ -174,10 +186,11 @@ func (c *largeCluster) allocations() map[string]float64 {
 	return all
 }
 
-// A clean restart and small requests read no pin. Reading one takes over 15 allocations.
+// A clean restart and small requests read no pin. Reading one takes over 15 allocations. A
+// collection passes over the local pins once.
 func TestSmallJobsDoNotGrowWithThePins(t *testing.T) {
 	t.Parallel()
-	const small, large, mostForEachPin = 1000, 21_000, 5
+	const small, large = 1000, 21_000
 	c := newLargeCluster(t, "")
 	c.fill(small)
 	before := c.allocations()
@@ -185,9 +198,12 @@ func TestSmallJobsDoNotGrowWithThePins(t *testing.T) {
 	for job, count := range c.allocations() {
 		each := (count - before[job]) / (large - small)
 		t.Logf("%s: %.0f and %.0f allocations", job, before[job], count)
-		if each > mostForEachPin {
-			t.Errorf("%s: %.1f allocations for each further pin, want at most %d", job, each,
-				mostForEachPin)
+		most := 5.0
+		if job == collection {
+			most = 10
+		}
+		if each > most {
+			t.Errorf("%s: %.1f allocations for each further pin, want at most %g", job, each, most)
 		}
 	}
 }

@@ -225,5 +225,6 @@ func (m *scaleMeter) measureUnavailable() {
 	memory, err := m.first.Memory()
 	m.must(nil, err)
 	m.print("  with those: resident MiB", float64(memory["resident"])/1024)
+	m.measureSmallJobs("  with those: ")
 	m.print("  elections since their pinning began", float64(term()-before))
 }
