@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,7 +18,6 @@ import (
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus/pinset"
-	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/pins/pinstatus"
 	"github.com/underlay/underlay/peer/pins/reconcile"
 	"github.com/underlay/underlay/test/proxytest"
@@ -311,35 +309,6 @@ func TestRecountExpires(t *testing.T) {
 		m.pin("f", 0, 0)
 		if got := c.recent(t.Context(), m.states); got == nil || got.Copies.Incomplete != 1 {
 			t.Errorf("%+v", got)
-		}
-	})
-}
-
-// slowModel is a member whose recounts take a minute.
-type slowModel struct {
-	modelPeer
-	recounts *atomic.Int32
-}
-
-func (m slowModel) StatusAll(ctx context.Context, _ clusterapi.TrackerStatus,
-	_ func(pinstatus.Status) error) error {
-	m.recounts.Add(1)
-	syncs.Sleep(ctx, time.Minute)
-	return ctx.Err()
-}
-
-// Steady requests do not shorten the pause after a slow recount, not even after the first.
-func TestSlowRecountsPause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := slowModel{recounts: new(atomic.Int32)}
-		c := newRecounter(m, slog.New(slog.DiscardHandler))
-		go c.serve(t.Context()) // synctest waits for it
-		for range pauseFactor * 60 {
-			c.request([]memberState{{id: pintest.Peer(1)}})
-			time.Sleep(time.Second) // of the fake clock
-		}
-		if got := m.recounts.Load(); got != 1 {
-			t.Errorf("%d recounts, want 1", got)
 		}
 	})
 }

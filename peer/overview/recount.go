@@ -22,6 +22,10 @@ const (
 	pauseFactor = 20
 	// countTimeout is how long an overview waits for the first recount after a peer has come or gone.
 	countTimeout = 500 * time.Millisecond
+	// scanRate is about the number of pins that a member's scan compares in a second. A recount first
+	// waits as long as such a scan takes. The counts can usually be derived again by then, and a
+	// recount would only have slowed the scan.
+	scanRate = 25_000
 )
 
 // recounter reads the status of every pin on every member, on demand and with pauses. It is safe
@@ -125,8 +129,13 @@ func (c *recounter) recount(ctx context.Context) (pause time.Duration) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c.mu.Lock()
-	states := c.states
 	c.cancel = cancel
+	c.mu.Unlock()
+	if !c.awaitScans(ctx) {
+		return 0
+	}
+	c.mu.Lock()
+	states := c.states
 	drain(c.changed) // an earlier change must not end the pause after this recount
 	c.mu.Unlock()
 	begin := time.Now()
@@ -141,6 +150,28 @@ func (c *recounter) recount(ctx context.Context) (pause time.Duration) {
 		c.save(states, found, 2*pause)
 	}
 	return pause
+}
+
+// awaitScans waits as long as the scan of a large pinset takes, and then for another request. It
+// returns false if ctx ends first.
+func (c *recounter) awaitScans(ctx context.Context) bool {
+	pins := 0
+	for _, group := range c.pins.Totals().Groups {
+		pins += group.Pins
+	}
+	if pins < scanRate {
+		return true
+	}
+	if !syncs.Sleep(ctx, time.Duration(pins/scanRate)*time.Second) {
+		return false
+	}
+	drain(c.requested)
+	select {
+	case <-c.requested:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // count reads the status of all pins from the members.
