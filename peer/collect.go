@@ -11,7 +11,8 @@ import (
 
 // DropUnwanted removes the local pins that the pinset no longer assigns to this node, so that a
 // collection frees their blocks. It sees every change that was acknowledged before the call. It
-// waits until this node has the cluster's files, which a collection must keep.
+// waits until this node has the cluster's files, which a collection must keep. After a start it
+// waits like Collect, and leaves the removals to a scan that takes longer.
 func (p *Peer) DropUnwanted(ctx context.Context) error {
 	if err := p.consensus.Barrier(ctx); err != nil {
 		return fmt.Errorf("read the current pinset: %w", err)
@@ -19,6 +20,9 @@ func (p *Peer) DropUnwanted(ctx context.Context) error {
 	p.files.FenceFailed(ctx)
 	if err := p.files.CatchUp(ctx); err != nil {
 		return err
+	}
+	if p.reconciler.AwaitChecked(ctx) != nil {
+		return nil // a second pass over all pins would only delay Collect's refusal
 	}
 	return p.reconciler.DropUnwanted(ctx)
 }

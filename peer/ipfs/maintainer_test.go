@@ -204,8 +204,13 @@ func TestDamagedBlocksAreMended(t *testing.T) {
 	removePacks(t, dir)
 	node = openNode(t, dir)
 	testkit.Connect(t, has.PeerHost, node.PeerHost)
-	k, _ := newMaintainer(t, node)
+	k, pins := newMaintainer(t, node)
 	expect(t, node, tr, false, "lost")
+	// A new peer's first scan may take hours, and the check reads no pin meanwhile.
+	pins.CollectOnlyIf(func() error { return errors.New("the scan is running") })
+	testkit.Must(t, k.CheckPins(t.Context(),
+		func(context.Context) error { return errors.New("all pins were read") }))
+	pins.CollectOnlyIf(func() error { return nil })
 	testkit.Must(t, k.repair(within(t, time.Minute)))
 	expect(t, node, tr, true, "mended")
 }

@@ -156,6 +156,9 @@ func (k *packMaintainer) CheckPins(ctx context.Context,
 	if err != nil || !doubtful || !k.checkRetry.due() {
 		return err
 	}
+	if k.pins.mayCollect() != nil { // dropUnwanted would read all pins in vain
+		return nil
+	}
 	err = dropUnwanted(ctx)
 	if errors.Is(err, consensus.ErrNotMember) {
 		return nil // a new peer waits for its cluster
