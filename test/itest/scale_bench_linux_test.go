@@ -125,8 +125,10 @@ func (m *scaleMeter) measureRestarts() {
 	status := m.smallJobs()[0].do
 	m.restartWith()
 	m.print("a clean restart, until rest: processor s", m.awaitRest(m.first))
-	m.restartWith()
-	m.print("status after a clean restart: s", secondsOf(status))
+	m.print("status after a clean restart: s", leastOf(func() float64 {
+		m.restartWith()
+		return secondsOf(status)
+	}))
 	m.awaitRest(m.first)
 	m.Kill(m.first)
 	m.start(m.first)
@@ -134,14 +136,18 @@ func (m *scaleMeter) measureRestarts() {
 	m.awaitRest(m.first)
 }
 
-// measureSmallJobs prints the least time of several runs, or of one slow run.
+// leastOf returns the least seconds of several runs, or those of one slow run.
+func leastOf(run func() float64) float64 {
+	least := run()
+	for n := 0; n < 4 && least < 1; n++ {
+		least = min(least, run())
+	}
+	return least
+}
+
 func (m *scaleMeter) measureSmallJobs(prefix string) {
 	for _, job := range m.smallJobs() {
-		least := secondsOf(job.do)
-		for run := 0; run < 4 && least < 1; run++ {
-			least = min(least, secondsOf(job.do))
-		}
-		m.print(prefix+job.name+": s", least)
+		m.print(prefix+job.name+": s", leastOf(func() float64 { return secondsOf(job.do) }))
 	}
 }
 

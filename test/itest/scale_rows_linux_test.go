@@ -153,7 +153,9 @@ func (m *scaleMeter) measureHeap() {
 	sampling.Wait()
 	m.print("announcements and a published list: most live heap, MiB", most)
 	m.user.must("--api", m.first.API, "names", "rm", "archive")
-	m.restartWith()
+	m.Kill(m.first) // with so many late announcements, 0.6 may not stop cleanly
+	m.first.flags = nil
+	m.start(m.first)
 	m.awaitRest(m.first)
 }
 
