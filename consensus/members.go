@@ -144,11 +144,14 @@ func (c *Consensus) Status() Status {
 	return s
 }
 
-// HasLeader reports whether this peer knows a leader.
-func (c *Consensus) HasLeader() bool {
+// Leader returns the leader that this peer knows, or "".
+func (c *Consensus) Leader() peer.ID {
 	leader, _ := c.leaders.refresh()
-	return leader != ""
+	return leader
 }
+
+// HasLeader reports whether this peer knows a leader.
+func (c *Consensus) HasLeader() bool { return c.Leader() != "" }
 
 // Leads reports whether this peer is the leader, as far as it knows.
 func (c *Consensus) Leads() bool {

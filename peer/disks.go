@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/internal/disk"
@@ -37,15 +36,6 @@ func (p *Peer) stepAsideReason() error {
 		return p.disks.Err()
 	}
 	return nil
-}
-
-// servedMembers lists the members whose HTTP requests this peer accepts. A peer that has stepped
-// aside accepts none, so every caller treats it as a dead member at once.
-func (p *Peer) servedMembers(ctx context.Context) ([]peer.ID, error) {
-	if err := p.stepAsideReason(); err != nil {
-		return nil, err
-	}
-	return p.consensus.RaftConfig.Peers(ctx)
 }
 
 // SickVolumes returns the volumes of this peer that do not work. It never waits.

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"os"
 	"slices"
@@ -17,7 +16,6 @@ import (
 	"github.com/underlay/underlay/internal/logging"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/lead"
-	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/peer/members"
 	"github.com/underlay/underlay/peer/members/genesis"
 	"github.com/underlay/underlay/peer/members/topology"
@@ -121,17 +119,6 @@ func (p *Peer) notMemberError() error {
 	}
 	return why
 }
-
-// Calls returns the listener and the handler for HTTP requests of the members, this peer included.
-// Their server must stop before Close.
-func (p *Peer) Calls() (net.Listener, http.Handler) { return p.calls, link.FromMembers(&p.routes) }
-
-// Handle adds a route for the requests of members.
-func (p *Peer) Handle(pattern string, h http.Handler) { p.routes.Handle(pattern, h) }
-
-// Transport returns a transport for HTTP requests to members. The host of a request's URL is the
-// member's ID; see link.Calls.
-func (p *Peer) Transport() http.RoundTripper { return p.calls.Transport() }
 
 // handoverTimeout bounds the transfer of leadership.
 const handoverTimeout = 3 * time.Second

@@ -92,6 +92,12 @@ func (c *Calls) isFromMember(s network.Stream) bool {
 	return err == nil && slices.Contains(members, s.Conn().RemotePeer())
 }
 
+// IsRemote reports whether a served request has come from another peer.
+func IsRemote(r *http.Request) bool {
+	_, remote := r.Context().Value(http.LocalAddrContextKey).(callAddr)
+	return remote
+}
+
 // deliver passes an incoming connection to the HTTP server, which waits in Accept.
 func (c *Calls) deliver(ctx context.Context, conn net.Conn) error {
 	select {

@@ -38,6 +38,9 @@ func (t *Contacts) Responds(id peer.ID) bool { return t.linkState(id) == placeme
 // chooses a member, or waits for one, must check Alive and not just the connection.
 func (t *Contacts) Alive(id peer.ID) bool { return t.presence(id) == placement.Alive }
 
+// MembersOf returns the members in another peer's latest hello. The caller must not change them.
+func (t *Contacts) MembersOf(id peer.ID) []peer.ID { return t.get(id).Members }
+
 // CallHost returns the host for requests to members. It refuses streams to a member that is
 // connected but has stopped sending hellos, so that callers fail at once instead of timing out.
 func (p *Membership) CallHost() host.Host {

@@ -19,7 +19,8 @@ import (
 func (p *Pinset) awaitHolders(pin, claim clusterapi.Pin, index uint64,
 	source peer.ID) func(context.Context) error {
 	here := source == p.o.ID && !pin.IsRemotePin(p.o.ID)
-	committed := holdings.CommittedPin{Pin: pin, Index: index, HeldLocally: here}
+	committed := holdings.CommittedPin{Pin: pin, Index: index, HeldLocally: here,
+		CopyTo: func(ctx context.Context, id peer.ID) error { return p.copyTo(ctx, id, pin) }}
 	return func(ctx context.Context) error {
 		holders, err := p.o.Holdings.Holders(ctx, pin)
 		if err != nil {
@@ -33,6 +34,14 @@ func (p *Pinset) awaitHolders(pin, claim clusterapi.Pin, index uint64,
 		}
 		return p.o.Holdings.WaitForCopies(ctx, committed, need)
 	}
+}
+
+// copyTo gives a holder a trial after the commit. A holder that installs a large snapshot learns of
+// the pin only minutes later, and keeps the content as an in-doubt pin until then.
+func (p *Pinset) copyTo(ctx context.Context, holder peer.ID, pin clusterapi.Pin) error {
+	ctx, w := p.BeginWrite(ctx, WriteOptions{Spill: true})
+	defer w.End()
+	return w.spiller.Replicate(ctx, []peer.ID{holder}, pin, p.o.AckTimeout())[0].Err
 }
 
 var errNoSubstitute = errors.New("no other member can hold the pin")

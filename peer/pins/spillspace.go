@@ -131,7 +131,7 @@ func (s *spillSpace) End(ctx context.Context, settled bool) {
 		return
 	}
 	outcome := consensus.ErrUnknownOutcome
-	if settled && s.gatherer.state.Barrier(ctx) == nil {
+	if settled && s.knowsOutcome(ctx) {
 		outcome = nil
 	}
 	for _, g := range s.held {
@@ -141,6 +141,16 @@ func (s *spillSpace) End(ctx context.Context, settled bool) {
 		}
 		s.gatherer.inDoubt.recheckLocalPin(g.pin, outcome)
 	}
+}
+
+// outcomeTimeout bounds the wait for the log in End, which delays the source's client.
+const outcomeTimeout = 5 * time.Second
+
+// knowsOutcome reports whether this peer has applied all commits of the source.
+func (s *spillSpace) knowsOutcome(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, outcomeTimeout)
+	defer cancel()
+	return s.gatherer.state.CaughtUp() && s.gatherer.state.Barrier(ctx) == nil
 }
 
 // pinLocally adds a local pin. It never turns a recursive one into a direct one.

@@ -90,8 +90,8 @@ func awaitRequestCodec() streamrpc.Codec[reconcile.AwaitRequest] {
 }
 
 // awaitFlags returns the boolean fields of a reply, from the lowest bit of its flags upwards.
-func awaitFlags(r *reconcile.AwaitReply) [6]*bool {
-	return [...]*bool{&r.Held, &r.Gone, &r.Surplus, &r.Missing, &r.Unchecked, &r.Full}
+func awaitFlags(r *reconcile.AwaitReply) [7]*bool {
+	return [...]*bool{&r.Held, &r.Gone, &r.Surplus, &r.Missing, &r.Unchecked, &r.Full, &r.Behind}
 }
 
 // awaitReplyCodec sends the flags, the number of blocks and the error text.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -40,6 +41,8 @@ type CommittedPin struct {
 	// Substitute, unless nil, adds holders to the pin in place of the failing ones, which cannot
 	// fetch it. It reports whether it has added any.
 	Substitute func(ctx context.Context, failing []peer.ID) bool
+	// CopyTo, unless nil, makes a holder fetch, sync and keep the content before it knows the pin.
+	CopyTo func(context.Context, peer.ID) error
 }
 
 // WaitForCopies waits until at least need holders have the pin, or all holders if there are fewer.
@@ -160,6 +163,11 @@ func (h *Holdings) wait(ctx context.Context, id peer.ID, r CommittedPin,
 			return nil
 		case reply.Gone:
 			return fmt.Errorf("peer %s: %w", id, errHolderChanged)
+		case reply.Behind && r.CopyTo != nil:
+			if failure = r.CopyTo(ctx, id); failure == nil {
+				return nil
+			}
+			reply.Full = errors.Is(failure, syscall.ENOSPC)
 		}
 		if err == nil && reply.Blocks != blocks {
 			blocks = reply.Blocks

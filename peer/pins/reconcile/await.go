@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
@@ -12,6 +13,9 @@ import (
 
 // minPatientWait is the least timeout of a request that waits for a copy. Others only look for one.
 const minPatientWait = time.Second
+
+// catchUpWait bounds the wait for a log entry on a peer that has not caught up since its start.
+const catchUpWait = 100 * time.Millisecond
 
 // AwaitRequest asks whether a peer holds a pin. The reply comes when it does, or after Timeout with
 // its progress.
@@ -34,6 +38,7 @@ type AwaitReply struct {
 	// Missing reports that the peer has applied the index, does not hold the pin yet, and is not
 	// checking a copy of it.
 	Missing bool
+	Behind  bool   // the peer has not applied the index, so it may not know the pin
 	Blocks  int    // blocks that the peer has fetched or checked so far
 	Error   string // the error of the latest attempt
 	Full    bool   // the latest attempt has run out of disk space
@@ -45,9 +50,11 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 	c := req.Cid.Cid
 	timed, cancel := context.WithTimeout(ctx, req.Timeout)
 	defer cancel()
-	if err := r.feed.WaitApplied(timed, req.Index); err != nil {
-		if timed.Err() != nil && ctx.Err() == nil {
-			return r.progress(c), nil
+	if err := r.waitApplied(timed, req.Index); err != nil {
+		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+			reply := r.progress(c)
+			reply.Behind = true
+			return reply, nil
 		}
 		return AwaitReply{}, err
 	}
@@ -75,6 +82,18 @@ func (r *Reconciler) Await(ctx context.Context, req AwaitRequest) (AwaitReply, e
 			return r.timeoutReply(ctx, c), nil
 		}
 	}
+}
+
+// waitApplied waits for a log entry, but only briefly while this peer is catching up.
+func (r *Reconciler) waitApplied(ctx context.Context, index uint64) error {
+	select {
+	case <-r.feed.Ready(ctx):
+	default:
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, catchUpWait)
+		defer cancel()
+	}
+	return r.feed.WaitApplied(ctx, index)
 }
 
 // hintUnqueued queues c, so that a request need not wait for a scan, a full queue or the check of

@@ -158,7 +158,8 @@ func TestCopyWithoutLocalPinIsUnchecked(t *testing.T) {
 func TestAwaitDoesNotOutlastItsTimeWhenTheIndexNeverComes(t *testing.T) {
 	g := startRig(t)
 	tr := g.addTree("never applied")
-	if reply := g.await(tr.pin(0), g.feed.index()+100, 20*time.Millisecond); reply != (AwaitReply{}) {
+	reply := g.await(tr.pin(0), g.feed.index()+100, 20*time.Millisecond)
+	if reply != (AwaitReply{Behind: true}) {
 		t.Errorf("reply is %+v", reply)
 	}
 }
