@@ -120,9 +120,9 @@ func (o Owner) VisibleEvent(e pinset.Event) (_ pinset.Event, sees bool) {
 // Some claims belong to a resource rather than directly to an account. Their Owner is a prefix
 // followed by the resource's ID, and their Account is the resource's account.
 const (
-	ForRequest = "request " // prefix for a request of the pinning service
-	ForName    = "name "    // prefix for a published name
-	ForBucket  = "bucket "  // prefix for an S3 bucket
+	ForRequest = pinset.ForRequest // prefix for a request of the pinning service
+	ForName    = "name "           // prefix for a published name
+	ForBucket  = "bucket "         // prefix for an S3 bucket
 
 	forOther = "of " // prefix for any other kind of resource, see ClaimPrefix
 )

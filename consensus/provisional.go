@@ -25,7 +25,7 @@ const (
 	provisionalKeys = space.Quota + "/provisional/"
 	// RefusedKeys is the key prefix of empty marker values. Each one records that a resource, such as
 	// a pinning request, has lost its claim by exceeding a quota. The key ends with the claim's Owner.
-	RefusedKeys = space.Quota + "/refused/"
+	RefusedKeys = pinset.RefusedKeys
 )
 
 // ProvisionalCharge is a charge that may be missing the size of its pin.

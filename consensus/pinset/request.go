@@ -18,9 +18,12 @@ const (
 	RequestKeys       = space.PSA + "/r/" // TIME: a record, see SplitRequest
 	RequestCidKeys    = space.PSA + "/i/" // CID/TIME: an empty value for each request
 	RequestMarkerKeys = space.PSA + "/w/" // CID: a marker that the pin may not be held yet
+	// RefusedKeys and ForRequest are documented in package consensus.
+	RefusedKeys = space.Quota + "/refused/"
+	ForRequest  = "request "
 	// refusalKeys, followed by the microseconds and the secret in hex, marks a request that a quota
 	// has refused.
-	refusalKeys = space.Quota + "/refused/request "
+	refusalKeys = RefusedKeys + ForRequest
 )
 
 // RequestVersion is the first byte of a request's record. The secret follows, then the CID and the
