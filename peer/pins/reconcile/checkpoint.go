@@ -32,9 +32,14 @@ func (r *Reconciler) Checkpoint() *Checkpoint {
 
 // firstScan returns the scan for the start. With a checkpoint, that scan compares only its CIDs and
 // those that have changed since. Call firstScan before any change is taken from the feed.
-func (r *Reconciler) firstScan() func(context.Context) error {
+func (r *Reconciler) firstScan(ctx context.Context) func(context.Context) error {
 	from, since := r.checkpoint, r.feed.UnhandledChanges()
 	r.checkpoint = nil
+	if since.All {
+		// The first scan covers this change, for which follow would request a second one. Next does not
+		// wait here, and follow reports a failure of the feed.
+		_, _ = r.feed.Next(ctx)
+	}
 	if from == nil || since.All {
 		return r.scan
 	}

@@ -187,7 +187,7 @@ func (r *Reconciler) Serve(ctx context.Context) error {
 		return nil
 	case <-r.feed.Ready(ctx):
 	}
-	firstScan := r.firstScan()
+	firstScan := r.firstScan(ctx)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { r.dispatch(ctx, g); return nil })
 	for _, lane := range r.lanes {

@@ -53,7 +53,6 @@ func TestANewPeerFetchesRootsTogether(t *testing.T) {
 	var reads atomic.Int64
 	g.feed.afterGet = func() { reads.Add(1) }
 	g.feed.replace(pins...)
-	g.feed.changes.All = false // the first scan is enough
 	close(g.feed.ready)
 	g.serve()
 	for _, pin := range pins[1:] {
@@ -64,6 +63,21 @@ func TestANewPeerFetchesRootsTogether(t *testing.T) {
 	}
 	g.supply(blocks[0])
 	g.awaitLocal(pins[0], clusterapi.IPFSPinStatusRecursive)
+}
+
+// A peer that starts with an installed snapshot compares its pins once.
+func TestSnapshotBeforeTheStartNeedsOneScan(t *testing.T) {
+	g := newRig(t)
+	pins, blocks := smallPins(2)
+	g.add(blocks...)
+	g.startWithPins(pins[:1])
+	g.feed.set(pins[1])
+	for _, pin := range pins {
+		g.awaitLocal(pin, clusterapi.IPFSPinStatusRecursive)
+	}
+	if further := g.scansRequested.Load(); further != 0 {
+		t.Errorf("%d further scans were requested", further)
+	}
 }
 
 // The members query a new peer again and again, while nearly all its pins are missing.

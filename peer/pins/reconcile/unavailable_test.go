@@ -20,11 +20,10 @@ func twoMembers(context.Context) ([]peer.ID, error) { return []peer.ID{self, oth
 // startWithPins starts the reconciler, whose first scan finds the pins.
 func (g *rig) startWithPins(pins []clusterapi.Pin) {
 	g.feed.replace(pins...)
-	g.feed.changes.All = false
 	close(g.feed.ready)
 	g.serve()
 	g.eventually("the members were asked for all pins", func() bool {
-		return g.Checked() == nil && g.queue.len() == 0
+		return g.Checked() == nil && g.queue.len() == 0 && !g.feed.UnhandledChanges().All
 	})
 }
 
