@@ -101,6 +101,7 @@ func savesTheRest(s *site, p *Peer, d *destination) {
 	u.fails("backup", nowhere, "wanted", "incomplete: lacks 1 root", "the rest is saved")
 	u.fails("backups check", "incomplete: lacks 1 root")
 	u.says("backups", "incomplete: lacks 1 root")
+	u.says("restore --force --dry-run", "incomplete: it lacks 1 root")
 	Eventually(s.t, time.Minute, func() error {
 		return contains(u.run("", "status").stdout, "! The latest backup is incomplete")
 	})

@@ -239,8 +239,7 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 		// Remember the snapshot that the dry run chose, so that the real restore uses the same one.
 		if r.Snapshot != last.Snapshot.ID {
 			r.Snapshot = last.Snapshot.ID
-			s.Note("snapshot %s of %s, taken %s", r.Snapshot, cli.Printable(last.Place),
-				human.Ago(last.Snapshot.Taken, time.Now()))
+			noteSnapshot(s, last)
 		}
 		return *last.Restored, nil
 	})
@@ -264,4 +263,13 @@ func restoreSnapshot(ctx context.Context, s *cli.Session, how restoreFlags,
 		return errors.New("the snapshot lacks some content; the rest is restored")
 	}
 	return nil
+}
+
+// noteSnapshot describes the snapshot that a restore has chosen.
+func noteSnapshot(s *cli.Session, j api.BackupJob) {
+	s.Note("snapshot %s of %s, taken %s", j.Snapshot.ID, cli.Printable(j.Place),
+		human.Ago(j.Snapshot.Taken, time.Now()))
+	if lacking := j.Snapshot.Lacking; lacking > 0 {
+		s.Note("the snapshot is incomplete: it lacks %s", human.Plural(lacking, "root"))
+	}
 }
