@@ -55,11 +55,10 @@ type Entry struct {
 	Size   uint64 // 0 if unknown
 }
 
-// line is an encoded entry.
+// line is an entry with its place in the list. Only the lines of one page are encoded at a time.
 type line struct {
-	hash   string // of the CID, in hex. The digest inside a CID may be short, or not random.
-	direct bool
-	text   []byte
+	*Entry
+	hash string // of the CID, in hex. The digest inside a CID may be short, or not random.
 }
 
 // Build stores a list and returns its root, which does not depend on the order of the entries. It
@@ -113,7 +112,8 @@ func linesOf(s *Set, part int) ([]line, error) {
 	entries, err := s.Part(part)
 	lines := make([]line, len(entries))
 	for i, e := range entries {
-		lines[i] = encode(e)
+		hash := sha256.Sum256(e.Cid.Bytes())
+		lines[i] = line{&entries[i], hex.EncodeToString(hash[:])}
 	}
 	slices.SortFunc(lines, compareLines)
 	return slices.CompactFunc(lines, func(a, b line) bool { return a.hash == b.hash }), err
@@ -127,13 +127,12 @@ type fields struct {
 	Size uint64 `json:"size,omitempty"`
 }
 
-func encode(e Entry) line {
+func (e *Entry) encode() []byte {
 	f := fields{Cid: e.Cid.String(), Name: shortName(e.Name), Size: e.Size}
 	if e.Direct {
 		f.Mode = direct
 	}
-	hash := sha256.Sum256(e.Cid.Bytes())
-	return line{hex.EncodeToString(hash[:]), e.Direct, jsonLine(f)}
+	return jsonLine(f)
 }
 
 func shortName(name string) string { return fmt.Sprintf("%.*s", nameLength, name) }
@@ -147,9 +146,9 @@ func compareLines(a, b line) int {
 	switch {
 	case a.hash != b.hash:
 		return cmp.Compare(a.hash, b.hash)
-	case a.direct == b.direct:
-		return bytes.Compare(a.text, b.text)
-	case a.direct:
+	case a.Direct == b.Direct:
+		return bytes.Compare(a.encode(), b.encode())
+	case a.Direct:
 		return 1
 	}
 	return -1
@@ -190,9 +189,11 @@ func pageOf(lines []line) (page []byte, fits bool) {
 	if len(lines) > pageLines {
 		return nil, false
 	}
-	for _, l := range lines {
-		page = append(page, l.text...)
+	texts := make([][]byte, len(lines))
+	for i, l := range lines {
+		texts[i] = l.encode()
 	}
+	page = slices.Concat(texts...)
 	return page, len(page) <= pageBytes || len(lines) == 1
 }
 
