@@ -3,10 +3,10 @@ package itest
 import (
 	"fmt"
 	"io/fs"
+	"math"
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -125,13 +125,19 @@ func (m *scaleMeter) measureBackup() {
 	c.Stop(p)
 }
 
-func (m *scaleMeter) liveHeapMiB() float64 {
+// liveHeapMiB adds up the samples of a heap profile, as pprof does. The profile's HeapAlloc would
+// include the garbage that a busy peer has made since the collection.
+func (m *scaleMeter) liveHeapMiB() (sum float64) {
 	profile, err := m.first.Do(http.MethodGet, m.first.API+"/debug/pprof/heap?gc=1&debug=1")
 	m.must(nil, err)
-	bytes, err := strconv.ParseFloat(
-		string(regexp.MustCompile(`# HeapAlloc = (\d+)`).FindSubmatch(profile)[1]), 64)
-	m.must(nil, err)
-	return bytes / (1 << 20)
+	const bytesPerSample = 512 << 10 // Go's default
+	for line := range strings.Lines(string(profile)) {
+		var objects, bytes float64
+		if _, err := fmt.Sscanf(line, "%g: %g [", &objects, &bytes); err == nil && objects > 0 {
+			sum += bytes / (1 - math.Exp(-bytes/objects/bytesPerSample))
+		}
+	}
+	return sum / (1 << 20)
 }
 
 // measureHeap samples the heap from the publication of a list until the peer rests. No server of
@@ -143,7 +149,7 @@ func (m *scaleMeter) measureHeap() {
 	var done atomic.Bool
 	var sampling sync.WaitGroup
 	sampling.Go(func() {
-		for !done.Load() && syncs.Sleep(m.t.Context(), 10*time.Second) {
+		for !done.Load() && syncs.Sleep(m.t.Context(), 5*time.Second) {
 			most = max(most, m.liveHeapMiB())
 		}
 	})
