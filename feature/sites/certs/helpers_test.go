@@ -122,7 +122,7 @@ func (c *cluster) lead(a *pebble) *Certs { return c.leadAs(a, "first@example.org
 
 func (c *cluster) leadAs(a *pebble, email string) *Certs {
 	opened := Open(Options{State: c, Hosts: c, Now: c.now, Logger: slog.New(slog.DiscardHandler),
-		Settings: Settings{Directory: a.url + wfe.DirectoryPath, Roots: a.roots, Email: email,
+		Settings: Settings{Directory: a.directory, Roots: a.roots, Email: email,
 			HTTP: c.plain.Addr().String(), HTTPS: c.secure.Addr().String()}})
 	c.t.Cleanup(func() { opened.Close() })
 	c.use(opened)
@@ -176,10 +176,11 @@ func (c *cluster) expectMissing(want ...string) {
 
 // pebble is Let's Encrypt's test server, behind a front that can answer in its place.
 type pebble struct {
-	url   string
-	roots *x509.CertPool
-	db    *db.MemoryStore
-	front atomic.Pointer[func(http.ResponseWriter, *http.Request) (answered bool)]
+	url       string
+	directory string // the URL of its directory
+	roots     *x509.CertPool
+	db        *db.MemoryStore
+	front     atomic.Pointer[func(http.ResponseWriter, *http.Request) (answered bool)]
 
 	mu       sync.Mutex
 	replaces []string // of each order
@@ -210,7 +211,7 @@ func (c *cluster) startPebble() *pebble {
 	s.Config.ErrorLog = quiet
 	s.StartTLS()
 	c.t.Cleanup(s.Close)
-	a.url = s.URL
+	a.url, a.directory = s.URL, s.URL+wfe.DirectoryPath
 	a.roots.AddCert(s.Certificate())
 	return a
 }

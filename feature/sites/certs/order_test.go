@@ -149,8 +149,11 @@ func TestRenewalInformation(t *testing.T) {
 func TestRenewalWithoutInformation(t *testing.T) {
 	c := newCluster(t)
 	a := c.startPebble()
+	// The client caches directories by URL in the process, and another test may have had this port.
+	const path = "/directory-without-information"
+	a.directory = a.url + path
 	a.front.Store(new(func(w http.ResponseWriter, r *http.Request) bool {
-		if r.URL.Path != "/dir" {
+		if r.URL.Path != path {
 			return false
 		}
 		w.Header().Set("Content-Type", "application/json")
