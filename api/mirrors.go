@@ -50,8 +50,19 @@ type Mirror struct {
 	Refreshed time.Time `json:"refreshed,omitzero"`
 	// Root is the CID that the source had when it was last read. It is empty for a URL.
 	Root string `json:"root,omitempty"`
+	// Notes name content that the source mentions and the mirror does not take, one note on each line.
+	// They do not affect State.
+	Notes string `json:"notes,omitempty"`
+	// Holes is nil if the last refresh got every block that it asked for.
+	Holes *MirrorHoles `json:"holes,omitempty"`
 
 	MirrorTotals
+}
+
+// MirrorHoles are the blocks of a source that no node has sent.
+type MirrorHoles struct {
+	Count  int      `json:"count"`
+	Blocks []string `json:"blocks"` // the CIDs of the first hundred
 }
 
 // MirrorTotals count the pieces of a mirror. Held and Dropped together stay within its limit.

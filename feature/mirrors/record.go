@@ -31,6 +31,7 @@ type mirror struct {
 	Version string    `json:"source_version,omitempty"`
 	Recheck time.Time `json:"recheck,omitzero"`
 	Root    string    `json:"root,omitempty"`
+	Notes   string    `json:"notes,omitempty"`
 	// Sequences has the highest sequence number of each IPNS name on the way to the root.
 	Sequences map[string]uint64 `json:"sequences,omitempty"`
 
@@ -114,9 +115,9 @@ func (r *mirror) describe() api.Mirror {
 	}
 	return api.Mirror{Name: r.Name, Account: r.Account, Source: source, Max: r.Max, Part: r.Part,
 		KeepFor: r.KeepFor, Every: r.Every, Piece: r.Piece, Created: r.Created, State: r.state(),
-		Problem: r.Problem, Refreshed: r.Refreshed, Root: r.Root, MirrorTotals: api.MirrorTotals{
-			Held: api.PieceCount(t.Held), Missing: api.PieceCount(t.Missing), Fetching: t.Fetching,
-			Dropped: api.PieceCount(t.Dropped), Denied: t.Denied}}
+		Problem: r.Problem, Refreshed: r.Refreshed, Root: r.Root, Notes: r.Notes,
+		MirrorTotals: api.MirrorTotals{Held: api.PieceCount(t.Held), Missing: api.PieceCount(t.Missing),
+			Fetching: t.Fetching, Dropped: api.PieceCount(t.Dropped), Denied: t.Denied}}
 }
 
 // current returns the stored record of a mirror, or errSuperseded if it has another fence.

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/ipfs/go-cid"
@@ -49,6 +50,7 @@ type refresh struct {
 	// The results, for the record.
 	sequences map[string]uint64
 	version   string
+	notes     string
 	counted   totals
 	recheck   time.Time
 	again     bool // claims were released, so that more pieces may fit
@@ -122,6 +124,7 @@ func (f *refresh) readPieces(ctx context.Context, known string) ([]*piece, error
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}
 	f.version, f.invalidItems, f.bytesRead = l.version, l.invalid.count, 0
+	f.notes = strings.Join(l.notes, "\n")
 	if f.failed.count == 0 {
 		f.failed = l.invalid
 	}
@@ -145,6 +148,9 @@ func (f *refresh) begin(ctx context.Context, hasSource bool) (*plan, error) {
 	err := f.update(ctx, f.record, func(r *mirror) {
 		r.Run, r.Refreshing = rand.Text(), true
 		r.noteSequences(f.sequences)
+		if hasSource {
+			r.Notes = f.notes
+		}
 		if isURL(r.Source) {
 			r.Root = ""
 		} else if hasSource {

@@ -32,6 +32,7 @@ type listing struct {
 	roots   []*piece
 	list    *piece   // the published list itself; may be nil
 	invalid failures // the items that name no content
+	notes   []string // about content that the source mentions, but that is not among the roots
 	most    int      // the limit of items
 }
 
