@@ -40,6 +40,7 @@ type queueEntry struct {
 	taken   bool    // a worker has the CID
 	requeue bool    // the CID was added again while a worker had it
 	urgent  bool    // the CID is in queue.urgent
+	queued  int64   // when the CID got its trigger, in nanoseconds since 1970
 }
 
 func newQueue() *queue {
@@ -72,7 +73,7 @@ func (q *queue) push(c cid.Cid, why trigger) {
 	case known:
 		q.waiting[e.trigger]-- // pop skips the CID in its former list
 	}
-	e.trigger = why
+	e.trigger, e.queued = why, time.Now().UnixNano()
 	q.entries[c] = e
 	q.waiting[why]++
 	q.lists[why] = append(q.lists[why], c)
@@ -134,6 +135,7 @@ func (q *queue) addAfter(c cid.Cid, d time.Duration) {
 type task struct {
 	cid     cid.Cid
 	trigger trigger
+	queued  time.Time
 }
 
 // take waits for a CID. The caller must call done with it.
@@ -168,7 +170,7 @@ func (q *queue) pop() (task, bool) {
 			if q.waiting != [triggerCount]int{} {
 				q.signal() // wake another worker
 			}
-			return task{c, e.trigger}, true
+			return task{c, e.trigger, time.Unix(0, e.queued)}, true
 		}
 	}
 	return task{}, false

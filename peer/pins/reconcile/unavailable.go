@@ -47,7 +47,7 @@ func (r *Reconciler) postpone(ctx context.Context, t task, missing *ipfs.Missing
 			r.leaveToScan(t.cid)
 			return nil
 		}
-		created = time.Now()
+		created = t.queued // attempts end in any order
 	}
 	failed := certain && lane.isBusy() && time.Since(created) > oldPinAge
 	r.markUnavailable(t.cid, failed, &absence{block: missing.Cid, asked: missing.Asked,

@@ -11,6 +11,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/test/testkit"
 	"github.com/underlay/underlay/test/testkit/ipfstest"
 )
@@ -68,6 +69,27 @@ func TestUnavailablePinsDelayNoOthers(t *testing.T) {
 	}
 	if fetching := g.Unfinished().Pinning; fetching > newSearches+scannedSearches+retrySearches {
 		t.Errorf("%d pins are searched at a time", fetching)
+	}
+}
+
+// Attempts run side by side, and a waiting request moves its pin ahead. The newest pin is the one
+// that was queued last, even if its attempt ends first.
+func TestNewestPinDoesNotDependOnTheOrderOfAttempts(t *testing.T) {
+	g := newRig(t)
+	pins, _ := smallPins(10)
+	g.feed.set(pins...)
+	close(g.feed.ready)
+	for _, pin := range pins {
+		g.queue.add(pin.Cid.Cid, changed)
+	}
+	newest := pins[len(pins)-1].Cid.Cid
+	g.queue.promote(newest)
+	for next, ok := g.queue.pop(); ok; next, ok = g.queue.pop() {
+		testkit.Must(t, g.postpone(t.Context(), next, &ipfs.MissingError{Cid: next.cid}))
+	}
+	lane := g.lanes[changed]
+	if top := lane.accounts[""].pins[0]; top.created.After(lane.waiting[newest].created) {
+		t.Errorf("%s counts as newer than %s", top.cid, newest)
 	}
 }
 
