@@ -8,6 +8,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"github.com/underlay/underlay/internal/webget"
 )
 
 const (
@@ -17,25 +19,11 @@ const (
 	maxRedirects = 5
 )
 
-var (
-	errTooLarge = errors.New("larger than the limit")
-	errInsecure = errors.New("redirected from https to something else")
-)
+var errTooLarge = errors.New("larger than the limit")
 
 // newClient returns a client that refuses redirects from https to another scheme.
 func newClient() *http.Client {
-	return &http.Client{
-		Timeout: fetchTimeout,
-		CheckRedirect: func(req *http.Request, via []*http.Request) error {
-			switch {
-			case len(via) > maxRedirects:
-				return fmt.Errorf("more than %d redirects", maxRedirects)
-			case via[len(via)-1].URL.Scheme == "https" && req.URL.Scheme != "https":
-				return errInsecure
-			}
-			return nil
-		},
-	}
+	return &http.Client{Timeout: fetchTimeout, CheckRedirect: webget.SecureRedirects(maxRedirects)}
 }
 
 // validators identifies a server's version of a list.

@@ -16,6 +16,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/underlay/underlay/internal/webget"
 	"github.com/underlay/underlay/internal/weburl"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -294,7 +295,7 @@ func TestNoWayBackToHTTP(t *testing.T) {
 	client := newClient()
 	client.Transport = tls.Client().Transport
 	if _, _, err := fetch(t.Context(), client, tls.URL, validators{}, maxListBytes); err == nil ||
-		!strings.Contains(err.Error(), errInsecure.Error()) {
+		!strings.Contains(err.Error(), webget.ErrInsecureRedirect.Error()) {
 		t.Errorf("fetched: %v", err)
 	}
 }

@@ -31,6 +31,15 @@ func (e StatusError) HTTPStatus() int { return e.Status }
 // Get returns the body at a URL, which the caller must close. An error status is a [StatusError].
 func Get(ctx context.Context, client *http.Client, url string,
 	header http.Header) (io.ReadCloser, error) {
+	resp, err := send(ctx, client, url, header)
+	if err != nil {
+		return nil, err
+	}
+	return checkedBody{resp.Body, resp}, nil
+}
+
+func send(ctx context.Context, client *http.Client, url string,
+	header http.Header) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, weburl.RedactError(err)
@@ -47,7 +56,7 @@ func Get(ctx context.Context, client *http.Client, url string,
 			fmt.Errorf("%s answers %s%s", weburl.URL(url).Bare(), resp.Status, explanation(resp.Body)),
 			resp.StatusCode, wait}
 	}
-	return checkedBody{resp.Body, resp}, nil
+	return resp, nil
 }
 
 // JoinURL returns a URL below the address of a server. The address may end with a usual path, and
