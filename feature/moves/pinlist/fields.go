@@ -169,11 +169,12 @@ func newFields() fields {
 
 // apply sets an item from its fields, and notes those that it drops. It reorders record.
 func (all fields) apply(it *item, record []field) {
+	dropped := make([]field, 0, 8) // stays on the stack for most items
 	record = slices.DeleteFunc(record, func(f field) bool {
 		_, known := all[f.name]
 		if !known && !f.isEmpty() {
 			it.Size = max(it.Size, f.sizeHint())
-			it.notes.drop(f.label)
+			dropped = append(dropped, f)
 		}
 		return !known || f.isEmpty()
 	})
@@ -183,19 +184,25 @@ func (all fields) apply(it *item, record []field) {
 		m := all[f.name]
 		if m.row == takenRow {
 			if f.text != taken.text {
-				it.notes.drop(f.label)
+				dropped = append(dropped, f)
 			}
 			continue
 		}
 		err := m.set(it, f)
 		if errors.Is(err, errDropped) {
-			it.notes.drop(f.label)
+			dropped = append(dropped, f)
 			continue
 		}
 		taken, takenRow = f, m.row
 		if err != nil && it.Err == nil {
 			it.Err = optionError{err}
 		}
+	}
+	for _, f := range dropped {
+		it.notes.drop(f.label)
+	}
+	if it.skip == "" {
+		it.notes.further.addFields(dropped, it.Cid)
 	}
 	if it.Cid == "" && it.CAR == "" {
 		it.Err = errNoCID

@@ -34,6 +34,9 @@ func (l *list) readObject(s *scanner) error {
 		return err
 	}
 	if json.Valid(raw) {
+		if l.items == 0 && l.notes.pages == 0 && s.atEnd() {
+			l.onlyObject = raw
+		}
 		return l.readValue(raw, line, 0)
 	}
 	if bytes.Contains(raw, []byte("\n")) || s.peek() == '"' {

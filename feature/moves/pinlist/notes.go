@@ -32,8 +32,11 @@ const maxDropped = 20
 type notes struct {
 	itemCounts []tally
 	dropped    []string // labels of fields
+	further    furtherCIDs
 	others     []string
 	more       string // the field in which the latest page announces another one
+	pages      int    // the number of responses read
+	totalPages int    // the number of pages that the latest response declares
 }
 
 // tally counts the items that one note is about.
@@ -70,9 +73,12 @@ func (n *notes) add(text string) {
 }
 
 func (n *notes) texts() (all []string) {
-	if n.more != "" {
-		all = append(all, fmt.Sprintf("the list may be incomplete, because its last page has a "+
-			"value in %s; append the following pages until one is empty", n.more))
+	omitted := n.omissions()
+	if omitted.Pages != "" {
+		all = append(all, omitted.Pages+"; append the following pages until one is empty")
+	}
+	if omitted.CIDs != "" {
+		all = append(all, omitted.CIDs+"; to include them, put them into a list of their own")
 	}
 	for _, t := range n.itemCounts {
 		all = append(all, fmt.Sprintf(t.format, human.Plural(t.items, "item"))+"; the first is "+t.first)

@@ -89,28 +89,52 @@ func Read(r io.Reader, defaults clusterapi.PinOptions, f func(Entry) error) erro
 // may be missing.
 func ReadWithNotes(r io.Reader, defaults clusterapi.PinOptions,
 	f func(Entry) error) (notes []string, err error) {
-	l := &list{defaults: defaults, f: f, fields: newFields()}
+	l := newList(defaults, f)
+	err = l.read(r)
+	return l.notes.texts(), err
+}
+
+// ReadWithOmissions is Read for callers that keep only the content of a list, and not its options.
+func ReadWithOmissions(r io.Reader, f func(Entry) error) (Omissions, error) {
+	l := newList(clusterapi.PinOptions{}, f)
+	err := l.read(r)
+	return l.notes.omissions(), err
+}
+
+func (l *list) read(r io.Reader) error {
 	in := &scanner{line: 1,
 		in: bufio.NewReader(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))}
-	err = l.readJSON(in)
-	if err == nil {
+	head, _ := in.in.Peek(headBytes) // a later read gets the same error again
+	if err := RefusePacked(head); err != nil {
+		return err
+	}
+	var err error
+	if htmlStart.Match(head) {
+		err = l.readWebPage(in)
+	} else if err = l.readJSON(in); err == nil {
 		err = l.readText(in.in, in.line)
 	}
 	if err == nil && l.items < l.total {
 		err = fmt.Errorf("the list has only %d of %d pins; append its other pages", l.items, l.total)
 	}
-	return l.notes.texts(), err
+	return err
 }
 
 // list is one Read in progress.
 type list struct {
-	defaults clusterapi.PinOptions
-	f        func(Entry) error
-	fields   fields
-	notes    notes
-	last     int // the number of the latest item
-	items    int // the number of items read, skipped ones included
-	total    int // the number of items that the list declares
+	defaults   clusterapi.PinOptions
+	f          func(Entry) error
+	fields     fields
+	notes      notes
+	last       int    // the number of the latest item
+	items      int    // the number of items read, skipped ones included
+	total      int    // the number of items that the list declares
+	onlyObject []byte // the JSON object that makes up the whole list, or nil
+}
+
+func newList(defaults clusterapi.PinOptions, f func(Entry) error) *list {
+	further := furtherCIDs{items: make(map[uint64]bool), unread: make(map[uint64]string)}
+	return &list{defaults: defaults, f: f, fields: newFields(), notes: notes{further: further}}
 }
 
 // item is an entry that is being read.
@@ -131,6 +155,7 @@ func (l *list) newItem(line int) *item {
 // emit passes an item on, unless it is to be skipped.
 func (l *list) emit(it *item) error {
 	l.items++
+	l.notes.further.addItem(it.Cid)
 	if it.skip != "" {
 		l.notes.count("skipped %s "+it.skip, it.Entry)
 		return nil

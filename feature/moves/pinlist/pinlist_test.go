@@ -32,7 +32,8 @@ func expand(text string) string {
 
 func shapes() map[string]shape {
 	all := ofPrograms()
-	for _, more := range []map[string]shape{ofServices(), ofPeople(), mistakes(), inYAML()} {
+	for _, more := range []map[string]shape{ofServices(), ofPeople(), mistakes(), inYAML(),
+		ofArchives()} {
 		maps.Copy(all, more)
 	}
 	return all
@@ -218,6 +219,9 @@ func TestLimits(t *testing.T) {
 func FuzzRead(f *testing.F) {
 	for _, c := range shapes() {
 		f.Add(expand(c.list))
+	}
+	for file := range packedFiles() {
+		f.Add(file)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		last := 0

@@ -178,6 +178,9 @@ func (it *item) readName(rest string) error {
 	}
 	it.Name = cmp.Or(it.Name, withoutDash(strings.TrimSpace(first)))
 	if first != name {
+		for _, word := range wordsOf(name[len(first):]) {
+			it.notes.further.addFields([]field{{label: unlabeled, text: word}}, it.Cid)
+		}
 		return optionError{ErrColumns}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -41,6 +42,13 @@ func (s *scanner) atJSON() bool {
 			n = 0
 		}
 	}
+}
+
+// atEnd reports whether only a few comments remain. It leaves them unread.
+func (s *scanner) atEnd() bool {
+	rest, err := s.in.Peek(headBytes)
+	lines := strings.FieldsFunc(string(rest), func(r rune) bool { return r == '\n' || r == '\r' })
+	return errors.Is(err, io.EOF) && len(slices.DeleteFunc(lines, isComment)) == 0
 }
 
 // next returns the next byte, with "\n" for the line ending of any system.

@@ -172,7 +172,7 @@ func (t *table) record(row string) ([]field, error) {
 	for i := range record {
 		record[i].text = cells[i]
 		if record[i].label == "" {
-			record[i].label = "a column without a label"
+			record[i].label = unlabeled
 		}
 	}
 	return record, nil

@@ -28,6 +28,8 @@ var (
 	yamlSyntax = regexp.MustCompile(`^(?:---|\.\.\.|%YAML|[^\s{[].*?:)(?:\s|$)|^-(?:$| +[-{[&!|>#])`)
 	// yamlBlock matches a line whose value continues as bare text on the following lines.
 	yamlBlock = regexp.MustCompile(`[:-] +[|>[][-+]?(?: +#.*)?$`)
+	// yamlVersion matches the directive of a version that the parser reads, but refuses by its number.
+	yamlVersion = regexp.MustCompile(`^%YAML[ \t]+1\.\d+`)
 	// yamlEmpty matches a list without pins.
 	yamlEmpty = regexp.MustCompile(`^(?:pins|cids): +\[\]`)
 )
@@ -106,6 +108,8 @@ func (t *textReader) yamlText() (string, error) {
 			line = "\n"
 		} else if text.Len() == 0 && line == "...\n" { // its document was read as plain lines
 			line = "---\n"
+		} else if line[0] == '%' && (text.Len() == 0 || strings.HasPrefix(t.in.peek(), "---")) {
+			line = yamlVersion.ReplaceAllString(line, "%YAML 1.1")
 		}
 		if values += countMarks(line); values > yamlValues || text.Len()+len(line) > yamlBytes {
 			return "", errLargeYAML
