@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -21,6 +22,7 @@ import (
 	"github.com/underlay/underlay/feature/moves/folder"
 	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/internal/webget"
 )
 
 // opener opens a file that a list names.
@@ -78,7 +80,7 @@ func (r *run) openOnWeb(ctx context.Context, url string) (car io.ReadCloser, lis
 	err error) {
 	source := &webSource{run: r}
 	err = source.retry(ctx, func() error {
-		body, err := r.getOnce(ctx, url, "", "*/*")
+		body, err := r.getFile(ctx, url)
 		if err != nil {
 			return err
 		}
@@ -96,6 +98,19 @@ func (r *run) openOnWeb(ctx context.Context, url string) (car io.ReadCloser, lis
 		return err
 	})
 	return car, list, err
+}
+
+// getFile requests the source of a move, which may be a list unless it is named like a CAR file.
+func (r *run) getFile(ctx context.Context, url string) (io.ReadCloser, error) {
+	header := http.Header{"Accept": {"*/*"}}
+	if pinlist.IsCAR(redacted(url)) {
+		return webget.Get(ctx, r.web, url, header)
+	}
+	body, hasNextPage, err := webget.GetList(ctx, r.web, url, header)
+	if hasNextPage {
+		r.note("%s; adopt the URL of each other page too", pinlist.LinkedPage)
+	}
+	return body, err
 }
 
 type readCloser struct {
@@ -128,17 +143,8 @@ func (r *run) saveList(from io.Reader) (*os.File, error) {
 // checkList reads a list without pinning. It reports each invalid entry, and then refuses the whole
 // list, because the other entries may be misread too.
 func (r *run) checkList(ctx context.Context, list io.Reader) error {
-	in := bufio.NewReader(list)
-	// Peek fails for a list below headBytes, but still returns the bytes that the list has.
-	head, _ := in.Peek(headBytes)
-	if beginsSpreadsheet(head) {
-		return errors.New("the file is a spreadsheet; save it as CSV in UTF-8")
-	}
-	if beginsCompressed(head) {
-		return errors.New("the file is compressed; unpack it first, or save a spreadsheet as CSV")
-	}
 	entries, faults := 0, 0
-	notes, err := pinlist.ReadWithNotes(in, clusterapi.PinOptions{}, func(e pinlist.Entry) error {
+	notes, err := pinlist.ReadWithNotes(list, clusterapi.PinOptions{}, func(e pinlist.Entry) error {
 		entries++
 		_, err := e.Root()
 		if err != nil {
@@ -166,20 +172,6 @@ func beginsCAR(head []byte) bool {
 	keys := []string{"\xa2eroots", "\xa1gversion", "\xa2gversion"}
 	return slices.ContainsFunc(keys,
 		func(key string) bool { return bytes.Contains(head, []byte(key)) })
-}
-
-// beginsSpreadsheet reports whether the first bytes of a file are those of an Excel or OpenDocument
-// file.
-func beginsSpreadsheet(head []byte) bool {
-	parts := []string{"[Content_Types].xml", "_rels/", "docProps/", "xl/", "mimetype"}
-	return bytes.HasPrefix(head, []byte("\xd0\xcf\x11\xe0")) || bytes.HasPrefix(head, []byte("PK")) &&
-		slices.ContainsFunc(parts, func(p string) bool { return bytes.Contains(head, []byte("\x00"+p)) })
-}
-
-// beginsCompressed recognizes gzip, zip, zstd and xz.
-func beginsCompressed(head []byte) bool {
-	marks := []string{"\x1f\x8b", "PK\x03\x04", "\x28\xb5\x2f\xfd", "\xfd7zXZ"}
-	return slices.ContainsFunc(marks, func(m string) bool { return bytes.HasPrefix(head, []byte(m)) })
 }
 
 // open opens a path or URL that a list names. A name in a list from the web is resolved against the

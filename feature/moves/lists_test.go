@@ -30,6 +30,7 @@ func TestAdoptions(t *testing.T) {
 		{"gateways", adoptFromGateways}, {"list on the web", adoptListOnTheWeb},
 		{"private address", refusePrivateAddress}, {"folder", adoptFolder},
 		{"whole lists", refuseWholeLists}, {"notes", noteWhatListsLose}, {"repetition", completePins},
+		{"archives", adoptListsOfArchives}, {"redirects", refuseRedirectsToHTTP},
 		{"gateway with a query", keepQueryOfGateway}, {"failing gateways", leaveFailingGateways},
 		{"outages of downloads", downloadThroughOutages}, {"direct pin", deepenPin},
 		{"outages", surviveOutages}, {"Retry-After", obeyRetryAfter}, {"restart", surviveRestart},

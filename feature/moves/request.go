@@ -112,12 +112,12 @@ func (m *Moves) kindsOf(r *api.MoveRequest) ([]string, error) {
 	case filepath.IsAbs(r.From):
 		kind, err := m.kindOfPath(r)
 		if err != nil {
-			return nil, err
+			return nil, cmp.Or(refuseContent(r.From), err)
 		}
 		return []string{kind}, nil
 	}
-	if _, err := parse.CID(r.From); err == nil {
-		return nil, fmt.Errorf("%s is a CID; pin it with \"underlay pin add\"", r.From)
+	if err := refuseContent(r.From); err != nil {
+		return nil, err
 	}
 	conf, err := m.o.Node.Repo.Config()
 	if err != nil {
@@ -131,6 +131,15 @@ func (m *Moves) kindsOf(r *api.MoveRequest) ([]string, error) {
 	}
 	r.From, r.Token = service.API.Endpoint, service.API.Key
 	return []string{api.MoveService}, nil
+}
+
+// refuseContent returns an error if a source is a CID or a content path.
+func refuseContent(from string) error {
+	if content, err := parse.Path(from); err == nil {
+		return fmt.Errorf("%s is on IPFS; pin it with \"underlay pin add\", or if it is a list, save "+
+			"it with \"underlay get\" and adopt the file", content)
+	}
+	return nil
 }
 
 func (m *Moves) kindOfPath(r *api.MoveRequest) (string, error) {

@@ -118,7 +118,7 @@ func (s *webSource) getCAR(ctx context.Context, url, accept string) (io.ReadClos
 
 func (s *webSource) get(ctx context.Context, url, accept string) (body io.ReadCloser, err error) {
 	err = s.retry(ctx, func() (err error) {
-		body, err = s.run.getOnce(ctx, url, "", accept)
+		body, err = webget.Get(ctx, s.run.web, url, http.Header{"Accept": {accept}})
 		return err
 	})
 	return body, err
@@ -129,22 +129,18 @@ func (s *webSource) get(ctx context.Context, url, accept string) (body io.ReadCl
 func (s *webSource) readAPI(ctx context.Context, path, query string,
 	read func(io.Reader) error) error {
 	url := webget.JoinURL(s.run.request.From, "/pins", path, query)
+	header := http.Header{"Accept": {"application/json"}}
+	if token := s.run.request.Token; token != "" {
+		header.Set("Authorization", "Bearer "+token)
+	}
 	return s.retry(ctx, func() error {
-		body, err := s.run.getOnce(ctx, url, s.run.request.Token, "application/json")
+		body, _, err := webget.GetList(ctx, s.run.web, url, header)
 		if err != nil {
 			return err
 		}
 		defer body.Close()
 		return read(body)
 	})
-}
-
-func (r *run) getOnce(ctx context.Context, url, token, accept string) (io.ReadCloser, error) {
-	header := http.Header{"Accept": {accept}}
-	if token != "" {
-		header.Set("Authorization", "Bearer "+token)
-	}
-	return webget.Get(ctx, r.web, url, header)
 }
 
 // resumingBody reads a CAR file from the web. If the connection breaks, it requests the file again

@@ -124,6 +124,9 @@ func readList(in io.Reader) (string, error) {
 			human.Size(api.MoveListBytes))
 	}
 	if err == nil {
+		err = pinlist.RefusePacked(raw)
+	}
+	if err == nil {
 		raw, err = textfile.Decode(raw)
 	}
 	return string(raw), err

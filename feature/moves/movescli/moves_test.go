@@ -57,3 +57,10 @@ func TestStopNeedsAChosenCluster(t *testing.T) {
 		t.Errorf("stopping a move without a chosen cluster: %v", err)
 	}
 }
+
+func TestCompressedInputIsNamed(t *testing.T) {
+	_, err := readList(strings.NewReader("\x1f\x8b\x08"))
+	if err == nil || !strings.Contains(err.Error(), "is compressed") {
+		t.Errorf("got %v", err)
+	}
+}
