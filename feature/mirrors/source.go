@@ -73,7 +73,7 @@ func (l *listing) checkLength() error {
 func (f *refresh) readSource(ctx context.Context, known string) (l *listing, err error) {
 	l = &listing{most: f.bounds.pieces}
 	if isURL(f.record.Source) {
-		err = f.readURL(ctx, l, known)
+		err = f.readURL(ctx, f.newListTransport(), l, known)
 	} else {
 		err = f.readPath(ctx, l, known)
 	}
@@ -106,6 +106,9 @@ func (f *refresh) readPath(ctx context.Context, l *listing, known string) error 
 	root := &piece{Root: c, content: content{Cid: c, Label: "/", Size: claimedSize(node)}}
 	if !pages.IsList(node) {
 		l.roots = []*piece{root}
+		if isListFile(ctx, dag, node) {
+			l.noteListFile(f.record.Source)
+		}
 		return nil
 	}
 	root.Label, root.List, root.position = "the list", true, beforeRing
@@ -126,16 +129,13 @@ func isEmpty(node ipld.Node) bool {
 }
 
 // readURL reads a list from the web. Its version is its hash, followed by its ETag.
-func (f *refresh) readURL(ctx context.Context, l *listing, known string) error {
-	web := &listTransport{restricted: webget.NewClient(f.peer.Options().Dials).Transport}
-	if f.record.AnyAddress {
-		web.exempt = webget.NewClientWithTimeout(nil, webget.DefaultIdleTimeout).Transport
-	}
+func (f *refresh) readURL(ctx context.Context, web *listTransport, l *listing, known string) error {
 	header := make(http.Header)
 	if _, etag, _ := strings.Cut(known, " "); etag != "" {
 		header.Set("If-None-Match", etag)
 	}
-	body, err := webget.Get(ctx, &http.Client{Transport: web}, f.record.Source, header)
+	client := &http.Client{Transport: web}
+	body, hasNextPage, err := webget.GetList(ctx, client, f.record.Source, header)
 	if known != "" && httperr.Status(err) == http.StatusNotModified {
 		return errUnchanged
 	}
@@ -144,13 +144,17 @@ func (f *refresh) readURL(ctx context.Context, l *listing, known string) error {
 	}
 	defer body.Close()
 	hash, bounded := sha256.New(), &io.LimitedReader{R: body, N: f.bounds.readBytes + 1}
-	err = pinlist.Read(io.TeeReader(bounded, hash), clusterapi.PinOptions{}, l.addItem)
+	omitted, err := pinlist.ReadWithOmissions(io.TeeReader(bounded, hash), l.addItem)
 	if bounded.N == 0 {
 		return fmt.Errorf("the list is larger than %s", human.Size(uint64(f.bounds.readBytes)))
 	}
 	if err != nil {
 		return fmt.Errorf("read the list: %w", err)
 	}
+	if hasNextPage {
+		omitted.Pages = pinlist.LinkedPage
+	}
+	l.noteOmissions(omitted)
 	l.version = fmt.Sprintf("%x %.200s", hash.Sum(nil), web.etag)
 	return nil
 }
@@ -160,6 +164,14 @@ type listTransport struct {
 	restricted http.RoundTripper
 	exempt     http.RoundTripper // for the host and port of the first request; may be nil
 	host, etag string
+}
+
+func (f *refresh) newListTransport() *listTransport {
+	web := &listTransport{restricted: webget.NewClient(f.peer.Options().Dials).Transport}
+	if f.record.AnyAddress {
+		web.exempt = webget.NewClientWithTimeout(nil, webget.DefaultIdleTimeout).Transport
+	}
+	return web
 }
 
 // RoundTrip implements http.RoundTripper.
