@@ -38,8 +38,8 @@ func TestListsOfArchives(t *testing.T) {
 		"other fields":  {list: "cid,size,url\n@a,2048,ipfs://@a", link: `</1>; rel="prev"`},
 		"second column": {list: "cid,thumb\n@a,@b", note: `"thumb" are ignored`},
 		"no header":     {list: "@a\tx\t@b", note: "are ignored"},
-		"odd label": {list: `{"cid":"@a","\u001b\nhttp://h?SECRET ` + strings.Repeat("x", 999) + `":"@b"}`,
-			note: "are ignored"},
+		"odd label": {list: `{"cid":"@a","\u001b\nhttp://h?SECRET ` + strings.Repeat("x", 999) +
+			`":"@b"}`, note: "are ignored"},
 		"next in the body":   {list: `{"pins":["@a"],"\u001b\nnext":"/?SECRET"}`, note: "other page"},
 		"next in the header": {list: "@a", link: `</?SECRET>; rel="next"`, note: "other page"},
 		"error page":         {list: `{"path":"/ipfs/@a","code":404}`, problem: "no list"},

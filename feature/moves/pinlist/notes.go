@@ -86,7 +86,7 @@ func (n *notes) texts() (all []string) {
 	if len(n.dropped) > 0 {
 		var labels []string
 		for _, label := range n.dropped {
-			labels = append(labels, fmt.Sprintf("%.40s", label))
+			labels = append(labels, fmt.Sprintf("%.40s", printable(label)))
 		}
 		if len(labels) > maxDropped {
 			labels[maxDropped] = "and others"

@@ -150,5 +150,6 @@ func isOtherCID(text, own string) bool {
 
 // printable returns a label of the list as a short text without credentials or control characters.
 func printable(label string) string {
+	label = fmt.Sprintf("%.*s", keyPathBytes, label) // bounds the work for each item
 	return fmt.Sprintf("%.60s", human.Visible(withoutCredentials(label)))
 }

@@ -13,7 +13,7 @@ import (
 const (
 	totalNames = "count total totalcount totalfiles totalitems"
 	moreNames  = "nextpagetoken nexttoken nextcursor nextpage next cursor hasmore"
-	// The following members affect only the notes, so they are searched for pins like any other.
+	// Only the notes depend on these names. Unlike moreNames, they do not end the search for pins.
 	moreFlagNames  = "hasmore hasnext hasnextpage istruncated"
 	nextURLNames   = "nexturl nextpageurl nextlink"
 	pageCountNames = "totalpages pagecount lastpage"
@@ -67,7 +67,9 @@ func (l *list) readKeyed(r response, record []field, line, level int) error {
 	if level == 0 && l.onlyObject != nil {
 		root, err := parseKeyed(l.onlyObject)
 		if err == nil {
-			l.countPage(r)
+			if len(record) == 1 { // a wrapper; below several names, a count describes one pin
+				l.countPage(r)
+			}
 			return l.readNode(root, "")
 		}
 		if !errors.Is(err, errNotKeyed) {
@@ -130,7 +132,7 @@ func (r *response) search(record []field, path string, level int) {
 			if f.name == keysName || isPin(flattened(inner)) {
 				r.found = append(r.found, f)
 			} else {
-				r.search(inner, f.label+".", level+1)
+				r.search(inner, fmt.Sprintf("%.*s.", keyPathBytes, f.label), level+1)
 			}
 		case hasPins(f):
 			r.found = append(r.found, f)
