@@ -133,7 +133,8 @@ func (q *Quotas) chargePin(ctx context.Context, b *chargedCall, i int, change pi
 	op := b.ops[i]
 	charge := pinset.Charge{Account: payer.Name, MaxPins: payer.MaxPins, MaxBytes: payer.MaxBytes}
 	size, known := op.KnownSize()
-	measured := payer.MaxBytes > 0 && (known || q.pinSize != nil) && change.needsSize()
+	shrinks := known && b.options.Atomic && change.becomesDirect()
+	measured := payer.MaxBytes > 0 && (known || q.pinSize != nil) && (shrinks || change.needsSize())
 	if measured && !known {
 		size, known = q.pinSize(ctx, op.Pin, payer.MaxBytes)
 	}
@@ -149,8 +150,8 @@ func (q *Quotas) chargePin(ctx context.Context, b *chargedCall, i int, change pi
 		var drop pinset.Op
 		drop, op = op.RechargeOps(payer.Name)
 		b.addBefore(i, drop)
-	case !measured, stale && charge.Known && charge.Bytes <= change.own.Bytes:
-	case stale && charge.Known && b.options.Atomic:
+	case !measured, stale && !shrinks && charge.Known && charge.Bytes <= change.own.Bytes:
+	case shrinks, stale && charge.Known && b.options.Atomic:
 		var drop pinset.Op
 		drop, op = op.RechargeOps(payer.Name)
 		b.addBefore(i, drop)
@@ -195,6 +196,11 @@ func (q *Quotas) changeOf(ctx context.Context, op pinset.Op, account string) (pi
 
 // gains reports whether the account gets its first claim, or its first recursive one.
 func (c pinChange) gains() bool { return c.depth(c.op.Claims()) > c.depth(c.old.Claims) }
+
+// becomesDirect reports whether the account pays for the whole content, but now needs only the root.
+func (c pinChange) becomesDirect() bool {
+	return c.own.Account != "" && c.depth(c.old.Claims) == 2 && c.depth(c.op.Claims()) == 1
+}
 
 // depth returns how much of the content the account's claims need: 0 for none, 1 for the root, and
 // 2 for all of it.

@@ -30,10 +30,17 @@ type ancestorDiscovery struct {
 // Below returns a context whose fetches also ask the providers of some ancestors for their blocks.
 // Undefined CIDs are skipped.
 func (p *LocalPins) Below(ctx context.Context, ancestors ...cid.Cid) context.Context {
-	return exchange.WithDownloader(ctx, p.withAncestors(ancestors,
+	return p.BelowWith(ctx,
 		func(ctx context.Context, c cid.Cid, from exchange.Sources) (block.Block, error) {
 			return from.Outside(ctx, c)
-		}))
+		}, ancestors...)
+}
+
+// BelowWith is Below with another downloader. After a [MissingError] from get, a fetch continues
+// with the other blocks, and fails at its end.
+func (p *LocalPins) BelowWith(ctx context.Context, get exchange.Downloader,
+	ancestors ...cid.Cid) context.Context {
+	return exchange.WithDownloader(ctx, p.withAncestors(ancestors, get))
 }
 
 func (p *LocalPins) withAncestors(ancestors []cid.Cid,

@@ -84,7 +84,7 @@ func (a *Allocator) withHolders(ctx context.Context, w Write, e pinset.Entry, be
 	pin := placement.PinOf(e)
 	pin.Chosen = slices.Concat(request.chosen, pin.Chosen)
 	pin.Write = &request.Write
-	if request.Need > 0 {
+	if request.Need > 0 && !w.inheritsHolders {
 		pin.Failing = slices.Concat(request.failing, a.fullWithoutCopy(ctx, e.Pin, cluster))
 	}
 	step := placement.Next(pin, cluster)
@@ -224,6 +224,11 @@ func (a *Allocator) Emptiest(ctx context.Context) (member peer.ID, freeSpace uin
 		freeSpace = math.MaxUint64
 	}
 	return member, freeSpace, nil
+}
+
+// Alive returns those of some members that reply.
+func (a *Allocator) Alive(members []peer.ID) []peer.ID {
+	return slices.DeleteFunc(slices.Clone(members), func(id peer.ID) bool { return !a.alive(id) })
 }
 
 // MaxFreeSpace returns the free bytes of the member with the most free space.

@@ -16,6 +16,8 @@ import (
 type MeasuredPin struct {
 	clusterapi.Pin
 	Bytes uint64
+	// Holders have most of the blocks for another pin, and get this one if it is new. May be empty.
+	Holders []peer.ID
 }
 
 // op returns the operation that stores the pin's entry. The payer is charged the measured size,
@@ -32,7 +34,8 @@ func (m MeasuredPin) op(payer consensus.Owner, e pinset.Entry) pinset.Op {
 
 // ClaimStored commits a resource's uncounted claims on distinct CIDs, atomically after the
 // operations that decide returns. The caller has fetched all their blocks onto this peer, and holds
-// them. The owner of ctx pays. ClaimStored returns when enough holders have the content.
+// them. A direct claim replaces the owner's recursive one. The owner of ctx pays. ClaimStored returns
+// when enough holders have the content.
 func (p *Pinset) ClaimStored(ctx context.Context, owner string, stored []MeasuredPin,
 	decide func(context.Context) ([]pinset.Op, error)) error {
 	pins := make([]clusterapi.Pin, len(stored))
@@ -78,10 +81,14 @@ func (a *Allocator) claimStored(ctx context.Context, owner string,
 	if err != nil {
 		return e, err
 	}
+	if e.PinOf(owner).Defined() {
+		e = e.Without(func(c pinset.Claim) bool { return c.Owner == owner })
+	}
 	if !e.Pin.Defined() {
-		e.Bytes = max(1, s.Bytes)
+		e.Bytes, e.Pin.Allocations = max(1, s.Bytes), s.Holders
 	}
 	s.Allocations = []peer.ID{a.self}
-	w := Write{anyHolders: s.MaxDepth == 0 && e.Pin.Defined() && e.Pin.MaxDepth != 0}
+	w := Write{anyHolders: s.MaxDepth == 0 && e.Pin.Defined() && e.Pin.MaxDepth != 0,
+		inheritsHolders: !e.Pin.Defined() && len(s.Holders) > 0}
 	return a.Claim(ctx, w, e, consensus.OwnerOf(ctx).ClaimOf(owner), s.Pin)
 }

@@ -62,6 +62,8 @@ type Write struct {
 	restoring bool
 	// anyHolders makes the write accept a pin without a working holder.
 	anyHolders bool
+	// inheritsHolders says that the holders of a new pin have its blocks, so a full one may stay.
+	inheritsHolders bool
 }
 
 // BeginWrite begins a write. The caller stores and reads the blocks with the returned context,
