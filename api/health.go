@@ -56,6 +56,8 @@ type Vitals struct {
 
 	// FailingMirrors names the mirrors with a problem.
 	FailingMirrors []string `json:"failing_mirrors,omitempty"`
+	// CrowdedMirrors names the mirrors whose dropped pieces keep current content out.
+	CrowdedMirrors []string `json:"crowded_mirrors,omitempty"`
 
 	// FailingLists names the published lists that cannot be kept current.
 	FailingLists []string `json:"failing_lists,omitempty"`

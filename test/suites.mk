@@ -40,8 +40,8 @@ fault-shapes: build ## members behind NAT, in containers, far apart, and behind 
 	$(FAULT) -timeout 60m -run '$(SHAPES)' ./test/itest
 fault-week: build ## half an hour of all features at once, against a model (UNDERLAY_FAULT_TIME=30m)
 	$(FAULT) -parallel 1 -timeout 90m ./test/week
-fault-consensus: ## many more seeds for the simulations of the consensus, the mover, the collector and crashes of the block store, and the gateway's large inputs
-	$(FAULT) -timeout 180m ./consensus/... ./gateway ./peer/pins/mover ./peer/ipfs ./peer/ipfs/packs
+fault-consensus: ## many more seeds for the simulations of the consensus, the mover, the collector, crashes of the block store and a year of a mirror, and the gateway's large inputs
+	$(FAULT) -timeout 180m ./consensus/... ./feature/mirrors ./gateway ./peer/pins/mover ./peer/ipfs ./peer/ipfs/packs
 fault-fuzz: ## two hours of fuzzing
 	internal/tools/fuzz.sh 600 7200
 

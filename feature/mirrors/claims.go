@@ -47,9 +47,13 @@ type claim struct {
 	takenAt int64     // in seconds since 1970
 	dropped time.Time // when it left the source; zero: it has not
 
-	listed   bool    // this refresh has found it in the source
-	position float64 // on the ring, if it is listed
+	listed    bool    // this refresh has found it in the source
+	inherited bool    // it is a predecessor, whose renewal is outstanding
+	position  float64 // on the ring, if it is listed or inherited
 }
+
+// inSource reports whether any content of a claim is known to be in the source.
+func (c *claim) inSource() bool { return c.listed || c.inherited }
 
 // owner returns the owner of a mirror's claims.
 func (s settings) owner() string { return consensus.ClaimPrefix(kind) + s.Name + " " + s.ID }

@@ -8,6 +8,9 @@
 //   - The ring is the order in which a mirror takes pieces.
 //   - A refresh compares the source with the mirror's claims, and takes missing pieces in batches.
 //   - A dropped piece is still claimed, but has left the source.
+//   - A successor is a missing piece that shares blocks with claims that seem dropped, its
+//     predecessors. A renewal takes the successor, and reduces the predecessors to the difference.
+//   - A hole is a block of the source that no node has sent in time.
 //
 // Promise: the measured bytes of a mirror's claims stay within its limit, whatever the source
 // claims. A source that fails causes no removal.
@@ -65,13 +68,14 @@ type bounds struct {
 
 // Mirrors is this peer's part in the cluster's mirrors. Any goroutine may use it.
 type Mirrors struct {
-	o       Options
-	bounds  bounds
-	now     func() time.Time
-	peer    *peer.Peer
-	state   *consensus.Consensus
-	table   records.Table[mirror]
-	takeRPC *link.Method[*batch, batchResult]
+	o        Options
+	bounds   bounds
+	now      func() time.Time
+	peer     *peer.Peer
+	state    *consensus.Consensus
+	table    records.Table[mirror]
+	takeRPC  *link.Method[*batch, batchResult]
+	renewRPC *link.Method[*renewalBatch, renewalsResult]
 }
 
 // Open returns a peer's mirrors.
@@ -81,6 +85,7 @@ func Open(p *peer.Peer, o Options) (*Mirrors, error) {
 		bounds: bounds{pieces: pages.MaxEntries, depth: 64, readBytes: pages.MaxBytes,
 			readTime: 30 * time.Minute, stallTime: time.Minute, fetchTime: 6 * time.Hour}}
 	m.takeRPC = link.NewMethod(p, "/mirrors/take", 0, m.serveTake)
+	m.renewRPC = link.NewMethod(p, "/mirrors/renew", 0, m.serveRenew)
 	return m, nil
 }
 
@@ -88,23 +93,4 @@ func Open(p *peer.Peer, o Options) (*Mirrors, error) {
 func (m *Mirrors) Feature() feature.Feature {
 	return feature.Feature{Routes: m.routes(), Resource: m, LeaderTasks: []leadertask.Task{m.task()},
 		Overview: overview.Section{Report: m.reportFailing, Summarize: alerts}}
-}
-
-func (m *Mirrors) reportFailing(ctx context.Context, v *api.Vitals) {
-	// A health report leaves out anything that it cannot read.
-	all, _ := m.table.Readable(consensus.WithStale(ctx), func(u records.UnreadableRecord) {
-		v.FailingMirrors = append(v.FailingMirrors, u.ID)
-	})
-	for _, r := range all {
-		if r.Value.Problem != "" {
-			v.FailingMirrors = append(v.FailingMirrors, r.ID)
-		}
-	}
-}
-
-func alerts(o *api.Overview) []api.Alert {
-	return overview.NamesAlert(o, func(p api.PeerOverview) []string { return p.FailingMirrors },
-		api.Alert{Kind: api.AlertMirrors,
-			Text:   "These mirrors cannot follow their sources, but keep their content",
-			Repair: "\"underlay mirrors ls\" names the problems. The mirrors retry by themselves."})
 }

@@ -3,10 +3,11 @@ package mirrors
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"sync"
 	"sync/atomic"
 
-	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 	ipld "github.com/ipfs/go-ipld-format"
 	"golang.org/x/sync/errgroup"
@@ -31,16 +32,16 @@ const (
 // batchFetch fetches and measures the pieces of a batch.
 type batchFetch struct {
 	*batch
-	pins   *ipfs.LocalPins
-	denies func(cid.Cid) bool
-	clock  stallClock
-	budget uint64
-	bytes  atomic.Uint64
+	pins     *ipfs.LocalPins
+	denies   func(cid.Cid) bool
+	searches *searchGroup
+	budget   uint64
+	bytes    atomic.Uint64
 }
 
 func (m *Mirrors) newBatchFetch(b *batch) *batchFetch {
 	f := &batchFetch{batch: b, pins: m.peer.LocalPins(), denies: m.o.DeniesBlock,
-		clock: stallClock{timeout: m.bounds.stallTime}, budget: spareBytes}
+		searches: m.newSearchGroup(b.Patience), budget: spareBytes}
 	for _, p := range b.Pieces {
 		f.budget += p.cost()
 	}
@@ -79,6 +80,9 @@ type pieceFetch struct {
 	bytes atomic.Uint64
 	// These two are set by the first block, before the others are visited.
 	hasRoot, leaf bool
+
+	mu   sync.Mutex
+	late []lateBlock
 }
 
 // aborted ends the fetch of a piece with a result.
@@ -87,12 +91,12 @@ type aborted struct{ result pieceResult }
 func (a aborted) Error() string { return string(a.result.Outcome) }
 
 func (f *pieceFetch) run(ctx context.Context) (pieceResult, error) {
-	p, pin := f.piece, clusterapi.PinCid(clusterapi.NewCid(f.piece.Cid))
-	if p.Direct {
-		pin.MaxDepth = 0
+	p, node, get := f.piece, f.batch.pins, f.batch.searches.downloader(f.noteLate)
+	if p.StoredOnly {
+		get = withoutSearch(f.noteLate)
 	}
-	err := f.batch.pins.FetchOnto(f.batch.pins.Below(ctx, p.Cid, p.Root, f.batch.Top), pin,
-		ipfs.FetchOptions{Inspector: f, Watch: f.batch.clock.check})
+	err := node.FetchOnto(node.BelowWith(ctx, get, p.Cid, p.Root, f.batch.Top), p.localPin(),
+		ipfs.FetchOptions{Inspector: f, Watch: f.batch.searches.clock.check})
 	abort, isAborted := errors.AsType[aborted](err)
 	switch {
 	case err == nil:
@@ -101,8 +105,24 @@ func (f *pieceFetch) run(ctx context.Context) (pieceResult, error) {
 		return abort.result, nil
 	case spill.IsFull(err):
 		return pieceResult{}, fault.With(http.StatusInsufficientStorage, err)
+	case len(f.late) > 0 &&
+		(errors.Is(err, ipfs.ErrNoProgress) || errors.As(err, new(*ipfs.MissingError))):
+		r := pieceResult{Outcome: late, Late: f.late,
+			Error: problemOf(fmt.Errorf("fetch %s: %w", f.late[0].Cid, ipfs.ErrNoProgress))}
+		if f.hasRoot {
+			r.Outcome = incomplete
+		}
+		return r, nil
 	}
 	return pieceResult{Outcome: unavailable, Error: problemOf(err)}, nil
+}
+
+func (f *pieceFetch) noteLate(b lateBlock) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.late) < blocksPerPiece {
+		f.late = append(f.late, b)
+	}
 }
 
 // BeforeBlock implements ipfs.Inspector. The first piece is never postponed, so that every batch
@@ -121,7 +141,9 @@ func (f *pieceFetch) BeforeBlock(c cid.Cid) error {
 
 // AfterBlock implements ipfs.Inspector.
 func (f *pieceFetch) AfterBlock(size int, links []*ipld.Link) error {
-	f.batch.clock.noteBlock()
+	if size > 0 { // a late block has none
+		f.batch.searches.clock.noteBlock()
+	}
 	f.batch.bytes.Add(uint64(size))
 	bytes, allowed := f.bytes.Add(uint64(size)), f.piece.cost()
 	if !f.hasRoot {

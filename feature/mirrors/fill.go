@@ -18,6 +18,9 @@ import (
 const (
 	// limitShares divides the limit. One share is the largest piece, and may be replaced in a day.
 	limitShares = 20
+	// renewalShares divides the daily share. While the folders of a source change, the ring leaves one
+	// share for the renewals of their next versions.
+	renewalShares = 4
 	// freeShares divides the free space of a member. One share is the largest piece and batch, unless
 	// it is less than minFreeShare.
 	freeShares, minFreeShare = 8, 2 << 20
@@ -30,12 +33,18 @@ var (
 		errNoRoom)
 )
 
+func noRoomError(cause error) error {
+	return fmt.Errorf("%w, so lower --max or make room: %w", errNoRoom, cause)
+}
+
 // filler takes the missing pieces of a plan in the order of the ring, until the mirror is full.
 type filler struct {
 	*plan
 	replaceable []*claim // in the order in which they go
-	reserved    uint64   // bytes for the pieces that have failed
-	savedAt     time.Time
+	// The bytes of the pieces that are set aside, and the number of those without a size.
+	reserved, reservedUnsized uint64
+	forRenewals               uint64 // bytes of the daily share
+	savedAt                   time.Time
 }
 
 // capacity has the limits of the next batch.
@@ -47,8 +56,16 @@ type capacity struct {
 	full         error  // the problem if the next piece does not fit; nil at the mirror's own limit
 }
 
-func (p *plan) fill(ctx context.Context) error {
-	f := filler{plan: p, replaceable: p.replaceableClaims()}
+// fill may be repeated after holes have arrived.
+func (f *filler) fill(ctx context.Context) error {
+	for _, p := range f.setAside {
+		heap.Push(&f.missing, p)
+	}
+	f.setAside, f.asideLinks, f.reserved, f.reservedUnsized = nil, false, 0, 0
+	f.replaceable = f.replaceableClaims()
+	if len(f.claimsWith(func(c *claim) bool { return c.Direct && !c.listed })) > 0 {
+		f.forRenewals = f.record.dailyShare() / renewalShares
+	}
 	for len(f.missing) > 0 {
 		c, err := f.capacity(ctx)
 		if err != nil {
@@ -77,7 +94,7 @@ func (f *filler) capacity(ctx context.Context) (c capacity, err error) {
 	}
 	share, limit := max(free/freeShares, minFreeShare), f.record.Max
 	c.batch, c.piece = min(maxBatchBytes, share), min(f.record.Piece, limit/limitShares, share)
-	c.room = remainder(limit, f.used+f.reserved+f.passedUnsized*f.averageSize())
+	c.room = remainder(limit, f.used+f.reserved+f.reservedUnsized*f.averageSize())
 	// Dropped pieces may double the number of claims.
 	if c.pieces = min(batchPieces, 2*f.bounds.pieces-len(f.claims)); c.pieces <= 0 {
 		c.full = fmt.Errorf("%w: %w", errNoRoom, f.tooManyPieces())
@@ -109,6 +126,7 @@ func remainder(of, used uint64) uint64 { return of - min(of, used) }
 func (f *filler) take(ctx context.Context, b *batch, c capacity) error {
 	requeue := func(p *piece) { heap.Push(&f.missing, p) }
 	var result batchResult
+	began := time.Now()
 	err := f.saveProgress(ctx, b)
 	if err == nil {
 		result, err = f.takeRPC.Call(ctx, c.member, b)
@@ -118,7 +136,7 @@ func (f *filler) take(ctx context.Context, b *batch, c capacity) error {
 			requeue(p)
 		}
 		if fault.Status(err) == http.StatusInsufficientStorage { // of a disk or a quota
-			return fmt.Errorf("%w, so lower --max or make room: %w", errNoRoom, err)
+			return noRoomError(err)
 		}
 		return transientError{err}
 	}
@@ -127,6 +145,8 @@ func (f *filler) take(ctx context.Context, b *batch, c capacity) error {
 	}
 	f.replaceable = f.replaceable[result.Replaced:]
 	f.record.noteReplaced(b.Replace[:result.Replaced], f.now())
+	f.notePace(result.Pace)
+	f.checkIncomplete(ctx, b.Pieces, result.Pieces, time.Since(began))
 	for i, r := range result.Pieces {
 		p := b.Pieces[i]
 		if r.Outcome == fetched {
@@ -143,6 +163,9 @@ func (f *filler) take(ctx context.Context, b *batch, c capacity) error {
 // learn applies the result of a piece that was not claimed.
 func (f *filler) learn(p *piece, r pieceResult, largest uint64) {
 	switch r.Outcome {
+	case fetched, incomplete:
+	case late:
+		f.noteHole(r.Late[0])
 	case postponed:
 		p.Size, p.leaf = cmp.Or(r.Size, p.Size), p.leaf || r.Leaf
 	case overran:
@@ -165,9 +188,14 @@ func (f *filler) saveProgress(ctx context.Context, b *batch) error {
 	for _, p := range b.Pieces {
 		totals.Missing.add(p.Size)
 	}
+	return f.saveTotals(ctx, totals)
+}
+
+// saveTotals also reports the holes that have had all their retries.
+func (f *filler) saveTotals(ctx context.Context, t totals) error {
+	problem := problemOf(cmp.Or(f.failed.err(), listHoles(f.holes(holeRetries, holeRetries)).err()))
 	f.savedAt = time.Now()
 	return f.update(ctx, f.record, func(r *mirror) {
-		r.Totals = totals
-		r.Problem = cmp.Or(problemOf(f.failed.err()), r.Problem)
+		r.Totals, r.Problem = t, cmp.Or(problem, r.Problem)
 	})
 }

@@ -263,9 +263,13 @@ func (f *fixture) expectState(got api.Mirror, want string) {
 func (f *fixture) expectProblem(got api.Mirror, want string) {
 	f.Helper()
 	f.expectState(got, api.MirrorFailing)
+	if !strings.Contains(got.Problem, want) || len(f.alerts()) != 1 {
+		f.Fatalf("the problem is %q, want %q; the alerts are %v", got.Problem, want, f.alerts())
+	}
+}
+
+func (f *fixture) alerts() []api.Alert {
 	o := api.Overview{Peers: make([]api.PeerOverview, 1)}
 	f.m.reportFailing(f.ctx, &o.Peers[0].Vitals)
-	if !strings.Contains(got.Problem, want) || len(alerts(&o)) != 1 {
-		f.Fatalf("the problem is %q, want %q; the alerts are %v", got.Problem, want, alerts(&o))
-	}
+	return alerts(&o)
 }

@@ -9,15 +9,9 @@ import (
 	"slices"
 
 	"github.com/ipfs/go-cid"
-	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/internal/human"
-	"github.com/underlay/underlay/peer/ipfs/dags"
 )
-
-// minChangedFolder is the size from which the new version of a folder is opened. Its later versions
-// then share their unchanged pieces, and do not each count in full while they are kept.
-const minChangedFolder = 1 << 20
 
 // failures counts the pieces that a refresh could not take.
 type failures struct {
@@ -41,16 +35,20 @@ func (f *failures) err() error {
 // plan is the difference between a source and the claims of its mirror.
 type plan struct {
 	*refresh
-	claims  map[cid.Cid]*claim
-	byLabel map[string]*claim // the claims whose next version is opened
-	used    uint64            // the cost of all claims
+	claims map[cid.Cid]*claim
+	used   uint64 // the cost of all claims
 
-	missing       pieceQueue
-	placed        int
-	opened        map[cid.Cid]bool
-	denied        map[cid.Cid]bool
-	passed        pieceCount // pieces of the source that are neither claimed nor queued
-	passedUnsized uint64     // how many of them have no size
+	missing pieceQueue
+	placed  int
+	opened  map[cid.Cid]bool
+	denied  map[cid.Cid]bool
+	passed  pieceCount // pieces of the source that are neither claimed nor queued
+
+	overlap    *overlap // nil except for the renewals
+	successors []*piece
+
+	setAside   []*piece // holes and failed pieces within the mirror's part
+	asideLinks bool     // one of them may have links
 }
 
 // newPlan reads the mirror's claims. None is listed until place finds it.
@@ -60,13 +58,9 @@ func (f *refresh) newPlan(ctx context.Context) (*plan, error) {
 		return nil, err
 	}
 	p := &plan{refresh: f, claims: make(map[cid.Cid]*claim, len(claims)),
-		byLabel: make(map[string]*claim), opened: make(map[cid.Cid]bool), denied: make(map[cid.Cid]bool)}
+		opened: make(map[cid.Cid]bool), denied: make(map[cid.Cid]bool)}
 	for _, c := range claims {
 		p.add(c)
-		isLatest := c.dropped.IsZero() || p.byLabel[c.Label] == nil
-		if c.Label != "" && !c.List && isLatest && (c.Direct || c.Size >= minChangedFolder) {
-			p.byLabel[c.Label] = c
-		}
 	}
 	return p, nil
 }
@@ -85,7 +79,7 @@ func (p *plan) remove(c *claim) {
 }
 
 // place finds the claims of pieces, and queues the other pieces. It opens the blocks that the
-// mirror has opened before, and their new versions, to find the claims below them.
+// mirror has opened before, to find the claims below them.
 func (p *plan) place(ctx context.Context, pieces []*piece) error {
 	// The bound is doubled, because repeated links count here too.
 	if p.placed += len(pieces); p.placed > 2*p.bounds.pieces {
@@ -93,22 +87,18 @@ func (p *plan) place(ctx context.Context, pieces []*piece) error {
 	}
 	var toOpen []*piece
 	for _, piece := range slices.DeleteFunc(pieces, p.isSettled) {
-		earlier := p.byLabel[piece.Label]
 		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
 		case p.claims[piece.Cid] != nil: // a direct claim
 			piece.mustOpen = true
-		case earlier != nil && !earlier.listed && !piece.Direct && !piece.List:
-			delete(p.byLabel, piece.Label)
-			piece.mustOpen, piece.replacesOpened = earlier.Direct, earlier.Direct
-		default:
+			toOpen = append(toOpen, piece)
+		case !p.addSuccessor(piece):
 			heap.Push(&p.missing, piece)
-			continue
 		}
-		toOpen = append(toOpen, piece)
 	}
 	for some := range slices.Chunk(toOpen, readWorkers) {
-		if err := p.openAll(ctx, some,
-			func(n ipld.Node) bool { return dags.IsDirectory(n) }); err != nil {
+		if err := p.openAll(ctx, some, 0); err != nil {
 			return err
 		}
 	}
@@ -135,9 +125,9 @@ func (p *plan) isSettled(piece *piece) bool {
 	return c != nil && !c.Direct || p.opened[piece.Cid]
 }
 
-// openAll opens the pieces that must be opened or are worth it, and queues the others with the size
-// that their own blocks claim.
-func (p *plan) openAll(ctx context.Context, pieces []*piece, worth func(ipld.Node) bool) error {
+// openAll opens the pieces that must be opened or exceed a size, and queues the others with the
+// size that their own blocks claim.
+func (p *plan) openAll(ctx context.Context, pieces []*piece, largest uint64) error {
 	var found []*piece
 	pieces = slices.DeleteFunc(pieces, func(piece *piece) bool { return p.opened[piece.Cid] })
 	nodes, err := p.readAll(ctx, pieces, 2*(p.bounds.readBytes+int64(p.used)))
@@ -149,7 +139,8 @@ func (p *plan) openAll(ctx context.Context, pieces []*piece, worth func(ipld.Nod
 		case p.opened[piece.Cid]:
 		case node == nil:
 			heap.Push(&p.missing, piece)
-		case p.claims[piece.Cid] == nil && (len(node.Links()) == 0 || !piece.mustOpen && !worth(node)):
+		case p.claims[piece.Cid] == nil &&
+			(len(node.Links()) == 0 || !piece.mustOpen && !exceeds(claimedSize(node), largest)):
 			piece.Size, piece.leaf, piece.mustOpen = claimedSize(node), len(node.Links()) == 0, false
 			heap.Push(&p.missing, piece)
 		case piece.depth >= p.bounds.depth:
@@ -158,7 +149,7 @@ func (p *plan) openAll(ctx context.Context, pieces []*piece, worth func(ipld.Nod
 		default:
 			p.opened[piece.Cid] = true
 			block, children := piece.open(node)
-			if piece.replacesOpened { // without its claim, the held pieces below it would seem dropped
+			if piece.holdsClaims { // without its claim, no path would lead to the held pieces
 				block.position = beforeRing
 			}
 			found = append(append(found, block), children...)
@@ -172,18 +163,20 @@ func (p *plan) averageSize() uint64 { return p.used / uint64(max(len(p.claims), 
 
 // totals counts the pieces.
 func (p *plan) totals() totals {
-	t := totals{Missing: p.passed, Denied: len(p.denied)}
+	t := totals{Missing: p.passed, Denied: len(p.denied), Waiting: len(p.successors)}
 	t.Missing.Pieces += p.invalidItems
-	t.Missing.Bytes = addSizes(t.Missing.Bytes,
-		(p.passedUnsized+uint64(p.invalidItems))*p.averageSize())
+	t.Missing.Bytes = addSizes(t.Missing.Bytes, uint64(p.invalidItems)*p.averageSize())
 	for _, c := range p.claims {
-		if c.listed {
+		if c.inSource() {
 			t.Held.add(c.Size)
 		} else {
 			t.Dropped.add(c.Size)
 		}
 	}
-	for _, piece := range p.missing {
+	for _, piece := range p.successors {
+		t.Missing.add(remainder(piece.Size, piece.heldBytes))
+	}
+	for _, piece := range slices.Concat(p.setAside, p.missing) {
 		if c := p.claims[piece.Cid]; c == nil || c.Direct && !piece.Direct {
 			t.Missing.add(cmp.Or(piece.Size, p.averageSize()))
 		}

@@ -41,7 +41,8 @@ type mirror struct {
 	// NewPart lifts the limit on replacements for one refresh, after a change of the part.
 	NewPart bool `json:"new_part,omitempty"`
 
-	Totals totals `json:"totals"`
+	Totals totals   `json:"totals"`
+	Holes  holeList `json:"holes,omitzero"`
 }
 
 // settings are the fields of a mirror that only requests change.
@@ -67,6 +68,7 @@ type totals struct {
 	Fetching uint64     `json:"fetching,omitempty"`
 	Dropped  pieceCount `json:"dropped"`
 	Denied   int        `json:"denied,omitempty"`
+	Waiting  int        `json:"waiting,omitempty"` // successors among the missing pieces
 }
 
 type pieceCount struct {
@@ -115,9 +117,10 @@ func (r *mirror) describe() api.Mirror {
 	}
 	return api.Mirror{Name: r.Name, Account: r.Account, Source: source, Max: r.Max, Part: r.Part,
 		KeepFor: r.KeepFor, Every: r.Every, Piece: r.Piece, Created: r.Created, State: r.state(),
-		Problem: r.Problem, Refreshed: r.Refreshed, Root: r.Root, Notes: r.Notes,
-		MirrorTotals: api.MirrorTotals{Held: api.PieceCount(t.Held), Missing: api.PieceCount(t.Missing),
-			Fetching: t.Fetching, Dropped: api.PieceCount(t.Dropped), Denied: t.Denied}}
+		Problem: r.Problem, Refreshed: r.Refreshed, Root: r.Root, Notes: r.allNotes(),
+		Holes: r.Holes.describe(), MirrorTotals: api.MirrorTotals{
+			Held: api.PieceCount(t.Held), Missing: api.PieceCount(t.Missing), Fetching: t.Fetching,
+			Dropped: api.PieceCount(t.Dropped), Denied: t.Denied}}
 }
 
 // current returns the stored record of a mirror, or errSuperseded if it has another fence.

@@ -26,7 +26,8 @@ const (
 	listShares = 4
 )
 
-var errFetchTime = errors.New("the time for fetching is over")
+// errReadAgain ends a plan that is too old, or for which a missing block has arrived.
+var errReadAgain = errors.New("the source must be read again")
 
 // transientError is a failure that often ends within seconds, as after the loss of a member, or
 // while a node that has just started joins the network.
@@ -39,9 +40,15 @@ type refresh struct {
 	*Mirrors
 	record    *mirror
 	reader    reader
-	skipped   map[cid.Cid]error // the pieces that have failed or are denied
+	skipped   map[cid.Cid]error // the pieces that have failed, are denied, or are holes
 	failed    failures
 	bytesRead int64 // by readAll, since the source was read
+
+	patience      patience
+	longestSearch time.Duration   // of the last group with a success
+	retries       map[cid.Cid]int // of each hole
+	unread        []*piece        // the holes that readAll has met, since the source was read
+	unreadLinks   bool            // one of them may have links
 
 	list         cid.Cid // the published list, if the source is one
 	listSize     uint64
@@ -52,8 +59,22 @@ type refresh struct {
 	version   string
 	notes     string
 	counted   totals
+	holeList  holeList
 	recheck   time.Time
 	again     bool // claims were released, so that more pieces may fit
+}
+
+// newRefresh leaves the known holes for the end, unless they are denied by now.
+func (m *Mirrors) newRefresh(ctx context.Context, r *mirror) *refresh {
+	f := &refresh{Mirrors: m, record: r, reader: m.newReader(ctx), counted: r.Totals,
+		holeList: r.Holes, patience: m.initialPatience(r), retries: make(map[cid.Cid]int),
+		skipped: make(map[cid.Cid]error), sequences: make(map[string]uint64)}
+	for _, c := range r.Holes.Blocks {
+		if !m.o.DeniesBlock(c) {
+			f.noteHole(lateBlock{Cid: c})
+		}
+	}
+	return f
 }
 
 // refresh makes a mirror follow its source, and records the result. It returns an error only if it
@@ -62,11 +83,10 @@ func (m *Mirrors) refresh(ctx context.Context, r *mirror) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	before := *r
-	f := &refresh{Mirrors: m, record: r, reader: m.newReader(ctx), counted: r.Totals,
-		skipped: make(map[cid.Cid]error), sequences: make(map[string]uint64)}
+	f := m.newRefresh(ctx, r)
 	err := f.run(ctx)
 	// A long refresh reads its source again, but does not wait for the same missing pieces.
-	for errors.Is(err, errFetchTime) {
+	for errors.Is(err, errReadAgain) {
 		err = f.run(ctx)
 	}
 	if ctx.Err() != nil {
@@ -107,6 +127,9 @@ func (f *refresh) run(ctx context.Context) error {
 	if sourceErr == nil {
 		sourceErr = p.place(reading, pieces)
 	}
+	if sourceErr == nil {
+		sourceErr = p.findSuccessors(reading)
+	}
 	if sourceErr != nil {
 		p.assumeUnchanged()
 		err = cmp.Or(p.trim(ctx), sourceErr)
@@ -124,6 +147,8 @@ func (f *refresh) readPieces(ctx context.Context, known string) ([]*piece, error
 		return nil, cmp.Or(context.Cause(ctx), err)
 	}
 	f.version, f.invalidItems, f.bytesRead = l.version, l.invalid.count, 0
+	f.unread, f.unreadLinks = nil, false
+	f.notePace(f.reader.patient.pace())
 	f.notes = strings.Join(l.notes, "\n")
 	if f.failed.count == 0 {
 		f.failed = l.invalid
@@ -168,20 +193,25 @@ func (p *plan) apply(ctx context.Context) error {
 	if err := p.trim(ctx); err != nil {
 		return err
 	}
-	fetching, cancel := context.WithTimeoutCause(ctx, p.bounds.fetchTime, errFetchTime)
+	fetching, cancel := context.WithTimeoutCause(ctx, p.bounds.fetchTime, errReadAgain)
 	defer cancel()
-	// A mirror without space must still release its dropped pieces.
-	err := p.fill(fetching)
-	if err != nil && !errors.Is(err, errNoRoom) {
-		return cmp.Or(context.Cause(fetching), err)
+	f := filler{plan: p}
+	var noRoom error // a mirror without space must still release its dropped pieces
+	for _, step := range []func(context.Context) error{f.renew, f.fillAroundHoles} {
+		err := step(fetching)
+		if err != nil && !errors.Is(err, errNoRoom) {
+			return cmp.Or(context.Cause(fetching), err)
+		}
+		noRoom = cmp.Or(noRoom, err)
 	}
-	return cmp.Or(p.settleDropped(ctx), err, p.failed.err())
+	p.holeList = listHoles(p.holes(0, holeRetries))
+	return cmp.Or(p.settleDropped(ctx), noRoom, p.failed.err(), p.holeList.err())
 }
 
 // assumeUnchanged completes a plan whose source cannot be read. The age of a claim stands for its
 // position, because pieces are taken in the order of the ring.
 func (p *plan) assumeUnchanged() {
-	p.missing, p.invalidItems, p.passed = nil, 0, p.record.Totals.Missing
+	p.missing, p.successors, p.invalidItems, p.passed = nil, nil, 0, p.record.Totals.Missing
 	for _, c := range p.claims {
 		c.listed, c.position = c.dropped.IsZero(), float64(c.takenAt)
 	}
@@ -199,7 +229,7 @@ func (f *refresh) skip(c cid.Cid, why error) {
 func (f *refresh) recordResult(r *mirror, err error) {
 	now := f.now()
 	r.noteSequences(f.sequences)
-	r.Totals, r.Recheck, r.Version = f.counted, f.recheck, ""
+	r.Totals, r.Holes, r.Recheck, r.Version = f.counted, f.holeList, f.recheck, ""
 	switch {
 	case errors.As(err, new(transientError)) && r.Failures < quietRetries:
 		r.Due = now.Add(quietPause << r.Failures)

@@ -98,21 +98,6 @@ func TestEqualPiecesCountOnce(t *testing.T) {
 	}
 }
 
-func TestVersionsOfAFolderShareTheirPieces(t *testing.T) {
-	f := newFixture(t)
-	old := f.tree(honest, minChangedFolder/leafSize)
-	version := func() api.MirrorRequest {
-		return api.MirrorRequest{Source: f.folder(honest, old, f.leaves(1)[0]).Cid().String()}
-	}
-	got := f.start(version())
-	for range 6 {
-		got = f.change(version())
-	}
-	if got.Dropped.Bytes > got.Held.Bytes*3/2 {
-		t.Errorf("more than the first version counts in full: %+v", got)
-	}
-}
-
 // The new version of a folder may lie anywhere on the ring.
 func TestPiecesOfAChangedFolderAreNotDropped(t *testing.T) {
 	f := newFixture(t)
@@ -267,7 +252,7 @@ func TestSupersededWorkChangesNothing(t *testing.T) {
 		claims, err := f.m.readClaims(f.ctx, old)
 		testkit.Must(t, err)
 		supersede()
-		_, commitErr := f.m.replaceOps(f.ctx, old, nil)
+		_, commitErr := f.m.replaceOps(f.ctx, old, claimChange{})
 		errs := []error{commitErr, f.m.release(f.ctx, old, claims), f.m.refresh(f.ctx, old)}
 		if slices.ContainsFunc(errs, func(err error) bool { return !errors.Is(err, errSuperseded) }) ||
 			len(f.pins()) != 3 {

@@ -24,9 +24,9 @@ func (p *plan) claimsWith(keep func(*claim) bool) []*claim {
 func leastWantedFirst(a, b *claim) int {
 	rank := func(c *claim) int {
 		switch {
-		case !c.listed && !c.dropped.IsZero():
+		case !c.inSource() && !c.dropped.IsZero():
 			return 0
-		case !c.listed:
+		case !c.inSource():
 			return 1
 		case !c.Direct:
 			return 2
@@ -87,6 +87,11 @@ func (r *mirror) recentlyReplaced(now time.Time) uint64 {
 	return r.Replaced
 }
 
+// mayReplace returns the rest of the daily share.
+func (r *mirror) mayReplace(now time.Time) uint64 {
+	return remainder(r.dailyShare(), r.recentlyReplaced(now))
+}
+
 // noteReplaced counts replaced claims toward the daily share.
 func (r *mirror) noteReplaced(gone []content, now time.Time) {
 	if bytes := pushedOut(gone); bytes > 0 && !r.NewPart {
@@ -134,19 +139,21 @@ func (p *plan) trim(ctx context.Context) error {
 }
 
 // settleDropped records which claims have left the source or returned to it, and releases those
-// whose time has come. After a failure it only records the returns, because a piece that seems
-// dropped may lie below the failed one.
+// whose time has come. It only records the returns if a piece that seems dropped may lie below a
+// hole, or if the source has delivered nothing but holes.
 func (p *plan) settleDropped(ctx context.Context) error {
 	now := p.now()
+	inDoubt := p.mayHideClaims() || len(p.setAside) > 0 && len(p.missing) == 0 &&
+		len(p.claimsWith(func(c *claim) bool { return c.inSource() && !c.Direct && !c.List })) == 0
 	var changed, expired []*claim
 	for _, c := range p.claims {
 		before := c.dropped
 		switch end := cmp.Or(c.dropped, now).Add(p.record.KeepFor); {
-		case c.listed:
+		case c.inSource():
 			c.dropped = time.Time{}
 		case p.isOutdatedList(c) && p.claims[p.list] != nil:
 			expired = append(expired, c)
-		case p.isOutdatedList(c), p.failed.count > 0:
+		case p.isOutdatedList(c), inDoubt:
 		case !end.After(now):
 			expired = append(expired, c)
 		default:
@@ -162,7 +169,7 @@ func (p *plan) settleDropped(ctx context.Context) error {
 	if err := p.rewrite(ctx, p.record, changed); err != nil {
 		return transientError{err}
 	}
-	p.again = p.again || len(p.missing) > 0 &&
+	p.again = p.again || len(p.missing)+len(p.successors) > 0 &&
 		slices.ContainsFunc(expired, func(c *claim) bool { return !c.List })
 	return p.releaseAll(ctx, expired)
 }

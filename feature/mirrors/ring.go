@@ -28,15 +28,25 @@ const (
 type piece struct {
 	content
 	Root cid.Cid `json:"root"` // of its item in the source
+	// StoredOnly says that a fetch of the piece's parent has searched for all its blocks.
+	StoredOnly bool `json:"stored_only,omitempty"`
 
 	// The piece covers the ring from position to position+width. The ring begins at 0, which is the
 	// mirror's start, and ends at 1. Only the piece that contains the start begins below 0.
 	position, width float64
 	depth           int
 	leaf            bool // it is known to have no links
-	mustOpen        bool // it is larger than it claims, or contains a denied block
-	replacesOpened  bool // it is the new version of an opened block
+	mustOpen        bool // it is larger than it claims, or contains a hole or a denied block
+	refetches       int8 // after late blocks
+
+	// These are for a successor.
+	holdsClaims bool   // it is opened, and its block leads to held content
+	alone       bool   // it needs a commit of its own
+	heldBytes   uint64 // of its predecessors
 }
+
+// leadsToClaims reports whether a piece is an opened block that the mirror needs in any case.
+func (p *piece) leadsToClaims() bool { return p.Direct && p.position == beforeRing }
 
 // labelOf returns a short, printable form of a name or a path.
 func labelOf(name string) string {
@@ -81,7 +91,7 @@ func (p *piece) open(node ipld.Node) (block *piece, children []*piece) {
 	prefix := p.childPrefix()
 	for i, link := range node.Links() {
 		label := labelOf(prefix + cmp.Or(link.Name, fmt.Sprint("#", i+1)))
-		children = append(children, &piece{Root: p.Root, depth: p.depth + 1,
+		children = append(children, &piece{Root: p.Root, StoredOnly: p.StoredOnly, depth: p.depth + 1,
 			content: content{Cid: link.Cid, Label: label, Size: sizeHint(link.Cid, link.Size)}})
 	}
 	spread(children, p.position, p.width)

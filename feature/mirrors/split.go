@@ -112,7 +112,9 @@ func (s *splitter) openAll(ctx context.Context, some []*piece) (large []*piece, 
 }
 
 func (f *refresh) tooDeep(p *piece) error {
-	return fmt.Errorf("%s cannot be split within %d levels", p.Root, f.bounds.depth)
+	return fmt.Errorf("%s cannot be split within %d levels, as happens with a long linked log; such "+
+		"content must be complete and fit into one piece, so mirror it with a --piece of its size and "+
+		"a --max of %d times that, or pin it", p.Root, f.bounds.depth, limitShares)
 }
 
 func (f *refresh) tooManyPieces() error {
@@ -126,22 +128,33 @@ func (f *refresh) readAll(ctx context.Context, pieces []*piece, most int64) ([]i
 	type result struct {
 		node ipld.Node
 		err  error
+		late lateBlock
 	}
+	// The ring depends on these blocks, so they get more time than others.
+	group := f.newSearchGroup(patience{max(f.patience.Least, searchPatience), f.patience.First})
 	results := syncs.Parallel(pieces, func(p *piece) (r result) {
 		if f.skipped[p.Cid] == nil {
-			r.node, r.err = f.reader.below(p.Root).Get(ctx, p.Cid)
+			r.node, r.err = f.reader.below(p.Root).getWith(ctx, p.Cid,
+				group.downloader(func(b lateBlock) { r.late = b }))
 		}
 		return r
 	})
 	if err := context.Cause(ctx); err != nil {
 		return nil, err
 	}
+	f.notePace(group.pace())
 	nodes := make([]ipld.Node, len(pieces))
 	for i, r := range results {
-		if nodes[i] = r.node; r.node != nil {
+		switch nodes[i] = r.node; {
+		case r.node != nil:
 			f.bytesRead += int64(len(r.node.RawData()))
-		} else if r.err != nil {
+		case r.late.Cid.Defined():
+			f.noteHole(r.late)
+		case r.err != nil:
 			f.skip(pieces[i].Cid, r.err)
+		}
+		if p := pieces[i]; f.isHole(p.Cid) {
+			f.unread, f.unreadLinks = append(f.unread, p), f.unreadLinks || !isRaw(p.Cid)
 		}
 	}
 	if f.bytesRead > most {

@@ -25,20 +25,23 @@ type batch struct {
 	Top    cid.Cid  `json:"top,omitzero"` // the root of the source
 	Pieces []*piece `json:"pieces"`       // in the order of the ring
 	// Room is the cost that the batch may add. For more it may release a prefix of Replace.
-	Room    uint64    `json:"room"`
-	Replace []content `json:"replace,omitempty"`
+	Room     uint64    `json:"room"`
+	Replace  []content `json:"replace,omitempty"`
+	Patience patience  `json:"patience,omitzero"`
 }
 
 type batchResult struct {
 	Pieces   []pieceResult `json:"pieces"`
 	Replaced int           `json:"replaced"` // the length of the released prefix
+	Pace     pace          `json:"pace,omitzero"`
 }
 
 type pieceResult struct {
-	Outcome outcome `json:"outcome"`
-	Size    uint64  `json:"size,omitempty"`
-	Leaf    bool    `json:"leaf,omitempty"`
-	Error   string  `json:"error,omitempty"`
+	Outcome outcome     `json:"outcome"`
+	Size    uint64      `json:"size,omitempty"`
+	Leaf    bool        `json:"leaf,omitempty"`
+	Error   string      `json:"error,omitempty"` // a leader of release 0.6 reports it for any unknown outcome
+	Late    []lateBlock `json:"late,omitempty"`  // at most blocksPerPiece of them
 }
 
 type outcome string
@@ -50,47 +53,63 @@ const (
 	containsDenied outcome = "contains denied"
 	denied         outcome = "denied"
 	unavailable    outcome = "unavailable"
+	late           outcome = "late"       // its root is late
+	incomplete     outcome = "incomplete" // other blocks are late
 )
 
 // serveTake takes a batch on this member. It returns when enough holders have the claimed pieces.
-func (m *Mirrors) serveTake(ctx context.Context, b *batch) (result batchResult, _ error) {
-	stored, err := m.current(ctx, &mirror{settings: settings{Name: b.Name}, fence: b.Fence})
-	if err != nil {
-		return result, err
-	}
-	r := &stored.Value
+func (m *Mirrors) serveTake(ctx context.Context, b *batch) (batchResult, error) {
 	for _, p := range b.Pieces {
 		defer m.peer.LocalPins().Hold(p.Cid)()
 	}
-	fetch := m.newBatchFetch(b)
-	stop := syncs.RunAfter(ctx, progressEvery, func(ctx context.Context) {
-		m.saveFetching(ctx, *r, fetch)
-	})
-	result.Pieces, err = fetch.run(ctx)
-	stop()
+	r, result, err := m.fetchBatch(ctx, b)
 	if err != nil {
 		return result, err
 	}
 	result.fitInto(b)
-	var taken []pins.MeasuredPin
+	change := claimChange{released: b.Replace[:result.Replaced], pushedOut: b.Replace[:result.Replaced]}
 	for i, p := range b.Pieces {
 		if got := result.Pieces[i]; got.Outcome == fetched {
 			c := claim{content: p.content}
 			c.Size = got.Size
-			taken = append(taken, pins.MeasuredPin{Pin: c.pin(r), Bytes: c.Size})
+			change.taken = append(change.taken, pins.MeasuredPin{Pin: c.pin(r), Bytes: c.Size})
 		}
 	}
-	if len(taken) == 0 {
-		return result, nil
+	return result, m.commit(ctx, r, change)
+}
+
+// fetchBatch fetches and measures pieces, which the caller holds. It also returns their mirror.
+func (m *Mirrors) fetchBatch(ctx context.Context, b *batch) (*mirror, batchResult, error) {
+	stored, err := m.current(ctx, &mirror{settings: settings{Name: b.Name}, fence: b.Fence})
+	if err != nil {
+		return nil, batchResult{}, err
+	}
+	fetch := m.newBatchFetch(b)
+	defer syncs.RunAfter(ctx, progressEvery, func(ctx context.Context) {
+		m.saveFetching(ctx, stored.Value, fetch)
+	})()
+	results, err := fetch.run(ctx)
+	return &stored.Value, batchResult{Pieces: results, Pace: fetch.searches.pace()}, err
+}
+
+// claimChange is one commit of a member.
+type claimChange struct {
+	taken     []pins.MeasuredPin
+	released  []content
+	pushedOut []content // counts toward the daily share
+}
+
+// commit returns when enough holders have the taken content.
+func (m *Mirrors) commit(ctx context.Context, r *mirror, c claimChange) error {
+	if len(c.taken)+len(c.released) == 0 {
+		return nil
 	}
 	payer, err := m.payer(ctx, r)
 	if err != nil {
-		return result, err
+		return err
 	}
-	return result, m.peer.Pinset().ClaimStored(consensus.WithOwner(ctx, payer), r.owner(), taken,
-		func(ctx context.Context) ([]pinset.Op, error) {
-			return m.replaceOps(ctx, r, b.Replace[:result.Replaced])
-		})
+	return m.peer.Pinset().ClaimStored(consensus.WithOwner(ctx, payer), r.owner(), c.taken,
+		func(ctx context.Context) ([]pinset.Op, error) { return m.replaceOps(ctx, r, c) })
 }
 
 // saveFetching stores the progress of a fetch until ctx ends.
@@ -107,7 +126,7 @@ func (m *Mirrors) saveFetching(ctx context.Context, r mirror, fetch *batchFetch)
 // replace. Earlier pieces keep their room even if they were not fetched.
 func (r *batchResult) fitInto(b *batch) {
 	room := b.Room
-	if !slices.ContainsFunc(r.Pieces, func(p pieceResult) bool { return p.Outcome == unavailable }) {
+	if !slices.ContainsFunc(r.Pieces, func(p pieceResult) bool { return p.Error != "" }) {
 		room += costOf(b.Replace)
 	}
 	var planned, taken uint64
@@ -128,14 +147,15 @@ func (r *batchResult) fitInto(b *batch) {
 }
 
 // replaceOps returns the operations that check the fence, and release replaced claims.
-func (m *Mirrors) replaceOps(ctx context.Context, r *mirror, gone []content) ([]pinset.Op, error) {
+func (m *Mirrors) replaceOps(ctx context.Context, r *mirror,
+	change claimChange) ([]pinset.Op, error) {
 	stored, err := m.current(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	stored.Value.noteReplaced(gone, m.now())
+	stored.Value.noteReplaced(change.pushedOut, m.now())
 	ops := []pinset.Op{m.table.Set(stored)}
-	for _, c := range gone {
+	for _, c := range change.released {
 		e, err := m.state.Local().Entry(ctx, clusterapi.NewCid(c.Cid))
 		if err != nil {
 			return nil, err

@@ -1,0 +1,69 @@
+package mirrors
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/consensus/records"
+	"github.com/underlay/underlay/internal/human"
+	"github.com/underlay/underlay/peer/overview"
+)
+
+// crowdedShares divides the current content that a mirror could hold. Dropped pieces may keep one
+// share out without an alert.
+const crowdedShares = 4
+
+// cost estimates the bytes that some pieces count toward the limit.
+func (c pieceCount) cost() uint64 { return max(c.Bytes, uint64(c.Pieces)*minCost) }
+
+// isCrowded reports whether dropped pieces keep much of the current content out.
+func (r *mirror) isCrowded() bool {
+	t := r.Totals
+	possible := min(r.Max, t.Held.cost()+t.Missing.cost())
+	return !r.Removing && t.Missing.Pieces > 0 &&
+		remainder(r.Max, t.Dropped.cost()) < possible-possible/crowdedShares
+}
+
+// allNotes adds the notes about the mirror's room to those about its source.
+func (r *mirror) allNotes() string {
+	var note string
+	switch {
+	case r.isCrowded():
+		note = fmt.Sprintf("%s that the source has dropped keep current content out; lower --keep-for "+
+			"or raise --max with \"underlay mirrors set %s\"", human.Size(r.Totals.Dropped.Bytes), r.Name)
+	case r.Totals.Waiting > 0 && !r.Refreshing:
+		note = "some changed pieces stay at their old versions until there is room and a holder " +
+			"replies; a full mirror makes room within a day, and a higher --max at once"
+	}
+	return strings.TrimSpace(r.Notes + "\n" + note)
+}
+
+func (m *Mirrors) reportFailing(ctx context.Context, v *api.Vitals) {
+	// A health report leaves out anything that it cannot read.
+	all, _ := m.table.Readable(consensus.WithStale(ctx), func(u records.UnreadableRecord) {
+		v.FailingMirrors = append(v.FailingMirrors, u.ID)
+	})
+	for _, r := range all {
+		if r.Value.Problem != "" {
+			v.FailingMirrors = append(v.FailingMirrors, r.ID)
+		}
+		if r.Value.isCrowded() {
+			v.CrowdedMirrors = append(v.CrowdedMirrors, r.ID)
+		}
+	}
+}
+
+func alerts(o *api.Overview) []api.Alert {
+	failing := overview.NamesAlert(o, func(p api.PeerOverview) []string { return p.FailingMirrors },
+		api.Alert{Kind: api.AlertMirrors,
+			Text:   "These mirrors cannot follow their sources, but keep their content",
+			Repair: "\"underlay mirrors ls\" names the problems. The mirrors retry by themselves."})
+	crowded := overview.NamesAlert(o, func(p api.PeerOverview) []string { return p.CrowdedMirrors },
+		api.Alert{Kind: api.AlertMirrors,
+			Text:   "In these mirrors, content that the source has dropped keeps current content out",
+			Repair: "Lower --keep-for or raise --max with \"underlay mirrors set NAME\"."})
+	return append(failing, crowded...)
+}
