@@ -25,4 +25,7 @@ type PublishedList struct {
 	Pins      int           `json:"pins"`
 	Bytes     uint64        `json:"bytes"`             // the sum of the known sizes
 	Problem   string        `json:"problem,omitempty"` // why the list is not current
+	// LeftOut counts the pins and names that the list lacks because they belong to other accounts. It
+	// is always 0 for a tenant.
+	LeftOut int `json:"left_out,omitempty"`
 }

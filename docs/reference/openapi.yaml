@@ -1823,6 +1823,7 @@ components:
             account: { type: string, description: An ID. }
         pins: { type: integer }
         bytes: { type: integer, description: The sum of the known sizes. }
+        left_out: { type: integer, description: Matching pins and names of other accounts. Absent for a tenant. }
         problem: { type: string, description: Why the list is not current. }
     Warning:
       type: object

@@ -70,17 +70,18 @@ func (l *Lists) Publish(ctx context.Context, address string,
 	if err != nil {
 		return none, err
 	}
-	return next.toAPI(n), nil
+	return next.toAPI(ctx, n), nil
 }
 
 // stageRequested selects the entries of a list that a client has requested, and stages them.
 func (l *Lists) stageRequested(ctx context.Context, n api.Name, old list,
 	next *list) (release func(), _ error) {
-	selected, err := l.selectEntries(ctx, next.Selection, n.IPNS)
+	selected, leftOut, err := l.selectEntries(ctx, next.Selection, n.IPNS)
 	if err != nil {
 		return nil, err
 	}
 	defer selected.Close()
+	next.LeftOut = leftOut
 	if selected.Summary().Entries == 0 && (old.Cid == "" || old.Selection != next.Selection) {
 		return nil, fault.Errorf(http.StatusBadRequest, "no public pin matches %s; pin something "+
 			"first, or choose other pins", next.Selection.flags())

@@ -23,6 +23,7 @@ func TestListFollowsThePins(t *testing.T) {
 	r.pin("a")
 	r.publish("all")
 	r.account("ann").pin("of ann")
+	r.tick() // counts that pin
 	r.expectQuiet()
 	r.pin("b")
 	r.publish("all")

@@ -35,6 +35,9 @@ type list struct {
 	Pins  int       `json:"pins"`
 	Bytes uint64    `json:"bytes"`
 
+	// LeftOut is api.PublishedList.LeftOut. It may change without a new version.
+	LeftOut int `json:"left_out,omitempty"`
+
 	Problem string `json:"problem,omitempty"` // the first failure since the last success
 }
 
@@ -46,9 +49,13 @@ func (r list) isShownBy(n api.Name) bool {
 	return v.Cid != "" && v.Cid == r.Cid && v.Latest().At.Equal(r.At)
 }
 
-func (r list) toAPI(n api.Name) api.PublishedList {
+// toAPI describes a list to the owner of ctx.
+func (r list) toAPI(ctx context.Context, n api.Name) api.PublishedList {
+	if !consensus.OwnerOf(ctx).May(consensus.See, consensus.KindPin, consensus.Anybody) {
+		r.LeftOut = 0
+	}
 	return api.PublishedList{Label: n.Label, IPNS: n.IPNS, Cid: r.Cid, Pins: r.Pins, Bytes: r.Bytes,
-		Problem: r.Problem, Selection: api.ListSelection{Name: r.Selection.Name,
+		Problem: r.Problem, LeftOut: r.LeftOut, Selection: api.ListSelection{Name: r.Selection.Name,
 			Label: r.Selection.Label, Account: cmp.Or(r.Selection.Account, api.OperatorID)}}
 }
 
@@ -107,7 +114,7 @@ func (l *Lists) list(ctx context.Context) ([]api.PublishedList, error) {
 			r.Problem = problem.Error()
 		}
 		if consensus.OwnerOf(ctx).May(consensus.See, consensus.KindClaim, n.Account) {
-			shown = append(shown, r.toAPI(n))
+			shown = append(shown, r.toAPI(ctx, n))
 		}
 	}
 	unreadable := func(u records.UnreadableRecord) {

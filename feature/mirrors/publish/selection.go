@@ -44,7 +44,8 @@ type scan struct {
 	onIPFS  map[string]bool      // the owners of the claims of buckets that are not private
 	objects dags.Visits          // the selected current objects
 
-	found pages.Set
+	found   pages.Set
+	leftOut int // see belongsToOthers
 	// hidden has the content that no claim may list, see contentOf.
 	hidden dags.Visits
 }
@@ -57,9 +58,10 @@ func (l *Lists) tempDir() string { return l.peer.Node().Repo.Path() }
 
 // selectEntries returns the public content that a selection chooses, with the sizes that the pinset
 // knows. It reads one snapshot of the state, and fails if a record is unreadable. It leaves out
-// the content of ownName, the IPNS name of the list. The caller must close the result.
+// the content of ownName, the IPNS name of the list. The caller must close the result. leftOut
+// counts the matching pins of other accounts.
 func (l *Lists) selectEntries(ctx context.Context, of selection,
-	ownName string) (*pages.Set, error) {
+	ownName string) (_ *pages.Set, leftOut int, _ error) {
 	dir := l.tempDir()
 	s := &scan{Lists: l, account: of.Account, selector: moves.Selector{Name: of.Name, Label: of.Label},
 		now: l.peer.Now(), sites: make(map[string]keys.Site), onIPFS: make(map[string]bool),
@@ -80,9 +82,9 @@ func (l *Lists) selectEntries(ctx context.Context, of selection,
 	}
 	if err != nil {
 		public.Close()
-		return nil, fmt.Errorf("select the pins: %w", err)
+		return nil, 0, fmt.Errorf("select the pins: %w", err)
 	}
-	return public, nil
+	return public, s.leftOut, nil
 }
 
 // copyPublic copies the found entries of a part, except for hidden and denied content.
@@ -168,10 +170,23 @@ func (s *scan) visit(e pinset.Entry) error {
 			chosen = next
 		}
 	}
-	if !chosen.Cid.Defined() {
-		return nil
+	if chosen.Cid.Defined() {
+		return s.found.Add(chosen)
 	}
-	return s.found.Add(chosen)
+	if s.belongsToOthers(e) {
+		s.leftOut++
+	}
+	return nil
+}
+
+// belongsToOthers reports whether the selectors match a pin or a name of another account. It reads
+// the options of the pin and not of the claims, which only their owners may see.
+func (s *scan) belongsToOthers(e pinset.Entry) bool {
+	return slices.ContainsFunc(e.Claims, func(claim pinset.Claim) bool {
+		claim.Pin = e.Pin
+		return consensus.AccountOf(claim) != s.account && !consensus.IsPrivate(claim) &&
+			s.matchesPinOrName(e.Cid.Cid, claim)
+	})
 }
 
 // entryOf returns the line that a claim on a pin would have in a list.
@@ -227,12 +242,19 @@ func (s *scan) isSelected(c cid.Cid, claim pinset.Claim) (bool, error) {
 	switch {
 	case consensus.AccountOf(claim) != s.account:
 		return false, nil
-	case !consensus.IsResource(claim.Owner), strings.HasPrefix(claim.Owner, consensus.ForRequest):
-		lasts := !claim.Pin.ExpiredAt(s.now.Add(minLifetime))
-		return lasts && s.selector.HasPin(claim.Pin.PinOptions), nil
 	case strings.HasPrefix(claim.Owner, consensus.ForBucket):
 		return s.objects.Has(c)
 	}
+	return s.matchesPinOrName(c, claim), nil
+}
+
+// matchesPinOrName reports whether the selectors match the claim of a lasting pin, a pinning
+// request or the current version of a name, whatever its account.
+func (s *scan) matchesPinOrName(c cid.Cid, claim pinset.Claim) bool {
+	if !consensus.IsResource(claim.Owner) || strings.HasPrefix(claim.Owner, consensus.ForRequest) {
+		lasts := !claim.Pin.ExpiredAt(s.now.Add(minLifetime))
+		return lasts && s.selector.HasPin(claim.Pin.PinOptions)
+	}
 	n, isName := s.sites[claim.Owner]
-	return isName && s.shows(n, c) && s.selector.HasName(n.Label), nil
+	return isName && s.shows(n, c) && s.selector.HasName(n.Label)
 }

@@ -121,3 +121,49 @@ func TestSelectors(t *testing.T) {
 		}
 	}
 }
+
+func TestListCountsThePinsOfOtherAccounts(t *testing.T) {
+	r := newRig(t)
+	ann := r.account("ann")
+	expectLeftOut := func(caller rig, want int) {
+		t.Helper()
+		all, err := caller.List(caller.ctx)
+		if err != nil || len(all) != 1 || all[0].LeftOut != want {
+			t.Errorf("got %+v, %v; want %d pins left out", all, err, want)
+		}
+	}
+	ann.pin("shared")
+	r.pin("shared")
+	r.pin("scan")
+	r.pin(consensus.PrivatePin + "s3://restored")
+	r.claim(consensus.ClaimPrefix("mirrors")+"other", "piece")
+	ann.publish("all")
+	expectLeftOut(ann, 1)
+
+	version := r.name("all").Current().Latest().At
+	r.change("site", api.NameRequest{Cid: r.content("site")})
+	r.tick()
+	expectLeftOut(ann, 2)
+	r.pin("later")
+	for _, p := range r.progress {
+		p.nextCount = r.now().Add(2 * maxPause)
+	}
+	for _, want := range []int{2, 3} { // the count is postponed, and not lost
+		r.tick()
+		expectLeftOut(ann, want)
+	}
+	r.expectQuiet()
+	if !r.name("all").Current().Latest().At.Equal(version) {
+		t.Error("the count has caused a new version")
+	}
+
+	owner := consensus.OwnerOf(ann.ctx)
+	owner.Tenant = true
+	ann.ctx = consensus.WithOwner(ann.ctx, owner)
+	narrow := api.ListRequest{Force: true, ListSelection: api.ListSelection{Name: "s"}}
+	if l, err := ann.Publish(ann.ctx, "all", narrow); err != nil || l.LeftOut != 0 {
+		t.Errorf("a tenant gets %+v, %v", l, err)
+	}
+	expectLeftOut(ann, 0)
+	expectLeftOut(r, 1)
+}

@@ -35,6 +35,8 @@ const (
 	versionInterval = 30 * time.Second
 	versionBurst    = 10
 	updateTimeout   = 5 * time.Minute
+	// countInterval is the least time between two log entries that change only list.LeftOut.
+	countInterval = time.Minute
 )
 
 var errOutdated = errors.New("the name or the list has changed during the update")
@@ -58,6 +60,7 @@ type progress struct {
 	notBefore time.Time // the end of the pause after the latest update
 	rested    time.Time // the end of the pause after the latest scan, which has no upper bound
 	retry     time.Time // if set, the time for a scan even with the same inputs
+	nextCount time.Time // see countInterval
 	versions  *rate.Limiter
 }
 
@@ -124,6 +127,7 @@ func (u *updater) check(ctx context.Context, r record) error {
 		return nil
 	}
 	p.scanned = current
+	before := r.Value
 	err = u.update(ctx, &r, p)
 	wasFailing := r.Value.Problem != ""
 	r.Value.Problem = ""
@@ -135,11 +139,24 @@ func (u *updater) check(ctx context.Context, r record) error {
 		r.Value.Problem = fmt.Sprintf("%.500s", err)
 		p.retry = u.now().Add(retryPause)
 		p.notBefore = p.retry
+	case !wasFailing && r.Value.Cid == before.Cid && r.Value.LeftOut != before.LeftOut:
+		return u.saveCount(ctx, r, p)
 	}
 	if wasFailing == (err != nil) { // further failures cost no log entry
 		return nil
 	}
 	p.retry = p.notBefore // the commit may fail
+	return u.commit(ctx, u.table.Set(r))
+}
+
+// saveCount stores a record in which only LeftOut has changed, or postpones that to another scan.
+func (u *updater) saveCount(ctx context.Context, r record, p *progress) error {
+	if u.now().Before(p.nextCount) {
+		p.retry = p.nextCount
+		return nil
+	}
+	p.nextCount = u.now().Add(countInterval)
+	p.retry = p.nextCount // the commit may fail
 	return u.commit(ctx, u.table.Set(r))
 }
 
@@ -160,12 +177,13 @@ func (u *updater) commit(ctx context.Context, op pinset.Op) error {
 // update scans the pinset, and publishes a version if the entries have changed.
 func (u *updater) update(ctx context.Context, r *record, p *progress) error {
 	began := u.now()
-	selected, err := u.selectEntries(ctx, r.Value.Selection, r.ID)
+	selected, leftOut, err := u.selectEntries(ctx, r.Value.Selection, r.ID)
 	p.rested = u.now().Add(pauseFactor * u.now().Sub(began))
 	if err != nil {
 		return err
 	}
 	defer selected.Close()
+	r.Value.LeftOut = leftOut
 	p.retry = time.Time{}
 	p.notBefore = u.now().Add(min(pauseFactor*u.now().Sub(began), maxPause))
 	same := p.version == r.Value.Cid && p.selected == selected.Summary()

@@ -33,8 +33,15 @@ func (o *publishOptions) publishPins(ctx context.Context, s *cli.Session, args [
 	// A mirror takes only a part of its peer's limit, so all of the list needs half as much again.
 	gigabytes := (list.Bytes+list.Bytes/2)/1e9 + 1
 	source := "/ipns/" + list.IPNS
-	return s.Result(list, source, fmt.Sprintf("%s lists %s with %s, and follows their changes.\n"+
-		"Volunteers run this, with the space that they can give:\n"+
-		"  underlay daemon --mirror %s --storage-max %dGB",
-		list.Label, human.Plural(list.Pins, "pin"), human.Size(list.Bytes), source, gigabytes))
+	account := cli.Printable(cli.AccountCell(s.AccountNames(ctx), list.Selection.Account))
+	text := fmt.Sprintf("%s lists %s with %s, and follows their changes.\n"+
+		"It has only pins of the account %s.\n",
+		list.Label, human.Plural(list.Pins, "pin"), human.Size(list.Bytes), account)
+	if list.LeftOut > 0 {
+		text += fmt.Sprintf("It leaves out %s of other accounts. A token adds to this list if it was "+
+			"created with --for %q.\n", human.Plural(list.LeftOut, "pin"), account)
+	}
+	text += fmt.Sprintf("Volunteers run this, with the space that they can give:\n"+
+		"  underlay daemon --mirror %s --storage-max %dGB", source, gigabytes)
+	return s.Result(list, source, text)
 }
