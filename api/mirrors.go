@@ -59,6 +59,9 @@ type Mirror struct {
 	MirrorTotals
 }
 
+// IsPartial reports whether the mirror is known to lack pieces or blocks of its source.
+func (m Mirror) IsPartial() bool { return m.Missing.Pieces > 0 || m.Holes != nil }
+
 // MirrorHoles are the blocks of a source that no node has sent.
 type MirrorHoles struct {
 	Count  int      `json:"count"`

@@ -1,7 +1,8 @@
 // Package mirrorscli has the commands mirror and mirrors, and the lines about mirrors in
 // "underlay status".
 //
-// A problem may quote the source, which is untrusted. All text therefore passes [cli.Printable].
+// A problem or a note may quote the source, which is untrusted. All text therefore passes
+// [cli.Printable].
 package mirrorscli
 
 import (
@@ -56,8 +57,12 @@ func mirrorCommand(g *cli.Globals) *cobra.Command {
 			return err
 		}
 		warnOfRoom(ctx, s, r, m)
-		if err := s.Result(m, m.Name, settingsText(m)); err != nil || *detach {
+		if err := s.Result(m, m.Name, settingsText(m)); err != nil {
 			return err
+		}
+		if *detach {
+			printNotes(s, m)
+			return nil
 		}
 		return follow(ctx, s, m)
 	})
@@ -94,11 +99,15 @@ func listCommand(g *cli.Globals) *cobra.Command {
 			return err
 		}
 		s.BeginTable("NAME", "STATE", "SHARE", "HELD", "DROPPED", "MAX", "PART", "REFRESHED", "SOURCE",
-			"PROBLEM")
+			"PROBLEM", "ROOT")
 		for _, m := range all {
-			s.Row(m, m.Name, m.Name, m.State, share(m), human.Size(m.Held.Bytes),
+			s.Row(m, m.Name, m.Name, m.State, human.MirrorShare(m), human.Size(m.Held.Bytes),
 				human.Size(m.Dropped.Bytes), human.Size(m.Max), cmp.Or(m.Part, "-"),
-				human.Ago(m.Refreshed, time.Now()), m.Source, m.Problem)
+				human.Ago(m.Refreshed, time.Now()), m.Source, m.Problem, cmp.Or(m.Root, "-"))
+		}
+		s.EndTable()
+		for _, m := range all {
+			printNotes(s, m)
 		}
 		return nil
 	})
@@ -120,6 +129,9 @@ func setCommand(g *cli.Globals) *cobra.Command {
 			return err
 		}
 		warnOfRoom(ctx, s, r, m)
+		if r.Source == "" { // otherwise the notes may be about the previous source
+			printNotes(s, m)
+		}
 		return s.Result(m, m.Name, settingsText(m))
 	})
 }

@@ -21,7 +21,7 @@ func follow(ctx context.Context, s *cli.Session, m api.Mirror) error {
 			return true, err
 		}
 		arrived := m.Held.Bytes + m.Fetching
-		s.Progress.Show(m.State, arrived, min(m.Max, sourceBytes(m)), human.Size(arrived))
+		s.Progress.Show(m.State, arrived, min(m.Max, human.MirrorSourceBytes(m)), human.Size(arrived))
 		if s.JSON && m.MirrorTotals != shown {
 			err = s.PrintJSON(m)
 		}
@@ -39,6 +39,7 @@ func follow(ctx context.Context, s *cli.Session, m api.Mirror) error {
 		return err
 	}
 	err = s.Result(m, "", stateText(m))
+	printNotes(s, m)
 	if m.State == api.MirrorFull {
 		s.Note("this is only a part of the source; \"underlay mirrors set %s --max SIZE\" raises "+
 			"the limit", name)

@@ -3,7 +3,6 @@ package mirrorscli
 import (
 	"context"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/underlay/underlay/api"
@@ -29,14 +28,30 @@ func status(ctx context.Context, s *cli.Session, o api.Overview) cli.Status {
 		}
 		lines = append(lines, "Mirror  "+stateText(m)+"; "+refreshed)
 		lines = appendProblem(lines, m.Problem)
+		for _, note := range human.MirrorNotes(m) {
+			lines = append(lines, "        Note: "+cli.Printable(note))
+		}
 	}
-	lists, _ := s.API.PublishedLists(ctx)
-	for _, l := range lists {
-		lines = append(lines, fmt.Sprintf("List    %s publishes %s", l.Label,
-			human.Plural(l.Pins, "pin")))
-		lines = appendProblem(lines, l.Problem)
-	}
+	lines = append(lines, listLines(ctx, s)...)
 	return cli.Status{Content: cli.StatusSection{Lines: lines, Fields: statusFields{all}}}
+}
+
+// listLines describes the published lists.
+func listLines(ctx context.Context, s *cli.Session) (lines []string) {
+	lists, _ := s.API.PublishedLists(ctx)
+	if len(lists) == 0 {
+		return nil
+	}
+	accounts := s.AccountNames(ctx)
+	for _, l := range lists {
+		line := fmt.Sprintf("List    %s publishes %s of the account %s", l.Label,
+			human.Plural(l.Pins, "pin"), cli.AccountCell(accounts, l.Selection.Account))
+		if l.LeftOut > 0 {
+			line += ", and leaves out " + human.Plural(l.LeftOut, "pin") + " of other accounts"
+		}
+		lines = appendProblem(append(lines, cli.Printable(line)), l.Problem)
+	}
+	return lines
 }
 
 func appendProblem(lines []string, problem string) []string {
@@ -57,41 +72,16 @@ func settingsText(m api.Mirror) string {
 
 // stateText names a mirror with its state and its totals.
 func stateText(m api.Mirror) string {
-	text := fmt.Sprintf("%s is %s: %s", m.Name, m.State, holdingText(m))
-	if m.Dropped.Pieces > 0 {
-		text += ", and " + human.Size(m.Dropped.Bytes) + " that the source has dropped"
-	}
-	if m.Denied > 0 {
-		text += "; " + human.Plural(m.Denied, "block") + " denied"
+	text := fmt.Sprintf("%s is %s: %s", m.Name, m.State, human.MirrorTotals(m))
+	if m.Holes != nil {
+		text += "; " + human.Plural(m.Holes.Count, "block") + " not found"
 	}
 	return cli.Printable(text)
 }
 
-// holdingText says how much of its source a mirror holds.
-func holdingText(m api.Mirror) string {
-	held := human.Size(m.Held.Bytes)
-	switch {
-	case m.Missing.Pieces > 0:
-		return fmt.Sprintf("holds %s of about %s (%s)", held, human.Size(sourceBytes(m)), share(m))
-	case m.Held.Pieces > 0:
-		return fmt.Sprintf("holds %s (%s)", held, share(m))
+// printNotes prints the notes of a mirror on standard error.
+func printNotes(s *cli.Session, m api.Mirror) {
+	for _, note := range human.MirrorNotes(m) {
+		s.Note("%s", cli.Printable(m.Name+": "+note))
 	}
-	return "holds nothing of the source"
-}
-
-// sourceBytes estimates the size of a source. A false size does not make it overflow.
-func sourceBytes(m api.Mirror) uint64 {
-	return m.Held.Bytes + min(m.Missing.Bytes, math.MaxUint64-m.Held.Bytes)
-}
-
-// share formats the held part of a source. It is 100% only if no piece is missing.
-func share(m api.Mirror) string {
-	switch {
-	case m.Missing.Pieces > 0:
-		percent := 100 * float64(m.Held.Bytes) / float64(max(sourceBytes(m), 1))
-		return fmt.Sprintf("%d%%", min(int(percent), 99))
-	case m.Held.Pieces > 0:
-		return "100%"
-	}
-	return "-"
 }

@@ -1,4 +1,4 @@
-package mirrorscli
+package human
 
 import (
 	"math"
@@ -7,7 +7,7 @@ import (
 	"github.com/underlay/underlay/api"
 )
 
-func TestHoldingText(t *testing.T) {
+func TestMirrorTotals(t *testing.T) {
 	piece := func(bytes uint64) api.PieceCount { return api.PieceCount{Pieces: 1, Bytes: bytes} }
 	for want, totals := range map[string]api.MirrorTotals{
 		"holds nothing of the source":         {},
@@ -17,8 +17,13 @@ func TestHoldingText(t *testing.T) {
 		"holds 0 B of about 0 B (0%)":         {Missing: piece(0)},
 		"holds 5 B of about 16384.0 PiB (0%)": {Held: piece(5), Missing: piece(math.MaxUint64)},
 	} {
-		if got := holdingText(api.Mirror{MirrorTotals: totals}); got != want {
+		if got := MirrorTotals(api.Mirror{MirrorTotals: totals}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+	withHole := api.Mirror{MirrorTotals: api.MirrorTotals{Held: piece(5)},
+		Holes: &api.MirrorHoles{Count: 1}}
+	if got := MirrorShare(withHole); got != "99%" {
+		t.Errorf("a mirror with a hole has the share %s", got)
 	}
 }
