@@ -59,6 +59,9 @@ type Vitals struct {
 	// CrowdedMirrors names the mirrors whose dropped pieces keep current content out.
 	CrowdedMirrors []string `json:"crowded_mirrors,omitempty"`
 
+	// PartialMirrors counts the mirrors that lack a part of their source.
+	PartialMirrors int `json:"partial_mirrors,omitempty"`
+
 	// FailingLists names the published lists that cannot be kept current.
 	FailingLists []string `json:"failing_lists,omitempty"`
 

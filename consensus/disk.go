@@ -26,7 +26,7 @@ const (
 )
 
 // diskFullAdvice is the advice in the message of ErrDiskFull.
-const diskFullAdvice = "enlarge that disk, delete other files on it, or remove pins"
+const diskFullAdvice = "enlarge that disk, delete other files on it, or store less"
 
 // diskWatch tracks whether a disk blocks raft, and the data directory's free space. With less than
 // Options.MinFree bytes free, this peer accepts only urgent calls (see pinset.Op.Urgent). Such

@@ -2318,6 +2318,7 @@ components:
             failures: { type: array, items: { type: string }, description: Errors of the last calls. }
         faulty_buckets: { type: array, items: { type: string }, description: Buckets with a stored setting that cannot be applied. }
         failing_mirrors: { type: array, items: { type: string }, description: Mirrors with a problem. }
+        partial_mirrors: { type: integer, description: The number of mirrors that lack a part of their source. }
         crowded_mirrors: { type: array, items: { type: string }, description: Mirrors whose dropped pieces keep current content out. }
         failing_lists: { type: array, items: { type: string }, description: Published lists that cannot be kept current. }
         volunteer: { type: boolean, description: The peer's settings name a source to mirror. }

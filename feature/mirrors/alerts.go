@@ -41,7 +41,7 @@ func (r *mirror) allNotes() string {
 	return strings.TrimSpace(r.Notes + "\n" + note)
 }
 
-func (m *Mirrors) reportFailing(ctx context.Context, v *api.Vitals) {
+func (m *Mirrors) report(ctx context.Context, v *api.Vitals) {
 	// A health report leaves out anything that it cannot read.
 	all, _ := m.table.Readable(consensus.WithStale(ctx), func(u records.UnreadableRecord) {
 		v.FailingMirrors = append(v.FailingMirrors, u.ID)
@@ -49,6 +49,9 @@ func (m *Mirrors) reportFailing(ctx context.Context, v *api.Vitals) {
 	for _, r := range all {
 		if r.Value.Problem != "" {
 			v.FailingMirrors = append(v.FailingMirrors, r.ID)
+		}
+		if r.Value.describe().IsPartial() {
+			v.PartialMirrors++
 		}
 		if r.Value.isCrowded() {
 			v.CrowdedMirrors = append(v.CrowdedMirrors, r.ID)

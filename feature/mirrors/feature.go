@@ -92,5 +92,5 @@ func Open(p *peer.Peer, o Options) (*Mirrors, error) {
 // Feature describes the mirrors to the daemon.
 func (m *Mirrors) Feature() feature.Feature {
 	return feature.Feature{Routes: m.routes(), Resource: m, LeaderTasks: []leadertask.Task{m.task()},
-		Overview: overview.Section{Report: m.reportFailing, Summarize: alerts}}
+		Overview: overview.Section{Report: m.report, Summarize: alerts}}
 }

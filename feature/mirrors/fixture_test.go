@@ -270,6 +270,6 @@ func (f *fixture) expectProblem(got api.Mirror, want string) {
 
 func (f *fixture) alerts() []api.Alert {
 	o := api.Overview{Peers: make([]api.PeerOverview, 1)}
-	f.m.reportFailing(f.ctx, &o.Peers[0].Vitals)
+	f.m.report(f.ctx, &o.Peers[0].Vitals)
 	return alerts(&o)
 }

@@ -69,7 +69,7 @@ func (o draft) copiesAlert() api.Alert {
 	repair := "Replace no working disk until this ends. Start the peers that are down, make room " +
 		"on the full ones, or add a peer. \"underlay pin ls --missing-copies\" lists the pins " +
 		"that lack a copy."
-	if o.Copies.Incomplete > 0 {
+	if o.Copies.Incomplete > 0 && !human.IsLoneVolunteer(o.Overview) {
 		repair += " If no node has a pin's content, upload it or remove the pin."
 	}
 	return api.Alert{Kind: api.AlertCopies, Repair: repair,
@@ -115,8 +115,8 @@ func (o draft) alertsOf(p api.PeerOverview) (found []api.Alert) {
 	}
 	if n := p.Pins.Failed; n > 0 {
 		add(api.AlertPins, "\"underlay pin ls --status=error\" has the reasons. If the disk is full, "+
-			"make room or remove the pins; else upload the missing files again, or add a source for them.",
-			"%s is missing %s; retrying.", p.Label(), human.Plural(n, "pin"))
+			"make room or "+o.storeLessAdvice()+"; else upload the missing files again, or add a source "+
+			"for them.", "%s is missing %s; retrying.", p.Label(), human.Plural(n, "pin"))
 	}
 	found = slices.Concat(found, o.diskAlerts(p), o.slowAlerts(p))
 	if n := p.Disk.Damaged; n > 0 {

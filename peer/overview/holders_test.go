@@ -87,7 +87,7 @@ func TestAlertsAboutHolders(t *testing.T) {
 			"room for 16.0 GiB of new content, with 2 copies"},
 		"room on one disk": {func(o *draft) { fill(o, 4) }, "room! disk disk disk disk",
 			"room for 0 B"},
-		"every peer is full": {func(o *draft) { fill(o, 1); everyPeer(o) }, "disk", "Remove pins"},
+		"every peer is full": {func(o *draft) { fill(o, 1); everyPeer(o) }, "disk", "remove pins"},
 	} {
 		var kinds []string
 		var text string

@@ -74,13 +74,22 @@ func (o draft) roomAlerts() []api.Alert {
 	}
 	return []api.Alert{{Kind: api.AlertRoom, Grave: o.Room.Free < minFreeSpace,
 		Text:   "The cluster is nearly full. It has room for " + human.Room(*o.Room) + ".",
-		Repair: "Add a peer, enlarge the smaller disks, or remove pins."}}
+		Repair: "Add a peer, enlarge the smaller disks, or " + o.storeLessAdvice() + "."}}
+}
+
+// storeLessAdvice says how to release space. A volunteer cannot remove the pins of its mirror.
+func (o draft) storeLessAdvice() string {
+	if slices.ContainsFunc(o.Peers, func(p api.PeerOverview) bool { return p.Volunteer }) {
+		return "lower the mirror's limit with \"underlay mirrors set volunteer --max SIZE\""
+	}
+	return "remove pins"
 }
 
 // diskAlerts returns an alert if a peer's disk is full, or will be.
 func (o draft) diskAlerts(p api.PeerOverview) []api.Alert {
 	a := api.Alert{Kind: api.AlertDisk, Peer: p.ID,
-		Repair: "Remove pins and run \"underlay gc\", raise storage.max, or enlarge the disk."}
+		Repair: "Raise storage.max, enlarge the disk, or " + o.storeLessAdvice() +
+			" and run \"underlay gc\"."}
 	fullIn := time.Duration(p.Disk.FullIn) * time.Second
 	switch all := p.Disk.Used + p.Disk.Free; {
 	case all > 0 && p.Disk.Fill() > 1-lowDisk:

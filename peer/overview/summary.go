@@ -12,6 +12,9 @@ import (
 // summary sums up the overview in a grade.
 func (o draft) summary() api.Verdict {
 	v := api.Verdict{Grade: api.Good, Text: o.availabilityText(), Next: o.nextFailureText()}
+	if mirrors := o.mirrorsText(); mirrors != "" {
+		v.Text += " " + mirrors
+	}
 	switch {
 	case o.Leader == "" || o.Copies != nil && o.Copies.Away > 0:
 		v.Grade = api.Bad
@@ -25,15 +28,39 @@ func (o draft) summary() api.Verdict {
 func (o draft) availabilityText() string {
 	allAnswer, damaged := o.Answering() == len(o.Peers), o.damagedPeers()
 	held := o.Copies != nil && o.Copies.Away+o.Copies.Incomplete == 0
+	mirrorsComplete := o.mirrorsText() == ""
 	switch {
-	case allAnswer && o.Pins == 0:
+	case allAnswer && o.Pins == 0 && mirrorsComplete:
 		return "Everything works. Nothing is pinned yet."
 	case held && o.Pins > 0 && len(damaged) > 0 && o.intactCopies() == 0:
 		return pinstatus.Availability(o.Peers, o.Pins, o.Copies, damaged...)
-	case allAnswer && held:
+	case allAnswer && held && mirrorsComplete:
 		return "Everything is available."
+	case allAnswer && held && o.Pins > 0:
+		return "All pins are available."
 	}
 	return pinstatus.Availability(o.Peers, o.Pins, o.Copies)
+}
+
+// mirrorsText returns the sentence about failing or partial mirrors, or "" if there are none.
+func (o draft) mirrorsText() string {
+	var failing, partial int
+	for _, p := range o.Peers {
+		if p.Answers() { // each peer reports the mirrors of the whole cluster
+			failing, partial = max(failing, len(p.FailingMirrors)), max(partial, p.PartialMirrors)
+		}
+	}
+	switch {
+	case failing == 1:
+		return "A mirror has a problem."
+	case failing > 1:
+		return fmt.Sprintf("%d mirrors have problems.", failing)
+	case partial == 1:
+		return "A mirror holds only a part of its source."
+	case partial > 1:
+		return fmt.Sprintf("%d mirrors hold only parts of their sources.", partial)
+	}
+	return ""
 }
 
 // damagedPeers returns the names of the storing peers that wait for the repair of blocks.

@@ -1,6 +1,7 @@
 package overview
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -124,6 +125,46 @@ func TestVolunteerGetsNoForecast(t *testing.T) {
 		o.Peers[0].Disk = api.DiskVitals{Used: row.used, Free: 100 - row.used, FullIn: 3600}
 		if got := o.diskAlerts(o.Peers[0]); len(got) != row.alerts {
 			t.Errorf("%+v: got %v", row, got)
+		}
+	}
+}
+
+// The pins of a volunteer are pieces, which only its mirror can remove.
+func TestFullVolunteerIsNotToldToRemovePins(t *testing.T) {
+	o := unfinished(1, 0, 5, &api.Copies{})
+	o.copies = api.CopyRange{Min: 1, Max: 1}
+	p := &o.Peers[0]
+	p.Volunteer, p.Disk, p.Pins.Failed = true, api.DiskVitals{Used: 99, Free: 1}, 1
+	o.complete()
+	if len(o.Alerts) != 3 {
+		t.Errorf("got %+v, want alerts about the pins, the disk and the room", o.Alerts)
+	}
+	for _, a := range o.Alerts {
+		if strings.Contains(strings.ToLower(a.Repair), "remove") || !strings.Contains(a.Repair, "--max") {
+			t.Errorf("%s: %s", a.Kind, a.Repair)
+		}
+	}
+}
+
+func TestVerdictNamesPartialAndFailingMirrors(t *testing.T) {
+	for want, row := range map[string]struct {
+		pins          uint64
+		down, partial int
+		failing       []string
+	}{
+		"All pins are available. A mirror holds only a part of its source.": {5, 0, 1, nil},
+		"All pins are available. A mirror has a problem.":                   {5, 0, 1, []string{"a"}},
+		"Nothing is pinned. 2 mirrors have problems.": {0, 0, 0,
+			[]string{"a", "b"}},
+		"still available. 2 mirrors hold only parts of their sources.": {5, 1, 2, nil},
+	} {
+		o := unfinished(3, row.down, row.pins, &api.Copies{})
+		for i := range 2 { // the third peer reports nothing, like an older release
+			o.Peers[i].PartialMirrors, o.Peers[i].FailingMirrors = row.partial, row.failing
+		}
+		o.complete()
+		if !strings.HasSuffix(o.Verdict.Text, want) {
+			t.Errorf("got %q, want %q", o.Verdict.Text, want)
 		}
 	}
 }

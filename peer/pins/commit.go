@@ -45,7 +45,7 @@ func placementError(pin placement.Pin, c placement.Cluster, err error) error {
 		return tooFewPeers{err}
 	}
 	return httperr.With(http.StatusInsufficientStorage, tooFewPeers{
-		fmt.Errorf("%w; add a peer, enlarge a disk or its storage.max, or remove pins", err)})
+		fmt.Errorf("%w; add a peer, enlarge a disk or its storage.max, or store less", err)})
 }
 
 // committedEntry is the entry of a pin right after a commit.

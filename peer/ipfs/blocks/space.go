@@ -189,14 +189,14 @@ func (s *spaceLimiter) remedy(bytes int64) string {
 	case volume.Unsized && l.Max == 0:
 		return unsizedRemedy
 	case l.Max > 0 && s.stats.Used()+s.admittedBytes+bytes > l.Max:
-		return fmt.Sprintf("storage.max is %s; raise it, or remove pins", human.Size(uint64(l.Max)))
+		return fmt.Sprintf("storage.max is %s; raise it, or store less", human.Size(uint64(l.Max)))
 	case l.Share > 0 && l.Share < 1:
 		return fmt.Sprintf("the peer fills its disk to %.0f%% (storage.max) and leaves at least %s "+
-			"free; enlarge the disk, delete other files on it, or remove pins", l.Share*100,
+			"free; enlarge the disk, delete other files on it, or store less", l.Share*100,
 			human.Size(minFree))
 	}
 	return fmt.Sprintf("the peer leaves %s of its disk free; enlarge the disk, delete other files on "+
-		"it, or remove pins", human.Size(minFree))
+		"it, or store less", human.Size(minFree))
 }
 
 // deficit returns how many bytes must be freed for the admitted blocks, and the total space.
