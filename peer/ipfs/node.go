@@ -75,6 +75,7 @@ func startNode(ctx context.Context, r repo.Repo, o Options) (*core.IpfsNode, err
 	if err != nil {
 		return nil, fmt.Errorf("read IPFS configuration: %w", err)
 	}
+	warnOfTakenPorts(o.logger(), conf.Addresses.Swarm)
 	gater := nodeGater{refusesPublic: !o.Public}
 	*r.(nodeRepo).addresses = conf.Addresses
 	routing, err := routingOption(conf, func(dht libp2p.RoutingOption) libp2p.RoutingOption {

@@ -84,6 +84,33 @@ func checkQuietVolunteer(t *testing.T, v lonePeer) {
 	}
 }
 
+// A volunteer warns of a kubo on its port. With a full store, it does not advise removing pins.
+func TestFullVolunteerBesideKubo(t *testing.T) {
+	t.Parallel()
+	swarm := fmt.Sprintf(`["/ip4/127.0.0.1/tcp/%d"]`, testkit.FreePort(t))
+	startPlainKubo(t, []string{"Addresses.Swarm", swarm})
+	origin := startAlone(t, "origin")
+	cid := origin.mustAdd(t, testkit.Noise(1, 6<<20), "")
+	v := startAlone(t, "ann", "--ipfs=Addresses.Swarm="+swarm, "--mirror", cid, "--storage-max=4MiB",
+		"--fetch-gateways", origin.Gateway)
+	const warning = "another program listens on the swarm port"
+	if !strings.Contains(v.log(t), warning) || strings.Contains(origin.log(t), warning) {
+		t.Errorf("only the volunteer should warn that %s", warning)
+	}
+
+	u := newUser(t)
+	u.env = append(u.env, "UNDERLAY_API="+v.API)
+	testkit.Await(t, "the mirror", func() bool { return u.must("mirrors", "ls", "-q") != "" })
+	u.expect(1, "room", "mirror", cid, "--max=1GB")
+	console, err := v.Do(http.MethodGet, v.API+"/ui/")
+	testkit.Must(t, err)
+	for _, text := range []string{u.run("", "status").stdout, string(console)} {
+		if !strings.Contains(text, "--max") || strings.Contains(strings.ToLower(text), "remove pins") {
+			t.Errorf("wrong advice in\n%s", text)
+		}
+	}
+}
+
 // lonePeer is a cluster of one.
 type lonePeer struct {
 	*Peer
