@@ -30,8 +30,8 @@ func (s *Sites) export(ctx context.Context, address string) (out api.ExportedKey
 	case accounts.KindToken, accounts.KindUser, accounts.KindOIDC, accounts.KindSettings:
 	default:
 		return out, forbidden("exporting a key needs a token or a user, even in a trusted network; " +
-			"set api.admin_token_file, or run \"underlay token create\". From then on every request " +
-			"needs a credential")
+			"set api.admin_token_file, or run \"underlay token create --scope=admin --for cluster " +
+			"owner\". Both act for your present account. From then on every request needs a credential")
 	}
 	n, err := s.find(ctx, address)
 	if err != nil {

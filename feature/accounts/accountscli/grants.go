@@ -145,8 +145,10 @@ func tokenCreateCommand(g *cli.Globals) *cobra.Command {
 		Short: "Create a token and print it",
 		Long: "Create a token and print it. It cannot be shown again, because the cluster keeps only " +
 			"its hash. NAME is a label for people. A token with the name of a revoked one replaces " +
-			"it and owns the same pins and names; --for chooses the account. --quiet prints only the token.",
-		Example: "  underlay token create --scope=admin me\n" +
+			"it and owns the same pins and names. Any other token gets a new account, unless --for " +
+			"chooses one. Content that was added without a credential belongs to the account cluster. " +
+			"--quiet prints only the token.",
+		Example: "  underlay token create --scope=admin --for cluster owner\n" +
 			"  export UNDERLAY_TOKEN=$(underlay token create -q --scope=add,pin ci)\n" +
 			"  underlay token create --scope=add,pin --for ci-website runner\n" +
 			"  underlay token create --scope=add --max-pins=1000 --max-bytes=50GB uploads",

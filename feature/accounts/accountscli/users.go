@@ -35,8 +35,8 @@ func userAddCommand(g *cli.Globals) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add NAME",
 		Short: "Add a user",
-		Long:  "Add a user. " + passwordFrom,
-		Example: "  underlay user add --scope=admin alice\n" +
+		Long:  "Add a user, with a new account unless --for chooses one. " + passwordFrom,
+		Example: "  underlay user add --scope=admin --for cluster alice\n" +
 			"  underlay user add --scope=add,pin --max-bytes=50GB --password-file=secret bob",
 	}
 	flags := AddCredentialFlags(cmd, false)
