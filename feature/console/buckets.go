@@ -47,6 +47,7 @@ type bucketsData struct {
 	CanChange, CanMakeKeys bool
 	Done                   notice
 	Rows                   []objectRow
+	Mirrors                []mirrorCard // set only for tenants, because they have no overview
 
 	Bucket        *buckets.Bucket // the open bucket; nil on the list of buckets
 	Copies        *api.CopyRange  // the bucket's own number of copies; nil for the cluster's default
@@ -94,6 +95,9 @@ func (pg *bucketPages) bucketList(c *call) error {
 			Bucket: &shown,
 			Note: bucketSize(c, b) + " · account " + c.Who(shown.Account) + " · made " +
 				human.Ago(b.Created, time.Now())})
+	}
+	if c.isTenant() {
+		d.Mirrors = mirrorCards(c)
 	}
 	return c.show("buckets", "Buckets", d)
 }

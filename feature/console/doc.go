@@ -20,7 +20,7 @@
 //   - An audience says who may see an upload. It decides whether the upload becomes a name, a
 //     private object or a pin.
 //   - An object scan records the runs of consecutive objects in an index of the pinset, so that the
-//     content list can skip them.
+//     content list can skip them. It treats the pins of a mirror, its pieces, as objects.
 //   - The content list is the page that lists and searches names and pins.
 //   - The overview is a [api.Overview], the cluster's status as this peer sees it. The page
 //     Overview shows it.

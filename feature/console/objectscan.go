@@ -24,7 +24,8 @@ const (
 
 // objectScan records where the objects of buckets lie in one index of the pinset. The content list
 // hides objects, and the pinset has no index without them. The list skips the recorded runs of
-// objects, so a page costs the same with a million objects as with none.
+// objects, so a page costs the same with a million objects as with none. The scan treats the
+// pieces of mirrors as objects.
 //
 // In the index by date, new pins follow all runs, so the list shows them at once. A pin that sorts
 // into a run appears after the next scan.
@@ -47,7 +48,7 @@ type objectScanResult struct {
 	runs       []objectRun // the runs of objects, in descending order of their keys
 }
 
-// objectRun is a range of keys in an index of the pinset that contains only objects of buckets.
+// objectRun is a range of keys in an index of the pinset that contains only objects.
 type objectRun struct {
 	low, high string
 	length    int
@@ -99,10 +100,10 @@ func (pf *pinFinder) scanObjects(c *call, s *objectScan, index pinset.Query) obj
 	return t
 }
 
-// hasObjects reports whether any pin is named like an S3 object (s3://...). It also returns true if
-// the scan fails.
+// hasObjects reports whether any pin is named like an S3 object (s3://...) or a piece. It also
+// returns true if the scan fails.
 func (ps pinStore) hasObjects(c *call) (found bool) {
-	for _, prefix := range []string{objectPin, consensus.PrivatePin + objectPin} {
+	for _, prefix := range []string{objectPin, consensus.PrivatePin + objectPin, piecePin} {
 		_, err := ps.ScanPins(c.ctx, pinset.Query{NamePrefix: prefix, Limit: 1},
 			func(clusterapi.Pin) error { found = true; return nil })
 		found = found || err != nil
@@ -121,7 +122,7 @@ func (s *objectScan) advance(c *call, pins pinStore, index pinset.Query) objectS
 		index.After = s.cursor
 		scanning := time.Now()
 		next, err := pins.ScanPins(consensus.WithStale(c.ctx), index, func(p clusterapi.Pin) error {
-			isObject := pins.isObject(c, p)
+			isObject := pins.isObjectOrPiece(c, p)
 			// After a cancellation, isObject may be wrong because the claims could not be read.
 			if err := c.ctx.Err(); err != nil {
 				return err

@@ -36,6 +36,7 @@ type overviewData struct {
 	Moved    bar                 // the progress of the transfers between members
 	Fetching []fetchedPin        // some of the pins that peers are fetching
 	Backup   string              // the line about backups
+	Mirrors  []mirrorCard
 }
 
 // action is a link or button beside an alert of the overview. A button sends a POST request.
@@ -75,7 +76,8 @@ func barOf(used, all uint64) bar {
 
 // overviewPage shows the state of the whole cluster.
 func (pg *overviewPages) overviewPage(c *call) error {
-	d := overviewData{Actions: make(map[string][]action), Backup: backupLine(c.cluster)}
+	d := overviewData{Actions: make(map[string][]action), Backup: backupLine(c.cluster),
+		Mirrors: mirrorCards(c)}
 	for _, p := range c.cluster.Peers {
 		if !p.Edge {
 			d.Used += p.Disk.Used

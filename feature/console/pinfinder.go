@@ -86,7 +86,7 @@ func (pf *pinFinder) countListed(c *call, versions int) uint64 {
 	return total - min(total, uint64(versions))
 }
 
-// listScanner returns a scanner of the pinset that skips most objects of buckets.
+// listScanner returns a scanner of the pinset that skips most objects and pieces.
 func (pf *pinFinder) listScanner(c *call) pins.Scanner { return skippingScanner{pf, c} }
 
 // skippingScanner scans the pinset, but jumps over long runs of objects in the indexes by date and
@@ -113,7 +113,7 @@ func (s skippingScanner) ScanPins(ctx context.Context, q pinset.Query,
 	for {
 		passed, resume := 0, ""
 		next, err = s.pins.ScanPins(ctx, q, func(p clusterapi.Pin) error {
-			if end, ok := known.endOfRun(q, p); ok && s.pins.isObject(s.c, p) {
+			if end, ok := known.endOfRun(q, p); ok && s.pins.isObjectOrPiece(s.c, p) {
 				resume = end
 				return errSkip
 			}

@@ -111,7 +111,7 @@ func (pg *listPages) indexedPage(c *call, s pinSearch, q pins.Query,
 // complete is false if the search has reached a limit.
 func (pg *listPages) sortedPage(c *call, s pinSearch, q pins.Query,
 	from int) (l pinList, complete bool, err error) {
-	q.ByDate = c.cluster.Pins > maxScannable || !s.HasCriteria()
+	q.ByDate = c.cluster.Pins > maxScannable && s.Mirror() == "" || !s.HasCriteria()
 	q.Backward = q.ByDate
 	q.Limit = maxSorted
 	q.Stop = stopAfter(scanTimeout)

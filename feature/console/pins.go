@@ -1,7 +1,9 @@
 package console
 
 import (
+	"cmp"
 	"net/http"
+	"slices"
 
 	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 
@@ -45,6 +47,7 @@ type pinsData struct {
 	Total    uint64 // the number of pins in the unfiltered list; 0 if unknown
 	Top      bool   // this is the first page of the unfiltered list
 	Private  string // the URL of the user's private files, if there are any
+	Mirrors  int    // the number of the user's mirrors
 	Names    []nameRow
 	Pager    pager // the current page within the list of published names
 	Files    []row // the matching files that the search has found inside folders
@@ -80,8 +83,12 @@ func (pg *listPages) pinsPage(c *call) error {
 func (pg *listPages) showPins(c *call, d pinsData) (err error) {
 	d.Filters = pinFilters()
 	d.Sorts = pinSorts()
+	if d.Mirror() != "" { // no index has the pieces of one mirror by date
+		d.Sort = cmp.Or(d.Sort, byName)
+		d.Sorts = slices.DeleteFunc(d.Sorts, func(o option) bool { return o.Value == "" })
+	}
 	d.Self = d.url()
-	d.CanPin = c.can(pinsRoot+"/selected", access.Pin)
+	d.CanPin = c.can(pinsRoot+"/selected", access.Pin) && d.Mirror() == ""
 	if d.Missing == "" {
 		if err := pg.addResults(c, &d); err != nil {
 			return err
@@ -111,6 +118,7 @@ func (pg *listPages) addResults(c *call, d *pinsData) error {
 		pg.addNames(c, d, names)
 	}
 	if d.Top {
+		d.Mirrors = len(mirrorCards(c))
 		// On an error, the page omits the link to the user's private files.
 		if b, _ := pg.private.ownBucket(c); b != nil {
 			d.Private = bucketPath(b.Name, "")

@@ -21,6 +21,7 @@ type pinSearch struct {
 	State   string // the state to filter by: a Value from pinFilters
 	Sort    string // the sort order: a Value from pinSorts
 	// CID, Name (a prefix) and Meta (KEY=VALUE or KEY) are filters that links from release 0.1 use.
+	// The card of a mirror uses Name too.
 	CID, Name, Meta string
 	// After and Before are cursors. The page has the pins after or before that position.
 	After, Before string
@@ -84,6 +85,9 @@ func (s pinSearch) HasCriteria() bool {
 
 // needsSort reports whether the console has to collect and sort all matches for the first page.
 func (s pinSearch) needsSort() bool {
+	if s.Mirror() != "" && s.Text == "" && s.Sort != bySize {
+		return false // the index by name has the pieces of a mirror side by side
+	}
 	return s.State == "" && (s.Sort == bySize || s.HasCriteria())
 }
 

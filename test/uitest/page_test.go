@@ -70,6 +70,7 @@ func TestPages(t *testing.T) {
 	t.Parallel()
 	b, c := browser.Open(t), itest.Start(t)
 	step(b, "moves", c, movesInAndOut) // first, because it exports everything
+	step(b, "mirror", c, showsMirror)
 	step(b, "pin", c, managesPin)
 	step(b, "add", c, adds)
 	step(b, "files", c, managesFiles)

@@ -10,6 +10,9 @@
     if (!document.hidden) htmx.trigger(document.body, 'tick')
   }
   setInterval(tick, interval)
+  // A reload does not fold the list of a mirror's holes.
+  Idiomorph.defaults.callbacks.beforeAttributeUpdated =
+    (name, element) => name !== 'open' || !element.matches('.holes')
 
   // The server shows times in the time zone of this browser.
   const zone = -new Date().getTimezoneOffset()
