@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/underlay/underlay/api"
+	"github.com/underlay/underlay/feature/moves/pinlist"
 	"github.com/underlay/underlay/internal/textfile"
 )
 
@@ -64,7 +65,9 @@ func readMove(c *call) (m api.MoveRequest, err error) {
 	if file, _, err := c.r.FormFile("list"); err == nil {
 		defer file.Close()
 		raw, _ := io.ReadAll(file) // reading never fails, because the file is in memory
-		raw, err = textfile.Decode(raw)
+		if err = pinlist.RefusePacked(raw); err == nil {
+			raw, err = textfile.Decode(raw)
+		}
 		if err != nil {
 			return m, badRequest("the file is not a list: %w", err)
 		}
