@@ -50,8 +50,8 @@ type Mirror struct {
 	Refreshed time.Time `json:"refreshed,omitzero"`
 	// Root is the CID that the source had when it was last read. It is empty for a URL.
 	Root string `json:"root,omitempty"`
-	// Notes name content that the source mentions and the mirror does not take, one note on each line.
-	// They do not affect State.
+	// Notes say why the mirror leaves content out, and how to get it, one note on each line. They
+	// do not affect State.
 	Notes string `json:"notes,omitempty"`
 	// Holes is nil if the last refresh got every block that it asked for.
 	Holes *MirrorHoles `json:"holes,omitempty"`

@@ -24,7 +24,7 @@ func (r *mirror) isCrowded() bool {
 	t := r.Totals
 	possible := min(r.Max, t.Held.cost()+t.Missing.cost())
 	return !r.Removing && t.Missing.Pieces > 0 &&
-		remainder(r.Max, t.Dropped.cost()) < possible-possible/crowdedShares
+		remainder(r.Max, t.Expiring) < possible-possible/crowdedShares
 }
 
 // allNotes adds the notes about the mirror's room to those about its source.

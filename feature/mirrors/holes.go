@@ -179,27 +179,28 @@ func (f *refresh) searchAgain(ctx context.Context, late []*piece,
 }
 
 // checkIncomplete handles the pieces of a batch that had late blocks below their roots. Opening a
-// piece costs many claims, so the blocks first get a quarter of the batch's time. A piece that gains
-// a block is fetched again, and the others are opened.
+// piece costs many claims, so the blocks first get a quarter of the batch's time. If any arrives,
+// the pieces are fetched again. Otherwise they are opened.
 func (f *refresh) checkIncomplete(ctx context.Context, pieces []*piece, results []pieceResult,
 	took time.Duration) {
 	var late []*piece
+	inDoubt := make(map[*piece]bool)
 	for i, r := range results {
 		for _, b := range r.Late {
-			if r.Outcome == incomplete && !pieces[i].StoredOnly && !b.Stalled &&
-				pieces[i].refetches < maxRefetches && len(late) < retryWorkers {
-				late = append(late, &piece{Root: pieces[i].Root, content: content{Cid: b.Cid}})
+			if p := pieces[i]; r.Outcome == incomplete && !p.StoredOnly && !b.Stalled &&
+				p.refetches < maxRefetches {
+				late, inDoubt[p] = append(late, &piece{Root: p.Root, content: content{Cid: b.Cid}}), true
 			}
 		}
 	}
 	var arrived map[cid.Cid]bool
 	if len(late) > 0 {
-		arrived = f.searchAgain(ctx, late, max(quickRetry, took/4))
+		arrived = f.searchAgain(ctx, late[:min(len(late), retryWorkers)], max(quickRetry, took/4))
 	}
 	for i, r := range results {
 		switch p := pieces[i]; {
 		case r.Outcome != incomplete:
-		case slices.ContainsFunc(r.Late, func(b lateBlock) bool { return arrived[b.Cid] }):
+		case inDoubt[p] && len(arrived) > 0:
 			p.refetches++
 		default:
 			p.mustOpen, p.StoredOnly = true, true

@@ -40,8 +40,9 @@ func TestHolesDelayNoOtherContent(t *testing.T) {
 		return all
 	}
 	for name, rootsOf := range map[string]func(*fixture, []ipld.Node) []ipld.Node{
-		"in a list":       func(_ *fixture, files []ipld.Node) []ipld.Node { return files },
-		"in many folders": inFolders,
+		"in a list":          func(_ *fixture, files []ipld.Node) []ipld.Node { return files },
+		"among stored files": func(_ *fixture, files []ipld.Node) []ipld.Node { return files },
+		"in many folders":    inFolders,
 		"in one piece": func(f *fixture, files []ipld.Node) []ipld.Node {
 			return []ipld.Node{f.folder(honest, inFolders(f, files)...)}
 		},
@@ -54,7 +55,9 @@ func TestHolesDelayNoOtherContent(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
-			f.useOutsideOrigin()
+			if name != "among stored files" {
+				f.useOutsideOrigin()
+			}
 			f.m.bounds.stallTime = time.Hour
 			files := f.leaves(600)
 			for i := 0; i < len(files); i += 15 { // more than a fetch has workers

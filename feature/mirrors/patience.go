@@ -62,6 +62,8 @@ type searchGroup struct {
 	clock   stallClock
 	longest atomic.Int64
 	missed  atomic.Bool
+	// mostlyDone says that most of the work has ended, perhaps with stored blocks and without a search.
+	mostlyDone atomic.Bool
 }
 
 func (m *Mirrors) newSearchGroup(p patience) *searchGroup {
@@ -113,6 +115,9 @@ func withoutSearch(onLate func(lateBlock)) exchange.Downloader {
 
 func (g *searchGroup) isLate(waited time.Duration) bool {
 	usual := lateFactor * time.Duration(g.longest.Load())
+	if usual == 0 && g.mostlyDone.Load() {
+		usual = quickRetry
+	}
 	return waited >= max(g.Least, cmp.Or(usual, g.First)) || g.clock.check(waited) != nil
 }
 

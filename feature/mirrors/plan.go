@@ -169,8 +169,11 @@ func (p *plan) totals() totals {
 	for _, c := range p.claims {
 		if c.inSource() {
 			t.Held.add(c.Size)
-		} else {
-			t.Dropped.add(c.Size)
+			continue
+		}
+		t.Dropped.add(c.Size)
+		if !c.dropped.IsZero() {
+			t.Expiring += c.cost()
 		}
 	}
 	for _, piece := range p.successors {

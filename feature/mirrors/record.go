@@ -69,6 +69,9 @@ type totals struct {
 	Dropped  pieceCount `json:"dropped"`
 	Denied   int        `json:"denied,omitempty"`
 	Waiting  int        `json:"waiting,omitempty"` // successors among the missing pieces
+	// Expiring is the cost of the claims that are marked as dropped. Dropped also counts the claims
+	// that a hole may hide.
+	Expiring uint64 `json:"expiring,omitempty"`
 }
 
 type pieceCount struct {

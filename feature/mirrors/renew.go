@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	clusterapi "github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs/go-cid"
 
 	"github.com/underlay/underlay/peer/link"
@@ -211,6 +212,9 @@ func (r *renewer) send(ctx context.Context, b *renewalBuilder) ([]renewalResult,
 	if errors.Is(err, link.ErrUnknownMethod) { // the holder runs release 0.6
 		result, err = r.serveRenew(ctx, b.batch)
 	}
+	if err != nil && r.mayHaveCommitted(ctx, b) { // the plan is outdated
+		err = fault.With(http.StatusServiceUnavailable, err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -230,6 +234,23 @@ func (r *renewer) send(ctx context.Context, b *renewalBuilder) ([]renewalResult,
 		}
 	}
 	return result.Renewals, nil
+}
+
+// mayHaveCommitted reports whether a failed batch has changed claims, as when a holder turns out to
+// be full after the commit.
+func (r *renewer) mayHaveCommitted(ctx context.Context, b *renewalBuilder) bool {
+	if r.state.Barrier(ctx) != nil {
+		return true
+	}
+	for c := range b.touched {
+		e, err := r.state.Local().Entry(ctx, clusterapi.NewCid(c))
+		pin, planned := e.PinOf(r.record.owner()), r.claims[c]
+		if err != nil || pin.Defined() != (planned != nil) ||
+			planned != nil && planned.Direct != (pin.MaxDepth == 0) {
+			return true
+		}
+	}
+	return false
 }
 
 // exchange applies a committed renewal to the plan.

@@ -145,14 +145,17 @@ func (c content) localPin() clusterapi.Pin {
 }
 
 func (c *claimChange) addRenewal(of *mirror, r *renewal, added []content, pushesOut bool) {
-	stays := make(map[cid.Cid]bool)
+	goes := make(map[cid.Cid]bool)
+	for _, old := range r.Old {
+		goes[old.Cid] = true
+	}
 	for _, a := range added {
-		stays[a.Cid] = true
-		c.taken = append(c.taken,
-			pins.MeasuredPin{Pin: (&claim{content: a}).pin(of), Bytes: a.Size, Holders: r.Holders})
+		c.taken = append(c.taken, pins.MeasuredPin{Pin: (&claim{content: a}).pin(of), Bytes: a.Size,
+			Holders: r.Holders, Reduces: goes[a.Cid]})
+		goes[a.Cid] = false
 	}
 	for _, old := range r.Old {
-		if !stays[old.Cid] {
+		if goes[old.Cid] {
 			c.released = append(c.released, old)
 		}
 	}

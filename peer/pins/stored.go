@@ -18,6 +18,8 @@ type MeasuredPin struct {
 	Bytes uint64
 	// Holders have most of the blocks for another pin, and get this one if it is new. May be empty.
 	Holders []peer.ID
+	// Reduces lets a direct pin replace the owner's recursive claim.
+	Reduces bool
 }
 
 // op returns the operation that stores the pin's entry. The payer is charged the measured size,
@@ -34,8 +36,7 @@ func (m MeasuredPin) op(payer consensus.Owner, e pinset.Entry) pinset.Op {
 
 // ClaimStored commits a resource's uncounted claims on distinct CIDs, atomically after the
 // operations that decide returns. The caller has fetched all their blocks onto this peer, and holds
-// them. A direct claim replaces the owner's recursive one. The owner of ctx pays. ClaimStored returns
-// when enough holders have the content.
+// them. The owner of ctx pays. ClaimStored returns when enough holders have the content.
 func (p *Pinset) ClaimStored(ctx context.Context, owner string, stored []MeasuredPin,
 	decide func(context.Context) ([]pinset.Op, error)) error {
 	pins := make([]clusterapi.Pin, len(stored))
@@ -81,7 +82,7 @@ func (a *Allocator) claimStored(ctx context.Context, owner string,
 	if err != nil {
 		return e, err
 	}
-	if e.PinOf(owner).Defined() {
+	if s.Reduces {
 		e = e.Without(func(c pinset.Claim) bool { return c.Owner == owner })
 	}
 	if !e.Pin.Defined() {

@@ -3,6 +3,7 @@ package itest
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -39,8 +40,14 @@ func TestMirrorGrowsAcrossReleases(t *testing.T) {
 		m.switchTo(p, "")
 	}
 	m.handOver(first, Previous(t))
+	before := m.holders()
 	m.grow("first note", 10)
 	m.expectHalf("under a new leader, with an old holder")
+	for name, holders := range m.holders() {
+		if before[name] != "" && before[name] != holders {
+			t.Errorf("%s has moved from %s to %s", name, before[name], holders)
+		}
+	}
 
 	renewed := m.claimed()
 	for _, p := range m.Others(first) {
@@ -108,6 +115,18 @@ func (m *growingMirror) claimed() map[string]bool {
 		cids[cid] = true
 	}
 	return cids
+}
+
+// holders returns the holders of the recursive pins, by name.
+func (m *growingMirror) holders() map[string]string {
+	all := make(map[string]string)
+	for cid := range m.claimed() {
+		pin, err := m.Peers[0].Allocation(cid)
+		if testkit.Must(m.t, err); pin.MaxDepth != 0 {
+			all[pin.Name] = fmt.Sprint(slices.Sorted(slices.Values(pin.Allocations)))
+		}
+	}
+	return all
 }
 
 // expectTwoCopies reads the first folders by the current root, after a collection. The old
