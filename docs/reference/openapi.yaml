@@ -1601,7 +1601,7 @@ components:
         problem: { type: string, description: It stays until a refresh succeeds. It may quote the source. }
         refreshed: { type: string, format: date-time, description: The end of the last refresh without a problem. }
         root: { type: string, description: The CID of the source when it was last read; absent for a URL. }
-        notes: { type: string, description: "Content that the source mentions and the mirror does not take, one note on each line. Notes do not affect `state`." }
+        notes: { type: string, description: "Why the mirror leaves content out, and how to get it; one note on each line. Notes do not affect `state`." }
         holes:
           type: object
           description: The blocks of the source that no node has sent; absent if there are none.
