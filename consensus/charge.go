@@ -197,7 +197,7 @@ func (q *Quotas) changeOf(ctx context.Context, op pinset.Op, account string) (pi
 // gains reports whether the account gets its first claim, or its first recursive one.
 func (c pinChange) gains() bool { return c.depth(c.op.Claims()) > c.depth(c.old.Claims) }
 
-// becomesDirect reports whether the account pays for the whole content, but now needs only the root.
+// becomesDirect reports whether the account pays for all content, but now needs only the root.
 func (c pinChange) becomesDirect() bool {
 	return c.own.Account != "" && c.depth(c.old.Claims) == 2 && c.depth(c.op.Claims()) == 1
 }

@@ -13,8 +13,8 @@ import (
 )
 
 // This file reads the blocks in which the unlisted claims and the missing pieces differ. Blocks
-// with the same label on both sides are read first. Any other read is a guess, which finds moved and
-// unnamed content.
+// with the same label on both sides are read first. Any other read is a guess, which finds moved
+// and unnamed content.
 
 const (
 	// One side may guess minGuesses blocks in a round, and guessFactor more for each unmatched block

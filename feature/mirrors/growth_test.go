@@ -43,7 +43,8 @@ func TestChangedPieceCostsItsDifference(t *testing.T) {
 func (a *archive) expectSmallCost(first, second ipld.Node, label string) {
 	size := a.blocksOf(first, nil).bytes()
 	for _, q := range []api.MirrorRequest{{Max: bytesText(size / 2), Part: "2/3"},
-		{Max: bytesText(size / 2), Part: "2/3", Piece: bytesText(size / 4)}, {Max: bytesText(size * 30)}} {
+		{Max: bytesText(size / 2), Part: "2/3", Piece: bytesText(size / 4)},
+		{Max: bytesText(size * 30)}} {
 		q.Source = a.url
 		a.serveText(first.Cid().String() + label)
 		a.start(q)
@@ -99,7 +100,8 @@ func TestRenewalsWaitForTheDailyShare(t *testing.T) {
 func TestRingLeavesRoomForTheNextVersion(t *testing.T) {
 	a := newFixture(t).newArchive(1)
 	old, added := a.folder(honest, a.leaves(400)...), a.leaves(100)
-	a.start(api.MirrorRequest{Source: a.folder(honest, old).Cid().String(), Max: "800KiB", Part: "1/2"})
+	a.start(api.MirrorRequest{Source: a.folder(honest, old).Cid().String(), Max: "800KiB",
+		Part: "1/2"})
 	for range 2 {
 		root := a.folder(honest, a.folder(honest, added...), old)
 		if got := a.change(api.MirrorRequest{Source: root.Cid().String()}); got.Notes != "" {

@@ -62,7 +62,7 @@ type searchGroup struct {
 	clock   stallClock
 	longest atomic.Int64
 	missed  atomic.Bool
-	// mostlyDone says that most of the work has ended, perhaps with stored blocks and without a search.
+	// mostlyDone says that most of the work has ended, even if no block needed a search.
 	mostlyDone atomic.Bool
 }
 

@@ -25,8 +25,8 @@ const (
 type draft struct {
 	renewal
 	successor *piece // nil if the renewal only pushes out
-	// allowance is the growth for which the successor may push out other pieces. largest is the size up
-	// to which it is taken whole.
+	// allowance is the growth for which the successor may push out other pieces. largest is the size
+	// up to which it is taken whole.
 	allowance, largest uint64
 	members            []peer.ID // the live holders
 }
@@ -116,7 +116,8 @@ func (b *renewalBuilder) consider(ctx context.Context, p *piece) error {
 	return nil
 }
 
-// draftFor returns the renewal that takes a successor as one piece, and whether that is worth a try.
+// draftFor returns the renewal that takes a successor as one piece. isWhole is false if the
+// successor is too large for that, or has a hole or a denied block.
 func (b *renewalBuilder) draftFor(p *piece, old []*claim) (d *draft, isWhole bool) {
 	d = &draft{successor: p, renewal: renewal{New: p}, largest: p.cost()}
 	if p.Direct {
@@ -143,7 +144,7 @@ func (b *renewalBuilder) draftFor(p *piece, old []*claim) (d *draft, isWhole boo
 	return d, !p.mustOpen && !hasGap && !exceeds(p.Size, d.largest)
 }
 
-// fitsBounds reports whether a renewal fits into a commit, and keeps the number of claims in bounds.
+// fitsBounds reports whether a renewal fits into a commit, and within the limit of pieces.
 func (b *renewalBuilder) fitsBounds(d *draft) bool {
 	return len(d.Old)+len(d.Stored) < maxRenewalPins &&
 		(len(d.Stored) <= len(d.Old) || len(b.claims)+len(b.touched)+len(d.Stored) <= b.bounds.pieces)
@@ -194,7 +195,7 @@ func (b *renewalBuilder) add(d *draft) bool {
 	return true
 }
 
-// addLeastWanted pushes out about so many bytes. Of a predecessor it keeps the content that has left
+// addLeastWanted pushes out about need bytes. It keeps the content of a predecessor that has left
 // the source.
 func (b *renewalBuilder) addLeastWanted(ctx context.Context, need uint64) error {
 	b.batch.PushesOut, b.batch.Room = true, 0

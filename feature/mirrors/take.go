@@ -40,8 +40,9 @@ type pieceResult struct {
 	Outcome outcome     `json:"outcome"`
 	Size    uint64      `json:"size,omitempty"`
 	Leaf    bool        `json:"leaf,omitempty"`
-	Error   string      `json:"error,omitempty"` // a leader of release 0.6 reports it for any unknown outcome
-	Late    []lateBlock `json:"late,omitempty"`  // at most blocksPerPiece of them
+	Late    []lateBlock `json:"late,omitempty"` // at most blocksPerPiece of them
+	// A leader of release 0.6 reports Error for any unknown outcome.
+	Error string `json:"error,omitempty"`
 }
 
 type outcome string
@@ -67,7 +68,8 @@ func (m *Mirrors) serveTake(ctx context.Context, b *batch) (batchResult, error) 
 		return result, err
 	}
 	result.fitInto(b)
-	change := claimChange{released: b.Replace[:result.Replaced], pushedOut: b.Replace[:result.Replaced]}
+	replaced := b.Replace[:result.Replaced]
+	change := claimChange{released: replaced, pushedOut: replaced}
 	for i, p := range b.Pieces {
 		if got := result.Pieces[i]; got.Outcome == fetched {
 			c := claim{content: p.content}

@@ -28,8 +28,8 @@ type year struct {
 	keepDays int
 }
 
-// Five agreed parts, which have twice the archive's last size together, and one mirror with plenty of
-// room follow each shape. The usual run is a short year.
+// Five agreed parts, which have twice the archive's last size together, and one mirror with plenty
+// of room follow each shape. The usual run is a short year.
 func TestYearOfVersions(t *testing.T) {
 	first, count := testkit.Seeds(t, 1, 1)
 	for seed := first; seed < first+count; seed++ {
@@ -75,7 +75,8 @@ func (y *year) run() {
 	living := maps.Clone(last.blocks)
 	maps.DeleteFunc(living, func(c cid.Cid, _ int) bool { return y.lost[c] > 0 })
 	size := living.bytes()
-	if served := y.blocksOf(last.root, y.follow(api.MirrorRequest{Max: "100MB"})); served.bytes() != size {
+	served := y.blocksOf(last.root, y.follow(api.MirrorRequest{Max: "100MB"}))
+	if served.bytes() != size {
 		y.Errorf("the large mirror serves %d of %d bytes", served.bytes(), size)
 	}
 	// With small pieces the changed ones move on the ring, as in an archive above 1 GiB.
@@ -94,7 +95,8 @@ func (y *year) run() {
 	}
 }
 
-// follow runs one mirror through the year, and returns its last blocks. The fixture checks the limit.
+// follow runs one mirror through the year, and returns its last blocks. The fixture checks the
+// limit.
 func (y *year) follow(q api.MirrorRequest) (pinned blockSet) {
 	defer y.remove()
 	q.Source, q.KeepFor = y.url, fmt.Sprint(y.keepDays, "d")

@@ -20,8 +20,8 @@ type growingMirror struct {
 	root   string
 }
 
-// A mirror of release 0.6 follows a growing archive under leaders of both releases, and with holders
-// of both.
+// A mirror of release 0.6 follows a growing archive under leaders of both releases, and with
+// holders of both.
 func TestMirrorGrowsAcrossReleases(t *testing.T) {
 	t.Parallel()
 	origins := Start(t, "--peers", "1")
