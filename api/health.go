@@ -56,7 +56,7 @@ type Vitals struct {
 
 	// FailingMirrors names the mirrors with a problem.
 	FailingMirrors []string `json:"failing_mirrors,omitempty"`
-	// CrowdedMirrors names the mirrors whose dropped pieces keep current content out.
+	// CrowdedMirrors names the mirrors whose dropped or outdated pieces keep current content out.
 	CrowdedMirrors []string `json:"crowded_mirrors,omitempty"`
 	// PartialMirrors counts the mirrors that lack a part of their source.
 	PartialMirrors int `json:"partial_mirrors,omitempty"`

@@ -29,16 +29,21 @@ func (r *mirror) isCrowded() bool {
 
 // allNotes adds the notes about the mirror's room to those about its source.
 func (r *mirror) allNotes() string {
-	var note string
+	notes := r.Notes
 	switch {
 	case r.isCrowded():
-		note = fmt.Sprintf("%s that the source has dropped keep current content out; lower --keep-for "+
-			"or raise --max with \"underlay mirrors set %s\"", human.Size(r.Totals.Dropped.Bytes), r.Name)
-	case r.Totals.Waiting > 0 && !r.Refreshing:
-		note = "some changed pieces stay at their old versions until there is room and a holder " +
-			"replies; a full mirror makes room within a day, and a higher --max at once"
+		notes += fmt.Sprintf("\n%s that the source has dropped keep current content out; lower "+
+			"--keep-for or raise --max with \"underlay mirrors set %s\"",
+			human.Size(r.Totals.Dropped.Bytes), r.Name)
+	case r.Totals.Waiting > 0:
+		notes += "\nsome changed pieces stay at their old versions until there is room and a holder " +
+			"replies; a full mirror makes some room each day, and a higher --max at once"
 	}
-	return strings.TrimSpace(r.Notes + "\n" + note)
+	if r.EarlierRoot != "" && (!r.Refreshing || r.Problem != "") {
+		notes += "\nthe current version does not lead to all held content; open the earlier root " +
+			"/ipfs/" + r.EarlierRoot
+	}
+	return strings.TrimSpace(notes)
 }
 
 func (m *Mirrors) report(ctx context.Context, v *api.Vitals) {
@@ -53,7 +58,7 @@ func (m *Mirrors) report(ctx context.Context, v *api.Vitals) {
 		if r.Value.describe().IsPartial() {
 			v.PartialMirrors++
 		}
-		if r.Value.isCrowded() {
+		if r.Value.isCrowded() || r.Value.Totals.Waiting > 0 && !r.Value.Removing {
 			v.CrowdedMirrors = append(v.CrowdedMirrors, r.ID)
 		}
 	}
@@ -66,7 +71,7 @@ func alerts(o *api.Overview) []api.Alert {
 			Repair: "\"underlay mirrors ls\" names the problems. The mirrors retry by themselves."})
 	crowded := overview.NamesAlert(o, func(p api.PeerOverview) []string { return p.CrowdedMirrors },
 		api.Alert{Kind: api.AlertMirrors,
-			Text:   "In these mirrors, content that the source has dropped keeps current content out",
+			Text:   "In these mirrors, dropped content or old versions keep current content out",
 			Repair: "Lower --keep-for or raise --max with \"underlay mirrors set NAME\"."})
 	return append(failing, crowded...)
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	chunk "github.com/ipfs/boxo/chunker"
 	"github.com/ipfs/boxo/ipld/merkledag"
@@ -16,6 +17,7 @@ import (
 	ipld "github.com/ipfs/go-ipld-format"
 	"github.com/multiformats/go-multihash"
 
+	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -73,6 +75,19 @@ func (a *archive) blocksOf(root ipld.Node, within blockSet) blockSet {
 		}
 	}
 	return found
+}
+
+// servedByEarlierRoot returns the pinned blocks below the root that a mirror's notes name.
+func (a *archive) servedByEarlierRoot(got api.Mirror) blockSet {
+	a.Helper()
+	_, text, _ := strings.Cut(got.Notes, "/ipfs/")
+	c, err := cid.Decode(text)
+	if err != nil {
+		a.Fatalf("the notes name no root: %+v", got)
+	}
+	root, err := a.origin.Get(a.ctx, c)
+	testkit.Must(a, err)
+	return a.blocksOf(root, a.pinned())
 }
 
 // sorted returns the blocks in an order that a seed can reproduce.

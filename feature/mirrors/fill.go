@@ -93,7 +93,8 @@ func (f *filler) capacity(ctx context.Context) (c capacity, err error) {
 		return c, err
 	}
 	share, limit := max(free/freeShares, minFreeShare), f.record.Max
-	c.batch, c.piece = min(maxBatchBytes, share), min(f.record.Piece, limit/limitShares, share)
+	c.batch = min(maxBatchBytes, share)
+	c.piece = min(f.record.Piece, withoutTolerance(limit/limitShares), share)
 	c.room = remainder(limit, f.used+f.reserved+f.reservedUnsized*f.averageSize())
 	// Dropped pieces may double the number of claims.
 	if c.pieces = min(batchPieces, 2*f.bounds.pieces-len(f.claims)); c.pieces <= 0 {

@@ -5,11 +5,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	ipld "github.com/ipfs/go-ipld-format"
 
 	"github.com/underlay/underlay/api"
 	"github.com/underlay/underlay/consensus"
+	"github.com/underlay/underlay/internal/human"
 	"github.com/underlay/underlay/test/testkit"
 )
 
@@ -87,11 +89,16 @@ func TestRenewalsWaitForTheDailyShare(t *testing.T) {
 		root = next()
 		got = a.change(api.MirrorRequest{Source: root.Cid().String()})
 	}
-	if got.Held.Bytes < got.Max/10*9 || !strings.Contains(got.Notes, "old versions") {
-		t.Fatalf("the mirror is %+v", got)
+	if got.Held.Bytes < got.Max/10*9 || !strings.Contains(got.Notes, "old versions") ||
+		len(a.alerts()) != 1 {
+		t.Fatalf("the mirror is %+v, with the alerts %v", got, a.alerts())
+	}
+	if served := a.servedByEarlierRoot(got); served.bytes() < got.Max/10*8 {
+		t.Errorf("the earlier root leads to %d bytes of %+v", served.bytes(), got)
 	}
 	a.pass(40 * day)
-	if got = a.refresh(); a.blocksOf(root, a.pinned()).bytes() < got.Max/10*9 || got.Notes != "" {
+	got = a.refresh()
+	if a.blocksOf(root, a.pinned()).bytes() < got.Max/10*9 || got.Notes != "" || len(a.alerts()) > 0 {
 		t.Errorf("later the mirror is %+v", got)
 	}
 }
@@ -155,5 +162,35 @@ func TestDroppedPiecesThatKeepContentOutRaiseAnAlert(t *testing.T) {
 				t.Errorf("the mirror %+v says %q", got, text)
 			}
 		}
+	}
+}
+
+// Each folder is half a percent larger than the daily share, so no day could replace it whole.
+func TestEveryPieceFitsIntoTheDailyShare(t *testing.T) {
+	a := newFixture(t).newArchive(1)
+	next := folders(40, 10)(a)
+	root := next()
+	size := a.blocksOf(root, nil).bytes()
+	a.start(api.MirrorRequest{Source: root.Cid().String(), Max: bytesText(size / 2), Part: "2/3"})
+	for today := range 6 {
+		root = next()
+		got := a.change(api.MirrorRequest{Source: root.Cid().String()})
+		if served := a.blocksOf(root, a.pinned()).bytes(); served < size*2/5 {
+			t.Fatalf("on day %d, %d of %d bytes are served by %+v", today, served, size, got)
+		}
+		a.pass(day + time.Minute)
+	}
+}
+
+// Links in dag-cbor have no sizes, and the old blocks that a mirror keeps are no measure for them.
+func TestDroppedBlocksDoNotInflateTheShare(t *testing.T) {
+	a := newFixture(t).newArchive(1)
+	next := cborRecords(false)(a)
+	got := a.start(api.MirrorRequest{Source: next().Cid().String(), Max: "2MB"})
+	for range 8 {
+		got = a.change(api.MirrorRequest{Source: next().Cid().String()})
+	}
+	if percent := human.MirrorPercent(got); percent < 45 || percent > 52 {
+		t.Errorf("half of the source counts as %d %%: %+v", percent, got)
 	}
 }

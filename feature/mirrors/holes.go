@@ -84,7 +84,7 @@ func (l holeList) err() error {
 	advice := "Deny a lost block to skip it"
 	if !isRaw(l.Blocks[0]) {
 		advice = "Held content may lie below a hole, so the mirror removes nothing until the block " +
-			"arrives or you deny it"
+			"arrives. If you deny the block, such content counts as dropped"
 	}
 	return fmt.Errorf("the source has %s, where %w: %s. %s", human.Plural(l.Count, "hole"),
 		ipfs.ErrNoProgress, names, advice)

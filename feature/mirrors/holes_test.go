@@ -68,7 +68,8 @@ func TestHolesDelayNoOtherContent(t *testing.T) {
 			testkit.Must(t, err)
 			r := f.record()
 			defer syncs.RunAfter(f.ctx, 0, func(ctx context.Context) { _ = f.m.refresh(ctx, r) })()
-			testkit.Await(t, "the living files are held", func() bool {
+			// The patience follows the slowest search, so a busy machine takes many seconds.
+			testkit.Eventually(t, 3*time.Minute, "the living files are held", func() bool {
 				return f.record().Totals.Held.Bytes >= 560*leafSize && f.pinned().count(files...) == 560
 			})
 		})
@@ -131,5 +132,30 @@ func TestHoleWithLinksStopsRemovals(t *testing.T) {
 				t.Errorf("%d and then %d files are pinned for %+v", before, after, got)
 			}
 		})
+	}
+}
+
+// The origin sends only the first block of two new versions, and then vanishes.
+func TestEarlierRootStaysKnownWhileAHoleHidesContent(t *testing.T) {
+	a := newFixture(t).newArchive(1)
+	a.m.bounds.stallTime = 100 * time.Millisecond
+	files := a.leaves(10)
+	root := a.folder(honest, a.folder(honest, files...))
+	a.start(api.MirrorRequest{Source: root.Cid().String(), KeepFor: "0s"})
+	var hole ipld.Node
+	for range 2 {
+		hole = a.folder(honest, append(a.leaves(1), files...)...)
+		root = a.folder(honest, hole)
+		a.lose(hole)
+		a.change(api.MirrorRequest{Source: root.Cid().String()})
+	}
+	a.serveText("")
+	got := a.change(api.MirrorRequest{Source: a.url})
+	if a.servedByEarlierRoot(got).count(files...) != len(files) {
+		t.Errorf("the earlier root lacks files of %+v", got)
+	}
+	testkit.Must(t, a.origin.Add(a.ctx, hole))
+	if got = a.change(api.MirrorRequest{Source: root.Cid().String()}); got.Notes != "" {
+		t.Errorf("after the block has arrived, the mirror is %+v", got)
 	}
 }

@@ -37,6 +37,8 @@ type plan struct {
 	*refresh
 	claims map[cid.Cid]*claim
 	used   uint64 // the cost of all claims
+	// The number and the cost of the recursive claims.
+	recursive, recursiveCost uint64
 
 	missing pieceQueue
 	placed  int
@@ -68,11 +70,17 @@ func (f *refresh) newPlan(ctx context.Context) (*plan, error) {
 func (p *plan) add(c *claim) {
 	p.claims[c.Cid] = c
 	p.used += c.cost()
+	if !c.Direct {
+		p.recursive, p.recursiveCost = p.recursive+1, p.recursiveCost+c.cost()
+	}
 }
 
 func (p *plan) remove(c *claim) {
 	delete(p.claims, c.Cid)
 	p.used -= c.cost()
+	if !c.Direct {
+		p.recursive, p.recursiveCost = p.recursive-1, p.recursiveCost-c.cost()
+	}
 	if c.listed {
 		p.passed.add(c.Size)
 	}
@@ -159,7 +167,7 @@ func (p *plan) openAll(ctx context.Context, pieces []*piece, largest uint64) err
 }
 
 // averageSize is the guess for an unknown size.
-func (p *plan) averageSize() uint64 { return p.used / uint64(max(len(p.claims), 1)) }
+func (p *plan) averageSize() uint64 { return p.recursiveCost / max(p.recursive, 1) }
 
 // totals counts the pieces.
 func (p *plan) totals() totals {

@@ -1,6 +1,7 @@
 package mirrors
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -32,6 +33,8 @@ type mirror struct {
 	Recheck time.Time `json:"recheck,omitzero"`
 	Root    string    `json:"root,omitempty"`
 	Notes   string    `json:"notes,omitempty"`
+	// EarlierRoot leads to held content that Root does not reach yet. It is usually empty.
+	EarlierRoot string `json:"earlier_root,omitempty"`
 	// Sequences has the highest sequence number of each IPNS name on the way to the root.
 	Sequences map[string]uint64 `json:"sequences,omitempty"`
 
@@ -97,6 +100,14 @@ var errSuperseded = errors.New("the mirror was changed meanwhile")
 func (r *mirror) restart() {
 	r.fence = fence{Generation: rand.Text()}
 	r.Due, r.Refreshing, r.Failures, r.Version = time.Time{}, true, 0, ""
+}
+
+// setRoot keeps the former root until a refresh finds that no content depends on it.
+func (r *mirror) setRoot(root string) {
+	r.Root, r.EarlierRoot = root, cmp.Or(r.EarlierRoot, r.Root)
+	if r.EarlierRoot == root {
+		r.EarlierRoot = ""
+	}
 }
 
 func (r *mirror) state() string {

@@ -62,6 +62,7 @@ type refresh struct {
 	holeList  holeList
 	recheck   time.Time
 	again     bool // claims were released, so that more pieces may fit
+	caughtUp  bool // the earlier root is no longer needed
 }
 
 // newRefresh leaves the known holes for the end, unless they are denied by now.
@@ -177,9 +178,9 @@ func (f *refresh) begin(ctx context.Context, hasSource bool) (*plan, error) {
 			r.Notes = f.notes
 		}
 		if isURL(r.Source) {
-			r.Root = ""
+			r.setRoot("")
 		} else if hasSource {
-			r.Root = f.version
+			r.setRoot(f.version)
 		}
 	})
 	if err != nil {
@@ -205,7 +206,18 @@ func (p *plan) apply(ctx context.Context) error {
 		noRoom = cmp.Or(noRoom, err)
 	}
 	p.holeList = listHoles(p.holes(0, holeRetries))
-	return cmp.Or(p.settleDropped(ctx), noRoom, p.failed.err(), p.holeList.err())
+	err := p.settleDropped(ctx)
+	p.caughtUp = !p.needsEarlierRoot()
+	return cmp.Or(err, noRoom, p.failed.err(), p.holeList.err())
+}
+
+// needsEarlierRoot reports whether that root is held, and some claims are neither dropped nor below
+// the current root.
+func (p *plan) needsEarlierRoot() bool {
+	root, err := cid.Decode(p.record.EarlierRoot)
+	return err == nil && p.claims[root] != nil && len(p.claimsWith(func(c *claim) bool {
+		return !c.listed && !c.List && c.dropped.IsZero()
+	})) > 0
 }
 
 // assumeUnchanged completes a plan whose source cannot be read. The age of a claim stands for its
@@ -230,6 +242,9 @@ func (f *refresh) recordResult(r *mirror, err error) {
 	now := f.now()
 	r.noteSequences(f.sequences)
 	r.Totals, r.Holes, r.Recheck, r.Version = f.counted, f.holeList, f.recheck, ""
+	if f.caughtUp {
+		r.EarlierRoot = ""
+	}
 	switch {
 	case errors.As(err, new(transientError)) && r.Failures < quietRetries:
 		r.Due = now.Add(quietPause << r.Failures)

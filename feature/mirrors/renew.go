@@ -262,7 +262,8 @@ func (p *plan) exchange(old, added []content) {
 		next := &claim{content: c}
 		if before := p.claims[c.Cid]; before != nil {
 			next.listed, next.position = before.listed, before.position
-			p.used -= before.cost()
+			before.listed = false // its piece does not become missing
+			p.remove(before)
 		}
 		p.add(next)
 	}

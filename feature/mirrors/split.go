@@ -73,6 +73,9 @@ func (s *splitter) sortOut(pieces []*piece, readUnsized bool) (large []*piece) {
 // because importers build subtrees with exactly 1 GiB of data.
 func exceeds(size, piece uint64) bool { return size > piece+piece/100 }
 
+// withoutTolerance returns the size of a piece that all content above bytes exceeds.
+func withoutTolerance(bytes uint64) uint64 { return bytes - (bytes+100)/101 }
+
 // openAll opens the pieces that are as large as claimed, and returns their large children.
 func (s *splitter) openAll(ctx context.Context, some []*piece) (large []*piece, _ error) {
 	if s.falseHints >= maxFalseHints {
@@ -114,7 +117,7 @@ func (s *splitter) openAll(ctx context.Context, some []*piece) (large []*piece, 
 func (f *refresh) tooDeep(p *piece) error {
 	return fmt.Errorf("%s cannot be split within %d levels, as happens with a long linked log; such "+
 		"content must be complete and fit into one piece, so mirror it with a --piece of its size and "+
-		"a --max of %d times that, or pin it", p.Root, f.bounds.depth, limitShares)
+		"a --max of %d times that, or pin it", p.Root, f.bounds.depth, limitShares+1)
 }
 
 func (f *refresh) tooManyPieces() error {

@@ -19,6 +19,9 @@ func MirrorTotals(m api.Mirror) string {
 	}
 	if m.Dropped.Pieces > 0 {
 		text += ", and " + Size(m.Dropped.Bytes) + " that the source has dropped"
+		if m.Holes != nil {
+			text += " or that a hole hides"
+		}
 	}
 	if m.Denied > 0 {
 		text += "; " + Plural(m.Denied, "block") + " denied"
