@@ -125,7 +125,10 @@ func testLargestBlockInFiles(t *testing.T, c *Cluster) {
 		t.Fatalf("the block has %d bytes", size)
 	}
 	c.must(p.Upload("block/put?allow-big-block=true&cid-codec=dag-pb", file.RawData()))
-	c.must(p.RPC("files/cp", "/ipfs/"+file.Cid().String(), "arg=/largest"))
+	Eventually(t, time.Minute, func() error { // on a busy machine, a member sends the block too late
+		_, err := p.RPC("files/cp", "/ipfs/"+file.Cid().String(), "arg=/largest")
+		return err
+	})
 	_, err := p.RPC("files/touch", "/largest")
 	expectRefusal(t, "files/touch", err, "is too large")
 	for _, holder := range c.Peers {
