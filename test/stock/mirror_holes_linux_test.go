@@ -42,12 +42,15 @@ func (a holeyArchive) measure(b *testing.B) {
 	n.startDHT(5)
 	origin, dir := n.kuboOrigin(), b.TempDir()
 	web := n.serveFolder(dir)
+	address := "/ip4/" + origin.ip + "/tcp/4001/p2p/" + origin.post("/api/v0/id", nil, "ID")[0]
 	for lost := range 2 {
 		testkit.Must(b, os.WriteFile(filepath.Join(dir, fmt.Sprint(lost)), a.store(origin, lost), 0o600))
 	}
 	for round := range 2 * testkit.EnvInt(b, "BENCH_ROUNDS", 3) {
 		p, lost := n.homeCluster(1)[0], round%2
-		p.post("/api/v0/swarm/connect?arg=/p2p/"+origin.post("/api/v0/id", nil, "ID")[0], nil, "")
+		// The origin announces nothing, and only a peered node is asked for unannounced blocks.
+		p.post("/api/v0/swarm/peering/add?arg="+address, nil, "")
+		p.post("/api/v0/swarm/connect?arg="+address, nil, "")
 		began, living := time.Now(), (a.files-a.files*lost/100)*a.size
 		p.startMirror(fmt.Sprint(web, "/", lost), 100*gib)
 		for int(p.mirror().Held.Bytes) < living {
