@@ -158,7 +158,7 @@ func (f *filler) nextRetries() ([]*piece, time.Duration) {
 // session of bitswap drops a peer that lacks many blocks in a row.
 func (f *refresh) searchAgain(ctx context.Context, late []*piece,
 	wait time.Duration) map[cid.Cid]bool {
-	group := f.newSearchGroup(patience{Least: wait, First: max(wait, lateFactor*f.longestSearch)})
+	group := f.newSearchGroup(patience{Least: wait, First: max(wait, lateFactor*f.longestGap)})
 	alone := f.reader
 	alone.NodeGetter = f.peer.Node().DAG
 	arrived := make(map[cid.Cid]bool)
@@ -179,7 +179,7 @@ func (f *refresh) searchAgain(ctx context.Context, late []*piece,
 }
 
 // checkIncomplete handles the pieces of a batch that had late blocks below their roots. Opening a
-// piece costs many claims, so the blocks first get a quarter of the batch's time. If any arrives,
+// piece costs many claims, so the blocks first get an eighth of the batch's time. If any arrives,
 // the pieces are fetched again. Otherwise they are opened.
 func (f *refresh) checkIncomplete(ctx context.Context, pieces []*piece, results []pieceResult,
 	took time.Duration) {
@@ -195,7 +195,10 @@ func (f *refresh) checkIncomplete(ctx context.Context, pieces []*piece, results 
 	}
 	var arrived map[cid.Cid]bool
 	if len(late) > 0 {
-		arrived = f.searchAgain(ctx, late[:min(len(late), retryWorkers)], max(quickRetry, took/4))
+		arrived = f.searchAgain(ctx, late[:min(len(late), retryWorkers)], max(quickRetry, took/8))
+	}
+	if len(arrived) > 0 {
+		f.setLeastPatience(2 * f.patience.Least)
 	}
 	for i, r := range results {
 		switch p := pieces[i]; {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,15 +17,18 @@ import (
 )
 
 // This file decides when a block is late. The network never says that a block is gone, so a search
-// ends when it has taken much longer than the successful searches beside it.
+// ends when it has taken much longer than the successful searches beside it. The last few searches
+// of a group end sooner, as soon as the line has fallen silent.
 
 const (
 	// minPatience covers the pauses of a busy machine.
 	minPatience = 25 * time.Millisecond
 	// searchPatience lets bitswap look for providers, which it begins after a second.
 	searchPatience = 2 * time.Second
-	// lateFactor multiplies the longest successful search.
+	// lateFactor multiplies the longest successful search, and the longest gap between two blocks.
 	lateFactor = 2
+	// Searches are the last few if stragglerFactor times as many have succeeded.
+	stragglerFactor = 4
 )
 
 // stallClock decides when concurrent fetches give up. They share one line, so a fetch without a
@@ -53,17 +57,21 @@ type patience struct {
 // pace is the experience of a group of searches.
 type pace struct {
 	Longest time.Duration `json:"longest,omitempty"` // of the successful ones; 0: there was none
+	Gap     time.Duration `json:"gap,omitempty"`     // the longest silence that a block has ended
 	Missed  bool          `json:"missed,omitempty"`
 }
 
 // searchGroup ends late searches. Any goroutine may use it.
 type searchGroup struct {
 	patience
-	clock   stallClock
-	longest atomic.Int64
-	missed  atomic.Bool
+	clock stallClock
 	// mostlyDone says that most of the work has ended, even if no block needed a search.
 	mostlyDone atomic.Bool
+
+	mu                 sync.Mutex
+	seen               pace
+	waiting, succeeded int
+	lastSuccess        time.Time
 }
 
 func (m *Mirrors) newSearchGroup(p patience) *searchGroup {
@@ -83,22 +91,19 @@ type lateBlock struct {
 // continues after that error.
 func (g *searchGroup) downloader(onLate func(lateBlock)) exchange.Downloader {
 	return func(ctx context.Context, c cid.Cid, from exchange.Sources) (block.Block, error) {
-		began := time.Now()
+		began := g.begin()
 		searching, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer syncs.RunAfter(ctx, minPatience, func(ctx context.Context) {
-			for waited := minPatience; !g.isLate(waited) &&
-				syncs.Sleep(ctx, min(waited/8, time.Second)); waited = time.Since(began) {
+			for wait := g.untilLate(began); wait > 0 && syncs.Sleep(ctx, wait); {
+				wait = g.untilLate(began)
 			}
 			cancel()
 		})()
 		b, err := from.Outside(searching, c)
-		switch waited := time.Since(began); {
-		case err == nil:
-			g.noteSuccess(waited)
-		case searching.Err() != nil:
-			g.missed.Store(true)
-			onLate(lateBlock{Cid: c, Stalled: waited >= g.clock.timeout})
+		isLate := err != nil && searching.Err() != nil
+		if g.end(began, err == nil, isLate); isLate {
+			onLate(lateBlock{Cid: c, Stalled: time.Since(began) >= g.clock.timeout})
 			return nil, cmp.Or[error](context.Cause(ctx), &ipfs.MissingError{Cid: c})
 		}
 		return b, err
@@ -113,23 +118,53 @@ func withoutSearch(onLate func(lateBlock)) exchange.Downloader {
 	}
 }
 
-func (g *searchGroup) isLate(waited time.Duration) bool {
-	usual := lateFactor * time.Duration(g.longest.Load())
-	if usual == 0 && g.mostlyDone.Load() {
-		usual = quickRetry
-	}
-	return waited >= max(g.Least, cmp.Or(usual, g.First)) || g.clock.check(waited) != nil
+func (g *searchGroup) begin() time.Time {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.waiting++
+	return time.Now()
 }
 
-func (g *searchGroup) noteSuccess(waited time.Duration) {
-	g.clock.noteBlock()
-	for old := g.longest.Load(); old < int64(waited); old = g.longest.Load() {
-		g.longest.CompareAndSwap(old, int64(waited))
+func (g *searchGroup) end(began time.Time, succeeded, isLate bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.waiting--
+	g.seen.Missed = g.seen.Missed || isLate
+	if succeeded {
+		waited := time.Since(began)
+		g.seen.Longest = max(g.seen.Longest, waited)
+		g.seen.Gap = max(g.seen.Gap, min(waited, time.Since(g.lastSuccess)))
+		g.succeeded, g.lastSuccess = g.succeeded+1, time.Now()
+		g.clock.noteBlock()
 	}
+}
+
+// untilLate returns the time after which a search must be checked again, or at most 0 if the search
+// is late.
+func (g *searchGroup) untilLate(began time.Time) time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	waited, limit := time.Since(began), g.First
+	switch {
+	case g.clock.check(waited) != nil:
+		return 0
+	case g.succeeded > 0: // the gap covers a second block that takes as long as the first
+		limit = max(min(g.First, searchPatience), lateFactor*g.seen.Longest+g.seen.Gap)
+	case g.mostlyDone.Load():
+		limit = quickRetry
+	}
+	left := max(g.Least, limit) - waited
+	if g.succeeded >= stragglerFactor*g.waiting {
+		silence := min(waited, time.Since(g.lastSuccess))
+		left = min(left, max(g.Least, lateFactor*g.seen.Gap)-silence)
+	}
+	return min(left, max(minPatience, waited/8), time.Second)
 }
 
 func (g *searchGroup) pace() pace {
-	return pace{Longest: time.Duration(g.longest.Load()), Missed: g.missed.Load()}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.seen
 }
 
 // initialPatience waits in full for a first block, unless the source is known to have holes.
@@ -145,7 +180,7 @@ func (m *Mirrors) initialPatience(r *mirror) patience {
 func (f *refresh) notePace(p pace) {
 	switch {
 	case p.Longest > 0:
-		f.longestSearch = p.Longest
+		f.longestGap = p.Gap
 		f.patience.First = max(searchPatience, lateFactor*p.Longest)
 	case p.Missed && len(f.skipped) >= f.record.Holes.Count:
 		f.patience.First = min(4*f.patience.First, f.bounds.stallTime)
@@ -155,8 +190,13 @@ func (f *refresh) notePace(p pace) {
 // noteRetry makes later searches more patient if a late block has arrived after all, and less
 // patient if none has.
 func (f *refresh) noteRetry(p pace) {
-	if f.patience.Least /= 2; p.Longest > 0 {
-		f.patience.Least = max(4*f.patience.Least, lateFactor*p.Longest)
+	if p.Longest > 0 {
+		f.setLeastPatience(max(f.patience.Least, lateFactor*p.Gap))
+	} else {
+		f.setLeastPatience(f.patience.Least / 2)
 	}
-	f.patience.Least = min(max(f.patience.Least, minPatience), f.bounds.stallTime)
+}
+
+func (f *refresh) setLeastPatience(d time.Duration) {
+	f.patience.Least = min(max(d, minPatience), f.bounds.stallTime)
 }

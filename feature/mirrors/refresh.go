@@ -44,11 +44,11 @@ type refresh struct {
 	failed    failures
 	bytesRead int64 // by readAll, since the source was read
 
-	patience      patience
-	longestSearch time.Duration   // of the last group with a success
-	retries       map[cid.Cid]int // of each hole
-	unread        []*piece        // the holes that readAll has met, since the source was read
-	unreadLinks   bool            // one of them may have links
+	patience    patience
+	longestGap  time.Duration   // of the last group with a success
+	retries     map[cid.Cid]int // of each hole
+	unread      []*piece        // the holes that readAll has met, since the source was read
+	unreadLinks bool            // one of them may have links
 
 	list         cid.Cid // the published list, if the source is one
 	listSize     uint64
