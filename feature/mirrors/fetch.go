@@ -55,7 +55,6 @@ func (f *batchFetch) run(ctx context.Context) ([]pieceResult, error) {
 	window := semaphore.NewWeighted(int64(min(max(f.Room/usualBlock/2, blocksPerPiece),
 		blocksInFlight)))
 	results := make([]pieceResult, len(f.Pieces))
-	var done atomic.Int32
 	group, running := errgroup.WithContext(blocks.AsCopies(ctx))
 	for i, p := range f.Pieces {
 		weight := int64(min(max(p.cost()/usualBlock, 1), blocksPerPiece))
@@ -65,8 +64,8 @@ func (f *batchFetch) run(ctx context.Context) ([]pieceResult, error) {
 		group.Go(func() (err error) {
 			defer window.Release(weight)
 			results[i], err = (&pieceFetch{batch: f, piece: p}).run(running)
-			if results[i].Outcome == fetched && int(done.Add(1)) > len(f.Pieces)/2 {
-				f.searches.mostlyDone.Store(true)
+			if results[i].Outcome == fetched {
+				f.searches.noteFetched()
 			}
 			return err
 		})

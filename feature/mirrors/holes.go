@@ -32,6 +32,8 @@ const (
 	maxStalls = 4
 	// maxRefetches lets the patience double from minPatience to some seconds for one piece.
 	maxRefetches = 8
+	// sampleShares divides the time of a batch. Late blocks get one share before a piece is opened.
+	sampleShares = 16
 )
 
 var errHole = errors.New("the block is late")
@@ -179,31 +181,29 @@ func (f *refresh) searchAgain(ctx context.Context, late []*piece,
 }
 
 // checkIncomplete handles the pieces of a batch that had late blocks below their roots. Opening a
-// piece costs many claims, so the blocks first get an eighth of the batch's time. If any arrives,
-// the pieces are fetched again. Otherwise they are opened.
+// piece costs many claims, so the blocks first get a share of the batch's time. A piece is opened
+// if that search fails for all its blocks, and is otherwise fetched again.
 func (f *refresh) checkIncomplete(ctx context.Context, pieces []*piece, results []pieceResult,
 	took time.Duration) {
 	var late []*piece
-	inDoubt := make(map[*piece]bool)
+	inDoubt := make(map[*piece][]cid.Cid) // their late blocks
 	for i, r := range results {
+		p := pieces[i]
+		if r.Outcome != incomplete || p.StoredOnly || p.refetches >= maxRefetches {
+			continue
+		}
 		for _, b := range r.Late {
-			if p := pieces[i]; r.Outcome == incomplete && !p.StoredOnly && !b.Stalled &&
-				p.refetches < maxRefetches {
-				late, inDoubt[p] = append(late, &piece{Root: p.Root, content: content{Cid: b.Cid}}), true
+			if !b.Stalled {
+				late = append(late, &piece{Root: p.Root, content: content{Cid: b.Cid}})
+				inDoubt[p] = append(inDoubt[p], b.Cid)
 			}
 		}
 	}
-	var arrived map[cid.Cid]bool
-	if len(late) > 0 {
-		arrived = f.searchAgain(ctx, late[:min(len(late), retryWorkers)], max(quickRetry, took/8))
-	}
-	if len(arrived) > 0 {
-		f.setLeastPatience(2 * f.patience.Least)
-	}
+	mayExist := f.sampleLate(ctx, late, max(quickRetry, took/sampleShares))
 	for i, r := range results {
 		switch p := pieces[i]; {
 		case r.Outcome != incomplete:
-		case inDoubt[p] && len(arrived) > 0:
+		case slices.ContainsFunc(inDoubt[p], func(c cid.Cid) bool { return mayExist[c] }):
 			p.refetches++
 		default:
 			p.mustOpen, p.StoredOnly = true, true
@@ -212,4 +212,22 @@ func (f *refresh) checkIncomplete(ctx context.Context, pieces []*piece, results 
 			}
 		}
 	}
+}
+
+// sampleLate searches for the first late blocks again, and returns those that arrive. If any does,
+// the blocks that were not searched count as arrived too.
+func (f *refresh) sampleLate(ctx context.Context, late []*piece,
+	wait time.Duration) map[cid.Cid]bool {
+	if len(late) == 0 {
+		return nil
+	}
+	sample := min(len(late), retryWorkers)
+	arrived := f.searchAgain(ctx, late[:sample], wait)
+	if len(arrived) > 0 {
+		f.setLeastPatience(2 * f.patience.Least)
+		for _, p := range late[sample:] {
+			arrived[p.Cid] = true
+		}
+	}
+	return arrived
 }

@@ -65,12 +65,11 @@ type pace struct {
 type searchGroup struct {
 	patience
 	clock stallClock
-	// mostlyDone says that most of the work has ended, even if no block needed a search.
-	mostlyDone atomic.Bool
 
 	mu                 sync.Mutex
 	seen               pace
-	waiting, succeeded int
+	waiting, succeeded int // searches
+	fetched            int // pieces, including those whose blocks needed no search
 	lastSuccess        time.Time
 }
 
@@ -139,6 +138,12 @@ func (g *searchGroup) end(began time.Time, succeeded, isLate bool) {
 	}
 }
 
+func (g *searchGroup) noteFetched() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.fetched++
+}
+
 // untilLate returns the time after which a search must be checked again, or at most 0 if the search
 // is late.
 func (g *searchGroup) untilLate(began time.Time) time.Duration {
@@ -150,11 +155,11 @@ func (g *searchGroup) untilLate(began time.Time) time.Duration {
 		return 0
 	case g.succeeded > 0: // the gap covers a second block that takes as long as the first
 		limit = max(min(g.First, searchPatience), lateFactor*g.seen.Longest+g.seen.Gap)
-	case g.mostlyDone.Load():
+	case g.fetched > g.waiting:
 		limit = quickRetry
 	}
 	left := max(g.Least, limit) - waited
-	if g.succeeded >= stragglerFactor*g.waiting {
+	if g.succeeded > 0 && max(g.succeeded, g.fetched) >= stragglerFactor*g.waiting {
 		silence := min(waited, time.Since(g.lastSuccess))
 		left = min(left, max(g.Least, lateFactor*g.seen.Gap)-silence)
 	}

@@ -30,19 +30,26 @@ func TestLateSearches(t *testing.T) {
 	for name, row := range map[string]struct {
 		living []time.Duration
 		lost   int
+		stored int // pieces
 		within time.Duration
 	}{
-		"a pause after the first block": {append(stream(99, 300*ms, ms), 8*ms), 0, 400 * ms},
-		"a long queue":                  {stream(100, 10*ms, 10*ms), 2, 1050 * ms},
-		"a slow line":                   {stream(20, 3*time.Second, 3*time.Second), 1, 67 * time.Second},
-		"a distant origin":              {stream(100, 400*ms, ms), 2, 1400 * ms},
-		"most blocks are lost":          {stream(10, 10*ms, ms), 90, searchPatience},
-		"an outage":                     {nil, 10, time.Minute},
+		"a pause after the first block": {append(stream(99, 300*ms, ms), 8*ms), 0, 0, 400 * ms},
+		"a long queue":                  {stream(100, 10*ms, 10*ms), 2, 0, 1050 * ms},
+		"a slow line":                   {stream(20, 3000*ms, 3000*ms), 1, 0, 67 * time.Second},
+		"a distant origin":              {stream(100, 400*ms, ms), 2, 0, 1400 * ms},
+		"most blocks are lost":          {stream(10, 10*ms, ms), 90, 0, searchPatience},
+		"an outage":                     {nil, 10, 0, time.Minute},
+		"most blocks are stored":        {stream(3, 10*ms, ms), 10, 400, 50 * ms},
+		"all others are stored":         {nil, 10, 20, quickRetry},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m, began := &Mirrors{bounds: bounds{stallTime: time.Minute}}, time.Now()
-				get := m.newSearchGroup(m.initialPatience(new(mirror))).downloader(func(lateBlock) {})
+				group := m.newSearchGroup(m.initialPatience(new(mirror)))
+				for range row.stored {
+					group.noteFetched()
+				}
+				get := group.downloader(func(lateBlock) {})
 				arrivals := slices.Concat(row.living, stream(row.lost, never, 0))
 				for i, err := range syncs.Parallel(arrivals, func(after time.Duration) error {
 					_, err := get(t.Context(), cid.Undef, sendAfter(after))
