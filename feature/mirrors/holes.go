@@ -214,8 +214,8 @@ func (f *refresh) checkIncomplete(ctx context.Context, pieces []*piece, results 
 	}
 }
 
-// sampleLate searches for the first late blocks again, and returns those that arrive. If any does,
-// the blocks that were not searched count as arrived too.
+// sampleLate searches for the first late blocks again, and returns the arrived ones. If any block
+// arrives, the blocks beyond the sample count as arrived too.
 func (f *refresh) sampleLate(ctx context.Context, late []*piece,
 	wait time.Duration) map[cid.Cid]bool {
 	if len(late) == 0 {
