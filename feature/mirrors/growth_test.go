@@ -194,3 +194,17 @@ func TestDroppedBlocksDoNotInflateTheShare(t *testing.T) {
 		t.Errorf("half of the source counts as %d %%: %+v", percent, got)
 	}
 }
+
+// The folders are opened, so only their new blocks wait for room, and all files stay listed.
+func TestEarlierRootStaysKnownWhileFoldersWait(t *testing.T) {
+	a := newFixture(t).newArchive(1)
+	files := a.files(100, 20_000)
+	got := a.start(api.MirrorRequest{Source: a.folder(honest, files...).Cid().String(), Max: "1MB"})
+	for !strings.Contains(got.Notes, "old versions") && len(files) < 200 {
+		files = append(files, a.file(10))
+		got = a.change(api.MirrorRequest{Source: a.folder(honest, files...).Cid().String()})
+	}
+	if served := a.servedByEarlierRoot(got); served.bytes() < got.Max/10*8 {
+		t.Errorf("the earlier root leads to %d bytes of %+v", served.bytes(), got)
+	}
+}

@@ -211,13 +211,15 @@ func (p *plan) apply(ctx context.Context) error {
 	return cmp.Or(err, noRoom, p.failed.err(), p.holeList.err())
 }
 
-// needsEarlierRoot reports whether that root is held, and some claims are neither dropped nor below
-// the current root.
+// needsEarlierRoot reports whether that root is held, and a waiting successor or a hole separates
+// some claims from the current root.
 func (p *plan) needsEarlierRoot() bool {
 	root, err := cid.Decode(p.record.EarlierRoot)
-	return err == nil && p.claims[root] != nil && len(p.claimsWith(func(c *claim) bool {
-		return !c.listed && !c.List && c.dropped.IsZero()
-	})) > 0
+	if err != nil || p.claims[root] == nil {
+		return false
+	}
+	isHidden := func(c *claim) bool { return !c.listed && !c.List && c.dropped.IsZero() }
+	return len(p.successors) > 0 || len(p.claimsWith(isHidden)) > 0
 }
 
 // assumeUnchanged completes a plan whose source cannot be read. The age of a claim stands for its
