@@ -25,7 +25,7 @@ variable "secret_parameter" {
 }
 
 variable "admin_token_parameter" {
-  description = "Name of an SSM SecureString with the admin token. Empty: the stack generates one, see the output admin_token."
+  description = "Name of an SSM SecureString with the admin token. Empty: the stack generates one, see the output admin_token. none: no token; the security group alone guards the private API."
   type        = string
   default     = ""
 }
@@ -34,6 +34,10 @@ variable "metrics_token_parameter" {
   description = "Name of an SSM SecureString with the token for Prometheus. Empty: no access for Prometheus."
   type        = string
   default     = ""
+  validation {
+    condition     = var.metrics_token_parameter == "" || var.admin_token_parameter != "none"
+    error_message = "This needs an admin token. Without one, its security group controls the cluster."
+  }
 }
 
 variable "key_arn" {

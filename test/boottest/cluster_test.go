@@ -17,6 +17,9 @@ const waitTimeout = 4 * time.Minute
 // everyPeer is the default of the stack's parameter Copies.
 const everyPeer = "all"
 
+// noToken is the value of the stack's parameter AdminTokenParameter for clients without a token.
+const noToken = "none"
+
 // slots returns the slots of a new cluster.
 func slots() []string { return []string{"a", "b", "c"} }
 
@@ -36,6 +39,7 @@ type cluster struct {
 	client   *http.Client
 	copies   string // the stack's parameter; release applies it
 	settings string // the same for SettingsVersion; empty: none
+	token    string // the same for AdminTokenParameter
 	userData string
 	image    string // the root file system of new instances
 
@@ -52,7 +56,7 @@ func newCluster(t *testing.T) *cluster {
 	need(t)
 	r := openRegion(t)
 	c := &cluster{
-		t: t, region: r, name: clusterName, copies: everyPeer,
+		t: t, region: r, name: clusterName, copies: everyPeer, token: noToken,
 		balancer: startBalancer(t),
 		client:   &http.Client{Timeout: 30 * time.Second},
 		image:    ubuntuLayer(t) + ":" + os.Getenv(imageVar),
@@ -94,7 +98,7 @@ func (c *cluster) release(file string) {
 	c.region.mu.Lock()
 	defer c.region.mu.Unlock()
 	c.packages[path] = file
-	c.userData = userData(c.t, c.name, "s3:/"+path, sum, c.copies, c.settings)
+	c.userData = userData(c.t, c.name, "s3:/"+path, sum, c.copies, c.settings, c.token)
 }
 
 // launch boots a new instance for a slot, with the slot's volume.

@@ -51,10 +51,11 @@ func rawUserData(t *testing.T) (text string, optional map[string][3]string) {
 }
 
 // userData returns the template's user data for a stack. url and sum are those of the package.
-func userData(t *testing.T, stack, url, sum, copies, settings string) string {
+func userData(t *testing.T, stack, url, sum, copies, settings, adminToken string) string {
 	t.Helper()
 	text, optional := rawUserData(t)
-	holds := map[string]bool{"HasCopies": copies != everyPeer, "HasSettings": settings != ""}
+	holds := map[string]bool{"HasCopies": copies != everyPeer, "HasSettings": settings != "",
+		"NoAdminToken": adminToken == noToken}
 	for name, choice := range optional {
 		value := choice[2]
 		if holds[choice[0]] {
@@ -69,19 +70,18 @@ func userData(t *testing.T, stack, url, sum, copies, settings string) string {
 	before, _, _ := strings.Cut(text, region)
 	indent := before[strings.LastIndex(before, "\n")+1:]
 	text = strings.Replace(text, region, region+indent+"AWS_ENDPOINT_URL='http://"+regionAddr+"'\n", 1)
-	token := text[strings.Index(text, `: "${ADMIN_TOKEN_PARAMETER`):]
-	// The tests' clients have no token.
-	text = strings.Replace(text, token[:strings.Index(token, "\n")+1], "\n", 1)
 	text = strings.NewReplacer(
 		"${AWS::StackName}", stack, "${AWS::Region}", regionName, "${PackageUrl}", url,
 		"${PackageSha256}", sum,
-		"${SecretParameter}", secretName, "${AdminTokenParameter}", "", "${MetricsTokenParameter}", "",
+		"${SecretParameter}", secretName, "${AdminTokenParameter}", adminToken,
+		"${MetricsTokenParameter}", "",
 		"${Backups}", "backups", "${SettingsVersion}", settings, "${Copies}", copies,
 		"${PeersGroup.GroupId}", "1",
 		"${Renewal}", "", "${GatewayName}", "gateway.test", "${GatewayKind}", "subdomain",
 		"https://$1.$AWS_REGION.${AWS::URLSuffix}", "http://"+regionAddr,
 	).Replace(text)
-	if strings.Count(text, "${") != strings.Count(text, "${!") {
+	const variable = "${ADMIN_TOKEN_PARAMETER" // of the shell, and split between the two parts
+	if strings.Count(text, "${") != strings.Count(text, "${!")+strings.Count(text, variable) {
 		t.Fatalf("got user data with unknown parameters\n%s", text)
 	}
 	return strings.ReplaceAll(text, "${!", "${")

@@ -253,7 +253,8 @@ func TestLeastPrivilege(t *testing.T) {
 				"aws:ResourceTag/underlay:cluster") == nil {
 				t.Error("ec2:AttachVolume: got no condition on the cluster's tag")
 			}
-			if action == "ssm:PutParameter" && at(statement, "Sid") != "ExplainFailures" &&
+			if action == "ssm:PutParameter" &&
+				!strings.HasSuffix(fmt.Sprint(at(statement, "Resource", "Fn::Sub")), "/boot-failure") &&
 				at(statement, "Condition", "StringEqualsIfExists", "ssm:Overwrite") != "false" {
 				t.Error("ssm:PutParameter: got no condition against overwriting")
 			}

@@ -141,6 +141,14 @@ func TestTerraformApplies(t *testing.T) {
 		}
 	}
 
+	e.write("options_override.tf", `module "underlay" {
+		admin_token_parameter   = "none"
+		metrics_token_parameter = "/underlay/metrics-token"
+	}`)
+	if out, err := e.run("plan"); err == nil || !strings.Contains(out, "needs an admin token") {
+		t.Errorf("plan with metrics and without an admin token: got %v, want a refusal\n%s", err, out)
+	}
+
 	// The emulator does not split the defaults of lists.
 	main := strings.Replace(source(t, module+"/example/main.tf"), "{ Zones =",
 		`{ SubnetCidrs = "10.42.0.0/20,10.42.16.0/20,10.42.32.0/20", Zones =`, 1)

@@ -116,6 +116,7 @@ func wrongArguments() map[string][]attempt {
 		{args: "Zones=a,a,b", says: "three different"},
 		{args: "VpcId=vpc-1", says: "needs VpcId, SubnetIds and Zones"},
 		{args: "PackageUrl=s3://a/b.deb", says: "PackageSha256"},
+		{args: "AdminTokenParameter=none MetricsTokenParameter=/metrics", says: "reaches port 9095"},
 		{args: "BackupTo=s3://missing/prod", says: "create it first"},
 	}}
 }
@@ -240,6 +241,10 @@ func ownResources() map[string][]attempt {
 			args: "$(<~/network) AdminTokenParameter=/token AlarmEmail= " +
 				"'PackageUrl=https://example.org/a.deb?b=c&d' PackageSha256=" + sha256Of(""),
 			says: "--name /token", changes: makesSecret + makesCluster}},
+		"no admin token": {
+			{args: "AdminTokenParameter=none", succeeds: true, changes: makesAll,
+				says: `locks out plain clients and the backup timer.*\[y/N\].*unset UNDERLAY_TOKEN\n`},
+			{succeeds: true, says: "nothing was changed.*locks out.*unset UNDERLAY_TOKEN"}},
 		"Graviton": {
 			{args: "InstanceType=t4g.medium", succeeds: true, changes: makesAll,
 				says: "about 190 dollars.*plus the 3 machines.*_arm64.deb"},

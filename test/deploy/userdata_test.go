@@ -58,18 +58,40 @@ func checkCloudConfig(t *testing.T, text []byte) {
 }
 
 // Without a parameter for the admin token, the machines read the one that the stack has generated.
+// Only the value "none" leaves them without a token.
 func TestUserDataNamesTheAdminToken(t *testing.T) {
 	tmpl := readTemplate(t, "cluster.yaml")
 	if nested := regexp.MustCompile(`\$\{[^}]*\$\{`).FindString(tmpl.body); nested != "" {
 		t.Errorf("got %q; AWS does not document a variable of Fn::Sub inside another", nested)
 	}
-	for given, want := range map[string]string{"/own": "/own",
+	for given, want := range map[string]string{"/own": "/own", "none": "",
 		"": "/aws/reference/secretsmanager/underlay/prod/admin-token"} {
 		e := evaluate(t, tmpl, map[string]string{"AWS::StackName": "prod", "AdminTokenParameter": given})
 		got, err := newFakes(t, t.TempDir()).run("set -u\n" + cloudConfig(t, e.userData())[bootFile] +
 			`printf %s "$ADMIN_TOKEN_PARAMETER"`)
 		if got != want || err != nil {
 			t.Errorf("with %q: got %q, %v, want %s", given, got, err, want)
+		}
+	}
+}
+
+// A stack without an admin token generates none, and opens the private port to no further group.
+func TestStackWithoutAdminToken(t *testing.T) {
+	tmpl := readTemplate(t, "cluster.yaml")
+	open := evaluate(t, tmpl, map[string]string{"AdminTokenParameter": "none"})
+	if got := changed(evaluate(t, tmpl, nil), open); !equal(got, "[AdminToken Machine TokenPolicy]") {
+		t.Errorf("the update changes %v, want only the token and the machines", got)
+	}
+	for _, c := range []struct {
+		admin, metrics string
+		accepted       bool
+	}{
+		{"none", "", true}, {"none", "/metrics", false}, {"", "/metrics", true},
+		{"/none", "/metrics", true},
+	} {
+		params := map[string]string{"AdminTokenParameter": c.admin, "MetricsTokenParameter": c.metrics}
+		if got := evaluate(t, tmpl, params).accepted(); got != c.accepted {
+			t.Errorf("%v: got them accepted: %t, want %t", params, got, c.accepted)
 		}
 	}
 }
