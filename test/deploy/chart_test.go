@@ -113,6 +113,14 @@ func TestChartObjects(t *testing.T) {
 	}
 }
 
+// Manifests of other projects may refer to the ports by their position.
+func TestChartAPIPorts(t *testing.T) {
+	const want = "[{9095} {9094} {9097} {9098} {8080} {5001}]"
+	if got := renderChart(t, chart)["Service/underlay-api"].Spec.Ports; !equal(got, want) {
+		t.Errorf("got the ports %v, want %s", got, want)
+	}
+}
+
 // TestChartSettings checks that the program accepts the pod's settings, with all values in effect.
 func TestChartSettings(t *testing.T) {
 	plain := podSettings(t)

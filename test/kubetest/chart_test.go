@@ -52,6 +52,7 @@ func (r *release) install() {
 	r.follow("for key in")
 	r.prints(r.page.Take("TOKEN=")+"\n"+r.page.Take("api/v0/add"), "Hello")
 	r.fails("curl -fsS "+apiURL+"/pins", "401")
+	r.fails("curl -fsS -X POST "+rpcURL+"/api/v0/id", "401")
 	r.run("for port in 8080 9094 9097 9098; do curl -fsS underlay-api.default.svc:$port/readyz; done")
 	r.prints(r.overview(`[.peers[].tags | .zone + " " + .node] | sort`),
 		`["a node-a","b node-b","c node-c"]`)

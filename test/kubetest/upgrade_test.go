@@ -10,7 +10,7 @@ func TestUpgrade(t *testing.T) {
 		upgrade = "helm upgrade underlay deploy/kubernetes --reuse-values --wait "
 		kept    = "kubectl get secret/underlay pvc/data-underlay-{0,1,2} -o json | " +
 			"jq -c '.items[] | [.metadata.uid, .data, .spec.volumeName]'; " +
-			"kubectl get services -o json | jq -c '.items[].spec | [.clusterIP, .ports]'; " +
+			"kubectl get services -o json | jq -c '.items[].spec | [.clusterIP, .ports[:5]]'; " +
 			"kubectl exec underlay-0 -- cat /var/lib/underlay/cluster/secret"
 		user = " | awk '/runAsUser/ {n = $2} END {print n + 0}'"
 	)
@@ -26,6 +26,7 @@ func TestUpgrade(t *testing.T) {
 
 	r.unnoticed("upgrade the chart", func() { r.run(upgrade + "--set service.uniqueSelectors=true") })
 	r.prints(underlay+"version", version)
+	r.await("curl -fsS -m 5 -X POST -u :"+r.writer.token+" "+rpcURL+"/api/v0/version", "Version")
 	r.unnoticed("upgrade the image", func() {
 		r.run(upgrade + "--set image.repository=underlay,spread=zones")
 	})

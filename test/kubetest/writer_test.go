@@ -19,6 +19,7 @@ import (
 
 const (
 	apiURL     = "http://underlay-api.default.svc:9095"
+	rpcURL     = "http://underlay-api.default.svc:5001"
 	gatewayURL = "http://underlay-gateway.default.svc:8080"
 	blockSize  = 256 << 10
 )

@@ -32,6 +32,8 @@ spec:
     - {name: s3, port: 9098, targetPort: s3}
     # Without an ingress, printed links have the host of the API.
     - {name: gateway, port: 8080, targetPort: gateway}
+    # The port of kubo's clients. It is the last one, because some manifests refer to ports by their position.
+    - {name: rpc, port: 5001, targetPort: api}
 ---
 # The peers and Prometheus find all pods here, ready or not.
 apiVersion: v1
