@@ -42,10 +42,11 @@ make_pause() {
 	buildah commit --quiet --rm "$container" pause
 }
 
-# build IMAGE TREE uses this machine's modules and build cache, which saves minutes.
+# build IMAGE TREE uses this machine's modules and build cache, which saves minutes. An earlier release
+# names another version of Go, and is built with the current one.
 build() {
 	go -C "$2" mod download
-	buildah build --pull-never --layers --file "$2/$dockerfile" --tag "$1" \
+	buildah build --pull-never --layers --from "$golang" --file "$2/$dockerfile" --tag "$1" \
 		--volume "$(go env GOMODCACHE):/go/pkg/mod" --volume "$(go env GOCACHE):/root/.cache/go-build" "$2"
 }
 
