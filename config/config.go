@@ -136,7 +136,8 @@ type S3 struct {
 
 // PSA configures the pinning service.
 type PSA struct {
-	Listen string
+	Listen  string
+	AllPins bool
 }
 
 // Cluster configures the cluster peer.

@@ -217,6 +217,10 @@ func (c *Config) apiRows() []Setting {
 			sameOn(allMembers),
 		fixed(&c.PSA.Listen, "psa.listen", "127.0.0.1:9097", nil,
 			"Address of the Pinning Service API, host:port; empty: only api.listen serves it, under /psa/."),
+		fixed(&c.PSA.AllPins, "psa.all_pins", "false", nil,
+			"Let the pinning service also list the caller's pins from other APIs and from adoptions, as "+
+				"IPFS Cluster does. See docs/reference/rest.md.").
+			sameOn(allMembers),
 		fixed(&c.S3.Listen, "s3.listen", "", nil,
 			"Address of the S3 API, host:port, usually port 9098; empty: none. It uses the TLS settings of "+
 				"api."),

@@ -113,8 +113,10 @@ func (c *Consensus) PinsOf(ctx context.Context, owner string) (PinReader, error)
 	if _, err := c.Pins(ctx); err != nil {
 		return nil, err
 	}
-	return pinset.OwnerView{Store: c.machine.Store, Owner: owner,
-		Sees: func(e pinset.Entry) bool { return e.PinOf(owner).Defined() }}, nil
+	hasClaim := func(e pinset.Entry) bool { // a pin stored without claims belongs to the operator
+		return e.PinOf(owner).Defined() || owner == "" && len(e.Claims) == 0
+	}
+	return pinset.OwnerView{Store: c.machine.Store, Owner: owner, Sees: hasClaim}, nil
 }
 
 // EventsAfter returns up to limit pin events after a position, without waiting for new ones. It

@@ -50,7 +50,7 @@ func (d *daemon) accountsOptions() (accounts.Options, error) {
 
 func (d *daemon) pinningOptions() (pinservice.Options, error) {
 	return pinservice.Options{HTTPHeaders: d.node.API.HTTPHeaders, Owner: d.guard.Owner,
-		Logger: d.log(logging.API)}, nil
+		AllPins: d.conf.PSA.AllPins, Logger: d.log(logging.API)}, nil
 }
 
 func (d *daemon) sitesOptions() (sites.Options, error) {

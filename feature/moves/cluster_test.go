@@ -59,6 +59,7 @@ func adoptCluster(t *testing.T, r *rig) {
 	done := r.expect(t, as("ann:right@"), counts{pins: 2, known: 1, refused: 1})
 	contains(t, done.Notes, "the node of unreachable: it has no TCP address")
 	contains(t, done.Notes, ownCopies)
+	contains(t, done.Notes, "psa.all_pins")
 	if r.isPinned(t, shard) {
 		t.Error("a shard has a pin of its own")
 	}

@@ -101,8 +101,10 @@ func (r *run) Run(ctx context.Context, problems *jobs.Problems) error {
 	case api.MoveRepo:
 		return r.adoptRepo(ctx)
 	case api.MoveCluster:
+		r.note(unlistedPins)
 		return r.adopt(ctx, r.readCluster)
 	case api.MoveService:
+		r.note(unlistedPins)
 		return r.adopt(ctx, r.readService)
 	case api.MoveFile:
 		return r.adopt(ctx, r.readFile)

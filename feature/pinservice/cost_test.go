@@ -129,7 +129,7 @@ func TestIndexAgreesWithRecords(t *testing.T) {
 // compareLists compares lists with and without the index. Their filters come from a request.
 func (r *rig) compareLists(from request) {
 	r.t.Helper()
-	index, created := r.index, from.created().Format(time.RFC3339Nano)
+	index, created := r.index, record{request: from}.created().Format(time.RFC3339Nano)
 	for _, who := range []consensus.Owner{{}, {Name: "user a", Confined: true, Tenant: true},
 		{Name: "user b", Confined: true}} {
 		for _, params := range []string{"", every, "status=failed", "status=pinning,pinned&limit=3",

@@ -16,8 +16,10 @@ type Options struct {
 	// Without them no site may.
 	HTTPHeaders map[string][]string
 	// Owner returns the account with an ID, with its quota.
-	Owner  func(account string) consensus.Owner
-	Logger *slog.Logger
+	Owner func(account string) consensus.Owner
+	// AllPins shows the caller's pins from other APIs as read-only requests.
+	AllPins bool
+	Logger  *slog.Logger
 }
 
 // Open returns the pinning service of a peer.

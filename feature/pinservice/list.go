@@ -30,6 +30,11 @@ func (s *Service) list(ctx context.Context, q query) (found PinResults, _ error)
 		if err := l.search(ctx); err != nil {
 			return err
 		}
+		if s.allPins {
+			if err := l.searchPlain(ctx); err != nil {
+				return err
+			}
+		}
 		found.Count = l.count
 		found.Results, err = l.results(ctx)
 		return err
@@ -49,7 +54,7 @@ type listing struct {
 func (l *listing) add(count int, matches []record) {
 	l.count += count
 	l.newest = append(l.newest, matches...)
-	slices.SortFunc(l.newest, func(a, b record) int { return cmp.Compare(b.id.time, a.id.time) })
+	slices.SortFunc(l.newest, func(a, b record) int { return b.created().Compare(a.created()) })
 	l.newest = l.newest[:min(len(l.newest), l.q.limit+1)]
 	l.keepOnly(l.newest)
 }
@@ -59,12 +64,20 @@ func (l *listing) add(count int, matches []record) {
 func (l *listing) addMatches(ctx context.Context, wanted statusSet) func([]record) error {
 	return func(page []record) error {
 		found, err := l.filter(ctx, page)
-		if err == nil && wanted != allStatuses {
-			found, err = l.withStatus(ctx, found, wanted)
+		if err != nil {
+			return err
 		}
-		l.add(len(found), found)
-		return err
+		return l.addWithStatus(ctx, found, wanted)
 	}
+}
+
+// addWithStatus adds those records that have one of the wanted statuses.
+func (l *listing) addWithStatus(ctx context.Context, page []record, wanted statusSet) (err error) {
+	if wanted != allStatuses {
+		page, err = l.withStatus(ctx, page, wanted)
+	}
+	l.add(len(page), page)
+	return err
 }
 
 // filter returns the records that the caller may see, and whose name and metadata match.
@@ -158,8 +171,7 @@ func (s *Service) eachRecord(ctx context.Context, q query, f func([]record) erro
 		}
 	}
 	slices.SortFunc(values, func(a, b pinset.Value) int { return cmp.Compare(a.Key, b.Key) })
-	sameKey := func(a, b pinset.Value) bool { return a.Key == b.Key }
-	return decode(slices.CompactFunc(values, sameKey))
+	return decode(values)
 }
 
 // decoded turns a function for a page of records into one for their stored values.

@@ -33,7 +33,7 @@ func parameters() []string {
 
 // query selects the requests that meet all its conditions.
 type query struct {
-	cids          []clusterapi.Cid  // any of these; none: all
+	cids          []clusterapi.Cid  // any of these, each once; none: all
 	name          func(string) bool // nil: any name
 	exactName     string            // the only name that matches, if there is just one
 	meta          map[string]string // all of these
@@ -81,7 +81,9 @@ func (o *query) parseCids(q url.Values) error {
 		if err != nil {
 			return badField("cid", "%w", err)
 		}
-		o.cids = append(o.cids, clusterapi.NewCid(c))
+		if !slices.Contains(o.cids, clusterapi.NewCid(c)) {
+			o.cids = append(o.cids, clusterapi.NewCid(c))
+		}
 	}
 	return nil
 }
@@ -168,13 +170,10 @@ func (o *query) parseLimit(q url.Values) error {
 	return nil
 }
 
-// matches checks name and metadata.
+// matches checks the name and metadata of a stored request.
 func (o *query) matches(r record) (bool, error) {
-	if o.name != nil && !o.name(r.pin.Name) {
-		return false, nil
-	}
 	if len(o.meta) == 0 {
-		return true, nil
+		return o.matchesPin(r.pin), nil
 	}
 	for _, pair := range o.pairs { // avoids decoding most records
 		if !bytes.Contains(r.rest, pair) {
@@ -185,12 +184,22 @@ func (o *query) matches(r record) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	return o.matchesPin(r.pin), nil
+}
+
+// matchesPin checks name and metadata.
+func (o *query) matchesPin(p Pin) bool {
 	for k, v := range o.meta {
-		if have, ok := r.pin.Meta[k]; !ok || have != v {
-			return false, nil
+		if have, ok := p.Meta[k]; !ok || have != v {
+			return false
 		}
 	}
-	return true, nil
+	return o.name == nil || o.name(p.Name)
+}
+
+// includes reports whether a time is in the time range.
+func (o *query) includes(t time.Time) bool {
+	return (o.before.IsZero() || t.Before(o.before)) && t.After(o.after)
 }
 
 // keys returns the keys of the records in the time range. to is not included.

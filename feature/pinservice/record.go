@@ -75,9 +75,8 @@ type request struct {
 	pin     Pin
 }
 
-func (r request) created() time.Time { return time.UnixMicro(r.id.time).UTC() }
-func (r request) key() string        { return recordSpace + timeKey(r.id.time) }
-func (r request) indexKey() string   { return indexKeys(r.pin.Cid) + timeKey(r.id.time) }
+func (r request) key() string      { return recordSpace + timeKey(r.id.time) }
+func (r request) indexKey() string { return indexKeys(r.pin.Cid) + timeKey(r.id.time) }
 
 // indexKeys returns the prefix of the index entries of a CID.
 func indexKeys(c clusterapi.Cid) string { return indexSpace + c.String() + "/" }
@@ -117,11 +116,29 @@ func encodeJSON(v any) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// record is a stored request whose JSON part is not decoded yet.
+// record is a stored request whose JSON part is not decoded yet, or a plain claim (plain.go).
 type record struct {
 	request
 	rest     []byte
 	revision uint64
+	claimed  time.Time // the creation time of a plain claim; zero for a stored request
+}
+
+func (r record) isPlain() bool { return !r.claimed.IsZero() }
+
+func (r record) created() time.Time {
+	if r.isPlain() {
+		return r.claimed
+	}
+	return time.UnixMicro(r.id.time).UTC()
+}
+
+// shown returns the ID and the creation time for clients. The time has its full precision.
+func (r record) shown() (id, created string) {
+	if r.isPlain() {
+		return r.pin.Cid.String(), r.created().Format("2006-01-02T15:04:05.000000000Z")
+	}
+	return r.id.String(), r.created().Format("2006-01-02T15:04:05.000000Z")
 }
 
 func decodeRecord(v pinset.Value) (record, error) {
@@ -145,6 +162,9 @@ func splitRecord(v pinset.Value) (r record, err error) {
 
 // decodeRest returns the record with its JSON part decoded.
 func (r record) decodeRest() (record, error) {
+	if r.isPlain() {
+		return r, nil
+	}
 	var rest recordRest
 	if err := json.Unmarshal(r.rest, &rest); err != nil {
 		return r, fmt.Errorf("decode request %s: %w: %w", r.id, consensus.ErrCorrupt, err)

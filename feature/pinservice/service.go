@@ -9,6 +9,7 @@
 //
 // Start reading at the routes below. record.go has the stored form, change.go and claim.go create
 // and delete requests, list.go and sources.go list them, and status.go finds their status.
+// plain.go adds the pins of other APIs.
 package pinservice
 
 import (
@@ -56,6 +57,7 @@ type Service struct {
 	logger    *slog.Logger
 	headers   map[string][]string
 	owner     func(account string) consensus.Owner
+	allPins   bool
 	markers   records.Table[[]byte] // by CID, see markerSpace
 	refusals  records.Table[[]byte] // by the owner of a claim, see consensus.RefusedKeys
 	index     requestIndex
@@ -64,7 +66,7 @@ type Service struct {
 
 func newService(state *consensus.Consensus, cluster Cluster, a Allocator, o Options) *Service {
 	return &Service{state: state, cluster: cluster, logger: o.Logger, headers: o.HTTPHeaders,
-		allocator: a, owner: o.Owner, index: state,
+		allocator: a, owner: o.Owner, allPins: o.AllPins, index: state,
 		markers: records.Table[[]byte]{State: state, Prefix: markerSpace, Codec: records.Bytes()},
 		refusals: records.Table[[]byte]{State: state, Prefix: consensus.RefusedKeys,
 			Codec: records.Bytes()}}
@@ -81,11 +83,9 @@ func (s *Service) routes() []access.Route {
 	return []access.Route{
 		{Pattern: "GET /psa/pins", Row: read, Handle: fault.JSON(http.StatusOK, s.getPins)},
 		{Pattern: "POST /psa/pins", Row: write, Handle: fault.JSON(http.StatusAccepted, s.postPin)},
-		{Pattern: "GET /psa/pins/{id}", Row: read, Handle: onRequest(http.StatusOK, s.getPin)},
-		{Pattern: "POST /psa/pins/{id}", Row: write,
-			Handle: onRequest(http.StatusAccepted, s.postReplacement)},
-		{Pattern: "DELETE /psa/pins/{id}", Row: write,
-			Handle: onRequest(http.StatusAccepted, s.deletePin)},
+		{Pattern: "GET /psa/pins/{id}", Row: read, Handle: fault.JSON(http.StatusOK, s.getPin)},
+		{Pattern: "POST /psa/pins/{id}", Row: write, Handle: s.onChange(s.postReplacement)},
+		{Pattern: "DELETE /psa/pins/{id}", Row: write, Handle: s.onChange(s.deletePin)},
 	}
 }
 
@@ -174,16 +174,22 @@ func (s *Service) accept(r *http.Request,
 	if err != nil {
 		return nil, err
 	}
-	tracker.pending[pin.Cid] = outcome{status: statusQueued}
-	return tracker.pinStatus(r.Context(), record{request: made})
+	created := record{request: made}
+	tracker.pending[created.subject()] = outcome{status: statusQueued}
+	return tracker.pinStatus(r.Context(), created)
 }
 
-func (s *Service) getPin(r *http.Request, id requestID) (any, error) {
+func (s *Service) getPin(r *http.Request) (any, error) {
 	ctx, tracker, err := s.newTracker(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	found, err := s.findOwn(ctx, id)
+	var found record
+	if id, ok := parseRequestID(r.PathValue("id")); ok {
+		found, err = s.findOwn(ctx, id)
+	} else {
+		found, err = s.findPlain(ctx, r.PathValue("id"))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -197,12 +203,12 @@ func (s *Service) deletePin(r *http.Request, id requestID) (any, error) {
 	return nil, s.remove(r.Context(), id)
 }
 
-// onRequest makes the handler of a route with the identifier of a request in its path.
-func onRequest(status int, call func(*http.Request, requestID) (any, error)) fault.Handler {
-	return fault.JSON(status, func(r *http.Request) (any, error) {
+// onChange makes the handler of a route that changes the request whose ID is in its path.
+func (s *Service) onChange(call func(*http.Request, requestID) (any, error)) fault.Handler {
+	return fault.JSON(http.StatusAccepted, func(r *http.Request) (any, error) {
 		id, ok := parseRequestID(r.PathValue("id"))
 		if !ok {
-			return nil, errNoRequest
+			return nil, s.refusePlain(r.Context(), r.PathValue("id"))
 		}
 		return call(r, id)
 	})

@@ -86,13 +86,22 @@ func outcomeOf(p pinstatus.Summary) outcome {
 	return result(statusQueued, "waiting in a queue; %s", p)
 }
 
+// subject identifies the records that share an outcome. A request keeps the status pinned, while a
+// plain claim on the same CID always has the current status.
+type subject struct {
+	cid   clusterapi.Cid
+	plain bool
+}
+
+func (r record) subject() subject { return subject{r.pin.Cid, r.isPlain()} }
+
 // tracker finds the status of requests. It queries the peers only about CIDs that are not known to
 // be held.
 type tracker struct {
 	*Service
 	pins consensus.PinReader
 	// pending has the CIDs that are not known to be held. An outcome is empty until fetchOutcomes.
-	pending map[clusterapi.Cid]outcome
+	pending map[subject]outcome
 	// overQuota has the owners of the requests that a quota has refused. Others may hold their CIDs.
 	overQuota map[string]bool
 }
@@ -104,16 +113,22 @@ func (s *Service) newTracker(ctx context.Context) (context.Context, *tracker, er
 	if err != nil {
 		return ctx, nil, err
 	}
-	return consensus.WithStale(ctx), &tracker{s, pins, make(map[clusterapi.Cid]outcome),
+	return consensus.WithStale(ctx), &tracker{s, pins, make(map[subject]outcome),
 		make(map[string]bool)}, nil
 }
 
 // load loads the state of requests. It keeps the outcomes that the tracker already has.
 func (t *tracker) load(ctx context.Context, requests ...record) error {
-	return perItem(func(r record) error { return t.loadOne(ctx, r.request) })(requests)
+	return perItem(func(r record) error { return t.loadOne(ctx, r) })(requests)
 }
 
-func (t *tracker) loadOne(ctx context.Context, r request) error {
+func (t *tracker) loadOne(ctx context.Context, r record) error {
+	if r.isPlain() { // it has no marker, so only the holders know its status
+		if _, known := t.pending[r.subject()]; !known {
+			t.pending[r.subject()] = outcome{}
+		}
+		return nil
+	}
 	refusal, err := t.refusals.Get(ctx, r.owner())
 	if err != nil {
 		return err
@@ -122,7 +137,7 @@ func (t *tracker) loadOne(ctx context.Context, r request) error {
 		t.overQuota[r.owner()] = true
 	}
 	c := r.pin.Cid
-	if _, known := t.pending[c]; known {
+	if _, known := t.pending[r.subject()]; known {
 		return nil
 	}
 	marker, err := t.markers.Get(ctx, c.String())
@@ -134,19 +149,19 @@ func (t *tracker) loadOne(ctx context.Context, r request) error {
 		return err
 	}
 	if !pinned {
-		t.pending[c] = outcomeOf(pinstatus.Summary{})
+		t.pending[r.subject()] = outcomeOf(pinstatus.Summary{})
 	} else if marker.Revision != 0 {
-		t.pending[c] = outcome{}
+		t.pending[r.subject()] = outcome{}
 	}
 	return nil
 }
 
 // keepOnly forgets the outcomes of all other requests, so that a long list needs little memory.
 func (t *tracker) keepOnly(requests []record) {
-	kept := make(map[clusterapi.Cid]outcome)
+	kept := make(map[subject]outcome)
 	for _, r := range requests {
-		if o, ok := t.pending[r.pin.Cid]; ok {
-			kept[r.pin.Cid] = o
+		if o, ok := t.pending[r.subject()]; ok {
+			kept[r.subject()] = o
 		}
 	}
 	t.pending = kept
@@ -154,11 +169,12 @@ func (t *tracker) keepOnly(requests []record) {
 
 // fetchOutcomes queries the peers for the missing outcomes of requests.
 func (t *tracker) fetchOutcomes(ctx context.Context, requests []record) error {
+	var subjects []subject
 	var cids []clusterapi.Cid
 	for _, r := range requests {
 		if t.outcome(r).status == "" {
-			t.pending[r.pin.Cid] = outcome{status: statusQueued} // so that a CID is listed once
-			cids = append(cids, r.pin.Cid)
+			t.pending[r.subject()] = outcome{status: statusQueued} // so that a CID is listed once
+			subjects, cids = append(subjects, r.subject()), append(cids, r.pin.Cid)
 		}
 	}
 	found, err := t.summaries(ctx, cids)
@@ -166,7 +182,7 @@ func (t *tracker) fetchOutcomes(ctx context.Context, requests []record) error {
 		return err
 	}
 	for i, pin := range found {
-		t.pending[cids[i]] = outcomeOf(pin)
+		t.pending[subjects[i]] = outcomeOf(pin)
 	}
 	return nil
 }
@@ -177,7 +193,7 @@ func (t *tracker) outcome(r record) outcome {
 		return outcome{statusFailed, map[string]string{"status_details": "the content exceeds the " +
 			"account's quota (max_bytes); make room, and request it again"}}
 	}
-	if o, ok := t.pending[r.pin.Cid]; ok {
+	if o, ok := t.pending[r.subject()]; ok {
 		return o
 	}
 	return outcome{status: statusPinned}
@@ -196,9 +212,6 @@ type PinStatus struct {
 // maxDelegates is the specification's limit.
 const maxDelegates = 20
 
-// createdFormat has the full precision of a request.
-const createdFormat = "2006-01-02T15:04:05.000000Z"
-
 // pinStatuses converts requests to the form of the API.
 func (t *tracker) pinStatuses(ctx context.Context, requests []record) ([]PinStatus, error) {
 	if err := t.fetchOutcomes(ctx, requests); err != nil {
@@ -212,10 +225,9 @@ func (t *tracker) pinStatuses(ctx context.Context, requests []record) ([]PinStat
 	shown := make([]PinStatus, len(requests))
 	for i, r := range requests {
 		o := t.outcome(r)
-		shown[i] = PinStatus{
-			RequestID: r.id.String(), Status: o.status, Created: r.created().Format(createdFormat),
-			Pin: r.pin, Delegates: everywhere, Info: o.info,
-		}
+		id, created := r.shown()
+		shown[i] = PinStatus{RequestID: id, Status: o.status, Created: created, Pin: r.pin,
+			Delegates: everywhere, Info: o.info}
 		pin, err := t.pins.Get(ctx, r.pin.Cid)
 		switch {
 		case errors.Is(err, state.ErrNotFound):
