@@ -9,9 +9,9 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/underlay/underlay/cli"
+	"github.com/underlay/underlay/internal/syncs"
 )
 
 // devCluster is a cluster of child processes on this machine.
@@ -31,8 +32,11 @@ type devCluster struct {
 	public         bool
 	copies         string
 	zones          int
+	noEndpoint     bool
 
 	peers     []*devPeer
+	endpoint  devEndpoint
+	tls       bool          // the private APIs use TLS
 	drain     time.Duration // drain_delay of the peers
 	began     time.Time
 	ended     chan *devPeer // receives each peer whose process has exited
@@ -53,6 +57,8 @@ func devCommand(env environment) *cobra.Command {
 		Short: "Run a cluster of three peers on this machine",
 		Long: "Run a cluster of three peers on this machine until interrupted. Each peer is a process " +
 			"of its own. They listen only on loopback and stay out of the public IPFS network. " +
+			"One endpoint passes each request to the next ready peer, with the API on port 5001 and " +
+			"the gateway on 5080. " +
 			"Settings from --config and the environment apply to all peers, except for their names, " +
 			"directories and addresses.",
 		Example: "  underlay dev\n  underlay dev --peers 5 --copies 2 --zones 3",
@@ -67,7 +73,8 @@ func devCommand(env environment) *cobra.Command {
 		"zone1, zone2 and so on")
 	cmd.Flags().IntVar(&c.basePort, "base-port", 0, "use other ports, from `P` upwards. Peer n "+
 		"listens on P+100(n-1)+80 (gateway), +95 (API), +94 (REST API), +97 (pinning service), +98 "+
-		"(S3), +96 and +1 (peers)")
+		"(S3), +96 and +1 (peers); the endpoint on P+50 (API) and P+51 (gateway)")
+	cmd.Flags().BoolVar(&c.noEndpoint, "no-endpoint", false, "serve only the peers' own addresses")
 	cmd.Flags().StringVar(&c.config, "config", "", "settings `file` in YAML for all peers")
 	cmd.Flags().BoolVar(&c.public, "public", false, "join the public IPFS network")
 	return cmd
@@ -151,13 +158,15 @@ func promptToKeep(env environment) bool {
 
 // supervise waits until the peers are ready, and prints their addresses and stopHint, which
 // explains Ctrl-C. It returns when ctx ends or all peers have exited.
-func (c *devCluster) supervise(ctx context.Context, stopHint string) error {
+func (c *devCluster) supervise(ctx context.Context, stopHint string) (err error) {
 	if err := c.awaitReady(ctx); err != nil {
 		if ctx.Err() != nil {
 			return nil // interrupted
 		}
 		return err
 	}
+	closeEndpoint := c.openEndpoint()
+	defer func() { err = errors.Join(err, closeEndpoint()) }()
 	if err := c.writeFile(); err != nil {
 		return err
 	}
@@ -230,7 +239,7 @@ func (c *devCluster) writeFile() error {
 		}
 		p.ID = identity.ID
 	}
-	raw, err := json.MarshalIndent(map[string]any{"peers": c.peers}, "", "  ")
+	raw, err := json.MarshalIndent(map[string]any{"peers": c.peers, "endpoint": c.endpoint}, "", "  ")
 	if err != nil {
 		return fmt.Errorf("encode cluster.json: %w", err)
 	}
@@ -241,49 +250,8 @@ func (c *devCluster) writeFile() error {
 	return os.Rename(path+".tmp", path)
 }
 
-// describe prints the addresses of the peers, and on a terminal also some commands to try.
-func (c *devCluster) describe() {
-	if !cli.IsTerminal(c.env.stdout) {
-		for _, p := range c.peers {
-			fmt.Fprintf(c.env.stdout, "%s (process %d): gateway %s, API %s\n", p.Name, p.PID,
-				p.Gateway, p.API)
-		}
-		return
-	}
-	table := tabwriter.NewWriter(c.env.stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "\nPEER\tPROCESS\tGATEWAY\tAPI\n")
-	for _, p := range c.peers {
-		fmt.Fprintf(table, "%s\t%d\t%s\t%s\n", p.Name, p.PID, p.Gateway, p.API)
-	}
-	table.Flush()
-	first, last := c.peers[0], c.peers[len(c.peers)-1]
-	network := "The cluster is private and stays on this machine."
-	if c.public {
-		network = "The cluster is part of the public IPFS network."
-	}
-	c.env.printf(`
-The console is at %[1]s/ui/
-%[7]s
-
-Try this in another terminal:
-%[2]s  echo "Hello" > hello.txt
-  underlay add --name=hello hello.txt
-  underlay status
-Stop a peer and look again:
-  kill %[3]d
-  underlay status
-Clients of kubo and IPFS Cluster also work:
-  curl -F file=@hello.txt '%[1]s/api/v0/add?cid-version=1'
-  ipfs --api /ip4/127.0.0.1/tcp/%[4]d add hello.txt
-  ipfs-cluster-ctl --host /ip4/127.0.0.1/tcp/%[5]d status
-So do clients of S3, with the settings from:
-  underlay s3 key create
-
-Data, settings and logs are in %[6]s.
-`, first.API, cli.UseHint(c.env.lookup, first.API), last.PID, last.api, first.rest, c.dir, network)
-}
-
-// watch reports peers that exit, until ctx ends or none is left.
+// watch reports peers that exit, until ctx ends or none is left. Peers that the user has restarted
+// count too, because they need the endpoint and the data directory.
 func (c *devCluster) watch(ctx context.Context) error {
 	for range c.peers {
 		select {
@@ -294,6 +262,12 @@ func (c *devCluster) watch(ctx context.Context) error {
 			c.env.printf("%s (process %d) ended: %v; its log is %s\nTo restart it, run:\n"+
 				"  underlay daemon --config %s\n",
 				p.Name, p.PID, p.cmd.ProcessState, p.logFile(), p.configFile())
+		}
+	}
+	for slices.ContainsFunc(c.peers, func(p *devPeer) bool { return isListening(loopback(p.api)) }) {
+		if !syncs.Sleep(ctx, time.Second) {
+			fmt.Fprintln(c.env.stdout, "\nStopping; stop the restarted peers yourself")
+			return nil
 		}
 	}
 	return errors.New("all peers have ended")

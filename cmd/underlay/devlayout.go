@@ -86,7 +86,7 @@ func (c *devCluster) prepare() error {
 	if err != nil {
 		return err
 	}
-	c.drain = conf.DrainDelay
+	c.drain, c.tls = conf.DrainDelay, conf.API.TLSCert != ""
 	settings, err := c.givenSettings()
 	if err != nil {
 		return err

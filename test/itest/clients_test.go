@@ -16,9 +16,17 @@ import (
 func TestClientExamples(t *testing.T) {
 	t.Parallel()
 	c := Start(t, "--config", settingsFile(t, "ipfs: {Experimental: {FilestoreEnabled: true}}\n"))
-	b := c.Balance()
 	examples := filepath.Join(root(), "docs", "clients")
+	packages := testkit.NPMInstall(t, examples, "package.json", "kubo-rpc-client.mjs",
+		"ipfs-http-client.mjs", "ipfs-cluster.mjs")
+	for _, b := range []*Peer{c.Endpoint, c.Balance()} {
+		t.Run(b.Name, func(t *testing.T) { runExamples(t, c, b, examples, packages) })
+	}
+	testItemErrors(t, c, packages)
+}
 
+// runExamples runs all examples through the balancer b. packages has those in JavaScript.
+func runExamples(t *testing.T, c *Cluster, b *Peer, examples, packages string) {
 	t.Run("ipfs command line", func(t *testing.T) {
 		cmd := exec.Command(filepath.Join(examples, "ipfs.sh"), Multiaddr(b.API))
 		cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(Kubo(t))+":"+os.Getenv("PATH"),
@@ -30,8 +38,6 @@ func TestClientExamples(t *testing.T) {
 		cmd.Dir = examples
 		checkExample(t, c, cmd, "hello from Go")
 	})
-	packages := testkit.NPMInstall(t, examples, "package.json", "kubo-rpc-client.mjs",
-		"ipfs-http-client.mjs", "ipfs-cluster.mjs")
 	for _, client := range []string{"kubo-rpc-client", "ipfs-http-client", "ipfs-cluster"} {
 		t.Run(client, func(t *testing.T) {
 			cmd := exec.Command("node", client+".mjs", b.API)
@@ -39,7 +45,6 @@ func TestClientExamples(t *testing.T) {
 			checkExample(t, c, cmd, "hello from "+client)
 		})
 	}
-	testItemErrors(t, c, packages)
 }
 
 // checkExample runs an example. It must show a pin, its content and the unpin, and leave no pin.

@@ -25,6 +25,8 @@ import (
 type Cluster struct {
 	Dir   string
 	Peers []*Peer
+	// Endpoint is the address of `underlay dev` for all peers. It is used like a peer.
+	Endpoint *Peer
 	// Startup is the time from the start of `underlay dev` until all peers were ready.
 	Startup time.Duration
 
@@ -128,13 +130,17 @@ func (c *Cluster) readClusterFile() {
 		if err != nil {
 			return err
 		}
-		var file struct{ Peers []*Peer }
+		var file struct {
+			Peers    []*Peer
+			Endpoint Peer
+		}
 		if err := json.Unmarshal(raw, &file); err != nil {
 			return err
 		}
-		c.Peers = file.Peers
+		c.Peers, c.Endpoint = file.Peers, &file.Endpoint
 		return nil
 	})
+	c.Endpoint.Name, c.Endpoint.REST, c.Endpoint.http = "the endpoint", c.Endpoint.API, newClient()
 	for _, p := range c.Peers {
 		p.dir, p.http, p.running = filepath.Join(c.Dir, p.Name), newClient(), true
 	}

@@ -119,6 +119,7 @@ func waysTo(t *testing.T, p, other *Peer) []clientRoute {
 func testLateFailures(t *testing.T, c *Cluster) {
 	p := c.Leader() // the others forward changes of the files to it
 	names, ways := brokenContent(t, c, p), waysTo(t, p, c.Others(p)[0])
+	ways = append(ways, clientRoute{"the endpoint", c.Endpoint.API, c.Endpoint.Gateway, p.ID, false})
 	for _, f := range lateFailures() {
 		var asking sync.WaitGroup
 		for _, w := range ways {
@@ -131,7 +132,7 @@ func testLateFailures(t *testing.T, c *Cluster) {
 		asking.Wait()
 	}
 	for _, w := range ways {
-		if w.name == "direct" || w.name == "the manual's nginx" {
+		if w.name == "direct" || w.name == "the manual's nginx" || w.name == "the endpoint" {
 			expectProgramsToFail(t, c, w, names["CUT"])
 		}
 	}

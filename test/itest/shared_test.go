@@ -49,6 +49,8 @@ func TestAddsAndReadsOnASharedCluster(t *testing.T) {
 		{"WriteHereReadThere", testWriteHereReadThere},
 		{"UnpinnedBlocksAreThoseOfTheCluster", testUnpinnedBlocksAreThoseOfTheCluster},
 		{"AddOfManyFilesThroughBalancer", testAddOfManyFilesThroughBalancer},
+		{"AddOfManyFilesThroughEndpoint", testAddOfManyFilesThroughEndpoint},
+		{"EndpointKeepsTheChecks", testEndpointKeepsTheChecks},
 		{"AddNamesItsPins", testAddNamesItsPins},
 		{"ChosenNameWins", testChosenNameWins},
 		{"LateFailures", testLateFailures},

@@ -37,7 +37,13 @@ func cutRequest(t testing.TB, url string) {
 // A client can add many files through a balancer that streams in both directions. The response to
 // the first file does not end the upload of the others.
 func testAddOfManyFilesThroughBalancer(t *testing.T, c *Cluster) {
-	b, repeats := c.Balance(), testkit.Scaled(4000, 10_000)
+	addManyFiles(t, c, c.Balance())
+}
+
+func testAddOfManyFilesThroughEndpoint(t *testing.T, c *Cluster) { addManyFiles(t, c, c.Endpoint) }
+
+func addManyFiles(t *testing.T, c *Cluster, b *Peer) {
+	repeats := testkit.Scaled(4000, 10_000)
 	for _, query := range []string{"", "progress=true", "wrap-with-directory=true&progress=true",
 		"silent=true"} {
 		body, pipe := io.Pipe()
@@ -132,7 +138,7 @@ func (p *Peer) beginSlowUpload(t *testing.T, route string, seed uint64) (end fun
 
 // `pin add --progress` reports the fetched blocks, through the balancer too.
 func testPinAddShowsProgress(t *testing.T, c *Cluster) {
-	for i, p := range []*Peer{c.Peers[1], c.Balance()} {
+	for i, p := range []*Peer{c.Peers[1], c.Endpoint, c.Balance()} {
 		d := dagShape{seed: uint64(i), roots: 1, branches: 4, leaves: 200, size: 5000}
 		roots, err := c.Peers[0].importDAG(d, "pin-roots=false")
 		if err != nil {
