@@ -118,6 +118,9 @@ func daemonCommand(env environment) *cobra.Command {
 			if err != nil {
 				return wrongSettings(err)
 			}
+			if err := env.checkKuboVariables(conf); err != nil {
+				return wrongSettings(err)
+			}
 			return runProcess(cmd.Context(), conf, load, env)
 		},
 	}
@@ -149,7 +152,8 @@ func configCommand(env environment) *cobra.Command {
 			if conf.File() == "" {
 				env.warnOfDefaults(cmd.Flags().NFlag() > 0)
 			}
-			return errors.Join(printed, wrongSettings(errors.Join(err, env.checkFiles(conf))))
+			err = errors.Join(err, env.checkFiles(conf), env.checkKuboVariables(conf))
+			return errors.Join(printed, wrongSettings(err))
 		},
 	}
 	load = withConfig(cmd, env)

@@ -22,11 +22,39 @@ import (
 
 // This file checks for machine set-ups that would make a peer fail without a clear error.
 
+func swarmKeyFile(c config.Config) string { return filepath.Join(c.DataDir, "ipfs", "swarm.key") }
+
+// checkKuboVariables warns of the variables that only kubo's container image applies. It refuses a
+// first start that would join the public network in spite of a swarm key in such a variable.
+func (e environment) checkKuboVariables(c config.Config) error {
+	isSet := func(name string) bool {
+		value, _ := e.lookup(name)
+		return value != ""
+	}
+	if isSet("IPFS_PROFILE") {
+		e.warn("IPFS_PROFILE has no effect; docs/operate/from-kubo-container.md names the settings " +
+			"for each profile")
+	}
+	const steps = `the steps under "A private IPFS network" in docs/operate/networks.md`
+	for _, name := range []string{"IPFS_SWARM_KEY", "IPFS_SWARM_KEY_FILE"} {
+		switch {
+		case !isSet(name):
+		case c.PublicNetwork && !hasPeer(c.DataDir) && !exists(swarmKeyFile(c)):
+			return fmt.Errorf("%s has no effect, so this peer would join the public IPFS network; "+
+				"follow %s, or remove the variable", name, steps)
+		default:
+			e.warn(fmt.Sprintf("%s has no effect; the node reads a key only from %s, see %s", name,
+				swarmKeyFile(c), steps))
+		}
+	}
+	return nil
+}
+
 // checkSwarmKey checks the key of a private IPFS network. It enforces LIBP2P_FORCE_PNET in place of
 // libp2p, which would also refuse the members' network: the cluster secret protects that one in a
 // way that libp2p does not see.
 func checkSwarmKey(c config.Config, logger *slog.Logger) error {
-	file := filepath.Join(c.DataDir, "ipfs", "swarm.key")
+	file := swarmKeyFile(c)
 	key, err := os.ReadFile(file)
 	forced := pnet.ForcePrivateNetwork
 	switch {

@@ -29,16 +29,23 @@ func oddMachines() []oddMachine {
 		forced = "export LIBP2P_FORCE_PNET=1; "
 		key    = `mkdir -p data/ipfs
 			printf '/key/swarm/psk/1.0.0/\n/base16/\n%064d\n' 1 >data/ipfs/swarm.key`
-		unsized = "mkdir data; mount -t ramfs none data"
-		closed  = "mkdir -m 0 home"
-		debian  = "echo 127.0.1.1 machine >hosts; mount --bind hosts /etc/hosts"
-		founder = " --cluster-peers 127.0.0.1:1,127.0.0.1:2 --cluster-bootstrap-expect 3"
+		kubosKey = "export IPFS_SWARM_KEY=key; "
+		offline  = "; isolate='unshare --net'"
+		public   = "--public-network=true"
+		unsized  = "mkdir data; mount -t ramfs none data"
+		closed   = "mkdir -m 0 home"
+		debian   = "echo 127.0.1.1 machine >hosts; mount --bind hosts /etc/hosts"
+		founder  = " --cluster-peers 127.0.0.1:1,127.0.0.1:2 --cluster-bootstrap-expect 3"
 	)
 	return []oddMachine{
 		{name: "forced private network", setup: forced + key, check: expectPrivateSwarm},
 		{name: "forced without a key", setup: forced, says: "remove the variable", ends: true},
-		{name: "forced and public", setup: forced + key + "; isolate='unshare --net'",
-			flags: "--public-network=true", says: "set public_network to false", ends: true},
+		{name: "forced and public", setup: forced + key + offline,
+			flags: public, says: "set public_network to false", ends: true},
+		{name: "kubo's variable for a key", setup: kubosKey + ":" + offline, flags: public,
+			says: "docs/operate/networks.md, or remove", ends: true, check: expectNothingWritten},
+		{name: "kubo's variable for a key, not public", setup: kubosKey,
+			says: "IPFS_SWARM_KEY has no effect"},
 		{name: "invalid key", setup: key + "; echo 1 >data/ipfs/swarm.key",
 			says: "swarm.key is not a swarm key", ends: true},
 		{name: "volume without a size", setup: unsized, says: "set storage.max to a size"},
@@ -145,5 +152,11 @@ func expectPrivateSwarm(t *testing.T, p *Peer) {
 	_, err := p.RPC("config", "Swarm.Transports.Network.QUIC", "true", "json=true")
 	if !isStatus(err, http.StatusForbidden) {
 		t.Errorf("QUIC, with which the node could not start: %v", err)
+	}
+}
+
+func expectNothingWritten(t *testing.T, p *Peer) {
+	if _, err := os.Stat(filepath.Join(p.dir, "data")); err == nil {
+		t.Error("the peer has created its data directory")
 	}
 }
