@@ -4,12 +4,11 @@
 #     make build && docs/pictures/record.sh
 #
 # It needs chromium, curl, jq, pngquant and termtosvg, which Debian has under these names. The
-# cluster uses 300 ports from PORT upwards.
+# cluster uses the default ports, or 300 ports from PORT upwards.
 set -euo pipefail
 script=$(realpath "$0")
 pictures=$(dirname "$script")
-export PATH="$pictures/../../bin:$PATH" PORT=${PORT:-8000}
-export UNDERLAY_API=http://127.0.0.1:$((PORT + 95))
+export PATH="$pictures/../../bin:$PATH"
 
 # say starts a new scene.
 say() { printf '\033[H\033[2J\033[33m# %s\033[0m\n' "$1"; sleep 1; }
@@ -39,15 +38,17 @@ healthy() { underlay status && peer3 'follower|leader'; }
 
 # scenes is the recording. Nothing in it is cut or accelerated.
 scenes() {
-	local site=http://127.0.0.1:$((PORT + 180))/ipns/holiday/
-	say "Three peers act as one IPFS node. Share a folder:"
+	local site api
+	api=$(jq -er .endpoint.api cluster.json)
+	site=$(jq -er .endpoint.gateway cluster.json)/ipns/holiday/
+	say "Three peers act as one IPFS node, at $api. Share a folder:"
 	run "underlay publish holiday"
 	run "curl $site" 3
 
 	say "Kill a peer. Reads and writes go on:"
 	run "kill -9 $(jq '.peers[2].pid' cluster.json)"
 	run "curl $site"
-	run "underlay add report.pdf"
+	run "curl -F file=@report.pdf $api/api/v0/add"
 	run "underlay status" 4
 
 	say "Replace it with an empty machine. It fetches everything by itself:"
@@ -72,9 +73,11 @@ fi
 work=$(mktemp -d)
 cd "$work"
 export XDG_RUNTIME_DIR=$work
-underlay dev --dir . --base-port "$PORT" >dev.log 2>&1 &
+underlay dev --dir . --base-port "${PORT:-0}" >dev.log 2>&1 &
 trap 'kill $(jobs -p); wait; rm -rf "$work"' EXIT
 await test -s cluster.json
+UNDERLAY_API=$(jq -er '.peers[0].api' cluster.json)
+export UNDERLAY_API
 
 mkdir holiday
 echo '<h1>Holiday</h1>' >holiday/index.html

@@ -64,8 +64,13 @@ func (p *project) instruction(start string) string {
 // start starts a service. Its name resolves in all containers.
 func (p *project) start(name string) container {
 	p.t.Helper()
+	return p.startAt(name, slices.Index(slices.Sorted(maps.Keys(p.Services)), name)+1)
+}
+
+// startAt is start with the number of the container's address.
+func (p *project) startAt(name string, number int) container {
+	p.t.Helper()
 	s, names := p.Services[name], slices.Sorted(maps.Keys(p.Services))
-	number := slices.Index(names, name) + 1
 	c := container{instance: newInstance(p.t, number, "none", nil, "", os.Getenv(imageVar))}
 	c.id, c.addr = name, fmt.Sprint("10.77.1.", number)
 	build := "useradd " + p.instruction("&& useradd") + "\necho 127.0.0.1 localhost >/etc/hosts"

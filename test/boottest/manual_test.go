@@ -68,8 +68,9 @@ func (m *manual) readme(p *docs.Page) {
 	interrupt := h.terminal(p.Take("underlay dev"))
 	h.await("sudo journalctl -u terminal", "gateway http")
 	installed := strings.NewReplacer("bin/underlay", "underlay")
-	if out := h.sh(installed.Replace(p.Take("hello.txt"))); !strings.Contains(out, "Hello\n") {
-		m.t.Errorf("the gateway does not serve the added file:\n%s", out)
+	examples := installed.Replace(p.Take("hello.txt") + "\n" + p.Take("api/v0/add"))
+	if out := h.sh(examples); strings.Count(out, "Hello\n") != 2 || !strings.Contains(out, `"Hash"`) {
+		m.t.Errorf("a peer or the endpoint does not serve the added file:\n%s", out)
 	}
 	for _, item := range p.Rest() {
 		h.sh(installed.Replace(item))

@@ -18,6 +18,7 @@ func missing() string {
 	absent := make(map[string]bool)
 	for tool, pkg := range map[string]string{
 		"systemd-nspawn": "systemd-container", "debootstrap": "debootstrap", "ip": "iproute2",
+		"wget":    "wget",
 		"losetup": "util-linux", "nsenter": "util-linux",
 		"haproxy": "haproxy",
 	} {

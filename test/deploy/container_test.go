@@ -93,7 +93,8 @@ func TestCompose(t *testing.T) {
 	for _, s := range config.Settings() {
 		known[s.Env] = true
 	}
-	for _, file := range []string{"container/compose.yaml", "umbrel/underlay/docker-compose.yml"} {
+	for _, file := range []string{"container/compose.yaml", "container/ipfs.yaml",
+		"umbrel/underlay/docker-compose.yml"} {
 		content, err := os.ReadFile(filepath.Join(root, "deploy", file))
 		if err := errors.Join(err, yaml.Unmarshal(content, new(any))); err != nil {
 			t.Fatal(err)
@@ -109,6 +110,43 @@ func TestCompose(t *testing.T) {
 	if strings.Count(services, "\n    restart: unless-stopped") != 3 {
 		t.Errorf("want three peers that start again after a reboot, got\n%s", services)
 	}
+}
+
+// TestComposeInclude gives Compose the files of the manual's application, which includes ipfs.yaml.
+// test/boottest runs its services.
+func TestComposeInclude(t *testing.T) {
+	files := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(
+		source(t, "docs/operate/from-kubo-container.md"), -1)
+	dir := testkit.TempTree(t, map[string]string{"compose.yaml": files[0][1],
+		"ipfs-settings.yaml": files[1][1], ".env": "IPFS_SWARM_KEY=key\n"})
+	repository, err := filepath.Abs(root)
+	testkit.Must(t, errors.Join(err, os.Symlink(repository, filepath.Join(dir, "underlay"))))
+	var project struct {
+		Services map[string]struct {
+			Ports       []any
+			Environment map[string]string
+			Volumes     []struct{ Source string }
+		}
+	}
+	decode(t, []byte(run(t, tool(t, "docker-compose", "see docs.docker.com/compose/install"),
+		"--project-directory", dir, "config")), &project)
+	for name, s := range project.Services {
+		if len(s.Ports) > 0 {
+			t.Errorf("%s publishes %v, although the API needs no token", name, s.Ports)
+		}
+	}
+	for _, name := range []string{"ipfs-peer1", "ipfs-peer2", "ipfs-peer3"} {
+		env := project.Services[name].Environment
+		env["UNDERLAY_DATA_DIR"] = "/var/lib/underlay" // from the image
+		c, err := config.Load(config.LoadOptions{
+			Getenv: func(name string) (string, bool) { return env[name], env[name] != "" }})
+		if err != nil || c.Name != name || c.PublicNetwork || env["IPFS_SWARM_KEY"] != "key" {
+			t.Errorf("%s: got %v, %v, want its name, the application's settings and kubo's key", name,
+				env, err)
+		}
+	}
+	run(t, tool(t, "haproxy", "apt-get install haproxy"), "-c", "-q", "-f",
+		project.Services["ipfs"].Volumes[0].Source)
 }
 
 // The package and the image open the gateway to the network. A volunteer must still fetch nothing

@@ -22,8 +22,14 @@ type Server struct {
 // Start starts a server with records as in Set.
 func Start(t testing.TB, records ...string) *Server {
 	t.Helper()
+	return StartAt(t, "127.0.0.1:0", records...)
+}
+
+// StartAt is Start with an address, whose port must be free or 0.
+func StartAt(t testing.TB, addr string, records ...string) *Server {
+	t.Helper()
 	for {
-		tcp, err := net.Listen("tcp", "127.0.0.1:0")
+		tcp, err := net.Listen("tcp", addr)
 		if err != nil {
 			t.Fatal(err)
 		}
