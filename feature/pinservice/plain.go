@@ -83,7 +83,7 @@ func (s *Service) findPlain(ctx context.Context, id string) (record, error) {
 	return plainRecord(p), nil
 }
 
-// refusePlain returns the error for a change of a request whose ID is not that of a stored one.
+// refusePlain returns the error for a change of a plain claim, or errNoRequest if id names none.
 func (s *Service) refusePlain(ctx context.Context, id string) error {
 	r, err := s.findPlain(ctx, id)
 	if err != nil {

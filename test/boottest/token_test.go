@@ -39,7 +39,8 @@ func TestFirstTokenLocksOut(t *testing.T) {
 	i = c.replace("a")
 	c.awaitSignal("SlotA", i)
 	c.backup(i)
-	if pins, err := i.run("underlay", "--token", adminToken, "pin", "ls"); !strings.Contains(pins, cid) {
+	pins, err := i.run("underlay", "--token", adminToken, "pin", "ls")
+	if !strings.Contains(pins, cid) {
 		t.Errorf("pin ls with the admin token: got %s, %v, want %s", pins, err, cid)
 	}
 }

@@ -17,7 +17,7 @@ const modulePrefix = "github.com/underlay/underlay/"
 // program.
 func nearest() map[string]string {
 	return map[string]string{
-		"":                   "itest/cost* itest/dev",
+		"":                   "itest/cost* itest/dev*",
 		"cli":                "itest/cli*",
 		"cmd/underlay":       "itest/cli* itest/shared itest/reload",
 		"consensus":          "itest/forming itest/majority itest/states",
