@@ -35,16 +35,20 @@ func (e environment) checkKuboVariables(c config.Config) error {
 		e.warn("IPFS_PROFILE has no effect; docs/operate/from-kubo-container.md names the settings " +
 			"for each profile")
 	}
-	const steps = `the steps under "A private IPFS network" in docs/operate/networks.md`
+	const steps = `follow the steps under "A private IPFS network" in docs/operate/networks.md, or ` +
+		"remove the variable"
 	for _, name := range []string{"IPFS_SWARM_KEY", "IPFS_SWARM_KEY_FILE"} {
 		switch {
 		case !isSet(name):
-		case c.PublicNetwork && !hasPeer(c.DataDir) && !exists(swarmKeyFile(c)):
-			return fmt.Errorf("%s has no effect, so this peer would join the public IPFS network; "+
-				"follow %s, or remove the variable", name, steps)
-		default:
-			e.warn(fmt.Sprintf("%s has no effect; the node reads a key only from %s, see %s", name,
+		case !c.PublicNetwork || exists(swarmKeyFile(c)):
+			e.warn(fmt.Sprintf("%s has no effect, because the node reads a key only from %s; %s", name,
 				swarmKeyFile(c), steps))
+		case hasPeer(c.DataDir):
+			e.warn(fmt.Sprintf("%s has no effect, so this peer is in the public IPFS network; %s", name,
+				steps))
+		default:
+			return fmt.Errorf("%s has no effect, so this peer would join the public IPFS network; %s",
+				name, steps)
 		}
 	}
 	return nil

@@ -24,8 +24,9 @@ x-ipfs-peer: &peer
     UNDERLAY_S3_BUCKETS: private
     UNDERLAY_DRAIN_DELAY: 3s # the balancer needs two seconds to notice a stop
     UNDERLAY_SHUTDOWN_TIMEOUT: 30s
-    # If the application still has kubo's swarm key in its environment, a new peer refuses to join
-    # the public network.
+    # If the application still sets kubo's variables, the peers warn. With a swarm key, a new peer
+    # refuses to join the public network.
+    IPFS_PROFILE:
     IPFS_SWARM_KEY:
     IPFS_SWARM_KEY_FILE:
 

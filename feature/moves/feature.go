@@ -15,6 +15,8 @@ type Options struct {
 	Accounts *accounts.Guard
 	Sites    *sites.Sites
 	S3       *s3.Service
+	// ServiceListsAll means that the pinning service lists adopted pins too.
+	ServiceListsAll bool
 }
 
 // Open returns a peer's adoptions and exports.
@@ -28,7 +30,7 @@ func Open(p *peer.Peer, o Options) (*Moves, error) {
 		Settings: p.Settings(), Members: p, Now: p.Now,
 		Recover: p.API().Recover, Connected: p.API().Contacts.Alive,
 		Account: accounts.OwnerNamed, AccountName: o.Accounts.AccountName,
-		Sites: o.Sites, Buckets: s3.Exporter{Buckets: o.S3.Buckets()},
+		Sites: o.Sites, Buckets: s3.Exporter{Buckets: o.S3.Buckets()}, ServiceListsAll: o.ServiceListsAll,
 	}), nil
 }
 

@@ -101,11 +101,9 @@ func (r *run) Run(ctx context.Context, problems *jobs.Problems) error {
 	case api.MoveRepo:
 		return r.adoptRepo(ctx)
 	case api.MoveCluster:
-		r.note(unlistedPins)
-		return r.adopt(ctx, r.readCluster)
+		return r.adoptListed(ctx, r.readCluster)
 	case api.MoveService:
-		r.note(unlistedPins)
-		return r.adopt(ctx, r.readService)
+		return r.adoptListed(ctx, r.readService)
 	case api.MoveFile:
 		return r.adopt(ctx, r.readFile)
 	default:
@@ -127,6 +125,16 @@ func (r *run) adopt(ctx context.Context, source func(context.Context) error) err
 		return err
 	}
 	return r.awaitHolders(ctx)
+}
+
+// adoptListed is adopt for a source whose clients may look for its pins in a pinning service.
+func (r *run) adoptListed(ctx context.Context, source func(context.Context) error) error {
+	err := r.adopt(ctx, source)
+	if err == nil && !r.o.ServiceListsAll {
+		r.note("this cluster's pinning service does not list adopted pins; if clients look for them " +
+			"there, set psa.all_pins")
+	}
+	return err
 }
 
 // noteRemedy adds a note with the likely remedy for an HTTP error from the source.

@@ -19,10 +19,6 @@ import (
 	"github.com/underlay/underlay/internal/parse"
 )
 
-// unlistedPins is the note for a source whose clients may search a pinning service for its pins.
-const unlistedPins = "this cluster's pinning service lists adopted pins only with the setting " +
-	"psa.all_pins"
-
 // servicePage is a response of a pinning service to GET /pins, latest first.
 type servicePage struct {
 	Count   *int             `json:"Count"`

@@ -56,7 +56,8 @@ func TestComposeAsKubo(t *testing.T) {
 		delete(peers, name)
 		publish()
 		app.addsAndReads(name + " is gone")
-		peers[name] = p.startAt(name, 20+n)
+		p.numbers[name] = 20 + n
+		peers[name] = p.start(name)
 		publish()
 		app.awaitAnswersOf(names)
 		app.addsAndReads(name + " is back")

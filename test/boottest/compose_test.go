@@ -34,6 +34,7 @@ type project struct {
 	Services   map[string]service
 	dir        string // has the volumes
 	dockerfile string
+	numbers    map[string]int // of the services' current addresses
 }
 
 // container is a running service.
@@ -45,13 +46,16 @@ type container struct {
 func openProject(t *testing.T, file string, variables map[string]string) *project {
 	t.Helper()
 	need(t)
-	p := &project{t: t, dir: t.TempDir()}
+	p := &project{t: t, dir: t.TempDir(), numbers: make(map[string]int)}
 	compose := testkit.ReadFile(t, filepath.Join(root, file))
 	dockerfile := testkit.ReadFile(t, filepath.Join(root, "deploy/container/Dockerfile"))
 	p.dockerfile, variables["$"] = string(dockerfile), "$"
 	expanded := os.Expand(string(compose), func(name string) string { return variables[name] })
 	if err := yaml.Unmarshal([]byte(expanded), p); err != nil {
 		t.Fatal(err)
+	}
+	for n, name := range slices.Sorted(maps.Keys(p.Services)) {
+		p.numbers[name] = n + 1
 	}
 	return p
 }
@@ -64,18 +68,12 @@ func (p *project) instruction(start string) string {
 // start starts a service. Its name resolves in all containers.
 func (p *project) start(name string) container {
 	p.t.Helper()
-	return p.startAt(name, slices.Index(slices.Sorted(maps.Keys(p.Services)), name)+1)
-}
-
-// startAt is start with the number of the container's address.
-func (p *project) startAt(name string, number int) container {
-	p.t.Helper()
-	s, names := p.Services[name], slices.Sorted(maps.Keys(p.Services))
+	s, number := p.Services[name], p.numbers[name]
 	c := container{instance: newInstance(p.t, number, "none", nil, "", os.Getenv(imageVar))}
 	c.id, c.addr = name, fmt.Sprint("10.77.1.", number)
 	build := "useradd " + p.instruction("&& useradd") + "\necho 127.0.0.1 localhost >/etc/hosts"
-	for n, other := range names {
-		build += fmt.Sprintf("\necho 10.77.1.%d %s >>/etc/hosts", n+1, other)
+	for other, n := range p.numbers {
+		build += fmt.Sprintf("\necho 10.77.1.%d %s >>/etc/hosts", n, other)
 	}
 	c.must("cp", filepath.Join(root, "bin/linux/underlay"), filepath.Join(c.root, "usr/bin"))
 	c.must("chroot", c.root, "sh", "-ec", build)

@@ -117,8 +117,15 @@ func TestCompose(t *testing.T) {
 func TestComposeInclude(t *testing.T) {
 	files := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(
 		source(t, "docs/operate/from-kubo-container.md"), -1)
-	dir := testkit.TempTree(t, map[string]string{"compose.yaml": files[0][1],
-		"ipfs-settings.yaml": files[1][1], ".env": "IPFS_SWARM_KEY=key\n"})
+	_, services, _ := strings.Cut(files[1][1], "services:")
+	for _, settings := range []string{files[1][1], files[2][1] + "services:" + services} {
+		checkInclude(t, testkit.TempTree(t, map[string]string{"compose.yaml": files[0][1],
+			"ipfs-settings.yaml": settings, ".env": "IPFS_SWARM_KEY=key\n"}))
+	}
+}
+
+// checkInclude checks the services of the application in dir.
+func checkInclude(t *testing.T, dir string) {
 	repository, err := filepath.Abs(root)
 	testkit.Must(t, errors.Join(err, os.Symlink(repository, filepath.Join(dir, "underlay"))))
 	var project struct {
