@@ -1,6 +1,7 @@
 package itest
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -248,5 +249,23 @@ func testRequestRightAfterUnpin(t *testing.T, c *Cluster) {
 		if _, err := r.Allocation(content); !isStatus(err, 404) {
 			t.Fatalf("round %d: pin after the last request: %v, want status 404", n, err)
 		}
+	}
+}
+
+// An application of IPFS Cluster adds through the REST API, and searches the pinning service.
+func TestServiceListsAllPins(t *testing.T) {
+	t.Parallel()
+	c := Start(t, "--config", settingsFile(t, "psa.all_pins: true"))
+	testkit.Must(t, c.Endpoint.restAdd("name=minutes&meta-type=document", []byte("minutes")))
+	other := c.Endpoint.mustAdd(t, []byte("through the RPC API"), "")
+	c.Acked(other)
+	for query, want := range map[string]string{
+		`meta={"type":"document"}`: `"name":"minutes"`,
+		"cid=" + other:             `"requestid":"` + other + `"`,
+	} {
+		Eventually(t, time.Minute, func() error {
+			got, err := c.Endpoint.Do("GET", c.Endpoint.API+"/psa/pins?status=pinned&"+query)
+			return errors.Join(err, contains(string(got), want), contains(string(got), `"count":1,`))
+		})
 	}
 }

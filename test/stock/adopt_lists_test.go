@@ -195,8 +195,9 @@ func serviceStory(t *testing.T, from, to operator) {
 	testkit.Must(t, err)
 	_, err = to.on.RPC("pin/remote/service/add", "old", from.on.PSA, "any")
 	testkit.Must(t, err)
-	if m := to.move("", "adopt", "old"); len(m.Problems) > 0 {
-		t.Errorf("got %+v", m)
+	m := to.move("", "adopt", "old")
+	if len(m.Problems) > 0 || !strings.Contains(fmt.Sprint(m.Notes), "psa.all_pins") {
+		t.Errorf("got %+v, want no problem, and a note about the pinning service", m)
 	}
 	to.expectPin(c, "requested")
 	to.fails("ipfs pin remote", "adopt", "unknown")
