@@ -58,7 +58,7 @@ func (c *cluster) elsewhere(name string) *cluster {
 	c.t.Helper()
 	next := &cluster{
 		t: c.t, region: c.region, name: name, balancer: c.balancer, client: c.client, image: c.image,
-		copies:   c.copies,
+		copies: c.copies, token: c.token,
 		volumeOf: make(map[string]*volume), has: make(map[string]*instance),
 	}
 	next.release(os.Getenv(packageVar))
