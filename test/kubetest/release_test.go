@@ -97,7 +97,8 @@ func (r *release) checkContent() {
 	}
 }
 
-// awaitWhole waits until all pods are ready, all are voters of one cluster, and no copy is missing.
+// awaitWhole waits until all pods are ready, all are voters of one cluster with a leader, and no
+// copy is missing.
 func (r *release) awaitWhole() (o api.Overview) {
 	r.t.Helper()
 	r.await(`kubectl get statefulset underlay -o json | jq -c '[.metadata.generation -
@@ -114,7 +115,8 @@ func (r *release) awaitWhole() (o api.Overview) {
 		if err := json.Unmarshal([]byte(answer), &o); err != nil {
 			return err
 		}
-		isWhole := len(o.Peers) == r.peers && o.Copies != nil && *o.Copies == api.Copies{}
+		isWhole := len(o.Peers) == r.peers && o.Leader != "" && o.Copies != nil &&
+			*o.Copies == api.Copies{}
 		for _, p := range o.Peers {
 			isWhole = isWhole && p.Answers() && p.Consensus.Voter && !p.Draining
 		}

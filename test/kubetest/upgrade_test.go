@@ -15,11 +15,13 @@ func TestUpgrade(t *testing.T) {
 		user = " | awk '/runAsUser/ {n = $2} END {print n + 0}'"
 	)
 	r := newRelease(t, 3)
-	r.poseAsOpenShift(t)
-	r.prints("helm template underlay deploy/kubernetes --dry-run=server"+user, "0")
 	r.run("helm install underlay $IMAGES/previous-chart --set image.repository=previous " +
-		"--set ingress.enabled=true,ingress.hosts={gateway.test}")
+		"--set ingress.enabled=true,ingress.hosts={gateway.test} " +
+		"--set settings.s3.trusted_proxies={10.0.0.0/8}")
 	r.connect()
+	// On OpenShift, only a new installation leaves the user to the platform.
+	r.poseAsOpenShift(t)
+	r.prints("helm template other deploy/kubernetes --dry-run=server"+user, "0")
 	before, version := r.run(kept), r.run(underlay+"version")
 	forged := r.limitBucket()
 	r.prints(forged, "200")
@@ -28,7 +30,7 @@ func TestUpgrade(t *testing.T) {
 	r.prints(underlay+"version", version)
 	r.await("curl -fsS -m 5 -X POST -u :"+r.writer.token+" "+rpcURL+"/api/v0/version", "Version")
 	r.unnoticed("upgrade the image", func() {
-		r.run(upgrade + "--set image.repository=underlay,spread=zones")
+		r.run(upgrade + "--set image.repository=underlay,spread=zones,settings.s3.trusted_proxies=null")
 	})
 	r.prints(kept, before)
 	r.prints("helm get manifest underlay"+user, "999")
