@@ -58,9 +58,8 @@ func devCommand(env environment) *cobra.Command {
 		Long: "Run a cluster of three peers on this machine until interrupted. Each peer is a process " +
 			"of its own. They listen only on loopback and stay out of the public IPFS network. " +
 			"One endpoint passes each request to the next ready peer, with the API on port 5001 and " +
-			"the gateway on 5080. " +
-			"Settings from --config and the environment apply to all peers, except for their names, " +
-			"directories and addresses. Kubo's settings come only from --config.",
+			"the gateway on 5080. Settings from --config and the environment apply to all peers, " +
+			"except for their names, directories and addresses. Kubo's settings come only from --config.",
 		Example: "  underlay dev\n  underlay dev --peers 5 --copies 2 --zones 3",
 		RunE:    func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context()) },
 	}

@@ -32,8 +32,8 @@ func (e environment) checkKuboVariables(c config.Config) error {
 		return value != ""
 	}
 	if isSet("IPFS_PROFILE") {
-		e.warn("IPFS_PROFILE has no effect; docs/operate/from-kubo-container.md names the settings " +
-			"for each profile")
+		e.warn("IPFS_PROFILE has no effect; docs/operate/from-kubo-container.md says what to use " +
+			"in its place")
 	}
 	const steps = `follow the steps under "A private IPFS network" in docs/operate/networks.md, or ` +
 		"remove the variable"
