@@ -153,8 +153,9 @@ func (m *manual) runBook(p *docs.Page) {
 
 	h.sh("mkdir site\necho hello >site/index.html\nsudo underlay publish site")
 	h.sh("sudo underlay mirror --name archive " + m.cid)
-	for _, command := range []string{"mirrors set", "mirrors rm"} {
-		h.sh(strings.NewReplacer("NAME", "archive", "SOURCE", m.cid).Replace(p.Take(command)))
+	mirror := strings.NewReplacer("NAME", "archive", "SOURCE", m.cid, "SIZE", "1GB")
+	for _, command := range []string{"--max SIZE", "--source SOURCE", "mirrors rm"} {
+		h.sh(mirror.Replace(p.Take(command)))
 	}
 	fill := strings.NewReplacer("check NAME", "check site", "--cancel NAME", "--cancel host-3",
 		"rpc log/tail", "export -f rpc; timeout 3 bash -c 'rpc log/tail' || [ $? = 124 ]")
@@ -184,6 +185,7 @@ func (m *manual) upgrade(p *docs.Page) {
 	h.sh(p.Take("systemctl start"))
 	m.whole()
 	p.Skip("it is output", "incompatible release", "is installed; a rollback")
+	p.Skip("it is only the name of a command", "restore --missing")
 	for _, item := range p.Rest() {
 		h.sh(item)
 	}
@@ -214,6 +216,8 @@ func (m *manual) backups(p *docs.Page) {
 	for _, command := range []string{"underlay backup ls", "backup check"} {
 		h.sh(p.Take(command))
 	}
+	snapshot := h.sh("sudo underlay backup ls 2>/dev/null | awk 'NR == 2 {printf $1}'")
+	h.sh(strings.Replace(p.Take("restore --missing"), "ID", snapshot, 1))
 
 	h.sh(p.Take("backup pins.backup"))
 	h.add("/etc/underlay/backup.env", p.Take("BACKUP_TO=/var"))
