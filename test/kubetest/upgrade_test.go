@@ -30,7 +30,8 @@ func TestUpgrade(t *testing.T) {
 	r.prints(underlay+"version", version)
 	r.await("curl -fsS -m 5 -X POST -u :"+r.writer.token+" "+rpcURL+"/api/v0/version", "Version")
 	r.unnoticed("upgrade the image", func() {
-		r.run(upgrade + "--set image.repository=underlay,spread=zones,settings.s3.trusted_proxies=null")
+		r.run(upgrade + "--set image.repository=underlay,spread=zones " +
+			"--set-json 'settings.s3.trusted_proxies=[]'") // --reuse-values would undo a null
 	})
 	r.prints(kept, before)
 	r.prints("helm get manifest underlay"+user, "999")
