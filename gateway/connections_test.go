@@ -2,12 +2,9 @@ package gateway
 
 import (
 	"bufio"
-	"context"
 	"io"
-	"net"
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,40 +42,11 @@ func TestHTTP2(t *testing.T) {
 	}
 }
 
-// pipe is a listener that accepts one connection.
-type pipe struct {
-	conn  chan net.Conn
-	ended chan struct{}
-	once  sync.Once
-}
-
-func (p *pipe) Accept() (net.Conn, error) {
-	select {
-	case conn := <-p.conn:
-		return conn, nil
-	case <-p.ended:
-		return nil, net.ErrClosed
-	}
-}
-
-func (p *pipe) Close() error {
-	p.once.Do(func() { close(p.ended) })
-	return nil
-}
-
-func (p *pipe) Addr() net.Addr { return &net.UnixAddr{Name: "pipe", Net: "pipe"} }
-
 // Balancers keep connections for a minute, and must not find them closed.
 func TestIdleConnectionsOutliveThoseOfBalancers(t *testing.T) {
 	node := newNode(t, false, nil)
 	synctest.Test(t, func(t *testing.T) {
-		l := &pipe{conn: make(chan net.Conn), ended: make(chan struct{})}
-		g := open(t, l, Options{Node: node})
-		ctx, cancel := context.WithCancel(t.Context())
-		served := make(chan error, 1)
-		go func() { served <- g.Serve(ctx) }()
-		here, there := net.Pipe()
-		l.conn <- there
+		here := startOnPipes(t, Options{Node: node}).Dial()
 		in := bufio.NewReader(here)
 		answer := func() string {
 			if _, err := io.WriteString(here,
@@ -101,13 +69,6 @@ func TestIdleConnectionsOutliveThoseOfBalancers(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		if got := answer(); !strings.Contains(got, "closed") {
 			t.Errorf("a request after 76 s: %q", got)
-		}
-		cancel()
-		if err := <-served; err != nil {
-			t.Error(err)
-		}
-		if err := g.Close(); err != nil {
-			t.Error(err)
 		}
 	})
 }

@@ -145,7 +145,24 @@ func open(t *testing.T, l net.Listener, o Options) *Gateway {
 
 func start(t *testing.T, o Options) *running {
 	t.Helper()
-	g := open(t, proxytest.Listen(t), o)
+	return startOn(t, proxytest.Listen(t), o)
+}
+
+// startOnPipes is start for a test with a virtual clock.
+func startOnPipes(t *testing.T, o Options) *testkit.Pipes {
+	t.Helper()
+	listener := testkit.NewPipes()
+	g := startOn(t, listener, o)
+	t.Cleanup(func() {
+		g.cancel()
+		testkit.Must(t, g.ended(t))
+	})
+	return listener
+}
+
+func startOn(t *testing.T, listener net.Listener, o Options) *running {
+	t.Helper()
+	g := open(t, listener, o)
 	ctx, cancel := context.WithCancel(context.Background())
 	r := &running{Gateway: g, url: "http://" + g.Addr().String(), cancel: cancel,
 		done: make(chan error, 1)}

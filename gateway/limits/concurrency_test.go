@@ -28,7 +28,10 @@ func stuck(entered chan<- struct{}) http.Handler {
 // interrupted it.
 func ask(t testing.TB, url string) (*http.Response, string, error) {
 	t.Helper()
-	transport := &http.Transport{}
+	return askThrough(&http.Transport{}, url)
+}
+
+func askThrough(transport *http.Transport, url string) (*http.Response, string, error) {
 	defer transport.CloseIdleConnections()
 	res, err := (&http.Client{Transport: transport}).Get(url)
 	if err != nil {
@@ -37,92 +40,6 @@ func ask(t testing.TB, url string) (*http.Response, string, error) {
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
 	return res, string(body), err
-}
-
-func TestContentThatDoesNotCome(t *testing.T) {
-	entered := make(chan struct{}, 1)
-	o := withLimits(bounds{RetrievalTimeout: 50 * time.Millisecond})
-	s := httptest.NewServer(o.Concurrency(stuck(entered)))
-	defer s.Close()
-	res, body, err := ask(t, s.URL)
-	if err != nil || res.StatusCode != 504 || !strings.Contains(body, "50ms") ||
-		!strings.Contains(body, "provider") {
-		t.Errorf("%v, %v %q", err, res, body)
-	}
-	if res.Header.Get("Cache-Control") != "no-store" || res.Header.Get("Etag") != "" {
-		t.Errorf("headers of content: %v", res.Header)
-	}
-}
-
-func TestContentThatStops(t *testing.T) {
-	s := httptest.NewServer(withLimits(bounds{RetrievalTimeout: 50 * time.Millisecond}).Concurrency(
-		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			_, _ = io.WriteString(w, "begun")
-			_ = http.NewResponseController(w).Flush()
-			<-r.Context().Done()
-			_, _ = io.WriteString(w, "an error that looks like content")
-		})))
-	defer s.Close()
-	if res, body, err := ask(t, s.URL); err == nil || body != "begun" {
-		t.Errorf("looks complete: %v %q", res, body)
-	}
-}
-
-// The retrieval timeout covers the wait for content, not the wait for the reader.
-func TestReaderMayTakeItsTime(t *testing.T) {
-	w := &slowWriter{ResponseWriter: httptest.NewRecorder(), delay: 100 * time.Millisecond}
-	var failed error
-	withLimits(bounds{RetrievalTimeout: 60 * time.Millisecond}).Concurrency(
-		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			for range 3 {
-				_, err := io.WriteString(w, "content")
-				failed = errors.Join(failed, err)
-			}
-		})).ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
-	if failed != nil {
-		t.Error(failed)
-	}
-}
-
-// Load balancers consider a peer broken that closes a connection without a status line.
-func TestEachResponseHasAStatus(t *testing.T) {
-	o := withLimits(bounds{RetrievalTimeout: 50 * time.Millisecond})
-	s := httptest.NewServer(o.Clients(o.Concurrency(
-		http.HandlerFunc(
-			func(w http.ResponseWriter, r *http.Request) {
-				w.Header().Set("Content-Length", "1000000")
-				w.Header().Set("Content-Range", "bytes 0-999999/2000000")
-				w.WriteHeader(http.StatusPartialContent)
-				for range len(r.URL.Path) - 1 {
-					_, _ = w.Write(make([]byte, 1000))
-				}
-				<-r.Context().Done()
-			}))))
-	defer s.Close()
-	for _, c := range []struct{ pieces, status int }{{0, 504}, {1, 504}, {8, 504}, {9, 206},
-		{30, 206}} {
-		res, body, err := ask(t, s.URL+"/"+strings.Repeat("x", c.pieces))
-		if res == nil || res.StatusCode != c.status || (err == nil) != (c.status == 504) {
-			t.Errorf("after %d pieces: %v, %d bytes, %v; want status %d", c.pieces, res, len(body),
-				err, c.status)
-		} else if c.status == 504 && res.Header.Get("Content-Range") != "" {
-			t.Errorf("after %d pieces: headers of content: %v", c.pieces, res.Header)
-		}
-	}
-}
-
-func TestResponseThatTakesTooLong(t *testing.T) {
-	s := httptest.NewServer(withLimits(bounds{MaxRequestDuration: 100 * time.Millisecond}).Concurrency(
-		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			for r.Context().Err() == nil {
-				_, _ = io.WriteString(w, "content")
-				_ = http.NewResponseController(w).Flush()
-			}
-		})))
-	defer s.Close()
-	if res, _, err := ask(t, s.URL); err == nil {
-		t.Errorf("looks complete: %v", res)
-	}
 }
 
 func TestResponseThatIsTooLong(t *testing.T) {

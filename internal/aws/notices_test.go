@@ -106,13 +106,18 @@ func TestCompleteTermination(t *testing.T) {
 
 // Amazon's own mock for developers gives the same results.
 func TestNoticesOfAmazonsMock(t *testing.T) {
+	const module = "../tools/imds"
+	download := exec.CommandContext(t.Context(), "go", "mod", "download")
+	download.Dir = module
+	if out, err := download.CombinedOutput(); err != nil && os.Getenv("CI") == "" {
+		t.Skipf("needs the modules of Amazon's stand-in for the metadata service: %v\n%s", err, out)
+	}
 	mock := filepath.Join(t.TempDir(), "ec2-metadata-mock")
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", mock,
 		"github.com/aws/amazon-ec2-metadata-mock/cmd/ec2-metadata-mock")
-	build.Dir = "../tools/imds"
+	build.Dir = module
 	if out, err := build.CombinedOutput(); err != nil {
-		t.Skipf("Amazon's stand-in for the metadata service cannot be built, which needs its modules: "+
-			"%v\n%s", err, out)
+		t.Fatalf("build Amazon's stand-in for the metadata service: %v\n%s", err, out)
 	}
 	for _, c := range []struct {
 		command string

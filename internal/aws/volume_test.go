@@ -134,7 +134,7 @@ func TestAttachWaitsForTheOldMachine(t *testing.T) {
 	var w words
 	ended := make(chan error, 1)
 	go func() { ended <- cloud.Attach(t.Context(), "vol-1", w.say) }()
-	testkit.Eventually(t, 10*time.Second, "it says what it waits for",
+	testkit.Await(t, "it says what it waits for",
 		func() bool { return w.String() != "" })
 	if got := w.String(); got != "vol-1 is still detaching to i-old" || fake.attempts() != 0 {
 		t.Errorf("it says %q and has tried %d times", got, fake.attempts())
@@ -156,7 +156,7 @@ func TestAttachLosesARace(t *testing.T) {
 	var w words
 	ended := make(chan error, 1)
 	go func() { ended <- cloud.Attach(ctx, "vol-1", w.say) }()
-	testkit.Eventually(t, 10*time.Second, "it waits", func() bool {
+	testkit.Await(t, "it waits", func() bool {
 		return strings.Contains(w.String(), "attached to i-other")
 	})
 	cancel()

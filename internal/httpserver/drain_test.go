@@ -132,9 +132,9 @@ func stopTakes(t *testing.T, s *serving, meanwhile func()) time.Duration {
 }
 
 func TestDrainTakesNoLongerThanItsConnections(t *testing.T) {
-	nothing := func(*testing.T, *pipes) func() { return func() {} }
-	kept := func(t *testing.T, l *pipes) *client {
-		c := l.dial()
+	nothing := func(*testing.T, *testkit.Pipes) func() { return func() {} }
+	kept := func(t *testing.T, l *testkit.Pipes) *client {
+		c := dialPipe(l)
 		if last, err := c.request(); err != nil || last {
 			t.Errorf("the first request: last %t, %v", last, err)
 		}
@@ -142,15 +142,15 @@ func TestDrainTakesNoLongerThanItsConnections(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name  string
-		begin func(*testing.T, *pipes) (meanwhile func())
+		begin func(*testing.T, *testkit.Pipes) (meanwhile func())
 		least time.Duration
 	}{
 		{"no connection", nothing, 0},
-		{"one that the client closes", func(t *testing.T, l *pipes) func() {
+		{"one that the client closes", func(t *testing.T, l *testkit.Pipes) func() {
 			c := kept(t, l)
 			return func() { _ = c.Close() }
 		}, 0},
-		{"one that stays idle", func(t *testing.T, l *pipes) func() {
+		{"one that stays idle", func(t *testing.T, l *testkit.Pipes) func() {
 			c := kept(t, l)
 			return func() {
 				if err := c.closed(); err != nil {
@@ -158,16 +158,16 @@ func TestDrainTakesNoLongerThanItsConnections(t *testing.T) {
 				}
 			}
 		}, drainIdleTimeout},
-		{"one that has been idle for long", func(t *testing.T, l *pipes) func() {
+		{"one that has been idle for long", func(t *testing.T, l *testkit.Pipes) func() {
 			c := kept(t, l)
 			time.Sleep(time.Minute) // by the test's clock
 			return func() { _, _ = c.closed(), c.Close() }
 		}, drainIdleTimeout},
-		{"one on which nothing was ever asked", func(t *testing.T, l *pipes) func() {
-			c := l.dial()
+		{"one on which nothing was ever asked", func(t *testing.T, l *testkit.Pipes) func() {
+			c := dialPipe(l)
 			return func() { _, _ = c.closed(), c.Close() }
 		}, drainIdleTimeout},
-		{"one with a last request", func(t *testing.T, l *pipes) func() {
+		{"one with a last request", func(t *testing.T, l *testkit.Pipes) func() {
 			c := kept(t, l)
 			return func() {
 				time.Sleep(drainIdleTimeout / 2)
@@ -179,7 +179,7 @@ func TestDrainTakesNoLongerThanItsConnections(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := newPipes()
+				l := testkit.NewPipes()
 				s := serve(t, l, hello(), testTimeout)
 				took := stopTakes(t, s, test.begin(t, l))
 				if took < test.least || took > test.least+drainStep {
@@ -193,9 +193,9 @@ func TestDrainTakesNoLongerThanItsConnections(t *testing.T) {
 // The response to a request from before the drain could not announce the end of its connection.
 func TestDrainLingersAfterALongRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, g := newPipes(), newGate()
+		l, g := testkit.NewPipes(), newGate()
 		s := serve(t, l, g, testTimeout)
-		c := l.dial()
+		c := dialPipe(l)
 		received := make(chan error, 1)
 		var last bool
 		if err := c.send(); err != nil {
@@ -228,7 +228,7 @@ func TestDrainLingersAfterALongRequest(t *testing.T) {
 // response look complete.
 func TestDrainIsBoundedByTheGrace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, entered := newPipes(), make(chan struct{})
+		l, entered := testkit.NewPipes(), make(chan struct{})
 		s := serve(t, l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			out := http.NewResponseController(w)
 			if err := out.Flush(); err != nil {
@@ -241,7 +241,7 @@ func TestDrainIsBoundedByTheGrace(t *testing.T) {
 				t.Error("the request is cut while its connection is open")
 			}
 		}), time.Second)
-		c := l.dial()
+		c := dialPipe(l)
 		if err := c.send(); err != nil {
 			t.Fatal(err)
 		}

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/underlay/underlay/test/testkit"
 )
 
 // testTimeout is the timeout for events that should happen at once.
@@ -168,33 +170,7 @@ func hello() http.Handler {
 	})
 }
 
-// pipes is a listener without a network, for tests with a virtual clock.
-type pipes struct {
-	incoming chan net.Conn
-	ended    chan struct{}
-	once     sync.Once
+func dialPipe(listener *testkit.Pipes) *client {
+	conn := listener.Dial()
+	return &client{conn, bufio.NewReader(conn)}
 }
-
-func newPipes() *pipes { return &pipes{incoming: make(chan net.Conn), ended: make(chan struct{})} }
-
-func (p *pipes) dial() *client {
-	here, there := net.Pipe()
-	p.incoming <- there
-	return &client{here, bufio.NewReader(here)}
-}
-
-func (p *pipes) Accept() (net.Conn, error) {
-	select {
-	case conn := <-p.incoming:
-		return conn, nil
-	case <-p.ended:
-		return nil, net.ErrClosed
-	}
-}
-
-func (p *pipes) Close() error {
-	p.once.Do(func() { close(p.ended) })
-	return nil
-}
-
-func (p *pipes) Addr() net.Addr { return &net.UnixAddr{Name: "pipes", Net: "pipe"} }

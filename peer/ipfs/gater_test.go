@@ -48,7 +48,7 @@ func TestPrivateNodeForgetsPublicPeers(t *testing.T) {
 		Addrs: stranger.Addrs()}); err != nil {
 		t.Fatal(err)
 	}
-	testkit.Eventually(t, 10*time.Second, "the node remembers the peer", func() bool {
+	testkit.Await(t, "the node remembers the peer", func() bool {
 		there, err := node.Repo.Datastore().Has(t.Context(), core.TempBootstrapPeersKey)
 		return err == nil && there
 	})

@@ -150,7 +150,7 @@ func TestAddFreesSpace(t *testing.T) {
 			VerifyEvery:      func() time.Duration { return time.Hour }})
 	}()
 	defer func() { cancel(); <-served }()
-	testkit.Eventually(t, 3*time.Second, "an add finds space", func() bool { return add(n) == nil })
+	testkit.Await(t, "an add finds space", func() bool { return add(n) == nil })
 	for range 50 {
 		n++
 		if err := add(n); err != nil {

@@ -41,7 +41,7 @@ func TestFetchAfterBeingDialedDuringStart(t *testing.T) {
 		}()
 		target = openNode(t, dir, listen)
 		// Both dial at the same time, so one dial may fail.
-		testkit.Eventually(t, 10*time.Second, "the nodes are connected", func() bool {
+		testkit.Await(t, "the nodes are connected", func() bool {
 			return target.PeerHost.Connect(t.Context(), peer.AddrInfo{ID: source.Identity,
 				Addrs: source.PeerHost.Addrs()}) == nil
 		})

@@ -53,7 +53,7 @@ func TestCDN(t *testing.T) {
 		t.Error("the purge has removed other content from the CDN")
 	}
 	c.must(c.Peers[2].Do("DELETE", "/deny?rule="+denied))
-	Eventually(t, 10*time.Second, func() error {
+	Eventually(t, TimeLimit(10*time.Second), func() error {
 		if status, body, _ := cdn.get(t, denied); status != 200 || body != "denied later" {
 			return fmt.Errorf("allowed again: status %d, %q, want 200", status, body)
 		}

@@ -169,7 +169,7 @@ func TestCommandLineEvents(t *testing.T) {
 	}
 	began := time.Now()
 	if out := u.run("", "events", "--timeout=3s"); out.code != 0 ||
-		time.Since(began) > 20*time.Second {
+		time.Since(began) > TimeLimit(20*time.Second) {
 		t.Errorf("events --timeout=3s: %+v, want an end with code 0", out)
 	}
 }

@@ -87,8 +87,8 @@ func TestGatewayAsksTheClusterFirst(t *testing.T) {
 	p50 := times[len(times)/2]
 	t.Logf("time to the first byte from another peer: p50 %s, p95 %s, max %s", p50,
 		times[len(times)*95/100], times[len(times)-1])
-	if p50 > 500*time.Millisecond {
-		t.Errorf("median time to the first byte: %s, want at most 500 ms", p50)
+	if limit := TimeLimit(500 * time.Millisecond); p50 > limit {
+		t.Errorf("median time to the first byte: %s, want at most %s", p50, limit)
 	}
 	fresh := c.addOnOne(testkit.Noise(uint64(len(cids)), 5000))
 	for _, p := range c.Peers { // blocks of any member count as cached
@@ -178,9 +178,9 @@ func TestGatewayServesOnlyWhatIsPinned(t *testing.T) {
 		for _, path := range []string{"/ipfs/" + missingCID, "/ipfs/" + missingCID + "/a",
 			"/ipfs/" + missingCID + "?format=raw", "/ipfs/" + tree + "/none"} {
 			took, status, err := p.firstByte(path)
-			if err != nil || status != http.StatusNotFound || took > 5*time.Second {
-				t.Errorf("unpinned %s through %s: status %d after %s, %v, want 404 within 5 s", path, p.Name,
-					status, took, err)
+			if limit := TimeLimit(5 * time.Second); err != nil || status != 404 || took > limit {
+				t.Errorf("unpinned %s through %s: status %d after %s, %v, want 404 within %s", path, p.Name,
+					status, took, err, limit)
 			}
 			t.Logf("%s: 404 after %s", path, took.Round(10*time.Microsecond))
 		}
@@ -197,7 +197,7 @@ func (c *Cluster) expectGoneWhenUnpinned() {
 	c.must(c.Peers[1].RPC("pin/rm", cid))
 	c.must(c.Peers[1].RPC("repo/gc"))
 	for _, p := range c.Peers {
-		Eventually(c.t, 10*time.Second, func() error {
+		Eventually(c.t, TimeLimit(10*time.Second), func() error {
 			_, status, err := p.firstByte("/ipfs/" + cid)
 			if err == nil && status != http.StatusNotFound {
 				err = fmt.Errorf("unpinned and collected content through %s: status %d, want 404",

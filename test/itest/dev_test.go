@@ -27,12 +27,12 @@ func TestDevTellsAndStops(t *testing.T) {
 	}
 	for _, p := range c.Peers {
 		for _, text := range []string{p.Name, p.Gateway, p.API, strconv.Itoa(p.PID)} {
-			Eventually(t, 5*time.Second, func() error { return contains(output(), text) })
+			Eventually(t, TimeLimit(5*time.Second), func() error { return contains(output(), text) })
 		}
 	}
 	dead := c.Peers[1]
 	c.Kill(dead)
-	Eventually(t, 5*time.Second, func() error {
+	Eventually(t, TimeLimit(5*time.Second), func() error {
 		return contains(output(), fmt.Sprintf("%s (process %d) ended: signal: killed",
 			dead.Name, dead.PID))
 	})

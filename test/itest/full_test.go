@@ -117,7 +117,7 @@ func TestFilesFillTheCluster(t *testing.T) {
 	c.RestartReady(c.Peers...)
 	began := time.Now()
 	_, err := c.Peers[0].Upload("files/write?arg=/new&create=true", testkit.Noise(9, 1<<20))
-	if err := asRefusal(err); err != nil || time.Since(began) > 15*time.Second {
+	if err := asRefusal(err); err != nil || time.Since(began) > TimeLimit(15*time.Second) {
 		t.Errorf("write after %s: %v", time.Since(began), err)
 	}
 	for _, name := range []string{"/d/0", "/d/1"} {

@@ -39,7 +39,7 @@ func TestOthersFillTheDisks(t *testing.T) {
 			fill(t, d.dir)
 		}
 		for _, p := range c.Peers {
-			Eventually(t, 10*time.Second, func() error {
+			Eventually(t, TimeLimit(10*time.Second), func() error {
 				_, err := p.Add(testkit.Noise(uint64(100+round), 1<<20), "")
 				if !isStatus(err, http.StatusInsufficientStorage) {
 					return fmt.Errorf("add on a full disk: %v", err)

@@ -36,7 +36,7 @@ func TestGatewayStreamsFromAnotherPeer(t *testing.T) {
 	}
 	slices.Sort(firsts)
 	t.Logf("first byte: %s, whole files of 20 MiB: %s", firsts, wholes)
-	if firsts[2] > 500*time.Millisecond { // 50 ms on an idle machine
-		t.Errorf("median time to the first byte: %s, want at most 500 ms", firsts[2])
+	if limit := TimeLimit(500 * time.Millisecond); firsts[2] > limit { // 50 ms on an idle machine
+		t.Errorf("median time to the first byte: %s, want at most %s", firsts[2], limit)
 	}
 }

@@ -30,7 +30,7 @@ func TestWithoutMajority(t *testing.T) {
 	// sooner than the 20 s of a commit's timeout.
 	expect := func(what, says string, request func() (any, error)) {
 		asking.Go(func() {
-			defer c.expectWithin(what+" without a quorum", time.Now(), 18*time.Second)
+			defer c.expectWithin(what+" without a quorum", time.Now(), TimeLimit(18*time.Second))
 			_, err := request()
 			_, hasStatus := asStatus(err)
 			inTrailer := strings.Contains(what, "progress") && !hasStatus // the response has begun

@@ -47,7 +47,7 @@ func (c *Cluster) expectRemoved(p *Peer, cid string) {
 	c.awaitRemoved(p)
 	c.must(p.Fetch("/healthz"))
 	for _, url := range []string{p.Gateway + "/readyz", p.Gateway + "/ipfs/" + cid, "/overview"} {
-		Eventually(c.t, 10*time.Second, func() error {
+		Eventually(c.t, TimeLimit(10*time.Second), func() error {
 			_, err := p.Do(http.MethodGet, url)
 			if !isStatus(err, http.StatusServiceUnavailable) {
 				return fmt.Errorf("%s on a removed peer: %v, want 503", url, err)

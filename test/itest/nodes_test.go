@@ -179,7 +179,7 @@ func TestCollectionFollowsAnUnpinThroughAnotherPeer(t *testing.T) {
 		for i := range 6 {
 			gone := c.Peers[i%3].mustAdd(t, fmt.Append(nil, name, i), "cid-version=1")
 			for _, p := range c.Peers {
-				Eventually(t, 10*time.Second, func() error { return holdsBlock(p, gone) })
+				Eventually(t, TimeLimit(10*time.Second), func() error { return holdsBlock(p, gone) })
 			}
 			c.must(c.Peers[(i+1)%3].RPC("pin/rm", gone))
 			removed, err := collect(c.Peers[(i+2)%3])

@@ -50,7 +50,7 @@ func startReloading(t *testing.T, c *Cluster) reloadingPeer {
 // expect waits until a request with a token has a status. Paths belong to the REST API.
 func (r reloadingPeer) expect(url, token string, want int) {
 	r.t.Helper()
-	Eventually(r.t, 10*time.Second, func() error { // denylists are read a little later
+	Eventually(r.t, TimeLimit(10*time.Second), func() error { // denylists are read a little later
 		got, err := r.p.Try(http.MethodGet, url, token)
 		if err == nil && got != want {
 			err = fmt.Errorf("%s: status %d, want %d", url, got, want)

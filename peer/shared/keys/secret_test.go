@@ -32,7 +32,7 @@ func TestKeysAreSealed(t *testing.T) {
 	}
 	testkit.Must(t, rename(keys.open(t).ForRename(), "to be renamed", "renamed", false))
 	plain := map[string][]byte{"name": []byte(keyPrefix + "key 2")}
-	testkit.Eventually(t, 10*time.Second, "there is a snapshot with keys", func() bool {
+	testkit.Await(t, "there is a snapshot with keys", func() bool {
 		return len(testkit.FilesWith(t, dir+"/snapshots", plain)) > 0
 	})
 	testkit.Must(t, values.Close())
