@@ -26,9 +26,10 @@ dev: build ## build and run a three-peer cluster on this machine (DEV_FLAGS='--d
 	@exec bin/underlay dev $(DEV_FLAGS)
 
 test-changed: ## run the linter and the tests nearest to your changes (BASE=COMMIT)
-test: ## run the unit tests and the tests with real clusters
+test: ## run the quick tests: most small packages, the consensus, the block store and real clusters
+test-all: ## run the quick tests, and all other unit tests and tests with real clusters
 lint: ## check formatting, vet, staticcheck, the rules of the tree and the links of the docs
-check: ## run the same as .ci/run: lint, test and test-more
+check: ## run the same as .ci/run: lint, test-all and test-more
 race: race-units race-peers ## run the unit tests and real peers with the race detector (needs a C compiler)
 
 fault: ## run the long fault tests, for several hours; each fault-* target is one part (UNDERLAY_SEED=n replays)

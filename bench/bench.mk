@@ -3,9 +3,12 @@
 bench: build ## print the figures: start, memory, binary size, add of 256 MiB
 	go test -run '^$$' -bench . -skip 'BenchmarkAttack|BenchmarkOldCluster' -benchtime 1x -timeout 15m ./test/itest
 
+TIMED_TESTS := FaultsWithTimeLimits LongListOfManyFiles LimitsOfInputs Events Overview Office WithoutMajority \
+	GatewayAsksTheClusterFirst GatewayServesOnlyWhatIsPinned GatewayStreamsFromAnotherPeer FilesFillTheCluster \
+	CommandLineEvents WritesWhileAMemberCatchesUp UnavailablePins
 bench-limits: build ## run the tests that have limits on time with those limits, one by one; needs a quiet machine
 	UNDERLAY_TIMED=1 $(TEST_PROGRAMS) -v -p 1 -parallel 1 ./test/itest ./test/uitest \
-		-run '^Test(FaultsWithTimeLimits|LongListOfManyFiles|LimitsOfInputs|Events|Overview|Office)$$'
+		-run '^Test($(subst $() ,|,$(TIMED_TESTS)))$$'
 
 bench-attack: build ## print the latency of a good client before and during attacks on the gateway
 	UNDERLAY_FAULT=1 go test -run '^$$' -bench Attack -benchtime 1x -timeout 30m ./test/itest

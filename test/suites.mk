@@ -48,16 +48,19 @@ fault-fuzz: ## two hours of fuzzing
 RACE := -race -modfile bin/race/go.mod
 race-mod:
 	internal/tools/race-mod.sh bin/race
+race-program: race-mod
+	CGO_ENABLED=1 $(BUILD) $(RACE) -o bin/race/underlay ./cmd/underlay
+TEST_RACE := CGO_ENABLED=1 $(TEST) $(RACE) -short -skip ^TestContract
+# with_race_peers runs a command whose peers have the race detector. A test may not notice a peer's report, so the
+# peers write theirs to files.
+with_race_peers = rm -f bin/race/report.*; \
+	export BUILT_PROGRAMS=race/underlay GORACE=log_path=$(CURDIR)/bin/race/report; \
+	$(1); status=$$?; ! cat bin/race/report.* 2>/dev/null && exit $$status
 race-units: race-mod
-	CGO_ENABLED=1 $(TEST) $(RACE) -short -skip ^TestContract $(UNITS)
-# A test may not notice a peer's report, so the peers write theirs to files.
-race-peers: race-mod
-	rm -f bin/race/report.*
-	CGO_ENABLED=1 go build $(RACE) -o bin/underlay ./cmd/underlay
-	export GORACE=log_path=$(CURDIR)/bin/race/report; \
-	$(TEST_PROGRAMS) -run 'Add|Pin|Copies' -skip '$(CLIENTS)' ./test/itest && \
-	$(TEST_PROGRAMS) -p 1 -skip '$(CLIENTS)' $(OBJECTS) $(WEEK); \
-	status=$$?; ! cat bin/race/report.* 2>/dev/null && exit $$status
+	$(TEST_RACE) $(UNITS)
+race-peers: race-program
+	$(call with_race_peers,$(TEST) -count 1 -run '$(EVERY_API)|Add|Pin|Copies' -skip '$(CLIENTS)' ./test/itest && \
+		$(TEST) -count 1 -p 1 -skip '$(CLIENTS)' $(OBJECTS) $(WEEK))
 
 # make lint leaves this out, because it compiles all dependencies again for each platform.
 vet-platforms: ## vet everything, with the tests, for macOS and Linux on arm64

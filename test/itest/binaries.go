@@ -49,9 +49,9 @@ func root() string {
 	return dir
 }
 
-// Program builds the program of a package, and returns its path. Ours are in the folder bin, and
-// those named in BUILT_PROGRAMS are taken as they are, because even a build without changes takes
-// seconds. Stock programs are kept in the user's cache.
+// Program builds the program of a package, and returns its path. Ours are in the folder bin.
+// BUILT_PROGRAMS lists paths in bin that are taken as they are, because even a build without
+// changes takes seconds. Stock programs are kept in the user's cache.
 func Program(t testing.TB, pkg string) string {
 	t.Helper()
 	path, err := build(pkg)
@@ -84,8 +84,9 @@ func build(pkg string) (string, error) {
 		if !strings.HasPrefix(pkg, module) {
 			return stockProgram(pkg)
 		}
-		out := filepath.Join(root(), "bin", filepath.Base(pkg))
-		if !slices.Contains(strings.Fields(os.Getenv("BUILT_PROGRAMS")), filepath.Base(pkg)) {
+		name, isBuilt := builtProgram(filepath.Base(pkg))
+		out := filepath.Join(root(), "bin", name)
+		if !isBuilt {
 			if err := compile(root(), pkg, out); err != nil {
 				return "", err
 			}
@@ -94,6 +95,16 @@ func build(pkg string) (string, error) {
 		return out, err
 	}))
 	return once.(func() (string, error))()
+}
+
+// builtProgram returns the path of a program in bin, and whether BUILT_PROGRAMS lists it.
+func builtProgram(name string) (path string, isBuilt bool) {
+	for path := range strings.FieldsSeq(os.Getenv("BUILT_PROGRAMS")) {
+		if filepath.Base(path) == name {
+			return path, true
+		}
+	}
+	return name, false
 }
 
 // stockProgram returns another project's program, in the version that its go.mod selects.
