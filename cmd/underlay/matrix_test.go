@@ -59,7 +59,6 @@ func forged() map[string]string {
 		"X-Real-Ip": "127.0.0.1", "X-Forwarded-Uri": "/health", "X-Original-Url": "/health",
 		"X-Http-Method-Override": "GET",
 		"X-Underlay-Peer":        examplePeer, "X-Underlay-Account": "name=admin&pins=0&bytes=0",
-		"X-Underlay-Adding": "true",
 	}
 }
 

@@ -5,9 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/underlay/underlay/consensus"
 	"github.com/underlay/underlay/internal/request"
@@ -17,40 +15,25 @@ import (
 // A request whose context has no account is sent for the special account "nobody".
 const accountHeader = "X-Underlay-Account"
 
-// addingHeader marks a forwarded request that adds content. Only members of release 0.5 read it.
-const addingHeader = "X-Underlay-Adding"
-
-// addsContent reports whether a path names a command of kubo that adds content and can pin it.
-func addsContent(path string) bool {
-	_, command, _ := strings.Cut(path, "/api/v0/")
-	return slices.ContainsFunc([]string{"add/", "block/put/", "dag/import/", "dag/put/"},
-		func(adding string) bool { return strings.HasPrefix(command+"/", adding) })
-}
-
 // actionHeader carries the audit log's description of a forwarded request, see consensus.Action.
 const actionHeader = "X-Underlay-Action"
 
-// accountTransport sets accountHeader, addingHeader and actionHeader for a request. It first
-// deletes these headers, because a client may have forged them.
+// accountTransport sets accountHeader and actionHeader for a request. It first deletes these
+// headers, because a client may have forged them.
 type accountTransport struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
 func (t accountTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	o := consensus.OwnerOf(req.Context())
-	adds := addsContent(req.URL.Path)
 	action := consensus.ActionOf(req.Context())
-	if o != (consensus.Owner{}) || adds || action != nil || req.Header.Get(accountHeader) != "" ||
-		req.Header.Get(addingHeader) != "" || req.Header.Get(actionHeader) != "" {
+	if o != (consensus.Owner{}) || action != nil || req.Header.Get(accountHeader) != "" ||
+		req.Header.Get(actionHeader) != "" {
 		req = req.Clone(req.Context())
 		req.Header.Del(accountHeader)
-		req.Header.Del(addingHeader)
 		req.Header.Del(actionHeader)
 	}
 	if action != nil {
 		req.Header.Set(actionHeader, encodeAction(req.Context(), action))
-	}
-	if adds {
-		req.Header.Set(addingHeader, "yes")
 	}
 	if o != (consensus.Owner{}) {
 		req.Header.Set(accountHeader, url.Values{

@@ -89,23 +89,3 @@ func TestOnlyTheOperatorSendsNoAccount(t *testing.T) {
 		}
 	}
 }
-
-// A member of release 0.5 learns that a request adds content; a client cannot say so by itself.
-func TestAddingGoesAlong(t *testing.T) {
-	var adds bool
-	member := accountTransport{
-		tripper{FromMembers(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			adds = r.Header.Get(addingHeader) != ""
-		}))}}
-	for path, want := range map[string]bool{"/api/v0/pin/add": false, "/api/v0/add": true,
-		"/tenant/api/v0/add": true, "/api/v0/dag/put": true} {
-		req := httptest.NewRequest(http.MethodPost, "http://peer"+path, nil)
-		req.Header.Set(addingHeader, "true")
-		if resp, err := member.RoundTrip(req); err != nil || resp.StatusCode != http.StatusOK {
-			t.Fatal(resp, err)
-		}
-		if adds != want {
-			t.Errorf("the member sees an add in %s: %t, want %t", path, adds, want)
-		}
-	}
-}

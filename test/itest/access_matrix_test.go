@@ -63,7 +63,6 @@ func forge(req *http.Request, peer string) {
 		"X-Forwarded-Host": "localhost", "X-Forwarded-User": "admin",
 		"X-Real-Ip": "127.0.0.1", "X-Original-Url": "/health", "X-Http-Method-Override": "GET",
 		"X-Underlay-Peer": peer, "X-Underlay-Account": "name=admin&pins=0&bytes=0",
-		"X-Underlay-Adding": "true",
 	} {
 		req.Header.Set(name, value)
 	}
