@@ -46,7 +46,6 @@ func Handler(newSpace func() Space) http.Handler {
 		defer func() { _ = conn.SetReadDeadline(time.Now()) }()
 		ctx, cancel := context.WithCancel(r.Context())
 		defer cancel()
-		w.Header().Set("Content-Type", mediaType)
 		source, commands := newMessages(r.Body, w), make(chan command)
 		reading.Go(func() {
 			defer cancel() // cancels a running fetch when the source disconnects

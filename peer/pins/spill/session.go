@@ -63,7 +63,6 @@ func (s *session) request(ctx context.Context, t http.RoundTripper,
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set("Content-Type", mediaType)
 	resp, err := t.RoundTrip(req)
 	if err != nil {
 		return nil, err

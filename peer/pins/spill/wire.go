@@ -28,8 +28,6 @@ import (
 const (
 	// Path is the URL path at which a member accepts spilled blocks.
 	Path = "/node/loan"
-	// mediaType is the Content-Type of the commands and of the replies. Release 0.5 requires it.
-	mediaType = "application/vnd.underlay.loan"
 	// maxBlock is the size in bytes of the largest block that a peer can store.
 	maxBlock = 1 << 30
 )
