@@ -41,8 +41,6 @@ type fileRequest struct {
 	Name   string   `json:"name"`
 	Offset int64    `json:"offset,omitempty"`
 	Length int      `json:"length,omitempty"`
-	// Archives is always true. Without it, a member of release 0.5 does not report archived files.
-	Archives bool `json:"archives,omitempty"`
 }
 
 // fileListing has the sizes of files by their names. The size of an archived file is negative.
@@ -51,7 +49,7 @@ type fileListing map[string]int64
 // callAny calls one member after the other, until one replies.
 func callAny[A any](ctx context.Context, r remoteFolder, q *link.Method[*fileRequest, A],
 	in fileRequest) (out A, err error) {
-	in.Where, in.Archives = r.where, true
+	in.Where = r.where
 	for _, id := range r.members {
 		if out, err = q.Call(ctx, id, &in); err == nil {
 			break
