@@ -13,7 +13,7 @@ import (
 // peer. It passes all others to next.
 func routeNetwork(o Options, peers *member.Router, next http.Handler) http.Handler {
 	agreed := member.AgreedRouter{Peers: peers, Record: o.Agreement}
-	all := fanOut{peers: o.Peers, node: o.Node}
+	all := fanOut{peers: o.Peers}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch ruleFor(o, r) {
 		case everyMember:

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"path"
 	"reflect"
 	"slices"
 	"strings"
@@ -17,12 +16,9 @@ import (
 
 	"github.com/ipfs/go-cid"
 	cmds "github.com/ipfs/go-ipfs-cmds"
-	"github.com/ipfs/kubo/core"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/internal/reach"
 	"github.com/underlay/underlay/internal/syncs"
-	"github.com/underlay/underlay/peer/ipfs"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/proxy/access"
 	"github.com/underlay/underlay/proxy/fault"
@@ -45,7 +41,6 @@ const (
 // fanOut runs commands on every member. It starts after kubo has checked and parsed the request.
 type fanOut struct {
 	peers link.Members
-	node  *core.IpfsNode
 }
 
 // wrap runs a command on the other members and then here, and merges their results.
@@ -135,9 +130,6 @@ func (f fanOut) runOn(ctx context.Context, id peer.ID, req *cmds.Request) (r mem
 		query.Set("peer", of)
 	}
 	status, err := f.post(ctx, id, prefix, req, query, &r)
-	if status == http.StatusNotFound && f.needsNoCheck(ctx, req) { // a peer of release 0.5
-		status, err = f.post(ctx, id, nodePath, req, query, &r)
-	}
 	if err != nil && status != http.StatusInternalServerError {
 		member.ReportMissing(ctx, id)
 	}
@@ -168,19 +160,6 @@ func (f fanOut) post(ctx context.Context, id peer.ID, prefix string, req *cmds.R
 		err = nil
 	}
 	return resp.StatusCode, err
-}
-
-// needsNoCheck reports whether a command is safe on a member that does not check its arguments.
-// It must then name no member's node, and dial only public addresses.
-func (f fanOut) needsNoCheck(ctx context.Context, req *cmds.Request) bool {
-	if traitsOf(commandIn(req)).dials {
-		_, err := resolveAddresses(ctx, reach.Rule{}, f.node.DNSResolver, req.Arguments)
-		return err == nil
-	}
-	return !slices.ContainsFunc(req.Arguments, func(arg string) bool {
-		id, err := peer.Decode(path.Base(arg))
-		return err != nil || ipfs.IsMember(f.node, id)
-	})
 }
 
 // detachFromCaller lets a command continue after the calling member has stopped waiting for it,

@@ -50,14 +50,11 @@ func TestCommandsAboutANodeHaveRules(t *testing.T) {
 	}
 }
 
-// A member that hangs, refuses or cannot check an address does not fail a connect, and is named.
+// A member that hangs or refuses does not fail a connect, and is named.
 func TestConnectWithoutAMember(t *testing.T) {
 	t.Parallel()
-	var status, unchecked atomic.Int32
+	var status atomic.Int32
 	r, other := newPeerBeside(t, func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, nodePath) {
-			unchecked.Add(1)
-		}
 		if status.Load() == 0 {
 			<-r.Context().Done()
 			return
@@ -79,8 +76,5 @@ func TestConnectWithoutAMember(t *testing.T) {
 		if !strings.Contains(reply.Text, "success") || missing != other.ID().String() {
 			t.Errorf("a member with the status %d: %s, missing %q", s, reply.Text, missing)
 		}
-	}
-	if unchecked.Load() > 0 {
-		t.Error("a member that checks no addresses was given a private one")
 	}
 }
