@@ -124,9 +124,9 @@ func openSecrets(dir *datadir.Dir, o Options) (*secrets.Secrets, error) {
 
 // openLocalSettings reads this peer's local copy of the node's settings, which the node needs to
 // start.
-func (p *Peer) openLocalSettings(ctx context.Context) error {
+func (p *Peer) openLocalSettings(context.Context) error {
 	faults := func(c *kuboconfig.Config) []error { // called only on an open peer
-		errs := ipfs.CheckIsolation(p.node, c, p.members.UnfilterableAddrs(ctx))
+		errs := ipfs.CheckIsolation(p.node, c)
 		if p.opts.CheckIPFS != nil {
 			errs = append(errs, p.opts.CheckIPFS(c)...)
 		}

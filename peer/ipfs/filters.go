@@ -79,8 +79,8 @@ type isolationError string
 func (e isolationError) Error() string { return string(e) }
 
 // CheckIsolation returns an error for each value that would disconnect the members' nodes, if all
-// of them had it. No filter may cover an address in needed.
-func CheckIsolation(node *core.IpfsNode, c *kuboconfig.Config, needed []ma.Multiaddr) []error {
+// of them had it.
+func CheckIsolation(node *core.IpfsNode, c *kuboconfig.Config) []error {
 	var errs []error
 	refuse := func(setting string, value any, remedy string) {
 		errs = append(errs, isolationError(fmt.Sprintf("Swarm.%s: %v could disconnect the "+
@@ -107,11 +107,6 @@ func CheckIsolation(node *core.IpfsNode, c *kuboconfig.Config, needed []ma.Multi
 	// The value 0 selects the default, and -1 means no limit.
 	if n := limits.MaxFileDescriptors.WithDefault(0); n != 0 && n != -1 && n < minSwarmFiles {
 		refuse("ResourceMgr.MaxFileDescriptors", n, fmt.Sprint("use at least ", minSwarmFiles))
-	}
-	for _, text := range c.Swarm.AddrFilters {
-		if slices.ContainsFunc(needed, parseFilter(text).AddrBlocked) {
-			refuse("AddrFilters", text, "first upgrade the members that run release 0.5")
-		}
 	}
 	return errs
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/internal/syncs"
 	"github.com/underlay/underlay/peer/liveness"
 )
@@ -60,10 +59,6 @@ func (w *connWatch) run(ctx context.Context) {
 // connection without streams, which is left out while hellos arrive.
 func (w *connWatch) connsInUse() []network.Conn {
 	c, conns := w.contacts.get(w.id), w.o.Host.Network().ConnsToPeer(w.id)
-	if c.known() && c.Capability < capability.Keepalive {
-		// A peer of release 0.5 is silent while it receives data on a slow link.
-		return nil
-	}
 	if time.Since(c.received) < liveness.IdleAfter {
 		conns = slices.DeleteFunc(conns, func(c network.Conn) bool { return c.Stat().NumStreams == 0 })
 	}

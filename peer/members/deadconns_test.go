@@ -13,7 +13,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
-	"github.com/underlay/underlay/consensus/capability"
 	"github.com/underlay/underlay/peer/link"
 	"github.com/underlay/underlay/test/testkit"
 )
@@ -22,18 +21,14 @@ func TestOnlyDeadConnectionsAreClosed(t *testing.T) {
 	t.Parallel()
 	var rows sync.WaitGroup // they mostly wait, so all run at once
 	defer rows.Wait()
-	for name, row := range map[string]struct {
-		old  bool // the server is of release 0.5
-		play func(*watchedPair)
-	}{
-		"forgotten":             {false, forgottenLink},
-		"one direction":         {false, forgottenDirection},
-		"only the nodes":        {false, forgottenNodes},
-		"no answer anywhere":    {false, unreachableServer},
-		"slow upload":           {false, slowUpload},
-		"slow upload, with 0.5": {true, slowUpload},
+	for name, play := range map[string]func(*watchedPair){
+		"forgotten":          forgottenLink,
+		"one direction":      forgottenDirection,
+		"only the nodes":     forgottenNodes,
+		"no answer anywhere": unreachableServer,
+		"slow upload":        slowUpload,
 	} {
-		rows.Go(func() { t.Run(name, func(t *testing.T) { row.play(newWatchedPair(t, row.old)) }) })
+		rows.Go(func() { t.Run(name, func(t *testing.T) { play(newWatchedPair(t)) }) })
 	}
 }
 
@@ -106,7 +101,7 @@ type watchedPair struct {
 
 type hostPair struct{ peer, node host.Host }
 
-func newWatchedPair(t *testing.T, oldServer bool) *watchedPair {
+func newWatchedPair(t *testing.T) *watchedPair {
 	p := &watchedPair{t: t, home: newHostPair(t), server: newHostPair(t)}
 	p.link, p.nodes = newRelay(t, p.server.peer), newRelay(t, p.server.node)
 	p.linkConn, p.nodeConn = p.dial(p.home.peer, p.link), p.dial(p.home.node, p.nodes)
@@ -114,13 +109,8 @@ func newWatchedPair(t *testing.T, oldServer bool) *watchedPair {
 		_, err := link.SingleConnHost(p.home.peer, p.linkConn).NewStream(t.Context(), "", serviceProtocol)
 		testkit.Must(t, err)
 	}
-	server := Hello{Node: p.server.node.ID(), Capability: capability.Finishing}
-	if !oldServer {
-		server.Capability = capability.Keepalive
-		p.server.watch(t, peer.AddrInfo{ID: p.home.peer.ID()},
-			Hello{Node: p.home.node.ID(), Capability: capability.Keepalive})
-	}
-	p.home.watch(t, p.link.AddrInfo, server)
+	p.server.watch(t, peer.AddrInfo{ID: p.home.peer.ID()}, Hello{Node: p.home.node.ID()})
+	p.home.watch(t, p.link.AddrInfo, Hello{Node: p.server.node.ID()})
 	return p
 }
 
