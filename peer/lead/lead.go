@@ -206,7 +206,7 @@ func checkMove(t topology.Table, from peer.ID, to topology.Member) error {
 	switch leader, found := t.Member(from); {
 	case !found: // an election has begun
 	case leader.Links == nil:
-		return errors.New("the leader runs an older release; upgrade it first")
+		return errors.New("the leader does not answer this peer; try again, or use another peer")
 	case t.CountDisconnected(to) > t.CountDisconnected(leader):
 		return errors.New("some members cannot reach it, and would lose their leader; " +
 			"\"underlay status\" names them")

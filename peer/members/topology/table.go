@@ -34,7 +34,7 @@ type Member struct {
 	Voter bool
 	// Process changes with each start of the member.
 	Process string
-	// Links is the member's own report. It is nil if the member is out of reach, or runs release 0.5.
+	// Links is the member's own report. It is nil if the member is out of reach or rejected.
 	Links map[peer.ID]Link
 	// UnfitReason is the reason why the member should not lead now, or empty.
 	UnfitReason string
