@@ -109,7 +109,7 @@ func TestChartProxiesOfS3(t *testing.T) {
 	const (
 		ingress = "ingress.enabled=true,ingress.hosts={a.test}"
 		gateway = ingress + ",settings.gateway.trusted_proxies={10.1.0.0/24,cloudflare}"
-		own     = gateway + ",settings.s3.trusted_proxies=none,settings.api.behind_balancer=false"
+		own     = gateway + ",settings.s3.trusted_proxies=none"
 	)
 	for values, want := range map[string]string{
 		ingress: "[none]", gateway: "[10.1.0.0/24 cloudflare]", own: "[none]",
@@ -117,10 +117,5 @@ func TestChartProxiesOfS3(t *testing.T) {
 		if got := fmt.Sprint(podSettings(t, "--set", values).S3.TrustedProxies); got != want {
 			t.Errorf("%s: got %s, want %s", values, got, want)
 		}
-	}
-	pod := renderChart(t, chart, "--set", own)["StatefulSet/underlay"].Spec.Template
-	if file := pod.Metadata.Annotations["underlay/settings"]; strings.Contains(file, "none") ||
-		strings.Contains(file, "behind_balancer") {
-		t.Errorf("release 0.5 would refuse this file:\n%s", file)
 	}
 }

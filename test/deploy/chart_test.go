@@ -124,6 +124,7 @@ func TestChartAPIPorts(t *testing.T) {
 // TestChartSettings checks that the program accepts the pod's settings, with all values in effect.
 func TestChartSettings(t *testing.T) {
 	plain := podSettings(t)
+	direct := podSettings(t, "--set", "settings.api.behind_balancer=false")
 	// Helm reads the numbers of JSON, and of a file, as floating point.
 	full := podSettings(t, "--set", allValues, "--set-json", `settings={"public_network": false,
 		"drain_delay": "3s", "gateway": {"max_file_size": 5000000000, "trusted_proxies": []},
@@ -139,6 +140,7 @@ func TestChartSettings(t *testing.T) {
 		"as many copies as peers": {podSettings(t, "--set", "copies=3").Cluster.ReplicationMin, "-1"},
 		"tags":                    {plain.Cluster.Tags, "map[node:one zone:]"},
 		"balancer":                {plain.API.BehindBalancer, "true"},
+		"no balancer":             {direct.API.BehindBalancer, "false"},
 		"buckets":                 {plain.S3.Buckets, "private"},
 		"links":                   {full.Gateway.PublicURL, "https://a.test"},
 		"backups":                 {full.Backup.To, "s3://bucket/prefix"},

@@ -5,15 +5,10 @@
 {{- $defaults := include "underlay.defaultSettings" . | fromYaml -}}
 {{- $fixed := include "underlay.fixedSettings" . | fromYaml -}}
 {{- $all := mergeOverwrite $defaults (deepCopy .Values.settings) $fixed -}}
-{{- /* The pods get these two as variables. */ -}}
-{{- $_ := unset $all.s3 "trusted_proxies" -}}
-{{- $_ = unset $all.api "behind_balancer" -}}
+{{- /* S3 trusts only proxies that the user has named. The default for an ingress covers every pod. */ -}}
+{{- $proxies := coalesce (.Values.settings.s3).trusted_proxies (.Values.settings.gateway).trusted_proxies "none" -}}
+{{- $_ := set $all.s3 "trusted_proxies" $proxies -}}
 {{- toYaml $all -}}
-{{- end -}}
-
-{{/* S3 trusts only proxies that the user has named. The default for an ingress covers every pod. */}}
-{{- define "underlay.s3Proxies" -}}
-{{- coalesce (.Values.settings.s3).trusted_proxies (.Values.settings.gateway).trusted_proxies "none" | join "," -}}
 {{- end -}}
 
 {{/* Deletes the nulls from nested maps, and the maps that this empties. Helm itself keeps them. */}}
@@ -33,6 +28,8 @@
 # The services keep sending requests to a stopping pod for a few seconds.
 drain_delay: 10s
 shutdown_timeout: 30s
+# A service adds no header.
+api: {behind_balancer: true}
 s3:
   buckets: private
   public_url: {{ include "underlay.apiScheme" . }}://{{ include "underlay.name" . }}-api.{{ .Release.Namespace }}.svc:9098

@@ -19,7 +19,7 @@ metadata:
   {{- include "underlay.metadata" . | nindent 2 }}
 spec:
   {{- if (.Values.service).uniqueSelectors }}
-  # Only this service shares ports with the others. A third label would not match the pods of 0.5.
+  # Only this service shares ports with the others. A third label would not match the pods of 0.6.
   selector:
     app.kubernetes.io/instance: {{ .Release.Name | quote }}
   {{- else }}

@@ -39,10 +39,6 @@ spec:
           env:
             - {name: UNDERLAY_CONFIG, value: /etc/underlay/settings/underlay.yaml}
             - {name: UNDERLAY_DATA_DIR, value: /var/lib/underlay}
-            # Release 0.5 ignores the next two variables, but would refuse their keys in its file.
-            - {name: UNDERLAY_S3_TRUSTED_PROXIES, value: {{ include "underlay.s3Proxies" . | quote }}}
-            # A service adds no header.
-            - {name: UNDERLAY_API_BEHIND_BALANCER, value: {{ dig "api" "behind_balancer" true .Values.settings | quote }}}
             - name: UNDERLAY_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_REVISION
