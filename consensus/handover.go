@@ -57,7 +57,7 @@ const (
 )
 
 // MoveLead asks the leader to hand over to a voter. It returns the term in which that voter leads,
-// and does nothing if it leads already. Release 0.5 does not serve this request.
+// and does nothing if it leads already.
 func (l *Leadership) MoveLead(ctx context.Context, to peer.ID) (term uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, max(minMoveTime, moveBeats*l.opts.Heartbeat))
 	defer cancel()

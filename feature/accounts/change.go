@@ -28,8 +28,9 @@ func (e *edit) put(key string, record any) {
 
 func (e *edit) delete(key string) { e.ops = append(e.ops, pinset.DelValueOp(key)) }
 
-// changeKey is the key of an empty guard value. Members of release 0.5 may detect concurrent
-// changes of credentials by its revision alone, so each change rewrites it until they are gone.
+// changeKey is the key of an empty guard value. Until the upgrade to 0.6 is finished, a leader of
+// 0.6 may pass this peer's commits on to members of 0.5. Those members may detect concurrent
+// changes of credentials by the guard's revision alone, so each change rewrites the guard.
 const changeKey = prefix + "change"
 
 // change calls decide with the current credentials, and commits the resulting edit. It retries

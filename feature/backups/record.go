@@ -171,7 +171,8 @@ func (b *Backups) decide(ctx context.Context, edit func(*backupState) error) ([]
 		return nil, err
 	}
 	onLedger := b.ledger.Require(l)
-	// Members of release 0.5 may detect a change of the sources by the ledger's revision alone.
+	// Until the upgrade to 0.6 is finished, a leader of 0.6 may pass this commit on to members of 0.5.
+	// Those members may detect a change of the sources by the ledger's revision alone.
 	if !bytes.Equal(before, after) || !capability.Finished(ctx, b.state, capability.Keepalive) {
 		onLedger = b.ledger.Set(l)
 	}

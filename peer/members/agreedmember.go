@@ -13,7 +13,7 @@ import (
 )
 
 // agreement names the agreed member, whose node represents the cluster to clients behind a
-// balancer. Its space is in no backup, and release 0.5 ignores its key.
+// balancer. Its space is in no backup.
 type agreement struct {
 	Member peer.ID `json:"member"`
 }

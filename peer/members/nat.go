@@ -18,7 +18,7 @@ import (
 // A peer behind a NAT, such as Docker's bridge, does not know its public address, and often cannot
 // dial it. Each hello therefore says where its sender sees the receiver.
 
-// Observation says where the sender of a hello sees its receiver. Release 0.5 sends none.
+// Observation says where the sender of a hello sees its receiver.
 type Observation struct {
 	// IP is the receiver's end of their connection. It is empty on loopback.
 	IP string `json:"IP,omitempty"`

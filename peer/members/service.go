@@ -56,7 +56,7 @@ type Hello struct {
 	// UnannouncedAddrs are further addresses of the sender's node, for members only.
 	UnannouncedAddrs []clusterapi.Multiaddr `json:"UnannouncedAddrs,omitempty"`
 
-	// Links has the sender's link to each of its Members, in their order. Release 0.5 sends none.
+	// Links has the sender's link to each of its Members, in their order.
 	Links []topology.Link `json:"Links,omitempty"`
 	// UnfitReason is the reason why the sender should not lead now.
 	UnfitReason string `json:"Unfit,omitempty"`

@@ -213,8 +213,7 @@ func (f *Fetch) followTimeout() time.Duration {
 	return min(max(followFactor*own, stallTime), maxFollow)
 }
 
-// ask repeats a request while the holder wants the block. It skips a holder that fails, as one
-// without this protocol does.
+// ask repeats a request while the holder wants the block. It skips a holder that fails.
 func (f *Fetch) ask(ctx context.Context, id peer.ID, r request) state {
 	downloadingSince := time.Now()
 	for began := time.Now(); time.Since(began) < maxFollow; {
